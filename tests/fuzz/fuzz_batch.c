@@ -237,7 +237,7 @@ static void try_batch(const uint8_t *data, size_t size, unsigned flags) {
     rules.look_bytes_max = OPENED_MAX;
     rc = cnk_batch_validate(data, size, &rules, &batch, &fault);
     CNK_ASSERT(rc == 0 || rc == CHRONIK_EAGAIN || rc == CHRONIK_EINVALIDTIMESTAMP || rc == CHRONIK_EBOMB ||
-               rc == CHRONIK_EINVALIDRECORD);
+               rc == CHRONIK_EINVALIDRECORD || rc == CHRONIK_EUNSUPPORTEDFORMAT);
     if (rc == 0 && !rules.append_time && !cnk_batch_append_time(&batch) && batch.max_timestamp < NOW - 1)
         check_latest(&batch);
 }

@@ -16,8 +16,7 @@ static int compare(void *arg, const uint8_t *piece, size_t len) {
     return 0;
 }
 
-/* `whole`: what decompressing at once gave. Of raw snappy, copies from further back than any writer makes them are not
- * followed. */
+/* `whole`: what decompressing at once gave. */
 static void check_stream(unsigned codec, const uint8_t *data, size_t size, uint64_t limit, int whole,
                          const cnk_writer *out) {
     cnk_reader expected = cnk_reader_of(out->data, out->len);
@@ -25,11 +24,26 @@ static void check_stream(unsigned codec, const uint8_t *data, size_t size, uint6
     cnk_codec_whole_bytes = limit & 8 ? 100 : CNK_CODEC_WHOLE_BYTES;
 #endif
     int rc = cnk_codec_stream(codec, data, size, limit, compare, whole ? NULL : &expected);
-    if (rc == CHRONIK_EBOMB && whole == 0)
-        CNK_ASSERT(codec == CNK_CODEC_SNAPPY && out->len > CNK_CODEC_SNAPPY_HISTORY);
-    else
-        CNK_ASSERT((rc == 0) == (whole == 0));
+    CNK_ASSERT((rc == 0) == (whole == 0));
     if (rc == 0) CNK_ASSERT(cnk_reader_left(&expected) == 0);
+}
+
+static bool is_portable(unsigned codec, const uint8_t *data, size_t size, const cnk_writer *content) {
+    cnk_reader expected = cnk_reader_of(content->data, content->len);
+    return !cnk_codec_needs_rewrite(codec, data, size) &&
+           cnk_codec_stream_portable(NULL, codec, data, size, content->len, compare, &expected) == 0 &&
+           cnk_reader_left(&expected) == 0;
+}
+
+/* Readable data is portable, or its rewrite is. */
+static void check_rewrite(unsigned codec, const uint8_t *data, size_t size, const cnk_writer *content) {
+    if (is_portable(codec, data, size, content)) return;
+
+    cnk_writer rewritten;
+    cnk_writer_growing(&rewritten, 0);
+    CNK_ASSERT(cnk_codec_rewrite(codec, data, size, content->len, &rewritten) == 0);
+    CNK_ASSERT(is_portable(codec, rewritten.data, rewritten.len, content));
+    cnk_writer_free(&rewritten);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -46,6 +60,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     CNK_ASSERT(rc == 0 || rc == CHRONIK_EBOMB || rc == CHRONIK_ECORRUPTMESSAGE || rc == CHRONIK_EUNSUPPORTEDCODEC);
     CNK_ASSERT((rc == CHRONIK_EUNSUPPORTEDCODEC) == (codec >= CNK_CODEC_COUNT));
     check_stream(codec, data, size, limit, rc, &out);
+    if (rc == 0)
+        check_rewrite(codec, data, size, &out);
+    else
+        (void)cnk_codec_needs_rewrite(codec, data, size);
     cnk_writer_free(&out);
     if (codec >= CNK_CODEC_COUNT) return 0;
 
@@ -54,6 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     CNK_ASSERT(cnk_codec_decompress(codec, packed.data, packed.len, size, &out) == 0);
     CNK_ASSERT(out.len == size && (size == 0 || memcmp(out.data, data, size) == 0));
     check_stream(codec, packed.data, packed.len, size, 0, &out);
+    CNK_ASSERT(is_portable(codec, packed.data, packed.len, &out));
     cnk_writer_free(&out), cnk_writer_free(&packed);
     return 0;
 }

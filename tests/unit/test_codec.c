@@ -253,10 +253,11 @@ START_TEST(raw_snappy_comes_in_pieces) {
     cnk_write_u8(&w, 2 | 63 << 2), cnk_write_le16(&w, 65535);
     cnk_write_u8(&w, 3 | 63 << 2), cnk_write_le32(&w, 65536);
     expect(CNK_CODEC_SNAPPY, w.data, w.len, copied.data, copied.len);
-    cnk_store_le32(w.data + w.len - 4, 65537); /* valid, but no writer does it */
+    cnk_store_le32(w.data + w.len - 4, 65537); /* beyond the history */
+    memcpy(copied.data + copied.len - 64, copied.data + copied.len - 64 - 65537, 64);
+    expect(CNK_CODEC_SNAPPY, w.data, w.len, copied.data, copied.len);
     pieces p = {NULL, 0, 0, 0};
     no_more_at_once(CNK_CODEC_PIECE_BYTES);
-    ck_assert_int_eq(cnk_codec_stream(CNK_CODEC_SNAPPY, w.data, w.len, UINT64_MAX, take, &p), CHRONIK_EBOMB);
     cnk_store_le32(w.data + w.len - 4, 200000); /* before the beginning */
     ck_assert_int_eq(cnk_codec_stream(CNK_CODEC_SNAPPY, w.data, w.len, UINT64_MAX, take, &p), CHRONIK_ECORRUPTMESSAGE);
     no_more_at_once(CNK_CODEC_WHOLE_BYTES);
@@ -291,8 +292,6 @@ START_TEST(what_is_cut_short_is_corrupt) {
         if (codec == CNK_CODEC_SNAPPY) continue; /* xerial's stream has no end mark; see below */
         cnk_writer w = pack(codec, CNK_CODEC_LEVEL_DEFAULT, plain, 700);
         for (size_t len = 0; len < w.len; len++) expect_error(codec, w.data, len, CHRONIK_ECORRUPTMESSAGE);
-        cnk_write_u8(&w, 0);
-        expect_error(codec, w.data, w.len, CHRONIK_ECORRUPTMESSAGE); /* a byte too many */
         cnk_writer_free(&w);
     }
     char raw[1000];
@@ -304,6 +303,23 @@ START_TEST(what_is_cut_short_is_corrupt) {
         if (len != 16) expect_error(CNK_CODEC_SNAPPY, w.data, len, CHRONIK_ECORRUPTMESSAGE);
     expect(CNK_CODEC_SNAPPY, w.data, 16, NULL, 0); /* a header alone is an empty stream */
     cnk_writer_free(&w);
+}
+END_TEST
+
+START_TEST(bytes_behind_gzip_and_lz4_are_ignored) {
+    for (unsigned codec = 1; codec < CNK_CODEC_COUNT; codec++) {
+        cnk_writer w = pack(codec, CNK_CODEC_LEVEL_DEFAULT, plain, 700), out;
+        cnk_write_u8(&w, 0);
+        if (codec == CNK_CODEC_GZIP || codec == CNK_CODEC_LZ4)
+            expect(codec, w.data, w.len, plain, 700);
+        else
+            expect_error(codec, w.data, w.len, CHRONIK_ECORRUPTMESSAGE);
+
+        cnk_writer_growing(&out, 0);
+        if (codec == CNK_CODEC_GZIP) /* but not in HTTP */
+            ck_assert_int_eq(cnk_codec_gzip_decompress(w.data, w.len, 700, &out), CHRONIK_ECORRUPTMESSAGE);
+        cnk_writer_free(&w), cnk_writer_free(&out);
+    }
 }
 END_TEST
 
@@ -451,6 +467,30 @@ START_TEST(damage_is_survived) {
 END_TEST
 
 #ifdef CNK_TEST_HOOKS
+START_TEST(a_failed_rewrite_leaves_nothing) {
+    for (unsigned codec = 1; codec < CNK_CODEC_COUNT; codec++) {
+        cnk_writer w = pack(codec, CNK_CODEC_LEVEL_DEFAULT, plain, 1000), out;
+        ck_assert_int_eq(cnk_codec_compress(codec, CNK_CODEC_LEVEL_DEFAULT, plain + 1000, PLAIN_MAX - 1000, &w), 0);
+
+        cnk_writer_growing(&out, 5000);
+        ck_assert_int_eq(cnk_codec_rewrite(codec, w.data, w.len, PLAIN_MAX, &out), CHRONIK_ETOOLARGE);
+        ck_assert(out.len == 0 && out.error == 0);
+        cnk_writer_free(&out);
+
+        cnk_writer_growing(&out, 0);
+        for (int n = 0, rc = CHRONIK_ENOMEM; rc; n++) {
+            cnk_mem_fail_at(n);
+            rc = cnk_codec_rewrite(codec, w.data, w.len, PLAIN_MAX, &out);
+            cnk_mem_fail_at(-1);
+            ck_assert(rc == 0 || (rc == CHRONIK_ENOMEM && out.len == 0 && out.error == 0));
+            ck_assert_int_lt(n, 50);
+        }
+        expect(codec, out.data, out.len, plain, PLAIN_MAX);
+        cnk_writer_free(&w), cnk_writer_free(&out);
+    }
+}
+END_TEST
+
 START_TEST(each_allocation_may_fail) {
     for (unsigned codec = 0; codec < CNK_CODEC_COUNT; codec++) {
         cnk_writer w, out;
@@ -502,6 +542,7 @@ int main(void) {
     tcase_add_test(t, raw_snappy_comes_in_pieces);
     tcase_add_test(t, the_writers_own_limit_holds);
     tcase_add_test(t, what_is_cut_short_is_corrupt);
+    tcase_add_test(t, bytes_behind_gzip_and_lz4_are_ignored);
     tcase_add_test(t, gzip_members_follow_each_other);
     tcase_add_test(t, snappy_is_read_raw_and_framed);
     tcase_add_test(t, lz4_frames_of_other_writers_are_read);
@@ -509,6 +550,7 @@ int main(void) {
     tcase_add_test(t, zstd_frames_follow_each_other_and_may_hide_their_size);
     tcase_add_test(t, damage_is_survived);
 #ifdef CNK_TEST_HOOKS
+    tcase_add_test(t, a_failed_rewrite_leaves_nothing);
     tcase_add_test(t, each_allocation_may_fail);
 #endif
     suite_add_tcase(s, t);

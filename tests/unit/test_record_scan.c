@@ -39,10 +39,18 @@ static void begin(unsigned codec, uint32_t count) {
 
 /* Compresses each `step` bytes by themselves, so that they come back as one piece. */
 static void build(unsigned codec, const uint8_t *records, size_t len, size_t step) {
+    enum { XERIAL_HEADER_BYTES = 16 };
     begin(codec, 3);
-    for (size_t at = 0; at < len; at += step)
+
+    for (size_t at = 0; at < len; at += step) {
+        const size_t start = bytes.len;
         (void)cnk_codec_compress(codec, CNK_CODEC_LEVEL_DEFAULT, records + at, len - at < step ? len - at : step,
                                  &bytes);
+        if (codec != CNK_CODEC_SNAPPY || at == 0) continue;
+
+        bytes.len -= XERIAL_HEADER_BYTES; /* a second header would need a rewrite */
+        memmove(bytes.data + start, bytes.data + start + XERIAL_HEADER_BYTES, bytes.len - start);
+    }
 }
 
 static int verdict(uint64_t look_bytes_max) {

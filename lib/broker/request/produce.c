@@ -301,7 +301,12 @@ static __attribute__((noinline)) int validate_guarded(const cnk_meta_topic *topi
     return guard && !ids.incomplete && guard->knows(guard, shard, topic, &ids) ? 0 : CHRONIK_EAGAIN;
 }
 
-/* Goes on after a validation's EAGAIN or EBOMB. The part stays `unopened` if it needs a job. */
+/* Returns whether a validation has ended without a verdict. */
+static inline bool is_undecided(int rc) {
+    return rc != 0 && (rc == CHRONIK_EBOMB || rc == CHRONIK_EAGAIN || rc == CHRONIK_EUNSUPPORTEDFORMAT);
+}
+
+/* Goes on after such a validation. The part stays `unopened` if it needs a job. */
 static __attribute__((noinline)) int scan_or_defer(int rc, const cnk_meta_topic *topic, cnk_produce_part *part,
                                                    cnk_batch_rules *rules, cnk_batch_fault *ret_fault) {
     cnk_shard *shard = part->op->shard;
@@ -313,7 +318,7 @@ static __attribute__((noinline)) int scan_or_defer(int rc, const cnk_meta_topic 
         const cnk_scan_options options = {topic->settings.max_decompressed_bytes,
                                           shard->broker->options.trusts_compressed, shard->produce.codecs};
         rc = cnk_batch_scan(&part->batch, rules, &options, ret_fault);
-        part->unopened = rc == CHRONIK_EBOMB || rc == CHRONIK_EAGAIN;
+        part->unopened = is_undecided(rc);
     }
     return part->unopened ? cnk_batch_parse(part->data, part->len, &part->batch) : rc;
 }
@@ -346,7 +351,7 @@ static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const
     rules.crc_later = true; /* the log checks it while it copies the batch, and whole() where it does not get there */
     int rc = topic->settings.validates ? validate_guarded(topic, part, &rules, &fault)
                                        : cnk_batch_validate(part->data, part->len, &rules, &part->batch, &fault);
-    part->unopened = rc == CHRONIK_EBOMB || rc == CHRONIK_EAGAIN;
+    part->unopened = is_undecided(rc);
     if (part->unopened) rc = scan_or_defer(rc, topic, part, &rules, &fault);
     if (rc != 0) {
         cnk_produce_faulty(part, &fault);

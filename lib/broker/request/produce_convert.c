@@ -1,6 +1,8 @@
 /* Work on a batch before it is appended, done by a job:
  *  - A batch whose codec is not the topic's (compression.type) is recompressed. Its records stay as they are. The
  *    header gets the new codec, length and CRC.
+ *  - A batch in a form of its codec that some consumers cannot read is rewritten, and then validated. The producer
+ *    cannot know the new size, so max.message.bytes applies to the batch as it was sent.
  *  - A message set of format 0 or 1 is validated and becomes a batch (record/message_set.h).
  *  - A batch with too much data to decompress on the shard's thread is validated, and its newest timestamp is found.
  *  - The records of a topic with validation are checked by their schema (produce_guard.h). That may wait for the registry,
@@ -24,6 +26,8 @@
 #include "storage/record/record.h"
 #include "storage/record/scan.h"
 
+#define REWRITE_GROWTH_MAX (16u << 20) /* beyond twice the size that was sent */
+
 typedef struct cnk_conversion {
     cnk_turn turn;
     cnk_shard *owner;
@@ -32,6 +36,7 @@ typedef struct cnk_conversion {
     cnk_batch_rules rules; /* of a message set, or of a batch that is judged here */
     cnk_batch_fault fault; /* likewise */
     cnk_scan_options scan;
+    cnk_writer rewritten; /* the bytes of `from`, unless it is empty */
     cnk_writer out;
     cnk_guard_check *check; /* NULL: the topic has no validation */
     bool running;
@@ -47,6 +52,7 @@ static int convert_old(cnk_conversion *c);
 static int judge(cnk_conversion *c);
 static int check_records(cnk_records *records);
 static void write_header(const cnk_batch *from, unsigned codec, cnk_writer *out);
+static void seal(cnk_writer *batch);
 
 /* In a cluster the producer may try again, since a full build may lead the partition soon. */
 static int refuse_unguarded(const cnk_shard *owner, cnk_produce_part *part) {
@@ -102,6 +108,7 @@ void cnk_convert_free(cnk_produce_part *part) {
     if (c == NULL) return;
     CNK_ASSERT(!c->running && !cnk_list_linked(&c->turn.node));
     if (c->check) c->owner->broker->guard->end(c->check);
+    cnk_writer_free(&c->rewritten);
     cnk_writer_free(&c->out);
     cnk_free(c);
     part->conversion = NULL;
@@ -161,21 +168,54 @@ static void done(chronik_job *job) {
         cnk_shard_problem_timestamp(owner,
                                     cnk_meta_topic_any_by_stream(owner->image, part->route.stream, &(int32_t){0}));
     if (error == 0 && c->out.len == 0)
-        part->batch = c->from; /* it stays as it came */
+        part->batch = c->from; /* it keeps its codec */
     else if (error == 0)
         error = cnk_batch_parse(c->out.data, c->out.len, &part->batch);
     if (error == 0 && !part->old_set) { /* known of the records, whatever the header says */
         part->batch.max_timestamp = c->from.max_timestamp;
         part->batch.latest = c->from.latest;
     }
-    if (error == 0 && part->batch.len > part->bytes_max) error = CHRONIK_EMESSAGETOOLARGE;
+    if (error == 0 && c->out.len > part->bytes_max) error = CHRONIK_EMESSAGETOOLARGE;
     cnk_produce_converted(owner, part, error); /* may free c */
 }
 
-static int judge(cnk_conversion *c) {
-    int rc = cnk_batch_validate(c->part->data, c->part->len, &c->rules, &c->from, &c->fault);
+static int validate(cnk_conversion *c, const void *data, size_t len) {
+    int rc = cnk_batch_validate(data, len, &c->rules, &c->from, &c->fault);
     if (rc == CHRONIK_EAGAIN) rc = cnk_batch_scan(&c->from, &c->rules, &c->scan, &c->fault);
     return rc == CHRONIK_EAGAIN ? 0 : rc; /* too much even here: the rest of it is believed */
+}
+
+static int rewrite(cnk_conversion *c) {
+    const cnk_batch *sent = &c->from;
+    const uint64_t bytes_max = 2 * (uint64_t)sent->len + REWRITE_GROWTH_MAX;
+    cnk_writer_growing(&c->rewritten, bytes_max < INT32_MAX ? (size_t)bytes_max : INT32_MAX);
+    cnk_write_bytes(&c->rewritten, sent->data, CNK_BATCH_HEADER_BYTES);
+
+    const int rc = cnk_codec_rewrite(cnk_batch_codec(sent), sent->data + CNK_BATCH_HEADER_BYTES,
+                                     sent->len - CNK_BATCH_HEADER_BYTES, CNK_BATCH_OPENED_MAX, &c->rewritten);
+    if (rc == CHRONIK_ECORRUPTMESSAGE) {
+        c->fault.text = "The batch's records cannot be decompressed";
+        return CHRONIK_EINVALIDRECORD;
+    }
+    if (rc == CHRONIK_EBOMB || rc == CHRONIK_ETOOLARGE) {
+        c->fault.text = "The batch is too large in a form of its codec that all consumers can read";
+        return CHRONIK_EMESSAGETOOLARGE;
+    }
+
+    c->fault.text = NULL;
+    if (rc == 0) seal(&c->rewritten);
+    return rc;
+}
+
+static int judge(cnk_conversion *c) {
+    int rc = validate(c, c->part->data, c->part->len);
+    if (rc != CHRONIK_EUNSUPPORTEDFORMAT) return rc;
+
+    /* The size and the CRC have passed. */
+    CNK_ASSERT(!c->rules.crc_later);
+    c->rules.bytes_max = INT32_MAX;
+    rc = rewrite(c);
+    return rc ? rc : validate(c, c->rewritten.data, c->rewritten.len);
 }
 
 static int convert_old(cnk_conversion *c) {
@@ -199,11 +239,7 @@ static int convert(cnk_conversion *c) {
     }
     if (rc == 0) rc = cnk_codec_compress(c->part->codec, c->part->codec_level, start, len, &c->out);
     if (rc == 0 && c->out.len > INT32_MAX) rc = CHRONIK_EMESSAGETOOLARGE;
-    if (rc == 0) {
-        cnk_store_be32(c->out.data + 8, (uint32_t)(c->out.len - 12));
-        cnk_store_be32(c->out.data + 17,
-                       cnk_crc32c(0, c->out.data + CNK_BATCH_CRC_FROM, c->out.len - CNK_BATCH_CRC_FROM));
-    }
+    if (rc == 0) seal(&c->out);
     cnk_records_close(&records);
     return rc;
 }
@@ -222,4 +258,10 @@ static void write_header(const cnk_batch *from, unsigned codec, cnk_writer *out)
     memcpy(header, from->data, sizeof header);
     cnk_store_be16(header + 21, (uint16_t)((from->attributes & ~7u) | codec));
     cnk_write_bytes(out, header, sizeof header);
+}
+
+/* Sets the length and the CRC. */
+static void seal(cnk_writer *batch) {
+    cnk_store_be32(batch->data + 8, (uint32_t)(batch->len - 12));
+    cnk_store_be32(batch->data + 17, cnk_crc32c(0, batch->data + CNK_BATCH_CRC_FROM, batch->len - CNK_BATCH_CRC_FROM));
 }

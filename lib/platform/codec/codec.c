@@ -22,7 +22,7 @@ static int none_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return out->error;
 }
 
-static const cnk_codec_format none = {"none", 1, 0, 0, none_decompress, none_compress, NULL};
+static const cnk_codec_format none = {"none", 1, 0, 0, none_decompress, none_compress, NULL, NULL, NULL};
 
 static const cnk_codec_format *format_of(unsigned codec) {
     static const cnk_codec_format *const formats[CNK_CODEC_COUNT] = {
@@ -58,34 +58,52 @@ static void release(const cnk_codec_format *format, void *context) {
 
 static uint64_t bounded(uint64_t bytes_max) { return bytes_max < SIZE_MAX / 4 ? bytes_max : SIZE_MAX / 4; }
 
-int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+static int decompress(unsigned codec, cnk_codec_tail tail, const void *src, size_t len, uint64_t bytes_max,
+                      cnk_writer *out) {
     if (out->error) return out->error;
     const cnk_codec_format *format = format_of(codec);
     if (format == NULL) return CHRONIK_EUNSUPPORTEDCODEC;
-    cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max)};
+    cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max), .tail = tail};
     int error = format->decompress(src ? src : "", len, &sink);
     release(format, sink.context);
     return error ? undo(out, sink.start, error) : 0;
 }
 
+int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    return decompress(codec, CNK_CODEC_TAIL_ANY, src, len, bytes_max, out);
+}
+
+int cnk_codec_decompress_portable(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    return decompress(codec, CNK_CODEC_TAIL_NONE, src, len, bytes_max, out);
+}
+
+int cnk_codec_gzip_decompress(const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    return decompress(CNK_CODEC_GZIP, CNK_CODEC_TAIL_MEMBERS, src, len, bytes_max, out);
+}
+
 int cnk_codec_zlib_decompress(const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
     if (out->error) return out->error;
-    cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max)};
+    cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max), .tail = CNK_CODEC_TAIL_MEMBERS};
     const int error = cnk_codec_zlib_inflate(src ? src : "", len, &sink);
     release(&cnk_codec_gzip, sink.context);
     return error ? undo(out, sink.start, error) : 0;
 }
 
-int cnk_codec_stream(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_codec_take *take, void *arg) {
+static int stream(unsigned codec, cnk_codec_tail tail, const void *src, size_t len, uint64_t bytes_max,
+                  cnk_codec_take *take, void *arg) {
     const cnk_codec_format *format = format_of(codec);
     if (format == NULL) return CHRONIK_EUNSUPPORTEDCODEC;
     cnk_writer piece;
     cnk_writer_growing(&piece, CNK_CODEC_WHOLE_BYTES);
-    cnk_codec_sink sink = {.out = &piece, .max = bounded(bytes_max), .take = take, .arg = arg};
+    cnk_codec_sink sink = {.out = &piece, .max = bounded(bytes_max), .take = take, .arg = arg, .tail = tail};
     int error = format->decompress(src ? src : "", len, &sink);
     release(format, sink.context);
     cnk_writer_free(&piece);
     return error;
+}
+
+int cnk_codec_stream(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_codec_take *take, void *arg) {
+    return stream(codec, CNK_CODEC_TAIL_ANY, src, len, bytes_max, take, arg);
 }
 
 cnk_codec_contexts *cnk_codec_contexts_new(void) {
@@ -101,16 +119,17 @@ void cnk_codec_contexts_free(cnk_codec_contexts *contexts) {
     cnk_free(contexts);
 }
 
-int cnk_codec_stream_with(cnk_codec_contexts *contexts, unsigned codec, const void *src, size_t len, uint64_t bytes_max,
-                          cnk_codec_take *take, void *arg) {
+int cnk_codec_stream_portable(cnk_codec_contexts *contexts, unsigned codec, const void *src, size_t len,
+                              uint64_t bytes_max, cnk_codec_take *take, void *arg) {
     const cnk_codec_format *format = format_of(codec);
-    if (!contexts || !format) return cnk_codec_stream(codec, src, len, bytes_max, take, arg);
+    if (!contexts || !format) return stream(codec, CNK_CODEC_TAIL_NONE, src, len, bytes_max, take, arg);
 
     cnk_codec_sink sink = {.out = &contexts->piece,
                            .max = bounded(bytes_max),
                            .take = take,
                            .arg = arg,
-                           .context = contexts->of_codec[codec]};
+                           .context = contexts->of_codec[codec],
+                           .tail = CNK_CODEC_TAIL_NONE};
     const int error = format->decompress(src ? src : "", len, &sink);
     contexts->of_codec[codec] = error ? NULL : sink.context;
     if (!error) return 0;
@@ -118,6 +137,21 @@ int cnk_codec_stream_with(cnk_codec_contexts *contexts, unsigned codec, const vo
     /* A context that has stopped within a frame must not see another producer's data. */
     release(format, sink.context);
     return undo(&contexts->piece, 0, error);
+}
+
+bool cnk_codec_needs_rewrite(unsigned codec, const void *src, size_t len) {
+    const cnk_codec_format *format = format_of(codec);
+    return format && format->needs_rewrite && format->needs_rewrite(src, len);
+}
+
+int cnk_codec_rewrite(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    if (out->error) return out->error;
+    const cnk_codec_format *format = format_of(codec);
+    if (format == NULL || format->rewrite == NULL) return CHRONIK_EUNSUPPORTEDCODEC;
+
+    const size_t start = out->len;
+    const int error = format->rewrite(src, len, bytes_max, out);
+    return error ? undo(out, start, error) : 0;
 }
 
 int cnk_codec_compress(unsigned codec, int level, const void *src, size_t len, cnk_writer *out) {

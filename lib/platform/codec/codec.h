@@ -4,7 +4,7 @@
  * only a caller's cnk_codec_contexts is kept between calls, so everything here may be called from any thread.
  *
  * What is read: gzip members (RFC 1952), one or more; snappy raw or in xerial's frames, as Kafka's Java client
- * sends it; one lz4 frame; zstd frames, one or more. Bytes behind the end are an error. What is written:
+ * sends it; lz4 or zstd frames, one or more. Other bytes behind gzip or lz4 are ignored, as in Kafka. What is written:
  * one gzip member; xerial frames with blocks of 32 KiB; an lz4 frame with independent blocks of 64 KiB; one
  * zstd frame. All of it is what Kafka's Java client reads. */
 #ifndef CNK_CODEC_CODEC_H
@@ -43,15 +43,17 @@ bool cnk_codec_level_valid(unsigned codec, int level);
  * ENOMEM, ETOOLARGE (the writer's own limit). NONE copies. */
 int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 
+/* Does the same for HTTP's gzip, where bytes behind the last member are an error. */
+int cnk_codec_gzip_decompress(const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 /* Does the same for zlib's format (RFC 1950), which HTTP calls deflate. It is no codec of Kafka. */
 int cnk_codec_zlib_decompress(const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 
 /* Gives what src[0..len) decompresses to, piece by piece, in order. A piece lives until `take` returns; another result
  * than 0, a negative one, ends the call, which returns it. Memory does not depend on how much comes out: a piece, which has
  * CNK_CODEC_PIECE_BYTES, or up to CNK_CODEC_WHOLE_BYTES where that is all, and the library's window (zstd: as the frame
- * says, at most 128 MiB). EBOMB: more than bytes_max, or raw snappy that refers
- * to more than CNK_CODEC_SNAPPY_HISTORY bytes back, which no known writer does. Damage may be found after pieces have
- * been given. Else as cnk_codec_decompress. NONE gives src itself. */
+ * says, at most 128 MiB). The exception is a block of snappy that refers to more than CNK_CODEC_SNAPPY_HISTORY bytes
+ * back: it is held whole. Damage may be found after pieces have been given. Else as cnk_codec_decompress. NONE gives
+ * src itself. */
 typedef int cnk_codec_take(void *arg, const uint8_t *piece, size_t len);
 int cnk_codec_stream(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_codec_take *take, void *arg);
 
@@ -61,13 +63,22 @@ typedef struct cnk_codec_contexts cnk_codec_contexts;
 cnk_codec_contexts *cnk_codec_contexts_new(void);
 /* Frees the set. NULL-safe. */
 void cnk_codec_contexts_free(cnk_codec_contexts *contexts);
-/* Works like cnk_codec_stream, and reuses the contexts unless they are NULL. */
-int cnk_codec_stream_with(cnk_codec_contexts *contexts, unsigned codec, const void *src, size_t len, uint64_t bytes_max,
-                          cnk_codec_take *take, void *arg);
+
+/* Returns whether the framing shows a form that some consumers cannot read. README.md lists the portable forms. It
+ * decompresses nothing, so it finds no damage, and returns false for gzip. */
+bool cnk_codec_needs_rewrite(unsigned codec, const void *src, size_t len);
+/* Works like cnk_codec_decompress. EUNSUPPORTEDFORMAT: it is gzip that needs a rewrite. */
+int cnk_codec_decompress_portable(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
+/* Works like cnk_codec_stream, with that error too. It reuses the contexts unless they are NULL. */
+int cnk_codec_stream_portable(cnk_codec_contexts *contexts, unsigned codec, const void *src, size_t len,
+                              uint64_t bytes_max, cnk_codec_take *take, void *arg);
+/* Appends the same content in the codec's portable form, piece by piece. It is for data that needs a rewrite. The
+ * errors are those of cnk_codec_decompress. */
+int cnk_codec_rewrite(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 
 #define CNK_CODEC_PIECE_BYTES 65536u
 #define CNK_CODEC_WHOLE_BYTES (1u << 20) /* at once is quicker than through a window */
-#define CNK_CODEC_SNAPPY_HISTORY 65536u  /* libsnappy, snappy-java, Go's and librdkafka's compress blocks of 64 KiB */
+#define CNK_CODEC_SNAPPY_HISTORY 65536u  /* libsnappy, snappy-java and librdkafka compress blocks of 64 KiB */
 
 /* Appends the compressed form of src[0..len) to `out`. 0, or with `out` as it was: EUNSUPPORTEDCODEC, EINVAL (level),
  * ENOMEM, ETOOLARGE. NONE copies. */

@@ -7,6 +7,9 @@
 
 #include "platform/codec/codec.h"
 
+/* What may follow the first member of gzip. */
+typedef enum cnk_codec_tail { CNK_CODEC_TAIL_ANY, CNK_CODEC_TAIL_MEMBERS, CNK_CODEC_TAIL_NONE } cnk_codec_tail;
+
 /* What a decompression may still give. Room is asked for one byte beyond the limit, so that reaching the limit and
  * passing it can be told apart without knowing how a library behaves with no room at all. */
 typedef struct cnk_codec_sink {
@@ -17,6 +20,7 @@ typedef struct cnk_codec_sink {
     void *arg;
     uint64_t given; /* bytes handed on */
     void *context;  /* the library's; the sink's maker releases it. NULL: none yet */
+    cnk_codec_tail tail;
 } cnk_codec_sink;
 
 /* Room for at least one byte, for `hint` bytes where the limit allows: 0 and its place and size, or EBOMB, ENOMEM,
@@ -39,6 +43,8 @@ typedef struct cnk_codec_format {
     int (*decompress)(const uint8_t *src, size_t len, cnk_codec_sink *sink);
     int (*compress)(int level, const uint8_t *src, size_t len, cnk_writer *out); /* level: in range, or the default */
     void (*release)(void *context);                                              /* NULL: the codec has no context */
+    bool (*needs_rewrite)(const uint8_t *src, size_t len);                       /* NULL: the framing does not tell */
+    int (*rewrite)(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 } cnk_codec_format;
 
 /* The same with lz4's mistake of old. */

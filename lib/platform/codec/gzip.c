@@ -1,9 +1,11 @@
 /* gzip through zlib: one member written, any number read. zlib's memory comes from base/mem. */
+#include <string.h>
 #include <zlib.h>
 
 #include "platform/base/mem.h"
 #include "platform/codec/format.h"
 
+#define HEADER_BYTES 10
 #define WINDOW_ZLIB 15
 #define WINDOW_GZIP (15 + 16)       /* the largest window, gzip's header and trailer */
 #define INPUT_MAX ((size_t)1 << 30) /* zlib counts in unsigned int */
@@ -51,6 +53,14 @@ static int prepare(int window, cnk_codec_sink *sink) {
     return inflateInit2(z, window) == Z_OK ? 0 : CHRONIK_ENOMEM;
 }
 
+/* Looks at the bytes behind a member: 1 if they are ignored, 0 to read them as the next member, or an error. */
+static int begin_tail(int window, const uint8_t *tail, const uint8_t *end, cnk_codec_sink *sink) {
+    if (sink->tail == CNK_CODEC_TAIL_NONE) return CHRONIK_EUNSUPPORTEDFORMAT;
+
+    const bool is_member = end - tail >= HEADER_BYTES && memcmp(tail, "\x1f\x8b\x08", 3) == 0;
+    return is_member || sink->tail == CNK_CODEC_TAIL_MEMBERS ? prepare(window, sink) : 1;
+}
+
 static int inflate_all(int window, const uint8_t *src, size_t len, cnk_codec_sink *sink) {
     const uint8_t *end = src + len;
     if (len == 0) return CHRONIK_ECORRUPTMESSAGE;
@@ -60,7 +70,7 @@ static int inflate_all(int window, const uint8_t *src, size_t len, cnk_codec_sin
     z->next_in = (Bytef *)(uintptr_t)src;
     do {
         error = inflate_some(z, end, sink);
-        if (error == 1 && z->next_in < end) error = prepare(window, sink);
+        if (error == 1 && z->next_in < end) error = begin_tail(window, z->next_in, end, sink);
     } while (error == 0);
     return error == 1 ? 0 : error;
 }
@@ -73,26 +83,59 @@ int cnk_codec_zlib_inflate(const uint8_t *src, size_t len, cnk_codec_sink *sink)
     return inflate_all(WINDOW_ZLIB, src, len, sink);
 }
 
-static int gzip_compress(int level, const uint8_t *src, size_t len, cnk_writer *out) {
-    z_stream z = {.zalloc = z_alloc, .zfree = z_release, .next_in = (Bytef *)(uintptr_t)src};
+typedef struct encoder {
+    z_stream z;
+    cnk_writer *out;
+} encoder;
+
+static int encoder_init(encoder *e, int level, cnk_writer *out) {
+    *e = (encoder){{.zalloc = z_alloc, .zfree = z_release}, out};
+    return deflateInit2(&e->z, level, Z_DEFLATED, WINDOW_GZIP, 8, Z_DEFAULT_STRATEGY) == Z_OK ? 0 : CHRONIK_ENOMEM;
+}
+
+static int encode(encoder *e, const uint8_t *src, size_t len, bool is_last) {
+    z_stream *z = &e->z;
+    cnk_writer *out = e->out;
     const uint8_t *end = src + len;
-    if (deflateInit2(&z, level, Z_DEFLATED, WINDOW_GZIP, 8, Z_DEFAULT_STRATEGY) != Z_OK) return CHRONIK_ENOMEM;
-    int error = 0, rc = Z_OK;
-    size_t hint = deflateBound(&z, len);
-    while (error == 0 && rc != Z_STREAM_END) {
-        z.avail_in = at_most((size_t)(end - z.next_in));
-        error = cnk_writer_reserve(out, hint);
-        if (error) break;
-        z.next_out = out->data + out->len;
-        z.avail_out = at_most(out->capacity - out->len);
-        rc = deflate(&z, z.next_in + z.avail_in == end ? Z_FINISH : Z_NO_FLUSH);
-        out->len = (size_t)(z.next_out - out->data);
-        if (rc == Z_STREAM_ERROR) error = CHRONIK_EINTERNAL;
-        hint = 4096;
+    z->next_in = (Bytef *)(uintptr_t)src;
+
+    for (size_t hint = deflateBound(z, len);; hint = 4096) {
+        const int error = cnk_writer_reserve(out, hint);
+        if (error) return error;
+
+        z->avail_in = at_most((size_t)(end - z->next_in));
+        z->next_out = out->data + out->len;
+        z->avail_out = at_most(out->capacity - out->len);
+        const int rc = deflate(z, is_last && z->next_in + z->avail_in == end ? Z_FINISH : Z_NO_FLUSH);
+        out->len = (size_t)(z->next_out - out->data);
+
+        if (rc == Z_STREAM_ERROR) return CHRONIK_EINTERNAL;
+        if (is_last ? rc == Z_STREAM_END : z->next_in == end) return 0;
     }
-    deflateEnd(&z);
+}
+
+static int gzip_compress(int level, const uint8_t *src, size_t len, cnk_writer *out) {
+    encoder e;
+    int error = encoder_init(&e, level, out);
+    if (error) return error;
+
+    error = encode(&e, src, len, true);
+    deflateEnd(&e.z);
     return error;
 }
 
-const cnk_codec_format cnk_codec_gzip = {"gzip",        1,           9, Z_DEFAULT_COMPRESSION, gzip_decompress,
-                                         gzip_compress, gzip_release};
+static int encode_piece(void *e, const uint8_t *piece, size_t len) { return encode(e, piece, len, false); }
+
+static int gzip_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    encoder e;
+    int error = encoder_init(&e, Z_DEFAULT_COMPRESSION, out);
+    if (error) return error;
+
+    error = cnk_codec_stream(CNK_CODEC_GZIP, src, len, bytes_max, encode_piece, &e);
+    if (error == 0) error = encode(&e, src, 0, true);
+    deflateEnd(&e.z);
+    return error;
+}
+
+const cnk_codec_format cnk_codec_gzip = {
+    "gzip", 1, 9, Z_DEFAULT_COMPRESSION, gzip_decompress, gzip_compress, gzip_release, NULL, gzip_rewrite};

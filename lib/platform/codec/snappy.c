@@ -8,8 +8,10 @@
  * than 64 bytes for 3.
  *
  * libsnappy has no form that gives piece by piece. For blocks larger than a piece there is one here: an element is
- * literal bytes, or a copy of what came up to 2^32 bytes before. As all writers compress 64 KiB at a time, a history of as
- * much is enough. Byte table of an element: the tag's bits 0-1 say what it is:
+ * literal bytes, or a copy of what came up to 2^32 bytes before. Most writers compress 64 KiB at a time, so the
+ * history has that size. Go's refer further back, and such a block is decompressed whole.
+ *
+ * Byte table of an element: the tag's bits 0-1 say what it is:
  *   0  literal of (tag >> 2) + 1 bytes, or, from 60 on, the length - 1 follows in 1 to 4 bytes, le
  *   1  copy of ((tag >> 2) & 7) + 4 bytes, from (tag >> 5) << 8 | u8 back
  *   2  copy of (tag >> 2) + 1 bytes, from u16 le back            3  the same, from u32 le back */
@@ -19,11 +21,14 @@
 #include "platform/base/mem.h"
 #include "platform/codec/format.h"
 
+#define XERIAL_MAGIC_BYTES 8u
 #define XERIAL_HEADER_BYTES 16u
 #define XERIAL_BLOCK_BYTES 32768u
 
-static const uint8_t xerial_magic[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
+static const uint8_t xerial_header[XERIAL_HEADER_BYTES] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0,
+                                                           0,    0,   0,   1,   0,   0,   0,   1};
 
+#define BEYOND_HISTORY 1 /* no error: those are negative */
 #define COPY_MAX 64u
 #define HISTORY_BYTES (CNK_CODEC_SNAPPY_HISTORY + CNK_CODEC_PIECE_BYTES)
 
@@ -61,7 +66,7 @@ static int add_literal(history *h, const uint8_t *from, size_t len) {
 /* Up to COPY_MAX bytes. */
 static int add_copy(history *h, size_t back, size_t len) {
     if (back == 0 || back > h->total) return CHRONIK_ECORRUPTMESSAGE;
-    if (back > CNK_CODEC_SNAPPY_HISTORY) return CHRONIK_EBOMB;
+    if (back > CNK_CODEC_SNAPPY_HISTORY) return BEYOND_HISTORY;
     int error = HISTORY_BYTES - h->len < len ? history_turn(h) : 0;
     uint8_t *to = h->data + h->len;
     const uint8_t *from = to - back;
@@ -92,7 +97,21 @@ static int element(history *h, cnk_reader *r) {
     return r->error ? CHRONIK_ECORRUPTMESSAGE : add_copy(h, back, len);
 }
 
+/* Decompresses the whole block, and hands on all but its first `given` bytes. */
+static int give_rest(const uint8_t *src, size_t len, size_t plain_len, size_t given, cnk_codec_sink *sink) {
+    if (given > plain_len) return CHRONIK_ECORRUPTMESSAGE;
+    uint8_t *plain = cnk_malloc(plain_len);
+    if (plain == NULL) return CHRONIK_ENOMEM;
+
+    int error = CHRONIK_ECORRUPTMESSAGE;
+    if (snappy_uncompress((const char *)src, len, (char *)plain, &plain_len) == SNAPPY_OK)
+        error = cnk_codec_sink_give(sink, plain + given, plain_len - given);
+    cnk_free(plain);
+    return error;
+}
+
 static int raw_stream(const uint8_t *src, size_t len, size_t plain_len, cnk_codec_sink *sink) {
+    const uint64_t given_before = sink->given;
     cnk_reader r = cnk_reader_of(src, len);
     history *h = cnk_malloc(sizeof *h);
     if (h == NULL) return CHRONIK_ENOMEM;
@@ -106,7 +125,7 @@ static int raw_stream(const uint8_t *src, size_t len, size_t plain_len, cnk_code
     if (error == 0 && h->total != plain_len) error = CHRONIK_ECORRUPTMESSAGE;
     if (error == 0) error = history_turn(h);
     cnk_free(h);
-    return error;
+    return error == BEYOND_HISTORY ? give_rest(src, len, plain_len, (size_t)(sink->given - given_before), sink) : error;
 }
 
 static int raw_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
@@ -125,7 +144,7 @@ static int raw_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) 
 }
 
 static bool at_xerial_header(const cnk_reader *r) {
-    return cnk_reader_left(r) >= XERIAL_HEADER_BYTES && memcmp(r->p, xerial_magic, sizeof xerial_magic) == 0;
+    return cnk_reader_left(r) >= XERIAL_HEADER_BYTES && memcmp(r->p, xerial_header, XERIAL_MAGIC_BYTES) == 0;
 }
 
 static int snappy_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
@@ -158,9 +177,7 @@ static int snappy_compress_block(const uint8_t *src, size_t len, cnk_writer *out
 
 static int xerial_compress(int level, const uint8_t *src, size_t len, cnk_writer *out) {
     (void)level;
-    cnk_write_bytes(out, xerial_magic, sizeof xerial_magic);
-    cnk_write_be32(out, 1);
-    cnk_write_be32(out, 1);
+    cnk_write_bytes(out, xerial_header, sizeof xerial_header);
     int error = out->error;
     for (size_t n; len && error == 0; src += n, len -= n) {
         n = len < XERIAL_BLOCK_BYTES ? len : XERIAL_BLOCK_BYTES;
@@ -169,4 +186,33 @@ static int xerial_compress(int level, const uint8_t *src, size_t len, cnk_writer
     return error;
 }
 
-const cnk_codec_format cnk_codec_snappy = {"snappy", 1, 0, 0, snappy_decompress, xerial_compress, NULL};
+static bool snappy_needs_rewrite(const uint8_t *src, size_t len) {
+    cnk_reader r = cnk_reader_of(src, len);
+    if (!at_xerial_header(&r)) return false;
+    if (memcmp(src, xerial_header, sizeof xerial_header) != 0) return true;
+
+    cnk_read_bytes(&r, XERIAL_HEADER_BYTES);
+    while (!r.error && cnk_reader_left(&r)) {
+        if (at_xerial_header(&r)) return true;
+        cnk_read_bytes(&r, cnk_read_be32(&r));
+    }
+    return false;
+}
+
+/* The blocks stay as they are, behind one header. */
+static int snappy_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    (void)bytes_max;
+    cnk_write_bytes(out, xerial_header, sizeof xerial_header);
+
+    for (cnk_reader r = cnk_reader_of(src, len); cnk_reader_left(&r);) {
+        const uint8_t *start = r.p;
+        const bool is_header = at_xerial_header(&r);
+        cnk_read_bytes(&r, is_header ? XERIAL_HEADER_BYTES : cnk_read_be32(&r));
+        if (r.error) return CHRONIK_ECORRUPTMESSAGE;
+        if (!is_header) cnk_write_bytes(out, start, (size_t)(r.p - start));
+    }
+    return out->error;
+}
+
+const cnk_codec_format cnk_codec_snappy = {
+    "snappy", 1, 0, 0, snappy_decompress, xerial_compress, NULL, snappy_needs_rewrite, snappy_rewrite};

@@ -40,33 +40,52 @@ static int stream_frames(ZSTD_DCtx *ctx, const uint8_t *src, size_t len, cnk_cod
     return 0;
 }
 
-/* Decompressing in one go checks neither the window nor the sizes of blocks, as a stream does (RFC 8878, 3.1.1). Returns the
- * window of a single frame without a stated size, rounded down. 0: it is no such frame, or may break these limits. */
-static size_t checked_window(const uint8_t *src, size_t len) {
-    enum { HEADER_BYTES = 6, OPTIONAL_FIELDS = 0xe3, BLOCK_RLE = 1 };
-    if (ZSTD_findFrameCompressedSize(src, len) != len || src[0] != (ZSTD_MAGICNUMBER & 0xff)) return 0;
-    if ((src[4] & OPTIONAL_FIELDS) || src[5] > (WINDOW_LOG_MAX - 10) << 3) return 0;
+typedef struct frame {
+    uint64_t window;
+    uint64_t len;       /* more than the input's if that is cut short */
+    bool breaks_limits; /* of the window, or of the size of blocks */
+} frame;
 
-    const size_t window = (size_t)1 << (10 + (src[5] >> 3));
-    for (size_t at = HEADER_BYTES; at + 3 <= len;) {
-        const size_t header = src[at] | (size_t)src[at + 1] << 8 | (size_t)src[at + 2] << 16, size = header >> 3;
-        if (size > window || size > ZSTD_BLOCKSIZE_MAX) return 0;
-        if (header & 1) return window;
-        at += 3 + ((header >> 1 & 3) == BLOCK_RLE ? 1 : size);
+/* Decompressing in one go checks neither the window nor the sizes of blocks, as a stream does (RFC 8878, 3.1.1). This
+ * reads the headers of the first frame. Returns false if it is no frame of that section. */
+static bool measure_frame(const uint8_t *src, size_t len, frame *ret_frame) {
+    enum { HEADER_BYTES_MIN = 6, SINGLE_SEGMENT = 0x20, HAS_CHECKSUM = 4, BLOCK_RLE = 1 };
+    if (len < HEADER_BYTES_MIN || cnk_load_le32(src) != ZSTD_MAGICNUMBER) return false;
+
+    const unsigned flags = src[4], size_bytes = 1u << (flags >> 6), dictionary_bytes = 1u << (flags & 3) >> 1;
+    frame f = {.len = 5 + dictionary_bytes + size_bytes};
+    if (flags & SINGLE_SEGMENT) {
+        f.window = ZSTD_getFrameContentSize(src, len);
+    } else {
+        f.window = (uint64_t)(8 + (src[5] & 7)) << (7 + (src[5] >> 3));
+        f.len += size_bytes > 1; /* the window's byte; it replaces a size of one byte */
     }
-    return 0;
+    f.breaks_limits = f.window > 1u << WINDOW_LOG_MAX;
+
+    uint32_t header = 0;
+    while (!(header & 1) && f.len + 3 <= len) {
+        header = cnk_load_le32(src + f.len - 1) >> 8;
+        f.breaks_limits |= header >> 3 > f.window || header >> 3 > ZSTD_BLOCKSIZE_MAX;
+        f.len += 3 + ((header >> 1 & 3) == BLOCK_RLE ? 1 : header >> 3);
+    }
+
+    if (flags & HAS_CHECKSUM) f.len += 4;
+    if (!(header & 1)) f.len = UINT64_MAX;
+    *ret_frame = f;
+    return true;
 }
 
 /* Piece by piece, a frame that does not say its size: in one go, if that is enough; EAGAIN: it is not. */
 static int at_once(ZSTD_DCtx *ctx, const uint8_t *src, size_t len, cnk_codec_sink *sink) {
     const uint64_t left = cnk_codec_sink_left(sink);
     const size_t max = left < cnk_codec_whole_bytes ? (size_t)left : cnk_codec_whole_bytes;
-    const size_t window = len > cnk_codec_whole_bytes ? 0 : checked_window(src, len);
-    if (window == 0) return CHRONIK_EAGAIN;
+    frame f;
+    if (len > cnk_codec_whole_bytes || !measure_frame(src, len, &f) || f.len != len || f.breaks_limits)
+        return CHRONIK_EAGAIN;
     int error = cnk_writer_reserve(sink->out, max ? max : 1);
     if (error) return error;
     size_t n = ZSTD_decompressDCtx(ctx, sink->out->data, max, src, len);
-    if (!ZSTD_isError(n)) return n > window ? CHRONIK_EAGAIN : cnk_codec_sink_took(sink, n);
+    if (!ZSTD_isError(n)) return n > f.window ? CHRONIK_EAGAIN : cnk_codec_sink_took(sink, n);
     if (ZSTD_getErrorCode(n) != ZSTD_error_dstSize_tooSmall) return failure(n, CHRONIK_ECORRUPTMESSAGE);
     return left <= cnk_codec_whole_bytes ? CHRONIK_EBOMB : CHRONIK_EAGAIN;
 }
@@ -84,7 +103,7 @@ static int zstd_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink)
             return single_frame(src, len, (size_t)stated, sink);
     }
     ZSTD_DCtx_setParameter(ctx, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
-    int error = sink->take ? at_once(ctx, src, len, sink) : CHRONIK_EAGAIN;
+    int error = sink->take && stated == ZSTD_CONTENTSIZE_UNKNOWN ? at_once(ctx, src, len, sink) : CHRONIK_EAGAIN;
     if (error == CHRONIK_EAGAIN) error = stream_frames(ctx, src, len, sink);
     return error;
 }
@@ -101,4 +120,44 @@ static int zstd_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return 0;
 }
 
-const cnk_codec_format cnk_codec_zstd = {"zstd", -131072, 22, 3, zstd_decompress, zstd_compress, zstd_release};
+/* libzstd also knows skippable frames, and perhaps those from before its version 0.8. */
+static bool zstd_needs_rewrite(const uint8_t *src, size_t len) {
+    frame f;
+    if (!measure_frame(src, len, &f)) return !ZSTD_isError(ZSTD_findFrameCompressedSize(src, len));
+    return f.len < len || (f.len == len && f.breaks_limits);
+}
+
+typedef struct encoder {
+    ZSTD_CCtx *ctx;
+    cnk_writer *out;
+} encoder;
+
+/* An empty piece ends the frame. */
+static int encode_piece(void *arg, const uint8_t *piece, size_t len) {
+    const encoder *e = arg;
+
+    for (ZSTD_inBuffer in = {piece, len, 0};;) {
+        const int error = cnk_writer_reserve(e->out, 4096);
+        if (error) return error;
+
+        ZSTD_outBuffer to = {e->out->data, e->out->capacity, e->out->len};
+        const size_t unwritten = ZSTD_compressStream2(e->ctx, &to, &in, len ? ZSTD_e_continue : ZSTD_e_end);
+        if (ZSTD_isError(unwritten)) return failure(unwritten, CHRONIK_EINTERNAL);
+
+        e->out->len = to.pos;
+        if (len ? in.pos == len : unwritten == 0) return 0;
+    }
+}
+
+static int zstd_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    encoder e = {ZSTD_createCCtx(), out};
+    if (e.ctx == NULL) return CHRONIK_ENOMEM;
+
+    int error = cnk_codec_stream(CNK_CODEC_ZSTD, src, len, bytes_max, encode_piece, &e);
+    if (error == 0) error = encode_piece(&e, src, 0);
+    ZSTD_freeCCtx(e.ctx);
+    return error;
+}
+
+const cnk_codec_format cnk_codec_zstd = {
+    "zstd", -131072, 22, 3, zstd_decompress, zstd_compress, zstd_release, zstd_needs_rewrite, zstd_rewrite};

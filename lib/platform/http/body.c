@@ -108,7 +108,7 @@ static int64_t inflate_body(chronik_job *job) {
     inflation *i = CNK_CONTAINER(job, inflation, job);
     const http_exchange *x = i->exchange;
     const size_t most = x->request.content_max;
-    i->code = x->head.gzip ? cnk_codec_decompress(CNK_CODEC_GZIP, x->content.data, x->content.len, most, &i->content)
+    i->code = x->head.gzip ? cnk_codec_gzip_decompress(x->content.data, x->content.len, most, &i->content)
                            : cnk_codec_zlib_decompress(x->content.data, x->content.len, most, &i->content);
     return CHRONIK_JOB_DONE;
 }

@@ -111,7 +111,7 @@ int cnk_batch_fault_copy(cnk_text text, const cnk_record_verdict *records, size_
  * it. Returns 0 or ECORRUPTMESSAGE, EINVALIDRECORD, EINVALIDTIMESTAMP, EMESSAGETOOLARGE, EUNSUPPORTEDCODEC, ENOMEM; EBOMB:
  * all is well but for what had to be opened, which is more than decompressed_bytes_max; EAGAIN: all is well, and
  * *ret_batch is filled, but `latest` is the header's, for there is more to look through than look_bytes_max.
- * `ret_fault` (may be NULL) is filled on failure.
+ * EUNSUPPORTEDFORMAT: validate it again after cnk_codec_rewrite. `ret_fault` (may be NULL) is filled on failure.
  *
  * On success ret_batch->len may be less than len: like Kafka, bytes behind the batch that do not make a batch are
  * dropped. ret_batch->max_timestamp is the records' own where they were walked, whatever the header says. */

@@ -129,21 +129,10 @@ static int take_piece(void *arg, const uint8_t *p, size_t len) {
 }
 
 static int read_records(scanner *s, const cnk_batch_rules *rules, cnk_codec_contexts *contexts) {
-    const scanner fresh = *s;
     const unsigned codec = cnk_batch_codec(s->batch);
     const uint8_t *data = s->batch->data + CNK_BATCH_HEADER_BYTES;
     const size_t len = s->batch->len - CNK_BATCH_HEADER_BYTES;
-    int rc = cnk_codec_stream_with(contexts, codec, data, len, rules->look_bytes_max, take_piece, s);
-
-    /* A large block of snappy may refer further back than a stream remembers. */
-    if (rc == CHRONIK_EBOMB && codec == CNK_CODEC_SNAPPY && rules->look_bytes_max > CNK_CODEC_WHOLE_BYTES) {
-        cnk_writer whole;
-        cnk_writer_growing(&whole, 0);
-        *s = fresh;
-        rc = cnk_codec_decompress(codec, data, len, rules->decompressed_bytes_max, &whole);
-        if (rc == 0) rc = take_piece(s, whole.data, whole.len);
-        cnk_writer_free(&whole);
-    }
+    const int rc = cnk_codec_stream_portable(contexts, codec, data, len, rules->look_bytes_max, take_piece, s);
 
     if (rc == CHRONIK_ECORRUPTMESSAGE) return refuse(s, -1, "The batch's records cannot be decompressed");
     if (rc == 0 && (s->records < s->batch->count || !is_between_records(s))) return malformed(s);

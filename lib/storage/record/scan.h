@@ -13,7 +13,7 @@ typedef struct cnk_scan_options {
 
 /* Completes cnk_batch_validate for a batch that `scan_later` has left unopened, and sets its `latest`. The errors are the same.
  * EAGAIN: the batch decompresses to more than `look_bytes_max`, or is likely to. Memory does not grow with the batch or its records,
- * except for snappy with far references, up to `decompressed_bytes_max`. */
+ * except for snappy with far references. */
 int cnk_batch_scan(cnk_batch *batch, const cnk_batch_rules *rules, const cnk_scan_options *options,
                    cnk_batch_fault *ret_fault);
 

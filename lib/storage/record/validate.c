@@ -209,15 +209,27 @@ static bool needs_opening(const cnk_batch *b, const cnk_batch_rules *rules) {
     return !plausible || rules->timestamp_before_max_ms != INT64_MAX;
 }
 
-static int walk_compressed(cnk_batch *b, const cnk_batch_rules *rules, cnk_batch_fault *ret_fault) {
-    cnk_records records;
-    int error = cnk_records_open(b, rules->decompressed_bytes_max, &records);
+static int not_portable(cnk_batch_fault *ret_fault) {
+    return fault(ret_fault, CHRONIK_EUNSUPPORTEDFORMAT, -1, "Some consumers cannot read this form of the codec");
+}
+
+static int not_decompressed(int error, cnk_batch_fault *ret_fault) {
+    if (error == CHRONIK_EUNSUPPORTEDFORMAT) return not_portable(ret_fault);
     if (error == CHRONIK_ECORRUPTMESSAGE) return bad_batch(ret_fault, "The batch's records cannot be decompressed");
     if (error == CHRONIK_EBOMB)
         return fault(ret_fault, CHRONIK_EBOMB, -1, "The batch's records decompress to more than the limit");
-    if (error) return fault(ret_fault, error, -1, chronik_strerror(error));
-    error = walk(b, records.p, records.end, rules, ret_fault);
-    cnk_records_close(&records);
+    return fault(ret_fault, error, -1, chronik_strerror(error));
+}
+
+static int walk_compressed(cnk_batch *b, const cnk_batch_rules *rules, cnk_batch_fault *ret_fault) {
+    cnk_writer opened;
+    cnk_writer_growing(&opened, 0);
+    int error = cnk_codec_decompress_portable(cnk_batch_codec(b), b->data + CNK_BATCH_HEADER_BYTES,
+                                              b->len - CNK_BATCH_HEADER_BYTES, rules->decompressed_bytes_max, &opened);
+
+    const uint8_t *p = opened.data ? opened.data : b->data;
+    error = error ? not_decompressed(error, ret_fault) : walk(b, p, p + opened.len, rules, ret_fault);
+    cnk_writer_free(&opened);
     return error;
 }
 
@@ -246,6 +258,9 @@ static int check_content(cnk_batch *b, const cnk_batch_rules *rules, cnk_batch_f
     const bool plain = cnk_batch_codec(b) == CNK_CODEC_NONE, open = !plain && needs_opening(b, rules);
     if (plain)
         error = walk(b, b->data + CNK_BATCH_HEADER_BYTES, b->data + b->len, rules, ret_fault);
+    else if (cnk_codec_needs_rewrite(cnk_batch_codec(b), b->data + CNK_BATCH_HEADER_BYTES,
+                                     b->len - CNK_BATCH_HEADER_BYTES))
+        error = not_portable(ret_fault);
     else if (open)
         error = walk_compressed(b, rules, ret_fault);
     if (error == 0) error = check_bit(b, rules, ret_fault);
