@@ -11,25 +11,7 @@ from lib.known import known
 client_python.need()
 sys.path.append(f'{ROOT}/tests/links')
 from edges import Edge, Target
-from migrating import promote
 from sources import sites
-
-
-@known('after 10 s, a commit is copied ahead of its output')
-def test_a_promoted_job_is_not_ahead_of_its_output(d):
-    with sites(d, sync='groups') as s:
-        s.fill('input', 1)
-        s.fill('output', 0)
-        s.proxy.withhold('output')
-        s.old.produce('output', b'result')
-        s.old.commit('job', 'input', 1)
-        s.link.wait(
-            lambda status: 'output' in str(status['notes']) or s.new.committed('job', 'input')[0] == 1, 'no verdict'
-        )
-
-        s.source.kill()
-        promote(s.link, '*', 'promoted by force', force=True)
-        assert s.new.committed('job', 'input')[0] <= len(s.new.values('output'))
 
 
 @known("the link compares only the target's end offset")

@@ -2,6 +2,7 @@
  *  - a copied commit is one of the source's, has no leader epoch, and is never ahead of the job's output;
  *  - a group that may move has its last commit, and keeps its own ones;
  *  - a planned promotion waits or refuses until it loses nothing, and a forced one gives out no offset twice;
+ *  - a forced one rewinds a commit that was copied ahead of output without transactions;
  *  - after either, a producer's first batch is stored, whatever its id. */
 #include "sim/link.h"
 
@@ -237,12 +238,28 @@ static void check_prefix(sim *t, int64_t copied) {
     free(written.items);
 }
 
+/* The job also writes to a topic without transactions, whose copy stalls. Returns the last commit before that. */
+static int64_t run_ahead(sim *t) {
+    kafka_log *results = kafka_topic_new(cnk_text_of(LINK_PLAIN "-results"), 1, false)->logs;
+    link_source_write(results, -1, 1);
+    link_source_settle(t);
+    const int64_t covered = group()->offset;
+    UNTIL(t, call_group(t, -1) == covered && !link_status_has(t, "are ahead"), "the commit is copied");
+
+    results->starved = true;
+    link_source_write(results, -1, 1);
+    commit_at_source();
+    UNTIL(t, call_group(t, -1) > covered, "a commit passes a copy that lags");
+    if (chance(t, 1, 2)) link_power_cut(t);
+    return covered;
+}
+
 static void play_forced(sim *t) {
     begin(t);
     link_source_write(input(), LINK_PRODUCERS, 1);
     link_chaos(t, 5);
     link_source_settle(t);
-    const int64_t copied = input()->end;
+    const int64_t covered = run_ahead(t), copied = input()->end;
     link_source.writes = true;
     cluster_steps(t, below(t, LINK_SECOND));
     if (chance(t, 2, 3)) link_net_cut();
@@ -250,6 +267,7 @@ static void play_forced(sim *t) {
     link_net.down = false;
     cluster_steps(t, UINT64_C(3) * LINK_SECOND);
     check_prefix(t, copied);
+    expect_commit(t, covered, "after a promotion that has lost its output");
     if (check_producers(t) < input()->end) violation(t, "an offset of the source is given out again");
 }
 

@@ -28,6 +28,7 @@ static const struct mistake {
     {"skips-damaged", .link = CNK_LINK_BUG_SKIPS_DAMAGED},
     {"start-for-all", .link = CNK_LINK_BUG_START_FOR_ALL},
     {"idle-behind", .link = CNK_LINK_BUG_IDLE_BEHIND},
+    {"stays-ahead", .link = CNK_LINK_BUG_STAYS_AHEAD},
     {"doubt-resent", .link = CNK_LINK_BUG_DOUBT_RESENT},
     {"ends-early", .link = CNK_LINK_BUG_ENDS_EARLY},
     {"epoch-after-end", .link = CNK_LINK_BUG_EPOCH_AFTER_END},

@@ -17,6 +17,7 @@ enum cnk_link_bug {
     CNK_LINK_BUG_SKIPS_DAMAGED,    /* a damaged batch is passed over */
     CNK_LINK_BUG_START_FOR_ALL,    /* `start` also holds for later topics and partitions, and for compacted ones */
     CNK_LINK_BUG_IDLE_BEHIND,      /* any response counts as catching up, which views and decoding rely on */
+    CNK_LINK_BUG_STAYS_AHEAD,      /* a forced promotion rewinds no group */
     /* Forward. */
     CNK_LINK_BUG_DOUBT_RESENT,     /* a range in doubt is sent again without a look at its receipt */
     CNK_LINK_BUG_ENDS_EARLY,       /* EndTxn leaves before LINK is committed */

@@ -30,11 +30,6 @@ typedef struct cnk_comparison {
     uint64_t image_version;
     bool lacks_group_options; /* the source does */
     size_t next_topic;
-
-    /* compare_commits.c has yet to ask these */
-    int32_t coordinator_count;
-    const cnk_text *groups;
-    size_t group_count;
 } cnk_comparison;
 
 /* ---- compare.c ---- */

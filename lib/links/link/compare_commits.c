@@ -64,8 +64,9 @@ static void end_call(cnk_sync *s) {
 /* A group that has moved may be deleted at the source. */
 static void on_commits(cnk_sync *s) {
     const cnk_group_request *call = &s->op.group.call;
-    const cnk_text id = s->comparison.groups[s->comparison.group_count];
+    const cnk_text id = s->round.listed->id;
     const cnk_sync_group *theirs = source_group(s, id);
+    s->round.listed = s->round.listed->next;
 
     if (s->task.error == 0 && !has_own_commits(call) && !(theirs && theirs->obstacle))
         for (size_t t = 0; t < call->topic_count; t++) compare_topic(s, id.p, theirs, &call->topics[t]);
@@ -73,43 +74,21 @@ static void on_commits(cnk_sync *s) {
 }
 
 static void on_groups(cnk_sync *s) {
-    const cnk_group_request *call = &s->op.group.call;
-    cnk_comparison *c = &s->comparison;
-    const size_t count = s->task.error == 0 ? call->ret_group_count : 0;
-
-    cnk_text *groups = cnk_sync_array(s, count, sizeof *groups);
-    if (groups == NULL) return;
-
-    c->groups = groups;
-    for (size_t i = 0; i < count; i++) {
-        const cnk_coord_listed *listed = &call->ret_groups[i];
-        if (cnk_coord_group_is_reserved(listed->id) || cnk_text_is(listed->protocol_type, "share")) continue;
-
-        const char *id = cnk_sync_copy(s, listed->id);
-        if (id == NULL) return;
-        groups[c->group_count++] = (cnk_text){id, listed->id.len};
-    }
-    end_call(s);
-}
-
-static void release_call(cnk_sync *s) { cnk_broker_group_end(&s->op.group); }
-
-static void ask(cnk_sync *s, int32_t partition, const cnk_group_request *call, cnk_sync_step *next) {
-    s->op.group = (cnk_group_call){.context = &s->context, .partition = partition, .call = *call};
-    s->release = release_call;
-    cnk_service_group(&s->task, &s->op.group, cnk_sync_then(s, next));
+    if (cnk_sync_take_listed(s)) end_call(s);
 }
 
 static void ask_next(cnk_sync *s) {
-    cnk_comparison *c = &s->comparison;
-    if (c->group_count > 0) {
-        const cnk_group_request copies = {.head = {.kind = CNK_GROUP_OFFSET_FETCH, .key = c->groups[--c->group_count]},
+    cnk_sync_round *r = &s->round;
+    while (r->listed && r->listed->share) r->listed = r->listed->next;
+
+    if (r->listed) {
+        const cnk_group_request copies = {.head = {.kind = CNK_GROUP_OFFSET_FETCH, .key = r->listed->id},
                                           .generation = -1,
                                           .all_topics = true,
                                           .retention_ms = CNK_COORD_COPIED};
-        ask(s, -1, &copies, on_commits);
-    } else if (c->coordinator_count > 0) {
-        ask(s, --c->coordinator_count, &(cnk_group_request){.head.kind = CNK_GROUP_LIST}, on_groups);
+        cnk_sync_call_group(s, -1, &copies, on_commits);
+    } else if (r->coordinator_count > 0) {
+        cnk_sync_call_group(s, --r->coordinator_count, &(cnk_group_request){.head.kind = CNK_GROUP_LIST}, on_groups);
     } else {
         cnk_sync_continue(s);
     }
@@ -119,7 +98,6 @@ void cnk_compare_commits(cnk_sync *s) {
     const cnk_sync_round *r = &s->round;
     const bool has_all_groups = r->brokers && !r->groups_hidden && !r->commits_unknown;
 
-    s->comparison.group_count = 0;
-    s->comparison.coordinator_count = has_all_groups ? cnk_broker_group_partitions(s->link->shard) : 0;
+    s->round.coordinator_count = has_all_groups ? cnk_broker_group_partitions(s->link->shard) : 0;
     ask_next(s);
 }

@@ -382,8 +382,43 @@ static void report_differences(cnk_sync *s) {
         if (is_due(t) && cnk_compare_explain_view(t->meta, text)) report(s, "%s", text);
 }
 
+static bool is_rewound(const cnk_sync_commit *c) { return c->has_local && c->local <= c->offset; }
+
+/* Names one partition, and prefers one in which the group may still be ahead. */
+static void report_rewind(cnk_sync *s, const cnk_sync_group *g) {
+    const cnk_sync_commit *told = NULL;
+    for (const cnk_sync_commit *c = g->commits; c < g->commits + g->commit_count; c++)
+        if (c->is_ahead && (!told || c->is_trimmed || !is_rewound(c))) told = c;
+    if (told == NULL) return;
+
+    char place[CNK_LINK_REASON_BYTES];
+    snprintf(place, sizeof place, "offset %lld in partition %d of %s", (long long)told->offset,
+             (int)told->partition->number, told->partition->topic->meta->name);
+
+    if (!is_rewound(told))
+        report(s,
+               "Group %.200s is ahead of a copy that lagged, and is not rewound. %s If it writes to that copy, stop it "
+               "and reset it to %s.",
+               g->id.p, g->obstacle ? g->obstacle : "It has members or commits of its own here.", place);
+    else if (told->is_trimmed)
+        report(s,
+               "Group %.200s was ahead of a copy that lagged, and is rewound only to %s. Earlier records are deleted, "
+               "so their output may be lost.",
+               g->id.p, place);
+    else
+        report(s,
+               "Group %.200s resumes at %s, since its later commits are ahead of a copy that lagged. The log has each "
+               "rewind.",
+               g->id.p, place);
+}
+
 static void report_forced_groups(cnk_sync *s) {
     const bool may_have_commits = s->link->settings.sync_groups || !s->link->client;
+
+    for (const cnk_sync_group *g = s->round.rewound; g; g = g->next) report_rewind(s, g);
+    if (s->round.commits_unknown)
+        report(s, "A coordinator here fails, so some groups may not be rewound. If a copy lagged for over ten seconds, "
+                  "a job may be ahead of its output there.");
 
     report(s,
            "%s A group that has committed here keeps those commits, and one without a commit here starts by its "
@@ -438,9 +473,6 @@ static void on_described(cnk_sync *s) {
     report_differences(s);
     if (r->groups_unchecked)
         report(s, "Not checked: whether the link's login may list all groups, which the source does not tell.");
-    if (s->promotion.force && s->link->settings.sync_groups)
-        report(s, "If a copy lagged for over ten seconds, a job's commits may be ahead of its output there. Rewind "
-                  "its group to write that output again.");
     if (r->unfollowed_count > 0)
         report(s, "Topics of the source that the link does not follow: %zu, such as %s.", r->unfollowed_count,
                r->unfollowed);
@@ -454,19 +486,26 @@ static void on_described(cnk_sync *s) {
 
 static void release_producers(cnk_sync *s) { cnk_broker_describe_end(&s->op.describe); }
 
+bool cnk_promote_has_leaders(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
+        if (!is_due(p->topic) || p->error == 0) continue;
+        cnk_sync_give_up(s, "Partition %d of %s has no leader here. Start its nodes, or leave the topic out.",
+                         (int)p->number, p->topic->meta->name);
+        return false;
+    }
+    return true;
+}
+
 static void describe_producers(cnk_sync *s) {
     const cnk_sync_round *r = &s->round;
     cnk_describe_part *parts = cnk_sync_array(s, r->partition_count, sizeof *parts);
     size_t count = 0;
-    if (parts == NULL) return;
-    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
-        if (!is_due(p->topic)) continue;
-        parts[count++].route = (cnk_route){.topic_id = p->topic->meta->id, .partition = p->number};
-        if (p->error == 0) continue;
-        cnk_sync_give_up(s, "Partition %d of %s has no leader here. Start its nodes, or leave the topic out.",
-                         (int)p->number, p->topic->meta->name);
-        return;
-    }
+    if (parts == NULL || !cnk_promote_has_leaders(s)) return;
+
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++)
+        if (is_due(p->topic))
+            parts[count++].route = (cnk_route){.topic_id = p->topic->meta->id, .partition = p->number};
     s->op.describe = (cnk_describe){.context = &s->context, .producers = true, .parts = parts, .part_count = count};
     s->release = release_producers;
     cnk_service_describe(&s->task, &s->op.describe, cnk_sync_then(s, on_described));

@@ -3,6 +3,8 @@
  *   compare each group ──► are all copies stable up to the source's ends? ──► write those that differ ──► trim
  *                                      └── no ──► write floors: older commits that sync_hold.c lets pass ──┘
  *
+ * Before either write, sync_covered.c stores the commits to which a forced promotion would go back.
+ *
  * The coordinator decides whether a group has members or commits of its own (coord/copied.h). A share group's start moves back only
  * until a member fetches here.
  *
@@ -10,6 +12,7 @@
 #include <stdio.h>
 
 #include "broker/coord/copied.h"
+#include "links/link/sync_covered.h"
 #include "links/link/sync_hold.h"
 #include "links/link/sync_trim.h"
 #include "platform/base/json_writer.h"
@@ -147,10 +150,14 @@ static void note_delays(cnk_sync *s) {
         if (is_held(r, g) && (lasts || r->uncopied || g->awaited->state >= CNK_LINK_DENIED))
             cnk_link_duty_note(s->duty, "sync", "%s", explain_delay(r, g, text));
 
-    if (s->commits_ahead && r->behind)
+    bool is_ahead = false;
+    for (const cnk_sync_group *g = r->groups; g; g = g->next)
+        for (size_t i = 0; i < g->commit_count && !g->moved; i++) is_ahead |= g->commits[i].is_ahead;
+
+    if (is_ahead && r->behind)
         cnk_link_duty_note(s->duty, "commits",
-                           "Commits are ahead of copies that lag, such as partition %d of %s. If a job writes there, "
-                           "rewind its group after a forced promotion.",
+                           "Commits are ahead of copies that lag, such as partition %d of %s. A forced promotion "
+                           "rewinds their groups to the beginning of that lag.",
                            (int)r->behind->number, r->behind->topic->meta->name);
 }
 
@@ -194,15 +201,20 @@ static void end_writing(cnk_sync *s) {
 
 /* ---- calls of the coordinator ----------------------------------------------------------------------------------- */
 
-static void release_call(cnk_sync *s) { cnk_broker_group_end(&s->op.group); }
-
 /* The call has the group's due commits, in their order. */
 static void call_group(cnk_sync *s, cnk_group_kind kind, cnk_sync_step *next) {
-    const cnk_sync_group *g = s->round.group;
-    cnk_coord_topic *topics = cnk_sync_array(s, g->commit_count, sizeof *topics);
-    cnk_coord_offset *o = topics ? cnk_sync_array(s, g->commit_count, sizeof *o) : NULL;
+    cnk_sync_round *r = &s->round;
+    const cnk_sync_group *g = r->group;
+    if (g->commit_count > r->call_capacity) {
+        r->call_topics = cnk_sync_array(s, g->commit_count, sizeof *r->call_topics);
+        r->call_offsets = r->call_topics ? cnk_sync_array(s, g->commit_count, sizeof *r->call_offsets) : NULL;
+        if (r->call_offsets == NULL) return;
+        r->call_capacity = g->commit_count;
+    }
+
+    cnk_coord_topic *topics = r->call_topics;
+    cnk_coord_offset *o = r->call_offsets;
     size_t count = 0;
-    if (o == NULL) return;
     for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++) {
         const cnk_meta_topic *meta = c->partition->topic->meta;
         if (!c->due) continue;
@@ -215,20 +227,18 @@ static void call_group(cnk_sync *s, cnk_group_kind kind, cnk_sync_step *next) {
                                   .timestamp_ms = -1,
                                   .metadata = c->metadata};
     }
-    s->op.group = (cnk_group_call){.context = &s->context,
-                                   .partition = -1,
-                                   .call = {.head = {.kind = (int)kind, .key = g->id},
-                                            .version = CALL_VERSION,
-                                            .generation = -1,
-                                            .topics = topics,
-                                            .topic_count = count,
-                                            .retention_ms = BROKER_BUG(LINK_OVERWRITES) ? -1 : CNK_COORD_COPIED}};
-    s->release = release_call;
-    cnk_service_group(&s->task, &s->op.group, cnk_sync_then(s, next));
+
+    const cnk_group_request call = {.head = {.kind = (int)kind, .key = g->id},
+                                    .version = CALL_VERSION,
+                                    .generation = -1,
+                                    .topics = topics,
+                                    .topic_count = count,
+                                    .retention_ms = BROKER_BUG(LINK_OVERWRITES) ? -1 : CNK_COORD_COPIED};
+    cnk_sync_call_group(s, -1, &call, next);
 }
 
 /* Gives `take` each due commit with its answer. Returns the first error. */
-static int take_answers(cnk_sync *s, int (*take)(cnk_sync_group *g, cnk_sync_commit *c, const cnk_coord_offset *o)) {
+static int take_answers(cnk_sync *s, int (*take)(cnk_sync *s, cnk_sync_commit *c, const cnk_coord_offset *o)) {
     const cnk_group_request *call = &s->op.group.call;
     cnk_sync_group *g = s->round.group;
     cnk_sync_commit *c = g->commits, *end = c + g->commit_count;
@@ -236,7 +246,7 @@ static int take_answers(cnk_sync *s, int (*take)(cnk_sync_group *g, cnk_sync_com
     for (size_t t = 0; rc == 0 && t < call->topic_count; t++)
         for (size_t i = 0; rc == 0 && i < call->topics[t].offset_count; i++) {
             while (c < end && !c->due) c++;
-            rc = c < end ? take(g, c++, &call->topics[t].offsets[i]) : CHRONIK_EPROTO;
+            rc = c < end ? take(s, c++, &call->topics[t].offsets[i]) : CHRONIK_EPROTO;
         }
     return rc;
 }
@@ -261,7 +271,7 @@ static void go_on(cnk_sync *s, int error, void (*from)(cnk_sync *s, cnk_sync_gro
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */
 
-static int take_written(cnk_sync_group *g, cnk_sync_commit *c, const cnk_coord_offset *o) {
+static int take_written(cnk_sync *s, cnk_sync_commit *c, const cnk_coord_offset *o) {
     c->due = false;
     if (o->error == 0) c->local = c->offset;
     if (o->error == 0 && c->whole) {
@@ -269,7 +279,7 @@ static int take_written(cnk_sync_group *g, cnk_sync_commit *c, const cnk_coord_o
         c->whole->due = c->offset != c->whole->offset || !cnk_text_equal(c->metadata, c->whole->metadata);
     }
     if (o->error == CHRONIK_ECONFLICT && c->whole) c->whole->due = false;
-    g->moved |= o->error == CHRONIK_ECONFLICT;
+    s->round.group->moved |= o->error == CHRONIK_ECONFLICT;
     return o->error == CHRONIK_ECONFLICT ? 0 : o->error;
 }
 
@@ -293,8 +303,15 @@ static void write_from(cnk_sync *s, cnk_sync_group *g) {
     if (g)
         call_group(s, g->share ? CNK_GROUP_SHARE_RESET : CNK_GROUP_OFFSET_COMMIT, on_written);
     else
-        end_writing(s);
+        s->round.after_groups(s);
 }
+
+void cnk_sync_write_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next) {
+    s->round.after_groups = next;
+    write_from(s, list);
+}
+
+static void write_all(cnk_sync *s) { cnk_sync_write_groups(s, s->round.groups, end_writing); }
 
 /* Returns the commit to write while `whole` waits; it is not due if there is none. After a forced promotion, a group
  * without a commit would skip to the end. So it gets at least the copy's start. A rewind passes no record, and does not wait. */
@@ -315,17 +332,17 @@ static void write_floors(cnk_sync *s) {
     cnk_sync_group *all = NULL;
     for (cnk_sync_group *g = s->round.groups; g; g = g->next) {
         if (!is_due(g)) continue;
-        cnk_sync_group *floor = cnk_sync_array(s, 1, sizeof *floor);
-        cnk_sync_commit *commits = floor ? cnk_sync_array(s, g->commit_count, sizeof *commits) : NULL;
-        if (commits == NULL) return;
-        *floor = (cnk_sync_group){.next = all, .id = g->id, .share = g->share, .commits = commits, .whole = g};
-        all = floor;
+        cnk_sync_group *floor = cnk_sync_add_group(s, &all, g->id, g->commit_count);
+        if (floor == NULL) return;
+
+        floor->share = g->share;
+        floor->whole = g;
         for (size_t i = 0; i < g->commit_count; i++) {
             const cnk_sync_commit c = floor_of(&g->commits[i]);
-            if (c.due) commits[floor->commit_count++] = c;
+            if (c.due) floor->commits[floor->commit_count++] = c;
         }
     }
-    write_from(s, all);
+    cnk_sync_write_groups(s, all, end_writing);
 }
 
 /* ---- waiting for the records ------------------------------------------------------------------------------------ */
@@ -343,7 +360,7 @@ static void on_producers(cnk_sync *s) {
 
     cnk_sync_release(s);
     cnk_sync_hold_decide(s);
-    write_floors(s);
+    cnk_sync_covered_store(s, write_floors);
 }
 
 static void release_producers(cnk_sync *s) { cnk_broker_describe_end(&s->op.describe); }
@@ -366,17 +383,15 @@ static void find_transactions(cnk_sync *s) {
 static void on_copies(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
     r->behind = cnk_sync_hold_worst(r, NULL);
-    if (!cnk_sync_hold_worst(r, s->history[0])) {
+    if (!cnk_sync_hold_worst(r, s->history[0]))
         s->behind_since_ms = 0;
-        s->commits_ahead = false;
-    } else if (s->behind_since_ms == 0) {
+    else if (s->behind_since_ms == 0)
         s->behind_since_ms = r->waits_since_ms;
-    }
 
     cnk_sync_group *g = r->groups;
     while (g && !is_due(g)) g = g->next;
     if (g == NULL || (!r->behind && !r->uncopied)) {
-        write_from(s, g);
+        cnk_sync_covered_store(s, write_all);
     } else if (r->has_waited) {
         find_transactions(s);
     } else {
@@ -394,15 +409,24 @@ static void await_records(cnk_sync *s) {
     if (s->round.groups || (settings->sync_groups && settings->sync_retention))
         look_at_states(s);
     else
-        write_from(s, NULL);
+        end_writing(s);
 }
 
 /* ---- comparing -------------------------------------------------------------------------------------------------- */
 
-static int take_local(cnk_sync_group *g, cnk_sync_commit *c, const cnk_coord_offset *o) {
-    (void)g;
+static int take_local(cnk_sync *s, cnk_sync_commit *c, const cnk_coord_offset *o) {
+    const bool has_same_metadata = cnk_text_equal(o->metadata, c->metadata);
     c->local = o->offset;
-    c->due = o->offset != c->offset || !cnk_text_equal(o->metadata, c->metadata);
+    c->due = o->offset != c->offset || !has_same_metadata;
+
+    c->local_metadata = has_same_metadata ? c->metadata : cnk_text_of("");
+    if (!has_same_metadata && o->metadata.len > 0) {
+        char *copy = cnk_arena_alloc(&s->arena, o->metadata.len);
+        if (copy == NULL) return CHRONIK_ENOMEM;
+        c->local_metadata = (cnk_text){memcpy(copy, o->metadata.p, o->metadata.len), o->metadata.len};
+    }
+
+    c->has_local = o->error == 0;
     return o->error;
 }
 
@@ -420,7 +444,10 @@ static void on_starts(cnk_sync *s) {
         c->due &= c->local != c->offset && !is_own;
         g->moved |= c->offset >= 0 && is_own;
     }
-    go_on(s, error == CHRONIK_EGROUPNOTFOUND ? 0 : error, compare_from);
+
+    if (error == CHRONIK_EGROUPNOTFOUND) error = 0;
+    for (size_t i = 0; i < g->commit_count; i++) g->commits[i].has_local = error == 0 && g->commits[i].offset >= 0;
+    go_on(s, error, compare_from);
 }
 
 static void starts_done(cnk_share_offsets *op) { cnk_service_task_end(op->arg, op->error, NULL); }
@@ -470,13 +497,18 @@ static void compare_from(cnk_sync *s, cnk_sync_group *g) {
     while (g && !is_due(g)) g = g->next;
     s->round.group = g;
     if (g == NULL)
-        await_records(s);
+        s->round.after_groups(s);
     else if (cnk_broker_group_partitions(s->link->shard) == 0)
         create_coordinators(s);
     else if (g->share)
         fetch_starts(s);
     else
         call_group(s, CNK_GROUP_OFFSET_FETCH, on_fetched);
+}
+
+void cnk_sync_compare_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next) {
+    s->round.after_groups = next;
+    compare_from(s, list);
 }
 
 void cnk_sync_write_commits(cnk_sync *s) {
@@ -486,5 +518,5 @@ void cnk_sync_write_commits(cnk_sync *s) {
             if (!is_copied(c->partition->topic)) c->offset = -1;
             c->due = c->offset >= 0;
         }
-    compare_from(s, s->round.groups);
+    cnk_sync_compare_groups(s, s->round.groups, await_records);
 }

@@ -50,7 +50,7 @@ static bool add_commits(cnk_sync_snapshot *snapshot, const cnk_sync_group *g) {
     const cnk_text id = keep(snapshot, g->id);
     for (size_t i = 0; i < g->commit_count; i++) {
         const cnk_sync_commit *c = &g->commits[i];
-        if (!c->due) continue;
+        if (!c->due && !c->is_ahead) continue;
 
         const cnk_text metadata = keep(snapshot, c->metadata);
         if (!id.p || !metadata.p) return false;
@@ -60,15 +60,15 @@ static bool add_commits(cnk_sync_snapshot *snapshot, const cnk_sync_group *g) {
     return true;
 }
 
-static bool fill(cnk_sync_snapshot *snapshot, const cnk_sync_round *r, size_t due) {
+static bool fill(cnk_sync_snapshot *snapshot, const cnk_sync_round *r, size_t count) {
     snapshot->offsets = cnk_arena_alloc(&snapshot->arena, (r->partition_count + 1) * sizeof *snapshot->offsets);
-    snapshot->commits = cnk_arena_alloc(&snapshot->arena, (due + 1) * sizeof *snapshot->commits);
+    snapshot->commits = cnk_arena_alloc(&snapshot->arena, (count + 1) * sizeof *snapshot->commits);
     if (!snapshot->offsets || !snapshot->commits) return false;
 
     for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++)
         snapshot->offsets[snapshot->offset_count++] =
             (cnk_sync_old_offsets){stream_of(p), p->source_start, p->source_end};
-    for (const cnk_sync_group *g = r->groups; g && due > 0; g = g->next)
+    for (const cnk_sync_group *g = r->groups; g && count > 0; g = g->next)
         if (!add_commits(snapshot, g)) return false;
 
     qsort(snapshot->offsets, snapshot->offset_count, sizeof *snapshot->offsets, by_stream);
@@ -76,30 +76,35 @@ static bool fill(cnk_sync_snapshot *snapshot, const cnk_sync_round *r, size_t du
     return true;
 }
 
-static cnk_sync_snapshot *take(const cnk_sync *s, size_t due) {
+static cnk_sync_snapshot *take(const cnk_sync *s, size_t count) {
     cnk_sync_snapshot *snapshot = cnk_calloc(1, sizeof *snapshot);
     if (snapshot == NULL) return NULL;
 
     cnk_arena_init(&snapshot->arena, ARENA_CHUNK_BYTES, CNK_SYNC_ROUND_BYTES);
     snapshot->taken_ms = s->round.waits_since_ms;
-    if (!fill(snapshot, &s->round, due)) drop(&snapshot);
+    if (!fill(snapshot, &s->round, count)) drop(&snapshot);
     return snapshot;
 }
 
 void cnk_sync_history_add(cnk_sync *s) {
-    size_t due = 0;
+    size_t due = 0, count = 0;
     for (const cnk_sync_group *g = s->round.groups; g; g = g->next)
-        for (size_t i = 0; i < g->commit_count; i++) due += g->commits[i].due;
+        for (size_t i = 0; i < g->commit_count; i++) {
+            due += g->commits[i].due;
+            count += g->commits[i].due || g->commits[i].is_ahead;
+        }
 
     drop(&s->history[0]);
-    s->history[0] = take(s, due);
+    s->history[0] = take(s, count);
 
     int64_t lifetime_ms = CNK_SYNC_GRACE_MS;
     for (size_t i = 1; i < CNK_SYNC_SNAPSHOTS; i++, lifetime_ms *= 2) {
         cnk_sync_snapshot **place = &s->history[i];
         if (*place && (s->behind_since_ms == 0 || s->round.waits_since_ms - (*place)->taken_ms >= lifetime_ms))
             drop(place);
-        if (*place == NULL && due > 0 && s->behind_since_ms != 0) *place = take(s, due);
+
+        /* The first place times the grace period, so it stays free for a commit that waits. */
+        if (*place == NULL && (i == 1 ? due : count) > 0 && s->behind_since_ms != 0) *place = take(s, count);
     }
 }
 

@@ -1,4 +1,4 @@
-/* Snapshots of earlier rounds: the source's offsets, and the commits that had to wait (L6). Shard 0. */
+/* Snapshots of earlier rounds: the source's offsets, and the commits that waited (L6) or were ahead (L23). Shard 0. */
 #ifndef CNK_LINK_SYNC_HISTORY_H
 #define CNK_LINK_SYNC_HISTORY_H
 

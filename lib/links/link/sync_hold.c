@@ -56,18 +56,11 @@ static const cnk_sync_partition *worst_of_group(const cnk_sync_round *r, const c
     return worst;
 }
 
-/* An old commit that lies beyond the present one was rewound. Returns whether any commit has passed. */
-static bool pass_commits(const cnk_sync_group *g, const cnk_sync_snapshot *snapshot) {
-    bool any = false;
-    for (size_t i = 0; i < g->commit_count; i++) {
-        cnk_sync_commit *c = &g->commits[i];
-        const cnk_sync_old_commit *old = c->due ? cnk_sync_history_commit(snapshot, g->id, c->partition) : NULL;
-        if (!old || old->offset > c->offset || (c->passed && c->passed->offset >= old->offset)) continue;
-
-        c->passed = old;
-        any |= old->offset > c->local;
-    }
-    return any;
+/* Returns the later of `best` and the snapshot's commit. An old commit that lies beyond the present one was rewound. */
+static const cnk_sync_old_commit *later(const cnk_sync_old_commit *best, const cnk_sync_snapshot *snapshot,
+                                        const cnk_sync_group *g, const cnk_sync_commit *c) {
+    const cnk_sync_old_commit *old = cnk_sync_history_commit(snapshot, g->id, c->partition);
+    return !old || old->offset > c->offset || (best && best->offset >= old->offset) ? best : old;
 }
 
 static void pass_snapshot(cnk_sync *s, const cnk_sync_snapshot *snapshot) {
@@ -76,10 +69,32 @@ static void pass_snapshot(cnk_sync *s, const cnk_sync_snapshot *snapshot) {
     if (age_ms < CNK_SYNC_GRACE_MS && cnk_sync_hold_worst(r, snapshot)) return;
     if (find_lagging(r, snapshot, age_ms)) return;
 
-    bool lags = false;
-    for (size_t i = 0; i < r->topic_count; i++) lags |= r->topics[i].lagging != NULL;
-    for (const cnk_sync_group *g = r->groups; g; g = g->next)
-        if (!worst_of_group(r, g) && pass_commits(g, snapshot)) s->commits_ahead |= lags;
+    for (const cnk_sync_group *g = r->groups; g; g = g->next) {
+        if (worst_of_group(r, g)) continue;
+        for (size_t i = 0; i < g->commit_count; i++)
+            if (g->commits[i].due) g->commits[i].passed = later(g->commits[i].passed, snapshot, g, &g->commits[i]);
+    }
+}
+
+static bool is_covered(cnk_sync_round *r, const cnk_sync_snapshot *snapshot) {
+    const int64_t age_ms = r->waits_since_ms - snapshot->taken_ms;
+    if (age_ms < CNK_SYNC_GRACE_MS) return !cnk_sync_hold_worst(r, snapshot);
+
+    (void)find_lagging(r, snapshot, age_ms);
+    for (size_t i = 0; i < r->topic_count; i++)
+        if (r->topics[i].lagging) return false;
+    return true;
+}
+
+void cnk_sync_hold_find_covered(cnk_sync *s) {
+    cnk_sync_round *r = &s->round;
+    for (size_t n = 0; n < CNK_SYNC_SNAPSHOTS && !r->uncopied; n++) {
+        if (!s->history[n] || !is_covered(r, s->history[n])) continue;
+
+        for (const cnk_sync_group *g = r->groups; g; g = g->next)
+            for (size_t i = 0; i < g->commit_count; i++)
+                g->commits[i].covered = later(g->commits[i].covered, s->history[n], g, &g->commits[i]);
+    }
 }
 
 void cnk_sync_hold_decide(cnk_sync *s) {

@@ -9,5 +9,7 @@
 const cnk_sync_partition *cnk_sync_hold_worst(const cnk_sync_round *r, const cnk_sync_snapshot *snapshot);
 /* Sets each due commit's `passed`, and each group's `awaited`. It also needs the partitions' `has_transactions`. */
 void cnk_sync_hold_decide(cnk_sync *s);
+/* Sets each commit's `covered`. */
+void cnk_sync_hold_find_covered(cnk_sync *s);
 
 #endif

@@ -74,7 +74,8 @@ static cnk_sync_step *const planned[] = {cnk_promote_begin,
                                          cnk_promote_commit,
                                          end_round,
                                          NULL};
-static cnk_sync_step *const forced[] = {cnk_promote_begin, read_states, cnk_promote_commit, end_round, NULL};
+static cnk_sync_step *const forced[] = {cnk_promote_begin,  cnk_promote_rewind, read_states,
+                                        cnk_promote_commit, end_round,          NULL};
 
 static bool is_ordered(const cnk_sync *s, const cnk_meta_topic *topic) {
     return s->round.promotes && cnk_link_matches(s->promotion.topics, topic->name);
@@ -322,7 +323,10 @@ static void describe(const cnk_link_duty *duty, cnk_writer *json) {
 
 static void answer(cnk_sync *s, cnk_link_order *order) {
     cnk_sync_promotion *p = &s->promotion;
-    if (cnk_sync_now_ms(s) - p->asked_ms > FORGOTTEN_MS) p->is_compared = false;
+    if (cnk_sync_now_ms(s) - p->asked_ms > FORGOTTEN_MS) {
+        p->is_compared = false;
+        p->rewind_failed_ms = 0;
+    }
     p->asked = true;
     p->asked_ms = cnk_sync_now_ms(s);
     cnk_json_bool(order->answer, "done", p->done);

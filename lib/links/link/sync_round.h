@@ -54,9 +54,14 @@ typedef struct cnk_sync_commit {
     int64_t offset, local; /* -1: none, or a transaction is deciding it */
     int32_t leader_epoch;
     cnk_text metadata;
-    bool due;                                 /* it has to be written here */
-    struct cnk_sync_commit *whole;            /* of a floor: the commit that it stands in for */
-    const struct cnk_sync_old_commit *passed; /* its newest earlier value whose records are here, or NULL */
+    cnk_text local_metadata;
+    bool has_local;                            /* `local` was read */
+    bool is_ahead;                             /* of the last covered commit (L23) */
+    bool is_trimmed;                           /* of a rewind: the copy starts after the covered commit */
+    bool due;                                  /* it has to be written here */
+    struct cnk_sync_commit *whole;             /* of a floor: the commit that it stands in for */
+    const struct cnk_sync_old_commit *passed;  /* its newest earlier value whose records are here, or NULL */
+    const struct cnk_sync_old_commit *covered; /* likewise, in all copies */
 } cnk_sync_commit;
 
 typedef struct cnk_sync_group {
@@ -70,6 +75,7 @@ typedef struct cnk_sync_group {
     cnk_sync_commit *commits; /* those of a topic stand together */
     size_t commit_count;
     struct cnk_sync_group *whole;      /* if the commits are floors: the group that they stand in for */
+    struct cnk_sync_group *reserved;   /* has its covered commits, in the same order; may be NULL */
     const cnk_sync_partition *awaited; /* by its due commits */
     bool lacks_state;                  /* the source's ListGroups does not tell it */
 } cnk_sync_group;
@@ -102,10 +108,17 @@ typedef struct cnk_sync_round {
     bool groups_shown, given_up;
     int32_t *brokers, broker_count; /* those whose groups are still to be listed */
     cnk_sync_group *groups, *group; /* all, and the one at hand */
+    cnk_sync_group *reserved;       /* those that hold their covered commits */
+    cnk_sync_group *rewound;        /* the groups here, with the commits that a forced promotion gives them */
+    cnk_sync_group *listed;         /* the groups here that are still to be visited */
+    int32_t coordinator_count;      /* those here whose groups are still to be listed */
     int64_t asked_time;             /* of the ListOffsets at hand */
     int64_t begun_ms, waits_since_ms;
     cnk_list_offsets_part *bounds; /* two for each partition */
-    cnk_sync_step *measured, *checked;
+    cnk_sync_step *measured, *checked, *after_groups, *after_covered;
+    cnk_coord_topic *call_topics; /* each call of a coordinator reuses both arrays */
+    cnk_coord_offset *call_offsets;
+    size_t call_capacity;
     const cnk_describe_acls_response *source_acls; /* NULL: they are not copied in this round */
     cnk_kclient_response *kept_acls;               /* its memory */
     cnk_alter_acls acls;
@@ -118,6 +131,7 @@ typedef struct cnk_sync_promotion {
     bool asked, done; /* a request has come since its last round began; the answer is ready */
     bool is_compared; /* a comparison has let it go on */
     int64_t asked_ms, quiet_since_ms;
+    int64_t rewind_failed_ms;   /* each rewind has failed since then; or 0 */
     uint64_t quiet_ends;        /* a sum over the ends that have not changed since then */
     cnk_writer waiting, report; /* strings in JSON */
     size_t waiting_count, report_count;
@@ -142,7 +156,6 @@ struct cnk_sync {
 
     struct cnk_sync_snapshot *history[CNK_SYNC_SNAPSHOTS]; /* each may be NULL */
     int64_t behind_since_ms;                               /* some copy has been over a round behind since then; or 0 */
-    bool commits_ahead;                                    /* since then, commits have passed such a copy */
 
     cnk_kclient_call call;
     cnk_kclient_response *kept;
@@ -205,6 +218,12 @@ const char *cnk_sync_copy(cnk_sync *s, cnk_text text);
 /* Sends a request to the source. `how` has the node and the versions. A NULL message asks for all topics. */
 void cnk_sync_ask(cnk_sync *s, cnk_kclient_call how, const cnk_kafka_message *message, const void *request,
                   cnk_sync_step *step);
+/* Calls a coordinator here: that of a partition or, for -1, that of the call's group. `op.group` has the response. */
+void cnk_sync_call_group(cnk_sync *s, int32_t partition, const cnk_group_request *call, cnk_sync_step *step);
+/* Adds the groups of a coordinator's list to `listed`, except reserved ones. Returns false if the round is given up. */
+bool cnk_sync_take_listed(cnk_sync *s);
+/* Puts a group with space for so many commits in front of a list. It borrows the id. After NULL, the round is given up. */
+cnk_sync_group *cnk_sync_add_group(cnk_sync *s, cnk_sync_group **list, cnk_text id, size_t commits);
 /* Sets a dynamic option of the link. */
 void cnk_sync_store(cnk_sync *s, const char *option, const char *value, cnk_sync_step *step);
 /* Returns a partition of the round, or NULL. */
@@ -237,12 +256,17 @@ void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next);
 void cnk_sync_read_groups(cnk_sync *s);
 /* Writes the commits that differ here, once the copy has passed the source's ends (L6). Then it trims (L5). */
 void cnk_sync_write_commits(cnk_sync *s);
+/* Reads `local` for the due commits of a list, and then calls `next`. Those that differ stay due. A failure becomes the
+ * group's obstacle. */
+void cnk_sync_compare_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
+/* Writes the due commits of a list as copies, likewise. */
+void cnk_sync_write_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
 /* Reads the source's ACLs. If a denial has changed, it then reads the topics again. */
 void cnk_sync_read_acls(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);
 
-/* ---- promote.c ---- */
+/* ---- promote.c, promote_rewind.c ---- */
 
 /* Ends the copying of ACLs. It completes the promotion if no topic that it names still follows. */
 void cnk_promote_begin(cnk_sync *s);
@@ -254,6 +278,10 @@ void cnk_promote_check_states_then(cnk_sync *s, cnk_sync_step *next);
 void cnk_promote_check_differences(cnk_sync *s);
 /* Goes on only if nothing can be lost (L7). */
 void cnk_promote_judge(cnk_sync *s);
+/* Returns whether all partitions to promote had leaders when they were measured. Otherwise it gives the round up. */
+bool cnk_promote_has_leaders(cnk_sync *s);
+/* Rewinds the copied commits that are ahead of a copy (L23). */
+void cnk_promote_rewind(cnk_sync *s);
 /* Marks the topics, waits until they take records, and writes the report. */
 void cnk_promote_commit(cnk_sync *s);
 /* Reports the records that the source of a promoted topic has, and the topic lacks. */

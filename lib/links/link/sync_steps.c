@@ -7,6 +7,8 @@
 #include "links/link/sync_round.h"
 #include "platform/base/json_writer.h"
 
+enum { HURRIED_CALL_MS = 1000 };
+
 static void skip_to_last(cnk_sync *s) {
     while (s->round.steps[1]) s->round.steps++;
 }
@@ -140,6 +142,46 @@ void cnk_sync_ask(cnk_sync *s, cnk_kclient_call how, const cnk_kafka_message *me
         cnk_kclient_send(s->link->client, &s->call, message, request);
     else
         cnk_kclient_refresh(s->link->client, &s->call, NULL, -1);
+}
+
+static void release_call(cnk_sync *s) { cnk_broker_group_end(&s->op.group); }
+
+void cnk_sync_call_group(cnk_sync *s, int32_t partition, const cnk_group_request *call, cnk_sync_step *step) {
+    s->op.group = (cnk_group_call){.context = &s->context,
+                                   .partition = partition,
+                                   .call = *call,
+                                   .by_owner = cnk_coord_group_is_reserved(call->head.key)};
+    s->release = release_call;
+    cnk_service_step *next = cnk_sync_then(s, step);
+
+    /* A lost node takes many coordinators with it, and a failover must not wait long for each. */
+    if (s->round.promotes && s->promotion.force && s->round.commits_unknown)
+        s->context.deadline_ns = cnk_shard_now_ns(s->link->shard) + HURRIED_CALL_MS * UINT64_C(1000000);
+    cnk_service_group(&s->task, &s->op.group, next);
+}
+
+bool cnk_sync_take_listed(cnk_sync *s) {
+    const cnk_group_request *call = &s->op.group.call;
+    for (size_t i = 0; s->task.error == 0 && i < call->ret_group_count; i++) {
+        const cnk_coord_listed *listed = &call->ret_groups[i];
+        if (cnk_coord_group_is_reserved(listed->id)) continue;
+
+        const cnk_text id = {cnk_sync_copy(s, listed->id), listed->id.len};
+        cnk_sync_group *g = id.p ? cnk_sync_add_group(s, &s->round.listed, id, 0) : NULL;
+        if (g == NULL) return false;
+        g->share = cnk_text_is(listed->protocol_type, "share");
+    }
+    return true;
+}
+
+cnk_sync_group *cnk_sync_add_group(cnk_sync *s, cnk_sync_group **list, cnk_text id, size_t commits) {
+    cnk_sync_group *g = cnk_sync_array(s, 1, sizeof *g);
+    if (g == NULL || (g->commits = cnk_sync_array(s, commits, sizeof *g->commits)) == NULL) return NULL;
+
+    g->id = id;
+    g->next = *list;
+    *list = g;
+    return g;
 }
 
 void cnk_sync_store(cnk_sync *s, const char *option, const char *value, cnk_sync_step *step) {
