@@ -64,6 +64,18 @@ def test_a_new_reference_needs_describe(d):
         assert bob('GET /subjects/secret-value/versions/1')['id'] == 1
 
 
+def test_a_readable_version_can_be_referenced(d):
+    with node(d) as b:
+        alice, bob = registries(b)
+        alice.add('secret', SECRET)
+        alice.add('shared', ['Secret'], **refers('secret'))
+        alice.add('secret', record(name='Secret'))
+
+        assert bob.add('bob', ['Secret', 'null'], **refers('secret')) == 4
+        for version in 2, -1:
+            bob.refuses(40301, 'POST /subjects/bob2/versions', body(['Secret'], **refers('secret', version=version)))
+
+
 def test_a_tenant_gets_only_its_own_schemas_and_their_references(d):
     with node(d, *TENANTS) as b:
         alice, bob = registries(b)
@@ -73,10 +85,12 @@ def test_a_tenant_gets_only_its_own_schemas_and_their_references(d):
         for path in 'ids/1', 'ids/1/schema', 'ids/1?subject=bob', f'guids/{guid}', f'guids/{guid}/ids':
             bob.refuses(40301, f'GET /schemas/{path}')
         bob.refuses(40301, 'GET /subjects/secret/versions/1')
+        bob.refuses(40301, 'POST /subjects/bob3/versions', body(['Secret'], **refers('secret')))
 
         alice.add('bob', ['Middle'], **refers('middle', 'Middle'))
         assert [bob(f'GET /subjects/{s}/versions/1')['id'] for s in ('secret', 'middle')] == [1, 2]
         assert bob.add('bob2', SECRET) == 1 and bob.schema(1) == SECRET
+        assert bob.add('bob3', ['Secret'], **refers('secret')) == 4
 
 
 def uses_of_schema_1(b, user):

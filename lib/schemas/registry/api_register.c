@@ -65,6 +65,11 @@ static int check_references(const candidate *c) {
         const cnk_registry_reference *r = &c->version.references[i];
         if (cnk_registry_may_describe(&q->permit, r->subject) || is_stored_reference(c, r)) continue;
 
+        const cnk_registry_version *target = cnk_registry_referred(q->image, &c->version, r);
+        const int is_open = target ? cnk_registry_is_referred(&q->permit, q->image, target) : 0;
+        if (is_open < 0) return cnk_registry_fail(q, is_open);
+        if (is_open) continue;
+
         cnk_registry_note_denial(q, r->subject);
         return cnk_registry_refuse(q, REGISTRY_DENIED,
                                    "A reference to '%s' needs the permission DESCRIBE on the topic '%s'.", r->subject,
