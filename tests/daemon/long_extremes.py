@@ -222,7 +222,7 @@ def test_dynamic_options(d):
             rows = call(c, 'DescribeConfigs', 4, Resources=[{**resource, 'ConfigurationKeys': None}])['Results'][0][
                 'Configs'
             ]
-            names = [row['Name'] for row in rows if not row['ReadOnly']]
+            names = [row['Name'] for row in rows if not row['ReadOnly'] or resource['ResourceName'] == 't']
             assert len(names) > 30
             for name, value in itertools.product(names, (-(2**63), -1, 0, 1, 2**31 - 1, 2**63 - 1, 'inf', '', None)):
                 config = {'Name': name, 'Value': str(value), 'ConfigOperation': value is None}  # None deletes it

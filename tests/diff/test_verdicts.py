@@ -234,6 +234,7 @@ def compare_changes(kafka, chronik, at_start):
     of_topics = rows(kafka, TOPIC, 't')
     defaults = {row['Synonyms'][0]['Name'].decode(): key for key, row in of_topics.items() if row['Synonyms']}
     assert set(of_topics) <= set(rows(chronik, TOPIC, 't')) and set(defaults) <= set(at_start)
+    assert {key for key, row in rows(chronik, TOPIC, 't').items() if not row['ReadOnly']} == set(of_topics)
 
     compared = 0
     for kind, name in (TOPIC, 't'), (BROKER, '1'), (BROKER, ''), (GROUP, 'g'):

@@ -1,9 +1,11 @@
 """What MirrorMaker needs of topics' options, so that a copy keeps its old records."""
 
 import os
+import re
 import struct
 
-from lib import Daemon, raw
+from lib import Daemon, manual, raw, until
+from lib.options import alter, rows
 from lib.programs import CHRONIKD
 
 TOPIC, INCREMENTAL_ALTER_CONFIGS, INVALID_CONFIG = 2, 44, 40
@@ -14,6 +16,15 @@ IGNORED = [
     ('message.timestamp.difference.max.ms', '5'),
     ('confluent.placement.constraints', ''),
 ]
+# tests/diff/test_verdicts.py asks Kafka 4.4 itself.
+OF_KAFKA = """cleanup.policy compression.gzip.level compression.lz4.level compression.type compression.zstd.level
+delete.retention.ms errors.deadletterqueue.group.enable file.delete.delay.ms flush.messages flush.ms
+follower.replication.throttled.replicas index.interval.bytes leader.replication.throttled.replicas local.retention.bytes
+local.retention.ms max.compaction.lag.ms max.decompressed.message.bytes max.message.bytes message.timestamp.after.max.ms
+message.timestamp.before.max.ms message.timestamp.type min.cleanable.dirty.ratio min.compaction.lag.ms min.insync.replicas
+preallocate remote.copy.lag.bytes remote.copy.lag.ms remote.log.copy.disable remote.log.delete.on.disable
+remote.storage.enable retention.bytes retention.ms segment.bytes segment.index.bytes segment.jitter.ms segment.ms
+unclean.leader.election.enable"""
 
 
 def alone(d, *options):
@@ -30,10 +41,10 @@ def copied(c, topic):
     )
     assert r.numbers('iih')[1:] == (1, 0)
     r.string(), r.numbers('b'), r.string()
-    rows = r.array(lambda: (r.string(), r.string(), *r.numbers('?b?i')))
+    found = r.array(lambda: (r.string(), r.string(), *r.numbers('?b?i')))
     return {
         name: value
-        for name, value, read_only, source, *_ in rows
+        for name, value, read_only, source, *_ in found
         if not read_only and source not in (STATIC_BROKER_CONFIG, DEFAULT_CONFIG) and name != 'min.insync.replicas'
     }
 
@@ -64,6 +75,28 @@ def test_the_log_warns_of_a_topic_that_comes_after_its_refusal(d):
             'topic refused gets the default options, since its creation was refused (invalid configuration)'
         ), b.logged()
         assert b.logged().count('gets the default options') == 1, b.logged()
+
+
+def test_no_unset_option_is_copied_that_kafka_refuses(d):
+    with Daemon(d) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t', replication=-1) == 0
+        described = until(lambda: rows(c, TOPIC, 't'))
+        assert {name for name, row in described.items() if not row['ReadOnly']} == set(OF_KAFKA.split())
+
+        assert alter(c, TOPIC, 't', {'searchable': 'true'})[0] == 0
+        until(lambda: not rows(c, TOPIC, 't')['searchable']['ReadOnly'])
+
+
+def test_the_recipe_passes_only_options_of_kafka(d):
+    recipe = re.sub(r'\\\n\s*', '', manual.examples('chronik-moving.7', r'\d\. Configure.*')[0])
+    excluded = re.search(r'config.properties.exclude=(.*)', recipe)[1]
+
+    with Daemon(d) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t', replication=-1) == 0
+        passed = {name for name in until(lambda: rows(c, TOPIC, 't')) if not re.fullmatch(excluded, name)}
+        assert {'retention.ms', 'retention.bytes', 'cleanup.policy'} <= passed <= set(OF_KAFKA.split())
 
 
 def test_for_ever_is_copied(d):

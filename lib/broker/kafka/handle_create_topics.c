@@ -4,6 +4,7 @@
 
 #include "broker/kafka/internal.h"
 #include "platform/base/map.h"
+#include "replication/meta/extensions.h"
 
 typedef cnk_create_topics_request_creatable_topic topic_in;
 typedef cnk_create_topics_response_creatable_topic_result topic_out;
@@ -83,7 +84,8 @@ static int each_option(gather *g, const topic_in *in) {
             len = set->value.len < 0 ? 0 : (size_t)set->value.len;
             source = CNK_SOURCE_TOPIC;
         }
-        code = add_config(g, o->name, value, len, source, false, false);
+        code = add_config(g, o->name, value, len, source,
+                          source != CNK_SOURCE_TOPIC && cnk_topic_option_is_extension(o->name), false);
     }
     return code;
 }

@@ -12,6 +12,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/codec/codec.h"
+#include "replication/meta/extensions.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/retention_group.h"
@@ -162,6 +163,14 @@ const cnk_topic_option *cnk_topic_option_find(const char *name, size_t len) {
     for (size_t i = 0; i < COUNT; i++)
         if (word_equal(table[i].name, name, len)) return &table[i];
     return NULL;
+}
+
+bool cnk_topic_option_is_extension(const char *name) {
+    static const char *const prefixes[] = {"confluent.", "key.",  CNK_RETENTION_GROUP, "schema.", "search", "sql.",
+                                           "undo.",      "value."};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) return true;
+    return false;
 }
 
 /* MirrorMaker copies them. After a refusal its producer would create the topic with the default retention. */
