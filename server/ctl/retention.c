@@ -111,6 +111,7 @@ static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
     const int64_t bytes = size_limit(settings, count, c);
     const bool shrinks = bytes < size_limit(settings, count, &none);
     const bool compacts = has_policy(settings, count, c, "compact") && !has_policy(settings, count, &none, "compact");
+    const bool stored = strcmp(value_after(settings, count, "remote.storage.enable", c->level, NULL), "true") == 0;
     if (!expires && !shrinks && !compacts) return false;
     ctl_spot *spots = ctl_spots_of(&(ctl_topics){.topics = topic, .count = 1}, &count);
     int64_t all = 0, lost = 0;
@@ -126,6 +127,10 @@ static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
     }
     if (known && (compacts || !sized ? all : lost) == 0) return false;
     if (compacts) ctl_note("compaction keeps only the newest record of each key in topic %s", topic->name);
+    if (compacts && stored)
+        ctl_note(
+            "records of topic %s that are in the object store already stay uncompacted, also those of deleted keys",
+            topic->name);
     ctl_cell(t, "%s", topic->name);
     ctl_cell_number(t, known, all);
     ctl_cell_number(t, known && sized && !compacts, lost);

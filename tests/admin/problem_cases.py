@@ -309,6 +309,14 @@ def a_failing_compaction(w):
         yield b
 
 
+@case('compaction-partial')
+def a_compacted_topic_with_segments(w):
+    b = w.tiered_node()
+    kafka_ctl(b, 'config', 'set', 't', 'cleanup.policy=compact,delete', '-y')
+    yield b
+    kafka_ctl(b, 'topic', 'trim', 't', '--to', 'end', '-y')
+
+
 def hung_start(w, *fault, answers=True):
     before = w.faulty_node()
     assert before.stop() == 0

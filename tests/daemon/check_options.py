@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-from lib import Daemon, clean_env, raw, run, security, until
+from lib import Daemon, clean_env, links, raw, run, security, until
 from lib.ctl import ctl
 from lib.options import BROKER, INVALID_REQUEST, TOPIC, alter, config_in_image, printed, values
 from lib.properties import brokers
@@ -13,9 +13,10 @@ def test_a_change_gets_kafkas_verdict_and_form(d):
     with Daemon(d) as b:
         c = raw.Connection(b.kafka)
         for broker in '', '1':
-            for key in 'log.retention.ms', 'max.connections.per.ip', 'log.cleaner.dedupe.buffer.size':
+            for key in 'log.retention.ms', 'max.connections.per.ip':
                 code, message = alter(c, BROKER, broker, {key: '0'})
                 assert code == INVALID_REQUEST and key in message, message
+            assert alter(c, BROKER, broker, {'log.cleaner.dedupe.buffer.size': '1048576'})[0] == 0
         assert alter(c, BROKER, '', {'log.retention.ms': '-1'})[0] == 0
         assert ctl(b.kafka, 'config', 'get', '--broker', 'all', 'undo.ms') == '86400000\n'
 
@@ -23,6 +24,12 @@ def test_a_change_gets_kafkas_verdict_and_form(d):
         assert alter(c, TOPIC, 't', {'preallocate': 'TRUE', 'retention.ms': ' +00 '})[0] == 0
         wanted = {'cleanup.policy': 'compact,delete', 'preallocate': 'true', 'retention.ms': '0'}
         until(lambda: wanted.items() <= values(c, TOPIC, 't').items())
+
+
+def test_a_harmless_change_is_logged(d):
+    with links.other_side(d) as b:
+        assert alter(raw.Connection(b.kafka), BROKER, '', {'log.cleaner.dedupe.buffer.size': '0'})[0] == 0
+        assert b.says('Kafka refuses this, since log.cleaner.dedupe.buffer.size')
 
 
 def test_a_start_warns_and_gives_topics_their_defaults(d):

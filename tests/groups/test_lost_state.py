@@ -159,7 +159,7 @@ def test_the_log_names_the_loss_of_other_state(d):
         delete(b, '_schemas', 'all schemas are lost')
 
 
-def test_a_topic_with_records_in_the_store_cannot_become_compacted(d):
+def test_compaction_says_that_it_leaves_the_object_store_alone(d):
     if setups.NAME == 'bystander':
         pytest.skip('this node compacts nothing')
     os.mkdir(f'{d}/store')
@@ -193,15 +193,12 @@ def test_a_topic_with_records_in_the_store_cannot_become_compacted(d):
         until(uploaded, 'no record leaves the disk')
         assert 'stay uncompacted' not in b.logged()
         seen, code = typed(b.kafka, 'chronik-ctl config set kv cleanup.policy=compact', 'y\n')
-        assert code == 1 and 'records in the object store' in seen, seen
-        seen, code = typed(b.kafka, 'chronik-ctl config set --broker all log.cleanup.policy=compact', 'y\n')
-        assert code == 1 and 'Topic kv has records in the object store' in seen, seen
-        assert c.create_topic('fresh', replication=-1) == 0
-        assert typed(b.kafka, 'chronik-ctl config set fresh cleanup.policy=compact')[1] == 0
-
-        b.stop()
-        b.options += ('--log-cleanup-policy=compact',)
-        b.start()
+        assert code == 0 and 'in the object store already stay uncompacted' in seen, seen
         assert b.says('topic kv is compacted, but 1 of its partitions') and b.logged().count('stay uncompacted') == 1, (
             b.logged()
         )
+
+        assert c.create_topic('empty', 6, replication=1) == 0
+        for change in 'empty cleanup.policy=compact', '--broker all log.cleanup.policy=compact':
+            seen, code = typed(b.kafka, f'chronik-ctl config set {change} --yes')
+            assert code == 0, seen

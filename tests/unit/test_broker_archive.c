@@ -274,16 +274,7 @@ START_TEST(a_stored_transaction_stays_aborted_when_the_topic_is_compacted) {
     fill(8, 30);
     ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 7);
     set("cleanup.policy", "compact");
-    do_it(run_alter);
-    ck_assert_int_eq(altered.error, CHRONIK_EINVALIDCONFIG);
-    setting_count = 0;
-
-    /* A start with another default cannot be refused. */
-    static const cnk_broker_config_row row = {
-        .name = "log.cleanup.policy", .value = "compact", .type = CNK_CONFIG_LIST, .set = true};
-    w.options.configs = &row;
-    w.options.config_count = 1;
-    again(1);
+    alter_topic();
     fill(30, 60);
     for (int life = 0; life < 2; life++) {
         ck_assert_int_gt(cnk_replica_dirt(replica(), 0).clean_to, 30);

@@ -13,7 +13,7 @@ typedef struct cnk_config_change {
     size_t count;
 } cnk_config_change;
 
-/* Refuses the item if it breaks one of Kafka's rules for brokers, or would compact a topic with records in the object store. */
+/* Applies Kafka's rules to a broker's item. It refuses a harmful value, and logs any other that Kafka refuses. */
 int cnk_admin_check_config_guards(const cnk_config_change *change);
 
 #endif

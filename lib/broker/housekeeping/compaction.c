@@ -264,23 +264,6 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, *s, lag, dead};
 }
 
-/* Logs it once for each partition and start, in one line for the topic. */
-static void tell_uncompacted(cnk_shard *shard, const cnk_meta_topic *topic) {
-    int count = 0;
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (!is_led(p) || p->compaction.store_told || p->manifest == NULL || p->manifest->count == 0) continue;
-        p->compaction.store_told = true;
-        count++;
-    }
-    if (count > 0)
-        cnk_shard_notice(
-            shard, CHRONIK_EINVALIDCONFIG,
-            "topic %s is compacted, but %d of its partitions have older records in the object store. These "
-            "stay uncompacted, also those of deleted keys; see UPLOADS in chronik-store(7)",
-            topic->name, count);
-}
-
 static void look_at_topic(cnk_compactor *c, const cnk_meta_topic *topic, int64_t now_ms, candidate *best) {
     cnk_topic_settings settings = cnk_housekeeping_limits_agreed(c->shard, topic);
     if (c->sealed == c->done) cnk_housekeeping_limits_spare_untold(c->shard, topic, &settings);
@@ -298,7 +281,6 @@ static candidate choose(cnk_compactor *c, int64_t now_ms) {
     for (size_t t = 0; t < image->held_count; t++) {
         const cnk_meta_topic *topic = image->by_id[t];
         if (!topic->settings.compact || topic->deleted) continue;
-        tell_uncompacted(c->shard, topic);
         look_at_topic(c, topic, now_ms, &best);
     }
     c->looked_ms = now_ms;

@@ -182,6 +182,20 @@ static void survey_nodes(cnk_runtime *rt, const cnk_meta_nodes *nodes) {
         cnk_problem_raise(rt->problems, CNK_PROBLEM_NO_MAJORITY, "", "this node reaches no majority");
 }
 
+/* Only a replica knows its segments. */
+static void survey_segments(cnk_runtime *rt, const cnk_meta_topic *topic) {
+    int count = 0;
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        count += cnk_tier_group_has_segments(rt->tier, topic->partitions[i].stream);
+
+    if (count > 0)
+        cnk_problem_raise(
+            rt->problems, CNK_PROBLEM_COMPACTION_PARTIAL, topic->name,
+            "topic %s is compacted, but %d of its partitions have older records in the object store. These "
+            "stay uncompacted, also those of deleted keys",
+            topic->name, count);
+}
+
 /* Partitions that are being created do not count. */
 static void survey_topics(cnk_runtime *rt, const cnk_meta_image *image) {
     size_t under_replicated = 0;
@@ -206,6 +220,8 @@ static void survey_topics(cnk_runtime *rt, const cnk_meta_image *image) {
                               (int)topic->partition_count);
         if (topic->settings.view && cnk_meta_topic_config(topic, CNK_VIEW_PAUSED))
             cnk_problem_raise(rt->problems, CNK_PROBLEM_VIEW_PAUSED, topic->name, "view %s is paused", topic->name);
+        if (topic->settings.compact && rt->tier && image->features[CNK_FEATURE_SEGMENTS] > 0)
+            survey_segments(rt, topic);
     }
 
     if (under_replicated > 0)

@@ -20,8 +20,8 @@ typedef struct rule {
     cnk_conf_id option, other; /* `other` is the option itself if the rule concerns no second one */
     bool (*holds)(const source *s, const struct rule *r);
     const char *demand; /* follows the option's name, and precedes the other's */
-    const char *effect; /* of a start that breaks the rule; NULL: the value simply applies */
-    bool is_offered;    /* by the manual, so a change at run time may break the rule too */
+    const char *effect; /* of a value that breaks the rule; NULL: the value simply applies */
+    bool is_harmful;    /* breaking it loses data or locks clients out, so such a change at run time is refused */
 } rule;
 
 /* NULL: the option is not set. */
@@ -91,17 +91,18 @@ static bool is_within_retention(const source *s, const rule *r) {
 #define ZERO_RETENTION "With 0, records are deleted only when disk space is short, the oldest first; -1 means no limit"
 
 static const rule rules[] = {
-    {RULE(RETENTION_MS, RETENTION_MS, retains, UNLIMITED), .effect = ZERO_RETENTION},
-    {RULE(RETENTION_MINUTES, RETENTION_MINUTES, retains, UNLIMITED), .effect = ZERO_RETENTION},
-    {RULE(RETENTION_HOURS, RETENTION_HOURS, retains, UNLIMITED), .effect = ZERO_RETENTION},
+    {RULE(RETENTION_MS, RETENTION_MS, retains, UNLIMITED), .effect = ZERO_RETENTION, .is_harmful = true},
+    {RULE(RETENTION_MINUTES, RETENTION_MINUTES, retains, UNLIMITED), .effect = ZERO_RETENTION, .is_harmful = true},
+    {RULE(RETENTION_HOURS, RETENTION_HOURS, retains, UNLIMITED), .effect = ZERO_RETENTION, .is_harmful = true},
     {RULE(LOCAL_RETENTION_MS, RETENTION_MS, is_within_retention, "must not keep more than ")},
     {RULE(LOCAL_RETENTION_BYTES, RETENTION_BYTES, is_within_retention, "must not keep more than ")},
     {RULE(CLEANER_MIN_LAG, CLEANER_MAX_LAG, is_at_most, AT_MOST)},
     {RULE(CLEANER_MEMORY, CLEANER_MEMORY, exceeds_mib, "must be more than 1 MiB")},
-    {RULE(SEGMENT_BYTES, SEGMENT_BYTES, reaches_mib, "must be at least 1 MiB"), .is_offered = true},
+    {RULE(SEGMENT_BYTES, SEGMENT_BYTES, reaches_mib, "must be at least 1 MiB")},
     {RULE(GZIP_LEVEL, GZIP_LEVEL, is_not_zero, "must be between 1 and 9, or -1"),
      .effect = "The default level applies"},
-    {RULE(PER_IP, PER_IP_OVERRIDES, admits_somebody, "can be 0 only with "), .effect = "No Kafka client can connect"},
+    {RULE(PER_IP, PER_IP_OVERRIDES, admits_somebody, "can be 0 only with "), .effect = "No Kafka client can connect",
+     .is_harmful = true},
     {RULE(IDLE_MS, SASL_FAILED_DELAY, is_off_or_above, "must be greater than ")},
     {RULE(RECEIVE_MEMORY, REQUEST_MAX, is_off_or_at_least, AT_LEAST), .effect = "It is raised to that"},
     {RULE(CONSUMER_ASSIGNORS, CONSUMER_ASSIGNORS, names_assignors, "must name uniform, range or a class")},
@@ -123,12 +124,23 @@ static int check(const source *s, const rule *r, chronik_error *err) {
                      r->other == r->option ? "" : name_of(r->other));
 }
 
+static void write_warning(const rule *r, const char *origin, const chronik_error *why, char text[WARNING_BYTES]) {
+    snprintf(text, WARNING_BYTES, "%.200s: Kafka refuses this, since %.200s%s%s", origin, why->text,
+             r->effect ? ". " : "", r->effect ? r->effect : "");
+}
+
 int cnk_conf_rules_check(const cnk_conf_values *values, chronik_error *err) {
     const source s = {.values = values, .stores = values->stores};
     for (const rule *r = rules; r < rules + sizeof rules / sizeof *rules; r++) {
         const bool is_concerned =
             values->is_changed(values->arg, name_of(r->option)) || values->is_changed(values->arg, name_of(r->other));
-        if (is_concerned && !r->is_offered && check(&s, r, err) != 0) return CHRONIK_EINVALIDREQUEST;
+        chronik_error why = CHRONIK_ERROR_INIT;
+        if (!is_concerned || check(&s, r, &why) == 0) continue;
+        if (r->is_harmful) return cnk_error(err, why.code, 0, "%s", why.text);
+
+        char text[WARNING_BYTES];
+        write_warning(r, "a change at run time", &why, text);
+        values->warn(values->arg, text);
     }
     return 0;
 }
@@ -152,9 +164,7 @@ void cnk_conf_rules_warn(const cnk_conf *conf, bool stores, void (*warn)(void *a
     for (const rule *r = rules; r < rules + sizeof rules / sizeof *rules; r++) {
         chronik_error why = CHRONIK_ERROR_INIT;
         if (check(&s, r, &why) == 0) continue;
-        snprintf(text, sizeof text, "%.200s: Kafka refuses this, since %.200s%s%s",
-                 cnk_conf_origin(conf, text_of(&s, r->option) ? r->option : r->other), why.text, r->effect ? ". " : "",
-                 r->effect ? r->effect : "");
+        write_warning(r, cnk_conf_origin(conf, text_of(&s, r->option) ? r->option : r->other), &why, text);
         warn(arg, text);
     }
 

@@ -60,6 +60,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "Free disk space, or remove the named cause, before the write-ahead log fills.")                                 \
     X(COMPACTION_FAILING, "compaction-failing", WARNING, TOPIC, 180, 0, "compaction has stopped failing",              \
       "Remove the cause. Compaction retries every minute.")                                                            \
+    X(COMPACTION_PARTIAL, "compaction-partial", WARNING, TOPIC, CNK_SURVEYED, 0, "compaction skips no segments",       \
+      "Copy the records to a new compacted topic, or trim those in the object store.")                                 \
     X(DATA_DAMAGED, "data-damaged", ERROR, TOPIC, CNK_UNTIL_CLEARED, CNK_EACH_CAUSE, "the damaged topic is deleted",   \
       "Restore the data, or stop the node and run 'chronikd fsck'. Then restart it.")                                  \
     X(REPLICA_DAMAGED, "replica-damaged", WARNING, NODE, CNK_SURVEYED, 0, "no replica waits for a repair",             \
