@@ -5,10 +5,11 @@ import json
 import socket
 import struct
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib import ROOT, Daemon, asking, clean_env, raw, run, until, views
+from lib import ROOT, Daemon, asking, clean_env, links, raw, run, until, views
 from lib.messages import call
 from lib.views import KEY, WITH_KEY
 from lib.waiting import accepted
@@ -79,7 +80,7 @@ def test_a_produce_that_can_never_fit_gets_a_final_error_for_each_partition(d):
         c = raw.Connection(b.kafka)
         assert c.create_topic('t', 3, -1) == 0
         direct = raw.Connection(str(b.kafka))
-        records = raw.batch([b'x']), bytes(9 << 20), None
+        records = raw.batch([b'x']), bytes(14 << 20), None
         parts = [{'Index': i, 'Records': data} for i, data in enumerate(records)]
         topics = [{'Name': name, 'TopicId': name.encode() * 16, 'PartitionData': parts} for name in 'tu']
 
@@ -93,6 +94,44 @@ def test_a_produce_that_can_never_fit_gets_a_final_error_for_each_partition(d):
 
         with pytest.raises(ConnectionError):
             call(direct, 'Produce', 9, Acks=0, TopicData=topics)
+
+
+def test_a_large_produce_waits_for_borrowed_memory(d):
+    def produce():
+        topics = [{'Name': 't', 'PartitionData': [{'Index': i, 'Records': batch} for i in range(20)]}]
+        response = call(raw.Connection(b.kafka, 60), 'Produce', 9, Acks=-1, TimeoutMs=30000, TopicData=topics)
+        return {p['ErrorCode'] for p in response['Responses'][0]['PartitionResponses']}
+
+    def begin_produce():
+        started = raw.Connection(b.kafka)
+        started.socket.sendall(struct.pack('>ihh', 20 * len(batch), raw.PRODUCE, 3))
+        return started
+
+    batch = raw.batch([bytes(900000)])
+    with links.other_side(d, '--memory-bytes', '64MB') as b, ThreadPoolExecutor(3) as threads:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t', 20) == 0
+        stalled = begin_produce()
+        until(lambda: pool(b, 'used_bytes') > 0)
+        begin_produce().close()
+
+        assert [done.result() for done in [threads.submit(produce) for _ in range(3)]] == [{0}] * 3
+        assert c.end_offset('t', 19) == (0, 3) and pool(b, 'refused_total') > 0
+        with pytest.raises(ConnectionError):
+            stalled.answer()
+        until(lambda: pool(b, 'used_bytes') == 0)
+
+        waits, _ = pool(b, 'refused_total'), [begin_produce(), begin_produce()]
+        until(lambda: pool(b, 'refused_total') > waits)
+        assert b.stop() == 0
+
+
+def test_a_statement_borrows_idle_memory(d):
+    query = 'SELECT length(mode() WITHIN GROUP (ORDER BY text)) FROM t'
+    with Daemon(d, *WITH_KEY, '--memory-bytes', '256MiB') as b:
+        asking.fill(raw.Connection(b.kafka), 't', [{'text': f'{n:20000}'} for n in range(1500)], size=20, packed=True)
+        assert asking.sql(b, query, KEY).status == 200
+        until(lambda: pool(b, 'used_bytes') == pool(b, 'used_bytes', 'sql') == 0)
 
 
 def test_a_request_waits_for_an_unread_response_while_small_ones_pass(d):

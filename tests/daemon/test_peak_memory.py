@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib import Daemon, asking, raw, setups, until
+from lib.messages import call
 from lib.views import KEY, WITH_KEY
 from lib.waiting import RETRIABLE_CODES, check_code
 
@@ -172,6 +173,28 @@ def test_a_full_mixed_load_stays_within_256_mb(d, kind):
         assert load.stored and load.stored.items() <= found.items()
 
         print(f'\n{kind}: {peak_mb(b)} MB; {load.produced_bytes // 10**6} MB produced; {dict(load.counts)}')
+        assert peak_mb(b) < 256
+
+
+@pytest.mark.parametrize('kind', ['single', 'shards', 'store'], indirect=True)
+def test_the_largest_produce_requests_stay_within_256_mb(d, kind):
+    """franz-go fills a request up to socket.request.max.bytes."""
+
+    def produce(_):
+        response = call(raw.Connection(str(b.kafka), 120), 'Produce', 9, Acks=-1, TimeoutMs=60000, TopicData=topics)
+        return {p['ErrorCode'] for p in response['Responses'][0]['PartitionResponses']}
+
+    batch = raw.batch([random.randbytes(1000000)])
+    with Daemon(d, '--memory-bytes', '256MB') as b, ThreadPoolExecutor(3) as threads:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t', 104, -1) == 0
+        until(lambda: all(c.end_offset('t', p)[0] == 0 for p in range(104)))
+        topics = [{'Name': 't', 'PartitionData': [{'Index': p, 'Records': batch} for p in range(104)]}]
+        assert list(threads.map(produce, range(3))) == [{0}] * 3
+
+        for partition in range(104):
+            read_back(b, 't', partition, dict.fromkeys(range(3), batch))
+        print(f'\n{kind}: {peak_mb(b)} MB')
         assert peak_mb(b) < 256
 
 

@@ -46,7 +46,7 @@ int cnk_kafka_new(cnk_shard *shard, const cnk_kafka_options *options, cnk_kafka 
 
 bool cnk_kafka_quiesce(cnk_kafka *kafka) {
     CNK_ASSERT(kafka->conn_count == 0);
-    return cnk_kafka_sessions_end(&kafka->sessions);
+    return cnk_kafka_sessions_end(&kafka->sessions) && kafka->loan_count == 0;
 }
 
 void cnk_kafka_free(cnk_kafka *kafka) {

@@ -54,6 +54,9 @@ typedef struct cnk_kafka_options {
     uint64_t produce_bytes_max;       /* received Produce frames of the shard; a larger frame goes alone */
     uint64_t control_bytes_max;       /* large frames of all other requests, likewise */
     uint32_t frame_bytes_legal;       /* a refused frame up to this size exceeds only the node's memory budget */
+    uint32_t frame_bytes_own;         /* the memory budget lets only a Produce frame be larger; 0: no limit */
+    uint64_t loan_bytes;              /* such a frame first reserves so much of `lender` */
+    struct cnk_memory_pool *lender;   /* borrowed */
     uint32_t chunks_max;              /* shared receive chunks of the shard, pinned ones included */
     uint64_t spare_bytes_max;         /* buffers of large frames that are kept for reuse; one is kept in any case */
     uint64_t session_bytes_max;       /* of all fetch sessions of the shard */

@@ -177,6 +177,7 @@ typedef struct cnk_kafka_chunk {
     cnk_kafka *kafka;
     cnk_kafka_budget *budget; /* that `reserved` goes back to; NULL: none */
     cnk_kafka_claim reserved;
+    struct cnk_kafka_loan *loan; /* may be NULL */
     size_t capacity;
     uint8_t data[];
 } cnk_kafka_chunk;
@@ -436,6 +437,7 @@ struct cnk_kafka {
     cnk_kafka_options options;
     char *advertised_host, *rack;
     cnk_kafka_budget produce, control;
+    size_t loan_count;
     cnk_kafka_chunk *chunk; /* the one that is being received into; NULL: none yet */
     cnk_kafka_chunk *spares[CNK_KAFKA_SPARES_MAX];
     size_t spare_count, spare_bytes; /* the one that was used last comes last */
@@ -511,6 +513,7 @@ struct cnk_kafka_conn {
     bool frame_waiting;             /* for the budget */
     cnk_kafka_waiter waiter;
     cnk_kafka_budget *waiting_for;
+    struct cnk_kafka_loan *loan; /* until the frame takes it; may be NULL */
     cnk_kafka_chunk *backlog;
     size_t backlog_start, backlog_len;
     bool bulk;                      /* the last frame was large */

@@ -12,10 +12,12 @@
 
 #include <string.h>
 
+#include "broker/kafka/loan.h"
 #include "broker/kafka/login.h"
 #include "broker/kafka/session.h"
 #include "broker/kafka/share_request.h"
 #include "broker/kafka/produce_skim.h"
+#include "platform/io/reservation.h"
 
 #define FRAME_HEAD 8u /* size, key, version */
 #define FRAME_MIN 8u  /* key, version, correlation id */
@@ -80,7 +82,9 @@ void cnk_kafka_chunk_unref(cnk_kafka_chunk *chunk) {
     if (chunk->backlog) chunk->kafka->backlog_bytes -= chunk->capacity;
     cnk_kafka_budget *budget = chunk->budget;
     const cnk_kafka_claim reserved = chunk->reserved;
+    cnk_kafka_loan *loan = chunk->loan;
     if (!spare_keep(chunk)) cnk_free(chunk);
+    if (loan) cnk_kafka_loan_end(loan);
     if (budget) cnk_kafka_budget_give(budget, reserved);
 }
 
@@ -210,8 +214,10 @@ static bool too_slow(const cnk_kafka *k, uint64_t elapsed_ns, uint64_t moved, ui
  * that waits for the WAL. */
 static bool holds_up_frames(const cnk_kafka_conn *c, uint64_t now) {
     const cnk_kafka_chunk *f = c->frame;
-    return f && f->budget && c->pinned_bytes < CNK_KAFKA_PINNED_BYTES_MAX && !cnk_list_empty(&f->budget->waiters) &&
-           too_slow(c->kafka, now - c->frame_ns, c->frame_filled, c->frame_len);
+    if (!f || !f->budget || c->pinned_bytes >= CNK_KAFKA_PINNED_BYTES_MAX) return false;
+
+    const bool others_wait = !cnk_list_empty(&f->budget->waiters) || (f->loan && c->kafka->options.lender->waiting > 0);
+    return others_wait && too_slow(c->kafka, now - c->frame_ns, c->frame_filled, c->frame_len);
 }
 
 /* The pace of the answer at the front, from the first look that finds it there. */
@@ -239,7 +245,8 @@ void cnk_kafka_crowd_look(cnk_kafka *k, uint64_t now) {
         c->abandoned = true;
         give_up(c);
     }
-    if (reads || !cnk_list_empty(&k->produce.waiters) || !cnk_list_empty(&k->control.waiters)) crowd_begin(k);
+    if (reads || k->loan_count > 0 || !cnk_list_empty(&k->produce.waiters) || !cnk_list_empty(&k->control.waiters))
+        crowd_begin(k);
 }
 
 /* ---- a frame of its own ----------------------------------------------------------------------------------------- */
@@ -256,6 +263,8 @@ static void frame_make(cnk_kafka_conn *c, cnk_kafka_budget *budget) {
     }
     c->frame->budget = budget;
     c->frame->reserved = c->waiter.claim;
+    c->frame->loan = c->loan;
+    c->loan = NULL;
     memcpy(c->frame->data, c->prefix + 4, FRAME_HEAD - 4);
     c->frame_filled = FRAME_HEAD - 4;
     c->prefix_len = 0;
@@ -271,9 +280,24 @@ static void frame_granted(cnk_kafka_waiter *w) {
     cnk_kafka_conn_wake(c);
 }
 
+/* A loan comes before the shard's budget, so that a wait for it holds up no other producer. */
+static void frame_reserve(cnk_kafka_conn *c, int loan_code) {
+    c->frame_waiting = loan_code != 0 || !cnk_kafka_budget_take(c->waiting_for, &c->waiter);
+    if (c->frame_waiting || c->loan) crowd_begin(c->kafka);
+
+    if (loan_code != 0 && loan_code != CHRONIK_EAGAIN) cnk_kafka_conn_fail(c, CNK_KAFKA_MEMORY);
+    if (!c->frame_waiting) frame_make(c, c->waiting_for);
+}
+
+static void frame_lent(cnk_kafka_conn *c, int error) {
+    frame_reserve(c, error);
+    cnk_kafka_receive_pump(c);
+    cnk_kafka_conn_wake(c);
+}
+
 /* Under a small memory budget, a frame may decode to as much as the largest batch takes with its copy in the WAL. */
 static bool can_never_fit(const cnk_kafka_options *o, uint64_t bytes) {
-    return o->frame_bytes_max < o->frame_bytes_legal && bytes / 2 > o->frame_bytes_max;
+    return o->frame_bytes_own > 0 && bytes / 2 > o->frame_bytes_own;
 }
 
 /* Small frames are free; a Produce frame reserves its size; any other also what it may decode to. For that a tenant reserves a
@@ -293,7 +317,7 @@ static void frame_begin(cnk_kafka_conn *c) {
     const uint64_t tenant = c->locked && !c->principal.p ? STRANGERS : c->tenant;
     const uint64_t most = c->waiting_for->limit / (tenant ? 4 : 1);
     if (want > most) {
-        if (can_never_fit(&k->options, want)) {
+        if (!produce && can_never_fit(&k->options, want)) {
             cnk_kafka_conn_fail(c, CNK_KAFKA_NO_FIT);
             return;
         }
@@ -303,12 +327,9 @@ static void frame_begin(cnk_kafka_conn *c) {
     }
     c->waiter.claim = (cnk_kafka_claim){.bytes = want, .tenant = tenant};
     c->waiter.granted = frame_granted;
-    if (cnk_kafka_budget_take(c->waiting_for, &c->waiter)) {
-        frame_make(c, c->waiting_for);
-        return;
-    }
-    c->frame_waiting = true;
-    crowd_begin(k);
+
+    const bool borrows = produce && k->options.frame_bytes_own > 0 && c->frame_len > k->options.frame_bytes_own;
+    frame_reserve(c, borrows ? cnk_kafka_loan_begin(c, frame_lent) : 0);
 }
 
 /* A whole frame of its own begins as soon as it may; false: not yet. */
@@ -524,6 +545,8 @@ void cnk_kafka_receive_pump(cnk_kafka_conn *c) {
 void cnk_kafka_receive_drop(cnk_kafka_conn *c) {
     if (c->frame_waiting) cnk_kafka_budget_cancel(c->waiting_for, &c->waiter);
     c->frame_waiting = false;
+    cnk_kafka_loan_end(c->loan);
+    c->loan = NULL;
     body_over(c);
     cnk_kafka_chunk *frame = c->frame;
     c->frame = NULL;

@@ -121,12 +121,16 @@ static void plan_sql(cnk_budget *b, const cnk_conf *conf) {
     b->shares[CNK_BUDGET_SQL].bytes = larger(fair, b->statement_bytes);
 }
 
-/* A batch of message.max.bytes always passes. */
-static uint64_t frame_bytes(const cnk_budget *b, const cnk_conf *conf) {
+/* A batch of message.max.bytes always passes. A loan takes three quarters of the pool, so the node has one at a time, and
+ * small requests still pass. */
+static void plan_frames(cnk_budget *b, const cnk_conf *conf) {
     const uint64_t full = bytes_of(conf, CNK_CONF_REQUEST_MAX);
-    if (b->bytes == 0 || is_set(conf, CNK_CONF_REQUEST_MAX)) return full;
+    b->frame_bytes = b->frame_own_bytes = full;
+    if (b->bytes == 0 || is_set(conf, CNK_CONF_REQUEST_MAX)) return;
 
-    return smaller(full, larger(b->bytes / FRAME_PART, bytes_of(conf, CNK_CONF_MESSAGE_MAX) + MIB));
+    b->frame_own_bytes = smaller(full, larger(b->bytes / FRAME_PART, bytes_of(conf, CNK_CONF_MESSAGE_MAX) + MIB));
+    b->frame_loan_bytes = b->shares[CNK_BUDGET_REQUESTS].bytes / 4 * 3;
+    b->frame_bytes = smaller(full, b->frame_own_bytes + b->frame_loan_bytes);
 }
 
 void cnk_budget_plan(cnk_budget *b, const cnk_conf *conf, const cnk_budget_machine *machine) {
@@ -139,7 +143,7 @@ void cnk_budget_plan(cnk_budget *b, const cnk_conf *conf, const cnk_budget_machi
     for (size_t i = 0; i < CNK_BUDGET_SHARES; i++)
         b->shares[i].bytes = is_set(conf, table[i].option) ? b->shares[i].full_bytes : b->shares[i].fair_bytes;
     plan_sql(b, conf);
-    b->frame_bytes = frame_bytes(b, conf);
+    plan_frames(b, conf);
 
     cnk_memory_pool_init(&b->requests, b->shares[CNK_BUDGET_REQUESTS].bytes,
                          cnk_budget_reduces(b, CNK_BUDGET_REQUESTS));
@@ -163,7 +167,7 @@ int64_t cnk_budget_option(const cnk_budget *b, const cnk_conf *conf, cnk_conf_id
 
     switch (option) {
     case CNK_CONF_MEMORY: return (int64_t)b->bytes;
-    case CNK_CONF_SQL_MEMORY: return (int64_t)b->statement_bytes;
+    case CNK_CONF_SQL_MEMORY: return (int64_t)smaller((uint64_t)value, b->sql.limit + b->requests.limit);
     case CNK_CONF_REQUEST_MAX: return (int64_t)b->frame_bytes;
     case CNK_CONF_CLEANER_MEMORY: return (int64_t)b->shares[CNK_BUDGET_COMPACTION].bytes;
     default: break;

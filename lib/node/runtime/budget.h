@@ -56,10 +56,12 @@ typedef struct cnk_budget {
         uint64_t fair_bytes; /* by the table */
         uint64_t bytes;      /* in force: the full size if its option is set, otherwise the fair one */
     } shares[CNK_BUDGET_SHARES];
-    uint64_t statement_bytes; /* sql.memory.bytes in force */
-    uint64_t frame_bytes;     /* socket.request.max.bytes in force */
-    cnk_memory_pool requests; /* for the work and the responses of HTTP requests */
-    cnk_memory_pool sql;      /* apart from these, since a statement may run for hours */
+    uint64_t statement_bytes;  /* above this, a statement spills to disk or borrows from `requests` */
+    uint64_t frame_bytes;      /* socket.request.max.bytes in force */
+    uint64_t frame_own_bytes;  /* above this, a Produce borrows from `requests` */
+    uint64_t frame_loan_bytes; /* so much */
+    cnk_memory_pool requests;  /* for the work and the responses of HTTP requests */
+    cnk_memory_pool sql;       /* apart from these, since a statement may run for hours */
     _Atomic uint64_t frames_refused;
 } cnk_budget;
 

@@ -123,9 +123,9 @@ static transport_close refuse_for_budget(cnk_runtime *rt) {
     if ((count & (count - 1)) == 0)
         cnk_runtime_log(rt, CHRONIK_LOG_WARN,
                         "a connection was closed, since the memory budget allows Produce requests of %llu bytes "
-                        "(socket.request.max.bytes), and others of a ninth of that: lower the client's "
+                        "(socket.request.max.bytes), and others of about %llu: lower the client's "
                         "max.request.size, or " CNK_BUDGET_REMEDY,
-                        (unsigned long long)rt->budget.frame_bytes);
+                        (unsigned long long)rt->budget.frame_bytes, (unsigned long long)rt->budget.frame_own_bytes / 9);
     return TRANSPORT_CLOSE_MEMORY;
 }
 

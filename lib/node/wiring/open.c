@@ -640,6 +640,8 @@ static void set_receive_budgets(const chronik_node *node, cnk_kafka_options *o) 
     const cnk_budget *budget = &node->rt.budget;
     o->frame_bytes_max = (uint32_t)budget->frame_bytes;
     o->frame_bytes_legal = (uint32_t)cnk_conf_int(node->rt.conf, CNK_CONF_REQUEST_MAX);
+    o->frame_bytes_own = budget->frame_own_bytes < o->frame_bytes_legal ? (uint32_t)budget->frame_own_bytes : 0;
+    o->loan_bytes = budget->frame_loan_bytes;
 
     const int64_t option = cnk_conf_int(node->rt.conf, CNK_CONF_RECEIVE_MEMORY);
     uint64_t full =
@@ -658,6 +660,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     cnk_kafka_options o = CNK_KAFKA_OPTIONS_INIT;
     o.fetch_bytes_max = (int32_t)cnk_conf_int(c, CNK_CONF_FETCH_MAX);
     set_receive_budgets(node, &o);
+    o.lender = &node->rt.budget.requests;
     o.frames_refused = &node->rt.budget.frames_refused;
     o.advertised_host = node->transport.advertised_host;
     if (cnk_conf_text(node->rt.conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->rt.conf, CNK_CONF_RACK);

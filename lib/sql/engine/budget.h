@@ -11,7 +11,7 @@ typedef struct sql_budget {
     const cnk_sql_host *host;
     void *arg;
     int64_t now_ms;
-    int64_t bytes, bytes_max, reserved_bytes, spooled_bytes;
+    int64_t bytes, bytes_max, spill_bytes, reserved_bytes, spooled_bytes;
     size_t work_ns;          /* estimated, since the last check */
     uintptr_t stack;         /* where the host called */
     size_t value_bytes;      /* no value of SQLite has been larger */

@@ -249,7 +249,7 @@ static bool add_chunk(sql_groups *g, group *it, size_t needed) {
 static bool is_full(const sql_groups *g) {
     const sql_budget *b = g->budget;
     const int64_t bytes = (int64_t)(g->pool.bytes + g->slot_count * (sizeof(slot) + sizeof(item) / 2));
-    return bytes > (b->bytes_max - b->bytes) / 4 * 3 && bytes > b->bytes_max / 64;
+    return bytes > (b->spill_bytes - b->bytes) / 4 * 3 && bytes > b->spill_bytes / 64;
 }
 
 bool cnk_sql_groups_add(sql_groups *g, const cnk_sql_value *row) {
@@ -301,7 +301,7 @@ bool cnk_sql_groups_sort(sql_groups *g) {
     if (!cnk_sql_ok(g->budget)) return false;
     if (g->run_count == 0) return sort_items(g);
     if (!write_run(g)) return false;
-    const size_t share = (size_t)g->budget->bytes_max / 8 / g->run_count;
+    const size_t share = (size_t)g->budget->spill_bytes / 8 / g->run_count;
     for (size_t i = g->run_count; i-- > 0;) {
         g->runs[i].entries.ahead_bytes = share < SQL_READ_AHEAD_BYTES ? share : SQL_READ_AHEAD_BYTES;
         advance(g, i);

@@ -16,7 +16,7 @@ static size_t within_block(uint64_t at, size_t len) {
 
 static bool grow(sql_spool *s) {
     sql_budget *b = s->budget;
-    if (b->host->scratch_open && (b->spooled_bytes >= b->bytes_max / 4 || b->bytes >= b->bytes_max / 4 * 3)) {
+    if (b->host->scratch_open && (b->spooled_bytes >= b->spill_bytes / 4 || b->bytes >= b->spill_bytes / 4 * 3)) {
         chronik_error why = CHRONIK_ERROR_INIT;
         s->has_file = cnk_sql_accept(b, b->host->scratch_open(b->arg, &why, &s->file), &why);
         return s->has_file;

@@ -179,6 +179,7 @@ typedef struct cnk_sql_request {
     void *arg;
     int64_t now_ms;      /* for ago() and 'now' */
     size_t memory_bytes; /* 0: 128 MiB. Pieces count from host.next on */
+    size_t spill_bytes;  /* work that can use scratch files keeps within this; 0: memory_bytes */
     /* With `cut`, windowed tables have only the windows whose window_end lies within these, inclusive. */
     bool cut;
     int64_t window_end_min, window_end_max;

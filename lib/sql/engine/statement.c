@@ -83,6 +83,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
                              .now_ms = r->now_ms,
                              .nulls_unreadable = r->nulls_unreadable,
                              .bytes_max = r->memory_bytes ? (int64_t)r->memory_bytes : MEMORY_BYTES_DEFAULT};
+    s->budget.spill_bytes = r->spill_bytes ? (int64_t)r->spill_bytes : s->budget.bytes_max;
     s->catalog.budget = &s->budget;
     s->catalog.request = &s->request;
     s->catalog.is_typed = r->dialect != CNK_SQL_UNTYPED;

@@ -96,6 +96,7 @@ static void run_free(executor_run *run) {
     cnk_writer_free(&run->sources);
     cnk_meta_image_unref(run->image);
     cnk_reservation_end(&run->reservation);
+    cnk_reservation_end(&run->loan);
     pthread_cond_destroy(&run->changed);
     pthread_mutex_destroy(&run->mutex);
     cnk_free(run);
@@ -300,12 +301,13 @@ static executor_run *run_new(cnk_executor *e, cnk_execution *x) {
     const uint64_t option = (uint64_t)cnk_conf_int(e->rt->conf, CNK_CONF_SQL_MEMORY);
     *run = (executor_run){.executor = e,
                           .x = x,
-                          .memory_max = x->for_view ? option : e->rt->budget.statement_bytes,
+                          .spill_bytes = x->for_view ? option : e->rt->budget.statement_bytes,
                           .batches_max = option,
                           .reservation.pool = &e->rt->budget.sql,
                           .reservation.holder = x->for_view ? CNK_HOLDER_ANYBODY : cnk_holder_of(&x->caller->context),
                           .begun_ns = cnk_executor_now_ns(e),
                           .mutex = PTHREAD_MUTEX_INITIALIZER};
+    run->loan = (cnk_reservation){.pool = &e->rt->budget.requests, .holder = run->reservation.holder};
     run->timed_since_ns = run->begun_ns;
     cnk_list_init(&run->link);
     cnk_list_init(&run->calls);

@@ -31,7 +31,7 @@ static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
 }
 
 static int check(void *run, chronik_error *err) { return cnk_executor_run_check(run, err); }
-static bool reserve(void *run, int64_t bytes) { return cnk_executor_run_reserve(run, bytes); }
+static bool reserve(void *run, int64_t bytes) { return cnk_executor_run_charge(run, bytes); }
 
 static uint64_t left_ns(void *arg) {
     const executor_run *run = arg;
@@ -61,7 +61,8 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
                                .field = x->field ? field : NULL};
     request.host = &run->host;
     request.arg = run;
-    request.memory_bytes = (size_t)run->memory_max;
+    request.memory_bytes = (size_t)cnk_executor_run_memory_max(run);
+    request.spill_bytes = (size_t)run->spill_bytes;
     if (request.now_ms == 0) request.now_ms = run->now_ms;
     return cnk_sql_prepare(&request, err, ret_sql);
 }

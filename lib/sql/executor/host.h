@@ -4,7 +4,7 @@
 
 #include "sql/executor/executor.h"
 
-/* Calls cnk_sql_prepare, with `host`, `arg` and `memory_bytes` filled in, and `now_ms` if it is 0. Free the statement
+/* Calls cnk_sql_prepare, with `host`, `arg` and its memory filled in, and `now_ms` if it is 0. Free the statement
  * before `work` returns. */
 int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql);
 /* Returns the nth warning about records that have expired, are hidden or stay bytes. NULL: there are no more. */

@@ -1,6 +1,7 @@
 /* See run.h. Shard 0's thread never waits for the query thread. */
 #include "sql/executor/run.h"
 
+#include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
@@ -112,6 +113,9 @@ int cnk_executor_run_check(executor_run *run, chronik_error *err) {
 /* A view is counted but never refused, so that queries cannot pause it. Nor is a query that runs alone. Their own limits still hold. */
 static bool resize(executor_run *run, uint64_t bytes) {
     const uint64_t least = run->x->for_view ? 0 : cnk_executor_first_bytes(run->executor);
+    CNK_ASSERT(bytes >= run->loan.bytes);
+    bytes -= run->loan.bytes;
+
     if (bytes > run->reservation.bytes && !run->x->for_view)
         return cnk_reservation_grow(&run->reservation, bytes, true) == 0;
 
@@ -125,6 +129,36 @@ bool cnk_executor_run_reserve(executor_run *run, int64_t bytes) {
     run->memory_bytes += (uint64_t)bytes;
     atomic_fetch_add(&run->executor->memory_bytes, (uint64_t)bytes);
     return true;
+}
+
+static uint64_t own_bytes(const executor_run *run) {
+    const uint64_t share = cnk_reservation_max(&run->reservation);
+    return share > run->spill_bytes ? share : run->spill_bytes;
+}
+
+uint64_t cnk_executor_run_memory_max(const executor_run *run) {
+    const uint64_t option = (uint64_t)cnk_conf_int(run->executor->rt->conf, CNK_CONF_SQL_MEMORY);
+    const uint64_t most = own_bytes(run) + cnk_reservation_max(&run->loan);
+    return most < option ? most : option;
+}
+
+/* The engine rounds its memory up, so it may ask for a little more than its limit. */
+static uint64_t loan_for(const executor_run *run, uint64_t statement_bytes) {
+    const uint64_t own = own_bytes(run), most = cnk_executor_run_memory_max(run);
+    const uint64_t bytes = statement_bytes < most ? statement_bytes : most;
+    return bytes > own ? bytes - own : 0;
+}
+
+bool cnk_executor_run_charge(executor_run *run, int64_t bytes) {
+    const uint64_t before = run->loan.bytes;
+    const uint64_t loan = loan_for(run, run->memory_bytes - run->buffer_bytes + (uint64_t)bytes);
+    if (cnk_reservation_grow(&run->loan, loan, false) != 0) return false;
+
+    cnk_reservation_set(&run->loan, loan);
+    if (cnk_executor_run_reserve(run, bytes)) return true;
+
+    cnk_reservation_set(&run->loan, before);
+    return false;
 }
 
 int cnk_executor_run_reserve_response(executor_run *run, uint64_t bytes, chronik_error *err) {

@@ -22,7 +22,7 @@ typedef struct executor_run {
     cnk_executor *executor;
     cnk_execution *x;
     cnk_meta_image *image;
-    uint64_t memory_max;  /* of the statement */
+    uint64_t spill_bytes; /* as in cnk_sql_request */
     uint64_t batches_max; /* of its scans. No budget lowers it, so stored batches stay readable */
     int64_t now_ms;
     /* shard 0's thread */
@@ -41,6 +41,7 @@ typedef struct executor_run {
     uint64_t memory_bytes; /* these, and the statement's */
     uint64_t response_bytes;
     cnk_reservation reservation;
+    cnk_reservation loan; /* from the pool for requests: the statement's memory beyond the pool for SQL */
     size_t scratch_files;
     bool reads_transactions, has_checked_ends, may_split_transaction; /* see transactions.h */
     cnk_sql_host host;
@@ -67,7 +68,11 @@ void cnk_executor_call_send(executor_run *run, executor_call *call, void (*begin
                             void (*cancel)(executor_call *call));
 int cnk_executor_call_wait(executor_call *call, chronik_error *err);
 int cnk_executor_run_check(executor_run *run, chronik_error *err); /* it may rest. ETIMEDOUT, ECANCELED */
-bool cnk_executor_run_reserve(executor_run *run, int64_t bytes);   /* of the memory of all statements */
+/* Returns the most memory that the statement may take, with its loan. */
+uint64_t cnk_executor_run_memory_max(const executor_run *run);
+/* Reserves memory for the statement itself, and borrows if necessary. Giving back never fails. */
+bool cnk_executor_run_charge(executor_run *run, int64_t bytes);
+bool cnk_executor_run_reserve(executor_run *run, int64_t bytes); /* of the memory of all statements */
 
 /* Reserves a response of this size. The query thread. EBUSY. */
 int cnk_executor_run_reserve_response(executor_run *run, uint64_t bytes, chronik_error *err);
