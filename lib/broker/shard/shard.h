@@ -152,7 +152,6 @@ typedef struct cnk_partition {
         uint32_t file_seq; /* the WAL's file with its oldest record there, at the last look */
         int64_t since_ms;  /* when that record came */
         uint8_t warned;    /* as for retention */
-        bool store_told;   /* the log has said that its records in the object store stay uncompacted */
         bool has_failed;   /* in its last round */
     } compaction;
     struct {
