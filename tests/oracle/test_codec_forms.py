@@ -158,9 +158,10 @@ def test_the_size_limit_applies_to_the_batch_as_it_was_sent(d):
         assert len(forms.stored(b.kafka, 'fits')) > len(sent)
 
 
-def test_a_lookup_in_an_unreadable_batch_is_an_error(d):
+def test_a_lookup_in_an_unreadable_batch_skips_nothing(d):
+    """Queries and searches with a time range begin there, and report the batch themselves."""
     with Daemon(d, TRUST) as b:
         c = raw.Connection(b.kafka)
         assert c.create_topic('t', replication=-1) == 0
         assert c.produce('t', forms.batch_of('gzip', 5, b'no gzip')) == (0, 0)
-        assert c.end_offset('t', at=forms.FIRST_MS + 3) == (CORRUPT_MESSAGE, -1)
+        assert c.end_offset('t', at=forms.FIRST_MS + 3) == (0, 0)

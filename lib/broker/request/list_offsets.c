@@ -286,8 +286,7 @@ static void job_done(chronik_job *job) {
         part->offset_epoch = cnk_log_epoch_at(cnk_replica_log(p->replica), l->offset);
     if (l->error == 0 && l->moved && ++part->looks >= LOOKS_MAX) l->error = CHRONIK_ESTORAGE;
     const bool once_more = l->error == 0 && (l->moved || l->again >= 0);
-    const bool told = l->error == 0 || l->error == CHRONIK_ENOMEM || l->error == CHRONIK_EUNKNOWNTOPIC ||
-                      l->error == CHRONIK_ECORRUPTMESSAGE;
+    const bool told = l->error == 0 || l->error == CHRONIK_ENOMEM || l->error == CHRONIK_EUNKNOWNTOPIC;
     const int error = told ? l->error
                       : l->error == CHRONIK_ECORRUPT
                           ? cnk_shard_damaged(shard, part->route.stream, l->read_offset, &l->why)
@@ -370,8 +369,7 @@ static int find_in_wal(lookup *l) {
     return rc;
 }
 
-/* The batch's records; one whose maxTimestamp is not its records' counts as a whole. ECORRUPTMESSAGE: it was stored
- * unchecked, and cannot be decoded (K5). That is no damage of the replica.
+/* The batch's records; one that cannot be opened, or whose maxTimestamp is not its records', counts as a whole (K5).
  * Another batch than the one that was found: that has been deleted since. */
 static int find_in_batch(lookup *l, int64_t base_offset, const uint8_t *data, size_t len) {
     cnk_batch batch;
@@ -384,8 +382,7 @@ static int find_in_batch(lookup *l, int64_t base_offset, const uint8_t *data, si
                  : cnk_batch_find_timestamp_from(&batch, l->timestamp, l->from, CNK_BATCH_OPENED_MAX, &l->offset,
                                                  &l->record_timestamp);
     if (rc == 0 || rc == CHRONIK_ENOMEM) return rc;
-    if (rc != CHRONIK_ENOTFOUND) return CHRONIK_ECORRUPTMESSAGE;
-    if (batch.base_offset < l->from) {
+    if (rc == CHRONIK_ENOTFOUND && batch.base_offset < l->from) {
         l->again = batch.base_offset + batch.last_offset_delta + 1;
         return rc;
     }
