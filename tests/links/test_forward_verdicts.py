@@ -130,6 +130,23 @@ def test_an_idle_link_notices_a_deleted_target(d, delivery):
         until(lambda: [row['state'] for row in edge.rows()] == ['diverged'] * edge.partitions)
 
 
+@single
+@pytest.mark.parametrize('delivery', DELIVERIES)
+@pytest.mark.parametrize('client_id', ['chronik-link', 'own'])
+def test_a_link_of_b3a3dea3_sees_the_gap_that_consumers_do_not(d, delivery, client_id):
+    os.mkdir(store := f'{d}/store')
+    with (
+        Target(d, '--object-store-url', store) as hq,
+        Cutter(hq.address) as line,
+        Edge(d, line.address, delivery=delivery, client_id=client_id) as edge,
+    ):
+        edge.command[0] = releases.built('b3a3dea3')
+        edge.crash()
+        go_back(d, hq, line, edge, recovers=True)
+        line.up = True
+        edge.reaches('diverged', '--to 5')
+
+
 def test_a_recovery_without_a_loss_stops_nothing(d):
     os.mkdir(store := f'{d}/store')
     with Target(d, '--object-store-url', store) as hq, Cutter(hq.address) as line, Edge(d, line.address) as edge:
