@@ -257,11 +257,12 @@ static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
 }
 
 static int add_hot(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piece) {
+    const bool same_slab = g->slab_count > 0 && g->slabs[g->slab_count - 1] == piece->slab;
     if (cnk_array_reserve((void **)&g->slices, &g->slice_capacity, g->slice_count + 1, sizeof *g->slices) != 0 ||
-        cnk_array_reserve((void **)&g->slabs, &g->slab_capacity, g->slab_count + 1, sizeof *g->slabs) != 0)
+        (!same_slab && cnk_array_reserve((void **)&g->slabs, &g->slab_capacity, g->slab_count + 1, sizeof *g->slabs)))
         return CHRONIK_ENOMEM;
+
     struct iovec *last = w->slice_count > 0 ? &g->slices[g->slice_count - 1] : NULL;
-    bool same_slab = g->slab_count > 0 && g->slabs[g->slab_count - 1] == piece->slab;
     if (last && same_slab && (const uint8_t *)last->iov_base + last->iov_len == piece->data) {
         last->iov_len += piece->bytes;
     } else {
