@@ -85,7 +85,8 @@ class Topic:
 
         self.producer = until(init, 'no coordinator responds')
         fields = {'TransactionalId': self.name, 'Topics': [{'Name': self.name, 'Partitions': [0]}], **self.producer}
-        self.call('AddPartitionsToTxn', 1, **{f'V3AndBelow{name}': value for name, value in fields.items()})
+        added = self.call('AddPartitionsToTxn', 1, **{f'V3AndBelow{name}': value for name, value in fields.items()})
+        check_code(added['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode'])
 
         self.open_from = self.end
         self.write(keys, TRANSACTIONAL)

@@ -1,4 +1,4 @@
-"""The shapes that a log takes as it ages, each as a topic of one single node.
+"""The shapes that a log takes as it ages, each as a topic of one single node. Of the set-ups, only `shards` applies.
 
     with shapes.built(d) as aged:
         for topic in aged.topics.values():              # modelled_topic.py
@@ -14,7 +14,7 @@ import pathlib
 import shutil
 import typing
 
-from . import clock, links, web
+from . import clock, links, setups, web
 from .ctl import ctl
 from .losses import LEAP
 from .modelled_topic import EARLIEST_LOCAL, Topic
@@ -34,6 +34,7 @@ OPTIONS = [
     '--group-initial-rebalance-delay-ms=0',
     '--offsets-topic-num-partitions=1',
     '--transaction-state-log-num-partitions=1',
+    *['--shards=4'] * (setups.NAME == 'shards'),
 ]
 
 
