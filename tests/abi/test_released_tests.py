@@ -1,0 +1,56 @@
+"""The last release's own check_* scripts, and its Python package with its tests, run unchanged against this build."""
+
+import re
+import subprocess
+import tempfile
+
+import pytest
+
+from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, bare, clean_env
+from lib.runner import PYTEST
+
+RELEASE = 'b3a3dea3'
+LIMIT_S = 4 * PATIENCE_S  # for one script
+NOT_RUN = {
+    'lint/': "they check the release's sources",
+    'library/check_examples': "test_abi.py runs it, with the release's examples",
+}
+# These tests must fail, with these words. An entry needs a reason why no released program breaks.
+EXCEPTIONS = {
+    'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.4'", 'it names the version'),
+}
+
+
+def scripts():
+    listing = ['git', 'ls-tree', '-r', '--name-only', f'{RELEASE}:tests']
+    listed = subprocess.run(listing, cwd=ROOT, capture_output=True, text=True, check=False)
+    if listed.returncode:
+        pytest.skip(f'the history lacks {RELEASE}', allow_module_level=True)
+
+    checks = re.findall(r'(?m)^\w+/check_.*', listed.stdout)
+    return ['bindings/test_python.py::test_package', *(s for s in checks if not s.startswith(tuple(NOT_RUN)))]
+
+
+@pytest.fixture(scope='module')
+def tree():
+    """It has no build, so no test can reach the release's programs."""
+    with tempfile.TemporaryDirectory(prefix='chronik-test-') as folder:
+        bare.run('sh', '-c', 'git archive "$0" | tar -x -C "$1"', RELEASE, folder, cwd=ROOT)
+        yield folder
+
+
+@pytest.mark.parametrize('script', scripts())
+def test_script(tree, script):
+    env = clean_env(CNK_BUILD=BUILD, CHRONIKD=CHRONIKD)
+    command = ['timeout', '--kill-after=30', str(LIMIT_S), *PYTEST, script]
+    done = subprocess.run(command, cwd=f'{tree}/tests', env=env, capture_output=True, text=True, check=False)
+    print(done.stdout, done.stderr)
+
+    excepted = {test: words for test, (words, _) in EXCEPTIONS.items() if test.startswith(script)}
+    assert set(re.findall(r'(?m)^(?:FAILED|ERROR) (\S+)', done.stdout)) == set(excepted)
+    assert all(words in done.stdout for words in excepted.values())
+
+    totals = re.search(r'(?m)^(\d+) passed, (\d+) failed.*\n\Z', done.stdout)
+    assert totals and int(totals[2]) == len(excepted)
+    if not int(totals[1]) and not excepted:
+        pytest.skip(done.stdout.splitlines()[-2])
