@@ -17,6 +17,7 @@ sys.path.append(os.path.dirname(HERE))
 from description import breaks, describe, functions, output
 
 from lib import BUILD, ROOT, clean_env, main
+from lib.runner import PYTEST
 
 VERSION = re.search(r'AC_INIT\(\[chronik\], \[(.*?)\]', open(f'{ROOT}/configure.ac').read())[1]
 LIBRARY = f'{BUILD}/libchronik.so.0.1'
@@ -139,7 +140,7 @@ def run_released(d, commit, scripts, *more_paths, folder='tests/node'):
         )
     for script in scripts:
         r = subprocess.run(
-            [f'{folder}/{script}'],
+            [*PYTEST * script.endswith('.py'), f'{folder}/{script}'],
             cwd=d,
             env=clean_env(CNK_BUILD=f'{d}/built'),
             capture_output=True,
@@ -167,6 +168,11 @@ def test_programs_of_6cf6dbc2(d):
     run_released(
         d, '6cf6dbc2', ['check_examples', 'check_python'], 'tests/lib', 'bindings/python', 'man', folder='tests/library'
     )
+
+
+def test_programs_of_b3a3dea3(d):
+    scripts = ['check_examples', 'check_python.py']
+    run_released(d, 'b3a3dea3', scripts, 'tests', 'bindings/python', 'man', 'lib', folder='tests/library')
 
 
 if __name__ == '__main__':

@@ -5,7 +5,8 @@ import signal
 from lib import NODES, Cluster, releases, until
 from lib.members import KEY, whole
 
-EARLIER, RELEASED, LAST = 'b7b3d20', 'd4f61e93', '6cf6dbc2'
+EARLIER, RELEASED = 'b7b3d20', 'd4f61e93'
+SAME_LEVEL = '6cf6dbc2', 'b3a3dea3'  # they have this build's cluster level
 
 
 class Mixed(Cluster):

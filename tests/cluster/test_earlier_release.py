@@ -2,7 +2,7 @@
 two forward to each other, and each answer that needs node 3 names it and the remedy (E4). The search index is made again, and
 replaces the objects of that release only after `cluster upgrade`.
 
-Further tests begin with d4f61e93 and with 6cf6dbc2."""
+Further tests begin with d4f61e93, 6cf6dbc2 and b3a3dea3."""
 
 import contextlib
 import glob
@@ -13,7 +13,7 @@ import subprocess
 import types
 
 import pytest
-from mixed import EARLIER, LAST, RELEASED, Mixed
+from mixed import EARLIER, RELEASED, SAME_LEVEL, Mixed
 from spread import Spread, restart
 
 from lib import NODES, Daemon, kept, links, messages, raw, releases, secured, until, web
@@ -555,7 +555,8 @@ def test_d4f61e93_is_kept_out_if_its_directory_has_missed_the_upgrade(folder):
         topic.append()
 
 
-def test_6cf6dbc2_is_upgraded_node_by_node(d):
+@pytest.mark.parametrize('release', SAME_LEVEL)
+def test_the_same_level_is_upgraded_node_by_node(d, release):
     """Records, offsets, an idempotency key and a deleted topic outlast each step, and a step back."""
 
     def post_once(node):
@@ -567,7 +568,7 @@ def test_6cf6dbc2_is_upgraded_node_by_node(d):
 
     os.makedirs(f'{d}/store')
     store = '--object-store-url', f'file://{d}/store', '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000'
-    with contextlib.closing(Mixed(d, *store, release=LAST)) as c:
+    with contextlib.closing(Mixed(d, *store, release=release)) as c:
         c.shards = [1, 2, 3]
         c.start_all()
         for topic in 'shared', 'on1', 'on2', 'on3', 'keyed', 'kept':
@@ -594,7 +595,7 @@ def test_6cf6dbc2_is_upgraded_node_by_node(d):
         serves_clients(c, 5)
 
 
-@pytest.mark.parametrize('release', [EARLIER, RELEASED, LAST])
+@pytest.mark.parametrize('release', [EARLIER, RELEASED, *SAME_LEVEL])
 def test_a_killed_single_node_is_upgraded(d, release):
     earlier = [releases.built(release), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
     values = [b'%d' % n for n in range(100)]
@@ -609,12 +610,12 @@ def test_a_killed_single_node_is_upgraded(d, release):
 
 
 def test_retention_group_waits_for_all_nodes(d):
-    """The last release has the same cluster level. While node 3 is down, a newer node leads the metadata."""
+    """6cf6dbc2 has the same cluster level. While node 3 is down, a newer node leads the metadata."""
 
     def attempt():
         return alter(raw.Connection(c.address_of(1)), TOPIC, 'jobs', {'retention.group': 'jobs'})
 
-    with contextlib.closing(Mixed(d, release=LAST)) as c:
+    with contextlib.closing(Mixed(d, release='6cf6dbc2')) as c:
         c.earlier = {3}
         c.start_all()
         create(c, 'jobs', 1, 3)

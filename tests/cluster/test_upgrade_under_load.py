@@ -1,4 +1,4 @@
-"""A cluster of the last release is upgraded node by node, while producers, transactions and groups go on."""
+"""A cluster of an earlier release is upgraded node by node, while producers, transactions and groups go on."""
 
 import contextlib
 import os
@@ -9,17 +9,18 @@ from lib import client_python
 
 client_python.need()
 from applications import Applications
-from mixed import LAST, Mixed
+from mixed import SAME_LEVEL, Mixed
 
 from lib import NODES
 from lib.members import change
 
 
 @pytest.mark.parametrize('has_store', [False, True])
-def test_no_error_reaches_an_application(d, has_store):
+@pytest.mark.parametrize('release', SAME_LEVEL)
+def test_no_error_reaches_an_application(d, release, has_store):
     os.mkdir(f'{d}/store')
     store = f'--object-store-url={d}/store', '--object-store-local-bytes=1'
-    with contextlib.closing(Mixed(d, '--wal-rotation-ms=1000', *store * has_store, release=LAST)) as cluster:
+    with contextlib.closing(Mixed(d, '--wal-rotation-ms=1000', *store * has_store, release=release)) as cluster:
         cluster.start_all()
         applications = Applications(cluster)
 

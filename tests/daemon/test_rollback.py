@@ -1,8 +1,8 @@
-"""A release that would ignore a single node's guards refuses its data directory."""
+"""A release that would ignore a single node's guards refuses its data directory. The others open it."""
 
 import pytest
 
-from lib import Daemon, options, releases, security
+from lib import CHRONIKD, Daemon, options, releases, security, shapes
 from lib.messages import call
 
 USERS = f'--sasl-users=alice:{security.PASSWORD}'
@@ -35,6 +35,7 @@ def test_a_rollback_turns_no_guard_off(d, add_guard):
     with pytest.raises(RuntimeError, match='idempotency-keys'):
         run_release('d4f61e93', d)
     run_release('6cf6dbc2', d)
+    run_release('b3a3dea3', d)
 
 
 @pytest.mark.parametrize('is_new_topic', [True, False])
@@ -51,3 +52,16 @@ def test_a_rollback_deletes_no_unfinished_jobs(d, is_new_topic):
             assert options.alter(c, options.TOPIC, 't', {'retention.group': 'g'})[0] == 0
     with pytest.raises(RuntimeError, match="'share-groups' at level 2"):
         run_release('6cf6dbc2', d)
+    run_release('b3a3dea3', d)
+
+
+def test_the_last_release_reads_and_continues_aged_logs(d):
+    with shapes.built(d) as aged:
+        for program in releases.built('b3a3dea3'), CHRONIKD:
+            assert aged.broker.stop() == 0
+            aged.broker.command[0] = program
+            aged.broker.start()
+
+            for topic in aged.topics.values():
+                topic.check_records()
+                topic.write(f'new-{topic.end}')

@@ -1,4 +1,4 @@
-"""The last release and this build get the same data and the same requests, and must give the same responses.
+"""A release and this build get the same data and the same requests, and must give the same responses.
 
 The test compares the status, the headers in HEADERS, the body, what a change leaves behind, the labels of
 chronik_http_requests_total, and the audit log. JSON objects may gain members, and an error may have another sentence.
@@ -22,11 +22,11 @@ from route_host import hosting
 
 from lib import BUILD, ROOT, releases
 
-RELEASE = '6cf6dbc2'
-
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
-ALLOWED = {
-    r' \| body\S*\.(version|chronik): "0\.1\.3" -> "[\d.]+"': 'each release names its own version',
+SINCE_B3A3DEA3 = {
+    r' \| body\S*\.(version|chronik): "0\.1\.[34]" -> "[\d.]+"': 'each release names its own version',
+}
+SINCE_6CF6DBC2 = SINCE_B3A3DEA3 | {
     r'^conflicting \| \S+ (DELETE|PUT \S*/mode|POST /admin).* \| status: \d+ -> 400': 'a change must not guess between two values',
     r'\?(rebalance|upgrade)=(false|wrong|-1) \| status: 409 -> 400': 'only a yes changes the nodes',
     r'[?&](force|permanent|accept-loss)=(yes|wrong|-1) \| status: \d+ -> 400': 'a change must not take an unknown value for a no',
@@ -51,6 +51,8 @@ ALLOWED = {
     r'^plus .*a b.* -> .*a\+b': 'a plus in a path is a plus',
     r'@metrics (?!GET /(metrics|health|ready|ready/caught-up) ).* \| status: \d+ -> 404': 'it serves metrics and probes',
 }
+ALLOWED = {'6cf6dbc2': SINCE_6CF6DBC2, 'b3a3dea3': SINCE_B3A3DEA3}
+pytestmark = pytest.mark.parametrize('release', ALLOWED)
 
 HEADERS = re.compile('content-type|allow|www-authenticate|retry-after|x-elastic-product|access-control-.*|chronik-.*')
 SENTENCES = {'error', 'message', 'reason', 'warning', 'description', 'summary', 'chronik-warning'}
@@ -151,12 +153,16 @@ def audit_events(path):
 
 
 @functools.cache
-def daemons():
-    return functools.partial(routes.serving, program=releases.built(RELEASE)), routes.serving
+def daemons(release):
+    return functools.partial(routes.serving, program=releases.built(release)), routes.serving
 
 
-def hosts():
-    released = Path(releases.built(RELEASE, 'libchronik.so'))
+def examples_of(release):
+    return routes.RELEASED if release == '6cf6dbc2' else routes.EXAMPLES
+
+
+def hosts(release):
+    released = Path(releases.built(release, 'libchronik.so'))
     return (
         functools.partial(hosting, library=released, tree=released.parents[2]),
         functools.partial(hosting, library=f'{BUILD}/libchronik.so', tree=ROOT),
@@ -166,8 +172,9 @@ def hosts():
 class Pair:
     """The release's node and this build's. The end of the `with` block fails if they have differed."""
 
-    def __init__(self, directory, *options, starters=None, set_up=routes.set_up):
-        self.directory, self.options, self.starters, self.set_up = directory, options, starters or daemons(), set_up
+    def __init__(self, directory, release, *options, starters=None, set_up=routes.set_up):
+        self.directory, self.release, self.options = directory, release, options
+        self.starters, self.set_up = starters or daemons(release), set_up
         self.audits = [f'{directory}/audit-{side}' for side in ('old', 'new')]
         self.running = contextlib.ExitStack()
         self.found = []  # (kind, request, what)
@@ -196,7 +203,7 @@ class Pair:
                 self.compare_audits()
         count = self.report()
         if count and not failure:
-            pytest.fail(f'{count} differences from {RELEASE}', pytrace=False)
+            pytest.fail(f'{count} differences from {self.release}', pytrace=False)
 
     def stop(self):
         for labels, node in zip(self.labels, self.nodes):
@@ -286,8 +293,9 @@ class Pair:
     def report(self):
         """Returns the number of differences that are not allowed."""
         groups, allowed = collections.defaultdict(dict), collections.Counter()
+        reasons = ALLOWED[self.release]
         for kind, request, what in self.found:
-            if why := next((why for p, why in ALLOWED.items() if re.search(p, f'{kind} | {request} | {what}')), None):
+            if why := next((why for p, why in reasons.items() if re.search(p, f'{kind} | {request} | {what}')), None):
                 allowed[why] += 1
             else:
                 place = what if re.match('status|labels|audit|header', what) else what.split(': ')[0]
@@ -306,44 +314,44 @@ class Pair:
 @pytest.mark.parametrize(
     'api', ['probes', 'admin', 'gateway', 'rest_proxy', 'registry', 'sql', 'elastic', 'documents', 'console']
 )
-def test_variants(d, api):
+def test_variants(d, release, api):
     kinds = variants.arguments, variants.headers, variants.bodies, variants.paths, variants.methods
-    with Pair(d, *routes.SECURED) as pair:
+    with Pair(d, release, *routes.SECURED) as pair:
         for e in getattr(routes, api.upper()):
             pair.ask_good(e)
             for kind, request in itertools.chain(*(vary(e) for vary in kinds)):
                 pair.ask(kind, request, e.scratch)
 
 
-def test_callers_with_acls(d):
-    with Pair(d, *routes.SECURED) as pair:
-        for e in routes.RELEASED:
+def test_callers_with_acls(d, release):
+    with Pair(d, release, *routes.SECURED) as pair:
+        for e in examples_of(release):
             for kind, request in variants.callers(e, ['anonymous', 'bob']):
                 pair.ask(kind, request, e.scratch)
             pair.ask('wrong key', e.request(caller='anonymous', headers=(*e.headers, ('X-API-Key', 'x'))), e.scratch)
             pair.ask('caller', e.request(caller='alice'), e.scratch)
 
 
-def test_callers_of_an_open_node(d):
-    with Pair(d) as pair:
-        for e in routes.RELEASED:
+def test_callers_of_an_open_node(d, release):
+    with Pair(d, release) as pair:
+        for e in examples_of(release):
             if e.scratch not in (routes.user, routes.no_user):  # a user would close the node
                 pair.ask('proxied', e.request(caller='anonymous', headers=(*e.headers, ('Via', '1.1 p'))), e.scratch)
                 pair.ask('caller', e.request(caller='anonymous'), e.scratch)
 
 
-def test_the_host(d):
-    with Pair(d, *routes.SECURED, starters=hosts()) as pair:
-        for e, caller in itertools.product(routes.RELEASED, ['bob', 'key']):
+def test_the_host(d, release):
+    with Pair(d, release, *routes.SECURED, starters=hosts(release)) as pair:
+        for e, caller in itertools.product(examples_of(release), ['bob', 'key']):
             pair.ask('host', e.request(caller=caller, port='host'), e.scratch)
 
 
 @pytest.mark.parametrize('callers', [['anonymous'], ['anonymous', 'bob', 'alice', 'key']], ids=['open', 'acls'])
-def test_side_ports(d, callers):
+def test_side_ports(d, release, callers):
     proxied = [e._replace(path=e.path.removeprefix('/_rest')) for e in routes.REST_PROXY]
     registry = [e._replace(path=e.path.removeprefix('/registry')) for e in routes.REGISTRY]
     own = {'metrics': routes.PROBES, 'registry': [routes.example('GET /'), *registry], 'rest-proxy': proxied}
-    with Pair(d, *(routes.SECURED if 'bob' in callers else ())) as pair:
+    with Pair(d, release, *(routes.SECURED if 'bob' in callers else ())) as pair:
         for port, examples in own.items():
             for e in examples:
                 for caller in callers:
@@ -351,7 +359,7 @@ def test_side_ports(d, callers):
                 for kind, request in [('method', e.request(method='OPTIONS')), *itertools.islice(variants.paths(e), 4)]:
                     pair.ask(kind, request._replace(caller=callers[-1], port=port), e.scratch)
 
-            for e in routes.RELEASED:
+            for e in examples_of(release):
                 if e not in examples and (e.scratch is NOTHING or e in routes.GATEWAY):
                     pair.ask('port', e.request(caller=callers[-1], port=port), e.scratch)
 
@@ -376,7 +384,7 @@ PREFIXES = [
 ]
 
 
-def test_unknown_paths(d):
+def test_unknown_paths(d, release):
     targets = [f'/{prefix}{rest}' for prefix in PREFIXES for rest in ('', '/', '/no', '/_no', '/no/such/path')]
     targets += ['/', '*', '/.', '/..', '/%', '/' + 'n' * 9000, '/health?' + 'n' * 9000, '/ADMIN/topics', '/health#x']
     registry = ['', '/', '/associations', '/v1', '/schemas/no', '/subjects//versions', '/compatibility', '//subjects']
@@ -384,7 +392,7 @@ def test_unknown_paths(d):
     targets += [f'/registry{path}' for path in registry]
     targets += ['/_documents/_documents', '/_documents/admin/topics', '/_documents/_sql', '/_documentsx/_search']
     targets += ['/docs/_update/k1', '/docs/_doc/k1/_update', '/docs/_settings', '/docs,orders/_count', '/do*/_count']
-    with Pair(d, *routes.SECURED) as pair:
+    with Pair(d, release, *routes.SECURED) as pair:
         for path, method in itertools.product(registry[1:], variants.METHODS):
             pair.ask('path', Request(method, path, port='registry'))
         for target in targets:
@@ -394,7 +402,7 @@ def test_unknown_paths(d):
                 pair.ask('path', Request(method, target, caller='anonymous'))
 
 
-def test_topics_that_are_named_like_routes(d):
+def test_topics_that_are_named_like_routes(d, release):
     def set_up(node):
         for name in PREFIXES:
             routes.create_topic(node, name, {'cleanup.policy': 'compact'})
@@ -402,7 +410,7 @@ def test_topics_that_are_named_like_routes(d):
     lines = [('GET', rest, None) for rest in ('', '/_search', '/_count', '/_mapping', '/_doc/k1', '/_doc/0-0/value')]
     lines += [('POST', '/_search', '{}'), ('POST', '/_refresh', None), ('PUT', '/_doc/k1', '{"n":7}')]
     lines += [('POST', '/_bulk', '{"index":{"_id":"k2"}}\n{"n":8}\n'), ('DELETE', '/_doc/k0', None)]
-    with Pair(d, set_up=set_up) as pair:
+    with Pair(d, release, set_up=set_up) as pair:
         for name in PREFIXES:
             for path in '/_topics/%s/records?from=start', '/_rest/topics/%s', '/_sql/describe/%s', '/admin/topics/%s':
                 pair.ask('topic', Request('GET', path % name))
@@ -411,8 +419,8 @@ def test_topics_that_are_named_like_routes(d):
             pair.ask('topic', Request('DELETE', f'/{name}'))
 
 
-def test_each_documented_route_has_an_example(d):
-    with daemons()[0](d) as node:
+def test_each_documented_route_has_an_example(d, release):
+    with daemons(release)[0](d) as node:
         paths = node.do('GET /openapi.json')['paths']
     documented = {(method.upper(), path) for path in paths for method in paths[path]}
-    assert documented and documented <= {(e.method, e.pattern) for e in routes.RELEASED}
+    assert documented and documented <= {(e.method, e.pattern) for e in examples_of(release)}

@@ -11,7 +11,7 @@ import sys
 from lib import CHRONIKD, Cluster, Failed, clean_env, namespaces, releases, security
 from lib.clock import Clock, FastClock
 
-LAST_RELEASE = '6cf6dbc2'
+LAST_RELEASE = 'b3a3dea3'
 KEY = 'the-key-of-the-model'
 CHECK_INTERVAL_MS = 100
 TRANSACTION_MS = 900000
