@@ -155,8 +155,9 @@ def test_one_partition_from_each_offset(aged, name):
         print(f'{version=} {read_committed=}')
         fetcher = Fetcher(aged, version, read_committed)
         for offset, size in itertools.product(borders(topic), [1, AMPLE_BYTES]):
-            fetcher.read({topic: offset}, wait_ms=0, partition_bytes=size)
-            fetcher.idle(0)
+            fetcher.read({topic: offset}, wait_ms=1, partition_bytes=size)
+            if fetcher.positions[topic] != topic.end:
+                fetcher.idle(1)
 
 
 @both_levels
@@ -194,7 +195,7 @@ def test_the_last_gap_for_each_kind_of_reader(aged, reader):
         )
 
     fetcher.positions = {topic: topic.records[-1].offset + 1}
-    batches = record_batches.decode(fetcher.request(0, **fields)[0][1]['Records'])
+    batches = record_batches.decode(fetcher.request(1, **fields)[0][1]['Records'])
     assert [(kind(b), b.last) for b in batches] == ([(ending, topic.end - 1)] if ending else [])
 
 
@@ -219,7 +220,7 @@ def test_messages_of_the_old_formats(aged, version):
     fetcher = Fetcher(aged, version, read_committed=False)
     for topic in aged.topics.values():
         fetcher.positions, offsets = {topic: topic.start}, []
-        while data := fetcher.request(0)[0][1]['Records']:
+        while data := fetcher.request(1)[0][1]['Records']:
             new = [offset for offset in message_offsets(data) if offset >= fetcher.positions[topic]]
             assert new, f'{topic.name}: only earlier records'
             offsets += new
