@@ -1,5 +1,8 @@
-"""The last release's own check_* scripts, and its Python package with its tests, run unchanged against this build."""
+"""The last release's own check_* scripts, and its Python package with its tests, run against this build.
 
+They are unchanged, except as READ_STORED_FORM says."""
+
+import pathlib
 import re
 import subprocess
 import tempfile
@@ -18,7 +21,19 @@ NOT_RUN = {
 # These tests must fail, with these words. An entry needs a reason why no released program breaks.
 EXCEPTIONS = {
     'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.4'", 'it names the version'),
+    'daemon/check_memory_budget.py::test_a_produce_that_can_never_fit_gets_a_final_error_for_each_partition': (
+        '(0, 0) != (0, 18)',
+        'its request fits the budget, and is accepted as by 0.1.3',
+    ),
+    'daemon/check_options.py::test_a_change_gets_kafkas_verdict_and_form': (
+        'assert (0 == 42)',
+        'a harmless value is accepted as by 0.1.3, with a warning',
+    ),
 }
+# Their wire client needs the empty batches of gaps, which Fetch hides from consumers. So it fetches as a link.
+READ_STORED_FORM = 'cluster/', 'storage/'
+OWN_ID = 'client_id=self.client_id)'
+LINK_ID = "client_id='chronik-link' if (key, self.client_id) == (FETCH, 'raw') else self.client_id)"
 
 
 def scripts():
@@ -41,6 +56,11 @@ def tree():
 
 @pytest.mark.parametrize('script', scripts())
 def test_script(tree, script):
+    client = bare.run('git', 'show', f'{RELEASE}:tests/lib/raw.py', cwd=ROOT)
+    if script.startswith(READ_STORED_FORM):
+        client = client.replace(OWN_ID, LINK_ID)
+    pathlib.Path(tree, 'tests/lib/raw.py').write_text(client)
+
     env = clean_env(CNK_BUILD=BUILD, CHRONIKD=CHRONIKD)
     command = ['timeout', '--kill-after=30', str(LIMIT_S), *PYTEST, script]
     done = subprocess.run(command, cwd=f'{tree}/tests', env=env, capture_output=True, text=True, check=False)

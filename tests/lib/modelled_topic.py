@@ -9,7 +9,6 @@ from .record_batches import COMMIT_KEY, TRANSACTIONAL, Record
 from .waiting import accepted, check_code, until
 
 EARLIEST, LATEST, EARLIEST_LOCAL = -2, -1, -4
-LINK_CLIENT_ID = 'chronik-link'
 
 
 class Topic:
@@ -142,7 +141,7 @@ class Topic:
     def stored(self):
         """The batches as a link gets them."""
         batches, offset = [], self.start
-        with self.connect(client_id=LINK_CLIENT_ID) as c:
+        with self.connect(client_id=raw.LINK_CLIENT_ID) as c:
             while offset < self.end:
                 error, _, data = c.fetch(self.name, offset)
                 assert not error and data, f'{self.name} has nothing at {offset}: error {error}'
