@@ -1,8 +1,5 @@
-"""The last release's own check_* scripts, and its Python package with its tests, run against this build.
+"""The last release's own check_* scripts, and its Python package with its tests, run unchanged against this build."""
 
-They are unchanged, except as READ_STORED_FORM says."""
-
-import pathlib
 import re
 import subprocess
 import tempfile
@@ -30,10 +27,6 @@ EXCEPTIONS = {
         'a harmless value is accepted as by 0.1.3, with a warning',
     ),
 }
-# Their wire client needs the empty batches of gaps, which Fetch hides from consumers. So it fetches as a link.
-READ_STORED_FORM = 'cluster/', 'storage/'
-OWN_ID = 'client_id=self.client_id)'
-LINK_ID = "client_id='chronik-link' if (key, self.client_id) == (FETCH, 'raw') else self.client_id)"
 
 
 def scripts():
@@ -56,11 +49,6 @@ def tree():
 
 @pytest.mark.parametrize('script', scripts())
 def test_script(tree, script):
-    client = bare.run('git', 'show', f'{RELEASE}:tests/lib/raw.py', cwd=ROOT)
-    if script.startswith(READ_STORED_FORM):
-        client = client.replace(OWN_ID, LINK_ID)
-    pathlib.Path(tree, 'tests/lib/raw.py').write_text(client)
-
     env = clean_env(CNK_BUILD=BUILD, CHRONIKD=CHRONIKD)
     command = ['timeout', '--kill-after=30', str(LIMIT_S), *PYTEST, script]
     done = subprocess.run(command, cwd=f'{tree}/tests', env=env, capture_output=True, text=True, check=False)

@@ -8,11 +8,12 @@ import subprocess
 import pytest
 from console import KEY, OPTIONS, Console
 
-from lib import Daemon, links, queues, raw, until
+from lib import Daemon, links, messages, queues, raw, record_batches, until
 from lib.browser import Browser, need_chromium
 from lib.ctl import CTL, ctl, environment
 from lib.losses import LEAP
 from lib.programs import run
+from lib.routing import Routed
 from lib.secured import ask
 
 # The topic has 5 records, a gap, 2 records and a gap. A group → its commit, the gap in its lag, and the rest.
@@ -77,6 +78,19 @@ def test_the_console(broker):
     with Browser() as browser, Console(browser, broker) as c:
         c.go('#group/caught-up', 'No messages are waiting', f'{LEAP:,} ({LEAP:,} of it is a gap)')
         c.go('#groups', f'{2 * LEAP + 6:,} ({2 * LEAP:,} of it is a gap)')
+
+
+def test_librdkafka_reads_to_the_end(broker):
+    assert ctl(broker.kafka, 'consume', 't').split() == list('0123401')
+
+
+def test_a_consumers_fetch_passes_the_gaps(broker):
+    with contextlib.closing(raw.Connection(broker.kafka)) as c:
+        leader = c.aside(Routed(broker.kafka).leader(c, 't', 0))
+        for offset, first in (5, (LEAP + 5, False)), (LEAP + 7, (2 * LEAP + 6, True)):
+            asked = [{'Topic': 't', 'Partitions': [{'FetchOffset': offset, 'PartitionMaxBytes': 1}]}]
+            (partition,) = messages.call(leader, 'Fetch', 11, Topics=asked)['Responses'][0]['Partitions']
+            assert [(b.base, b.is_marker) for b in record_batches.decode(partition['Records'])] == [first]
 
 
 def test_a_share_group_passes_the_gaps(broker):

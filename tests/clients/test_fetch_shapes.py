@@ -175,7 +175,12 @@ def test_all_partitions_in_one_request(aged, version, has_session, read_committe
 # Fetch's version, that of an earlier ApiVersions, further fields, and the batch that a reader in the last gap gets.
 ENDINGS = {
     'kafka-python 2.0': (4, None, {}, None),
+    'a script that polls': (4, None, {'wait_ms': 0}, 'gap'),
     'kafka-go': (10, 0, {}, None),
+    'kafka-go without a wait': (10, 0, {'wait_ms': 0}, None),
+    'chronik-ctl of 0.1.4': (10, 0, {'client_id': 'chronik-ctl'}, 'gap'),
+    'its librdkafka': (11, 3, {'client_id': 'chronik-ctl'}, 'commit'),
+    'a link of 0.1.4 behind a proxy': (11, 3, {'client_id': 'chronik-link'}, 'gap'),
     'aiokafka 0.12': (4, 0, {}, 'empty'),
     'Java 2.1': (10, 2, {'SessionEpoch': 0}, 'empty'),
     'KafkaJS': (11, 2, {}, 'commit'),
@@ -189,13 +194,15 @@ ENDINGS = {
 def test_the_last_gap_for_each_kind_of_reader(aged, reader):
     version, api_versions, fields, ending = ENDINGS[reader]
     fetcher, topic = Fetcher(aged, version, read_committed=False), aged.topics['gap-at-the-end']
+    fields = {'wait_ms': 1, **fields}
+    fetcher.connection.client_id = fields.pop('client_id', 'own')
     if api_versions is not None:
         messages.call(
             fetcher.connection, 'ApiVersions', api_versions, ClientSoftwareName='a', ClientSoftwareVersion='1'
         )
 
     fetcher.positions = {topic: topic.records[-1].offset + 1}
-    batches = record_batches.decode(fetcher.request(1, **fields)[0][1]['Records'])
+    batches = record_batches.decode(fetcher.request(**fields)[0][1]['Records'])
     assert [(kind(b), b.last) for b in batches] == ([(ending, topic.end - 1)] if ending else [])
 
 

@@ -141,7 +141,7 @@ class Topic:
     def stored(self):
         """The batches as a link gets them."""
         batches, offset = [], self.start
-        with self.connect(client_id=raw.LINK_CLIENT_ID) as c:
+        with self.connect(client_id='chronik-link') as c:
             while offset < self.end:
                 error, _, data = c.fetch(self.name, offset)
                 assert not error and data, f'{self.name} has nothing at {offset}: error {error}'

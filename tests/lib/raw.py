@@ -74,9 +74,6 @@ def string(s):
     return struct.pack('>h', len(s.encode())) + s.encode()
 
 
-LINK_CLIENT_ID = 'chronik-link'
-
-
 def frame(key, version, body, correlation=1, client_id='raw'):
     f = struct.pack('>hhi', key, version, correlation) + string(client_id) + body
     return struct.pack('>i', len(f)) + f
@@ -145,13 +142,13 @@ class Connection:
             self.asides[address] = Connection(str(address), self.timeout, self.greet)
         return self.asides[address]
 
-    def send(self, key, version, body, client_id=None):
+    def send(self, key, version, body):
         """The answer is left to answer()."""
         if self.route:
             self.sockets[self.address] = self.socket
             self.address = self.route(self, key, version, body)
             self.socket = self.sockets.get(self.address) or Connection(str(self.address), self.timeout, self.greet).socket
-        self.socket.sendall(frame(key, version, body, client_id=client_id or self.client_id))
+        self.socket.sendall(frame(key, version, body, client_id=self.client_id))
 
     def receive(self, n):
         data = b''
@@ -212,9 +209,8 @@ class Connection:
         return error, offset
 
     def fetch(self, topic, offset, partition=0, **more):
-        """(error, high watermark, records). Without a client id of its own, it gets the stored form, as a link does."""
-        self.send(FETCH, 4, fetch_body(topic, offset, partition, **more), LINK_CLIENT_ID if self.client_id == 'raw' else None)
-        a = self.answer()
+        """(error, high watermark, records)"""
+        a = self.request(FETCH, 4, fetch_body(topic, offset, partition, **more))
         at = 8 + 2 + len(topic) + 8
         error, high, _, aborted = struct.unpack_from('>hqqi', a, at)
         at += 22 + max(aborted, 0) * 16

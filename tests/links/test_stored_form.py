@@ -1,11 +1,10 @@
 """Links get the batches as they are stored, which consumers do not (K16). So do the links of 0.1.4, which cannot ask for that."""
 
-import contextlib
 import copy
 
 import pytest
 
-from lib import CHRONIKD, Daemon, links, messages, raw, record_batches, releases, shapes, until
+from lib import CHRONIKD, Daemon, links, releases, shapes, until
 from lib.modelled_topic import kind
 
 
@@ -34,32 +33,3 @@ def test_a_mirror_has_the_stored_batches(d, aged, release, client_id):
             links.Link(standby, 'aged').caught_up(topic.name, {0: topic.end})
             until(lambda m=mirror: m.offset(-1) == m.end)
             assert essence(mirror) == essence(topic), topic.name
-
-
-@pytest.mark.parametrize(
-    ('greeting', 'version', 'client_id', 'fields', 'ending'),
-    [
-        (3, 12, 'own', {'RackId': 'chronik:stored'}, ['gap']),
-        (3, 12, 'chronik-link', {}, ['gap']),
-        (0, 12, 'own', {}, ['gap']),
-        (0, 10, 'chronik-ctl', {}, ['gap']),
-        (3, 11, 'chronik-ctl', {}, ['commit']),  # its librdkafka
-        (3, 12, 'own', {'RackId': 'west'}, ['commit']),
-        (None, 12, 'own', {}, ['commit']),
-        (0, 11, 'own', {}, ['commit']),
-        (0, 10, 'own', {'SessionEpoch': 0}, ['empty']),
-        (0, 4, 'own', {}, ['empty']),
-        (0, 10, 'own', {}, []),
-        (None, 4, 'own', {}, []),
-        (0, 3, 'own', {}, []),
-    ],
-)
-def test_each_kind_of_reader_gets_its_ending(aged, greeting, version, client_id, fields, ending):
-    asked = [{'Topic': 'gap-at-the-end', 'Partitions': [{'FetchOffset': 3, 'PartitionMaxBytes': 1000}]}]
-    with contextlib.closing(raw.Connection(aged.broker.kafka, client_id=client_id)) as c:
-        if greeting is not None:
-            messages.call(c, 'ApiVersions', greeting, ClientSoftwareName='test', ClientSoftwareVersion='1')
-        (partition,) = messages.call(c, 'Fetch', version, Topics=asked, **fields)['Responses'][0]['Partitions']
-
-    assert partition['ErrorCode'] == 0
-    assert [kind(batch) for batch in record_batches.decode(partition['Records'])] == ending

@@ -78,7 +78,7 @@ def committed_of(c, topic):
     found, offset = [], 0
     while True:
         asked = [{'Topic': topic, 'Partitions': [{'FetchOffset': offset, 'PartitionMaxBytes': 1 << 20}]}]
-        (part,) = messages.call(c, 'Fetch', 11, IsolationLevel=1, Topics=asked)['Responses'][0]['Partitions']
+        (part,) = messages.call(c, 'Fetch', 4, IsolationLevel=1, Topics=asked)['Responses'][0]['Partitions']
         assert part['ErrorCode'] == 0, part
         if offset >= part['LastStableOffset']:
             return found, part['LastStableOffset']

@@ -25,14 +25,16 @@ static inline bool cnk_kafka_fetch_is_of_earlier_release(const cnk_kafka_request
 
 /* Below version 11, some clients hand markers to their application. Two of these also fail on an empty batch: kafka-go,
  * which has no sessions, and kafka-python 2.0, which asks for versions only at its bootstrap. The others need that
- * batch to reach the end. */
+ * batch to reach the end. So does a hand-written client that polls without a wait: it would spin in a gap. */
 static inline cnk_fetch_shape cnk_kafka_fetch_shape(const cnk_kafka_request *r, const cnk_fetch_request *in) {
     const bool asks_for_stored =
         in->rack_id.len > 0 && cnk_text_is(cnk_kafka_text_of(in->rack_id), CNK_KAFKA_STORED_FORM_RACK);
     if (asks_for_stored || cnk_kafka_fetch_is_of_earlier_release(r)) return CNK_SHAPE_STORED;
     if (r->version >= FETCH_WITH_MARKER) return CNK_SHAPE_END_MARKER;
 
-    if (r->version < FETCH_WITH_BATCHES || !r->conn->has_asked_versions) return CNK_SHAPE_END_WAIT;
+    if (r->version < FETCH_WITH_BATCHES) return CNK_SHAPE_END_WAIT;
+    if (!r->conn->has_asked_versions) return in->max_wait_ms > 0 ? CNK_SHAPE_END_WAIT : CNK_SHAPE_STORED;
+
     const bool may_be_kafka_go = r->version == FETCH_OF_KAFKA_GO && in->session_epoch == CNK_KAFKA_SESSION_EPOCH_FINAL;
     return may_be_kafka_go ? CNK_SHAPE_END_WAIT : CNK_SHAPE_END_EMPTY;
 }
