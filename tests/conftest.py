@@ -16,7 +16,7 @@ pytest.register_assert_rewrite(
     'lib', *(path.stem for path in TESTS.glob('*/*.py') if path.parent.name not in ('lib', 'coverage'))
 )
 
-from lib import exceptions, fuse, scripts, setups, totals
+from lib import exceptions, fuse, known, scripts, setups, totals
 
 counted = totals.Totals()
 
@@ -57,6 +57,7 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.pluginmanager.register(scripts)
+    config.pluginmanager.register(known)
 
 
 def pytest_sessionstart(session):

@@ -4,12 +4,19 @@ import contextlib
 import json
 
 from lib import NODES, Cluster, Daemon, deleted, messages, raw, run, until
-from lib.ctl import ctl
+from lib.ctl import OtherOutcome, ctl
 from lib.known import known, soon
 from lib.leaders import at_leader, create, create_on, partitions, read_all
 from lib.marked import append, holders
 from lib.members import KEY
 from lib.waiting import NotYet, check_code
+
+
+def erase_ends_with(broker, **outcome):
+    with contextlib.suppress(OtherOutcome):
+        ctl(broker.kafka, 'erase', *KEY, **outcome)
+        return True
+    return False
 
 
 @known('an election needs a write on most disks')
@@ -113,7 +120,7 @@ def test_erase_lists_a_moved_key_of_a_custom_partitioner(d):
             assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
 
         assert '<secret>' in ctl(b.kafka, 'consume', 't')
-        ctl(b.kafka, 'erase', *KEY, code=3, words=['moved-keys'])
+        assert erase_ends_with(b, code=3, words=['moved-keys'])
 
 
 @known('a few keys also fit another partitioner with fewer partitions')
@@ -127,7 +134,7 @@ def test_erase_passes_a_topic_with_few_keys(d):
             assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
 
         assert ctl(b.kafka, 'consume', 't') == 'kept\n'
-        ctl(b.kafka, 'erase', *KEY)
+        assert erase_ends_with(b, code=0)
 
 
 @known('a node names no leader that it cannot reach itself')

@@ -89,8 +89,7 @@ def test_a_pair_survives_a_loss_during_its_move(d):
         cluster.start(2)
         change(cluster, 1, 'replace-node', '2', '--accept-loss')
         cluster.start_all()
-        assert soon(lambda: leader(cluster, 1) == 1, 30)
-        assert read(cluster) == [b'common']
+        assert soon(lambda: leader(cluster, 1) == 1, 30) and read(cluster) == [b'common']
 
 
 @known('a replica keeps the tags of 32 terms')

@@ -171,6 +171,30 @@ def test_the_hunt_keeps_its_finds(d):
         assert sorted(f) == ['sim_aborts 112 f: invariant does not hold: x\n', 'sim_says 112 a record is gone\n']
 
 
+def test_the_hunt_draws_the_scenes_of_listed_ranges(d):
+    program(f'{d}/sim_wal', '[ $2 -lt 7000000 ] || [ $2 -ge 7100000 ]')
+    hunt = f'{ROOT}/tests/sim/hunt', '--minutes', '0.5', '--programs', d, '--keep-in', f'{d}/seeds', 'sim_wal'
+    code, text = ran(*hunt)
+    assert code == 1 and 'FOUND sim_wal 700' in text, text
+
+
+def test_a_known_bug_must_fail_at_its_last_assertion(d):
+    with open(f'{d}/test_bug.py', 'w') as f:
+        f.write("""import pytest
+from lib.known import known
+def helper(works):
+    assert works
+@known('a bug')
+@pytest.mark.parametrize('failing', ['set-up', 'helper', 'last'])
+def test_bug(failing):
+    assert failing != 'set-up'
+    helper(failing != 'helper')
+    assert failing != 'last'
+""")
+    code, text = ran('env', f'PYTHONPATH={ROOT}/tests', *suites.PYTEST, '-p', 'conftest', f'{d}/test_bug.py')
+    assert code == 1 and 'skip test_bug[last]' in text and '0 passed, 2 failed' in text, text
+
+
 def test_each_exception_names_a_test_and_set_ups(_):
     units = [f'unit/{p.name}' for p in suites.embedded('')]
     for e in exceptions.entries():
