@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from lib import CHRONIKD, Cluster, Failed, clean_env, namespaces, releases, security
+from lib import BUILD, CHRONIKD, PATIENCE_S, Cluster, Failed, clean_env, namespaces, releases, security
 from lib.clock import Clock, FastClock
 
 LAST_RELEASE = 'b3a3dea3'
@@ -45,6 +45,10 @@ USERS = {
 }
 
 
+def flags(options):
+    return [f'--{name.replace(".", "-")}={value}' for name, value in options.items()]
+
+
 def with_library(env):
     """The library comes from the daemon's build. Python has to load its ASan first, and has leaks of its own."""
     library = pathlib.Path(CHRONIKD).parents[1] / 'libchronik.so'
@@ -63,6 +67,8 @@ class Brokers(Cluster):
     fast: time runs faster. True, or the FastClock of other brokers.
     shared: the C API is called in other processes, which attach to node 1 and outlive it.
     large_files: WAL files are large enough to stay beside their packs."""
+
+    tool = 'ctl'  # the interface through which the operator orders a backup
 
     def __init__(
         self,
@@ -130,23 +136,29 @@ class Brokers(Cluster):
     def path(self, node, what):
         return f'{self.folder}/disk/data' if self.own_disk and what == 'data' else super().path(node, what)
 
-    def command(self, node, *_):
+    def options_of(self, node):
         options = {**self.options, 'data.dir': self.path(node, 'data')}
         if self.single:
             options['kafka.port'] = self.ports[node][0]
         else:
             options |= {'node.id': node, 'cluster.peers': self.peers(node), 'shards': (2, 3, 1)[node - 1]}
-        options |= self.changed
+        return options | self.changed
 
-        clock = self.clock or self.fast
+    def command(self, node, *_):
+        options, clock = self.options_of(node), self.clock or self.fast
         env = clock.env if clock else clean_env()
         program = self.program if node == 1 else 'chronikd'
         if program == 'library':
             host = pathlib.Path(__file__).with_name('host_program.py')
             return [sys.executable, host, self.path(node, 'socket'), json.dumps(options)], with_library(env)
 
-        flags = [f'--{name.replace(".", "-")}={value}' for name, value in options.items()]
-        return [releases.built(LAST_RELEASE) if program == 'release' else CHRONIKD, 'start', *flags], env
+        return [releases.built(LAST_RELEASE) if program == 'release' else CHRONIKD, 'start', *flags(options)], env
+
+    def restore_backup(self, url):
+        """Into node 1's empty directory. Returns the exit code and the messages."""
+        argv = f'{BUILD}/bin/chronik-backup', 'restore', url, '--data-dir', self.path(1, 'data'), '--yes'
+        r = subprocess.run(argv, env=clean_env(), capture_output=True, timeout=PATIENCE_S, check=False)
+        return r.returncode, r.stderr
 
     def http(self, node):
         return pathlib.Path(self.path(node, 'ready')).read_text().split('http=')[1].split()[0]

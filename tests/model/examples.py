@@ -66,9 +66,9 @@ def examples(draw, setup, always, optional):
     return setup, [draw(steps[name]) for name in order] + [('drain', {})]
 
 
-def example(slice_name, seed, features=()):
+def example(slice_name, seed, features=(), slices=SLICES):
     """(set-up, steps). Further examples of one seed would often be variations of the first."""
-    setup, always, optional = SLICES[slice_name]
+    setup, always, optional = slices[slice_name]
     found = []
 
     @hypothesis.seed(f'{slice_name} {seed}')

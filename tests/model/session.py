@@ -1,5 +1,6 @@
 """Runs one operation at a time on the brokers and on the model, and compares them after each."""
 
+import collections
 import contextlib
 import copy
 import functools
@@ -23,9 +24,11 @@ from lib.waiting import NotYet, check_settled
 class Session:
     """Each operation is a method. excused: names in known_bugs.py. The other keywords are those of Brokers."""
 
+    backend = Brokers
+
     def __init__(self, folder, excused=(), **setup):
-        self.brokers, self.model = Brokers(folder, **setup), Model()
-        self.setup, self.excused, self.steps, self.excuses_used = setup, excused, [], set()
+        self.brokers, self.model = self.backend(folder, **setup), Model()
+        self.setup, self.excused, self.steps, self.excuses_used = setup, excused, [], collections.Counter()
         self.features = set()  # of the steps so far
         self.folder, self.link, self.former = folder, None, None  # former: the source before the last promotion
         self.resources = contextlib.ExitStack()
@@ -36,11 +39,14 @@ class Session:
         self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
         self.handles, self.copied = {}, []  # operations/sharing.py's
 
+    def begin(self):
+        self.brokers.start_all()
+        for resource in ('topic', 'group') * self.brokers.users:
+            security.allow(security.connect(self.brokers.address_of(1), 'admin'), 'bob', 'ALL', resource, '*')
+
     def __enter__(self):
         try:
-            self.brokers.start_all()
-            for resource in ('topic', 'group') * self.brokers.users:
-                security.allow(security.connect(self.brokers.address_of(1), 'admin'), 'bob', 'ALL', resource, '*')
+            self.begin()
         except BaseException as e:
             self.__exit__(e)
             raise
@@ -196,7 +202,7 @@ class Session:
         os.mkdir(folder)
 
         like_this = {'users': self.brokers.users, 'store': bool(self.brokers.store), 'fast': self.brokers.fast}
-        other = Session(folder, **like_this | setup)
+        other = type(self)(folder, **like_this | setup)
         other.brokers.options |= dict(options)
         other.compare, other.numbers = lambda: None, self.numbers
         return self.resources.enter_context(other)
@@ -231,5 +237,5 @@ class Session:
 
     def excuses(self, bug):
         if bug in self.excused:
-            self.excuses_used.add(bug)
+            self.excuses_used[bug] += 1
         return bug in self.excused

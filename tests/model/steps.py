@@ -45,11 +45,14 @@ def check(function):
     return function
 
 
-def script(setup, steps):
+def script(setup, steps, maker='Session', fixtures=('d',)):
     """The text of a plain test."""
 
     def written(arguments):
         return [f'{name}={value!r}' for name, value in arguments.items()]
 
-    head = ['def test_find(d):', f'    with Session({", ".join(["d", *written(setup)])}) as s:']
+    head = [
+        f'def test_find({", ".join(fixtures)}):',
+        f'    with {maker}({", ".join([*fixtures, *written(setup)])}) as s:',
+    ]
     return '\n'.join(head + [f'        s.{name}({", ".join(written(arguments))})' for name, arguments in steps])

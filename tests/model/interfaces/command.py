@@ -79,5 +79,8 @@ class Ctl:
     def delete_subject(self, subject):
         self.run('schema', 'delete', subject, yes=True)
 
+    def back_up(self):
+        self.run('backup', 'now')
+
     def set_denial(self, operation, topic, denied):
         self.run('acl', 'add' if denied else 'remove', 'bob', operation.lower(), topic=topic, deny=True, yes=True)

@@ -7,10 +7,10 @@ import json
 from urllib.parse import quote, urlencode
 
 from brokers import KEY
-from verdicts import PATIENCE_S, Refused, Unknown, require
+from verdicts import PATIENCE_S, Refused, Unknown, eventually, require
 
 from lib.secured import basic
-from lib.waiting import NotYet
+from lib.waiting import NotYet, check_settled
 
 
 def row(r):
@@ -115,6 +115,16 @@ class Http:
 
     def delete_subject(self, subject):
         self.ask('DELETE /registry/subjects/{}', subject)
+
+    def back_up(self):
+        def is_made():
+            state = self.ask('GET /admin/backup')
+            if state['made_ms'] < since and state.get('failure'):
+                raise Refused(state)
+            check_settled(state['made_ms'] >= since, state)
+
+        since = self.ask('POST /admin/backup')['since']
+        eventually(is_made, 'a backup does not end')
 
 
 class RestProxy(Http):

@@ -4,12 +4,11 @@ import copy
 import os
 import pathlib
 import shutil
-import subprocess
 
 from steps import operation
-from verdicts import PATIENCE_S, given, require
+from verdicts import given, require
 
-from lib import BUILD, Failed, clean_env
+from lib import Failed
 
 
 def save(s, name, folder):
@@ -36,7 +35,7 @@ def recovered(s):
 
 
 def back_up_now(s):
-    s.attempt(lambda: s.admin('ctl').run('backup', 'now'))
+    s.attempt(s.admin(s.brokers.tool).back_up)
 
 
 @operation('backups', weight=1)
@@ -61,9 +60,8 @@ def recover(s, by):
     if by == 'start':
         s.brokers.changed = s.brokers.changed | {'recover.from': url}
     else:
-        argv = f'{BUILD}/bin/chronik-backup', 'restore', url, '--data-dir', data, '--yes'
-        r = subprocess.run(argv, env=clean_env(), capture_output=True, timeout=PATIENCE_S, check=False)
-        require(r.returncode == 0, 11, 'a backup cannot be restored', r)
+        code, messages = s.brokers.restore_backup(url)
+        require(code == 0, 11, 'a backup cannot be restored', messages)
     recovered(s)
 
 

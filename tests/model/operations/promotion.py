@@ -29,15 +29,18 @@ def compared(s):
 def causes(s):
     """The names of all things for which a promotion may wait or refuse."""
     source, standby, found = compared(s)
-    rows = [row for row in s.link.status()['partitions'] if row['state'] != 'following']
-    names = {row['topic'] for row in rows if has_cause(s, row, source)} | {d.subject for d in found}
+    rows = s.link.status()['partitions']
+    names = {row['topic'] for row in rows if row['state'] != 'following' and has_cause(s, row, source)}
+    names |= {d.subject for d in found}
 
     for topic in source.topics.keys() & standby.topics.keys():
         there, here = source.topics[topic].options, standby.topics[topic].options
         names |= {option for option in there.keys() & here.keys() if there[option][0] != here[option][0]}
     if s.model.transaction:
         names |= {'transaction', *(t.name for t in s.model.transaction.topics())}
-    if standby.schemas != source.schemas or not source.schemas:  # then they may be in a registry elsewhere
+
+    # Without schemas, they may be in a registry elsewhere. A former source has its own, even if they are equal.
+    if standby.schemas != source.schemas or not source.schemas or all(row['topic'] != '_schemas' for row in rows):
         names.add('schema')
     return names
 

@@ -13,12 +13,12 @@ VIA = 'http', 'http', 'http', 'ctl'
 @operation('schemas', weight=3, via=VIA, subject=ODD_NAMES, kind=('new', 'new', 'known', 'incompatible'))
 def register(s, subject, kind):
     """A new field is compatible if it has a default."""
+    given({'new': True, 'known': s.model.schemas, 'incompatible': subject in s.model.subjects}[kind])
+
     field = f'f{next(s.numbers)}', 'int'
     if kind == 'known':
-        given(s.model.schemas)
         schema = s.model.schemas[min(s.model.schemas)]
     elif kind == 'incompatible':
-        given(subject in s.model.subjects)
         schema = record(field)
     else:
         schema = record((*field, 0))
