@@ -1,6 +1,11 @@
-"""Bugs that are not fixed yet. Where `s.excuses(name)`, the model accepts that one wrong result, and goes on.
+"""Bugs that are not fixed yet. Where `s.excuses(name)`, the model accepts or avoids that one wrong result.
 
 Each has a strict expected failure in tests/known. Its fix deletes the line here, and moves that test.
 A failure of a link has its name in brackets."""
 
-KNOWN = {}
+KNOWN = {
+    'loss_during_its_move': 'a storm loses no disk after a move to two replicas',
+    'one_node_cannot_reach': 'a node need not name the leader if only a third node connects the two',
+    'moved_is_stored_once': 'a retry over HTTP is left out if its key has moved to a new partition',
+    'replaced_topic_aborts': "a transaction commits without its replaced topic's part, once the name is deleted again",
+}

@@ -1,5 +1,6 @@
 """What a broker must hold, by the manual. It calls no broker. A deep copy of it stands for a backup."""
 
+from collections import Counter
 from dataclasses import dataclass, field
 
 VIEW, DEAD_LETTERS = 'v', 'dlq.jobs'  # topics that the broker writes
@@ -18,6 +19,7 @@ class Record:
     value: str | None  # unique, or a tombstone
     state: str = 'committed'  # or open, aborted
     job: str = 'waiting'  # or locked, unsure (the lock may be lost), finished
+    may_expire: bool = False  # a tombstone beyond delete.retention.ms
 
     @property
     def row(self):
@@ -38,11 +40,16 @@ class Topic:
     id: bytes | None = None  # read from the broker once
     records: list = field(default_factory=list)  # in the order of writing, with the trimmed ones
     commits: dict = field(default_factory=dict)  # (group, partition) → offset
+    commit_counts: Counter = field(default_factory=Counter)  # by the same keys; each commit renews its age
     compacted: bool = False  # now or earlier
     replaced: bool = False  # a restore has deleted it
     undeleted: bool = False  # a restore has brought it back
     expendable: bool = False  # it was deleted when the disk was full
     queued: bool = False  # the queue has asked for its jobs
+
+    @property
+    def policy(self):
+        return self.config.get('cleanup.policy', 'delete')
 
     def configure(self, config):
         self.config.update(config)
@@ -71,15 +78,20 @@ class Topic:
                 found.append(r)
         return found
 
+    def newest(self):
+        return list({(r.partition, r.key): r for r in self.visible()}.values())
+
     def required(self):
         """The visible records that compaction must keep."""
         if not self.compacted:
             return self.visible()
-        return list({(r.partition, r.key): r for r in self.visible()}.values())
+        return [r for r in self.newest() if not r.may_expire]
 
     def expected(self, seen):
         """The sorted rows of a whole read. Those that compaction may remove count if the read has them."""
-        return sorted({r.row for r in self.required()} | {r.row for r in self.visible()} & set(seen))
+        keys = {(row[0], row[2]) for row in seen}  # a tombstone must outlast its key's older records
+        due = self.required() + [r for r in self.newest() if (r.partition, r.key) in keys]
+        return sorted({r.row for r in due} | {r.row for r in self.visible()} & set(seen))
 
 
 @dataclass
@@ -144,8 +156,12 @@ class Model:
         self.topics[topic.name], topic.replaced, topic.undeleted = topic, False, True
 
     def purge(self, name):
-        self.purged += self.deletions(name)
-        self.deleted = [t for t in self.deleted if t.name != name]
+        for topic in self.deletions(name):
+            self.purge_one(topic)
+
+    def purge_one(self, topic):
+        self.deleted.remove(topic)
+        self.purged.append(topic)
 
     def pending_commits(self):
         return self.transaction.commits if self.transaction else {}
@@ -156,6 +172,7 @@ class Model:
     def commit(self, topic, group, partition, offset):
         """As in Kafka, it wins over an earlier commit of an open transaction."""
         topic.commits[group, partition] = offset
+        topic.commit_counts[group, partition] += 1
         self.pending_commits().pop((topic, group, partition), None)
 
     def delete_group(self, group):

@@ -14,6 +14,7 @@ from brokers import Brokers
 from interfaces import INTERFACES
 from interfaces.kafka import GROUP_CONFIG
 from reference import Model
+from refusals import Invalid, fits
 from steps import CHECKS, OPERATIONS, script
 from verdicts import Inapplicable, Refused, Unknown, Violation, eventually, given, require, same
 
@@ -38,6 +39,7 @@ class Session:
         self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
         self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
         self.handles, self.copied = {}, []  # operations/sharing.py's
+        self.epochs = {}  # operations/takes.py's
 
     def begin(self):
         self.brokers.start_all()
@@ -127,8 +129,9 @@ class Session:
     def attempt(self, call, valid=True, needs=(), repeatable=False):
         """Returns whether the model must take the call's effect. Its result, if there is one, is in self.result.
 
-        valid: whether it must succeed or be refused; None allows both. needs: permissions, as (operation, topic).
+        valid: a result of refusals.unless; None allows success and refusal. needs: permissions, as (operation, topic).
         repeatable: after an unknown outcome, the call is sent again."""
+        assert valid is not False, 'a refusal needs its reason'
         name, self.result = self.steps[-1][0], None
         allowed = all(self.model.may(self.user, *need) for need in needs)
 
@@ -136,16 +139,17 @@ class Session:
             self.result = self.send(call, f'{name} never succeeds', repeatable)
         except Refused as e:
             require(not (valid and allowed), 11, f'a valid {name} is refused', e)
+            require(self.via == 'ctl' or fits(e.args[0], valid, allowed), 3, f'{name} is refused for a false reason', e)
             self.blames = 2
             return False
         except Unknown as e:
             require(self.kill_ms or not self.brokers.single, 11, f'{name} fails without a fault', e)
             self.wait(self.flush_metadata, 'the metadata takes no change')
             self.alternative = copy.deepcopy(self.model)
-            return allowed and valid is not False
+            return allowed and not isinstance(valid, Invalid)
 
         require(allowed, 10, f'a denied user can {name}', needs)
-        require(valid is not False, 2, f'an invalid {name} succeeds', self.result)
+        require(not isinstance(valid, Invalid), 2, f'an invalid {name} succeeds', self.result)
         return True
 
     def flush_metadata(self):

@@ -36,7 +36,7 @@ def test_a_restore_splits_no_transaction(d):
 
 
 def test_a_replaced_topic_keeps_its_part_of_a_transaction(d):
-    with Session(d) as s:
+    with Session(d, ['replaced_topic_aborts']) as s:
         s.create(topic='t2')
         s.produce_in_transaction(topic='t2')
         s.create()

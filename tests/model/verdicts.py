@@ -17,6 +17,8 @@ INVARIANTS = {
     11: 'valid work ends',
     12: 'a link tells what the other side lacks',
     13: 'a planned promotion loses nothing',
+    14: 'the list of problems is true',
+    15: 'things expire on time',
 }
 
 

@@ -42,9 +42,14 @@ def pairs(config):
 
 
 class Kafka:
+    transactional_id = TRANSACTIONAL_ID
+
     def __init__(self, brokers, node, user):
         self.brokers, self.node, self.user = brokers, node, user if brokers.users else None
         self.connections = {}  # by process
+
+    def connect(self, node):
+        return security.connect(self.brokers.address_of(node), self.user)
 
     def call(self, api, version, node=None, **request):
         node = node or self.node
@@ -53,7 +58,7 @@ class Kafka:
 
         try:
             if process not in self.connections:
-                self.connections[process] = security.connect(self.brokers.address_of(node), self.user)
+                self.connections[process] = self.connect(node)
             response = messages.call(self.connections[process], api, version, **request)
         except OSError as e:
             self.connections.pop(process, None)
@@ -70,6 +75,10 @@ class Kafka:
         asked = [{'Name': name} for name in names] or None
         topics = self.call('Metadata', 12, Topics=asked, AllowAutoTopicCreation=False)['Topics']
         return {t['Name'].decode(): (t['TopicId'], [p['LeaderId'] for p in t['Partitions']]) for t in topics}
+
+    def epochs(self):
+        topics = self.call('Metadata', 12, Topics=None)['Topics']
+        return {(t['TopicId'], p['PartitionIndex']): p['LeaderEpoch'] for t in topics for p in t['Partitions']}
 
     def leaders(self, topic):
         return self.topics(topic)[topic][1]
@@ -129,7 +138,7 @@ class Kafka:
 
     def produce(self, topic, key, values, once=(-1, -1, -1), partition=None, timestamp=None, transactional_id=None):
         leaders = self.leaders(topic)
-        partition = partition or KEYS[key] % len(leaders)
+        partition = KEYS[key] % len(leaders) if partition is None else partition
         batch = batches.encode(key, values, once, batches.TRANSACTIONAL if transactional_id else 0, timestamp)
 
         data = [{'Name': topic, 'PartitionData': [{'Index': partition, 'Records': batch}]}]
@@ -203,8 +212,8 @@ class Kafka:
     # Transactions
 
     def transact(self, api, version, producer, node=None, prefix='', **request):
-        request |= {'TransactionalId': TRANSACTIONAL_ID, 'ProducerId': producer[0], 'ProducerEpoch': producer[1]}
-        node = node or self.coordinator(TRANSACTIONAL_ID, TRANSACTION)
+        request |= {'TransactionalId': self.transactional_id, 'ProducerId': producer[0], 'ProducerEpoch': producer[1]}
+        node = node or self.coordinator(self.transactional_id, TRANSACTION)
         self.call(api, version, node, **{prefix + name: value for name, value in request.items()})
 
     def transaction_state(self):

@@ -142,7 +142,7 @@ class Bulk(Http):
         body = ''.join(lines([{'index': {'_id': key}}]) + value + '\n' for value in values)
         response = self.ask('POST /{}/_bulk', topic, body=body)
         if response['errors']:
-            raise Refused(response)
+            raise Refused(response['items'][0]['index']['status'], response)
 
 
 class Sql(Http):

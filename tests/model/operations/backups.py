@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 
+from refusals import unless
 from steps import operation
 from verdicts import given, require
 
@@ -100,7 +101,7 @@ def roll_back(s):
 def go_on_in_a_copy(s):
     """The copy of chronik_node_backup has all that was acknowledged, so the example goes on there as after a kill."""
     path, data = s.brokers.path(1, 'copy'), s.brokers.path(1, 'data')
-    if not s.attempt(lambda: s.api.backup(path), valid=s.brokers.single and not s.brokers.store):
+    if not s.attempt(lambda: s.api.backup(path), unless(unsupported=s.brokers.store or not s.brokers.single)):
         require(not os.path.exists(path), 2, 'a refused backup leaves a directory')
         return
 

@@ -22,6 +22,26 @@ def files(brokers):
                     yield f'{folder}/{name}', pathlib.Path(folder, name).read_bytes()
 
 
+def causes(s):
+    """The kinds of remains that a report may list."""
+    topics = s.model.all_topics()
+    trimmed, compacted = any(p.start for t in topics for p in t.partitions), [t for t in topics if t.compacted]
+    has_gone_back = any(name in ('recover', 'roll_back') for name, _ in s.steps)
+    holds = {
+        'restorable-topic': s.model.deleted,
+        'batch': trimmed,
+        'segment': s.brokers.store and trimmed,
+        'uncompacted': compacted or 'schemas' in s.features,
+        'tombstone': any(r.value is None for t in compacted for r in t.records),
+        'moved-keys': any(len(t.partitions) > 1 for t in compacted),
+        'view': s.model.view,
+        'dead-letters': 'queues' in s.features,
+        'backup': has_gone_back,
+        'orphan': has_gone_back,
+    }
+    return {kind for kind in holds if holds[kind]}
+
+
 @operation('erasure', weight=1, via=('http',))
 def erase(s):
     def ended():
@@ -34,8 +54,13 @@ def erase(s):
     report = s.wait(ended, 'an erasure does not end')
     s.saved.pop('snapshot', None)  # the store may have lost its old records
 
+    kinds = {remain['kind'] for remain in report['remains']}
+    require(
+        kinds <= causes(s) and (kinds or report['complete']), 10, 'an erasure is incomplete without a cause', report
+    )
+
     gone = []
-    if {remain['kind'] for remain in report['remains']} <= IN_OTHER_TOPICS:
+    if kinds <= IN_OTHER_TOPICS:
         gone += [r for t in s.model.purged for r in t.records]
     if report['complete']:
         gone += [r for t in s.model.topics.values() for r in t.records if t.is_trimmed(r)]

@@ -8,6 +8,7 @@ from verdicts import given
 def stop_node(s, which, how):
     given(len(s.brokers.processes) == 3)
     s.brokers.stop(how, which)
+    s.model.doubt_locks()  # an HTTP worker's session lives on the node that it has asked
 
 
 @operation('nodes', blames=8)

@@ -167,17 +167,21 @@ def pass_cursors_on(s, model):
             s.inherited_cursors.add(cursor)
 
 
-def move(s, has_same_registry):
+def move(s, followed):
     link, other = s.link, s.link.other
-    link.ask('DELETE')
     link.proxy.down()
+    let_expiry_run()
+    if late := {row['topic'] for row in link.status()['partitions']} - followed:  # copies from after the promotion
+        order(s, {'topics': ','.join(late), 'force': True})
+
+    link.ask('DELETE')
     if s.model.transaction:
         new_producer(s)
 
     for side in s, other:
         s.wait(lambda: tidy(side), 'a side takes no change')
     model = model_of(s, s.wait(lambda: read_side(other), 'a side cannot be read'))
-    pass_meanings_on(s, model, has_same_registry)
+    pass_meanings_on(s, model, '_schemas' in followed)
     pass_cursors_on(s, model)
 
     s.move_to(other, model)
@@ -216,7 +220,7 @@ def promote(s, force, only, overdue):
             settle(s, lambda: view_complaints(s, read_side(link.other)))
 
     if response and not only:
-        move(s, '_schemas' in followed)
+        move(s, followed)
         return
 
     if response:

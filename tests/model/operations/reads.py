@@ -1,6 +1,7 @@
 """Whole reads, queries, and cursors that stay open across steps."""
 
 from reference import KEYS
+from refusals import unless
 from steps import TOPICS, USERS, operation
 from verdicts import given, require, same
 
@@ -25,9 +26,9 @@ def read(s, topic):
 
     if t and s.via == 'ctl' and not s.model.may(s.user, 'READ', topic):
         # Where the offsets show an empty range, it fetches nothing, and so meets no denial.
-        if s.attempt(lambda: s.api.read(topic), False if t.expected([]) else None, repeatable=True):
+        if s.attempt(lambda: s.api.read(topic), unless(denied=t.expected([])) and None, repeatable=True):
             same(s.result, [], 10, 'a denied user can read')
-    elif reads(s, topic, lambda: s.api.read(topic), bool(t)):
+    elif reads(s, topic, lambda: s.api.read(topic), unless(missing=not t, unknown_table=not t and s.via == 'sql')):
         same(by_partition(s.result), t.expected(s.result), 3, f'{s.via} gives other records')
 
 

@@ -2,6 +2,7 @@
 
 import json
 
+from refusals import unless
 from steps import ODD_NAMES, check, operation
 from verdicts import given, same
 
@@ -23,7 +24,7 @@ def register(s, subject, kind):
     else:
         schema = record((*field, 0))
 
-    if s.attempt(lambda: s.api.register(subject, schema), kind != 'incompatible', repeatable=True):
+    if s.attempt(lambda: s.api.register(subject, schema), unless(conflict=kind == 'incompatible'), repeatable=True):
         s.means('a schema id', s.result, schema)
         s.model.schemas[s.result] = schema
         if s.result not in s.model.subjects.setdefault(subject, []):
@@ -32,7 +33,7 @@ def register(s, subject, kind):
 
 @operation('schemas', weight=1, via=VIA, subject=ODD_NAMES)
 def delete_subject(s, subject):
-    if s.attempt(lambda: s.api.delete_subject(subject), subject in s.model.subjects):
+    if s.attempt(lambda: s.api.delete_subject(subject), unless(missing=subject not in s.model.subjects)):
         del s.model.subjects[subject]
 
 

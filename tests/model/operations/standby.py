@@ -8,6 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from reference import CLEANED, GUARDED, KEYS, Topic
+from refusals import unless
 from sites import GUARDS, LOSS, SETTINGS, Difference, committed, differences, firsts, messages, named, newest, read_side
 from steps import ODD_NAMES, TOPICS, check, operation
 from verdicts import Refused, given
@@ -317,9 +318,10 @@ def miss_tombstone(s):
 @operation('following', topic=TOPICS, key=tuple(KEYS))
 def overtake(s, topic, key):
     """During an outage, the source gets two records, and deletes the first."""
-    t, api, values = s.live(topic), s.admin('kafka'), s.new_values(2)
+    t, api = s.live(topic), s.admin('kafka')
     given(standby_of(s).works and not t.compacted)
 
+    values = s.new_values(2)
     interrupt(s, 'cut')
     for value in values:
         s.attempt(lambda: api.produce(topic, key, [value]))
@@ -358,7 +360,7 @@ def delete_copy(s, topic, undo):
 def write_to_copy(s, topic):
     copy_id(s, topic)
     given(topic not in s.link.promoted)
-    s.attempt(lambda: s.link.other.admin('kafka').produce(topic, 'k1', s.new_values(1)), valid=False)
+    s.attempt(lambda: s.link.other.admin('kafka').produce(topic, 'k1', s.new_values(1)), unless(policy=True))
 
 
 @operation('following', weight=1, topic=TOPICS, group=ODD_NAMES)

@@ -2,6 +2,7 @@
 
 from interfaces.routes import row
 from reference import DEAD_LETTERS, QUEUE
+from refusals import unless
 from steps import TOPICS, USERS, operation
 from verdicts import given, require
 
@@ -12,6 +13,18 @@ LAST_ATTEMPT = 5
 
 def waiting(t):
     return [r for r in t.required() if r.job == 'waiting']
+
+
+def notice_elections(s):
+    """A cluster's leaders move by themselves, and that releases locks. Returns whether any has since the last call."""
+    if s.brokers.single:
+        return False
+
+    before, s.epochs = s.epochs, s.wait(lambda: s.agreed('kafka', lambda api: api.epochs()), 'the epochs differ')
+    has_moved = any(s.epochs.get(partition, epoch) != epoch for partition, epoch in before.items())
+    if has_moved:
+        s.model.doubt_locks()
+    return has_moved
 
 
 def delivered(s, t, job):
@@ -36,12 +49,13 @@ def take(s, topic, limit):
 
     t = s.live(topic)
     given(t.queued or s.user == 'admin')  # who sets the queue up
+    notice_elections(s)
     if not s.attempt(ask, needs=[('READ', topic)], repeatable=True):
         return
 
-    t.queued = True
+    t.queued, state = True, 'unsure' if notice_elections(s) else 'locked'
     for job in s.result:
-        delivered(s, t, row(job)).job = 'locked' if s.brokers.single else 'unsure'  # leaders move by themselves
+        delivered(s, t, row(job)).job = state
         s.receipts.append((t.id, s.user, job))
 
 
@@ -52,6 +66,7 @@ def work(s, topic):
     given(t.queued and waiting(t))
 
     s.attempt(lambda: s.api.work(QUEUE, topic, waiting(t)[0].partition))
+    notice_elections(s)
     delivered(s, t, s.result).job = 'finished'
 
 
@@ -65,14 +80,16 @@ def acknowledge(s, which, outcome):
         s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome)
 
     if not t or not s.model.may(s.user, 'READ', t.name):
-        s.attempt(ask, False, [('READ', t.name)] if t else [])
+        s.attempt(ask, unless(conflict=not t, missing=not t), [('READ', t.name)] if t else [])
         s.receipts.insert(len(s.receipts) // 2, s.receipts.pop(which))
         return
 
     s.stale_receipts.append(s.receipts.pop(which))
     record = next(r for r in t.records if r.row == row(job))
     exists = record in t.required()
-    done = s.attempt(ask, (record.job == 'locked' and exists) or None)
+    done = s.attempt(ask, None)
+    notice_elections(s)
+    require(done or record.job != 'locked' or not exists, 7, 'a locked job cannot be acknowledged', job)
     record.job = 'finished' if done and outcome != 'release' else 'waiting'
 
     def has_letter():
@@ -86,12 +103,13 @@ def acknowledge(s, which, outcome):
 def acknowledge_late(s, which, outcome):
     """The receipt has been used, or its job has gone to another worker."""
     given(s.stale_receipts)
-    _, s.user, job = s.stale_receipts[which]
+    topic_id, s.user, job = s.stale_receipts[which]
+    names = [t.name for t in s.model.topics.values() if t.id == topic_id]
 
     def ask():
         s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome)
 
-    s.attempt(ask, False)
+    s.attempt(ask, unless(conflict=True, missing=not names), [('READ', name) for name in names])
 
 
 @operation('queues', weight=0)

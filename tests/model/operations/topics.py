@@ -3,8 +3,9 @@
 import base64
 
 from reference import UNMODELLED, Partition
+from refusals import unless
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
-from verdicts import Refused, given, same
+from verdicts import Refused, given, require, same
 
 from lib.waiting import check_settled
 
@@ -31,9 +32,11 @@ def spares_last_release(s):
     return not (s.brokers.program == 'release' and s.model.transaction)
 
 
-def unless_backlog(s, topic):
+def unless_backlog(s, topic, **reasons):
     """The validity of a call that deletes records. A link's backlog may be any part of a forwarded topic."""
-    return None if s.link and s.link.forwards and topic in s.model.topics else True
+    if not (s.link and s.link.forwards and topic in s.model.topics):
+        return unless(**reasons)
+    return unless(**reasons | {'policy': True}) if any(reasons.values()) else None
 
 
 def await_partitions(s, topic, count, try_again):
@@ -54,7 +57,7 @@ def await_partitions(s, topic, count, try_again):
     weight=4, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC, partitions=(1, 2), config=({},) * 4 + CONFIGS
 )
 def create(s, topic, partitions, config):
-    valid = topic in TOPICS and topic not in s.model.topics and config != INVALID
+    valid = unless(name=topic not in TOPICS, taken=topic in s.model.topics, config=config == INVALID)
     if s.attempt(lambda: s.api.create(topic, partitions, config), valid, [('CREATE', topic)]):
         await_partitions(s, topic, partitions, lambda api: api.create(topic, partitions, config, dry_run=True))
         s.model.create(topic, partitions, config)
@@ -66,14 +69,15 @@ def grow(s, topic, partitions):
     added = partitions - len(t.partitions)
     given(added)
 
-    if s.attempt(lambda: s.api.grow(topic, partitions), added > 0):
+    if s.attempt(lambda: s.api.grow(topic, partitions), unless(partitions=added < 0)):
         await_partitions(s, topic, partitions, lambda api: api.grow(topic, partitions, dry_run=True))
         t.partitions += [Partition() for _ in range(added)]
 
 
 @operation('layout', via=EVERYWHERE, kill_ms=KILLS, topic=ANY_TOPIC, config=CONFIGS)
 def configure(s, topic, config):
-    if s.attempt(lambda: s.api.configure(topic, config), topic in s.model.topics and config != INVALID):
+    valid = unless(name=topic not in TOPICS, missing=topic not in s.model.topics, config=config == INVALID)
+    if s.attempt(lambda: s.api.configure(topic, config), valid):
         s.model.topics[topic].configure(config)
 
 
@@ -92,26 +96,37 @@ def trim(s, topic, partition, keep):
     offset = t.partitions[partition].end - keep
     given(offset > t.partitions[partition].start)
 
-    valid = keep >= 0 and 'delete' in t.config.get('cleanup.policy', 'delete') and unless_backlog(s, topic)
+    valid = unless_backlog(s, topic, offset=keep < 0, policy='delete' not in t.policy)
     if s.attempt(lambda: s.api.trim(topic, partition, offset), valid, [('DELETE', topic)]):
         t.partitions[partition].start = offset
 
 
 @operation('layout', weight=1)
 def compact(s):
+    """It spares a link's backlog, and waits for replicas that are down or lag."""
+
     def is_idle(api):
         check_settled(not api.ask('GET /admin/compaction')['running'])
 
-    s.attempt(lambda: s.agreed('http', lambda api: api.ask('POST /admin/compaction')))
-    s.wait(lambda: s.agreed('http', is_idle), 'compaction does not end')
+    def run():
+        s.attempt(lambda: s.agreed('http', lambda api: api.ask('POST /admin/compaction')))
+        s.wait(lambda: s.agreed('http', is_idle), 'compaction does not end')
+
+        for t in due:
+            left = set(s.admin('kafka').read(t.name)) - {r.row for r in t.newest()}
+            require(not (left and s.brokers.single), 11, 'compaction leaves replaced records', left)
+            check_settled(not left, left)
+
+    may_wait = len(s.brokers.processes) < len(s.brokers.founders) or (s.link and s.link.forwards)
+    due = [t for t in s.model.topics.values() if 'compact' in t.policy and not may_wait]
+    s.wait(run, 'compaction leaves replaced records')
 
 
 @operation('undo', weight=3, blames=8, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC)
 def delete(s, topic):
     given(spares_last_release(s))
-    if s.attempt(
-        lambda: s.api.delete(topic), topic in s.model.topics and unless_backlog(s, topic), [('DELETE', topic)]
-    ):
+    valid = unless_backlog(s, topic, name=topic not in TOPICS, missing=topic not in s.model.topics)
+    if s.attempt(lambda: s.api.delete(topic), valid, [('DELETE', topic)]):
         s.model.delete(topic, final=s.brokers.changed.get('undo.ms') == 0)
 
 
@@ -130,7 +145,7 @@ def restore(s, topic, which, replace, dry_run):
     given(s.model.deletions(topic) and spares_last_release(s))
     t = s.model.deletions(topic)[which]
 
-    valid = topic not in s.model.topics or (replace and unless_backlog(s, topic))
+    valid = unless_backlog(s, topic, taken=topic in s.model.topics and not replace)
     if valid and 'copier' in s.handles and s.handles['copier'].name == topic:
         valid = None  # a running member may have positions of another topic
     done = s.attempt(lambda: s.api.restore(topic, id_text(t), replace, dry_run), valid)
@@ -142,7 +157,8 @@ def restore(s, topic, which, replace, dry_run):
 
 @operation('undo', weight=1, via=UNDO, user=USERS, topic=ANY_TOPIC)
 def purge(s, topic):
-    if s.attempt(lambda: s.api.purge(topic), bool(s.model.deletions(topic)), [('DELETE', topic)]):
+    valid = unless(name=topic not in TOPICS, missing=not s.model.deletions(topic))
+    if s.attempt(lambda: s.api.purge(topic), valid, [('DELETE', topic)]):
         s.model.purge(topic)
 
 
@@ -165,6 +181,5 @@ def check_topics(s):
     if 'undo' in s.features:
         deleted = s.agreed('http', lambda api: api.deleted())
         for t in [t for t in s.model.deleted if t.expendable and (t.name, id_text(t)) not in deleted]:
-            s.model.deleted.remove(t)
-            s.model.purged.append(t)
+            s.model.purge_one(t)
         same(deleted, sorted((t.name, id_text(t)) for t in s.model.deleted), 1, 'the deleted topics differ')

@@ -2,6 +2,7 @@
 
 from interfaces.kafka import TRANSACTIONAL_ID, one
 from reference import KEYS, Transaction
+from refusals import unless
 from steps import KILLS, ODD_NAMES, TOPICS, check, operation
 from verdicts import given, require, same
 
@@ -70,15 +71,17 @@ def end_transaction(s, how):
 
     if how == 'fence':
         new_producer(s)
-        s.attempt(end, valid=False, repeatable=True)
+        s.attempt(end, unless(fenced=True), repeatable=True)
     elif goes_on(s, end):
         s.model.end_transaction(how == 'commit')
 
-        # Only a topic that its user has deleted takes its part of a transaction with it. That includes the part in a
-        # replaced topic, once the user deletes the name again.
+        # Only a topic that its user has deleted takes its part of a transaction with it.
         due = [(t, r) for t, r in transaction.records if r.state == 'committed' and t not in s.model.purged]
         readable = {t.name for t, _ in due if t not in s.model.deleted}
-        hidden = {t.name for t, _ in due if t.replaced} & {t.name for t in s.model.topics.values() if t.undeleted}
+        hidden = {t.name for t, _ in due if t.replaced}
+        restored = {t.name for t in s.model.topics.values() if t.undeleted}
+        if readable and hidden - restored and s.excuses('replaced_topic_aborts'):
+            hidden &= restored
         require(not (readable and hidden), 4, 'a transaction commits in part', f'in {readable}, not in {hidden}')
 
 

@@ -22,7 +22,9 @@ def create_view(s, topic):
     t = s.live(topic)
     given(not s.model.view)
 
-    statement = f'CREATE MATERIALIZED VIEW {VIEW} AS SELECT _value AS copy FROM {topic} WHERE _value IS NOT NULL'
+    options = "WITH ('retention.ms' = '-1') " if s.setup.get('aging') else ''
+    query = f'SELECT _value AS copy FROM {topic} WHERE _value IS NOT NULL'
+    statement = f'CREATE MATERIALIZED VIEW {VIEW} {options}AS {query}'
     valid = not t.compacted or None
     if s.attempt(lambda: s.api.sql(statement), valid, [('READ', topic), ('CREATE', VIEW), ('WRITE', VIEW)]):
         s.model.view = View(t, s.user)

@@ -3,6 +3,7 @@
 import time
 
 from reference import KEYS
+from refusals import unless
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
 from verdicts import given, require, same
 
@@ -49,9 +50,13 @@ def produce(s, topic, key, count, flaw):
         return s.model.create(topic, s.brokers.changed.get('num.partitions', 1), {})
 
     values, is_new = s.new_values(count), not t and creates(s, topic)
-    if s.attempt(
-        lambda: s.api.produce(topic, key, values, **FLAWS[flaw]), bool(t or is_new) and not flaw, [('WRITE', topic)]
-    ):
+    valid = unless(
+        name=topic not in TOPICS,
+        missing=not (t or is_new),
+        denied=not (t or s.model.may(s.user, 'CREATE', topic)),
+        **dict.fromkeys(FLAWS[flaw], True),
+    )
+    if s.attempt(lambda: s.api.produce(topic, key, values, **FLAWS[flaw]), valid, [('WRITE', topic)]):
         append(s, t or create(), key, values)
 
 
@@ -64,15 +69,20 @@ def produce_once(s, topic, key, count):
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     append(s, t, key, values)
-    s.last_write = (s.via, t.id, len(t.partitions)), write, s.result
+    s.last_write = (s.via, t.id), t.partition_of(key), write, s.result
 
 
 @operation(via=('kafka', 'http'))
 def retry(s):
     given(s.last_write)
-    circumstances, write, offset = s.last_write
+    circumstances, partition, write, offset = s.last_write
     t = s.live(write['topic'])
-    given(circumstances == (s.via, t.id, len(t.partitions)))
+    given(circumstances == (s.via, t.id))
+
+    if s.via == 'kafka':  # a producer chooses a batch's partition once
+        write = write | {'partition': partition}
+    elif partition != t.partition_of(write['key']):
+        given(not s.excuses('moved_is_stored_once'))
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     require(s.result == offset, 1, 'a retry is stored again', write)
