@@ -6,7 +6,7 @@
 #   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
 #   make quick            the linters for the changed files, and the tests in C that link one of them
 #   make coverage         runs the tests, and prints the line and branch coverage of each module of lib/; it takes ONLY=
-#   make hunt             simulations and the model with new seeds, at a low priority, until Ctrl-C or for MINUTES=
+#   make hunt             simulations, the model and the world with new seeds, at a low priority, until Ctrl-C or for MINUTES=
 #   make check-release    all tests that .ci/run leaves out; it resumes where it stopped, and takes ONLY=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make update-manual    rewrites the parts of man/ that come from headers and from tables in the code
@@ -85,17 +85,18 @@ else
 	+@tests/run --make --suite sim --only '$(or $(SIM),$(ONLY))' -- $(SIM_ARGS)
 endif
 
-# The model runs copies of the programs, so a build meanwhile does not disturb it. SIM= leaves it out.
+# The model and the world run copies, so a build meanwhile does not disturb them. SIM= leaves both out.
 hunt: HOW_LONG = $(if $(MINUTES),--minutes $(MINUTES))
 hunt:
 	@tools/deps install build check $(if $(SIM),,model)
-	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations $(if $(SIM),,all)
+	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations $(if $(SIM),,all world)
 ifdef SIM
 	@exec tests/sim/hunt $(HOW_LONG) $(SIM)
 else
-	@rm -rf build/hunt && mkdir build/hunt && cp -a build/test/bin build/test/libchronik.so* build/hunt
-	@CNK_BUILD=$(CURDIR)/build/hunt CNK_TEST_SLOWNESS=3 nice -n 10 tests/model/hunt $(HOW_LONG) & \
-	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; wait $$! && exit $$code
+	@rm -rf build/hunt && mkdir build/hunt && cp -a build/test/bin build/test/libchronik.so* build/test/world/libworld.so build/hunt
+	@CNK_BUILD=$(CURDIR)/build/hunt CNK_TEST_SLOWNESS=3 nice -n 10 tests/model/hunt $(HOW_LONG) & model=$$!; \
+	CNK_WORLD=build/hunt/libworld.so nice -n 19 tests/world/hunt $(HOW_LONG) & \
+	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; wait $$model || code=1; wait $$! && exit $$code
 endif
 
 # A new round begins with: rm -r build/round
@@ -105,7 +106,7 @@ check-release: export CNK_TEST_SEED ?= 1
 check-release:
 	@tools/deps install build check clang ci postgresql model
 	@$(MAKE) -s VARIANT=release all test-programs
-	@$(MAKE) -s VARIANT=test tests
+	@$(MAKE) -s VARIANT=test tests world
 	+@tests/run --make --suite release --resume build/round --only '$(ONLY)'
 
 check-long:
@@ -319,7 +320,7 @@ endif
 # Public headers; those of lib/ that are not for installation stay where they are.
 HEADERS := $(sort $(wildcard include/chronik/*.h))
 
-.PHONY: all lib programs completion tests test-objects test-programs simulations fuzzers examples manual update-manual bench-programs lint install uninstall
+.PHONY: all lib programs completion tests test-objects test-programs simulations world fuzzers examples manual update-manual bench-programs lint install uninstall
 all: lib programs manual completion $(B)/chronik.pc
 lib: $(B)/libchronik.a $(B)/$(SHARED)
 programs: $(DAEMON) $(B)/bin/chronik-backup $(or $(BENCH),$(filter-out $(LEFT_OUT),$(B)/without-bench)) $(or $(CTL),$(B)/without-ctl)
@@ -328,6 +329,7 @@ tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROG
 test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/$(SHARED)
 test-objects: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/sim/sim_*.c tests/fuzz/*.c)) $(B)/libsim.a $(B)/libchronik.a
 simulations: $(SIM_TESTS)
+world: $(B)/world/libworld.so
 fuzzers: $(FUZZ_NAMES:%=$(B)/fuzz/%)
 bench-programs: $(BENCH_PROGRAMS)
 
@@ -450,6 +452,16 @@ $(TEST_PROGRAMS) $(BENCH_PROGRAMS): $(B)/%: $(B)/obj/tests/%.o $(B)/libsim.a $(B
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(TEST_LIBS) $(if $(filter yes,$(HAVE_RDKAFKA)),-lrdkafka)
 $(B)/bench/bench_shared: private TEST_LIBS += -lsqlite3
+
+# tests/world/README.md. The library and libevent become one object, in which each function that has a wrapper is replaced.
+WORLD_OBJECTS := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/world/*.c)))
+$(WORLD_OBJECTS): OWN_FLAGS = -fPIC -fno-semantic-interposition
+$(B)/world/wrapped.o: $(LIB_OBJECTS) $(GEN_OBJECTS) $(WORLD_OBJECTS)
+	@mkdir -p $(@D)
+	$(call say,LINK)$(CC) -r -nostdlib -o $@ $(LIB_OBJECTS) $(GEN_OBJECTS) -l:libevent_core.a \
+	    $$(nm $(WORLD_OBJECTS) | sed -n 's/.* [BDT] __wrap_/-Wl,--wrap=/p')
+$(B)/world/libworld.so: $(B)/world/wrapped.o tests/world/world.map
+	$(call say,LINK)$(CC) -shared -Wl,--version-script=tests/world/world.map -o $@ $< $(WORLD_OBJECTS) $(LDFLAGS) $(LIBS_NEEDED)
 
 lint:
 	@$(MAKE) --no-print-directory VARIANT=release all

@@ -1,0 +1,206 @@
+"""Nothing expires before its time, and everything is gone after it: "Retention" and "Grace period" in chronik.toml(5).
+
+Between a thing's earliest and latest end, either state is right. So no step runs then: time goes on until the thing must
+be gone, and the model drops it. The usual checks then compare exactly. All times are seconds."""
+
+import functools
+import math
+import time
+from typing import NamedTuple
+
+from interfaces.kafka import one
+from interfaces.routes import row
+from operations.takes import LAST_ATTEMPT
+from steps import operation
+from verdicts import given, same
+
+MINUTE, HOUR, DAY = 60, 3600, 86400
+STEP = 90  # no step with its checks takes longer
+LAG = 15  # an election may delay a timer so long
+
+# The shipped defaults, except for the lock, which has to outlast steps; and limits for clusters, whose idle day is dear
+LIMITS = {
+    'log.retention.ms': (7 * DAY, 20 * MINUTE),
+    'log.retention.check.interval.ms': (5 * MINUTE, 10),
+    'log.cleaner.delete.retention.ms': (DAY, 10 * MINUTE),
+    'offsets.retention.minutes': (7 * DAY, 20 * MINUTE),
+    'offsets.retention.check.interval.ms': (10 * MINUTE, 10),
+    'producer.id.expiration.ms': (DAY, 10 * MINUTE),
+    'producer.id.expiration.check.interval.ms': (10 * MINUTE, 10),
+    'transaction.max.timeout.ms': (15 * MINUTE, 4 * MINUTE),
+    'group.share.record.lock.duration.ms': (HOUR, 4 * MINUTE),
+    'undo.ms': (DAY, 10 * MINUTE),
+    'expiry.grace.ms': (DAY, 5 * MINUTE),
+}
+CLUSTER_WAIT_MAX = 5 * MINUTE
+
+
+class Span(NamedTuple):
+    earliest: float
+    latest: float
+
+
+class Mortal(NamedTuple):
+    end: Span
+    drop: object  # takes it out of the model
+
+
+class Ages:
+    def __init__(self, s):
+        self.s, self.births, self.noted = s, {}, time.time()
+        self.limits = {name: values[not s.brokers.single] for name, values in LIMITS.items()}
+        self.ends = {}  # (topic id, partition) → the end offsets that it has had
+        s.brokers.options |= {k: v * 1000 if k.endswith('.ms') else v // MINUTE for k, v in self.limits.items()}
+
+        # That disk never writes back, as a kernel does within a minute. A kill would take weeks of the clock's file.
+        s.brokers.options['debug.lossy.disk'] = 'false'
+
+    def pass_time(self, seconds=0):
+        """Waits so long, and then until nothing can end during the next step."""
+        target = time.time() + seconds
+        while True:
+            doubtful = [m for m in self.mortals() if m.end.earliest - STEP <= max(target, time.time())]
+            if not doubtful and time.time() >= target:
+                return
+
+            self.sleep_until(min((m.end.latest for m in doubtful), default=target))
+            for m in doubtful:
+                if m.end.latest <= time.time():
+                    m.drop()
+
+    def sleep_until(self, moment):
+        if moment - time.time() > MINUTE:
+            self.s.client.cache_clear()  # the broker closes idle connections
+        time.sleep(max(0, moment - time.time()) + 0.001)
+
+    def mortals(self):
+        """All that expires. A thing that the last call has not seen was born since then."""
+        self.s.wait(self.note_ends, 'a partition has no end')
+        self.known, self.births = self.births, {}
+
+        found = [*self.deletions(), *self.clients()]
+        for t in self.s.model.all_topics():
+            of_topic = [*self.records(t), *self.tombstones(t), *self.commits(t)]
+            found += of_topic if t not in self.s.model.deleted else []
+
+        self.noted = time.time()
+        return found
+
+    def note_ends(self):
+        """Markers take offsets too, so the broker has to tell them."""
+        api = self.s.admin('kafka')
+        for name, (topic_id, leaders) in api.topics().items():
+            for p, leader in enumerate(leaders if name in self.s.model.topics else ()):
+                listed = api.call('ListOffsets', 1, leader, ReplicaId=-1, Topics=one(name, p, Timestamp=-1))
+                self.ends.setdefault((topic_id, p), set()).add(listed['Topics'][0]['Partitions'][0]['Offset'])
+
+    def after(self, thing, lifetime, slack=0):
+        born = self.births[thing] = self.known.get(thing) or Span(self.noted - LAG, time.time())
+        return Span(born.earliest + lifetime, born.latest + lifetime + slack + LAG)
+
+    def held(self, t, end, slack):
+        """A restore stops expiry for the grace period, and so may a start whose policy gains `delete` again.
+
+        Other changes of options, and other starts, may delay it by one round."""
+        s, grace = self.s, self.limits['expiry.grace.ms']
+        mistakes = sum('log.cleanup.policy' in arguments.get('options', ()) for _, arguments in s.steps)
+
+        restore = self.after(('restore', t.id, t in s.model.deleted), grace * t.undeleted, slack)
+        start = self.after(('mistake', mistakes), grace * bool(mistakes), slack)
+        change = self.after(('options', t.id, str(t.config), *s.brokers.processes.values()), 0, 2 * slack)
+        return Span(max(end.earliest, restore.earliest), max(span.latest for span in (end, restore, start, change)))
+
+    # The kinds
+
+    def records(self, t):
+        def drop(partition, offset):
+            partition.start = max(partition.start, offset)
+
+        own = t.config.get('retention.ms')
+        retention = int(own) / 1000 if own else self.limits['log.retention.ms']
+        slack = min(HOUR, retention / 16) + self.limits['log.retention.check.interval.ms']
+
+        self.held(t, Span(0, 0), 0)  # notes the changes of an empty topic too
+        for p, partition in enumerate(t.partitions):
+            for offset in [offset for offset in self.ends.get((t.id, p), ()) if offset > partition.start]:
+                end = self.held(t, self.after(('records', t.id, p, offset), retention, slack), slack)
+                if 'delete' in t.policy:
+                    yield Mortal(end, functools.partial(drop, partition, offset))
+
+    def tombstones(self, t):
+        """Their time counts from their first compaction, which need not come. So they only become optional."""
+        for r in t.records:
+            if r.value is None and not r.may_expire:
+                end = self.after(('tombstone', t.id, r.row), self.limits['log.cleaner.delete.retention.ms'])
+                yield Mortal(end, functools.partial(setattr, r, 'may_expire', True))
+
+    def commits(self, t):
+        """A transaction's commit may be older than the model knows. A restore spares commits for only one round."""
+        lifetime, slack = self.limits['offsets.retention.minutes'], self.limits['offsets.retention.check.interval.ms']
+        pending = self.limits['transaction.max.timeout.ms']
+        restore = self.after(('restore', t.id, t in self.s.model.deleted), slack)
+
+        for key in t.commits:
+            end = self.after(('commit', t.id, key, t.commit_counts[key]), lifetime, slack)
+            end = Span(max(end.earliest - pending, restore.earliest), self.held(t, end, slack).latest + pending)
+            yield Mortal(end, functools.partial(t.commits.pop, key))
+
+    def deletions(self):
+        for t in self.s.model.deleted:
+            end = self.after(('deleted', t.id), self.limits['undo.ms'], MINUTE)
+            yield Mortal(end, functools.partial(self.s.model.purge_one, t))
+
+    def clients(self):
+        s = self.s
+        if s.model.transaction:
+            end = self.after(('transaction', s.model.transaction.producer), self.limits['transaction.max.timeout.ms'])
+            yield Mortal(end, lambda: s.model.end_transaction(commit=False))
+
+        if s.last_write:
+            end = self.after(('write', str(s.last_write)), self.limits['producer.id.expiration.ms'])
+            yield Mortal(end, functools.partial(setattr, s, 'last_write', None))
+
+        for held in s.receipts:
+            end = self.after(('lock', held[2]['receipt']), self.limits['group.share.record.lock.duration.ms'])
+            yield Mortal(end, functools.partial(unlock, s, held))
+
+
+def unlock(s, held):
+    topic_id, _, job = held
+    s.receipts.remove(held)
+    s.stale_receipts.append(held)
+
+    for r in (r for t in s.model.all_topics() if t.id == topic_id for r in t.records if r.row == row(job)):
+        r.job = 'waiting' if job['deliveries'] < LAST_ATTEMPT else 'unsure'
+
+
+def check_health(s):
+    """A node that has been left alone lists no problem."""
+    expected = {'view-paused', 'view-waiting'} if s.model.view else set()
+    for node in s.brokers.processes if len(s.brokers.processes) == len(s.brokers.founders) else ():
+        problems = s.wait(lambda: s.client('http', node).ask('GET /admin/status'), 'there is no status')['problems']
+        listed = [p for p in problems if p['severity'] != 'unfit' and p['code'] not in expected]
+        same(listed, [], 14, 'a healthy node lists a problem')
+
+
+@operation('time', weight=5, blames=15, seconds=(DAY, *(10, 5 * MINUTE, HOUR, 8 * HOUR) * 3, DAY, 3 * DAY, 14 * DAY))
+def idle(s, seconds):
+    given(s.ages)
+    if not s.brokers.single:
+        seconds = min(seconds, CLUSTER_WAIT_MAX)
+
+    s.ages.pass_time(seconds)
+    if seconds >= HOUR:
+        check_health(s)
+
+
+@operation('time', weight=3, blames=15, which=(0, 0, 1, -1))
+def idle_until_due(s, which):
+    """Until just before something may expire. The checks then show that it is still there."""
+    given(s.ages)
+    longest = math.inf if s.brokers.single else 2 * CLUSTER_WAIT_MAX
+    waits = sorted(m.end.earliest - STEP - LAG - time.time() for m in s.ages.mortals())
+    waits = [seconds for seconds in waits if 0 < seconds < longest]
+
+    given(waits)
+    s.ages.pass_time(waits[which % len(waits)])

@@ -1,0 +1,144 @@
+"""The model's brokers and session, in the world."""
+
+import ctypes
+import datetime
+import os
+import random
+import signal
+import subprocess
+import time
+
+import kernel
+import standard
+import storms  # noqa: F401 (fills the table)
+from aging import Ages
+from brokers import Brokers, flags
+from session import Session
+from verdicts import PATIENCE_S, Inapplicable, given
+
+# chronikd's defaults, where they differ from the library's
+SERVER_OPTIONS = {'shards': 'auto', 'sizing': 'machine', 'node.embedded': 'false', 'undo.founding.ms': '1d'}
+
+
+class Process:
+    """As subprocess.Popen."""
+
+    def __init__(self, host, words, output, log):
+        self.argv = (ctypes.c_char_p * (len(words) + 2))(b'program', *map(str.encode, words))
+        fds = [
+            os.open(path, os.O_WRONLY | os.O_CREAT | how) for path, how in ((output, os.O_TRUNC), (log, os.O_APPEND))
+        ]
+        self.handle, self.returncode = kernel.spawn(host, self.argv, *fds), None
+
+    def poll(self):
+        if kernel.exit_code(self.handle) != kernel.STILL_RUNS:
+            self.kill()
+        return self.returncode
+
+    def kill(self):
+        if self.returncode is None:
+            kernel.kill(self.handle)
+            self.returncode = kernel.exit_code(self.handle)
+
+    def send_signal(self, number):
+        if number == signal.SIGKILL:
+            self.kill()
+        elif number == signal.SIGTERM:
+            kernel.terminate(self.handle)
+        else:
+            kernel.pause(self.handle, {signal.SIGSTOP: True, signal.SIGCONT: False}[number])
+
+    def wait(self, timeout=PATIENCE_S):
+        end = time.monotonic() + timeout
+        while self.poll() is None:
+            if time.monotonic() > end:
+                raise subprocess.TimeoutExpired('program', timeout)
+            time.sleep(0.01)
+        return self.returncode
+
+
+class Clock:
+    def __init__(self, hosts):
+        self.hosts = hosts
+
+    def set(self, **ahead):
+        for host in self.hosts.values():
+            kernel.set_clock(host, int(datetime.timedelta(**ahead).total_seconds()) * kernel.SECOND)
+
+
+class WorldBrokers(Brokers):
+    """With program='library', node 1 has the library's defaults."""
+
+    tool = 'http'
+
+    def __init__(self, folder, clock=False, **setup):
+        super().__init__(folder, **setup)
+        self.hosts = {node: kernel.host() for node in self.ports}
+        self.clock = clock and Clock(self.hosts)
+
+    def options_of(self, node):
+        """With racks, a storm can read each replica."""
+        racks = {} if self.single else {'broker.rack': f'rack{node}', 'replica.selector.class': 'rack'}
+        return super().options_of(node) | racks
+
+    def spawn(self, node, *words):
+        return Process(self.hosts[node], words, self.path(node, 'ready'), self.path(node, 'log'))
+
+    def start(self, node):
+        defaults = {} if (node, self.program) == (1, 'library') else SERVER_OPTIONS
+        self.processes[node] = self.spawn(node, 'start', *flags(defaults | self.options_of(node)))
+
+    def pause(self, node):
+        self.processes[node].send_signal(signal.SIGSTOP)
+
+    def note(self, node, text):
+        with open(self.path(node, 'log'), 'a') as log:
+            print(f'{kernel.now() / kernel.SECOND:.6f} {text}', file=log)
+
+    def restore_backup(self, url):
+        return self.spawn(1, 'restore', url, '--data-dir', self.path(1, 'data')).wait(), self.log(1)[-1000:]
+
+
+class WorldSession(Session):
+    """aging: things expire, as aging.py says."""
+
+    backend = WorldBrokers
+
+    def __init__(self, folder, excused=(), aging=False, **setup):
+        super().__init__(folder, excused, **setup)
+        self.setup['aging'], self.ages = aging, aging and Ages(self)
+
+    def play_step(self, seed, name, arguments):
+        """Each step has its own schedule, so it runs much the same when the shrinker has dropped others.
+
+        A step that has asked a broker before it was left out stays in the list, since a replay needs it."""
+        standard.close_abandoned()
+        kernel.schedule(seed << 16 ^ arguments.get('seed', 0))
+        random.seed(arguments.get('seed', 0))
+
+        began = kernel.now()
+        try:
+            self.step(name, {k: v for k, v in arguments.items() if k != 'optional'})
+        except Inapplicable:
+            self.steps.pop()
+            if kernel.now() > began:
+                self.steps.append((name, arguments | {'optional': True}))
+
+    def step(self, name, arguments):
+        try:
+            super().step(name, arguments)
+        finally:
+            self.api = None  # or a step that is left out would free this client
+
+    def choose_client(self, seed=0, **others):
+        # These steps can make records expire at once, so the model must know their outcome.
+        given(not (self.ages and others.get('kill_ms') and self.steps[-1][0] in ('configure', 'restore')))
+        return super().choose_client(**others)
+
+    def compare(self):
+        if self.ages:
+            if self.alternative or not all(t.id for t in self.model.topics.values()):
+                super().compare()  # it finds out the outcome, and a new topic's id
+                self.alternative = None
+            self.ages.pass_time()
+        super().compare()

@@ -1,0 +1,24 @@
+/* Planted bugs, which show that the world finds bugs. All processes have them. */
+#include <string.h>
+
+#include "sim/bugs.h"
+#include "world/world.h"
+
+static const sim_bug bugs[] = {
+    {"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE_SYNC},
+    {"expires-deleted", .broker = CNK_BROKER_BUG_EXPIRES_DELETED},
+    {"expires-hidden", .coord = CNK_COORD_BUG_EXPIRES_HIDDEN},
+    {"marker-dropped", .broker = CNK_BROKER_BUG_MARKER_DROPPED},
+};
+
+void world_plant(const char *name) {
+    for (size_t i = 0; i < sizeof bugs / sizeof *bugs; i++) {
+        if (strcmp(bugs[i].name, name) != 0) continue;
+
+        cnk_wal_bug = bugs[i].wal;
+        cnk_broker_bug = bugs[i].broker;
+        cnk_coord_bug = bugs[i].coord;
+        return;
+    }
+    halt("there is no bug %s", name);
+}

@@ -1,0 +1,42 @@
+"""The model's examples, as the world can run them."""
+
+import random
+
+import backend  # noqa: F401 (fills the table)
+from hunting import without
+from steps import OPERATIONS
+
+import examples
+
+SLICES = {
+    name: examples.SLICES[name] for name in ('node', 'derived', 'store', 'floods', 'follow', 'forward', 'cluster')
+}
+FEATURES = tuple(feature for feature in examples.CORE + examples.DERIVED if feature != 'clock')
+SLICES |= {
+    'storm': ({}, ('storms',), FEATURES),
+    'storm-cluster': ({'nodes': 3}, ('storms',), FEATURES),
+    'aging': ({'aging': True}, ('time',), FEATURES),
+    'aging-store': ({'aging': True, 'store': True}, ('time',), FEATURES),
+    'aging-cluster': ({'aging': True, 'nodes': 3}, ('time', 'nodes'), FEATURES),
+}
+STORM_STEPS = 60
+OTHER_PROCESSES = 'ctl', 'library'
+
+
+def example(slice_name, seed, features=()):
+    """Each step gets a seed for its schedule. A call of another process takes one of the step's other interfaces."""
+    setup, drawn = examples.example(slice_name, seed, features, SLICES)
+    chance, steps = random.Random(seed), []
+
+    for name, arguments in drawn:
+        interfaces = OPERATIONS[name].choices.get('via', ['http'])
+        usable = [via for via in interfaces if via not in OTHER_PROCESSES]
+        if not usable:
+            continue
+
+        if arguments.get('via', interfaces[0]) not in usable:
+            arguments = arguments | {'via': chance.choice(usable)}
+        if 'aging' in setup and 'options' in arguments:  # a new file every second makes a week too dear
+            arguments = arguments | {'options': without(arguments['options'], 'wal.rotation.ms')}
+        steps.append((name, arguments | {'seed': chance.randrange(1000)}))
+    return setup | {'seed': seed}, steps[: STORM_STEPS if slice_name.startswith('storm') else None]

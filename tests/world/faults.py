@@ -1,0 +1,122 @@
+"""The faults of a storm. They last until `heal`, so they overlap. At most one disk is lost, so no record may be."""
+
+import contextlib
+import itertools
+import random
+import shutil
+import time
+
+import kernel
+from verdicts import Refused, Unknown
+from workload import PARTITIONS, Client
+
+from lib.waiting import NotYet
+
+OF_NODES = 'kill', 'restart', 'stop', 'pause'
+OF_CLUSTERS = 'cut', 'cut_one_way', 'isolate', 'slow', 'reset', 'move', 'move', 'lose_disk'
+
+
+class Faults:
+    """Each fault takes a node that runs, and the other nodes."""
+
+    def __init__(self, s, topic):
+        self.s, self.brokers, self.topic = s, s.brokers, topic
+        self.paused, self.delays, self.lost, self.has_pair = set(), {}, None, False
+
+    def strike(self, name):
+        if self.running() and (name in OF_NODES or not self.brokers.single):
+            node = random.choice(self.running())
+            others = [n for n in self.brokers.founders if n != node]
+            random.shuffle(others)
+
+            self.brokers.note(node, f'FAULT {name}, with the others in the order {others}')
+            getattr(self, name)(node, *others)
+
+    def running(self):
+        return sorted(set(self.brokers.processes) - self.paused)
+
+    def connected(self):
+        """The running nodes that have a sound network to another."""
+        pairs = itertools.combinations(self.running(), 2)
+        return sorted({n for a, b in pairs if not self.delays.keys() & {(a, b), (b, a)} for n in (a, b)})
+
+    def heal(self):
+        for pair in self.delays:
+            self.delay(*pair, 0)
+        for node in self.paused:
+            self.brokers.resume(node)
+        for node in self.brokers.founders:
+            self.brokers.note(node, 'HEALED')
+            if node not in self.brokers.processes:
+                self.brokers.start(node)
+
+        if self.lost:
+            self.s.wait(self.replace, 'a node cannot be replaced')
+        self.s.start_nodes()
+
+    def replace(self):
+        """ "Replace a node that has lost its disk" in chronik-cluster(7). Until the others see the node, they refuse."""
+        time.sleep(0.5)
+        asked = min(set(self.brokers.founders) - {self.lost})
+        if not self.brokers.ready(asked):
+            raise NotYet(f'node {asked} is not ready')
+
+        try:
+            self.s.client('http', asked).ask('POST /admin/nodes', replace=self.lost)
+        except Refused as e:
+            if not self.brokers.ready(self.lost):
+                raise NotYet(e) from None
+
+    def delay(self, sender, receiver, ns):
+        self.delays[sender, receiver] = ns
+        kernel.delay(self.brokers.hosts[sender], self.brokers.hosts[receiver], ns)
+
+    # The faults
+
+    def kill(self, node, *_):
+        self.brokers.stop('kill', node)
+
+    def restart(self, node, *_):
+        self.kill(node)
+        self.brokers.start(node)
+
+    def stop(self, node, *_):
+        self.brokers.stop('stop', node)
+
+    def pause(self, node, *_):
+        self.brokers.pause(node)
+        self.paused.add(node)
+
+    def cut_one_way(self, node, other, *_):
+        self.delay(node, other, kernel.NEVER)
+
+    def cut(self, node, other, *_):
+        self.cut_one_way(node, other)
+        self.cut_one_way(other, node)
+
+    def isolate(self, node, *others):
+        for other in others:
+            self.cut(node, other)
+
+    def slow(self, node, *others):
+        for other in others:
+            self.delay(node, other, random.randrange(kernel.SECOND))
+
+    def reset(self, node, other, *_):
+        kernel.reset(self.brokers.hosts[node], self.brokers.hosts[other])
+
+    def move(self, node, *others):
+        """To two replicas or three."""
+        replicas = [node, *others[: random.choice((1, 1, 2))]]
+        partitions = [{'PartitionIndex': p, 'Replicas': replicas} for p in range(PARTITIONS)]
+        request = {'TimeoutMs': 1000, 'Topics': [{'Name': self.topic, 'Partitions': partitions}]}
+
+        self.has_pair |= len(replicas) == 2
+        with contextlib.suppress(NotYet, Unknown, Refused):
+            Client(self.brokers, node).call('AlterPartitionReassignments', 0, **request)
+
+    def lose_disk(self, node, *_):
+        if not self.lost and not (self.has_pair and self.s.excuses('loss_during_its_move')):
+            self.kill(node)
+            shutil.rmtree(self.brokers.path(node, 'data'))
+            self.lost = node

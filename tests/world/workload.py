@@ -1,0 +1,121 @@
+"""The clients of a storm. Each method of Workload is a thread, which goes on until `stops`, and notes what it is told."""
+
+import contextlib
+import itertools
+import random
+import time
+
+from interfaces import batches
+from interfaces.kafka import Kafka, one
+from verdicts import Refused, Unknown, require
+
+from lib import raw, security
+from lib.waiting import NotYet
+
+PARTITIONS = 2
+TIMEOUT_S, PAUSE_S = 3, 0.3
+UNKNOWN_TOPIC = 3
+
+
+class Client(Kafka):
+    """It gives up on a request soon, so that the request may overtake its retry."""
+
+    transactional_id = 'copier'
+
+    def __init__(self, brokers, node=1):
+        super().__init__(brokers, node, 'admin')
+
+    def connect(self, node):
+        connection = raw.Connection(self.brokers.address_of(node), TIMEOUT_S)
+        assert not self.user or security.log_in(connection, self.user) == 0
+        return connection
+
+    def retried(self, call):
+        """As real clients do, it asks another node for the metadata after a failure."""
+        while True:
+            try:
+                return call()
+            except (NotYet, Unknown):
+                pass
+            except Refused as e:
+                if e.args[0] != UNKNOWN_TOPIC:
+                    raise
+            self.node = random.choice(self.brokers.founders)
+            pause()
+
+    def fetch(self, topic, partition, position, node=None):
+        """Returns committed rows, and the next position."""
+        asked = [{'Partition': partition, 'FetchOffset': position, 'PartitionMaxBytes': 1 << 20}]
+        node = node or self.leaders(topic)[partition]
+        topics = [{'Topic': topic, 'Partitions': asked}]
+        response = self.call('Fetch', 11, node, IsolationLevel=1, RackId=f'rack{node}', Topics=topics)
+        return batches.decode(response['Responses'][0]['Partitions'][0], position)
+
+
+def pause():
+    time.sleep(random.random() * PAUSE_S)
+
+
+class Workload:
+    def __init__(self, s):
+        number = next(s.numbers)
+        self.s, self.input, self.output = s, f'_in{number}', f'_out{number}'  # the model leaves such names out
+        self.acknowledged, self.read, self.copied_to = [], [], 0
+        self.stops = False
+
+    def produce(self, partition):
+        """An idempotent producer."""
+        c = Client(self.s.brokers)
+        producer = c.retried(c.new_producer)
+
+        for sequence in itertools.takewhile(lambda _: not self.stops, itertools.count()):
+            values = self.s.new_values(1)
+            offset = c.retried(lambda: c.produce(self.input, 'k1', values, (*producer, sequence), partition))
+            self.acknowledged.append((partition, offset, 'k1', *values))
+            pause()
+
+    def consume(self):
+        c, position = Client(self.s.brokers), 0
+        while not self.stops:
+            rows, position = c.retried(lambda: c.fetch(self.input, 1, position))
+            self.read += rows
+            pause()
+
+    def copy(self):
+        """Copies partition 0 in transactions. After any failure it starts again, from its committed offset."""
+        c = Client(self.s.brokers)
+        while True:
+            producer = c.retried(lambda: c.new_producer(c.transactional_id))
+            position = c.retried(lambda: self.committed(c))
+            require(position >= self.copied_to, 4, 'a committed transaction loses its offset', position)
+            self.copied_to = position
+            if self.stops:
+                return
+
+            with contextlib.suppress(NotYet, Unknown, Refused):
+                self.copy_with(c, producer)
+            pause()
+
+    def committed(self, c):
+        asked = {'GroupId': self.input, 'Topics': [{'Name': self.input, 'PartitionIndexes': [0]}]}
+        response = c.call('OffsetFetch', 7, c.coordinator(self.input), RequireStable=True, **asked)
+        return max(0, response['Topics'][0]['Partitions'][0]['CommittedOffset'])
+
+    def copy_with(self, c, producer):
+        sequence, group = 0, self.input
+        while not self.stops:
+            pause()
+            rows, position = c.fetch(self.input, 0, self.copied_to)
+            if not rows:
+                continue
+
+            added, values = [{'Name': self.output, 'Partitions': list(range(PARTITIONS))}], [row[3] for row in rows]
+            c.transact('AddPartitionsToTxn', 3, producer, prefix='V3AndBelow', Topics=added)
+            for p in range(PARTITIONS):
+                c.produce(self.output, 'k1', values, (*producer, sequence), p, transactional_id=c.transactional_id)
+
+            offsets = one(self.input, 0, CommittedOffset=position)
+            c.transact('AddOffsetsToTxn', 3, producer, GroupId=group)
+            c.transact('TxnOffsetCommit', 3, producer, c.coordinator(group), GroupId=group, Topics=offsets)
+            c.transact('EndTxn', 4, producer, Committed=True)
+            self.copied_to, sequence = position, sequence + len(rows)
