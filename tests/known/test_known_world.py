@@ -22,3 +22,15 @@ def test_a_transaction_with_a_replaced_topic_aborts():
     s.delete()
     s.end_transaction()
     assert 'commits in part' not in s.violation()
+
+
+@known('compaction counts a marker that awaits its removal as a tombstone')
+def test_erase_takes_no_marker_for_a_tombstone():
+    s = Sequence(seeds=1)
+    s.create(config={'cleanup.policy': 'compact'})
+    s.produce_in_transaction()
+    s.end_transaction(how='abort')
+    s.produce()
+    s.compact()
+    s.erase()
+    assert "'kind': 'tombstone'" not in s.violation()

@@ -55,9 +55,10 @@ def erase(s):
     s.saved.pop('snapshot', None)  # the store may have lost its old records
 
     kinds = {remain['kind'] for remain in report['remains']}
-    require(
-        kinds <= causes(s) and (kinds or report['complete']), 10, 'an erasure is incomplete without a cause', report
-    )
+    false = kinds - causes(s)
+    if 'tombstone' in false and 'transactions' in s.features and s.excuses('marker_for_a_tombstone'):
+        false.remove('tombstone')
+    require(not false and (kinds or report['complete']), 10, 'an erasure is incomplete without a cause', report)
 
     gone = []
     if kinds <= IN_OTHER_TOPICS:
