@@ -73,7 +73,7 @@ def test_the_consoles_figures(broker, group):
     assert (f'{gap:,} offsets are a gap' in page['because']) == (gap > 0)
 
 
-def test_the_console(broker):
+def test_the_console_in_chromium(broker):
     need_chromium()
     with Browser() as browser, Console(browser, broker) as c:
         c.go('#group/caught-up', 'No messages are waiting', f'{LEAP:,} ({LEAP:,} of it is a gap)')
