@@ -473,13 +473,14 @@ lint:
 MANUAL := $(patsubst man/%.md,$(B)/man/%,$(filter-out $(if $(BENCH),,man/chronik-bench.%) $(if $(CTL),,man/chronik-ctl.% man/chronik-kafka-tools.%),$(wildcard man/*.[1-8].md)))
 # Each public header is a page, and each of its functions a link to that page.
 HEADER_PAGES := $(filter %.h.3,$(MANUAL))
-# These programs print the tables of options, of SQL's functions and of routes. tests/lint/check_manual.py compares the pages with them.
-ROWS := $(addprefix $(B)/rows/,$(filter-out $(WITHOUT),conf sql http))
+# These programs print the tables of options, of files, of SQL's functions and of routes. tests/lint/check_manual.py compares the pages with them.
+ROWS := $(addprefix $(B)/rows/,$(filter-out $(WITHOUT),conf files sql http))
 manual: $(MANUAL) $(ROWS)
 $(MANUAL): $(B)/man/%: man/%.md tools/manual/roff.awk $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,GEN)LC_ALL=C awk -v version=$(VERSION) -f tools/manual/roff.awk $< >$@
 $(B)/rows/conf: $(B)/obj/lib/platform/conf/gen/rows.o
+$(B)/rows/files: $(B)/obj/lib/platform/io/gen/rows.o
 $(B)/rows/sql: $(B)/obj/lib/sql/engine/gen/rows.o
 $(B)/rows/http: $(B)/obj/lib/node/wiring/gen/rows.o
 $(ROWS): $(B)/libchronik.a

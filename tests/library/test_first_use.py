@@ -9,7 +9,7 @@ from lib.embedded import chronik
 
 
 def test_a_new_node_overwrites_no_file(d, caplog):
-    names = 'clock', 'in-force', 'view-run'
+    names = 'clock', 'in-force', 'view-run', 'older', 'halted'
     for name in names:
         Path(d, name).write_text('mine')
     for _ in range(2):

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import dataclasses
+import functools
 import pathlib
 import re
 import shutil
@@ -9,7 +10,7 @@ import struct
 import subprocess
 import tempfile
 
-from lib import Daemon, Failed, messages, raw, run, until, web
+from lib import BUILD, Daemon, Failed, messages, raw, run, until, web
 
 OPTIONS = (
     '--wal-rotation-size',
@@ -24,29 +25,28 @@ TRANSACTIONAL, CONTROL = 16, 32
 ADD_PARTITIONS_TO_TXN = 24
 PAGE, ROW = 4096, 72
 
-# Every kind of file. The test's directory must have those of the first list.
-MADE = [
-    'lock',
-    'identity',
-    r'identity\.copy',
-    r'admin\.key',
-    'wal/lock',
-    r'wal/\d+\.wal',
-    r'wal/\d+\.used',
-    r'wal/\d+\.checkpoint',
-    r'wal/\d+\.checkpoint\.copy',
-    'packs/catalog',
-    r'packs/\w+\.pack',
-    r'packs/\w+\.wal',
-    r'packs/\w+\.roster',
-]
-POSSIBLE = ['clock', 'in-force', 'view-run', 'packs/ballast', r'index/.+']
+
+@dataclasses.dataclass(frozen=True)
+class Kind:
+    path: str
+    contents: str
+    backups: str
+    loss: str
+
+
+@functools.cache
+def kinds():
+    """The library's table, in lib/platform/io/file_kinds.c."""
+    return [
+        Kind(*line.split('\t')) for line in subprocess.check_output([f'{BUILD}/rows/files'], text=True).splitlines()
+    ]
 
 
 def kind_of(name):
-    kinds = [kind for kind in MADE + POSSIBLE if re.fullmatch(kind, name)]
-    assert kinds, f'{name} is a kind of file that this test does not know; add it, and see that its loss is harmless'
-    return kinds[0]
+    for kind in kinds():
+        if re.fullmatch(re.escape(kind.path).replace('N', '[0-9a-f]+').replace(r'\*', '.*'), name):
+            return kind
+    raise AssertionError(f'{name} has no row in file_kinds.c')
 
 
 def files_of(data):
@@ -218,6 +218,11 @@ def make(data, has_packs=True):
 
 def damage(path, how, at):
     """Returns the range of bytes that it has hit."""
+    if how == 'plant':
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(bytes(range(at)))
+        return range(0)
+
     content = path.read_bytes()
     if how == 'delete':
         path.unlink()
@@ -290,7 +295,7 @@ def is_reported(said, topic, offset):
 
 def count_records(original, b, name, hit, said):
     """Returns the batches that are left. A topic whose name was in the damaged unit has another one now."""
-    c, content = raw.Connection(b.kafka), pathlib.Path(original.data, name).read_bytes()
+    c, content = raw.Connection(b.kafka), pathlib.Path(original.data, name).read_bytes() if hit else b''
     now = {topic: batches_of(c, topic) for topic in topics_of(b)}
     left = {batch for batches in now.values() for batch in batches.values()}
     written = {batch for batches in original.batches.values() for batch in batches.values()}
@@ -348,6 +353,7 @@ def try_one(original, name, how, at):
         hit = damage(pathlib.Path(data, name), how, at)
         try:
             said = follow_advice(data)
+            assert kind_of(name).loss or 'lost:' not in said, 'the table calls this file dispensable'
             assert not re.search(r'stream \d', said) or 'lost: the metadata' in said, 'a stream is named by number'
             with Daemon(data, *OPTIONS) as b:
                 now = count_records(original, b, name, hit, said)

@@ -8,6 +8,7 @@
 #include "broker/request/producer_ids.h"
 #include "broker/shard/peers.h"
 #include "replication/cluster/roster.h"
+#include "platform/io/file_kinds.h"
 
 #define CNK_NODES_BALANCE_TICKS 100u /* between rounds in which preferred leaders take over */
 #define CNK_NODES_BALANCE_MAX 20     /* partitions in one round, plus one in CNK_NODES_BALANCE_PART of all here */
@@ -22,7 +23,7 @@ typedef enum cnk_halt_state { CNK_HALT_NONE, CNK_HALT_HALTED, CNK_HALT_ACCEPTED,
 
 typedef struct cnk_mark_write { /* doubts.c; it belongs to its job until `done` */
     chronik_job job;
-    const char *name;
+    cnk_file_id mark;
     bool wanted, *marked;
     int code;
     chronik_error why;

@@ -10,43 +10,21 @@
  * Owner: shard 0's thread. */
 #include "broker/controller/doubts.h"
 
-#include <stdio.h>
-
 #include "broker/controller/controller.h"
 #include "broker/controller/halt.h"
 #include "broker/controller/op_readiness.h"
-
-#define MARK_OLDER "older"
-#define MARK_HALTED "halted"
-
-enum { PATH_BYTES = 4200 };
+#include "platform/io/small_file.h"
 
 static void set_marks(cnk_nodes *n);
 
-static int open_mark(const cnk_broker *broker, const char *name, unsigned flags, chronik_error *err) {
-    char path[PATH_BYTES];
-    const chronik_io *io = broker->io;
-    chronik_file *file = NULL;
-    snprintf(path, sizeof path, "%s/%s", broker->options.data_dir, name);
-    const int rc = io->disk_ops->open(io->disk, path, flags, err, &file);
-    io->disk_ops->close(io->disk, file);
-    return rc;
-}
-
-static int delete_mark(const cnk_broker *broker, const char *name, chronik_error *err) {
-    char path[PATH_BYTES];
-    snprintf(path, sizeof path, "%s/%s", broker->options.data_dir, name);
-    const int rc = broker->io->disk_ops->unlink(broker->io->disk, path, err);
-    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+static cnk_small_file mark_of(const cnk_broker *broker, cnk_file_id mark) {
+    return cnk_small_file_of(broker->io, broker->options.data_dir, mark);
 }
 
 static int64_t write_step(chronik_job *job) {
     cnk_controller *c = CNK_CONTAINER(job, cnk_controller, doubts.write.job);
-    const cnk_broker *broker = c->nodes.broker;
     cnk_mark_write *w = &c->doubts.write;
-    w->code = w->wanted ? open_mark(broker, w->name, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &w->why)
-                        : delete_mark(broker, w->name, &w->why);
-    if (w->code == 0) w->code = broker->io->disk_ops->sync_dir(broker->io->disk, broker->options.data_dir, &w->why);
+    w->code = cnk_small_file_mark(mark_of(c->nodes.broker, w->mark), w->wanted, &w->why);
     return CHRONIK_JOB_DONE;
 }
 
@@ -67,13 +45,13 @@ static void on_written(chronik_job *job) {
     cnk_shard_release(c->nodes.shard);
 }
 
-static void set_mark(cnk_nodes *n, const char *name, bool wanted, bool *marked) {
+static void set_mark(cnk_nodes *n, cnk_file_id mark, bool wanted, bool *marked) {
     cnk_controller *c = n->controller;
     const chronik_io *io = n->broker->io;
     if (wanted == *marked || c->doubts.writing || n->broker->options.data_dir == NULL) return;
     c->doubts.writing = true;
     c->doubts.write = (cnk_mark_write){.job = {.loop = n->shard->loop, .step = write_step, .done = on_written},
-                                       .name = name,
+                                       .mark = mark,
                                        .wanted = wanted,
                                        .why = CHRONIK_ERROR_INIT};
     c->doubts.write.marked = marked;
@@ -83,8 +61,8 @@ static void set_mark(cnk_nodes *n, const char *name, bool wanted, bool *marked) 
 
 static void set_marks(cnk_nodes *n) {
     cnk_controller *c = n->controller;
-    set_mark(n, MARK_HALTED, !cnk_controller_halt_is_whole(n), &c->doubts.marked_halted);
-    set_mark(n, MARK_OLDER, c->doubts.older, &c->doubts.marked_older);
+    set_mark(n, CNK_FILE_HALTED, !cnk_controller_halt_is_whole(n), &c->doubts.marked_halted);
+    set_mark(n, CNK_FILE_OLDER, c->doubts.older, &c->doubts.marked_older);
 }
 
 void cnk_controller_doubts_mark(cnk_nodes *n) {
@@ -99,8 +77,8 @@ bool cnk_controller_doubts_are_unmarked(const cnk_nodes *n) {
 void cnk_controller_doubts_recall(cnk_nodes *n) {
     cnk_controller *c = n->controller;
     if (n->broker->options.data_dir == NULL) return;
-    c->doubts.marked_older = open_mark(n->broker, MARK_OLDER, CHRONIK_OPEN_READ, NULL) != CHRONIK_ENOTFOUND;
-    c->doubts.marked_halted = open_mark(n->broker, MARK_HALTED, CHRONIK_OPEN_READ, NULL) != CHRONIK_ENOTFOUND;
+    c->doubts.marked_older = cnk_small_file_may_exist(mark_of(n->broker, CNK_FILE_OLDER));
+    c->doubts.marked_halted = cnk_small_file_may_exist(mark_of(n->broker, CNK_FILE_HALTED));
     c->doubts.older = c->doubts.marked_older;
     if (c->doubts.marked_halted) atomic_store(&c->shared.halt, CNK_HALT_HALTED);
     atomic_store(&n->lacks_data, c->doubts.marked_halted);

@@ -10,28 +10,11 @@
  * only the first 20 bytes, which voids the rest. */
 #include "broker/housekeeping/clock_file.h"
 
-#include <stdio.h>
-
 #include "platform/base/bytes.h"
 #include "platform/base/crc32c.h"
+#include "platform/io/small_file.h"
 
-enum {
-    CHECKED_BYTES = 16,
-    JUMPS_AT = 20,
-    JUMPS = 5,
-    JUMPS_CRC_AT = 60,
-    FILE_BYTES = 64,
-    HOUR_MS = 3600000,
-    PATH_BYTES = 4200
-};
-
-/* NULL: it cannot be opened. */
-static chronik_file *open_file(const chronik_io *io, const char *dir, unsigned flags) {
-    char path[PATH_BYTES];
-    chronik_file *file = NULL;
-    if (snprintf(path, sizeof path, "%s/clock", dir) >= PATH_BYTES) return NULL;
-    return io->disk_ops->open(io->disk, path, flags, NULL, &file) ? NULL : file;
-}
+enum { CHECKED_BYTES = 16, JUMPS_AT = 20, JUMPS = 5, JUMPS_CRC_AT = 60, FILE_BYTES = 64, HOUR_MS = 3600000 };
 
 static bool is_time(int64_t ms) { return ms >= 0 && ms <= INT64_MAX / 4; }
 
@@ -62,10 +45,7 @@ static void assume_jumps(cnk_clock_reading *r) {
 
 bool cnk_housekeeping_clock_read(const chronik_io *io, const char *dir, cnk_clock_reading *ret_reading) {
     uint8_t bytes[FILE_BYTES];
-    chronik_file *file = open_file(io, dir, CHRONIK_OPEN_READ);
-    if (!file) return false;
-    const int64_t len = io->disk_ops->read(io->disk, file, bytes, sizeof bytes, 0, NULL);
-    io->disk_ops->close(io->disk, file);
+    const int64_t len = cnk_small_file_read(cnk_small_file_of(io, dir, CNK_FILE_CLOCK), bytes, sizeof bytes, NULL);
     if (len < JUMPS_AT || cnk_load_le32(bytes + CHECKED_BYTES) != cnk_crc32c(0, bytes, CHECKED_BYTES)) return false;
 
     cnk_clock_reading found = {.wall_ms = (int64_t)cnk_load_le64(bytes), .doubt_ms = (int64_t)cnk_load_le64(bytes + 8)};
@@ -78,8 +58,6 @@ bool cnk_housekeeping_clock_read(const chronik_io *io, const char *dir, cnk_cloc
 
 void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading, bool syncs) {
     uint8_t bytes[FILE_BYTES];
-    chronik_file *file = open_file(io, dir, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE);
-    if (!file) return;
     cnk_store_le64(bytes, (uint64_t)reading->wall_ms);
     cnk_store_le64(bytes + 8, (uint64_t)reading->doubt_ms);
     cnk_store_le32(bytes + CHECKED_BYTES, cnk_crc32c(0, bytes, CHECKED_BYTES));
@@ -89,7 +67,7 @@ void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const c
     for (size_t i = 0; i < JUMPS; i++) cnk_store_le64(bytes + JUMPS_AT + 8 * i, (uint64_t)values[i]);
     cnk_store_le32(bytes + JUMPS_CRC_AT, jumps_crc(bytes));
 
-    (void)io->disk_ops->write(io->disk, file, &(struct iovec){bytes, sizeof bytes}, 1, 0, NULL);
-    if (syncs && io->disk_ops->sync(io->disk, file, NULL) == 0) (void)io->disk_ops->sync_dir(io->disk, dir, NULL);
-    io->disk_ops->close(io->disk, file);
+    cnk_small_file file = cnk_small_file_of(io, dir, CNK_FILE_CLOCK);
+    if (syncs) file.flags |= CNK_FILE_SYNC | CNK_FILE_SYNC_DIR;
+    (void)cnk_small_file_write(file, bytes, sizeof bytes, NULL);
 }

@@ -12,6 +12,8 @@
 #include "platform/base/error.h"
 #include "platform/base/json.h"
 #include "platform/net/keystore.h"
+#include "platform/io/small_file.h"
+#include "platform/base/put.h"
 
 enum { TIMEOUT_MS = 10000, URL_BYTES = 4100 };
 
@@ -68,7 +70,8 @@ int cnk_key_source_open(cnk_key_source *s, const chronik_io *io, const cnk_conf 
                          "%s: keys for tokens need https://, or http:// on this machine; or set "
                          "sasl.oauthbearer.jwks.endpoint.url to file:PATH",
                          cnk_conf_origin(conf, option));
-    snprintf(s->copy_path, sizeof s->copy_path, "%s/jwks-%zu.cache", cnk_conf_text(conf, CNK_CONF_DATA_DIR), number);
+    s->data_dir = cnk_conf_text(conf, CNK_CONF_DATA_DIR);
+    snprintf(s->copy_name, sizeof s->copy_name, "jwks-%zu.cache", number);
     return open_poster(s, conf, err);
 }
 
@@ -158,26 +161,33 @@ int cnk_key_source_fetch(cnk_key_source *s, chronik_error *err, cnk_writer *json
 
 /* ---- the copy ------------------------------------------------------------------------------------------------------ */
 
+enum { COPY_BYTES_MAX = URL_BYTES + CNK_JWKS_BYTES_MAX };
+
+static cnk_small_file copy_of(const cnk_key_source *s) {
+    cnk_small_file copy = cnk_small_file_of(s->io, s->data_dir, CNK_FILE_JWKS);
+    copy.name = s->copy_name;
+    return copy;
+}
+
 int cnk_key_source_save(const cnk_key_source *s, cnk_text json, int64_t fetched_ms, chronik_error *err) {
-    const chronik_disk_ops *disk = s->io->disk_ops;
-    char line[URL_BYTES], path[sizeof s->copy_path + 4];
-    chronik_file *file = NULL;
-    snprintf(path, sizeof path, "%s.new", s->copy_path);
-    snprintf(line, sizeof line, "%" PRId64 " %s\n", fetched_ms, s->url);
-    const struct iovec iov[] = {{line, strlen(line)}, {(void *)(uintptr_t)json.p, json.len}};
-    int rc = disk->open(s->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE, err, &file);
-    if (!rc) rc = disk->truncate(s->io->disk, file, 0, err);
-    if (!rc) rc = disk->write(s->io->disk, file, iov, 2, 0, err);
-    if (!rc) rc = disk->sync(s->io->disk, file, err);
-    disk->close(s->io->disk, file);
-    return rc ? rc : disk->rename(s->io->disk, path, s->copy_path, err);
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    cnk_putf(&w, "%" PRId64 " %s\n", fetched_ms, s->url);
+    cnk_write_bytes(&w, json.p, json.len);
+
+    const int rc =
+        w.error ? cnk_error(err, w.error, 0, "out of memory") : cnk_small_file_write(copy_of(s), w.data, w.len, err);
+    cnk_writer_free(&w);
+    return rc;
 }
 
 int64_t cnk_key_source_load(const cnk_key_source *s, cnk_writer *json) {
-    char *bytes = NULL, *rest, line[URL_BYTES];
-    size_t len = 0;
-    if (cnk_net_file_read(s->io, s->copy_path, NULL, &bytes, &len)) return 0;
-    const int64_t fetched_ms = strtoll(bytes, &rest, 10);
+    char *rest, line[URL_BYTES];
+    uint8_t *bytes;
+    size_t len;
+    if (!s->data_dir || cnk_small_file_load(copy_of(s), COPY_BYTES_MAX, NULL, &bytes, &len)) return 0;
+
+    const int64_t fetched_ms = strtoll((const char *)bytes, &rest, 10);
     snprintf(line, sizeof line, " %s\n", s->url);
     if (begins(rest, line)) cnk_write_bytes(json, rest + strlen(line), strlen(rest) - strlen(line));
     cnk_free(bytes);

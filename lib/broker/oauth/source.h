@@ -16,7 +16,8 @@ typedef struct cnk_key_source {
     const char *token_file; /* "": requests carry no token */
     cnk_poster poster;      /* without headers */
     atomic_bool given_up;   /* any thread may set it: a fetch ends within about a second */
-    char copy_path[4100];
+    const char *data_dir;
+    char copy_name[40];
 } cnk_key_source;
 
 /* Borrows the options. `number` names the copy. EINVAL or EUNSUPPORTED with the remedy, ENOMEM. Close it after a failure too. */

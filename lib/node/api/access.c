@@ -44,8 +44,9 @@
 #include "platform/conf/listener_options.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
+#include "platform/io/small_file.h"
 
-enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key, PATH_BYTES = 4200 };
+enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key };
 enum { RECORDS_READ = 1, RECORDS_WRITE = 2, RECORDS_CHANGE = 4 };
 enum { KEY_FRESH_NS = 1000000000, KEY_WAIT_NS = 500000000 };
 
@@ -58,49 +59,40 @@ typedef struct api_key_read {
     char key[ADMIN_KEY_BYTES];
 } api_key_read;
 
-static void key_path(const cnk_api *rest, char ret_path[PATH_BYTES]) {
-    snprintf(ret_path, PATH_BYTES, "%s/admin.key", cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR));
+static cnk_small_file key_file(const cnk_api *rest) {
+    return cnk_small_file_of(rest->rt->io, cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR), CNK_FILE_ADMIN_KEY);
 }
 
-static int read_key(const chronik_io *io, const char *path, char ret_key[ADMIN_KEY_BYTES]) {
-    chronik_file *file = NULL;
-    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file);
-    if (rc) return rc;
-    const int64_t n = io->disk_ops->read(io->disk, file, ret_key, ADMIN_KEY_BYTES - 1, 0, NULL);
-    io->disk_ops->close(io->disk, file);
+static int read_key(const cnk_api *rest, char ret_key[ADMIN_KEY_BYTES]) {
+    const int64_t n = cnk_small_file_read(key_file(rest), ret_key, ADMIN_KEY_BYTES - 1, NULL);
     if (n < 0) return (int)n;
     ret_key[n] = '\0';
     ret_key[strcspn(ret_key, "\r\n")] = '\0';
     return ret_key[0] ? 0 : CHRONIK_ENOTFOUND;
 }
 
-static int make_key(cnk_api *rest, const char *path, chronik_error *err) {
+/* A key that a crash loses is made again. */
+static int make_key(cnk_api *rest, chronik_error *err) {
     const chronik_io *io = rest->rt->io;
-    chronik_file *file = NULL;
     uint8_t random[KEY_BYTES];
     char text[2 * KEY_BYTES + 2];
     io->entropy(io->entropy_self, random, sizeof random);
     for (int i = 0; i < KEY_BYTES; i++) snprintf(text + 2 * i, 3, "%02x", random[i]);
     memcpy(text + 2 * KEY_BYTES, "\n", 2);
-    int rc =
-        io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE, err, &file);
-    if (rc) return rc;
-    struct iovec iov = {text, 2 * KEY_BYTES + 1};
-    rc = io->disk_ops->write(io->disk, file, &iov, 1, 0, err);
-    io->disk_ops->close(io->disk, file); /* one that a crash loses is made again */
+
+    const int rc = cnk_small_file_write(key_file(rest), text, 2 * KEY_BYTES + 1, err);
     if (rc == 0) snprintf(rest->admin_key, sizeof rest->admin_key, "%.*s", 2 * KEY_BYTES, text);
     return rc;
 }
 
 /* A key that the option has replaced must not work again when the option is lost. The option may have been read from the file. */
-static void delete_replaced_key(const cnk_api *rest, const char *path) {
-    const chronik_io *io = rest->rt->io;
+static void delete_replaced_key(const cnk_api *rest) {
     char key[ADMIN_KEY_BYTES];
-    const int rc = read_key(io, path, key);
+    const int rc = read_key(rest, key);
     const bool replaced = rc != CHRONIK_ENOTFOUND && (rc || strcmp(key, rest->admin_key) != 0);
     cnk_wipe(key, sizeof key);
     if (!replaced) return;
-    if (io->disk_ops->unlink(io->disk, path, NULL) == 0)
+    if (cnk_small_file_remove(key_file(rest), NULL) == 0)
         cnk_runtime_log(rest->rt, CHRONIK_LOG_INFO,
                         "admin.api.key replaces the key in admin.key, so that file is deleted");
     else
@@ -109,22 +101,18 @@ static void delete_replaced_key(const cnk_api *rest, const char *path) {
 }
 
 int cnk_api_admin_key(cnk_api *rest, chronik_error *err) {
-    char path[PATH_BYTES];
     snprintf(rest->admin_key, sizeof rest->admin_key, "%s", cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY));
-    key_path(rest, path);
     if (rest->admin_key[0]) {
-        delete_replaced_key(rest, path);
+        delete_replaced_key(rest);
         return 0;
     }
-    const int rc = read_key(rest->rt->io, path, rest->admin_key);
-    return rc == CHRONIK_ENOTFOUND ? make_key(rest, path, err) : rc;
+    const int rc = read_key(rest, rest->admin_key);
+    return rc == CHRONIK_ENOTFOUND ? make_key(rest, err) : rc;
 }
 
 static int64_t read_again(chronik_job *job) {
     api_key_read *k = CNK_CONTAINER(job, api_key_read, job);
-    char path[PATH_BYTES];
-    key_path(k->rest, path);
-    k->code = read_key(k->rest->rt->io, path, k->key);
+    k->code = read_key(k->rest, k->key);
     return CHRONIK_JOB_DONE;
 }
 

@@ -1,18 +1,18 @@
-/* A node writes these files only after it has made its log. So those that it finds before are not its own. */
+/* A node writes some files only after it has made its log. So those that it finds before are not its own. */
 #include "node/datadir/foreign.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "node/runtime/state.h"
+#include "platform/io/file_kinds.h"
 
-static const char *const names[] = {"clock", "in-force", "view-run"};
-enum { NAME_COUNT = sizeof names / sizeof *names, PATH_BYTES = 4200 };
+enum { PATH_BYTES = 4200 };
 
-static int note_name(void *arg, const char *name) {
-    bool *is_found = arg;
-    for (size_t i = 0; i < NAME_COUNT; i++) is_found[i] |= strcmp(name, names[i]) == 0;
-    return 0;
+static int stop_at_foreign(void *ret_kind, const char *name) {
+    const cnk_file_kind *kind = cnk_file_kind_find("", name);
+    *(const cnk_file_kind **)ret_kind = kind;
+    return kind && (kind->flags & CNK_FILE_AFTER_LOG);
 }
 
 static int save(cnk_runtime *rt, const char *dir, const char *name, chronik_error *err) {
@@ -30,11 +30,14 @@ static int save(cnk_runtime *rt, const char *dir, const char *name, chronik_erro
 
 int cnk_directory_foreign_save(cnk_runtime *rt, chronik_error *err) {
     const char *dir = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR);
-    bool is_found[NAME_COUNT] = {false};
     if (rt->identity.log_made || rt->identity.earlier) return 0;
 
-    int rc = rt->io->disk_ops->list(rt->io->disk, dir, note_name, is_found, err);
-    for (size_t i = 0; !rc && i < NAME_COUNT; i++)
-        if (is_found[i]) rc = save(rt, dir, names[i], err);
-    return rc;
+    for (;;) {
+        const cnk_file_kind *kind = NULL;
+        int rc = rt->io->disk_ops->list(rt->io->disk, dir, stop_at_foreign, &kind, err);
+        if (rc <= 0) return rc;
+
+        rc = save(rt, dir, kind->path, err);
+        if (rc) return rc;
+    }
 }

@@ -16,6 +16,7 @@
 #include "replication/meta/stream_names.h"
 #include "replication/replica/fsck.h"
 #include "storage/tier/tier.h"
+#include "platform/io/file_kinds.h"
 
 enum { PATH_BYTES = 4300 };
 
@@ -76,6 +77,39 @@ static bool is_file(const chronik_io *io, const char *path) {
     int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file);
     io->disk_ops->close(io->disk, file);
     return rc == 0;
+}
+
+typedef struct listing {
+    teller *teller;
+    const char *folder;
+} listing;
+
+/* Users may keep their own files beside wal/ and packs/. */
+static int describe_file(void *arg, const char *name) {
+    const listing *l = arg;
+    const cnk_file_kind *kind = cnk_file_kind_find(l->folder, name);
+    char text[PATH_BYTES] = "";
+
+    if (kind && (kind->flags & CNK_FILE_MARK))
+        snprintf(text, sizeof text, "%s: the next start acts on this mark: %s", kind->path, kind->contents);
+    else if (!kind && l->folder[0] && name[0] != '.' && strcmp(name, "lost+found") != 0)
+        snprintf(text, sizeof text, "%s/%s: the node does not use this file, and no backup has it", l->folder, name);
+
+    for (char *c = text; *c; c++)
+        if (*c < ' ' || *c > '~') *c = '?';
+    if (text[0]) say(l->teller, text);
+    return 0;
+}
+
+/* The later checks report a folder that cannot be listed. */
+static void describe_files(const chronik_io *io, const char *dir, teller *t) {
+    static const char *const folders[] = {"", "wal", "packs"};
+    char path[PATH_BYTES];
+
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
+        snprintf(path, sizeof path, "%s/%s", dir, folders[i]);
+        (void)io->disk_ops->list(io->disk, i > 0 ? path : dir, describe_file, &(listing){t, folders[i]}, NULL);
+    }
 }
 
 static int review(void *arg, cnk_fsck *k, chronik_error *err) {
@@ -154,6 +188,8 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
                          dir);
     }
     say(t, rc ? err->text : "identity: sound");
+    describe_files(io, dir, t);
+
     t->review = (cnk_review){.io = io, .identity = &id, .say = say, .arg = t};
     const int log = check_log(io, dir, flags, &id, t, &why);
     take(&rc, err, log, &why);

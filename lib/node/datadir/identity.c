@@ -62,6 +62,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/lock_holder.h"
+#include "platform/io/small_file.h"
 
 #define FORM "chronik-directory="
 #define FORM_READ_ONLY FORM "read-only\n"
@@ -218,12 +219,9 @@ static bool has_secrets(const char *text) {
 }
 
 /* What the file holds, with a NUL behind it. */
-static int read_identity(const chronik_io *io, const char *path, chronik_error *err, char text[IDENTITY_BYTES_MAX]) {
-    chronik_file *file = NULL;
-    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, err, &file);
-    if (rc) return rc;
-    int64_t len = io->disk_ops->read(io->disk, file, text, IDENTITY_BYTES_MAX - 1, 0, err);
-    io->disk_ops->close(io->disk, file);
+static int read_identity(const chronik_io *io, const char *dir, cnk_file_id which, chronik_error *err,
+                         char text[IDENTITY_BYTES_MAX]) {
+    const int64_t len = cnk_small_file_read(cnk_small_file_of(io, dir, which), text, IDENTITY_BYTES_MAX - 1, err);
     if (len < 0) return (int)len;
     text[len] = '\0';
     return 0;
@@ -235,19 +233,14 @@ static bool wants_copy(const char *text) {
 }
 
 /* Makes the copy say `text`, or removes it. Nothing depends on it, so a failure is left to the next start. */
-static void copy_update(const chronik_io *io, const char *dir, char *text) {
-    char path[PATH_BYTES], old[IDENTITY_BYTES_MAX];
-    chronik_file *file = NULL;
-    snprintf(path, sizeof path, "%s/" COPY, dir);
-    const int rc = read_identity(io, path, NULL, old);
+static void copy_update(const chronik_io *io, const char *dir, const char *text) {
+    const cnk_small_file copy = cnk_small_file_of(io, dir, CNK_FILE_IDENTITY_COPY);
+    char old[IDENTITY_BYTES_MAX];
+    const int rc = read_identity(io, dir, CNK_FILE_IDENTITY_COPY, NULL, old);
     if (rc == 0 && strcmp(old, text) == 0) return;
 
-    if (rc != CHRONIK_ENOTFOUND) (void)io->disk_ops->unlink(io->disk, path, NULL);
-    if (!wants_copy(text) || io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, NULL, &file))
-        return;
-
-    (void)io->disk_ops->write(io->disk, file, &(struct iovec){text, strlen(text)}, 1, 0, NULL);
-    io->disk_ops->close(io->disk, file);
+    if (rc != CHRONIK_ENOTFOUND) (void)cnk_small_file_remove(copy, NULL);
+    if (wants_copy(text)) (void)cnk_small_file_write(copy, text, strlen(text), NULL);
 }
 
 /* Replaces the advice of `corrupt` if the copy is sound. */
@@ -256,7 +249,8 @@ static void advise_copy(const chronik_io *io, const char *dir, chronik_error *er
     cnk_identity id;
     const char *advice = err ? strstr(err->text, ADVICE) : NULL;
     snprintf(path, sizeof path, "%s/" COPY, dir);
-    if (!advice || read_identity(io, path, NULL, text) || parse_identity(path, text, NULL, &id)) return;
+    if (!advice || read_identity(io, dir, CNK_FILE_IDENTITY_COPY, NULL, text) || parse_identity(path, text, NULL, &id))
+        return;
 
     const chronik_error was = *err;
     cnk_error(err, CHRONIK_ECORRUPT, 0, "%.*s" ADVICE " with `cp " COPY " identity` in that directory",
@@ -265,27 +259,15 @@ static void advise_copy(const chronik_io *io, const char *dir, chronik_error *er
 
 /* `text` has room for IDENTITY_BYTES_MAX, and holds `len` bytes: all but the checksum's line, which is added. */
 static int write_identity(const chronik_io *io, const char *dir, char *text, size_t len, chronik_error *err) {
-    char fresh[PATH_BYTES], path[PATH_BYTES];
-    snprintf(path, sizeof path, "%s/identity", dir);
-    snprintf(fresh, sizeof fresh, "%s/identity.new", dir);
     if (len + CRC_LINE_BYTES >= IDENTITY_BYTES_MAX)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "%s has no room for another line", path);
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s/identity has no room for another line", dir);
     snprintf(text + len, CRC_LINE_BYTES + 1, "crc32c=%08" PRIx32 "\n", cnk_crc32c(0, text, len));
-    struct iovec iov = {text, len + CRC_LINE_BYTES};
-    chronik_file *file = NULL;
-    unsigned flags = CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE;
-    if (has_secrets(text)) { /* one that a crash has left others might read */
-        (void)io->disk_ops->unlink(io->disk, fresh, NULL);
-        flags |= CHRONIK_OPEN_PRIVATE;
-    }
-    int rc = io->disk_ops->open(io->disk, fresh, flags, err, &file);
-    if (!rc) rc = io->disk_ops->truncate(io->disk, file, 0, err);
-    if (!rc) rc = io->disk_ops->write(io->disk, file, &iov, 1, 0, err);
-    if (!rc) rc = io->disk_ops->sync(io->disk, file, err);
-    io->disk_ops->close(io->disk, file);
-    if (!rc) rc = io->disk_ops->rename(io->disk, fresh, path, err);
+
+    cnk_small_file file = cnk_small_file_of(io, dir, CNK_FILE_IDENTITY);
+    if (has_secrets(text)) file.flags |= CNK_FILE_PRIVATE;
+
+    const int rc = cnk_small_file_write(file, text, len + CRC_LINE_BYTES, err);
     if (!rc) copy_update(io, dir, text);
-    if (!rc) rc = io->disk_ops->sync_dir(io->disk, dir, err);
     return rc;
 }
 
@@ -376,7 +358,7 @@ int cnk_directory_take(const chronik_io *io, const char *dir, int32_t node_id, c
     if (rc) return rc;
     snprintf(path, sizeof path, "%s/identity", dir);
     chronik_error why = CHRONIK_ERROR_INIT;
-    rc = read_identity(io, path, &why, text);
+    rc = read_identity(io, dir, CNK_FILE_IDENTITY, &why, text);
     if (rc && rc != CHRONIK_ENOTFOUND && err) *err = why;
     if (rc == CHRONIK_ENOTFOUND)
         rc = make_identity(io, dir, path, node_id < 0 ? 1 : node_id, err, &id);
@@ -413,7 +395,7 @@ void cnk_directory_forget(const chronik_io *io, const char *dir, const cnk_ident
 int cnk_directory_peek(const chronik_io *io, const char *dir, cnk_identity *ret_identity) {
     char path[PATH_BYTES], text[IDENTITY_BYTES_MAX];
     snprintf(path, sizeof path, "%s/identity", dir);
-    const int rc = read_identity(io, path, NULL, text);
+    const int rc = read_identity(io, dir, CNK_FILE_IDENTITY, NULL, text);
     return rc ? rc : parse_identity(path, text, NULL, ret_identity);
 }
 
@@ -449,7 +431,7 @@ static int read_whole(const chronik_io *io, const char *dir, char text[IDENTITY_
     char path[PATH_BYTES];
     cnk_identity now;
     snprintf(path, sizeof path, "%s/identity", dir);
-    int rc = read_identity(io, path, err, text);
+    int rc = read_identity(io, dir, CNK_FILE_IDENTITY, err, text);
     if (!rc) rc = parse_identity(path, text, err, &now);
     if (!rc) *ret_len = (size_t)(crc_newline(text) + 1 - text);
     return rc;

@@ -11,6 +11,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/backup/directory.h"
+#include "platform/io/small_file.h"
 
 enum { PATH_BYTES = 4400, MANIFEST_BYTES_MAX = 256 << 20 };
 
@@ -19,6 +20,7 @@ typedef struct survey {
     const char *dir;
     chronik_error error;
     char path[PATH_BYTES];
+    const char *folder;               /* that is being listed */
     size_t found_count, listed_count; /* data files in the directory; those of them that the manifest has */
     bool is_changed;                  /* a file of the manifest is missing, or has another size */
 } survey;
@@ -40,41 +42,31 @@ static int size_of(survey *s, const char *name, uint64_t *ret_bytes) {
 
 /* ENOTFOUND also for another program's file of that name. The caller frees *ret_text, also after a failure. */
 static int read_manifest(survey *s, char **ret_text) {
-    const chronik_io *io = s->io;
-    chronik_file *file = NULL;
-    uint64_t bytes = 0;
-    int rc = size_of(s, CNK_BACKUP_MANIFEST, &bytes);
-    if (rc) return rc;
-    if (bytes > MANIFEST_BYTES_MAX) return CHRONIK_ENOTFOUND;
+    const cnk_small_file file = cnk_small_file_of(s->io, s->dir, CNK_FILE_MANIFEST);
+    uint8_t *bytes;
+    size_t len;
+    const int rc = cnk_small_file_load(file, MANIFEST_BYTES_MAX, &s->error, &bytes, &len);
+    if (rc) return rc == CHRONIK_ETOOLARGE ? CHRONIK_ENOTFOUND : rc;
 
-    char *text = *ret_text = cnk_calloc(1, (size_t)bytes + 1);
-    if (!text) return CHRONIK_ENOMEM;
-
-    rc = io->disk_ops->open(io->disk, path_of(s, CNK_BACKUP_MANIFEST), CHRONIK_OPEN_READ, &s->error, &file);
-    const int64_t got = rc ? rc : io->disk_ops->read(io->disk, file, text, (size_t)bytes, 0, &s->error);
-    io->disk_ops->close(io->disk, file);
-    if (got < 0) return (int)got;
-
+    const char *text = *ret_text = (char *)bytes;
     return strncmp(text, CNK_BACKUP_MANIFEST_HEAD, strlen(CNK_BACKUP_MANIFEST_HEAD)) == 0 ? 0 : CHRONIK_ENOTFOUND;
 }
 
 /* Archivers and file managers add hidden files. */
-static bool is_data(const char *name) {
-    static const char *const suffixes[] = {".wal", ".checkpoint", ".used", ".pack", ".roster"};
-    const char *suffix = strchr(name, '.');
-
-    for (size_t i = 0; suffix && i < sizeof suffixes / sizeof *suffixes; i++)
-        if (strcmp(suffix, suffixes[i]) == 0) return true;
-    return false;
+static bool is_data(const char *folder, const char *name) {
+    const cnk_file_kind *kind = cnk_file_kind_find(folder, name);
+    return kind && (kind->flags & CNK_FILE_HISTORY);
 }
 
-static int count_name(void *count, const char *name) {
-    *(size_t *)count += is_data(name);
+static int count_name(void *arg, const char *name) {
+    survey *s = arg;
+    s->found_count += is_data(s->folder, name);
     return 0;
 }
 
 static int count_found(survey *s, const char *folder) {
-    const int rc = s->io->disk_ops->list(s->io->disk, path_of(s, folder), count_name, &s->found_count, &s->error);
+    s->folder = folder;
+    const int rc = s->io->disk_ops->list(s->io->disk, path_of(s, folder), count_name, s, &s->error);
     return rc == CHRONIK_ENOTFOUND ? 0 : rc;
 }
 
@@ -90,7 +82,7 @@ static int count_listed(survey *s, char *lines) {
         const int rc = size_of(s, name, &bytes);
         if (rc && rc != CHRONIK_ENOTFOUND) return rc;
 
-        s->listed_count += rc == 0 && is_data(name);
+        s->listed_count += rc == 0 && is_data("", name);
         s->is_changed |= rc != 0 || bytes != strtoull(space + 1, NULL, 10);
     }
     return 0;
@@ -101,7 +93,8 @@ static int compare(survey *s, char *manifest) {
     if (!rc) rc = count_found(s, "wal");
     if (!rc) rc = count_found(s, "packs");
     if (rc || s->found_count <= s->listed_count) return rc;
-    if (s->is_changed && size_of(s, "identity.copy", &(uint64_t){0}) == CHRONIK_ENOTFOUND) return 0;
+    if (s->is_changed && size_of(s, cnk_file_name(CNK_FILE_IDENTITY_COPY), &(uint64_t){0}) == CHRONIK_ENOTFOUND)
+        return 0;
 
     return cnk_error(&s->error, CHRONIK_ECORRUPT, 0,
                      "%.100s: a backup was copied over other data; nothing was changed. Move the directory away, and "
@@ -119,8 +112,6 @@ int cnk_directory_mixed_check(const chronik_io *io, const char *dir, bool will_w
     if (rc == CHRONIK_ENOTFOUND) return 0;
     if (rc == CHRONIK_ENOMEM) return cnk_error(err, rc, 0, "out of memory");
     if (rc) return cnk_error_because(err, rc, &s.error);
-    if (!will_write) return 0;
 
-    rc = io->disk_ops->unlink(io->disk, path_of(&s, CNK_BACKUP_MANIFEST), err);
-    return rc ? rc : io->disk_ops->sync_dir(io->disk, dir, err);
+    return will_write ? cnk_small_file_remove(cnk_small_file_of(io, dir, CNK_FILE_MANIFEST), err) : 0;
 }

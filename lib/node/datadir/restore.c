@@ -29,6 +29,7 @@
 #include "storage/backup/damage.h"
 #include "storage/backup/kept.h"
 #include "storage/backup/read_only.h"
+#include "platform/io/small_file.h"
 
 enum { DOWNLOADS_MAX = 5 }; /* while running nodes delete the backup that is being read */
 
@@ -63,24 +64,17 @@ static int sync_names(const cnk_recovery *r, chronik_error *err) {
 }
 
 static int begin(cnk_recovery *r, chronik_error *err) {
-    char path[RECOVER_PATH_BYTES + 16];
-    chronik_file *file = NULL;
-    snprintf(path, sizeof path, "%s/identity", r->path);
-    int rc = r->unused_identity ? r->io->disk_ops->unlink(r->io->disk, path, err) : 0;
+    int rc = r->unused_identity ? cnk_small_file_remove(cnk_small_file_of(r->io, r->path, CNK_FILE_IDENTITY), err) : 0;
     r->unused_identity = false;
-    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
-    if (!rc) rc = r->io->disk_ops->open(r->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
-    r->io->disk_ops->close(r->io->disk, file);
-    if (!rc) rc = r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
+
+    if (!rc) rc = cnk_small_file_mark(cnk_small_file_of(r->io, r->path, CNK_FILE_RECOVERING), true, err);
     if (!rc) rc = sync_names(r, err);
     return rc ? rc : cnk_backup_empty(r->io, r->path, err);
 }
 
+/* A mark that stays is ignored. */
 static void end(const cnk_recovery *r) {
-    char path[RECOVER_PATH_BYTES + 16];
-    snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
-    (void)r->io->disk_ops->unlink(r->io->disk, path, NULL); /* else it is ignored */
-    (void)r->io->disk_ops->sync_dir(r->io->disk, r->path, NULL);
+    (void)cnk_small_file_remove(cnk_small_file_of(r->io, r->path, CNK_FILE_RECOVERING), NULL);
 }
 
 static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
@@ -189,10 +183,7 @@ static int download_unfenced(directory *d, chronik_error *err, cnk_backup_result
 
 /* The start must not obey the file a second time. */
 static int remove_consent(const cnk_recovery *r, chronik_error *err) {
-    char path[RECOVER_PATH_BYTES + 16];
-    snprintf(path, sizeof path, "%s/" CNK_BACKUP_ACCEPT_LOSS, r->path);
-    const int rc = r->io->disk_ops->unlink(r->io->disk, path, err);
-    return rc ? rc : r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
+    return cnk_small_file_remove(cnk_small_file_of(r->io, r->path, CNK_FILE_ACCEPT_LOSS), err);
 }
 
 static int take_over(directory *d, chronik_error *err, cnk_backup_result *result) {

@@ -13,6 +13,7 @@
 #include "platform/io/system.h"
 #include "platform/net/keystore.h"
 #include "storage/store/store.h"
+#include "platform/io/file_kinds.h"
 
 enum { VALUE_BYTES = 1 << 16, NUMBER_BYTES = 24, PATH_BYTES = 4200 };
 
@@ -85,7 +86,7 @@ static sources sources_of(const cnk_conf *conf) {
     const char *dir = cnk_conf_text(conf, CNK_CONF_DATA_DIR);
     char path[PATH_BYTES];
     sources s = {.conf = conf};
-    snprintf(path, sizeof path, "%s/" CNK_IN_FORCE_FILE, dir);
+    snprintf(path, sizeof path, "%s/%s", dir, cnk_file_name(CNK_FILE_IN_FORCE));
 
     if (cnk_directory_peek(&io, dir, &(cnk_identity){0}) == CHRONIK_ENOTFOUND)
         s.is_new = !cnk_conf_text(conf, CNK_CONF_RECOVER_FROM)[0];

@@ -2,7 +2,6 @@
 #include "node/wiring/in_force_file.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "broker/core/first_shard.h"
@@ -11,8 +10,9 @@
 #include "platform/base/put.h"
 #include "platform/base/siphash.h"
 #include "replication/meta/tiering.h"
+#include "platform/io/small_file.h"
 
-enum { TEXT_BYTES_MAX = 1 << 20, PATH_BYTES = 4200 };
+enum { TEXT_BYTES_MAX = 1 << 20 };
 
 static void put_stored(cnk_writer *text, const cnk_meta_image *image, int32_t node, const char *origin) {
     const cnk_meta_broker *row = cnk_meta_broker_find(image, node);
@@ -54,20 +54,11 @@ static void put_all(const chronik_node *node, const cnk_shard *shard, cnk_writer
 /* After a failure there is no file, since an old one would be believed. */
 static int64_t write_file(chronik_job *job) {
     const chronik_node *node = CNK_CONTAINER(job, chronik_node, in_force.job);
-    const chronik_io *io = node->rt.io;
     const cnk_writer *text = &node->in_force.text;
     const char *dir = cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR);
-    char path[PATH_BYTES];
-    chronik_file *file = NULL;
-    snprintf(path, sizeof path, "%s/" CNK_IN_FORCE_FILE, dir);
+    const cnk_small_file file = cnk_small_file_of(node->rt.io, dir, CNK_FILE_IN_FORCE);
 
-    (void)io->disk_ops->unlink(io->disk, path, NULL);
-    if (text->error || io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, NULL, &file))
-        return CHRONIK_JOB_DONE;
-
-    const int rc = io->disk_ops->write(io->disk, file, &(struct iovec){text->data, text->len}, 1, 0, NULL);
-    io->disk_ops->close(io->disk, file);
-    if (rc != 0) (void)io->disk_ops->unlink(io->disk, path, NULL);
+    if (text->error || cnk_small_file_write(file, text->data, text->len, NULL)) (void)cnk_small_file_remove(file, NULL);
     return CHRONIK_JOB_DONE;
 }
 

@@ -10,7 +10,6 @@
 
 #include "platform/base/bytes.h"
 
-#define CNK_IN_FORCE_FILE "in-force"
 #define CNK_IN_FORCE_DYNAMIC "set at run time"      /* the origin of a value that overrides the configuration */
 #define CNK_IN_FORCE_DEFAULT "default of this node" /* of one that yields to it */
 

@@ -9,6 +9,7 @@
 enum { VIEW_CRASHES_MAX = 3 };
 
 typedef struct view_crash_note { /* zeroed at first */
+    const char *dir;             /* NULL: the file has not been read */
     chronik_file *file;
     uint32_t run, crashes; /* as found at the start */
 } view_crash_note;

@@ -1,5 +1,5 @@
 /* Write order: PATH.partial-N with wal/ and packs/ → the files of a moment, each synced → both directories, synced → the manifest,
- * `shared.toml`, `clock` and `identity` → the directory, synced → rename to PATH → its parent, synced.
+ * and the top files of file_kinds.h → the directory, synced → rename to PATH → its parent, synced.
  *
  * So PATH is whole or missing. No node opens the files that a crash leaves, unless they are whole, since `identity` comes last. */
 #include "storage/backup/directory.h"
@@ -15,8 +15,7 @@
 #include "platform/io/posix.h"
 #include "storage/backup/internal.h"
 #include "storage/tier/losses.h"
-
-#define OPTIONS_FILE "shared.toml" /* it may have passwords */
+#include "platform/io/file_kinds.h"
 
 enum {
     TARGET_BYTES = 3900,
@@ -137,19 +136,23 @@ static int check_space(const cnk_backup_directory *c, chronik_error *err) {
                      bytes / 1000000 + 1, space.usable_bytes / 1000000, c->parent);
 }
 
-static int take_options(cnk_backup_directory *c, chronik_error *err) {
+static bool is_top_file(const cnk_file_kind *kind) {
+    return (kind->flags & CNK_FILE_IN_COPY) && !strchr(kind->path, '/');
+}
+
+static int take_if_there(cnk_backup_directory *c, const cnk_file_kind *kind, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     char path[PATH_BYTES];
-    snprintf(path, sizeof path, "%s/" OPTIONS_FILE, c->data_dir);
+    snprintf(path, sizeof path, "%s/%s", c->data_dir, kind->path);
 
-    const int rc = cnk_backup_moment_add_file(&c->top, path, OPTIONS_FILE, &why);
-    return rc && rc != CHRONIK_ENOTFOUND ? cnk_error_because(err, rc, &why) : 0;
+    const int rc = cnk_backup_moment_add_file(&c->top, path, kind->path, &why);
+    if (!rc || rc == CHRONIK_ENOTFOUND || (kind->flags & CNK_FILE_OPTIONAL)) return 0;
+    return cnk_error_because(err, rc, &why);
 }
 
 /* A new feature or a cluster is noted in the identity before the log has it. So the identity is taken after the log. */
 static int take(cnk_backup_directory *c, chronik_error *err) {
     const char *identity = c->of.identity;
-    char clock[PATH_BYTES];
     c->of.identity = NULL;
     int rc = cnk_backup_moment_take(&c->data, err);
     c->of.identity = identity;
@@ -159,9 +162,8 @@ static int take(cnk_backup_directory *c, chronik_error *err) {
     if (rc) return rc;
     if (c->top.count == 0) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, CNK_BACKUP_OF_CLUSTER);
 
-    snprintf(clock, sizeof clock, "%s/clock", c->data_dir);
-    (void)cnk_backup_moment_add_file(&c->top, clock, "clock", NULL); /* a start can do without it */
-    rc = take_options(c, err);
+    for (const cnk_file_kind *kind = cnk_file_kinds; !rc && kind->path; kind++)
+        if (is_top_file(kind) && kind->id != CNK_FILE_IDENTITY) rc = take_if_there(c, kind, err);
     if (rc) return rc;
 
     c->stage = STAGE_DATA;
@@ -194,10 +196,12 @@ static int copy_piece(cnk_backup_directory *c, backup_moment *m, chronik_error *
     const chronik_io *io = c->of.io;
     backup_file *f = &m->files[m->count - 1];
     char path[PATH_BYTES];
-    if (strncmp(f->name, OPTIONS_FILE, strlen(OPTIONS_FILE)) == 0) flags |= CHRONIK_OPEN_PRIVATE;
+
+    const cnk_file_kind *kind = cnk_file_kind_find("", path_of(c, f->name, path) + strlen(c->partial) + 1);
+    if (kind && (kind->flags & CNK_FILE_PRIVATE)) flags |= CHRONIK_OPEN_PRIVATE;
 
     int rc = cnk_backup_damage_check(&c->damage, m, &c->stock, err);
-    if (!rc && !c->file) rc = io->disk_ops->open(io->disk, path_of(c, f->name, path), flags, err, &c->file);
+    if (!rc && !c->file) rc = io->disk_ops->open(io->disk, path, flags, err, &c->file);
     if (!rc && f->len > 0) rc = write_piece(c, m, f, err);
     if (rc || (c->pos < f->len && c->pos % UNSYNCED_BYTES_MAX != 0)) return rc;
 
@@ -221,7 +225,7 @@ static int add_note(cnk_backup_directory *c) {
 static int sync_folders(cnk_backup_directory *c, chronik_error *err) {
     const chronik_io *io = c->of.io;
     char path[PATH_BYTES];
-    int rc = cnk_backup_moment_add(&c->top, CNK_BACKUP_MANIFEST, 0, &c->manifest);
+    int rc = cnk_backup_moment_add(&c->top, cnk_file_name(CNK_FILE_MANIFEST), 0, &c->manifest);
 
     c->stage = STAGE_TOP;
     for (size_t i = 0; !rc && i < FOLDER_COUNT; i++)
@@ -270,10 +274,9 @@ int cnk_backup_directory_step(cnk_backup_directory *c, chronik_error *err) {
 static void delete_partial(const cnk_backup_directory *c) {
     const chronik_io *io = c->of.io;
     char path[PATH_BYTES];
-    (void)io->disk_ops->unlink(io->disk, path_of(c, "identity", path), NULL);
-    (void)io->disk_ops->unlink(io->disk, path_of(c, "clock", path), NULL);
-    (void)io->disk_ops->unlink(io->disk, path_of(c, OPTIONS_FILE, path), NULL);
-    (void)io->disk_ops->unlink(io->disk, path_of(c, CNK_BACKUP_MANIFEST, path), NULL);
+    for (const cnk_file_kind *kind = cnk_file_kinds; kind->path; kind++)
+        if (is_top_file(kind) || kind->id == CNK_FILE_MANIFEST)
+            (void)io->disk_ops->unlink(io->disk, path_of(c, kind->path, path), NULL);
     (void)cnk_backup_empty(io, c->partial, NULL);
 
     /* chronik_disk_ops cannot remove a directory, so a host's disk keeps the empty ones. */

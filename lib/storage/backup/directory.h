@@ -8,8 +8,7 @@
     "a cluster is backed up to an object store, since one node's directory cannot be opened alone. See "               \
     "chronik-recovery(7)"
 
-/* A copy has this file until a node opens it. Behind the head, each file in wal/ and packs/ has a line "PATH BYTES". */
-#define CNK_BACKUP_MANIFEST "backup.files"
+/* A copy has the file CNK_FILE_MANIFEST until a node opens it. Behind the head, each file in wal/ and packs/ has a line "PATH BYTES". */
 #define CNK_BACKUP_MANIFEST_HEAD "chronik-backup=1\n"
 
 typedef struct cnk_backup_directory cnk_backup_directory;

@@ -27,6 +27,7 @@
 #include "platform/base/mem.h"
 #include "storage/tier/internal.h"
 #include "storage/tier/rescue.h"
+#include "platform/io/small_file.h"
 
 typedef unsigned long long ull;
 
@@ -467,15 +468,12 @@ static cnk_pack_section first_hole(const cnk_tier *t, const tier_stream *s, cons
 
 /* A missing pack leaves nothing to put aside. An empty file tells backups of the loss instead (backup/damage.c). */
 static int mark_loss(const checker *k, chronik_error *err) {
-    const chronik_disk_ops *ops = k->io->disk_ops;
-    char *path = cnk_tier_path(k->dir, k->next_seq, ".gap" TIER_ASIDE);
-    chronik_file *file = NULL;
-    if (!path) return CHRONIK_ENOMEM;
+    char name[40];
+    cnk_small_file mark = cnk_small_file_of(k->io, k->dir, CNK_FILE_GAP);
+    snprintf(name, sizeof name, "%016llx.gap" TIER_ASIDE, (unsigned long long)k->next_seq);
 
-    const int rc = ops->open(k->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
-    ops->close(k->io->disk, file);
-    cnk_free(path);
-    return rc ? rc : ops->sync_dir(k->io->disk, k->dir, err);
+    mark.name = name;
+    return cnk_small_file_mark(mark, true, err);
 }
 
 /* A pack has one section for a stream, so this fills the first hole of each. It is rescued like a pack in place that has lost

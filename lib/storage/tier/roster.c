@@ -17,6 +17,8 @@
  * A start removes rosters that shut nothing out, and those that it cannot read. Older releases ignore the file.
  *
  * Owner: the job that writes one; who reads them. */
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "platform/base/crc32c.h"
@@ -24,6 +26,7 @@
 #include "platform/base/mem.h"
 #include "platform/io/file_limits.h"
 #include "storage/tier/internal.h"
+#include "platform/io/small_file.h"
 
 #define MAGIC UINT64_C(0x54534f524e524843) /* "CHRNROST" */
 #define VERSION 1u
@@ -55,25 +58,25 @@ int cnk_tier_roster_parse(const uint8_t *bytes, size_t len, tier_roster **ret_ro
     return sound ? 0 : CHRONIK_ECORRUPT;
 }
 
+enum { NAME_BYTES = 32 };
+
+static cnk_small_file file_of(const chronik_io *io, const char *dir, uint64_t stream, char name[NAME_BYTES]) {
+    cnk_small_file file = cnk_small_file_of(io, dir, CNK_FILE_ROSTER);
+    snprintf(name, NAME_BYTES, "%016" PRIx64 TIER_ROSTER, stream);
+    file.name = name;
+    return file;
+}
+
 static int read_file(const cnk_tier_names *n, uint64_t stream, chronik_error *err, uint8_t **ret_bytes,
                      size_t *ret_len) {
-    const chronik_disk_ops *ops = n->io->disk_ops;
-    char *path = cnk_tier_path(n->dir, stream, TIER_ROSTER);
-    chronik_file *file = NULL;
-    uint8_t *bytes = NULL;
-    uint64_t len = 0;
-    int rc = path ? ops->open(n->io->disk, path, CHRONIK_OPEN_READ, err, &file) : CHRONIK_ENOMEM;
-    if (rc == 0) rc = ops->size_get(n->io->disk, file, err, &len);
-    if (rc == 0 && (len < HEADER_BYTES || len > BYTES_MAX)) rc = CHRONIK_ECORRUPT;
-    if (rc == 0 && !(bytes = cnk_malloc(len))) rc = CHRONIK_ENOMEM;
-    if (rc == 0 && ops->read(n->io->disk, file, bytes, len, 0, NULL) != (int64_t)len)
-        rc = cnk_error(err, CHRONIK_EIO, 0, "%s cannot be read", path);
-    ops->close(n->io->disk, file);
-    cnk_free(path);
-    if (rc) cnk_free(bytes);
-    *ret_bytes = rc ? NULL : bytes;
-    *ret_len = (size_t)len;
-    return rc;
+    char name[NAME_BYTES];
+    const int rc = cnk_small_file_load(file_of(n->io, n->dir, stream, name), BYTES_MAX, err, ret_bytes, ret_len);
+    if (rc) return rc == CHRONIK_ETOOLARGE ? CHRONIK_ECORRUPT : rc;
+    if (*ret_len >= HEADER_BYTES) return 0;
+
+    cnk_free(*ret_bytes);
+    *ret_bytes = NULL;
+    return CHRONIK_ECORRUPT;
 }
 
 static int read_one(const cnk_tier_names *n, uint64_t stream, chronik_error *err, tier_roster **ret_roster) {
@@ -184,24 +187,18 @@ static int describe(cnk_tier *t, uint64_t stream, uint64_t next_seq, cnk_writer 
 
 int cnk_tier_roster_write(tier_job *j, uint64_t stream) {
     cnk_tier *t = j->tier;
-    const chronik_disk_ops *ops = t->io->disk_ops;
-    void *disk = t->io->disk;
-    char *path = cnk_tier_path(t->dir, stream, TIER_ROSTER), *temporary = cnk_tier_path(t->dir, j->seq, ".tmp");
-    chronik_file *file = NULL;
+    char name[NAME_BYTES], temporary[NAME_BYTES];
+    cnk_small_file file = file_of(t->io, t->dir, stream, name);
+    snprintf(temporary, sizeof temporary, "%016" PRIx64 ".tmp", j->seq); /* a start removes such files */
+    file.temporary = temporary;
+
     cnk_writer w;
     cnk_writer_growing(&w, 0);
     atomic_store(&t->has_rosters, true);
-    int rc = path && temporary ? describe(t, stream, j->seq, &w) : CHRONIK_ENOMEM;
-    const struct iovec all = {w.data, w.len};
-    if (rc == 0) rc = ops->open(disk, temporary, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &j->error, &file);
-    if (rc == 0) rc = ops->write(disk, file, &all, 1, 0, &j->error);
-    if (rc == 0) rc = ops->sync(disk, file, &j->error);
-    ops->close(disk, file);
-    if (rc == 0) rc = ops->rename(disk, temporary, path, &j->error);
-    if (rc && file) (void)ops->unlink(disk, temporary, NULL);
+    int rc = describe(t, stream, j->seq, &w);
+    if (rc == 0) rc = cnk_small_file_write(file, w.data, w.len, &j->error);
     if (rc == 0) rc = cnk_tier_sync_dir(t, &j->error);
+
     cnk_writer_free(&w);
-    cnk_free(path);
-    cnk_free(temporary);
     return rc;
 }

@@ -657,7 +657,6 @@ void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f);
 int64_t cnk_wal_background_step(chronik_job *job);
 
 /* synced.c */
-#define CNK_WAL_SYNCED_NAME "synced"
 #define CNK_WAL_NOTE_MS 1000
 uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port); /* [mutex] UINT64_MAX: there is nothing new to note */
 void cnk_wal_synced_commit_moved(cnk_wal_port *port);
@@ -686,7 +685,6 @@ void cnk_wal_twin_remove(cnk_wal *wal);
 void cnk_wal_twin_close(cnk_wal *wal); /* also when no job runs any more */
 
 /* torn.c */
-#define CNK_WAL_TORN_NAME "torn"
 int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err); /* recovery, before it changes a file */
 void cnk_wal_torn_step(cnk_wal *wal, bool mark);         /* [background] */
 

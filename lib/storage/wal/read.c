@@ -7,6 +7,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/file_kinds.h"
 
 enum { FOOTER_BYTES_MAX = 1 << 30, CHECKPOINT_BYTES_MAX = 1 << 30 };
 
@@ -59,7 +60,7 @@ static int note_name(void *arg, const char *name) {
     number = name_number(name, ".checkpoint");
     if (number)
         return note_number(&names->checkpoints, &names->checkpoints_count, &names->checkpoints_capacity, number);
-    names->torn |= strcmp(name, CNK_WAL_TORN_NAME) == 0;
+    names->torn |= strcmp(name, cnk_file_name(CNK_FILE_TORN)) == 0;
     number = name_number(name, CNK_WAL_USED_SUFFIX);
     if (number) return note_highest(names, &names->used_lsn, number, CNK_WAL_USED_SUFFIX);
     number = name_number(name, CNK_WAL_TWIN_SUFFIX);

@@ -10,23 +10,14 @@
  * older note is true as well. The LSN counts with the first CRC, the streams with both. A missing or damaged note shows nothing.
  *
  * Owner: the first port's thread begins a note, each port adds its streams, and the background job writes it. */
-#include <stdio.h>
-
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "storage/wal/internal.h"
+#include "platform/io/small_file.h"
 
 enum { HEAD_BYTES = 16, STREAM_BYTES = 16, CRC_BYTES = 4, NOTE_BYTES_MAX = 64 << 20 };
 
-static int open_note(const cnk_wal *wal, unsigned flags, chronik_file **ret_file) {
-    const size_t size = strlen(wal->dir) + sizeof "/" CNK_WAL_SYNCED_NAME;
-    char *path = cnk_malloc(size);
-    if (!path) return CHRONIK_ENOMEM;
-    snprintf(path, size, "%s/" CNK_WAL_SYNCED_NAME, wal->dir);
-    const int code = wal->io->disk_ops->open(wal->io->disk, path, flags, NULL, ret_file);
-    cnk_free(path);
-    return code;
-}
+static cnk_small_file file_of(const cnk_wal *wal) { return cnk_small_file_of(wal->io, wal->dir, CNK_FILE_SYNCED); }
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */
 
@@ -113,19 +104,14 @@ void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns) {
 
 /* A failure leaves an older note, or none. */
 void cnk_wal_synced_step(cnk_wal *wal) {
-    const chronik_io *io = wal->io;
-    chronik_file *file = NULL;
     pthread_mutex_lock(&wal->mutex);
     cnk_writer note = wal->locked.note;
     wal->locked.note = (cnk_writer){0};
     pthread_mutex_unlock(&wal->mutex);
     cnk_store_le32(note.data, cnk_crc32c(0, note.data + 4, HEAD_BYTES - 4));
     cnk_store_le32(note.data + note.len - CRC_BYTES, cnk_crc32c(0, note.data, note.len - CRC_BYTES));
-    const struct iovec iov = {note.data, note.len};
-    int code = open_note(wal, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &file);
-    if (code == 0) code = io->disk_ops->write(io->disk, file, &iov, 1, 0, NULL);
-    if (code == 0) code = io->disk_ops->sync(io->disk, file, NULL);
-    io->disk_ops->close(io->disk, file);
+
+    const int code = cnk_small_file_write(file_of(wal), note.data, note.len, NULL);
     if (code == 0 && !wal->background.note_named) wal->background.note_named = cnk_wal_sync_dir(wal, NULL) == 0;
     cnk_writer_free(&note);
 }
@@ -142,19 +128,14 @@ static void read_streams(cnk_wal *wal, const uint8_t *note, size_t len) {
 }
 
 int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short) {
-    const chronik_io *io = wal->io;
-    chronik_file *file = NULL;
-    uint8_t *note = NULL;
-    uint64_t len = 0;
-    int code = open_note(wal, CHRONIK_OPEN_READ, &file);
-    if (code == 0) code = io->disk_ops->size_get(io->disk, file, NULL, &len);
-    if (code == 0 && len >= HEAD_BYTES && len <= NOTE_BYTES_MAX && (note = cnk_malloc((size_t)len)) == NULL)
-        code = CHRONIK_ENOMEM;
-    const bool whole = note && io->disk_ops->read(io->disk, file, note, (size_t)len, 0, NULL) == (int64_t)len &&
-                       cnk_load_le32(note) == cnk_crc32c(0, note + 4, HEAD_BYTES - 4);
+    uint8_t *note;
+    size_t len;
+    const int code = cnk_small_file_load(file_of(wal), NOTE_BYTES_MAX, NULL, &note, &len);
+
+    const bool whole = len >= HEAD_BYTES && cnk_load_le32(note) == cnk_crc32c(0, note + 4, HEAD_BYTES - 4);
     *ret_short = whole && cnk_load_le64(note + 8) > last_lsn;
-    if (whole && !*ret_short) read_streams(wal, note, (size_t)len);
-    io->disk_ops->close(io->disk, file);
+    if (whole && !*ret_short) read_streams(wal, note, len);
+
     cnk_free(note);
     return code == CHRONIK_ENOMEM ? code : 0;
 }
