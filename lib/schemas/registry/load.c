@@ -6,6 +6,8 @@
  * A round goes on from the last image. It reads the whole topic instead
  *   - under a new leader, whose log may differ after an unclean recovery;
  *   - if offsets are missing, because compaction may have dropped a tombstone that this node never saw.
+ * Compaction may also drop a record behind that pass and its tombstone ahead of it. So a round that outlasts the tombstones
+ * repeats the pass until it meets no new gap.
  * It ends at the end that its last fetch names, since compaction may replace an unread record by a later one.
  * If no leader answers, the round fails. It still reads this node's replica if that is ahead of the image.
  *
@@ -150,20 +152,30 @@ static int64_t read_part(cnk_registry_image *draft, cnk_service_scan *fetch, int
     return cnk_registry_records_apply(draft, &fetch->batches, archive_end);
 }
 
+static int read_anew(registry_round *round) {
+    cnk_registry_image_unref(round->draft);
+    round->missing_before = round->base ? 0 : round->missing;
+    round->base = round->draft = NULL;
+    round->offset = round->missing = 0;
+    round->whole = false;
+    return 0;
+}
+
 static int apply(cnk_service_task *t) {
     registry_round *round = &registry_of(t)->round;
     if (!round->draft && cnk_registry_draft_new(round->base, &round->draft)) return CHRONIK_ENOMEM;
     const int64_t count = read_part(round->draft, &round->fetch, round->archive_end), end = round->draft->end;
     if (count < 0) return (int)count;
-    if (round->base && count != end - round->offset && !REGISTRY_BUG(GAPS_IGNORED)) {
-        cnk_registry_image_unref(round->draft);
-        round->base = round->draft = NULL;
-        round->offset = 0;
-        return 0;
-    }
+
+    round->missing += end - round->offset - count;
+    if (round->base && round->missing != 0 && !REGISTRY_BUG(GAPS_IGNORED)) return read_anew(round);
+
     round->idle = end > round->offset ? 0 : round->idle + 1;
     round->offset = end;
     round->whole = end >= round->end.offset && end >= round->fetch.part.last_stable_offset;
+
+    const bool is_unsure = !round->base && round->outlasts_tombstones && round->missing != round->missing_before;
+    if (round->whole && is_unsure) return read_anew(round);
     if (round->whole) return cnk_registry_draft_finish(round->draft);
     return round->idle > CNK_SERVICE_SCAN_IDLE_MAX ? CHRONIK_ETIMEDOUT : 0;
 }
@@ -185,11 +197,16 @@ static void on_applied(cnk_service_task *t) {
 }
 
 static void on_fetched(cnk_service_task *t) {
-    registry_of(t)->round.archive_end = cnk_registry_archive_end(cnk_registry_topic(registry_of(t)));
+    cnk_registry *r = registry_of(t);
+    const cnk_meta_topic *topic = cnk_registry_topic(r);
+    const int64_t taken_ms = (int64_t)(cnk_registry_time_ns(r, 0) - r->round.asked_ns) / 1000000;
+    r->round.archive_end = cnk_registry_archive_end(topic);
+    r->round.outlasts_tombstones |= topic && taken_ms >= topic->settings.delete_retention_ms;
+
     if (t->refused)
-        finish(registry_of(t), t->error);
+        finish(r, t->error);
     else
-        cnk_service_compute(t, registry_of(t)->io, apply, on_applied);
+        cnk_service_compute(t, r->io, apply, on_applied);
 }
 
 static void fetch(cnk_registry *r) {

@@ -21,9 +21,11 @@ typedef struct registry_round { /* load.c's */
     const cnk_registry_image *base; /* NULL: the round reads the whole topic */
     cnk_registry_image *draft;
     int64_t offset, archive_end;
-    int idle;         /* fetches in a row that brought nothing */
-    int leader_error; /* not 0: this node's replica stands in */
-    bool whole;       /* the draft is finished */
+    int64_t missing, missing_before; /* offsets without a record in this pass over the topic, and in the last */
+    bool outlasts_tombstones;        /* the round has taken longer than delete.retention.ms */
+    int idle;                        /* fetches in a row that brought nothing */
+    int leader_error;                /* not 0: this node's replica stands in */
+    bool whole;                      /* the draft is finished */
 } registry_round;
 
 struct cnk_registry {

@@ -1,4 +1,4 @@
-"""A known bug of the registry. The test asserts the right behaviour; see chronik-known-issues(7)."""
+"""A node loads _schemas while compaction changes it."""
 
 import contextlib
 import pathlib
@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, run, until
 from lib.ctl import ctl
-from lib.known import known
 from lib.leaders import create_on
 from lib.members import http_port
 from lib.registry import WITH_KEY, Registry, record
@@ -16,7 +15,6 @@ def bytes_read(process):
     return int(pathlib.Path(f'/proc/{process.pid}/io').read_text().split()[1])
 
 
-@known('a whole load does not notice that compaction has dropped a tombstone meanwhile')
 def test_a_slow_load_misses_no_purge(d):
     """Node 2 reads the topic from node 1, over a slow network."""
     options = [*WITH_KEY, '--log-cleaner-delete-retention-ms=0']
