@@ -413,6 +413,42 @@ START_TEST(lz4_with_the_mistake_of_old) {
 }
 END_TEST
 
+/* The second half repeats the first. The frame states its size, and a window of 128 KiB. */
+START_TEST(zstd_matches_beyond_the_window_are_rewritten) {
+    enum { HALF = 500000, SIZE_BYTES = 4, WINDOW_LOG = 17 };
+    static uint8_t text[2 * HALF], frame[3 * HALF];
+    uint64_t state = 1;
+    for (size_t i = 0; i < HALF; i++) {
+        state = state * 6364136223846793005u + 1;
+        text[i] = text[HALF + i] = (uint8_t)(state >> 56);
+    }
+
+    ZSTD_CCtx *ctx = ZSTD_createCCtx();
+    ZSTD_CCtx_setParameter(ctx, ZSTD_c_contentSizeFlag, 0);
+    ZSTD_CCtx_setParameter(ctx, ZSTD_c_windowLog, _i ? 20 : WINDOW_LOG);
+    const size_t len =
+        SIZE_BYTES + ZSTD_compress2(ctx, frame + SIZE_BYTES, sizeof frame - SIZE_BYTES, text, sizeof text);
+    ZSTD_freeCCtx(ctx);
+
+    cnk_store_le32(frame, ZSTD_MAGICNUMBER);
+    frame[4] = 0x80;
+    frame[5] = (WINDOW_LOG - 10) << 3;
+    cnk_store_le32(frame + 6, sizeof text);
+    ck_assert_int_eq(cnk_codec_needs_rewrite(CNK_CODEC_ZSTD, frame, len), _i);
+
+    cnk_writer portable, back;
+    cnk_writer_growing(&portable, 0);
+    cnk_writer_growing(&back, 0);
+    ck_assert_int_eq(cnk_codec_rewrite(CNK_CODEC_ZSTD, frame, len, sizeof text, &portable), 0);
+    ck_assert(!cnk_codec_needs_rewrite(CNK_CODEC_ZSTD, portable.data, portable.len));
+    ck_assert_int_eq(cnk_codec_decompress(CNK_CODEC_ZSTD, portable.data, portable.len, sizeof text, &back), 0);
+    ck_assert(back.len == sizeof text && memcmp(back.data, text, sizeof text) == 0);
+
+    cnk_writer_free(&portable);
+    cnk_writer_free(&back);
+}
+END_TEST
+
 START_TEST(zstd_frames_follow_each_other_and_may_hide_their_size) {
     cnk_writer w = pack(CNK_CODEC_ZSTD, 3, plain, 1000);
     ck_assert_int_eq(cnk_codec_compress(CNK_CODEC_ZSTD, 19, plain + 1000, 100000, &w), 0);
@@ -547,6 +583,7 @@ int main(void) {
     tcase_add_test(t, snappy_is_read_raw_and_framed);
     tcase_add_test(t, lz4_frames_of_other_writers_are_read);
     tcase_add_test(t, lz4_with_the_mistake_of_old);
+    tcase_add_loop_test(t, zstd_matches_beyond_the_window_are_rewritten, 0, 2);
     tcase_add_test(t, zstd_frames_follow_each_other_and_may_hide_their_size);
     tcase_add_test(t, damage_is_survived);
 #ifdef CNK_TEST_HOOKS

@@ -65,7 +65,7 @@ cnk_codec_contexts *cnk_codec_contexts_new(void);
 void cnk_codec_contexts_free(cnk_codec_contexts *contexts);
 
 /* Returns whether the framing shows a form that some consumers cannot read. README.md lists the portable forms. It
- * decompresses nothing, so it finds no damage, and returns false for gzip. */
+ * decompresses only a small zstd frame that outgrows its window, and returns false for gzip. */
 bool cnk_codec_needs_rewrite(unsigned codec, const void *src, size_t len);
 /* Works like cnk_codec_decompress. EUNSUPPORTEDFORMAT: it is gzip that needs a rewrite. */
 int cnk_codec_decompress_portable(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);

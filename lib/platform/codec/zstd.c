@@ -120,11 +120,33 @@ static int zstd_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return 0;
 }
 
+/* In one go, a match may reach back beyond the window. Only a stream with a small output finds that. */
+static bool fails_as_stream(const uint8_t *src, size_t len) {
+    uint8_t piece[1024]; /* the least window */
+    ZSTD_inBuffer in = {src, len, 0};
+    ZSTD_DCtx *ctx = ZSTD_createDCtx();
+    if (ctx == NULL) return true;
+
+    size_t hint = 1, total = 0;
+    for (bool moves = true; moves && hint != 0 && !ZSTD_isError(hint) && total <= cnk_codec_whole_bytes;) {
+        ZSTD_outBuffer out = {piece, sizeof piece, 0};
+        hint = ZSTD_decompressStream(ctx, &out, &in);
+        moves = out.pos > 0;
+        total += out.pos;
+    }
+
+    ZSTD_freeDCtx(ctx);
+    return hint != 0;
+}
+
 /* libzstd also knows skippable frames, and perhaps those from before its version 0.8. */
 static bool zstd_needs_rewrite(const uint8_t *src, size_t len) {
     frame f;
     if (!measure_frame(src, len, &f)) return !ZSTD_isError(ZSTD_findFrameCompressedSize(src, len));
-    return f.len < len || (f.len == len && f.breaks_limits);
+    if (f.len != len) return f.len < len;
+
+    const unsigned long long stated = ZSTD_getFrameContentSize(src, len);
+    return f.breaks_limits || (stated > f.window && stated <= cnk_codec_whole_bytes && fails_as_stream(src, len));
 }
 
 typedef struct encoder {
