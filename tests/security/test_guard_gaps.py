@@ -94,6 +94,18 @@ def test_a_dropped_authorizer_is_told(d):
         assert metric(b, 'chronik_acls_ignored', ALICE) == 1 and set_password(b, BOB, 'carol').status == 201
 
 
+def test_a_tenant_who_sees_all_names_is_told(d):
+    with Daemon(d, *RIGHTS, '--multi-tenant', 'true') as b:
+        alice = connect(b, 'alice')
+        assert alice.create_topic('hers') == 0
+        security.allow(alice, 'bob', 'DESCRIBE', 'cluster', 'kafka-cluster')
+
+        for who in ALICE, BOB, BOB:
+            assert 'hers' in [p['topic'] for p in ask(b, 'GET /admin/status', who).body['partitions']]
+        assert b.stop() == 0
+        assert b.logged().count('has shown') == b.logged().count("has shown User:bob the names of other users'") == 1
+
+
 def test_passwords_that_only_http_accepts_are_told(d):
     for option, status in (
         ('--listener.name.sasl_plaintext.sasl.enabled.mechanisms', 200),

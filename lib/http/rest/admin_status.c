@@ -23,9 +23,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "node/api/access.h"
 #include "node/api/api.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/placement.h"
+#include "node/runtime/state.h"
 #include "node/runtime/store.h"
 #include "node/transport/announce.h"
 #include "node/transport/transport.h"
@@ -359,12 +361,30 @@ static void put_warning(void *body, const char *subject, const char *sentence) {
     cnk_json_string(body, NULL, sentence);
 }
 
+/* Monitoring programs rely on all rows, so none is left out. */
+static void warn_of_names(const status *s) {
+    cnk_api *rest = cnk_api_of(s->r);
+    cnk_runtime_caller caller;
+    cnk_api_caller_init(&caller, s->r);
+    if (rest->has_told_of_names || !cnk_shard_is_confined(&caller.context)) return;
+
+    for (size_t t = 0; t < s->image->topic_count; t++)
+        rest->has_told_of_names |=
+            !cnk_runtime_caller_sees(&caller, CNK_RESOURCE_TOPIC, cnk_text_of(s->image->by_name[t]->name));
+    if (rest->has_told_of_names)
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_WARN,
+                        "/admin/status has shown %s the names of other users' topics. With multi.tenant, give tenants "
+                        "no ACL on the cluster",
+                        caller.principal);
+}
+
 int cnk_rest_admin_status(cnk_http_request *r) {
     const cnk_api *rest = cnk_api_of(r);
     const status s = {r, rest->rt->broker, cnk_shard_image(cnk_broker_shard(rest->rt->broker, 0)),
                       rest->rt->identity.node_id, cnk_broker_controller(rest->rt->broker)};
     const cnk_meta_nodes *nodes = s.image->nodes;
     rest->rt->survey(rest->rt);
+    warn_of_names(&s);
     if (r->text) {
         cnk_putf(r->body, "%4s %-28s %-6s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
     } else {

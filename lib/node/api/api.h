@@ -31,6 +31,7 @@ typedef struct cnk_api {
     struct api_events *events;           /* events.c's; NULL: no call has needed them yet */
     uint64_t host_quiet_until_ns;        /* the log has just warned of a request of the host program */
     size_t admin_count;              /* requests of /admin and of the page that are under way, also without a client */
+    bool has_told_of_names;          /* the log has said that the status shows a tenant the names of all topics */
     bool nodes_change;               /* a change of the cluster's nodes is under way */
     struct cnk_api_call *nodes_call; /* it has asked for that change; NULL: its client has gone */
 
