@@ -11,6 +11,7 @@ import itertools
 import json
 import os
 import random
+import shutil
 import sys
 import threading
 import time
@@ -242,6 +243,43 @@ def test_views_go_on_behind_the_offsets_that_a_recovery_leaves_out(d):
                 lambda name=name, select=select: consumed(cluster, name) == canonical(sql(node(cluster, 1), select)),
                 f'LOST or DOUBLED rows of {name}',
             )
+
+
+def test_a_view_warns_of_rows_whose_records_a_recovery_has_lost(d):
+    """Both sources are only on node 2, which goes back to a snapshot. `kept` loses nothing."""
+    selects = {name: SELECTS[name] for name in ('plain', 'tumbling')} | {'whole': 'SELECT k FROM kept'}
+
+    def append(topic, *times):
+        leaders.at_leader(cluster, topic, 0, lambda c: send(c, topic, *({'ms': ms, 'k': 1} for ms in times)))
+
+    with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
+        cluster.start_all()
+        for topic in 't', 'kept':
+            assert leaders.create_on(cluster, topic, [2], 30000) == 0
+            append(topic, 10000)
+
+        cluster.kill(2)
+        shutil.copytree(cluster.path(2, 'data'), f'{d}/snapshot')
+        cluster.start_all()
+        append('t', 11500, 12500)
+        for name, select in selects.items():
+            until(lambda name=name, select=select: create(node(cluster, 1), name, select, BY_RECORDS))
+            until(lambda name=name: consumed(cluster, name))
+
+        cluster.kill(2)
+        shutil.rmtree(cluster.path(2, 'data'))
+        shutil.move(f'{d}/snapshot', cluster.path(2, 'data'))
+        cluster.start_all()
+        until(lambda: command(cluster, 2, 'recover', '--accept-loss', '--yes').returncode == 0)
+
+        def warned():
+            warnings = ask(node(cluster, 1), 'POST /_sql', KEY, {'query': 'SHOW VIEWS'}).body['warnings']
+            return {w.split()[2] for w in warnings if 'lost records, from offset 1 of partition 0' in w}
+
+        until(lambda: warned() == {'plain', 'tumbling'})
+        append('kept', 11000)
+        until(lambda: len(consumed(cluster, 'whole')) == 2)
+        assert not any('view whole warns' in cluster.log(n) for n in NODES)
 
 
 def make(d):

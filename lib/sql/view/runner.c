@@ -8,6 +8,7 @@
  * A failure leads back to begin_round. If it may have touched the state, the runner forgets it and loads again (V6). */
 #include "sql/view/runner.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/service/stale_copy.h"
@@ -21,6 +22,7 @@
 #include "sql/view/round.h"
 #include "sql/view/sources.h"
 #include "sql/view/statement.h"
+#include "storage/log/leap.h"
 
 enum {
     ROUND_MIN_MS = 100,
@@ -368,11 +370,47 @@ static int observe(view_runner *r, view_input *in, const cnk_service_bound *b) {
                                 cnk_leader_of(topic->partitions[in->partition].leader).epoch,
                                 cnk_view_task_now_ms(&r->task)};
     in->behind_ms = b->behind_ms;
+    in->has_leapt |= in->cut > b->start && b->end - cnk_view_max(in->end, in->cut) > CNK_LOG_LEAP / 2;
     if (cnk_view_round_observe(&r->state, in, &bounds)) return 0;
     return cnk_error(&r->task.err, CHRONIK_EINVAL, 0,
                      "partition %d of '%s' has lost records that the view has read. ALTER the view with SET "
                      "(start='earliest') or 'latest', and RESUME",
                      (int)in->partition, topic->name);
+}
+
+static void check_leaps(view_runner *r);
+
+static void on_leap_fetched(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    view_input *in = r->reading;
+    const int64_t first = t->err.code || t->fetch.deleted ? -1 : cnk_log_leap_before(&t->fetch.batches);
+    cnk_view_task_release(t);
+    if (retry_on_error(r, t->err.code)) return;
+
+    if (first >= 0) {
+        char text[VIEW_SENTENCE_BYTES];
+        snprintf(text, sizeof text,
+                 "It may have rows of lost records, from offset %" PRId64
+                 " of partition %d of %s. To remove them, create the view anew.",
+                 first, (int)in->partition, r->definition.tables[in->table].topic);
+        cnk_view_counts_note_warning(&r->state.counts, r->definition.query, "a recovery", text);
+        r->uncommitted = true;
+    }
+
+    in->has_leapt = false;
+    check_leaps(r);
+}
+
+/* V27 */
+static void check_leaps(view_runner *r) {
+    for (size_t i = 0; i < r->state.input_count; i++) {
+        if (!r->state.inputs[i].has_leapt) continue;
+
+        r->reading = &r->state.inputs[i];
+        cnk_view_task_fetch(&r->task, &r->task.bounds.parts[i], r->reading->cut, on_leap_fetched);
+        return;
+    }
+    proceed(&r->task);
 }
 
 static void on_bounds(view_task *t) {
@@ -383,7 +421,7 @@ static void on_bounds(view_task *t) {
 
     r->copies.needed_ms = cnk_view_task_now_ms(t);
     r->copies.are_current = false;
-    if (!retry_on_error(r, rc)) proceed(t);
+    if (!retry_on_error(r, rc)) check_leaps(r);
 }
 
 static void ask_bounds(view_task *t) {

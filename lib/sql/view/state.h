@@ -62,6 +62,7 @@ typedef struct view_input {
     bool was_ahead;       /* the last record was */
     bool caught_up;       /* it has been read to its end since the load */
     bool lost;            /* retention took the records just before `position` */
+    bool has_leapt;       /* its end has moved as after a recovery, and `cut` is not checked yet (V27) */
     view_ranges hidden;   /* records that belong to no session */
     view_ranges chosen;   /* the records of the present run */
     view_range unspooled; /* the offsets that the shared pass has yet to read */
