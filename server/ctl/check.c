@@ -33,28 +33,36 @@ static const cnk_json_value *find_same(const cnk_json_value *from, const cnk_jso
     return from;
 }
 
-static void show(const char *before, const cnk_json_value *finding, const char *name) {
-    fputs(before, stdout);
-    text_put_shown(stdout, text_of(finding, name), strlen(text_of(finding, name)), false);
+static void show(FILE *to, const char *before, const cnk_json_value *finding, const char *name) {
+    fputs(before, to);
+    text_put_shown(to, text_of(finding, name), strlen(text_of(finding, name)), false);
 }
 
-static void print_finding(const cnk_json_value *finding) {
+static void print_finding(FILE *to, const cnk_json_value *finding) {
     const time_t since = (time_t)(strtoll(text_of(finding, "since_ms"), NULL, 10) / 1000);
     char when[40];
     struct tm utc;
 
-    show("", finding, "severity");
-    show(" ", finding, "code");
-    fputs(find_same(finding->next, finding) ? ", on nodes" : ", on node", stdout);
+    show(to, "", finding, "severity");
+    show(to, " ", finding, "code");
+    fputs(find_same(finding->next, finding) ? ", on nodes" : ", on node", to);
     for (const cnk_json_value *same = finding; same; same = find_same(same->next, finding))
-        printf(" %ld", strtol(text_of(same, "node_id"), NULL, 10));
+        fprintf(to, " %ld", strtol(text_of(same, "node_id"), NULL, 10));
     if (exit_code_of(finding) != EXIT_UNFIT && gmtime_r(&since, &utc) &&
         strftime(when, sizeof when, ", since %Y-%m-%d %H:%M:%S UTC", &utc))
-        fputs(when, stdout);
+        fputs(when, to);
 
-    show("\n  ", finding, "cause");
-    show("\n  ", finding, "remedy");
-    putchar('\n');
+    show(to, "\n  ", finding, "cause");
+    show(to, "\n  ", finding, "remedy");
+    fputc('\n', to);
+}
+
+/* Standard output has only the problems, for scripts that compare it. An earlier release sends no notes. */
+static void print_notes(const cnk_json_value *notes) {
+    fflush(stdout);
+
+    for (const cnk_json_value *note = notes ? notes->first : NULL; note; note = note->next)
+        if (find_same(notes->first, note) == note) print_finding(stderr, note);
 }
 
 static int report(const char *body, cnk_arena *arena) {
@@ -69,13 +77,15 @@ static int report(const char *body, cnk_arena *arena) {
             if (exit_code_of(finding) != code) continue;
 
             if (code > worst) worst = code;
-            if (!ctl_json && find_same(first, finding) == finding) print_finding(finding);
+            if (!ctl_json && find_same(first, finding) == finding) print_finding(stdout, finding);
         }
 
     if (ctl_json)
         fputs(body, stdout);
     else if (!first)
         puts("No problems.");
+
+    if (!ctl_json) print_notes(cnk_json_member(response, "notes"));
     return worst;
 }
 

@@ -16,18 +16,21 @@ typedef struct listing {
     const cnk_runtime_caller *caller;
     cnk_writer *body;
     int32_t node;
+    bool of_notes; /* JSON has one array of problems, and one of notes */
 } listing;
 
 typedef struct question {
     cnk_cluster_call call;
     struct check_call *of;
     int32_t node;
+    int code;
+    cnk_writer findings;
 } question;
 
 typedef struct check_call {
     cnk_api_call call;
-    size_t open;
-    question *questions;
+    size_t count, open;
+    question *questions; /* this node has the first */
 } check_call;
 
 static bool may_see(const cnk_runtime_caller *caller, const cnk_problem *p) {
@@ -55,6 +58,7 @@ static cnk_problem as_shown(const listing *l, const cnk_problem *problem) {
 static void put_json(void *arg, const cnk_problem *problem) {
     const listing *l = arg;
     const cnk_problem p = as_shown(l, problem);
+    if ((p.severity == CNK_SEVERITY_NOTE) != l->of_notes) return;
 
     cnk_json_line(l->body);
     cnk_json_object(l->body, NULL);
@@ -81,20 +85,34 @@ static void put_text(void *arg, const cnk_problem *problem) {
     cnk_putf(l->body, "\n  %s\n", p.remedy);
 }
 
+static void put_own(const cnk_runtime *rt, listing l, bool of_notes) {
+    l.of_notes = of_notes;
+
+    cnk_json_array(l.body, of_notes ? "notes" : "problems");
+    cnk_problems_each(rt->problems, put_json, &l);
+    cnk_json_array_end(l.body);
+}
+
 void cnk_rest_problems_put(const cnk_http_request *r) {
     cnk_runtime *rt = cnk_api_of(r)->rt;
     cnk_runtime_caller caller;
     cnk_api_caller_init(&caller, r);
 
-    if (!r->text) cnk_json_array(r->body, "problems");
-    cnk_problems_each(rt->problems, r->text ? put_text : put_json, &(listing){&caller, r->body, rt->identity.node_id});
-    if (!r->text) cnk_json_array_end(r->body);
+    listing l = {.caller = &caller, .body = r->body, .node = rt->identity.node_id};
+    if (r->text) {
+        cnk_problems_each(rt->problems, put_text, &l);
+    } else {
+        put_own(rt, l, false);
+        put_own(rt, l, true);
+    }
 }
 
 /* ---- all nodes -------------------------------------------------------------------------------------------------- */
 
-static void put_findings(check_call *c, int32_t node, int code, cnk_reader findings) {
-    listing l = {&c->call.caller, &c->call.body, node};
+static void put_findings(check_call *c, const question *q, bool of_notes) {
+    listing l = {&c->call.caller, &c->call.body, q->node, of_notes};
+    cnk_reader findings = cnk_reader_of(q->findings.data, q->findings.len);
+    const int code = q->code ? q->code : q->findings.error;
     cnk_problem p;
 
     while (code == 0 && cnk_manage_findings_next(&findings, &p)) put_json(&l, &p);
@@ -107,30 +125,45 @@ static void put_findings(check_call *c, int32_t node, int code, cnk_reader findi
     put_json(&l, &p);
 }
 
-static void finish(check_call *c) {
+static void put_all(check_call *c, bool of_notes) {
+    cnk_json_array(&c->call.body, of_notes ? "notes" : "problems");
+    for (size_t i = 0; i < c->count; i++) put_findings(c, &c->questions[i], of_notes);
     cnk_json_array_end(&c->call.body);
+}
+
+static void finish(check_call *c) {
+    cnk_json_object(&c->call.body, NULL);
+    cnk_json_int(&c->call.body, "node_id", c->questions[0].node);
+    put_all(c, false);
+    put_all(c, true);
     cnk_json_finish(&c->call.body);
+
+    for (size_t i = 0; i < c->count; i++) cnk_writer_free(&c->questions[i].findings);
     cnk_api_answer(&c->call, 200);
 }
 
 static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
-    const question *q = CNK_CONTAINER(call, question, call);
-    check_call *c = q->of;
+    question *q = CNK_CONTAINER(call, question, call);
 
-    put_findings(c, q->node, code, answer);
-    if (--c->open == 0) finish(c);
+    q->code = code;
+    if (cnk_reader_left(&answer) > 0) cnk_write_bytes(&q->findings, answer.p, cnk_reader_left(&answer));
+    if (--q->of->open == 0) finish(q->of);
+}
+
+static question *add_question(check_call *c, int32_t node) {
+    question *q = &c->questions[c->count++];
+
+    *q = (question){.call.done = on_answer, .of = c, .node = node};
+    cnk_writer_growing(&q->findings, 0);
+    return q;
 }
 
 /* The question ends with its answer or with the connection. */
 static void ask(check_call *c, int32_t node) {
-    question *q = &c->questions[c->open];
-    *q = (question){.call.done = on_answer, .of = c, .node = node};
+    question *q = add_question(c, node);
 
-    const int rc = cnk_broker_ask_findings(c->call.rt->broker, node, &q->call);
-    if (rc == 0)
-        c->open++;
-    else
-        put_findings(c, node, rc, (cnk_reader){0});
+    q->code = cnk_broker_ask_findings(c->call.rt->broker, node, &q->call);
+    if (q->code == 0) c->open++;
 }
 
 static int run(cnk_api_call *call, cnk_http_request *r) {
@@ -138,20 +171,11 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
     cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
     const size_t count = nodes && cnk_broker_cluster(rt->broker) ? nodes->count : 0;
-    cnk_writer own;
 
     c->questions = cnk_api_array(call, count + 1, sizeof *c->questions);
     if (!c->questions) return cnk_http_refuse(r, 503, "out of memory");
 
-    cnk_json_object(&c->call.body, NULL);
-    cnk_json_int(&c->call.body, "node_id", rt->identity.node_id);
-    cnk_json_array(&c->call.body, "problems");
-
-    cnk_writer_growing(&own, 0);
-    cnk_manage_findings_write(cnk_api_of(r), &own);
-    put_findings(c, rt->identity.node_id, own.error, cnk_reader_of(own.data, own.len));
-    cnk_writer_free(&own);
-
+    cnk_manage_findings_write(cnk_api_of(r), true, &add_question(c, rt->identity.node_id)->findings);
     for (size_t i = 0; i < count; i++)
         if (nodes->at[i].who.node != rt->identity.node_id) ask(c, nodes->at[i].who.node);
     if (c->open == 0) finish(c);

@@ -6,7 +6,7 @@
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
  *      "damaged_replicas":0,"upgrade_due":false,"security_warnings":["node 3 differs from this node in super.users. …"],
- *      "retention_warnings":[…],"problems":[…],
+ *      "retention_warnings":[…],"problems":[…],"notes":[…],
  *      "cluster_id":"…","partition_count":1,"unwell_count":1,"leaderless_count":0}
  *
  * read_only_ms: only on a read-only node, the Unix time of its backup.

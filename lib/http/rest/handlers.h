@@ -24,7 +24,7 @@ int cnk_rest_backup_post(cnk_http_request *request);
 
 /* Appends the members "leader", "replicas" and "isr". */
 void cnk_rest_put_placement(cnk_writer *body, const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number);
-/* Appends this node's problems: the member "problems", or paragraphs for people. */
+/* Appends this node's problems: the members "problems" and "notes", or paragraphs for people. */
 void cnk_rest_problems_put(const cnk_http_request *request);
 /* Checks the parameter `id` against the topic that the path names, which may be NULL. Returns 200 if there is no such
  * parameter or the topic has this id. Otherwise it refuses the request, and returns the status. */

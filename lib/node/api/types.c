@@ -66,11 +66,11 @@ static const type answers[] = {
     {"Placement", "topic:string partition:integer" PLACEMENT " query_node?:integer query_in_sync?:boolean"},
     {"Problem",
      "code:string severity:string node_id:integer subject:string since_ms:integer cause:string remedy:string"},
-    {"Check", "node_id:integer problems:Problem[]"},
+    {"Check", "node_id:integer problems:Problem[] notes?:Problem[]"},
     {"Status", "node_id:integer leader_id:integer is_leader:boolean nodes:Node[] waiting:WaitingNode[] "
                "partitions:Placement[] partition_count:integer unwell_count:integer leaderless_count:integer "
                "cluster_id:string damaged_replicas:integer upgrade_due:boolean security_warnings?:string[] "
-               "retention_warnings?:string[] read_only_ms?:integer problems?:Problem[]"},
+               "retention_warnings?:string[] read_only_ms?:integer problems?:Problem[] notes?:Problem[]"},
     {"TopicPartition", "topic:string partition:integer"},
     {"MayStop", "node_id:integer blocking:TopicPartition[] blocking_count:integer metadata_blocks:boolean "
                 "may_stop:boolean reason:string"},

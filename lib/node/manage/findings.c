@@ -10,6 +10,7 @@
 #include "platform/io/system.h"
 
 enum { DESCRIPTORS_MIN = 10000 };
+enum { NOTES_RELEASE = 105 }; /* 0.1.5; an earlier release takes a note for a broken list */
 
 static void write_finding(void *to, const cnk_problem *p) {
     const char *const texts[] = {p->code, p->subject, p->cause, p->remedy};
@@ -18,6 +19,10 @@ static void write_finding(void *to, const cnk_problem *p) {
     cnk_write_u8(to, (uint8_t)p->scope);
     cnk_write_le64(to, (uint64_t)p->since_ms);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) cnk_write_bytes(to, texts[i], strlen(texts[i]) + 1);
+}
+
+static void write_unless_note(void *to, const cnk_problem *p) {
+    if (p->severity != CNK_SEVERITY_NOTE) write_finding(to, p);
 }
 
 bool cnk_manage_findings_next(cnk_reader *from, cnk_problem *ret_problem) {
@@ -95,12 +100,12 @@ static bool write_single_replicas(const cnk_meta_image *image, bool internal, cn
     return true;
 }
 
-void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
+void cnk_manage_findings_write(const cnk_api *rest, bool with_notes, cnk_writer *to) {
     cnk_runtime *rt = rest->rt;
     struct rlimit files;
 
     rt->survey(rt);
-    cnk_problems_each(rt->problems, write_finding, to);
+    cnk_problems_each(rt->problems, with_notes ? write_finding : write_unless_note, to);
 
     for (size_t i = 0; i < rest->transport->listener_count; i++) {
         const transport_listener *l = &rest->transport->listeners[i];
@@ -117,6 +122,10 @@ void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
     const cnk_meta_image *image = cnk_shard_image(rt->shards[0].broker);
     if (!write_single_replicas(image, false, to)) (void)write_single_replicas(image, true, to);
 
+    if (rt->peer_count == 1 && image->nodes && image->nodes->count > 1)
+        write_unfit(to, CNK_PROBLEM_PEERS_UNSET, "",
+                    "cluster.peers names no other node. On an empty disk, this node would start a second cluster");
+
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < DESCRIPTORS_MIN)
         write_unfit(to, CNK_PROBLEM_FEW_DESCRIPTORS, "", "the limit of open files and connections is %u",
                     (unsigned)files.rlim_cur);
@@ -125,12 +134,14 @@ void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
 }
 
 int cnk_manage_findings_serve(const cnk_api *rest, const cnk_asked *asked) {
+    struct cnk_cluster *cluster = cnk_broker_cluster(rest->rt->broker);
     cnk_writer findings;
+
     cnk_writer_growing(&findings, 0);
-    cnk_manage_findings_write(rest, &findings);
+    cnk_manage_findings_write(rest, cnk_cluster_condition(cluster, asked->from).release >= NOTES_RELEASE, &findings);
 
     const int rc = findings.error;
-    if (!rc) cnk_cluster_answer(cnk_broker_cluster(rest->rt->broker), asked, 0, &findings);
+    if (!rc) cnk_cluster_answer(cluster, asked, 0, &findings);
     cnk_writer_free(&findings);
     return rc;
 }

@@ -40,6 +40,11 @@ static void log_problem(void *arg, const cnk_problem *p, bool has_ended, const c
     cnk_runtime *rt = arg;
     const int level = p->severity == CNK_SEVERITY_ERROR ? CHRONIK_LOG_ERROR : CHRONIK_LOG_WARN;
     char since[24];
+
+    if (p->severity == CNK_SEVERITY_NOTE) { /* a host takes each event with a code for a problem */
+        cnk_runtime_log(rt, CHRONIK_LOG_INFO, "%s", line);
+        return;
+    }
     if (level > atomic_load(&rt->log_level)) return;
 
     snprintf(since, sizeof since, "%lld", (long long)p->since_ms);

@@ -450,7 +450,7 @@ static void put_problems(cnk_writer *w, const cnk_problems *problems) {
     cnk_prometheus_head(w, "chronik_problems", "gauge", "Entries in this node's list of problems, by code.");
     for (cnk_problem_kind kind = 0; kind < CNK_PROBLEM_KIND_COUNT; kind++) {
         const cnk_problem p = cnk_problem_of_kind(kind);
-        if (p.severity == CNK_SEVERITY_UNFIT) continue;
+        if (p.severity > CNK_SEVERITY_WARNING) continue;
 
         cnk_putf(w, "chronik_problems{code=\"%s\",severity=\"%s\"}", p.code, cnk_problem_severity_name(p.severity));
         cnk_prometheus_value(w, cnk_problem_count(problems, kind));

@@ -9,6 +9,7 @@ typedef enum cnk_problem_severity {
     CNK_SEVERITY_ERROR,   /* clients are refused, or data is unreadable */
     CNK_SEVERITY_WARNING, /* that may follow */
     CNK_SEVERITY_UNFIT,   /* a setup that does not suit production; only a check looks for these */
+    CNK_SEVERITY_NOTE,    /* it needs no action, and is shown apart from the problems */
     CNK_SEVERITIES
 } cnk_problem_severity;
 
@@ -36,6 +37,8 @@ enum { CNK_EACH_CAUSE = -1 };
 #define CNK_PROBLEM_KINDS(X)                                                                                           \
     X(FENCED, "fenced", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "",                                                         \
       "Remove the cause, then restart the node.")                                                                      \
+    X(RESTART_LOOP, "restart-loop", WARNING, NODE, CNK_SURVEYED, 5, "the node has run for ten minutes",                \
+      "The log before each start, and the kernel's log, show why. Look for failed writes and the OOM killer.")         \
     X(DISK_HUNG, "disk-hung", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk works again",                               \
       CNK_DISK_REMEDY)                                                                                                 \
     X(DISK_UNWRITABLE, "disk-unwritable", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk takes writes again",            \
@@ -58,6 +61,8 @@ enum { CNK_EACH_CAUSE = -1 };
       CNK_DISK_REMEDY)                                                                                                 \
     X(PACKS_FAILING, "packs-failing", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "packs are being written again",            \
       "Free disk space, or remove the named cause, before the write-ahead log fills.")                                 \
+    X(INDEX_FAILING, "index-failing", WARNING, TOPIC, 60, 0, "indexing has stopped failing",                           \
+      "Check the folder 'index' in data.dir, and the free memory. Indexing retries by itself.")                        \
     X(COMPACTION_FAILING, "compaction-failing", WARNING, TOPIC, 180, 0, "compaction has stopped failing",              \
       "Remove the cause. Compaction retries every minute.")                                                            \
     X(COMPACTION_PARTIAL, "compaction-partial", WARNING, TOPIC, CNK_SURVEYED, 0, "compaction skips no segments",       \
@@ -71,13 +76,26 @@ enum { CNK_EACH_CAUSE = -1 };
       "acknowledged records.")                                                                                         \
     X(NODE_REFUSED, "node-refused", ERROR, NODE, CNK_SURVEYED, 5, "no node refuses this one",                          \
       "If that node's status does not list this one, it was removed: stop it. Else compare cluster.secret.")           \
+    X(FOREIGN_CLUSTER, "foreign-cluster", ERROR, NODE, 25, 0, "the other cluster has left the address",                \
+      "Stop that process, and keep its data directory. Then see 'A node is down' in chronik-problems(7).")             \
+    X(ADDRESS_SHARED, "address-shared", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "this node has its own address",          \
+      "Give each node its own address in advertised.listeners or advertised.addr.")                                    \
     X(NODE_DOWN, "node-down", WARNING, NODE, CNK_SURVEYED, 15, "the node is back, or removed",                         \
-      "Start it. If its disk is lost, start it empty, and run 'chronikd cluster replace-node ID'.")                    \
+      "Start it. If its disk is lost, list all nodes in its cluster.peers, start it empty, and run "                   \
+      "'chronikd cluster replace-node ID'.")                                                                           \
     X(NODE_HALTED, "node-halted", ERROR, NODE, CNK_SURVEYED, 15, "the halt has ended, or its node has stopped",        \
       "Start it on the right directory. If that is gone, run 'chronikd cluster recover --accept-loss' on that node, "  \
       "which discards for ever the records that these partitions have got since the copy.")                            \
     X(LEADERLESS, "partition-leaderless", ERROR, TOPIC, CNK_SURVEYED, 5, "the topic's partitions have leaders",        \
       "Start the nodes of its replicas, or fix their problems. 'chronik-ctl cluster status' lists them.")              \
+    X(MAJORITY_LOST, "majority-lost", ERROR, NODE, 10, 3, "no partition here has lost its majority",                   \
+      "'chronikd cluster recover' gives them leaders, and may lose acknowledged records.")                             \
+    X(MOVE_WAITING, "move-waiting", WARNING, DATA, 10, 5, "the move has stopped waiting",                              \
+      "Remove the cause, or use 'chronik-ctl partition move --cancel' or 'chronikd cluster cancel'.")                  \
+    X(SNAPSHOT_STALLED, "snapshot-stalled", WARNING, TOPIC, 10, 0, "the snapshot goes on, or has ended",               \
+      "Check the network, both disks, and leader.replication.throttled.rate.")                                         \
+    X(UPGRADE_DUE, "upgrade-due", NOTE, NODE, CNK_SURVEYED, 0, "the cluster is upgraded",                              \
+      "Once all nodes run this release: chronikd cluster upgrade")                                                     \
     X(UNDER_REPLICATED, "under-replicated", WARNING, NODE, CNK_SURVEYED, 25, "no leader misses a replica",             \
       "Start their nodes, or fix the problems there. 'chronik-ctl cluster status' lists the partitions.")              \
     X(STORE_FAILING, "store-failing", WARNING, DATA, CNK_UNTIL_CLEARED, 0, "the object store responds again",          \
@@ -96,15 +114,27 @@ enum { CNK_EACH_CAUSE = -1 };
       "Check the object store, and object.store.upload.rate.")                                                         \
     X(CLOCK_JUMPED, "clock-jumped", WARNING, NODE, CNK_SURVEYED, 5, "the clock is trusted",                            \
       "If the clock is wrong, correct it before then.")                                                                \
+    X(CLOCK_DIFFERS, "clock-differs", WARNING, NODE, CNK_SURVEYED, 5, "the clock agrees with the majority's",          \
+      "Compare the nodes' clocks, correct the wrong one, and run NTP.")                                                \
     X(TIMESTAMPS, "timestamps-refused", WARNING, TOPIC, 60, 0, "no timestamp has been refused for a minute",           \
       "Correct the clock of this node or of the producer, or raise the topic's message.timestamp.after.max.ms or "     \
       "message.timestamp.before.max.ms.")                                                                              \
+    X(DELETION_PENDING, "deletion-pending", WARNING, DATA, 12, 15, "the deletion has stopped waiting",                 \
+      "Keep the data or delete it now. See 'Grace period' in chronik.toml(5).")                                        \
+    X(DELETION_DEFERRED, "deletion-deferred", NOTE, DATA, 12, 15, "the deletion has stopped waiting",                  \
+      "No action is needed.")                                                                                          \
+    X(RETENTION_BLOCKED, "retention-blocked", WARNING, TOPIC, 12, 0, "retention goes on, or the disk has space",       \
+      "Run the group's workers, or remove the topic's retention.group.")                                               \
+    X(UNREAD_EXPIRED, "unread-expired", WARNING, GROUP, CNK_SURVEYED, 0, "the group has moved on",                     \
+      "Run its consumers, and raise the retention. If it is unused: chronik-ctl group delete GROUP")                   \
     X(TXN_HANGING, "transaction-hanging", ERROR, TOPIC, CNK_SURVEYED, 0, "no transaction hangs here",                  \
       "'chronik-ctl txn list' shows it, and 'chronik-ctl txn abort' discards its records.")                            \
     X(QUEUE_BLOCKED, "queue-blocked", WARNING, GROUP, 30, 5, "the queue has not been blocked for 30 s",                \
       "/admin/groups/GROUP and the console give the details and the remedy.")                                          \
     X(LINK_STOPPED, "link-stopped", ERROR, NODE, CNK_SURVEYED, 0, "no partition of the link is stopped here",          \
       CNK_LINK_REMEDY)                                                                                                 \
+    X(BACKLOG_FULL, "backlog-full", ERROR, TOPIC, 30, 0, "the backlog has refused or dropped nothing for 30 s",        \
+      "'chronik-ctl link status' shows why it is not sent.")                                                           \
     X(LINK_WAITING, "link-waiting", WARNING, NODE, CNK_SURVEYED, 15, "the link has stopped waiting",                   \
       CNK_LINK_REMEDY)                                                                                                 \
     X(VIEW_PAUSED, "view-paused", WARNING, TOPIC, CNK_SURVEYED, 5, "the view is resumed, or dropped",                  \
@@ -135,6 +165,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "Set object.store.url and object.store.backup.ms; see chronik-recovery(7).")                                     \
     X(ONE_REPLICA, "one-replica", UNFIT, DATA, CNK_UNTIL_CLEARED, 0, "",                                               \
       "With three nodes, run 'chronik-ctl topic alter TOPIC -r 3'.")                                                   \
+    X(PEERS_UNSET, "peers-unset", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                               \
+      "Give it the cluster.peers of the other nodes, and restart it.")                                                 \
     X(FEW_DESCRIPTORS, "low-descriptor-limit", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                  \
       "Raise it to 65536: LimitNOFILE in systemd, or ulimit -n.")                                                      \
     X(FILE_SYSTEM, "doubtful-file-system", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                      \

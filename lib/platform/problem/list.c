@@ -62,7 +62,7 @@ cnk_problem cnk_problem_of_kind(cnk_problem_kind kind) {
 }
 
 const char *cnk_problem_severity_name(cnk_problem_severity severity) {
-    static const char *const names[CNK_SEVERITIES] = {"error", "warning", "unfit"};
+    static const char *const names[CNK_SEVERITIES] = {"error", "warning", "unfit", "note"};
     return names[severity];
 }
 

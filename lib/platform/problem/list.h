@@ -53,7 +53,7 @@ void cnk_problems_each(cnk_problems *list, void (*visit)(void *arg, const cnk_pr
 
 /* Returns a kind's row, as a problem without subject and cause. */
 cnk_problem cnk_problem_of_kind(cnk_problem_kind kind);
-/* Returns "error", "warning" or "unfit". */
+/* Returns "error", "warning", "unfit" or "note". */
 const char *cnk_problem_severity_name(cnk_problem_severity severity);
 
 #endif
