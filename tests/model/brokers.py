@@ -8,6 +8,8 @@ import signal
 import subprocess
 import sys
 
+import real_files
+
 from lib import BUILD, CHRONIKD, PATIENCE_S, Cluster, Failed, clean_env, namespaces, releases, security
 from lib.clock import Clock, FastClock
 
@@ -69,6 +71,7 @@ class Brokers(Cluster):
     large_files: WAL files are large enough to stay beside their packs."""
 
     tool = 'ctl'  # the interface through which the operator orders a backup
+    files = real_files
 
     def __init__(
         self,
@@ -107,7 +110,7 @@ class Brokers(Cluster):
         if users:
             self.options |= USERS
         if store:
-            os.mkdir(self.store)
+            self.files.make_directory(self.store)
             self.options['object.store.url'] = f'file://{self.store}'
 
     def client(self, name):

@@ -52,9 +52,6 @@ class Ages:
         self.ends = {}  # (topic id, partition) → the end offsets that it has had
         s.brokers.options |= {k: v * 1000 if k.endswith('.ms') else v // MINUTE for k, v in self.limits.items()}
 
-        # That disk never writes back, as a kernel does within a minute. A kill would take weeks of the clock's file.
-        s.brokers.options['debug.lossy.disk'] = 'false'
-
     def pass_time(self, seconds=0):
         """Waits so long, and then until nothing can end during the next step."""
         target = time.time() + seconds

@@ -8,11 +8,13 @@ import signal
 import subprocess
 import time
 
+import files
 import kernel
 import standard
 import storms  # noqa: F401 (fills the table)
 from aging import Ages
 from brokers import Brokers, flags
+from disks import Disk
 from session import Session
 from verdicts import PATIENCE_S, Inapplicable, given
 
@@ -69,12 +71,34 @@ class Clock:
 class WorldBrokers(Brokers):
     """With program='library', node 1 has the library's defaults."""
 
-    tool = 'http'
+    tool, files = 'http', files
+    losses = ('all',)  # of unsynced changes. A kill draws one of these
 
     def __init__(self, folder, clock=False, **setup):
         super().__init__(folder, **setup)
         self.hosts = {node: kernel.host() for node in self.ports}
         self.clock = clock and Clock(self.hosts)
+
+        del self.options['debug.lossy.disk']
+        files.make_directory(folder)
+        self.disks, self.store_disk = {}, self.store and Disk(self.store)
+
+    def disk(self, node):
+        if node not in self.disks:
+            self.disks[node] = Disk(self.path(node, 'disk'))
+        return self.disks[node]
+
+    def path(self, node, what):
+        """Only 'log' and 'ready' are real files."""
+        return super().path(node, f'disk/{what}' if what.startswith('data') else what)
+
+    def kill(self, *nodes, loss=None):
+        super().kill(*nodes)
+        for node in nodes:
+            self.disk(node).crash(loss or random.choice(self.losses))
+
+    def cut_power(self, *nodes):
+        self.kill(*nodes, loss='some')
 
     def options_of(self, node):
         """With racks, a storm can read each replica."""
@@ -82,6 +106,7 @@ class WorldBrokers(Brokers):
         return super().options_of(node) | racks
 
     def spawn(self, node, *words):
+        self.disk(node)
         return Process(self.hosts[node], words, self.path(node, 'ready'), self.path(node, 'log'))
 
     def start(self, node):
@@ -95,8 +120,17 @@ class WorldBrokers(Brokers):
         with open(self.path(node, 'log'), 'a') as log:
             print(f'{kernel.now() / kernel.SECOND:.6f} {text}', file=log)
 
+    def run(self, node, *words):
+        """A command of program.c, on the node's host. Returns its exit code and its messages."""
+        logged = len(self.log(node))
+        code = Process(self.hosts[node], words, os.devnull, self.path(node, 'log')).wait()
+        return code, self.log(node)[logged:]
+
+    def fsck(self, node, *words):
+        return self.run(node, 'fsck', *words, '--data-dir', self.path(node, 'data'))
+
     def restore_backup(self, url):
-        return self.spawn(1, 'restore', url, '--data-dir', self.path(1, 'data')).wait(), self.log(1)[-1000:]
+        return self.run(1, 'restore', url, '--data-dir', self.path(1, 'data'))
 
 
 class WorldSession(Session):

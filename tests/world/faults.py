@@ -3,7 +3,6 @@
 import contextlib
 import itertools
 import random
-import shutil
 import time
 
 import kernel
@@ -118,5 +117,5 @@ class Faults:
     def lose_disk(self, node, *_):
         if not self.lost and not (self.has_pair and self.s.excuses('loss_during_its_move')):
             self.kill(node)
-            shutil.rmtree(self.brokers.path(node, 'data'))
+            self.brokers.files.remove(self.brokers.path(node, 'data'))
             self.lost = node

@@ -1,8 +1,11 @@
 /* The program of each process, on the public API. Its ready line and its exit codes are chronikd's.
  *
- *     NAME start OPTIONS          serves until world_terminate
- *     NAME restore URL OPTIONS    fills an empty data directory from a backup */
+ *     NAME start OPTIONS                             serves until world_terminate
+ *     NAME restore URL [MS] OPTIONS                  fills an empty data directory from a backup; read-only with a time
+ *     NAME verify URL                                checks the backups
+ *     NAME fsck [cut|quarantine] [anyway] OPTIONS    checks or repairs a data directory */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <chronik/node.h>
@@ -53,6 +56,25 @@ static int serve(process *p, chronik_node *node, chronik_queue *queue) {
     return code;
 }
 
+static int run_tool(process *p, const chronik_config *config, int argc, chronik_error *err) {
+    const char *command = p->argv[1], *url = p->argv[2];
+    if (strcmp(command, "verify") == 0) return chronik_store_backup(config, url, true, log_line, p, err);
+
+    if (strcmp(command, "restore") == 0) {
+        if (argc == 3) return chronik_store_restore(config, url, log_line, p, err);
+        return chronik_store_restore_at(config, url, strtoll(p->argv[3], NULL, 10), log_line, p, err);
+    }
+
+    unsigned flags = 0;
+    CNK_ASSERT(strcmp(command, "fsck") == 0);
+    for (int i = 2; i < argc; i++) {
+        if (strcmp(p->argv[i], "cut") == 0) flags |= CHRONIK_FSCK_CUT;
+        if (strcmp(p->argv[i], "quarantine") == 0) flags |= CHRONIK_FSCK_QUARANTINE;
+        if (strcmp(p->argv[i], "anyway") == 0) flags |= CHRONIK_FSCK_ANYWAY;
+    }
+    return chronik_fsck(chronik_config_get(config, "data.dir"), flags, log_line, p, err);
+}
+
 int program_main(process *p) {
     chronik_error err = CHRONIK_ERROR_INIT;
     chronik_config *config = NULL;
@@ -63,8 +85,8 @@ int program_main(process *p) {
     while (p->argv[argc]) argc++;
     if (chronik_config_new(&config) || chronik_config_load_args(config, argc, p->argv, &err, &argc)) goto out;
 
-    if (strcmp(p->argv[1], "restore") == 0) {
-        if (chronik_store_restore(config, p->argv[2], log_line, p, &err) == 0) code = 0;
+    if (strcmp(p->argv[1], "start") != 0) {
+        if (run_tool(p, config, argc, &err) == 0) code = 0;
         goto out;
     }
 

@@ -22,7 +22,7 @@
 
 typedef enum traffic { TRAFFIC_SENT, TRAFFIC_WRITTEN, TRAFFIC_KINDS } traffic;
 
-/* Makes the caller the driver, once in a real process. The seed gives all entropy. Files go below the working directory. */
+/* Makes the caller the driver, once in a real process. The seed gives all entropy. */
 void world_begin(uint64_t seed);
 
 /* Seeds all further delays and choices of fibers. Entropy goes on, so no id repeats. */

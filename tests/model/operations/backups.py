@@ -1,9 +1,6 @@
 """A single node goes back to a backup, or to a snapshot of its directory: chronik-recovery(7)."""
 
 import copy
-import os
-import pathlib
-import shutil
 
 from refusals import unless
 from steps import operation
@@ -13,14 +10,14 @@ from lib import Failed
 
 
 def save(s, name, folder):
-    shutil.rmtree(s.brokers.path(1, name), ignore_errors=True)
-    shutil.copytree(folder, s.brokers.path(1, name))
+    s.brokers.files.remove(s.brokers.path(1, name))
+    s.brokers.files.copy(folder, s.brokers.path(1, name))
     s.saved[name] = copy.deepcopy(s.model)
 
 
 def put_back(s, name, folder):
-    shutil.rmtree(folder)
-    os.rename(s.brokers.path(1, name), folder)
+    s.brokers.files.remove(folder)
+    s.brokers.files.rename(s.brokers.path(1, name), folder)
     s.model, s.saved = s.saved[name], {}
 
     # Producers and workers restart. Readers keep their cursors.
@@ -55,7 +52,7 @@ def recover(s, by):
     given('backup' in s.saved)
     data, url = s.brokers.path(1, 'data'), s.brokers.options['object.store.url']
     s.brokers.stop('kill')
-    shutil.rmtree(data)
+    s.brokers.files.remove(data)
     put_back(s, 'backup', s.brokers.store)
 
     if by == 'start':
@@ -93,7 +90,7 @@ def roll_back(s):
         del s.brokers.processes[1]
     require(not s.brokers.processes, 5, 'a node starts on an older directory')
 
-    pathlib.Path(s.brokers.path(1, 'data'), 'accept-loss').touch()
+    s.brokers.files.touch(s.brokers.path(1, 'data') + '/accept-loss')
     recovered(s)
 
 
@@ -102,10 +99,10 @@ def go_on_in_a_copy(s):
     """The copy of chronik_node_backup has all that was acknowledged, so the example goes on there as after a kill."""
     path, data = s.brokers.path(1, 'copy'), s.brokers.path(1, 'data')
     if not s.attempt(lambda: s.api.backup(path), unless(unsupported=s.brokers.store or not s.brokers.single)):
-        require(not os.path.exists(path), 2, 'a refused backup leaves a directory')
+        require(not s.brokers.files.exists(path), 2, 'a refused backup leaves a directory')
         return
 
     s.brokers.stop('kill')
-    shutil.rmtree(data)
-    os.rename(path, data)
+    s.brokers.files.remove(data)
+    s.brokers.files.rename(path, data)
     s.start_nodes()

@@ -2,8 +2,6 @@
 
 import contextlib
 import json
-import os
-import pathlib
 
 from steps import operation
 from verdicts import given, require
@@ -16,10 +14,9 @@ IN_OTHER_TOPICS = {'restorable-topic', 'batch', 'uncompacted', 'tombstone', 'mov
 
 def files(brokers):
     for top in filter(None, [brokers.store, *(brokers.path(node, 'data') for node in brokers.founders)]):
-        for folder, _, names in os.walk(top):
-            for name in names:
-                with contextlib.suppress(FileNotFoundError):
-                    yield f'{folder}/{name}', pathlib.Path(folder, name).read_bytes()
+        for path in brokers.files.walk(top):
+            with contextlib.suppress(FileNotFoundError):
+                yield path, brokers.files.read(path)
 
 
 def causes(s):
