@@ -139,13 +139,13 @@ class Brokers(Cluster):
     def path(self, node, what):
         return f'{self.folder}/disk/data' if self.own_disk and what == 'data' else super().path(node, what)
 
-    def options_of(self, node):
-        options = {**self.options, 'data.dir': self.path(node, 'data')}
+    def place_of(self, node):
         if self.single:
-            options['kafka.port'] = self.ports[node][0]
-        else:
-            options |= {'node.id': node, 'cluster.peers': self.peers(node), 'shards': (2, 3, 1)[node - 1]}
-        return options | self.changed
+            return {'kafka.port': self.ports[node][0]}
+        return {'node.id': node, 'cluster.peers': self.peers(node), 'shards': node % 3 + 1}
+
+    def options_of(self, node):
+        return self.options | {'data.dir': self.path(node, 'data')} | self.place_of(node) | self.changed
 
     def command(self, node, *_):
         options, clock = self.options_of(node), self.clock or self.fast

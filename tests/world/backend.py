@@ -16,7 +16,10 @@ from aging import Ages
 from brokers import Brokers, flags
 from disks import Disk
 from session import Session
+from steps import OPERATIONS
 from verdicts import PATIENCE_S, Inapplicable, given
+
+from lib import reserve
 
 # chronikd's defaults, where they differ from the library's
 SERVER_OPTIONS = {'shards': 'auto', 'sizing': 'machine', 'node.embedded': 'false', 'undo.founding.ms': '1d'}
@@ -60,12 +63,15 @@ class Process:
 
 
 class Clock:
-    def __init__(self, hosts):
-        self.hosts = hosts
+    """That of all hosts. Each adds its own error."""
+
+    def __init__(self, brokers):
+        self.brokers = brokers
 
     def set(self, **ahead):
-        for host in self.hosts.values():
-            kernel.set_clock(host, int(datetime.timedelta(**ahead).total_seconds()) * kernel.SECOND)
+        self.brokers.ahead_s = datetime.timedelta(**ahead).total_seconds()
+        for node, seconds in self.brokers.clock_errors_s.items():
+            self.brokers.set_clock_error(node, seconds)
 
 
 class WorldBrokers(Brokers):
@@ -77,7 +83,38 @@ class WorldBrokers(Brokers):
     def __init__(self, folder, clock=False, **setup):
         super().__init__(folder, **setup)
         self.hosts = {node: kernel.host() for node in self.ports}
-        self.clock = clock and Clock(self.hosts)
+        self.clock, self.ahead_s, self.clock_errors_s = clock and Clock(self), 0, dict.fromkeys(self.hosts, 0)
+        self.has_racks = not self.single
+        self.lists = {} if self.single else dict.fromkeys(self.founders, self.list_of(self.founders))
+
+    def list_of(self, nodes):
+        return ','.join(f'{n}@127.0.0.1:' + ':'.join(map(str, self.ports[n])) for n in sorted(nodes))
+
+    def place_of(self, node):
+        """A node keeps the list of peers that it was first started with."""
+        if node in self.lists:
+            return super().place_of(node) | {'cluster.peers': self.lists[node]}
+        return dict(zip(('kafka.port', 'wal.port', 'raft.port'), self.ports[node]))
+
+    def new_ports(self):
+        return [reserve().getsockname()[1] for _ in range(3)]
+
+    def new_machine(self, node, clock_error_s=0, address_of=None):
+        """It has an empty disk, and a new address unless it takes that of a node."""
+        assert node not in self.processes
+        files.remove(self.path(node, 'data'))
+        self.hosts[node] = kernel.host()
+        self.set_clock_error(node, clock_error_s)
+
+        self.ports[node] = self.ports[address_of] if address_of else self.new_ports()
+        self.lists[node] = self.list_of({*self.founders, node} if len(self.founders) >= 3 else self.ports)
+
+    def clocks_differ(self):
+        return any(self.clock_errors_s[node] for node in self.founders)
+
+    def set_clock_error(self, node, seconds):
+        self.clock_errors_s[node] = seconds
+        kernel.set_clock(self.hosts[node], int(self.ahead_s + seconds) * kernel.SECOND)
 
         del self.options['debug.lossy.disk']
         files.make_directory(folder)
@@ -102,7 +139,7 @@ class WorldBrokers(Brokers):
 
     def options_of(self, node):
         """With racks, a storm can read each replica."""
-        racks = {} if self.single else {'broker.rack': f'rack{node}', 'replica.selector.class': 'rack'}
+        racks = {'broker.rack': f'rack{node}', 'replica.selector.class': 'rack'} if self.has_racks else {}
         return super().options_of(node) | racks
 
     def spawn(self, node, *words):
@@ -134,13 +171,20 @@ class WorldBrokers(Brokers):
 
 
 class WorldSession(Session):
-    """aging: things expire, as aging.py says."""
+    """aging: things expire, as aging.py says. options: those of all nodes."""
 
     backend = WorldBrokers
 
-    def __init__(self, folder, excused=(), aging=False, **setup):
+    def __init__(self, folder, excused=(), aging=False, options=(), **setup):
         super().__init__(folder, excused, **setup)
         self.setup['aging'], self.ages = aging, aging and Ages(self)
+        self.brokers.options |= dict(options)
+
+    def cut(self, node, others, ns=kernel.NEVER):
+        """Delays the network between them in both directions. 0 heals it."""
+        for other in others:
+            kernel.delay(self.brokers.hosts[node], self.brokers.hosts[other], ns)
+            kernel.delay(self.brokers.hosts[other], self.brokers.hosts[node], ns)
 
     def play_step(self, seed, name, arguments):
         """Each step has its own schedule, so it runs much the same when the shrinker has dropped others.
@@ -167,6 +211,12 @@ class WorldSession(Session):
     def choose_client(self, seed=0, **others):
         # These steps can make records expire at once, so the model must know their outcome.
         given(not (self.ages and others.get('kill_ms') and self.steps[-1][0] in ('configure', 'restore')))
+
+        if self.brokers.clocks_differ():
+            given(OPERATIONS[self.steps[-1][0]].feature not in ('transactions', 'storms'))
+
+            # A node stamps the records that it gets over HTTP, and a leader refuses those from its future.
+            others['node'] = min(self.brokers.processes, key=self.brokers.clock_errors_s.get)
         return super().choose_client(**others)
 
     def compare(self):

@@ -15,6 +15,8 @@ FEATURES = tuple(feature for feature in examples.CORE + examples.DERIVED if feat
 SLICES |= {
     'storm': ({}, ('storms',), FEATURES),
     'storm-cluster': ({'nodes': 3}, ('storms',), FEATURES),
+    'members': ({'nodes': 3}, ('members', 'nodes'), FEATURES),
+    'growth': ({'nodes': 1}, ('members', 'nodes'), FEATURES),
     'aging': ({'aging': True}, ('time',), FEATURES),
     'aging-store': ({'aging': True, 'store': True}, ('time',), FEATURES),
     'aging-cluster': ({'aging': True, 'nodes': 3}, ('time', 'nodes'), FEATURES),

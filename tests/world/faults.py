@@ -3,9 +3,9 @@
 import contextlib
 import itertools
 import random
-import time
 
 import kernel
+import membership
 from verdicts import Refused, Unknown
 from workload import PARTITIONS, Client
 
@@ -50,21 +50,8 @@ class Faults:
                 self.brokers.start(node)
 
         if self.lost:
-            self.s.wait(self.replace, 'a node cannot be replaced')
+            membership.order(self.s, 'replace', self.lost)
         self.s.start_nodes()
-
-    def replace(self):
-        """ "Replace a node that has lost its disk" in chronik-cluster(7). Until the others see the node, they refuse."""
-        time.sleep(0.5)
-        asked = min(set(self.brokers.founders) - {self.lost})
-        if not self.brokers.ready(asked):
-            raise NotYet(f'node {asked} is not ready')
-
-        try:
-            self.s.client('http', asked).ask('POST /admin/nodes', replace=self.lost)
-        except Refused as e:
-            if not self.brokers.ready(self.lost):
-                raise NotYet(e) from None
 
     def delay(self, sender, receiver, ns):
         self.delays[sender, receiver] = ns

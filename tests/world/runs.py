@@ -6,6 +6,8 @@ import gc
 import os
 import pathlib
 import pickle
+import pkgutil
+import random
 import re
 import resource
 import shutil
@@ -38,13 +40,14 @@ def report(s, steps, violation=None):
     pathlib.Path('report').write_bytes(pickle.dumps((steps, found, s.excuses_used, note)))
 
 
-def play(steps, excused, seed=0, bug=None, **setup):
+def play(steps, excused, seed=0, bug=None, scene=None, **setup):
     kernel.begin(seed)
     standard.replace(seed)
     turns.speed = SPEED if setup.get('fast') else 1
     if bug:
         kernel.plant(bug.encode())
 
+    scene = scene and pkgutil.resolve_name(scene)
     s = WorldSession(kernel.ROOT, excused, **setup)
     report(s, [])
     turns.renew_cpu_limit()
@@ -55,6 +58,9 @@ def play(steps, excused, seed=0, bug=None, **setup):
             turns.renew_cpu_limit()
             report(s, [*s.steps, step])
             s.play_step(seed, *step)
+        if scene:
+            random.seed(seed)
+            scene(s)
     except Violation as v:
         report(s, s.steps, v)
     else:
@@ -100,7 +106,7 @@ def crash(code, errors):
 
 
 def run(setup, steps, excused=(), log_bytes=2000):
-    """setup: the arguments of Brokers, and also `seed` and `bug`."""
+    """setup: the arguments of Brokers, and also `seed`, `bug`, and `scene`, which names a function."""
     has_room = os.access(MEMORY_DISK, os.W_OK) and shutil.disk_usage(MEMORY_DISK).free > MEMORY_DISK_BYTES_MIN
     with tempfile.TemporaryDirectory(prefix='chronik-world-', dir=MEMORY_DISK if has_room else None) as name:
         folder = pathlib.Path(name)

@@ -28,3 +28,17 @@ class Sequence:
         """The first seed's that has one, with the nodes' logs; or an empty text."""
         given = repr((self.seeds, self.setup, self.steps))
         return subprocess.run([f'{HERE}/replay'], input=given, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def scene(seeds=1, **setup):
+    """Makes a test of a function that takes the running session, for a case that needs assertions of its own."""
+
+    def declare(function):
+        def test():
+            found = Sequence(seeds, scene=f'{function.__module__}:{function.__name__}.scene', **setup).violation()
+            assert not found, found
+
+        test.scene = function
+        return test
+
+    return declare

@@ -22,8 +22,8 @@ class Client(Kafka):
 
     transactional_id = 'copier'
 
-    def __init__(self, brokers, node=1):
-        super().__init__(brokers, node, 'admin')
+    def __init__(self, brokers, node=None):
+        super().__init__(brokers, node or brokers.founders[0], 'admin')
 
     def connect(self, node):
         connection = raw.Connection(self.brokers.address_of(node), TIMEOUT_S)

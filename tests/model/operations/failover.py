@@ -1,4 +1,4 @@
-"""One node of three is down for some steps, or gets the new release: chronik-cluster(7), chronik-upgrade(7)."""
+"""One node of a cluster is down for some steps, or gets the new release: chronik-cluster(7), chronik-upgrade(7)."""
 
 from steps import operation
 from verdicts import given
@@ -6,14 +6,14 @@ from verdicts import given
 
 @operation('nodes', weight=1, blames=8, which=(1, 2, 3), how=('kill', 'stop'))
 def stop_node(s, which, how):
-    given(len(s.brokers.processes) == 3)
-    s.brokers.stop(how, which)
+    given(len(s.brokers.processes) == len(s.brokers.founders) >= 3)
+    s.brokers.stop(how, s.brokers.founders[which - 1])
     s.model.doubt_locks()  # an HTTP worker's session lives on the node that it has asked
 
 
 @operation('nodes', blames=8)
 def start_node(s):
-    given(len(s.brokers.processes) == 2)
+    given(len(s.brokers.processes) < len(s.brokers.founders))
     s.start_nodes()
 
 
