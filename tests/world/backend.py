@@ -87,6 +87,10 @@ class WorldBrokers(Brokers):
         self.has_racks = not self.single
         self.lists = {} if self.single else dict.fromkeys(self.founders, self.list_of(self.founders))
 
+        del self.options['debug.lossy.disk']
+        files.make_directory(folder)
+        self.disks, self.store_disk = {}, self.store and Disk(self.store)
+
     def list_of(self, nodes):
         return ','.join(f'{n}@127.0.0.1:' + ':'.join(map(str, self.ports[n])) for n in sorted(nodes))
 
@@ -115,10 +119,6 @@ class WorldBrokers(Brokers):
     def set_clock_error(self, node, seconds):
         self.clock_errors_s[node] = seconds
         kernel.set_clock(self.hosts[node], int(self.ahead_s + seconds) * kernel.SECOND)
-
-        del self.options['debug.lossy.disk']
-        files.make_directory(folder)
-        self.disks, self.store_disk = {}, self.store and Disk(self.store)
 
     def disk(self, node):
         if node not in self.disks:
