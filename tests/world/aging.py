@@ -174,6 +174,11 @@ def unlock(s, held):
 def check_health(s):
     """A node that has been left alone lists no problem."""
     expected = {'view-paused', 'view-waiting'} if s.model.view else set()
+    if any(t.commits for t in s.model.topics.values()):
+        expected.add('unread-expired')
+    if any(name in ('restore', 'configure') or arguments.get('options') for name, arguments in s.steps):
+        expected.add('deletion-pending')
+
     for node in s.brokers.processes if len(s.brokers.processes) == len(s.brokers.founders) else ():
         problems = s.wait(lambda: s.client('http', node).ask('GET /admin/status'), 'there is no status')['problems']
         listed = [p for p in problems if p['severity'] != 'unfit' and p['code'] not in expected]

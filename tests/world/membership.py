@@ -29,7 +29,7 @@ def is_whole(s):
 
 def start_empty(s, node, ahead_hours=0, address='new'):
     """address: 'new', 'same', or the node whose former address it takes."""
-    if ahead_hours > 1 and s.excuses('new_nodes_clock'):
+    if ahead_hours > 1 and s.brokers.clocks_differ():  # two wrong clocks could be the majority
         ahead_hours = 0
     if ahead_hours and s.model.transaction:  # as in Kafka, it times out by the clock of its coordinator
         new_producer(s)

@@ -6,7 +6,6 @@ from sequence import Sequence, scene
 from verdicts import Refused
 
 from lib import copies, kept, until
-from lib.known import known
 from lib.leaders import create, create_on, partitions
 
 
@@ -57,7 +56,6 @@ def test_a_single_node_grows_and_is_outlived(restarts):
             s.start_node()
 
 
-@known('a clock is compared only with its own past')
 def test_a_new_nodes_clock_deletes_nothing():
     s = with_records(seeds=2)
     s.add_node(ahead_hours=720)

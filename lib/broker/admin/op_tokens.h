@@ -15,7 +15,7 @@ typedef enum cnk_token_change {
     CNK_TOKEN_CREATE,     /* stores `token`. EPOLICY: a limit is reached */
     CNK_TOKEN_SET_EXPIRY, /* of the token with that fingerprint; never beyond its max_ms. EFENCED: it has expired */
     CNK_TOKEN_DELETE,     /* the token with that fingerprint */
-    CNK_TOKEN_SWEEP       /* deletes some expired tokens */
+    CNK_TOKEN_SWEEP       /* deletes some tokens that had expired by token.expiry_ms */
 } cnk_token_change;
 
 typedef struct cnk_alter_token cnk_alter_token;

@@ -84,11 +84,11 @@ static int plan_expiry(plan *p, const cnk_meta_token *asked, cnk_text caller, bo
     return 0;
 }
 
-static int plan_sweep(plan *p) {
+static int plan_sweep(plan *p, int64_t trusted_ms) {
     const cnk_meta_tokens *all = p->head->tokens;
     size_t swept = 0;
     for (size_t i = all ? all->count : 0; i-- > 0 && swept < SWEPT_MAX;) {
-        if (all->at[i]->expiry_ms > p->now_ms) continue;
+        if (all->at[i]->expiry_ms > trusted_ms) continue;
         cnk_meta_command_token(&p->command, &(cnk_meta_token){.id = all->at[i]->id});
         swept++;
     }
@@ -105,7 +105,7 @@ static int plan_item(plan *p, const cnk_admin_item *item) {
     case CNK_TOKEN_CREATE: return plan_creation(p, &token);
     case CNK_TOKEN_SET_EXPIRY: return plan_expiry(p, &token, item->name, false);
     case CNK_TOKEN_DELETE: return plan_expiry(p, &token, item->name, true);
-    case CNK_TOKEN_SWEEP: return plan_sweep(p);
+    case CNK_TOKEN_SWEEP: return plan_sweep(p, token.expiry_ms);
     default: return CHRONIK_EINVALIDREQUEST;
     }
 }

@@ -25,6 +25,7 @@
 #include "broker/shard/read_index.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/backoff.h"
+#include "platform/problem/list.h"
 #include "replication/cluster/level.h"
 
 #include <stdio.h>
@@ -650,16 +651,17 @@ static const cnk_meta_listener *shared_listener(const cnk_meta_node *self, const
 static void warn_of_shared_address(const cnk_nodes *n) {
     const cnk_meta_nodes *all = first(n)->image->nodes;
     const cnk_broker_options *o = &n->broker->options;
-    const cnk_meta_listener *l = NULL;
-    for (size_t i = 0; all && !l && i < all->count; i++) {
-        if (all->at[i].who.node != o->node_id) l = shared_listener(&o->self, &all->at[i]);
-        if (l && !n->controller->shares_address)
-            cnk_shard_notice(first(n), CHRONIK_EINVAL,
-                             "node %d also advertises %s port %d, so clients cannot reach both nodes; give each node "
-                             "its own address in advertised.listeners or advertised.addr",
-                             (int)all->at[i].who.node, l->host, (int)l->port);
+
+    for (size_t i = 0; all && i < all->count; i++) {
+        const cnk_meta_listener *l = all->at[i].who.node != o->node_id ? shared_listener(&o->self, &all->at[i]) : NULL;
+        if (l == NULL) continue;
+
+        cnk_problem_raise(o->problems, CNK_PROBLEM_ADDRESS_SHARED, "",
+                          "node %d also advertises %s port %d, so clients cannot reach both nodes",
+                          (int)all->at[i].who.node, l->host, (int)l->port);
+        return;
     }
-    n->controller->shares_address = l != NULL;
+    cnk_problem_clear(o->problems, CNK_PROBLEM_ADDRESS_SHARED, "");
 }
 
 static void allow_shards(const cnk_nodes *n) {
@@ -686,12 +688,6 @@ void cnk_controller_confirm(cnk_nodes *n) {
     drop_parked(n);
     cnk_controller_preferred_leader_begin(n);
     cnk_shard_peers_changed(n);
-    if (cnk_broker_upgrade_due(n->broker))
-        cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
-                         "the cluster uses only the features of an earlier release%s. Once all nodes run this release: "
-                         "chronikd cluster upgrade",
-                         first(n)->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store"
-                                                                             : "");
     if (cnk_meta_listeners_wait(first(n)->image) && self->listener_count > 1)
         cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
                          "only the listener %s is served until 'chronikd cluster upgrade'", self->listeners[0].name);

@@ -50,13 +50,11 @@ typedef struct cnk_controller {
     cnk_map early;                                                  /* leaders of streams that it does not know yet */
     bool registered;                                                /* the metadata says where this node is reached */
     bool registering;
-    bool shares_address; /* with another node, and the log says so */
     cnk_cluster_call register_call;
     uint16_t level_noted; /* of the feature `cluster`, in the data directory */
     cnk_list refills;
     size_t refill_count;
     uint64_t told_behind_ns;
-    uint64_t majority_quiet_ns; /* reassignment.c logs no waiting move before this */
     cnk_deadline stand, balance, members;
     cnk_list copies;
     cnk_map retired; /* snapshot_receive.c: by stream, the cnk_wal_stream of a replica that a copy is replacing */
@@ -111,7 +109,6 @@ typedef struct cnk_controller {
     struct {             /* forced_reconfig.c */
         uint64_t member; /* a partner that seems to be dismissed; 0: none does */
         uint64_t since;  /* the state of cnk_shard_metadata_current */
-        uint32_t stranded_rounds;
     } pairs;
     struct {
         struct cnk_unclean *driven; /* the recovery that this node drives, or NULL */

@@ -13,8 +13,7 @@
 #include "broker/controller/forced_reconfig.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/read_index.h"
-
-enum { TELL_FIRST_ROUNDS = 3, TELL_AGAIN_ROUNDS = 60 };
+#include "platform/problem/list.h"
 
 static bool is_dismissed(const cnk_nodes *n, const cnk_voter *who) {
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, who->node);
@@ -40,16 +39,6 @@ static bool has_lost_majority(const cnk_nodes *n, const cnk_partition *p) {
     return voters->count > 2 && lost * 2 >= voters->count;
 }
 
-static void tell_stranded(cnk_nodes *n, size_t count) {
-    n->controller->pairs.stranded_rounds = count > 0 ? n->controller->pairs.stranded_rounds + 1 : 0;
-    if (n->controller->pairs.stranded_rounds % TELL_AGAIN_ROUNDS == TELL_FIRST_ROUNDS)
-        cnk_shard_notice(
-            cnk_nodes_shard(n), CHRONIK_ENOTENOUGHREPLICAS,
-            "partitions here whose majority was on replaced or removed nodes: %zu. 'chronikd cluster recover' "
-            "gives them leaders, and may lose acknowledged records",
-            count);
-}
-
 void cnk_controller_forced_reconfig_look(cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
     const bool current =
@@ -67,7 +56,9 @@ void cnk_controller_forced_reconfig_look(cnk_nodes *n) {
         else if (partner)
             alone += cnk_replica_go_alone(p->replica) == 0; /* else in a later round */
     }
-    tell_stranded(n, stranded);
+    if (stranded > 0)
+        cnk_problem_raise(o->problems, CNK_PROBLEM_MAJORITY_LOST, "",
+                          "some partitions here had their majority on replaced or removed nodes");
     n->controller->pairs.member = next;
     n->controller->pairs.since = 0;
     if (next != 0) (void)cnk_shard_metadata_current(n->shard, &n->controller->pairs.since);

@@ -24,6 +24,7 @@
 #include "broker/controller/snapshot_send.h"
 #include "broker/controller/voters.h"
 #include "broker/controller/waiting.h"
+#include "platform/problem/list.h"
 #include "replication/meta/roles.h"
 #include "broker/request/fetch.h"
 #include "broker/request/produce.h"
@@ -37,10 +38,9 @@
 #include "broker/shard/query_replica.h"
 #include "broker/shard/rpc_client.h"
 
-#define FOLLOWER_LOOKS 32u             /* in a round, for a replica to ask about */
-#define TURN_PAUSE_NS 200000u          /* between the pieces of a round */
-#define QUIET_NS UINT64_C(60000000000) /* between two lines of the log about a move that waits */
-#define SMALL_BYTES (1u << 20)         /* copies up to this size need no order among them */
+#define FOLLOWER_LOOKS 32u     /* in a round, for a replica to ask about */
+#define TURN_PAUSE_NS 200000u  /* between the pieces of a round */
+#define SMALL_BYTES (1u << 20) /* copies up to this size need no order among them */
 
 static bool has(const cnk_voters *set, const cnk_voter *who) {
     for (size_t i = 0; i < set->count; i++)
@@ -97,7 +97,6 @@ static void configure(cnk_nodes *n, cnk_replica *r, const cnk_replica_config *ne
 
 /* A change to voters of whom most are down would never commit, and could not be taken back. */
 static bool waits_for_majority(cnk_nodes *n, const cnk_voters *wanted) {
-    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
     size_t down = 0;
     int32_t named = -1;
     for (const cnk_voter *w = wanted->voter; w < wanted->voter + wanted->count; w++) {
@@ -106,12 +105,10 @@ static bool waits_for_majority(cnk_nodes *n, const cnk_voters *wanted) {
         down++;
     }
     if (down * 2 < wanted->count) return false;
-    if (now < n->controller->majority_quiet_ns) return true;
-    n->controller->majority_quiet_ns = now + QUIET_NS;
-    cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_EAGAIN,
-                     "a move waits for node %d, since its new replicas would have no majority. Start that node, or "
-                     "cancel the move",
-                     (int)named);
+
+    cnk_problem_raise(n->broker->options.problems, CNK_PROBLEM_MOVE_WAITING, "reassignment",
+                      "a move waits for node %d, which is down, since its new replicas would have no majority",
+                      (int)named);
     return true;
 }
 

@@ -15,10 +15,11 @@
 
 #include "broker/controller/controller.h"
 #include "broker/controller/node_loss.h"
+#include "platform/problem/list.h"
 #include "replication/meta/roles.h"
 
 #define FINAL_AFTER_NS UINT64_C(5000000000) /* down for so long: elections that can succeed are over */
-enum { TELL_ROUNDS = 30 };
+enum { TELL_ROUNDS = 2 };                   /* well within the life of the problem */
 
 typedef enum verdict { GOES_ON, WAITS, NEEDS_NODE } verdict;
 
@@ -177,7 +178,7 @@ void cnk_controller_removal_round(const cnk_nodes *n) {
     for (size_t i = 0; all && n->round % TELL_ROUNDS == 0 && i < all->count; i++) {
         if (!examine(n, &all->at[i], &r) || r.verdict == GOES_ON) continue;
         describe(&r, text);
-        cnk_shard_notice(n->shard, CHRONIK_EBUSY, "%s", text);
+        cnk_problem_raise(n->broker->options.problems, CNK_PROBLEM_MOVE_WAITING, "removal", "%s", text);
     }
 }
 

@@ -9,7 +9,7 @@
 bool cnk_controller_removal_needs_node(const cnk_nodes *nodes);
 /* Writes the news of a survey, as shard/sizes.c has them. */
 void cnk_controller_removal_news(const cnk_nodes *nodes, cnk_writer *news);
-/* On the metadata's leader, once a round: logs why removals wait. */
+/* On the metadata's leader, once a round: raises a problem if a removal waits. */
 void cnk_controller_removal_round(const cnk_nodes *nodes);
 
 /* True: the node is down, and a partition may have to go on without it. A removal that begins now is final. */

@@ -30,13 +30,14 @@
 #include "broker/shard/rpc_client.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "platform/problem/list.h"
 #include "storage/record/batch.h"
 
 enum { COPIES_MAX = 4, TAKE_ROWS = 16384, PACK_ROWS = 90000 };
 #define TAKE_BYTES (((size_t)4 << 20) >> cnk_snapshot_shift)
 #define PACK_BYTES ((UINT64_C(128) << 20) >> cnk_snapshot_shift)
 #define LEADERLESS_LOOKS_MAX 100u
-#define STALLED_NS UINT64_C(60000000000) /* without an entry; then the log says so */
+#define STALLED_NS UINT64_C(60000000000) /* without an entry; then it is a problem */
 
 typedef enum copy_stage {
     ASKING, /* `call` is under way, to join or for the state */
@@ -55,7 +56,7 @@ typedef struct copy {
     copy_stage stage;
     cnk_cluster_call call;
     uint64_t asked_ns;
-    uint64_t moved_ns; /* of the last entries, or of the last message that none come */
+    uint64_t moved_ns; /* of the last entries */
     uint32_t leaderless_looks;
     cnk_snapshot_fetch source; /* has the leader and its term */
     cnk_wal_origin origin;
@@ -412,12 +413,10 @@ static void tell_if_stalled(copy *c) {
     const uint64_t now = cnk_shard_now_ns(shard);
     if (now - c->moved_ns < STALLED_NS || c->p == NULL) return;
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(shard->image, &c->p->topic_id);
-    c->moved_ns = now;
     if (topic)
-        cnk_shard_notice(shard, CHRONIK_ETIMEDOUT,
-                         "the snapshot of partition %d of %s has made no progress for a minute: check the line from "
-                         "node %d, both disks, and leader.replication.throttled.rate",
-                         (int)c->p->number, topic->name, (int)c->source.from);
+        cnk_problem_raise(shard->broker->options.problems, CNK_PROBLEM_SNAPSHOT_STALLED, topic->name,
+                          "the snapshot of partition %d of %s from node %d has made no progress for a minute",
+                          (int)c->p->number, topic->name, (int)c->source.from);
 }
 
 static void look_at(copy *c) {

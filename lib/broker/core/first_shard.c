@@ -2,6 +2,8 @@
 #include "broker/core/first_shard.h"
 
 #include "broker/housekeeping/clock.h"
+#include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/store_watch.h"
 #include "broker/shard/features.h"
 #include "broker/shard/problems.h"
 #include "broker/housekeeping/txn_watchdog.h"
@@ -20,13 +22,14 @@ void cnk_broker_first_want_feature(cnk_shard *first, cnk_feature feature) {
 
 void cnk_broker_first_survey(cnk_shard *first) {
     cnk_housekeeping_watchdog_survey(first);
+    cnk_housekeeping_clock_survey(first);
+    cnk_housekeeping_limits_survey(first);
+    cnk_housekeeping_store_survey(first);
 
-    cnk_clock_doubt doubt;
-    (void)cnk_housekeeping_clock_judge(first, INT64_MAX, &doubt);
-
-    if (doubt.lag_ms > CNK_CLOCK_USUAL_LAG_MS)
-        cnk_shard_problem(
-            first, CNK_PROBLEM_CLOCK_JUMPED, "",
-            "the clock is %lld days ahead of its earlier readings. Data expires by it in %lld minutes at the latest",
-            (long long)(doubt.lag_ms / 86400000), (long long)(doubt.left_ms / 60000));
+    if (cnk_broker_upgrade_due(first->broker))
+        cnk_shard_problem(first, CNK_PROBLEM_UPGRADE_DUE, "",
+                          "the cluster uses only the features of an earlier release%s",
+                          first->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store" : "");
 }
+
+int64_t cnk_broker_first_trusted_ms(cnk_shard *first) { return cnk_housekeeping_clock_trusted_ms(first, INT64_MAX); }

@@ -12,5 +12,7 @@ void cnk_broker_first_release(cnk_shard *first);
 void cnk_broker_first_want_feature(cnk_shard *first, cnk_feature feature);
 /* Raises the surveyed problems that only the broker's parts can see. */
 void cnk_broker_first_survey(cnk_shard *first);
+/* Returns the Unix time by which data may be deleted. It is behind a clock that may be wrong. */
+int64_t cnk_broker_first_trusted_ms(cnk_shard *first);
 
 #endif

@@ -24,6 +24,7 @@
 
 #include "broker/housekeeping/archive.h"
 #include "broker/housekeeping/backup_keep.h"
+#include "broker/housekeeping/clock.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/op_backup.h"
 #include "broker/housekeeping/orphans.h"
@@ -33,6 +34,7 @@
 #include "broker/shard/problems.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/tiered.h"
+#include "platform/base/assert.h"
 #include "platform/base/backoff.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -416,6 +418,8 @@ static int64_t deletable_until_ms(cnk_shard *shard, size_t dropped_count) {
     const int64_t keep_ms =
         dropped_count > DROPPED_KEPT_MAX || BACKUP_BUG(KEPT_UNHEEDED) ? 0 : cnk_housekeeping_backup_keep_ms(shard);
     const cnk_limit_verdict delay = cnk_housekeeping_grace_waived(shard, shard->broker->options.store_delete_ms);
+
+    CNK_ASSERT(delay.limit >= 0 && keep_ms >= 0);
     return delay.now_ms - delay.limit - keep_ms;
 }
 
@@ -438,6 +442,8 @@ static void sweep_due(cnk_archive *a) {
     const cnk_meta_remain *due = take_due_remain(a, remains);
     task *k = due ? task_new(shard, SWEEP) : NULL;
     if (k == NULL) return;
+
+    CNK_ASSERT(cnk_meta_topic_any_by_id(shard->image, &due->id) == NULL);
     k->remain = *due;
     a->sweeps = true;
     submit(k);
@@ -578,6 +584,7 @@ static bool delete_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic
     for (; k->count < DELETES_MAX && k->count < m->dropped_count; k->count++) {
         const cnk_stored_segment *s = &m->dropped[k->count];
         if (s->dropped_ms > since_ms || cnk_is_page(&k->page.segment)) break;
+        CNK_ASSERT(m->count == 0 || s->segment.section.last_index < m->segments[0].segment.section.last_index);
         if (cnk_is_page(&s->segment)) k->page = *s; /* one for a task */
         cnk_segment_key(&m->name, &s->segment, k->keys[k->count]);
         k->end_index = s->segment.section.last_index + 1;
@@ -590,7 +597,10 @@ static bool delete_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic
 static void let_go(const cnk_archive *a, const cnk_partition *p, const cnk_topic_settings *s) {
     const int64_t ms = s->local_retention_ms, bytes = s->local_retention_bytes;
     if (p->manifest == NULL || (ms < 0 && bytes < 0)) return;
-    cnk_tier_let_go(a->shard->broker->options.tier, p->stream, ms < 0 ? INT64_MIN : cnk_shard_wall_ms(a->shard) - ms,
+
+    const int64_t now_ms =
+        cnk_housekeeping_clock_judge(a->shard, 0, &(cnk_clock_doubt){0}); /* an eviction needs no grace */
+    cnk_tier_let_go(a->shard->broker->options.tier, p->stream, ms < 0 ? INT64_MIN : now_ms - ms,
                     bytes < 0 ? UINT64_MAX : (uint64_t)bytes);
 }
 

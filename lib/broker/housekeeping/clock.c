@@ -7,6 +7,9 @@
  *  - A limit shorter than the grace period waits for its own length: all data from before the jump is that old then.
  *  - Every wait lasts an hour at least. While a disk is short of space, it ends after that hour.
  *
+ * A new node has no earlier reading, so the nodes also compare their clocks. A node that is ahead goes by the majority's time,
+ * however long that lasts, and however full a disk is.
+ *
  * Shard 0 stores a reading at the start and every NOTE_NS. Where none is stored, the newest records' timestamps stand in. */
 #include "broker/housekeeping/clock.h"
 
@@ -15,10 +18,14 @@
 #include "broker/housekeeping/clock_file.h"
 #include "broker/housekeeping/limits.h"
 #include "broker/shard/look.h"
+#include "broker/shard/op_peers.h"
+#include "broker/shard/problems.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "replication/cluster/cluster.h"
 
 #define JUMP_MS INT64_C(3600000)
+#define SKEW_MS INT64_C(300000) /* between nodes; less is ignored */
 #define NOTE_NS UINT64_C(600000000000)
 
 typedef struct cnk_clock {
@@ -32,6 +39,7 @@ typedef struct cnk_clock {
     cnk_deadline deadline;
     chronik_job job;
     bool storing;
+    bool is_ahead;            /* of the majority, at the last survey */
     cnk_clock_reading stored; /* the job's, while `storing` */
     void (*on_reading)(cnk_shard *shard);
 } cnk_clock;
@@ -115,21 +123,47 @@ static void read_clock(cnk_clock *c) {
     if (step_ms < -JUMP_MS) log_setback(c, step_ms);
 }
 
+/* Returns how far the last reading is ahead of the latest time that most clocks have reached. A node that is down counts with
+ * the clock that it told last. */
+static int64_t skew_ms(const cnk_clock *c) {
+    const struct cnk_cluster *cluster = cnk_shard_cluster(c->shard);
+    const int64_t own_ms = c->last.wall_ms - (int64_t)(c->last_ns / 1000000);
+    int32_t nodes[CNK_CLUSTER_NODES_MAX];
+    int64_t bases_ms[CNK_CLUSTER_NODES_MAX + 1]; /* descending */
+    size_t count = 0;
+
+    bases_ms[count++] = own_ms;
+    for (size_t i = cluster ? cnk_cluster_others(cluster, nodes) : 0; i-- > 0;) {
+        const cnk_condition its = cnk_cluster_condition(cluster, nodes[i]);
+        if (!its.has_clock) continue;
+
+        const int64_t its_ms = llabs(its.clock_base_ms - own_ms) > SKEW_MS ? its.clock_base_ms : own_ms;
+        size_t at = count++;
+        for (; at > 0 && bases_ms[at - 1] < its_ms; at--) bases_ms[at] = bases_ms[at - 1];
+        bases_ms[at] = its_ms;
+    }
+    return own_ms - bases_ms[count / 2];
+}
+
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt) {
     cnk_clock *c = shard->clock;
     read_clock(c);
 
+    /* If only this node's clock has jumped, the majority's time leaves no doubt. */
+    const int64_t skew = skew_ms(c), ahead_ms = skew > 0 ? skew : 0;
+    const int64_t wall_ms = c->last.wall_ms - ahead_ms, lag_ms = c->last.lag_ms - ahead_ms;
+
     const int64_t since_ms = c->last.wall_ms - c->last.last_jump_ms, left_ms = wait_ms(c, span_ms) - since_ms;
     *ret_doubt = (cnk_clock_doubt){0, 0, c->last.last_jump_ms};
-    if (c->last.lag_ms == 0 || left_ms <= 0) return c->last.wall_ms;
+    if (lag_ms <= SKEW_MS || left_ms <= 0) return wall_ms;
 
     if (since_ms < JUMP_MS || !cnk_housekeeping_limits_room_is_short(shard)) {
-        *ret_doubt = (cnk_clock_doubt){c->last.lag_ms, left_ms, c->last.last_jump_ms};
+        *ret_doubt = (cnk_clock_doubt){lag_ms, left_ms, c->last.last_jump_ms};
     } else if (!c->shortened) {
         c->shortened = true;
         cnk_shard_notice(shard, CHRONIK_ENOSPC, "disk space is low, so data expires by the clock despite its jump");
     }
-    return c->last.wall_ms;
+    return wall_ms;
 }
 
 int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
@@ -147,6 +181,10 @@ static cnk_clock_reading reading_to_store(const cnk_clock *c) {
     const int64_t doubt_ms = r.last_jump_ms + JUMP_MS - r.wall_ms;
 
     r.doubt_ms = r.lag_ms > 0 && doubt_ms > 0 ? doubt_ms : 0;
+
+    /* The next start then doubts a clock that is still ahead, before it hears any other node. */
+    const int64_t undoubted_ms = skew_ms(c) - r.lag_ms;
+    if (undoubted_ms > SKEW_MS) r.wall_ms -= undoubted_ms;
     return r;
 }
 
@@ -233,6 +271,29 @@ static void on_note_due(cnk_deadline *deadline) {
 
     if (c->on_reading) c->on_reading(c->shard);
     store(c);
+}
+
+void cnk_housekeeping_clock_survey(cnk_shard *first) {
+    cnk_clock *c = first->clock;
+    cnk_clock_doubt doubt;
+    (void)cnk_housekeeping_clock_judge(first, INT64_MAX, &doubt);
+
+    if (doubt.lag_ms > CNK_CLOCK_USUAL_LAG_MS)
+        cnk_shard_problem(
+            first, CNK_PROBLEM_CLOCK_JUMPED, "",
+            "the clock is %lld days ahead of its earlier readings. Data expires by it in %lld minutes at the latest",
+            (long long)(doubt.lag_ms / 86400000), (long long)(doubt.left_ms / 60000));
+
+    const int64_t skew = skew_ms(c);
+    const long long minutes = (llabs(skew) + 30000) / 60000;
+    if (skew != 0)
+        cnk_shard_problem(first, CNK_PROBLEM_CLOCK_DIFFERS, "", "this node's clock is %lldd %lldh %lldm %s",
+                          minutes / 1440, minutes / 60 % 24, minutes % 60,
+                          skew > 0 ? "ahead of the majority's, so data expires by the majority's time"
+                                   : "behind the majority's, so data that it stamps will expire early");
+
+    if (c->is_ahead != (skew > 0)) store(c);
+    c->is_ahead = skew > 0;
 }
 
 void cnk_housekeeping_clock_on_reading(cnk_shard *shard, void (*on_reading)(cnk_shard *shard)) {

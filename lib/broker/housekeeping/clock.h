@@ -19,10 +19,12 @@ int cnk_housekeeping_clock_new(cnk_shard *shard);
 void cnk_housekeeping_clock_free(cnk_shard *shard);
 /* Compares the clock with its stored reading. Shard 0 must start first, before the loops run. */
 void cnk_housekeeping_clock_start(cnk_shard *shard);
-/* Reads the wall clock. Returns it, and the doubt for a limit of `span_ms`. */
+/* Reads the wall clock. Returns it, or the majority's if it is ahead of that, and the doubt for a limit of `span_ms`. */
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt);
 /* Returns the wall clock less that doubt. It is 0 before the start, when nothing is known of the clock. */
 int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms);
+/* Raises the clock's problems. On shard 0. */
+void cnk_housekeeping_clock_survey(cnk_shard *first);
 /* Sets a function that shard 0 calls when it stores a reading, every ten minutes. */
 void cnk_housekeeping_clock_on_reading(cnk_shard *shard, void (*on_reading)(cnk_shard *shard));
 /* Returns the Unix time at which a stop last did overdue work, or else that of the first start. On shard 0. */

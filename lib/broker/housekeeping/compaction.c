@@ -39,6 +39,7 @@
 #include "broker/shard/damage.h"
 #include "broker/shard/publish.h"
 #include "platform/base/ascii.h"
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "broker/shard/problems.h"
 
@@ -327,6 +328,19 @@ static int64_t tombstones_keep_ms(const cnk_limit_verdict *v, int64_t wall_ms) {
     return keep_ms < INT64_MAX - lag_ms ? keep_ms + lag_ms : INT64_MAX;
 }
 
+/* The topic's own options bound a round, whatever the other nodes and the grace period have made of them. */
+static void assert_bounds(const candidate *chosen, const cnk_tier_compaction *round) {
+    const cnk_topic_settings *own = &chosen->topic->settings;
+    const cnk_partition *p = chosen->p;
+
+    CNK_ASSERT(own->compact && !chosen->topic->deleted);
+    CNK_ASSERT(round->end <= cnk_log_last_stable(cnk_replica_log(p->replica)));
+    CNK_ASSERT(round->end <= cnk_request_link_held(p)); /* L13 */
+    CNK_ASSERT(own->lag_min_ms <= 0 || round->young_ms <= chosen->lag.now_ms - own->lag_min_ms);
+    CNK_ASSERT(round->tombstones_end == 0 || round->delete_retention_ms >= own->delete_retention_ms);
+    CNK_ASSERT(round->tombstones_end == 0 || p->manifest == NULL || p->manifest->count == 0);
+}
+
 static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
     const cnk_topic_settings *s = &chosen->settings;
     const cnk_limit_verdict *lag = &chosen->lag, *dead = &chosen->tombstones;
@@ -346,6 +360,8 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .keys_bytes = keys_bytes(c->shard),
                                      .bytes_per_s = bytes_per_s(c->shard),
                                      .done = on_done};
+    assert_bounds(chosen, &c->round);
+
     c->busy = true;
     c->round_lag_ms = lag->limit;
     c->shard->compacting = CNK_STREAM_GROUP(c->round.stream);

@@ -1,18 +1,26 @@
 /* Notes are added up for GATHER_NS, so a topic gets one line for all its partitions on the shard. A limit's expired data
- * asks for a line once in GONE_NS. The wait of a limit without a topic is logged once in REPEAT_NS; topics' limits note theirs once. */
+ * asks for a line once in GONE_NS. The wait of a limit without a topic is logged once in REPEAT_NS; topics' limits note theirs once.
+ *
+ * While any deletion waits, the waits are judged again every WATCH_NS, and kept in the list of problems. */
 #include "broker/housekeeping/expiry_log.h"
 
 #include <stdio.h>
 
 #include "broker/housekeeping/clock.h"
+#include "broker/housekeeping/grace.h"
+#include "broker/housekeeping/limits.h"
+#include "broker/shard/problems.h"
 #include "platform/base/mem.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/rules.h"
 
 #define GATHER_NS UINT64_C(100000000)
 #define GONE_NS UINT64_C(60000000000)
 #define REPEAT_NS UINT64_C(3600000000000)
+#define WATCH_NS UINT64_C(5000000000) /* less than half the life of these problems */
 
 enum { SUBJECTS_MAX = 20, ADVICE_BYTES = 900 }; /* further subjects of a limit share one line */
+enum { LINE_BYTES = ADVICE_BYTES + 600 };
 
 static const struct {
     const char *option, *rule, *items, *subject;
@@ -48,7 +56,12 @@ typedef struct cnk_expiry_log {
     cnk_deadline deadline;
     cnk_list notes;
     uint64_t gone_from_ns[CNK_LIMITS], held_from_ns[CNK_LIMITS];
+
+    cnk_deadline watch;
+    cnk_limit_verdict waits[CNK_LIMITS]; /* of limits without a topic, if they spare any data */
 } cnk_expiry_log;
+
+static void on_watch(cnk_deadline *deadline);
 
 static void on_due(cnk_deadline *deadline) {
     cnk_housekeeping_expiry_log_flush(CNK_CONTAINER(deadline, cnk_expiry_log, deadline)->shard);
@@ -60,6 +73,7 @@ int cnk_housekeeping_expiry_log_new(cnk_shard *shard) {
 
     log->shard = shard;
     log->deadline.fire = on_due;
+    log->watch.fire = on_watch;
     cnk_list_init(&log->notes);
     shard->expiry_log = log;
     return 0;
@@ -125,7 +139,8 @@ static void advise_on_clock(const expiry_note *n, char ret[ADVICE_BYTES]) {
         snprintf(ret, ADVICE_BYTES, "%s", keep);
 }
 
-static void log_held(cnk_shard *shard, const expiry_note *n, const char *of) {
+/* `amount` stands before the items, and `of` behind them. */
+static void describe_wait(const expiry_note *n, const char *amount, const char *of, char ret[LINE_BYTES]) {
     char advice[ADVICE_BYTES];
     if (n->verdict.cause == CNK_HOLD_CLOCK)
         advise_on_clock(n, advice);
@@ -134,16 +149,28 @@ static void log_held(cnk_shard *shard, const expiry_note *n, const char *of) {
     else
         advise_on_node(n, advice);
 
-    const bool is_usual =
-        n->verdict.cause == CNK_HOLD_CLOCK && cnk_shard_wall_ms(shard) - n->verdict.now_ms <= CNK_CLOCK_USUAL_LAG_MS;
-    const int code = is_usual ? 0 : CHRONIK_EINVALIDCONFIG;
     const long long minutes = n->verdict.left_ms / 60000 + 1;
     const bool in_hours = minutes >= 120;
 
-    cnk_shard_notice(shard, code, "after %s, %s will delete %s%llu %s%s in %lld %s. %s", causes[n->verdict.cause],
-                     words[n->which].rule, n->which == CNK_LIMIT_LAG ? "up to " : "", (unsigned long long)n->count,
-                     words[n->which].items, of, in_hours ? minutes / 60 : minutes, in_hours ? "hours" : "minutes",
-                     advice);
+    snprintf(ret, LINE_BYTES, "after %s, %s will delete %s %s%s in %lld %s. %s", causes[n->verdict.cause],
+             words[n->which].rule, amount, words[n->which].items, of, in_hours ? minutes / 60 : minutes,
+             in_hours ? "hours" : "minutes", advice);
+}
+
+static void log_held(cnk_shard *shard, const expiry_note *n, const char *of) {
+    char amount[32], line[LINE_BYTES];
+    snprintf(amount, sizeof amount, "%s%llu", n->which == CNK_LIMIT_LAG ? "up to " : "", (unsigned long long)n->count);
+    describe_wait(n, amount, of, line);
+
+    const bool is_usual =
+        n->verdict.cause == CNK_HOLD_CLOCK && cnk_shard_wall_ms(shard) - n->verdict.now_ms <= CNK_CLOCK_USUAL_LAG_MS;
+    cnk_shard_notice(shard, is_usual ? 0 : CHRONIK_EINVALIDCONFIG, "%s", line);
+}
+
+static expiry_note wait_of(const cnk_shard *shard, cnk_limit which, const cnk_meta_topic *topic,
+                           const cnk_limit_verdict *verdict) {
+    const cnk_hold *hold = cnk_rules_hold(shard->image, topic, which);
+    return (expiry_note){.which = which, .verdict = *verdict, .policy = hold ? hold->policy : CNK_KEEP_DELETES};
 }
 
 static void log_note(cnk_expiry_log *log, const expiry_note *n) {
@@ -175,6 +202,100 @@ void cnk_housekeeping_expiry_log_flush(cnk_shard *shard) {
         log_note(log, n);
         cnk_free(n);
     }
+}
+
+/* ---- problems --------------------------------------------------------------------------------------------------- */
+
+/* An upgrade changes no limit, and a wrong clock is a problem of its own. Ids and tombstones are not the user's data. */
+static bool needs_decision(const expiry_note *n, const cnk_partition *p) {
+    if (n->verdict.cause == CNK_HOLD_UPGRADE || n->verdict.cause == CNK_HOLD_CLOCK) return false;
+    if (n->which != CNK_LIMIT_LAG)
+        return n->which != CNK_LIMIT_TOMBSTONES && n->which != CNK_LIMIT_PRODUCERS && n->which != CNK_LIMIT_TXN_IDS;
+
+    /* Only a partition's first compaction may come as a surprise. */
+    return p && !(n->policy & CNK_KEEP_COMPACTS) &&
+           cnk_replica_dirt(p->replica, 0).clean_to <= cnk_log_start(cnk_replica_log(p->replica));
+}
+
+/* `topic` and `p` are NULL for a limit without a topic. */
+static void raise_wait(cnk_shard *shard, cnk_limit which, const cnk_meta_topic *topic, const cnk_partition *p,
+                       const cnk_limit_verdict *verdict) {
+    char of[CNK_TOPIC_NAME_MAX + 32] = "", subject[sizeof of + 32], line[LINE_BYTES];
+    expiry_note n = wait_of(shard, which, topic, verdict);
+    if (topic) {
+        snprintf(n.subject, sizeof n.subject, "%s", topic->name);
+        snprintf(of, sizeof of, " of topic %s", topic->name);
+    }
+
+    snprintf(subject, sizeof subject, "%s%s", words[which].option, of);
+    describe_wait(&n, "some", of, line);
+    cnk_shard_problem(shard, needs_decision(&n, p) ? CNK_PROBLEM_DELETION_PENDING : CNK_PROBLEM_DELETION_DEFERRED,
+                      subject, "%s", line);
+}
+
+static void raise_blocked(cnk_shard *shard, const cnk_meta_topic *topic) {
+    const bool is_short = cnk_housekeeping_limits_room_is_short(shard);
+
+    cnk_shard_problem(shard, is_short ? CNK_PROBLEM_RETENTION_BLOCKED : CNK_PROBLEM_DELETION_DEFERRED, topic->name,
+                      "%sretention keeps expired records of topic %s until its " CNK_RETENTION_GROUP
+                      " has finished them",
+                      is_short ? "disk space is low, but " : "", topic->name);
+}
+
+/* Returns whether a deletion waits. A follower goes on watching, since it would not count its records again as leader. */
+static bool watch_partition(const cnk_partition *p) {
+    const unsigned warned = p->retention.warned | p->compaction.warned;
+    if ((warned == 0 && !p->retention.is_blocked) || p->replica == NULL || p->gone) return false;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
+    const cnk_log *log = cnk_replica_log(p->replica);
+    if (topic == NULL || cnk_log_start(log) >= cnk_log_end(log)) return false;
+
+    const bool leads = cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+    bool waits = leads && p->retention.is_blocked && cnk_meta_retention_group(topic);
+    if (waits) raise_blocked(p->shard, topic);
+
+    const cnk_topic_settings s = cnk_housekeeping_limits_agreed(p->shard, topic);
+    for (cnk_limit which = 0; which < CNK_TOPIC_LIMITS; which++) {
+        if (!(warned & 1u << which)) continue;
+
+        const cnk_limit_verdict v = cnk_housekeeping_grace_of_partition(p, topic, &s, which);
+        if (v.cause == CNK_HOLD_NONE) continue;
+
+        if (leads) raise_wait(p->shard, which, topic, p, &v);
+        waits = true;
+    }
+    return waits;
+}
+
+static void on_watch(cnk_deadline *deadline) {
+    cnk_expiry_log *log = CNK_CONTAINER(deadline, cnk_expiry_log, watch);
+    cnk_shard *shard = log->shard;
+    const cnk_partition *p;
+    bool waits = false;
+    if (shard->stopping || shard->fenced) return;
+
+    for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) waits |= watch_partition(p);
+
+    if (shard->image->deleted_count == 0) log->waits[CNK_LIMIT_DELETED].cause = CNK_HOLD_NONE;
+    for (cnk_limit which = CNK_TOPIC_LIMITS; which < CNK_LIMITS; which++) {
+        cnk_limit_verdict *v = &log->waits[which];
+        if (v->cause != CNK_HOLD_NONE) *v = cnk_housekeeping_grace_of_node(shard, which, v->rule);
+        if (v->cause == CNK_HOLD_NONE) continue;
+
+        raise_wait(shard, which, NULL, NULL, v);
+        waits = true;
+    }
+
+    if (waits) (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + WATCH_NS);
+}
+
+/* Without memory for the timer, only the log tells of the wait. */
+void cnk_housekeeping_expiry_log_watch(cnk_shard *shard) {
+    cnk_deadline *watch = &shard->expiry_log->watch;
+    if (watch->slot != 0 || shard->stopping || shard->broker->options.problems == NULL) return;
+
+    (void)cnk_shard_deadline_set(shard, watch, cnk_shard_now_ns(shard) + GATHER_NS);
 }
 
 /* ---- notes ------------------------------------------------------------------------------------------------------ */
@@ -231,13 +352,14 @@ void cnk_housekeeping_expiry_log_gone(cnk_shard *shard, cnk_limit which, cnk_tex
 void cnk_housekeeping_expiry_log_held(cnk_shard *shard, cnk_limit which, const cnk_meta_topic *topic, uint64_t count,
                                       const cnk_limit_verdict *verdict) {
     cnk_expiry_log *log = shard->expiry_log;
+    if (topic == NULL) log->waits[which] = count > 0 ? *verdict : (cnk_limit_verdict){0};
     if (count == 0 || verdict->cause == CNK_HOLD_NONE) return;
+
+    cnk_housekeeping_expiry_log_watch(shard);
     if (topic == NULL && cnk_shard_now_ns(shard) < log->held_from_ns[which]) return;
 
-    const cnk_hold *hold = cnk_rules_hold(shard->image, topic, which);
-    expiry_note note = {.which = which, .count = count, .verdict = *verdict, .policy = CNK_KEEP_DELETES};
-    if (hold) note.policy = hold->policy;
-
+    expiry_note note = wait_of(shard, which, topic, verdict);
+    note.count = count;
     add(log, &note, cnk_text_of(topic ? topic->name : ""));
 
     const bool is_total = which == CNK_LIMIT_DELETED || which == CNK_LIMIT_BACKUPS;

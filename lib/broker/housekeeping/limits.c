@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "broker/shard/op_peers.h"
+#include "broker/shard/problems.h"
 #include "broker/shard/publish.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/guards.h"
@@ -106,17 +107,12 @@ cnk_topic_settings cnk_housekeeping_limits_agreed(cnk_shard *shard, const cnk_me
     cnk_topic_settings s = topic->settings;
     if (!cnk_shard_cluster(shard)) return s;
     const cnk_keeps own = own_keeps(shard);
-    char text[CNK_KEEPS_TEXT_BYTES];
     int32_t node;
     for (size_t it = 0; next_node(shard, &it, &node);) {
         const cnk_guards *told = cnk_cluster_guards(cnk_shard_cluster(shard), node);
         if (!told->keeps_told) continue;
         const cnk_keeps its = cnk_keeps_in_force(shard->image, node, told->keeps);
-        if (memcmp(&own, &its, sizeof own) == 0 || !keep_as(shard, node, &its, topic, &s)) continue;
-        if (!shard->limits.difference_logged && cnk_keeps_differ(&own, &its, node, text))
-            cnk_shard_notice(shard, CHRONIK_EINVALIDCONFIG, "topic %s keeps more than this node would, because %s",
-                             topic->name, text);
-        shard->limits.difference_logged = true;
+        if (memcmp(&own, &its, sizeof own) != 0) (void)keep_as(shard, node, &its, topic, &s);
     }
     return s;
 }
@@ -151,14 +147,22 @@ void cnk_housekeeping_limits_spare_untold(cnk_shard *shard, const cnk_meta_topic
         cnk_topic_settings spared = *settings;
         if (!keep_as(shard, node, &most, topic, &spared) || cnk_housekeeping_limits_room_is_short(shard)) continue;
         *settings = spared;
-        if (!shard->limits.untold_logged)
-            cnk_shard_notice(shard, 0,
-                             "node %d has not told its retention: it is down, or runs an earlier release. Until it "
-                             "does, this node's defaults delete nothing of topics such as %s, unless a disk is short "
-                             "of room",
-                             (int)node, topic->name);
-        shard->limits.untold_logged = true;
     }
 
     spare_unrecorded(shard, topic, settings);
+}
+
+void cnk_housekeeping_limits_survey(cnk_shard *first) {
+    int32_t node;
+
+    for (size_t it = 0; next_node(first, &it, &node);) {
+        if (cnk_cluster_guards(cnk_shard_cluster(first), node)->keeps_told) continue;
+
+        cnk_shard_problem(first, CNK_PROBLEM_DELETION_DEFERRED, "defaults",
+                          "node %d has not told its retention: it is down, or runs an earlier release. Until it "
+                          "does, this node's defaults delete nothing, unless disk space is low",
+                          (int)node);
+        return;
+    }
+    cnk_shard_problem_clear(first, CNK_PROBLEM_DELETION_DEFERRED, "defaults");
 }

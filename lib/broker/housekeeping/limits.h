@@ -12,5 +12,7 @@ void cnk_housekeeping_limits_spare_untold(cnk_shard *shard, const cnk_meta_topic
 bool cnk_housekeeping_limits_room_is_short(cnk_shard *shard);
 /* Returns whether the grace period of an upgrade or of a restore from a backup is still to be recorded. */
 bool cnk_housekeeping_limits_are_unrecorded(cnk_shard *shard);
+/* Lists a note while a node has not told its options. On shard 0. */
+void cnk_housekeeping_limits_survey(cnk_shard *first);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "storage/backup/backup.h"
 
@@ -102,6 +103,10 @@ int cnk_housekeeping_orphans_step(cnk_orphans *o, const chronik_store_ops *store
     for (size_t i = 0; more >= 0 && i < o->found_count; i++) {
         cnk_segment_key(&o->name, &o->found[i], o->after);
         const int orphan = is_orphan(o, &o->found[i], err);
+
+        /* An upload of this term, or one behind the list's end, may still be recorded. */
+        CNK_ASSERT(o->found[i].term < o->term);
+        CNK_ASSERT(orphan <= 0 || o->found[i].section.end_offset <= o->rows[o->count - 1].section.end_offset);
         const int rc = orphan > 0 ? store->remove(self, o->after, err) : orphan;
         if (rc != 0) return rc;
         o->deleted += (size_t)orphan;

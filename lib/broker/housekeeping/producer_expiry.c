@@ -16,6 +16,7 @@
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/producer_expiry.h"
 #include "broker/shard/configs.h"
+#include "platform/base/assert.h"
 #include "platform/base/error.h"
 
 #define LOOKS_MAX 4000u /* producers and partitions looked at in one go */
@@ -111,6 +112,8 @@ static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
         if (due > expired)
             cnk_housekeeping_expiry_log_held(p->shard, CNK_LIMIT_PRODUCERS, NULL, due - expired, verdict);
     }
+
+    CNK_ASSERT(expired == 0 || (verdict->rule >= 0 && cutoff_ms <= verdict->now_ms - verdict->rule));
     if (expired == 0 || cnk_replica_propose_expiry(p->replica, cutoff_ms, before, &p->expiry.index) != 0) return;
 
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);

@@ -25,6 +25,7 @@
 #include "broker/shard/look.h"
 #include "broker/shard/messages.h"
 #include "broker/shard/publish.h"
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "replication/meta/deleted.h"
 #include "storage/backup/read_only.h"
@@ -154,6 +155,8 @@ static void choose_expired(cnk_purger *g, cnk_purge_choice *c) {
         else
             held += topic->deleted->until_ms <= wall_ms;
     }
+    for (size_t i = 0; i < c->count; i++)
+        CNK_ASSERT(c->topics[i]->deleted->until_ms <= v.now_ms || BROKER_BUG(PURGES_ON_JUMP));
     cnk_housekeeping_expiry_log_held(g->shard, CNK_LIMIT_DELETED, NULL, held, &v);
 
     c->reason = CNK_PURGE_EXPIRED;
@@ -224,6 +227,9 @@ static void choose(cnk_purger *g, cnk_purge_choice *c) {
     if (c->count == 0) cnk_housekeeping_purge_room_choose(&g->room, g->shard, g->image, g->uses, c);
     if (c->count == 0 && leads) choose_over_limit(g, c);
     if (c->count == 0 && leads) choose_blocking_removal(g, c);
+
+    CNK_ASSERT(c->count <= g->image->deleted_count);
+    for (size_t i = 0; i < c->count; i++) CNK_ASSERT(c->topics[i]->deleted != NULL);
 }
 
 static int64_t sleep_ms(const cnk_purger *g) {
@@ -302,5 +308,6 @@ void cnk_housekeeping_purger_unblock_markers(cnk_shard *shard) {
                                  .text = "a transaction has waited for one of its partitions for a minute",
                                  .topics = &topic,
                                  .topic_count = 1};
+    CNK_ASSERT(topic == NULL || topic->deleted != NULL);
     if (topic) (void)cnk_admin_own_purge(shard, &purge); /* After a failure the marker's next minute ends likewise. */
 }

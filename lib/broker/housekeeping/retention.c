@@ -194,6 +194,7 @@ void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *
         if (p == NULL) continue;
         p->retention.only_warns = only_warns && (p->retention.only_warns || !p->retention.changed);
         p->retention.changed = true;
+        p->retention.is_blocked = false;
         p->retention.warned = 0;
     }
     cnk_housekeeping_retention_soon(shard);
@@ -447,8 +448,26 @@ static void schedule(cnk_partition *p, const cnk_limit_verdict *age, int64_t old
     p->retention.due_ms = soonest_ms > expiry_ms ? soonest_ms : expiry_ms;
 }
 
-static void trim(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k,
-                 uint64_t records) {
+/* The topic's own options bound a deletion, whatever the other nodes and the grace period have made of them. */
+static void assert_bounds(const cnk_partition *p, const cnk_meta_topic *topic, const retention_plan *plan,
+                          const cnk_log_keeper *k) {
+    const cnk_log_keep least =
+        keep_of(cnk_rules_topic_limit(topic, &topic->settings, CNK_LIMIT_AGE), plan->of[CNK_LIMIT_AGE].now_ms,
+                cnk_rules_topic_limit(topic, &topic->settings, CNK_LIMIT_BYTES));
+
+    CNK_ASSERT(cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER);
+    CNK_ASSERT(!topic->deleted || BROKER_BUG(EXPIRES_DELETED));
+    CNK_ASSERT(k->keep.since_ms <= least.since_ms || topic->settings.frees_space);
+    CNK_ASSERT(k->keep.bytes >= least.bytes);
+    CNK_ASSERT(k->start > cnk_log_start(cnk_replica_log(p->replica)));
+    CNK_ASSERT(k->start <= cnk_request_link_held(p)); /* L13 */
+}
+
+static void trim(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const retention_plan *plan,
+                 const cnk_log_keeper *k) {
+    const uint64_t records = (uint64_t)(k->start - cnk_log_start(cnk_replica_log(p->replica)));
+    assert_bounds(p, topic, plan, k);
+
     int rc = CHRONIK_EAGAIN;
     if (cnk_shard_feature_ready(r->shard, CNK_FEATURE_TRIM))
         rc = cnk_replica_propose_trim(p->replica, k->start, &p->retention.index);
@@ -472,8 +491,7 @@ static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const c
     cnk_retention *r = p->shard->retention;
     const retention_plan plan = plan_of(r, p, topic);
 
-    if (is_still_allowed(r, &plan, k) && k->start <= cnk_request_link_held(p))
-        trim(r, p, topic, k, (uint64_t)(k->start - cnk_log_start(cnk_replica_log(p->replica))));
+    if (is_still_allowed(r, &plan, k) && k->start <= cnk_request_link_held(p)) trim(r, p, topic, &plan, k);
 }
 
 /* Returns true if a job searches again. */
@@ -507,7 +525,8 @@ static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
         return false;
     }
 
+    p->retention.is_blocked = false;
     schedule(p, &plan.of[CNK_LIMIT_AGE], k.oldest_ms);
-    if (records > 0) trim(r, p, topic, &k, (uint64_t)records);
+    if (records > 0) trim(r, p, topic, &plan, &k);
     return false;
 }

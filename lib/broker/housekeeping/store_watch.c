@@ -35,7 +35,7 @@
 enum {
     TICKS_IN_ROUND = 5,  /* a round is store_check_ms */
     RETRY_TICKS = 10,    /* between looks, after a failure, and until the id is recorded */
-    UNDECIDED_TICKS = 50 /* until the log says that the nodes disagree */
+    UNDECIDED_TICKS = 50 /* until it is a problem that the nodes disagree */
 };
 
 struct cnk_store_watch {
@@ -270,13 +270,20 @@ static void record(watch *w) {
         return;
     const cnk_uuid id = n ? id_of_most(n) : w->found;
     if (cnk_uuid_is_zero(&id) || (n && !has_segments(w) && !cnk_shard_all_have_a_store(w->shard))) {
-        if (n && ++w->undecided == UNDECIDED_TICKS)
-            cnk_shard_notice(w->shard, CHRONIK_EIO,
-                             "no records go to the object store until the nodes reach the same one: give all of them "
-                             "the same object.store.url");
+        if (n && w->undecided < UNDECIDED_TICKS) w->undecided++;
         return;
     }
     (void)cnk_shard_store_propose(w->shard->broker, &id); /* else later */
+}
+
+void cnk_housekeeping_store_survey(cnk_shard *first) {
+    const cnk_broker *broker = first->broker;
+    if (!broker->options.store || broker->store_watch->undecided < UNDECIDED_TICKS) return;
+
+    if (!cnk_housekeeping_store_chosen(first))
+        cnk_shard_problem(first, CNK_PROBLEM_OPTIONS_DIFFER, "object.store.url",
+                          "no records go to the object store until the nodes reach the same one: give all of them "
+                          "the same object.store.url");
 }
 
 /* Without segments it can serve all records, so a store may be given up. */

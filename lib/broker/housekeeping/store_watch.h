@@ -12,5 +12,7 @@ void cnk_housekeeping_store_watch_free(cnk_broker *broker);
 void cnk_housekeeping_store_watch_start(cnk_shard *shard);
 /* Returns false while the metadata has yet to record which store is the cluster's. */
 bool cnk_housekeeping_store_chosen(const cnk_shard *shard);
+/* Raises a problem while the nodes agree on no store. On shard 0. */
+void cnk_housekeeping_store_survey(cnk_shard *first);
 
 #endif

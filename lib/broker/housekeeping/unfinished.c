@@ -3,12 +3,11 @@
  * coordinator that is down must not keep other topics from freeing the disk. */
 #include "broker/housekeeping/unfinished.h"
 
-#include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/expiry_log.h"
 #include "broker/request/op_share_state.h"
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "replication/meta/retention_group.h"
-
-#define QUIET_NS UINT64_C(600000000000)
 
 typedef struct start_call {
     cnk_share_state_call op;
@@ -19,19 +18,6 @@ typedef struct start_call {
     char group[];
 } start_call;
 
-static void log_kept(const start_call *c, const cnk_meta_topic *topic, int64_t count) {
-    const bool is_short = cnk_housekeeping_limits_room_is_short(c->shard);
-    const uint64_t now_ns = cnk_shard_now_ns(c->shard);
-    if (now_ns < c->owner->quiet_ns[is_short]) return;
-
-    c->owner->quiet_ns[is_short] = now_ns + QUIET_NS;
-    cnk_shard_notice(c->shard, is_short ? CHRONIK_ENOSPC : 0,
-                     "%sretention keeps %lld expired offsets in partition %d of topic %s until share group %.80s has "
-                     "finished them. Run its workers, or remove the topic's " CNK_RETENTION_GROUP,
-                     is_short ? "disk space is low, but " : "", (long long)count, (int)c->op.call.partition,
-                     topic->name, c->group);
-}
-
 static void limit_deletion(start_call *c, cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_share_state_request *read = &c->op.call;
     const int64_t log_start = cnk_log_start(cnk_replica_log(p->replica));
@@ -40,14 +26,17 @@ static void limit_deletion(start_call *c, cnk_partition *p, const cnk_meta_topic
     int64_t finished_end = log_start;
     if (read->head.error == 0 && read->ret.start > log_start) finished_end = read->ret.start;
 
-    if (finished_end < k->start) {
-        log_kept(c, topic, k->start - finished_end);
+    p->retention.is_blocked = finished_end < k->start;
+    if (p->retention.is_blocked) {
+        p->retention.due_ms = 0; /* the next round sees the workers' progress */
+        cnk_housekeeping_expiry_log_watch(p->shard);
 
         const double part = (double)(finished_end - log_start) / (double)(k->start - log_start);
         k->freed = (uint64_t)((double)k->freed * part); /* an estimate, for the metrics */
         k->start = finished_end;
     }
 
+    CNK_ASSERT(k->start <= finished_end);
     if (k->start > log_start) c->owner->allowed(p, topic, k);
 }
 

@@ -8,8 +8,7 @@
 typedef struct cnk_unfinished {
     /* Gets the part of a deletion that has only finished records, if there is one. This node still leads the partition. */
     void (*allowed)(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *deletion);
-    cnk_map calls;        /* under way, by stream; each holds the shard */
-    uint64_t quiet_ns[2]; /* no line in the log before: with enough disk space, and without */
+    cnk_map calls; /* under way, by stream; each holds the shard */
 } cnk_unfinished;
 
 /* Asks the group's coordinator, unless a call for the partition is under way. A failure allows nothing. */

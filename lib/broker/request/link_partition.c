@@ -10,6 +10,7 @@
  * Owner: the partition's shard. */
 #include "broker/request/link_events.h"
 #include "broker/shard/peers.h"
+#include "broker/shard/problems.h"
 #include "platform/base/assert.h"
 #include "platform/conf/link_backlog.h"
 #include "replication/meta/promotion.h"
@@ -161,14 +162,15 @@ static void measure(cnk_partition *p) {
     const uint64_t backlog = cnk_link_partition_backlog(p);
     p->link.room = backlog < p->link.backlog_max ? p->link.backlog_max - backlog : 0;
     if (backlog <= p->link.backlog_max / 2) p->link.full = false;
-    if (p->link.room > 0 || p->link.full) return;
+    if (p->link.room > 0) return;
+
     p->link.full = true;
     const cnk_meta_topic *topic = topic_of(p);
-    cnk_shard_notice(p->shard, CHRONIK_ESTORAGE,
-                     "link %s: the backlog of partition %d of topic %s has reached backlog.bytes, so %s. "
-                     "'chronik-ctl link status' shows why it is not sent",
-                     cnk_meta_link_of(topic), (int)p->number, topic->name,
-                     p->link.drops ? "its oldest records are dropped" : "new records are refused");
+    if (topic)
+        cnk_shard_problem(p->shard, CNK_PROBLEM_BACKLOG_FULL, topic->name,
+                          "link %s: the backlog of partition %d of topic %s has reached backlog.bytes, so %s",
+                          cnk_meta_link_of(topic), (int)p->number, topic->name,
+                          p->link.drops ? "its oldest records are dropped" : "new records are refused");
 }
 
 void cnk_link_partition_limit(cnk_partition *p, uint64_t backlog_bytes, bool drops) {

@@ -134,6 +134,7 @@ typedef struct cnk_partition {
         bool changed;    /* its options have, or it could not be cut yet: looked at before the next round */
         bool only_warns; /* that look deletes nothing */
         uint8_t warned;  /* a bit for each cnk_limit that waits, and whose records the log has counted */
+        bool is_blocked; /* retention.group kept expired records at the last look */
     } retention;
     struct {
         int64_t empty_ms; /* it was empty when the holds up to this time began */
@@ -170,7 +171,7 @@ typedef struct cnk_partition {
     struct {              /* request/link_partition.c */
         uint8_t mark;     /* a cnk_topic_link; a promoted partition has none once its log says so */
         bool led;         /* between the hooks `lead` and `resign` */
-        bool drops, full; /* at backlog_max; the log has said that it is reached */
+        bool drops, full; /* at backlog_max; it was reached, and over half is still used */
         uint32_t leaps;   /* that the promotion has appended in this term */
         uint64_t backlog_max;
         uint64_t room;         /* bytes that may come before the backlog is measured again */
@@ -299,7 +300,6 @@ struct cnk_shard {
     struct cnk_retention *retention;
     struct cnk_compactor *compactor;
     struct {
-        bool difference_logged, untold_logged;
         bool room_is_short; /* as measured for the time until room_until_ns */
         uint64_t room_until_ns;
     } limits;

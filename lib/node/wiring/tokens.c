@@ -1,6 +1,7 @@
 /* See tokens.h. */
 #include "node/wiring/tokens.h"
 
+#include "broker/core/first_shard.h"
 #include "broker/oauth/oauth.h"
 #include "node/wiring/look.h"
 #include "node/wiring/node.h"
@@ -27,8 +28,11 @@ static void on_swept(cnk_alter_token *op) { sweep_later(op->arg, op->error == 0)
 static void sweep(void *arg) {
     chronik_node *node = arg;
     cnk_shard *shard = node->rt.shards[0].broker;
-    node->sweep->op =
-        (cnk_alter_token){.change = CNK_TOKEN_SWEEP, .timeout_ms = TIMEOUT_MS, .done = on_swept, .arg = node};
+    node->sweep->op = (cnk_alter_token){.change = CNK_TOKEN_SWEEP,
+                                        .token.expiry_ms = cnk_broker_first_trusted_ms(shard),
+                                        .timeout_ms = TIMEOUT_MS,
+                                        .done = on_swept,
+                                        .arg = node};
     if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || !cnk_shard_image(shard)->tokens ||
         cnk_broker_controller(node->rt.broker) != node->rt.identity.node_id ||
         cnk_broker_alter_token(shard, &node->sweep->op) != CNK_PENDING)

@@ -66,6 +66,7 @@ void cnk_cluster_free(cnk_cluster *c) {
 }
 
 static uint64_t now_ns(const cnk_cluster *c) { return c->options.loop->ops->now_ns(c->options.loop->self); }
+static int64_t wall_ms(const cnk_cluster *c) { return c->options.loop->ops->wall_ms(c->options.loop->self); }
 
 /* ---- which nodes there are ------------------------------------------------------------------------------------------ */
 
@@ -464,6 +465,7 @@ void cnk_peer_beat(cnk_peer *p) {
         cnk_guards_write(&p->cluster->guards, &w);
         cnk_write_le32(&w, own->delay.fsync_ms);
         cnk_write_le32(&w, own->delay.pause_ms);
+        cnk_write_le64(&w, (uint64_t)wall_ms(p->cluster));
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_PEER_LINK_FAST, &w);
@@ -610,6 +612,12 @@ static int pair_heard(cnk_peer *p, uint64_t incarnation, uint64_t own_once) {
     return 0;
 }
 
+/* The monotonic clock keeps the reading right when this node's wall clock jumps. */
+static void clock_heard(const cnk_cluster *c, uint64_t its_ms, cnk_condition *its) {
+    its->has_clock = its_ms <= INT64_MAX / 4;
+    if (its->has_clock) its->clock_base_ms = (int64_t)its_ms - (int64_t)(now_ns(c) / 1000000);
+}
+
 static int beat_heard(cnk_peer *p, cnk_reader r) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const uint64_t version = cnk_read_le64(&r);
@@ -654,6 +662,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.delay.fsync_ms = cnk_read_le32(&r);
         condition.delay.pause_ms = cnk_read_le32(&r);
     }
+    if (cnk_reader_left(&r) > 0) clock_heard(p->cluster, cnk_read_le64(&r), &condition);
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
     cnk_peer_level_heard(p, condition.level);

@@ -87,6 +87,8 @@ typedef struct cnk_condition {
     uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
     cnk_delay delay;
+    bool has_clock;        /* it has told its wall clock, */
+    int64_t clock_base_ms; /* which is so far ahead of this node's monotonic clock */
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {

@@ -8,6 +8,7 @@
 #include "search/indexer/build.h"
 
 #include "platform/base/mem.h"
+#include "platform/problem/list.h"
 #include "schemas/decode/decoder.h"
 #include "schemas/decode/split.h"
 #include "search/indexer/coverage.h"
@@ -79,6 +80,16 @@ static void decoding_end(index_build *b) {
     cnk_free(b->value_schema);
 }
 
+/* Records that cannot be read, and a lack of disk space, are problems of their own. */
+static void report_failure(const index_work *work) {
+    const bool is_own = work->error == CHRONIK_ENOMEM || (work->error && work->split);
+    if (!is_own || work->error == CHRONIK_ESHUTDOWN || work->error == CHRONIK_ENOSPC) return;
+
+    cnk_problem_raise(work->index->rt->problems, CNK_PROBLEM_INDEX_FAILING, work->part->topic,
+                      "topic %s cannot be indexed, so its searches get slower: %s", work->part->topic,
+                      chronik_strerror(work->error));
+}
+
 /* A split from the store may have covered the offsets meanwhile. */
 static void apply(index_work *work) {
     index_part *part = work->part;
@@ -86,6 +97,7 @@ static void apply(index_work *work) {
     const size_t before = cnk_indexer_before(part->view, place.offsets.to);
     const bool has_file = work->split && work->split->local;
     const bool wanted = before == 0 || part->view->at[before - 1]->place.offsets.to <= place.offsets.from;
+    report_failure(work);
     if (cnk_indexer_work_cover(work, wanted) && has_file) {
         part->record_bytes = place.text / (uint64_t)(place.offsets.to - place.offsets.from) + 1;
         part->fresh = false;
