@@ -23,6 +23,7 @@
 #include "platform/io/system.h"
 #include "platform/net/keystore.h"
 #include "platform/problem/list.h"
+#include "platform/tls/expiry.h"
 
 enum { EXPIRES_SOON_DAYS = 30, DAY_MS = 86400000, LOG_LINE_BYTES = 1024 };
 
@@ -36,6 +37,10 @@ typedef struct renewal {    /* of one use */
     uint64_t used, refused; /* hashes of keystores; a refused one is logged when it is found a second time */
 } renewal;
 
+typedef struct expiries { /* of one use; the node's own certificate has no name */
+    cnk_tls_expiry own, chain, trusted;
+} expiries;
+
 struct cnk_net_certificates {
     cnk_net_certificates_options options;
     pthread_mutex_t mutex;
@@ -46,7 +51,7 @@ struct cnk_net_certificates {
     chronik_job job;
     bool busy, stops; /* the loop's */
     renewal renewals[CNK_NET_TLS_USES];
-    _Atomic int64_t ends_ms[CNK_NET_TLS_USES]; /* of the certificates in use */
+    expiries ends[CNK_NET_TLS_USES]; /* of the certificates in use; under `mutex` */
 };
 
 CHRONIK_PRINTF(3, 4) static void log_line(const cnk_net_certificates *certs, int level, const char *format, ...) {
@@ -167,16 +172,22 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_
 static int install(cnk_net_certificates *certs, int use, cnk_net_keystore *k, chronik_error *err) {
     cnk_net_tls *made = NULL;
     int64_t left_s = 0;
+    expiries ends = {0};
     int rc = cnk_net_keystore_decode(k, certs->options.of_use[use], err);
+    if (!rc && cnk_tls_expiry_find(k->part[CNK_NET_CHAIN], k->part[CNK_NET_AUTHORITIES], cnk_wall_ms(), &ends.chain,
+                                   &ends.trusted))
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) rc = make(certs, (cnk_net_tls_use)use, k, err, &made, &left_s);
     if (rc) return rc;
+
+    ends.own.end_ms = cnk_wall_ms() + left_s * 1000;
     pthread_mutex_lock(&certs->mutex);
+    certs->ends[use] = ends;
     cnk_net_tls *old = atomic_exchange(&certs->tls[use], made);
     pthread_mutex_unlock(&certs->mutex);
     atomic_fetch_add(&certs->generation, 1);
     cnk_net_tls_drop(old);
     certs->renewals[use] = (renewal){.used = k->hash};
-    atomic_store(&certs->ends_ms[use], cnk_wall_ms() + left_s * 1000);
     return 0;
 }
 
@@ -196,18 +207,39 @@ static const char *path_of(const cnk_net_certificates *certs, int use) {
     return cnk_net_keystore_name(certs->options.of_use[use], CNK_NET_CHAIN);
 }
 
+static void survey_end(cnk_problems *problems, const char *path, const cnk_tls_expiry *e) {
+    const int64_t left_ms = e->end_ms - cnk_wall_ms();
+    char what[sizeof e->name + 16] = "certificate", subject[LOG_LINE_BYTES];
+    if (left_ms / DAY_MS >= EXPIRES_SOON_DAYS) return;
+
+    if (e->name[0]) snprintf(what, sizeof what, "CA '%s'", e->name);
+    snprintf(subject, sizeof subject, "%s%s%s", path, e->name[0] ? ": " : "", e->name);
+
+    if (left_ms < 0)
+        cnk_problem_raise(problems, CNK_PROBLEM_CERT_EXPIRED, subject, "the %s in %s has expired: %s", what, path,
+                          e->name[0] ? "its certificates are refused" : "clients will refuse it");
+    else
+        cnk_problem_raise(problems, CNK_PROBLEM_CERT_EXPIRING, subject, "the %s in %s expires in %d days", what, path,
+                          (int)(left_ms / DAY_MS));
+}
+
 void cnk_net_certificates_survey(cnk_net_certificates *certs) {
     for (int use = 0; certs && use < CNK_NET_TLS_USES; use++) {
-        if (!is_first_with_files(certs, use)) continue;
+        const cnk_conf *c = certs->options.of_use[use];
+        if (c == NULL) continue;
 
-        const char *path = path_of(certs, use);
-        const int64_t left_ms = atomic_load(&certs->ends_ms[use]) - cnk_wall_ms();
-        if (left_ms < 0)
-            cnk_problem_raise(certs->options.problems, CNK_PROBLEM_CERT_EXPIRED, path,
-                              "the certificate in %s has expired: clients will refuse it", path);
-        else if (left_ms / DAY_MS < EXPIRES_SOON_DAYS)
-            cnk_problem_raise(certs->options.problems, CNK_PROBLEM_CERT_EXPIRING, path,
-                              "the certificate in %s expires in %d days", path, (int)(left_ms / DAY_MS));
+        pthread_mutex_lock(&certs->mutex);
+        const expiries ends = certs->ends[use];
+        pthread_mutex_unlock(&certs->mutex);
+
+        if (is_first_with_files(certs, use)) {
+            survey_end(certs->options.problems, path_of(certs, use), &ends.own);
+            survey_end(certs->options.problems, path_of(certs, use), &ends.chain);
+        }
+
+        const bool verifies =
+            use == CNK_NET_TLS_DIALS || (cnk_tls_clients)cnk_conf_client_auth(c) != CNK_TLS_CLIENTS_NONE;
+        if (verifies) survey_end(certs->options.problems, cnk_net_keystore_name(c, CNK_NET_AUTHORITIES), &ends.trusted);
     }
 }
 

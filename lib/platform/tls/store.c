@@ -36,20 +36,15 @@ static void put_pem(cnk_writer *out, const char *label, cnk_text der) {
     mbedtls_platform_zeroize(line, sizeof line);
 }
 
-/* A certificate's issuer and subject (RFC 5280, section 4.1). They are empty if it is malformed. */
-typedef struct names {
-    cnk_text issuer, subject;
-} names;
-
-static names names_of(const cnk_tls_entry *certificate) {
-    cnk_reader all = cnk_reader_of(certificate->der.p, certificate->der.len);
+cnk_tls_fields cnk_tls_fields_of(cnk_text certificate) {
+    cnk_reader all = cnk_reader_of(certificate.p, certificate.len);
     cnk_reader outer = cnk_der_read(&all, CNK_DER_SEQUENCE), r = cnk_der_read(&outer, CNK_DER_SEQUENCE);
     if (cnk_der_next_is(&r, CNK_DER_EXPLICIT_0)) cnk_der_read(&r, CNK_DER_EXPLICIT_0); /* version */
     cnk_der_read(&r, CNK_DER_INTEGER);                                                 /* serial number */
     cnk_der_read(&r, CNK_DER_SEQUENCE);                                                /* signature */
     const cnk_text issuer = cnk_der_text(cnk_der_read(&r, CNK_DER_SEQUENCE));
-    cnk_der_read(&r, CNK_DER_SEQUENCE); /* validity */
-    return (names){issuer, cnk_der_text(cnk_der_read(&r, CNK_DER_SEQUENCE))};
+    const cnk_reader validity = cnk_der_read(&r, CNK_DER_SEQUENCE);
+    return (cnk_tls_fields){issuer, cnk_der_text(cnk_der_read(&r, CNK_DER_SEQUENCE)), validity};
 }
 
 /* Without ids, the first certificate is the key's. NULL: there is none. */
@@ -95,11 +90,11 @@ static void name_unmarked(const cnk_tls_store *s, const cnk_tls_store_options *o
 }
 
 static const cnk_tls_entry *issuer_of(const cnk_tls_store *s, const cnk_tls_entry *certificate) {
-    const names own = names_of(certificate);
+    const cnk_tls_fields own = cnk_tls_fields_of(certificate->der);
     if (cnk_text_equal(own.issuer, own.subject)) return NULL;
     for (size_t i = 1; i < s->count; i++) { /* the nearest first, since an authority may have been renewed */
         const cnk_tls_entry *e = &s->entries[((size_t)(certificate - s->entries) + i) % s->count];
-        if (e->kind == CNK_TLS_CERTIFICATE && cnk_text_equal(names_of(e).subject, own.issuer)) return e;
+        if (e->kind == CNK_TLS_CERTIFICATE && cnk_text_equal(cnk_tls_fields_of(e->der).subject, own.issuer)) return e;
     }
     return NULL;
 }

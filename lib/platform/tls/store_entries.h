@@ -63,6 +63,14 @@ cnk_reader cnk_der_read(cnk_reader *r, uint8_t tag);
 static inline bool cnk_der_next_is(const cnk_reader *r, uint8_t tag) { return cnk_reader_left(r) > 0 && *r->p == tag; }
 static inline cnk_text cnk_der_text(cnk_reader r) { return (cnk_text){(const char *)r.p, cnk_reader_left(&r)}; }
 
+typedef struct cnk_tls_fields {
+    cnk_text issuer, subject;
+    cnk_reader validity;
+} cnk_tls_fields;
+
+/* Returns these fields of a certificate (RFC 5280, section 4.1). They are empty if it is malformed. */
+cnk_tls_fields cnk_tls_fields_of(cnk_text certificate);
+
 /* The encoded beginnings of object identifiers. None of ours has a zero byte. */
 #define CNK_OID_PKCS "\x2a\x86\x48\x86\xf7\x0d\x01" /* 1.2.840.113549.1 */
 
