@@ -10,6 +10,7 @@
 
 #define NOT_THERE "Attempt to delete a user credential that does not exist"
 #define CONFIGURED "The option sasl.users of a node names this user: change it there"
+#define STILL_VALID "The password that the option sasl.users gives this user stays valid"
 
 typedef cnk_alter_user_scram_credentials_response_alter_user_scram_credentials_result user_out;
 
@@ -164,6 +165,9 @@ static int add(cnk_kafka_request *r, users_state *s, const change *c) {
     if (u->error) return 0;
     cnk_credential *to = &u->credentials[u->count++];
     to->mechanism = (cnk_mechanism)c->mechanism;
+    if (is_configured(r, name)) /* a warning: it goes with a success */
+        u->text =
+            c->salted.len < 0 ? STILL_VALID ": remove it there" : STILL_VALID " for PLAIN and HTTP: change it there";
     if (c->salted.len < 0) return 0;
     to->iterations = (uint32_t)c->iterations;
     to->salt_len = (uint32_t)c->salt.len;

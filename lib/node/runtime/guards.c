@@ -121,7 +121,27 @@ static void raise_difference(void *problems, const char *subject, const char *se
     cnk_problem_raise(problems, CNK_PROBLEM_OPTIONS_DIFFER, subject, "%s", sentence);
 }
 
+static void survey_second_passwords(const cnk_runtime *rt, const cnk_users *users) {
+    const cnk_meta_image *image = cnk_shard_image(first_of(rt));
+    char user[CNK_USER_BYTES_MAX + 1];
+
+    for (size_t i = 0; image->users && i < cnk_users_count(users); i++) {
+        const cnk_text name = cnk_users_name(users, i);
+        if (!cnk_credential_overrides(cnk_meta_user_find(image, name, CNK_SCRAM_SHA_256)) &&
+            !cnk_credential_overrides(cnk_meta_user_find(image, name, CNK_SCRAM_SHA_512)))
+            continue;
+
+        snprintf(user, sizeof user, "%.*s", (int)name.len, name.p);
+        cnk_problem_raise(
+            rt->problems, CNK_PROBLEM_SECURITY_GAP, user,
+            "the user '%s' has a new password for SCRAM, but PLAIN and HTTP still take the one in sasl.users. "
+            "Put the new one there, and restart. Then 'chronik-ctl user delete' removes the stored copy",
+            user);
+    }
+}
+
 void cnk_runtime_guards_survey(cnk_runtime *rt, const cnk_users *users) {
+    survey_second_passwords(rt, users);
     (void)own_gaps(rt, users, raise_gap, rt->problems);
     (void)differing_nodes(rt, raise_difference, rt->problems);
     cnk_runtime_guards_keep_differences(rt, raise_difference, rt->problems);
