@@ -134,7 +134,10 @@ static int net_listen(void *self, const char *host, uint16_t port, chronik_error
         struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
         struct addrinfo *found = NULL;
         int rc = getaddrinfo(host, service, &hints, &found);
-        if (rc != 0) return cnk_error(err, CHRONIK_EINVAL, 0, "cannot listen on %s: %s", host, gai_strerror(rc));
+        const bool may_pass = rc == EAI_AGAIN || rc == EAI_SYSTEM || rc == EAI_MEMORY; /* so the option may be right */
+        if (rc != 0)
+            return cnk_error(err, may_pass ? CHRONIK_EIO : CHRONIK_EINVAL, 0, "cannot listen on %s: %s", host,
+                             gai_strerror(rc));
         for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next)
             fd = listen_at(a->ai_addr, a->ai_addrlen, false, &local);
         int e = errno;
