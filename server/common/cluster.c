@@ -188,6 +188,11 @@ int cluster(const chronik_config *config, int count, char **words) {
         if (strcmp(words[0], changes[i].word) != 0 || count < 2 || (count > 2 && !changes[i].several)) continue;
         const bool begins = changes[i].several && is_single(config); /* the others find it a moment later */
         if (begins) failed = begin(config, words[1]);
+        if (begins && !failed)
+            fputs(
+                "warning: list all nodes in cluster.peers in this node's configuration now. Without that, it starts a "
+                "second cluster if it loses its disk\n",
+                stderr);
         for (int w = 1; w < count && !failed; w++) {
             snprintf(target, sizeof target, "/admin/nodes?%s%.255s%s%s", changes[i].query, words[w],
                      forces ? "&force" : "", accepts_loss ? "&accept-loss" : "");

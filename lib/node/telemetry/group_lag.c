@@ -2,11 +2,15 @@
  *
  *     for each partition of __consumer_offsets: list its groups ─► for each: its stored offsets ─► the partitions' bounds
  *
- * It reads stored state, so a group needs no members. It runs only while the metrics are scraped. A pair of group and topic
- * with an unknown partition is left out, since a sum without that partition would look like progress.
+ * It reads stored state, so a group needs no members. A pair of group and topic with an unknown partition is left out, since a
+ * sum without that partition would look like progress.
+ *
+ * Rounds repeat while the metrics are scraped. Otherwise the list of problems starts single rounds, which skip the queues.
  *
  * Owner: shard 0's thread. */
 #include "node/telemetry/group_lag.h"
+
+#include <stdio.h>
 
 #include "broker/core/broker.h"
 #include "broker/service/task.h"
@@ -15,9 +19,11 @@
 #include "platform/base/mem.h"
 #include "platform/base/prometheus.h"
 #include "node/client/queue_survey.h"
+#include "platform/problem/list.h"
 
 #define MS_NS UINT64_C(1000000)
 enum { PAUSE_MS = 15000, FRESH_MS = 1000, UNUSED_MS = 600000, CALL_MS = 2000 };
+enum { UNASKED_MS = 300000, LISTED_MS = 60000, ASKED_MS = 5000 }; /* between single rounds */
 enum { COMMIT_MS = 10000 }; /* a queue's state is read only once its last write is committed */
 enum { ARENA_CHUNK_BYTES = 4096 };
 enum { GROUPS, QUEUES, TABLES };
@@ -27,6 +33,8 @@ typedef struct telemetry_survey {
     cnk_telemetry *telemetry;
     uint64_t scraped_ns, ended_ns; /* ended_ns 0: `shown` is not filled yet */
     bool stopping;
+    bool for_metrics; /* this round */
+    cnk_unread_groups unread;
     lag_table shown[TABLES], next[TABLES];
     struct queue_sums {
         uint64_t waiting, delayed, archiving;
@@ -67,9 +75,27 @@ static void end_group(survey *s) {
     ask_group(s, s->group + 1);
 }
 
+/* A consumer that has read everything may commit just before a transaction's marker. Longer gaps without records exist too, so a
+ * running group counts only while the partition has records. */
+static uint64_t unread_offsets(const cnk_coord_listed *group, int64_t commit, const cnk_list_offsets_part *part) {
+    if (part->error != 0 || commit >= part->start - 1) return 0;
+
+    return group->state == CNK_COORD_EMPTY || part->offset > part->start ? (uint64_t)(part->start - commit) : 0;
+}
+
+static void add_unread(cnk_unread_groups *all, cnk_text id, uint64_t offsets) {
+    if (offsets == 0 || all->count == CNK_UNREAD_GROUPS_MAX) return;
+
+    struct cnk_unread_group *group = &all->at[all->count++];
+    snprintf(group->id, sizeof group->id, "%.*s", (int)id.len, id.p);
+    group->offsets = offsets;
+}
+
 static void on_bounds(cnk_service_task *task) {
     survey *s = survey_of(task);
     const cnk_list_offsets_part *part = s->bounds.parts;
+    const cnk_coord_listed *group = &s->list.call.ret_groups[s->group];
+    uint64_t unread = 0;
 
     for (size_t t = 0; t < s->offsets.call.topic_count; t++) {
         const cnk_coord_topic *topic = &s->offsets.call.topics[t];
@@ -77,12 +103,15 @@ static void on_bounds(cnk_service_task *task) {
         bool known = true;
 
         for (size_t i = 0; i < topic->offset_count; i++, part++) {
-            const int64_t next = topic->offsets[i].offset > part->start ? topic->offsets[i].offset : part->start;
+            const int64_t next = topic->offsets[i].offset >= 0 ? topic->offsets[i].offset : part->start;
+            unread += unread_offsets(group, next, part);
             known &= part->error == 0;
             if (known && part->offset > next) lag += (uint64_t)(part->offset - next);
         }
         if (known) add(s, GROUPS, topic->name, lag);
     }
+
+    add_unread(&s->unread, group->id, unread);
     end_group(s);
 }
 
@@ -157,6 +186,9 @@ static void ask_queue(survey *s, cnk_text id) {
 }
 
 static void ask_group(survey *s, size_t group) {
+    const cnk_group_request *list = &s->list.call;
+    while (!s->for_metrics && group < list->ret_group_count && list->ret_groups[group].type == CNK_GROUP_SHARE) group++;
+
     if (group == s->list.call.ret_group_count || s->stopping) {
         cnk_broker_group_end(&s->list);
         list_groups(s, s->list.partition + 1);
@@ -179,10 +211,20 @@ static void ask_group(survey *s, size_t group) {
 
 /* ---- all groups ----------------------------------------------------------------------------------------------------- */
 
+static bool is_scraped(const survey *s) { return s->scraped_ns != 0 && now_ns(s) - s->scraped_ns < UNUSED_MS * MS_NS; }
+
+static void begin_round(cnk_service_task *task) {
+    survey *s = survey_of(task);
+
+    s->for_metrics = is_scraped(s);
+    s->unread.count = 0;
+    list_groups(s, 0);
+}
+
 static void begin_or_close(cnk_service_task *task) {
     survey *s = survey_of(task);
-    if (!s->stopping && now_ns(s) - s->scraped_ns < UNUSED_MS * MS_NS) {
-        list_groups(s, 0);
+    if (!s->stopping && is_scraped(s)) {
+        begin_round(task);
         return;
     }
 
@@ -213,8 +255,11 @@ static void list_groups(survey *s, int32_t partition) {
     }
     s->shown_sums = s->next_sums;
     s->next_sums = (struct queue_sums){0};
-    s->ended_ns = now_ns(s);
-    cnk_service_sleep(&s->task, s->stopping ? 0 : PAUSE_MS, begin_or_close);
+    if (s->for_metrics) s->ended_ns = now_ns(s);
+
+    s->telemetry->unread = s->unread;
+    s->telemetry->surveyed_ns = now_ns(s);
+    cnk_service_sleep(&s->task, s->stopping || !s->for_metrics ? 0 : PAUSE_MS, begin_or_close);
 }
 
 /* Without memory, the next scrape tries again. */
@@ -231,7 +276,23 @@ static void start(cnk_telemetry *telemetry) {
 
     s->telemetry = telemetry;
     telemetry->survey = s;
-    cnk_service_sleep(&s->task, 0, begin_or_close);
+    cnk_service_sleep(&s->task, 0, begin_round);
+}
+
+void cnk_telemetry_group_lag_survey(cnk_telemetry *telemetry, bool is_asking) {
+    const cnk_unread_groups *unread = &telemetry->unread;
+    for (const struct cnk_unread_group *group = unread->at; group < unread->at + unread->count; group++)
+        cnk_problem_raise(telemetry->rt->problems, CNK_PROBLEM_UNREAD_EXPIRED, group->id,
+                          "%llu offsets were deleted before group %s had read them", (unsigned long long)group->offsets,
+                          group->id);
+
+    const chronik_loop *loop = telemetry->rt->shards[0].loop;
+    const uint64_t now = loop->ops->now_ns(loop->self);
+    if (telemetry->surveyed_ns == 0) telemetry->surveyed_ns = now; /* a start has other work */
+
+    uint64_t pause_ms = unread->count > 0 ? LISTED_MS : UNASKED_MS;
+    if (is_asking) pause_ms = ASKED_MS;
+    if (telemetry->survey == NULL && now - telemetry->surveyed_ns >= pause_ms * MS_NS) start(telemetry);
 }
 
 void cnk_telemetry_group_lag_put(cnk_telemetry *telemetry, cnk_writer *to) {

@@ -4,6 +4,17 @@
 
 #include "node/runtime/runtime.h"
 
+enum { CNK_UNREAD_GROUPS_MAX = 17 }; /* one more than a problem has subjects */
+
+/* The groups whose commits are below the starts of their partitions, and by how much. */
+typedef struct cnk_unread_groups {
+    size_t count;
+    struct cnk_unread_group {
+        char id[256];
+        uint64_t offsets;
+    } at[CNK_UNREAD_GROUPS_MAX];
+} cnk_unread_groups;
+
 typedef struct cnk_telemetry {
     cnk_runtime *rt;
     const struct cnk_transport *transport;
@@ -14,6 +25,8 @@ typedef struct cnk_telemetry {
     struct telemetry_tracing *pushes;  /* span_export.c's, for clients' metrics; NULL: off */
     struct telemetry_metrics *metrics; /* metrics.c's, kept from one scrape to the next; NULL: none yet */
     struct telemetry_survey *survey;   /* group_lag.c's; NULL: none runs */
+    cnk_unread_groups unread;          /* the result of its last round, */
+    uint64_t surveyed_ns;              /* and that round's end */
 } cnk_telemetry;
 
 #endif

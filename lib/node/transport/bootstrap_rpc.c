@@ -18,9 +18,9 @@ static bool flush(const cnk_transport *transport, transport_rpc *t) {
     return sent;
 }
 
-static int go_secure(cnk_transport *transport, transport_rpc *t, cnk_net_tls_use use, const char *host) {
+static int go_secure(transport_rpc *t, cnk_net_tls *tls, const char *host) {
     cnk_writer_growing(&t->wire.out, 0);
-    t->shown = cnk_net_tls_take(transport->certificates, use);
+    t->shown = tls;
     t->tls = cnk_net_tls_provider(t->shown);
     const int rc = t->tls->session_new(cnk_net_tls_context(t->shown), &t->wire, &t->session);
     return rc || !host ? rc : t->tls->expect(t->session, host);
@@ -35,15 +35,22 @@ static int shake(const cnk_transport *transport, transport_rpc *t, chronik_error
 }
 
 transport_rpc *cnk_transport_rpc_new(cnk_transport *transport, int fd, const char *host) {
+    const bool secure = host && cnk_net_tls_has(transport->certificates, CNK_NET_TLS_DIALS);
+    return cnk_transport_rpc_open(transport, fd, host,
+                                  secure ? cnk_net_tls_take(transport->certificates, CNK_NET_TLS_DIALS) : NULL);
+}
+
+transport_rpc *cnk_transport_rpc_open(cnk_transport *transport, int fd, const char *host, cnk_net_tls *tls) {
     transport_rpc *t = cnk_calloc(1, sizeof *t);
     if (!t) {
+        cnk_net_tls_drop(tls);
         transport->rt->io->net_ops->close(transport->rt->io->net, fd);
         return NULL;
     }
     t->fd = fd;
     t->dialled = host != NULL;
-    if (!host || !cnk_net_tls_has(transport->certificates, CNK_NET_TLS_DIALS)) return t;
-    int rc = go_secure(transport, t, CNK_NET_TLS_DIALS, host);
+    if (!tls) return t;
+    int rc = go_secure(t, tls, host);
     if (!rc) rc = shake(transport, t, NULL);
     if (rc == CHRONIK_EAGAIN) return t;
     cnk_transport_rpc_free(transport, t);
@@ -101,7 +108,7 @@ ssize_t cnk_transport_rpc_receive(cnk_transport *transport, transport_rpc *t, ch
     t->wire.in = t->in;
     t->wire.in_len = (size_t)n;
     const int rc = cnk_net_tls_has(transport->certificates, CNK_NET_TLS_NODES)
-                       ? go_secure(transport, t, CNK_NET_TLS_NODES, NULL)
+                       ? go_secure(t, cnk_net_tls_take(transport->certificates, CNK_NET_TLS_NODES), NULL)
                        : CHRONIK_EPROTO;
     return rc ? rc : hear_secure(transport, t, err);
 }

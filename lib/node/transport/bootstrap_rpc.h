@@ -25,6 +25,8 @@ typedef struct transport_rpc {
 
 /* `host`: this node has dialled it; NULL: it was accepted. Takes the descriptor; NULL: it is closed. */
 transport_rpc *cnk_transport_rpc_new(cnk_transport *transport, int fd, const char *host);
+/* The same with the caller's choice of TLS, or NULL for none. Takes that reference, too. */
+transport_rpc *cnk_transport_rpc_open(cnk_transport *transport, int fd, const char *host, cnk_net_tls *tls);
 void cnk_transport_rpc_free(const cnk_transport *transport, transport_rpc *talk); /* NULL-safe */
 bool cnk_transport_rpc_send(const cnk_transport *transport, transport_rpc *talk, const uint8_t *bytes, size_t len);
 /* Bytes that have been heard; EAGAIN: none yet; else it is over. *err: why the handshake has failed. */

@@ -146,6 +146,7 @@ struct cnk_transport {
         cnk_conf_peer peer;
         uint64_t until_ns;
     } waiting[CNK_CONF_PEERS_MAX]; /* announce.c's; under the runtime's mutex */
+    size_t probes;                 /* of foreign_cluster.c, under way; shard 0's */
 };
 
 #endif

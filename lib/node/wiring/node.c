@@ -36,6 +36,7 @@
 #include "node/transport/listener_security.h"
 #include "node/wiring/look.h"
 #include "node/wiring/read_only.h"
+#include "node/wiring/restarts.h"
 #include "node/wiring/shards.h"
 #include "node/wiring/sizing.h"
 #include "node/wiring/start_watch.h"
@@ -50,6 +51,7 @@
 #include "platform/io/lossy.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
+#include "platform/problem/list.h"
 #include "storage/wal/lock.h"
 
 const char *chronik_version(void) { return CNK_VERSION; }
@@ -137,6 +139,7 @@ static void *first_shard_main(void *arg) {
     chronik_event *event = node->stopped_event;
     node->stopped_event = NULL;
     int code = node->stop_code;
+    if (code == 0 && cnk_problem_count(node->rt.problems, CNK_PROBLEM_FENCED) == 0) cnk_node_restarts_reset(node);
     cnk_runtime_notify(&node->rt, &event, code, code ? chronik_strerror(code) : "");
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPED);
     return NULL;

@@ -79,6 +79,11 @@ struct chronik_node {
         int64_t backup_ms;                      /* the moment of the newest backup that a survey has seen */
         uint64_t fsyncs, slow_fsyncs, refusals; /* the counts that were judged last */
     } survey;
+    struct { /* restarts.c */
+        chronik_job job;
+        uint64_t failed_runs, began_ns;
+        bool is_counted; /* the file counts this run */
+    } restarts;
 
     /* threads and I/O */
     node_thread *threads;
@@ -140,5 +145,7 @@ int cnk_node_stop_timer_new(chronik_node *node);
 void cnk_node_stop_timer_free(chronik_node *node);
 /* Logs warnings about insecure or unusable settings of listeners, logins and ACLs. */
 void cnk_node_warn(chronik_node *node);
+/* Warns of options that do not fit the number of nodes. Only a ready node's metadata is sure to have them all. */
+void cnk_node_warn_of_size(chronik_node *node);
 
 #endif

@@ -368,6 +368,7 @@ static void serve(chronik_node *node) {
     update_derived(node);
     cnk_links_start(node->rt.links);
     cnk_node_survey(&node->rt);
+    if (!cnk_node_only_looks(node)) cnk_node_warn_of_size(node);
     cnk_node_warn_of_parts(node);
     cnk_node_rollback_guard(node);
     cnk_node_in_force_write(node);

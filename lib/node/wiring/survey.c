@@ -10,7 +10,10 @@
 #include "links/link/commands.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/placement.h"
+#include "node/telemetry/group_lag.h"
+#include "node/transport/foreign_cluster.h"
 #include "node/wiring/node.h"
+#include "node/wiring/restarts.h"
 #include "platform/io/file_system.h"
 #include "platform/io/posix.h"
 #include "platform/io/stalls.h"
@@ -257,8 +260,8 @@ static void survey_memory(chronik_node *node) {
                       "requests refused for lack of memory since the start: %" PRIu64, refusals);
 }
 
-void cnk_node_survey(cnk_runtime *rt) {
-    chronik_node *node = cnk_runtime_node(rt);
+static void survey(chronik_node *node, bool is_asked) {
+    cnk_runtime *rt = &node->rt;
     const cnk_meta_image *image = cnk_shard_image(rt->shards[0].broker);
     const int state = atomic_load(&rt->state);
 
@@ -267,6 +270,8 @@ void cnk_node_survey(cnk_runtime *rt) {
 
     survey_nodes(rt, image->nodes);
     cnk_net_certificates_survey(node->transport.certificates);
+    cnk_node_restarts_survey(node);
+    if (!is_asked) cnk_transport_foreign_cluster_probe(&node->transport);
     if (state == CNK_RUNTIME_READY) {
         survey_space(node);
         survey_fsyncs(node);
@@ -277,16 +282,19 @@ void cnk_node_survey(cnk_runtime *rt) {
         cnk_broker_first_survey(rt->shards[0].broker);
         cnk_links_survey(rt->links, rt->problems);
         cnk_runtime_guards_survey(rt, node->transport.users);
+        cnk_telemetry_group_lag_survey(&node->telemetry, is_asked);
     }
     cnk_problems_sweep(rt->problems, has_topic, image);
 }
+
+void cnk_node_survey(cnk_runtime *rt) { survey(cnk_runtime_node(rt), true); }
 
 static void schedule(const chronik_node *node) {
     node->loops[0]->ops->timer_set(node->loops[0]->self, node->survey.timer, now_ns(node) + PERIOD_NS);
 }
 
 static void on_timer(void *arg) {
-    cnk_node_survey(cnk_runtime_of(arg));
+    survey(arg, false);
     schedule(arg);
 }
 
@@ -295,6 +303,8 @@ int cnk_node_survey_open(chronik_node *node) {
     node->survey.measured_ns = now_ns(node);
     node->rt.surveyed.space = node->survey.space;
     if (node->own_io) node->rt.surveyed.file_system_doubt = cnk_file_system_doubt(node->data_dir);
+
+    cnk_node_restarts_count(node);
 
     const int rc = node->loops[0]->ops->timer_new(node->loops[0]->self, on_timer, node, &node->survey.timer);
     if (!rc) schedule(node);

@@ -124,22 +124,36 @@ static void warn_of_nodes(chronik_node *node) {
                         wal, raft);
 }
 
-/* Kafka starts with these too. */
-static void warn_of_options(chronik_node *node) {
+/* cluster.peers need not name the nodes that were added later. A single node gives 0. */
+static size_t cluster_size(const cnk_runtime *rt) {
+    const cnk_meta_nodes *all = rt->peer_count > 0 ? cnk_shard_image(rt->shards[0].broker)->nodes : NULL;
+    return all && all->count > rt->peer_count ? all->count : rt->peer_count;
+}
+
+void cnk_node_warn_of_size(chronik_node *node) {
     const cnk_conf *c = node->rt.conf;
-    const long long nodes = node->rt.peer_count > 0 ? (long long)node->rt.peer_count : 1;
-    const long long replicas = cnk_conf_replicas(c, node->rt.peer_count);
+    const size_t size = cluster_size(&node->rt);
+    const long long nodes = size > 0 ? (long long)size : 1;
+    const long long replicas = cnk_conf_replicas(c, size);
+    if (node->rt.peer_count == 1 && size > 1)
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "list all nodes in cluster.peers: on an empty disk, this node would start a second cluster");
     if (replicas > nodes)
         cnk_runtime_log(
             &node->rt, CHRONIK_LOG_WARN,
             "default.replication.factor is %lld, so a topic that does not name its own factor cannot be made "
             "until there are %lld nodes: set it to %lld, or add nodes",
             replicas, replicas, nodes);
-    if (cnk_conf_lacks_replicas(c, node->rt.peer_count))
+    if (cnk_conf_lacks_replicas(c, size))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "min.insync.replicas is %s, which is more than a new topic gets. A topic with fewer replicas "
                         "acknowledges a record once all of its own have it",
                         cnk_conf_text(c, CNK_CONF_MIN_INSYNC));
+}
+
+/* Kafka starts with these too. */
+static void warn_of_options(chronik_node *node) {
+    const cnk_conf *c = node->rt.conf;
     if (cnk_conf_int(c, CNK_CONF_MESSAGE_MAX) > cnk_conf_int(c, CNK_CONF_REQUEST_MAX))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "message.max.bytes (%s) is larger than socket.request.max.bytes (%s), and a larger request "
