@@ -18,7 +18,7 @@ groups:
           summary: '{{ $labels.instance }} has the problem {{ $labels.code }}'
           description: 'chronik-ctl check gives the cause and the remedy.'
       - alert: ChronikWarning
-        expr: chronik_problems{severity="warning", code!~"node-down|under-replicated|packs-failing|upload-failing|view-paused|view-waiting|link-waiting"} > 0
+        expr: chronik_problems{severity="warning", code!~"restart-loop|node-down|under-replicated|packs-failing|upload-failing|view-paused|view-waiting|link-waiting"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -30,6 +30,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} accepts nothing, since a write or a sync has failed'
           description: 'See the log and the state of the disk. A restart recovers all that was acknowledged.'
+      # A fenced node exits within a second, so most scrapes miss it. An embedded node does not report restart-loop.
+      - alert: ChronikRestarts
+        expr: changes(process_start_time_seconds{job="chronik"}[1h]) > 2 or on (instance) chronik_problems{code="restart-loop"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} keeps restarting'
+          description: 'Read its log before each start, and dmesg. Look for failed writes and the OOM killer.'
       - alert: ChronikDiskFull
         expr: chronik_wal_full == 1
         for: 1m
@@ -94,11 +101,17 @@ groups:
           summary: '{{ $value }} replicas are missing, so some records are on fewer nodes than they should be'
           description: 'chronik-ctl cluster status names the partitions.'
       - alert: ChronikDamage
-        expr: chronik_damaged_places_total > 0
+        expr: chronik_problems{code="data-damaged"} > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has found {{ $value }} places on its disk that cannot be read'
-          description: 'The log names them. Check the disk, stop the node, and run: chronikd fsck'
+          summary: '{{ $labels.instance }} has records that cannot be read, and that no replica repairs'
+          description: 'chronik-ctl check names them, and gives the remedy.'
+      - alert: ChronikDiskCorrupts
+        expr: chronik_damaged_places_total > 0 unless chronik_damaged_places_total == chronik_damaged_places_total offset 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has found damage on its disk in the last hour'
+          description: 'Check the disk. A cluster repairs its replicas by itself; chronik-ctl check lists any damage that is left.'
       - alert: ChronikPacksPaused
         expr: chronik_packs_paused == 1
         for: 15m

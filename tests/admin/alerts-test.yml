@@ -76,6 +76,30 @@ tests:
           - {labels: '{alertname="ChronikWarning"}', value: 1}
           - {labels: '{alertname="ChronikPartitionsLeaderless"}', value: 1}
           - {labels: '{alertname="ChronikElectionsRepeat"}', value: 1}
+  - name: a node that keeps restarting, one that is upgraded, and one that restarts between scrapes
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="chronik", instance="a"}', values: '1x9 600x9 1200x9 1800x30'}
+      - {series: 'process_start_time_seconds{job="chronik", instance="b"}', values: '1x9 600x50'}
+      - {series: 'chronik_problems{instance="c", code="restart-loop", severity="warning"}', values: '0x38 1x9'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="ChronikRestarts", instance="a"}', value: 1}
+          - {labels: '{alertname="ChronikRestarts", instance="c"}', value: 1}
+  - name: damage that was repaired, damage that stays, and new damage
+    interval: 1m
+    input_series:
+      - {series: 'chronik_damaged_places_total{instance="a"}', values: '0 1x90'}
+      - {series: 'chronik_problems{instance="b", code="data-damaged", severity="error"}', values: '1x90'}
+      - {series: 'chronik_damaged_places_total{instance="c"}', values: '0x70 1x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="ChronikDamage", instance="b"}', value: 1}
+          - {labels: '{alertname="ChronikDiskCorrupts", instance="c"}', value: 1}
   - name: lags that grow, stay and shrink
     interval: 1m
     input_series:
