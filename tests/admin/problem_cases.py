@@ -22,6 +22,7 @@ from lib import (
     Cluster,
     Daemon,
     clean_env,
+    copies,
     leaders,
     links,
     members,
@@ -38,6 +39,7 @@ from lib import (
 from lib.clock import Clock
 from lib.ctl import CTL
 from lib.messages import call
+from lib.unpacked import unpack
 
 KEY = {'X-API-Key': links.KEY}
 KEY_FLAG = ['--admin-api-key', links.KEY]
@@ -161,7 +163,7 @@ def kafka_ctl(b, *words):
 
 
 def entries(b, code, path='/admin/status'):
-    return [p for p in get(b, path)['problems'] if p['code'] == code]
+    return [p for p in get(b, path)['notes' if SEVERITIES[code] == 'note' else 'problems'] if p['code'] == code]
 
 
 def count_in_metric(b, code):
@@ -173,8 +175,23 @@ def slowly(condition, b):
     return until(lambda: condition() or time.sleep(0.2), b.logged)
 
 
+def see_note(b, code):
+    slowly(lambda: re.search(rf'(?m)^\S+ info .* \[{code}\]$', b.logged()), b)
+    for path in '/admin/status', '/admin/check':
+        assert entries(b, code, path) and code not in str(get(b, path)['problems'])
+
+    check = ctl(b, 'check')
+    assert f'note {code}, on node' in check.stderr and code not in check.stdout, check
+    assert check.returncode == max(EXIT_CODES[s] for s in re.findall(r'(?m)^\w+', check.stdout)), check
+    assert code not in get(b, '/metrics').decode()
+
+
 def see(b, code, where):
     severity = SEVERITIES[code]
+    if severity == 'note':
+        see_note(b, code)
+        return
+
     if where != 'check':  # first, so the node has to find it unasked
         slowly(lambda: re.search(rf'(?m)^\S+ {severity[:4]}\w* .* \[{code}\]$', b.logged()), b)
     if where == 'log':
@@ -203,7 +220,7 @@ def play(d, name):
         for code in c.codes:
             slowly(lambda: not entries(b, code, '/admin/check'), b)
             if c.where != 'check':
-                assert not entries(b, code) and count_in_metric(b, code) == 0
+                assert not entries(b, code) and (SEVERITIES[code] == 'note' or count_in_metric(b, code) == 0)
                 until(lambda: not c.ends_in_log or f'[{code} ended after' in b.logged(), b.logged)
 
 
@@ -218,6 +235,25 @@ def a_failed_write(w):
             write(b)
         yield b
         assert b.process.wait() == 3
+    b.start()
+
+
+@case('restart-loop', ends_in_log=False)
+def failed_writes_and_a_kill(w):
+    b = w.faulty_node()
+    for _ in range(2):
+        with w.fault('failing', '/wal/'):
+            with contextlib.suppress(ConnectionError):
+                write(b)
+            assert b.process.wait() == 3
+        b.start()
+        assert not entries(b, 'restart-loop')
+
+    b.kill()
+    b.start()
+    yield b
+
+    assert b.stop() == 0
     b.start()
 
 
@@ -295,6 +331,15 @@ def failing_packs(w):
     b = w.faulty_node()
     with w.fault('failing', '/packs/'):
         write(b, 20)
+        yield b
+
+
+@case('index-failing')
+def an_unwritable_index(w):
+    b = w.faulty_node()
+    with w.fault('failing', '/index/'):
+        kafka_ctl(b, 'config', 'set', 't', 'searchable=true')
+        write(b, 30)
         yield b
 
 
@@ -377,6 +422,100 @@ def a_dead_node(w):
     assert sum(members.metric(c, n, 'chronik_elections_total') for n in others) > before
     assert f'node-down, on nodes {min(others)} {max(others)},' in ctl(member(c, min(others)), 'check').stdout
     c.start_all()
+
+
+def grown_cluster(w, *options):
+    c = w.enter_context(contextlib.closing(Cluster(w.d, False, [*KEY_FLAG, *options])))
+    c.start(1, alone=True)
+    until(lambda: c.ready(1))
+    c.start(2)
+    c.start(3)
+
+    begun = ctl(member(c, 1), 'cluster', 'add-node', '2', '--cluster-peers', c.peers(1))
+    assert 'cluster.peers' in begun.stderr, begun
+    for node in 2, 3:
+        until(lambda n=node: ctl(member(c, 1), 'cluster', 'add-node', str(n)) and c.ready(n))
+    return c
+
+
+@case('peers-unset', where='check')
+def a_first_node_without_peers(w):
+    c = grown_cluster(w)
+    yield member(c, 2)
+
+    c.end(1, signal.SIGTERM)
+    c.start_all()
+    until(lambda: not entries(member(c, 2), 'node-unchecked', '/admin/check'))
+
+
+@case('foreign-cluster')
+def a_second_cluster(w):
+    c = w.cluster()
+    c.kill(1)
+    shutil.rmtree(c.path(1, 'data'))
+    c.start(1, alone=True)
+    yield member(c, 2)
+    c.kill(1)
+
+
+@case('address-shared')
+def two_nodes_with_one_address(w):
+    c = w.cluster()
+    restart(c, (3,), '--advertised-addr', c.address_of(2))
+    yield member(c, 2)
+    restart(c, (3,))
+
+
+@case('move-waiting')
+def a_move_to_a_dead_node(w):
+    c = w.cluster()
+    until(lambda: members.whole(c, 1, [1, 2, 3]))
+    c.kill(3)
+    until(lambda: all(entries(member(c, n), 'node-down') for n in (1, 2)))
+    with copies.connection(c, 1) as connection:
+        copies.reassign(connection, 3, 't')
+
+    yield until(lambda: next(member(c, n) for n in (1, 2) if entries(member(c, n), 'move-waiting')))
+    c.start_all()
+
+
+@case('snapshot-stalled')
+def a_throttled_snapshot(w):
+    c = w.cluster('--wal-rotation-size=1MB')
+    copies.fill(c, 1, 6)
+    with copies.connection(c, 1) as connection:
+        copies.throttle(connection, 1)
+        copies.reassign(connection, 2)
+        yield member(c, 2)
+        copies.throttle(connection, 1 << 30)
+
+
+@case('majority-lost')
+def two_of_three_replicas_removed(w):
+    c = w.enter_context(contextlib.closing(Cluster(w.d, False, KEY_FLAG, founders=(1, 2, 3, 4, 5))))
+    c.start_all()
+    assert leaders.create_on(c, 't', [3, 4, 5], 30000) == 0
+    append(c, 't', b'x')
+    until(lambda: members.whole(c, 3, [1, 2, 3, 4, 5]))
+    c.kill(4, 5)
+
+    b = member(c, 3)
+    for node in '45':
+        slowly(lambda n=node: ctl(b, 'cluster', 'remove-node', n, '--accept-loss', '--yes').returncode == 0, b)
+    yield b
+
+    slowly(lambda: 'is being removed, and waits' in str(entries(b, 'move-waiting', '/admin/check')), b)
+    slowly(lambda: ctl(b, 'cluster', 'recover', '--lost', '4,5', '--yes').returncode == 0, b)
+
+
+@case('upgrade-due')
+def a_cluster_of_an_earlier_release(w):
+    unpack('directory-12.txt', w.d)
+    c = w.enter_context(contextlib.closing(Cluster(w.d, False, ['--wal-rotation-size=150000', *KEY_FLAG])))
+    c.start_all()
+    b = member(c, 1)
+    yield b
+    slowly(lambda: secured.ask(b, 'POST /admin/nodes?upgrade', KEY).status == 202, b)
 
 
 @case('node-unchecked', where='check')
@@ -510,6 +649,18 @@ def a_clock_ahead(w):
     clock.set()
 
 
+@case('clock-differs')
+def one_clock_of_three_ahead(w):
+    c, clock = w.cluster(), Clock(w.d)
+    c.env = clock.env
+    restart(c, (3,))
+    clock.set(minutes=10)
+    yield member(c, 3)
+
+    assert [p['node_id'] for p in entries(member(c, 1), 'clock-differs', '/admin/check')] == [3]
+    clock.set()
+
+
 @case('timestamps-refused')
 def a_clock_behind(w):
     clock = Clock(w.d)
@@ -553,12 +704,105 @@ def an_expired_certificate(w):
     yield from aged_certificate(w, 100)
 
 
+def ca(w, name, days, subject=None):
+    """Returns its PEM. mbedtls cannot parse this kind of key."""
+    words = f'openssl req -x509 -newkey ed25519 -nodes -days {days} -subj /O=x/CN={subject or name} -keyout {name}.key'
+    return subprocess.run(words.split(), cwd=w.d, check=True, capture_output=True, text=True).stdout
+
+
+@case('certificate-expiring')
+def old_cas(w):
+    options, tls = security.certificate(w.d)
+    chain, trusted = pathlib.Path(w.d, 'cert.pem'), pathlib.Path(w.d, 'cas.pem')
+    own = chain.read_text()
+    chain.write_text(own + ca(w, 'middle', 20))
+    trusted.write_text(ca(w, 'leftover', 1) + ca(w, 'late', 20000) + ca(w, 'clients', 10))
+
+    clock = Clock(w.d)
+    clock.set(days=2, hours=1)
+    more = f'--ssl-truststore-location={trusted}', '--ssl-client-auth=requested', '--tls-reload-ms=200'
+    b = w.node(*options, *more, env=clock.env)
+    b.tls, b.ctl_flags = tls, ['--tls-cert', f'{w.d}/own.pem']
+    pathlib.Path(w.d, 'own.pem').write_text(own)
+    assert [p['cause'] for p in entries(b, 'certificate-expiring') + entries(b, 'certificate-expired')] == [
+        f"the CA 'middle' in {chain} expires in 17 days",
+        f"the CA 'clients' in {trusted} expires in 7 days",
+    ]
+
+    chain.write_text(own)
+    until(lambda: len(entries(b, 'certificate-expiring')) == 1)
+    yield b
+
+    clock.set(days=11)
+    assert "'clients'" in entries(b, 'certificate-expired')[0]['cause']
+    clock.set(days=2)
+    trusted.write_text(trusted.read_text() + ca(w, 'renewed', 365, 'clients'))
+
+
 @case('certificate-unusable')
 def a_cut_certificate(w):
     b = tls_node(w)
     os.truncate(f'{w.d}/cert.pem', 100)
     yield b
     shutil.copy(f'{w.d}/trusted.pem', f'{w.d}/cert.pem')
+
+
+# ---- retention ----
+
+
+@case('deletion-pending')
+def a_start_with_a_shorter_retention(w):
+    first = w.node()
+    links.fill(first, 't', 1)
+    assert first.stop() == 0
+    b = w.node('--log-retention-ms=1')
+    yield b
+
+    keep = re.search('To keep them: chronik-ctl (.*) ;', entries(b, 'deletion-pending')[0]['cause'])[1]
+    kafka_ctl(b, *keep.split())
+
+
+@case('deletion-deferred')
+def a_stop_of_two_days(w):
+    clock = Clock(w.d)
+    b = w.node('--log-retention-ms=1d', '--log-retention-check-interval-ms=500', env=clock.env)
+    links.fill(b, 't', 1)
+    assert b.stop() == 0
+    clock.set(days=2)
+    b.start()
+    yield b
+
+    assert not entries(b, 'deletion-pending')
+    kafka_ctl(b, 'topic', 'trim', 't', '--to', 'end', '-y')
+
+
+@case('retention-blocked')
+def unfinished_jobs_on_a_low_disk(w):
+    b = w.faulty_node(*queues.OPTIONS, '--log-retention-check-interval-ms=500')
+    assert (
+        raw.Connection(b.kafka).create_topic('jobs', configs=[('retention.group', 'jobs'), ('retention.ms', '1')]) == 0
+    )
+    q = queues.Queue(b.kafka, exists=True)
+    q.add(1)
+    slowly(lambda: entries(b, 'deletion-deferred'), b)
+    w.enter_context(w.fault('used', 'x' * 100))
+    yield b
+
+    worker = queues.Member(q)
+    assert len(worker.take(1)) == 1 and worker.ack((0, 0, queues.ACCEPT)) == 0
+
+
+@case('unread-expired')
+def a_dead_group(w):
+    b = w.node()
+    links.fill(b, 't', 10)
+    until(lambda: raw.Connection(b.kafka).commit('billing', 't', 2) is None)
+    kafka_ctl(b, 'topic', 'trim', 't', '--to', '7', '-y')
+    assert '5 offsets' in slowly(lambda: entries(b, 'unread-expired'), b)[0]['cause']
+    yield b
+
+    until(lambda: b'chronik_group_lag_records{group="billing",topic="t"} 8\n' in get(b, '/metrics'))
+    kafka_ctl(b, 'group', 'delete', 'billing', '-y')
 
 
 # ---- transactions and queues ----
@@ -627,6 +871,18 @@ def a_replaced_source(w):
     links.Link(b, 'old').command('promote', 't', force=True)
 
 
+@case('backlog-full')
+def a_paused_forwarding(w):
+    target = w.enter_context(links.other_side(f'{w.d}/target'))
+    b = w.enter_context(Daemon(w.data, *links.flags('hq', target.kafka, forward='t', paused='true', backlog_bytes=100)))
+    links.fill(b, 't', 0)
+    until(lambda: not write(b, 1, b'x' * 100))
+    yield b
+
+    links.Link(b, 'hq').set(paused='false')
+    until(lambda: write(b, 1, b'x'))
+
+
 @case('view-paused')
 def a_paused_view(w):
     b = w.node()
@@ -687,6 +943,27 @@ def a_dropped_authorizer(w):
     assert b.stop() == 0
     first.start()
     yield first
+
+
+def change_alice(b, verb, password):
+    argv = [CTL, '-b', b.kafka, '-X', 'sasl.username=alice', '-X', f'sasl.password={password}', 'user', *verb, 'alice']
+    return subprocess.run(argv, input='new\n', capture_output=True, text=True, env=clean_env(), check=True).stderr
+
+
+@case('security-gap')
+def a_new_password_beside_the_options(w):
+    b = w.node(*secured.RIGHTS)
+    assert change_alice(b, ['add'], 'secret').count('sasl.users gives this user stays valid for PLAIN') == 1
+    yield b
+
+    assert secured.ask(b, 'GET /admin/status', secured.basic('alice')).status == 200 and b.stop() == 0
+    b = w.node(*(word.replace('alice:secret', 'alice:new') for word in secured.RIGHTS))
+    assert entries(b, 'security-gap') and 'sasl.users' in change_alice(b, ['delete', '-y'], 'new')
+    assert [secured.ask(b, 'GET /admin/status', secured.basic('alice', p)).status for p in ('secret', 'new')] == [
+        401,
+        200,
+    ]
+    yield b
 
 
 # ---- unfit for production ----

@@ -1,11 +1,13 @@
 """Provokes each problem, sees it everywhere, applies its remedy, and sees it go. problem_cases.py has the table."""
 
+import contextlib
 import os
+import shutil
 
 import pytest
 from problem_cases import CASES, KEY, World, ctl, entries, member, play, slowly, sql, write
 
-from lib import PATIENCE_S, consumer_groups, leaders, links, secured, until
+from lib import PATIENCE_S, Cluster, consumer_groups, leaders, links, secured, security, until
 from lib.browser import Browser, need_chromium
 from lib.ctl import ctl as kafka_ctl
 
@@ -13,6 +15,17 @@ from lib.ctl import ctl as kafka_ctl
 @pytest.mark.parametrize('name', [name for name, case in CASES.items() if not case.quick and name != 'an_open_port'])
 def test_a_problem_comes_and_goes(d, name):
     play(d, name)
+
+
+@pytest.mark.parametrize('between_nodes', ['PLAINTEXT', 'SSL'])
+def test_a_second_cluster_is_found_behind_tls_and_sasl(d, between_nodes):
+    options = [*security.certificate(d)[0], *secured.USERS, f'--ssl-truststore-location={d}/cert.pem']
+    with contextlib.closing(Cluster(d, False, [*options, f'--security-inter-broker-protocol={between_nodes}'])) as c:
+        c.start_all()
+        c.kill(1)
+        shutil.rmtree(c.path(1, 'data'))
+        c.start(1, alone=True)
+        c.said(2, '[foreign-cluster]')
 
 
 def test_internal_topics_with_one_replica_are_counted_apart(d):

@@ -40,7 +40,9 @@ void world_list(const char *path, void (*each)(const char *name)) {
     for (const entry *e = inode_of(path)->entries; e; e = e->next) each(e->name);
 }
 
-void world_read(const char *path, void *ret_bytes, size_t len) { (void)contents_read(inode_of(path), ret_bytes, len, 0); }
+void world_read(const char *path, void *ret_bytes, size_t len) {
+    (void)contents_read(inode_of(path), ret_bytes, len, 0);
+}
 
 void world_write(const char *path, const void *bytes, size_t len, uint64_t position) {
     contents_write(inode_of(path), bytes, len, position);
