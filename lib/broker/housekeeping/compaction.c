@@ -214,6 +214,8 @@ static void warn_of_lag(cnk_partition *p, const cnk_meta_topic *topic, const cnk
     warn(p, topic, CNK_LIMIT_LAG, lag, cnk_log_end(log) - cnk_log_start(log));
 }
 
+unsigned cnk_housekeeping_compaction_waits(const cnk_partition *p) { return p->compaction.warned; }
+
 void cnk_housekeeping_compaction_warn(cnk_shard *shard, const cnk_meta_topic *topic) {
     const cnk_topic_settings s = cnk_housekeeping_limits_agreed(shard, topic);
 

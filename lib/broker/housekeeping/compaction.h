@@ -19,5 +19,7 @@ void cnk_housekeeping_compaction_catch_up(cnk_shard *shard);
 bool cnk_housekeeping_compaction_is_behind(const cnk_shard *shard, bool after_first);
 /* Makes the log forget the aborted transactions of which compaction has left no record. */
 void cnk_housekeeping_compaction_forget_aborted(const cnk_partition *p);
+/* Returns a bit for each cnk_limit whose wait spared records or tombstones at the last look. */
+unsigned cnk_housekeeping_compaction_waits(const cnk_partition *p);
 
 #endif

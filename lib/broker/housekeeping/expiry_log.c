@@ -7,8 +7,10 @@
 #include <stdio.h>
 
 #include "broker/housekeeping/clock.h"
+#include "broker/housekeeping/compaction.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/retention.h"
 #include "broker/shard/problems.h"
 #include "platform/base/mem.h"
 #include "replication/meta/retention_group.h"
@@ -57,7 +59,7 @@ typedef struct cnk_expiry_log {
     cnk_list notes;
     uint64_t gone_from_ns[CNK_LIMITS], held_from_ns[CNK_LIMITS];
 
-    cnk_deadline watch;
+    cnk_deadline next_watch;
     cnk_limit_verdict waits[CNK_LIMITS]; /* of limits without a topic, if they spare any data */
 } cnk_expiry_log;
 
@@ -73,7 +75,7 @@ int cnk_housekeeping_expiry_log_new(cnk_shard *shard) {
 
     log->shard = shard;
     log->deadline.fire = on_due;
-    log->watch.fire = on_watch;
+    log->next_watch.fire = on_watch;
     cnk_list_init(&log->notes);
     shard->expiry_log = log;
     return 0;
@@ -244,15 +246,16 @@ static void raise_blocked(cnk_shard *shard, const cnk_meta_topic *topic) {
 
 /* Returns whether a deletion waits. A follower goes on watching, since it would not count its records again as leader. */
 static bool watch_partition(const cnk_partition *p) {
-    const unsigned warned = p->retention.warned | p->compaction.warned;
-    if ((warned == 0 && !p->retention.is_blocked) || p->replica == NULL || p->gone) return false;
+    const unsigned warned = cnk_housekeeping_retention_waits(p) | cnk_housekeeping_compaction_waits(p);
+    const bool is_blocked = cnk_housekeeping_retention_is_blocked(p);
+    if ((warned == 0 && !is_blocked) || p->replica == NULL || p->gone) return false;
 
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
     const cnk_log *log = cnk_replica_log(p->replica);
     if (topic == NULL || cnk_log_start(log) >= cnk_log_end(log)) return false;
 
     const bool leads = cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
-    bool waits = leads && p->retention.is_blocked && cnk_meta_retention_group(topic);
+    bool waits = leads && is_blocked && cnk_meta_retention_group(topic);
     if (waits) raise_blocked(p->shard, topic);
 
     const cnk_topic_settings s = cnk_housekeeping_limits_agreed(p->shard, topic);
@@ -269,7 +272,7 @@ static bool watch_partition(const cnk_partition *p) {
 }
 
 static void on_watch(cnk_deadline *deadline) {
-    cnk_expiry_log *log = CNK_CONTAINER(deadline, cnk_expiry_log, watch);
+    cnk_expiry_log *log = CNK_CONTAINER(deadline, cnk_expiry_log, next_watch);
     cnk_shard *shard = log->shard;
     const cnk_partition *p;
     bool waits = false;
@@ -292,7 +295,7 @@ static void on_watch(cnk_deadline *deadline) {
 
 /* Without memory for the timer, only the log tells of the wait. */
 void cnk_housekeeping_expiry_log_watch(cnk_shard *shard) {
-    cnk_deadline *watch = &shard->expiry_log->watch;
+    cnk_deadline *watch = &shard->expiry_log->next_watch;
     if (watch->slot != 0 || shard->stopping || shard->broker->options.problems == NULL) return;
 
     (void)cnk_shard_deadline_set(shard, watch, cnk_shard_now_ns(shard) + GATHER_NS);

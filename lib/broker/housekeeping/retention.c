@@ -99,7 +99,7 @@ static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *top
 static int64_t step(chronik_job *job);
 static void done(chronik_job *job);
 static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k);
-static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k);
+static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
 
 int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention = cnk_calloc(1, sizeof *shard->retention);
@@ -220,6 +220,10 @@ bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retr
     const cnk_retention *r = shard->retention;
     return r->going || r->again || r->unfinished.calls.count > 0 || (r->retries && with_retries);
 }
+
+unsigned cnk_housekeeping_retention_waits(const cnk_partition *p) { return p->retention.warned; }
+
+bool cnk_housekeeping_retention_is_blocked(const cnk_partition *p) { return p->retention.is_blocked; }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
 
@@ -487,10 +491,17 @@ static bool is_still_allowed(const cnk_retention *r, const retention_plan *plan,
     return k->keep.since_ms <= allowed.since_ms && k->keep.bytes >= allowed.bytes;
 }
 
-static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k) {
+static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked) {
     cnk_retention *r = p->shard->retention;
     const retention_plan plan = plan_of(r, p, topic);
 
+    p->retention.is_blocked = is_blocked;
+    if (is_blocked) {
+        p->retention.due_ms = 0; /* the next round sees the workers' progress */
+        cnk_housekeeping_expiry_log_watch(p->shard);
+    }
+
+    if (k->start <= cnk_log_start(cnk_replica_log(p->replica))) return;
     if (is_still_allowed(r, &plan, k) && k->start <= cnk_request_link_held(p)) trim(r, p, topic, &plan, k);
 }
 

@@ -3,7 +3,6 @@
  * coordinator that is down must not keep other topics from freeing the disk. */
 #include "broker/housekeeping/unfinished.h"
 
-#include "broker/housekeeping/expiry_log.h"
 #include "broker/request/op_share_state.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -26,18 +25,15 @@ static void limit_deletion(start_call *c, cnk_partition *p, const cnk_meta_topic
     int64_t finished_end = log_start;
     if (read->head.error == 0 && read->ret.start > log_start) finished_end = read->ret.start;
 
-    p->retention.is_blocked = finished_end < k->start;
-    if (p->retention.is_blocked) {
-        p->retention.due_ms = 0; /* the next round sees the workers' progress */
-        cnk_housekeeping_expiry_log_watch(p->shard);
-
+    const bool is_blocked = finished_end < k->start;
+    if (is_blocked) {
         const double part = (double)(finished_end - log_start) / (double)(k->start - log_start);
         k->freed = (uint64_t)((double)k->freed * part); /* an estimate, for the metrics */
         k->start = finished_end;
     }
 
     CNK_ASSERT(k->start <= finished_end);
-    if (k->start > log_start) c->owner->allowed(p, topic, k);
+    c->owner->allowed(p, topic, k, is_blocked);
 }
 
 static void call_free(start_call *c) {

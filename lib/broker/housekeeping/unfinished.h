@@ -6,8 +6,9 @@
 #include "broker/shard/shard.h"
 
 typedef struct cnk_unfinished {
-    /* Gets the part of a deletion that has only finished records, if there is one. This node still leads the partition. */
-    void (*allowed)(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *deletion);
+    /* Gets the part of a deletion that has only finished records, which may be empty. `is_blocked`: others had to stay.
+     * This node still leads the partition. */
+    void (*allowed)(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *deletion, bool is_blocked);
     cnk_map calls; /* under way, by stream; each holds the shard */
 } cnk_unfinished;
 
