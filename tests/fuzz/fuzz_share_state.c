@@ -18,6 +18,7 @@ static void topics(cnk_reader r) {
         r = cnk_reader_of(w.data, w.len);
         const cnk_share_topics again = cnk_share_topics_read(&r, &memory);
         CNK_ASSERT(r.error == 0 && cnk_share_topics_stamp(again) == cnk_share_topics_stamp(first));
+        CNK_ASSERT(again.maker == first.maker && again.purged_count == first.purged_count);
         for (size_t i = 0; i < again.count; i++)
             CNK_ASSERT(cnk_share_topic_done(&again.at[i]) ==
                        cnk_share_topic_done(cnk_share_topics_find(first, &again.at[i].id)));

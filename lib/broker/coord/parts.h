@@ -35,7 +35,6 @@ typedef struct cnk_part_member {
 typedef struct cnk_part_topic { /* a subscribed name */
     size_t refs;
     cnk_text name;
-    bool had_state; /* in a share group, for a topic of this name; in memory only */
 } cnk_part_topic;
 
 typedef int (*cnk_group_step)(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);

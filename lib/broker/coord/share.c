@@ -71,11 +71,19 @@ static bool make_group(cnk_groups *m, cnk_group_request *call, cnk_part_writer *
 
 /* ---- heartbeats ------------------------------------------------------------------------------------------------- */
 
+static bool starts_at_end(const cnk_meta_image *image, const cnk_group_request *call) {
+    return cnk_meta_group_settings(image, call->head.key).reset == CNK_SHARE_RESET_LATEST;
+}
+
 /* Orders a state for each partition that lacks one. A partition that was added to a known topic starts at 0, since all
- * its records are new to the group. So does all of a topic with `from_start`. An INIT may replace an open DELETE: its
- * stamp is higher. */
-static cnk_share_topic *initialize(cnk_share_draft *draft, const cnk_meta_topic *meta, bool from_start) {
-    cnk_share_topic *topic = cnk_share_topics_add(&draft->topics, &meta->id, (cnk_text){meta->name, meta->name_len});
+ * its records are new to the group. With `latest`, so does a topic that is created again. An INIT may replace an open
+ * DELETE: its stamp is higher. */
+static cnk_share_topic *initialize(cnk_share_draft *draft, const cnk_meta_topic *meta, bool latest) {
+    const cnk_text name = {meta->name, meta->name_len};
+    const bool from_start =
+        latest && !cnk_share_topics_find(draft->topics, &meta->id) && cnk_share_topics_know(draft->topics, name);
+
+    cnk_share_topic *topic = cnk_share_topics_add(&draft->topics, &meta->id, name);
     if (topic->deleting) topic->partitions = 0;
     topic->deleting = false;
     draft->changed |= topic->partitions < meta->partition_count;
@@ -84,27 +92,18 @@ static cnk_share_topic *initialize(cnk_share_draft *draft, const cnk_meta_topic 
     return topic;
 }
 
-static bool has_state(const cnk_share_group *g, cnk_text name) {
-    for (size_t t = 0; t < g->topics.count; t++)
-        if (!g->topics.at[t].deleting && cnk_text_equal(g->topics.at[t].name, name)) return true;
-    return false;
-}
-
-/* A group that starts at the end does so once: a topic that is made again has only new records. */
 static int prepare(cnk_part_member *member, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_part *part = member->part;
     const cnk_meta_image *image = cnk_part_image(part);
     cnk_share_group *g = cnk_share_group_of(part);
     cnk_part_topic *subscribed;
     cnk_share_draft draft;
-    (void)call;
     if (g->prepared_version == image->version && g->prepared_epoch == part->epoch) return 0;
-    const bool latest = cnk_meta_group_settings(image, cnk_group_id(part->group)).reset == CNK_SHARE_RESET_LATEST;
+    const bool latest = starts_at_end(image, call);
     const bool copied = cnk_share_draft_begin(g, part->topics.count, out, &draft);
     for (size_t it = 0; copied && (subscribed = cnk_map_next(&part->topics, &it));) {
         const cnk_meta_topic *meta = cnk_meta_topic_by_name(image, subscribed->name.p, subscribed->name.len);
-        subscribed->had_state = latest && (subscribed->had_state || has_state(g, subscribed->name));
-        if (meta) (void)initialize(&draft, meta, subscribed->had_state);
+        if (meta) (void)initialize(&draft, meta, latest);
     }
     g->prepared_version = copied && !draft.changed ? image->version : 0;
     g->prepared_epoch = part->epoch;
@@ -179,7 +178,7 @@ static void set_starts(const cnk_meta_image *image, cnk_group_request *call, cnk
             const bool exists = meta && o->partition >= 0 && o->partition < meta->partition_count;
             o->error = !exists ? CHRONIK_EUNKNOWNTOPIC : o->offset < -1 ? CHRONIK_EINVALIDREQUEST : 0;
             if (o->error != 0) continue;
-            const cnk_share_topic *topic = initialize(draft, meta, false);
+            const cnk_share_topic *topic = initialize(draft, meta, starts_at_end(image, call));
             if (draft->memory.error != 0) return;
             topic->orders[o->partition] = (cnk_share_order){draft->stamp, o->offset};
             draft->changed = true;
@@ -193,6 +192,7 @@ int cnk_share_reset(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) 
 
 static void order_deletion(cnk_share_draft *draft, cnk_share_topic *topic) {
     topic->deleting = draft->changed = true;
+    cnk_share_topics_forget(&draft->topics, topic->name);
     for (int32_t p = 0; p < topic->partitions; p++) topic->orders[p] = (cnk_share_order){.stamp = draft->stamp};
 }
 

@@ -60,9 +60,18 @@ bool cnk_share_draft_begin(const cnk_share_group *g, size_t more, const cnk_coor
     *d = (cnk_share_draft){.topics.maker = g->topics.maker, .stamp = out->log_end + 1, .memory.arena = &d->arena};
     cnk_arena_init(&d->arena, 4096, 0);
     d->topics.at = cnk_copier_array(&d->memory, g->topics.count + more, sizeof *d->topics.at);
+    d->topics.purged = cnk_copier_array(&d->memory, g->topics.purged_count + g->topics.count, sizeof *d->topics.purged);
+    for (size_t i = 0; i < g->topics.purged_count && d->memory.error == 0; i++)
+        d->topics.purged[d->topics.purged_count++] = g->topics.purged[i];
+
     for (size_t t = 0; t < g->topics.count && d->memory.error == 0; t++) {
         cnk_share_topic topic = g->topics.at[t];
-        if (is_deleted(g, &topic.id)) continue;
+        if (is_deleted(g, &topic.id)) {
+            cnk_share_topics_forget(&d->topics, topic.name);
+            if (!topic.deleting) d->topics.purged[d->topics.purged_count++] = topic.name;
+            continue;
+        }
+
         topic.orders = cnk_copier_array(&d->memory, (size_t)topic.partitions, sizeof *topic.orders);
         if (topic.orders == NULL) break;
         memcpy(topic.orders, g->topics.at[t].orders, (size_t)topic.partitions * sizeof *topic.orders);

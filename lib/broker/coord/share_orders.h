@@ -24,7 +24,7 @@ typedef struct cnk_share_group {
 
 static inline cnk_share_group *cnk_share_group_of(const cnk_part *part) { return (cnk_share_group *)(uintptr_t)part; }
 
-/* The group's next record: a copy of its topics, without deleted ones. */
+/* The group's next record: a copy of its topics, in which purged ones leave only their names. */
 typedef struct cnk_share_draft {
     cnk_share_topics topics;
     int64_t stamp; /* for new orders */

@@ -4,15 +4,17 @@
  *   initialized   topics: 16 id · name · i32 partitions
  *   deleting      topics: 16 id · name · tag 1000: for each of the topic's partitions i64 stamp (0: done)
  *   tag 1000      u64 the tenant that has made the group; only while a limit counts it
+ *   tag 1001      names of purged topics, each with an i16 length, the oldest first
  *
  * The tags are ours. The first two lists together have a topic's partitions from 0 on, without a gap. */
 #include "broker/coord/share_topics.h"
 
 #include "broker/coord/part_records.h"
+#include "broker/coord/records.h"
 #include "replication/meta/meta.h"
 
 typedef enum list { INITIALIZING, INITIALIZED, DELETING, LISTS } list;
-enum { TAG_ORDERS = 1000, TAG_MAKER = 1000, TOPIC_BYTES_MIN = 18 };
+enum { TAG_ORDERS = 1000, TAG_MAKER = 1000, TAG_PURGED = 1001, TOPIC_BYTES_MIN = 18 };
 
 static size_t position(cnk_share_topics topics, const cnk_uuid *id) {
     size_t low = 0, high = topics.count;
@@ -29,6 +31,22 @@ static size_t position(cnk_share_topics topics, const cnk_uuid *id) {
 cnk_share_topic *cnk_share_topics_find(cnk_share_topics topics, const cnk_uuid *id) {
     const size_t at = position(topics, id);
     return at < topics.count && cnk_uuid_equal(&topics.at[at].id, id) ? &topics.at[at] : NULL;
+}
+
+bool cnk_share_topics_know(cnk_share_topics topics, cnk_text name) {
+    for (size_t t = 0; t < topics.count; t++)
+        if (!topics.at[t].deleting && cnk_text_equal(topics.at[t].name, name)) return true;
+
+    for (size_t i = 0; i < topics.purged_count; i++)
+        if (cnk_text_equal(topics.purged[i], name)) return true;
+    return false;
+}
+
+void cnk_share_topics_forget(cnk_share_topics *topics, cnk_text name) {
+    size_t kept = 0;
+    for (size_t i = 0; i < topics->purged_count; i++)
+        if (!cnk_text_equal(topics->purged[i], name)) topics->purged[kept++] = topics->purged[i];
+    topics->purged_count = kept;
 }
 
 cnk_share_topic *cnk_share_topics_add(cnk_share_topics *topics, const cnk_uuid *id, cnk_text name) {
@@ -94,6 +112,16 @@ static void write_topic(cnk_writer *w, const cnk_share_topic *topic, list l) {
     }
 }
 
+static void write_purged(cnk_writer *w, cnk_share_topics topics) {
+    const size_t first = topics.purged_count > CNK_SHARE_PURGED_MAX ? topics.purged_count - CNK_SHARE_PURGED_MAX : 0;
+    size_t bytes = 0;
+    for (size_t i = first; i < topics.purged_count; i++) bytes += sizeof(int16_t) + topics.purged[i].len;
+
+    cnk_write_uvarint(w, TAG_PURGED);
+    cnk_write_uvarint(w, bytes);
+    for (size_t i = first; i < topics.purged_count; i++) cnk_coord_text_write(w, topics.purged[i]);
+}
+
 void cnk_share_topics_write(cnk_writer *w, cnk_share_topics topics) {
     for (list l = 0; l < LISTS; l++) {
         size_t count = 0;
@@ -102,11 +130,14 @@ void cnk_share_topics_write(cnk_writer *w, cnk_share_topics topics) {
         for (size_t t = 0; t < topics.count; t++)
             if (count_in(&topics.at[t], l) > 0) write_topic(w, &topics.at[t], l);
     }
-    cnk_write_uvarint(w, topics.maker != 0);
-    if (topics.maker == 0) return;
-    cnk_write_uvarint(w, TAG_MAKER);
-    cnk_write_uvarint(w, sizeof topics.maker);
-    cnk_write_be64(w, topics.maker);
+
+    cnk_write_uvarint(w, (uint64_t)(topics.maker != 0) + (topics.purged_count > 0));
+    if (topics.maker != 0) {
+        cnk_write_uvarint(w, TAG_MAKER);
+        cnk_write_uvarint(w, sizeof topics.maker);
+        cnk_write_be64(w, topics.maker);
+    }
+    if (topics.purged_count > 0) write_purged(w, topics);
 }
 
 /* *budget bounds the orders that the record may still allocate. */
@@ -138,12 +169,24 @@ static void read_topic(cnk_reader *r, list l, cnk_share_topics *topics, size_t *
     }
 }
 
+static void read_purged(cnk_reader tags, cnk_share_topics *topics, cnk_copier *memory) {
+    cnk_reader names = cnk_compact_tag(&tags, TAG_PURGED);
+    size_t count = 0;
+    for (cnk_reader ahead = names; count < CNK_SHARE_PURGED_MAX && cnk_coord_text_read(&ahead).p;) count++;
+
+    topics->purged = cnk_copier_array(memory, count, sizeof *topics->purged);
+    while (topics->purged && topics->purged_count < count)
+        topics->purged[topics->purged_count++] = cnk_coord_text_read(&names);
+}
+
 cnk_share_topics cnk_share_topics_read(cnk_reader *r, cnk_copier *memory) {
     size_t budget = cnk_reader_left(r);
     cnk_share_topics topics = {.at = cnk_copier_array(memory, budget / TOPIC_BYTES_MIN + 1, sizeof *topics.at)};
     for (list l = 0; l < LISTS && memory->error == 0; l++)
         for (size_t n = cnk_compact_count(r, TOPIC_BYTES_MIN); n > 0 && r->error == 0; n--)
             read_topic(r, l, &topics, &budget, memory);
+
+    read_purged(*r, &topics, memory);
     cnk_reader maker = cnk_compact_tag(r, TAG_MAKER);
     topics.maker = cnk_read_be64(&maker);
     return topics;

@@ -4,6 +4,8 @@
 
 #include "broker/coord/assignment.h"
 
+#define CNK_SHARE_PURGED_MAX 1000 /* names that a group remembers */
+
 typedef struct cnk_share_order {
     int64_t stamp; /* 0: it is done */
     int64_t start;
@@ -20,10 +22,16 @@ typedef struct cnk_share_topic {
 typedef struct cnk_share_topics { /* sorted by id */
     cnk_share_topic *at;
     size_t count;
-    uint64_t maker; /* the tenant for whose limit the group counts; 0: none */
+    uint64_t maker;   /* the tenant for whose limit the group counts; 0: none */
+    cnk_text *purged; /* the names of purged topics for which it had state, the oldest first */
+    size_t purged_count;
 } cnk_share_topics;
 
 cnk_share_topic *cnk_share_topics_find(cnk_share_topics topics, const cnk_uuid *id); /* NULL: it is not there */
+/* Returns whether the group has state for a topic of this name, or had it until the topic's purge. */
+bool cnk_share_topics_know(cnk_share_topics topics, cnk_text name);
+/* Takes the name out of `purged`, if it is there. */
+void cnk_share_topics_forget(cnk_share_topics *topics, cnk_text name);
 /* Finds the topic, or adds it without partitions. The array must have room. */
 cnk_share_topic *cnk_share_topics_add(cnk_share_topics *topics, const cnk_uuid *id, cnk_text name);
 /* Adds partitions with this order until the topic has so many. */
