@@ -5,7 +5,6 @@
 #include "broker/coord/parts.h"
 
 #include "broker/coord/ids.h"
-#include "broker/coord/readers.h"
 #include "platform/base/assert.h"
 
 #ifdef CNK_TEST_HOOKS
@@ -69,7 +68,6 @@ void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
     cnk_list_remove(&g->node);
     cnk_classic_clear(g);
     offsets_free(g);
-    cnk_coord_readers_free(g);
     cnk_free(g);
 }
 

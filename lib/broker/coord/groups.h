@@ -61,7 +61,6 @@ struct cnk_group {
     cnk_map topics;                                 /* name → cnk_group_topic */
     struct cnk_part *part, *parts[CNK_GROUP_TYPES]; /* the one that counts; all, by type */
     cnk_coord_state state, state_before;
-    cnk_map readers;    /* readers.c */
     cnk_holder holder;  /* ids.h */
     bool awaits_expiry; /* it stays visible until the expiry next looks, even if all its topics are deleted */
     /* The rest, up to the id, is for a classic group. */

@@ -21,6 +21,7 @@
 #include "broker/coord/copied.h"
 #include "broker/coord/members.h"
 #include "broker/coord/readers.h"
+#include "broker/coord/runtime.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/group_settings.h"
 #include "replication/meta/position.h"
@@ -138,7 +139,10 @@ static int topic_make(cnk_group *g, cnk_text name, cnk_group_topic **ret_topic) 
 static void offset_remove(cnk_group *g, cnk_text topic, int32_t partition) {
     cnk_group_topic *t = topic_of(g, topic);
     if (t == NULL) return;
-    cnk_free(cnk_map_remove(&t->offsets, slot_of(partition)));
+
+    cnk_group_offset *o = cnk_map_remove(&t->offsets, slot_of(partition));
+    g->groups->reader_count -= o && cnk_coord_reader_is_note(topic);
+    cnk_free(o);
     if (t->offsets.count > 0) return;
     cnk_map_remove_bytes(&g->topics, t->name, t->name_len);
     cnk_group_topic_free(t);
@@ -155,6 +159,7 @@ static int offset_put(cnk_group *g, const cnk_coord_key *key, const cnk_coord_of
             cnk_free(o);
             return CHRONIK_ENOMEM;
         }
+        g->groups->reader_count += !old && cnk_coord_reader_is_note(key->topic);
         cnk_free(old);
     }
     o->partition = key->partition;
@@ -182,7 +187,7 @@ int cnk_offsets_apply(cnk_groups *m, const cnk_coord_key *key, const cnk_record 
     int rc = cnk_coord_offset_value_read(record->value, (size_t)record->value_len, &v);
     if (rc == 0 && g == NULL) rc = cnk_groups_make(m, key->group, &g);
     if (rc == CHRONIK_EAGAIN) rc = CHRONIK_ENOMEM; /* more groups than are allowed were made before */
-    if (rc == 0 && m->serving) cnk_counter_add(&m->shard->offset_commits, 1);
+    if (rc == 0 && m->serving && !cnk_coord_reader_is_note(key->topic)) cnk_counter_add(&m->shard->offset_commits, 1);
     return rc != 0 ? rc : offset_put(g, key, &v, record->offset);
 }
 
@@ -223,6 +228,98 @@ int cnk_offsets_save(const cnk_group *g, cnk_coord_saver *saver) {
     cnk_writer_free(&key);
     cnk_writer_free(&value);
     return rc;
+}
+
+/* ---- late readers: see readers.c -------------------------------------------------------------------------------- */
+
+#define NOTE_KEEP_MS (INT64_C(7) * 86400000)
+
+static bool has_notes(const cnk_group_topic *t) { return cnk_coord_reader_is_note((cnk_text){t->name, t->name_len}); }
+
+/* Returns the offset of exactly this topic, which may be parked. */
+static const cnk_group_offset *offset_by_id(const cnk_group *g, cnk_text name, const cnk_uuid *id, int32_t partition) {
+    char buffer[PARKED_NAME_SIZE];
+    const cnk_group_offset *o = offset_of(g, name, partition);
+    return o && cnk_uuid_equal(&o->topic_id, id) ? o : offset_of(g, parked_name(name, id, buffer), partition);
+}
+
+static bool is_unstable(const cnk_groups *m, cnk_coord_key key, const cnk_uuid *id) {
+    char buffer[PARKED_NAME_SIZE];
+    return m->pending_by_key.count > 0 &&
+           (cnk_pending_has_such(m, &key, is_shown, id) ||
+            cnk_pending_has(m, key.group, parked_name(key.topic, id, buffer), key.partition));
+}
+
+/* Adds or removes a note. A fetch must work on a full disk, so there the change is only in memory. */
+static int set_late(cnk_group *g, const cnk_group_request *call, const cnk_uuid *topic, int32_t partition, bool late,
+                    cnk_coord_out *out) {
+    const cnk_coord *c = g->groups->instance;
+    cnk_reader_note note;
+    cnk_coord_reader_note(call, topic, partition, &note);
+    note.value.commit_ms = out->now_ms;
+
+    const bool was_late = offset_of(g, note.key.topic, partition) != NULL;
+    if (late == was_late || (late && !cnk_coord_reader_fits(g, out))) return 0;
+    if (!cnk_replica_is_nearly_full(c->replica) && write_record(note.key, late ? &note.value : NULL, out) == 0)
+        return 0;
+
+    if (late) return offset_put(g, &note.key, &note.value, -1);
+    offset_remove(g, note.key.topic, partition);
+    return 0;
+}
+
+/* The caller's position now belongs to the topic `told`, and to no deleted topic of that name. */
+static int note_fetch(cnk_group *g, const cnk_group_request *call, cnk_coord_key key, const cnk_uuid *told,
+                      cnk_coord_out *out) {
+    const cnk_groups *m = g->groups;
+    const cnk_meta_topic *hidden;
+    if (call->client_hash == 0) return 0;
+
+    int rc = m->reader_count > 0 ? set_late(g, call, told, key.partition, false, out) : 0;
+    for (size_t it = 0; rc == 0 && (hidden = cnk_meta_deleted_next(cnk_coord_image(m->instance), key.topic, &it));) {
+        const cnk_uuid *id = &hidden->id;
+        if (!cnk_uuid_equal(id, told) && (offset_by_id(g, key.topic, id, key.partition) || is_unstable(m, key, id)))
+            rc = set_late(g, call, id, key.partition, true, out);
+    }
+    return rc;
+}
+
+/* Returns whether the commit would replace a restored offset with a position that did not start from it. */
+static bool overwrites_restored(const cnk_group *g, const cnk_group_request *call, const cnk_coord_topic *topic,
+                                int32_t partition) {
+    cnk_reader_note note;
+    if (g == NULL || g->groups->reader_count == 0) return false;
+
+    cnk_coord_reader_note(call, &topic->id, partition, &note);
+    return offset_of(g, note.key.topic, partition) && offset_by_id(g, topic->name, &topic->id, partition);
+}
+
+/* A note whose offset is gone would refuse its reader's second commit. */
+static int drop_idle_notes(cnk_group *g, const cnk_group_request *call, cnk_coord_out *out) {
+    int rc = 0;
+    for (size_t t = 0; g && g->groups->reader_count > 0 && t < call->topic_count; t++)
+        for (size_t i = 0; i < call->topics[t].offset_count && rc == 0; i++) {
+            const cnk_coord_topic *topic = &call->topics[t];
+            const int32_t partition = topic->offsets[i].partition;
+            if (!offset_by_id(g, topic->name, &topic->id, partition))
+                rc = set_late(g, call, &topic->id, partition, false, out);
+        }
+    return rc;
+}
+
+/* A note goes with the offset that it protects, or once another reader commits a week after the restore. */
+static bool is_note_over(const cnk_group *g, const cnk_group_offset *note) {
+    const cnk_groups *m = g->groups;
+    const cnk_uuid id = cnk_coord_reader_topic(note);
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_coord_image(m->instance), &id);
+    if (!cnk_coord_image_current(m->instance)) return false;
+    if (topic == NULL) return true;
+
+    const cnk_coord_key key = {
+        .group = cnk_group_id(g), .topic = {topic->name, topic->name_len}, .partition = note->partition};
+    const cnk_group_offset *o = offset_by_id(g, key.topic, &id, key.partition);
+    if (o == NULL) return !is_unstable(m, key, &id);
+    return !topic->deleted && o->commit_ms > NOTE_KEEP_MS && o->commit_ms - NOTE_KEEP_MS > topic->restored_ms;
 }
 
 /* ---- commit ----------------------------------------------------------------------------------------------------- */
@@ -337,22 +434,6 @@ static int park(const cnk_groups *m, const cnk_group *g, const cnk_group_request
     return rc;
 }
 
-/* Returns whether the commit would replace a restored offset with a position that did not start from it. */
-static bool overwrites_restored(const cnk_groups *m, cnk_group *g, const cnk_group_request *call,
-                                const cnk_coord_topic *topic, int32_t partition) {
-    char buffer[PARKED_NAME_SIZE];
-    if (g == NULL || !cnk_coord_reader_is_stale(g, call, topic, partition)) return false;
-
-    const cnk_meta_topic *meta = cnk_meta_topic_by_id(cnk_coord_image(m->instance), &topic->id);
-    const cnk_group_offset *o = offset_of(g, topic->name, partition);
-    const bool has_offset = (o && cnk_uuid_equal(&o->topic_id, &topic->id)) ||
-                            offset_of(g, parked_name(topic->name, &topic->id, buffer), partition);
-    if (has_offset && (meta == NULL || meta->restored_ms != 0)) return true;
-
-    cnk_coord_reader_note(g, call, topic->name, partition, &topic->id);
-    return false;
-}
-
 static int write_offset(const cnk_groups *m, const cnk_group_request *call, const cnk_coord_topic *topic,
                         const cnk_coord_offset *o, cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
     cnk_coord_offset_value v = {.offset = o->offset,
@@ -387,6 +468,7 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
     }
 
     rc = park(m, g, call, out);
+    if (rc == 0 && out->records.count == 0) rc = drop_idle_notes(g, call, out);
     if (rc != 0 || out->records.count > 0) {
         cnk_coord_out_continue(out, &call->head);
         return rc;
@@ -403,7 +485,7 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
             o->error = o->metadata.len > (size_t)m->shard->settings.offset_metadata_max ? CHRONIK_EMETADATATOOLARGE : 0;
             if (call->retention_ms == CNK_COORD_COPIED && has_own(m, g, call->head.key, &call->topics[t], o->partition))
                 o->error = CHRONIK_ECONFLICT;
-            if (o->error == 0 && overwrites_restored(m, g, call, &call->topics[t], o->partition))
+            if (o->error == 0 && overwrites_restored(g, call, &call->topics[t], o->partition))
                 o->error = cnk_coord_reader_refuse(g, call->topics[t].name, out->now_ns);
             if (o->error == 0) rc = write_offset(m, call, &call->topics[t], o, out, &key, &value);
         }
@@ -453,14 +535,7 @@ static const cnk_group_offset *look_up(const cnk_groups *m, const cnk_group *g, 
     return offset_of(g, parked_name(topic->name, &topic->id, buffer), partition);
 }
 
-static bool is_unstable(const cnk_groups *m, cnk_coord_key key, const cnk_uuid *id) {
-    char buffer[PARKED_NAME_SIZE];
-    return m->pending_by_key.count > 0 &&
-           (cnk_pending_has_such(m, &key, is_shown, id) ||
-            cnk_pending_has(m, key.group, parked_name(key.topic, id, buffer), key.partition));
-}
-
-static int fetch_asked(const cnk_groups *m, cnk_group *g, cnk_group_request *call) {
+static int fetch_asked(const cnk_groups *m, cnk_group *g, cnk_group_request *call, cnk_coord_out *out) {
     int rc = 0;
     for (size_t t = 0; t < call->topic_count && rc == 0; t++)
         for (size_t i = 0; i < call->topics[t].offset_count && rc == 0; i++) {
@@ -472,7 +547,7 @@ static int fetch_asked(const cnk_groups *m, cnk_group *g, cnk_group_request *cal
 
             rc = fill(call, found, o);
             if (call->stable && is_unstable(m, key, &topic->id)) o->error = CHRONIK_EUNSTABLEOFFSET;
-            if (g && o->error == 0) cnk_coord_reader_note(g, call, topic->name, o->partition, id);
+            if (rc == 0 && g && o->error == 0) rc = note_fetch(g, call, key, id, out);
         }
     return rc;
 }
@@ -520,7 +595,7 @@ static int fetch_all(const cnk_groups *m, const cnk_group *g, cnk_group_request 
     if (call->topics == NULL) return CHRONIK_ENOMEM;
     for (int parked = 0; parked <= 1; parked++)
         for (size_t it = 0; rc == 0 && (t = cnk_map_next(&g->topics, &it)) != NULL;) {
-            if (is_parked((cnk_text){t->name, t->name_len}) != (parked == 1)) continue;
+            if (has_notes(t) || is_parked((cnk_text){t->name, t->name_len}) != (parked == 1)) continue;
             size_t at = parked ? 0 : call->topic_count;
             while (at < call->topic_count && !cnk_text_equal(call->topics[at].name, plain_name(t))) at++;
             if (at == call->topic_count) call->topics[call->topic_count++] = (cnk_coord_topic){.offset_count = 0};
@@ -535,7 +610,7 @@ int cnk_offsets_fetch(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out
     cnk_group *g = cnk_groups_find(m, call->head.key);
     out->clean = true;
     int rc = g && g->part ? cnk_members_check_fetch(g->part, call) : 0;
-    if (rc == 0) rc = call->all_topics ? fetch_all(m, g, call) : fetch_asked(m, g, call);
+    if (rc == 0) rc = call->all_topics ? fetch_all(m, g, call) : fetch_asked(m, g, call, out);
     cnk_coord_out_answer(out, &call->head, rc);
     return rc == CHRONIK_ENOMEM ? rc : 0;
 }
@@ -613,6 +688,12 @@ bool cnk_offsets_bypassed(const cnk_group *g, const cnk_coord_topic *topic) {
     const cnk_group_offset *o;
     for (size_t it = 0; t && (o = cnk_map_next(&t->offsets, &it)) != NULL;)
         if (o->missed || cnk_coord_other_topic(&topic->id, &o->topic_id)) return true;
+
+    for (size_t it = 0; g->groups->reader_count > 0 && (t = cnk_map_next(&g->topics, &it)) != NULL;) {
+        if (!has_notes(t) || (o = cnk_map_next(&t->offsets, &(size_t){0})) == NULL) continue;
+        const cnk_uuid missed = cnk_coord_reader_topic(o);
+        if (cnk_uuid_equal(&missed, &topic->id)) return true;
+    }
     return false;
 }
 
@@ -743,9 +824,10 @@ static int expire_group(cnk_groups *m, cnk_group *g, const cnk_limit_verdict *ve
     for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) {
         bool subscribed = cnk_group_subscribed(g, plain_name(t));
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {
-            const bool is_expired =
-                !spare(m, o) && !subscribed && !is_retry_position(g, t, o) && expired(m, g, o, verdict, out->now_ms);
-            if ((!is_expired && !is_outdated(g, t, o)) || (is_undecided(g, t, o) && !CNK_COORD_BUG(EXPIRE_PENDING))) {
+            const bool is_expired = !has_notes(t) && !spare(m, o) && !subscribed && !is_retry_position(g, t, o) &&
+                                    expired(m, g, o, verdict, out->now_ms);
+            const bool is_useless = has_notes(t) ? is_note_over(g, o) : is_outdated(g, t, o);
+            if ((!is_expired && !is_useless) || (is_undecided(g, t, o) && !CNK_COORD_BUG(EXPIRE_PENDING))) {
                 left++;
                 continue;
             }

@@ -2,7 +2,7 @@
  *
  *   text    i16 length, bytes; -1: null              bytes   i32 length, bytes
  *   key 0, 1   offset: text group, text topic, i32 partition        key 2   group: text group
- *     The topic NAME/ID is ours: a parked offset (offsets.c).
+ *     The topic NAME/ID is ours: a parked offset (offsets.c), or a reader's note (readers.c).
  *   offset's value
  *     i64 offset · i32 leaderEpoch (from 3) · text metadata · i64 commitTimestamp · i64 expireTimestamp (1 alone)
  *     version 4 (flexible: compact lengths, tags): tag 0 is the topic's id. Tag 1000 is ours: i64 expireTimestamp.
