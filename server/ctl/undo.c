@@ -473,7 +473,11 @@ int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     const char *options = tell_options(c, name, answer);
     const char *losses = tell_losses(name, answer, dry_run), *id = text_of(answer, "id");
     if (!dry_run && (options[0] || losses[0])) ctl_confirm(c, "Restore topic %s%s%s", name, options, losses);
-    if (!dry_run) answer = ask_restore(c, node, id, false);
+    if (!dry_run) {
+        answer = ask_restore(c, node, id, false);
+        (void)is_whole(answer);
+        if (tell_readers(answer)) ctl_note("restart these consumers now, and check their groups' offsets");
+    }
     tell_restart(answer);
     if (ctl_json) fputs(answer, stdout);
     if (dry_run && !ctl_json)

@@ -1,26 +1,30 @@
 /* POST /admin/deleted-topics/{topic}/restore:
  *
- *     a trial ─► the figures ─► the groups to restart ─► the readers ─► the restore, unless it is a dry run
+ *     a trial ─► the figures ─► the groups to restart ─► the readers ─► the restore, unless it is a dry run ─► both lists again
  *
  * The figures come first, since retention may delete records as soon as the topic is back. A figure that is missing
  * prevents no restore. The broker's operation checks the rights, in the trial too.
  *
  * Kafka's consumers hold their positions by name. One that has read another topic of the name would go on from there, and
  * skip or repeat records, also if that topic was empty. So the groups that read such a name prevent the restore.
+ * A consumer may join while the restore commits. The second lists find it, so that the response names it.
  *
  * Owner: shard 0's thread. */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/core/broker.h"
 #include "node/api/host_request.h"
 #include "node/client/group_list.h"
 #include "node/manage/handlers.h"
 #include "node/manage/tally.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/map.h"
 #include "platform/http/text.h"
 
 enum { SETTINGS_MAX = 64 };
 enum { DELETED, OTHER, TALLIES }; /* the other topic has the name now */
+enum { BEFORE, AFTER, LISTINGS }; /* the commit */
 
 typedef struct restore {
     manage_tally_call counting;
@@ -31,8 +35,9 @@ typedef struct restore {
     manage_tally tallies[TALLIES];
     cnk_context asking; /* for the leaders and the coordinators */
     cnk_coord_topic topic, name;
-    cnk_group_list readers;    /* the groups whose members read the name; only asked for if it is `reused` */
-    cnk_group_list to_restart; /* the groups whose readers may have begun without the topic's offsets */
+    unsigned listing;
+    cnk_group_list readers[LISTINGS];    /* the groups whose members read the name; only asked for if it is `reused` */
+    cnk_group_list to_restart[LISTINGS]; /* the groups whose readers may have begun without the topic's offsets */
 } restore;
 
 /* ---- answers -------------------------------------------------------------------------------------------------------- */
@@ -68,27 +73,42 @@ static void refuse_as_taken(restore *s) {
     cnk_api_answer(call, 409);
 }
 
-/* Names the groups that the caller may see, and counts the others. */
-static void put_groups(cnk_api_call *call, const cnk_group_list *list, const char *member, const char *hidden_member) {
+/* Names the groups that the caller may see and that are not in `seen`. Returns the number of the others that are new. */
+static int64_t put_list(cnk_api_call *call, const cnk_group_list *list, cnk_map *seen) {
     char why[CNK_FORWARD_WHY_BYTES];
     int64_t hidden = 0;
-    cnk_json_array(&call->body, member);
     for (const cnk_group_call *op = list->calls; op && op < list->calls + list->count; op++) {
         if (op->call.head.error)
             cnk_api_missing_add(&call->missing, CNK_COORD_GROUPS_TOPIC, op->partition, op->node,
                                 cnk_api_why(call, op->call.head.error, op->node, why));
-        for (size_t i = 0; i < op->call.ret_group_count; i++)
-            if (cnk_runtime_caller_sees(&call->caller, CNK_RESOURCE_GROUP, op->call.ret_groups[i].id))
-                cnk_json_text(&call->body, NULL, op->call.ret_groups[i].id);
+
+        for (size_t i = 0; i < op->call.ret_group_count; i++) {
+            const cnk_text id = op->call.ret_groups[i].id;
+            if (cnk_map_get_bytes(seen, id.p, id.len)) continue;
+            (void)cnk_map_put_bytes(seen, id.p, id.len, call); /* without memory it may be named twice */
+
+            if (cnk_runtime_caller_sees(&call->caller, CNK_RESOURCE_GROUP, id))
+                cnk_json_text(&call->body, NULL, id);
             else
                 hidden++;
+        }
     }
+    return hidden;
+}
+
+static void put_groups(cnk_api_call *call, const cnk_group_list *lists, const char *member, const char *hidden_member) {
+    cnk_map seen = {0};
+    int64_t hidden = 0;
+    cnk_json_array(&call->body, member);
+    for (unsigned i = 0; i < LISTINGS; i++) hidden += put_list(call, &lists[i], &seen);
     cnk_json_array_end(&call->body);
+
     if (hidden > 0) cnk_json_int(&call->body, hidden_member, hidden);
+    cnk_map_free(&seen);
 }
 
 static void put_readers(restore *s) {
-    put_groups(&s->counting.call, &s->readers, "groups_reading", "hidden_groups_reading");
+    put_groups(&s->counting.call, s->readers, "groups_reading", "hidden_groups_reading");
 }
 
 static void refuse_as_read(restore *s) {
@@ -120,7 +140,7 @@ static void answer(restore *s) {
     cnk_json_int(w, "partitions", own->topic->partition_count);
     cnk_json_int_or_null(w, "messages", own->known, own->messages);
     cnk_json_int_or_null(w, "expiring_messages", own->known, own->expiring_messages);
-    put_groups(call, &s->to_restart, "groups_to_restart", "hidden_groups_to_restart");
+    put_groups(call, s->to_restart, "groups_to_restart", "hidden_groups_to_restart");
     if (s->reused) put_readers(s);
     put_other_deletions(s);
     if (!cnk_uuid_is_zero(&s->op.other_id)) {
@@ -136,8 +156,9 @@ static void answer(restore *s) {
 
 /* ---- steps ---------------------------------------------------------------------------------------------------------- */
 
-static void restored(cnk_service_task *task) {
-    restore *s = cnk_api_call_of(task);
+static void list_to_restart(restore *s);
+
+static void finish(restore *s) {
     if (is_taken(s))
         refuse_as_taken(s);
     else if (s->op.error == CHRONIK_ESUBSCRIBED)
@@ -146,16 +167,39 @@ static void restored(cnk_service_task *task) {
         refuse(s);
     else
         answer(s);
-    cnk_client_group_list_end(&s->to_restart);
-    cnk_client_group_list_end(&s->readers);
+
+    for (unsigned i = 0; i < LISTINGS; i++) {
+        cnk_client_group_list_end(&s->to_restart[i]);
+        cnk_client_group_list_end(&s->readers[i]);
+    }
+}
+
+static void restored(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
+    if (s->op.error) {
+        finish(s);
+        return;
+    }
+
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_shard_image(task->shard), &s->op.topic_id);
+    s->reused |= topic && topic->name_floor > 0;
+    s->listing = AFTER;
+    list_to_restart(s);
+}
+
+/* The topic is back, so a failure only makes the response incomplete. */
+static void listed_again(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
+    if (task->error) cnk_api_missing_add(&s->counting.call.missing, NULL, -1, -1, chronik_strerror(task->error));
+    finish(s);
 }
 
 /* A coordinator that does not answer may have readers too. */
 static int check_readers(restore *s) {
     int error = 0;
-    for (size_t n = 0; n < s->readers.count; n++) {
-        if (s->readers.calls[n].call.ret_group_count > 0) return CHRONIK_ESUBSCRIBED;
-        if (s->readers.calls[n].call.head.error) error = CHRONIK_ECOORDINATORUNAVAILABLE;
+    for (size_t n = 0; n < s->readers[BEFORE].count; n++) {
+        if (s->readers[BEFORE].calls[n].call.ret_group_count > 0) return CHRONIK_ESUBSCRIBED;
+        if (s->readers[BEFORE].calls[n].call.head.error) error = CHRONIK_ECOORDINATORUNAVAILABLE;
     }
     if (error)
         snprintf(s->op.error_text, sizeof s->op.error_text,
@@ -169,7 +213,7 @@ static void carry_out(cnk_service_task *task) {
     if (task->error) s->op.error = task->error;
     if (!s->op.error && !s->dry_run && !s->accept_skips) s->op.error = check_readers(s);
     if (s->dry_run || s->op.error)
-        restored(task);
+        finish(s);
     else
         cnk_service_restore_topic(task, &s->op, restored);
 }
@@ -193,12 +237,15 @@ static void list_groups(restore *s, cnk_group_list *list, cnk_coord_topic *chose
 
 static void list_readers(cnk_service_task *task) {
     restore *s = cnk_api_call_of(task);
+    cnk_service_step *next = s->listing == BEFORE ? carry_out : listed_again;
     s->name = (cnk_coord_topic){.name = s->op.name};
     if (s->reused && !task->error)
-        list_groups(s, &s->readers, &s->name, carry_out);
+        list_groups(s, &s->readers[s->listing], &s->name, next);
     else
-        carry_out(task);
+        next(task);
 }
+
+static void list_to_restart(restore *s) { list_groups(s, &s->to_restart[s->listing], &s->topic, list_readers); }
 
 /* A topic that has had the name and is gone has left a name_floor. */
 static void counted(cnk_service_task *task) {
@@ -209,7 +256,7 @@ static void counted(cnk_service_task *task) {
     }
     s->reused = !cnk_uuid_is_zero(&s->op.other_id) || s->tallies[DELETED].topic->name_floor > 0;
     s->topic = (cnk_coord_topic){.name = s->op.name, .id = s->op.topic_id};
-    list_groups(s, &s->to_restart, &s->topic, list_readers);
+    list_to_restart(s);
 }
 
 /* A user who may not describe the other topic does not learn its size. */

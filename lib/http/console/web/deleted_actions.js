@@ -57,6 +57,13 @@ function describeTaken(taken, may) {
   ];
 }
 
+// A consumer may have joined since the dry run.
+async function runRestore(call, path, body) {
+  const restored = await (await call('POST', path, body)).json();
+  const readers = readersText(restored);
+  return readers ? { done: displayText(`Restored ${restored.topic}. Restart these consumers now: ${readers}.`) } : {};
+}
+
 async function planRestore({ topic, id }, may, taken, { confirm, retention = '', size = '', skips }, signal) {
   const [conflict, replace] = taken ? describeTaken(taken, may) : ['', false];
   if (taken && !replace) return { says: conflict };
@@ -82,7 +89,7 @@ async function planRestore({ topic, id }, may, taken, { confirm, retention = '',
       Boolean(skips) && '--accept-skips',
       settings.map(setting => ['-c', setting.join('=')]),
     ),
-    run: (!replace || confirm === topic) && Boolean(skips || !readersText(trial)) && (call => call('POST', path, body)),
+    run: (!replace || confirm === topic) && Boolean(skips || !readersText(trial)) && (call => runRestore(call, path, body)),
     done: `Restored ${topic}`,
     next: '#topic/' + topic,
   };
