@@ -150,6 +150,17 @@ START_TEST(later_owners_of_a_name_raise_its_floor) {
 }
 END_TEST
 
+START_TEST(a_replaced_topic_remembers_the_restore) {
+    ck_assert(make("t", 1) == 0 && hide(1, 5) == 0 && make("t", 2) == 0 && hide(2, 60) == 0);
+    ck_assert_uint_eq(held(2)->restore_floor, 0);
+
+    ck_assert(restore(1) == 0 && purge(1, 70) == 0);
+    if (_i) reopen();
+    ck_assert_uint_eq(held(2)->restore_floor, 60);
+    ck_assert(held(2)->growth.known && held(2)->growth.from == 0);
+}
+END_TEST
+
 START_TEST(remains_begin_at_the_purge) {
     ck_assert(feature(CNK_FEATURE_SEGMENTS, 1) == 0 && make("t", 1) == 0 && hide(1, 0) == 0);
     ck_assert_ptr_null(now()->remains);
@@ -301,6 +312,7 @@ int main(void) {
     tcase_add_test(tc, records_that_do_not_fit_are_refused);
     tcase_add_loop_test(tc, a_principal_is_recorded_whole_or_not_at_all, 0, 4);
     tcase_add_loop_test(tc, later_owners_of_a_name_raise_its_floor, 0, 2);
+    tcase_add_loop_test(tc, a_replaced_topic_remembers_the_restore, 0, 2);
     tcase_add_test(tc, remains_begin_at_the_purge);
     tcase_add_test(tc, the_records_have_their_bytes);
     tcase_add_test(tc, the_foundings_default_yields_to_all_else);

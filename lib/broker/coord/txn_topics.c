@@ -5,11 +5,12 @@
  *  - A topic that leaves its name raises the image's epoch_floor, and gives that to the name's deleted topics as their
  *    name_floor (admin/deletion.c). So a visible topic whose name_floor the transaction has not seen was restored in the place
  *    of one that may have a part of its records. No clock takes part.
+ *  - The name's topics keep that floor as their restore_floor, so a later deletion does not hide the restore.
  *
  * Owner: the instance's shard. */
 #include "broker/coord/txn_topics.h"
 
-#include "replication/meta/meta.h"
+#include "replication/meta/deleted.h"
 
 static const cnk_meta_topic *topic_of(const cnk_txn *t, const cnk_txn_partition *p) {
     return cnk_meta_topic_by_name(cnk_coord_image(t->txns->instance), p->topic.p, p->topic.len);
@@ -58,9 +59,15 @@ void cnk_txn_topics_note(cnk_txn *t, cnk_txn_value *next) {
 }
 
 const char *cnk_txn_topics_replaced(const cnk_txn *t) {
+    const cnk_meta_image *image = cnk_coord_image(t->txns->instance);
+    if (has_same_topics(t)) return NULL;
+
     for (size_t i = 0; t->v.floor_unseen > 0 && i < t->v.partition_count; i++) {
         const cnk_meta_topic *topic = topic_of(t, &t->v.partitions[i]);
         if (topic && topic->name_floor >= t->v.floor_unseen) return topic->name;
+
+        for (size_t it = 0; (topic = cnk_meta_deleted_next(image, t->v.partitions[i].topic, &it));)
+            if (topic->restore_floor >= t->v.floor_unseen) return topic->name;
     }
     return NULL;
 }

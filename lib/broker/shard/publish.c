@@ -477,6 +477,7 @@ static void run_led(chronik_post *post) {
         topic->leaders->told = false;
         if (!comes_online(pub, topic)) continue;
         cnk_meta_command_online(&command, &topic->id);
+        if (topic->online) cnk_meta_command_growth(&command, topic, cnk_shard_wall_ms(pub->broker->shards));
         count++;
     }
     pub->led.posted = false;

@@ -2,7 +2,7 @@
  *
  *   HIDE     16 topic id · u32 epoch floor · i64 Unix time of the deletion · i64 Unix time until which it can be undone
  *            · u16 length · the deleter's principal, without NUL
- *   RESTORE  16 topic id · u32 name floor · i64 Unix time of the restore
+ *   RESTORE  16 topic id · u32 name floor · i64 Unix time of the restore · in a snapshot, u32 restore floor, which may be missing
  *
  * HIDE takes a topic that is online and not deleted. RESTORE needs the topic's name to be free. DELETE purges.
  *
@@ -126,19 +126,40 @@ int cnk_meta_hide_apply(cnk_meta_image *image, cnk_reader *body) {
     return CHRONIK_ENOMEM;
 }
 
+/* Every topic of the name remembers the restore, since the restored one may be purged first. */
+static int note_restore(cnk_meta_image *image, const cnk_meta_topic *restored) {
+    const cnk_text name = {restored->name, restored->name_len};
+    const cnk_meta_topic *old;
+    int rc = 0;
+    for (size_t it = 0; rc == 0 && (old = cnk_meta_deleted_next(image, name, &it));) {
+        cnk_meta_topic *topic = NULL;
+        if (old->restore_floor >= restored->name_floor || (rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic)) != 0)
+            continue;
+
+        topic->restore_floor = restored->name_floor;
+        rc = replace(image, topic);
+    }
+    return rc;
+}
+
 int cnk_meta_restore_apply(cnk_meta_image *image, cnk_reader *body) {
     const cnk_uuid id = cnk_read_uuid(body);
     const uint32_t name_floor = cnk_read_le32(body);
     const int64_t restored_ms = (int64_t)cnk_read_le64(body);
+    const uint32_t restore_floor = cnk_reader_left(body) > 0 ? cnk_read_le32(body) : 0;
     const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
     if (body->error != 0 || old == NULL || image->features[CNK_FEATURE_UNDO] == 0 || name_floor > INT32_MAX)
         return CHRONIK_ECORRUPT;
     cnk_meta_topic *topic = NULL;
-    const int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
+    const bool in_snapshot = old->deleted == NULL;
+    int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
     if (rc != 0) return rc;
     cnk_free(topic->deleted);
     topic->deleted = NULL;
     topic->restored_ms = restored_ms;
     if (name_floor > topic->name_floor) topic->name_floor = name_floor;
-    return replace(image, topic);
+    topic->restore_floor = in_snapshot ? restore_floor : topic->name_floor;
+
+    rc = replace(image, topic);
+    return rc != 0 || in_snapshot ? rc : note_restore(image, topic);
 }

@@ -371,6 +371,8 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
     t->refounded = from->refounded;
     t->restored_ms = from->restored_ms;
     t->name_floor = from->name_floor;
+    t->restore_floor = from->restore_floor;
+    t->growth = from->growth;
     const cnk_meta_deletion *d = from->deleted;
     if (d) t->deleted = cnk_meta_deletion_new(d->deleted_ms, d->until_ms, cnk_text_of(d->user));
     if ((d && t->deleted == NULL) || cnk_meta_moves_copy(from, 0, t) != 0) {

@@ -35,6 +35,7 @@ enum {
     RECORD_LOGOUTS = 0x8021, /* logouts.c */
     RECORD_RATE = 0x8011,    /* quotas.c */
     RECORD_MAKER = 0x8012,
+    RECORD_GROWTH = 0x8040,
     RECORD_BACKUP_KEEP = 0x801b,
     RECORD_RULES = 0x8030, /* these three: see rules.c */
     RECORD_CHANGE = 0x8031,

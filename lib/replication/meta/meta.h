@@ -254,6 +254,12 @@ typedef struct cnk_meta_config {
     char *name, *value;
 } cnk_meta_config; /* set on the topic itself, or for a broker */
 
+typedef struct cnk_meta_growth { /* the last addition of partitions, which has moved a topic's keys */
+    bool known;                  /* false: an earlier release has not kept it */
+    int32_t from;                /* the partitions before it; 0: the topic has never grown */
+    int64_t at_ms;               /* Unix time */
+} cnk_meta_growth;
+
 typedef struct cnk_meta_topic {
     atomic_uint refs;
     cnk_uuid id;
@@ -277,6 +283,9 @@ typedef struct cnk_meta_topic {
     struct cnk_meta_deletion *deleted; /* NULL: it is not deleted; deleted.h */
     int64_t restored_ms; /* Unix time of its last restore, which is greater with each one; 0: there was none */
     uint32_t name_floor; /* clients may have seen such epochs of other topics that had its name while it was deleted */
+    uint32_t
+        restore_floor; /* the name_floor of the last topic that a restore has given its name; 0: none, or unknown */
+    cnk_meta_growth growth;
     struct cnk_holds *holds;     /* rules.h; NULL: none */
     cnk_topic_settings settings; /* resolved: topic, then broker default, then Kafka's */
 } cnk_meta_topic;
@@ -696,6 +705,8 @@ void cnk_meta_command_broker_configs(cnk_meta_command *command, int32_t node, co
 void cnk_meta_command_feature(cnk_meta_command *command, cnk_feature feature, uint16_t level);
 /* The topic, or the partitions added to it: visible from now on. */
 void cnk_meta_command_online(cnk_meta_command *command, const cnk_uuid *topic_id);
+/* Dates the ONLINE before it, which shows the partitions that were added to the topic. */
+void cnk_meta_command_growth(cnk_meta_command *command, const cnk_meta_topic *topic, int64_t now_ms);
 /* Nothing is left of the topic in the object store. */
 void cnk_meta_command_remains_gone(cnk_meta_command *command, const cnk_meta_remain *remain);
 /* Removes the topic for good, whether it is visible or deleted already. */

@@ -37,6 +37,7 @@
  *   ACL             acls.c
  *   QUOTA, RATE     quotas.c
  *   MAKER           may be skipped · 16 topic id · u32 first partition · u32 partitions · u64 the tenant that has made them
+ *   GROWTH          may be skipped · 16 topic id · u32 partitions before the last were added; 0: none were · i64 Unix time of that
  * A body may be longer than its version's fields: later fields go at the end.
  *
  * Crash rule: a command is one entry, so it is there whole or not at all. Applying is a pure function of image and
@@ -72,13 +73,14 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
                         char *ret_newer);
 static int apply_counters(cnk_meta_image *image, cnk_reader *body, char *ret_newer);
 static int apply_topic(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
-static int apply_online(cnk_meta_image *image, cnk_reader *body);
+static int apply_online(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_delete(cnk_meta_image *image, cnk_reader *body);
 static int apply_restore(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_partitions(cnk_meta_image *image, cnk_reader *body);
 static int apply_configs(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_target(cnk_meta_image *image, cnk_reader *body);
 static int apply_maker(cnk_meta_image *image, cnk_reader *body);
+static int apply_growth(cnk_meta_image *image, cnk_reader *body);
 static int read_partitions(cnk_reader *body, cnk_meta_topic *topic, int32_t from, uint64_t *next_stream);
 static void write_partitions(cnk_writer *w, const cnk_meta_partition *partitions, int32_t count);
 static void write_configs(cnk_writer *w, const cnk_meta_config *configs, size_t count);
@@ -393,6 +395,18 @@ void cnk_meta_command_online(cnk_meta_command *command, const cnk_uuid *topic_id
     record_close(&command->bytes, at);
 }
 
+static void write_growth(cnk_writer *w, const cnk_uuid *topic_id, int32_t from, int64_t at_ms) {
+    size_t at = record_open(w, RECORD_GROWTH);
+    cnk_write_uuid(w, topic_id);
+    cnk_write_le32(w, (uint32_t)from);
+    cnk_write_le64(w, (uint64_t)at_ms);
+    record_close(w, at);
+}
+
+void cnk_meta_command_growth(cnk_meta_command *command, const cnk_meta_topic *topic, int64_t now_ms) {
+    write_growth(&command->bytes, &topic->id, topic->partition_count, now_ms);
+}
+
 void cnk_meta_command_delete(cnk_meta_command *command, const cnk_uuid *topic_id, uint32_t epoch_floor,
                              int64_t now_ms) {
     size_t at = record_open(&command->bytes, RECORD_DELETE);
@@ -466,15 +480,17 @@ static void write_whole_topic(cnk_writer *out, const cnk_meta_topic *t) {
         record_close(out, at);
     }
     write_makers(out, t);
+    if (t->growth.known) write_growth(out, &t->id, t->growth.from, t->growth.at_ms);
     if (t->holds) write_holds(out, &t->id, t->holds);
     if (t->move_count > 0) {
         size_t at = record_open(out, RECORD_TARGET);
         cnk_meta_moves_write(t, out);
         record_close(out, at);
     }
-    if (t->restored_ms != 0 || t->name_floor != 0) {
+    if (t->restored_ms != 0 || t->name_floor != 0 || t->restore_floor != 0) {
         size_t at = record_open(out, RECORD_RESTORE);
         cnk_meta_restore_write(&t->id, t->name_floor, t->restored_ms, out);
+        cnk_write_le32(out, t->restore_floor);
         record_close(out, at);
     }
     if (t->deleted && !CNK_META_BUG_REVIVES) {
@@ -590,7 +606,8 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
         break;
     case RECORD_COUNTERS: rc = apply_counters(image, body, ret_newer); break;
     case RECORD_TOPIC: rc = apply_topic(image, options, body); break;
-    case RECORD_ONLINE: rc = apply_online(image, body); break;
+    case RECORD_ONLINE: rc = apply_online(image, options, body); break;
+    case RECORD_GROWTH: rc = apply_growth(image, body); break;
     case RECORD_DELETE: rc = apply_delete(image, body); break;
     case RECORD_HIDE: rc = cnk_meta_hide_apply(image, body); break;
     case RECORD_RESTORE: rc = apply_restore(image, options, body); break;
@@ -721,7 +738,8 @@ static int read_configs(cnk_reader *body, cnk_meta_config *configs, size_t count
     return 0;
 }
 
-static int apply_online(cnk_meta_image *image, cnk_reader *body) {
+/* A leader of an earlier release adds no GROWTH, so this node's clock dates its change. */
+static int apply_online(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body) {
     cnk_meta_topic *topic = NULL;
     cnk_uuid id = cnk_read_uuid(body);
     const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
@@ -729,9 +747,30 @@ static int apply_online(cnk_meta_image *image, cnk_reader *body) {
     if (cnk_meta_topic_whole(old)) return 0; /* earlier releases said it once for each partition */
     int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
     if (rc != 0) return rc;
+
+    topic->growth = (cnk_meta_growth){.known = true, .from = old->online ? old->partition_count : 0};
+    if (old->online && options->wall_ms) topic->growth.at_ms = options->wall_ms(options->arg);
+
     topic->online = true;
     topic->partition_count = topic->partition_total;
     for (int32_t i = 0; i < topic->partition_count; i++) topic->partitions[i].state = CNK_PARTITION_ONLINE;
+    rc = cnk_meta_image_replace(image, topic);
+    CNK_ASSERT(rc == 0);
+    return 0;
+}
+
+static int apply_growth(cnk_meta_image *image, cnk_reader *body) {
+    const cnk_uuid id = cnk_read_uuid(body);
+    const uint32_t from = cnk_read_le32(body);
+    const int64_t at_ms = (int64_t)cnk_read_le64(body);
+    const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
+    if (body->error != 0 || old == NULL || from >= (uint32_t)old->partition_count) return CHRONIK_ECORRUPT;
+
+    cnk_meta_topic *topic = NULL;
+    int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
+    if (rc != 0) return rc;
+
+    topic->growth = (cnk_meta_growth){.known = true, .from = (int32_t)from, .at_ms = at_ms};
     rc = cnk_meta_image_replace(image, topic);
     CNK_ASSERT(rc == 0);
     return 0;
