@@ -128,7 +128,7 @@ static void note_compaction(erase_log *log, const cnk_partition *p) {
     log->compacted = s->compact || dirt.clean_to > 0;
     if (!s->compact || s->view || log->topic->internal) return;
     log->uncompacted = dirt.clean_to < log->end && log->start < log->end;
-    log->has_tombstones = dirt.tombstones_end > log->start;
+    log->has_tombstones = dirt.tombstones_to > log->start;
     log->tombstones_ms = dirt.tombstones_ms;
 }
 

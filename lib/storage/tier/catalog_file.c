@@ -13,6 +13,7 @@
  *     kind 3, CLEANED: 16 u64 stream   24 i64 the stream is compacted before this offset
  *                      32 rows of 16 bytes, ascending: i64 offset, i64 time (Unix, ms); from that time on, tombstones
  *                      before that offset may be removed
+ *                      12, in place of the zero: so many of the last compacted offsets have no tombstone; 2^32 - 1: all
  *
  * Which record counts. A later PACK replaces an earlier one of the same seq, and GONE removes it. A later CLEANED
  * replaces an earlier one of the same stream. If a CLEANED record is lost, the next round of compaction reads the whole
@@ -149,9 +150,9 @@ static int take_pack(input *in, const char *dir, const uint8_t *bytes, size_t le
     return rc;
 }
 
-static int take_cleaned(input *in, const uint8_t *bytes, size_t len, cnk_map *cleaned) {
-    cnk_reader r = cnk_reader_of(bytes, len);
-    tier_cleaned c = {.stream = cnk_read_le64(&r)};
+static int take_cleaned(input *in, const uint8_t *record, size_t len, cnk_map *cleaned) {
+    cnk_reader r = cnk_reader_of(record + RECORD_BYTES, len - RECORD_BYTES);
+    tier_cleaned c = {.stream = cnk_read_le64(&r), .tombstone_gap = cnk_load_le32(record + 12)};
     c.to = (int64_t)cnk_read_le64(&r);
     while (!r.error && cnk_reader_left(&r) > 0 && c.horizon_count < CNK_TIER_HORIZONS_MAX) {
         c.horizons[c.horizon_count].end = (int64_t)cnk_read_le64(&r);
@@ -188,7 +189,7 @@ static int read_record(input *in, const tier_catalog *c, const char *dir, cnk_ma
         forget(packs, seq);
         if (seq > *seq_max && seq != UINT64_MAX) *seq_max = seq;
     } else if (kind == KIND_CLEANED && c->cleaned) {
-        rc = take_cleaned(in, record + RECORD_BYTES, len - RECORD_BYTES, c->cleaned);
+        rc = take_cleaned(in, record, len, c->cleaned);
     }
     in->at += len;
     return rc;
@@ -290,6 +291,7 @@ static void write_cleaned(cnk_writer *w, const uint8_t uid[16], uint64_t pos, co
         cnk_write_le64(w, (uint64_t)c->horizons[i].end);
         cnk_write_le64(w, (uint64_t)c->horizons[i].at_ms);
     }
+    if (!w->error) cnk_store_le32(w->data + from + 12, c->tombstone_gap);
     record_end(w, uid, pos, from, KIND_CLEANED);
 }
 

@@ -214,7 +214,7 @@ static bool wanted(void *arg, const cnk_record *record) {
         return false;
     if (record->value) return true;
     if (record->offset < r->dead_end) return false;
-    r->tombstones++;
+    r->tombstones_to = record->offset + 1;
     return true;
 }
 

@@ -102,6 +102,7 @@ cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     if (cleaned && cleaned->horizon_count > 0) {
         dirt.tombstones_end = cleaned->horizons[0].end;
         dirt.tombstones_ms = cleaned->horizons[0].at_ms;
+        dirt.tombstones_to = cleaned->tombstone_gap == UINT32_MAX ? 0 : to - cleaned->tombstone_gap;
     }
     for (size_t i = 0; s && i < s->count && s->sections[i].s->first_offset < end; i++) {
         const cnk_pack_section *x = s->sections[i].s;
@@ -213,7 +214,13 @@ static void horizons_set(tier_round *r) {
     k->horizon_count -= gone;
     memmove(k->horizons, k->horizons + gone, k->horizon_count * sizeof *k->horizons);
     k->to = r->mapped;
-    const bool waits = r->tombstones > 0 || r->markers > 0;
+
+    const int64_t gap = r->mapped - r->tombstones_to;
+    CNK_ASSERT(gap >= 0);
+    k->tombstone_gap = gap < UINT32_MAX ? (uint32_t)gap : UINT32_MAX - 1;
+    if (r->tombstones_to == 0) k->tombstone_gap = UINT32_MAX;
+
+    const bool waits = r->tombstones_to > 0 || r->markers > 0;
     if (!waits) k->horizon_count = 0;
     if (!waits || r->mapped == r->from) return;
     const int64_t keep_ms =

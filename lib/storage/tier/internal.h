@@ -190,6 +190,7 @@ typedef struct tier_cleaned {
     uint64_t stream;
     int64_t to; /* every record before it */
     uint32_t horizon_count;
+    uint32_t tombstone_gap; /* at least so many offsets before `to` have no tombstone; UINT32_MAX: none has */
     struct {
         int64_t end, at_ms; /* tombstones before `end` may go from this time on */
     } horizons[CNK_TIER_HORIZONS_MAX];
@@ -199,15 +200,15 @@ typedef struct tier_cleaned {
 typedef struct tier_round {
     cnk_tier_compaction *asked; /* NULL: none is */
     enum { ROUND_MAP, ROUND_CLEAN, ROUND_NOTE } phase;
-    bool begun, full;    /* full: more keys than there is room for */
-    uint64_t next_index; /* the next group of sections begins there */
-    int64_t from, end;   /* the records whose keys are wanted; */
-    int64_t mapped;      /* before it they are in the map */
-    int64_t dead_end;    /* tombstones before it go */
-    uint64_t tombstones; /* that stay */
-    uint64_t markers;    /* that stay, though nothing of their transactions is left */
-    cnk_map unended;     /* producers: CLEAN has kept something of a transaction, and has not come to its marker */
-    uint64_t link_index; /* of the last forward position that MAP has seen; it outdates the earlier ones */
+    bool begun, full;      /* full: more keys than there is room for */
+    uint64_t next_index;   /* the next group of sections begins there */
+    int64_t from, end;     /* the records whose keys are wanted; */
+    int64_t mapped;        /* before it they are in the map */
+    int64_t dead_end;      /* tombstones before it go */
+    int64_t tombstones_to; /* behind the last one that stays; 0: none does */
+    uint64_t markers;      /* that stay, though nothing of their transactions is left */
+    cnk_map unended;       /* producers: CLEAN has kept something of a transaction, and has not come to its marker */
+    uint64_t link_index;   /* of the last forward position that MAP has seen; it outdates the earlier ones */
     tier_keys keys;
     tier_cleaned cleaned; /* what is noted at the end */
     bool in_aborted;      /* the batch at hand is of an aborted transaction */

@@ -162,7 +162,8 @@ typedef struct cnk_tier_dirt {
     int64_t clean_ms; /* the newest record that was there when it was compacted last; -1: never, or there is none */
     int64_t clean_to; /* the offset up to which it has been compacted */
     uint64_t version; /* grows at each moment at which compaction removes records */
-    int64_t tombstones_end, tombstones_ms; /* the oldest tombstones end here, and may go then; end 0: none waits */
+    int64_t tombstones_end, tombstones_ms; /* the oldest tombstones or markers end here, and may go then; end 0: none */
+    int64_t tombstones_to;                 /* compaction has left no tombstone from this offset on */
 } cnk_tier_dirt;
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *tier, uint64_t id, int64_t end); /* any thread */
 /* Records before this offset may have replaced older ones, also in a round that has not ended. Any thread. */
