@@ -54,8 +54,8 @@ static void print_result(const cnk_json_value *answer, bool complete) {
          "made.\n"
          "These and their backups may keep names of topics, groups and users, the metadata of commits,\n"
          "and the names of fields that a view has read. See WHEN DELETED BYTES ARE GONE in chronik-erase(7).");
-    puts("A tombstone deletes a key only in its own partition. Where producers choose partitions themselves, another "
-         "may still have the key.");
+    puts("A tombstone deletes a key only in its own partition. Where producers choose partitions themselves, "
+         "or hash keys differently, another may still have the key.");
 }
 
 /* Returns the exit code, or -1 while the erasure runs. */
@@ -74,6 +74,9 @@ static int judge(const char *body, cnk_arena *arena, bool tells) {
         fputs(body, stdout);
     else
         print_result(answer, is_complete);
+
+    for (const cnk_json_value *warning = first_of(answer, "warnings"); warning; warning = warning->next)
+        ctl_note("%s", text_of(warning, "detail"));
     return is_complete ? CTL_OK : BYTES_REMAIN;
 }
 

@@ -33,7 +33,12 @@ static bool is_clean(const uint8_t *data, size_t size) {
     (void)cnk_read_bytes(&r, 9);
     const uint64_t unlisted = cnk_read_le64(&r);
     (void)cnk_read_text(&r);
-    return !r.error && id == ID && step == ERASE_DONE && unlisted == 0 && cnk_reader_left(&r) == 0;
+    while (!r.error && cnk_reader_left(&r) > 0) {
+        (void)cnk_read_le32(&r);
+        if (!cnk_text_is(cnk_read_text(&r), ERASE_WARNING)) return false;
+        (void)cnk_read_text(&r);
+    }
+    return !r.error && id == ID && step == ERASE_DONE && unlisted == 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

@@ -21,6 +21,7 @@ static void run_release(erase_run *r) {
     cnk_erase_round_free(r->round);
     *r = (erase_run){.step = ERASE_DONE,
                      .remains = r->remains,
+                     .warnings = r->warnings,
                      .remain_count = r->remain_count,
                      .unlisted = r->unlisted,
                      .backed_up = r->backed_up};
@@ -35,8 +36,10 @@ static void run_end(cnk_eraser *e) {
 static void run_begin(cnk_eraser *e) {
     run_end(e);
     cnk_writer_free(&e->run.remains);
+    cnk_writer_free(&e->run.warnings);
     e->run = (erase_run){0};
     cnk_writer_growing(&e->run.remains, 0);
+    cnk_writer_growing(&e->run.warnings, 0);
     e->begins = false;
     cnk_shard_notice(cnk_erase_shard(e), 0, "erasing the bytes of deleted records");
 }
@@ -94,5 +97,6 @@ void cnk_erase_free(cnk_eraser *e) {
     loop->ops->timer_free(loop->self, e->timer);
     run_release(&e->run);
     cnk_writer_free(&e->run.remains);
+    cnk_writer_free(&e->run.warnings);
     cnk_free(e);
 }

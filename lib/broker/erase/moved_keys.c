@@ -1,8 +1,16 @@
 /* Lists the compacted topics with a record that its key's tombstone would miss, as after partitions were added.
  *
- * The tombstone may be gone, and the metadata does not tell whether a topic has grown. So the nodes of partition 0 read the
- * whole topic, and compare each key's place with the partitioners of common clients. Shard 0 reads, and a job judges. */
+ * The tombstone may be gone. So the nodes of partition 0 read the whole topic, and compare each key's place with the
+ * partitioners of common clients. The metadata tells whether and when the topic has grown. The first row that holds decides:
+ *
+ *   many keys, and one partitioner fits all                                       passes
+ *   these partitioners have placed the keys, but no single one fits all now       a remain, unless they are few and it never grew
+ *   a record is older than the topic's growth                                     a remain
+ *   no partitioner fits, or a growth that is not recorded could explain the keys  a warning
+ *
+ * Shard 0 reads, and a job judges. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "broker/erase/state.h"
 #include "broker/service/scan.h"
@@ -13,12 +21,17 @@
 
 enum { JAVA, INDEX, LIBRDKAFKA, SARAMA, PARTITIONERS };
 enum { READ_BYTES = 1 << 20, KEYS_PER_EXCEPTION = 50 };
+enum { MANY_KEYS = 20 }; /* so many fit a partitioner by chance once in a million times at most */
+
+typedef struct suspects { /* records that tombstones may miss */
+    uint64_t count;
+    int32_t partition; /* of the first */
+    int64_t offset;
+} suspects;
 
 typedef struct placement { /* of the keys, as one partitioner sees it */
-    uint64_t strays;       /* it puts them elsewhere */
+    suspects strays;       /* it puts them elsewhere */
     uint64_t foreign;      /* it would do so with any smaller number of partitions too */
-    int32_t partition;     /* of the first stray */
-    int64_t offset;
 } placement;
 
 typedef struct survey {
@@ -31,13 +44,15 @@ typedef struct survey {
     chronik_job job;
     uint64_t keys, foreign; /* foreign to all partitioners */
     placement by[PARTITIONERS];
-    struct {
-        int64_t without_value; /* offsets, at each of which a tombstone may have been */
-        uint8_t awaits;        /* a bit for each partitioner that puts a stray here */
-    } partitions[];
+    suspects older; /* than the topic's growth */
 } survey;
 
 /* ---- in the job ---- */
+
+static void add_suspect(suspects *to, int32_t partition, int64_t offset) {
+    if (to->count == 0) *to = (suspects){.partition = partition, .offset = offset};
+    to->count++;
+}
 
 static bool fits_fewer(uint32_t hash, uint32_t partition, uint32_t count) {
     for (uint32_t fewer = partition + 1; fewer < count; fewer++)
@@ -46,6 +61,7 @@ static bool fits_fewer(uint32_t hash, uint32_t partition, uint32_t count) {
 }
 
 static void place_key(survey *s, const cnk_record *r) {
+    const cnk_meta_growth *growth = &s->topic->growth;
     const size_t len = (size_t)r->key_len;
     const uint32_t java = cnk_record_key_hash(r->key, len), here = (uint32_t)s->partition;
     const uint32_t hashes[] = {java, java, cnk_record_librdkafka_hash(r->key, len),
@@ -57,9 +73,7 @@ static void place_key(survey *s, const cnk_record *r) {
         placement *p = &s->by[i];
         if (hashes[i] % count == here) continue;
 
-        if (p->strays == 0) *p = (placement){.partition = s->partition, .offset = r->offset};
-        p->strays++;
-        s->partitions[hashes[i] % count].awaits |= (uint8_t)(1 << i);
+        add_suspect(&p->strays, s->partition, r->offset);
         if (fits_fewer(hashes[i], here, count)) continue;
 
         p->foreign++;
@@ -68,7 +82,7 @@ static void place_key(survey *s, const cnk_record *r) {
 
     s->keys++;
     s->foreign += foreign == PARTITIONERS;
-    s->partitions[here].without_value--;
+    if (s->partition < growth->from && r->timestamp <= growth->at_ms) add_suspect(&s->older, s->partition, r->offset);
 }
 
 static int64_t place_keys(chronik_job *job) {
@@ -85,23 +99,50 @@ static int64_t place_keys(chronik_job *job) {
 
 /* ---- on shard 0 ---- */
 
-static bool may_have_missed(const survey *s, unsigned partitioner) {
-    for (int32_t i = 0; i < s->topic->partition_count; i++)
-        if (s->partitions[i].awaits >> partitioner & 1 && s->partitions[i].without_value > 0) return true;
-    return false;
+static void warn(const survey *s, const char *why) {
+    char text[ERASE_TEXT_BYTES];
+    snprintf(text, sizeof text, "The keys of %s cannot be verified, since %s. Search for the deleted keys.",
+             s->topic->name, why);
+    cnk_erase_warn(s->eraser, text);
 }
 
-/* Returns NULL if the keys are in place, or if their producers have a rule of their own. */
-static const placement *find_strays(const survey *s) {
-    const placement *best = &s->by[0];
-    for (const placement *p = s->by; p < s->by + PARTITIONERS; p++)
-        if (p->foreign < best->foreign || (p->foreign == best->foreign && p->strays < best->strays)) best = p;
-    if (best->strays > 0) return s->foreign <= s->keys / KEYS_PER_EXCEPTION ? best : NULL;
+static void tell_moved(const survey *s, const suspects *found, const char *what) {
+    cnk_erase_remain(s->eraser, ERASE_ALL_NODES, "moved-keys",
+                     "Records of %s %s. The first of %" PRIu64 " is in partition %d at offset %" PRId64 ". "
+                     "Save the wanted ones, send a tombstone for each record to its partition, and produce the saved "
+                     "ones with new timestamps. Then run 'chronikd compact now', and erase again.",
+                     s->topic->name, what, found->count, (int)found->partition, found->offset);
+}
 
-    /* A few keys may fit another client's partitioner by chance. */
-    for (unsigned i = 0; i < PARTITIONERS; i++)
-        if (s->by[i].foreign == 0 && may_have_missed(s, i)) return &s->by[i];
-    return NULL;
+/* A mirror keeps the placement of its source, which may have grown before the link began. */
+static bool knows_growth(const cnk_meta_topic *topic) {
+    return topic->growth.known && topic->settings.link != CNK_TOPIC_FOLLOWING &&
+           topic->settings.link != CNK_TOPIC_PROMOTED;
+}
+
+static void judge(const survey *s) {
+    const placement *best = &s->by[0];
+    bool fits_growth = false;
+    for (const placement *p = s->by; p < s->by + PARTITIONERS; p++) {
+        if (p->foreign < best->foreign || (p->foreign == best->foreign && p->strays.count < best->strays.count))
+            best = p;
+        fits_growth |= p->foreign == 0 && p->strays.count > 0;
+    }
+
+    const bool fits = best->strays.count == 0, has_many = s->keys >= MANY_KEYS;
+    const bool never_grew = knows_growth(s->topic) && s->topic->growth.from == 0;
+    if (fits && has_many) return;
+
+    if (!fits && s->foreign <= s->keys / KEYS_PER_EXCEPTION && (has_many || !never_grew))
+        tell_moved(
+            s, &best->strays,
+            "seem to lie outside their key's partition, as after partitions were added, so tombstones miss them");
+    else if (s->older.count > 0)
+        tell_moved(s, &s->older, "are older than its added partitions, so tombstones may miss them");
+    else if (!fits)
+        warn(s, "they fit no common partitioner");
+    else if (fits_growth && !knows_growth(s->topic))
+        warn(s, "they are few, and it is not recorded whether partitions were added");
 }
 
 static void tell_unread(cnk_eraser *e, const cnk_meta_topic *topic, int error) {
@@ -111,17 +152,11 @@ static void tell_unread(cnk_eraser *e, const cnk_meta_topic *topic, int error) {
 
 static void finish(survey *s) {
     cnk_eraser *e = s->eraser;
-    const placement *p = find_strays(s);
 
     if (s->error)
         tell_unread(e, s->topic, s->error);
-    else if (p)
-        cnk_erase_remain(e, ERASE_ALL_NODES, "moved-keys",
-                         "Records of %s seem to lie outside their key's partition, as after partitions were added, so "
-                         "tombstones miss them. The first of %" PRIu64 " is in partition %d at offset %" PRId64 ". "
-                         "Produce each wanted one again, and send a tombstone for each to its old partition. "
-                         "Then run 'chronikd compact now', and erase again.",
-                         s->topic->name, p->strays, (int)p->partition, p->offset);
+    else
+        judge(s);
 
     cnk_free(s);
     e->busy = false;
@@ -153,7 +188,7 @@ static void scanned(cnk_service_scan *scan) {
     const chronik_io *io = s->eraser->broker->io;
 
     s->error = scan->error;
-    if (s->end < 0) s->end = s->partitions[s->partition].without_value = scan->part.high_watermark;
+    if (s->end < 0) s->end = scan->part.high_watermark;
 
     s->job = (chronik_job){.loop = cnk_erase_shard(s->eraser)->loop, .step = place_keys, .done = keys_placed};
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
@@ -182,7 +217,7 @@ bool cnk_erase_find_moved_keys(cnk_eraser *e) {
         if (log->number != 0 || topic->partition_count < 2) continue;
         if (!topic->settings.compact || topic->settings.view || topic->internal) continue;
 
-        survey *s = cnk_calloc(1, sizeof *s + (size_t)topic->partition_count * sizeof *s->partitions);
+        survey *s = cnk_calloc(1, sizeof *s);
         if (!s) {
             tell_unread(e, topic, CHRONIK_ENOMEM);
             continue;

@@ -1,8 +1,8 @@
 /* What nodes tell each other of an erasure, and its sum as JSON.
  *
- *     question  u8 order · le64 id
+ *     question  u8 order · le64 id · u8 1: send warnings too. 0.1.4 would take them for remains, and lacks the byte
  *     answer    le64 id · u8 step · u8 backed up · le64 left · le64 remains that are not listed · text waits for · remains
- *     a remain  le32 node, or -1 · text kind · text detail
+ *     a remain  le32 node, or -1 · text kind · text detail. A warning has this form too
  *
  * A report counts only if it has this erasure's id, so the result of an earlier one is never taken for it. */
 
@@ -19,7 +19,7 @@ static void obey(cnk_eraser *e, cnk_erase_order order, uint64_t id) {
         cnk_erase_begin(e, id);
 }
 
-static void write_report(const cnk_eraser *e, cnk_writer *w) {
+static void write_report(const cnk_eraser *e, bool warns, cnk_writer *w) {
     static const erase_run begun = {.step = ERASE_METADATA};
     const erase_run *r = e->begins ? &begun : &e->run;
     cnk_writer_growing(w, 0);
@@ -30,6 +30,7 @@ static void write_report(const cnk_eraser *e, cnk_writer *w) {
     cnk_write_le64(w, r->remains.error ? r->remain_count : r->unlisted);
     cnk_write_text(w, cnk_text_of(r->waits_for));
     if (!r->remains.error && r->remains.len > 0) cnk_write_bytes(w, r->remains.data, r->remains.len);
+    if (warns && !r->warnings.error && r->warnings.len > 0) cnk_write_bytes(w, r->warnings.data, r->warnings.len);
 }
 
 bool cnk_erase_is_question(const cnk_asked *asked) { return asked->kind == CNK_ASK_ERASE; }
@@ -40,7 +41,7 @@ int cnk_erase_serve(cnk_eraser *e, const cnk_asked *asked, cnk_reader question) 
     cnk_writer w;
     if (question.error || order > CNK_ERASE_BEGIN) return CHRONIK_EPROTO;
     obey(e, (cnk_erase_order)order, id);
-    write_report(e, &w);
+    write_report(e, cnk_read_u8(&question) == 1, &w);
     const int rc = w.error;
     if (rc == 0) cnk_cluster_answer(cnk_broker_cluster(e->broker), asked, 0, &w);
     cnk_writer_free(&w);
@@ -55,10 +56,12 @@ static const char *absence_of(int code) {
                : "The node did not answer. Erase again when it is up, or remove it and wipe its disk.";
 }
 
-static void skip_remain(cnk_reader *r) {
+/* Returns its kind. */
+static cnk_text skip_remain(cnk_reader *r) {
     (void)cnk_read_le32(r);
+    const cnk_text kind = cnk_read_text(r);
     (void)cnk_read_text(r);
-    (void)cnk_read_text(r);
+    return kind;
 }
 
 void cnk_erase_report_read(erase_report *report) {
@@ -71,7 +74,7 @@ void cnk_erase_report_read(erase_report *report) {
     report->unlisted = cnk_read_le64(&r);
     report->waits_for = cnk_read_text(&r);
     report->remains = r;
-    while (!r.error && cnk_reader_left(&r) > 0) skip_remain(&r);
+    while (!r.error && cnk_reader_left(&r) > 0) (void)skip_remain(&r);
     if (report->bytes.error || r.error || step > ERASE_DONE)
         report->absence = absence_of(CHRONIK_EPROTO);
     else if (id != report->round->id)
@@ -97,12 +100,13 @@ static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
 
 static void ask(cnk_erase_round *round, int32_t node, cnk_erase_order order) {
     erase_report *report = &round->reports[round->count++];
-    uint8_t bytes[9];
+    uint8_t bytes[10];
     cnk_writer w;
     *report = (erase_report){.call.done = answered, .round = round, .node = node};
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_u8(&w, (uint8_t)order);
     cnk_write_le64(&w, round->id);
+    cnk_write_u8(&w, 1);
     cnk_cluster *cluster = cnk_broker_cluster(round->eraser->broker);
     const int rc = cluster ? cnk_cluster_ask(cluster, node, CNK_ASK_ERASE, &w, &report->call) : CHRONIK_ECLOSED;
     if (rc == 0)
@@ -124,7 +128,7 @@ cnk_erase_round *cnk_erase_round_begin(cnk_eraser *e, cnk_erase_order order, voi
     }
     *round = (cnk_erase_round){.eraser = e, .id = e->id, .done = done, .arg = arg, .count = 1};
     round->reports[0] = (erase_report){.round = round, .node = self};
-    write_report(e, &round->reports[0].bytes);
+    write_report(e, true, &round->reports[0].bytes);
     cnk_erase_report_read(&round->reports[0]);
     for (size_t i = 0; i < count && e->id != 0; i++)
         if (nodes->at[i].who.node != self) ask(round, nodes->at[i].who.node, order);
@@ -150,14 +154,19 @@ static void put_node(cnk_writer *w, const erase_report *report) {
     cnk_json_object_end(w);
 }
 
-static void gather_remains(const erase_report *report, cnk_writer *all) {
-    cnk_reader r = report->remains;
-    const size_t len = cnk_reader_left(&r);
+static void gather_remains(const erase_report *report, cnk_writer *all, cnk_writer *warnings) {
     if (report->absence) {
         cnk_erase_remain_write(all, report->node, "node", report->absence);
         return;
     }
-    if (len > 0) cnk_write_bytes(all, cnk_read_bytes(&r, len), len);
+
+    for (cnk_reader r = report->remains; cnk_reader_left(&r) > 0;) {
+        cnk_reader entry = r;
+        cnk_writer *to = cnk_text_is(skip_remain(&r), ERASE_WARNING) ? warnings : all;
+        const size_t len = cnk_reader_left(&entry) - cnk_reader_left(&r);
+        cnk_write_bytes(to, cnk_read_bytes(&entry, len), len);
+    }
+
     if (report->unlisted > 0)
         cnk_erase_remain_write(all, report->node, "more",
                                "More remains than this list has room for. Mend those above, and erase again.");
@@ -187,11 +196,12 @@ static void put_remains(cnk_writer *w, const cnk_writer *all) {
 void cnk_erase_round_write(const cnk_erase_round *round, cnk_writer *w) {
     const size_t count = round->id != 0 ? round->count : 0;
     bool running = false;
-    cnk_writer all;
+    cnk_writer all, warnings;
+    cnk_writer_growing(&warnings, 0);
     cnk_writer_growing(&all, 0);
     for (size_t i = 0; i < count; i++) {
         running |= !round->reports[i].absence && round->reports[i].step < ERASE_DONE;
-        gather_remains(&round->reports[i], &all);
+        gather_remains(&round->reports[i], &all, &warnings);
     }
     cnk_json_object(w, NULL);
     cnk_json_string(w, "state", count == 0 ? "idle" : running ? "running" : "done");
@@ -202,11 +212,18 @@ void cnk_erase_round_write(const cnk_erase_round *round, cnk_writer *w) {
     cnk_json_array(w, "remains");
     put_remains(w, &all);
     cnk_json_array_end(w);
+    if (warnings.len > 0) {
+        cnk_json_array(w, "warnings");
+        put_remains(w, &warnings);
+        cnk_json_array_end(w);
+    }
     cnk_json_string(
         w, "not_covered",
         "The metadata's history, internal topics, the nodes' logs, and copies that clients or links have made.");
     cnk_json_int(w, "node_id", round->reports[0].node);
     cnk_json_finish(w);
     if (all.error) w->error = all.error;
+    if (warnings.error) w->error = warnings.error;
     cnk_writer_free(&all);
+    cnk_writer_free(&warnings);
 }

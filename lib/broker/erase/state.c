@@ -39,6 +39,13 @@ void cnk_erase_remain(cnk_eraser *e, int32_t node, const char *kind, const char 
         r->unlisted++;
 }
 
+void cnk_erase_warn(cnk_eraser *e, const char *detail) {
+    erase_run *r = &e->run;
+    if (r->warning_count == ERASE_REMAINS_MAX) detail = "Further warnings are left out.";
+    if (r->warning_count++ <= ERASE_REMAINS_MAX)
+        cnk_erase_remain_write(&r->warnings, ERASE_ALL_NODES, ERASE_WARNING, detail);
+}
+
 uint64_t cnk_erase_wait(cnk_eraser *e, uint64_t left, const char *format, ...) {
     erase_run *r = &e->run;
     const uint64_t now_ns = cnk_shard_now_ns(cnk_erase_shard(e));

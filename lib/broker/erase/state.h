@@ -18,6 +18,8 @@ enum {
     ERASE_ALL_NODES = -1             /* the node of a remain that is not one node's */
 };
 
+#define ERASE_WARNING "warning" /* the kind of an entry that leaves the erasure complete */
+
 typedef enum erase_step { /* Nodes tell each other these numbers. */
                           ERASE_METADATA,
                           ERASE_REPLICAS,
@@ -51,6 +53,8 @@ typedef struct erase_run { /* zeroed when an erasure begins */
     char waits_for[ERASE_TEXT_BYTES];
     cnk_writer remains; /* each: le32 node, text kind, text detail */
     size_t remain_count, unlisted;
+    cnk_writer warnings; /* in the form of remains */
+    size_t warning_count;
     uint64_t metadata_since;
     cnk_meta_image *image; /* has all that was committed when it began */
     erase_log *logs;
@@ -122,6 +126,8 @@ void cnk_erase_tick_soon(cnk_eraser *e);
 
 /* Notes that bytes remain. The detail says what and where, and names the remedy. */
 void cnk_erase_remain(cnk_eraser *e, int32_t node, const char *kind, const char *format, ...) CHRONIK_PRINTF(4, 5);
+/* Notes a doubt for which there is no evidence. */
+void cnk_erase_warn(cnk_eraser *e, const char *detail);
 void cnk_erase_remain_write(cnk_writer *w, int32_t node, const char *kind, const char *detail);
 /* Shows what the step waits for. Returns the milliseconds since `left` has last changed. */
 uint64_t cnk_erase_wait(cnk_eraser *e, uint64_t left, const char *format, ...) CHRONIK_PRINTF(3, 4);

@@ -162,8 +162,8 @@ static const type answers[] = {
     {"BackupBegun", "since:integer"},
     {"ErasingNode", "node_id:integer step:string left:integer waits_for?:string"},
     {"Remain", "kind:string detail:string node_id?:integer"},
-    {"Erasure",
-     "state:string complete:boolean nodes:ErasingNode[] remains:Remain[] not_covered:string node_id:integer"},
+    {"Erasure", "state:string complete:boolean nodes:ErasingNode[] remains:Remain[] warnings?:Remain[] "
+                "not_covered:string node_id:integer"},
     {"CompactedPartition", "topic:string partition:integer bytes:integer dirty_bytes:integer"},
     {"Compaction", "running:boolean|null partitions:CompactedPartition[] node_id:integer" MISSING},
     {NULL, NULL}};
