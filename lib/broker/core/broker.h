@@ -82,4 +82,7 @@ void cnk_broker_free(cnk_broker *broker);
 size_t cnk_broker_shard_count(const cnk_broker *broker);                 /* any thread */
 cnk_shard *cnk_broker_shard(cnk_broker *broker, size_t i);               /* any thread */
 const cnk_broker_options *cnk_broker_settings(const cnk_broker *broker); /* any thread; a copy that lives as long */
+/* Returns the Unix time of the oldest idempotency keys that still count. A jump of the clock does not move it. */
+int64_t cnk_broker_keys_kept_since_ms(cnk_shard *shard);
+
 #endif

@@ -14,6 +14,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/observers.h"
 #include "broker/controller/unclean.h"
+#include "broker/core/broker.h"
 #include "broker/core/events.h"
 #include "broker/core/partition.h"
 #include "broker/delivery/queues.h"
@@ -74,6 +75,10 @@ static cnk_limit_verdict judge_expiry(void *shard, cnk_limit which, int64_t limi
 
 static int64_t keys_trusted_ms(void *shard) {
     return cnk_housekeeping_clock_trusted_ms(shard, CNK_LOG_KEY_KEPT_S * INT64_C(1000));
+}
+
+int64_t cnk_broker_keys_kept_since_ms(cnk_shard *shard) {
+    return keys_trusted_ms(shard) - (CNK_LOG_KEY_KEPT_S + 1) * INT64_C(1000);
 }
 
 static void report_expiry(void *shard, cnk_limit which, cnk_text id, const cnk_limit_verdict *held_by) {

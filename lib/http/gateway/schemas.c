@@ -41,11 +41,13 @@ static void on_found(chronik_post *post) {
     cnk_service_task_end(&s->call->task, s->error, why);
 }
 
-static bool is_deleted(const cnk_decode_lookup *l) {
+static int64_t existed_ms(const cnk_decode_lookup *l) {
     const cnk_registry_image *image = l->session->image;
-    if (l->version || !l->subject || !image) return false;
+    if (l->version || !l->subject || !image) return 0;
 
-    return cnk_registry_versions(image, cnk_registry_subject_for(image, l->subject)).count > 0;
+    const char *subject = cnk_registry_subject_for(image, l->subject);
+    return cnk_registry_versions(image, subject).count > 0 ? INT64_MAX
+                                                           : image->purged_ms[cnk_registry_purge_slot(subject)];
 }
 
 static void on_looked_up(cnk_decode_lookup *l) {
@@ -59,7 +61,7 @@ static void on_looked_up(cnk_decode_lookup *l) {
         if (!again) s->error = CHRONIK_ELEADERUNAVAILABLE;
         cnk_decode_session_reset(&s->session);
     } else {
-        s->of[s->part].is_deleted = is_deleted(l);
+        s->of[s->part].existed_ms = existed_ms(l);
         s->of[s->part].image = l->image;
         s->of[s->part++].version = l->version;
         if (l->problem != CNK_DECODE_FINE && l->problem != CNK_DECODE_UNKNOWN) s->error = CHRONIK_EPROTO;

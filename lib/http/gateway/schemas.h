@@ -14,7 +14,7 @@ typedef struct cnk_gateway_schema {
     /* answered */
     const cnk_registry_version *version; /* NULL: there is none */
     cnk_registry_image *image;           /* keeps the version alive */
-    bool is_deleted;                     /* the subject has only softly deleted versions */
+    int64_t existed_ms; /* a missing subject may have had a version until then; INT64_MAX: it is softly deleted */
 } cnk_gateway_schema;
 
 typedef struct cnk_gateway_schemas { /* zeroed at first */

@@ -579,6 +579,28 @@ static void make_tag(const cnk_api_append *a, const cnk_meta_topic *topic) {
     run->tag = (uint16_t)(1 + (a->count + partitions * 40507 + schema * 27073) % UINT16_MAX);
 }
 
+/* Returns whether an earlier try, whose key the logs still know, may have chosen other partitions. */
+static bool may_have_moved(const cnk_api_call *call, const cnk_meta_topic *topic) {
+    const cnk_api_append *a = call->append;
+    const int64_t since_ms = cnk_broker_keys_kept_since_ms(call->task.shard);
+    const bool had_schema = a->had_key_schema_ms > 0 && a->had_key_schema_ms >= since_ms;
+    if (a->run->is_spread && topic->partition_count > 1 && (a->key_schema_id || had_schema)) return true;
+
+    const bool has_grown = topic->growth.from > 0 && topic->growth.at_ms >= since_ms;
+    for (size_t i = 0; has_grown && i < a->count; i++)
+        if (a->records[i].partition < 0) return true;
+    return false;
+}
+
+/* Returns whether the request still goes to all partitions that have a part of it. The tag misses moved keyless records. */
+static bool meets_recalled(const append_run *run) {
+    uint64_t count = 0;
+    for (size_t i = 0; i < run->lane_count; i++)
+        for (const cnk_api_outcome *o = run->recall.batches[run->lanes[i].due->outcome.partition]; o; o = o->next)
+            count += o->count;
+    return count == run->recall.count;
+}
+
 static void start_rounds(cnk_api_call *call) {
     if (call->append->run->lane_count == 0 || call->append->dry_run)
         finish(call, call->append->run->next);
@@ -586,18 +608,24 @@ static void start_rounds(cnk_api_call *call) {
         send_round(&call->task);
 }
 
-/* Makes the recalled batches the outcomes. A record that would go elsewhere now gets no offset. */
+/* Makes the recalled batches the outcomes. A record that would go elsewhere now gets no offset, unless one partition
+ * has all. */
 static void adopt_recalled(cnk_api_append *a) {
     const cnk_api_recall *r = &a->run->recall;
     cnk_api_outcome **end = &a->outcomes;
-    for (size_t p = 0; p < r->partition_count; p++)
+    size_t used = 0;
+    for (size_t p = 0; p < r->partition_count; p++) {
+        used += r->batches[p] != NULL;
         for (*end = r->batches[p]; *end;) end = &(*end)->next;
+    }
+
     a->at_fault = NO_RECORD;
     for (size_t i = 0; a->records && i < a->count; i++) {
         cnk_api_record *record = &a->records[i];
-        const int32_t p = partition_of(a->run, record, a->run->key, r->partition_count);
+        const int32_t p =
+            used == 1 ? a->outcomes->partition : partition_of(a->run, record, a->run->key, r->partition_count);
         cnk_api_outcome *o = r->batches[p];
-        const bool is_here = o && o->partition == p && !r->has_other_tag;
+        const bool is_here = o && o->partition == p && (used == 1 || !r->has_other_tag);
         record->outcome = is_here ? o : a->outcomes;
         record->offset = is_here ? o->offset + o->adopted++ : -1;
         if (!is_here) continue;
@@ -638,7 +666,7 @@ static void on_recalled(cnk_service_task *task) {
         fail(call, run->misfit, run->misfit_why);
     } else if (task->error && a->dry_run) {
         fail(call, task->error, CNK_PRODUCE_KEY_UNSUPPORTED);
-    } else if (run->recall.has_other_tag) {
+    } else if (run->recall.has_other_tag || !meets_recalled(run)) {
         fail(call, CHRONIK_ECONFLICT, OTHER_OR_MOVED);
     } else {
         start_rounds(call);
@@ -658,8 +686,7 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
         run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
 
     if (run->key) make_tag(a, topic);
-    const bool may_have_moved = (a->key_schema_id || a->had_key_schema) && run->is_spread && topic->partition_count > 1;
-    if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved || a->dry_run)) {
+    if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved(call, topic) || a->dry_run)) {
         run->recall = (cnk_api_recall){.topic = a->topic,
                                        .partition_count = (size_t)topic->partition_count,
                                        .key = run->key,

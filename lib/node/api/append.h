@@ -66,10 +66,10 @@ typedef struct cnk_api_append { /* zeroed at first */
     /* asked; borrowed until the next step */
     const char *topic;
     cnk_api_record *records;
-    size_t count;             /* from 1 to CNK_API_RECORDS_MAX */
-    cnk_text idempotency_key; /* p NULL: none */
-    int32_t key_schema_id;    /* of the schema that has encoded the keys, and so chooses their partitions; 0: none */
-    bool had_key_schema;      /* a deleted one may have encoded the keys of an earlier try */
+    size_t count;              /* from 1 to CNK_API_RECORDS_MAX */
+    cnk_text idempotency_key;  /* p NULL: none */
+    int32_t key_schema_id;     /* of the schema that has encoded the keys, and so chooses their partitions; 0: none */
+    int64_t had_key_schema_ms; /* until then, a deleted one may have encoded the keys of an earlier try */
     /* With an idempotency key: why the records cannot be made now. `records` is NULL then, and the append only succeeds if
      * the key has stored `count` records before. Otherwise it fails with EPROTO and this text. NULL: there are records. */
     const char *misfit;

@@ -30,6 +30,7 @@ static int inherit(cnk_registry_image *draft, const cnk_registry_image *base) {
     draft->skipped = base->skipped;
     draft->foreign = base->foreign;
     draft->ids_by_context = base->ids_by_context;
+    memcpy(draft->purged_ms, base->purged_ms, sizeof draft->purged_ms);
     return cnk_registry_keys_inherit(draft, base);
 }
 

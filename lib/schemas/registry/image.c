@@ -89,6 +89,11 @@ cnk_text cnk_registry_context_of(const char *subject) {
     return (cnk_text){subject, end ? (size_t)(end + 1 - subject) : 0};
 }
 
+size_t cnk_registry_purge_slot(const char *subject) {
+    const char *bare = subject + cnk_registry_context_of(subject).len;
+    return (size_t)(cnk_hash_bytes(bare, strlen(bare)) % CNK_REGISTRY_PURGE_SLOTS);
+}
+
 const char *cnk_registry_plain(const char *subject) {
     while (strncmp(subject, ":.:", 3) == 0) subject += 3;
     return subject;

@@ -15,6 +15,7 @@
 
 enum { CNK_REGISTRY_LATEST = -1 };
 enum { CNK_REGISTRY_VERSIONS_MAX = 100000, CNK_REGISTRY_BYTES_MAX = 64 << 20, CNK_REGISTRY_SUBJECT_BYTES_MAX = 512 };
+enum { CNK_REGISTRY_PURGE_SLOTS = 256 };
 
 struct cnk_schema;
 
@@ -68,9 +69,10 @@ typedef struct cnk_registry_image {
     int64_t end;         /* the offset behind its last record */
     int64_t last_offset; /* of that record; a leap may lie between it and `end` */
     int32_t highest_id;
-    uint64_t bytes;   /* of all versions */
-    uint64_t skipped; /* records that are no registry's */
-    bool foreign;     /* another registry has written last (G5) */
+    uint64_t bytes;                              /* of all versions */
+    uint64_t skipped;                            /* records that are no registry's */
+    bool foreign;                                /* another registry has written last (G5) */
+    int64_t purged_ms[CNK_REGISTRY_PURGE_SLOTS]; /* the last permanent deletion among each slot's subjects; 0: none */
 } cnk_registry_image;
 
 typedef struct cnk_registry_range {
@@ -85,6 +87,8 @@ void cnk_registry_image_unref(cnk_registry_image *image);
 
 /* Returns the subject's prefix that names its context. */
 cnk_text cnk_registry_context_of(const char *subject);
+/* Returns the subject's place in `purged_ms`, which is the same in all contexts. */
+size_t cnk_registry_purge_slot(const char *subject);
 /* Returns the subject without ":.:", which names the default context. */
 const char *cnk_registry_plain(const char *subject);
 /* Returns the subject that an alias stands for, or else the subject itself. */

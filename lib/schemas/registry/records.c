@@ -80,7 +80,7 @@ typedef struct entry {
     const cnk_json_value *key, *value; /* value NULL: a tombstone */
     const char *subject;
     const chronik_header *own; /* NULL: another registry wrote it */
-    int64_t offset;
+    int64_t offset, time_ms;
     cnk_arena *scratch;
     bool archives; /* it comes from the source of an archive */
 } entry;
@@ -89,11 +89,17 @@ static void note_id(cnk_registry_image *draft, int32_t id) {
     if (id > draft->highest_id) draft->highest_id = id;
 }
 
+static void note_purge(cnk_registry_image *draft, const char *subject, int64_t time_ms) {
+    int64_t *purged_ms = &draft->purged_ms[cnk_registry_purge_slot(subject)];
+    if (time_ms > *purged_ms) *purged_ms = time_ms;
+}
+
 static int apply_schema(cnk_registry_image *draft, const entry *e) {
     cnk_registry_version v;
     const int32_t number = cnk_registry_member_number(e->key, "version");
     if (!e->subject[0] || number < 1) return CHRONIK_EINVAL;
     if (!e->value) {
+        note_purge(draft, e->subject, e->time_ms);
         const cnk_registry_version *old = cnk_registry_by_subject(draft, e->subject, number);
         if (old && e->archives && !cnk_registry_is_archived(old)) return cnk_registry_archive_version(draft, old);
 
@@ -196,9 +202,11 @@ static int archive_deleted(cnk_registry_image *draft, const char *subject) {
 }
 
 static int apply_clearing(cnk_registry_image *draft, const entry *e) {
+    const cnk_registry_range all = cnk_registry_versions(draft, e->subject[0] ? e->subject : NULL);
+    for (size_t i = 0; e->value && i < all.count; i++)
+        if (all.at[i]->deleted) note_purge(draft, all.at[i]->subject, e->time_ms);
     if (e->value && e->archives) return archive_deleted(draft, e->subject);
 
-    const cnk_registry_range all = cnk_registry_versions(draft, e->subject[0] ? e->subject : NULL);
     for (size_t i = all.count; e->value && i-- > 0;)
         if (all.at[i]->deleted) cnk_registry_draft_remove(draft, all.at[i]->subject, all.at[i]->version);
     return 0;
@@ -240,7 +248,7 @@ static int apply(cnk_registry_image *draft, const chronik_record *r, bool archiv
                  {"CLEAR_SUBJECT", apply_clearing, false},
                  {"CONTEXT", apply_context, false},
                  {"NOOP", apply_noop, false}};
-    entry e = {.offset = r->offset, .scratch = scratch, .archives = archives};
+    entry e = {.offset = r->offset, .time_ms = r->timestamp_ms, .scratch = scratch, .archives = archives};
     if (!r->key || r->key_len + r->value_len > CNK_REGISTRY_BATCH_BYTES_MAX) return CHRONIK_EINVAL;
     int rc = cnk_json_tree(r->key, r->key_len, scratch, NULL, &e.key);
     /* Karapace's tombstones may be empty instead of null. */
