@@ -2,10 +2,12 @@
 
 import json
 
+import pytest
 from curl import curl
 from stored import values
 
 from lib import Daemon, raw, secured, security, until
+from lib.registry import KEY as KEY_HEADER
 from lib.registry import WITH_KEY, Registry, record
 
 STRICT = *WITH_KEY, '--http-idempotency-strict=true'
@@ -23,6 +25,12 @@ def post(b, key, lines, query=''):
         f'Idempotency-Key: {key}',
         data='\n'.join(map(json.dumps, lines)),
     )
+
+
+def succeed(b, request, body=None, headers=KEY_HEADER):
+    response = secured.ask(b, request, headers, body)
+    assert response.status in (200, 201), (request, response)
+    return response.body
 
 
 def make_topic(b, partitions, limit):
@@ -146,3 +154,36 @@ def test_a_softly_deleted_key_schema(d):
         registry('DELETE /subjects/t-key')
         assert post(b, 'once', ['x'], 'key=7').body.get('duplicate') and count(b, 8) == 1
         assert post(b, 'other', ['x'], 'key=7').status == 200 and count(b, 8) == 2
+
+
+@pytest.mark.parametrize(
+    'change',
+    [('PATCH /admin/topics/t', {'partitions': 11}), ('DELETE /registry/subjects/t-key?permanent=true',)],
+    ids=['partitions', 'subject'],
+)
+def test_a_retry_whose_key_has_moved_is_stored_once(d, change):
+    with Daemon(d, *WITH_KEY) as broker:
+        succeed(broker, 'POST /admin/topics', {'topic': 't', 'partitions': 8})
+        if 'subjects' in change[0]:
+            Registry(broker.addresses['http']).add('t-key', '"int"')
+
+        request = 'POST /_topics/t/records?key=7', 'x', {**KEY_HEADER, 'Idempotency-Key': 'once'}
+        succeed(broker, *request)
+        if 'subjects' in change[0]:
+            succeed(broker, 'DELETE /registry/subjects/t-key')
+        succeed(broker, *change)
+        succeed(broker, *request)
+        assert sum(p['end'] for p in succeed(broker, 'GET /admin/topics/t')['partitions']) == 1
+
+
+def test_added_partitions_move_no_retry_without_keys(d):
+    with Daemon(d, *STRICT) as b:
+        make_topic(b, 2, 1000)
+        lines = ['x' * 400] * 5
+        firsts = [post(b, key, lines) for key in range(6)]
+        succeed(b, 'PATCH /admin/topics/t', {'partitions': 7})
+
+        for key, first in enumerate(firsts):
+            repeats(post(b, key, lines), first)
+            assert post(b, key, ['y' * 400] * 5).status == 422
+        assert count(b, 7) == 30

@@ -6,7 +6,7 @@ import pytest
 
 from lib import Daemon
 from lib.known import known
-from lib.registry import KEY, WITH_KEY, Registry
+from lib.registry import KEY, WITH_KEY
 from lib.secured import ask
 
 RECORDS = '/_topics/t/records'
@@ -41,24 +41,3 @@ def test_a_cursor_notices_an_older_directory(d):
         write(broker, 'xyz')
         page = ask(broker, f'GET {RECORDS}?from={cursor}', KEY)
         assert page.status in (410, 416) or page.body['records'][0]['value'] == 'x'
-
-
-@known('a retry goes to another partition, which does not know its Idempotency-Key')
-@pytest.mark.parametrize(
-    'change',
-    [('PATCH /admin/topics/t', {'partitions': 11}), ('DELETE /registry/subjects/t-key?permanent=true',)],
-    ids=['partitions', 'subject'],
-)
-def test_a_retry_whose_key_has_moved_is_stored_once(d, change):
-    with Daemon(d, *WITH_KEY) as broker:
-        succeed(broker, 'POST /admin/topics', {'topic': 't', 'partitions': 8})
-        if 'subjects' in change[0]:
-            Registry(broker.addresses['http']).add('t-key', '"int"')
-
-        request = f'POST {RECORDS}?key=7', 'x', {**KEY, 'Idempotency-Key': 'once'}
-        succeed(broker, *request)
-        if 'subjects' in change[0]:
-            succeed(broker, 'DELETE /registry/subjects/t-key')
-        succeed(broker, *change)
-        succeed(broker, *request)
-        assert sum(p['end'] for p in succeed(broker, 'GET /admin/topics/t')['partitions']) == 1

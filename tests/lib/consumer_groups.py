@@ -1,4 +1,4 @@
-"""A member of a consumer group (KIP-848), by hand."""
+"""A member of a consumer group (KIP-848), and a reader that only keeps its offset there; both by hand."""
 
 import contextlib
 
@@ -7,12 +7,14 @@ from .routing import GROUP, NOT_YET, Routed
 from .waiting import check_code, until
 
 
-def ask(address, group, api, version, user=None, **request):
+def ask(address, group, api, version, user=None, client_id='raw', **request):
     """The answer of the group's coordinator, once it serves."""
 
     def answered():
         with contextlib.closing(security.connect(str(address), user)) as c:
-            answer = messages.call(c.aside(Routed(address).coordinator(c, GROUP, group)), api, version, **request)
+            coordinator = c.aside(Routed(address).coordinator(c, GROUP, group))
+            coordinator.client_id = client_id
+            answer = messages.call(coordinator, api, version, **request)
         answer = answer['Groups'][0] if 'Groups' in answer else answer
         return answer.get('ErrorCode') not in NOT_YET and answer
 
@@ -21,6 +23,31 @@ def ask(address, group, api, version, user=None, **request):
 
 def describe(address, group):
     return ask(address, group, 'ConsumerGroupDescribe', 1, GroupIds=[group])
+
+
+class Reader:
+    """It reads partition 0 of the topic t for the group g."""
+
+    ILLEGAL_GENERATION = 22
+
+    def __init__(self, address, client_id):
+        self.address, self.client_id = address, client_id
+
+    def call(self, api, **topic):
+        def once():
+            request = {'GroupId': 'g', 'Topics': [{'Name': 't', **topic}]}
+            found = ask(self.address, 'g', api, 5, client_id=self.client_id, **request)['Topics'][0]['Partitions'][0]
+            if found['ErrorCode'] != self.ILLEGAL_GENERATION:
+                check_code(found['ErrorCode'])
+            return found
+
+        return until(once)
+
+    def fetch(self):
+        return self.call('OffsetFetch', PartitionIndexes=[0])['CommittedOffset']
+
+    def commits(self, offset):
+        return self.call('OffsetCommit', Partitions=[{'CommittedOffset': offset}])['ErrorCode'] == 0
 
 
 class Member:

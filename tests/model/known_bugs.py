@@ -6,7 +6,4 @@ A failure of a link has its name in brackets."""
 KNOWN = {
     'loss_during_its_move': 'a storm loses no disk after a move to two replicas',
     'one_node_cannot_reach': 'a node need not name the leader if only a third node connects the two',
-    'marker_for_a_tombstone': 'erase may list tombstones after transactions',
-    'moved_is_stored_once': 'a retry over HTTP is left out if its key has moved to a new partition',
-    'replaced_topic_aborts': "a transaction commits without its replaced topic's part, once the name is deleted again",
 }

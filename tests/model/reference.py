@@ -41,6 +41,8 @@ class Topic:
     records: list = field(default_factory=list)  # in the order of writing, with the trimmed ones
     commits: dict = field(default_factory=dict)  # (group, partition) → offset
     commit_counts: Counter = field(default_factory=Counter)  # by the same keys; each commit renews its age
+    missed: dict = field(default_factory=dict)  # commit_counts when a reader asked for the deleted topic's offsets
+    grown: bool = False
     compacted: bool = False  # now or earlier
     replaced: bool = False  # a restore has deleted it
     undeleted: bool = False  # a restore has brought it back

@@ -40,6 +40,7 @@ class Session:
         self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
         self.handles, self.copied = {}, []  # operations/sharing.py's
         self.epochs = {}  # operations/takes.py's
+        self.first_joined = {}  # operations/late_readers.py's
 
     def begin(self):
         self.brokers.start_all()

@@ -35,8 +35,8 @@ def test_a_restore_splits_no_transaction(d):
         s.end_transaction()
 
 
-def test_a_replaced_topic_keeps_its_part_of_a_transaction(d):
-    with Session(d, ['replaced_topic_aborts']) as s:
+def test_a_replaced_topic_keeps_no_part_of_a_transaction(d):
+    with Session(d) as s:
         s.create(topic='t2')
         s.produce_in_transaction(topic='t2')
         s.create()

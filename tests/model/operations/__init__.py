@@ -9,6 +9,7 @@ for name in (
     'reads',
     'offsets',
     'takes',
+    'late_readers',
     'restarts',
     'sharing',
     'access',

@@ -30,7 +30,7 @@ def causes(s):
         'segment': s.brokers.store and trimmed,
         'uncompacted': compacted or 'schemas' in s.features,
         'tombstone': any(r.value is None for t in compacted for r in t.records),
-        'moved-keys': any(len(t.partitions) > 1 for t in compacted),
+        'moved-keys': any(t.grown for t in compacted),
         'view': s.model.view,
         'dead-letters': 'queues' in s.features,
         'backup': has_gone_back,
@@ -53,8 +53,6 @@ def erase(s):
 
     kinds = {remain['kind'] for remain in report['remains']}
     false = kinds - causes(s)
-    if 'tombstone' in false and 'transactions' in s.features and s.excuses('marker_for_a_tombstone'):
-        false.remove('tombstone')
     require(not false and (kinds or report['complete']), 10, 'an erasure is incomplete without a cause', report)
 
     gone = []

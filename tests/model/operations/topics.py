@@ -72,6 +72,7 @@ def grow(s, topic, partitions):
     if s.attempt(lambda: s.api.grow(topic, partitions), unless(partitions=added < 0)):
         await_partitions(s, topic, partitions, lambda api: api.grow(topic, partitions, dry_run=True))
         t.partitions += [Partition() for _ in range(added)]
+        t.grown = True
 
 
 @operation('layout', via=EVERYWHERE, kill_ms=KILLS, topic=ANY_TOPIC, config=CONFIGS)

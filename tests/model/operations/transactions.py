@@ -79,9 +79,6 @@ def end_transaction(s, how):
         due = [(t, r) for t, r in transaction.records if r.state == 'committed' and t not in s.model.purged]
         readable = {t.name for t, _ in due if t not in s.model.deleted}
         hidden = {t.name for t, _ in due if t.replaced}
-        restored = {t.name for t in s.model.topics.values() if t.undeleted}
-        if readable and hidden - restored and s.excuses('replaced_topic_aborts'):
-            hidden &= restored
         require(not (readable and hidden), 4, 'a transaction commits in part', f'in {readable}, not in {hidden}')
 
 

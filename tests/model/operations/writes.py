@@ -82,7 +82,7 @@ def retry(s):
     if s.via == 'kafka':  # a producer chooses a batch's partition once
         write = write | {'partition': partition}
     elif partition != t.partition_of(write['key']):
-        given(not s.excuses('moved_is_stored_once'))
+        given(s.setup.get('program') != 'release')  # The last release does not keep a topic's growth.
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     require(s.result == offset, 1, 'a retry is stored again', write)

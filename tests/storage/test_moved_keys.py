@@ -1,0 +1,53 @@
+"""`erase` judges the places of keys by the recorded growth of their topic."""
+
+import contextlib
+import json
+
+from lib import Daemon, raw, run
+from lib.ctl import OtherOutcome, ctl
+from lib.members import KEY
+
+
+def erase_ends_with(broker, **outcome):
+    with contextlib.suppress(OtherOutcome):
+        ctl(broker.kafka, 'erase', *KEY, **outcome)
+        return True
+    return False
+
+
+def test_erase_lists_a_moved_key_of_a_custom_partitioner(d):
+    def produce(numbers, value, count):
+        for partition in range(count):
+            lines = [json.dumps({'key': str(n), 'value': value}) for n in numbers if n % count == partition]
+            ctl(b.kafka, 'produce', 't', '--json', '-p', str(partition), given='\n'.join(lines).encode())
+
+    with Daemon(d, *KEY) as b:
+        options = [('cleanup.policy', 'compact'), ('delete.retention.ms', '0')]
+        assert raw.Connection(b.kafka).create_topic('t', configs=options) == 0
+        produce([1], '<secret>', 1)
+        ctl(b.kafka, 'topic', 'alter', 't', '-p', '3')
+        produce(range(2, 100), 'live', 3)
+        produce([1], None, 3)
+        for _ in range(2):
+            assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
+
+        assert '<secret>' in ctl(b.kafka, 'consume', 't')
+        assert erase_ends_with(b, code=3, words=['moved-keys'])
+
+        produce([1], None, 1)
+        for _ in range(2):
+            assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
+        assert 'or hash keys differently' in ctl(b.kafka, 'erase', *KEY, words=['The keys of t cannot be verified'])
+
+
+def test_erase_passes_a_topic_with_few_keys(d):
+    with Daemon(d, *KEY) as b:
+        ctl(b.kafka, 'topic', 'create', 't', '-p', '3', '-c', 'cleanup.policy=compact', '-c', 'delete.retention.ms=0')
+        ctl(b.kafka, 'produce', 't', '-K', ':', 'alice:gone', 'bob:kept')
+        for partition in '012':
+            ctl(b.kafka, 'produce', 't', '--json', '-p', partition, given=b'{"key":"alice","value":null}')
+        for _ in range(2):
+            assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
+
+        assert ctl(b.kafka, 'consume', 't') == 'kept\n'
+        assert erase_ends_with(b, code=0)
