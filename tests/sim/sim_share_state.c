@@ -149,8 +149,9 @@ static void remake_topic(void) {
 
 /* ---- the group -------------------------------------------------------------------------------------------------- */
 
-static void model_initialize(bool from_start) {
-    const int64_t start = t.initialized > 0 || from_start ? 0 : -1;
+/* A topic that is made again begins at its start. */
+static void model_initialize(void) {
+    const int64_t start = t.initialized > 0 || t.remade ? 0 : -1;
     while (t.initialized < t.partitions) t.models[t.initialized++] = (model){.start = start};
 }
 
@@ -163,8 +164,7 @@ static void join_and_leave(void) {
         for (size_t i = 0; !t.node.failed && i < got.count; i++, assigned++)
             EXPECT(cnk_uuid_equal(&got.at[i].topic, &t.topic) && read_state(got.at[i].partition) == 0);
     }
-    /* A topic that is made again begins at its start, as long as the group remembers the earlier one. */
-    model_initialize(t.remade && t.initialized == 0 && read_state(0) == 0 && t.state.call.ret.start == 0);
+    model_initialize();
     EXPECT(topic_call(CNK_GROUP_SHARE_RESET, 0, 1) == CHRONIK_ENONEMPTYGROUP);
     const int rc = heartbeat(CNK_MEMBER_LEAVES);
     EXPECT(rc == 0 || rc == CHRONIK_EUNKNOWNMEMBER);
@@ -173,14 +173,14 @@ static void join_and_leave(void) {
 static void reset_start(void) {
     const int32_t partition = below(t.partitions), start = below(OFFSETS / 2);
     EXPECT(topic_call(CNK_GROUP_SHARE_RESET, partition, start) == 0);
-    model_initialize(false);
+    model_initialize();
     t.models[partition] = (model){.start = start};
     EXPECT(read_state(partition) == 0 && t.state.call.ret.start == start && t.state.call.ret.opener == 0);
 }
 
 static void delete_state(void) {
     const int kind = below(2) ? CNK_GROUP_SHARE_FORGET : CNK_GROUP_DELETE, rc = topic_call(kind, 0, 0);
-    t.remade &= kind != CNK_GROUP_DELETE;
+    t.remade &= kind != CNK_GROUP_DELETE && t.initialized == 0;
     EXPECT(rc == 0 || rc == CHRONIK_EGROUPNOTFOUND);
     while (t.initialized > 0) EXPECT(read_state(--t.initialized) == CHRONIK_ENOTFOUND);
 }

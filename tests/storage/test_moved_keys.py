@@ -1,7 +1,9 @@
-"""`erase` judges the places of keys by the recorded growth of their topic."""
+"""`erase` judges the places of keys by the recorded growth of their topic, and tombstones by their recorded place."""
 
 import contextlib
 import json
+
+import pytest
 
 from lib import Daemon, raw, run
 from lib.ctl import OtherOutcome, ctl
@@ -51,3 +53,19 @@ def test_erase_passes_a_topic_with_few_keys(d):
 
         assert ctl(b.kafka, 'consume', 't') == 'kept\n'
         assert erase_ends_with(b, code=0)
+
+
+@pytest.mark.parametrize(('values', 'remains'), [([None, 'v', None], ['tombstone']), ([None, None, 'v'], [])])
+def test_erase_knows_the_last_tombstone_after_a_trim_and_a_restart(d, values, remains):
+    with Daemon(d, *KEY) as b:
+        ctl(b.kafka, 'topic', 'create', 't', '-c', 'cleanup.policy=compact,delete')
+        for n, value in enumerate(values):
+            ctl(b.kafka, 'config', 'set', 't', f'delete.retention.ms={n + 1}d')  # Each round notes another time.
+            ctl(b.kafka, 'produce', 't', '--json', given=json.dumps({'key': str(n), 'value': value}).encode())
+            assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
+
+        ctl(b.kafka, 'topic', 'trim', 't', '--to', '2', '--yes')
+        b.stop()
+        b.start()
+        report = json.loads(ctl(b.kafka, 'erase', '--json', *KEY, code=3 if remains else 0))
+        assert [remain['kind'] for remain in report['remains']] == remains

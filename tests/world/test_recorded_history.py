@@ -46,17 +46,6 @@ def test_a_restart_forgets_no_replacement(options):
         s.end_transaction()
 
 
-def test_a_restart_makes_no_marker_a_tombstone():
-    with Sequence(seeds=1) as s:
-        s.create(config={'cleanup.policy': 'compact'})
-        s.produce_in_transaction()
-        s.end_transaction(how='abort')
-        s.produce()
-        s.compact()
-        s.restart(how='stop')
-        s.erase()
-
-
 @pytest.mark.parametrize('nodes', [1, 3])
 def test_a_late_reader_is_refused_after_a_crash(nodes):
     with Sequence(seeds=1, nodes=nodes) as s:

@@ -89,7 +89,10 @@ async function planRestore({ topic, id }, may, taken, { confirm, retention = '',
       Boolean(skips) && '--accept-skips',
       settings.map(setting => ['-c', setting.join('=')]),
     ),
-    run: (!replace || confirm === topic) && Boolean(skips || !readersText(trial)) && (call => runRestore(call, path, body)),
+    run:
+      (!replace || confirm === topic) &&
+      Boolean(skips || !readersText(trial)) &&
+      (call => runRestore(call, path, body)),
     done: `Restored ${topic}`,
     next: '#topic/' + topic,
   };
