@@ -54,7 +54,7 @@ static void on_answered(void *arg, cnk_replica *replica, const chronik_raft_mess
 static void on_observed(void *arg, cnk_replica *replica, const chronik_raft_message *reply);
 static void on_woken(void *arg, cnk_replica *replica);
 static void on_impatient(void *arg);
-static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries);
+static void on_gave_up(void *arg, cnk_replica *replica, uint64_t committed, int64_t end_offset);
 static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m);
 static bool saves_tags(void *arg);
 static void run_flush(chronik_post *post);
@@ -290,19 +290,8 @@ static void on_impatient(void *arg) {
     shard->impatient = true;
 }
 
-static void on_gave_up(void *arg, cnk_replica *replica, uint64_t entries) {
-    static const char why[] = "which the leader lacks; another node has lost synced data, so check its disk and "
-                              "whether it was started on an older copy of its data";
-    cnk_shard *shard = arg;
-    const uint64_t stream = cnk_replica_stream_id(replica);
-    const cnk_partition *p = cnk_shard_partition(shard, stream);
-    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(shard->image, &p->topic_id) : NULL;
-    if (topic)
-        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "partition %d of topic %s gives up %llu committed entries, %s",
-                         (int)p->number, topic->name, (unsigned long long)entries, why);
-    else
-        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s gives up %llu committed entries, %s",
-                         stream == CNK_META_STREAM ? "the metadata" : "a partition", (unsigned long long)entries, why);
+static void on_gave_up(void *arg, cnk_replica *replica, uint64_t committed, int64_t end_offset) {
+    cnk_shard_damage_truncated(arg, replica, committed, end_offset);
 }
 
 static void on_differs(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *m) {

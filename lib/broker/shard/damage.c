@@ -214,6 +214,38 @@ static int32_t node_of(const cnk_shard *shard, const cnk_replica *r, uint64_t me
     return -1;
 }
 
+enum { STREAM_NAME_BYTES = 300 };
+
+static void name_stream(const cnk_shard *shard, uint64_t stream, char ret_name[STREAM_NAME_BYTES]) {
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
+    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(shard->image, &p->topic_id) : NULL;
+    if (p)
+        snprintf(ret_name, STREAM_NAME_BYTES, "partition %d of topic %s", (int)p->number,
+                 topic ? topic->name : "(deleted)");
+    else
+        snprintf(ret_name, STREAM_NAME_BYTES, "%s", stream == CNK_META_STREAM ? "the metadata" : "a partition");
+}
+
+/* A follower hears late of a commit, and a crash forgets the last second's. So any truncated record may have been acknowledged. */
+void cnk_shard_damage_truncated(cnk_shard *shard, const cnk_replica *r, uint64_t committed, int64_t end_offset) {
+    static const char doubt[] = "which the leader lacks. That is normal after a failover. But if a node has lost "
+                                "fsynced data, they may have been acknowledged";
+    const int64_t first_offset = cnk_wal_stream_state(cnk_replica_stream(r))->next_offset;
+    char name[STREAM_NAME_BYTES];
+    name_stream(shard, cnk_replica_stream_id(r), name);
+
+    if (committed > 0)
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT,
+                         "%s gives up %llu committed entries, which the leader lacks; another node has lost synced "
+                         "data, so check its disk and whether it was started on an older copy of its data",
+                         name, (unsigned long long)committed);
+    else if (end_offset > first_offset)
+        cnk_shard_notice(shard, CHRONIK_ENOTLEADER, "%s gives up its records at offsets %lld to %lld, %s", name,
+                         (long long)first_offset, (long long)end_offset - 1, doubt);
+    else if (cnk_replica_stream_id(r) == CNK_META_STREAM)
+        cnk_shard_notice(shard, CHRONIK_ENOTLEADER, "%s gives up its last changes, %s", name, doubt);
+}
+
 static const char *const consequences[] = {[CNK_DIFFERS_IN_TAIL] = "this node gives up its newest entries",
                                            [CNK_DIFFERS_FROM_VOTER] = "its vote is ignored",
                                            [CNK_DIFFERS_FROM_LEADER] = "it is not followed"};
@@ -223,9 +255,8 @@ void cnk_shard_damage_diverged(cnk_shard *shard, const cnk_replica *r, cnk_repli
     const uint64_t stream = cnk_replica_stream_id(r);
     const int32_t node = node_of(shard, r, m->from);
     const cnk_partition *p = cnk_shard_partition(shard, stream);
-    const cnk_meta_topic *topic = p ? cnk_meta_topic_any_by_id(shard->image, &p->topic_id) : NULL;
-    char name[300] = "the metadata";
-    if (p) snprintf(name, sizeof name, "partition %d of topic %s", (int)p->number, topic ? topic->name : "(deleted)");
+    char name[STREAM_NAME_BYTES];
+    name_stream(shard, stream, name);
     if (what != CNK_DIFFERS_FROM_MAJORITY) {
         cnk_shard_notice(shard, CHRONIK_ECORRUPT,
                          "%s has diverged: node %d contradicts this log, so %s. Some node has lost synced data, or "

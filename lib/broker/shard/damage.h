@@ -28,6 +28,8 @@ void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream);
  * where possible, and the metadata stops the node. */
 void cnk_shard_damage_diverged(cnk_shard *shard, const cnk_replica *replica, cnk_replica_difference what,
                                const chronik_raft_message *message);
+/* Logs the loss of truncated entries. The arguments are those of cnk_replica_shard_options.gave_up. */
+void cnk_shard_damage_truncated(cnk_shard *shard, const cnk_replica *replica, uint64_t committed, int64_t end_offset);
 /* Notes for a repair a stream that could not be recovered. Call it after cnk_replica_leave. */
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream);
 

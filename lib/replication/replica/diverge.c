@@ -97,8 +97,12 @@ static const cnk_wal_entry *entry_of(const chronik_raft_message *m, uint32_t i) 
 
 static uint64_t first_reused(const cnk_replica *r, const chronik_raft_message *m) {
     uint64_t index = m->log_term ? reused_at(r, m->log_term, (uint32_t)m->hint) : 0;
-    for (uint32_t i = 0; index == 0 && i < m->count; i++)
-        index = reused_at(r, m->entries[i].term, cnk_tag_of_entry(entry_of(m, i)));
+    for (uint32_t i = 0; index == 0 && i < m->count; i++) {
+        uint32_t parent_term;
+        const uint32_t parent_tag = cnk_tag_of_parent(entry_of(m, i), &parent_term);
+        index = reused_at(r, parent_term, parent_tag);
+        if (index == 0) index = reused_at(r, m->entries[i].term, cnk_tag_of_entry(entry_of(m, i)));
+    }
     return index ? index : reused_at(r, m->term, (uint32_t)(m->hint >> 32));
 }
 

@@ -413,14 +413,21 @@ void cnk_replica_deposed(cnk_replica *r, uint64_t leader) {
 /* The log is told at once: what comes next is appended to what is left. */
 int cnk_replica_truncate(cnk_replica *r, uint64_t last_index_kept) {
     const cnk_replica_shard_options *o = &r->shard->options;
-    const uint64_t committed = cnk_wal_stream_committed_once(r->stream);
+    const uint64_t committed_index = cnk_wal_stream_committed_once(r->stream);
+    const int64_t end_offset = cnk_wal_stream_state(r->stream)->next_offset;
     const int rc = cnk_wal_truncate(r->stream, last_index_kept);
-    if (rc == 0) cnk_members_truncated(r, last_index_kept);
-    if (rc == 0) cnk_tags_truncated(&r->tags, last_index_kept);
-    if (rc == 0) cnk_log_truncated(r->log, last_index_kept);
-    if (rc == 0 && r->events->taken_back) r->events->taken_back(r->arg, r, last_index_kept);
-    if (rc == 0 && committed > last_index_kept && o->gave_up) o->gave_up(o->arg, r, committed - last_index_kept);
-    return rc;
+    if (rc != 0) return rc;
+
+    cnk_members_truncated(r, last_index_kept);
+    cnk_tags_truncated(&r->tags, last_index_kept);
+    cnk_log_truncated(r->log, last_index_kept);
+    if (r->events->taken_back) r->events->taken_back(r->arg, r, last_index_kept);
+
+    const uint64_t committed = committed_index > last_index_kept ? committed_index - last_index_kept : 0;
+    const bool had_records = end_offset > cnk_wal_stream_state(r->stream)->next_offset;
+    if (o->gave_up && (committed > 0 || had_records || r->command_index > last_index_kept))
+        o->gave_up(o->arg, r, committed, end_offset);
+    return 0;
 }
 
 void cnk_replica_truncated(cnk_replica *r, uint64_t last_index_kept) {
@@ -442,7 +449,7 @@ int cnk_replica_append_theirs(cnk_replica *r, const cnk_replica_entry *e) {
     if (rc != 0) return rc;
     rc = cnk_wal_append(r->stream, &e->entry, &e->payload);
     if (rc == 0) cnk_log_received(r->log, &e->entry);
-    if (rc == 0) cnk_tags_appended(&r->tags, &e->entry);
+    if (rc == 0) cnk_tags_appended(&r->tags, &e->entry, r->commit_index);
     if (rc == 0 && command) r->command_index = e->entry.index;
     if (rc == 0 && shared) cnk_members_adopt(r, shared, e->entry.index);
     if (rc != 0) cnk_replica_config_unref(shared);
@@ -529,8 +536,9 @@ int cnk_replica_append_leader(cnk_replica *r, uint32_t term) {
     const chronik_io *io = r->shard->options.io;
     cnk_wal_entry entry = {.term = term, .kind = CNK_ENTRY_LEADER};
     if (r->peers) io->entropy(io->entropy_self, entry.aux, sizeof(uint32_t));
+    cnk_tags_name_parent(&r->tags, &entry);
     const int rc = append_entry(r, &entry, NULL);
-    if (rc == 0) cnk_tags_appended(&r->tags, &entry);
+    if (rc == 0) cnk_tags_appended(&r->tags, &entry, r->commit_index);
     return rc;
 }
 

@@ -87,8 +87,9 @@ typedef struct cnk_replica_shard_options {
     void (*observed)(void *arg, cnk_replica *replica, const chronik_raft_message *message);
     /* A replica was unsure (unsure.c), and does not wait for all voters any longer. NULL: nobody wants to know. */
     void (*impatient)(void *arg);
-    /* The leader lacks entries that were committed here before this start, and they have been truncated. NULL: nobody wants to know. */
-    void (*gave_up)(void *arg, cnk_replica *replica, uint64_t entries);
+    /* Records, commands or committed entries have been truncated, since the leader lacks them. `committed` counts the entries that were
+     * known as committed before this start, and `end_offset` is the log's former end. May be NULL. */
+    void (*gave_up)(void *arg, cnk_replica *replica, uint64_t committed, int64_t end_offset);
     /* The message's sender has a log that contradicts this replica's. The call must not free the replica. May be NULL. */
     void (*differs)(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *message);
     void (*woken)(void *arg, cnk_replica *replica); /* its group sleeps no more. May be NULL */
@@ -260,6 +261,8 @@ const cnk_voter *cnk_replica_partner(const cnk_replica *replica);
 /* Goes on without that one: nothing is committed without both, so this replica has all that is. The caller knows that the partner
  * will never do the same. It leads some ticks later. What the WAL says. */
 int cnk_replica_go_alone(cnk_replica *replica);
+/* Lets a change of members go on without one voter of a set of two, as raft/pair.h says. Returns false if nothing changes. */
+bool cnk_replica_excuse_voter(cnk_replica *replica, const cnk_voter *voter);
 
 typedef struct cnk_replica_forced {
     uint32_t term; /* above every term that the lost members may have reached */

@@ -228,7 +228,7 @@ static int replay_configs(cnk_replica *r, uint64_t applied, chronik_error *err) 
         uint8_t *buf = NULL;
         if (cnk_wal_find_index(r->stream, index, &place) != 0) return damaged(r, CHRONIK_ECORRUPT, err);
         if (place.entry.kind == CNK_ENTRY_COMMAND && !cnk_log_own_command(&place.entry)) r->command_index = index;
-        cnk_tags_appended(&r->tags, &place.entry);
+        cnk_tags_appended(&r->tags, &place.entry, applied);
         if (place.entry.kind != CNK_ENTRY_CONFIG) continue;
         int rc = read_payload(r, &place, &buf, err);
         if (rc != 0) return rc;

@@ -5,7 +5,7 @@
 
 static void add(cnk_tags *t, cnk_tag_row row) {
     if (t->count > 0 && t->rows[t->count - 1].term >= row.term) return;
-    cnk_tag_row *more = t->count < CNK_TAGS_MAX ? cnk_realloc(t->rows, (t->count + 1) * sizeof row) : NULL;
+    cnk_tag_row *more = cnk_realloc(t->rows, (t->count + 1) * sizeof row);
     if (more)
         t->rows = more;
     else if (t->count > 0)
@@ -21,13 +21,36 @@ static size_t count_up_to(const cnk_tags *t, uint64_t index) {
     return count;
 }
 
+static size_t count_outdated(const cnk_tags *t, uint64_t commit_index) {
+    const size_t committed = count_up_to(t, commit_index);
+    return committed > CNK_TAGS_MAX ? committed - CNK_TAGS_MAX : 0;
+}
+
 uint32_t cnk_tag_of_entry(const cnk_wal_entry *entry) {
     return entry->kind == CNK_ENTRY_LEADER ? cnk_load_le32(entry->aux) : 0;
 }
 
-void cnk_tags_appended(cnk_tags *t, const cnk_wal_entry *entry) {
+uint32_t cnk_tag_of_parent(const cnk_wal_entry *entry, uint32_t *ret_term) {
+    *ret_term = cnk_load_le32(entry->aux + 4);
+    return entry->kind == CNK_ENTRY_LEADER ? cnk_load_le32(entry->aux + 8) : 0;
+}
+
+void cnk_tags_name_parent(const cnk_tags *t, cnk_wal_entry *entry) {
+    if (t->count == 0) return;
+
+    cnk_store_le32(entry->aux + 4, t->rows[t->count - 1].term);
+    cnk_store_le32(entry->aux + 8, t->rows[t->count - 1].tag);
+}
+
+void cnk_tags_appended(cnk_tags *t, const cnk_wal_entry *entry, uint64_t commit_index) {
     const uint32_t tag = cnk_tag_of_entry(entry);
-    if (tag != 0) add(t, (cnk_tag_row){entry->index, entry->term, tag});
+    if (tag == 0) return;
+
+    const size_t outdated = count_outdated(t, commit_index);
+    t->count -= outdated;
+    if (outdated > 0) memmove(t->rows, t->rows + outdated, t->count * sizeof *t->rows);
+
+    add(t, (cnk_tag_row){entry->index, entry->term, tag});
 }
 
 void cnk_tags_truncated(cnk_tags *t, uint64_t last_index_kept) { t->count = count_up_to(t, last_index_kept); }
@@ -49,9 +72,9 @@ const cnk_tag_row *cnk_tags_at(const cnk_tags *t, uint64_t index) {
 }
 
 void cnk_tags_write(const cnk_tags *t, uint64_t index, cnk_writer *out) {
-    const size_t count = count_up_to(t, index);
-    cnk_write_u8(out, (uint8_t)count);
-    for (size_t i = 0; i < count; i++) {
+    const size_t first = count_outdated(t, index), end = count_up_to(t, index);
+    cnk_write_u8(out, (uint8_t)(end - first));
+    for (size_t i = first; i < end; i++) {
         cnk_write_le64(out, t->rows[i].index);
         cnk_write_le32(out, t->rows[i].term);
         cnk_write_le32(out, t->rows[i].tag);
