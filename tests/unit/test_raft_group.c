@@ -2,6 +2,7 @@
 #include "raft_host.h"
 
 #include "platform/base/rng.h"
+#include "replication/raft/pair.h"
 
 static void ticks_for_all(int count) {
     for (int n = 0; n < count; n++) {
@@ -166,6 +167,36 @@ START_TEST(test_a_new_leader_leaves_a_joint_configuration) {
     ticks_for_all(80);
     ck_assert_ptr_nonnull(leader());
     ck_assert(!status(leader()).joint);
+}
+END_TEST
+
+/* Only 2 and 3 have the committed entries, and 3 is lost. So 1 must not lead alone, though it remains of the new pair. */
+START_TEST(test_an_excused_voter_loses_no_commit) {
+    group(3);
+    elect(&hosts[2]);
+    isolate(&hosts[1], true);
+    ck_assert_int_eq(propose(&hosts[2], 3), 0);
+    settle();
+    const uint64_t committed = hosts[2].commit;
+    ck_assert_uint_gt(committed, hosts[1].last);
+
+    crash(&hosts[3], hosts[3].last);
+    ck_assert_int_eq(configure(&hosts[2], "13", ""), 0);
+    ticks_for_all(80);
+    isolate(&hosts[1], false);
+    ticks_for_all(80);
+    ck_assert_ptr_null(leader());
+
+    isolate(&hosts[1], true);
+    ck_assert(cnk_raft_excuse_voter(hosts[1].raft, 3) && cnk_raft_excuse_voter(hosts[2].raft, 3));
+    ticks_for_all(80);
+    ck_assert_ptr_null(leader());
+
+    isolate(&hosts[1], false);
+    ticks_for_all(80);
+    ck_assert_uint_gt(hosts[1].commit, committed);
+    ck_assert(!status(&hosts[1]).joint);
+    ck_assert(cnk_raft_excuse_voter(hosts[2].raft, 3)); /* the last excuse has ended with its configuration */
 }
 END_TEST
 
@@ -738,6 +769,7 @@ int main(void) {
     tcase_add_test(t, test_a_truncated_configuration_is_taken_back);
     tcase_add_test(t, test_a_leader_removes_itself);
     tcase_add_test(t, test_a_removed_member_leads_until_that_is_committed);
+    tcase_add_test(t, test_an_excused_voter_loses_no_commit);
     tcase_add_test(t, test_a_new_leader_leaves_a_joint_configuration);
     tcase_add_test(t, test_a_dead_voter_is_swapped_while_one_more_is_down);
     tcase_add_test(t, test_learners_learn_and_count_for_nothing);

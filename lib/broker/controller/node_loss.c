@@ -10,6 +10,7 @@
 static const char only_replica[] = "has its only replica on";
 /* An earlier target of its move may have made the lost node the only voter. The operator knows, and the metadata does not. */
 static const char moving_pair[] = "is moving from two replicas, one of them on";
+static const char coming_pair[] = "has no leader, and is moving to two replicas, one of them on";
 /* The metadata hears late that a move is done, and news of a leader may be old. So its source is no proof of a copy. */
 static const char moving_single[] = "is moving, and may have its only replica on";
 static const char only_whole[] = "may have its only whole copy on";
@@ -56,14 +57,15 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
     const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
     if (move.previous.count == 2 && well == 1 && cnk_meta_list_has(holders, lost)) return moving_pair;
     if (pair ? well != 1 : well * 2 <= holders->count) return "has no majority without";
-    if (!pair && !cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id)) return "has no leader yet without";
+    if (!pair && !cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id))
+        return wanted.count == 2 && cnk_meta_list_has(&wanted, lost) ? coming_pair : "has no leader yet without";
     *ret_doubted = doubted_holder(n, p, holders, pair ? 1 : holders->count / 2U + 1);
     return *ret_doubted >= 0 ? only_whole : NULL;
 }
 
 /* The partition goes on once the disk is given up, and needs no recovery. */
 static bool is_mild(const char *why) {
-    return why == only_replica || why == moving_single || why == moving_pair || why == only_whole;
+    return why == only_replica || why == moving_single || why == moving_pair || why == coming_pair || why == only_whole;
 }
 
 bool cnk_controller_loss_risks_topic(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t lost) {

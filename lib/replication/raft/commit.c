@@ -1,8 +1,9 @@
 /* Majorities, and what they commit. */
 #include "replication/raft/internal.h"
+#include "replication/raft/pair.h"
 
 static const cnk_raft_sets *in_force(const chronik_raft *g);
-static bool majority(cnk_raft_mask set, cnk_raft_mask who);
+static bool majority(const chronik_raft *g, cnk_raft_mask set, cnk_raft_mask who);
 static uint64_t majority_match(const chronik_raft *g, cnk_raft_mask set);
 static void commit_to(chronik_raft *g, cnk_raft_out *out, uint64_t index);
 
@@ -11,8 +12,9 @@ static void commit_to(chronik_raft *g, cnk_raft_out *out, uint64_t index);
 bool cnk_raft_quorum(const chronik_raft *g, cnk_raft_mask who) {
     const cnk_raft_sets *sets = in_force(g);
     if (!CNK_RAFT_BUG(LOST_COUNTS) && g->role == CHRONIK_RAFT_ROLE_LEADER) who &= ~g->lost;
-    if (CNK_RAFT_BUG(LEARNER_COUNTS)) return majority(cnk_raft_sets_all(sets), who);
-    return (sets->old == 0 || CNK_RAFT_BUG(JOINT_NEW_ONLY) || majority(sets->old, who)) && majority(sets->voters, who);
+    if (CNK_RAFT_BUG(LEARNER_COUNTS)) return majority(g, cnk_raft_sets_all(sets), who);
+    return (sets->old == 0 || CNK_RAFT_BUG(JOINT_NEW_ONLY) || majority(g, sets->old, who)) &&
+           majority(g, sets->voters, who);
 }
 
 /* [3.6.2] A leader commits what a majority has, but counts only for an entry of its own term; what lies before is
@@ -65,7 +67,26 @@ static const cnk_raft_sets *in_force(const chronik_raft *g) {
     return &g->now;
 }
 
-static bool majority(cnk_raft_mask set, cnk_raft_mask who) {
+bool cnk_raft_excuse_voter(chronik_raft *g, uint64_t voter) {
+    const int slot = cnk_raft_slot(g, voter);
+    if (slot < 0 || g->member[slot].is_excused) return false;
+
+    g->member[slot].is_excused = true;
+    return true;
+}
+
+static cnk_raft_mask without_excused(const chronik_raft *g, cnk_raft_mask set) {
+    cnk_raft_mask rest = set;
+    if (__builtin_popcount(set) != 2) return set;
+
+    CNK_RAFT_EACH(g, set, slot) {
+        if (g->member[slot].is_excused) rest &= ~CNK_RAFT_BIT(slot);
+    }
+    return rest;
+}
+
+static bool majority(const chronik_raft *g, cnk_raft_mask set, cnk_raft_mask who) {
+    set = without_excused(g, set);
     return __builtin_popcount(set & who) > __builtin_popcount(set) / 2;
 }
 
@@ -74,6 +95,7 @@ static bool majority(cnk_raft_mask set, cnk_raft_mask who) {
 static uint64_t majority_match(const chronik_raft *g, cnk_raft_mask set) {
     uint64_t sorted[CHRONIK_RAFT_MEMBERS_MAX]; /* descending */
     unsigned count = 0;
+    set = without_excused(g, set);
     CNK_RAFT_EACH(g, set, slot) {
         uint64_t match = g->member[slot].match;
         if (g->member[slot].id == g->self)

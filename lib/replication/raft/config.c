@@ -153,8 +153,10 @@ static int slot_for(chronik_raft *g, uint64_t id) {
 
 static void free_slots(chronik_raft *g) {
     cnk_raft_mask used = cnk_raft_members(g);
-    for (int slot = 0; slot < g->capacity; slot++)
+    for (int slot = 0; slot < g->capacity; slot++) {
         if (!(used & CNK_RAFT_BIT(slot))) g->member[slot] = (cnk_raft_member){0};
+        g->member[slot].is_excused = false;
+    }
     g->tally &= used;
     g->active &= used;
     g->lost &= used;

@@ -77,6 +77,7 @@ typedef struct cnk_raft_member {
     /* What a leader knows [3.5]. match: durable there, and equal to ours. */
     uint64_t match, next;
     uint32_t window; /* bytes of match + 1 to next - 1 */
+    bool is_excused; /* pair.h */
 } cnk_raft_member;
 
 struct chronik_raft {

@@ -17,6 +17,7 @@
 #include "platform/base/mem.h"
 #include "replication/replica/internal.h"
 #include "replication/replica/ranges.h"
+#include "replication/raft/pair.h"
 #include "replication/raft/slowdown.h"
 
 #define NOT_YET UINT64_MAX
@@ -447,6 +448,13 @@ int cnk_replica_go_alone(cnk_replica *r) {
     rc = cnk_replica_append_config(r, &alone, term);
     core_lost(r);
     return rc;
+}
+
+bool cnk_replica_excuse_voter(cnk_replica *r, const cnk_voter *voter) {
+    if (r->raft == NULL || !cnk_raft_excuse_voter(r->raft, cnk_replica_member(voter))) return false;
+
+    r->heard = r->now; /* it stands for election without a pause */
+    return true;
 }
 
 void cnk_replica_confirm_leader(cnk_replica *r, cnk_replica_confirm *c) {
