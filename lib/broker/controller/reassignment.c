@@ -18,6 +18,7 @@
 #include "broker/controller/catch_up.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/forced_reconfig.h"
+#include "broker/controller/leader_relay.h"
 #include "broker/controller/observers.h"
 #include "broker/controller/readiness.h"
 #include "broker/controller/reassignment.h"
@@ -521,6 +522,7 @@ static void on_due(cnk_deadline *deadline) {
         n->round++;
         cnk_shard_isr_round(n);
         ask_stale(n);
+        cnk_controller_leader_relay_round(n);
         cnk_controller_forced_reconfig_look(n);
         cnk_controller_readiness_round(n);
         cnk_producer_ids_round(shard);

@@ -15,6 +15,7 @@
 #include "broker/controller/catch_up.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/disk_full.h"
+#include "broker/controller/leader_relay.h"
 #include "broker/controller/membership.h"
 #include "broker/controller/reassignment.h"
 #include "broker/controller/room.h"
@@ -510,6 +511,7 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_RENEW: return cnk_controller_snapshot_renew_asked(n, asked, r);
     case CNK_ASK_CUT: return cnk_controller_disk_full_cut_asked(n, asked, r);
     case CNK_ASK_SHARED: return cnk_controller_catch_up_shared(n, asked, r);
+    case CNK_ASK_LEADERS: return cnk_controller_leader_relay_asked(n, asked, r);
     case CNK_ASK_STATE: return cnk_controller_snapshot_send_state(n, asked, r);
     case CNK_ASK_ENTRIES: return cnk_controller_snapshot_send_entries(n, asked, r);
     case CNK_ASK_GROUP: return cnk_request_group_serve(n, asked, r);

@@ -72,7 +72,7 @@ bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id, cnk_kafka_bro
     const cnk_meta_node *node = cnk_meta_node_find(image_of(r), id);
     if (node ? !broker_at(r, node, ret) : image_of(r)->nodes || id != cnk_kafka_node_id(r)) return false;
     if (!node) *ret = self_of(r);
-    return cnk_shard_node_up(cnk_kafka_request_shard(r), id);
+    return cnk_shard_node_serves(cnk_kafka_request_shard(r), id);
 }
 
 static bool is_offered(const cnk_kafka_request *r, int32_t id) {
@@ -94,7 +94,7 @@ int32_t cnk_kafka_controller(const cnk_kafka_request *r) {
 
 cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition *p) {
     cnk_leader leader = cnk_leader_of(p->leader);
-    if (leader.id >= 0 && image_of(r)->nodes && !cnk_shard_node_up(cnk_kafka_request_shard(r), leader.id))
+    if (leader.id >= 0 && image_of(r)->nodes && !cnk_shard_node_serves(cnk_kafka_request_shard(r), leader.id))
         leader.id = -1;
     return leader;
 }
@@ -103,9 +103,15 @@ cnk_leader cnk_kafka_leader(const cnk_kafka_request *r, const cnk_meta_partition
 static bool is_in_sync(const cnk_kafka_request *r, const cnk_meta_partition *p, const cnk_meta_move *move,
                        int32_t node) {
     if (image_of(r)->nodes == NULL) return true;
+
+    const int32_t leader = cnk_kafka_leader(r, p).id;
+    if (node == leader) return true;
+    if (node == cnk_kafka_node_id(r) && leader >= 0 && !cnk_shard_node_up(cnk_kafka_request_shard(r), leader))
+        return false;
+
     return cnk_shard_in_sync(cnk_kafka_request_shard(r), p, node) &&
            (move == NULL || move->previous.count == 0 || cnk_meta_list_has(&move->previous, node) ||
-            cnk_meta_list_has(&move->stayed, node) || cnk_leader_of(p->leader).id == node);
+            cnk_meta_list_has(&move->stayed, node));
 }
 
 int cnk_kafka_replicas(cnk_kafka_request *r, const cnk_meta_topic *topic, int32_t partition,

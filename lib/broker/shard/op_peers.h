@@ -61,6 +61,10 @@ bool cnk_broker_is_needed(const cnk_broker *broker);
 
 /* Answers like cnk_broker_node_up, on any shard. */
 bool cnk_shard_node_up(const cnk_shard *shard, int32_t node);
+/* Returns whether the node may serve clients: it is up, or a third node hears it. */
+bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node);
+/* Answers like cnk_shard_node_serves, on shard 0. */
+bool cnk_broker_node_serves(const cnk_broker *broker, int32_t node);
 /* Answers like cnk_broker_node_listed, on any shard. */
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node);
 /* Answers like cnk_broker_node_ended, on any shard. */

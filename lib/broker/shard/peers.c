@@ -2,6 +2,7 @@
  *
  * Owner: the shard's thread; shard 0's for functions that take the broker. */
 #include "replication/cluster/pairs.h"
+#include "replication/cluster/witness.h"
 #include "replication/meta/roles.h"
 #include "platform/problem/list.h"
 #include "broker/shard/isr.h"
@@ -15,8 +16,12 @@ bool cnk_shard_node_up(const cnk_shard *shard, int32_t node) {
     return shard->nodes ? cnk_cluster_up(shard->nodes->cluster, node) : node == shard->broker->options.node_id;
 }
 
+bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node) {
+    return cnk_shard_node_up(shard, node) || (shard->nodes && cnk_cluster_witness(shard->nodes->cluster, node) >= 0);
+}
+
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node) {
-    return shard->nodes ? cnk_cluster_listed(shard->nodes->cluster, node) : node == shard->broker->options.node_id;
+    return cnk_shard_node_serves(shard, node) || (shard->nodes && cnk_cluster_listed(shard->nodes->cluster, node));
 }
 
 bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) {
@@ -25,6 +30,7 @@ bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) {
 
 cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return cnk_shard_cluster(broker->shards); }
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) { return cnk_shard_node_up(broker->shards, node); }
+bool cnk_broker_node_serves(const cnk_broker *b, int32_t node) { return cnk_shard_node_serves(b->shards, node); }
 bool cnk_broker_node_listed(const cnk_broker *b, int32_t node) { return cnk_shard_node_listed(b->shards, node); }
 bool cnk_broker_node_ended(const cnk_broker *b, int32_t node) { return cnk_shard_node_ended(b->shards, node); }
 

@@ -4,10 +4,10 @@
 
 #include "broker/core/broker.h"
 
-/* Returns the partition's leader, or -1 if none is known and up. */
+/* Returns the partition's leader, or -1 if none is known, or no node hears it. */
 static inline int32_t cnk_placement_leader(const cnk_broker *broker, const cnk_meta_partition *p) {
     const int32_t id = cnk_leader_of(p->leader).id;
-    return id >= 0 && cnk_broker_node_up(broker, id) ? id : -1;
+    return id >= 0 && cnk_broker_node_serves(broker, id) ? id : -1;
 }
 
 /* Returns whether the node's replica is in sync. One that a move is still filling is not. */

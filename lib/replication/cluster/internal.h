@@ -64,6 +64,10 @@ typedef struct cnk_peer {
         uint64_t pause_ms;        /* of the pause that began this wait */
         uint64_t newcomer, known; /* the incarnations of two processes that may be twins */
     } probe;
+    struct { /* witness.c */
+        int32_t node;
+        uint64_t until_ns;
+    } witness;
     cnk_calls_caller caller;
     cnk_calls_server server;
     cnk_range range;     /* of a node: shard 0. No shards: their number is unknown, or the pair is not in use */
@@ -97,7 +101,8 @@ struct cnk_cluster {
     uint64_t incarnation, synced_at_start;
     uint32_t next_call, next_link;
     uint64_t version;
-    uint16_t level; /* of the feature `cluster`; only on shard 0 */
+    uint64_t catch_up_bytes; /* memory.c; 0: no limit */
+    uint16_t level;          /* of the feature `cluster`; only on shard 0 */
     cnk_condition condition;
     cnk_guards guards;
     struct {
