@@ -30,6 +30,7 @@ static struct {
     uint64_t config;      /* the entry with this index is a configuration */
     uint64_t bad_pos;     /* 0: none */
     bool flips;           /* reads give a wrong byte there; else they fail */
+    uint64_t memory_bytes;
     bool drained;
     uint64_t reads, read_bytes, longest_read, sent[STREAMS + 1];
     unsigned jobs, most_jobs, wakes, dropped, damaged[STREAMS + 1];
@@ -85,6 +86,7 @@ static void begin(uint64_t file_bytes) {
     o.dir = "wal";
     o.file_bytes = file_bytes;
     memset(&w, 0, sizeof w);
+    w.memory_bytes = UINT64_MAX;
     w.term = TERM;
     w.entry_bytes = ENTRY_BYTES;
     w.cached_from = UINT64_MAX;
@@ -179,7 +181,7 @@ static void check_part(const cnk_backlog_part *p) {
 /* Returns false if nothing is ready. */
 static bool send_one(void) {
     cnk_backlog_part part;
-    cnk_backlog_read(w.backlog);
+    cnk_backlog_read(w.backlog, w.memory_bytes);
     const int rc = cnk_backlog_next(w.backlog, &part);
     if (rc == 0) check_part(&part);
     w.dropped += rc == CHRONIK_ENOTFOUND;
@@ -216,6 +218,21 @@ START_TEST(streams_share_their_reads) {
     ck_assert_uint_le(w.read_bytes, 3 * entries * ENTRY_BYTES);
     ck_assert_uint_le(w.longest_read, CNK_GATHER_READ_BYTES);
     ck_assert_uint_eq(w.most_jobs, CNK_BACKLOG_JOBS);
+}
+END_TEST
+
+START_TEST(little_memory_means_one_short_read_at_a_time) {
+    const uint64_t last = 20 * (uint64_t)MESSAGE_ENTRIES;
+    begin(24 << 20);
+    write_log(STREAMS, last);
+    w.memory_bytes = 0;
+
+    for (uint64_t s = 1; s <= STREAMS; s++) add(s, 0, last);
+    send_all();
+
+    for (uint64_t s = 1; s <= STREAMS; s++) ck_assert_uint_eq(w.sent[s], last);
+    ck_assert_uint_lt(w.longest_read, UINT64_C(2) * CNK_BACKLOG_SPAN_BYTES_MIN);
+    ck_assert_uint_eq(w.most_jobs, 1);
 }
 END_TEST
 
@@ -360,6 +377,7 @@ int main(void) {
     TCase *t = tcase_create("cluster_backlog");
     tcase_add_checked_fixture(t, NULL, end);
     tcase_add_loop_test(t, streams_share_their_reads, 0, 2);
+    tcase_add_test(t, little_memory_means_one_short_read_at_a_time);
     tcase_add_test(t, wide_gaps_are_not_read);
     tcase_add_test(t, an_entry_may_be_larger_than_a_read);
     tcase_add_test(t, cached_entries_pass_only_other_streams);

@@ -9,6 +9,8 @@
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
  * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (snapshot_receive.c).
  *
+ * Under a memory budget, the partitions of a member take turns. Each member may always have one APPEND under way.
+ *
  * Compaction never waits for a query replica, and query replicas get only half of the places here.
  *
  * Owner: the shard's thread; the job reads. */
@@ -20,10 +22,12 @@
 #include "broker/shard/query_replica.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/mem.h"
+#include "replication/cluster/memory.h"
 
 enum {
     REFILLS_MAX = 32,
     REFILL_BYTES = 256 << 10, /* in one APPEND */
+    READ_BYTES = 1 << 20,     /* charged to a read until its size is known: a batch may exceed an APPEND */
     WINDOW_BYTES = 4 << 20,   /* under way for one partition */
     WINDOW_MESSAGES = WINDOW_BYTES / REFILL_BYTES,
     MEMBER_BYTES = 16 << 20 /* under way to one member; beyond that, each partition has one APPEND */
@@ -51,6 +55,7 @@ typedef struct refill {
     uint64_t wanted_ns; /* when the member was last said to be behind */
     bool asks;          /* a question is under way */
     bool reading;
+    bool starved;        /* its next read waits for memory */
     bool stale, over;    /* an answer during the read has moved `index`; it has ended the refill */
     uint64_t read_index; /* the first entry that the job reads */
     int code;
@@ -149,17 +154,49 @@ static bool has_room(const refill *f) {
     return f->sent_count < WINDOW_MESSAGES && f->sent_bytes < WINDOW_BYTES && bytes < MEMBER_BYTES;
 }
 
+/* The link's backlog has the other half of the member's memory. */
+static bool has_memory(const refill *f) {
+    uint64_t bytes = 0;
+    CNK_LIST_EACH (node, &f->nodes->controller->refills) {
+        const refill *other = CNK_CONTAINER(node, refill, node);
+        if (other->member == f->member) bytes += other->sent_bytes + (other->reading ? READ_BYTES : 0);
+    }
+    return bytes <= cnk_cluster_catch_up_peer_bytes(f->nodes->cluster) / 2;
+}
+
 /* Reads the next entries, unless an answer has to come first. */
 static void read_on(refill *f, const cnk_replica *r) {
     const chronik_io *io = f->nodes->broker->io;
+    f->starved = false;
     if (f->reading) return;
     if (f->sent_count > 0 && (f->asks || f->index >= cnk_replica_released_index(r) || !has_room(f))) return;
+    f->starved = !has_memory(f);
+    if (f->starved) return;
+
     f->reading = true;
     f->stale = false;
     f->read_index = f->known ? f->index + 1 : f->index;
     f->job = (chronik_job){.loop = cnk_nodes_shard(f->nodes)->loop, .step = read_step, .done = read_done};
     cnk_shard_hold(cnk_nodes_shard(f->nodes));
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_READ, &f->job);
+}
+
+/* A refill that gets memory goes to the end of the list, so the others come first next time. */
+static void resume_starved(cnk_nodes *n) {
+    cnk_list *all = &n->controller->refills, *node = all->next;
+    for (size_t left = n->controller->refill_count; left > 0 && !n->shard->stopping; left--) {
+        refill *f = CNK_CONTAINER(node, refill, node);
+        node = node->next;
+
+        const cnk_replica *r = f->starved ? cnk_controller_replica(n, f->stream) : NULL;
+        if (r == NULL) continue;
+
+        read_on(f, r);
+        if (!f->reading) continue;
+
+        cnk_list_remove(&f->node);
+        cnk_list_push_back(all, &f->node);
+    }
 }
 
 /* What compaction has been at lies before this offset. */
@@ -186,11 +223,14 @@ static void read_done(chronik_job *job) {
         m.index = f->index;
         m.log_term = f->known ? f->log_term : f->entries.rows[0].entry.term;
         m.count = f->known ? (uint32_t)f->entries.count : 0;
-        if (say(f, &m) == 0)
+        const int rc = say(f, &m);
+        cnk_writer_free(&f->entries.bytes);
+        if (rc == 0)
             read_on(f, r);
         else
             refill_free(f); /* the connection is gone, or the member is full */
     }
+    resume_starved(shard->nodes);
     cnk_shard_release(shard);
 }
 
@@ -234,6 +274,8 @@ void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *r, 
     if (!(refused ? take_refusal(f, r, reply) : take_acknowledgement(f, r, reply->index))) return;
     f->active_ns = cnk_shard_now_ns(cnk_nodes_shard(f->nodes));
     f->over = !cnk_replica_leads(r) || (!refused && reply->index >= cnk_replica_released_index(r));
+    if (f->over) f->starved = false;
+    resume_starved(f->nodes);
     if (!f->over)
         read_on(f, r);
     else if (!f->reading)
@@ -278,6 +320,7 @@ void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uin
     if (broker->options.tier == NULL || cnk_nodes_shard(n)->stopping || cnk_replica_append_of(r, member, &m) != 0)
         return;
     forget_silent(n, now);
+    resume_starved(n);
     refill *f = find(n, cnk_replica_stream_id(r), member);
     if (f) {
         go_on(f, r, &m, now);

@@ -68,12 +68,14 @@ static void adapt(cnk_snapshot_fetch *f, const cnk_snapshot_question *q) {
     const uint64_t took_ns = now_ns(f) - q->asked_ns;
     if (took_ns < f->fastest_ns) f->fastest_ns = took_ns;
     const uint64_t quick_ns = QUICK_NS + 2 * f->fastest_ns;
-    if (q->answer.len > WINDOW_BYTES_MAX / f->window)
+    if (q->answer.len > WINDOW_BYTES_MAX / f->window || q->answer.len > f->memory_bytes / f->window)
         f->window = (f->window + 1) / 2;
     else if (took_ns > quick_ns + SLOW_NS && f->window <= WINDOW_MIN && f->answer_bytes > ANSWER_BYTES_MIN)
         f->answer_bytes /= 2;
     else if (took_ns > quick_ns)
         f->window = f->window > 2 * WINDOW_MIN ? (f->window + 1) / 2 : WINDOW_MIN;
+    else if ((f->window + UINT64_C(1)) * f->answer_bytes > f->memory_bytes)
+        return;
     else if (f->answer_bytes < CNK_SNAPSHOT_ANSWER_BYTES)
         f->answer_bytes *= 2;
     else if (f->window < CNK_SNAPSHOT_QUESTIONS_MAX)
@@ -177,6 +179,7 @@ int cnk_controller_fetch_next(cnk_snapshot_fetch *f, cnk_tier_entries *entries, 
     const int rc = parse(q, entries, ret_next);
     if (rc != 0) return rc;
     f->span = span_of(f, *ret_next - q->first, q->answer.len);
+    if (q->answer.len > f->memory_bytes / CNK_SNAPSHOT_QUESTIONS_MAX) cnk_writer_free(&q->answer);
     q->first = *ret_next;
     q->state = CNK_QUESTION_WANTED;
     if (q->first > q->last) {

@@ -29,7 +29,8 @@ typedef struct cnk_snapshot_fetch { /* zeroed, but for the caller's part */
     uint64_t stream;
     int32_t from;
     uint32_t term;
-    uint64_t fastest_ns; /* the shortest time that the leader has taken to answer; kept up to date here */
+    uint64_t memory_bytes; /* for responses; one may exceed it */
+    uint64_t fastest_ns;   /* the shortest time that the leader has taken to answer; kept up to date here */
     void (*answered)(struct cnk_snapshot_fetch *fetch); /* may free it */
     /* for the caller to read */
     int code;    /* not 0: the fetch has failed */

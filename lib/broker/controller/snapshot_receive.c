@@ -31,6 +31,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "platform/problem/list.h"
+#include "replication/cluster/memory.h"
 #include "storage/record/batch.h"
 
 enum { COPIES_MAX = 4, TAKE_ROWS = 16384, PACK_ROWS = 90000 };
@@ -220,7 +221,11 @@ static void on_taken(cnk_tier_taking *taking) {
 }
 
 static bool has_all(const copy *c) { return c->next > c->origin.last_index; }
-static bool has_enough(const copy *c) { return c->got.bytes.len >= TAKE_BYTES || c->got.count >= TAKE_ROWS; }
+
+/* The two buffers together get as much memory as the responses. */
+static bool has_enough(const copy *c) {
+    return c->got.bytes.len >= TAKE_BYTES || c->got.bytes.len > c->source.memory_bytes / 2 || c->got.count >= TAKE_ROWS;
+}
 
 /* The next entries are fetched into the other buffer meanwhile. */
 static void take(copy *c) {
@@ -451,6 +456,7 @@ static copy *copy_new(cnk_partition *p, int32_t from) {
     c->stream = p->stream;
     c->moved_ns = cnk_shard_now_ns(p->shard);
     c->source = (cnk_snapshot_fetch){.nodes = n, .stream = p->stream, .from = from, .answered = on_answered};
+    c->source.memory_bytes = cnk_cluster_catch_up_bytes(n->cluster) / COPIES_MAX / 2;
     cnk_writer_growing(&c->got.bytes, 0);
     cnk_writer_growing(&c->taken.bytes, 0);
     cnk_list_push_back(&n->controller->copies, &c->node);

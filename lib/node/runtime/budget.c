@@ -13,6 +13,7 @@ enum {
     BUDGET_BYTES_MIN = 64000000,
     PROGRAM_BYTES = 12 << 20, /* code and stacks */
     UNDIVIDED_PART = 16,      /* of the budget, for partitions, connections and the allocator */
+    CATCH_UP_PART = 2,        /* of that, for replicas that catch up */
     HOST_PART = 2,            /* of the cgroup's limit, for a node in a host program */
     FRAME_PART = 4,           /* of the budget, for one request at Kafka's port. The WAL copies it */
     COMPACTION_PART = 16,     /* of the memory, at most */
@@ -101,9 +102,11 @@ static uint64_t deal(cnk_budget *b, size_t shards, uint64_t unit_bytes) {
     return sum;
 }
 
+static uint64_t undivided_bytes(const cnk_budget *b) { return PROGRAM_BYTES + b->bytes / UNDIVIDED_PART; }
+
 /* Finds the largest unit that fits, bit by bit. */
 static void divide(cnk_budget *b, size_t shards) {
-    const uint64_t undivided = PROGRAM_BYTES + b->bytes / UNDIVIDED_PART;
+    const uint64_t undivided = undivided_bytes(b);
     uint64_t unit_bytes = 0;
     for (uint64_t bit = BYTES_MAX; bit > 0; bit /= 2)
         if (b->bytes == 0 || undivided + deal(b, shards, unit_bytes + bit) <= b->bytes) unit_bytes += bit;
@@ -159,6 +162,13 @@ bool cnk_budget_reduces(const cnk_budget *b, cnk_budget_share share) {
 uint64_t cnk_budget_scale(const cnk_budget *b, cnk_budget_share share, uint64_t full) {
     if (!cnk_budget_reduces(b, share)) return full;
     return (uint64_t)((double)full * (double)b->shares[share].bytes / (double)b->shares[share].full_bytes);
+}
+
+/* It also gets the memory that full shares leave. A row in the table would lower the limits of requests. */
+uint64_t cnk_budget_catch_up_bytes(const cnk_budget *b) {
+    uint64_t used = undivided_bytes(b);
+    for (size_t i = 0; i < CNK_BUDGET_SHARES; i++) used += b->shares[i].bytes;
+    return b->bytes / UNDIVIDED_PART / CATCH_UP_PART + b->bytes - smaller(used, b->bytes);
 }
 
 int64_t cnk_budget_option(const cnk_budget *b, const cnk_conf *conf, cnk_conf_id option) {

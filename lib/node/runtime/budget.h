@@ -71,6 +71,8 @@ void cnk_budget_plan(cnk_budget *budget, const cnk_conf *conf, const cnk_budget_
 bool cnk_budget_reduces(const cnk_budget *budget, cnk_budget_share share);
 /* Returns a limit that belongs to the share, reduced in the same proportion as that. */
 uint64_t cnk_budget_scale(const cnk_budget *budget, cnk_budget_share share, uint64_t full);
+/* Returns a cluster node's memory for replicas that catch up, or 0 without a budget. */
+uint64_t cnk_budget_catch_up_bytes(const cnk_budget *budget);
 /* Returns the value in force of a numeric option. */
 int64_t cnk_budget_option(const cnk_budget *budget, const cnk_conf *conf, cnk_conf_id option);
 /* Returns true, with cause and remedy, if the options let the node exceed its budget or its cgroup's limit. */

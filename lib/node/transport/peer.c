@@ -31,6 +31,7 @@
 #include "platform/net/socket.h"
 #include "platform/net/tls_stream.h"
 #include "replication/cluster/calls.h"
+#include "replication/cluster/memory.h"
 #include "replication/cluster/pairs.h"
 #include "replication/replica/stages.h"
 
@@ -536,6 +537,7 @@ static int shard_open(cnk_transport_shard *s) {
     p->loop = s->loop;
     p->stages = cnk_shard_stages(s->base->broker);
     p->cluster = cnk_shard_cluster(s->base->broker);
+    cnk_cluster_catch_up_limit(p->cluster, cnk_budget_catch_up_bytes(&s->transport->rt->budget));
     /* Counted apart: they outlive the shard's clients. */
     p->tls = (cnk_net_tls_group){s->tls.io, s->loop, s->tls.certificates, on_tls_refused, on_tls_freed, s, 0};
     p->post.run = run_woken;

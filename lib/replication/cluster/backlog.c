@@ -42,6 +42,7 @@ struct cnk_backlog {
     cnk_map by_stream;
     cnk_list ranges, turns;
     reader readers[CNK_BACKLOG_JOBS];
+    uint64_t span_bytes;
     bool closed; /* the end of the last job frees it */
 };
 
@@ -156,9 +157,8 @@ static bool span_begin(cnk_backlog *b, cnk_wal_place *ret) {
     return found;
 }
 
-static bool is_in_span(const cnk_wal_place *place, const cnk_wal_place *begin) {
-    return is_cold(place) && place->file_seq == begin->file_seq &&
-           place->file_pos - begin->file_pos < CNK_BACKLOG_SPAN_BYTES;
+static bool is_in_span(const cnk_backlog *b, const cnk_wal_place *place, const cnk_wal_place *begin) {
+    return is_cold(place) && place->file_seq == begin->file_seq && place->file_pos - begin->file_pos < b->span_bytes;
 }
 
 static void share_add(cnk_backlog *b, range *r, reader *k, const cnk_wal_place *begin) {
@@ -166,7 +166,7 @@ static void share_add(cnk_backlog *b, range *r, reader *k, const cnk_wal_place *
     share s = {k, k->gather.count, 0};
     cnk_wal_place place;
     while (find(b, r, index + s.count, &place) &&
-           (is_in_span(&place, begin) || (s.count > 0 && place.entry.len == 0))) {
+           (is_in_span(b, &place, begin) || (s.count > 0 && place.entry.len == 0))) {
         r->failed = cnk_gather_add(&k->gather, r->stream, &place) != 0;
         s.count += !r->failed;
     }
@@ -187,11 +187,17 @@ static void read_span(cnk_backlog *b, reader *k, const cnk_wal_place *begin) {
     o->io->jobs_ops->submit(o->io->jobs, CHRONIK_LANE_READ, &k->job);
 }
 
-void cnk_backlog_read(cnk_backlog *b) {
+/* A job has a buffer for its span, and one for its reads that is no larger. */
+void cnk_backlog_read(cnk_backlog *b, uint64_t memory_bytes) {
+    b->span_bytes = memory_bytes / CNK_BACKLOG_JOBS / 2;
+    const size_t jobs = b->span_bytes < CNK_BACKLOG_SPAN_BYTES_MIN ? 1 : CNK_BACKLOG_JOBS;
+    if (b->span_bytes < CNK_BACKLOG_SPAN_BYTES_MIN) b->span_bytes = CNK_BACKLOG_SPAN_BYTES_MIN;
+    if (b->span_bytes > CNK_BACKLOG_SPAN_BYTES) b->span_bytes = CNK_BACKLOG_SPAN_BYTES;
+
     for (reader *k = b->readers; k < b->readers + CNK_BACKLOG_JOBS; k++) {
         cnk_wal_place begin = {0};
         if (k->running || k->shares > 0) continue;
-        if (span_begin(b, &begin))
+        if (k < b->readers + jobs && span_begin(b, &begin))
             read_span(b, k, &begin);
         else if (k->gather.items && cnk_list_empty(&b->ranges))
             cnk_gather_free(&k->gather);

@@ -8,7 +8,8 @@
 #include "replication/cluster/cluster.h"
 
 #define CNK_BACKLOG_JOBS 2u               /* that read for one link at a time */
-#define CNK_BACKLOG_SPAN_BYTES (8u << 20) /* of the log that one job covers */
+#define CNK_BACKLOG_SPAN_BYTES (8u << 20) /* of the log that one job covers, at most */
+#define CNK_BACKLOG_SPAN_BYTES_MIN (512u << 10)
 
 typedef struct cnk_backlog cnk_backlog;
 
@@ -36,8 +37,9 @@ void cnk_backlog_free(cnk_backlog *backlog);
 bool cnk_backlog_has(const cnk_backlog *backlog, uint64_t stream);
 /* Takes an APPEND that has entries. Returns 0 or ENOMEM. */
 int cnk_backlog_add(cnk_backlog *backlog, uint64_t stream, const chronik_raft_message *append);
-/* Starts the jobs that are needed, or frees the buffers if the backlog is empty. */
-void cnk_backlog_read(cnk_backlog *backlog);
+/* Starts the jobs that are needed, or frees the buffers if the backlog is empty. The buffers take about `memory_bytes` at most, but one
+ * job with the least span may always run. */
+void cnk_backlog_read(cnk_backlog *backlog, uint64_t memory_bytes);
 /* Returns 0 and the next APPEND; EAGAIN if none is ready; ENOTFOUND if a stream's entries were dropped, of which Raft must be told. */
 int cnk_backlog_next(cnk_backlog *backlog, cnk_backlog_part *ret_part);
 

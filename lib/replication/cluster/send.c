@@ -5,6 +5,7 @@
 #include "platform/base/mem.h"
 #include "replication/cluster/backlog.h"
 #include "replication/cluster/internal.h"
+#include "replication/cluster/memory.h"
 
 #define BUFFER_KEPT_BYTES (4u << 20)
 #define FRAME_ITEMS_MAX 1000u
@@ -211,10 +212,11 @@ static bool fill_from_backlog(cnk_peer_link *l, load *all) {
 
 /* Reads reuse the backlog's buffers, so they begin only while the frame is empty. Dropped entries may free a buffer for the next read. */
 static void make_from_backlog(cnk_peer_link *l) {
+    const uint64_t memory_bytes = cnk_cluster_catch_up_peer_bytes(l->cluster) / 2; /* packs get the other half */
     load all = {0};
     if (!cnk_peer_link_frame_open(l)) return;
     while (all.items == 0) {
-        if (!l->cluster->stopping) cnk_backlog_read(l->backlog); /* a stop would not wait for it */
+        if (!l->cluster->stopping) cnk_backlog_read(l->backlog, memory_bytes); /* a stop would not wait for it */
         if (!fill_from_backlog(l, &all)) break;
         cnk_peer_lost(l->peer);
     }
