@@ -35,6 +35,7 @@ typedef struct change {
     cnk_replica_confirm confirm;
     bool surveyed; /* `sizes` has been filled */
     cnk_partition_sizes sizes;
+    cnk_stranger replacement;
     char text[CNK_NODE_REASON_BYTES];
 } change;
 
@@ -44,6 +45,35 @@ static void answer(change *x, int code, const char *text) {
     x->done(x->arg, code, text);
     cnk_map_free(&x->sizes.kib_by_stream);
     cnk_free(x);
+}
+
+static uint64_t bytes_on_node(const cnk_meta_image *image, const cnk_partition_sizes *sizes, int32_t node) {
+    uint64_t bytes = 0;
+    for (size_t t = 0; t < image->held_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
+            const cnk_meta_list replicas = cnk_meta_replicas_of(p);
+            if (cnk_meta_list_has(&replicas, node)) bytes += cnk_shard_sizes_get(sizes, p->stream);
+        }
+    return bytes;
+}
+
+/* Only a warning, since some replicas are better than none. */
+static void warn_of_small_disk(void *arg, cnk_partition_sizes *sizes) {
+    change *x = arg;
+    if (sizes) x->sizes = *sizes;
+
+    const uint64_t needed = bytes_on_node(x->nodes->shard->image, &x->sizes, x->node);
+    const uint64_t room = cnk_controller_room_on(x->replacement.disk_bytes, x->replacement.free_bytes, needed);
+    if (needed > room) {
+        const size_t len = strlen(x->text);
+        snprintf(x->text + len, sizeof x->text - len,
+                 ". Warning: the replicas of node %d need %" PRIu64 " MB, but its new disk has space for %" PRIu64
+                 " MB until it is %d %% full. Enlarge the disk, or move partitions to other nodes",
+                 (int)x->node, needed / 1000000 + 1, room / 1000000, CNK_ROOM_FILL_PERCENT);
+        cnk_shard_notice(x->nodes->shard, CHRONIK_ENOSPC, "%s", x->text);
+    }
+    answer(x, 0, x->text);
 }
 
 static void on_committed(cnk_wait *wait, int code) {
@@ -58,10 +88,14 @@ static void on_committed(cnk_wait *wait, int code) {
     change *x = CNK_CONTAINER(wait, change, wait);
     if (code == 0 && x->what == CNK_NODE_REPLACE && x->text[0])
         cnk_shard_notice(x->nodes->shard, CHRONIK_ENOTENOUGHREPLICAS, "%s", x->text);
-    if (code != 0)
+    if (code != 0) {
         answer(x, code, chronik_strerror(code));
-    else
-        answer(x, x->what == CNK_NODE_SHRINK ? CHRONIK_EBUSY : 0, x->text[0] ? x->text : texts[x->what]);
+        return;
+    }
+
+    if (!x->text[0]) snprintf(x->text, sizeof x->text, "%s", texts[x->what]);
+    if (x->replacement.disk_bytes == 0 || cnk_shard_sizes_survey_unstored(x->nodes->broker, warn_of_small_disk, x) != 0)
+        answer(x, x->what == CNK_NODE_SHRINK ? CHRONIK_EBUSY : 0, x->text);
 }
 
 /* A final removal stays final. A repeated command makes one final only if it accepts the loss. */
@@ -181,6 +215,7 @@ static void propose(change *x, const cnk_change *c) {
     cnk_shard_feature_add_members(x->nodes->broker, &command);
     if (c->what == CNK_NODE_REPLACE && cnk_nodes_head(x->nodes)->deleted_count > 0) purge_deleted_on(x->nodes, c->node);
     if (c->what == CNK_NODE_REPLACE) describe_loss(x, cnk_nodes_head(x->nodes));
+    if (c->what == CNK_NODE_REPLACE) (void)cnk_cluster_stranger(x->nodes->cluster, c->node, &x->replacement);
     if (c->what == CNK_NODE_UPGRADE &&
         cnk_nodes_head(x->nodes)->features[CNK_FEATURE_CLUSTER] >= CNK_META_CLUSTER_LEVEL)
         snprintf(x->text, sizeof x->text, "the cluster already has this release's cluster level; nothing has changed");

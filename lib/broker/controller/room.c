@@ -9,11 +9,17 @@ enum { SURVEY_ROUNDS = 6, STALE_ROUNDS = 3 * SURVEY_ROUNDS };
 #define UNLIMITED (UINT64_MAX / 2)
 
 /* A disk that is full of other files, as on a laptop, still takes a small cluster. */
+uint64_t cnk_controller_room_on(uint64_t disk_bytes, uint64_t free_bytes, uint64_t needed_bytes) {
+    if (disk_bytes == 0 || needed_bytes <= free_bytes / 2) return UNLIMITED;
+
+    const uint64_t reserve = disk_bytes / 100 * (100 - CNK_ROOM_FILL_PERCENT);
+    return free_bytes > reserve ? free_bytes - reserve : 0;
+}
+
 uint64_t cnk_controller_room_of(const cnk_nodes *n, const cnk_partition_sizes *sizes, int32_t node) {
     const cnk_condition c = cnk_cluster_condition(n->cluster, node);
-    if (c.disk_bytes == 0 || c.free_bytes < 0 || sizes->total_bytes <= (uint64_t)c.free_bytes / 2) return UNLIMITED;
-    const uint64_t reserve = c.disk_bytes / 100 * (100 - CNK_ROOM_FILL_PERCENT);
-    return (uint64_t)c.free_bytes > reserve ? (uint64_t)c.free_bytes - reserve : 0;
+    return c.free_bytes < 0 ? UNLIMITED
+                            : cnk_controller_room_on(c.disk_bytes, (uint64_t)c.free_bytes, sizes->total_bytes);
 }
 
 /* Returns the bytes of the moves to the node that are under way. */

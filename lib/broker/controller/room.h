@@ -26,6 +26,8 @@ typedef struct cnk_room {
     } charges[CNK_META_NODES_MAX];
 } cnk_room;
 
+/* Returns the bytes that moves may add to a disk, if they add `needed_bytes` at most. */
+uint64_t cnk_controller_room_on(uint64_t disk_bytes, uint64_t free_bytes, uint64_t needed_bytes);
 /* Returns the bytes that moves may add to the node's disk, by its last beat. A disk of unknown size takes everything. */
 uint64_t cnk_controller_room_of(const cnk_nodes *nodes, const cnk_partition_sizes *sizes, int32_t node);
 /* Returns that room, less the moves to the node that are under way. */

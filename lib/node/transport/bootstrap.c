@@ -113,6 +113,14 @@ static const cnk_conf_peer *own_entry(const founder *f) {
     return NULL;
 }
 
+static void measure_disk(const cnk_runtime *rt, cnk_stranger *self) {
+    chronik_disk_space space = {0};
+    if (rt->io->disk_ops->space(rt->io->disk, cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR), NULL, &space) != 0) return;
+
+    self->disk_bytes = space.total_bytes;
+    self->free_bytes = space.usable_bytes;
+}
+
 /* `asks`: the question that this answers; NULL: it is one itself. `place`: as cnk_found_say has it. */
 static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks, bool refuses, const cnk_uuid *nonce,
                 uint32_t place) {
@@ -121,6 +129,7 @@ static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks
     if (!asks || !may_know(&s.founding, asks)) s.founding.secret = (cnk_uuid){{0}};
     if (!asks) s.key = id->key;
     if (!asks) s.nonce = *nonce;
+    if (!asks) measure_disk(f->transport->rt, &s.stranger);
     if (!cnk_uuid_is_zero(&id->key) || f->alone)
         s.bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | CNK_FOUND_KNOWS_SHARDS | (refuses ? CNK_FOUND_REFUSES : 0u));
     if (s.bits && !asks)

@@ -176,6 +176,10 @@ static void write_all_but_proofs(const cnk_found_say *say, cnk_writer *w) {
 void cnk_found_write(const cnk_found_say *say, cnk_writer *w) {
     write_all_but_proofs(say, w);
     if (say->bits != 0) cnk_proofs_write(w, &say->proofs);
+    if (say->bits == 0 || say->stranger.disk_bytes == 0) return;
+
+    cnk_write_le64(w, say->stranger.disk_bytes);
+    cnk_write_le64(w, say->stranger.free_bytes);
 }
 
 enum { SAID_BYTES_MAX = 1024 };
@@ -264,6 +268,10 @@ int cnk_found_read(cnk_reader *r, cnk_found_say *ret) {
         cnk_proofs_read(r, &ret->proofs);
         f->proofs = ret->bits & CNK_FOUND_PROOFS;
         f->shards = ret->bits & CNK_FOUND_SHARDS;
+    }
+    if (ret->bits != 0 && cnk_reader_left(r) >= 2 * sizeof(uint64_t)) {
+        ret->stranger.disk_bytes = cnk_read_le64(r);
+        ret->stranger.free_bytes = cnk_read_le64(r);
     }
     return r->error ? CHRONIK_EPROTO : 0;
 }

@@ -32,6 +32,7 @@ typedef struct cnk_stranger { /* a node with an empty directory that wants to jo
     cnk_voter who;
     char host[256]; /* where it is reached */
     uint16_t kafka, wal, raft;
+    uint64_t disk_bytes, free_bytes; /* no disk: unknown, as for a relayed stranger */
     /* The receiver sets the rest. */
     bool proven;       /* it has proved cluster.secret */
     bool relayed;      /* it has asked another node, not this one */
@@ -104,7 +105,8 @@ bool cnk_found_proves(const cnk_found_say *say, const cnk_secrets *secrets, bool
 
 /* Appends a question or an answer: u8 stage · 16 directory · u64 number · 16 cluster · u8 nodes, each: i32 id · 16
  * directory · u32 place · u16 host length · host · u16 Kafka's, WAL, Raft port · u8 bits · 16 nonce · 16 key · 16
- * secret · proofs (proof.h). From the place on it may be missing, and from the bits on. */
+ * secret · proofs (proof.h) · u64 size of the asker's disk · u64 its free bytes. From the place on it may be missing, from
+ * the bits on, and from the disk on. The proofs leave the disk out, since releases up to 0.1.4 skip it. */
 void cnk_found_write(const cnk_found_say *say, cnk_writer *w);
 /* Reads a question or an answer, and does not check its proofs. Returns 0 or EPROTO. */
 int cnk_found_read(cnk_reader *r, cnk_found_say *ret_say);
