@@ -11,6 +11,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"
+#include "replication/cluster/cluster.h"
 
 enum { LISTED_MAX = 1000, NAMED_MAX = 10 /* in the reason */ };
 
@@ -82,6 +83,17 @@ static void put_unreplicated(cnk_writer *w, cnk_broker *broker, int32_t node) {
     if (count > 0) cnk_put(w, ", which will be offline meanwhile");
 }
 
+static void put_unwritable(cnk_writer *w, cnk_broker *broker) {
+    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(broker, 0))->nodes;
+    const char *before = "; an election must write to most disks, so first free disk space on";
+    for (size_t i = 0; nodes && i < nodes->count; i++) {
+        if (!cnk_cluster_condition(cnk_broker_cluster(broker), nodes->at[i].who.node).unwritable) continue;
+
+        cnk_putf(w, "%s node %d", before, (int)nodes->at[i].who.node);
+        before = ",";
+    }
+}
+
 static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_writer *body) {
     const int id = rt->identity.node_id;
     cnk_writer reason;
@@ -104,6 +116,7 @@ static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_write
         if (metadata) cnk_put(&reason, count ? "the metadata, " : "the metadata");
         (void)put_blocking(&reason, rt->broker, blocking, false);
         if (count > NAMED_MAX) cnk_putf(&reason, " and %zu more", count - NAMED_MAX);
+        put_unwritable(&reason, rt->broker);
     }
     cnk_json_text(body, "reason", (cnk_text){(const char *)reason.data, reason.len});
     cnk_json_finish(body);

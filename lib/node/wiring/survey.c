@@ -199,6 +199,31 @@ static void survey_segments(cnk_runtime *rt, const cnk_meta_topic *topic) {
             topic->name, count);
 }
 
+static bool blocks_election(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t node) {
+    if (!cnk_cluster_condition(cnk_broker_cluster(broker), node).unwritable) return false;
+
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const cnk_meta_list replicas = cnk_meta_replicas_of(&topic->partitions[i]);
+        if (cnk_meta_list_has(&replicas, node) && cnk_placement_leader(broker, &topic->partitions[i]) < 0) return true;
+    }
+    return false;
+}
+
+static void raise_leaderless(cnk_runtime *rt, const cnk_meta_nodes *nodes, const cnk_meta_topic *topic,
+                             unsigned count) {
+    char cause[160] = "";
+    size_t len = 0;
+    for (size_t i = 0; nodes && cnk_broker_cluster(rt->broker) && i < nodes->count && len < sizeof cause; i++)
+        if (blocks_election(rt->broker, topic, nodes->at[i].who.node))
+            len += (size_t)snprintf(cause + len, sizeof cause - len, "%s node %d",
+                                    len ? "," : ". An election must write to most disks, so free disk space on",
+                                    (int)nodes->at[i].who.node);
+
+    cnk_problem_raise(rt->problems, CNK_PROBLEM_LEADERLESS, topic->name,
+                      "partitions of topic %s without a leader: %u of %d%s", topic->name, count,
+                      (int)topic->partition_count, cause);
+}
+
 /* Partitions that are being created do not count. */
 static void survey_topics(cnk_runtime *rt, const cnk_meta_image *image) {
     size_t under_replicated = 0;
@@ -217,10 +242,7 @@ static void survey_topics(cnk_runtime *rt, const cnk_meta_image *image) {
         }
 
         rt->surveyed.leaderless += leaderless;
-        if (leaderless > 0)
-            cnk_problem_raise(rt->problems, CNK_PROBLEM_LEADERLESS, topic->name,
-                              "partitions of topic %s without a leader: %u of %d", topic->name, leaderless,
-                              (int)topic->partition_count);
+        if (leaderless > 0) raise_leaderless(rt, image->nodes, topic, leaderless);
         if (topic->settings.view && cnk_meta_topic_config(topic, CNK_VIEW_PAUSED))
             cnk_problem_raise(rt->problems, CNK_PROBLEM_VIEW_PAUSED, topic->name, "view %s is paused", topic->name);
         if (topic->settings.compact && rt->tier && image->features[CNK_FEATURE_SEGMENTS] > 0)
