@@ -4,6 +4,4 @@ Each has a strict expected failure in tests/known. Its fix deletes the line here
 A failure of a link has its name in brackets."""
 
 KNOWN = {
-    'loss_during_its_move': 'a storm loses no disk after a move to two replicas',
-    'one_node_cannot_reach': 'a node need not name the leader if only a third node connects the two',
 }

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+import consensus  # noqa: F401 (fills the table)
 import files
 import kernel
 import standard

@@ -3,6 +3,8 @@
 import contextlib
 import itertools
 import random
+import re
+import time
 
 import kernel
 import membership
@@ -12,7 +14,8 @@ from workload import PARTITIONS, Client
 from lib.waiting import NotYet
 
 OF_NODES = 'kill', 'restart', 'stop', 'pause'
-OF_CLUSTERS = 'cut', 'cut_one_way', 'isolate', 'slow', 'reset', 'move', 'move', 'lose_disk'
+OF_CLUSTERS = 'cut', 'cut_one_way', 'isolate', 'slow', 'reset', 'move', 'move', 'lose_disk', 'lose_in_move'
+JOINT = re.compile(b'\1[\2\3][\2\3]\0[\1-\77]\0\0\0')  # a joint configuration in replica/config.c
 
 
 class Faults:
@@ -50,7 +53,8 @@ class Faults:
                 self.brokers.start(node)
 
         if self.lost:
-            membership.order(self.s, 'replace', self.lost)
+            words = {'accept-loss': 'true'} if self.has_pair else {}  # the metadata cannot rule a loss out
+            membership.order(self.s, 'replace', self.lost, **words)
         self.s.start_nodes()
 
     def delay(self, sender, receiver, ns):
@@ -102,7 +106,25 @@ class Faults:
             Client(self.brokers, node).call('AlterPartitionReassignments', 0, **request)
 
     def lose_disk(self, node, *_):
-        if not self.lost and not (self.has_pair and self.s.excuses('loss_during_its_move')):
+        if not self.lost:
             self.kill(node)
             self.brokers.files.remove(self.brokers.path(node, 'data'))
             self.lost = node
+
+    def lose_in_move(self, node, *others):
+        """The disk is lost while old and new voters both count, or just after that."""
+
+        def joint_entries():
+            paths = [path for n in others for path in files.walk(self.brokers.path(n, 'data/wal'))]
+            return sum(len(JOINT.findall(files.read(path))) for path in paths if path.endswith('.wal'))
+
+        time.sleep(3)  # an earlier move may end
+        files = self.brokers.files
+        before, end = joint_entries(), time.monotonic() + 5
+        for other in others:
+            self.delay(node, other, kernel.SECOND // 5)
+
+        self.move(*random.sample([node, *others], 3))
+        while joint_entries() <= before and time.monotonic() < end:
+            time.sleep(0.15)
+        self.lose_disk(node)

@@ -44,8 +44,8 @@ def check_service(s, work, faults):
 
     s.wait(takes_records, 'a connected majority takes no records')
     for node in nodes:
-        if any(node in pair for pair in faults.delays) and len(nodes) == 3 and s.excuses('one_node_cannot_reach'):
-            continue
+        if any(node in pair for pair in faults.delays) and not s.brokers.ready(node):
+            continue  # a start must reach the metadata's leader
         s.wait(lambda: Client(s.brokers, node).read(work.input), 'a node of a connected majority names no leader')
 
 

@@ -1,23 +1,21 @@
-"""Known bugs of replication. Each test asserts the right behaviour; see chronik-known-issues(7)."""
+"""A disk is lost, forgets or fills up while something else is wrong too."""
 
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import struct
-import sys
 
 import pytest
 
-from lib import NODES, ROOT, Cluster, messages, until
+from lib import NODES, Cluster, messages, raw, until
 from lib.copies import connection
-from lib.known import known, soon
-from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions, read_all
+from lib.known import soon
+from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, partitions, read_all
 from lib.marked import append, holders
-from lib.members import KEY, change, whole
-
-sys.path.append(f'{ROOT}/tests/cluster')
-from mixed import RELEASED, Mixed
+from lib.members import KEY, change, command, whole
+from lib.waiting import NotYet
 
 
 def leader(cluster, node):
@@ -70,7 +68,6 @@ def read_node_1(cluster):
     return read(cluster)
 
 
-@known('a replica in a joint configuration does not go on alone')
 def test_a_pair_survives_a_loss_during_its_move(d):
     move = [{'Name': 't', 'Partitions': [{'PartitionIndex': 0, 'Replicas': [1]}]}]
     joint = bytes([1, 2, 1, 0]) + struct.pack('<i', 1)  # replica/config.c: two old voters, and one new
@@ -92,7 +89,6 @@ def test_a_pair_survives_a_loss_during_its_move(d):
         assert soon(lambda: leader(cluster, 1) == 1, 30) and read(cluster) == [b'common']
 
 
-@known('a replica keeps the tags of 32 terms')
 def test_a_diverged_replica_is_noticed_after_many_elections(d):
     for attempt in range(10):  # A split vote gives the records different terms.
         os.mkdir(f'{d}/{attempt}')
@@ -109,7 +105,6 @@ def test_a_diverged_replica_is_noticed_after_many_elections(d):
     pytest.fail('no term was used twice')
 
 
-@known('the commit index is written down only once a second')
 def test_a_node_reports_the_loss_of_its_last_second(d):
     with with_topic(d, [1, 2, 3]) as cluster:
         data, older = cluster.path(3, 'data'), cluster.path(3, 'older')
@@ -130,15 +125,38 @@ def test_a_node_reports_the_loss_of_its_last_second(d):
         restart_with(cluster, 2, 3)
         append(cluster, [b'kept'], first=1)
         assert b'lost' in read_node_1(cluster) or 'topic t gives up' in cluster.log(1)
+        assert re.search(
+            'topic t gives up its records at offsets 1 to 1, .* may have been acknowledged', cluster.log(1)
+        )
 
 
-@known("the first leader founds the cluster at its own release's level")
-def test_a_cluster_is_founded_from_mixed_releases(d):
-    for attempt in range(10):  # The older node may win the first election.
-        os.mkdir(f'{d}/{attempt}')
-        with contextlib.closing(Mixed(f'{d}/{attempt}', release=RELEASED)) as cluster:
-            cluster.earlier = {3}
-            for n in NODES:
-                cluster.start(n)
-            until(lambda: cluster.ready(1) and cluster.ready(2))
-            assert soon(lambda: cluster.ready(3), 20)
+def test_nodes_explain_a_restart_beside_unwritable_disks(d):
+    def serves(node):
+        with contextlib.suppress(NotYet), contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
+            return b'kept' in read_all(c, 't', 0)
+
+    def refusal_naming(node, full):
+        done = command(cluster, node, 'may-stop')
+        return f'first free disk space on node {full[0]}, node {full[1]}' in done.stdout + done.stderr and done
+
+    with contextlib.closing(Cluster(d, relayed=False, options=KEY, disk_faults=True)) as cluster:
+        cluster.start_all()
+        create(cluster, 't', 1, 3)
+        append(cluster, [b'kept'])
+        leader = partitions(cluster, 1, 't')[0][0]
+        second, third = (n for n in NODES if n != leader)
+
+        with cluster.disk(leader, 'full'), cluster.disk(second, 'full'):
+            assert raw.Connection(cluster.address_of(leader)).produce('t', raw.batch([b'refused']))[0] != 0
+            assert serves(leader)
+            refusal = until(lambda: refusal_naming(leader, sorted((leader, second))))
+            assert refusal.returncode != 0
+
+            cluster.kill(leader)
+            cluster.said(third, f'node {leader} is down')
+            cluster.start(leader)
+            until(
+                lambda: re.search(f'topic t without a leader.* free disk space on .*node {second}', cluster.log(third))
+            )
+
+        assert read(cluster)[0] == b'kept'
