@@ -211,7 +211,7 @@ START_TEST(a_missing_object_ends_the_pause_after_a_refusal) {
                   SAYS("404", "<Error><Code>BlobNotFound</Code></Error>"), DONE));
     open_without_tokens("az://bucket");
     for (int i = 0; i < 2; i++) ck_assert_int_eq(remove_key(), CHRONIK_EACCES);
-    ((cnk_bucket *)store.self)->rest_until_ns = 1; /* five minutes later */
+    ((cnk_bucket *)store.self)->rest_until_ns = 1; /* ten seconds later */
     for (int i = 0; i < 2; i++) ck_assert_int_eq(remove_key(), 0);
     end(3);
 }

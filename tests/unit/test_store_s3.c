@@ -309,6 +309,24 @@ START_TEST(pages_follow_each_other) {
 }
 END_TEST
 
+START_TEST(a_list_may_go_folder_by_folder) {
+    static const char *const answers[] = {LIST("true", OBJECT("a/b/t/1")),
+                                          LIST("false", OBJECT("a/b/t-2/1") OBJECT("a/b/u/1")),
+                                          LIST("false", OBJECT("a/b/t-2/1")),
+                                          LIST("true", OBJECT("a/b/t/1") OBJECT("a/b/t-2/1") OBJECT("a/b/t/1")), NULL};
+    begin(answers, false);
+    open_store();
+    ck_assert_int_eq(list("", NULL, NULL), 0);
+    ck_assert_str_eq(listed, "t/1 t-2/1 u/1 ");
+
+    ck_assert_int_eq(list("", "t/1", NULL), 0);
+    ck_assert_str_eq(listed, "t-2/1 ");
+
+    ck_assert_int_eq(list("", NULL, NULL), CHRONIK_ECORRUPT); /* a mix of both orders can go in circles */
+    end(4);
+}
+END_TEST
+
 #define TOKEN(text) "<NextContinuationToken>" text "</NextContinuationToken>"
 
 START_TEST(an_empty_page_does_not_end_a_list) {
@@ -655,6 +673,7 @@ int main(void) {
     tcase_add_test(t, parts_are_read);
     tcase_add_test(t, an_object_is_missing_only_where_the_store_says_so);
     tcase_add_test(t, pages_follow_each_other);
+    tcase_add_test(t, a_list_may_go_folder_by_folder);
     tcase_add_test(t, lists_that_cannot_be_are_refused);
     tcase_add_test(t, an_empty_page_does_not_end_a_list);
     tcase_add_test(t, a_refused_condition_is_left_out);

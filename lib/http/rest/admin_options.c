@@ -41,6 +41,7 @@ int cnk_rest_backup_get(cnk_http_request *r) {
 int cnk_rest_backup_post(cnk_http_request *r) {
     const int64_t now_ms = cnk_wall_ms();
     if (cnk_backup_is_read_only(cnk_api_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
+    cnk_store_forget_refusal(&cnk_api_of(r)->rt->store);
     if (!cnk_broker_copy_now(cnk_api_of(r)->rt->broker))
         return cnk_http_refuse(r, 409, "backups are off: set object.store.url and object.store.backup.ms");
     cnk_json_object(r->body, NULL);

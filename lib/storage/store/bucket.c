@@ -15,7 +15,7 @@
 #include "platform/base/rng.h"
 #include "platform/io/posix.h"
 
-enum { REST_STEP_NS = 20000000, REST_MS = 300000, TRIES = 5, MB_MS = 1000, SKEW_TOLD_MS = 60000 };
+enum { REST_STEP_NS = 20000000, REST_MS = 10000, TRIES = 5, MB_MS = 1000, SKEW_TOLD_MS = 60000 };
 enum { PATIENT_MS = 60000, KEYS_LATE_MS = 30000 };
 
 /* ---- a request's lines ------------------------------------------------------------------------------------------ */
@@ -145,7 +145,7 @@ static int judge(cnk_bucket *b, const cnk_bucket_call *c, const cnk_answer *a, c
     return refuse(b, c, a, &said, &v, err);
 }
 
-/* Nobody is served by a million requests with a wrong key: one in five minutes finds out whether it is right now. */
+/* Nobody is served by a million requests with a wrong key: one in ten seconds finds out whether it is right now. */
 static bool refuse_while_resting(cnk_bucket *b, chronik_error *err) {
     const uint64_t now = cnk_posix_now_ns();
     pthread_mutex_lock(&b->mutex);
@@ -236,18 +236,30 @@ static int run(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_answer
 
 typedef struct listing {
     const cnk_bucket *b;
-    const char *after; /* a key, or "" */
+    const char *after; /* keys up to it are skipped here; "": the store skips them */
     cnk_store_each each;
     void *arg;
     char last[1100]; /* the name of the last object */
     cnk_list_end end;
     bool moved, disordered;
+    bool by_bytes, by_folders; /* all names so far ascend in this order */
 } listing;
+
+/* Compares folder by folder, as SeaweedFS lists: orders/ comes before orders-v2/. */
+static bool follows_by_folders(const char *name, const char *last) {
+    while (*name && *name == *last) name++, last++;
+
+    if (*name == '\0' || *last == '\0') return *name != '\0';
+    if (*name == '/' || *last == '/') return *last == '/';
+    return (unsigned char)*name > (unsigned char)*last;
+}
 
 static int on_object(void *arg, const chronik_store_object *object) {
     listing *l = arg;
     const size_t skip = strlen(l->b->prefix);
-    l->disordered = strcmp(object->key, l->last) <= 0 || strlen(object->key) >= sizeof l->last ||
+    l->by_bytes &= strcmp(object->key, l->last) > 0;
+    l->by_folders &= follows_by_folders(object->key, l->last);
+    l->disordered = !(l->by_bytes || l->by_folders) || strlen(object->key) >= sizeof l->last ||
                     strncmp(object->key, l->b->prefix, skip) != 0;
     if (l->disordered) return CHRONIK_ECORRUPT;
     snprintf(l->last, sizeof l->last, "%s", object->key);
@@ -281,7 +293,13 @@ static int bucket_list(void *self, const char *prefix, const char *after, cnk_st
     cnk_bucket *b = self;
     listing l = {.b = b, .after = after ? after : "", .each = each, .arg = arg, .end.more = true};
     if (strlen(prefix) > CNK_STORE_KEY_MAX) return 0;
-    if (l.after[0] && b->dialect->lists_after) snprintf(l.last, sizeof l.last, "%s%s", b->prefix, l.after);
+
+    l.by_bytes = l.by_folders = true;
+    if (l.after[0] && b->dialect->lists_after) {
+        snprintf(l.last, sizeof l.last, "%s%s", b->prefix, l.after);
+        l.after = "";
+    }
+
     int rc = 0;
     while (!rc && l.end.more) rc = list_page(b, prefix, &l, err);
     return rc;
@@ -379,6 +397,11 @@ static int bucket_remove(void *self, const char *key, chronik_error *err) {
 }
 
 static const chronik_store_ops ops = {sizeof ops, bucket_put, bucket_get, bucket_list, bucket_remove};
+
+void cnk_store_forget_refusal(const cnk_store *store) {
+    store = cnk_pace_inner(store);
+    if (store->ops == &ops) set_rest(store->self, NULL);
+}
 
 /* ---- opening ---------------------------------------------------------------------------------------------------- */
 

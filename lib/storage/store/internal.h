@@ -221,6 +221,8 @@ uint32_t cnk_verdict_pause(uint32_t tries, uint32_t min_ms, uint32_t max_ms, uin
 #define CNK_PACE_UPLOADS 4u /* at once, under a rate */
 /* Wraps the store. ENOMEM: it is as it was. */
 int cnk_pace(cnk_store *store, const cnk_store_options *options, chronik_error *err);
+/* Returns the wrapped store, or the store itself if it has no rate. */
+const cnk_store *cnk_pace_inner(const cnk_store *store);
 /* The same bytes, for a pass that sends nothing. */
 const chronik_store_body *cnk_pace_unpaced(const chronik_store_body *body);
 

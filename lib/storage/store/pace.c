@@ -121,3 +121,7 @@ int cnk_pace(cnk_store *store, const cnk_store_options *options, chronik_error *
     *store = (cnk_store){.ops = &ops, .self = p, .free = paced_free};
     return 0;
 }
+
+const cnk_store *cnk_pace_inner(const cnk_store *store) {
+    return store->free == paced_free ? &((const paced *)store->self)->inner : store;
+}

@@ -72,6 +72,8 @@ typedef struct cnk_store {
 int cnk_store_open(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store);
 /* Frees the store and zeroes the struct. It accepts a zeroed one. */
 void cnk_store_close(cnk_store *store);
+/* Lets the next request go to a bucket that has just refused one. It accepts any store, and a zeroed one. Any thread. */
+void cnk_store_forget_refusal(const cnk_store *store);
 /* Returns the kind of store that a URL names, as a static string: s3, gcs, azure, host or directory. */
 const char *cnk_store_kind(const char *url);
 /* Checks an object's key. Returns EINVAL if it is too long, has a forbidden character, or has a part that is empty, "."
