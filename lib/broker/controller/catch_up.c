@@ -212,7 +212,7 @@ static void read_done(chronik_job *job) {
     f->reading = false;
     /* Where the fault is here, the member keeps its replica. But the metadata's state is whole without its entries. */
     if (shard->stopping || f->over || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
-        (!f->stale && cnk_shard_damage_of_entries(f->nodes, r, f->index + 1, f->code) &&
+        (!f->stale && cnk_shard_damage_of_entries(f->nodes->shard, r, f->index + 1, f->code) &&
          f->stream != CNK_META_STREAM)) {
         refill_free(f);
     } else if (f->stale) {

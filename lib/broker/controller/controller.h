@@ -115,14 +115,6 @@ typedef struct cnk_controller {
         uint64_t claim;             /* the only recovery that may change anything here */
     } unclean;
     uint32_t full_looks; /* since another node has been full: disk_full.c */
-    struct {
-        cnk_deadline due;
-        chronik_job job;
-        uint64_t stream, next, last; /* that is being read, and its entries that are left */
-        uint64_t read_bytes;         /* by the job */
-        int code;
-        bool failed; /* the previous read has failed */
-    } scrub;
     struct cnk_check {   /* snapshot_send.c: a replica that is led here is read from end to end */
         uint64_t stream; /* 0: the place is free */
         uint64_t next, last;

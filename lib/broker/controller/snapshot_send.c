@@ -176,7 +176,7 @@ static void read_done(chronik_job *job) {
         g->code = CHRONIK_ECORRUPT;
         g->next = g->index;
     }
-    if (same) (void)cnk_shard_damage_of_entries(g->nodes, r, g->packed ? g->next : g->index, g->code);
+    if (same) (void)cnk_shard_damage_of_entries(g->nodes->shard, r, g->packed ? g->next : g->index, g->code);
     if (g->check == NULL) {
         if (is_overtaken(cnk_shard_partition(shard, g->stream), g->asked.from)) g->code = CHRONIK_ECANCELED;
         send_entries(g);

@@ -32,7 +32,7 @@
 #include "broker/controller/metadata_repair.h"
 #include "broker/controller/reassignment.h"
 #include "broker/controller/repair.h"
-#include "broker/controller/scrub.h"
+#include "broker/shard/scrub.h"
 #include "broker/delivery/forward.h"
 #include "broker/housekeeping/archive.h"
 #include "broker/housekeeping/backup.h"
@@ -124,6 +124,7 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
         cnk_error(err, rc, 0, "out of memory for the broker");
     if (rc == 0 && (rc = cnk_housekeeping_purger_new(broker)) != 0)
         cnk_error(err, rc, 0, "out of memory for the broker");
+    if (rc == 0 && (rc = cnk_shard_scrub_open(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
     if (rc == 0) rc = open_nodes(broker, err);
     if (rc == 0) rc = recover_metadata(broker, err);
     if (rc == 0) cnk_controller_begin(broker);
@@ -159,7 +160,6 @@ static int open_nodes(cnk_broker *broker, chronik_error *err) {
         cnk_controller_reassign_open(nodes);
         cnk_controller_disk_watch(nodes);
         cnk_controller_repair_open(nodes);
-        cnk_controller_scrub_open(nodes);
     }
     cnk_controller_meta_repair_open(broker);
     return 0;
@@ -203,6 +203,7 @@ void cnk_broker_free(cnk_broker *broker) {
     cnk_housekeeping_purger_free(broker);
     cnk_free(broker->overdue);
     cnk_publisher_free(broker->publisher);
+    cnk_shard_scrub_free(broker);
     cnk_shard_features_free(broker);
     cnk_shard_throttle_free(broker);
     cnk_free(broker->shards);

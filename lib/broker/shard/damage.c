@@ -16,6 +16,7 @@
 #include "broker/shard/peers.h"
 #include "broker/shard/problems.h"
 #include "broker/shard/query_replica.h"
+#include "broker/shard/scrub.h"
 #include "broker/shard/tiered.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -60,6 +61,7 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
         return answer;
     }
     cnk_counter_add(&shard->stats.damaged_places, 1);
+    if (!repair && !far && is_damage(why->code)) cnk_shard_scrub_remember(shard, stream, offset);
     if (place == NO_ROOM) return answer;
     char text[CNK_META_NAMED_BYTES];
     const bool groups = topic->internal && strcmp(topic->name, CNK_COORD_GROUPS_TOPIC) == 0;
@@ -183,14 +185,14 @@ static outlook note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int 
     return mp->replica_count < 2 ? NO_REPAIR : atomic_load(&mp->leader->damage_stays) ? REPAIR_LATE : REPAIR_SOON;
 }
 
-bool cnk_shard_damage_of_entries(cnk_nodes *n, const cnk_replica *r, uint64_t index, int code) {
+bool cnk_shard_damage_of_entries(cnk_shard *shard, const cnk_replica *r, uint64_t index, int code) {
     const uint64_t stream = cnk_replica_stream_id(r);
-    cnk_tier *tier = n->broker->options.tier;
-    const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
+    cnk_tier *tier = shard->broker->options.tier;
+    const cnk_partition *p = cnk_shard_partition(shard, stream);
     if (!is_damage(code) || (p && cnk_shard_tiered_pass_gap(p) != 0)) return false;
     if (index < cnk_replica_first_index(r)) return false; /* it has been deleted meanwhile */
     if (tier && cnk_tier_unstored_index(tier, stream, index) > index) return false;
-    cnk_shard_damage_found(n->broker, stream);
+    cnk_shard_damage_found(shard->broker, stream);
     return true;
 }
 

@@ -33,9 +33,9 @@ void cnk_shard_damage_truncated(cnk_shard *shard, const cnk_replica *replica, ui
 /* Notes for a repair a stream that could not be recovered. Call it after cnk_replica_leave. */
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream);
 
-/* Judges a leader's read from this entry on, which has failed with `code`. Returns true, and notes the replica, if the
+/* Judges a read from this entry on, which has failed with `code`. Returns true, and notes the replica, if the
  * cause is damage. */
-bool cnk_shard_damage_of_entries(cnk_nodes *nodes, const cnk_replica *replica, uint64_t index, int code);
+bool cnk_shard_damage_of_entries(cnk_shard *shard, const cnk_replica *replica, uint64_t index, int code);
 /* Forgets one damaged replica, and its call to the leader. */
 void cnk_shard_damage_free(cnk_nodes *nodes, cnk_damage *damage);
 /* Forgets all damaged replicas of the shard. */

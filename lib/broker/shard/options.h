@@ -50,7 +50,7 @@ typedef struct cnk_broker_options {
     int64_t balance_ms;       /* between looks for replicas that should move for size or racks; 0: never */
     bool ids_by_pattern;      /* cluster.peers.pattern: a cluster of N nodes has the ids 1 to N */
     uint32_t release;         /* told to the other nodes, with the result of `space`; 0: neither is */
-    int64_t scrub_ms;         /* in a cluster: the pause between two readings of all packs; 0: there are none */
+    int64_t scrub_ms;         /* the pause between two readings of all packs; 0: there are none */
     bool rack_reads;          /* replica.selector.class: leaders send readers to the replica in their rack */
     bool trusts_compressed;   /* produce.trust.compressed */
     bool auto_create_topics;

@@ -4,6 +4,7 @@
 #include "replication/cluster/pairs.h"
 #include "replication/cluster/witness.h"
 #include "replication/meta/roles.h"
+#include "broker/shard/scrub.h"
 #include "platform/problem/list.h"
 #include "broker/shard/isr.h"
 #include "broker/shard/peers.h"
@@ -239,7 +240,6 @@ void cnk_shard_peers_count(const cnk_nodes *n, cnk_members_stats *ret) {
     ret->damaged = n->damage.by_stream.count + n->renewal.damaged;
     ret->unsure = cnk_replica_shard_unsure_count(n->shard->replicas);
     ret->halted = n->halted;
-    ret->scrubbed = n->scrubbed;
     ret->repaired = n->damage.repaired;
 }
 
@@ -248,7 +248,6 @@ static void add_counts(cnk_members_stats *to, const cnk_members_stats *from) {
     to->damaged += from->damaged;
     to->unsure += from->unsure;
     to->halted += from->halted;
-    to->scrubbed += from->scrubbed;
     to->repaired += from->repaired;
 }
 
@@ -261,6 +260,7 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
         for (size_t i = 1; i < broker->shard_count; i++) add_counts(ret, &broker->shards[i].nodes->report.stats);
     }
     ret->voters = cnk_replica_config_of(cnk_publisher_replica(broker->publisher))->new_.count;
+    ret->scrubbed = cnk_shard_scrub_bytes(broker);
     ret->elections = atomic_load(&broker->elections);
     ret->voters_up = ret->up;
     ret->upgrade_due = cnk_broker_upgrade_due(broker);

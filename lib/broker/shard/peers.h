@@ -59,10 +59,10 @@ typedef struct cnk_nodes {
         cnk_cluster_call call;
         cnk_replica_confirm confirm;
     } current;
-    uint64_t refilled, scrubbed; /* bytes */
-    uint64_t halted;             /* partitions of this shard: controller/halt.c */
-    _Atomic bool lacks_data;     /* shard 0's: the halt has begun, and has not ended. Other shards read it */
-    uint32_t round;              /* of controller/reassignment.c */
+    uint64_t refilled;       /* bytes */
+    uint64_t halted;         /* partitions of this shard: controller/halt.c */
+    _Atomic bool lacks_data; /* shard 0's: the halt has begun, and has not ended. Other shards read it */
+    uint32_t round;          /* of controller/reassignment.c */
     struct {
         cnk_map by_stream;
         cnk_list all;
@@ -149,7 +149,7 @@ bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);
 bool cnk_shard_peers_may_lead(const cnk_nodes *nodes, int32_t node);
 /* Returns whether the node is one of the voters, with its present directory. */
 bool cnk_shard_peers_among(const cnk_nodes *nodes, const cnk_voters *voters, int32_t node);
-/* Fills in this shard's counts of damaged, repaired, unsure and halted replicas, and of refilled and scrubbed bytes. */
+/* Fills in this shard's counts of damaged, repaired, unsure and halted replicas, and of refilled bytes. */
 void cnk_shard_peers_count(const cnk_nodes *nodes, cnk_members_stats *ret_stats);
 /* Sets a deadline so many of Raft's ticks from now. A failure to set it is not reported. */
 void cnk_shard_peers_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);

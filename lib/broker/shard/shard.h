@@ -395,6 +395,7 @@ struct cnk_broker {
     const struct cnk_link_hooks *links; /* request/link_partition.h; may be NULL */
     cnk_publisher *publisher;
     struct cnk_features *features;
+    struct cnk_scrub *scrub; /* NULL: the broker has no packs, or only looks */
     struct cnk_store_watch *store_watch;
     atomic_bool lacks_store;                 /* see cnk_broker_lacks_store */
     _Atomic(struct cnk_throttle *) throttle; /* throttle.c's; NULL: nobody has had a quota yet */

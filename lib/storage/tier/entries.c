@@ -5,6 +5,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/losses.h"
 #include "storage/tier/sweep.h"
 
 #define WINDOW_BYTES ((size_t)128 << 10) /* read at once */
@@ -111,8 +112,8 @@ static int read_left(cnk_tier *t, const place *p, uint64_t *next, uint64_t last,
     return 0;
 }
 
-int cnk_tier_entries_left(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t last, uint32_t bytes_max,
-                          cnk_tier_entries *ret, uint64_t *ret_next, chronik_error *err) {
+static int read_range(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t last, uint32_t bytes_max, bool may_sort,
+                      cnk_tier_entries *ret, uint64_t *ret_next, chronik_error *err) {
     window w = {0};
     bool full = false;
     int rc = 0;
@@ -130,12 +131,39 @@ int cnk_tier_entries_left(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t
         rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, err);
         const size_t had = ret->bytes.len;
         if (rc == 0) rc = read_left(t, &p, ret_next, last, bytes_max, &w, ret, &full, err);
-        cnk_tier_sweep_alone(t, &p, ret->bytes.len - had);
+        if (may_sort) cnk_tier_sweep_alone(t, &p, ret->bytes.len - had);
         cnk_tier_pack_unuse(t, p.pack);
     }
     if (w.pages) cnk_pages_free(w.pages, w.capacity);
     if (*ret_next > last + 1) *ret_next = last + 1;
     return rc;
+}
+
+int cnk_tier_entries_left(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t last, uint32_t bytes_max,
+                          cnk_tier_entries *ret, uint64_t *ret_next, chronik_error *err) {
+    return read_range(t, stream, index, last, bytes_max, true, ret, ret_next, err);
+}
+
+int cnk_tier_range_check_step(cnk_tier *t, cnk_tier_range_check *r, uint32_t bytes_max, chronik_error *err,
+                              uint64_t *ret_bytes) {
+    cnk_tier_entries e = {0};
+    const int rc = read_range(t, r->stream, r->next_index, r->last_index, bytes_max, false, &e, &r->next_index, err);
+
+    const cnk_wal_entry *last = e.count > 0 ? &e.rows[e.count - 1].entry : NULL;
+    if (last && last->base_offset + last->count > r->next_offset) r->next_offset = last->base_offset + last->count;
+    *ret_bytes = e.bytes.len;
+    cnk_tier_entries_free(&e);
+    return rc;
+}
+
+uint64_t cnk_tier_index_before(cnk_tier *t, uint64_t stream, int64_t offset) {
+    uint64_t index = 1;
+    cnk_tier_lock(t);
+    const tier_stream *s = cnk_tier_found_locked(t, stream);
+    for (size_t i = 0; s && i < s->count && s->sections[i].s->first_offset < offset; i++)
+        index = s->sections[i].s->first_index;
+    cnk_tier_unlock(t);
+    return index;
 }
 
 /* Of the block that has *next. *ret_gap: an entry is missing. */
