@@ -50,7 +50,7 @@ typedef struct chronik_store_ops {
     int64_t (*get)(void *self, const char *key, uint64_t pos, void *buf, size_t len, chronik_error *err,
                    uint64_t *ret_length);
     /* Calls back for each object whose key begins with `prefix` ("": all) and comes after `after` (NULL: from the start), in the order
-     * of their bytes. A return other than 0 ends the walk, and is returned. */
+     * of their bytes; some buckets list "a/" before "a-b/". A return other than 0 ends the walk, and is returned. */
     int (*list)(void *self, const char *prefix, const char *after,
                 int (*each)(void *arg, const chronik_store_object *object), void *arg, chronik_error *err);
     int (*remove)(void *self, const char *key, chronik_error *err); /* 0 also where there is none */
@@ -97,7 +97,8 @@ CHRONIK_API int chronik_store_check(const chronik_config *config, const char *ur
 
 /* Looks for copies of data directories in a store (url as above), and tells of each directory's newest one, and of the kept ones, in lines. A node that is
  * started with recover.from and an empty data directory begins with these. verify: reads them, and checks that they are whole. 0; ENOTFOUND: there is
- * none; ECORRUPT: it is damaged, and the error says where. Else as above. */
+ * none; ECORRUPT: it is damaged, and the error says where. Damaged objects get a mark in the store, so that their node uploads them again.
+ * Else as above. */
 CHRONIK_API int chronik_store_backup(const chronik_config *config, const char *url, int verify,
                                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 

@@ -615,6 +615,38 @@ def an_absent_store(w):
     os.rename(f'{w.d}/away', w.store)
 
 
+@case('backup-store-full')
+def a_full_store(w):
+    b = w.faulty_node(f'--object-store-url=file://{w.store}', '--object-store-backup-ms=500')
+    with w.fault('nospace', '/objects/'):
+        write(b)
+        yield b
+
+
+@case('backup-repaired', ends_in_log=False)
+def a_lost_object(w):
+    b = w.node(f'--object-store-url=file://{w.store}', '--object-store-backup-ms=500')
+    assert ctl(b, 'backup', 'now').returncode == 0
+    for path in list(pathlib.Path(w.store).glob('backup/*/parts/identity@*')):
+        path.unlink(missing_ok=True)
+    yield b
+
+    assert b.stop() == 0
+    b.start()
+
+
+@case('backup-throttled', ends_in_log=False)
+def a_low_upload_rate(w):
+    store = f'--object-store-url=file://{w.store}', '--object-store-backup-ms=500'
+    b = w.node(*store, '--object-store-upload-rate=100000')
+    links.fill(b, 't', 1)
+    until(lambda: write(b, 50))
+    yield b
+
+    b.kill()
+    yield w.node(*store)
+
+
 @case('store-stalled', 'backup-old')
 def a_hung_store(w):
     b = w.tiered_node()

@@ -1,5 +1,6 @@
 /* Preloaded into a node, before disk_faults.c. The files $DISK_FAULTS.blocked and $DISK_FAULTS.failing hold a part of a path.
- * Reads and syncs of such paths block meanwhile, as on a network mount without its server; or their writes fail with EIO. */
+ * Reads and syncs of such paths block meanwhile, as on a network mount without its server; or their writes fail with EIO.
+ * With $DISK_FAULTS.nospace, their fsyncs fail with ENOSPC. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +27,10 @@ static bool has(int fd, const char *fault) {
 
 int fsync(int fd) {
     while (has(fd, "blocked")) usleep(100000);
-    return (int)syscall(SYS_fsync, fd);
+    if (!has(fd, "nospace")) return (int)syscall(SYS_fsync, fd);
+
+    errno = ENOSPC;
+    return -1;
 }
 
 ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset) {

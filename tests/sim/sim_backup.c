@@ -25,6 +25,7 @@
 #include "broker/admin/op_deleted.h"
 #include "storage/backup/backup.h"
 #include "storage/backup/kept.h"
+#include "storage/backup/verify.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "broker/shard/shard.h"
@@ -235,15 +236,21 @@ static bool has_expired(const sim *t, const cnk_backup_copy *c) {
     return c->moment_ms < t->wall_ms - t->node.options.backup_keep_ms;
 }
 
+static int verify(sim *t, const cnk_store *store, cnk_backup_copy copy, chronik_error *err) {
+    cnk_backup_verifier v = {.store = store->ops, .store_self = store->self, .line = on_lacking, .arg = t};
+    const int rc = cnk_backup_verify(&v, &copy, err);
+    cnk_backup_verifier_free(&v);
+    return rc;
+}
+
 /* Reads all of the newest one. Where records are deleted, and copies have failed for long, its segments may be gone. */
 static void check_copy(sim *t) {
     sim_store_door door = {.store = t->node.store};
     const cnk_store store = sim_store_of(&door);
     cnk_backup_copies copies = {0};
-    cnk_backup_result result;
     chronik_error err = CHRONIK_ERROR_INIT;
     if (cnk_backup_find(store.ops, store.self, &copies, NULL) == 0 &&
-        (cnk_backup_look(store.ops, store.self, copies.at, true, &err, &result) != 0 ||
+        (verify(t, &store, *copies.at, &err) != 0 ||
          (!(t->keeping && has_expired(t, copies.at)) &&
           cnk_backup_segments_check(store.ops, store.self, copies.at, on_lacking, t, &err) != 0)))
         violation(t, "the newest copy is not whole: %s", err.text);
@@ -255,10 +262,9 @@ static void check_kept(sim *t) {
     sim_store_door door = {.store = t->node.store};
     const cnk_store store = sim_store_of(&door);
     const cnk_backup_copies kept = find_kept(t);
-    cnk_backup_result result;
     chronik_error err = CHRONIK_ERROR_INIT;
     for (const cnk_backup_copy *c = kept.at; c < kept.at + kept.count; c++)
-        if (cnk_backup_look(store.ops, store.self, c, true, &err, &result) != 0 ||
+        if (verify(t, &store, *c, &err) != 0 ||
             (!has_expired(t, c) && cnk_backup_segments_check(store.ops, store.self, c, on_lacking, t, &err) != 0))
             violation(t, "a kept copy is not whole: %s", err.text);
     for (const model_kept *k = t->kept; k < t->kept + t->kept_count; k++) {

@@ -143,6 +143,8 @@ static int store_put(void *self, const char *key, const chronik_store_body *body
         return rc;
     }
     rc = send_request(d, (object){.bytes = bytes, .len = body->length, .only_new = only_new}, key, err);
+    if (rc == CHRONIK_EAGAIN && strstr(key, "/parts/") && d->store->changes % 3 == 0)
+        return cnk_error(err, CHRONIK_ENOSPC, 0, "the store is full"); /* the node then deletes what it can */
     return rc == 0 && only_new && cnk_rng_chance(&d->store->rng, 1, 8) ? CHRONIK_EEXIST : rc;
 }
 

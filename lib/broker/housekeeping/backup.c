@@ -17,6 +17,7 @@
 #include "storage/backup/kept.h"
 
 enum { SOON_MS = 50, UNSURE_MS = 1000, PEERS_WAITS = 200 /* of SOON_MS each */ };
+enum { SLACK_MS = 5000 }; /* a copy is timely if it ends within two intervals of the last one, and so much more */
 
 struct cnk_backups {
     cnk_shard *shard;
@@ -35,6 +36,9 @@ struct cnk_backups {
     bool busy;
     bool again;                                 /* somebody has asked for one of a later moment */
     char why[sizeof((chronik_error *)0)->text]; /* the last try failed; "": it did not */
+    uint64_t ended_ns;                          /* of the last copy */
+    uint64_t timely_ns;                         /* of the last one that has kept up with the interval */
+    cnk_wal_stats timely;                       /* at that time */
 };
 
 static void on_due(cnk_deadline *deadline);
@@ -60,6 +64,7 @@ int cnk_housekeeping_backup_new(cnk_broker *broker) {
     c->shard = &broker->shards[0];
     c->deadline.fire = on_due;
     c->peers_waits = PEERS_WAITS;
+    c->ended_ns = c->timely_ns = cnk_shard_now_ns(c->shard);
     broker->copier = c;
     /* A node of a cluster learns from the others that its directory is an older copy (controller/halt.c). */
     return o->nodes.count == 0 ? cnk_backup_behind_guard(c->backup) : 0;
@@ -202,7 +207,46 @@ static void tell_health(cnk_backups *c) {
     if (now.damage[0] && strcmp(now.damage, c->health.damage) != 0)
         cnk_shard_notice(c->shard, CHRONIK_EIO, "new backups may lack records: %s. %s" CNK_BACKUP_SEE_DAMAGE,
                          now.damage, held);
+    if (now.repairs > c->health.repairs)
+        cnk_shard_problem(c->shard, CNK_PROBLEM_BACKUP_REPAIRED, "",
+                          "the object store had lost or damaged objects of the backup. The node has replaced %llu, "
+                          "such as %s",
+                          (unsigned long long)(now.repairs - c->health.repairs), now.repaired);
     c->health = now;
+}
+
+static bool is_late(const cnk_backups *c, uint64_t since_ns) {
+    const uint64_t ms = (cnk_shard_now_ns(c->shard) - since_ns) / 1000000;
+    return ms > 2 * (uint64_t)c->shard->broker->options.backup_ms + SLACK_MS;
+}
+
+static void note_pace(cnk_backups *c) {
+    const bool is_timely = !is_late(c, c->ended_ns);
+    c->ended_ns = cnk_shard_now_ns(c->shard);
+    if (!is_timely) return;
+
+    c->timely_ns = c->ended_ns;
+    cnk_wal_stats_get(c->shard->broker->wal, &c->timely);
+}
+
+/* Backups upload the log with its padding, and then its entries again in packs. */
+void cnk_broker_backup_rate_survey(cnk_broker *broker, uint64_t bytes_per_s) {
+    const cnk_backups *c = broker->copier;
+    if (c == NULL || bytes_per_s == 0 || !is_late(c, c->timely_ns)) return;
+
+    cnk_wal_stats now;
+    cnk_wal_stats_get(broker->wal, &now);
+    const uint64_t seconds = (cnk_shard_now_ns(c->shard) - c->timely_ns) / 1000000000;
+    const uint64_t entries = (now.payload_bytes - c->timely.payload_bytes) / seconds;
+    const uint64_t needed = (now.bytes_written - c->timely.bytes_written) / seconds + entries;
+    if (needed <= bytes_per_s) return;
+
+    cnk_shard_problem(c->shard, CNK_PROBLEM_BACKUP_THROTTLED, "",
+                      "backups need %llu KB/s, but uploads are limited to %llu KB/s. The node writes %llu KB/s in %llu "
+                      "fsyncs a second, and each fsync costs at least 4 KiB",
+                      (unsigned long long)needed / 1000, (unsigned long long)bytes_per_s / 1000,
+                      (unsigned long long)entries / 1000,
+                      (unsigned long long)((now.syncs - c->timely.syncs) / seconds));
 }
 
 static void done(chronik_job *job) {
@@ -218,10 +262,16 @@ static void done(chronik_job *job) {
     if (c->code == 0) {
         if (c->begun_ms <= cnk_shard_wall_ms(shard)) atomic_store(&c->done_ms, c->begun_ms);
         cnk_shard_problem_clear(shard, CNK_PROBLEM_BACKUP_FAILING, "");
+        cnk_shard_problem_clear(shard, CNK_PROBLEM_BACKUP_STORE_FULL, "");
         tell_health(c);
+        note_pace(c);
     } else if (!hurry && !shard->stopping) {
         cnk_shard_problem(shard, CNK_PROBLEM_BACKUP_FAILING, "",
-                          "the backup of the data directory to the object store failed: %s", c->why);
+                          "the backup of the data directory to the object store failed: %s%s", c->why,
+                          c->code == CHRONIK_ENOSPC ? ". See backup-store-full first" : "");
+        if (c->code == CHRONIK_ENOSPC)
+            cnk_shard_problem(shard, CNK_PROBLEM_BACKUP_STORE_FULL, "",
+                              "the object store has no space for a new backup beside the last one and the kept ones");
     }
     c->busy = false;
     if (!hurry) atomic_store(&shard->broker->backup_tries.ended, atomic_load(&shard->broker->backup_tries.begun));

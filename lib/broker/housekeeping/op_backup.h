@@ -11,6 +11,8 @@ int64_t cnk_broker_copied_ms(const cnk_broker *broker);
 bool cnk_broker_copy_now(cnk_broker *broker);
 /* Returns why the last try has failed, or "". Shard 0's thread. */
 const char *cnk_broker_copy_failure(const cnk_broker *broker);
+/* Raises a problem if backups are late, and need more than this upload rate; 0: no limit. Shard 0's thread. */
+void cnk_broker_backup_rate_survey(cnk_broker *broker, uint64_t bytes_per_s);
 /* Makes the metadata record this node's store now, and not only when the first segment is due. Call it before the
  * shards run. */
 void cnk_broker_record_store(cnk_broker *broker);

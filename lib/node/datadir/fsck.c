@@ -6,6 +6,7 @@
 #include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
+#include "node/datadir/fsck.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/mixed.h"
 #include "node/datadir/review.h"
@@ -156,11 +157,13 @@ static int check_both(const chronik_io *io, const char *dir, bool quarantine, te
     return rc;
 }
 
+static int check_files(const chronik_io *io, const char *dir, unsigned flags, cnk_identity id, teller *t, int rc,
+                       chronik_error *err);
+
 static int check(const chronik_io *io, const char *dir, unsigned flags, teller *t, chronik_error *err) {
     char path[PATH_BYTES], packs[PATH_BYTES];
     chronik_file *lock = NULL;
     cnk_identity id = {0};
-    chronik_error why = CHRONIK_ERROR_INIT;
     snprintf(path, sizeof path, "%s/identity", dir);
     snprintf(packs, sizeof packs, "%s/wal", dir);
     if (!is_file(io, path) && !is_directory(io, packs))
@@ -190,6 +193,16 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     say(t, rc ? err->text : "identity: sound");
     describe_files(io, dir, t);
 
+    rc = check_files(io, dir, flags, id, t, rc, err);
+    io->disk_ops->close(io->disk, lock);
+    return rc;
+}
+
+/* `rc` is the result so far. */
+static int check_files(const chronik_io *io, const char *dir, unsigned flags, cnk_identity id, teller *t, int rc,
+                       chronik_error *err) {
+    char packs[PATH_BYTES];
+    chronik_error why = CHRONIK_ERROR_INIT;
     t->review = (cnk_review){.io = io, .identity = &id, .say = say, .arg = t};
     const int log = check_log(io, dir, flags, &id, t, &why);
     take(&rc, err, log, &why);
@@ -207,8 +220,18 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     cnk_meta_free(t->review.meta);
     cnk_log_outcomes_free(&t->review.outcomes);
     t->review = (cnk_review){0};
-    io->disk_ops->close(io->disk, lock);
     return rc;
+}
+
+/* A repair reports a pack of unknown content as damage, although it fills the gap. So a silent check decides. */
+int cnk_directory_repair(const chronik_io *io, const char *dir, const cnk_identity *identity,
+                         void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    teller t = {.line = line, .arg = arg}, silent = {0};
+
+    int rc = check_files(io, dir, CHRONIK_FSCK_CUT | CHRONIK_FSCK_QUARANTINE, *identity, &t, 0, &why);
+    if (rc == CHRONIK_ECORRUPT) rc = check_files(io, dir, 0, *identity, &silent, 0, &why);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
 int chronik_fsck(const char *data_dir, unsigned flags, void (*line)(void *arg, const char *text), void *arg,

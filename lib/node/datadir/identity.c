@@ -557,9 +557,8 @@ static int write_recovered(const chronik_io *io, const char *dir, const char *co
     return rc ? rc : write_identity(io, dir, text, n, err);
 }
 
-int cnk_directory_check_copied(const char *copied, chronik_error *err) {
-    cnk_identity was;
-    return parse_identity("the copied identity", copied, err, &was);
+int cnk_directory_check_copied(const char *copied, chronik_error *err, cnk_identity *ret_identity) {
+    return parse_identity("the copied identity", copied, err, ret_identity);
 }
 
 int cnk_directory_recovered(const chronik_io *io, const char *dir, const char *copied, uint32_t recoveries,

@@ -32,8 +32,8 @@ int cnk_directory_level_note(const chronik_io *io, const char *path, uint16_t le
 /* Writes the founding's state durably to the file, and then updates `identity`. */
 int cnk_directory_found(const chronik_io *io, const char *path, cnk_identity *identity, const cnk_founding *founding,
                         chronik_error *err);
-/* Checks that this release can read the identity in a backup. */
-int cnk_directory_check_copied(const char *copied, chronik_error *err);
+/* Checks that this release can read the identity in a backup, and gives it. */
+int cnk_directory_check_copied(const char *copied, chronik_error *err, cnk_identity *ret_identity);
 /* Writes the identity of a directory that has been made from a copy: the copied one's text, but for the number of
  * recoveries. With `copied` NULL, the directory's own text is taken. */
 int cnk_directory_recovered(const chronik_io *io, const char *path, const char *copied, uint32_t recoveries,

@@ -14,6 +14,7 @@
 
 #include <chronik/io_posix.h>
 
+#include "node/datadir/fsck.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/living.h"
 #include "node/datadir/restore_cluster.h"
@@ -97,7 +98,7 @@ static int has_cluster(const cnk_recovery *r, chronik_error *err, bool *ret_has)
     int rc = 0;
     for (size_t i = 0; !rc && i < r->copies.listed; i++) {
         cnk_backup_result result;
-        rc = cnk_backup_look(r->store.ops, r->store.self, &r->copies.at[i], false, err, &result);
+        rc = cnk_backup_look(r->store.ops, r->store.self, &r->copies.at[i], err, &result);
         *ret_has |= !rc && !result.single;
     }
     return rc;
@@ -123,7 +124,7 @@ static int tell_of_losses(const cnk_recovery *r, chronik_error *err) {
         lost |= rc != 0;
 
         const int damaged = cnk_backup_damage_tell(r->store.ops, r->store.self, &r->copies.at[i], r->line, r->arg, err);
-        if (damaged < 0) return damaged;
+        if (damaged < 0 && !(damaged == CHRONIK_ECORRUPT && r->copies.at[i].losses)) return damaged;
         if (damaged) r->line(r->arg, "an earlier backup may have these records. " CNK_BACKUP_SEE_DAMAGE);
     }
     if (lost) r->line(r->arg, "consumers get CORRUPT_MESSAGE at the missing offsets, and have to be moved past them");
@@ -149,6 +150,25 @@ static bool any_deleted(const cnk_recovery *r) {
     return false;
 }
 
+/* Repairs the files if a backup had losses. One that its node has deleted meanwhile only looks damaged. */
+static int salvage(const directory *d, const cnk_identity *identity, chronik_error *err) {
+    const cnk_recovery *r = &d->r;
+    unsigned losses = 0;
+    for (size_t i = 0; i < (d->cluster ? r->copies.listed : 1); i++) losses |= r->copies.at[i].losses;
+    if (!losses) return 0;
+    if (any_deleted(r)) return cnk_error(err, CHRONIK_EBUSY, 0, "a backup was deleted while it was read");
+
+    r->line(r->arg, "a directory has no intact backup, so the intact records of a damaged one are saved");
+    const int rc = cnk_directory_repair(r->io, r->path, identity, r->line, r->arg, err);
+    if (rc) return rc;
+
+    if (losses & CNK_BACKUP_LOST_LOG)
+        r->line(r->arg, "a part of the write-ahead log is lost, so each partition may also lack its newest records");
+    r->line(r->arg, "consumers skip the lost offsets. In compacted topics, deleted keys and older values may return. "
+                    "Transactions may be split");
+    return 0;
+}
+
 /* Makes wal/ and packs/ from the backups that were found last. It changes nothing in the store. */
 static int download(directory *d, chronik_error *err, cnk_backup_result *ret_result) {
     cnk_recovery *r = &d->r;
@@ -162,7 +182,10 @@ static int download(directory *d, chronik_error *err, cnk_backup_result *ret_res
     r->moment_ms = r->copies.at->moment_ms;
     rc = d->cluster ? cnk_datadir_restore_cluster(r, err, ret_result)
                     : cnk_backup_restore(r->io, r->path, r->store.ops, r->store.self, r->copies.at, err, ret_result);
-    if (!rc) rc = cnk_directory_check_copied(ret_result->identity, err);
+
+    cnk_identity identity = {0};
+    if (!rc) rc = cnk_directory_check_copied(ret_result->identity, err, &identity);
+    if (!rc) rc = salvage(d, &identity, err);
     return rc ? rc : tell_of_losses(r, err);
 }
 
@@ -235,7 +258,7 @@ static int recover(directory *d, const char *url, chronik_error *err) {
                          why.text);
     if (rc == CHRONIK_ECORRUPT && !d->accepts_loss)
         return cnk_error(err, rc, 0,
-                         "nothing is recovered: %s. To try earlier backups, create the file " CNK_BACKUP_ACCEPT_LOSS
+                         "nothing is recovered: %s. To save the intact data, create the file " CNK_BACKUP_ACCEPT_LOSS
                          " in data.dir",
                          why.text);
     if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no backup, so this node begins empty", url);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "node/datadir/fsck.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/rebuild.h"
 #include "node/datadir/restore.h"
@@ -21,6 +22,9 @@
 
 #define FILE_BYTES (UINT64_C(16) << 20) /* little is written to the logs */
 #define LOOK_NS UINT64_C(500000)
+
+enum { LOG_LOSSES = CNK_BACKUP_LOST_LOG | CNK_BACKUP_LOST_CHECKPOINT };
+enum { RECENT_MS = 1800000 }; /* an older copy may be of a node that has left */
 
 typedef struct rebuilding {
     cnk_recovery *r;
@@ -70,6 +74,8 @@ static int restore_source(rebuilding *b, const cnk_backup_copy *copy, cnk_backup
     int rc = r->io->disk_ops->mkdir(r->io->disk, dir, err);
     if (!rc || rc == CHRONIK_EEXIST) rc = r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
     if (!rc) rc = cnk_backup_restore(r->io, dir, r->store.ops, r->store.self, copy, err, &one);
+    if (!rc && (copy->losses & LOG_LOSSES))
+        rc = cnk_directory_repair(r->io, dir, &(cnk_identity){.founding.stage = CNK_FOUND_BEGUN}, say, b, err);
     if (rc) return rc;
     b->moments_ms[b->count] = copy->moment_ms;
     sum->files += one.files;
@@ -81,18 +87,37 @@ static int restore_source(rebuilding *b, const cnk_backup_copy *copy, cnk_backup
     return 0;
 }
 
-/* Those of a cluster's nodes first, so that one of them names the cluster. Single nodes' copies are of its time before or after. */
+/* A repaired log has empty entries, which could win against the intact ones of another replica. */
+static bool leave_out(rebuilding *b, const cnk_backup_copy *copy) {
+    const cnk_backup_copies *all = &b->r->copies;
+    bool has_better = false;
+    for (const cnk_backup_copy *c = all->at; c < all->at + all->listed; c++)
+        has_better |= !(c->losses & LOG_LOSSES) && c->recoveries >= copy->recoveries &&
+                      c->moment_ms >= copy->moment_ms - RECENT_MS;
+    if (!(copy->losses & LOG_LOSSES) || !has_better) return false;
+
+    char text[200], id[CNK_UUID_TEXT_SIZE];
+    cnk_uuid_format(&copy->directory_id, id);
+    snprintf(text, sizeof text, "the backup of directory %s is left out, since its log is damaged", id);
+    say(b, text);
+    return true;
+}
+
+/* Those of a cluster's nodes first, so that one of them names the cluster. Single nodes' copies are of its time before or after.
+ * Of equal replicas the first counts, so copies with losses follow the intact ones. */
 static int restore_sources(rebuilding *b, cnk_backup_result *sum, chronik_error *err) {
     const cnk_recovery *r = b->r;
     int rc = 0;
     if (r->copies.listed > CNK_REBUILD_SOURCES_MAX)
         return cnk_error(err, CHRONIK_ETOOLARGE, 0, "it has backups of more than %u directories; move the oldest away",
                          CNK_REBUILD_SOURCES_MAX);
-    for (int singles = 0; singles < 2; singles++)
+    for (int turn = 0; turn < 3; turn++)
         for (size_t i = 0; !rc && i < r->copies.listed; i++) {
+            const cnk_backup_copy *copy = &r->copies.at[i];
             cnk_backup_result one;
-            rc = cnk_backup_look(r->store.ops, r->store.self, &r->copies.at[i], false, err, &one);
-            if (!rc && one.single == singles) rc = restore_source(b, &r->copies.at[i], sum, err);
+            rc = cnk_backup_look(r->store.ops, r->store.self, copy, err, &one);
+            if (rc || turn != (one.single ? 2 : copy->losses != 0)) continue;
+            if (!leave_out(b, copy)) rc = restore_source(b, copy, sum, err);
         }
     return rc;
 }

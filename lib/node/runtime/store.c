@@ -21,6 +21,7 @@
 #include "storage/backup/damage.h"
 #include "storage/backup/kept.h"
 #include "storage/backup/read_only.h"
+#include "storage/backup/verify.h"
 #include "storage/store/handle.h"
 #include "storage/store/store.h"
 
@@ -77,8 +78,8 @@ int chronik_store_check(const chronik_config *config, const char *url, void (*li
     return rc;
 }
 
-/* `newest`: no other directory has a later one. Returns 1 if it is the copy of a damaged directory. */
-static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool newest, bool verify,
+/* `newest`: no other directory has a later one. `verifier` may be NULL. Returns 1 if it is the copy of a damaged directory. */
+static int show_copy(const cnk_store *store, cnk_backup_copy *copy, bool newest, cnk_backup_verifier *verifier,
                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     cnk_backup_result result;
     char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
@@ -87,14 +88,15 @@ static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool n
              cnk_runtime_time_text(copy->moment_ms, when), id,
              copy->superseded > copy->recoveries ? ", which has been recovered since" : "");
     line(arg, text);
-    const int rc = cnk_backup_look(store->ops, store->self, copy, verify, err, &result);
+    int rc = verifier ? cnk_backup_verify(verifier, copy, err) : 0;
+    if (!rc) rc = cnk_backup_look(store->ops, store->self, copy, err, &result);
     if (rc) return rc;
     const int damaged = cnk_backup_damage_tell(store->ops, store->self, copy, line, arg, err);
     if (damaged < 0) return damaged;
 
     snprintf(text, sizeof text, "it has %llu files of %llu MB%s%s", (unsigned long long)result.files,
              (unsigned long long)((result.bytes + 999999) / 1000000), result.single ? "" : " of a cluster's node",
-             verify && !damaged ? ", all of them intact" : "");
+             verifier && !damaged ? ", all of them intact" : "");
     line(arg, text);
     return damaged;
 }
@@ -110,28 +112,53 @@ static bool is_tended(const cnk_backup_copies *newest, const cnk_backup_copy *ke
     return false;
 }
 
-static int show_kept(const cnk_store *store, const cnk_backup_copies *newest, bool verify,
+static int show_kept(const cnk_store *store, const cnk_backup_copies *newest, cnk_backup_verifier *verifier,
                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     cnk_backup_copies kept = {0};
     int rc = cnk_backup_kept_find(store->ops, store->self, &kept, err);
-    if (!rc && !verify) rc = cnk_backup_earlier_add(store->ops, store->self, newest, &kept, err);
+    if (!rc && !verifier) rc = cnk_backup_earlier_add(store->ops, store->self, newest, &kept, err);
     for (size_t i = kept.count; !rc && i-- > 0;) {
-        const cnk_backup_copy *c = &kept.at[i];
+        cnk_backup_copy *c = &kept.at[i];
         char text[LINE_BYTES], when[CNK_TIME_TEXT], id[CNK_UUID_TEXT_SIZE];
-        cnk_backup_result result;
         cnk_uuid_format(&c->directory_id, id);
         snprintf(text, sizeof text, "%s backup is as of %s, of directory %s%s",
                  i < kept.listed ? "a kept" : "an earlier", cnk_runtime_time_text(c->moment_ms, when), id,
                  i < kept.listed ? "" : "; the next backup deletes it");
         line(arg, text);
-        if (verify) rc = cnk_backup_look(store->ops, store->self, c, true, err, &result);
-        if (!rc && verify) rc = cnk_backup_damage_tell(store->ops, store->self, c, line, arg, err);
+        if (verifier) rc = cnk_backup_verify(verifier, c, err);
+        if (!rc && verifier) rc = cnk_backup_damage_tell(store->ops, store->self, c, line, arg, err);
         if (rc > 0) rc = 0; /* only the newest copies count */
-        if (!rc && verify && is_tended(newest, c))
+        if (!rc && verifier && is_tended(newest, c))
             rc = cnk_backup_segments_check(store->ops, store->self, c, line, arg, err);
         if (rc && cnk_backup_is_deleted(store->ops, store->self, c)) rc = 0; /* while it was read */
     }
     cnk_free(kept.at);
+    return rc;
+}
+
+/* It goes on behind a copy with losses, so that one run has all nodes repair theirs. */
+static int show_newest(const cnk_store *store, const cnk_backup_copies *copies, cnk_backup_verifier *verifier,
+                       void (*line)(void *arg, const char *text), void *arg, chronik_error *err, bool *ret_damaged) {
+    int rc = 0;
+    for (size_t i = 0; i < copies->listed; i++) {
+        cnk_backup_copy *c = &copies->at[i];
+        chronik_error why = CHRONIK_ERROR_INIT;
+        const int shown = show_copy(store, c, i == 0, verifier, line, arg, &why);
+        *ret_damaged |= shown > 0 && (i == 0 || is_current(copies, c));
+        if (shown >= 0) continue;
+
+        if (!rc) rc = cnk_error_because(err, shown, &why);
+        if (!c->losses) break;
+
+        if (cnk_backup_is_deleted(store->ops, store->self, c))
+            line(arg, "its node has replaced this backup meanwhile: verify again");
+        else if (c->superseded > c->recoveries)
+            line(arg, "once the restored node has a backup, delete this one if it is still listed: see RECOVERING A "
+                      "CLUSTER in chronik-recovery(7)");
+        else
+            line(arg, "its node repairs this with its next backup: run 'chronikd backup now' there, and verify again. "
+                      "If the node is lost, see ERRORS in chronik-recovery(7)");
+    }
     return rc;
 }
 
@@ -142,20 +169,20 @@ int chronik_store_backup(const chronik_config *config, const char *url, int veri
     cnk_backup_copies copies = {0};
     int rc = open_to_look(config, url, line, arg, err, &store);
     if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, err);
+
+    cnk_backup_verifier verifier = {
+        .store = store.ops, .store_self = store.self, .line = line, .arg = arg, .marks = true};
     bool damaged = false;
-    for (size_t i = 0; !rc && i < copies.listed; i++) {
-        const int shown = show_copy(&store, &copies.at[i], i == 0, verify != 0, line, arg, err);
-        if (shown < 0) rc = shown;
-        damaged |= shown > 0 && (i == 0 || is_current(&copies, &copies.at[i]));
-    }
+    if (!rc) rc = show_newest(&store, &copies, verify ? &verifier : NULL, line, arg, err, &damaged);
     for (size_t i = 0; !rc && verify && i < copies.listed; i++) {
         const cnk_backup_copy *c = &copies.at[i];
         if (is_current(&copies, c)) rc = cnk_backup_segments_check(store.ops, store.self, c, line, arg, err);
     }
-    if (!rc) rc = show_kept(&store, &copies, verify != 0, line, arg, err);
+    if (!rc) rc = show_kept(&store, &copies, verify ? &verifier : NULL, line, arg, err);
     if (!rc && verify && damaged)
         rc = cnk_error(err, CHRONIK_ECORRUPT, 0,
                        "the backup was made of a damaged data directory. " CNK_BACKUP_SEE_DAMAGE);
+    cnk_backup_verifier_free(&verifier);
     cnk_free(copies.at);
     cnk_store_close(&store);
     return rc;

@@ -134,6 +134,10 @@ static void survey_backup(chronik_node *node) {
     const int64_t made_ms = cnk_broker_copied_ms(node->rt.broker);
     if (!node->rt.store.ops || interval_ms == 0) return;
 
+    cnk_store_options store;
+    cnk_store_options_of(node->rt.conf, &store);
+    cnk_broker_backup_rate_survey(node->rt.broker, store.upload_bytes_per_s);
+
     if (made_ms != node->survey.backup_ms || node->survey.backup_seen_ns == 0)
         node->survey.backup_seen_ns = now_ns(node);
     node->survey.backup_ms = made_ms;

@@ -110,6 +110,12 @@ enum { CNK_EACH_CAUSE = -1 };
       CNK_STORE_REMEDY)                                                                                                \
     X(BACKUP_FAILING, "backup-failing", WARNING, DATA, CNK_UNTIL_CLEARED, 0, "backups work again",                     \
       CNK_STORE_REMEDY)                                                                                                \
+    X(BACKUP_STORE_FULL, "backup-store-full", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "the store has space for backups",  \
+      "Enlarge the store, or delete older backups: see A FULL STORE in chronik-recovery(7).")                          \
+    X(BACKUP_REPAIRED, "backup-repaired", WARNING, NODE, 3600, CNK_EACH_CAUSE, "no object was lost for an hour",       \
+      "Check the store's lifecycle rules and its disk. 'chronikd backup verify' checks the older backups.")            \
+    X(BACKUP_THROTTLED, "backup-throttled", WARNING, NODE, CNK_SURVEYED, 0, "the upload rate suffices for backups",    \
+      "Raise object.store.upload.rate, or let producers send larger batches (linger.ms).")                             \
     X(BACKUP_OLD, "backup-old", WARNING, NODE, CNK_SURVEYED, 0, "there is a new backup",                               \
       "Check the object store, and object.store.upload.rate.")                                                         \
     X(CLOCK_JUMPED, "clock-jumped", WARNING, NODE, CNK_SURVEYED, 5, "the clock is trusted",                            \

@@ -1,14 +1,17 @@
 /* One copy after the other, an object at a time.
  *
- *     read the newest list ─► take a moment ─► put what the store lacks ─► put the list ─► delete what the last two lists do not name
+ *     read the newest list ─► take a moment ─► put what the store lacks ─► audit ─► put the list ─► delete what the last two lists do not name
+ *                                  ▲───────── parts are lost ───────────────┘
  *
  * Kept copies (kept.c) are spared until they expire, and held ones while there is damage (damage.c).
  *
- * A step's failure ends the copy. Its requests may still arrive, at any time. So no key is used twice: see README.md. */
+ * A step's failure ends the copy, and the next one builds on its parts. Its requests may still arrive, at any time.
+ * So a key never gets other bytes: see README.md. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "platform/base/assert.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -19,6 +22,7 @@
 enum { LISTS_KEPT = 2, PAGES_BYTES = BACKUP_PIECE_BYTES + 2 * 4096, GONE_MAX = 64, SERIAL_BITS = 24 };
 
 enum { SHORT_PARTS = 16 }; /* at a file's end, that are stored anew as one */
+enum { RESTARTS_MAX = 3 }; /* of one copy, because the store has lost parts */
 
 typedef struct retired { /* a part whose bytes a longer one has */
     char key[BACKUP_KEY_BYTES];
@@ -50,7 +54,12 @@ struct cnk_backup {
     backup_log opened; /* the log at the start, until it has been compared with the newest list */
     backup_damage damage;
     backup_kept held;
-    bool judged; /* the copy under way has its damage note, if it needs one */
+    bool judged;       /* the copy under way has its damage note, if it needs one */
+    bool store_full;   /* a put has lacked space since the last copy */
+    bool outranks;     /* no list that may still arrive has a greater key than lists[0] */
+    unsigned restarts; /* of the copy under way */
+    uint64_t repairs;
+    char repaired[BACKUP_KEY_BYTES];
 };
 
 static bool spares_list(const cnk_backup *b, const char *key) {
@@ -84,16 +93,9 @@ typedef struct leftovers {
 
 /* {name}-{position}-{tag}. Those of a later recovery are not this node's. */
 static bool is_part_wanted(const cnk_backup *b, const char *rest) {
-    char name[BACKUP_KEY_BYTES], *end;
-    snprintf(name, sizeof name, "%s", rest);
-    char *dash = strchr(name, '-');
-    if (!dash) return true;
-    *dash = '\0';
-    const uint64_t pos = strtoull(dash + 1, &end, 10), tag = *end == '-' ? strtoull(end + 1, NULL, 16) : 0;
-    const backup_stored *f = cnk_backup_stock_find(&b->stock, name);
-    for (size_t i = 0; f && i < f->count; i++)
-        if (f->parts[i].pos == pos && f->parts[i].tag == tag) return true;
-    return tag >> BACKUP_TAG_BITS > b->of.recoveries;
+    backup_part_name name;
+    if (!cnk_backup_part_name_parse(rest, &name)) return true;
+    return cnk_backup_stock_part(&b->stock, &name) || name.tag >> BACKUP_TAG_BITS > b->of.recoveries;
 }
 
 static int note_leftover(void *arg, const chronik_store_object *object) {
@@ -113,14 +115,15 @@ static int note_leftover(void *arg, const chronik_store_object *object) {
     return l->count == GONE_MAX;
 }
 
-/* Deletes expired marks, then older lists, and then the parts that no copy has: keys come in this order. */
-static int sweep(const cnk_backup *b, chronik_error *err) {
-    char after[BACKUP_KEY_BYTES] = "";
+/* Deletes expired marks, then older lists, and then the parts that no copy has: keys come in this order. folder "": all. */
+static int sweep(const cnk_backup *b, const char *folder, chronik_error *err) {
+    char prefix[BACKUP_KEY_BYTES], after[BACKUP_KEY_BYTES] = "";
+    snprintf(prefix, sizeof prefix, "%s%s", b->prefix, folder);
     leftovers *l = cnk_calloc(1, sizeof *l);
     int rc = l ? 1 : CHRONIK_ENOMEM;
     while (rc > 0) {
         *l = (leftovers){.b = b};
-        rc = b->of.store->list(b->of.store_self, b->prefix, after[0] ? after : NULL, note_leftover, l, err);
+        rc = b->of.store->list(b->of.store_self, prefix, after[0] ? after : NULL, note_leftover, l, err);
         for (size_t i = 0; rc >= 0 && i < l->count; i++) {
             const int gone = b->of.store->remove(b->of.store_self, l->keys[i], err);
             if (gone) rc = gone;
@@ -131,8 +134,13 @@ static int sweep(const cnk_backup *b, chronik_error *err) {
     return rc;
 }
 
-/* At the start, and after a failure. Only a list that this directory has made since its last recovery is built upon: files of the
- * same name may have gone on differently elsewhere. Nor is a damaged one. */
+static void note_listed(const cnk_backup *b) {
+    size_t it = 0;
+    for (backup_stored *f; (f = cnk_map_next(&b->stock.files, &it)) != NULL;) f->listed = f->list;
+}
+
+/* At the start, and when a list may have been put by a copy that failed. Only a list that this directory has made since its last
+ * recovery is built upon: files of the same name may have gone on differently elsewhere. Nor is a damaged one. */
 static int look(cnk_backup *b, chronik_error *err) {
     char prefix[BACKUP_PREFIX_BYTES + 24];
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -140,7 +148,7 @@ static int look(cnk_backup *b, chronik_error *err) {
     memset(b->lists, 0, sizeof b->lists);
     b->number = 1;
     b->retired_count = 0;
-    b->swept = b->kept_known = false;
+    b->swept = b->kept_known = b->outranks = false;
     snprintf(prefix, sizeof prefix, "%slists/%08" PRIu32 "-n", b->prefix, b->of.recoveries);
     int rc = b->of.store->list(b->of.store_self, prefix, NULL, note_list, b, &why);
     if (!rc && b->lists[0][0]) {
@@ -154,7 +162,8 @@ static int look(cnk_backup *b, chronik_error *err) {
         cnk_free(b->opened.files);
         b->opened.files = NULL;
     }
-    if (!rc && BACKUP_BUG(SWEEP_FIRST)) rc = sweep(b, &why);
+    if (!rc && BACKUP_BUG(SWEEP_FIRST)) rc = sweep(b, "", &why);
+    note_listed(b);
     b->known = rc == 0;
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
@@ -172,6 +181,8 @@ static int review_kept(cnk_backup *b, chronik_error *err) {
     return rc;
 }
 
+static int make_room(cnk_backup *b, chronik_error *err);
+
 static int begin(cnk_backup *b, chronik_error *err) {
     uint64_t random;
     int rc = superseded(b, err);
@@ -188,29 +199,30 @@ static int begin(cnk_backup *b, chronik_error *err) {
     b->copies = true;
     b->judged = false;
     b->changed = !b->swept || b->keeps || b->expired; /* only a new list is followed by a sweep */
-    return 0;
+    return b->store_full ? make_room(b, err) : 0;
+}
+
+static bool has_pages(cnk_backup *b) {
+    if (!b->pages) b->pages = cnk_pages_alloc(PAGES_BYTES);
+    return b->pages != NULL;
 }
 
 static int read_part(cnk_backup *b, const backup_file *f, const backup_part *part, chronik_error *err,
                      const uint8_t **ret_bytes) {
-    if (!b->pages) b->pages = cnk_pages_alloc(PAGES_BYTES);
-    if (!b->pages) return CHRONIK_ENOMEM;
+    if (!has_pages(b)) return CHRONIK_ENOMEM;
     return cnk_backup_file_read(&b->moment, f, part->pos, (size_t)part->len, b->pages, err, ret_bytes);
 }
 
-static bool is_intact_on_disk(cnk_backup *b, const backup_file *f, const backup_part *part) {
+/* Returns the part's bytes if the disk still has them, or NULL. */
+static const uint8_t *read_intact(cnk_backup *b, const backup_file *f, const backup_part *part) {
     const uint8_t *bytes;
-    return read_part(b, f, part, NULL, &bytes) == 0 && cnk_crc32c(0, bytes, (size_t)part->len) == part->crc;
+    if (part->len > BACKUP_PIECE_BYTES || part->pos + part->len > f->len || read_part(b, f, part, NULL, &bytes))
+        return NULL;
+    return cnk_crc32c(0, bytes, (size_t)part->len) == part->crc ? bytes : NULL;
 }
 
-/* A file that grows slowly gets a short part with each copy. Thousands of them would make the list long, and a recovery slow. */
-static int retire_short_parts(cnk_backup *b, backup_stored *s, const backup_file *f) {
-    size_t from = s->count;
-    while (from > 0 && f->len - s->parts[from - 1].pos <= BACKUP_PIECE_BYTES) from--;
-    if (s->count - from < SHORT_PARTS) return 0;
-    for (size_t i = from; i < s->count; i++)
-        if (!is_intact_on_disk(b, f, &s->parts[i])) return 0;
-
+/* Takes the parts from `from` on out of the stock, so that their bytes are stored anew. */
+static int retire(cnk_backup *b, backup_stored *s, size_t from) {
     if (cnk_array_reserve((void **)&b->retired, &b->retired_capacity, b->retired_count + s->count - from,
                           sizeof *b->retired))
         return CHRONIK_ENOMEM;
@@ -223,10 +235,54 @@ static int retire_short_parts(cnk_backup *b, backup_stored *s, const backup_file
     return 0;
 }
 
+/* A file that grows slowly gets a short part with each copy. Thousands of them would make the list long, and a recovery slow. */
+static int retire_short_parts(cnk_backup *b, backup_stored *s, const backup_file *f) {
+    size_t from = s->count;
+    while (from > 0 && f->len - s->parts[from - 1].pos <= BACKUP_PIECE_BYTES) from--;
+    if (s->count - from < SHORT_PARTS) return 0;
+    for (size_t i = from; i < s->count; i++)
+        if (!read_intact(b, f, &s->parts[i])) return 0;
+    return retire(b, s, from);
+}
+
+static void note_repair(cnk_backup *b, const char *key) {
+    b->repairs++;
+    snprintf(b->repaired, sizeof b->repaired, "%s", key);
+}
+
+/* The part keeps its key, so older copies are repaired too. A pack whose bytes have changed is checked and stored anew. */
+static int put_again(cnk_backup *b, backup_stored *s, const backup_file *f, backup_part *part, chronik_error *err) {
+    char key[BACKUP_KEY_BYTES], mark[BACKUP_KEY_BYTES + sizeof BACKUP_SUSPECT];
+    cnk_backup_part_key(b->prefix, f->name, part, key);
+    snprintf(mark, sizeof mark, "%s" BACKUP_SUSPECT, key);
+
+    if (!has_pages(b)) return CHRONIK_ENOMEM;
+    const uint8_t *bytes = read_intact(b, f, part);
+    if (!bytes && f->pack) return retire(b, s, 0);
+    if (!bytes)
+        return cnk_error(err, CHRONIK_ECORRUPT, 0,
+                         "%s is lost in the store, and damaged on the disk. Stop the node, and run 'chronikd fsck'",
+                         f->name);
+
+    int rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, (size_t)part->len, 0, err, NULL);
+    if (!rc && part->state == BACKUP_PART_SUSPECT) rc = b->of.store->remove(b->of.store_self, mark, err);
+    if (rc) return rc;
+
+    part->state = BACKUP_PART_STORED;
+    note_repair(b, key);
+    return 0;
+}
+
 /* Parts are put from a file's front on. 1: there is more of it. */
 static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
     backup_stored *s = cnk_backup_stock_find(&b->stock, f->name);
+    backup_part *lost = s ? cnk_backup_lost_part(s) : NULL;
+    if (lost) {
+        const int rc = put_again(b, s, f, lost, err);
+        return rc ? rc : 1;
+    }
+
     if (s && s->len < f->len && retire_short_parts(b, s, f)) return CHRONIK_ENOMEM;
     backup_part part = {.pos = s ? s->len : 0, .tag = b->tag};
     const uint8_t *bytes;
@@ -276,23 +332,35 @@ static int remove_file(cnk_backup *b, backup_stored *f, chronik_error *err) {
     return rc;
 }
 
-/* The old list goes first: a list names only what is there. */
-static int clean(cnk_backup *b, const char *old_list, chronik_error *err) {
-    const bool goes = old_list[0] && !spares_list(b, old_list);
-    int rc = goes ? b->of.store->remove(b->of.store_self, old_list, err) : 0;
+/* Deletes the parts that only lists before the number `first` have named. These lists are gone, or spared. */
+static int remove_before(cnk_backup *b, uint32_t first, chronik_error *err) {
     backup_stored *gone = NULL;
+    int rc = 0;
+    CNK_ASSERT(first < b->number);
     for (size_t i = b->retired_count; !rc && i-- > 0;) {
-        if (b->retired[i].list + LISTS_KEPT > b->number) continue;
+        if (b->retired[i].list >= first) continue;
         rc = remove_part(b, b->retired[i].key, err);
         b->retired[i] = b->retired[--b->retired_count];
     }
     do {
         size_t it = 0;
-        while (!rc && (gone = cnk_map_next(&b->stock.files, &it)) != NULL && gone->list + LISTS_KEPT > b->number) {
+        while (!rc && (gone = cnk_map_next(&b->stock.files, &it)) != NULL && gone->list >= first) {
         }
         if (!rc && gone) rc = remove_file(b, gone, err);
     } while (!rc && gone);
+
+    if (rc) b->known = false; /* the deletion may still arrive, so no copy may build on that part */
     return rc;
+}
+
+/* The old list goes first: a list names only what is there. */
+static int clean(cnk_backup *b, const char *old_list, chronik_error *err) {
+    int rc = 0;
+    if (!b->swept || b->expired)
+        rc = sweep(b, "", err);
+    else if (old_list[0] && !spares_list(b, old_list))
+        rc = b->of.store->remove(b->of.store_self, old_list, err);
+    return rc ? rc : remove_before(b, b->number + 1 - LISTS_KEPT, err);
 }
 
 /* Files of which this copy has less than the last one are another copy, too. */
@@ -310,43 +378,123 @@ static void let_go(cnk_backup *b) {
     b->pages = NULL;
 }
 
+/* Ends the copy without a list. Its parts stay in the stock. */
+static void withdraw(cnk_backup *b) {
+    size_t it = 0;
+    for (backup_stored *f; (f = cnk_map_next(&b->stock.files, &it)) != NULL;) f->list = f->listed;
+    b->number -= b->copies;
+    let_go(b);
+}
+
 /* A later moment has a greater serial, also after a restart, whatever the store has seen by then: each start begins a new file of the log. */
-static int put_list(cnk_backup *b, char ret_key[BACKUP_KEY_BYTES], chronik_error *err) {
+static int put_list(cnk_backup *b, const backup_stock *stock, int64_t moment_ms, char ret_key[BACKUP_KEY_BYTES],
+                    chronik_error *err) {
     const uint64_t least = b->moment.log_number << SERIAL_BITS;
     cnk_writer w;
     cnk_writer_growing(&w, 0);
     b->serial = b->serial < least ? least : b->serial + 1;
-    int rc = cnk_backup_list_write(&b->stock, b->number, &w);
+    int rc = cnk_backup_list_write(stock, b->number, &w);
     snprintf(ret_key, BACKUP_KEY_BYTES, "%slists/%08" PRIu32 "-n%020" PRIu64 "-%" PRIx64 "-t%" PRId64, b->prefix,
-             b->of.recoveries, b->serial, b->tag, b->moment_ms);
+             b->of.recoveries, b->serial, b->tag, moment_ms);
     if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, ret_key, w.data, w.len, 0, err, NULL);
     cnk_writer_free(&w);
+
+    if (!rc) rc = superseded(b, err); /* a copy counts only if no recovery had begun when its list was there */
+    b->outranks = rc == 0;
+    if (rc) b->known = false;
     return rc;
 }
 
-/* A copy counts only if no recovery had begun when its list was there. */
-static int end(cnk_backup *b, chronik_error *err) {
+/* ---- a full store ----------------------------------------------------------------------------------------------------- */
+
+/* Puts the newest list again under a greater key, since a late list may name the parts that are to go (invariant 2). */
+static int outrank(cnk_backup *b, chronik_error *err) {
+    const char *moment = strstr(strrchr(b->lists[0], '/'), "-t");
+    const int64_t moment_ms = moment ? strtoll(moment + 2, NULL, 10) : 0;
+    backup_stock newest = {0};
+
+    int rc = cnk_backup_list_read(b->of.store, b->of.store_self, b->lists[0], b->number, &newest, err);
+    if (!rc) rc = put_list(b, &newest, moment_ms, b->lists[0], err);
+    cnk_backup_stock_free(&newest);
+    return rc;
+}
+
+/* Deletes all but the newest copy, the spared ones, and the parts that the copy under way can use. Older copies stay
+ * unless the newest is whole. */
+static int make_room(cnk_backup *b, chronik_error *err) {
+    for (size_t i = 0; i < b->moment.count; i++) {
+        backup_stored *s = cnk_backup_stock_find(&b->stock, b->moment.files[i].name);
+        if (s) s->list = b->number;
+    }
+
+    int rc = remove_before(b, 1, err);
+    if (rc || !b->lists[0][0]) return rc;
+    rc = cnk_backup_is_whole(b->of.store, b->of.store_self, b->prefix, b->lists[0], err);
+    if (rc <= 0) return rc;
+
+    b->lists[1][0] = '\0';
+    rc = cnk_backup_kept_hold(&b->held, &b->of, b->prefix, "", err);
+    if (!rc) rc = sweep(b, "kept/", err);
+    if (!rc) rc = sweep(b, "lists/", err); /* that leaves space for one list */
+    if (!rc && !b->outranks) rc = outrank(b, err);
+    if (!rc) rc = sweep(b, "", err);
+    return rc ? rc : remove_before(b, b->number - 1, err);
+}
+
+/* ---- the end of a copy ------------------------------------------------------------------------------------------------ */
+
+/* An unchanged copy counts on the last list, so the store must still have that. */
+static int check_last_list(cnk_backup *b, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    backup_stock stored = {0};
+    const int rc = cnk_backup_list_read(b->of.store, b->of.store_self, b->lists[0], 1, &stored, &why);
+    cnk_backup_stock_free(&stored);
+    if (rc != CHRONIK_ENOTFOUND && rc != CHRONIK_ECORRUPT) return rc ? cnk_error_because(err, rc, &why) : 0;
+
+    note_repair(b, b->lists[0]);
+    b->changed = true;
+    return 0;
+}
+
+static int commit(cnk_backup *b, chronik_error *err) {
     char old_list[BACKUP_KEY_BYTES], key[BACKUP_KEY_BYTES];
     let_go(b);
-    if (is_same(b)) {
-        size_t it = 0;
-        for (backup_stored *f; (f = cnk_map_next(&b->stock.files, &it)) != NULL;) f->list -= f->list == b->number;
-        b->number--;
-        return 0;
-    }
     b->known = false;
-    int rc = put_list(b, key, err);
-    if (!rc) rc = superseded(b, err);
+    int rc = put_list(b, &b->stock, b->moment_ms, key, err);
     if (!rc && b->keeps)
         rc = cnk_backup_kept_add(&b->kept, &b->of, b->prefix, key, b->moment_ms, &b->stock, b->number, err);
     if (rc) return rc;
+
+    note_listed(b);
     memcpy(old_list, b->lists[LISTS_KEPT - 1], sizeof old_list);
     memmove(b->lists[1], b->lists[0], (LISTS_KEPT - 1) * sizeof b->lists[0]);
     snprintf(b->lists[0], sizeof b->lists[0], "%s", key);
-    rc = b->swept && !b->expired ? clean(b, old_list, err) : sweep(b, err);
+
+    rc = clean(b, old_list, err);
     b->known = b->swept = rc == 0;
     b->expired &= rc != 0;
     return rc;
+}
+
+/* The failed copy may have left objects that the stock lacks. */
+static int restart(cnk_backup *b) {
+    withdraw(b);
+    b->swept = false;
+    return 1;
+}
+
+/* The moment's files are given back by now, so lost parts need a new moment. Returns 1 then. */
+static int end(cnk_backup *b, chronik_error *err) {
+    int rc = cnk_backup_audit(b->of.store, b->of.store_self, b->prefix, &b->stock, b->number, err);
+    if (rc > 0 && b->restarts++ < RESTARTS_MAX) return restart(b);
+    if (rc > 0) return cnk_error(err, CHRONIK_EIO, 0, "the store loses objects as soon as they are uploaded");
+
+    if (!rc && is_same(b)) rc = check_last_list(b, err);
+    if (rc) return rc;
+    if (!is_same(b)) return commit(b, err);
+
+    withdraw(b);
+    return 0;
 }
 
 int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err) {
@@ -360,27 +508,36 @@ int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err) {
         if (rc == 0) cnk_backup_moment_drop(&b->moment);
     } else if (!b->judged) {
         rc = judge(b, err);
-    } else {
-        rc = end(b, err);
-        if (rc == 0) return 0;
+    } else if ((rc = end(b, err)) == 0) {
+        b->store_full = false;
+        b->restarts = 0;
+        return 0;
     }
     if (rc >= 0) return 1;
-    if (rc != CHRONIK_EAGAIN || b->copies) b->known = false;
-    let_go(b);
+
+    if (rc == CHRONIK_ENOSPC && !b->store_full) {
+        if (err) *err = (chronik_error)CHRONIK_ERROR_INIT;
+        b->store_full = true;
+        return restart(b);
+    }
+    cnk_backup_abandon(b);
     return rc;
 }
 
 cnk_backup_health cnk_backup_health_of(const cnk_backup *b) {
     cnk_backup_health health = b->damage.health;
     if (b->held.count > 0) health.held_ms = b->held.lists[0].moment_ms;
+    health.repairs = b->repairs;
+    snprintf(health.repaired, sizeof health.repaired, "%s", b->repaired);
     return health;
 }
 
 void cnk_backup_plan_set(cnk_backup *b, const cnk_backup_plan *plan) { b->plan = *plan; }
 
 void cnk_backup_abandon(cnk_backup *b) {
-    let_go(b);
-    b->known = false;
+    if (b->copies) b->swept = false;
+    withdraw(b);
+    b->restarts = 0;
 }
 
 int cnk_backup_new(const cnk_backup_options *options, cnk_backup **ret_backup) {

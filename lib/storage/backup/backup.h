@@ -35,7 +35,7 @@ void cnk_backup_free(cnk_backup *b);
  * moment after the first of these steps. A failure ends the copy, and the next step begins another one. now_ms: the
  * wall clock, not later than the call. EFENCED: the directory has been recovered elsewhere. */
 int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err);
-/* Abandons a copy that is under way, and releases its resources. The next step begins another. */
+/* Abandons a copy that is under way, and releases its resources. The next step begins another, with the parts uploaded so far. */
 void cnk_backup_abandon(cnk_backup *b);
 
 /* Checks that the store belongs to this cluster, and takes it if it has no owner. directory_id: a single node's; NULL in a cluster.
@@ -74,11 +74,21 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *store_self, cons
 #define CNK_BACKUP_PRODUCER_BITS 40        /* of a producer id; the number of recoveries stands above them */
 #define CNK_BACKUP_LEAP (INT32_C(1) << 30) /* offsets that each recovery leaves out */
 
+/* The kinds of files of which a copy has lost parts. */
+enum {
+    CNK_BACKUP_LOST_PACKS = 1,
+    CNK_BACKUP_LOST_IDENTITY = 2,
+    CNK_BACKUP_LOST_LOG = 4,
+    CNK_BACKUP_LOST_CHECKPOINT = 8,
+    CNK_BACKUP_LOST_LIST = 16
+};
+
 typedef struct cnk_backup_copy { /* the newest one of a directory */
     char key[192];               /* of its list; "": the directory has none */
     cnk_uuid directory_id;
     uint32_t recoveries; /* of the directory, when it was copied */
     uint32_t superseded; /* the greatest number that a recovery has had */
+    unsigned losses;     /* CNK_BACKUP_LOST_*, once it is verified */
     int64_t made_ms;     /* when its list arrived, by the store's clock */
     int64_t
         moment_ms; /* it has all that was acknowledged by then, by its node's clock; made_ms if the key does not say */
@@ -111,12 +121,13 @@ typedef struct cnk_backup_result {
 
 /* Deletes the files in wal/ and packs/ of the directory, which an earlier try has left. */
 int cnk_backup_empty(const chronik_io *io, const char *dir, chronik_error *err);
-/* Makes wal/ and packs/ in a directory that has neither, durable when this returns. ECORRUPT: a part is damaged or missing. */
+/* Makes wal/ and packs/ in a directory that has neither, durable when this returns. ECORRUPT: a part is damaged or missing.
+ * A copy with `losses` is written as it is, with zeros for missing bytes, and needs a repair. */
 int cnk_backup_restore(const chronik_io *io, const char *dir, const chronik_store_ops *store, void *store_self,
                        const cnk_backup_copy *copy, chronik_error *err, cnk_backup_result *ret_result);
-/* Gives the result that cnk_backup_restore would have, and writes nothing. With `all`, it reads every part too. */
-int cnk_backup_look(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy, bool all,
-                    chronik_error *err, cnk_backup_result *ret_result);
+/* Gives the result that cnk_backup_restore would have, without the identity. It reads only the list. */
+int cnk_backup_look(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy, chronik_error *err,
+                    cnk_backup_result *ret_result);
 
 /* Compares the segments that the copy counts on with the store's list. `line` gets a sentence for each partition that lacks some; then it
  * ends with ECORRUPT. Copies of earlier releases name no segments. */

@@ -46,6 +46,7 @@ static bool carry_over(void *arg, const cnk_pack *pack) {
     backup_stored *file = find_whole(s->stock, pack, ".pack", pack->file_bytes);
     backup_stored *source = find_whole(s->stock, pack, ".wal", pack->source_bytes);
     if (!file || (pack->source_bytes > 0 && !source)) return false;
+    if (cnk_backup_lost_part(file) || (source && cnk_backup_lost_part(source))) return false;
 
     file->list = s->list;
     if (source) source->list = s->list;
@@ -95,11 +96,14 @@ int cnk_backup_damage_check(backup_damage *d, backup_moment *m, const backup_sto
     chronik_error why = CHRONIK_ERROR_INIT;
     backup_file *last = &m->files[m->count - 1];
     cnk_pack *pack = last->pack;
-    if (!pack || last->checked || find_whole(stock, pack, ".pack", pack->file_bytes)) return 0;
+    if (!pack || last->checked) return 0;
+
+    const bool has_source = pack->source_bytes == 0 || find_whole(stock, pack, ".wal", pack->source_bytes);
+    if (has_source && find_whole(stock, pack, ".pack", pack->file_bytes)) return 0;
 
     const int rc = cnk_tier_pack_verify(m->of->tier, pack, &why);
     if (rc && rc != CHRONIK_ECORRUPT) return cnk_error_because(err, rc, &why);
-    if (rc) add_reason(d, "packs/%016" PRIx64 ".pack was damaged before its first backup", pack->seq);
+    if (rc) add_reason(d, "packs/%016" PRIx64 ".pack is damaged, and the store has no intact copy", pack->seq);
 
     for (backup_file *f = last->borrowed ? last - 1 : last; f <= last; f++) {
         const size_t len = strlen(f->name);

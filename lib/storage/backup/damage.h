@@ -10,6 +10,8 @@ typedef struct cnk_backup_health {
     char damage[160];      /* the first reason why the copy may lack records; "": there is none */
     bool has_missed_packs; /* the copy has packs that the directory has lost */
     int64_t held_ms;       /* the moment of the oldest copy that is held for the damage; 0: none is */
+    uint64_t repairs;      /* objects that the store had lost, and that were replaced since the start */
+    char repaired[192];    /* the key of the last one */
 } cnk_backup_health;
 
 /* Describes the copy that cnk_backup_step has just finished. */

@@ -9,48 +9,12 @@
 #include "platform/base/mem.h"
 #include "storage/backup/internal.h"
 #include "storage/backup/kept.h"
+#include "storage/backup/verify.h"
 
 bool cnk_backup_is_deleted(const chronik_store_ops *store, void *self, const cnk_backup_copy *copy) {
     chronik_error why = CHRONIK_ERROR_INIT;
     uint64_t len;
     return store->get(self, copy->key, 0, NULL, 0, &why, &len) == CHRONIK_ENOTFOUND;
-}
-
-/* ---- whether a copy is whole ------------------------------------------------------------------------------------------ */
-
-typedef struct counting {
-    backup_stock stock;
-    char prefix[BACKUP_PREFIX_BYTES];
-    size_t lacking;
-} counting;
-
-static int note_part(void *arg, const chronik_store_object *object) {
-    counting *c = arg;
-    char name[BACKUP_NAME_BYTES], key[BACKUP_KEY_BYTES];
-    const char *rest = object->key + strlen(c->prefix) + strlen("parts/");
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(rest, "-"), rest);
-    const backup_stored *f = cnk_backup_stock_find(&c->stock, name);
-    for (size_t i = 0; f && i < f->count; i++) {
-        cnk_backup_part_key(c->prefix, f->name, &f->parts[i], key);
-        c->lacking -= strcmp(key, object->key) == 0;
-    }
-    return 0;
-}
-
-/* Returns 1, 0 or the store's error. */
-static int is_whole(const chronik_store_ops *store, void *self, const cnk_backup_copy *copy, chronik_error *err) {
-    chronik_error why = CHRONIK_ERROR_INIT;
-    char parts[BACKUP_KEY_BYTES];
-    counting c = {.lacking = 0};
-    size_t it = 0;
-    cnk_backup_prefix(&copy->directory_id, c.prefix);
-    snprintf(parts, sizeof parts, "%sparts/", c.prefix);
-    int rc = cnk_backup_list_read(store, self, copy->key, 1, &c.stock, &why);
-    for (const backup_stored *f; !rc && (f = cnk_map_next(&c.stock.files, &it)) != NULL;) c.lacking += f->count;
-    if (!rc) rc = store->list(self, parts, NULL, note_part, &c, &why);
-    cnk_backup_stock_free(&c.stock);
-    if (rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECORRUPT) return 0;
-    return rc ? cnk_error_because(err, rc, &why) : c.lacking == 0;
 }
 
 /* ---- copies without a mark -------------------------------------------------------------------------------------------- */
@@ -78,8 +42,8 @@ static int note_list(void *arg, const chronik_store_object *object) {
 }
 
 /* Lists from before a directory's last recovery are left out: a superseded node may have put them. */
-int cnk_backup_earlier_add(const chronik_store_ops *store, void *self, const cnk_backup_copies *newest,
-                           cnk_backup_copies *copies, chronik_error *err) {
+static int add_lists(const chronik_store_ops *store, void *self, const cnk_backup_copies *newest,
+                     cnk_backup_copies *copies, chronik_error *err) {
     finding f = {.copies = copies, .capacity = copies->count};
     char prefix[BACKUP_PREFIX_BYTES], lists[BACKUP_KEY_BYTES];
     for (size_t i = 0; i < newest->listed; i++) {
@@ -89,10 +53,20 @@ int cnk_backup_earlier_add(const chronik_store_ops *store, void *self, const cnk
         const int rc = store->list(self, lists, NULL, note_list, &f, err);
         if (rc) return rc < 0 ? rc : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     }
+    return 0;
+}
+
+int cnk_backup_earlier_add(const chronik_store_ops *store, void *self, const cnk_backup_copies *newest,
+                           cnk_backup_copies *copies, chronik_error *err) {
+    char prefix[BACKUP_PREFIX_BYTES];
+    const int rc = add_lists(store, self, newest, copies, err);
+    if (rc) return rc;
+
     const size_t found = copies->count;
     copies->count = copies->listed;
     for (size_t i = copies->listed; i < found; i++) {
-        const int whole = is_whole(store, self, &copies->at[i], err);
+        cnk_backup_prefix(&copies->at[i].directory_id, prefix);
+        const int whole = cnk_backup_is_whole(store, self, prefix, copies->at[i].key, err);
         if (whole < 0) return whole;
         if (whole) copies->at[copies->count++] = copies->at[i];
     }
@@ -159,23 +133,41 @@ static const cnk_backup_copy *before(const cnk_backup_copy *copy, const cnk_back
     return best;
 }
 
+/* The checkpoint has the metadata, so a repair can save little without it. */
+static int badness(const cnk_backup_copy *copy) {
+    if (copy->losses & CNK_BACKUP_LOST_LIST) return 3;
+    if (copy->losses & CNK_BACKUP_LOST_CHECKPOINT) return 2;
+    return copy->losses != 0;
+}
+
+/* Replaces the copy by the newest of its directory's least damaged ones. */
+static int choose(cnk_backup_verifier *v, cnk_backup_copy *copy, const cnk_backup_copies *older, chronik_error *err) {
+    cnk_backup_copy best = {.losses = CNK_BACKUP_LOST_LIST};
+
+    for (const cnk_backup_copy *next = copy; next && best.losses; next = before(next, older)) {
+        cnk_backup_copy tried = *next;
+        const int rc = cnk_backup_verify(v, &tried, err);
+        if (rc && rc != CHRONIK_ECORRUPT && rc != CHRONIK_ENOTFOUND) return rc;
+
+        if (tried.losses & CNK_BACKUP_LOST_LIST) v->line(v->arg, err->text);
+        if (badness(&tried) < badness(&best)) best = tried;
+    }
+    if (!best.key[0]) return CHRONIK_ECORRUPT;
+
+    *copy = best;
+    return 0;
+}
+
 int cnk_backup_fall_back(const chronik_store_ops *store, void *self, cnk_backup_copies *copies,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_backup_verifier v = {.store = store, .store_self = self, .line = line, .arg = arg};
     cnk_backup_copies older = {0};
-    cnk_backup_result result;
-    int rc = cnk_backup_earlier_add(store, self, copies, &older, &why);
 
-    for (size_t i = 0; !rc && i < copies->listed; i++) {
-        cnk_backup_copy *copy = &copies->at[i];
-        while ((rc = cnk_backup_look(store, self, copy, true, &why, &result)) == CHRONIK_ECORRUPT) {
-            const cnk_backup_copy *earlier = before(copy, &older);
-            if (earlier == NULL) break;
-            line(arg, why.text);
-            *copy = *earlier;
-        }
-    }
+    int rc = add_lists(store, self, copies, &older, &why);
+    for (size_t i = 0; !rc && i < copies->listed; i++) rc = choose(&v, &copies->at[i], &older, &why);
 
+    cnk_backup_verifier_free(&v);
     cnk_free(older.at);
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }

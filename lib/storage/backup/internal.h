@@ -59,16 +59,25 @@ int cnk_backup_file_get(const chronik_store_ops *store, void *self, const cnk_ba
 
 /* ---- list.c ---- */
 
+typedef enum backup_part_state {
+    BACKUP_PART_STORED,
+    BACKUP_PART_UNSEEN,  /* by an audit, which has not proved a loss */
+    BACKUP_PART_MISSING, /* or of another size */
+    BACKUP_PART_SUSPECT  /* it has failed its checksum */
+} backup_part_state;
+
 typedef struct backup_part {
     uint64_t pos, len;
     uint32_t crc;
+    backup_part_state state;
     uint64_t tag; /* of the copy that has stored it; 0 in lists of version 1 */
 } backup_part;
 
 typedef struct backup_stored { /* a file that the store has, from its front on */
     char name[BACKUP_NAME_BYTES];
     uint64_t len;
-    uint32_t list; /* the newest one that names it */
+    uint32_t list;   /* the newest one that names it, or will */
+    uint32_t listed; /* the same without the copy under way; 0: no list names it */
     backup_part *parts;
     size_t count, capacity;
 } backup_stored;
@@ -82,12 +91,41 @@ backup_stored *cnk_backup_stock_find(const backup_stock *s, const char *name);
 int cnk_backup_stock_add(backup_stock *s, const char *name, const backup_part *part, uint32_t list);
 void cnk_backup_stock_remove(backup_stock *s, backup_stored *f);
 
+typedef struct backup_part_name {
+    char file[BACKUP_KEY_BYTES];
+    uint64_t pos, tag;
+    const char *suffix; /* in the parsed text */
+} backup_part_name;
+
+/* Parses a key behind "parts/". Returns false if it has no position. */
+bool cnk_backup_part_name_parse(const char *text, backup_part_name *ret_name);
+backup_part *cnk_backup_stock_part(const backup_stock *s, const backup_part_name *name); /* or NULL */
+
 int cnk_backup_list_write(const backup_stock *s, uint32_t list, cnk_writer *out); /* ENOMEM */
 void cnk_backup_part_key(const char *prefix, const char *name, const backup_part *part, char ret_key[BACKUP_KEY_BYTES]);
 /* Both fill an empty stock with what the list names. `text` has a NUL behind its `len` bytes. ECORRUPT, ENOMEM */
 int cnk_backup_list_parse(const char *text, size_t len, uint32_t list, backup_stock *s);
 int cnk_backup_list_read(const chronik_store_ops *store, void *self, const char *key, uint32_t list, backup_stock *s,
                          chronik_error *err);
+
+/* ---- objects.c ---- */
+
+/* Reads a part into `bytes`, with zeros for those that the store lacks. Returns its state, or the store's error. */
+int cnk_backup_part_get(const chronik_store_ops *store, void *self, const char *key, const backup_part *part,
+                        uint8_t *bytes, chronik_error *err);
+int cnk_backup_part_error(const char *key, backup_part_state state, chronik_error *err); /* ECORRUPT */
+
+/* ---- audit.c ---- */
+
+#define BACKUP_SUSPECT ".suspect"
+
+/* Sets the state of each part of the list `list`. Returns 1 if some are lost, 0, or the store's error. */
+int cnk_backup_audit(const chronik_store_ops *store, void *self, const char *prefix, backup_stock *stock, uint32_t list,
+                     chronik_error *err);
+backup_part *cnk_backup_lost_part(const backup_stored *f); /* the first, or NULL */
+/* Reads a stored list, and audits it. Returns 1, 0 or the store's error. */
+int cnk_backup_is_whole(const chronik_store_ops *store, void *self, const char *prefix, const char *list_key,
+                        chronik_error *err);
 
 /* ---- damage.c ---- */
 

@@ -28,8 +28,8 @@ int cnk_backup_find_at(const chronik_store_ops *store, void *store_self, int64_t
                        void *arg, cnk_backup_copies *copies, chronik_error *err);
 /* Returns true if the store says that the copy's list is gone. A node deletes the list before the parts. */
 bool cnk_backup_is_deleted(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy);
-/* Reads each of the newest copies, and replaces a damaged one by its directory's newest intact one. `line` gets the
- * damage. ECORRUPT: a directory has no intact copy. */
+/* Reads each of the newest copies, and replaces a damaged one by its directory's newest intact one. If there is none, it
+ * takes a damaged one, and sets its `losses`. `line` gets the damage. ECORRUPT: a directory has no intact list. */
 int cnk_backup_fall_back(const chronik_store_ops *store, void *store_self, cnk_backup_copies *copies,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 

@@ -69,6 +69,25 @@ void cnk_backup_part_key(const char *prefix, const char *name, const backup_part
         snprintf(ret_key, BACKUP_KEY_BYTES, "%sparts/%s-%" PRIu64, prefix, name, p->pos);
 }
 
+bool cnk_backup_part_name_parse(const char *text, backup_part_name *ret) {
+    const char *dash = strchr(text, '-');
+    char *end;
+    if (!dash) return false;
+
+    snprintf(ret->file, sizeof ret->file, "%.*s", (int)(dash - text), text);
+    ret->pos = strtoull(dash + 1, &end, 10);
+    ret->tag = *end == '-' ? strtoull(end + 1, &end, 16) : 0;
+    ret->suffix = end;
+    return true;
+}
+
+backup_part *cnk_backup_stock_part(const backup_stock *s, const backup_part_name *name) {
+    const backup_stored *f = cnk_backup_stock_find(s, name->file);
+    for (size_t i = 0; f && i < f->count; i++)
+        if (f->parts[i].pos == name->pos && f->parts[i].tag == name->tag) return &f->parts[i];
+    return NULL;
+}
+
 /* ---- lists ------------------------------------------------------------------------------------------------------------ */
 
 int cnk_backup_list_write(const backup_stock *s, uint32_t list, cnk_writer *out) {

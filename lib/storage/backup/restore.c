@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/backup/internal.h"
@@ -168,17 +167,15 @@ typedef struct restoring {
     char prefix[BACKUP_PREFIX_BYTES];
     uint8_t *bytes;
     cnk_backup_result *result;
+    unsigned losses; /* that the caller accepts */
 } restoring;
 
 static int get_part(const restoring *r, const backup_stored *f, const backup_part *p, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
     cnk_backup_part_key(r->prefix, f->name, p, key);
-    if (p->len > BACKUP_PIECE_BYTES) return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: made by a later version", key);
-    const int64_t got = r->store->get(r->self, key, 0, r->bytes, (size_t)p->len, err, NULL);
-    if (got < 0 && got != CHRONIK_ENOTFOUND) return (int)got;
-    if (got >= 0 && (uint64_t)got == p->len && cnk_crc32c(0, r->bytes, (size_t)got) == p->crc) return 0;
-    return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s, which the copy needs, is %s", key,
-                     got == CHRONIK_ENOTFOUND ? "missing" : "damaged");
+    const int state = cnk_backup_part_get(r->store, r->self, key, p, r->bytes, err);
+    if (state <= BACKUP_PART_STORED) return state;
+    return r->losses ? 0 : cnk_backup_part_error(key, (backup_part_state)state, err);
 }
 
 static int write_file(const restoring *r, const chronik_io *io, const char *dir, const backup_stored *f,
@@ -206,19 +203,19 @@ static int keep_identity(const restoring *r, const backup_stored *f, chronik_err
     return rc;
 }
 
-/* io NULL: nothing is written; dir NULL, too: nor is it read. */
+/* io NULL: the files are only counted. */
 static int get_files(const restoring *r, const chronik_io *io, const char *dir, const backup_stock *stock,
                      chronik_error *err) {
     size_t it = 0;
     int rc = 0;
     for (const backup_stored *f; !rc && (f = cnk_map_next(&stock->files, &it)) != NULL;) {
         const bool identity = strncmp(f->name, "identity@", 9) == 0;
+        if (identity && (r->losses & CNK_BACKUP_LOST_IDENTITY)) continue; /* it is rebuilt like a cluster then */
         r->result->single |= identity;
-        if (dir && identity)
+        if (io && identity)
             rc = keep_identity(r, f, err);
         else if (io && strncmp(f->name, BACKUP_SEGMENTS "@", sizeof BACKUP_SEGMENTS) != 0)
             rc = write_file(r, io, dir, f, err);
-        for (size_t i = 0; !io && dir && !rc && i < f->count; i++) rc = get_part(r, f, &f->parts[i], err);
         r->result->files++;
         r->result->bytes += f->len;
     }
@@ -300,6 +297,7 @@ static int run(const chronik_io *io, const char *dir, const chronik_store_ops *s
                const cnk_backup_copy *copy, chronik_error *err, cnk_backup_result *ret) {
     restoring r = {.store = store, .self = self, .bytes = cnk_malloc(BACKUP_PIECE_BYTES), .result = ret};
     backup_stock stock = {0};
+    r.losses = copy->losses;
     *ret = (cnk_backup_result){0};
     cnk_backup_prefix(&copy->directory_id, r.prefix);
     int rc = r.bytes ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
@@ -317,7 +315,7 @@ int cnk_backup_restore(const chronik_io *io, const char *dir, const chronik_stor
     return run(io, dir, store, self, copy, err, ret_result);
 }
 
-int cnk_backup_look(const chronik_store_ops *store, void *self, const cnk_backup_copy *copy, bool all,
-                    chronik_error *err, cnk_backup_result *ret_result) {
-    return run(NULL, all ? "" : NULL, store, self, copy, err, ret_result);
+int cnk_backup_look(const chronik_store_ops *store, void *self, const cnk_backup_copy *copy, chronik_error *err,
+                    cnk_backup_result *ret_result) {
+    return run(NULL, NULL, store, self, copy, err, ret_result);
 }
