@@ -9,18 +9,21 @@ import subprocess
 import time
 
 import consensus  # noqa: F401 (fills the table)
+import drills  # noqa: F401 (fills the table)
 import files
 import kernel
+import space  # noqa: F401 (fills the table)
 import standard
 import storms  # noqa: F401 (fills the table)
 from aging import Ages
 from brokers import Brokers, flags
-from disks import Disk
+from disks import CHANGES, Disk
+from ledger import Ledger
 from session import Session
 from steps import OPERATIONS
 from verdicts import PATIENCE_S, Inapplicable, given
 
-from lib import reserve
+from lib import reserve, until
 
 # chronikd's defaults, where they differ from the library's
 SERVER_OPTIONS = {'shards': 'auto', 'sizing': 'machine', 'node.embedded': 'false', 'undo.founding.ms': '1d'}
@@ -164,6 +167,18 @@ class WorldBrokers(Brokers):
         code = Process(self.hosts[node], words, os.devnull, self.path(node, 'log')).wait()
         return code, self.log(node)[logged:]
 
+    def interrupt(self, node, after, *words):
+        """Runs a command, and cuts the power after so many changes of the disk. Returns its messages."""
+        logged, disk = len(self.log(node)), self.disk(node)
+        disk.hang(CHANGES, after)
+        process = self.spawn(node, *words)
+        until(lambda: disk.strikes or process.poll() is not None, 'a command hangs')
+
+        process.kill()
+        disk.crash('some')
+        disk.heal()
+        return self.log(node)[logged:]
+
     def fsck(self, node, *words):
         return self.run(node, 'fsck', *words, '--data-dir', self.path(node, 'data'))
 
@@ -172,14 +187,20 @@ class WorldBrokers(Brokers):
 
 
 class WorldSession(Session):
-    """aging: things expire, as aging.py says. options: those of all nodes."""
+    """aging: things expire, as aging.py says. options: those of all nodes. ledger: the replicas of ledger.py's topic."""
 
     backend = WorldBrokers
 
-    def __init__(self, folder, excused=(), aging=False, options=(), **setup):
+    def __init__(self, folder, excused=(), aging=False, options=(), ledger=0, **setup):
         super().__init__(folder, excused, **setup)
         self.setup['aging'], self.ages = aging, aging and Ages(self)
+        self.ledger = ledger and Ledger(self, ledger)
         self.brokers.options |= dict(options)
+
+    def begin(self):
+        super().begin()
+        if self.ledger:
+            self.ledger.create()
 
     def cut(self, node, others, ns=kernel.NEVER):
         """Delays the network between them in both directions. 0 heals it."""

@@ -3,6 +3,7 @@
 import random
 
 import backend  # noqa: F401 (fills the table)
+import disk_slices
 from hunting import without
 from steps import OPERATIONS
 
@@ -21,13 +22,15 @@ SLICES |= {
     'aging-store': ({'aging': True, 'store': True}, ('time',), FEATURES),
     'aging-cluster': ({'aging': True, 'nodes': 3}, ('time', 'nodes'), FEATURES),
 }
+SLICES |= disk_slices.SLICES
 STORM_STEPS = 60
 OTHER_PROCESSES = 'ctl', 'library'
 
 
 def example(slice_name, seed, features=()):
     """Each step gets a seed for its schedule. A call of another process takes one of the step's other interfaces."""
-    setup, drawn = examples.example(slice_name, seed, features, SLICES)
+    source = examples if SLICES[slice_name][2] else disk_slices
+    setup, drawn = source.example(slice_name, seed, features, SLICES)
     chance, steps = random.Random(seed), []
 
     for name, arguments in drawn:

@@ -32,6 +32,7 @@ begin = function('begin', None, c_uint64)
 schedule = function('schedule', None, c_uint64)
 plant = function('plant', None, c_char_p)
 traffic_hash = function('hash', c_uint64, c_int)
+crc32c = function('crc32c', ctypes.c_uint32, c_char_p, c_size_t)
 now = function('now', c_uint64)
 wall = function('wall', c_uint64)
 

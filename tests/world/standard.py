@@ -14,6 +14,8 @@ from select import POLLIN, POLLOUT
 import kernel
 import turns
 
+from lib import raw
+
 HOST = '127.0.0.1'
 scratch = ctypes.create_string_buffer(1 << 16)
 abandoned = []  # descriptors
@@ -137,6 +139,7 @@ def replace(seed):
     socket.socket, socket.create_connection, socket.create_server = Socket, create_connection, create_server
     threading.Thread, threading.Timer = turns.Thread, turns.timer
     time.sleep, time.monotonic, time.time = turns.sleep, turns.monotonic, lambda: kernel.wall() / kernel.SECOND
+    raw.crc32c = lambda data: kernel.crc32c(bytes(data), len(data))
 
     entropy = random.Random(seed)
     uuid.uuid4 = lambda: uuid.UUID(int=entropy.getrandbits(128), version=4)

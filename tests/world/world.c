@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 
+#include "platform/base/crc32c.h"
 #include "platform/base/process.h"
 #include "platform/base/rng.h"
 #include "sql/engine/system.h"
@@ -47,6 +48,8 @@ int WRAP(getentropy)(void *bytes, size_t len) {
 }
 
 uint64_t world_hash(traffic kind) { return hashes[kind]; }
+
+uint32_t world_crc32c(const void *bytes, size_t len) { return cnk_crc32c(0, bytes, len); }
 
 static uint64_t mix(uint64_t hash, uint64_t word) { return (hash ^ hash >> 29 ^ word) * UINT64_C(0x9e3779b97f4a7c15); }
 

@@ -34,6 +34,9 @@ void world_plant(const char *name);
 /* Returns the hash of all such bytes so far, with their times. */
 uint64_t world_hash(traffic kind);
 
+/* Returns the CRC-32C, for which Python is too slow. */
+uint32_t world_crc32c(const void *bytes, size_t len);
+
 /* Adds bytes to a hash. */
 void traffic_note(traffic kind, const void *bytes, size_t len);
 

@@ -1,0 +1,128 @@
+"""A backup that has reported success can be restored, unless it was damaged afterwards: chronik-recovery(7)."""
+
+import random
+import time
+
+import files
+from ledger import PARTITIONS, problems
+from mishaps import DAMAGES, damage
+from outages import AFTER, make_room, resume, starts
+from steps import operation
+from verdicts import Refused, given, require, same
+
+from lib import until
+
+BACKUP_S_MAX = 3600  # the upload may be throttled
+
+
+def url_of(s):
+    given(s.ledger and s.brokers.store and s.brokers.single and not s.model.all_topics())
+    return s.brokers.options['object.store.url']
+
+
+def backed_up_ms(s):
+    return s.admin('http').ask('GET /admin/backup')['made_ms']
+
+
+def make_backup(s):
+    since, pause = s.admin('http').ask('POST /admin/backup')['since'], 0.05
+    while backed_up_ms(s) < since:
+        require(pause < BACKUP_S_MAX, 11, 'no backup succeeds', s.admin('http').ask('GET /admin/backup'))
+        time.sleep(pause := 2 * pause)
+    s.client.cache_clear()
+
+
+def rehearse(s):
+    """Restores the newest backup beside the node. Returns the messages of a failure."""
+    b, scratch = s.brokers, s.brokers.path(1, 'rehearsal')
+    code, said = b.run(1, 'restore', url_of(s), str(int(time.time() * 1000)), '--data-dir', scratch)
+    if code == 0:
+        code, said = b.run(1, 'fsck', '--data-dir', scratch)
+
+    files.remove(scratch)
+    return code and said
+
+
+def verify(s):
+    """Returns the messages of a failure."""
+    code, said = s.brokers.run(1, 'verify', url_of(s))
+    return code and said
+
+
+@operation('drills', weight=3, fresh=(True, False))
+def drill(s, fresh):
+    given(url_of(s) and (fresh or backed_up_ms(s) > 0))
+    if fresh:
+        make_backup(s)
+
+    failure = verify(s) or rehearse(s)
+    require(not failure, 21, 'a successful backup cannot be restored', failure)
+
+
+@operation('drills', kind=('parts/packs', 'parts/wal', 'lists'), how=DAMAGES)
+def spoil_backup(s, kind, how):
+    """A verification finds all damage that matters. The next backup that succeeds is whole again."""
+    given(url_of(s) and backed_up_ms(s) > 0)
+    keys = [key for key in files.walk(s.brokers.store) if f'/{kind}/' in key and files.size(key) > 0]
+    given(keys)
+
+    key = random.choice(keys)
+    intact = files.read(key)
+    damage(s, 1, key, how)
+    require(verify(s) or not rehearse(s), 21, 'a verification misses damage', key)
+
+    make_backup(s)
+    if verify(s) and s.excuses('backups_trust_lost_objects'):
+        files.make_directory(key.rpartition('/')[0])
+        files.write(key, intact)
+    drill(s, fresh=False)
+
+
+@operation('drills', weight=1, how=DAMAGES)
+def spoil_segment(s, how):
+    """Readers get the right records, or an error and a problem. Then the bucket's versions bring the object back."""
+    keys = url_of(s) and files.walk(f'{s.brokers.store}/segments')
+    given(keys)
+
+    key = random.choice(keys)
+    intact = files.read(key)
+    damage(s, 1, key, how)
+    try:
+        s.ledger.audit()
+    except Refused:
+        until(lambda: problems(s), 'no problem tells of a lost segment')
+
+    files.write(key, intact)
+    s.ledger.audit()
+
+
+@operation('drills', weight=3, fresh=(False, True), cut_after=(None,) * 8 + AFTER, returns=(False, False, True))
+def lose_machine(s, fresh, cut_after, returns):
+    """cut_after: the power fails at that call of a first restore. returns: the lost directory is started once more."""
+    b, url, data = s.brokers, url_of(s), s.brokers.path(1, 'data')
+    if fresh:
+        make_backup(s)
+    safe = backed_up_ms(s) / 1000
+    given(safe > 0)
+
+    b.cut_power(1)
+    make_room(s)
+    files.rename(data, lost := b.path(1, f'lost{next(s.numbers)}'))
+    if cut_after is not None:
+        b.interrupt(1, cut_after, 'restore', url, '--data-dir', data)
+    if not files.exists(f'{data}/identity'):
+        code, said = b.restore_backup(url)
+        require(code == 0, 21, 'a successful backup cannot be restored', said)
+
+    if returns:
+        options, b.changed = b.changed, {'data.dir': lost}
+        require(not starts(s, 1), 5, 'a node starts although a restore has replaced it')
+        b.changed = options
+    files.remove(lost)
+
+    s.start_nodes()
+    gone = s.ledger.missing()
+    same([place for place in gone if gone[place].written < safe], [], 21, 'a restore lacks records of its backup')
+    s.ledger.write_off(gone)
+    resume(s)
+    s.ledger.trim(range(PARTITIONS))
