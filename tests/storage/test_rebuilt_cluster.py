@@ -14,7 +14,6 @@ import time
 import pytest
 
 from lib import CHRONIKD, NODES, OPTIONS, Cluster, Daemon, Failed, clean_env, raw, run, until
-from lib.known import known
 from lib.leaders import at_leader, create, partitions
 from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end
 from lib.marked import append, holders
@@ -232,10 +231,7 @@ def test_a_cluster_is_rebuilt_twice(d):
             raise
 
 
-KNOWN = known('the replicas of a compacted topic are not mixed')
-
-
-@pytest.mark.parametrize('policy', ['delete', pytest.param('compact', marks=KNOWN)])
+@pytest.mark.parametrize('policy', ['delete', 'compact'])
 def test_a_restore_takes_damaged_batches_from_an_intact_replica(d, policy):
     pathlib.Path(d, 'store').mkdir()
     store = [f'--object-store-url=file://{d}/store', '--object-store-tiering=false']

@@ -13,7 +13,10 @@
 #include "platform/base/mem.h"
 #include "replication/meta/producer_floor.h"
 #include "storage/backup/backup.h"
+#include "storage/log/leap.h"
 #include "storage/log/link.h"
+#include "storage/log/markers.h"
+#include "storage/tier/missing.h"
 
 enum { TAKE_BYTES = 8 << 20, TAKE_ROWS = 100000, LINE_BYTES = 500 };
 #define STREAMS_LEFT_OUT (UINT64_C(1) << 30) /* so that no older copy has a later partition's id */
@@ -137,9 +140,11 @@ static int copy_metadata(rebuild *b, cnk_meta *from) {
 /* ---- a partition's entries -------------------------------------------------------------------------------------------- */
 
 /* From *next on, which moves behind them. After a failure it names the entry that cannot be read. */
-static int read_log(const cnk_site_stream *from, uint64_t *next, cnk_tier_entries *e, chronik_error *err) {
+static int read_log(const cnk_site_stream *from, uint64_t *next, uint64_t last, cnk_tier_entries *e,
+                    chronik_error *err) {
     cnk_wal_place place;
-    while (e->count < TAKE_ROWS && e->bytes.len < TAKE_BYTES && cnk_wal_find_index(from->stream, *next, &place) == 0) {
+    while (*next <= last && e->count < TAKE_ROWS && e->bytes.len < TAKE_BYTES &&
+           cnk_wal_find_index(from->stream, *next, &place) == 0) {
         uint8_t *to = cnk_write_space(&e->bytes, place.entry.len);
         int rc = e->bytes.error;
         if (!rc) rc = cnk_array_reserve((void **)&e->rows, &e->capacity, e->count + 1, sizeof *e->rows);
@@ -151,14 +156,15 @@ static int read_log(const cnk_site_stream *from, uint64_t *next, cnk_tier_entrie
     return 0;
 }
 
-static int read_entries(const cnk_site_stream *from, uint64_t *next, cnk_tier_entries *e, chronik_error *err) {
-    const cnk_wal_state *state = cnk_wal_stream_state(from->stream);
+static int read_entries(const cnk_site_stream *from, uint64_t *next, uint64_t last, cnk_tier_entries *e,
+                        chronik_error *err) {
+    const uint64_t released = cnk_wal_stream_state(from->stream)->released_index;
+    const uint64_t packed = last < released ? last : released;
     cnk_writer_growing(&e->bytes, 0);
     int rc = 0;
-    if (*next <= state->released_index)
-        rc = cnk_tier_entries_left(from->site->tier, from->group, *next, state->released_index, TAKE_BYTES, e, next,
-                                   err);
-    return rc || *next <= state->released_index ? rc : read_log(from, next, e, err);
+    if (*next <= packed)
+        rc = cnk_tier_entries_left(from->site->tier, from->group, *next, packed, TAKE_BYTES, e, next, err);
+    return rc || *next <= packed ? rc : read_log(from, next, last, e, err);
 }
 
 static bool is_local(const cnk_site_stream *s, uint64_t index) {
@@ -173,14 +179,7 @@ static uint32_t term_at(const cnk_site_stream *s, uint64_t index) {
     cnk_wal_place place;
     if (index == state->released_index) return state->released_term;
     if (index > state->released_index) return cnk_wal_find_index(s->stream, index, &place) == 0 ? place.entry.term : 0;
-    if (!is_local(s, index)) return 0;
-
-    cnk_tier_entries e = {0};
-    chronik_error why = CHRONIK_ERROR_INIT;
-    (void)cnk_tier_entries_left(s->site->tier, s->group, index, index, TAKE_BYTES, &e, &(uint64_t){0}, &why);
-    const uint32_t term = e.count > 0 && e.rows[0].entry.kind != CNK_PACK_KIND_LOST ? e.rows[0].entry.term : 0;
-    cnk_tier_entries_free(&e);
-    return term;
+    return is_local(s, index) ? cnk_tier_term_at(s->site->tier, s->group, index) : 0;
 }
 
 /* Returns an index up to which both logs are the same, by Raft's Log Matching Property; or 0. */
@@ -219,7 +218,7 @@ static int read_elsewhere(rebuild *b, const cnk_site_stream *from, uint64_t *nex
         if (!other || *next > last || !is_local(other, *next)) continue;
 
         cnk_tier_entries_free(e);
-        const int rc = read_entries(other, &(uint64_t){*next}, e, err);
+        const int rc = read_entries(other, &(uint64_t){*next}, last, e, err);
         if (rc && rc != CHRONIK_ECORRUPT && rc != CHRONIK_ENOTFOUND) return rc;
 
         const size_t count = e->count;
@@ -230,6 +229,126 @@ static int read_elsewhere(rebuild *b, const cnk_site_stream *from, uint64_t *nex
     }
     return 0;
 }
+
+/* ---- a compacted partition with damage -------------------------------------------------------------------------------- */
+
+/* Replicas are compacted at different times, so one may have a value whose tombstone the other has dropped. Therefore an
+ * intact replica gives all its entries, and the newest one adds only entries that were never compacted. */
+typedef struct log_prefix {
+    const cnk_site_stream *from;
+    uint64_t last_index;
+} log_prefix;
+
+typedef struct trial {
+    uint64_t index;  /* of the last entry */
+    int64_t offset;  /* behind it; -1: unknown */
+    bool is_suffix;  /* its entries must be as they were written */
+    cnk_map visible; /* the producers whose current transaction has records that `aborted` does not hide */
+    /* from the newest replica, whose state the result gets */
+    int64_t start_offset;
+    cnk_log_span *aborted;
+    size_t aborted_count;
+} trial;
+
+static bool is_thinned(const cnk_wal_entry *entry, const uint8_t *payload) {
+    cnk_batch batch;
+    if (entry->kind != CNK_ENTRY_DATA) return false;
+    return cnk_batch_parse(payload, entry->len, &batch) ||
+           ((uint32_t)batch.count != entry->count && !cnk_log_is_leap(payload));
+}
+
+/* A log forgets an abort once compaction has removed its records. Another replica's would then count as committed. */
+static int try_transaction(trial *t, const cnk_wal_entry *entry, const uint8_t *payload) {
+    cnk_batch batch;
+    cnk_marker marker;
+    if (cnk_log_row_transaction(entry) < 0 || entry->base_offset + entry->count <= t->start_offset) return 0;
+    if (cnk_batch_parse(payload, entry->len, &batch)) return CHRONIK_ECORRUPT;
+
+    const uint64_t producer = (uint64_t)batch.producer_id;
+    if (cnk_log_row_marker(entry, &marker))
+        return cnk_map_remove(&t->visible, producer) && !marker.commit ? CHRONIK_ECORRUPT : 0;
+    if (batch.count == 0 || cnk_log_in_spans(t->aborted, t->aborted_count, &batch)) return 0;
+    return cnk_map_put(&t->visible, producer, t);
+}
+
+/* A repair leaves lost entries in packs, and missing offsets between the neighbours in a WAL. */
+static int try_entry(trial *t, const cnk_wal_entry *entry, const uint8_t *payload) {
+    const bool follows = entry->index == t->index + 1;
+    if (entry->kind == CNK_PACK_KIND_LOST || (follows && t->offset >= 0 && entry->base_offset != t->offset))
+        return CHRONIK_ECORRUPT;
+    if (t->is_suffix && (!follows || is_thinned(entry, payload))) return CHRONIK_ECORRUPT;
+
+    t->index = entry->index;
+    t->offset = entry->base_offset + entry->count;
+    return try_transaction(t, entry, payload);
+}
+
+static int try_range(trial *t, const cnk_site_stream *from, uint64_t last, chronik_error *err) {
+    int rc = 0;
+    for (uint64_t next = t->index + 1; !rc && next <= last;) {
+        cnk_tier_entries e = {0};
+        const uint64_t first = next;
+        rc = read_entries(from, &next, last, &e, err);
+        if (rc == CHRONIK_ENOTFOUND || (!rc && next == first)) rc = CHRONIK_ECORRUPT;
+
+        for (size_t i = 0, at = 0; !rc && i < e.count; at += e.rows[i++].entry.len)
+            rc = try_entry(t, &e.rows[i].entry, e.bytes.data ? e.bytes.data + at : NULL);
+        cnk_tier_entries_free(&e);
+    }
+    if (rc || t->index >= last) return rc;
+
+    t->index = last;
+    t->offset = -1;
+    return t->is_suffix ? CHRONIK_ECORRUPT : 0;
+}
+
+/* Reads the prefix, and the rest of `from`. ECORRUPT: they are damaged, or do not make one log. */
+static int try_prefix(const rebuild *b, const cnk_site_stream *from, uint64_t first, log_prefix prefix) {
+    const cnk_log *log = cnk_replica_log(from->replica);
+    chronik_error why = CHRONIK_ERROR_INIT;
+    trial t = {.index = first - 1, .offset = -1, .start_offset = cnk_log_start(log)};
+
+    int rc = cnk_log_spans(log, INT64_MAX, &t.aborted, &t.aborted_count);
+    if (!rc) rc = try_range(&t, prefix.from, prefix.last_index, &why);
+    t.is_suffix = true;
+    if (!rc) rc = try_range(&t, from, cnk_wal_stream_state(from->stream)->last_index, &why);
+
+    cnk_map_free(&t.visible);
+    cnk_free(t.aborted);
+    return rc && rc != CHRONIK_ECORRUPT ? cnk_error_because(b->err, rc, &why) : rc;
+}
+
+/* A coordinator loads its snapshot, and then needs all later tombstones. A replica keeps those of its own snapshot. */
+static void take_snapshot(const cnk_site_stream *newer, const cnk_site_stream *older) {
+    cnk_site_stream *to = cnk_map_get(&newer->site->streams, newer->group);
+    cnk_site_stream *from = cnk_map_get(&older->site->streams, older->group);
+    cnk_free(to->state);
+    to->state = from->state;
+    to->state_len = from->state_len;
+    from->state = NULL;
+    from->state_len = 0;
+}
+
+/* *prefix is all of the newest replica. It stays so if that is intact, or if no other one fits. */
+static int choose_prefix(rebuild *b, uint64_t first, log_prefix *prefix) {
+    const cnk_site_stream *from = prefix->from;
+    int rc = try_prefix(b, from, first, *prefix);
+    if (rc != CHRONIK_ECORRUPT) return rc;
+    if (match_sources(b, from)) return cnk_error(b->err, CHRONIK_ENOMEM, 0, "out of memory");
+
+    for (size_t i = 0; rc == CHRONIK_ECORRUPT && i < b->count; i++) {
+        const log_prefix other = {replica_at(b, &b->sources[i], from->group), b->match_indexes[i]};
+        if (!other.from || other.last_index < first || !is_local(other.from, first)) continue;
+
+        rc = try_prefix(b, from, first, other);
+        if (!rc) *prefix = other;
+    }
+
+    if (!rc) take_snapshot(from, prefix->from);
+    return rc == CHRONIK_ECORRUPT ? 0 : rc;
+}
+
+/* ---- copying entries -------------------------------------------------------------------------------------------------- */
 
 static void on_taken(cnk_tier_taking *taking) { CNK_CONTAINER(taking, rebuild, taking)->taken = true; }
 static bool is_taken(void *arg) { return ((const rebuild *)arg)->taken; }
@@ -249,8 +368,7 @@ static int take(rebuild *b, uint64_t group, const cnk_tier_entries *e, uint64_t 
     return b->taking.code ? cnk_error_because(b->err, b->taking.code, &b->taking.error) : 0;
 }
 
-/* From the first one that no segment has. Entries that stay damaged are left out: reads of them fail, as they did before.
- * Replicas of a compacted topic are not mixed, since one may have a value whose tombstone the other has dropped. */
+/* From the first one that no segment has. Entries that stay damaged are left out: reads of them fail, as they did before. */
 static int copy_entries(rebuild *b, const cnk_site_stream *from, bool is_compacted, uint64_t *ret_damaged) {
     const cnk_wal_state *state = cnk_wal_stream_state(from->stream);
     const cnk_manifest *m = from->manifest;
@@ -258,12 +376,15 @@ static int copy_entries(rebuild *b, const cnk_site_stream *from, bool is_compact
     int64_t offset = state->start_offset;
     for (size_t i = 0; m && i < m->count && m->segments[i].segment.section.last_index < next; i++)
         offset = m->segments[i].segment.section.end_offset;
-    int rc = 0;
+
+    log_prefix prefix = {from, state->last_index};
+    int rc = is_compacted ? choose_prefix(b, next, &prefix) : 0;
     while (!rc && next <= state->last_index) {
         chronik_error why = CHRONIK_ERROR_INIT;
         cnk_tier_entries e = {0};
         const uint64_t first = next;
-        int code = read_entries(from, &next, &e, &why);
+        int code = next <= prefix.last_index ? read_entries(prefix.from, &next, prefix.last_index, &e, &why)
+                                             : read_entries(from, &next, state->last_index, &e, &why);
         if (code == CHRONIK_ECORRUPT || code == CHRONIK_ENOTFOUND) code = 0;
         if (!code && next == first && !is_compacted) code = read_elsewhere(b, from, &next, &e, &why);
         if (code) rc = cnk_error_because(b->err, code, &why);

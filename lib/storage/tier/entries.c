@@ -6,6 +6,7 @@
 #include "platform/base/mem.h"
 #include "storage/tier/internal.h"
 #include "storage/tier/losses.h"
+#include "storage/tier/missing.h"
 #include "storage/tier/sweep.h"
 
 #define WINDOW_BYTES ((size_t)128 << 10) /* read at once */
@@ -207,6 +208,28 @@ int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t
     }
     if (w.pages) cnk_pages_free(w.pages, w.capacity);
     return ret->count > 0 ? 0 : rc ? rc : CHRONIK_ENOTFOUND;
+}
+
+/* Compaction keeps the entry that begins a term. So a removed entry has the term of the row before it. */
+uint32_t cnk_tier_term_at(cnk_tier *t, uint64_t stream, uint64_t index) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    place p = {0};
+    if (find(t, stream, index, &why, &p)) return 0;
+
+    tier_rows *rows = NULL;
+    cnk_pack_cursor c;
+    int rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, &why);
+    const uint32_t block = rc ? 0 : cnk_pack_block_of_index(p.pack, p.s, index);
+    if (rc == 0) rc = cnk_tier_rows_get(t, p.pack, p.instance, block, block + 1, &why, &rows);
+    if (rc == 0) rc = cnk_pack_cursor_init(&c, p.pack, p.s, block, rows->bytes);
+
+    uint32_t term = 0;
+    while (rc >= 0 && (rc = cnk_pack_cursor_next(&c)) > 0 && c.row.index <= index)
+        term = c.row.kind == CNK_PACK_KIND_LOST ? 0 : c.row.term;
+
+    cnk_tier_rows_unref(rows);
+    cnk_tier_pack_unuse(t, p.pack);
+    return rc < 0 ? 0 : term;
 }
 
 uint64_t cnk_tier_unstored_index(cnk_tier *t, uint64_t group, uint64_t index) {
