@@ -80,7 +80,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     cnk_tier_slack_count(t);
 
     tier_job *j = &t->job;
-    if (t->dead_rosters.count > 0) {
+    if (t->dead_rosters.count > 0 || t->lone_sources.count > 0) {
         j->what = JOB_ROSTERS;
         t->phase = TIER_COLLECTING;
         cnk_tier_job_submit(t);

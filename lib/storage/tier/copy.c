@@ -89,7 +89,7 @@ static int step_run(tier_job *j) {
     case JOB_DELETE: return cnk_tier_delete_step(j);
     case JOB_DISCARD: return CHRONIK_ECANCELED;
     case JOB_CATALOG: return cnk_tier_catalog_step(j);
-    case JOB_ROSTERS: return cnk_tier_rosters_step(j);
+    case JOB_ROSTERS: cnk_tier_lone_sources_remove(j->tier); return cnk_tier_rosters_step(j);
     case JOB_MAP: return cnk_tier_map_step(j);
     case JOB_NOTE: return step_note(j);
     default: return steps[j->step](j);

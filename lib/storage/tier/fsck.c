@@ -40,6 +40,7 @@ typedef struct checker {
     cnk_tier_names names;
     cnk_map told;            /* what the catalog file tells of packs, by number */
     cnk_map before;          /* likewise, the one that a start has kept: missed.c */
+    cnk_map cleaned;         /* the compacted streams, by the catalog file */
     cnk_tier_rescue *rescue; /* of the pack that is being replaced */
     const cnk_map *outcomes; /* of transactions; may be NULL */
     uint64_t next_seq;
@@ -103,8 +104,11 @@ static void find_elsewhere(const checker *k, const cnk_pack *pack, bool *elsewhe
         if (path && cnk_pack_open(k->io, path, NULL, &other) == 0)
             for (uint32_t n = 0; n < pack->section_count; n++) {
                 const cnk_pack_section *s = &pack->sections[n], *x = cnk_pack_find(other, s->stream);
-                elsewhere[n] |= x && x->first_index <= s->first_index && x->last_index >= s->last_index &&
-                                cnk_tier_roster_admits(&k->names, other, x);
+                if (!x || x->first_index > s->first_index || x->last_index < s->last_index) continue;
+
+                const bool is_replaced = other->seq < pack->seq && x->data_bytes != s->data_bytes &&
+                                         cnk_tier_lacks_roster(&k->names, &k->cleaned, s->stream);
+                elsewhere[n] |= !is_replaced && cnk_tier_roster_admits(&k->names, other, x);
             }
         cnk_pack_unref(other);
         cnk_free(path);
@@ -317,7 +321,7 @@ static int put_catalog_aside(const checker *k, const char *path, const char *suf
 static int check_catalog(checker *k, chronik_error *err) {
     char *path = cnk_tier_catalog_path(k->dir, "");
     chronik_error why = CHRONIK_ERROR_INIT;
-    tier_catalog c = {.bytes = 0};
+    tier_catalog c = {.cleaned = &k->cleaned};
     uint64_t seq_max = 0;
     size_t wrong = 0;
     int rc = path ? cnk_tier_catalog_read(k->io, k->dir, &c, &k->told, &seq_max, &why) : CHRONIK_ENOMEM;
@@ -371,6 +375,9 @@ int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcome
         if (cnk_tier_source_alone(&k.names, i) && !description_of(&k, k.names.sources.seqs[i]))
             tell(&k, "%s/%016llx.wal: it has no pack; the next start removes it, unless it may hold missing records",
                  dir, (ull)k.names.sources.seqs[i]);
+    size_t it = 0;
+    for (tier_cleaned *c; (c = cnk_map_next(&k.cleaned, &it));) cnk_free(c);
+    cnk_map_free(&k.cleaned);
     cnk_tier_catalog_packs_free(&k.told);
     cnk_tier_catalog_packs_free(&k.before);
     cnk_tier_names_free(&k.names);
@@ -476,6 +483,22 @@ static int mark_loss(const checker *k, chronik_error *err) {
     return cnk_small_file_mark(mark, true, err);
 }
 
+/* They may hold the missing records, and a start removes them once no hole is left. mark_loss syncs their new names. */
+static int put_lone_sources_aside(const checker *k, chronik_error *err) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < k->names.sources.count; i++) {
+        if (!cnk_tier_source_alone(&k->names, i)) continue;
+
+        char *path = cnk_tier_path(k->dir, k->names.sources.seqs[i], ".wal");
+        char *aside = cnk_tier_path(k->dir, k->names.sources.seqs[i], ".wal" TIER_ASIDE);
+        rc = path && aside ? k->io->disk_ops->rename(k->io->disk, path, aside, err) : CHRONIK_ENOMEM;
+        if (rc == 0) tell(k, "%s: it may hold missing records, and is put aside as %s", path, aside);
+        cnk_free(path);
+        cnk_free(aside);
+    }
+    return rc;
+}
+
 /* A pack has one section for a stream, so this fills the first hole of each. It is rescued like a pack in place that has lost
  * both files. */
 static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_t count, chronik_error *err) {
@@ -490,6 +513,7 @@ static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, s
     }
     cnk_pack_list_init(&list);
     int rc = rescue(k, &holes, NULL, err, &list, &report);
+    if (rc == 0) rc = put_lone_sources_aside(k, err);
     if (rc == 0) rc = mark_loss(k, err);
     if (rc == 0) rc = write_pack(k, NULL, &list, k->next_seq, err);
     rescue_end(k);

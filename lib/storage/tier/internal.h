@@ -305,7 +305,7 @@ typedef struct tier_job {
         JOB_REWRITE,
         JOB_DELETE,
         JOB_CATALOG,
-        JOB_ROSTERS,
+        JOB_ROSTERS, /* and lone sources */
         JOB_MAP,
         JOB_CLEAN,
         JOB_NOTE
@@ -399,6 +399,7 @@ struct cnk_tier {
     cnk_map cleaned;     /* id → tier_cleaned */
     cnk_list intakes;    /* intake.c */
     uint64_t damage_count;
+    bool has_offline_streams; /* nobody has looked for their holes */
     uint32_t next_instance;
     tier_death *deaths;
     size_t death_count, death_capacity;
@@ -460,6 +461,7 @@ struct cnk_tier {
     } pressure;
     tier_cutting cutting;
     tier_name_list dead_rosters; /* streams whose drop is durable; it belongs to a job that removes their rosters */
+    tier_name_list lone_sources; /* that the start has found, and that job is to remove: missed.c */
     cnk_list takings;            /* the first is under way in phase TIER_TAKING */
     cnk_list compactions;        /* asked for, and not begun */
     tier_round round;
@@ -564,6 +566,8 @@ void cnk_tier_catalog_distrust(cnk_tier *t); /* blocks; any thread */
 
 /* tier.c: makes the directory durably, unless it is there */
 int cnk_tier_dir_make(const chronik_io *io, const char *dir, chronik_error *err);
+/* Returns whether a described pack's file is there, and has that length. */
+bool cnk_tier_length_fits(const chronik_io *io, const cnk_pack *pack);
 
 /* holes.c: of a stream, with the mutex held */
 /* What has left the WAL must be in packs, from the first wanted entry on. Only what the WAL's own checkpoint says has left can be
@@ -703,7 +707,9 @@ typedef struct cnk_tier_names {
     tier_name_list packs, temporary, sources; /* packs: ascending */
     tier_name_list roster_names;              /* their streams */
     cnk_map rosters;                          /* stream → tier_roster, once they are read */
-    bool has_catalog_before;
+    struct tier_replaced *replaced;           /* replaced.c */
+    size_t replaced_count, replaced_capacity;
+    bool has_catalog_before, is_before_unread;
     uint64_t seq_max; /* of all names, also of what has been put aside */
 } cnk_tier_names;
 char *cnk_tier_path(const char *dir, uint64_t seq, const char *suffix); /* NULL: no memory */
@@ -717,11 +723,22 @@ int cnk_tier_name_remove(const cnk_tier_names *n, uint64_t seq, const char *suff
 bool cnk_tier_source_alone(const cnk_tier_names *n, size_t i);
 
 /* missed.c */
-/* Fills t->missed, once the start has added its packs. `told` has the descriptions of all others.
- * Then it removes the sources of packs that are neither there nor missed. */
-int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told, chronik_error *err);
+/* Fills t->missed, once the start has added its packs. `told` has the descriptions of all others, and `before` those of
+ * `catalog.before`. Then it removes the sources without a pack, or notes them. */
+int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told, const cnk_map *before,
+                         chronik_error *err);
+/* Home, once all streams are attached: keeps and reports the noted sources, or leaves them to a job. */
+void cnk_tier_lone_sources_decide(cnk_tier *t);
+void cnk_tier_lone_sources_remove(cnk_tier *t); /* blocks; a failure is left to the next start */
 /* Returns whether no pack in use has the section's last entry. */
 bool cnk_tier_section_is_missing(cnk_tier *t, const cnk_pack_section *x);
+
+/* replaced.c */
+/* Returns whether the stream has been compacted, and has no roster. */
+bool cnk_tier_lacks_roster(const cnk_tier_names *n, const cnk_map *cleaned, uint64_t stream);
+/* Notes the sections of such streams that a lost pack has replaced. `described` is one catalog file. ENOMEM. */
+int cnk_tier_replaced_find(cnk_tier *t, cnk_tier_names *n, const cnk_map *described);
+bool cnk_tier_is_replaced(const cnk_tier_names *n, const cnk_pack *pack, const cnk_pack_section *x);
 
 /* roster.c */
 typedef struct tier_roster {

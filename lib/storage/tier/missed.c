@@ -1,14 +1,15 @@
 /* A pack is missed if the catalog file describes it, a start cannot use it, and a stream needs it.
  *
- * Its description names the file for messages, keeps sources from being removed, and tells fsck where its batches are. A new
- * catalog file would lack it. So the old one stays as `catalog.before`, until a start misses no pack and keeps no lone source.
- * A later loss replaces that file, so a source without a description is judged by its own rows.
+ * Its description names the file for messages, and tells fsck where its batches are. A new catalog file would lack it. So the
+ * old one stays as `catalog.before`, until a start misses no pack and keeps no lone source.
+ *
+ * A source without a pack is left by a crash, or has the only payloads of a lost pack. So it is removed only if no stream
+ * lacks entries. If packs alone do not show that, the decision waits until the streams are attached, with their segments.
  *
  * Owner: the opening thread. Afterwards t->missed does not change. */
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/tier/internal.h"
-#include "storage/wal/kept.h"
 
 bool cnk_tier_section_is_missing(cnk_tier *t, const cnk_pack_section *x) {
     const tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
@@ -39,11 +40,6 @@ static int take_needed(cnk_tier *t, const cnk_map *described) {
     return 0;
 }
 
-typedef struct gaps {
-    cnk_tier *tier;
-    cnk_map streams; /* by id: those of which packs lack released entries. Segments are not known yet. */
-} gaps;
-
 static bool packs_have(cnk_tier *t, uint64_t stream, uint64_t first, uint64_t last) {
     const tier_stream *s = cnk_tier_stream_locked(t, stream, false);
     while (first <= last) {
@@ -54,62 +50,54 @@ static bool packs_have(cnk_tier *t, uint64_t stream, uint64_t first, uint64_t la
     return true;
 }
 
-static int find_gaps(gaps *g) {
-    cnk_wal_stream *stream;
-    for (size_t it = 0; (stream = cnk_wal_recovered_next(g->tier->wal, &it)) != NULL;) {
+static bool packs_have_all(cnk_tier *t) {
+    const cnk_wal_stream *stream;
+    for (size_t it = 0; (stream = cnk_wal_recovered_next(t->wal, &it)) != NULL;) {
         const cnk_wal_state *state = cnk_wal_stream_state(stream);
-        if (packs_have(g->tier, state->id, state->first_index, state->released_index)) continue;
-        if (cnk_map_put(&g->streams, state->id, stream)) return CHRONIK_ENOMEM;
+        if (!packs_have(t, state->id, state->first_index, state->released_index)) return false;
     }
-    return 0;
+    return t->missed.count == 0;
 }
 
-static int stop_in_gap(void *arg, uint64_t id, const cnk_wal_place *place) {
-    const gaps *g = arg;
-    const cnk_wal_stream *stream = cnk_map_get(&g->streams, id);
-    if (!stream) return 0;
-
-    const cnk_wal_state *state = cnk_wal_stream_state(stream);
-    const uint64_t index = place->entry.index;
-    if (index < state->first_index || index > state->released_index) return 0;
-    return packs_have(g->tier, id, index, index) ? 0 : CHRONIK_EEXIST;
+/* The start has synced the directory, so no crash brings back a pack that needs them. */
+void cnk_tier_lone_sources_remove(cnk_tier *t) {
+    const cnk_tier_names n = {.io = t->io, .dir = t->dir};
+    tier_name_list *lone = &t->lone_sources;
+    while (lone->count > 0) (void)cnk_tier_name_remove(&n, lone->seqs[--lone->count], ".wal", NULL);
 }
 
-/* The source of an intake has no rows. Unless a description may be lost, it is that of an unfinished copy. */
-static bool may_fill_gap(gaps *g, uint64_t seq, bool may_lack_description) {
-    if (g->streams.count == 0) return false;
+void cnk_tier_lone_sources_decide(cnk_tier *t) {
+    bool has_holes = false;
+    size_t it = 0;
+    if (t->lone_sources.count == 0) return;
 
-    const chronik_io *io = g->tier->io;
-    chronik_file *file = NULL;
-    char *path = cnk_tier_path(g->tier->dir, seq, ".wal");
-    int rc = path ? io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file) : CHRONIK_ENOMEM;
-    if (rc == 0) rc = cnk_wal_kept_entries(io, file, stop_in_gap, g);
+    cnk_tier_lock(t);
+    for (const tier_stream *s; (s = cnk_map_next(&t->streams, &it));) has_holes |= s->hole_count > 0;
+    const bool keeps = has_holes || t->has_offline_streams;
+    cnk_tier_unlock(t);
 
-    io->disk_ops->close(io->disk, file);
-    cnk_free(path);
-    return rc == CHRONIK_ECORRUPT ? may_lack_description : rc != 0;
-}
-
-/* The directory has been synced, so no crash brings back a pack that needs them. */
-static int remove_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
-    gaps g = {.tier = t};
-    int rc = n->sources.count > 0 ? find_gaps(&g) : 0;
-    if (rc) cnk_error(err, rc, 0, "%s: no memory to open its packs", t->dir);
-
-    bool keeps = false;
-    for (size_t i = 0; rc == 0 && i < n->sources.count; i++) {
-        if (!cnk_tier_source_alone(n, i)) continue;
-        if (may_fill_gap(&g, n->sources.seqs[i], n->has_catalog_before))
-            keeps = true;
-        else
-            rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
+    for (size_t i = 0; has_holes && t->events.damaged && i < t->lone_sources.count; i++) {
+        chronik_error what = CHRONIK_ERROR_INIT;
+        const uint64_t seq = t->lone_sources.seqs[i];
+        cnk_error(&what, CHRONIK_ECORRUPT, 0,
+                  "%s/%016llx.wal has no pack, and is kept because it may hold missing records; put its pack back",
+                  t->dir, (unsigned long long)seq);
+        if (!cnk_map_get(&t->missed, seq)) t->events.damaged(t->events_arg, 0, &what); /* else its hole names it */
     }
+    if (keeps) t->lone_sources.count = 0;
+}
 
-    char *path = rc == 0 && !keeps && n->has_catalog_before ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
+static int find_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
+    for (size_t i = 0; i < n->sources.count; i++)
+        if (cnk_tier_source_alone(n, i) && cnk_tier_name_add(&t->lone_sources, n->sources.seqs[i]))
+            return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open its packs", t->dir);
+    if (t->lone_sources.count > 0 && packs_have_all(t)) cnk_tier_lone_sources_remove(t);
+
+    const bool is_settled = t->lone_sources.count == 0 && t->missed.count == 0;
+    char *path = is_settled && n->has_catalog_before ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
     if (path) (void)t->io->disk_ops->unlink(t->io->disk, path, NULL);
     cnk_free(path);
-    cnk_map_free(&g.streams);
-    return rc;
+    return 0;
 }
 
 /* The catalog file describes a missed pack. */
@@ -123,21 +111,15 @@ static int keep_catalog(cnk_tier *t, chronik_error *err) {
     return 0;
 }
 
-int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told, chronik_error *err) {
-    cnk_map before = {0};
+int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told, const cnk_map *before,
+                         chronik_error *err) {
     int rc = take_needed(t, told);
     const bool is_news = t->missed.count > 0;
 
-    const int unread = n->has_catalog_before ? cnk_tier_catalog_before_read(t->io, t->dir, &before, err) : 0;
-    if (rc == 0) rc = take_needed(t, &before);
-    cnk_tier_catalog_packs_free(&before);
+    if (rc == 0) rc = take_needed(t, before);
     if (rc) return cnk_error(err, rc, 0, "%s: no memory to open its packs", t->dir);
-    if (t->options.inspects || unread == CHRONIK_ENOMEM) return unread;
+    if (t->options.inspects) return 0;
 
     if (is_news) rc = keep_catalog(t, err);
-
-    /* Any source may be needed: a pack's description may be unread, or replaced by that of a later loss. */
-    if (rc || unread || t->missed.count > 0) return rc;
-
-    return remove_lone_sources(t, n, err);
+    return rc || n->is_before_unread ? rc : find_lone_sources(t, n, err);
 }

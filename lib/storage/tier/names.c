@@ -83,6 +83,7 @@ void cnk_tier_names_free(cnk_tier_names *n) {
     cnk_free(n->temporary.seqs);
     cnk_free(n->sources.seqs);
     cnk_free(n->roster_names.seqs);
+    cnk_free(n->replaced);
     size_t it = 0;
     for (tier_roster *roster; (roster = cnk_map_next(&n->rosters, &it));) cnk_free(roster);
     cnk_map_free(&n->rosters);

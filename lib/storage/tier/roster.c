@@ -1,8 +1,8 @@
 /* A roster names the packs that hold a compacted stream.
  *
  * Sections that compaction has replaced stay on the disk while other streams need their packs. They must never count again: they have deleted keys,
- * and aborted records that the log has forgotten. Without a roster they would count if the pack that replaced them is lost too. So a start
- * that misses a roster has the stream compacted again.
+ * and aborted records that the log has forgotten. Without a roster, only the catalog file shuts them out if the pack that replaced them
+ * is lost too (replaced.c). So a start that misses a roster has the stream compacted again.
  *
  * packs/STREAM.roster. Integers are little-endian.
  *
@@ -130,7 +130,8 @@ int cnk_tier_rosters_read(cnk_tier_names *n, chronik_error *err) {
 
 bool cnk_tier_roster_admits(const cnk_tier_names *n, const cnk_pack *pack, const cnk_pack_section *x) {
     tier_roster *roster = n->rosters.count > 0 ? cnk_map_get(&n->rosters, x->stream) : NULL;
-    if (!roster || pack->seq >= roster->next_seq || x->first_index > roster->last_index ||
+    if (!roster) return !cnk_tier_is_replaced(n, pack, x);
+    if (pack->seq >= roster->next_seq || x->first_index > roster->last_index ||
         bsearch(&pack->seq, roster->seqs, roster->count, sizeof *roster->seqs, cnk_tier_seq_order))
         return true;
     roster->needed = true;

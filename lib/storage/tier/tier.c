@@ -35,7 +35,7 @@ int cnk_tier_dir_make(const chronik_io *io, const char *dir, chronik_error *err)
     return rc;
 }
 
-static bool length_same(const chronik_io *io, const cnk_pack *pack) {
+bool cnk_tier_length_fits(const chronik_io *io, const cnk_pack *pack) {
     chronik_file *file = NULL;
     uint64_t len = 0;
     int rc = io->disk_ops->open(io->disk, pack->path, CHRONIK_OPEN_READ, NULL, &file);
@@ -57,7 +57,7 @@ static int open_pack(cnk_tier *t, uint64_t seq, chronik_error *err, cnk_pack **r
 static int take_one(cnk_tier *t, uint64_t seq, cnk_map *told, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     const cnk_pack *described = cnk_map_get(told, seq);
-    cnk_pack *pack = described && length_same(t->io, described) ? cnk_map_remove(told, seq) : NULL;
+    cnk_pack *pack = described && cnk_tier_length_fits(t->io, described) ? cnk_map_remove(told, seq) : NULL;
     int rc = 0;
     if (!pack || !t->catalog.whole) t->catalog.due = true;
     if (!pack) rc = open_pack(t, seq, &why, &pack);
@@ -123,9 +123,20 @@ static int note_trims(cnk_tier *t, chronik_error *err) {
     return 0;
 }
 
+/* A start goes on if `catalog.before` cannot be read. */
+static int find_replaced(cnk_tier *t, cnk_tier_names *n, const cnk_map *told, cnk_map *before, chronik_error *err) {
+    const int unread = n->has_catalog_before ? cnk_tier_catalog_before_read(t->io, t->dir, before, err) : 0;
+    n->is_before_unread = unread != 0;
+    if (unread && (t->options.inspects || unread == CHRONIK_ENOMEM)) return unread;
+
+    if (cnk_tier_replaced_find(t, n, told) || cnk_tier_replaced_find(t, n, before))
+        return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open its packs", t->dir);
+    return 0;
+}
+
 static int open_all(cnk_tier *t, chronik_error *err) {
     cnk_tier_names n = {.io = t->io, .dir = t->dir};
-    cnk_map told = {0};
+    cnk_map told = {0}, before = {0};
     uint64_t seq_max = 0;
     const bool tidies = !t->options.inspects;
     int rc = cnk_tier_names_list(&n, err);
@@ -141,6 +152,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
      * has to be durable first (S4). Its data is: a pack is renamed only after its sync. */
     if (rc == 0 && tidies && !TIER_BUG(FOUND_NOT_SYNCED)) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
     if (rc == 0 && n.packs.count > 0) rc = note_trims(t, err);
+    if (rc == 0) rc = find_replaced(t, &n, &told, &before, err);
     uint64_t told_ns = 0;
     t->found = &n;
     for (size_t i = 0; rc == 0 && i < n.packs.count; i++) {
@@ -152,9 +164,10 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     if (TIER_BUG(NAME_USED_TWICE)) seq_max = 0;
     t->next_seq =
         (n.seq_max > seq_max ? n.seq_max : seq_max) + 1; /* also above what was removed: nothing has synced that */
-    if (rc == 0) rc = cnk_tier_missed_find(t, &n, &told, err);
+    if (rc == 0) rc = cnk_tier_missed_find(t, &n, &told, &before, err);
     t->first_own_seq = t->next_seq;
     cnk_tier_catalog_packs_free(&told);
+    cnk_tier_catalog_packs_free(&before);
     cnk_tier_names_free(&n);
     return rc;
 }
@@ -209,6 +222,7 @@ void cnk_tier_free(cnk_tier *t) {
     cnk_tier_catalog_packs_free(&t->missed);
     cnk_free(t->unread.seqs);
     cnk_free(t->dead_rosters.seqs);
+    cnk_free(t->lone_sources.seqs);
     cnk_free(t->dir);
     cnk_free(t);
 }
@@ -369,6 +383,7 @@ void cnk_tier_stream_keep(cnk_tier *t, uint64_t id) {
     cnk_tier_lock(t);
     tier_stream *s = cnk_tier_found_locked(t, id);
     if (s) s->attached = true;
+    t->has_offline_streams = true;
     cnk_tier_unlock(t);
 }
 
@@ -383,6 +398,7 @@ void cnk_tier_start(cnk_tier *t) {
     }
     cnk_tier_unlock(t);
     cnk_tier_streams_forget_dropped(t);
+    if (!t->started) cnk_tier_lone_sources_decide(t);
     t->started = true;
     cnk_tier_move(t);
 }
