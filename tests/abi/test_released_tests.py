@@ -26,6 +26,10 @@ EXCEPTIONS = {
         'assert (0 == 42)',
         'a harmless value is accepted as by 0.1.3, with a warning',
     ),
+    'storage/check_every_file.py::test_only_the_damaged_unit_is_lost_and_that_is_reported': (
+        'is a kind of file that this test does not know',
+        'it lists the files of a node without a store, which now has wal/unchecked too',
+    ),
 }
 
 

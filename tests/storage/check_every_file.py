@@ -37,7 +37,7 @@ def test_no_other_kind_costs_a_record(original):
     lacking = set(walk.kinds()) - kinds_in(original.data) - {walk.kind_of('accept-loss')}  # that one is an order
     names = [kind.path.replace('N', '1'.zfill(16)).replace('*', 'x') for kind in lacking]
 
-    assert {'older', 'halted', 'wal/synced', 'wal/unchecked', 'shared.toml'} <= set(names)
+    assert {'older', 'halted', 'wal/synced', 'shared.toml'} <= set(names)
     walk.walk(original, [(name, 'plant', 100) for name in sorted(names)])
 
 

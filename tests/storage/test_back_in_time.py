@@ -9,7 +9,8 @@ import struct
 
 import pytest
 
-from lib import Daemon, raw, run, until
+from lib import Daemon, raw, releases, run, until
+from lib.ctl import ctl
 from lib.losses import (
     ADD_PARTITIONS_TO_TXN,
     ASK_AGAIN,
@@ -187,3 +188,43 @@ def test_the_rightful_directory_returns_to_its_store(d, data):
         with running(d, data) as c:
             assert c.produce('t', raw.batch([b'checked']))[0] == 0
         assert not os.path.exists(f'{d}/{data}/wal/unchecked')
+
+
+def test_no_backup_is_replaced_by_a_snapshot_older_than_its_store(d):
+    def write(data, value, *options):
+        with Daemon(f'{d}/{data}', *options) as b:
+            ctl(b.kafka, 'produce', 't', value)
+            b.stop()
+
+    pathlib.Path(d, 'store').mkdir()
+    url = f'file://{d}/store'
+    with Daemon(f'{d}/data') as b:
+        assert raw.Connection(b.kafka).create_topic('t') == 0 and b.stop() == 0
+    shutil.copytree(f'{d}/data', f'{d}/snapshot')
+    write('data', 'new', '--object-store-url', url)
+
+    for _ in range(4):
+        write('snapshot', 'other')
+    with pytest.raises(RuntimeError, match='older than its backup'):
+        write('snapshot', 'other', '--object-store-url', url)
+
+    with Daemon(f'{d}/restored', '--object-store-url', url, '--recover-from', url) as b:
+        assert b'new' in raw.Connection(b.kafka).fetch('t', 0)[2]
+
+
+@pytest.mark.parametrize('release', [None, 'b3a3dea3'])
+def test_a_directory_that_began_without_a_store_is_not_taken_for_a_snapshot(d, release):
+    """It gets its store from this build, or after a rollback."""
+    with Daemon(f'{d}/data') as node:
+        assert raw.Connection(node.kafka).create_topic('t') == 0 and node.stop() == 0
+        run_without_store(d, 'data')
+
+        node.options = options(d)
+        if release:
+            node.command[0] = releases.built(release)
+        node.start()
+        assert raw.Connection(node.kafka).produce('t', raw.batch([b'backed up']))[0] == 0 and node.stop() == 0
+
+    run_without_store(d, 'data')
+    with running(d, 'data') as c:
+        assert len(c.read_all('t')) == 9

@@ -275,11 +275,9 @@ static int check_not_behind(const cnk_runtime *rt, const cnk_store *store, chron
     return rt->identity.founding.stage == CNK_FOUND_FRESH ? cnk_backup_behind_check(&of, err) : 0;
 }
 
-/* A full disk must not prevent a start. */
+/* A directory that knows no store may be a snapshot from before the first one. A full disk must not prevent a start. */
 static void defer_behind_check(cnk_runtime *rt) {
-    const cnk_uuid *store_id = &cnk_shard_image(cnk_broker_shard(rt->broker, 0))->store_id;
-    const bool may_have_backup = rt->store.ops || !cnk_uuid_is_zero(store_id);
-    if (!may_have_backup || rt->identity.founding.stage != CNK_FOUND_FRESH) return;
+    if (rt->identity.founding.stage != CNK_FOUND_FRESH) return;
 
     const cnk_backup_options of = {
         .io = rt->io, .wal = rt->wal, .wal_dir = rt->wal_dir, .recoveries = rt->identity.recoveries};
