@@ -357,8 +357,20 @@ static void say_unknown(cnk_fsck *k) {
                          "it goes on at %lld",
                          (ull)s->now.id, (long long)s->found_end, (long long)s->now.next_offset);
 
-    if (k->unknown_lsn > 0 && k->unknown_lsn >= k->checkpoint_lsn)
+    if (cnk_fsck_has_lost_blocks(k))
         cnk_fsck_say(k, "lost: an unknown number of entries besides, of whatever was created in the lost blocks");
+}
+
+/* A repeated rsync leaves several marks too, and its copy may be the last one. So they forbid no repair. */
+static void say_remedy(cnk_fsck *k) {
+    if (k->is_overwritten)
+        cnk_fsck_say(k, "remedy: if a backup was copied over this directory, do not repair; copy it into an empty "
+                        "directory. Only without a backup, use `chronikd fsck cut`");
+    else
+        cnk_fsck_say(k,
+                     "remedy: restore the damaged files from a copy; or repair with `chronikd fsck cut`: it keeps all "
+                     "that is whole, puts what is damaged aside in %s/damaged, and what is lost stays lost",
+                     k->wal->dir);
 }
 
 /* A cnk_wal that is good for recovery's reading alone. */
@@ -434,11 +446,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, cnk_fsck
         say_lost(&k, cut);
         say_unknown(&k);
         if (!cut) {
-            cnk_fsck_say(
-                &k,
-                "remedy: restore the damaged files from a copy; or repair with `chronikd fsck cut`: it keeps all "
-                "that is whole, puts what is damaged aside in %s/damaged, and what is lost stays lost",
-                dir);
+            say_remedy(&k);
             code = cnk_error(&own, CHRONIK_ECORRUPT, 0, "%s: %llu damages%s%s", dir, (ull)k.findings, start ? ": " : "",
                              verdict.text);
         } else {

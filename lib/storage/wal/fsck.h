@@ -82,6 +82,7 @@ struct cnk_fsck {
     uint64_t max_lsn; /* seen anywhere */
     uint64_t findings, lost;
     bool has_dropped;     /* a start ignores blocks that may have been acknowledged */
+    bool is_overwritten;  /* it has the marks of two logs, or of one log at two times */
     uint64_t unknown_lsn; /* the last block that may be gone with its rows; 0: none is; UINT64_MAX: the log's end is */
     uint64_t missing;     /* entries of streams that no checkpoint speaks of any more; packs may have them */
     cnk_wal_reader reader;

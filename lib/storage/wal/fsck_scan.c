@@ -314,10 +314,16 @@ static uint64_t last_lsn_possible(const cnk_fsck *k, uint64_t number) {
     return UINT64_MAX;
 }
 
-/* A file that must be there, by its number and uid: it is, or its header is damaged, or it is missing. */
-static void file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *by) {
+/* A file that must be there, by its number and uid: it is, or its header is damaged, or it is missing. No repair
+ * can join two histories, so that ends the scan. */
+static int file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *by) {
     cnk_fsck_file *f = file_of(k, number);
-    if (f && f->live && f->header.uid == uid) return;
+    if (f && f->live && f->header.uid == uid) return 0;
+    if (f && f->whole_header && cnk_wal_history_check(k->wal, &f->header, uid, k->err)) {
+        cnk_fsck_say(k, "verdict: %s", k->err->text);
+        return CHRONIK_ECORRUPT;
+    }
+
     if (f && !f->live) {
         f->header.uid = uid;
         f->live = true;
@@ -326,6 +332,7 @@ static void file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *
         cnk_fsck_finding(k, NULL, "%020llu.wal is missing; %s names it", (ull)number, by);
         cnk_fsck_rows_gone(k, last_lsn_possible(k, number));
     }
+    return 0;
 }
 
 /* Such a failure says nothing about the file's content. */
@@ -389,7 +396,7 @@ static int mend_checkpoint_load(cnk_fsck *k) {
     (void)cnk_read_bytes(&r, CNK_WAL_CHECKPOINT_HEADER);
     for (uint64_t n = 0; n < files && !r.error; n++) {
         uint64_t number = cnk_read_le64(&r), uid = cnk_read_le64(&r);
-        if (!r.error) file_expect(k, number, uid, "the checkpoint");
+        if (!r.error && file_expect(k, number, uid, "the checkpoint")) return CHRONIK_ECORRUPT;
     }
     for (uint64_t n = 0; n < streams; n++) {
         int code = r.error ? CHRONIK_ECORRUPT : mend_checkpoint_stream(k, &r);
@@ -399,7 +406,7 @@ static int mend_checkpoint_load(cnk_fsck *k) {
 }
 
 /* Who follows whom, as the headers say. */
-static void mend_chain_check(cnk_fsck *k) {
+static int mend_chain_check(cnk_fsck *k) {
     for (size_t n = 0; n < k->files_count; n++) {
         const cnk_fsck_file *f = &k->files[n];
         const cnk_wal_file_header *h = &f->header;
@@ -407,7 +414,7 @@ static void mend_chain_check(cnk_fsck *k) {
         cnk_fsck_file *before = file_of(k, h->prev_number);
         bool there = before && before->live && before->header.uid == h->prev_uid;
         if (!there && h->prev_last_lsn >= k->checkpoint_lsn) {
-            file_expect(k, h->prev_number, h->prev_uid, f->name);
+            if (file_expect(k, h->prev_number, h->prev_uid, f->name)) return CHRONIK_ECORRUPT;
             there = before && before->live && before->header.uid == h->prev_uid;
         }
         if (!there) continue;
@@ -415,6 +422,7 @@ static void mend_chain_check(cnk_fsck *k) {
         before->end_lsn = h->prev_last_lsn;
         before->end_crc = h->prev_crc;
     }
+    return 0;
 }
 
 /* A file without a good header: whether it holds synced data from behind `lsn`. */
@@ -506,10 +514,14 @@ int cnk_fsck_scan(cnk_fsck *k) {
     if (code == 0) code = names_take(k, &names);
     const uint64_t used_lsn = names.used_lsn;
     k->twin = names.twin;
+    k->is_overwritten = names.used_count > 1;
+    if (k->is_overwritten)
+        cnk_fsck_say(k, "warning: %s has several marks of its end, as if one directory was copied over another",
+                     k->wal->dir);
     cnk_wal_names_free(&names);
     if (code == 0) code = mend_open_files(k);
     if (code == 0) code = mend_checkpoint_load(k);
-    if (code == 0) mend_chain_check(k);
+    if (code == 0) code = mend_chain_check(k);
     if (code == 0) code = scan_files(k);
     if (code == 0 && used_lsn > 0) mend_used_check(k, used_lsn);
     if (code == 0) code = cnk_mend_end(k);

@@ -62,11 +62,23 @@ static int note_name(void *arg, const char *name) {
         return note_number(&names->checkpoints, &names->checkpoints_count, &names->checkpoints_capacity, number);
     names->torn |= strcmp(name, cnk_file_name(CNK_FILE_TORN)) == 0;
     number = name_number(name, CNK_WAL_USED_SUFFIX);
+    names->used_count += number != 0;
     if (number) return note_highest(names, &names->used_lsn, number, CNK_WAL_USED_SUFFIX);
     number = name_number(name, CNK_WAL_TWIN_SUFFIX);
     if (number) return note_highest(names, &names->twin, number, CNK_WAL_TWIN_SUFFIX);
     if (len > 4 && strcmp(name + len - 4, ".tmp") == 0) return note_stale(names, name);
     return 0; /* other names are not ours: left alone */
+}
+
+/* Only an interrupted repair leaves such a file, under the number of a missing one. */
+int cnk_wal_history_check(const cnk_wal *wal, const cnk_wal_file_header *h, uint64_t uid, chronik_error *err) {
+    const bool is_of_repair = h->prev_number == 0 && h->first_lsn > 1;
+    if (h->uid == uid || is_of_repair) return 0;
+
+    return cnk_error(err, CHRONIK_ECORRUPT, 0,
+                     "%.80s/%020llu.wal is from another history: a backup was copied over other data. Do not repair; "
+                     "copy it into an empty directory. See chronik-recovery(7)",
+                     wal->dir, (unsigned long long)h->number);
 }
 
 static int ascending(const void *a, const void *b) {

@@ -12,6 +12,7 @@ typedef struct cnk_wal_names {
     uint64_t *checkpoints; /* newest first; also one of which only the twin is there */
     char **stale;          /* temporary files, and marks and twins that newer ones have replaced */
     bool torn;             /* the mark of a torn end is there */
+    size_t used_count;     /* marks of used.h; a log keeps one */
     uint64_t used_lsn;     /* the number of the mark of used.h, or 0 */
     uint64_t twin;         /* the number of the newest twin (twin.h), or 0 */
     size_t files_count, files_capacity, checkpoints_count, checkpoints_capacity, stale_count, stale_capacity;
@@ -24,6 +25,10 @@ void cnk_wal_names_free(cnk_wal_names *names);
 static inline uint64_t cnk_wal_number_missed(uint64_t last_used, uint64_t first_spare) {
     return last_used == 0 && first_spare > 1 ? first_spare - 1 : last_used + 1;
 }
+
+/* Checks an intact header against the uid under which a checkpoint or the next file names its number. Returns ECORRUPT if
+ * the file is from another history of the log. */
+int cnk_wal_history_check(const cnk_wal *wal, const cnk_wal_file_header *h, uint64_t uid, chronik_error *err);
 
 /* Reads one file after the other, through a window. A function that returns an int gives 1: it is there, and whole; 0: not;
  * or an error. Pointers hold until the next call. */

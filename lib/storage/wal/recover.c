@@ -175,8 +175,12 @@ static int checkpoint_load(recovery *rc) {
     for (uint64_t n = 0; n < files; n++) {
         uint64_t number = cnk_read_le64(&r), uid = cnk_read_le64(&r);
         bool there = false;
-        for (size_t m = 0; m < rc->files_count; m++)
-            there |= rc->files[m].valid && rc->files[m].file->number == number && rc->files[m].header.uid == uid;
+        for (size_t m = 0; m < rc->files_count && !r.error; m++) {
+            const found_file *x = &rc->files[m];
+            if (!x->valid || x->file->number != number) continue;
+            if (cnk_wal_history_check(rc->wal, &x->header, uid, rc->err)) return CHRONIK_ECORRUPT;
+            there = x->header.uid == uid;
+        }
         if (!there && !r.error)
             return cnk_error(
                 rc->err, CHRONIK_ECORRUPT, 0,
@@ -338,6 +342,9 @@ static int chain_check(recovery *rc) {
             before->end_lsn = h->prev_last_lsn;
             before->end_crc = h->prev_crc;
         } else if (h->prev_number != 0 && h->prev_last_lsn >= rc->replay.checkpoint_lsn) {
+            if (before && before->file->number == h->prev_number &&
+                cnk_wal_history_check(rc->wal, &before->header, h->prev_uid, rc->err))
+                return CHRONIK_ECORRUPT;
             return cnk_error(
                 rc->err, CHRONIK_ECORRUPT, 0,
                 "%s/%020llu.wal is missing or its header is damaged, and file %llu follows it; restore the file, or "

@@ -6,6 +6,10 @@
 
 bool cnk_fsck_has_damage(const cnk_fsck *k) { return k->findings > 0; }
 
+bool cnk_fsck_has_lost_blocks(const cnk_fsck *k) { return k->unknown_lsn > 0 && k->unknown_lsn >= k->checkpoint_lsn; }
+
+int cnk_fsck_mark_torn(cnk_fsck *k) { return cnk_wal_torn_mark(k->wal, k->err); }
+
 static bool view(const cnk_fsck *k, const cnk_fsck_stream *s, cnk_fsck_view *ret_view) {
     if (s)
         *ret_view =

@@ -26,6 +26,10 @@ int cnk_wal_fsck_locking(const chronik_io *io, const char *dir, unsigned flags, 
 
 /* Returns true if the log needs a repair. */
 bool cnk_fsck_has_damage(const cnk_fsck *k);
+/* Returns true if blocks after the checkpoint are lost without a trace. They may have held ends of streams, or whole ones. */
+bool cnk_fsck_has_lost_blocks(const cnk_fsck *k);
+/* Marks the log as torn, durably. Unlike the other changes, this is written at once. */
+int cnk_fsck_mark_torn(cnk_fsck *k);
 /* Walks the streams, from *it = 0 on. Returns false at the end. No stream may be made meanwhile. */
 bool cnk_fsck_view_next(const cnk_fsck *k, size_t *it, cnk_fsck_view *ret_view);
 /* Looks at one stream. Returns false if there is no such one. */
