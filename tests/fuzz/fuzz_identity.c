@@ -122,7 +122,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (rc == 0) {
         cnk_identity noted = id, again;
         io.disk_ops->close(io.disk, lock);
-        rc = cnk_directory_log_note(&io, "/d", &noted, 1000, &err);
+        rc = cnk_directory_log_note(&io, "/d", &noted, 1000, 0, &err);
         CNK_ASSERT(rc == 0 || (rc == CHRONIK_EINVAL && text_len > 900));
         CNK_ASSERT(cnk_directory_take(&io, "/d", -1, &err, &lock, &again) == 0);
         io.disk_ops->close(io.disk, lock);

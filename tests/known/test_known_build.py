@@ -1,6 +1,7 @@
 """Known bugs of HTTP. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -25,8 +26,9 @@ def write(broker, letters):
         succeed(broker, f'POST {RECORDS}', letter)
 
 
-@known('a cursor cannot tell that its offsets were used again')
+@known('a lone node cannot see that its whole disk went back')
 def test_a_cursor_notices_an_older_directory(d):
+    """The folders keep their birth times, as in a snapshot of the disk."""
     with Daemon(f'{d}/data', *WITH_KEY) as broker:
         write(broker, 'a')
         broker.stop()
@@ -35,8 +37,9 @@ def test_a_cursor_notices_an_older_directory(d):
         write(broker, 'bc')
         cursor = succeed(broker, f'GET {RECORDS}?from=end')['next']
 
-    shutil.rmtree(f'{d}/data')
-    shutil.move(f'{d}/older', f'{d}/data')
+    for path in filter(Path.is_file, list(Path(d, 'data').rglob('*'))):
+        path.unlink()
+    shutil.copytree(f'{d}/older', f'{d}/data', dirs_exist_ok=True)
     with Daemon(f'{d}/data', *WITH_KEY) as broker:
         write(broker, 'xyz')
         page = ask(broker, f'GET {RECORDS}?from={cursor}', KEY)

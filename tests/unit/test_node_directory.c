@@ -139,7 +139,7 @@ START_TEST(a_log_that_was_made_is_missed) {
     ck_assert_int_eq(mkdir(wal, 0777), 0);
     snprintf(file, sizeof file, "%s/00000000000000000001.wal", wal);
     fclose(fopen(file, "w"));
-    ck_assert_msg(cnk_directory_log_note(io, dir, &id, 1000, &err) == 0, "%s", err.text);
+    ck_assert_msg(cnk_directory_log_note(io, dir, &id, 1000, 0, &err) == 0, "%s", err.text);
     ck_assert(id.log_made);
     ck_assert_int_eq(take(3, &again), 0);
     ck_assert(again.log_made && cnk_uuid_equal(&again.directory_id, &id.directory_id) &&
@@ -157,7 +157,7 @@ START_TEST(a_log_that_was_made_is_missed) {
     put("identity.new", "wal=ma");
     ck_assert_int_eq(take(3, &again), 0);
     ck_assert(!again.log_made);
-    ck_assert_int_eq(cnk_directory_log_note(io, dir, &again, 1000, &err), 0);
+    ck_assert_int_eq(cnk_directory_log_note(io, dir, &again, 1000, 0, &err), 0);
     get("identity", old, sizeof old);
     ck_assert_str_eq(old, text);
 }
@@ -173,7 +173,7 @@ START_TEST(lines_of_later_versions_stay) {
     len += (size_t)sprintf(text + len, "later=x\n");
     sprintf(text + len, "crc32c=%08x\n", cnk_crc32c(0, text, len));
     put("identity", text);
-    ck_assert_int_eq(cnk_directory_log_note(io, dir, &id, 1000, &err), 0);
+    ck_assert_int_eq(cnk_directory_log_note(io, dir, &id, 1000, 0, &err), 0);
     ck_assert_int_eq(take(3, &again), 0);
     ck_assert(again.log_made);
     get("identity", text, sizeof text);
@@ -186,7 +186,7 @@ START_TEST(lines_of_later_versions_stay) {
     sprintf(text + len, "crc32c=%08x\n", cnk_crc32c(0, text, len));
     put("identity", text);
     ck_assert_msg(take(3, &again) == 0, "%s", err.text);
-    ck_assert_int_eq(cnk_directory_log_note(io, dir, &again, 1000, &err), CHRONIK_EINVAL);
+    ck_assert_int_eq(cnk_directory_log_note(io, dir, &again, 1000, 0, &err), CHRONIK_EINVAL);
     char now[2048];
     get("identity", now, sizeof now);
     ck_assert_str_eq(now, text);

@@ -1,19 +1,27 @@
 /* A node that is up is not always a copy of its partitions. Its beats say so for the node as a whole, and node_loss.c goes by that.
  * Like the free space, this is told only by a broker that tells its release.
  *
- * After a restart the others compare this node with its last life, which was doubtful already. So two empty files in the data directory
+ * After a restart the others compare this node with its last life, which was doubtful already. So two files in the data directory
  * keep the doubts. A job syncs each with its directory, and a node that starts waits for that. Earlier releases ignore them.
  *
  *     older    the node has lost synced data, and has not caught up yet. The log's own mark (wal/torn.c) keeps its replicas unsure
  *     halted   the partitions that are only here are halted (halt.c)
  *
+ * They are empty, but fsck writes "accepted" into `halted`. That consent goes with the mark, so it never covers a later loss.
+ *
  * Owner: shard 0's thread. */
 #include "broker/controller/doubts.h"
+
+#include <string.h>
 
 #include "broker/controller/controller.h"
 #include "broker/controller/halt.h"
 #include "broker/controller/op_readiness.h"
+#include "broker/controller/op_unclean.h"
+#include "platform/base/error.h"
 #include "platform/io/small_file.h"
+
+#define ACCEPTED "accepted\n"
 
 static void set_marks(cnk_nodes *n);
 
@@ -74,12 +82,32 @@ bool cnk_controller_doubts_are_unmarked(const cnk_nodes *n) {
     return c->doubts.writing && c->doubts.write.wanted && !c->doubts.told;
 }
 
+/* `older` comes last, so that its fsync of the directory also covers the `halted` of an interrupted repair. */
+int cnk_broker_mark_loss(const chronik_io *io, const char *data_dir, chronik_error *err) {
+    cnk_small_file halted = cnk_small_file_of(io, data_dir, CNK_FILE_HALTED);
+    halted.flags |= CNK_FILE_ATOMIC | CNK_FILE_SYNC;
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int64_t got = cnk_small_file_read(halted, &(char){0}, 1, &why);
+    if (got < 0 && got != CHRONIK_ENOTFOUND) return cnk_error_because(err, (int)got, &why);
+
+    const int rc = got < 0 ? cnk_small_file_write(halted, ACCEPTED, strlen(ACCEPTED), err) : 0;
+    return rc ? rc : cnk_small_file_mark(cnk_small_file_of(io, data_dir, CNK_FILE_OLDER), true, err);
+}
+
+static bool is_accepted(const cnk_broker *broker) {
+    char text[sizeof ACCEPTED] = "";
+    const int64_t got = cnk_small_file_read(mark_of(broker, CNK_FILE_HALTED), text, sizeof text - 1, NULL);
+    return got > 0 && strcmp(text, ACCEPTED) == 0;
+}
+
 void cnk_controller_doubts_recall(cnk_nodes *n) {
     cnk_controller *c = n->controller;
     if (n->broker->options.data_dir == NULL) return;
     c->doubts.marked_older = cnk_small_file_may_exist(mark_of(n->broker, CNK_FILE_OLDER));
     c->doubts.marked_halted = cnk_small_file_may_exist(mark_of(n->broker, CNK_FILE_HALTED));
     c->doubts.older = c->doubts.marked_older;
+    atomic_store(&n->accepts_loss, c->doubts.marked_halted && is_accepted(n->broker));
     if (c->doubts.marked_halted) atomic_store(&c->shared.halt, CNK_HALT_HALTED);
     atomic_store(&n->lacks_data, c->doubts.marked_halted);
 }

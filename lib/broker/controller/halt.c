@@ -4,6 +4,8 @@
  *                                                                        │ no partition is halted                     │ all have leapt
  *                                                                        └──────────────► ENDED ◄─────────────────────┘
  *
+ * A repair that may cut off a partition's end leaves the mark, with the operator's consent in it.
+ *
  * Invariants
  *  - A halted replica appends nothing and begins no term. So the right directory can come back, and nothing is lost by that.
  *  - The node stays the partition's leader in Metadata, so that clients come and are told the cause.
@@ -115,10 +117,13 @@ static void tell_or_end(cnk_nodes *n, cnk_halt_state state) {
     bool settled = true;
     for (size_t i = 0; i < n->broker->shard_count; i++)
         settled &= atomic_load(&n->broker->shards[i].nodes->controller->halt.settled);
+
+    const bool needs_consent = state == CNK_HALT_HALTED && n->confirmed && cnk_controller_halt_count(n) > 0;
     if (settled) {
         move_to(n, CNK_HALT_ENDED);
-    } else if (state == CNK_HALT_HALTED && n->confirmed && !n->controller->halt.told &&
-               cnk_controller_halt_count(n) > 0) {
+    } else if (needs_consent && atomic_load(&n->accepts_loss)) {
+        move_to(n, CNK_HALT_ACCEPTED);
+    } else if (needs_consent && !n->controller->halt.told) {
         n->controller->halt.told = true;
         cnk_shard_notice(n->shard, CHRONIK_ECORRUPT,
                          "partitions whose only replica is here are halted, since this data directory lacks synced "

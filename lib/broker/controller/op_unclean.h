@@ -55,5 +55,8 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options);
 /* Lets this node's halted partitions (halt.c) go on without the records that it has lost. ENOTFOUND: none is halted.
  * EAGAIN: the node is still starting. */
 int cnk_broker_accept_loss(cnk_broker *broker);
+/* Marks a stopped node's directory durably, so that its next start halts and accepts the loss by itself. A node that is
+ * halted already still waits for the operator. It blocks. */
+int cnk_broker_mark_loss(const chronik_io *io, const char *data_dir, chronik_error *err);
 
 #endif

@@ -432,8 +432,10 @@ static void run_cancel_home(chronik_post *post) {
 
 /* Kafka's clients would hide a storage error behind their retries, and report a timeout at last. The broker's own callers report it. */
 static void refuse_halted(cnk_shard *shard, cnk_produce_part *part) {
-    part->error_text = CNK_HALTED_WHY;
-    answer(shard, part, part->op->version == CNK_PRODUCE_VERSION_INTERNAL ? CHRONIK_ESTORAGE : CHRONIK_EPOLICY);
+    const bool ends_soon = atomic_load(&shard->broker->nodes->accepts_loss);
+    if (!ends_soon) part->error_text = CNK_HALTED_WHY;
+    answer(shard, part,
+           ends_soon || part->op->version == CNK_PRODUCE_VERSION_INTERNAL ? CHRONIK_ESTORAGE : CHRONIK_EPOLICY);
 }
 
 static void run_at_owner(chronik_post *post) {

@@ -7,6 +7,7 @@
 #include <chronik/wal.h>
 
 #include "node/datadir/fsck.h"
+#include "node/datadir/copied.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/mixed.h"
 #include "node/datadir/review.h"
@@ -26,6 +27,7 @@ typedef struct teller {
     void (*line)(void *arg, const char *text);
     void *arg;
     cnk_review review;
+    const char *dir;
     bool has_outcomes; /* of all transactions, in the review */
     bool holds;
     cnk_writer held; /* lines, each with its NUL */
@@ -126,6 +128,7 @@ static int review(void *arg, cnk_fsck *k, chronik_error *err) {
 static int leap(void *arg, cnk_tier *packs, const char *wal, chronik_error *err) {
     teller *t = arg;
     t->review.newer_packs = packs;
+    t->review.repaired_dir = t->dir;
     const int rc = cnk_wal_fsck_locking(t->review.io, wal, CHRONIK_WAL_FSCK_CUT, review, NULL, t, err);
     t->review.newer_packs = NULL;
     return rc;
@@ -139,6 +142,8 @@ static int check_log(const chronik_io *io, const char *dir, unsigned flags, cons
     if (rc) say(t, err->text);
     if (rc || !is_directory(io, wal)) return rc; /* a data directory that has just been made has none */
 
+    t->dir = dir;
+    t->review.repaired_dir = flags & CHRONIK_FSCK_CUT ? dir : NULL;
     t->holds = true;
     cnk_writer_growing(&t->held, 0);
     rc = cnk_wal_fsck_locking(io, wal, flags & CHRONIK_FSCK_CUT ? (unsigned)CHRONIK_WAL_FSCK_CUT : 0u, review, say, t,
@@ -191,6 +196,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
                          dir);
     }
     say(t, rc ? err->text : "identity: sound");
+    if (cnk_directory_is_copy(io, dir)) say(t, CNK_DIRECTORY_COPY_TEXT);
     describe_files(io, dir, t);
 
     rc = check_files(io, dir, flags, id, t, rc, err);

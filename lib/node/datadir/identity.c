@@ -15,6 +15,7 @@
  *         cluster.id=<22 characters of base64>      random, unless the cluster has one already
  *         defaults=2                                in a directory without it, an upgrade opens no listener and drops no guard
  *         wal=made                                  wal/ has held a log
+ *         wal.born=<Unix time, ns>                  of a single node's wal/; a copy has another time (copied.c)
  *         recovered=<how often>                     it was made from a copy in the object store
  *         expiring.since=<Unix time, ms>            the first start of a release in which records expire; 0: it made this
  *         cluster.stage=agreed, or begun            in a cluster, with the next two (cluster/found.h); then the form is 2 or more
@@ -32,7 +33,7 @@
  *
  *     identity.copy  of a single node with a log: the same bytes, for the operator to put back. It is not synced; each start checks it
  *     recovering  a recovery has begun, and wal/ and packs/ are not whole: `identity` is written behind it, and then it goes
- *     accept-loss  made by the operator of a single node: this older copy is to go on (restore.c)
+ *     accept-loss  made by the operator of a single node: this older copy is to go on (restore.c, copied.c)
  *     wal/       lib/storage/wal
  *     packs/     lib/storage/tier
  *
@@ -66,6 +67,7 @@
 
 #define FORM "chronik-directory="
 #define FORM_READ_ONLY FORM "read-only\n"
+#define BORN "wal.born"
 #define COPY "identity.copy"
 #define ADVICE "; restore the file"
 
@@ -437,18 +439,45 @@ static int read_whole(const chronik_io *io, const char *dir, char text[IDENTITY_
     return rc;
 }
 
+static uint64_t birth_of(const char *text) {
+    char buf[32];
+    return field(text, BORN, buf, sizeof buf) ? strtoull(buf, NULL, 10) : 0;
+}
+
+uint64_t cnk_directory_noted_birth_ns(const chronik_io *io, const char *dir) {
+    char text[IDENTITY_BYTES_MAX];
+    size_t len;
+    return read_whole(io, dir, text, &len, NULL) == 0 ? birth_of(text) : 0;
+}
+
+/* Replaces the line among the first `len` bytes, and returns their new number. */
+static size_t set_birth(char *text, size_t len, uint64_t birth_ns) {
+    text[len] = '\0';
+    char *old = strstr(text, "\n" BORN "=");
+    const char *rest = old ? strchr(old + 1, '\n') : NULL;
+    if (rest) memmove(old, rest, strlen(rest) + 1);
+
+    len = strlen(text);
+    return len + (size_t)snprintf(text + len, LINES_ADDED_MAX, BORN "=%" PRIu64 "\n", birth_ns);
+}
+
 int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *identity, int64_t now_ms,
-                           chronik_error *err) {
-    char text[IDENTITY_BYTES_MAX + LINES_ADDED_MAX];
+                           uint64_t birth_ns, chronik_error *err) {
+    char text[IDENTITY_BYTES_MAX + 3 * LINES_ADDED_MAX];
     size_t len;
     const bool since = identity->expiring_since_ms < 0;
-    if (identity->log_made && !since) {
-        if (read_whole(io, dir, text, &len, NULL) == 0) copy_update(io, dir, text);
+    if (identity->log_made && !since) { /* after a failure, the next start tries again */
+        if (read_whole(io, dir, text, &len, NULL)) return 0;
+
+        copy_update(io, dir, text);
+        if (birth_ns != 0 && birth_ns != birth_of(text))
+            (void)write_identity(io, dir, text, set_birth(text, len, birth_ns), NULL);
         return 0;
     }
 
     int rc = read_whole(io, dir, text, &len, err);
     if (rc) return rc;
+    if (birth_ns != 0) len = set_birth(text, len, birth_ns);
     if (!identity->log_made) len += (size_t)snprintf(text + len, LINES_ADDED_MAX, "wal=made\n");
     if (since) len += (size_t)snprintf(text + len, LINES_ADDED_MAX, "expiring.since=%" PRId64 "\n", now_ms);
     rc = write_identity(io, dir, text, len, err);
@@ -476,11 +505,19 @@ int cnk_directory_level_note(const chronik_io *io, const char *dir, uint16_t lev
     return raise_form(io, dir, level - FORM_BELOW_LEVEL, err);
 }
 
-/* Lines of these names are written anew. */
+/* Lines of these names are written anew, or dropped. */
 static bool is_founding_line(const char *line) {
-    static const char *const names[] = {
-        "chronik-directory=", "node.id=",        "cluster.id=",     "cluster.stage=", "cluster.number=",
-        "cluster.nodes=",     "cluster.proofs=", "cluster.secret=", "cluster.self=",  "cluster.shards="};
+    static const char *const names[] = {"chronik-directory=",
+                                        "node.id=",
+                                        "cluster.id=",
+                                        "cluster.stage=",
+                                        "cluster.number=",
+                                        "cluster.nodes=",
+                                        "cluster.proofs=",
+                                        "cluster.secret=",
+                                        "cluster.self=",
+                                        "cluster.shards=",
+                                        BORN};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strncmp(line, names[i], strlen(names[i])) == 0) return true;
     return false;
@@ -547,7 +584,7 @@ static int write_recovered(const chronik_io *io, const char *dir, const char *co
     for (size_t at = 0; at < len && len < IDENTITY_BYTES_MAX;) {
         const size_t line = strcspn(copied + at, "\n") + 1;
         const bool replaced = moment_ms > 0 && strncmp(copied + at, FORM, strlen(FORM)) == 0;
-        if (!replaced && strncmp(copied + at, "recovered=", 10) != 0) {
+        if (!replaced && strncmp(copied + at, "recovered=", 10) != 0 && strncmp(copied + at, BORN, strlen(BORN)) != 0) {
             memcpy(text + n, copied + at, line);
             n += line;
         }

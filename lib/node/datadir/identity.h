@@ -20,9 +20,11 @@ int cnk_directory_peek(const chronik_io *io, const char *path, cnk_identity *ret
 /* Checks the directory before its log is opened. Returns ECORRUPT if a log was made there, and is missing. */
 int cnk_directory_log_check(const chronik_io *io, const char *path, const cnk_identity *identity, chronik_error *err);
 /* Notes in the identity that there is a log, and since when records expire, unless it says so already. Call it once the
- * log is open and has a file. */
+ * log is open and has a file. It also notes the birth time of wal/, unless that is 0. */
 int cnk_directory_log_note(const chronik_io *io, const char *path, cnk_identity *identity, int64_t now_ms,
-                           chronik_error *err);
+                           uint64_t birth_ns, chronik_error *err);
+/* Returns that birth time, or 0. A recovery and the founding of a cluster drop it. */
+uint64_t cnk_directory_noted_birth_ns(const chronik_io *io, const char *path);
 /* Raises the identity's form before the first feature of the metadata (meta/features.c): releases that know none refuse
  * the directory from then on. */
 int cnk_directory_features_note(const chronik_io *io, const char *path, chronik_error *err);

@@ -15,6 +15,7 @@
 #include <chronik/io_posix.h>
 
 #include "node/datadir/fsck.h"
+#include "node/datadir/copied.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/living.h"
 #include "node/datadir/restore_cluster.h"
@@ -377,8 +378,7 @@ static int accept_loss(cnk_runtime *rt, cnk_recovery *r, chronik_error *err) {
     snprintf(path, sizeof path, "%s/" CNK_BACKUP_ACCEPT_LOSS, r->path);
     cnk_store_options_of(r->conf, &options);
     options.host = rt->host_store;
-    if (!cnk_store_wanted(r->conf) || cnk_store_url_of(r->conf, url, sizeof url) ||
-        cnk_directory_peek(r->io, r->path, &id))
+    if (cnk_store_url_of(r->conf, url, sizeof url) || cnk_directory_peek(r->io, r->path, &id))
         rc = cnk_error(&why, CHRONIK_EINVAL, 0, "it needs a directory with data, and object.store.url");
     if (!rc) rc = cnk_directory_read_only(r->io, r->path, &why, &read_only_ms);
     if (read_only_ms) rc = cnk_error(&why, CHRONIK_EINVAL, 0, "a read-only directory cannot take the store over");
@@ -398,7 +398,8 @@ static int accept_loss(cnk_runtime *rt, cnk_recovery *r, chronik_error *err) {
 static int accept_loss_if_asked(cnk_runtime *rt, chronik_error *err) {
     directory d = {.r = {.io = rt->io, .conf = rt->conf, .path = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR)}};
     (void)rt->io->disk_ops->list(rt->io->disk, d.r.path, note_name, &d, NULL); /* the start reports a failure */
-    return d.accepts_loss ? accept_loss(rt, &d.r, err) : 0;
+    if (!d.accepts_loss) return 0;
+    return cnk_store_wanted(rt->conf) ? accept_loss(rt, &d.r, err) : cnk_directory_accept_copy(rt, err);
 }
 
 /* With data but no identity, the start says what is wrong. */

@@ -1,4 +1,5 @@
 /* What a single node's repair does beyond the log's own. In a cluster none of it is done, since the replicas would differ.
+ * There, marks make the next start act as after any loss of synced data (controller/halt.c).
  *
  *     what is lost                          what is done
  *     a command of the metadata             later commands that need it are given up, and all expiry gets a grace period
@@ -10,6 +11,7 @@
 
 #include <stdio.h>
 
+#include "broker/controller/op_unclean.h"
 #include "platform/base/error.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/producer_floor.h"
@@ -20,6 +22,8 @@
 #include "storage/tier/missing.h"
 
 static bool is_alone(const cnk_review *r) { return r->identity->founding.stage != CNK_FOUND_BEGUN; }
+
+static bool went_back(const cnk_review *r) { return r->newer_packs || r->is_older; }
 
 /* ---- the metadata ---- */
 
@@ -62,7 +66,7 @@ static int read_metadata(cnk_review *r, cnk_fsck *k, const cnk_fsck_view *v, boo
     if (rc == 0 && v->blob_len > 0) rc = cnk_replica_state_machine(v->blob, v->blob_len, &state, &len);
     if (rc == 0 && len > 0) rc = cnk_meta_restore(r->meta, state, len, v->applied_index);
 
-    *ret_has_losses = v->has_unknown_end;
+    *ret_has_losses = v->has_unknown_end && is_alone(r); /* in a cluster, the leader sends the end again */
     for (uint64_t index = v->applied_index + 1; rc == 0 && index <= v->state.last_index; index++) {
         rc = apply_entry(r, k, v->state.id, index);
         *ret_has_losses |= rc == CHRONIK_ECORRUPT;
@@ -222,7 +226,7 @@ static int leap_all(const cnk_review *r, cnk_fsck *k) {
     cnk_fsck_view v;
     int rc = 0;
     for (size_t it = 0; rc == 0 && cnk_fsck_view_next(k, &it, &v);)
-        if ((v.has_unknown_end || r->newer_packs) && gives_out_offsets(r, v.state.id)) rc = leap(r, k, v);
+        if ((v.has_unknown_end || went_back(r)) && gives_out_offsets(r, v.state.id)) rc = leap(r, k, v);
     return rc;
 }
 
@@ -240,24 +244,43 @@ static int leap_producers(const cnk_review *r, cnk_fsck *k, uint64_t metadata, b
     return put_command(r, k, metadata, &command);
 }
 
+/* The marks come first: the repaired log shows no loss, neither to this node nor to the others. */
+static int mark_loss(const cnk_review *r, cnk_fsck *k, chronik_error *err) {
+    if (!cnk_fsck_has_lost_blocks(k) && !went_back(r)) return 0;
+
+    r->say(r->arg,
+           "after a repair, partitions whose only replica is here skip 2^30 offsets at the next start. The others "
+           "catch up; if no replica has their lost end, they reuse its offsets, so reset their consumers");
+    if (!r->repaired_dir) return 0;
+
+    const int rc = cnk_fsck_mark_torn(k);
+    return rc ? rc : cnk_broker_mark_loss(r->io, r->repaired_dir, err);
+}
+
 int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err) {
     cnk_fsck_view metadata = {0};
     bool has_losses = false;
     size_t it = 0;
     cnk_meta_free(r->meta);
     r->meta = NULL;
+
+    int rc = is_alone(r) ? 0 : mark_loss(r, k, err);
+    if (rc) return rc;
     if (!find_metadata(k, &metadata)) return is_alone(r) && cnk_fsck_view_next(k, &it, &metadata) ? refuse(r, err) : 0;
 
-    int rc = read_metadata(r, k, &metadata, &has_losses);
+    rc = read_metadata(r, k, &metadata, &has_losses);
+    if (!is_alone(r) && has_losses)
+        r->say(r->arg, "warning: after a repair, this node's metadata may differ from the others', and it deletes the "
+                       "partitions of topics that it lacks. If they run, move its partitions to them, and replace it");
     if (!is_alone(r)) return rc == CHRONIK_ENOMEM ? rc : 0;
     if (rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECORRUPT) return refuse(r, err);
     if (rc || cnk_uuid_is_zero(&r->identity->directory_id)) return rc;
-    if (!cnk_fsck_has_damage(k) && !r->newer_packs) return 0;
+    if (!cnk_fsck_has_damage(k) && !went_back(r)) return 0;
 
     rc = restore_members(r, k, metadata.state.id);
     if (rc == 0 && has_losses) rc = adopt_orphans(r, k, metadata.state.id);
-    if (rc == 0 && (has_losses || r->newer_packs)) rc = void_rules(r, k, metadata.state.id);
+    if (rc == 0 && (has_losses || went_back(r))) rc = void_rules(r, k, metadata.state.id);
     if (rc == 0) rc = restore_all_members(r, k);
-    if (rc == 0) rc = leap_producers(r, k, metadata.state.id, has_losses || r->newer_packs);
+    if (rc == 0) rc = leap_producers(r, k, metadata.state.id, has_losses || went_back(r));
     return rc ? rc : leap_all(r, k);
 }

@@ -9,6 +9,8 @@ typedef struct cnk_review {
     const chronik_io *io;
     const cnk_identity *identity; /* zeros: it is damaged */
     cnk_tier *newer_packs;        /* they are about to be given up, so no partition's end is known; or NULL */
+    bool is_older;                /* the operator says that the directory is an older copy, with the same effect */
+    const char *repaired_dir;     /* the data directory, if a repair follows; or NULL */
     void (*say)(void *arg, const char *text);
     void *arg;
     cnk_meta *meta;   /* the result, for the caller to free; NULL: there is no metadata */

@@ -8,6 +8,7 @@
 #include "broker/kafka/instances.h"
 #include "links/link/links.h"
 #include "node/api/events.h"
+#include "node/datadir/copied.h"
 #include "node/datadir/foreign.h"
 #include "node/datadir/identity.h"
 #include "node/manage/findings.h"
@@ -42,6 +43,7 @@
 #include "platform/base/mem.h"
 #include "platform/conf/pattern.h"
 #include "platform/io/file_limits.h"
+#include "platform/io/file_system.h"
 #include "platform/io/posix.h"
 #include "platform/io/stalls.h"
 #include "platform/io/system.h"
@@ -235,9 +237,16 @@ static void note_log(chronik_node *node) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(node->rt.wal, &wal);
     if (wal.files_live + wal.files_spare == 0) return; /* the disk is full */
+
+    /* A store or other nodes know whether a copy lacks records. A look leaves the warning to the directory's program. */
+    const char *dir = cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR);
+    const bool notes_birth = node->own_io && node->rt.peer_count == 0 && !cnk_node_only_looks(node);
+    if (notes_birth && !node->rt.store.ops && cnk_directory_is_copy(node->rt.io, dir))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, CNK_DIRECTORY_COPY_TEXT);
+
+    const uint64_t birth_ns = notes_birth ? cnk_file_birth_ns(node->rt.wal_dir) : 0;
     node->expiring_new = node->rt.identity.expiring_since_ms < 0;
-    if (cnk_directory_log_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity,
-                               cnk_wall_ms(), &why))
+    if (cnk_directory_log_note(node->rt.io, dir, &node->rt.identity, cnk_wall_ms(), birth_ns, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "cannot record that the write-ahead log exists, so its loss would not be noticed: %s",
                         why.text);
