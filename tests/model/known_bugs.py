@@ -6,7 +6,6 @@ A failure of a link has its name in brackets."""
 KNOWN = {
     'backup_holds_deleted_files': 'with a store, deleted files may take space on a full disk',
     'backups_trust_lost_objects': 'a lost part of a backup is put back',
-    'cluster_reuses_no_offset': 'a cluster may use offsets again after a repair',
     'notices_an_older_directory': 'a cursor may skip records after a start on a snapshot',
     'small_trim_frees_nothing': 'a full disk may keep trimmed records',
 }

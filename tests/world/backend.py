@@ -12,6 +12,7 @@ import consensus  # noqa: F401 (fills the table)
 import drills  # noqa: F401 (fills the table)
 import files
 import kernel
+import mixups  # noqa: F401 (fills the table)
 import space  # noqa: F401 (fills the table)
 import standard
 import storms  # noqa: F401 (fills the table)

@@ -10,7 +10,7 @@ import re
 import time
 
 import files
-from ledger import MARK, TOPIC, node_of, problems
+from ledger import MARK, node_of, problems
 from membership import order, settle
 from outages import AFTER, make_room, resume, starts
 from steps import operation
@@ -101,10 +101,6 @@ def accept_repair(s, said):
     same(silent, [], 23, 'a repair loses records that it does not report')
 
     s.ledger.write_off(gone)
-    if not s.brokers.single and s.excuses('cluster_reuses_no_offset'):
-        s.ledger.cursor = None
-        for log in s.ledger.logs:
-            log.end = 0
 
 
 @operation(
