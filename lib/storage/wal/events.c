@@ -216,8 +216,8 @@ static void timer_arm(cnk_wal_port *port) {
     uint64_t now = port->loop->ops->now_ns(port->loop->self), at = UINT64_MAX;
     uint64_t retry = now + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
     pthread_mutex_lock(&wal->mutex);
-    if (wal->locked.open_since_ns && wal->options.seal_after_ms)
-        at = wal->locked.open_since_ns + wal->options.seal_after_ms * UINT64_C(1000000);
+    if (wal->locked.aging_since_ns && wal->options.seal_after_ms)
+        at = wal->locked.aging_since_ns + wal->options.seal_after_ms * UINT64_C(1000000);
     if (at < now) at = retry; /* old, and there is no room for another */
     if (atomic_load(&wal->full) || wal->locked.spare_retry || (wal->writer.open && atomic_load(&wal->starved)))
         at = least(at, retry);
@@ -265,7 +265,7 @@ static void timer_fire(void *arg) {
     bool quiet = now - wal->locked.last_activity_ns >= CNK_WAL_WITNESS_MS * UINT64_C(1000000);
     if (quiet && wal->writer.witnessed_lsn < wal->writer.rows_lsn) wal->locked.witness_wanted = true;
     uint64_t age_max = wal->options.seal_after_ms * UINT64_C(1000000);
-    bool old = wal->locked.open_since_ns && age_max && now - wal->locked.open_since_ns >= age_max;
+    bool old = wal->locked.aging_since_ns && age_max && now - wal->locked.aging_since_ns >= age_max;
     /* Data has waited for room for a while, and what is in the open file may be what could make some. */
     bool last = atomic_load(&wal->starved) && cnk_wal_open_file_is_used_up(wal);
     if (old || last || cnk_wal_shrinks(wal, now)) seal_early(wal);

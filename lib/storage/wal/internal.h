@@ -385,6 +385,7 @@ struct cnk_wal {
         bool tight;             /* that has happened, and no file could be prepared since: no data is accepted */
         uint64_t last_activity_ns;
         uint64_t open_since_ns;        /* when the open file got its first block; 0: none */
+        uint64_t aging_since_ns;       /* and its first row of a stream */
         uint64_t commit_bytes_average; /* of the last ones */
         bool filled_asked;             /* the background job has been woken for a file that is filled */
         bool ahead;                    /* a quarter of the open file is used, and the background job knows */

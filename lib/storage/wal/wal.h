@@ -66,7 +66,7 @@ typedef struct cnk_wal_options {
     uint64_t budget_bytes;       /* all WAL files; over it appends get EAGAIN; default 1 GiB, at least four files */
     uint64_t cache_bytes;        /* committed blocks kept in memory, for each port; default 64 MiB */
     uint64_t unsynced_bytes_max; /* appended and not yet durable, for each port; over it EAGAIN; default 64 MiB */
-    uint32_t seal_after_ms;      /* a file is sealed at this age; default 30 min; 0: at none */
+    uint32_t seal_after_ms;      /* from a file's first row of a stream to its seal; default 30 min; 0: never */
     uint32_t linger_us;          /* least time between the starts of two syncs under many small writers; default 500 */
     bool linger_always;          /* profiles low/medium/high/ultra: wait linger_us before each sync */
     bool marks_torn;             /* a torn end is remembered on disk: see cnk_wal_was_torn */

@@ -99,7 +99,7 @@ static void seal_open(cnk_wal *wal) {
     f->state = FILE_SEALED;
     f->footer_wanted = true;
     wal->writer.open = NULL;
-    wal->locked.open_since_ns = 0;
+    wal->locked.open_since_ns = wal->locked.aging_since_ns = 0;
     wal->locked.seal_wanted = false;
     if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
     cnk_wal_background_wake(wal);
@@ -399,6 +399,16 @@ static bool commit_has_entries(const cnk_wal *wal) {
     return false;
 }
 
+/* Each seal is followed by a checkpoint. If its row aged the next file, an idle log would rotate for ever. */
+static bool commit_has_stream_rows(const cnk_wal *wal) {
+    for (size_t n = 0; n < wal->writer.commit_count; n++) {
+        const cnk_wal_block *b = wal->writer.commit[n];
+        for (size_t i = 0; i < b->rows_count; i++)
+            if (b->rows[i].row.frame != CNK_FRAME_CHECKPOINT) return true;
+    }
+    return false;
+}
+
 static void finish_commit(cnk_wal *wal) {
     uint64_t last = atomic_load(&wal->next_lsn) - 1, payload = 0;
     for (size_t n = 0; n < wal->writer.commit_count; n++) payload += wal->writer.commit[n]->payload_bytes;
@@ -409,6 +419,8 @@ static void finish_commit(cnk_wal *wal) {
     wal->writer.open->charged_bytes += payload;
     wal->locked.commit_bytes_average = average_with(wal, wal->writer.commit_bytes);
     wal->locked.last_activity_ns = now_ns(wal);
+    if (wal->locked.aging_since_ns == 0 && commit_has_stream_rows(wal))
+        wal->locked.aging_since_ns = wal->locked.last_activity_ns;
     note_load(wal, wal->locked.last_activity_ns);
     wal->writer.commit_bytes = 0;
     if (!wal->locked.filled_asked && cnk_wal_filled_wanted(wal)) {
