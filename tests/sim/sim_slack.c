@@ -23,6 +23,7 @@
 #include "sim/paced.h"
 #include "sim/program.h"
 #include "storage/tier/slack.h"
+#include "storage/tier/space.h"
 #include "storage/tier/written.h"
 
 enum { ENTRY_BYTES = 8400, FILE_BYTES = 512 << 10, STREAMS = 8, QUIET = 2, RETAINED = 64 /* entries a stream */ };
@@ -132,7 +133,7 @@ static void run_deletions(void *arg) {
     cnk_wal_kick(t.wal_port);
 }
 
-static void run_report(void *space) { cnk_tier_slack_report_space(t.tier, space); }
+static void run_report(void *space) { cnk_tier_space_report(t.tier, space); }
 
 /* Leaves a sixth of the disk free. */
 static void fill_disk(void) {
@@ -210,7 +211,7 @@ static void play_fills(void) {
 
     fill_disk();
     check_space();
-    check(percent_written(CNK_CAUSE_SORTING) > 30, "padding stays");
+    check(percent_written(CNK_CAUSE_THINNING) > 30, "padding stays");
 }
 
 static bool is_thin(void) { return stats().pack_bytes < 2 * stats().live_bytes; }

@@ -25,6 +25,7 @@
 #include "storage/tier/erase.h"
 #include "storage/tier/internal.h"
 #include "storage/tier/slack.h"
+#include "storage/tier/space.h"
 #include "storage/tier/tier.h"
 #include "storage/wal/internal.h"
 #include "storage/wal/retire.h"
@@ -385,7 +386,7 @@ static void run_space_report(void *arg) {
     const chronik_disk_space space = {.total_bytes = 256 << 20, .usable_bytes = chance(t, 1, 4) ? 8 << 20 : 200 << 20};
 
     slack.given_back += space.usable_bytes < space.total_bytes / 8 && cnk_tier_slack_bytes(t->tier) > 0;
-    cnk_tier_slack_report_space(t->tier, &space);
+    cnk_tier_space_report(t->tier, &space);
 }
 
 static void slack_look(const cnk_tier *tier) {
@@ -627,7 +628,7 @@ static struct { uint64_t held, lent; } ballasts;
 /* The ballast is there for thinning out, and never takes more than its share. */
 static void ballast_look(sim *t) {
     const int64_t bytes = sim_disk_size(t->disk, "packs/ballast");
-    const bool is_lent = atomic_load(&t->tier->ballast.is_lent);
+    const bool is_lent = atomic_load(&t->tier->ballast.lent_bytes) > 0;
     if (bytes > t->ballast_bytes && t->ballast_bytes > 0 && (uint64_t)bytes > sim_disk_space(t->disk) / 8)
         violation(t, "the ballast has grown to %lld bytes", (long long)bytes);
 

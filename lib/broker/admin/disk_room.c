@@ -1,4 +1,4 @@
-/* Room comes before undo, but a topic is purged only if that makes a difference.
+/* Room comes before undo, but a topic is purged only if that makes a difference. Space that the tier can reclaim counts as free.
  *
  * Up to 80 %, a disk keeps all deleted topics. Beyond that they may take a tenth of the free space, after the WAL's next
  * files. So a disk that other programs have filled keeps small topics, and the allowance shrinks as the disk fills.
@@ -6,6 +6,7 @@
 #include "broker/admin/disk_room.h"
 
 #include "broker/shard/op_peers.h"
+#include "storage/tier/space.h"
 
 enum { ROOMY_PART = 5, FREE_PART = 10, NEXT_FILES = 2, FILE_PART = 8 };
 
@@ -22,16 +23,22 @@ cnk_disk_room cnk_admin_disk_room_of(const cnk_broker *broker, int32_t node) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(broker->wal, &wal);
     cnk_disk_room disk = {.file_bytes = wal.file_bytes, .full = is_here && is_full_here(broker, &wal)};
+    uint64_t reclaim_bytes = 0;
+
     if (broker->nodes && (is_here || cnk_broker_node_up(broker, node))) {
         /* A cluster's node measures in a job, since it has to outlast a disk that hangs. */
         const cnk_condition told = cnk_cluster_condition(broker->nodes->cluster, node);
         disk.full |= told.disk == CNK_DISK_FULL;
         disk.total_bytes = told.free_bytes >= 0 ? told.disk_bytes : 0;
         disk.free_bytes = told.free_bytes >= 0 ? (uint64_t)told.free_bytes : 0;
-    } else if (is_here && o->space && o->space(o->hook_arg, &disk.total_bytes, &disk.free_bytes) != 0) {
-        disk.total_bytes = disk.free_bytes = 0;
+        reclaim_bytes = told.reclaim_bytes;
+    } else if (is_here) {
+        reclaim_bytes = cnk_tier_space_account(o->tier).expected_bytes;
+        if (o->space && o->space(o->hook_arg, &disk.total_bytes, &disk.free_bytes) != 0)
+            disk.total_bytes = disk.free_bytes = 0;
     }
-    if (disk.full) disk.free_bytes = 0;
+
+    disk.free_bytes = (disk.full ? 0 : disk.free_bytes) + reclaim_bytes;
     return disk;
 }
 

@@ -6,7 +6,7 @@
 
 typedef struct cnk_disk_room {
     uint64_t total_bytes; /* 0: unknown */
-    uint64_t free_bytes;  /* 0 while the disk is full */
+    uint64_t free_bytes;  /* with those that the tier can reclaim; only these while the disk is full */
     uint64_t file_bytes;  /* of a file of the WAL */
     bool full;            /* the node takes no records */
 } cnk_disk_room;

@@ -77,7 +77,7 @@ typedef struct cnk_controller {
         uint32_t stalled, unwritable, turn; /* looks */
         chronik_job job;                    /* measures the free space */
         int64_t free_bytes;                 /* its result; -1: it has failed */
-        uint64_t total_bytes;
+        uint64_t total_bytes, reclaim_bytes;
         uint32_t looks;
         bool measuring;
         struct {                  /* of the node, on shard 0 */

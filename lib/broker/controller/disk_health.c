@@ -15,6 +15,7 @@
 #include "broker/request/produce.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
+#include "storage/tier/space.h"
 #include "storage/wal/hang.h"
 #include "storage/wal/refusal.h"
 
@@ -198,6 +199,7 @@ static int64_t measure_step(chronik_job *job) {
     cnk_controller *c = CNK_CONTAINER(job, cnk_controller, disk.job);
     const cnk_broker_options *o = &c->nodes.broker->options;
     uint64_t usable;
+    c->disk.reclaim_bytes = cnk_tier_space_account(o->tier).expected_bytes;
     c->disk.free_bytes = o->space(o->hook_arg, &c->disk.total_bytes, &usable) == 0 ? (int64_t)usable : -1;
     return CHRONIK_JOB_DONE;
 }
@@ -208,6 +210,7 @@ static void measure_done(chronik_job *job) {
     cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
     own.release = n->broker->options.release;
     own.free_bytes = c->disk.free_bytes;
+    own.reclaim_bytes = c->disk.reclaim_bytes;
     own.disk_bytes = c->disk.total_bytes;
     c->disk.measuring = false;
     if (!cnk_nodes_shard(n)->stopping) cnk_cluster_condition_set(n->cluster, own);

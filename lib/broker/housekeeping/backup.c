@@ -6,6 +6,7 @@
 
 #include "broker/housekeeping/backup.h"
 #include "broker/housekeeping/backup_keep.h"
+#include "broker/housekeeping/backup_yield.h"
 #include "broker/housekeeping/op_backup.h"
 #include "broker/housekeeping/store_watch.h"
 #include "broker/shard/peers.h"
@@ -24,6 +25,7 @@ struct cnk_backups {
     cnk_deadline deadline;
     chronik_job job;
     cnk_backup *backup;
+    cnk_backup_yield yield;
     atomic_bool stopping;
     atomic_llong done_ms; /* when the moment was of which there is a copy; wall clock; 0: there is none */
     int64_t begun_ms;
@@ -47,6 +49,9 @@ int cnk_housekeeping_backup_new(cnk_broker *broker) {
     const cnk_broker_options *o = &broker->options;
     cnk_backups *c = NULL;
     if (o->store == NULL || o->backup_ms == 0 || o->tier == NULL) return 0;
+    c = cnk_calloc(1, sizeof *c);
+    if (c == NULL) return CHRONIK_ENOMEM;
+
     const cnk_backup_options options = {.io = broker->io,
                                         .wal = broker->wal,
                                         .tier = o->tier,
@@ -55,9 +60,9 @@ int cnk_housekeeping_backup_new(cnk_broker *broker) {
                                         .store = o->store,
                                         .store_self = o->store_self,
                                         .directory_id = o->directory_id,
-                                        .recoveries = o->recoveries};
-    c = cnk_calloc(1, sizeof *c);
-    if (c == NULL || cnk_backup_new(&options, &c->backup) != 0) {
+                                        .recoveries = o->recoveries,
+                                        .is_cancelled = &c->yield.is_cancelled};
+    if (cnk_backup_new(&options, &c->backup) != 0) {
         cnk_free(c);
         return CHRONIK_ENOMEM;
     }
@@ -252,7 +257,9 @@ void cnk_broker_backup_rate_survey(cnk_broker *broker, uint64_t bytes_per_s) {
 static void done(chronik_job *job) {
     cnk_backups *c = CNK_CONTAINER(job, cnk_backups, job);
     cnk_shard *shard = c->shard;
-    const bool hurry = c->code == CHRONIK_EAGAIN && !c->error.text[0]; /* it was no moment for a copy */
+    const bool has_yielded = cnk_housekeeping_backup_yield_end(&c->yield, c->code);
+    const bool hurry =
+        has_yielded || (c->code == CHRONIK_EAGAIN && !c->error.text[0]); /* it was no moment for a copy */
     c->why[0] = '\0';
     if (c->code < 0 && !hurry)
         snprintf(c->why, sizeof c->why, "%s", c->error.text[0] ? c->error.text : chronik_strerror(c->code));
@@ -305,6 +312,11 @@ static void on_due(cnk_deadline *deadline) {
         due_in(c, SOON_MS);
         return;
     }
+    if (cnk_housekeeping_backup_yield_waits(&c->yield)) {
+        due_in(c, UNSURE_MS);
+        return;
+    }
+    cnk_housekeeping_backup_yield_begin(&c->yield, c->shard);
     c->claimed = false;
     set_plan(c);
     atomic_fetch_add(&c->shard->broker->backup_tries.begun, 1);

@@ -16,14 +16,19 @@
 #include "replication/cluster/guards.h"
 #include "replication/meta/rules.h"
 #include "replication/meta/tiering.h"
+#include "storage/tier/space.h"
 
-/* A disk is short of room if less than this part of it is free, and less than these bytes. */
+/* A disk is short of room if less than this part of it is free, and less than these bytes. Space that the tier can
+ * reclaim counts as free. */
 #define SHORT_PART 10u
 #define SHORT_BYTES (UINT64_C(10) << 30)
 #define ROOM_FRESH_NS UINT64_C(100000000) /* a round asks for each partition */
 
-static bool is_short(uint64_t total_bytes, uint64_t free_bytes) {
-    return free_bytes < total_bytes / SHORT_PART && free_bytes < SHORT_BYTES;
+static bool is_short(bool is_full, uint64_t total_bytes, uint64_t free_bytes, uint64_t reclaim_bytes) {
+    const uint64_t bytes = (is_full ? 0 : free_bytes) + reclaim_bytes;
+    if (total_bytes == 0) return is_full;
+
+    return bytes < total_bytes / SHORT_PART && bytes < SHORT_BYTES;
 }
 
 /* Gives the other nodes in turn; `it` begins as 0. */
@@ -43,11 +48,15 @@ static bool is_any_disk_short(const cnk_shard *shard) {
     for (size_t it = 0; next_node(shard, &it, &node);) {
         if (!cnk_shard_node_up(shard, node)) continue;
         const cnk_condition c = cnk_cluster_condition(cnk_shard_cluster(shard), node);
-        if (c.disk == CNK_DISK_FULL || (c.free_bytes >= 0 && is_short(c.disk_bytes, (uint64_t)c.free_bytes)))
-            return true;
+        const uint64_t size = c.free_bytes >= 0 ? c.disk_bytes : 0;
+        if (is_short(c.disk == CNK_DISK_FULL, size, (uint64_t)c.free_bytes, c.reclaim_bytes)) return true;
     }
-    if (cnk_wal_is_full(shard->broker->wal)) return true;
-    if (!o->space || o->space(o->hook_arg, &total, &usable) != 0 || !is_short(total, usable)) return false;
+
+    const bool is_full = cnk_wal_is_full(shard->broker->wal);
+    const uint64_t reclaim_bytes = cnk_tier_space_account(o->tier).expected_bytes;
+    if (!o->space || o->space(o->hook_arg, &total, &usable) != 0) return is_full;
+    if (!is_short(is_full, total, usable, reclaim_bytes)) return false;
+    if (is_full) return true;
 
     /* Where other files fill the disk, deleting a few records gains nothing. */
     cnk_tier_stats tier = {.pack_bytes = usable};

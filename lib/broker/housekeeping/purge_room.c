@@ -15,6 +15,7 @@
 #include "broker/admin/disk_room.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/tiering.h"
+#include "storage/tier/space.h"
 
 #define PATIENCE_MS INT64_C(10000)
 /* object.store.local.bytes always allows this part of itself, and this part of a WAL file. */
@@ -146,8 +147,10 @@ void cnk_housekeeping_purge_room_choose(cnk_purge_room *room, const cnk_shard *s
     if (o->tier) cnk_tier_stats_get(o->tier, &tier);
     cnk_wal_stats_get(shard->broker->wal, &wal);
     const bool tiers = cnk_meta_has_tiering(shard->image, cnk_publisher_meta_options(shard->broker->publisher));
-    const bool is_over = tiers && n.local_bytes > 0 && tier.pack_bytes > n.local_bytes;
-    if (has_lasted(&room->over_limit_ms, is_over, now_ms)) n.excess_bytes = tier.pack_bytes - n.local_bytes;
+    const uint64_t reclaimable = tiers ? cnk_tier_space_account(o->tier).reclaimable_bytes : 0;
+    const uint64_t pack_bytes = tier.pack_bytes > reclaimable ? tier.pack_bytes - reclaimable : 0;
+    const bool is_over = tiers && n.local_bytes > 0 && pack_bytes > n.local_bytes;
+    if (has_lasted(&room->over_limit_ms, is_over, now_ms)) n.excess_bytes = pack_bytes - n.local_bytes;
     room->evicts = o->store && (is_over || cnk_admin_disk_room_allowance(&n.disk, 0) != UINT64_MAX);
     const uint64_t all = count(room, image, uses, &n.disk, now_ms);
     if (now_ms - room->purged_ms >= PATIENCE_MS) room->purged_ms = 0;

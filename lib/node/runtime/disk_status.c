@@ -22,25 +22,36 @@
 #include "platform/base/mem.h"
 #include "platform/problem/list.h"
 #include "replication/meta/stream_names.h"
+#include "storage/tier/space.h"
 #include "storage/wal/hang.h"
 #include "storage/wal/refusal.h"
 
-enum { FULL_LOOK_MS = 100 /* at most so often */, FULL_TICK_MS = 1000 };
+enum { FULL_LOOK_MS = 100 /* at most so often */, FULL_TICK_MS = 1000, MB = 1000000 };
 
 /* ---- a full disk -------------------------------------------------------------------------------------------------- */
 
-static void tell_full(cnk_runtime *rt) {
-    const char *dir = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR);
-    chronik_disk_space space = {0};
+const char *cnk_runtime_account_text(const cnk_runtime *rt, char text[CNK_ACCOUNT_TEXT_BYTES]) {
+    const cnk_space_account a = cnk_tier_space_account(rt->tier);
+    char lack[80] = "";
+    if (a.lacking_bytes > 0)
+        snprintf(lack, sizeof lack, ". Reclaiming cannot begin until %" PRIu64 " MB are free",
+                 a.lacking_bytes / MB + 1);
+
+    snprintf(text, CNK_ACCOUNT_TEXT_BYTES,
+             "%" PRIu64 " MB are live, %" PRIu64 " MB reclaimable, and %" PRIu64 " MB held by backups or uploads%s",
+             a.live_bytes / MB, a.reclaimable_bytes / MB, a.held_bytes / MB, lack);
+    return text;
+}
+
+static void tell_full(cnk_runtime *rt, chronik_disk_space space) {
     chronik_error why = CHRONIK_ERROR_INIT;
     if (cnk_wal_refusal(rt->wal, CHRONIK_ENOSPC, &why) != CHRONIK_ENOSPC) {
         cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_FULL, "",
                           "producers are refused until the log can make its next file: %s", why.text);
         return;
     }
-    (void)rt->io->disk_ops->space(rt->io->disk, dir, NULL, &space);
     const uint64_t needed = cnk_wal_space_needed(rt->wal);
-    char figures[160];
+    char figures[160], account[CNK_ACCOUNT_TEXT_BYTES];
     if (space.usable_bytes < needed)
         snprintf(figures, sizeof figures,
                  "needs %" PRIu64 " free bytes for its next file (wal.rotation.size), and has %" PRIu64, needed,
@@ -50,10 +61,15 @@ static void tell_full(cnk_runtime *rt) {
                  "was refused its next file (wal.rotation.size), though %" PRIu64
                  " bytes are free now. If that lasts, check quotas and inodes",
                  space.usable_bytes);
-    cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_FULL, "", "the disk is full: the log in %s %s; %s", rt->wal_dir,
-                      figures,
+    cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_FULL, "", "the disk is full: the log in %s %s; %s. %s",
+                      rt->wal_dir, figures,
                       rt->peer_count > 0 ? "this node takes no records until there is room"
-                                         : "producers are refused until there is room, consumers are served");
+                                         : "producers are refused until there is room, consumers are served",
+                      cnk_runtime_account_text(rt, account));
+}
+
+void cnk_runtime_full_update(cnk_runtime *rt, const chronik_disk_space *space) {
+    if (cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_FULL) > 0) tell_full(rt, *space);
 }
 
 static bool is_reported_full(const cnk_runtime *rt) {
@@ -76,7 +92,12 @@ bool cnk_runtime_check_full(cnk_runtime *rt) {
     const bool was_full = cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_FULL) > 0;
     const bool refuses = wal.full && (was_full || wal.room_bytes == 0 || wal.room_refused > rt->disk.room_refused);
     const bool full = !wal.fenced && (refuses || is_reported_full(rt));
-    if (full && !was_full) tell_full(rt);
+    if (full && !was_full) {
+        chronik_disk_space space = {0};
+        (void)rt->io->disk_ops->space(rt->io->disk, cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR), NULL, &space);
+        cnk_tier_space_report(rt->tier, &space);
+        tell_full(rt, space);
+    }
     check_unwritable(rt);
     if (!full && !wal.fenced) cnk_problem_clear(rt->problems, CNK_PROBLEM_DISK_FULL, "");
     if (!wal.full || wal.fenced) rt->disk.room_refused = wal.room_refused;

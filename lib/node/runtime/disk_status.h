@@ -14,6 +14,11 @@ void cnk_runtime_room_wanted(cnk_runtime *rt, const chronik_loop *from);
 /* Returns whether producers are refused because the disk is full, and raises or clears that problem. Shard 0's
  * thread. */
 bool cnk_runtime_check_full(cnk_runtime *rt);
+/* Renews the figures in the problem of a full disk, if that is listed. Shard 0's thread. */
+void cnk_runtime_full_update(cnk_runtime *rt, const chronik_disk_space *space);
+enum { CNK_ACCOUNT_TEXT_BYTES = 256 };
+/* Writes the account of disk space as a sentence, and returns `text`. Any thread. */
+const char *cnk_runtime_account_text(const cnk_runtime *rt, char text[CNK_ACCOUNT_TEXT_BYTES]);
 /* Returns why the node does not serve producers, in the words of /ready; or NULL if it does. Shard 0's thread. */
 const char *cnk_runtime_why_unready(cnk_runtime *rt);
 /* Returns the status of /health, which is "ok", "full", "hung" or "fenced". Any thread. */

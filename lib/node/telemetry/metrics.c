@@ -39,6 +39,7 @@
 #include "sql/executor/metrics.h"
 #include "sql/view/views.h"
 #include "storage/tier/slack.h"
+#include "storage/tier/space.h"
 #include "storage/tier/written.h"
 #include "storage/wal/hang.h"
 #include "storage/wal/pace.h"
@@ -72,6 +73,7 @@ typedef struct totals {
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
         wal_hung, rights_refused, acls, spans_sent, spans_dropped;
     chronik_disk_space space;
+    cnk_space_account account;
     uint64_t leaderless;
     cnk_guard_gaps gaps;
     cnk_oauth_stats oauth;
@@ -96,6 +98,9 @@ static const plain_metric plain[] = {
             "Places on the disk, found since the start, that cannot be read; the log names each."),
     GAUGE("chronik_disk_free_bytes", space.usable_bytes, "Free space of the data directory's file system."),
     GAUGE("chronik_disk_size_bytes", space.total_bytes, "Size of that file system; 0: unknown."),
+    GAUGE("chronik_disk_live_bytes", account.live_bytes, "Needed bytes of packs and the write-ahead log."),
+    GAUGE("chronik_disk_reclaimable_bytes", account.reclaimable_bytes, "Deleted records and padding in packs."),
+    GAUGE("chronik_disk_held_bytes", account.held_bytes, "Deleted data that a backup or an upload holds."),
     GAUGE("chronik_partitions_leaderless", leaderless,
           "Partitions of the whole cluster for which this node knows no leader."),
     COUNTER("chronik_elections_total", members.elections,
@@ -431,6 +436,7 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     add_pushes(telemetry, t);
     add_deleted(telemetry, t);
     cnk_telemetry_tracing_count(telemetry, &t->spans_sent, &t->spans_dropped);
+    t->account = cnk_tier_space_account(telemetry->rt->tier);
     t->space = telemetry->rt->surveyed.space;
     t->leaderless = telemetry->rt->surveyed.leaderless;
     t->fenced = t->wal.fenced;

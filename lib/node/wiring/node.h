@@ -73,7 +73,9 @@ struct chronik_node {
     struct {                              /* survey.c */
         chronik_timer *timer;
         chronik_job job;
-        chronik_disk_space space; /* the job's, while it measures */
+        chronik_disk_space space;      /* the job's, while it measures */
+        uint64_t reclaim_bytes;        /* likewise */
+        uint64_t judged_reclaim_bytes; /* of the same moment as rt.surveyed.space */
         bool is_measuring;
         uint64_t measured_ns, backup_seen_ns;
         int64_t backup_ms;                      /* the moment of the newest backup that a survey has seen */

@@ -270,6 +270,18 @@ static int lock_log(chronik_node *node, chronik_error *err) {
     return rc == CHRONIK_EBUSY || rc == CHRONIK_ENOMEM ? cnk_error_because(err, rc, &why) : 0;
 }
 
+/* A full disk can rewrite only packs that fit into the ballast, so a small disk gets small packs. */
+static uint64_t pack_bytes_max(const chronik_node *node, uint64_t wal_file_bytes, uint64_t usual_bytes) {
+    enum { PACKS_OF_DISK = 16 };
+    chronik_disk_space space = {0};
+    (void)node->rt.io->disk_ops->space(node->rt.io->disk, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), NULL,
+                                       &space);
+
+    const uint64_t share = space.total_bytes / PACKS_OF_DISK;
+    const uint64_t bytes = share > wal_file_bytes ? share : wal_file_bytes;
+    return share > 0 && bytes < usual_bytes ? bytes : usual_bytes;
+}
+
 static int open_storage(chronik_node *node, chronik_error *err) {
     static const cnk_tier_events events = {on_tier_paused, on_tier_resumed, on_tier_damaged, on_tier_progress,
                                            on_tier_rested};
@@ -279,7 +291,7 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     tier.objects = cnk_objects_io(node->rt.objects);
     tier.local_bytes = cnk_runtime_store_local_bytes(&node->rt);
     tier.calm_bytes_per_s = 0;
-    tier.merge_bytes_max = cnk_file_bytes_within_limit(tier.merge_bytes_max);
+    tier.merge_bytes_max = cnk_file_bytes_within_limit(pack_bytes_max(node, wal.file_bytes, tier.merge_bytes_max));
     tier.pressed_bytes = PRESSED_BYTES;
     tier.window_bytes = node->rt.store.ops ? 0 : WINDOW_BYTES; /* uploads need sorted packs */
     tier.has_lane = cnk_io_gate_has_packs_lane(node->world);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "broker/core/first_shard.h"
+#include "broker/core/undo.h"
 #include "broker/oauth/oauth.h"
 #include "links/link/commands.h"
 #include "node/runtime/disk_status.h"
@@ -21,7 +22,7 @@
 #include "platform/problem/list.h"
 #include "replication/cluster/cluster.h"
 #include "replication/meta/view_topic.h"
-#include "storage/tier/slack.h"
+#include "storage/tier/space.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define PERIOD_NS (10 * SECOND_NS)
@@ -31,6 +32,7 @@
 /* A backup is old when it is overdue by ten intervals, within these bounds. */
 enum { OVERDUE_MS_MIN = 30000, OVERDUE_MS_MAX = 900000 };
 enum { FSYNCS_JUDGED_MIN = 3 };
+enum { PURGES_SHARE = 4 }; /* of the disk; with less free, deleted topics may be purged early */
 
 static uint64_t now_ns(const chronik_node *node) { return node->loops[0]->ops->now_ns(node->loops[0]->self); }
 
@@ -40,20 +42,24 @@ static int64_t measure_space(chronik_job *job) {
     chronik_node *node = CNK_CONTAINER(job, chronik_node, survey.job);
     const chronik_io *io = node->rt.io;
 
+    node->survey.reclaim_bytes = cnk_tier_space_account(node->rt.tier).expected_bytes;
     if (io->disk_ops->space(io->disk, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), NULL, &node->survey.space))
         node->survey.space = (chronik_disk_space){0};
     return CHRONIK_JOB_DONE;
 }
 
-/* The end needs a quarter more, since the log's files come and go. */
-static void judge_space(cnk_runtime *rt) {
+/* Space that the tier will reclaim prevents the warning. Only free space ends it: a quarter more, since the log's files come and go. */
+static void judge_space(chronik_node *node) {
+    cnk_runtime *rt = &node->rt;
     const uint64_t total = rt->surveyed.space.total_bytes, usable = rt->surveyed.space.usable_bytes;
-    uint64_t low = total / 10 < LOW_BYTES_MAX ? total / 10 : LOW_BYTES_MAX;
-    if (cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_LOW)) low += low / 4;
+    const uint64_t low = total / 10 < LOW_BYTES_MAX ? total / 10 : LOW_BYTES_MAX;
+    const bool was_low = cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_LOW) > 0;
+    char account[CNK_ACCOUNT_TEXT_BYTES];
 
-    if (usable < low)
+    if (was_low ? usable < low + low / 4 : usable + node->survey.judged_reclaim_bytes < low)
         cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_LOW, "",
-                          "the disk has only %" PRIu64 " of %" PRIu64 " MB free", usable / 1000000, total / 1000000);
+                          "the disk has only %" PRIu64 " of %" PRIu64 " MB free; %s", usable / 1000000, total / 1000000,
+                          cnk_runtime_account_text(rt, account));
     else
         cnk_problem_clear(rt->problems, CNK_PROBLEM_DISK_LOW, "");
 }
@@ -63,14 +69,20 @@ static void on_space_measured(chronik_job *job) {
 
     node->survey.is_measuring = false;
     node->rt.surveyed.space = node->survey.space;
-    judge_space(&node->rt);
-    cnk_tier_slack_report_space(node->rt.tier, &node->survey.space);
+    node->survey.judged_reclaim_bytes = node->survey.reclaim_bytes;
+    cnk_tier_space_report(node->rt.tier, &node->survey.space);
+    judge_space(node);
+    cnk_runtime_full_update(&node->rt, &node->survey.space);
+
+    /* Other programs may fill the disk of an idle node. */
+    if (node->survey.space.usable_bytes < node->survey.space.total_bytes / PURGES_SHARE)
+        cnk_broker_undo_room_wanted(node->rt.shards[0].broker);
     cnk_broker_first_release(node->rt.shards[0].broker);
 }
 
 /* In a job, since a hung disk may block the call. */
 static void survey_space(chronik_node *node) {
-    judge_space(&node->rt);
+    judge_space(node);
     (void)cnk_runtime_check_full(&node->rt);
     if (node->survey.is_measuring || now_ns(node) - node->survey.measured_ns < SECOND_NS) return;
     if (!cnk_broker_first_hold(node->rt.shards[0].broker)) return;
@@ -328,6 +340,7 @@ int cnk_node_survey_open(chronik_node *node) {
     (void)measure_space(&node->survey.job);
     node->survey.measured_ns = now_ns(node);
     node->rt.surveyed.space = node->survey.space;
+    node->survey.judged_reclaim_bytes = node->survey.reclaim_bytes;
     if (node->own_io) node->rt.surveyed.file_system_doubt = cnk_file_system_doubt(node->data_dir);
 
     cnk_node_restarts_count(node);

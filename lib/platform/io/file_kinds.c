@@ -60,7 +60,7 @@ const cnk_file_kind cnk_file_kinds[] = {
     {CNK_FILE_ROSTER, DATA, "packs/N.roster", "the packs of a compacted partition", ""},
     {CNK_FILE_OTHER, REPLACED, "packs/catalog", "the list of packs", ""},
     {CNK_FILE_OTHER, 0, "packs/catalog.before", "describes lost packs", "`fsck` saves less"},
-    {CNK_FILE_OTHER, 0, "packs/ballast", "reserve for a full disk, up to 224 MiB", ""},
+    {CNK_FILE_OTHER, 0, "packs/ballast", "reserve for a full disk, as large as one pack", ""},
 
     {CNK_FILE_OTHER, BACKED_UP, "packs/segments", "the objects that a backup needs", ""},
     {CNK_FILE_OTHER, BACKED_UP, "packs/backup.damaged", "what a backup may lack", ""},

@@ -26,8 +26,8 @@ enum { CNK_UNTIL_CLEARED = 0, CNK_SURVEYED = -1 /* it ends when a survey does no
 enum { CNK_EACH_CAUSE = -1 };
 
 #define CNK_FREE_SPACE_REMEDY                                                                                          \
-    "To free space: 'chronik-ctl topic list --long' shows sizes, and 'chronik-ctl topic trim TOPIC --to 1d' deletes "  \
-    "older records."
+    "Reclaimable and held space returns by itself. If that is too little: 'chronik-ctl topic list --long' shows "      \
+    "sizes, and 'chronik-ctl topic trim TOPIC --to 1d' deletes older records."
 #define CNK_DISK_REMEDY "Check the disk, its mount and the kernel's log."
 #define CNK_STORE_REMEDY "'chronikd store check' tests the object store."
 #define CNK_CERTIFICATE_REMEDY "Replace the files. The node reads them every tls.reload.ms."

@@ -466,6 +466,7 @@ void cnk_peer_beat(cnk_peer *p) {
         cnk_write_le32(&w, own->delay.fsync_ms);
         cnk_write_le32(&w, own->delay.pause_ms);
         cnk_write_le64(&w, (uint64_t)wall_ms(p->cluster));
+        cnk_write_le64(&w, own->reclaim_bytes);
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_PEER_LINK_FAST, &w);
@@ -663,6 +664,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.delay.pause_ms = cnk_read_le32(&r);
     }
     if (cnk_reader_left(&r) > 0) clock_heard(p->cluster, cnk_read_le64(&r), &condition);
+    if (cnk_reader_left(&r) > 0) condition.reclaim_bytes = cnk_read_le64(&r);
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
     cnk_peer_level_heard(p, condition.level);

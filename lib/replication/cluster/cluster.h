@@ -89,6 +89,7 @@ typedef struct cnk_condition {
     cnk_delay delay;
     bool has_clock;        /* it has told its wall clock, */
     int64_t clock_base_ms; /* which is so far ahead of this node's monotonic clock */
+    uint64_t reclaim_bytes; /* that it frees by itself if its disk needs them (tier/space.h) */
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {

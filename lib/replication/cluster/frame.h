@@ -24,7 +24,7 @@
  *              64: its release knows retention.group) · 16 id of its store
  *            · u64 how far the sender vouches for its log (0: not at all) · u64 the receiver's incarnation, as the sender knows it
  *            · u64 how far the receiver has last vouched in an earlier one · the options that guard the sender (guards.c)
- *            · u32 ms of its fsyncs · u32 ms of its pauses · i64 its Unix time in ms
+ *            · u32 ms of its fsyncs · u32 ms of its pauses · i64 its Unix time in ms · u64 bytes that it can reclaim
  *            (earlier releases end after the version, after the level, before or after the headroom, the size, the id, the options or the pauses)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *

@@ -264,7 +264,7 @@ static int put_again(cnk_backup *b, backup_stored *s, const backup_file *f, back
                          "%s is lost in the store, and damaged on the disk. Stop the node, and run 'chronikd fsck'",
                          f->name);
 
-    int rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, (size_t)part->len, 0, err, NULL);
+    int rc = cnk_backup_put_part(&b->of, key, bytes, (size_t)part->len, err, &(uint32_t){0});
     if (!rc && part->state == BACKUP_PART_SUSPECT) rc = b->of.store->remove(b->of.store_self, mark, err);
     if (rc) return rc;
 
@@ -293,7 +293,7 @@ static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     int rc = read_part(b, f, &part, err, &bytes);
     if (rc == CHRONIK_ECORRUPT && f->damaged) return 0; /* the rest of it is gone */
     cnk_backup_part_key(b->prefix, f->name, &part, key);
-    if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, (size_t)part.len, 0, err, &part.crc);
+    if (!rc) rc = cnk_backup_put_part(&b->of, key, bytes, (size_t)part.len, err, &part.crc);
     if (!rc) rc = cnk_backup_stock_add(&b->stock, f->name, &part, b->number);
     b->changed = true;
     return rc ? rc : part.pos + part.len < f->len;

@@ -23,6 +23,8 @@ typedef struct cnk_backup_options {
     void *store_self;
     cnk_uuid directory_id;
     uint32_t recoveries; /* of the directory, so far */
+
+    const atomic_bool *is_cancelled; /* once set, the upload of a part fails with ECANCELED; may be NULL */
 } cnk_backup_options;
 
 typedef struct cnk_backup cnk_backup;

@@ -11,6 +11,9 @@ enum { BACKUP_TAG_BITS = 48 }; /* of a tag, that are random; the number of recov
 void cnk_backup_prefix(const cnk_uuid *directory_id, char ret_prefix[BACKUP_PREFIX_BYTES]); /* of all its objects */
 int cnk_backup_put(const chronik_store_ops *store, void *self, const char *key, const void *bytes, size_t len,
                    int only_new, chronik_error *err, uint32_t *ret_crc);
+/* The same for a part, which may take minutes. ECANCELED: see of->is_cancelled. */
+int cnk_backup_put_part(const cnk_backup_options *of, const char *key, const void *bytes, size_t len,
+                        chronik_error *err, uint32_t *ret_crc);
 /* Asks the store for a few of the tier's segments. Returns 1 if it has one, 0 if not, or its error. */
 int cnk_backup_has_segments(const chronik_store_ops *store, void *self, cnk_tier *tier, chronik_error *err);
 

@@ -38,3 +38,24 @@ int cnk_backup_part_error(const char *key, backup_part_state state, chronik_erro
     return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s, which the copy needs, is %s", key,
                      state == BACKUP_PART_MISSING ? "missing" : "damaged");
 }
+
+typedef struct part_body {
+    chronik_store_body bytes;
+    const atomic_bool *is_cancelled;
+} part_body;
+
+static int read_part(void *arg, uint64_t pos, void *buf, size_t len) {
+    const part_body *part = arg;
+    if (part->is_cancelled && atomic_load(part->is_cancelled)) return CHRONIK_ECANCELED;
+
+    return part->bytes.read(part->bytes.arg, pos, buf, len);
+}
+
+int cnk_backup_put_part(const cnk_backup_options *of, const char *key, const void *bytes, size_t len,
+                        chronik_error *err, uint32_t *ret_crc) {
+    part_body part = {cnk_store_body(bytes, len), of->is_cancelled};
+    const chronik_store_body body = {sizeof body, len, part.bytes.crc32c, read_part, &part};
+
+    *ret_crc = body.crc32c;
+    return of->store->put(of->store_self, key, &body, 0, err);
+}

@@ -8,13 +8,39 @@
 enum {
     PATH_BYTES = 4400,
     DISK_SHARE_MAX = 8, /* the ballast takes an eighth of the disk at most */
-    SHORT_BALLASTS = 8  /* the WAL may take several files between two looks, so space is short long before it ends */
+    FREE_SHARE_MAX = 3, /* and a third of the free space, so that it never fills a disk itself */
+    CHECKPOINT_BYTES = 256 << 10,
+    SHORT_BALLASTS = 8 /* the WAL may take several files between two looks, so space is short long before it ends */
 };
 
-void cnk_tier_ballast_enable(cnk_tier *t) { t->ballast.enabled = t->ballast.may_exist = true; }
+static const char *path_of(const cnk_tier *t, char path[PATH_BYTES]) {
+    snprintf(path, PATH_BYTES, "%s/ballast", t->dir);
+    return path;
+}
 
-bool cnk_tier_is_short_of_space(const cnk_tier *t) {
-    return t->ballast.enabled && (atomic_load(&t->ballast.is_wanted) || cnk_wal_is_full(t->wal));
+/* Returns NULL after a failure. */
+static chronik_file *open_file(const cnk_tier *t, unsigned flags) {
+    char path[PATH_BYTES];
+    chronik_file *file = NULL;
+    return t->io->disk_ops->open(t->io->disk, path_of(t, path), flags, NULL, &file) == 0 ? file : NULL;
+}
+
+/* Notes the length first, since a call that has failed may have changed it too. */
+static void close_file(cnk_tier *t, chronik_file *file) {
+    uint64_t bytes = 0;
+    if (file && t->io->disk_ops->size_get(t->io->disk, file, NULL, &bytes) == 0) atomic_store(&t->ballast.bytes, bytes);
+    t->io->disk_ops->close(t->io->disk, file);
+}
+
+static bool drop(cnk_tier *t) {
+    char path[PATH_BYTES];
+    atomic_store(&t->ballast.bytes, 0);
+    return t->io->disk_ops->unlink(t->io->disk, path_of(t, path), NULL) == 0;
+}
+
+void cnk_tier_ballast_enable(cnk_tier *t) {
+    t->ballast.enabled = t->ballast.may_exist = true;
+    close_file(t, open_file(t, CHRONIK_OPEN_READ));
 }
 
 /* If one stream has nearly all of a pack, the WAL lends the room for the rest (wal/lend.c). */
@@ -30,56 +56,60 @@ static uint64_t wanted_bytes(cnk_tier *t, const chronik_disk_space *space) {
     cnk_tier_lock(t);
     CNK_LIST_EACH (it, &t->packs) {
         const tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
-        if (p->payload_bytes > bytes && is_shared(p)) bytes = p->payload_bytes;
+        if (cnk_pack_bytes(p->pack) > bytes && is_shared(p)) bytes = cnk_pack_bytes(p->pack);
     }
     cnk_tier_unlock(t);
-    bytes = cnk_tier_thin_below(bytes);
+
     if (bytes > space->total_bytes / DISK_SHARE_MAX) bytes = space->total_bytes / DISK_SHARE_MAX;
     return space->usable_bytes / SHORT_BALLASTS < bytes ? bytes : 0;
 }
 
-/* Space that thinning out has borrowed comes back, but for the last blocks, which a checkpoint may need. Otherwise the
- * ballast takes at most a third of the free space, so that it never fills a disk itself. */
-static uint64_t free_bytes_needed(const cnk_tier *t, uint64_t growth) {
-    return atomic_load(&t->ballast.is_lent) ? growth + growth / 16 : 3 * growth;
+/* Lent space comes back before the WAL can take it, but for the last blocks, which a checkpoint may need. */
+static uint64_t growth_of(const cnk_tier *t, uint64_t wanted, uint64_t free_bytes) {
+    const uint64_t bytes = atomic_load(&t->ballast.bytes), lent = atomic_load(&t->ballast.lent_bytes);
+    if (bytes >= wanted) return 0;
+    if (wanted - bytes <= free_bytes / FREE_SHARE_MAX) return wanted - bytes;
+
+    const uint64_t owed = lent < wanted - bytes ? lent : wanted - bytes;
+    const uint64_t available = free_bytes > CHECKPOINT_BYTES ? free_bytes - CHECKPOINT_BYTES : 0;
+    return owed < available ? owed : available;
 }
 
-static const char *path_of(const cnk_tier *t, char path[PATH_BYTES]) {
-    snprintf(path, PATH_BYTES, "%s/ballast", t->dir);
-    return path;
+bool cnk_tier_ballast_is_due(cnk_tier *t, const chronik_disk_space *space) {
+    if (!t->ballast.enabled || space->total_bytes == 0) return false;
+
+    const uint64_t wanted = wanted_bytes(t, space);
+    return wanted > 0 ? growth_of(t, wanted, space->usable_bytes) > 0 : atomic_load(&t->ballast.bytes) > 0;
 }
 
-static void grow(cnk_tier *t, uint64_t bytes, uint64_t free_bytes) {
-    const chronik_disk_ops *ops = t->io->disk_ops;
-    char path[PATH_BYTES];
-    chronik_file *file = NULL;
-    uint64_t held = 0;
-    if (ops->open(t->io->disk, path_of(t, path), CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, NULL, &file) != 0) return;
-    if (ops->size_get(t->io->disk, file, NULL, &held) == 0 && held < bytes &&
-        free_bytes >= free_bytes_needed(t, bytes - held) && ops->allocate(t->io->disk, file, bytes, NULL) == 0)
-        atomic_store(&t->ballast.is_lent, false);
-    ops->close(t->io->disk, file);
-}
-
-static bool drop(const cnk_tier *t) {
-    char path[PATH_BYTES];
-    return t->io->disk_ops->unlink(t->io->disk, path_of(t, path), NULL) == 0;
-}
-
-void cnk_tier_ballast_fit(cnk_tier *t, const chronik_disk_space *space) {
+void cnk_tier_ballast_fit(cnk_tier *t, chronik_disk_space *space) {
     if (!t->ballast.enabled) return;
-    const uint64_t bytes = wanted_bytes(t, space);
-    atomic_store(&t->ballast.is_wanted, bytes > 0);
-    if (bytes > 0)
-        grow(t, bytes, space->usable_bytes);
-    else if (t->ballast.may_exist)
-        (void)drop(t);
-    if (bytes == 0) atomic_store(&t->ballast.is_lent, false);
-    t->ballast.may_exist = bytes > 0;
+
+    const uint64_t bytes = atomic_load(&t->ballast.bytes), lent = atomic_load(&t->ballast.lent_bytes);
+    const uint64_t wanted = wanted_bytes(t, space), growth = growth_of(t, wanted, space->usable_bytes);
+    if (wanted == 0 && t->ballast.may_exist && drop(t)) space->usable_bytes += bytes;
+    if (wanted <= bytes) atomic_store(&t->ballast.lent_bytes, 0);
+    t->ballast.may_exist = wanted > 0;
+    if (growth == 0) return;
+
+    chronik_file *file = open_file(t, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE);
+    if (file && t->io->disk_ops->allocate(t->io->disk, file, bytes + growth, NULL) == 0) {
+        atomic_store(&t->ballast.lent_bytes, lent > growth ? lent - growth : 0);
+        space->usable_bytes -= growth;
+    }
+    close_file(t, file);
 }
 
-bool cnk_tier_ballast_lend(cnk_tier *t) {
-    if (!t->ballast.enabled || !drop(t)) return false;
-    atomic_store(&t->ballast.is_lent, true);
+/* The rest stays, or producers would take it, and a larger pack could not follow. */
+bool cnk_tier_ballast_lend(cnk_tier *t, uint64_t bytes) {
+    const uint64_t before = atomic_load(&t->ballast.bytes);
+    if (!t->ballast.enabled) return false;
+
+    chronik_file *file = bytes < before ? open_file(t, CHRONIK_OPEN_WRITE) : NULL;
+    if (file) (void)t->io->disk_ops->truncate(t->io->disk, file, before - bytes, NULL);
+    close_file(t, file);
+    if (atomic_load(&t->ballast.bytes) >= before && !drop(t)) return false;
+
+    atomic_fetch_add(&t->ballast.lent_bytes, before - atomic_load(&t->ballast.bytes));
     return true;
 }

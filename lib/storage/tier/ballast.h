@@ -9,13 +9,13 @@
 
 #include "storage/tier/tier.h"
 
-/* Makes the tier keep a ballast. Call it before any port is open. */
+/* Makes the tier keep a ballast. Call it before any port is open. It blocks. */
 void cnk_tier_ballast_enable(cnk_tier *t);
-/* Returns whether space is so short that packs are thinned out for a small gain. Any thread may call it. */
-bool cnk_tier_is_short_of_space(const cnk_tier *t);
-/* Makes or removes the ballast, as the disk's space and the packs call for. It blocks, so only jobs call it. */
-void cnk_tier_ballast_fit(cnk_tier *t, const chronik_disk_space *space);
-/* Frees the ballast's space for thinning out, and returns whether there was one. It blocks, so only jobs call it. */
-bool cnk_tier_ballast_lend(cnk_tier *t);
+/* Returns whether the ballast should change for this space. Any thread. */
+bool cnk_tier_ballast_is_due(cnk_tier *t, const chronik_disk_space *space);
+/* Grows or removes the ballast, and corrects `space` by that. It blocks, so only jobs call it. */
+void cnk_tier_ballast_fit(cnk_tier *t, chronik_disk_space *space);
+/* Frees up to so many bytes of the ballast, and returns whether it had any. It blocks, so only jobs call it. */
+bool cnk_tier_ballast_lend(cnk_tier *t, uint64_t bytes);
 
 #endif

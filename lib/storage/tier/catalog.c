@@ -303,9 +303,16 @@ cnk_pack *cnk_tier_pack_use_locked(cnk_tier *t, tier_pack *p) {
 void cnk_tier_pack_unuse(cnk_tier *t, cnk_pack *pack) {
     cnk_tier_lock(t);
     CNK_ASSERT(pack->users > 0);
-    pack->users--;
+    const bool is_unlinked = pack->owner == NULL && pack->io == t->io;
+    const uint64_t freed = --pack->users == 0 && is_unlinked ? cnk_pack_bytes(pack) : 0;
     cnk_tier_unlock(t);
     cnk_pack_unref(pack);
+    if (freed == 0) return;
+
+    cnk_tier_lock(t);
+    CNK_ASSERT(t->space.unlinked_bytes >= freed);
+    t->space.unlinked_bytes -= freed;
+    cnk_tier_unlock(t);
 }
 
 static int sections_reserve_locked(cnk_tier *t, const cnk_pack *pack) {
@@ -366,6 +373,7 @@ void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p) {
     cnk_list_remove(&p->link);
     cnk_tier_pack_left_locked(t, p);
     p->pack->owner = NULL;
+    if (p->pack->users > 0) t->space.unlinked_bytes += cnk_pack_bytes(p->pack);
     t->stats.packs--;
     t->stats.packs_scattered -= p->pack->scattered;
     t->stats.pack_bytes -= cnk_pack_bytes(p->pack);

@@ -2,7 +2,7 @@
  *
  *     work       packs                                              result
  *     delete     one without live sections                          its files are deleted
- *     thin out   one with under half live; 7/8 if space is short    a new pack with the live entries
+ *     thin out   one with under half live, or as space.c chooses    a new pack with the live entries
  *     merge      merge_packs small packs (merge.c)                  one new pack
  *     spread     merge_packs packs with small sections (spread.c)   as many new packs, each with some of the streams
  *     sort       a scattered one, if that is needed (sweep.c)       a new pack with copies, stream by stream
@@ -17,16 +17,19 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/file_limits.h"
-#include "storage/tier/ballast.h"
 #include "storage/tier/internal.h"
 #include "storage/tier/side.h"
 
 #define DEATH_WAIT_MS 50u
 
+static bool is_half_dead(const tier_pack *p) {
+    return p->live_bytes < (p->pack->scattered ? cnk_pack_bytes(p->pack) : p->payload_bytes) / 2;
+}
+
+/* While a backup reads the pack, its copy only takes more space. */
 static bool wanting(const tier_pack *p, bool is_short) {
-    const uint64_t bytes = p->pack->scattered ? cnk_pack_bytes(p->pack) : p->payload_bytes;
-    const bool pays = p->live_bytes < bytes / 2 || (is_short && p->live_bytes < cnk_tier_thin_below(p->payload_bytes));
-    return !p->spoilt && (p->live_sections == 0 || (pays && !p->spreading));
+    const bool pays = is_half_dead(p) && !p->spreading && !(is_short && p->backups > 0);
+    return !p->spoilt && (p->live_sections == 0 || pays);
 }
 
 /* The space of one pack is freed at a time, unless it is wanted at once. */
@@ -36,7 +39,7 @@ static bool deletion_waits(const cnk_tier *t) { return t->cutting.busy && t->ret
 static tier_pack *choose(cnk_tier *t, tier_collecting what) {
     tier_pack *chosen = NULL;
     uint64_t wake_ms = UINT64_MAX;
-    const bool is_short = cnk_tier_is_short_of_space(t);
+    const bool is_short = cnk_tier_space_is_short(t);
     cnk_tier_lock(t);
     CNK_LIST_EACH (it, &t->packs) {
         tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
@@ -62,11 +65,33 @@ static void choose_scattered(cnk_tier *t, tier_job *j) {
     cnk_tier_lock(t);
     for (cnk_list *l = t->packs.prev; l != &t->packs && !j->sorts; l = l->prev) {
         tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
-        const bool is_due = p->sort >= least || cnk_tier_slack_wants_sorted_locked(t, p);
-        j->sorts = is_due && p->live_sections > 0 && !p->spoilt && !p->sort_tried;
+        j->sorts = p->sort >= least && p->live_sections > 0 && !p->spoilt && !p->sort_tried;
         if (j->sorts) j->old[j->old_count++] = cnk_tier_pack_use_locked(t, p);
     }
     cnk_tier_unlock(t);
+}
+
+/* Deletions come first, since they need no space. */
+static tier_pack *choose_one(cnk_tier *t, tier_collecting what, tier_job *j) {
+    tier_pack *p = choose(t, what);
+    if (what == TIER_COLLECT_DEAD || (p && p->live_sections == 0)) return p;
+
+    tier_pack *best = cnk_tier_space_choose(t);
+    if (!best) return p;
+
+    j->reclaims = true;
+    j->is_gentle = !is_half_dead(best) && !cnk_tier_space_is_urgent(t);
+    return best;
+}
+
+/* Returns about the size of the pack that a rewrite makes. */
+static uint64_t copy_bytes_of(const cnk_tier *t, const tier_job *j) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < j->old_count; i++) {
+        const tier_pack *p = j->old[i]->owner;
+        bytes += p->live_bytes + p->pack->file_bytes - (p->pack->source_bytes > 0 ? 0 : p->payload_bytes);
+    }
+    return j->spreads && bytes > t->options.merge_bytes_max ? t->options.merge_bytes_max : bytes;
 }
 
 bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
@@ -78,15 +103,17 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
         what = TIER_COLLECT_DEAD;
     }
     cnk_tier_slack_count(t);
+    cnk_tier_space_count(t);
 
     tier_job *j = &t->job;
-    if (t->dead_rosters.count > 0 || t->lone_sources.count > 0) {
-        j->what = JOB_ROSTERS;
+    if (t->dead_rosters.count > 0 || t->lone_sources.count > 0 || t->space.is_look_due) {
+        j->what = t->space.is_look_due ? JOB_LOOK : JOB_ROSTERS;
+        t->space.is_look_due = false;
         t->phase = TIER_COLLECTING;
         cnk_tier_job_submit(t);
         return true;
     }
-    tier_pack *p = choose(t, what);
+    tier_pack *p = choose_one(t, what, j);
     if (!p && what != TIER_COLLECT_ALL) return false;
     if (p) {
         cnk_tier_lock(t);
@@ -101,7 +128,9 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     if (j->old_count == 0 && !cnk_tier_catalog_due(t)) return false;
     j->what = j->old_count == 0 ? JOB_CATALOG : p && p->live_sections == 0 ? JOB_DELETE : JOB_REWRITE;
     if (j->what == JOB_REWRITE) j->seq = p && TIER_BUG(NAME_USED_TWICE) ? p->pack->seq : t->next_seq++;
-    j->cuts = !t->cutting.busy && t->retries == 0 && !cnk_tier_is_short_of_space(t);
+    if (j->what == JOB_REWRITE) atomic_store(&t->space.copy_bytes, copy_bytes_of(t, j));
+    j->cuts =
+        !t->cutting.busy && t->retries == 0 && !cnk_tier_space_is_short(t) && !atomic_load(&t->space.is_reclaiming);
     t->phase = TIER_COLLECTING;
     t->aside = j->what != JOB_DELETE;
     cnk_tier_job_submit(t);
@@ -141,6 +170,8 @@ static int old_done(cnk_tier *t, const tier_job *j) {
         ((tier_pack *)at->owner)->apart = true;
     } else if (no_room && j->old_count > 1) { /* nothing depends on it */
         ((tier_pack *)j->old[j->old_count - 1]->owner)->apart = true;
+    } else if (no_room && j->reclaims && ((tier_pack *)at->owner)->live_bytes > 0) { /* a smaller pack may fit */
+        atomic_store(&t->space.refused_bytes, ((tier_pack *)at->owner)->live_bytes);
     } else if (no_room || rc == CHRONIK_ESHUTDOWN) {
         return rc;
     } else {
@@ -157,15 +188,18 @@ void cnk_tier_collect_done(cnk_tier *t) {
         catalog_done(t);
         return;
     }
-    int rc = j->what == JOB_ROSTERS ? 0 : old_done(t, j);
+    int rc = j->old_count == 0 ? 0 : old_done(t, j);
     if (j->spreads) cnk_tier_spread_done(t, j);
     if (j->made && (rc = cnk_tier_pack_add(t, j->made)) != 0) { /* the next start finds it */
         cnk_error(&why, rc, 0, "%s: no memory to use it", j->made->path);
         cnk_pack_unref(j->made);
     }
     j->made = NULL;
-    if (j->code == 0 && j->what == JOB_DELETE) cnk_tier_pack_remove(t, j->old[0]->owner);
+    if (j->what == JOB_REWRITE) atomic_store(&t->space.copy_bytes, 0);
+
+    tier_pack *deleted = j->code == 0 && j->what == JOB_DELETE ? j->old[0]->owner : NULL;
     while (j->old_count > 0) cnk_tier_pack_unuse(t, j->old[--j->old_count]);
+    if (deleted) cnk_tier_pack_remove(t, deleted);
     cnk_tier_job_clear(j);
     cnk_tier_cut(t, cnk_tier_move);
     if (rc) {

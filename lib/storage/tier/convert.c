@@ -32,6 +32,7 @@ _Static_assert((int)CNK_PACK_KIND_DATA == (int)CNK_ENTRY_DATA, "packs and the WA
 
 static void ask_all(cnk_tier *t, tier_phase phase, tier_asked what);
 static void file_done(cnk_tier *t);
+static void went_well(cnk_tier *t);
 
 /* ---- home ---- */
 
@@ -115,10 +116,12 @@ void cnk_tier_move(cnk_tier *t) {
     while (other_next(t))
         if (t->phase != TIER_IDLE) return; /* else the job has gone to the side */
     t->aside = false;
-    if (t->sealed_count > 0)
+    if (t->sealed_count > 0) {
         begin_file(t);
-    else if (!has_side_work(t))
+    } else if (!has_side_work(t)) {
+        went_well(t); /* an idle node has no conversion that would end the pause of a rewrite */
         rest(t);
+    }
 }
 
 /* The oldest file first; the one under way stays in front. */

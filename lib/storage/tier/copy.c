@@ -20,7 +20,6 @@
 #include "storage/tier/intake.h"
 #include "storage/tier/internal.h"
 #include "storage/tier/pacing.h"
-#include "storage/tier/pressure.h"
 #include "storage/tier/side.h"
 
 #define GAP_BYTES (256u << 10) /* what is not wanted is read over, where it is shorter than this */
@@ -90,6 +89,7 @@ static int step_run(tier_job *j) {
     case JOB_DISCARD: return CHRONIK_ECANCELED;
     case JOB_CATALOG: return cnk_tier_catalog_step(j);
     case JOB_ROSTERS: cnk_tier_lone_sources_remove(j->tier); return cnk_tier_rosters_step(j);
+    case JOB_LOOK: return 0;
     case JOB_MAP: return cnk_tier_map_step(j);
     case JOB_NOTE: return step_note(j);
     default: return steps[j->step](j);
@@ -100,8 +100,9 @@ static int64_t job_end(tier_job *j) {
     if (j->code && !j->error.code) j->error.code = j->code;
     if (j->code ? j->what != JOB_DELETE && !j->made : j->same) remove_temporary(j);
     if (j->code && j->intake) cnk_tier_intake_remove(j);
-    const bool may_owe_ballast = j->code && !j->beside && cnk_tier_is_short_of_space(j->tier);
-    if (j->what == JOB_CONVERT || j->what == JOB_DELETE || may_owe_ballast) cnk_tier_space_look(j->tier);
+    const bool may_owe_ballast = j->code && !j->beside && atomic_load(&j->tier->ballast.lent_bytes) > 0;
+    if (j->what == JOB_CONVERT || j->what == JOB_DELETE || j->what == JOB_LOOK || may_owe_ballast)
+        cnk_tier_space_look(j->tier);
     j->step = STEP_END;
     return CHRONIK_JOB_DONE;
 }
@@ -277,8 +278,26 @@ static int writer_new(tier_job *j) {
                                cnk_tier_job_pool(j), &j->error, &j->writer);
 }
 
+/* Thinning out has found no space. The copy's size is an estimate, so a second try takes all of the ballast. */
+static int writer_new_from_ballast(tier_job *j) {
+    cnk_tier *t = j->tier;
+    const uint64_t loans[] = {atomic_load(&t->space.copy_bytes), UINT64_MAX};
+    int rc = CHRONIK_ENOSPC;
+
+    for (size_t i = 0; i < sizeof loans / sizeof *loans && rc == CHRONIK_ENOSPC; i++) {
+        chronik_error why = j->error;
+        (void)t->io->disk_ops->unlink(t->io->disk, j->temporary, NULL);
+        cnk_pack_list_free(&j->list); /* the last writer has used it up */
+        j->error = (chronik_error)CHRONIK_ERROR_INIT;
+        if ((rc = list_old(j)) != 0) return rc;
+
+        if (!cnk_tier_ballast_lend(t, loans[i])) return cnk_error_because(&j->error, CHRONIK_ENOSPC, &why);
+        rc = writer_new(j);
+    }
+    return rc;
+}
+
 static int step_open(tier_job *j) {
-    const chronik_io *io = j->tier->io;
     const char *dir = j->tier->dir;
     if (!j->path) j->path = cnk_tier_path(dir, j->seq, ".pack");
     if (!j->temporary) j->temporary = cnk_tier_path(dir, j->seq, ".tmp");
@@ -291,12 +310,8 @@ static int step_open(tier_job *j) {
     if (rc == CHRONIK_EINVAL) rc = CHRONIK_ECORRUPT; /* the old rows break the rules of order */
     if (rc || !writes_pack(j)) return rc;
     rc = writer_new(j);
-    if (rc != CHRONIK_ENOSPC || !cnk_tier_job_thins(j) || !cnk_tier_ballast_lend(j->tier)) return rc;
-    (void)io->disk_ops->unlink(io->disk, j->temporary, NULL);
-    cnk_pack_list_free(&j->list); /* the first writer has used it up */
-    j->error = (chronik_error)CHRONIK_ERROR_INIT;
-    rc = list_old(j);
-    return rc ? rc : writer_new(j);
+    const bool may_borrow = j->tier->ballast.enabled && cnk_tier_job_thins(j) && !j->beside;
+    return rc == CHRONIK_ENOSPC && may_borrow ? writer_new_from_ballast(j) : rc;
 }
 
 /* ---- COPY ---- */

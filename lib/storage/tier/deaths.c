@@ -26,7 +26,8 @@ void cnk_tier_stream_trimmed(cnk_tier_port *p, cnk_wal_stream *stream) {
     const cnk_wal_state *state = cnk_wal_stream_state(stream);
     cnk_tier_lock(t);
     tier_stream *s = cnk_tier_stream_locked(t, state->id, false);
-    bool dies = s && cnk_tier_trim_counts_locked(s, state->first_index);
+    const bool moves = s && s->count > 0 && state->first_index > s->first_wanted;
+    const bool dies = moves && (cnk_tier_space_is_short(t) || cnk_tier_trim_counts_locked(s, state->first_index));
     if (dies) death_add_locked(p, state->id, state->first_index);
     cnk_tier_unlock(t);
     if (dies) cnk_tier_nudge(p);

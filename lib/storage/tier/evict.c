@@ -60,22 +60,37 @@ static void want_room_locked(cnk_tier *t, uint64_t bytes) {
     }
 }
 
+/* Returns the bytes that collect.c frees of a pack with so many live ones. */
+static uint64_t freed_bytes(const tier_pack *p, uint64_t live) {
+    return live < p->payload_bytes / 2 || live == 0 ? cnk_pack_bytes(p->pack) - live : 0;
+}
+
+/* After a merge, for example, the old packs are dead but still there. */
+static uint64_t dying_bytes_locked(const cnk_tier *t) {
+    uint64_t bytes = 0;
+    CNK_LIST_EACH (it, &t->packs) {
+        const tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
+        bytes += freed_bytes(p, p->live_bytes);
+    }
+    return bytes;
+}
+
 /* The packs whose entries are chosen are deleted or thinned out a moment later: that counts already. */
 void cnk_tier_evict(cnk_tier *t) {
-    uint64_t gone = 0;
     if (t->options.objects) let_go_seen(t);
     if (t->options.local_bytes == 0) return;
     cnk_tier_lock(t);
     const bool due = t->evicts;
+    uint64_t gone = due ? dying_bytes_locked(t) : 0;
     t->evicts = false;
     for (const cnk_list *l = t->packs.next; due && l != &t->packs; l = l->next) {
         const tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
-        uint64_t live = p->live_bytes, leaving = 0;
+        const uint64_t live = p->live_bytes;
+        uint64_t leaving = 0;
         if (t->stats.pack_bytes - gone <= t->options.local_bytes) break;
         for (uint32_t i = 0; i < p->pack->section_count && p->live_sections > 0; i++)
             leaving += choose_section_locked(t, p->pack, &p->pack->sections[i]);
-        live = live > leaving ? live - leaving : 0;
-        if (live < p->payload_bytes / 2 || live == 0) gone += cnk_pack_bytes(p->pack) - live;
+        gone += freed_bytes(p, live > leaving ? live - leaving : 0) - freed_bytes(p, live);
     }
     if (due) want_room_locked(t, t->stats.pack_bytes - gone);
     cnk_tier_unlock(t);
@@ -117,7 +132,10 @@ static bool take_some(cnk_tier *t, uint64_t *seq, cnk_pack **packs, size_t room,
         tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
         *seq = p->pack->seq;
         looks += 1 + p->pack->section_count;
-        if (is_needed_locked(t, p)) packs[(*count)++] = cnk_tier_pack_use_locked(t, p);
+        if (!is_needed_locked(t, p)) continue;
+
+        p->backups++;
+        packs[(*count)++] = cnk_tier_pack_use_locked(t, p);
     }
     return l != &t->packs;
 }
@@ -135,13 +153,21 @@ int cnk_tier_packs_take(cnk_tier *t, cnk_pack ***ret_packs, size_t *ret_count) {
         more = take_some(t, &seq, packs, room, &count);
         cnk_tier_unlock(t);
     }
-    while (rc && count > 0) cnk_tier_pack_unuse(t, packs[--count]);
+    while (rc && count > 0) cnk_tier_pack_give(t, packs[--count]);
     *ret_packs = packs;
     *ret_count = count;
     return rc;
 }
 
-void cnk_tier_pack_give(cnk_tier *t, cnk_pack *pack) { cnk_tier_pack_unuse(t, pack); }
+void cnk_tier_pack_give(cnk_tier *t, cnk_pack *pack) {
+    cnk_tier_lock(t);
+    tier_pack *p = pack->owner;
+    CNK_ASSERT(!p || p->backups > 0);
+    if (p) p->backups--;
+    cnk_tier_unlock(t);
+
+    cnk_tier_pack_unuse(t, pack);
+}
 
 int cnk_tier_pack_read(cnk_tier *t, cnk_pack *pack, uint64_t pos, size_t len, void *buf, chronik_error *err,
                        size_t *ret_skew) {

@@ -61,6 +61,7 @@ typedef struct tier_pack {
     cnk_pack *pack;     /* whose owner this is */
     uint32_t instance;  /* names this opening of it in the row cache */
     uint32_t live_sections;
+    uint32_t backups; /* that have taken it */
     uint64_t live_bytes, payload_bytes, entries;
     uint64_t place;           /* of its source, if it is scattered: windows.h */
     uint64_t compacted_bytes; /* that compaction has read from a scattered pack */
@@ -306,6 +307,7 @@ typedef struct tier_job {
         JOB_DELETE,
         JOB_CATALOG,
         JOB_ROSTERS, /* and lone sources */
+        JOB_LOOK, /* at the free space, for the ballast */
         JOB_MAP,
         JOB_CLEAN,
         JOB_NOTE
@@ -332,6 +334,8 @@ typedef struct tier_job {
     bool cuts;                         /* DELETE: the space may be freed a piece at a time */
     bool outdated;                     /* CONVERT: a WAL file has been freed since the walk */
     bool sorts;                        /* REWRITE: of a scattered pack */
+    bool reclaims;                     /* REWRITE: space.c has chosen the pack */
+    bool is_gentle;                    /* REWRITE: it reclaims little, and that is not urgent */
     bool erases;                       /* REWRITE: it sorts for an erasure */
     bool may_stay;                     /* CONVERT: the file could stay under pressure */
     bool beside;                       /* it runs beside other jobs, up to STEP_NAME: side.c */
@@ -472,16 +476,24 @@ struct cnk_tier {
     tier_catalog catalog;
     cnk_pack_pool pool; /* the job's; given back when there is nothing to do */
     atomic_bool stopping, hurry;
-    atomic_bool crowded;                /* the disk is nearly full: pressure.c */
+    atomic_bool crowded;                /* the disk is nearly full: space.c */
     atomic_bool takes, takes_throttled; /* of the first in `takings` */
     struct {
         bool enabled;
-        bool may_exist; /* it belongs to `job` */
-        atomic_bool is_wanted, is_lent;
+        bool may_exist;                     /* it belongs to `job`, which alone changes the file */
+        _Atomic uint64_t bytes, lent_bytes; /* in the file; taken from it, and not returned yet */
     } ballast;
     struct {
+        atomic_bool is_known, is_reclaiming;
+        _Atomic uint64_t free_bytes, spare_bytes; /* of the disk, at the last look */
+        _Atomic uint64_t refused_bytes;           /* a copy of this size has failed since then; 0: none has */
+        _Atomic uint64_t copy_bytes;              /* of the rewrite under way, which are on the disk twice */
+        uint64_t unlinked_bytes;                  /* of deleted packs that are in use; under the mutex */
+        uint64_t held_bytes;                      /* at the last count */
+        bool is_look_due;
+    } space;
+    struct {
         _Atomic uint64_t bytes;
-        _Atomic uint64_t free_bytes, spare_bytes; /* of the disk; 0 before the first look */
         uint64_t counted_ns;
         uint64_t first_file_bytes, file_bytes; /* the WAL's usual size: its own, and the one that was set */
         size_t small_packs;                    /* that stay unsorted */
@@ -644,8 +656,10 @@ void cnk_tier_job_clear(tier_job *j);
 static inline bool cnk_tier_job_thins(const tier_job *j) {
     return j->what == JOB_REWRITE && j->old_count == 1 && !j->sorts;
 }
-/* Where space is short, a pack with these payload bytes is thinned out once fewer than the result are live. */
-static inline uint64_t cnk_tier_thin_below(uint64_t payload_bytes) { return payload_bytes / 8 * 7; }
+/* Returns whether the job frees space that cannot wait. It then runs alone, and without a pace. */
+static inline bool cnk_tier_job_makes_room(const cnk_tier *t, const tier_job *j) {
+    return cnk_tier_job_thins(j) && !j->is_gentle && atomic_load(&t->crowded);
+}
 static inline cnk_pack_pool *cnk_tier_job_pool(tier_job *j) { return j->beside ? NULL : &j->tier->pool; }
 void cnk_tier_job_done(chronik_job *job); /* convert.c */
 int cnk_tier_copy_step(tier_job *j);      /* the next read, and what it brings; EAGAIN: there is more */
@@ -682,11 +696,18 @@ static inline bool cnk_tier_rewrites_wait(const cnk_tier *t) {
 
 /* slack.c: home. The decisions rest on the last count */
 void cnk_tier_slack_count(cnk_tier *t);
-void cnk_tier_slack_note_space(cnk_tier *t, const chronik_disk_space *space); /* any thread; zeros: unknown */
 bool cnk_tier_slack_admits(const cnk_tier *t, uint64_t bytes);
 uint64_t cnk_tier_slack_wait_ms_locked(cnk_tier *t, tier_pack *p);        /* before it is thinned out; 0: none */
 bool cnk_tier_slack_spares_locked(const cnk_tier *t, const tier_pack *p); /* from merging and spreading */
-bool cnk_tier_slack_wants_sorted_locked(const cnk_tier *t, const tier_pack *p);
+
+/* space.c: any thread, unless noted */
+void cnk_tier_space_look(cnk_tier *t);            /* job: measures the disk, and fits the ballast */
+void cnk_tier_space_count(cnk_tier *t);           /* home: begins or ends reclaiming */
+tier_pack *cnk_tier_space_choose(cnk_tier *t);    /* home: the pack to rewrite for its space, or NULL */
+uint64_t cnk_tier_space_free(const cnk_tier *t);  /* UINT64_MAX: unknown */
+uint64_t cnk_tier_space_spare(const cnk_tier *t); /* 0 if that is unknown */
+bool cnk_tier_space_is_short(const cnk_tier *t);  /* the disk is known to have no spare space */
+bool cnk_tier_space_is_urgent(const cnk_tier *t); /* reclaiming comes before conversions */
 
 /* written.c: job */
 void cnk_tier_written_add(const tier_job *j, uint64_t bytes);
@@ -697,6 +718,7 @@ void cnk_tier_merge_choose(cnk_tier *t, tier_job *j); /* takes the packs into us
 /* spread.c: home */
 void cnk_tier_spread_choose(cnk_tier *t, tier_job *j); /* takes the packs into use, if there are any */
 void cnk_tier_spread_done(cnk_tier *t, const tier_job *j);
+void cnk_tier_spread_cancel(cnk_tier *t); /* between two jobs; as after a failure */
 
 /* names.c */
 #define TIER_ASIDE ".damaged" /* behind the name of what fsck has put aside; its number is not given again */

@@ -13,6 +13,7 @@
 enum {
     REMNANTS_SHARE = 16,       /* of `merge_bytes_max`, for all of a set; larger packs are left to expire */
     LOCAL_BYTES_MIN = 2 << 20, /* its share has room for a set of the smallest packs */
+    FREE_SHARE = 4,            /* of the free space, for a merged pack; the ballast must be able to follow */
     GUIDES_MAX = 16            /* streams of a remnant that are followed */
 };
 
@@ -29,7 +30,7 @@ static bool worth_it(const cnk_tier *t, const pack_set set, uint64_t bytes_max) 
         if (cnk_pack_bytes(p->pack) > largest) largest = cnk_pack_bytes(p->pack);
         if (bytes > bytes_max || entries > CNK_TIER_WALK_ROWS_MAX) return false;
     }
-    return largest * 2 <= bytes;
+    return largest * 2 <= bytes && (!t->ballast.enabled || bytes <= cnk_tier_space_free(t) / FREE_SHARE);
 }
 
 static bool ends_neighbours(const cnk_tier *t, cnk_list *l, pack_set ret_set) {

@@ -16,7 +16,7 @@ static bool takes_freely(const cnk_tier *t) {
 
 static bool is_paced(const tier_job *j) {
     const cnk_tier *t = j->tier;
-    return !compacts(j) && !hurries(t) && !takes_freely(t) && !(cnk_tier_job_thins(j) && atomic_load(&t->crowded));
+    return !compacts(j) && !hurries(t) && !takes_freely(t) && !cnk_tier_job_makes_room(t, j);
 }
 
 static cnk_work work_of(const tier_job *j) {
@@ -51,6 +51,6 @@ int64_t cnk_tier_pacing_wait(tier_job *j, uint64_t begun_ns) {
 /* A file that may stay does so, unless all of it has been read. */
 bool cnk_tier_pacing_gives_way(const tier_job *j) {
     if (!hurries(j->tier)) return false;
-    if (j->what == JOB_REWRITE) return !cnk_tier_job_thins(j);
+    if (j->what == JOB_REWRITE) return !cnk_tier_job_thins(j) || j->is_gentle;
     return j->may_stay && j->step == STEP_COPY && j->copy_next < j->copy_count;
 }

@@ -8,11 +8,8 @@
  * again. */
 #include "storage/tier/pressure.h"
 
-#include "storage/tier/ballast.h"
-
 #define FILES_MAX 7u
 #define SPAN_NS_MAX UINT64_C(60000000000)
-#define FREE_SHARE_MIN 5u /* a disk with less than a fifth free is crowded */
 
 typedef struct mix { /* sums over sections */
     uint64_t sections, entries, bytes, largest_bytes;
@@ -101,16 +98,4 @@ bool cnk_tier_is_scattered(const cnk_tier *t, const cnk_pack *pack) {
 
     mix_add(&m, pack->sections, pack->section_count);
     return mix_is_scattered(t, &m);
-}
-
-void cnk_tier_space_look(cnk_tier *t) {
-    chronik_disk_space space = {0};
-    if (t->options.pressed_bytes == 0 || TIER_BUG(THINS_LATE)) return;
-
-    const int rc = t->io->disk_ops->space(t->io->disk, t->dir, NULL, &space);
-    cnk_tier_slack_note_space(t, &space);
-    if (rc) return;
-
-    atomic_store(&t->crowded, space.usable_bytes < space.total_bytes / FREE_SHARE_MIN);
-    cnk_tier_ballast_fit(t, &space);
 }

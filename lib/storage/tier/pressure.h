@@ -1,4 +1,4 @@
-/* Pressure: sealed files come faster than they are copied, or the disk is nearly full. For the home port's thread, unless noted. */
+/* Pressure: sealed files come faster than they are copied. For the home port's thread, unless noted. */
 #ifndef CNK_TIER_PRESSURE_H
 #define CNK_TIER_PRESSURE_H
 
@@ -16,6 +16,5 @@ bool cnk_tier_is_small(const cnk_tier *t, uint64_t bytes); /* packs of this size
 static inline bool cnk_tier_is_padded(uint64_t bytes, uint64_t payload_bytes) { return payload_bytes < bytes / 8 * 7; }
 /* Whether the pack's source mixes short entries of several streams, so that sorting would make one stream's reads faster. */
 bool cnk_tier_is_scattered(const cnk_tier *t, const cnk_pack *pack);
-void cnk_tier_space_look(cnk_tier *t); /* sets `crowded`. It blocks, so only jobs call it */
 
 #endif

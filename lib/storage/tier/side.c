@@ -23,7 +23,7 @@ static void job_move(tier_job *to, tier_job *from) {
 tier_job *cnk_tier_side_place(cnk_tier *t) {
     const tier_job *j = &t->job;
     const bool is_long = j->what == JOB_REWRITE || j->what == JOB_MAP || j->what == JOB_CLEAN;
-    const bool makes_room = t->retries > 0 || (cnk_tier_job_thins(j) && atomic_load(&t->crowded));
+    const bool makes_room = t->retries > 0 || cnk_tier_job_makes_room(t, j);
     if (!t->options.has_lane || !is_long || makes_room || t->side.state != SIDE_NONE) return &t->job;
     job_move(&t->side.job, &t->job);
     t->side.job.beside = true;

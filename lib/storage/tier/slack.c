@@ -5,22 +5,17 @@
  *     thinning out a pack that expires soon      disk space    a quarter of the pack's age, or WAIT_NS_MAX
  *     merging small unsorted packs               memory        SMALL_PACKS_MAX; the WAL's files grow before that
  *
- * Spare space is the free space beyond a quarter of the disk. A fuller disk spares a hundredth of its size, until an eighth is free.
- * If slack exceeds the spare space, waits end and padded packs are sorted. A tier without windows has no spare space.
+ * space.c has the spare space, and reclaims slack that exceeds it. A tier without windows keeps no slack.
  *
  * Owner: the home port's thread. */
 #include "storage/tier/slack.h"
 
-#include "storage/tier/ballast.h"
 #include "storage/tier/pressure.h"
 #include "storage/wal/usual.h"
 
 #define WAIT_NS_MAX UINT64_C(7200000000000) /* two of retention's longest steps */
 
 enum {
-    ROOMY_SHARE = 4, /* of the disk; with less free, deleted topics may be purged early */
-    LOW_SHARE = 8,   /* warnings and deletions for space begin at a tenth */
-    LEAST_SHARE = 100,
     WAIT_SHARE = 4, /* of a pack's age; retention moves by a sixteenth */
     REMNANT_SHARE = 256,
     SMALL_PACKS_MAX = 96,
@@ -29,36 +24,13 @@ enum {
 
 /* ---- space ---- */
 
-static uint64_t free_beyond(const chronik_disk_space *space, uint64_t share) {
-    const uint64_t reserved = space->total_bytes / share;
-    return space->usable_bytes > reserved ? space->usable_bytes - reserved : 0;
-}
-
-void cnk_tier_slack_note_space(cnk_tier *t, const chronik_disk_space *space) {
-    const bool is_known = space->total_bytes > 0;
-    uint64_t spare = free_beyond(space, ROOMY_SHARE);
-    if (spare < space->total_bytes / LEAST_SHARE) spare = space->total_bytes / LEAST_SHARE;
-    if (spare > free_beyond(space, LOW_SHARE)) spare = free_beyond(space, LOW_SHARE);
-
-    atomic_store(&t->slack.free_bytes, is_known ? space->usable_bytes : UINT64_MAX);
-    atomic_store(&t->slack.spare_bytes, is_known ? spare : 0);
-}
-
 static uint64_t spare_bytes(const cnk_tier *t) {
-    const bool is_short = t->retries > 0 || cnk_tier_is_short_of_space(t);
-    if (is_short || t->options.window_bytes == 0 || t->options.budget_bytes > 0) return 0;
+    if (t->retries > 0 || t->options.window_bytes == 0 || t->options.budget_bytes > 0) return 0;
 
-    return atomic_load(&t->slack.spare_bytes);
+    return cnk_tier_space_spare(t);
 }
-
-static bool is_excessive(const cnk_tier *t) { return atomic_load(&t->slack.bytes) > spare_bytes(t); }
 
 uint64_t cnk_tier_slack_bytes(cnk_tier *t) { return atomic_load(&t->slack.bytes); }
-
-void cnk_tier_slack_report_space(cnk_tier *t, const chronik_disk_space *space) {
-    cnk_tier_slack_note_space(t, space);
-    if (t->started && !atomic_load(&t->stopping) && is_excessive(t)) cnk_tier_move(t);
-}
 
 bool cnk_tier_slack_admits(const cnk_tier *t, uint64_t bytes) {
     return atomic_load(&t->slack.bytes) + bytes <= spare_bytes(t) / 2;
@@ -140,15 +112,10 @@ uint64_t cnk_tier_slack_wait_ms_locked(cnk_tier *t, tier_pack *p) {
     if (spare_bytes(t) == 0 || p->suspect || p->live_bytes <= p->payload_bytes / REMNANT_SHARE) return 0;
 
     if (p->thin_at_ns == 0) begin_wait_locked(t, p);
-    if (!waits(t, p) || is_excessive(t)) return 0;
+    if (!waits(t, p) || atomic_load(&t->space.is_reclaiming)) return 0;
     return (p->thin_at_ns - t->slack.counted_ns) / 1000000 + 1;
 }
 
 bool cnk_tier_slack_spares_locked(const cnk_tier *t, const tier_pack *p) {
     return waits(t, p) || (stays_unsorted(p) && t->slack.small_packs <= SMALL_PACKS_MAX);
-}
-
-/* A sort that finds no space is not tried again, so it begins only with enough. */
-bool cnk_tier_slack_wants_sorted_locked(const cnk_tier *t, const tier_pack *p) {
-    return is_padded(p) && is_excessive(t) && atomic_load(&t->slack.free_bytes) / 2 > p->live_bytes;
 }

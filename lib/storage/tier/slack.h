@@ -7,7 +7,5 @@
 
 /* Returns the bytes of slack. Any thread. */
 uint64_t cnk_tier_slack_bytes(cnk_tier *tier);
-/* Reports the disk's space, so that an idle tier gives way to other programs too. Home's thread. */
-void cnk_tier_slack_report_space(cnk_tier *tier, const chronik_disk_space *space);
 
 #endif

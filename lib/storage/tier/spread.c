@@ -116,3 +116,7 @@ void cnk_tier_spread_done(cnk_tier *t, const tier_job *j) {
         if (j->code == CHRONIK_EBUSY) p->followed = false; /* sealed files came first */
     }
 }
+
+void cnk_tier_spread_cancel(cnk_tier *t) {
+    CNK_LIST_EACH (it, &t->packs) CNK_CONTAINER(it, tier_pack, link)->spreading = false;
+}

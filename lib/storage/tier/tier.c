@@ -240,6 +240,10 @@ void cnk_tier_stats_get(cnk_tier *t, cnk_tier_stats *ret_stats) {
 static void nudge_run(chronik_post *post) {
     cnk_tier_port *p = CNK_CONTAINER(post, cnk_tier_port, nudge);
     atomic_store_explicit(&p->nudged, false, memory_order_release);
+
+    /* A deletion may make the space for which the tier has paused. */
+    if (p->tier->phase == TIER_PAUSED && cnk_tier_space_is_short(p->tier) && !atomic_load(&p->tier->stopping))
+        cnk_tier_wake(p->tier, p->tier->options.retry_ms);
     cnk_tier_move(p->tier);
 }
 

@@ -104,6 +104,17 @@ static bool is_paced(cnk_tier *t, const cnk_pack *pack) {
     return !presses || TIER_BUG(UPLOADS_STARVE);
 }
 
+/* A slow upload of deleted entries must not hold their packs while the disk needs the space. */
+static bool is_outdated(const upload *u) {
+    if (u->lost || !cnk_tier_space_is_short(u->t)) return false;
+
+    cnk_tier_lock(u->t);
+    const tier_stream *s = cnk_tier_found_locked(u->t, u->asked->group);
+    const bool is_deleted = !s || s->first_wanted >= u->next;
+    cnk_tier_unlock(u->t);
+    return is_deleted;
+}
+
 /* Fills the window from `pos` on. In a scattered pack, other streams' payloads follow the `wanted` bytes. */
 static int read_window(upload *u, uint32_t of, uint64_t pos, size_t wanted) {
     cnk_tier *t = u->t;
@@ -133,7 +144,7 @@ static int read_source(void *arg, uint64_t src, void *buf, size_t len) {
     uint64_t pos = src & ((UINT64_C(1) << TIER_SOURCE_SHIFT) - 1);
     for (uint8_t *to = buf; len > 0;) {
         if (u->window_len == 0 || u->window_of != of || pos < u->window_pos || pos >= u->window_pos + u->window_len) {
-            u->failed = read_window(u, of, pos, len);
+            u->failed = is_outdated(u) ? CHRONIK_ENOTFOUND : read_window(u, of, pos, len);
             if (u->failed) return u->failed;
         }
         const size_t at = (size_t)(pos - u->window_pos), there = u->window_len - at, n = there < len ? there : len;

@@ -18,6 +18,7 @@
 #include "platform/io/file_limits.h"
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
+#include "storage/wal/usage.h"
 
 char *cnk_wal_path(const cnk_wal *wal, uint64_t number, const char *suffix) {
     size_t size = strlen(wal->dir) + strlen(suffix) + 24;
@@ -234,6 +235,18 @@ int cnk_wal_files_take(cnk_wal *wal, cnk_wal_taken **ret_files, size_t *ret_coun
     *ret_files = files;
     *ret_count = count;
     return files ? 0 : CHRONIK_ENOMEM;
+}
+
+cnk_wal_usage cnk_wal_usage_of(cnk_wal *wal) {
+    cnk_wal_usage usage = {0};
+
+    pthread_mutex_lock(&wal->mutex);
+    for (size_t n = 0; n < wal->locked.files_count; n++) {
+        const cnk_wal_file *f = wal->locked.files[n];
+        *(f->state == FILE_FREE && atomic_load(&f->pins) > 0 ? &usage.held_bytes : &usage.live_bytes) += f->bytes;
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    return usage;
 }
 
 /* With the last entry gone from it the file may be freed at any time: it is not looked at again. */
