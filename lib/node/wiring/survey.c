@@ -31,7 +31,7 @@
 
 /* A backup is old when it is overdue by ten intervals, within these bounds. */
 enum { OVERDUE_MS_MIN = 30000, OVERDUE_MS_MAX = 900000 };
-enum { FSYNCS_JUDGED_MIN = 3 };
+enum { FSYNCS_JUDGED_MIN = 3, NOTED_BYTES_MIN = 1000000 };
 enum { PURGES_SHARE = 4 }; /* of the disk; with less free, deleted topics may be purged early */
 
 static uint64_t now_ns(const chronik_node *node) { return node->loops[0]->ops->now_ns(node->loops[0]->self); }
@@ -80,9 +80,18 @@ static void on_space_measured(chronik_job *job) {
     cnk_broker_first_release(node->rt.shards[0].broker);
 }
 
+static void survey_account(cnk_runtime *rt) {
+    const cnk_space_account account = cnk_tier_space_account(rt->tier);
+    char text[CNK_ACCOUNT_TEXT_BYTES];
+
+    if (account.reclaimable_bytes + account.held_bytes >= NOTED_BYTES_MIN)
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_RECLAIMABLE, "", "%s", cnk_runtime_account_text(rt, text));
+}
+
 /* In a job, since a hung disk may block the call. */
 static void survey_space(chronik_node *node) {
     judge_space(node);
+    survey_account(&node->rt);
     (void)cnk_runtime_check_full(&node->rt);
     if (node->survey.is_measuring || now_ns(node) - node->survey.measured_ns < SECOND_NS) return;
     if (!cnk_broker_first_hold(node->rt.shards[0].broker)) return;

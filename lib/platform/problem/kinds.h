@@ -47,6 +47,8 @@ enum { CNK_EACH_CAUSE = -1 };
       CNK_FREE_SPACE_REMEDY)                                                                                           \
     X(DISK_LOW, "disk-low", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "the disk has enough free space",                     \
       CNK_FREE_SPACE_REMEDY)                                                                                           \
+    X(DISK_RECLAIMABLE, "disk-reclaimable", NOTE, NODE, CNK_SURVEYED, 15, "deleted data takes no disk space",          \
+      "The node frees that space when the disk needs it.")                                                             \
     X(DISK_STALLED, "disk-stalled", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the stalled jobs go on",                       \
       CNK_DISK_REMEDY)                                                                                                 \
     X(DISK_SLOW, "disk-slow", WARNING, NODE, 30, 0, "no fsyncs have been slow for 30 s",                               \
