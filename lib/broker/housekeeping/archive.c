@@ -40,6 +40,7 @@
 #include "platform/base/mem.h"
 #include "storage/backup/backup.h"
 #include "storage/backup/read_only.h"
+#include "storage/tier/space.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)
@@ -521,6 +522,7 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     if (p->archive.in_vain.first_index == next && p->archive.in_vain.bytes == pending.bytes &&
         p->archive.in_vain.end == end)
         return;
+    if (cnk_tier_space_is_being_made(o->tier)) return;
     if (!may_upload(a, p) || !cnk_shard_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
     if (!cnk_housekeeping_store_chosen(a->shard) || cnk_shard_store_target(a->shard).unsure) return;
     task *k = begin(a, p, topic, UPLOAD);

@@ -96,6 +96,7 @@ void cnk_tier_ballast_fit(cnk_tier *t, chronik_disk_space *space) {
     if (file && t->io->disk_ops->allocate(t->io->disk, file, bytes + growth, NULL) == 0) {
         atomic_store(&t->ballast.lent_bytes, lent > growth ? lent - growth : 0);
         space->usable_bytes -= growth;
+        (void)t->io->disk_ops->sync(t->io->disk, file, NULL); /* after a power cut, the WAL would take the space */
     }
     close_file(t, file);
 }

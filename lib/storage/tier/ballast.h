@@ -3,7 +3,7 @@
  * A pack that several streams share goes only after its live entries were copied. So on a disk that is running out, the tier holds
  * the space for one such copy in the file `ballast`, which has no data. Thinning out takes that space, and the deleted pack returns it.
  *
- * Crash rule: the file is never read or synced, so it may have any length, or be missing. */
+ * Crash rule: the file is never read, so it may have any length, or be missing. */
 #ifndef CNK_TIER_BALLAST_H
 #define CNK_TIER_BALLAST_H
 

@@ -75,6 +75,11 @@ bool cnk_tier_space_is_urgent(const cnk_tier *t) {
     return cnk_tier_space_free(t) / URGENT_PACKS < t->options.merge_bytes_max;
 }
 
+bool cnk_tier_space_is_being_made(const cnk_tier *t) {
+    const bool copies = atomic_load(&t->space.is_reclaiming) && atomic_load(&t->space.copy_bytes) > 0;
+    return copies && cnk_tier_space_is_urgent(t);
+}
+
 /* ---- the account ---- */
 
 /* Returns the bytes that deleting or rewriting the pack would free. Files are whole pages. */

@@ -26,6 +26,8 @@ typedef enum cnk_space_need {
 cnk_space_account cnk_tier_space_account(cnk_tier *tier);
 /* Returns how much the disk needs the held bytes. Any thread. */
 cnk_space_need cnk_tier_space_need(cnk_tier *tier);
+/* Returns whether packs are being rewritten for a nearly full disk. A new upload would hold the old ones. Any thread, and quick. */
+bool cnk_tier_space_is_being_made(const cnk_tier *tier);
 /* Reports the disk's space, so that an idle tier gives way to other programs too. Home's thread. */
 void cnk_tier_space_report(cnk_tier *tier, const chronik_disk_space *space);
 

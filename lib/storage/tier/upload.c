@@ -10,6 +10,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/space.h"
 
 enum { PACKS_MAX = 64, WINDOW_BYTES = 1 << 20 };
 #define BYTE_NS_MAX 250u /* the pace leaves each upload 4 MB/s, so that its request does not time out */
@@ -104,15 +105,18 @@ static bool is_paced(cnk_tier *t, const cnk_pack *pack) {
     return !presses || TIER_BUG(UPLOADS_STARVE);
 }
 
-/* A slow upload of deleted entries must not hold their packs while the disk needs the space. */
+/* A slow upload must not hold deleted packs while the disk needs their space. The next one reads the packs that have replaced them. */
 static bool is_outdated(const upload *u) {
+    bool holds = false;
     if (u->lost || !cnk_tier_space_is_short(u->t)) return false;
 
     cnk_tier_lock(u->t);
     const tier_stream *s = cnk_tier_found_locked(u->t, u->asked->group);
     const bool is_deleted = !s || s->first_wanted >= u->next;
+    for (uint32_t i = 0; i < u->count; i++) holds |= u->from[i].pack->owner == NULL;
     cnk_tier_unlock(u->t);
-    return is_deleted;
+
+    return is_deleted || (holds && cnk_tier_space_need(u->t) == CNK_SPACE_URGENT);
 }
 
 /* Fills the window from `pos` on. In a scattered pack, other streams' payloads follow the `wanted` bytes. */
@@ -144,7 +148,7 @@ static int read_source(void *arg, uint64_t src, void *buf, size_t len) {
     uint64_t pos = src & ((UINT64_C(1) << TIER_SOURCE_SHIFT) - 1);
     for (uint8_t *to = buf; len > 0;) {
         if (u->window_len == 0 || u->window_of != of || pos < u->window_pos || pos >= u->window_pos + u->window_len) {
-            u->failed = is_outdated(u) ? CHRONIK_ENOTFOUND : read_window(u, of, pos, len);
+            u->failed = read_window(u, of, pos, len);
             if (u->failed) return u->failed;
         }
         const size_t at = (size_t)(pos - u->window_pos), there = u->window_len - at, n = there < len ? there : len;
@@ -163,6 +167,8 @@ typedef struct body {
 
 static int read_body(void *arg, uint64_t pos, void *buf, size_t len) {
     const body *b = arg;
+    if (is_outdated(b->u)) return CHRONIK_ENOTFOUND;
+
     return cnk_pack_image_read(b->image, pos, buf, len, read_source, b->u);
 }
 
