@@ -68,8 +68,8 @@ static void tell_full(cnk_runtime *rt, chronik_disk_space space) {
                       cnk_runtime_account_text(rt, account));
 }
 
-void cnk_runtime_full_update(cnk_runtime *rt, const chronik_disk_space *space) {
-    if (cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_FULL) > 0) tell_full(rt, *space);
+void cnk_runtime_full_update(cnk_runtime *rt) {
+    if (cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_FULL) > 0) tell_full(rt, rt->surveyed.space);
 }
 
 static bool is_reported_full(const cnk_runtime *rt) {
@@ -96,6 +96,7 @@ bool cnk_runtime_check_full(cnk_runtime *rt) {
         chronik_disk_space space = {0};
         (void)rt->io->disk_ops->space(rt->io->disk, cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR), NULL, &space);
         cnk_tier_space_report(rt->tier, &space);
+        rt->surveyed.space = space;
         tell_full(rt, space);
     }
     check_unwritable(rt);

@@ -15,7 +15,7 @@ void cnk_runtime_room_wanted(cnk_runtime *rt, const chronik_loop *from);
  * thread. */
 bool cnk_runtime_check_full(cnk_runtime *rt);
 /* Renews the figures in the problem of a full disk, if that is listed. Shard 0's thread. */
-void cnk_runtime_full_update(cnk_runtime *rt, const chronik_disk_space *space);
+void cnk_runtime_full_update(cnk_runtime *rt);
 enum { CNK_ACCOUNT_TEXT_BYTES = 256 };
 /* Writes the account of disk space as a sentence, and returns `text`. Any thread. */
 const char *cnk_runtime_account_text(const cnk_runtime *rt, char text[CNK_ACCOUNT_TEXT_BYTES]);

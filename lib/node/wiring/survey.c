@@ -72,7 +72,6 @@ static void on_space_measured(chronik_job *job) {
     node->survey.judged_reclaim_bytes = node->survey.reclaim_bytes;
     cnk_tier_space_report(node->rt.tier, &node->survey.space);
     judge_space(node);
-    cnk_runtime_full_update(&node->rt, &node->survey.space);
 
     /* Other programs may fill the disk of an idle node. */
     if (node->survey.space.usable_bytes < node->survey.space.total_bytes / PURGES_SHARE)
@@ -92,6 +91,7 @@ static void survey_account(cnk_runtime *rt) {
 static void survey_space(chronik_node *node) {
     judge_space(node);
     survey_account(&node->rt);
+    cnk_runtime_full_update(&node->rt);
     (void)cnk_runtime_check_full(&node->rt);
     if (node->survey.is_measuring || now_ns(node) - node->survey.measured_ns < SECOND_NS) return;
     if (!cnk_broker_first_hold(node->rt.shards[0].broker)) return;

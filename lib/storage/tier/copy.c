@@ -24,16 +24,20 @@
 
 #define GAP_BYTES (256u << 10) /* what is not wanted is read over, where it is shorter than this */
 #define POLL_NS 50000u         /* between looks at a read, besides an eighth of its time so far */
+#define READER_POLL_NS 10000000
 
 static int64_t job_step(chronik_job *job);
 static int step_open(tier_job *j);
 static int step_name(tier_job *j);
 static int step_note(tier_job *j);
 
-/* A deletion must not run beside the WAL's own background job: see delete.c. */
+/* A deletion must not run beside the WAL's own background job: see delete.c. Nor must a job that may borrow from the ballast, or the
+ * WAL could take that space first. */
 void cnk_tier_job_submit(cnk_tier *t) {
     tier_job *j = cnk_tier_side_place(t);
-    const unsigned lane = t->options.has_lane && j->what != JOB_DELETE ? CNK_LANE_PACKS : CHRONIK_LANE_BACKGROUND;
+    const bool may_borrow = cnk_tier_job_thins(j) && !j->beside && atomic_load(&t->ballast.bytes) > 0;
+    const unsigned lane =
+        t->options.has_lane && j->what != JOB_DELETE && !may_borrow ? CNK_LANE_PACKS : CHRONIK_LANE_BACKGROUND;
     j->failed_syncs = t->failed_syncs;
     t->worked = true;
     j->tier = t;
@@ -119,6 +123,7 @@ static int64_t job_step(chronik_job *job) {
     if (j->step == STEP_END) return CHRONIK_JOB_DONE; /* it has ended at the side */
     if (atomic_load(&j->read.busy)) return (int64_t)(POLL_NS + (begun_ns - j->read.begun_ns) / 8);
     if (j->code) return job_end(j);
+    if (j->what == JOB_DELETE && cnk_tier_delete_waits(j)) return READER_POLL_NS;
     const int rc = step_run(j);
     if (j->writer) cnk_tier_written_add(j, cnk_pack_writer_take_written(j->writer));
     if (rc == CHRONIK_EAGAIN) return cnk_tier_pacing_wait(j, begun_ns);

@@ -16,6 +16,18 @@
 #include "platform/io/posix.h"
 #include "storage/tier/internal.h"
 
+enum { WAITS_MAX = 100 };
+
+/* The ballast gets its loan back in the step that frees the pack. If a reader freed it later, the WAL could take the space. */
+bool cnk_tier_delete_waits(tier_job *j) {
+    if (atomic_load(&j->tier->ballast.lent_bytes) == 0 || j->waits++ == WAITS_MAX) return false;
+
+    cnk_tier_lock(j->tier);
+    const bool is_read = j->old[0]->users > 1 && ((tier_pack *)j->old[0]->owner)->backups == 0;
+    cnk_tier_unlock(j->tier);
+    return is_read;
+}
+
 /* Opens a pack that is about to be deleted. NULL: it is not to be cut. */
 static chronik_file *open_to_cut(const tier_job *j, const cnk_pack *pack) {
     const chronik_io *io = j->tier->io;

@@ -342,6 +342,7 @@ typedef struct tier_job {
     bool source_unnamed;               /* the name of its source is not synced yet */
     uint64_t failed_syncs;             /* the tier's, before its first file was made */
     struct tier_intake *intake;        /* TAKE, DISCARD: the pack that several takings share, or NULL */
+    uint32_t waits;                    /* DELETE: for readers, so far */
     size_t step_bytes;                 /* to read or write at once */
     uint64_t moved_bytes;              /* read and written, and not paid for yet */
     struct { /* CONVERT: a read on another thread, which has `buf` and this struct while it is `busy` */
@@ -667,6 +668,7 @@ int cnk_tier_finish_step(tier_job *j);    /* rows and directory, then the sync; 
 
 /* delete.c */
 int cnk_tier_delete_step(tier_job *j);
+bool cnk_tier_delete_waits(tier_job *j); /* for a reader of the pack */
 /* Home: begins to free the space of what has been deleted; `then` comes when it is freed. */
 void cnk_tier_cut(cnk_tier *t, void (*then)(cnk_tier *tier));
 
