@@ -1377,10 +1377,10 @@ static uint64_t bytes_on_disk(world *w) {
     return s.bytes_on_disk;
 }
 
+/* A witness may have opened the next file, which does not age. */
 static bool all_sealed(world *w) {
-    bool none = true;
     pthread_mutex_lock(&w->wal->mutex);
-    for (size_t f = 0; f < w->wal->locked.files_count; f++) none &= w->wal->locked.files[f]->state != FILE_OPEN;
+    const bool none = w->wal->locked.aging_since_ns == 0;
     pthread_mutex_unlock(&w->wal->mutex);
     return none;
 }
@@ -1445,6 +1445,7 @@ START_TEST(test_an_idle_log_keeps_its_reserve) {
     append_one(&w, 1);
     spin(&w, witnessed);
     spin(&w, _i == 0 ? all_sealed : is_full_or_sealed);
+    if (_i == 0) seal(&w);
     pthread_mutex_lock(&w.wal->mutex);
     const uint64_t disk_bytes = w.wal->locked.disk_bytes;
     pthread_mutex_unlock(&w.wal->mutex);
