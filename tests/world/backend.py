@@ -169,8 +169,8 @@ class WorldBrokers(Brokers):
         return code, self.log(node)[logged:]
 
     def interrupt(self, node, after, *words):
-        """Runs a command, and cuts the power after so many changes of the disk. Returns its messages."""
-        logged, disk = len(self.log(node)), self.disk(node)
+        """Runs a command, and cuts the power after so many changes of the disk."""
+        disk = self.disk(node)
         disk.hang(CHANGES, after)
         process = self.spawn(node, *words)
         until(lambda: disk.strikes or process.poll() is not None, 'a command hangs')
@@ -178,7 +178,6 @@ class WorldBrokers(Brokers):
         process.kill()
         disk.crash('some')
         disk.heal()
-        return self.log(node)[logged:]
 
     def fsck(self, node, *words):
         return self.run(node, 'fsck', *words, '--data-dir', self.path(node, 'data'))

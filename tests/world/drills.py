@@ -4,43 +4,47 @@ import random
 import time
 
 import files
-from ledger import PARTITIONS, problems
+from ledger import PARTITIONS, numbers_in, problems
 from mishaps import DAMAGES, damage
 from outages import AFTER, make_room, resume, starts
 from steps import operation
-from verdicts import Refused, given, require, same
-
-from lib import until
+from verdicts import given, require, same
 
 BACKUP_S_MAX = 3600  # the upload may be throttled
 
 
 def url_of(s):
-    given(s.ledger and s.brokers.store and s.brokers.single and not s.model.all_topics())
+    given(s.ledger and s.brokers.store and not s.model.all_topics())
     return s.brokers.options['object.store.url']
 
 
+def ask_all(s, method):
+    return [s.client('http', node).ask(f'{method} /admin/backup') for node in s.brokers.processes]
+
+
 def backed_up_ms(s):
-    return s.admin('http').ask('GET /admin/backup')['made_ms']
+    return min(state['made_ms'] for state in ask_all(s, 'GET'))
 
 
 def make_backup(s):
-    since, pause = s.admin('http').ask('POST /admin/backup')['since'], 0.05
+    since, pause = min(response['since'] for response in ask_all(s, 'POST')), 0.05
     while backed_up_ms(s) < since:
-        require(pause < BACKUP_S_MAX, 11, 'no backup succeeds', s.admin('http').ask('GET /admin/backup'))
+        require(pause < BACKUP_S_MAX, 11, 'no backup succeeds', ask_all(s, 'GET'))
         time.sleep(pause := 2 * pause)
     s.client.cache_clear()
 
 
 def rehearse(s):
-    """Restores the newest backup beside the node. Returns the messages of a failure."""
+    """Restores the newest backup beside the nodes. Returns the messages of a failure, or the missing records."""
     b, scratch = s.brokers, s.brokers.path(1, 'rehearsal')
+    safe = backed_up_ms(s) / 1000
     code, said = b.run(1, 'restore', url_of(s), str(int(time.time() * 1000)), '--data-dir', scratch)
     if code == 0:
         code, said = b.run(1, 'fsck', '--data-dir', scratch)
 
+    found = {*numbers_in(scratch), *numbers_in(f'{b.store}/segments')}
     files.remove(scratch)
-    return code and said
+    return said if code else [e for e in s.ledger.entries() if e.written < safe and e.number not in found]
 
 
 def verify(s):
@@ -69,10 +73,11 @@ def spoil_backup(s, kind, how):
     key = random.choice(keys)
     intact = files.read(key)
     damage(s, 1, key, how)
-    require(verify(s) or not rehearse(s), 21, 'a verification misses damage', key)
+    is_silent = (kind, how) == ('lists', 'lose')  # the backup before it is the newest then
+    require(verify(s) or is_silent or not rehearse(s), 21, 'a verification misses damage', key)
 
     make_backup(s)
-    if verify(s) and s.excuses('backups_trust_lost_objects'):
+    if (verify(s) or rehearse(s)) and s.excuses('backups_trust_lost_objects'):
         files.make_directory(key.rpartition('/')[0])
         files.write(key, intact)
     drill(s, fresh=False)
@@ -87,24 +92,31 @@ def spoil_segment(s, how):
     key = random.choice(keys)
     intact = files.read(key)
     damage(s, 1, key, how)
-    try:
+    if refusal := s.ledger.refusal():
+        require(problems(s), 22, 'a node refuses reads, and lists no problem', refusal)
+    else:
         s.ledger.audit()
-    except Refused:
-        until(lambda: problems(s), 'no problem tells of a lost segment')
 
     files.write(key, intact)
     s.ledger.audit()
+
+
+def counters(s):
+    c = s.ledger.client()
+    return s.wait(lambda: (c.new_producer()[0], max(c.epochs().values())), 'a producer cannot start')
 
 
 @operation('drills', weight=3, fresh=(False, True), cut_after=(None,) * 8 + AFTER, returns=(False, False, True))
 def lose_machine(s, fresh, cut_after, returns):
     """cut_after: the power fails at that call of a first restore. returns: the lost directory is started once more."""
     b, url, data = s.brokers, url_of(s), s.brokers.path(1, 'data')
+    given(b.single)
     if fresh:
         make_backup(s)
     safe = backed_up_ms(s) / 1000
     given(safe > 0)
 
+    before = counters(s)
     b.cut_power(1)
     make_room(s)
     files.rename(data, lost := b.path(1, f'lost{next(s.numbers)}'))
@@ -121,6 +133,9 @@ def lose_machine(s, fresh, cut_after, returns):
     files.remove(lost)
 
     s.start_nodes()
+    now = counters(s)
+    require(all(map(int.__gt__, now, before)), 5, 'a producer id or an epoch is used again', (before, now))
+
     gone = s.ledger.missing()
     same([place for place in gone if gone[place].written < safe], [], 21, 'a restore lacks records of its backup')
     s.ledger.write_off(gone)

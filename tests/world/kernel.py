@@ -9,7 +9,8 @@ from environment import LIBRARY
 ROOT = '/proc/self/cwd'
 SECOND, NEVER, STILL_RUNS = 10**9, 2**64 - 1, 256
 
-library = ctypes.PyDLL(LIBRARY, use_errno=True)
+# pytest's own process imports the files with scenes, and cannot load a build with ASan.
+library = ctypes.PyDLL(LIBRARY, use_errno=True) if 'CNK_IN_WORLD' in os.environ else None
 
 
 class Pollfd(ctypes.Structure):
@@ -17,6 +18,9 @@ class Pollfd(ctypes.Structure):
 
 
 def function(name, result, *parameters):
+    if not library:
+        return None
+
     found = library[f'world_{name}']
     found.restype, found.argtypes = result, parameters
     return found

@@ -8,6 +8,7 @@ import time
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+import files
 from disks import LOSSES
 from interfaces.kafka import TIMEOUT_MS, one
 from steps import operation
@@ -19,6 +20,7 @@ from lib.waiting import NotYet, check_settled
 
 TOPIC, PARTITIONS = '_ledger', 12
 KB, MB = 1000, 1000000
+UNRELATED = {'backup-repaired', 'deletion-pending', 'disk-low', 'restart-loop', 'view-paused', 'view-waiting'}
 MARK = re.compile(rb'<entry (\d+)>')
 
 
@@ -44,6 +46,7 @@ class Ledger:
         self.s, self.replicas, self.logs = s, replicas, [Log() for _ in range(PARTITIONS)]
         self.unsure, self.trimmed = {}, {}  # number → entry. An unsure one may appear at any time
         self.cursor, self.snapshots = None, {}
+        self.is_refused = False  # for a minute, and nothing has made room since
 
         s.brokers.losses = LOSSES
         for name in [name for name in s.brokers.options if name.endswith('check.interval.ms')]:
@@ -102,7 +105,7 @@ class Ledger:
 
     def trim(self, partitions):
         """To their `start`. A restore may have undone that."""
-        c = self.client()
+        c, self.is_refused = self.client(), False
         for p in partitions:
             self.s.wait(lambda: c.trim(TOPIC, p, self.logs[p].start), 'a trim is refused')
 
@@ -118,7 +121,7 @@ class Ledger:
         position, end = max(self.logs[p].start, self.bound(c, p, node, -2)), self.bound(c, p, node, -1)
 
         while position < end:
-            asked = [{'Partition': p, 'FetchOffset': position, 'PartitionMaxBytes': MB}]
+            asked = [{'Partition': p, 'FetchOffset': position, 'PartitionMaxBytes': MB // 2}]
             response = c.call('Fetch', 11, node, Topics=[{'Topic': TOPIC, 'Partitions': asked}])
             data, at = response['Responses'][0]['Partitions'][0]['Records'], 0
             check_settled(data, f'a fetch of partition {p} at {position} is empty')
@@ -129,6 +132,20 @@ class Ledger:
                     found[offset] = data[at : at + 12 + length]
                 at, position = at + 12 + length, offset + last + 1
         return found
+
+    def refusal(self):
+        """Returns the error if a read keeps failing for half a minute."""
+        c, unread = self.client(), list(range(PARTITIONS))
+        for pause in 0, 1, 2, 4, 8, 16:
+            time.sleep(pause)
+            try:
+                while unread:
+                    self.read(c, unread[-1])
+                    unread.pop()
+                return None
+            except (NotYet, Refused, Unknown) as e:
+                error = e
+        return error
 
     def missing(self):
         """Reads all. Returns the entries that are gone, by partition and offset. Wrong records are never excused."""
@@ -155,10 +172,15 @@ class Ledger:
             self.unsure[entry.number] = entry
 
 
+def numbers_in(top):
+    """Those of the entries in these files, once for each copy."""
+    return [int(number) for path in files.walk(top) for number in MARK.findall(files.read(path))]
+
+
 def problems(s, *nodes):
-    """The codes that these nodes list, or all that run."""
+    """The codes that these nodes list, or all that run, as far as they can explain a refusal or a stall."""
     statuses = [s.client('http', node).ask('GET /admin/status') for node in nodes or s.brokers.processes]
-    return {p['code'] for status in statuses for p in status['problems'] if p['severity'] in ('warning', 'error')}
+    return {p['code'] for status in statuses for p in status['problems'] if p['severity'] != 'unfit'} - UNRELATED
 
 
 def node_of(s, which):
@@ -187,19 +209,20 @@ def trim_ledger(s, first, count, keep):
 
 @operation('ledger', weight=3)
 def tail(s):
-    """A reader over HTTP gets all records since its last visit, or is told of a loss."""
+    """A reader over HTTP gets all records since its last visit, or is told of a loss. It keeps a refused cursor."""
     given(s.ledger)
     cursor, since = s.ledger.cursor or ('end', time.time())
     try:
         rows, _, lost, _ = s.wait(lambda: s.admin('http').poll(TOPIC, cursor), 'a cursor stalls')
     except Refused as e:
         require(e.args[0] in (410, 416) and 'mishaps' in s.features, 6, 'a cursor is refused', e)
-    else:
-        told = {gap['partition'] for gap in lost}
-        new = {(p, at) for p, log in enumerate(s.ledger.logs) for at, e in log.entries.items() if e.written > since}
-        skipped = sorted(place for place in new - {row[:2] for row in rows} if place[0] not in told)
-        if skipped and not ('start_on_snapshot' in dict(s.steps) and s.excuses('notices_an_older_directory')):
-            same(skipped, [], 6, 'a cursor skips records silently')
+        return
+
+    told = {gap['partition'] for gap in lost}
+    new = {(p, at) for p, log in enumerate(s.ledger.logs) for at, e in log.entries.items() if e.written > since}
+    skipped = sorted(place for place in new - {row[:2] for row in rows} if place[0] not in told)
+    if skipped and not ('start_on_snapshot' in dict(s.steps) and s.excuses('notices_an_older_directory')):
+        same(skipped, [], 6, 'a cursor skips records silently')
 
     s.ledger.audit()  # or a record with an unknown outcome would count as new later
     s.ledger.cursor = s.wait(lambda: s.admin('http').poll(TOPIC, 'end'), 'a cursor stalls')[3], time.time()

@@ -12,9 +12,9 @@ import time
 import files
 from ledger import MARK, node_of, problems
 from membership import order, settle
-from outages import AFTER, make_room, resume, starts
+from outages import AFTER, make_room, starts
 from steps import operation
-from verdicts import Refused, given, require, same
+from verdicts import given, require, same
 
 BLOCK = 4096
 DAMAGES = 'lose', 'flip', 'garble', 'zero', 'truncate'
@@ -58,49 +58,61 @@ def replace_directory(s, node, by):
     files.rename(by, s.brokers.path(node, 'data'))
 
 
-def reported(said):
-    """The ranges of offsets that fsck calls lost. It names streams, which a client cannot tell apart."""
-    ranges = [(int(first), int(last)) for first, last in re.findall(r'offsets (\d+) to (\d+)', said)]
-    ranges += [(int(first), int(first) + int(n) - 1) for n, first in re.findall(r'(\d+) offsets from (\d+)', said)]
-    ranges += [(int(first), math.inf) for first in re.findall(r'from offset (\d+) on', said)]
-    return ranges + [(0, math.inf)] * ('whatever was created in the lost blocks' in said)
+def is_reported(said, partition, offset):
+    """By fsck, or in a node's log."""
+    lines = '\n'.join(re.findall(f'partition {partition} of topic {TOPIC}.*', said))
+    ranges = [(int(first), int(last)) for first, last in re.findall(r'offsets (\d+) to (\d+)', lines)]
+    ranges += [(int(first), int(first) + int(n) - 1) for n, first in re.findall(r'(\d+) offsets from (\d+)', lines)]
+    ranges += [(int(first), math.inf) for first in re.findall(r'from offset (\d+) on', lines)]
+    return any(first <= offset <= last for first, last in ranges)
 
 
-def serves_all(s, node):
+def accept_halt(s, node):
+    """ "A node runs on outdated data" in chronik-problems(7)."""
+    if s.ledger.replicas == 1 and not s.brokers.single and s.ledger.refusal() and 'node-halted' in problems(s, node):
+        s.ledger.snapshots.clear()  # "The right directory must never return afterwards"
+        accept = {'accept-loss': 'true'}
+        s.wait(lambda: s.client('http', node).ask('POST /admin/recover', **accept), 'a loss cannot be accepted')
+
+
+def write_off_reported(s, said):
+    gone = s.ledger.missing()
+    same([place for place in gone if not is_reported(said, *place)], [], 23, 'records are lost without a report')
+    require(not gone or s.ledger.replicas == 1, 1, 'replicated records are lost', sorted(gone))
+    s.ledger.write_off(gone)
+
+
+def serves(s, node):
     """Otherwise the node has refused to start or to read, and is down."""
     if not starts(s, node):
         return False
 
-    try:
-        s.ledger.audit()
-    except Refused as e:
-        time.sleep(5)
-        require(problems(s), 22, 'a node refuses reads, and lists no problem', e)
+    accept_halt(s, node)
+    if refusal := s.ledger.refusal():
+        require(problems(s, node), 22, 'a node refuses reads, and lists no problem', refusal)
         s.brokers.stop('stop', node)
-    return node in s.brokers.processes
+    return not refusal
+
+
+def replace(s, node):
+    s.ledger.snapshots.clear()
+    files.remove(s.brokers.path(node, 'data'))
+    s.brokers.start(node)
+    order(s, 'replace', node)
 
 
 def repair(s, node, cut_after):
-    """Returns fsck's messages, or None if it refuses."""
+    """Returns whether fsck calls the directory sound."""
     b, anyway = s.brokers, ['anyway'] * (not s.brokers.single)
     code, said = b.fsck(node)
     require(code != 0, 23, 'fsck misses damage that stops a node', said)
 
     for word in 'cut', 'quarantine':
         if cut_after is not None:
-            said += b.interrupt(node, cut_after, 'fsck', word, *anyway, '--data-dir', b.path(node, 'data'))
-        code, more = b.fsck(node, word, *anyway)
-        said += more
-    return said if code == 0 else None
+            b.interrupt(node, cut_after, 'fsck', word, *anyway, '--data-dir', b.path(node, 'data'))
+        code, _ = b.fsck(node, word, *anyway)
 
-
-def accept_repair(s, said):
-    s.start_nodes()
-    gone, ranges = s.ledger.missing(), reported(said)
-    silent = [place for place in gone if not any(first <= place[1] <= last for first, last in ranges)]
-    same(silent, [], 23, 'a repair loses records that it does not report')
-
-    s.ledger.write_off(gone)
+    return code == 0
 
 
 @operation(
@@ -112,24 +124,23 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
     data, intact = b.path(node, 'data'), b.path(node, 'intact')
     shut_down(s, node, stop)
     files.copy(data, intact)
+    logged = len(b.log(node))
 
     if paths := [path for path in fnmatch.filter(files.walk(data), f'{data}/{pattern}') if files.size(path) > 0]:
         damage(s, node, random.choice(paths), how)
 
     if s.ledger.replicas > 1:
         if not starts(s, node):
-            files.remove(data)
-            b.start(node)
-            order(s, 'replace', node)
-    elif not serves_all(s, node):
-        if said := repair(s, node, cut_after):
-            accept_repair(s, said)
-        else:
+            replace(s, node)
+    elif not serves(s, node):
+        if not repair(s, node, cut_after):
             replace_directory(s, node, intact)
+        require(serves(s, node), 11, 'a repaired node does not serve')
 
+    s.start_nodes()
+    write_off_reported(s, b.log(node)[logged:])
     files.remove(intact)
-    s.ledger.snapshots.clear()
-    resume(s)
+    s.ledger.await_service()
 
 
 @operation('mishaps', weight=4, which=(1, 2, 3))
@@ -147,21 +158,14 @@ def take_snapshot(s, which):
 @operation('mishaps', weight=3)
 def start_on_snapshot(s):
     """A single node without a store continues from the snapshot's offsets. A cluster notices the loss."""
-    given(node_of(s, 1) and s.ledger.snapshots)
+    given(node_of(s, 1) and s.ledger.snapshots and not s.model.all_topics())
     node, logs = s.ledger.snapshots.popitem()
     shut_down(s, node, 'kill')
     replace_directory(s, node, s.brokers.path(node, 'older'))
+    logged = len(s.brokers.log(node))
     s.start_nodes()
 
-    time.sleep(5)
     if s.brokers.single:
         s.ledger.logs = logs
-    elif 'node-halted' in problems(s, node):
-        accept = {'accept-loss': 'true'}
-        s.wait(lambda: s.client('http', node).ask('POST /admin/recover', **accept), 'a loss cannot be accepted')
-
-        gone = s.ledger.missing()
-        kept = [(p, offset) for p, offset in gone if offset in logs[p].entries or s.ledger.replicas > 1]
-        same(kept, [], 1, 'the ledger lacks records')
-        s.ledger.write_off(gone)
-    s.ledger.audit()
+    accept_halt(s, node)
+    write_off_reported(s, s.brokers.log(node)[logged:])

@@ -28,6 +28,7 @@ OPTIONS = (
 
 def make_room(s):
     """ "Free space before you restart a node": chronik-problems(7)."""
+    s.ledger.is_refused = False
     for disk in s.brokers.disks.values():
         disk.resize()
 

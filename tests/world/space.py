@@ -5,7 +5,7 @@ import time
 
 import files
 from disks import ROOMY
-from ledger import KB, MARK, MB, PARTITIONS, TOPIC, node_of, problems
+from ledger import KB, MB, PARTITIONS, TOPIC, node_of, numbers_in, problems
 from outages import MINUTE, make_room
 from steps import operation
 from verdicts import given, require, same
@@ -24,15 +24,14 @@ def listing(top):
 
 
 def trimmed_bytes(s, top):
-    numbers = [int(number) for path in files.walk(top) for number in MARK.findall(files.read(path))]
-    return sum(s.ledger.trimmed[number].size for number in numbers if number in s.ledger.trimmed)
+    return sum(s.ledger.trimmed[number].size for number in numbers_in(top) if number in s.ledger.trimmed)
 
 
 def check_refusal(s):
     """The ledger has been refused for a minute."""
     full = [node for node, disk in s.brokers.disks.items() if disk.capacity < ROOMY]
     require(full, 11, 'records are refused without a fault', problems(s))
-    require(problems(s) - {'disk-low'}, 22, 'a node refuses records for a minute, and lists no problem')
+    require(problems(s), 22, 'a node refuses records for a minute, and lists no problem')
 
     for node in (node for node in full if 'disk-full' in problems(s, node)):
         data, used = s.brokers.path(node, 'data'), s.brokers.disk(node).used
@@ -40,18 +39,21 @@ def check_refusal(s):
 
         if hidden > MB and not (s.brokers.store and s.excuses('backup_holds_deleted_files')):
             require(False, 20, 'a full disk keeps deleted files', f'{hidden} of {used} bytes')
-        if trimmed > max(MB, used / 20) and not s.excuses('small_trim_frees_nothing'):
+        if trimmed > max(MB / 2, used / 50) and not s.excuses('small_trim_frees_nothing'):
             require(False, 20, 'a full disk keeps deleted records', f'{trimmed} of {used} bytes in {listing(data)}')
 
 
 def write_rounds(s, rounds, size, partitions):
     """As a producer that gives up after a minute."""
+    given(not s.ledger.is_refused)
     c = s.ledger.client()
+
     for _ in range(rounds):
         end, pause = time.monotonic() + MINUTE, 0.1
         while not s.ledger.takes(c, size, range(partitions)):
             if time.monotonic() > end:
                 check_refusal(s)
+                s.ledger.is_refused = True
                 return
             time.sleep(pause := min(2 * pause, 10))
 
@@ -110,7 +112,7 @@ def check_store_use(s, is_swept):
 
     seen = set()
     for key in files.walk(f'{store}/segments/{TOPIC}') if is_swept else ():
-        numbers = set(map(int, MARK.findall(files.read(key))))
+        numbers = set(numbers_in(key))
         require(not numbers or numbers - seen - s.ledger.trimmed.keys(), 20, 'no partition needs a segment', key)
         seen |= numbers
 
