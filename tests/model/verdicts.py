@@ -19,6 +19,7 @@ INVARIANTS = {
     13: 'a planned promotion loses nothing',
     14: 'the list of problems is true',
     15: 'things expire on time',
+    16: 'resources level off',
     20: 'disk and store use follow the live data',
     21: 'a successful backup can be restored',
     22: 'a node that refuses or stalls lists a problem',

@@ -17,7 +17,7 @@ import space  # noqa: F401 (fills the table)
 import standard
 import storms  # noqa: F401 (fills the table)
 from aging import Ages
-from brokers import Brokers, flags
+from brokers import OPTIONS, Brokers, flags
 from disks import CHANGES, Disk
 from ledger import Ledger
 from session import Session
@@ -28,6 +28,7 @@ from lib import reserve, until
 
 # chronikd's defaults, where they differ from the library's
 SERVER_OPTIONS = {'shards': 'auto', 'sizing': 'machine', 'node.embedded': 'false', 'undo.founding.ms': '1d'}
+ACCESS_OPTIONS = 'bind.addr', 'http.port', 'admin.api.key'
 
 
 class Process:
@@ -80,13 +81,16 @@ class Clock:
 
 
 class WorldBrokers(Brokers):
-    """With program='library', node 1 has the library's defaults."""
+    """With program='library', node 1 has the library's defaults. defaults: the model's options are left out."""
 
     tool, files = 'http', files
     losses = ('all',)  # of unsynced changes. A kill draws one of these
 
-    def __init__(self, folder, clock=False, **setup):
+    def __init__(self, folder, clock=False, defaults=False, **setup):
         super().__init__(folder, **setup)
+        if defaults:
+            self.options = {k: v for k, v in self.options.items() if k not in OPTIONS or k in ACCESS_OPTIONS}
+
         self.hosts = {node: kernel.host() for node in self.ports}
         self.clock, self.ahead_s, self.clock_errors_s = clock and Clock(self), 0, dict.fromkeys(self.hosts, 0)
         self.has_racks = not self.single
@@ -201,6 +205,9 @@ class WorldSession(Session):
         super().begin()
         if self.ledger:
             self.ledger.create()
+    def renew_clients(self):
+        self.client.cache_clear()
+        standard.close_abandoned()
 
     def cut(self, node, others, ns=kernel.NEVER):
         """Delays the network between them in both directions. 0 heals it."""

@@ -49,6 +49,12 @@ int WRAP(close)(int fd) {
     return 0;
 }
 
+int world_descriptor_count(const process *owner) {
+    int count = 0;
+    for (int fd = FIRST_FD; fd < DESCRIPTORS_MAX; fd++) count += table[fd] && table[fd]->owner == owner;
+    return count;
+}
+
 int descriptors_close_all(const process *owner) {
     int count = 0;
     for (int fd = FIRST_FD; fd < DESCRIPTORS_MAX; fd++) {

@@ -42,6 +42,9 @@ void descriptor_close(descriptor *d);
 /* Closes a descriptor of the running process. */
 void world_close(int fd);
 
+/* Returns the number of those that a process has open. */
+int world_descriptor_count(const process *owner);
+
 /* Closes all of a process, and returns their number. */
 int descriptors_close_all(const process *owner);
 

@@ -63,3 +63,5 @@ void world_pause(process *p, bool paused) {
 }
 
 int world_exit_code(const process *p) { return p->exit_code; }
+
+size_t world_memory_bytes(const process *p) { return p->memory_bytes; }

@@ -20,6 +20,12 @@ typedef struct process {
     char **argv;
     int output, log; /* real descriptors */
     int signals;     /* readable after world_terminate */
+
+    struct {
+        struct chronik_node *node;
+        bool is_ready;
+        int phase, threads;
+    } application;
 } process;
 
 extern process driver;
@@ -44,6 +50,9 @@ void world_pause(process *p, bool paused);
 
 /* Returns STILL_RUNS, its exit code, or -SIGKILL. */
 int world_exit_code(const process *p);
+
+/* Returns the bytes that it has allocated and not freed. */
+size_t world_memory_bytes(const process *p);
 
 /* Is the main function of each process. */
 int program_main(process *p);

@@ -11,6 +11,7 @@
 #include <chronik/node.h>
 #include <chronik/store.h>
 
+#include "world/application.h"
 #include "world/descriptors.h"
 #include "world/scheduler.h"
 
@@ -39,7 +40,11 @@ static int serve(process *p, chronik_node *node, chronik_queue *queue) {
         chronik_event *event = next_event(p, node, queue);
         switch (chronik_event_type(event)) {
         case CHRONIK_EVENT_LOG: log_line(p, chronik_event_text(event)); break;
-        case CHRONIK_EVENT_READY: dprintf(p->output, "ready %s\n", chronik_event_text(event)); break;
+        case CHRONIK_EVENT_READY:
+            dprintf(p->output, "ready %s\n", chronik_event_text(event));
+            p->application.node = node;
+            p->application.is_ready = true;
+            break;
         case CHRONIK_EVENT_FAILED: code = EXIT_START; break;
         case CHRONIK_EVENT_FENCED:
             code = EXIT_STORAGE;
@@ -53,6 +58,8 @@ static int serve(process *p, chronik_node *node, chronik_queue *queue) {
         }
         chronik_event_free(event);
     }
+
+    application_end(p);
     return code;
 }
 

@@ -47,7 +47,7 @@ def play(steps, excused, seed=0, bug=None, scene=None, **setup):
     if bug:
         kernel.plant(bug.encode())
 
-    scene = scene and pkgutil.resolve_name(scene)
+    scene = pkgutil.resolve_name(scene) if isinstance(scene, str) else scene
     s = WorldSession(kernel.ROOT, excused, **setup)
     report(s, [])
     turns.renew_cpu_limit()
@@ -106,7 +106,7 @@ def crash(code, errors):
 
 
 def run(setup, steps, excused=(), log_bytes=2000):
-    """setup: the arguments of Brokers, and also `seed`, `bug`, and `scene`, which names a function."""
+    """setup: the arguments of Brokers, and also `seed`, `bug`, and `scene`, a function or its name."""
     has_room = os.access(MEMORY_DISK, os.W_OK) and shutil.disk_usage(MEMORY_DISK).free > MEMORY_DISK_BYTES_MIN
     with tempfile.TemporaryDirectory(prefix='chronik-world-', dir=MEMORY_DISK if has_room else None) as name:
         folder = pathlib.Path(name)

@@ -4,6 +4,7 @@ import contextlib
 import random
 import time
 
+from applications import Applications
 from faults import OF_CLUSTERS, OF_NODES, Faults
 from steps import operation
 from turns import Thread
@@ -14,6 +15,7 @@ from lib.waiting import NotYet, check_settled
 
 FAULTS = None, *OF_NODES, *OF_CLUSTERS
 GAPS_S = 0.002, 0.02, 0.2, 1, 5  # after a fault, at most
+JOINING_S = 8  # by then all members have their partitions
 
 
 def replicas(s):
@@ -92,19 +94,33 @@ def ensure(s, topic, exists):
     s.wait(change, 'the topics of a storm cannot be changed')
 
 
-@operation('storms', weight=40, blames=8, first=FAULTS, second=FAULTS, third=FAULTS, lasts=(False, False, True))
-def storm(s, first, second, third, lasts):
-    """lasts: the faults stay until the cluster serves in spite of them."""
+@operation(
+    'storms',
+    weight=40,
+    blames=8,
+    first=FAULTS,
+    second=FAULTS,
+    third=FAULTS,
+    lasts=(False, False, True),
+    hosted=(False, True),
+)
+def storm(s, first, second, third, lasts, hosted):
+    """lasts: the faults stay until the cluster serves in spite of them. hosted: each node runs an application too."""
     given(len(s.brokers.processes) == len(s.brokers.founders))
     work = Workload(s)
     faults = Faults(s, work.input)
-    for topic in work.input, work.output:
+    applications = hosted and Applications(s)
+    topics = work.input, work.output, *(applications.topics if hosted else ())
+    for topic in topics:
         ensure(s, topic, True)
     replicas(s)
 
     threads = [Thread(work.consume), Thread(work.copy), *(Thread(work.produce, [p]) for p in (0, 0, 1))]
     for thread in threads:
         thread.start()
+    if hosted:
+        applications.thread.start()
+        time.sleep(random.random() * JOINING_S)
 
     time.sleep(random.random())
     for name in filter(None, (first, second, third)):
@@ -120,5 +136,7 @@ def storm(s, first, second, third, lasts):
         require(thread.ended, 11, 'a client hangs after a storm', thread.call)
 
     check_history(s, work)
-    for topic in work.input, work.output:
+    if hosted:
+        applications.finish()
+    for topic in topics:
         ensure(s, topic, False)

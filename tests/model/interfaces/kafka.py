@@ -171,6 +171,11 @@ class Kafka:
     def read(self, topic):
         return [row for p, leader in enumerate(self.leaders(topic)) for row in self.log(topic, p, leader)[2]]
 
+    def producers(self, topic, partition):
+        asked = [{'Name': topic, 'PartitionIndexes': [partition]}]
+        response = self.call('DescribeProducers', 0, self.leaders(topic)[partition], Topics=asked)
+        return [p['ProducerId'] for p in response['Topics'][0]['Partitions'][0]['ActiveProducers']]
+
     # Groups
 
     def commit(self, group, topic, partition, offset):

@@ -1,0 +1,162 @@
+/* Each node runs a producer, a member of one consumer group, and a worker of one queue. The members copy the input in
+ * transactions. applications.py checks their history, whose lines are "EVENT VALUE NUMBER":
+ *
+ *     stored     the producer got this offset
+ *     refused    it got this error, after which the record is not in the log
+ *     taken      a worker has done the job, at this delivery count
+ *     finished   that delivery's acknowledgement is durable */
+#include "world/application.h"
+
+#include <stdio.h>
+
+#include <chronik/jobs.h>
+#include <chronik/producer.h>
+
+#include "world/scheduler.h"
+
+enum { POLL_MS = 500, PAUSE_MS = 300, RELEASE_ONE_IN = 8, TEXT_BYTES = 64 };
+
+static const char *input, *output;
+static int history;
+
+static void note(const char *event, const chronik_record *r, int64_t number) {
+    dprintf(history, "%s %.*s %lld\n", event, (int)r->value_len, (const char *)r->value, (long long)number);
+}
+
+/* Pauses. Returns whether the application is still in this phase, or in a busier one. */
+static bool goes_on(const process *p, application_phase phase) {
+    fiber_sleep(draw_below(PAUSE_MS * MILLISECOND));
+    return p->application.phase >= (int)phase;
+}
+
+/* Only a node that stops may refuse to create a client. */
+static bool succeeds(int rc) {
+    if (rc != 0 && rc != CHRONIK_ESHUTDOWN) halt("a client cannot be created: %s", chronik_strerror(rc));
+    return rc == 0;
+}
+
+static bool subscribe(process *p, const char *group, const char *const *settings, chronik_consumer **ret_consumer) {
+    return succeeds(chronik_consumer_new(p->application.node, group, settings, NULL, ret_consumer)) &&
+           succeeds(chronik_consumer_subscribe(*ret_consumer, input, -1, CHRONIK_OFFSET_START, NULL));
+}
+
+static void *leave(process *p) {
+    p->application.threads--;
+    fibers_wake(&p->application, 1);
+    return NULL;
+}
+
+/* ---- the producer ----------------------------------------------------------------------------------------------- */
+
+static void *run_producer(void *arg) {
+    process *p = arg;
+
+    for (int n = 0; goes_on(p, APPLICATION_PRODUCES); n++) {
+        char value[TEXT_BYTES];
+        chronik_record r = CHRONIK_RECORD_INIT;
+        r.value = value;
+        r.value_len = (size_t)snprintf(value, sizeof value, "%d-%d", p->pid, n);
+
+        int64_t offset;
+        const int rc = chronik_produce_sync(p->application.node, input, n % 2, &r, 1, NULL, &offset);
+        if (rc == 0)
+            note("stored", &r, offset);
+        else if (rc != CHRONIK_ETIMEDOUT && rc != CHRONIK_ESTORAGE && rc != CHRONIK_ESHUTDOWN)
+            note("refused", &r, rc);
+    }
+    return leave(p);
+}
+
+/* ---- the group's member ----------------------------------------------------------------------------------------- */
+
+/* Copies one event. A failed send makes the commit fail. */
+static int copy_next(chronik_consumer *member, chronik_producer *producer) {
+    chronik_event *event;
+    if (chronik_consumer_poll_sync(member, POLL_MS, NULL, &event) != 1) return 0;
+
+    chronik_record r = CHRONIK_RECORD_INIT;
+    int count = 0;
+    for (int rc = 0; rc == 0 && chronik_event_record(event, &r) == 1; count++)
+        rc = chronik_producer_send_sync(producer, output, chronik_event_partition(event), &r, 1, NULL, NULL);
+
+    chronik_event_free(event);
+    return count > 0 ? chronik_producer_commit_sync(producer, CHRONIK_POSITION_NONE, NULL) : 0;
+}
+
+static void *run_member(void *arg) {
+    static const char *const settings[] = {"transaction.timeout.ms", "10000", NULL};
+    process *p = arg;
+    chronik_consumer *member = NULL;
+    chronik_producer *producer = NULL;
+
+    char id[TEXT_BYTES];
+    snprintf(id, sizeof id, "member-%d", p->host->number);
+    const bool exists = subscribe(p, output, NULL, &member) &&
+                        succeeds(chronik_producer_new(p->application.node, id, member, settings, NULL, &producer));
+
+    for (bool started = false; exists && goes_on(p, APPLICATION_DRAINS);)
+        started = (started ? copy_next(member, producer) : chronik_producer_start_sync(producer, NULL, NULL)) == 0;
+
+    chronik_producer_free(producer);
+    chronik_consumer_free(member);
+    return leave(p);
+}
+
+/* ---- the worker ------------------------------------------------------------------------------------------------- */
+
+static void work_next(chronik_consumer *worker) {
+    chronik_event *event;
+    if (chronik_consumer_poll_sync(worker, POLL_MS, NULL, &event) != 1) return;
+
+    for (chronik_record job = CHRONIK_RECORD_INIT; chronik_event_record(event, &job) == 1;) {
+        const int deliveries = chronik_event_deliveries(event);
+        const bool fails = deliveries == 1 && draw_below(RELEASE_ONE_IN) == 0;
+        if (!fails) note("taken", &job, deliveries);
+        fiber_sleep(draw_delay(10 * MILLISECOND));
+
+        const int how = fails ? CHRONIK_ACK_RELEASE : CHRONIK_ACK_ACCEPT;
+        const int rc = chronik_consumer_ack(worker, event, job.offset, how, -1, NULL);
+        if (chronik_consumer_commit_sync(worker, NULL) == 0 && rc == 0 && !fails) note("finished", &job, deliveries);
+    }
+    chronik_event_free(event);
+}
+
+static void *run_worker(void *arg) {
+    static const char *const settings[] = {"group.protocol", "share", "share.record.lock.duration.ms", "15000", NULL};
+    process *p = arg;
+    chronik_consumer *worker = NULL;
+
+    if (subscribe(p, input, settings, &worker))
+        while (goes_on(p, APPLICATION_DRAINS)) work_next(worker);
+
+    chronik_consumer_free(worker);
+    return leave(p);
+}
+
+/* ---- start and stop --------------------------------------------------------------------------------------------- */
+
+void world_application_use(const char *input_topic, const char *output_topic, int history_fd) {
+    input = input_topic;
+    output = output_topic;
+    history = history_fd;
+}
+
+bool world_application_steer(process *p, application_phase phase) {
+    static void *(*const roles[])(void *) = {run_producer, run_member, run_worker};
+    if (p->exit_code != STILL_RUNS || !p->application.is_ready) return false;
+
+    if (p->application.phase == APPLICATION_STOPS && phase != APPLICATION_STOPS) {
+        CNK_ASSERT(p->application.threads == 0);
+        for (size_t i = 0; i < sizeof roles / sizeof *roles; i++, p->application.threads++)
+            fiber_new(p, roles[i], p)->detached = true;
+    }
+
+    p->application.phase = (int)phase;
+    return p->application.threads > 0;
+}
+
+void application_end(process *p) {
+    p->application.is_ready = false;
+    p->application.phase = APPLICATION_STOPS;
+    while (p->application.threads > 0) (void)fiber_wait(&p->application, NEVER);
+}

@@ -1,0 +1,18 @@
+/* Clients on the public C API, as threads of a node's own process. They die with it. */
+#ifndef WORLD_APPLICATION_H
+#define WORLD_APPLICATION_H
+
+#include "world/process.h"
+
+typedef enum application_phase { APPLICATION_STOPS, APPLICATION_DRAINS, APPLICATION_PRODUCES } application_phase;
+
+/* Sets the topics of all applications, and the real descriptor for their history. It borrows all three. */
+void world_application_use(const char *input, const char *output, int history);
+
+/* Moves the process's application to the phase, and starts it if the node is ready. Returns whether it runs. */
+bool world_application_steer(process *p, application_phase phase);
+
+/* Stops it for good, and waits for its threads. */
+void application_end(process *p);
+
+#endif
