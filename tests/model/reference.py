@@ -126,6 +126,8 @@ class Model:
     subjects: dict = field(default_factory=dict)  # name → the id of each version
     schemas: dict = field(default_factory=dict)  # id → schema
     denials: set = field(default_factory=set)  # bob's: (operation, topic)
+    births: dict = field(default_factory=dict)  # where things expire: thing → the time at which it came
+    ends: dict = field(default_factory=dict)  # there, (topic id, partition) → the end offsets that it has had
 
     def all_topics(self):
         return [*self.topics.values(), *self.deleted]

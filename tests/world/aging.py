@@ -11,8 +11,9 @@ from typing import NamedTuple
 from interfaces.kafka import one
 from interfaces.routes import row
 from operations.takes import LAST_ATTEMPT
+from operations.transactions import new_producer
 from steps import operation
-from verdicts import given, same
+from verdicts import given, require, same
 
 MINUTE, HOUR, DAY = 60, 3600, 86400
 STEP = 90  # no step with its checks takes longer
@@ -45,11 +46,17 @@ class Mortal(NamedTuple):
     drop: object  # takes it out of the model
 
 
+class Grace(NamedTuple):
+    began: float
+    end: float
+    skipped: float  # until the end, so much time counts for no age
+
+
 class Ages:
     def __init__(self, s):
-        self.s, self.births, self.noted = s, {}, time.time()
+        self.s, self.noted = s, time.time()
         self.limits = {name: values[not s.brokers.single] for name, values in LIMITS.items()}
-        self.ends = {}  # (topic id, partition) → the end offsets that it has had
+        self.graces, self.cleaned = [], set()  # cleaned: the tombstones that a manual compaction has seen
         s.brokers.options |= {k: v * 1000 if k.endswith('.ms') else v // MINUTE for k, v in self.limits.items()}
 
     def pass_time(self, seconds=0):
@@ -73,12 +80,15 @@ class Ages:
     def mortals(self):
         """All that expires. A thing that the last call has not seen was born since then."""
         self.s.wait(self.note_ends, 'a partition has no end')
-        self.known, self.births = self.births, {}
+        self.known, self.s.model.births = self.s.model.births, {}
 
         found = [*self.deletions(), *self.clients()]
         for t in self.s.model.all_topics():
             of_topic = [*self.records(t), *self.tombstones(t), *self.commits(t)]
             found += of_topic if t not in self.s.model.deleted else []
+
+        for t in self.s.model.topics.values():
+            self.s.wait(lambda: self.check_remains(t), 'a topic cannot be read')
 
         self.noted = time.time()
         return found
@@ -89,11 +99,39 @@ class Ages:
         for name, (topic_id, leaders) in api.topics().items():
             for p, leader in enumerate(leaders if name in self.s.model.topics else ()):
                 listed = api.call('ListOffsets', 1, leader, ReplicaId=-1, Topics=one(name, p, Timestamp=-1))
-                self.ends.setdefault((topic_id, p), set()).add(listed['Topics'][0]['Partitions'][0]['Offset'])
+                self.s.model.ends.setdefault((topic_id, p), set()).add(listed['Topics'][0]['Partitions'][0]['Offset'])
 
     def after(self, thing, lifetime, slack=0):
-        born = self.births[thing] = self.known.get(thing) or Span(self.noted - LAG, time.time())
-        return Span(born.earliest + lifetime, born.latest + lifetime + slack + LAG)
+        born = self.s.model.births[thing] = self.known.get(thing) or Span(self.noted - LAG, time.time())
+        earliest, latest = born.earliest + lifetime, born.latest + lifetime
+
+        for grace in self.graces:
+            if born.latest <= grace.began and lifetime:
+                earliest = max(earliest, min(earliest + grace.skipped, grace.end - STEP))
+                latest = max(latest, grace.end)
+        return Span(earliest, latest + slack + LAG)
+
+    def begin_grace(self, skipped):
+        self.graces.append(Grace(time.time(), time.time() + self.limits['expiry.grace.ms'], skipped))
+        self.noted = time.time()
+
+    def is_in_grace(self):
+        return any(time.time() < grace.end + STEP for grace in self.graces)
+
+    def note_step(self, name):
+        s = self.s
+        if name == 'recover':
+            self.begin_grace(math.inf)
+
+        if (
+            name in ('configure', 'recover')
+            or s.model.transaction
+            or len(s.brokers.processes) < len(s.brokers.founders)
+        ):
+            self.cleaned = set()  # compaction may wait from now on
+        elif name == 'compact':
+            compacted = [t for t in s.model.topics.values() if 'compact' in t.policy]
+            self.cleaned = {(t.id, r.row) for t in compacted for r in t.visible() if r.value is None}
 
     def held(self, t, end, slack):
         """A restore stops expiry for the grace period, and so may a start whose policy gains `delete` again.
@@ -101,11 +139,31 @@ class Ages:
         Other changes of options, and other starts, may delay it by one round."""
         s, grace = self.s, self.limits['expiry.grace.ms']
         mistakes = sum('log.cleanup.policy' in arguments.get('options', ()) for _, arguments in s.steps)
+        processes = [process.handle for process in s.brokers.processes.values()]
 
         restore = self.after(('restore', t.id, t in s.model.deleted), grace * t.undeleted, slack)
         start = self.after(('mistake', mistakes), grace * bool(mistakes), slack)
-        change = self.after(('options', t.id, str(t.config), *s.brokers.processes.values()), 0, 2 * slack)
+        change = self.after(('options', t.id, str(t.config), *processes), 0, 2 * slack)
         return Span(max(end.earliest, restore.earliest), max(span.latest for span in (end, restore, start, change)))
+
+    def check_remains(self, t):
+        """No step depends on the moment at which a producer id or an optional tombstone goes. They only must go."""
+        api, limits = self.s.admin('kafka'), self.limits
+
+        def is_overdue(thing, lifetime, slack):
+            return time.time() > self.held(t, self.after(thing, lifetime, slack), slack).latest
+
+        lifetime, slack = limits['producer.id.expiration.ms'], limits['producer.id.expiration.check.interval.ms']
+        for p in range(len(t.partitions)):
+            for state in api.producers(t.name, p).values():
+                require(
+                    not is_overdue(('producer', t.id, p, str(state)), lifetime, slack), 15, 'a producer id stays', state
+                )
+
+        lifetime = limits['log.cleaner.delete.retention.ms']
+        for topic_id, tombstone in sorted(self.cleaned):
+            if topic_id == t.id and is_overdue(('cleaned', t.id, tombstone), lifetime, lifetime / 8 + MINUTE):
+                require(tombstone not in api.read(t.name), 15, 'a tombstone stays', tombstone)
 
     # The kinds
 
@@ -119,13 +177,13 @@ class Ages:
 
         self.held(t, Span(0, 0), 0)  # notes the changes of an empty topic too
         for p, partition in enumerate(t.partitions):
-            for offset in [offset for offset in self.ends.get((t.id, p), ()) if offset > partition.start]:
+            for offset in [offset for offset in self.s.model.ends.get((t.id, p), ()) if offset > partition.start]:
                 end = self.held(t, self.after(('records', t.id, p, offset), retention, slack), slack)
                 if 'delete' in t.policy:
                     yield Mortal(end, functools.partial(drop, partition, offset))
 
     def tombstones(self, t):
-        """Their time counts from their first compaction, which need not come. So they only become optional."""
+        """Their time counts from their first compaction, which need not come. So here they become optional."""
         for r in t.records:
             if r.value is None and not r.may_expire:
                 end = self.after(('tombstone', t.id, r.row), self.limits['log.cleaner.delete.retention.ms'])
@@ -178,6 +236,8 @@ def check_health(s):
         expected.add('unread-expired')
     if any(name in ('restore', 'configure') or arguments.get('options') for name, arguments in s.steps):
         expected.add('deletion-pending')
+    if s.ages and s.ages.is_in_grace():
+        expected.add('clock-jumped')
 
     for node in s.brokers.processes if len(s.brokers.processes) == len(s.brokers.founders) else ():
         problems = s.wait(lambda: s.client('http', node).ask('GET /admin/status'), 'there is no status')['problems']
@@ -206,3 +266,41 @@ def idle_until_due(s, which):
 
     given(waits)
     s.ages.pass_time(waits[which % len(waits)])
+
+
+def end_short_lives(s):
+    """Transactions and locks have no grace period."""
+    if s.model.transaction:
+        new_producer(s)
+    if s.receipts:
+        s.ages.pass_time(s.ages.limits['group.share.record.lock.duration.ms'])
+    s.compare()
+
+
+@operation('time', weight=1, blames=15, days=(3, 0.1, 10), how=('kill', 'stop'))
+def switch_off(s, days, how):
+    """To the node, its clock has jumped, and stays there. A cluster's idle hour is too dear."""
+    given(s.ages and s.brokers.single and not s.ages.is_in_grace())
+    end_short_lives(s)
+
+    s.brokers.stop(how)
+    time.sleep(days * DAY)
+    s.start_nodes()
+    s.ages.begin_grace(days * DAY)
+
+
+@operation('time', weight=1, blames=15, days=(30, 2, 3650), seconds=(HOUR / 2, 10, 8 * HOUR), restarts=(False, True))
+def jump_and_return(s, days, seconds, restarts):
+    """All clocks are ahead for a while. They are corrected in time, so nothing expires early."""
+    given(s.ages and not s.ages.is_in_grace())
+    end_short_lives(s)
+
+    for node in s.brokers.founders:
+        s.brokers.set_clock_error(node, days * DAY)
+    if restarts:
+        s.brokers.stop('kill')
+        s.start_nodes()
+
+    s.ages.sleep_until(time.time() + (seconds if s.brokers.single else MINUTE))
+    for node in s.brokers.founders:
+        s.brokers.set_clock_error(node, 0)

@@ -28,7 +28,8 @@ from lib import reserve, until
 
 # chronikd's defaults, where they differ from the library's
 SERVER_OPTIONS = {'shards': 'auto', 'sizing': 'machine', 'node.embedded': 'false', 'undo.founding.ms': '1d'}
-ACCESS_OPTIONS = 'bind.addr', 'http.port', 'admin.api.key'
+# With `defaults`. The 150 internal partitions would triple the CPU time of an idle day.
+KEPT_OPTIONS = 'bind.addr', 'http.port', 'admin.api.key', '.num.partitions'
 
 
 class Process:
@@ -89,7 +90,7 @@ class WorldBrokers(Brokers):
     def __init__(self, folder, clock=False, defaults=False, **setup):
         super().__init__(folder, **setup)
         if defaults:
-            self.options = {k: v for k, v in self.options.items() if k not in OPTIONS or k in ACCESS_OPTIONS}
+            self.options = {k: v for k, v in self.options.items() if k not in OPTIONS or k.endswith(KEPT_OPTIONS)}
 
         self.hosts = {node: kernel.host() for node in self.ports}
         self.clock, self.ahead_s, self.clock_errors_s = clock and Clock(self), 0, dict.fromkeys(self.hosts, 0)
@@ -240,6 +241,7 @@ class WorldSession(Session):
     def choose_client(self, seed=0, **others):
         # These steps can make records expire at once, so the model must know their outcome.
         given(not (self.ages and others.get('kill_ms') and self.steps[-1][0] in ('configure', 'restore')))
+        given(not (self.ages and self.steps[-1][0] == 'snapshot'))  # the store would outlive that directory's records
 
         if self.brokers.clocks_differ():
             given(OPERATIONS[self.steps[-1][0]].feature not in ('transactions', 'storms'))
@@ -250,6 +252,7 @@ class WorldSession(Session):
 
     def compare(self):
         if self.ages:
+            self.ages.note_step(self.steps[-1][0])
             if self.alternative or not all(t.id for t in self.model.topics.values()):
                 super().compare()  # it finds out the outcome, and a new topic's id
                 self.alternative = None

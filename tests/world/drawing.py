@@ -19,7 +19,7 @@ SLICES |= {
     'members': ({'nodes': 3}, ('members', 'nodes'), FEATURES),
     'growth': ({'nodes': 1}, ('members', 'nodes'), FEATURES),
     'aging': ({'aging': True}, ('time',), FEATURES),
-    'aging-store': ({'aging': True, 'store': True}, ('time',), FEATURES),
+    'aging-store': ({'aging': True, 'store': True}, ('time',), (*FEATURES, 'backups')),
     'aging-cluster': ({'aging': True, 'nodes': 3}, ('time', 'nodes'), FEATURES),
 }
 SLICES |= disk_slices.SLICES

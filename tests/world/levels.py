@@ -1,16 +1,11 @@
 """Under a steady load, a node's memory, descriptors and files level off."""
 
 import itertools
-import os
 
 import kernel
 from verdicts import require
 
 SAMPLES_MIN = 6
-
-
-def files(s, folder):
-    return sum(len(names) for _, _, names in os.walk(folder))
 
 
 def rises(samples):
@@ -23,11 +18,11 @@ def rises(samples):
 def in_use(s):
     """(resource, node) → its amount"""
     b = s.brokers
-    found = {('objects', 'store'): files(s, b.store)} if b.store else {}
+    found = {('objects', 'store'): len(b.files.walk(b.store))} if b.store else {}
     for node, process in sorted(b.processes.items()):
         found['memory', node] = kernel.memory_bytes(process.handle)
         found['descriptors', node] = kernel.descriptor_count(process.handle)
-        found['files', node] = files(s, b.path(node, 'data'))
+        found['files', node] = len(b.files.walk(b.path(node, 'data')))
     return found
 
 

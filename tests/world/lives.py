@@ -21,7 +21,8 @@ SHIFTS = 9, 12, 15  # o'clock
 ORDERS, ORDER_BYTES = 20, 500  # of a shift
 FAULT_ONE_IN = 4  # shifts
 CALM = 0.5, 0.95  # this part of a life has no faults, since a start would hide a leak
-WARM_DAYS = 8
+WARM_DAYS, HURRIED_SHIFTS = 8, 36
+OPTIONS = {'wal.cache.bytes': '1MiB'}  # so little data would take months to fill the usual cache
 
 
 def sleep_until(day, hour):
@@ -58,12 +59,14 @@ class Life:
         node = random.choice(self.s.brokers.founders)
         self.kafka, self.http = Kafka(self.s.brokers, node, 'admin'), self.s.client('http', node)
 
-    def found(self):
+    def found(self, retention=RETENTION):
         self.connect()
-        self.call(self.kafka.create, 'orders', 2, {'searchable': 'true'})
-        self.call(self.kafka.create, 'invoices', 1, {})
+        expiring = {'retention.ms': str(retention * 1000)}  # with a store, the default is unlimited
+        self.call(self.kafka.create, 'orders', 2, expiring | {'searchable': 'true'})
+        self.call(self.kafka.create, 'invoices', 1, expiring)
         self.call(self.kafka.create, 'sessions', 1, {'cleanup.policy': 'compact'})
         self.call(self.http.sql, "CREATE MATERIALIZED VIEW copies AS SELECT _value ->> 'id' AS id FROM orders")
+        self.call(self.kafka.configure, 'copies', expiring)
 
     def live(self, day, is_calm):
         for hour in SHIFTS if day % 7 < 5 else ():
@@ -186,8 +189,21 @@ class Life:
 
 
 def live(s, days):
+    s.brokers.losses = 'none', 'some', 'some', 'all'
     life = Life(s)
     life.found()
     for day in range(days):
         life.live(day, CALM[0] <= day / days < CALM[1])
     check_levels(life.samples)
+
+
+def hurry(s):
+    """Shifts without a calendar, for nodes on which everything expires within a minute."""
+    life = Life(s)
+    life.found(retention=30)
+    for shift in range(HURRIED_SHIFTS):
+        life.work(str(shift))
+        life.connect()
+        time.sleep(120)
+        life.samples.append(in_use(s))
+    check_levels(life.samples[HURRIED_SHIFTS // 3 :])

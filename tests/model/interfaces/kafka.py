@@ -174,7 +174,7 @@ class Kafka:
     def producers(self, topic, partition):
         asked = [{'Name': topic, 'PartitionIndexes': [partition]}]
         response = self.call('DescribeProducers', 0, self.leaders(topic)[partition], Topics=asked)
-        return [p['ProducerId'] for p in response['Topics'][0]['Partitions'][0]['ActiveProducers']]
+        return {p['ProducerId']: p for p in response['Topics'][0]['Partitions'][0]['ActiveProducers']}
 
     # Groups
 

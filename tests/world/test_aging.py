@@ -1,0 +1,106 @@
+"""Expiry meets stops, wrong clocks, recoveries and links."""
+
+import time
+
+import pytest
+from operations.linking import connect, restart_with
+from sequence import Sequence, scene
+
+from lib import until
+
+DAY = 86400
+SHORT = {'log.retention.ms': 60000, 'offsets.retention.minutes': 1}
+
+
+def with_mortals(**setup):
+    s = Sequence(seeds=1, aging=True, **setup)
+    s.create()
+    s.produce_once()
+    s.commit()
+    s.create(topic='t2')
+    s.produce(topic='t2')
+    s.delete(topic='t2')
+    return s
+
+
+def test_a_deleted_topic_expires_after_a_restart():
+    with with_mortals() as s:
+        s.restart()
+        s.idle()
+
+
+@pytest.mark.parametrize('bug', [None, 'purges-on-jump'])
+def test_a_clock_that_is_corrected_in_time_deletes_nothing(bug):
+    s = with_mortals(bug=bug)
+    s.jump_and_return()
+    s.jump_and_return(restarts=True)
+    s.idle(seconds=8 * DAY)
+
+    found = s.violation()
+    assert 'deleted topics differ' in found if bug else not found, found
+
+
+def test_expiry_waits_a_day_after_a_long_stop():
+    with with_mortals() as s:
+        s.switch_off(days=10)
+        s.idle_until_due()
+        s.idle()
+
+
+def test_expiry_waits_a_day_after_a_recovery():
+    with with_mortals(store=True) as s:
+        s.back_up()
+        s.idle(seconds=8 * DAY)
+        s.recover()
+        s.idle_until_due()
+        s.idle()
+
+
+def test_a_tombstone_goes_after_its_compaction():
+    with Sequence(seeds=1, aging=True) as s:
+        s.create(config={'cleanup.policy': 'compact'})
+        s.produce()
+        s.produce(count=0)
+        s.compact()
+        s.idle(seconds=2 * DAY)
+
+
+def link(owner, remote, options):
+    proxy, address = connect(owner, remote)
+    restart_with(owner, address | {f'link.l.{name}': value for name, value in options.items()})
+    return proxy
+
+
+def values(s):
+    s.renew_clients()
+    return [row[3] for row in s.admin('kafka').read('t1')] if 't1' in s.admin('kafka').topics() else []
+
+
+@scene(options=SHORT)
+def test_a_backlog_expires_only_after_it_is_forwarded(s):
+    target = s.open_other()
+    proxy = link(s, target, {'forward': 't1', 'topic.compression.type': 'uncompressed'})
+    proxy.down()
+    s.create()
+    s.produce(count=3)
+    written = values(s)
+
+    time.sleep(300)
+    assert values(s) == written
+
+    proxy.up = True
+    until(lambda: values(target) == written and not values(s), 'the backlog does not move')
+
+
+@scene(options=SHORT)
+def test_an_archive_outlives_the_records_and_commits_of_its_source(s):
+    standby = s.open_other(SHORT)
+    s.create()
+    s.produce(count=3)
+    s.commit(lag=1)
+    written = values(s)
+    link(standby, s, {'follow': 't1', 'sync': 'groups'})
+
+    time.sleep(300)
+    assert (values(s), s.admin('kafka').commits('a b')) == ([], {})
+    assert (values(standby), standby.admin('kafka').commits('a b')) == (written, {('t1', 0): 2})
