@@ -94,7 +94,7 @@ ifdef SIM
 	@exec tests/sim/hunt $(HOW_LONG) $(SIM)
 else
 	@rm -rf build/hunt && mkdir build/hunt && cp -a build/test/bin build/test/libchronik.so* build/test/world/libworld.so build/hunt
-	@CNK_BUILD=$(CURDIR)/build/hunt CNK_TEST_SLOWNESS=3 nice -n 10 tests/model/hunt $(HOW_LONG) & model=$$!; \
+	@CNK_BUILD=$(CURDIR)/build/hunt CNK_TEST_SLOWNESS=3 nice -n 10 tests/model/hunt --jobs 3 $(HOW_LONG) & model=$$!; \
 	CNK_WORLD=build/hunt/libworld.so nice -n 19 tests/world/hunt $(HOW_LONG) & \
 	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; wait $$model || code=1; wait $$! && exit $$code
 endif

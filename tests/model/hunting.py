@@ -4,6 +4,7 @@ import argparse
 import collections
 import contextlib
 import itertools
+import multiprocessing
 import os
 import signal
 import sys
@@ -23,6 +24,7 @@ def parser(description, slices):
     p.add_argument('--minutes', type=float, default=float('inf'))
     p.add_argument('--from', dest='first', type=int, default=int(time.time()) * 1000, help='the first seed')
     p.add_argument('--seeds', type=int, default=sys.maxsize, help='their number')
+    p.add_argument('--jobs', type=int, default=1, help='processes that share the seeds')
     p.add_argument('--shrink', type=float, default=300, metavar='SECONDS', help='for each find')
     p.add_argument('--find', action='append', default=[], choices=KNOWN, help='do not excuse this known bug')
     p.add_argument('--feature', action='append', default=[], choices=features, help='in each example')
@@ -56,19 +58,51 @@ class Hunt:
 
     def go(self):
         """Returns the exit code."""
-        a = self.arguments
-        end = time.monotonic() + a.minutes * 60
         for number in signal.SIGINT, signal.SIGTERM:
             signal.signal(number, signal.default_int_handler)
 
-        with contextlib.suppress(KeyboardInterrupt):
-            for seed, name in ((seed, name) for seed in range(a.first, a.first + a.seeds) for name in a.slices):
-                if time.monotonic() > end:
-                    break
-                self.try_example(name, seed)
+        others = [self.start_job(job) for job in range(1, self.arguments.jobs)]
+        try:
+            self.try_share(0)
+            for _, totals in others:
+                totals.poll(None)
+        except KeyboardInterrupt:
+            for process, _ in others:
+                process.terminate()
 
+        for _, totals in others:
+            self.add(totals.recv())
         self.print_totals()
         return int(bool(self.finds))
+
+    def start_job(self, job):
+        """Returns the process, and the pipe through which it sends its totals."""
+
+        def work():
+            signal.signal(signal.SIGINT, lambda *_: None)  # the first job passes Ctrl-C on
+            with contextlib.suppress(KeyboardInterrupt):
+                self.try_share(job)
+            sender.send(self)
+
+        totals, sender = multiprocessing.Pipe(duplex=False)
+        process = multiprocessing.get_context('fork').Process(target=work, daemon=True)
+        with sender:
+            process.start()
+        return process, totals
+
+    def try_share(self, job):
+        a = self.arguments
+        end = time.monotonic() + a.minutes * 60
+        for seed in range(a.first + job, a.first + a.seeds, a.jobs):
+            for name in a.slices:
+                if time.monotonic() > end:
+                    return
+                self.try_example(name, seed)
+
+    def add(self, other):
+        self.met |= other.met
+        for name in 'passed', 'total', 'last_find', 'spent_s', 'finds', 'excuses':
+            setattr(self, name, getattr(self, name) + getattr(other, name))
 
     def try_example(self, name, seed):
         began = cpu_s()
