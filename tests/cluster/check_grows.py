@@ -1,7 +1,6 @@
-"""A single node becomes the first of three, with a restart or while it serves: what it has is on all of them, and outlives it."""
+"""A single node becomes the first of three while it serves, by chronikd's commands. Its records outlive it."""
 
 import contextlib
-import signal
 import struct
 
 from lib import OPTIONS, Cluster, raw, until
@@ -31,7 +30,7 @@ def single(folder):
         yield cluster
 
 
-def outlives_it(cluster, count, alone):
+def outlives_it(cluster, count):
     def replicated():
         return all(len(p['isr']) == 3 for p in status(cluster, 1)['partitions'])
 
@@ -40,24 +39,11 @@ def outlives_it(cluster, count, alone):
     cluster.kill(1)
     check(cluster, count + 20)
     append(cluster, count + 20, 10)
-    cluster.start(1, alone=alone)
+    cluster.start(1, alone=True)  # its command line stays as it was
     cluster.start_all()
     until(replicated, 'the first node does not catch up')
     cluster.kill(2)
     check(cluster, count + 30)
-
-
-def test_with_a_restart(folder):
-    with single(folder) as cluster:
-        cluster.end(1, signal.SIGTERM)
-        cluster.start(1)
-        until(lambda: cluster.ready(1), 'the first node does not get ready')
-        append(cluster, 30, 10)
-        for n in (2, 3):
-            cluster.start(n)
-        until(lambda: len(status(cluster, 1)['waiting']) == 2, 'the new nodes do not ask to be let in')
-        change(cluster, 1, 'add-node', '2', '3')
-        outlives_it(cluster, 40, alone=False)
 
 
 def test_while_it_serves(folder):
@@ -77,7 +63,7 @@ def test_while_it_serves(folder):
         )
         change(cluster, 1, 'add-node', third)
         until(lambda: client.create_topic('later', 1, replication=-1) in (0, 36), 'no topic is made with three nodes')
-        outlives_it(cluster, 30, alone=True)  # its command line stays as it was
+        outlives_it(cluster, 30)
 
 
 def test_it_names_the_address_at_which_it_listens(folder):

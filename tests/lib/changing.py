@@ -21,11 +21,11 @@ class Changing(Cluster):
     def peers(self, node):
         return self.lists[node]
 
-    def start_empty(self, node, ports=None):
-        """Without `ports`, at a new address. The old one stays reserved, and refuses connections."""
+    def start_empty(self, node):
+        """At a new address. The old one stays reserved, and refuses connections."""
         shutil.rmtree(self.path(node, 'data'), ignore_errors=True)
         held = self.held[node, len(self.held)] = [reserve() for _ in range(3)]
-        self.ports[node] = ports or [s.getsockname()[1] for s in held]
+        self.ports[node] = [s.getsockname()[1] for s in held]
         self.lists[node] = self.list_of(sorted({*self.members, node}))
         self.start(node)
 
@@ -48,9 +48,9 @@ class Changing(Cluster):
             self.records += 1
             check(self, self.records)
 
-    def add(self, *nodes, ports=None):
+    def add(self, *nodes):
         for n in nodes:
-            self.start_empty(n, ports)
+            self.start_empty(n)
         change(self, self.members[0], 'add-node', *map(str, nodes))
         self.members = sorted([*self.members, *nodes])
         self.settled()

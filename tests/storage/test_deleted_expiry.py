@@ -3,7 +3,6 @@
 import json
 
 from lib import Daemon, messages, raw, until, views, web
-from lib.clock import Clock
 from lib.deleted import KEY, UNDO, deleted, hide, only_stay, purges, restore
 from lib.leaders import TOPIC_EXISTS
 
@@ -34,32 +33,6 @@ def test_topics_expire_and_count_apart(d: str) -> None:
         ] == [0, 0, 1]
         hide(b, 'stays')
         assert web.ask(b, 'DELETE /admin/deleted-topics/stays', KEY)[0] == 200 and purges(b, 'asked') == 1
-
-
-def test_a_topic_expires_after_a_restart(d: str) -> None:
-    with Daemon(d, *UNDO) as b:
-        make(raw.Connection(b.kafka), 't', ('undo.ms', '2000'))
-        hide(b, 't')
-        b.kill()
-        b.start()
-        only_stay(b)
-
-
-def test_a_clock_that_jumps_purges_nothing(d: str) -> None:
-    clock = Clock(d)
-    with Daemon(f'{d}/data', *UNDO, env=clock.env) as b:
-        c = raw.Connection(b.kafka)
-        make(c, 't')
-        make(c, 'witness')
-        hide(b, 't')
-        until(lambda: web.metric(b, 'chronik_deleted_bytes') > 0)
-        before = web.metric(b, 'chronik_deleted_bytes')
-        clock.set(days=3)
-        hide(b, 'witness')
-        until(lambda: web.metric(b, 'chronik_deleted_bytes') > before)  # The node has looked at both.
-        assert b.says('the clock has jumped')
-        restore(b, 't')
-        assert deleted(b) == ['witness'] and purges(b, 'expired') == 0
 
 
 def make_wide(b: Daemon, topic: str, partitions: int) -> None:

@@ -66,5 +66,5 @@ def test_a_deleted_topic_ages_only_after_its_restore(bug):
 def test_storms():
     with Sequence(seeds=1, nodes=3) as s:
         s.storm(first='isolate', second='restart', lasts=True, seed=1)
-        s.storm(first='slow', second='move', third='kill', seed=2)
+        s.storm(first='slow', second='move', third='kill', hosted=True, seed=2)
         s.storm(first='reset', second='lose_disk', third='pause', seed=3)
