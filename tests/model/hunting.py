@@ -82,6 +82,8 @@ class Hunt:
             signal.signal(signal.SIGINT, lambda *_: None)  # the first job passes Ctrl-C on
             with contextlib.suppress(KeyboardInterrupt):
                 self.try_share(job)
+
+            signal.signal(signal.SIGTERM, signal.SIG_IGN)
             sender.send(self)
 
         totals, sender = multiprocessing.Pipe(duplex=False)

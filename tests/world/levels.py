@@ -1,18 +1,16 @@
 """Under a steady load, a node's memory, descriptors and files level off."""
 
-import itertools
-
 import kernel
 from verdicts import require
 
-SAMPLES_MIN = 6
+SAMPLES_MIN = 21  # each third has a whole week
 
 
 def rises(samples):
-    """Whether both the lowest and the highest value grow from each third to the next. A pool that fills once does not."""
+    """Whether the lowest value grows from each third to the next, and beyond the swings of the first."""
     size = len(samples) // 3
-    thirds = samples[:size], samples[size:-size], samples[-size:]
-    return all(min(a) < min(b) and max(a) < max(b) for a, b in itertools.pairwise(thirds))
+    first, second, third = samples[:size], samples[size:-size], samples[-size:]
+    return min(first) < min(second) < min(third) and max(first) < min(third)
 
 
 def in_use(s):
@@ -28,6 +26,7 @@ def in_use(s):
 
 def check_levels(samples):
     """samples: results of in_use at like moments, without a restart, since things expire as fast as they come."""
-    for resource, owner in samples[0] if len(samples) >= SAMPLES_MIN else ():
+    assert len(samples) >= SAMPLES_MIN
+    for resource, owner in samples[0]:
         amounts = [sample[resource, owner] for sample in samples]
         require(not rises(amounts), 16, f'the use of {resource} keeps growing', f'{owner}: {amounts}')

@@ -9,7 +9,7 @@ import time
 
 from aging import DAY, HOUR, check_health
 from interfaces.kafka import Kafka, one
-from levels import check_levels, in_use
+from levels import SAMPLES_MIN, check_levels, in_use
 from verdicts import same
 
 from lib.waiting import check_settled
@@ -20,8 +20,8 @@ KEYS_LATE = 2 * (WEEK + DAY)  # a tombstone and its removal may each wait for se
 SHIFTS = 9, 12, 15  # o'clock
 ORDERS, ORDER_BYTES = 20, 500  # of a shift
 FAULT_ONE_IN = 4  # shifts
-CALM = 0.5, 0.95  # this part of a life has no faults, since a start would hide a leak
-WARM_DAYS, HURRIED_SHIFTS = 8, 36
+CALM = 0.5, 0.95  # this part of a long life has no faults, since a start would hide a leak
+HURRIED_SHIFTS = 36
 OPTIONS = {'wal.cache.bytes': '1MiB'}  # so little data would take months to fill the usual cache
 
 
@@ -79,7 +79,7 @@ class Life:
         sleep_until(day, 22)
         used = in_use(self.s)
         print(f'day {day}, {time.process_time():.0f} CPU s:', *(f'{k[0]} {v}' for k, v in used.items()), flush=True)
-        if day >= WARM_DAYS and is_calm:
+        if is_calm:
             self.samples.append(used)
 
         self.connect()
@@ -192,9 +192,13 @@ def live(s, days):
     s.brokers.losses = 'none', 'some', 'some', 'all'
     life = Life(s)
     life.found()
+
+    calm = range(*(int(days * part) for part in CALM))
+    is_long = len(calm) >= SAMPLES_MIN
     for day in range(days):
-        life.live(day, CALM[0] <= day / days < CALM[1])
-    check_levels(life.samples)
+        life.live(day, is_long and day in calm)
+    if is_long:
+        check_levels(life.samples)
 
 
 def hurry(s):

@@ -2,6 +2,7 @@
 
 Each new node is a new machine, whose clock may be wrong. `which` counts among the members, from 1; 0 is the last."""
 
+import random
 import time
 
 from operations.transactions import new_producer
@@ -11,6 +12,7 @@ from verdicts import Refused, given
 from lib.waiting import NotYet, check_settled
 
 MEMBERS_MIN, MEMBERS_MAX = 3, 6
+CRASHES = 0, 0, 1, 3
 AHEAD_HOURS = 0, 0, 0, -0.3, 2, 30 * 24  # a leader that is an hour behind refuses all records, as in Kafka
 
 
@@ -77,6 +79,14 @@ def settle(s):
     s.model.doubt_locks()
 
 
+def crash_meanwhile(s, crashes):
+    """So many members are killed while partitions move, and start again."""
+    if crashes:
+        time.sleep(random.random() * random.choice((0.02, 0.2, 2)))
+        s.brokers.kill(*random.sample(s.brokers.founders, crashes))
+        s.start_nodes()
+
+
 def admit(s, node):
     order(s, 'add', node)
     s.brokers.founders = tuple(sorted((*s.brokers.founders, node)))
@@ -87,8 +97,8 @@ def dismiss(s, node, **words):
     s.brokers.founders = tuple(n for n in s.brokers.founders if n != node)
 
 
-@operation('members', blames=8, ahead_hours=AHEAD_HOURS, reuses=(None, None, 'id', 'address', 'both'))
-def add_node(s, ahead_hours, reuses):
+@operation('members', blames=8, ahead_hours=AHEAD_HOURS, reuses=(None, None, 'id', 'address', 'both'), crashes=CRASHES)
+def add_node(s, ahead_hours, reuses, crashes):
     """reuses: the property that it takes over from a removed node."""
     b = s.brokers
     gone = [n for n in b.ports if all(b.ports[n] != b.ports[other] for other in b.founders)]
@@ -97,11 +107,12 @@ def add_node(s, ahead_hours, reuses):
     node = gone[-1] if reuses in ('id', 'both') else max(b.ports) + 1
     start_empty(s, node, ahead_hours, gone[-1] if reuses in ('address', 'both') else 'new')
     admit(s, node)
+    crash_meanwhile(s, crashes)
     settle(s)
 
 
-@operation('members', blames=8, which=(1, 2, 3, 0), dead=(False, False, True))
-def remove_node(s, which, dead):
+@operation('members', blames=8, which=(1, 2, 3, 0), dead=(False, False, True), crashes=CRASHES)
+def remove_node(s, which, dead, crashes):
     given(is_whole(s) and len(s.brokers.founders) > MEMBERS_MIN)
     node = member(s, which)
     settle(s)
@@ -109,13 +120,14 @@ def remove_node(s, which, dead):
     if dead:
         s.brokers.stop('kill', node)
     dismiss(s, node)
+    crash_meanwhile(s, crashes)
     settle(s)
     if not dead:
         s.brokers.stop('stop', node)
 
 
-@operation('members', blames=8, which=(1, 2, 3, 0), ahead_hours=AHEAD_HOURS, address=('same', 'new'))
-def replace_node(s, which, ahead_hours, address):
+@operation('members', blames=8, which=(1, 2, 3, 0), ahead_hours=AHEAD_HOURS, address=('same', 'new'), crashes=CRASHES)
+def replace_node(s, which, ahead_hours, address, crashes):
     given(is_whole(s))
     node = member(s, which)
     settle(s)
@@ -123,6 +135,7 @@ def replace_node(s, which, ahead_hours, address):
     s.brokers.stop('kill', node)
     start_empty(s, node, ahead_hours, address)
     order(s, 'replace', node)
+    crash_meanwhile(s, crashes)
     settle(s)
 
 
