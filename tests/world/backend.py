@@ -91,6 +91,7 @@ class WorldBrokers(Brokers):
         super().__init__(folder, **setup)
         if defaults:
             self.options = {k: v for k, v in self.options.items() if k not in OPTIONS or k.endswith(KEPT_OPTIONS)}
+            self.changed = {'shards': 'auto'}
 
         self.hosts = {node: kernel.host() for node in self.ports}
         self.clock, self.ahead_s, self.clock_errors_s = clock and Clock(self), 0, dict.fromkeys(self.hosts, 0)
