@@ -237,7 +237,7 @@ def check_health(s):
     if any(name in ('restore', 'configure') or arguments.get('options') for name, arguments in s.steps):
         expected.add('deletion-pending')
     if s.ages and s.ages.is_in_grace():
-        expected.add('clock-jumped')
+        expected |= {'clock-jumped', 'deletion-pending'}
 
     for node in s.brokers.processes if len(s.brokers.processes) == len(s.brokers.founders) else ():
         problems = s.wait(lambda: s.client('http', node).ask('GET /admin/status'), 'there is no status')['problems']

@@ -10,7 +10,7 @@ import time
 from aging import DAY, HOUR, check_health
 from interfaces.kafka import Kafka, one
 from levels import SAMPLES_MIN, check_levels, in_use
-from verdicts import same
+from verdicts import require, same
 
 from lib.waiting import check_settled
 
@@ -87,6 +87,20 @@ class Life:
         self.check_records()
         self.check_sessions()
         self.check_clients()
+        self.check_backup()
+
+    def lose_machine(self):
+        """The node has backed the last shift up by itself."""
+        b = self.s.brokers
+        b.cut_power(1)
+        b.files.remove(b.path(1, 'data'))
+        code, said = b.restore_backup(b.options['object.store.url'])
+        require(code == 0, 21, 'a successful backup cannot be restored', said)
+
+        b.start_all()
+        self.connect()
+        self.check_records()
+        self.check_sessions()
 
     def interrupt(self):
         b = self.s.brokers
@@ -174,6 +188,10 @@ class Life:
         same({key: value for key, value in newest.items() if value}, self.sessions, 1, 'the keys differ')
         check_ages('tombstones', [key for key in newest if not newest[key]], self.births['tombstones'], DAY, KEYS_LATE)
 
+    def check_backup(self):
+        code, said = self.s.brokers.run(1, 'verify', self.s.brokers.options['object.store.url'])
+        require(code == 0, 21, 'a successful backup fails its verification', said)
+
     def check_clients(self):
         def listed(api, items, field):
             responses = [self.call(self.kafka.call, api, 0, node) for node in self.s.brokers.founders]
@@ -199,6 +217,8 @@ def live(s, days):
         life.live(day, is_long and day in calm)
     if is_long:
         check_levels(life.samples)
+    if s.brokers.single:
+        life.lose_machine()
 
 
 def hurry(s):
