@@ -207,6 +207,7 @@ class WorldSession(Session):
         super().begin()
         if self.ledger:
             self.ledger.create()
+
     def renew_clients(self):
         self.client.cache_clear()
         standard.close_abandoned()

@@ -106,7 +106,9 @@ def check_store_use(s, is_swept):
     require(used <= limit, 20, 'the backups exceed the live data', f'{used} > {limit}: {listing(store)}')
 
     lists = b''.join(files.read(key) for key in keys if '/lists/' in key).decode(errors='replace')
-    named = {(name, int(position), tag) for name, position, tag in re.findall(r'(?m)^(\S+) (\d+) \d+ \w+ (\w+)$', lists)}
+    named = {
+        (name, int(position), tag) for name, position, tag in re.findall(r'(?m)^(\S+) (\d+) \d+ \w+ (\w+)$', lists)
+    }
     parts = [re.search(r'/parts/(.*)-(\d+)-(\w+)$', key) for key in keys]
     same([p[0] for p in parts if p and (p[1], int(p[2]), p[3]) not in named], [], 20, 'no backup needs a stored part')
 

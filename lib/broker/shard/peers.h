@@ -59,11 +59,11 @@ typedef struct cnk_nodes {
         cnk_cluster_call call;
         cnk_replica_confirm confirm;
     } current;
-    uint64_t refilled; /* bytes */
-    uint64_t halted;             /* partitions of this shard: controller/halt.c */
-    _Atomic bool lacks_data;     /* shard 0's: the halt has begun, and has not ended. Other shards read it */
-    _Atomic bool accepts_loss;   /* likewise: it follows a repair, and ends without the operator */
-    uint32_t round;              /* of controller/reassignment.c */
+    uint64_t refilled;         /* bytes */
+    uint64_t halted;           /* partitions of this shard: controller/halt.c */
+    _Atomic bool lacks_data;   /* shard 0's: the halt has begun, and has not ended. Other shards read it */
+    _Atomic bool accepts_loss; /* likewise: it follows a repair, and ends without the operator */
+    uint32_t round;            /* of controller/reassignment.c */
     struct {
         cnk_map by_stream;
         cnk_list all;

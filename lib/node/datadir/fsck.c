@@ -27,7 +27,7 @@ typedef struct teller {
     void (*line)(void *arg, const char *text);
     void *arg;
     cnk_review review;
-    const char *dir;
+    const char *dir;   /* that gets the marks of a loss; NULL in a restore, which skips offsets itself */
     bool has_outcomes; /* of all transactions, in the review */
     bool holds;
     cnk_writer held; /* lines, each with its NUL */
@@ -142,8 +142,7 @@ static int check_log(const chronik_io *io, const char *dir, unsigned flags, cons
     if (rc) say(t, err->text);
     if (rc || !is_directory(io, wal)) return rc; /* a data directory that has just been made has none */
 
-    t->dir = dir;
-    t->review.repaired_dir = flags & CHRONIK_FSCK_CUT ? dir : NULL;
+    t->review.repaired_dir = flags & CHRONIK_FSCK_CUT ? t->dir : NULL;
     t->holds = true;
     cnk_writer_growing(&t->held, 0);
     rc = cnk_wal_fsck_locking(io, wal, flags & CHRONIK_FSCK_CUT ? (unsigned)CHRONIK_WAL_FSCK_CUT : 0u, review, say, t,
@@ -199,6 +198,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     if (cnk_directory_is_copy(io, dir)) say(t, CNK_DIRECTORY_COPY_TEXT);
     describe_files(io, dir, t);
 
+    t->dir = dir;
     rc = check_files(io, dir, flags, id, t, rc, err);
     io->disk_ops->close(io->disk, lock);
     return rc;

@@ -87,8 +87,8 @@ typedef struct cnk_condition {
     uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
     cnk_delay delay;
-    bool has_clock;        /* it has told its wall clock, */
-    int64_t clock_base_ms; /* which is so far ahead of this node's monotonic clock */
+    bool has_clock;         /* it has told its wall clock, */
+    int64_t clock_base_ms;  /* which is so far ahead of this node's monotonic clock */
     uint64_t reclaim_bytes; /* that it frees by itself if its disk needs them (tier/space.h) */
 } cnk_condition;
 

@@ -1,11 +1,13 @@
 /* Finds copies, and makes a directory from one. README.md has the write order. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 #include <stdlib.h>
 
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/backup/internal.h"
+#include "platform/io/posix.h"
 
 enum { PATH_BYTES = 4300 };
 
@@ -286,8 +288,15 @@ static int empty(const chronik_io *io, const char *parent, const char *name, chr
     return rc == CHRONIK_ENOTFOUND ? 0 : rc;
 }
 
+/* An interrupted salvage may have left wal/damaged. chronik_disk_ops cannot remove a directory. */
 int cnk_backup_empty(const chronik_io *io, const char *dir, chronik_error *err) {
-    const int rc = empty(io, dir, "wal", err);
+    char aside[PATH_BYTES];
+    snprintf(aside, sizeof aside, "%s/wal/damaged", dir);
+
+    int rc = empty(io, dir, "wal/damaged", err);
+    if (!rc && io->disk_ops == &cnk_posix_disk_ops) (void)rmdir(aside);
+
+    if (!rc) rc = empty(io, dir, "wal", err);
     return rc ? rc : empty(io, dir, "packs", err);
 }
 

@@ -307,7 +307,7 @@ typedef struct tier_job {
         JOB_DELETE,
         JOB_CATALOG,
         JOB_ROSTERS, /* and lone sources */
-        JOB_LOOK, /* at the free space, for the ballast */
+        JOB_LOOK,    /* at the free space, for the ballast */
         JOB_MAP,
         JOB_CLEAN,
         JOB_NOTE
