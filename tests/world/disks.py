@@ -44,6 +44,9 @@ class Disk:
         if loss != 'none':
             _settle(self.handle, LOSSES.index(loss))
 
+    def sync(self):
+        _settle(self.handle, LOSSES.index('none'))
+
     def set_fault(self, calls, after=0, count=NEVER, delay_ns=0, error=0):
         _fault(self.handle, (c_uint64 * 5)(calls, after, count, delay_ns, error))
 

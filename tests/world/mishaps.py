@@ -51,6 +51,7 @@ def shut_down(s, node, how):
         s.brokers.kill(node, loss='none')
     else:
         s.brokers.stop(how, node)
+    s.brokers.disk(node).sync()  # the marks of how far the log was synced await the kernel's write-back
 
 
 def replace_directory(s, node, by):
@@ -89,7 +90,8 @@ def serves(s, node):
 
     accept_halt(s, node)
     if refusal := s.ledger.refusal():
-        require(problems(s, node), 22, 'a node refuses reads, and lists no problem', refusal)
+        listed = problems(s, node)
+        require('data-damaged' in listed, 22, 'a node refuses reads, and lists no damage', (listed, refusal))
         s.brokers.stop('stop', node)
     return not refusal
 

@@ -123,6 +123,8 @@ def calls_fail(s, which, of, calls, after, during, count, error):
     if has_ended(s, node):
         require(of == 'node' or during == 'start', 11, 'a node ends because of its store')
         s.brokers.disk(node).crash('some' if after % 2 else 'none')
+    elif calls == 'read' and 'data-damaged' in problems(s, node):  # it takes an unreadable pack for a damaged one
+        s.brokers.stop('stop', node)
     resume(s)
 
 

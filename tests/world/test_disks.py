@@ -1,0 +1,106 @@
+"""The simulated disk's own rules, and the sequences that have found bugs with it."""
+
+import time
+
+import files
+from disks import SYNC
+from ledger import KB
+from sequence import Sequence, scene
+from space import bytes_in
+
+from lib.known import known
+
+
+@scene(ledger=1)
+def test_a_deleted_file_takes_space_until_it_is_closed(s):
+    data, disk = s.brokers.path(1, 'data'), s.brokers.disk(1)
+    s.load()
+    s.brokers.pause(1)
+    assert 0 <= disk.used - bytes_in(data) < 100 * KB
+
+    files.remove(data)
+    assert disk.used > 100 * KB
+    s.brokers.kill(1)
+    assert disk.used == 0
+
+
+def unsynced_write(s, loss, seconds=0):
+    """Returns whether a record that has waited so long for its fsync outlasts the crash."""
+    disk, count = s.brokers.disk(1), len(s.ledger.entries())
+    time.sleep(2)
+    disk.hang(SYNC)
+    assert not s.ledger.takes(s.ledger.client(), 20 * KB, [0])
+
+    time.sleep(seconds)
+    s.brokers.kill(1, loss=loss)
+    disk.heal()
+    s.start_nodes()
+    s.ledger.audit()
+    return len(s.ledger.entries()) > count
+
+
+@scene(ledger=1)
+def test_a_crash_takes_only_recent_unsynced_writes(s):
+    assert unsynced_write(s, 'none') and unsynced_write(s, 'all', seconds=30) and not unsynced_write(s, 'all')
+    assert {unsynced_write(s, 'some') for _ in range(30)} == {False, True}
+    assert 'the last write to the log is incomplete' in s.brokers.log(1)
+
+
+@known('a backup trusts earlier uploads')
+def test_a_backup_after_a_lost_part_can_be_restored():
+    s = Sequence(seeds=1, ledger=1, store=True)
+    s.disk_stalls()
+    s.spoil_backup(kind='parts/wal')
+    assert 'cannot be restored' not in s.violation()
+
+
+@known('a backup keeps its files open')
+def test_a_trim_frees_space_during_a_backup():
+    options = {'object.store.upload.rate': '50KB', 'object.store.tiering': 'false'}
+    s = Sequence(seeds=1, ledger=1, store=True, options=options)
+    s.burst(mb=20)
+    s.rest(seconds=200)
+    s.shrink_disk(free_mb=4)
+    s.trim_ledger(count=12)
+    s.burst(mb=20)
+    assert 'keeps deleted files' not in s.violation()
+
+
+@known('a pack is rewritten only for an eighth of it')
+def test_a_small_trim_frees_space_on_a_full_disk():
+    s = Sequence(seeds=1, ledger=1)
+    s.burst(mb=20)
+    s.rest(seconds=70)
+    s.trim_ledger()
+    s.shrink_disk(free_mb=24)
+    s.burst(mb=30)
+    assert 'keeps deleted records' not in s.violation()
+
+
+@known('a cursor cannot tell that its offsets were used again')
+def test_a_cursor_notices_a_start_on_a_snapshot():
+    s = Sequence(seeds=1, ledger=1)
+    s.take_snapshot()
+    s.load()
+    s.tail()
+    s.start_on_snapshot()
+    s.load(rounds=12)
+    s.tail()
+    assert 'skips records silently' not in s.violation()
+
+
+@known('only a single node skips offsets after a repair')
+def test_a_repair_of_sole_replicas_reuses_no_offset():
+    s = Sequence(seeds=2, ledger=1, nodes=3, seed=2)
+    s.spoil_file(which=2, how='zero', stop='stop', seed=57)
+    s.spoil_file(which=2, pattern='packs/*.pack', how='zero', stop='stop', seed=828)
+    s.spoil_file(which=3, pattern='packs/*.pack', how='zero', seed=685)
+    s.spoil_file(how='zero', stop='stop', seed=162)
+    assert 'an offset is used again' not in s.violation()
+
+
+def test_a_damaged_sole_replica_is_listed_as_damage():
+    with Sequence(seeds=2, ledger=1, nodes=3, excused=['cluster_reuses_no_offset']) as s:
+        for seed in range(3):
+            s.load(rounds=12, kb=8)
+            s.spoil_file(how='flip', seed=seed)
