@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-#include "broker/controller/op_unclean.h"
+#include "broker/core/broker.h"
 #include "platform/base/error.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/producer_floor.h"
