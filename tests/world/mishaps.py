@@ -10,7 +10,7 @@ import re
 import time
 
 import files
-from ledger import MARK, node_of, problems
+from ledger import MARK, TOPIC, node_of, problems
 from membership import order, settle
 from outages import AFTER, make_room, starts
 from steps import operation
@@ -113,7 +113,6 @@ def repair(s, node, cut_after):
         if cut_after is not None:
             b.interrupt(node, cut_after, 'fsck', word, *anyway, '--data-dir', b.path(node, 'data'))
         code, _ = b.fsck(node, word, *anyway)
-
     return code == 0
 
 

@@ -80,7 +80,7 @@ def accept_snapshot(s):
 
 
 def cut(s, first, last=None):
-    """Node 1 loses the blocks from the bytes `first` to `last`, or all but the final one. Returns the repair's messages."""
+    """Node 1 loses the blocks from the bytes `first` to `last`, or all but the final one. Then it is repaired."""
     s.ledger.await_service()
     shut_down(s, 1, 'kill')
     (path,) = (p for p in files.walk(s.brokers.path(1, 'data/wal')) if p.endswith('.wal') and first in files.read(p))
@@ -89,7 +89,7 @@ def cut(s, first, last=None):
     behind = log.rindex(last) + BLOCK if last else len(log.rstrip(b'\0'))
     begin, end = log.index(first) // BLOCK * BLOCK, behind // BLOCK * BLOCK
     files.write(path, b'?' * (end - begin), begin)
-    return repair(s, 1, None)
+    assert repair(s, 1, None)
 
 
 def fork(s):

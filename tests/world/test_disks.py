@@ -89,7 +89,6 @@ def test_a_cursor_notices_a_start_on_a_snapshot():
     assert 'skips records silently' not in s.violation()
 
 
-@known('only a single node skips offsets after a repair')
 def test_a_repair_of_sole_replicas_reuses_no_offset():
     s = Sequence(seeds=2, ledger=1, nodes=3, seed=2)
     s.spoil_file(which=2, how='zero', stop='stop', seed=57)
@@ -100,7 +99,7 @@ def test_a_repair_of_sole_replicas_reuses_no_offset():
 
 
 def test_a_damaged_sole_replica_is_listed_as_damage():
-    with Sequence(seeds=2, ledger=1, nodes=3, excused=['cluster_reuses_no_offset']) as s:
+    with Sequence(seeds=2, ledger=1, nodes=3) as s:
         for seed in range(3):
             s.load(rounds=12, kb=8)
             s.spoil_file(how='flip', seed=seed)

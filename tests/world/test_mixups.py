@@ -1,8 +1,7 @@
 """Lost files, repairs, and copies of a directory."""
 
-from mishaps import accept_repair
+from mishaps import write_off_reported
 from mixups import cut
-from outages import resume
 from sequence import Sequence, scene
 
 
@@ -33,18 +32,26 @@ def test_an_accepted_snapshot_uses_no_offset_again():
         s.tail()
 
 
+def go_on(s):
+    """Nobody has to accept the loss."""
+    s.start_nodes()
+    s.ledger.await_service()
+    write_off_reported(s, s.brokers.log(1))
+
+
 @scene(nodes=3, ledger=1, options={'shards': 3})
 def test_a_repair_in_a_cluster_uses_no_offset_again(s):
-    accept_repair(s, cut(s, b'<entry ', b'<entry '))
-    resume(s)
-
-
-@scene(nodes=3, ledger=1)
-def test_a_repair_warns_of_a_gap_in_the_metadata(s):
-    assert "this node's metadata may differ from the others'" in cut(s, b'_ledger', b'_ledger')
+    cut(s, b'<entry ', b'<entry ')
+    go_on(s)
 
 
 @scene(nodes=3, ledger=1)
 def test_a_partition_whose_creation_is_cut_off_uses_no_offset_again(s):
-    accept_repair(s, cut(s, b'_ledger'))
-    resume(s)
+    cut(s, b'_ledger')
+    go_on(s)
+
+
+@scene(nodes=3, ledger=1)
+def test_a_repair_warns_of_a_gap_in_the_metadata(s):
+    cut(s, b'_ledger', b'_ledger')
+    assert "this node's metadata may differ from the others'" in s.brokers.log(1)
