@@ -16,6 +16,8 @@ from outages import AFTER, make_room, starts
 from steps import operation
 from verdicts import given, require, same
 
+from lib import until
+
 BLOCK = 4096
 DAMAGES = 'lose', 'flip', 'garble', 'zero', 'truncate'
 PATTERNS = 'wal/*.wal', 'wal/*.wal', 'packs/*.pack', 'packs/*.pack', 'packs/*', 'wal/*', '*'
@@ -74,6 +76,7 @@ def accept_halt(s, node):
         s.ledger.snapshots.clear()  # "The right directory must never return afterwards"
         accept = {'accept-loss': 'true'}
         s.wait(lambda: s.client('http', node).ask('POST /admin/recover', **accept), 'a loss cannot be accepted')
+        until(lambda: not files.exists(s.brokers.path(node, 'data/halted')), 'an accepted halt does not end')
 
 
 def write_off_reported(s, said):
