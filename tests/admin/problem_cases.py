@@ -288,16 +288,16 @@ def a_low_disk(w):
 
 @case('disk-reclaimable')
 def a_deleted_quarter_of_a_pack(w):
-    b = w.faulty_node('--undo-ms', '0')
+    b = w.node('--undo-ms', '0', env=w.faulty_env())  # Small files would be merged, which frees the space.
     w.enter_context(w.fault('used', 'x' * 50))
     c, batch = raw.Connection(b.kafka), raw.batch([bytes(50000)])
-    assert c.create_topic('gone') == 0
+    assert c.create_topic('t') == c.create_topic('gone') == 0
     for topic in ('t', 't', 't', 'gone') * 30:
         assert c.produce(topic, batch)[0] == 0
 
     assert b.stop() == 0
     b.start()
-    until(lambda: web.metric(b, 'chronik_packs_live_bytes') > 120 * 50000)
+    until(lambda: web.metric(b, 'chronik_packs_live_bytes') > 120 * 50000 and not web.metric(b, 'chronik_packs_unsorted'))
     call(raw.Connection(b.kafka), 'DeleteTopics', 5, TopicNames=['gone'], TimeoutMs=30000)
     yield b
     call(raw.Connection(b.kafka), 'DeleteTopics', 5, TopicNames=['t'], TimeoutMs=30000)
