@@ -297,7 +297,8 @@ def a_deleted_quarter_of_a_pack(w):
 
     assert b.stop() == 0
     b.start()
-    until(lambda: web.metric(b, 'chronik_packs_live_bytes') > 120 * 50000 and not web.metric(b, 'chronik_packs_unsorted'))
+    until(lambda: web.metric(b, 'chronik_packs_live_bytes') > 120 * 50000)
+    until(lambda: not web.metric(b, 'chronik_packs_unsorted'))
     call(raw.Connection(b.kafka), 'DeleteTopics', 5, TopicNames=['gone'], TimeoutMs=30000)
     yield b
     call(raw.Connection(b.kafka), 'DeleteTopics', 5, TopicNames=['t'], TimeoutMs=30000)
