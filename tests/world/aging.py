@@ -168,8 +168,14 @@ class Ages:
     # The kinds
 
     def records(self, t):
-        def drop(partition, offset):
-            partition.start = max(partition.start, offset)
+        def drop(p, offset):
+            self.s.model.ends[t.id, p].discard(offset)
+            if t.compacted:  # retention does not pass offsets whose records compaction has taken
+                api = self.s.admin('kafka')
+                start, _, rows = self.s.wait(lambda: api.log(t.name, p, api.leaders(t.name)[p]), 'a log cannot be read')
+                same([r for r in rows if r[1] < offset], [], 15, 'expired records stay')
+                offset = min(offset, start)
+            t.partitions[p].start = max(t.partitions[p].start, offset)
 
         own = t.config.get('retention.ms')
         retention = int(own) / 1000 if own else self.limits['log.retention.ms']
@@ -180,7 +186,7 @@ class Ages:
             for offset in [offset for offset in self.s.model.ends.get((t.id, p), ()) if offset > partition.start]:
                 end = self.held(t, self.after(('records', t.id, p, offset), retention, slack), slack)
                 if 'delete' in t.policy:
-                    yield Mortal(end, functools.partial(drop, partition, offset))
+                    yield Mortal(end, functools.partial(drop, p, offset))
 
     def tombstones(self, t):
         """Their time counts from their first compaction, which need not come. So here they become optional."""
