@@ -3,7 +3,7 @@
 import kernel
 from verdicts import require
 
-SAMPLES_MIN = 21  # each third has a whole week
+SAMPLES_MIN = 63  # memory swings over about two weeks, and each third needs a whole swing
 
 
 def rises(samples):

@@ -21,7 +21,7 @@ SHIFTS = 9, 12, 15  # o'clock
 ORDERS, ORDER_BYTES = 20, 500  # of a shift
 FAULT_ONE_IN = 4  # shifts
 CALM = 0.5, 0.95  # this part of a long life has no faults, since a start would hide a leak
-HURRIED_SHIFTS = 36
+HURRIED_SHIFTS = 150
 OPTIONS = {'wal.cache.bytes': '1MiB'}  # so little data would take months to fill the usual cache
 
 

@@ -372,6 +372,7 @@ void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p) {
     CNK_ASSERT(p->live_sections == 0);
     cnk_list_remove(&p->link);
     cnk_tier_pack_left_locked(t, p);
+    cnk_tier_rows_forget_locked(t, p);
     p->pack->owner = NULL;
     if (p->pack->users > 0) t->space.unlinked_bytes += cnk_pack_bytes(p->pack);
     t->stats.packs--;
@@ -456,6 +457,26 @@ void cnk_tier_rows_unref(tier_rows *rows) {
     if (rows && atomic_fetch_sub_explicit(&rows->refs, 1, memory_order_acq_rel) == 1) cnk_free(rows);
 }
 
+static uint64_t rows_key(uint32_t instance, uint32_t block) { return (uint64_t)instance << 32 | block; }
+
+static void rows_evict_locked(cnk_tier *t, tier_rows *rows) {
+    cnk_list_remove(&rows->link);
+    cnk_map_remove(&t->rows_of, rows->key);
+    t->rows_bytes -= rows->len + ROWS_OVERHEAD;
+    cnk_tier_rows_unref(rows);
+}
+
+/* A closed pack has no table of blocks, but its sections still name them. */
+void cnk_tier_rows_forget_locked(cnk_tier *t, const tier_pack *p) {
+    for (uint32_t i = 0; i < p->pack->section_count && t->rows_bytes > 0; i++) {
+        const cnk_pack_section *x = &p->pack->sections[i];
+        for (uint32_t n = 0; n < x->block_count; n++) {
+            tier_rows *rows = cnk_map_get(&t->rows_of, rows_key(p->instance, x->block_first + n));
+            if (rows) rows_evict_locked(t, rows);
+        }
+    }
+}
+
 static tier_rows *rows_cached(cnk_tier *t, uint64_t key) {
     cnk_tier_lock(t);
     tier_rows *rows = cnk_map_get(&t->rows_of, key);
@@ -477,13 +498,8 @@ static void rows_keep(cnk_tier *t, tier_rows *rows) {
         cnk_list_push_front(&t->rows, &rows->link);
         t->rows_bytes += rows->len + ROWS_OVERHEAD;
     }
-    while (t->rows_bytes > t->options.row_cache_bytes && !cnk_list_empty(&t->rows)) {
-        tier_rows *oldest = CNK_CONTAINER(t->rows.prev, tier_rows, link);
-        cnk_list_remove(&oldest->link);
-        cnk_map_remove(&t->rows_of, oldest->key);
-        t->rows_bytes -= oldest->len + ROWS_OVERHEAD;
-        cnk_tier_rows_unref(oldest);
-    }
+    while (t->rows_bytes > t->options.row_cache_bytes && !cnk_list_empty(&t->rows))
+        rows_evict_locked(t, CNK_CONTAINER(t->rows.prev, tier_rows, link));
     cnk_tier_unlock(t);
 }
 
@@ -493,7 +509,7 @@ static tier_rows *rows_new(const cnk_pack *pack, uint32_t instance, uint32_t blo
     if (!rows) return NULL;
     rows->link = (cnk_list){NULL, NULL};
     atomic_init(&rows->refs, 1);
-    rows->key = (uint64_t)instance << 32 | block;
+    rows->key = rows_key(instance, block);
     rows->len = len;
     memcpy(rows->bytes, bytes, len);
     return rows;
@@ -524,7 +540,7 @@ static void rows_ahead(cnk_tier *t, const cnk_pack *pack, uint32_t instance, uin
 
 int cnk_tier_rows_get(cnk_tier *t, const cnk_pack *pack, uint32_t instance, uint32_t block, uint32_t end,
                       chronik_error *err, tier_rows **ret_rows) {
-    tier_rows *rows = rows_cached(t, (uint64_t)instance << 32 | block);
+    tier_rows *rows = rows_cached(t, rows_key(instance, block));
     if (rows) {
         *ret_rows = rows;
         return 0;

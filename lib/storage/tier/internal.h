@@ -530,6 +530,8 @@ uint64_t cnk_tier_section_wanted_locked(cnk_tier *t, const cnk_pack *pack, const
 size_t cnk_tier_section_from(const tier_stream *s, uint64_t first_index);
 void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p);
 void cnk_tier_pack_left_locked(cnk_tier *t, tier_pack *p); /* it is not among the open ones any more */
+/* Drops the cached rows of a pack or segment that leaves the catalog. */
+void cnk_tier_rows_forget_locked(cnk_tier *t, const tier_pack *p);
 /* A reference to the pack, which stays open, or can be opened, until it is given back. */
 cnk_pack *cnk_tier_pack_use_locked(cnk_tier *t, tier_pack *p);
 void cnk_tier_pack_unuse(cnk_tier *t, cnk_pack *pack);

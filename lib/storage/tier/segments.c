@@ -154,6 +154,7 @@ tier_pack *cnk_tier_far_new_locked(cnk_tier *t, const cnk_segment_name *name, co
 void cnk_tier_far_free_locked(cnk_tier *t, tier_pack *p) {
     if (!p) return;
     cnk_tier_pack_left_locked(t, p);
+    cnk_tier_rows_forget_locked(t, p);
     p->pack->owner = NULL; /* readers may still hold the pack */
     cnk_pack_unref(p->pack);
     cnk_free(p->page);
