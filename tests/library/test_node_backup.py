@@ -130,11 +130,11 @@ def test_a_backup_that_an_earlier_release_has_opened_is_no_mix():
     """Such a release leaves the manifest, and writes no identity.copy."""
     with chronik.Node('data', **SMALL) as node:
         node.backup('copy')
-    manifest = Path('copy/backup.files').read_text()
+    os.link('copy/backup.files', 'manifest')
     with chronik.Node('copy', **SMALL) as node:
         node.produce('t', value(1, 9))
 
-    Path('copy/backup.files').write_text(manifest)
+    os.link('manifest', 'copy/backup.files')
     os.remove('copy/identity.copy')
     with chronik.Node('copy', **SMALL) as node:
         assert numbers(node, 't') == [1]

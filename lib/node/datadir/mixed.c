@@ -1,7 +1,7 @@
 /* A node deletes a backup's manifest before its first write. So data files that a manifest lacks come from another directory.
  *
- * An earlier release opens a backup and leaves the manifest. But it seals the last file of the log, and writes no
- * identity.copy. Such a directory passes. */
+ * An earlier release opens a backup and leaves the manifest. But it writes no identity.copy, and it changes the listed
+ * files or creates its lock after the manifest. Such a directory passes. */
 #include "node/datadir/mixed.h"
 
 #include <stdio.h>
@@ -12,6 +12,7 @@
 #include "platform/base/mem.h"
 #include "storage/backup/directory.h"
 #include "platform/io/small_file.h"
+#include "platform/io/file_system.h"
 
 enum { PATH_BYTES = 4400, MANIFEST_BYTES_MAX = 256 << 20 };
 
@@ -88,13 +89,19 @@ static int count_listed(survey *s, char *lines) {
     return 0;
 }
 
+static bool was_opened_earlier(survey *s) {
+    if (size_of(s, cnk_file_name(CNK_FILE_IDENTITY_COPY), &(uint64_t){0}) != CHRONIK_ENOTFOUND) return false;
+
+    const uint64_t manifest_ns = cnk_file_birth_ns(path_of(s, cnk_file_name(CNK_FILE_MANIFEST)));
+    return s->is_changed || (manifest_ns != 0 && cnk_file_birth_ns(path_of(s, "wal/lock")) >= manifest_ns);
+}
+
 static int compare(survey *s, char *manifest) {
     int rc = count_listed(s, manifest);
     if (!rc) rc = count_found(s, "wal");
     if (!rc) rc = count_found(s, "packs");
     if (rc || s->found_count <= s->listed_count) return rc;
-    if (s->is_changed && size_of(s, cnk_file_name(CNK_FILE_IDENTITY_COPY), &(uint64_t){0}) == CHRONIK_ENOTFOUND)
-        return 0;
+    if (was_opened_earlier(s)) return 0;
 
     return cnk_error(&s->error, CHRONIK_ECORRUPT, 0,
                      "%.100s: a backup was copied over other data; nothing was changed. Move the directory away, and "

@@ -1,5 +1,5 @@
 /* Write order: PATH.partial-N with wal/ and packs/ → the files of a moment, each synced → both directories, synced → the manifest,
- * and the top files of file_kinds.h → the directory, synced → rename to PATH → its parent, synced.
+ * and the top files of io/file_kinds.h → the directory, synced → rename to PATH → its parent, synced.
  *
  * So PATH is whole or missing. No node opens the files that a crash leaves, unless they are whole, since `identity` comes last. */
 #include "storage/backup/directory.h"
