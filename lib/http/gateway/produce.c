@@ -203,6 +203,7 @@ static void on_read(cnk_service_task *task) {
     p->append.count = p->lines.count;
     p->append.key_schema_id = p->lines.key.schema ? p->lines.key.id : 0;
     p->append.had_key_schema_ms = p->schemas.of[CNK_DECODE_KEY].existed_ms;
+    p->append.doubts_key_schema = p->schemas.may_forget_deletions;
     p->append.creates = true;
     cnk_api_append_run(&p->call, &p->append, on_appended);
 }

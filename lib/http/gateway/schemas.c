@@ -24,13 +24,13 @@ static uint64_t now_ns(const chronik_loop *loop) { return loop->ops->now_ns(loop
 
 static void look_up(chronik_post *post);
 
-static bool has_topic(const cnk_shard *shard) {
-    return cnk_meta_topic_by_name(cnk_shard_image(shard), CNK_REGISTRY_TOPIC, strlen(CNK_REGISTRY_TOPIC)) != NULL;
+static const cnk_meta_topic *topic_of(const cnk_shard *shard) {
+    return cnk_meta_topic_by_name(cnk_shard_image(shard), CNK_REGISTRY_TOPIC, strlen(CNK_REGISTRY_TOPIC));
 }
 
 bool cnk_gateway_schemas_may_exist(const cnk_api_call *call) {
     const cnk_shard *shard = call->task.shard;
-    if (call->rt->decode->outside || has_topic(shard)) return true;
+    if (call->rt->decode->outside || topic_of(shard)) return true;
     return cnk_shard_image(shard)->features[CNK_FEATURE_CLUSTER] > 0 &&
            now_ns(cnk_shard_loop(shard)) >= atomic_load(&call->rest->no_schemas_until_ns);
 }
@@ -39,6 +39,13 @@ static void on_found(chronik_post *post) {
     cnk_gateway_schemas *s = CNK_CONTAINER(post, cnk_gateway_schemas, post);
     const char *why = s->error == CHRONIK_EPROTO ? cnk_decode_problem_text(s->lookup.problem) : s->lookup.why;
     cnk_service_task_end(&s->call->task, s->error, why);
+}
+
+/* Only a tombstone shows a permanent deletion. */
+static bool may_forget_deletions(const cnk_api_call *call) {
+    const cnk_meta_topic *topic = topic_of(call->task.shard);
+    return call->rt->decode->outside ||
+           (topic && topic->settings.delete_retention_ms < CNK_LOG_KEY_KEPT_S * INT64_C(1000));
 }
 
 static int64_t existed_ms(const cnk_decode_lookup *l) {
@@ -92,6 +99,7 @@ static void look_up(chronik_post *post) {
 
 void cnk_gateway_schemas_find(cnk_api_call *call, cnk_gateway_schemas *s, cnk_service_step *next) {
     s->call = call;
+    s->may_forget_deletions = may_forget_deletions(call);
     cnk_permit_take(&s->session.permit, &call->caller.context);
     s->begun_ns = now_ns(cnk_shard_loop(call->task.shard));
     if (call->waiter) cnk_http_wait(call->waiter, (int64_t)TRIES_MAX * CNK_REGISTRY_LEADER_WAIT_MS);

@@ -19,6 +19,7 @@ typedef struct cnk_gateway_schema {
 
 typedef struct cnk_gateway_schemas { /* zeroed at first */
     cnk_gateway_schema of[CNK_DECODE_PARTS];
+    bool may_forget_deletions; /* the registry may, so `existed_ms` proves nothing */
     /* schemas.c's */
     cnk_api_call *call;
     chronik_post post;

@@ -39,6 +39,9 @@ enum {
 #define OTHER_REQUEST "this idempotency key has stored another number of records. Give each new request a new key"
 #define OTHER_BODY                                                                                                     \
     "this idempotency key has stored different records, so these are not stored. Give each new request a new key"
+#define NOT_RECALLED                                                                                                   \
+    "not all partitions were asked for this idempotency key. If a key schema was deleted since an earlier try, the "   \
+    "records are stored twice"
 #define NOT_COMPARED                                                                                                   \
     "this idempotency key has stored records that cannot be compared with these: they are deleted or unreadable, or "  \
     "a schema may have changed. If this request is no retry, send it with a new key"
@@ -85,6 +88,7 @@ typedef struct append_run {
     cnk_create_topic topic;
     cnk_list_offsets list;
     cnk_list_offsets_part end;
+    bool may_skip_recall; /* nothing shows that records have moved, so a partition without a leader refuses nothing */
 } append_run;
 
 static void find_topic(cnk_service_task *task);
@@ -650,7 +654,10 @@ static void on_recalled(cnk_service_task *task) {
     cnk_api_append *a = call->append;
     const append_run *run = a->run;
     const uint64_t count = run->recall.count;
-    if (task->error && task->error != CHRONIK_EUNSUPPORTED) {
+    if (task->error && run->may_skip_recall) {
+        a->warning = NOT_RECALLED;
+        start_rounds(call);
+    } else if (task->error && task->error != CHRONIK_EUNSUPPORTED) {
         a->at_fault = NO_RECORD;
         fail(call, cnk_api_status_of(task->error) == 403 ? task->error : CHRONIK_EAGAIN,
              sentence(call, "not all partitions have told what this idempotency key has stored (%s); try again",
@@ -673,6 +680,18 @@ static void on_recalled(cnk_service_task *task) {
     }
 }
 
+/* A recall that may be skipped leaves most of the time to the write. */
+static uint64_t recall_deadline_ns(const cnk_api_call *call) {
+    enum { SKIPPED_AFTER_NS = 500000000 };
+    const append_run *run = call->append->run;
+    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
+    const uint64_t begun_ns = loop->ops->now_ns(loop->self);
+    if (!run->may_skip_recall || run->deadline_ns <= begun_ns) return run->deadline_ns;
+
+    const uint64_t share_ns = (run->deadline_ns - begun_ns) / 4;
+    return begun_ns + (share_ns < SKIPPED_AFTER_NS ? share_ns : SKIPPED_AFTER_NS);
+}
+
 /* Options and schemas may have changed since an earlier try, and must not refuse or move what that has stored. */
 static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
     cnk_api_append *a = call->append;
@@ -686,11 +705,15 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
         run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
 
     if (run->key) make_tag(a, topic);
-    if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved(call, topic) || a->dry_run)) {
+    const bool needs_recall = run->key && (run->misfit || may_have_moved(call, topic) || a->dry_run);
+    run->may_skip_recall =
+        run->key && !needs_recall && a->doubts_key_schema && run->is_spread && topic->partition_count > 1;
+
+    if ((needs_recall && run->misfit != CHRONIK_ENOMEM) || run->may_skip_recall) {
         run->recall = (cnk_api_recall){.topic = a->topic,
                                        .partition_count = (size_t)topic->partition_count,
                                        .key = run->key,
-                                       .deadline_ns = run->deadline_ns,
+                                       .deadline_ns = recall_deadline_ns(call),
                                        .tag = run->tag};
         cnk_api_recall_run(call, &run->recall, on_recalled);
     } else if (run->misfit) {

@@ -70,6 +70,7 @@ typedef struct cnk_api_append { /* zeroed at first */
     cnk_text idempotency_key;  /* p NULL: none */
     int32_t key_schema_id;     /* of the schema that has encoded the keys, and so chooses their partitions; 0: none */
     int64_t had_key_schema_ms; /* until then, a deleted one may have encoded the keys of an earlier try */
+    bool doubts_key_schema;    /* so may one of which no trace is left */
     /* With an idempotency key: why the records cannot be made now. `records` is NULL then, and the append only succeeds if
      * the key has stored `count` records before. Otherwise it fails with EPROTO and this text. NULL: there are records. */
     const char *misfit;
@@ -89,7 +90,7 @@ typedef struct cnk_api_append { /* zeroed at first */
     const cnk_api_outcome *worst; /* an unknown one, else one that is not stored; NULL: all records are stored */
     uint32_t at_fault;            /* the record that has kept all from being stored, or CNK_API_NO_RECORD */
     bool has_expired;             /* a record is older than the topic's retention */
-    const char *warning;          /* a duplicate differs from the stored records, or was not compared; otherwise NULL */
+    const char *warning; /* a duplicate differs from the stored records, or a check was not possible; otherwise NULL */
     /* duplicates.c's */
     struct cnk_api_comparison *comparison;
     /* append.c's */
