@@ -71,16 +71,11 @@ def spoil_backup(s, kind, how):
     given(keys)
 
     key = random.choice(keys)
-    intact = files.read(key)
     damage(s, 1, key, how)
     is_silent = (kind, how) == ('lists', 'lose')  # the backup before it is the newest then
     require(verify(s) or is_silent or not rehearse(s), 21, 'a verification misses damage', key)
 
-    make_backup(s)
-    if (verify(s) or rehearse(s)) and s.excuses('backups_trust_lost_objects'):
-        files.make_directory(key.rpartition('/')[0])
-        files.write(key, intact)
-    drill(s, fresh=False)
+    drill(s, fresh=True)
 
 
 @operation('drills', weight=1, how=DAMAGES)

@@ -37,10 +37,9 @@ def check_refusal(s):
         data, used = s.brokers.path(node, 'data'), s.brokers.disk(node).used
         hidden, trimmed = used - bytes_in(data), trimmed_bytes(s, f'{data}/packs')
 
-        if hidden > MB and not (s.brokers.store and s.excuses('backup_holds_deleted_files')):
-            require(False, 20, 'a full disk keeps deleted files', f'{hidden} of {used} bytes')
-        if trimmed > max(MB / 2, used / 50) and not s.excuses('small_trim_frees_nothing'):
-            require(False, 20, 'a full disk keeps deleted records', f'{trimmed} of {used} bytes in {listing(data)}')
+        require(hidden <= MB, 20, 'a full disk keeps deleted files', f'{hidden} of {used} bytes')
+        is_thin = trimmed <= max(MB / 2, used / 50)
+        require(is_thin, 20, 'a full disk keeps deleted records', f'{trimmed} of {used} bytes in {listing(data)}')
 
 
 def write_rounds(s, rounds, size, partitions):

@@ -46,35 +46,29 @@ def test_a_crash_takes_only_recent_unsynced_writes(s):
     assert 'the last write to the log is incomplete' in s.brokers.log(1)
 
 
-@known('a backup trusts earlier uploads')
 def test_a_backup_after_a_lost_part_can_be_restored():
-    s = Sequence(seeds=1, ledger=1, store=True)
-    s.disk_stalls()
-    s.spoil_backup(kind='parts/wal')
-    assert 'cannot be restored' not in s.violation()
+    with Sequence(seeds=1, ledger=1, store=True) as s:
+        s.disk_stalls()
+        s.spoil_backup(kind='parts/wal')
 
 
-@known('a backup keeps its files open')
 def test_a_trim_frees_space_during_a_backup():
     options = {'object.store.upload.rate': '50KB', 'object.store.tiering': 'false'}
-    s = Sequence(seeds=1, ledger=1, store=True, options=options)
-    s.burst(mb=20)
-    s.rest(seconds=200)
-    s.shrink_disk(free_mb=4)
-    s.trim_ledger(count=12)
-    s.burst(mb=20)
-    assert 'keeps deleted files' not in s.violation()
+    with Sequence(seeds=1, ledger=1, store=True, options=options) as s:
+        s.burst(mb=20)
+        s.rest(seconds=200)
+        s.shrink_disk(free_mb=4)
+        s.trim_ledger(count=12)
+        s.burst(mb=20)
 
 
-@known('a pack is rewritten only for an eighth of it')
 def test_a_small_trim_frees_space_on_a_full_disk():
-    s = Sequence(seeds=1, ledger=1)
-    s.burst(mb=20)
-    s.rest(seconds=70)
-    s.trim_ledger()
-    s.shrink_disk(free_mb=24)
-    s.burst(mb=30)
-    assert 'keeps deleted records' not in s.violation()
+    with Sequence(seeds=1, ledger=1) as s:
+        s.burst(mb=20)
+        s.rest(seconds=70)
+        s.trim_ledger()
+        s.shrink_disk(free_mb=24)
+        s.burst(mb=30)
 
 
 @known('a cursor cannot tell that its offsets were used again')
@@ -90,12 +84,11 @@ def test_a_cursor_notices_a_start_on_a_snapshot():
 
 
 def test_a_repair_of_sole_replicas_reuses_no_offset():
-    s = Sequence(seeds=2, ledger=1, nodes=3, seed=2)
-    s.spoil_file(which=2, how='zero', stop='stop', seed=57)
-    s.spoil_file(which=2, pattern='packs/*.pack', how='zero', stop='stop', seed=828)
-    s.spoil_file(which=3, pattern='packs/*.pack', how='zero', seed=685)
-    s.spoil_file(how='zero', stop='stop', seed=162)
-    assert 'an offset is used again' not in s.violation()
+    with Sequence(seeds=2, ledger=1, nodes=3, seed=2) as s:
+        s.spoil_file(which=2, how='zero', stop='stop', seed=57)
+        s.spoil_file(which=2, pattern='packs/*.pack', how='zero', stop='stop', seed=828)
+        s.spoil_file(which=3, pattern='packs/*.pack', how='zero', seed=685)
+        s.spoil_file(how='zero', stop='stop', seed=162)
 
 
 def test_a_damaged_sole_replica_is_listed_as_damage():

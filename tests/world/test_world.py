@@ -68,3 +68,12 @@ def test_storms():
         s.storm(first='isolate', second='restart', lasts=True, seed=1)
         s.storm(first='slow', second='move', third='kill', hosted=True, seed=2)
         s.storm(first='reset', second='lose_disk', third='pause', seed=3)
+
+
+def test_disk_faults():
+    with Sequence(seeds=1, ledger=1, store=True) as s:
+        s.power_fails(after=13)
+        s.power_fails(of='store', calls='sync', after=2)
+        s.calls_fail(calls='sync', after=3)
+        s.lose_machine(fresh=True, cut_after=10)
+        s.spoil_file(how='truncate', cut_after=7)
