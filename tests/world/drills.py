@@ -71,11 +71,18 @@ def spoil_backup(s, kind, how):
     given(keys)
 
     key = random.choice(keys)
+    intact = files.read(key)
     damage(s, 1, key, how)
     is_silent = (kind, how) == ('lists', 'lose')  # the backup before it is the newest then
     require(verify(s) or is_silent or not rehearse(s), 21, 'a verification misses damage', key)
 
-    drill(s, fresh=True)
+    make_backup(s)
+    failure = rehearse(s)
+    require(not failure, 21, 'a successful backup cannot be restored', failure)
+
+    if verify(s):  # a kept backup, whose files the node may no longer have
+        files.make_directory(key.rpartition('/')[0])
+        files.write(key, intact)
 
 
 @operation('drills', weight=1, how=DAMAGES)

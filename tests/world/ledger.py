@@ -27,6 +27,7 @@ MARK = re.compile(rb'<entry (\d+)>')
 class Entry(NamedTuple):
     number: int
     size: int
+    partition: int
     written: float  # when its request had ended
 
     @property
@@ -73,7 +74,7 @@ class Ledger:
         """One record for each partition."""
         leaders = c.leaders(TOPIC)
         for node in sorted({leaders[p] for p in partitions}):
-            self.send(c, node, {p: Entry(next(self.s.numbers), size, 0) for p in partitions if leaders[p] == node})
+            self.send(c, node, {p: Entry(next(self.s.numbers), size, p, 0) for p in partitions if leaders[p] == node})
 
     def send(self, c, node, entries):
         data = [{'Index': p, 'Records': raw.batch([entry.value])} for p, entry in entries.items()]

@@ -23,8 +23,26 @@ def listing(top):
     return {path.removeprefix(top): files.size(path) for path in files.walk(top) if files.size(path) > 100 * KB}
 
 
-def trimmed_bytes(s, top):
-    return sum(s.ledger.trimmed[number].size for number in numbers_in(top) if number in s.ledger.trimmed)
+def check_packs(s, node):
+    """A pack frees its deleted records through a copy of the others, which must fit."""
+    packs, disk = s.brokers.path(node, 'data/packs'), s.brokers.disk(node)
+    room = disk.capacity - disk.used + bytes_in(f'{packs}/ballast')
+    live = {entry.number: entry for entry in s.ledger.entries()} | s.ledger.unsure
+    sections = starts = 0  # deleted bytes: of partitions that have no others in their pack, and of those that have
+
+    for path in files.walk(packs):
+        numbers = numbers_in(path)
+        partitions = {live[number].partition for number in numbers if number in live}
+        trimmed = [s.ledger.trimmed[number] for number in numbers if number in s.ledger.trimmed]
+
+        gain = sum(entry.size for entry in trimmed if entry.partition not in partitions)
+        sections += gain if files.size(path) - gain < room else 0
+        starts += sum(entry.size for entry in trimmed) - gain
+
+    limit = max(MB / 2, disk.used / 50)
+    require(sections <= limit, 20, 'a full disk keeps deleted records', f'{sections} bytes in {listing(packs)}')
+    is_kept = starts > limit and not s.excuses('trim_within_a_pack')
+    require(not is_kept, 20, 'a full disk keeps the start of a trimmed section', f'{starts} bytes in {listing(packs)}')
 
 
 def check_refusal(s):
@@ -34,12 +52,9 @@ def check_refusal(s):
     require(problems(s), 22, 'a node refuses records for a minute, and lists no problem')
 
     for node in (node for node in full if 'disk-full' in problems(s, node)):
-        data, used = s.brokers.path(node, 'data'), s.brokers.disk(node).used
-        hidden, trimmed = used - bytes_in(data), trimmed_bytes(s, f'{data}/packs')
-
-        require(hidden <= MB, 20, 'a full disk keeps deleted files', f'{hidden} of {used} bytes')
-        is_thin = trimmed <= max(MB / 2, used / 50)
-        require(is_thin, 20, 'a full disk keeps deleted records', f'{trimmed} of {used} bytes in {listing(data)}')
+        hidden = s.brokers.disk(node).used - bytes_in(s.brokers.path(node, 'data'))
+        require(hidden <= MB, 20, 'a full disk keeps deleted files', f'{hidden} bytes')
+        check_packs(s, node)
 
 
 def write_rounds(s, rounds, size, partitions):

@@ -8,8 +8,6 @@ from ledger import KB
 from sequence import Sequence, scene
 from space import bytes_in
 
-from lib.known import known
-
 
 @scene(ledger=1)
 def test_a_deleted_file_takes_space_until_it_is_closed(s):
@@ -64,23 +62,10 @@ def test_a_trim_frees_space_during_a_backup():
 
 def test_a_small_trim_frees_space_on_a_full_disk():
     with Sequence(seeds=1, ledger=1) as s:
-        s.burst(mb=20)
-        s.rest(seconds=70)
+        s.shrink_disk(free_mb=36)
+        s.burst(mb=40)
         s.trim_ledger()
-        s.shrink_disk(free_mb=24)
-        s.burst(mb=30)
-
-
-@known('a cursor cannot tell that its offsets were used again')
-def test_a_cursor_notices_a_start_on_a_snapshot():
-    s = Sequence(seeds=1, ledger=1)
-    s.take_snapshot()
-    s.load()
-    s.tail()
-    s.start_on_snapshot()
-    s.load(rounds=12)
-    s.tail()
-    assert 'skips records silently' not in s.violation()
+        s.burst()
 
 
 def test_a_repair_of_sole_replicas_reuses_no_offset():

@@ -109,7 +109,7 @@ def test_the_others_wait_for_the_node_with_a_torn_block(s):
 @cluster
 def test_they_do_not_wait_for_ever(s):
     last = tear_last_block(s)
-    time.sleep(2 * 60)  # a topic that is newer than the checkpoint begins its minute after the metadata's
+    time.sleep(2 * 60)  # see waits_only_a_minute in chronik-known-issues(7)
     s.brokers.said(1, 'some nodes are still down')
     assert list(s.ledger.missing().values()) == [last]
 

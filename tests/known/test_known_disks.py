@@ -1,0 +1,69 @@
+"""Known bugs on the world's disks. Each test asserts the right behaviour; see chronik-known-issues(7)."""
+
+import sys
+import time
+
+from lib import ROOT
+from lib.known import known
+
+sys.path += f'{ROOT}/tests/world', f'{ROOT}/tests/model'
+import files
+from outages import starts
+from sequence import Sequence
+from test_lost_data import block_of, tear_last_block, write
+from verdicts import require
+
+
+def violation(scene, **setup):
+    return Sequence(1, scene=f'known.test_known_disks:{scene.__name__}', **setup).violation()
+
+
+@known('a cursor cannot tell that its offsets were used again')
+def test_a_reader_of_the_ledger_notices_an_older_directory():
+    s = Sequence(seeds=1, ledger=1)
+    s.take_snapshot()
+    s.load()
+    s.tail()
+    s.start_on_snapshot()
+    s.load(rounds=12)
+    s.tail()
+    assert 'skips records silently' not in s.violation()
+
+
+@known('a trim passes only whole sections of packs')
+def test_a_full_disk_frees_a_trim_within_a_pack():
+    s = Sequence(seeds=1, ledger=1)
+    s.burst(mb=20, kb=16, partitions=2)
+    s.rest(seconds=70)
+    s.trim_ledger(keep=0.5)
+    s.shrink_disk(free_mb=24)
+    s.burst(mb=40)
+    assert 'keeps the start of a trimmed section' not in s.violation()
+
+
+def serve_beside_a_torn_block(s):
+    tear_last_block(s)
+    time.sleep(90)
+    require(s.ledger.takes(s.ledger.client()), 11, 'two nodes still wait')
+
+
+@known('a stream that is newer than the checkpoint begins its wait when the metadata has a leader')
+def test_a_new_topic_waits_only_a_minute():
+    assert 'still wait' not in violation(serve_beside_a_torn_block, nodes=3, ledger=3)
+
+
+def lose_the_end_after_a_power_cut(s):
+    write(s)
+    time.sleep(60)
+    last = write(s)
+    time.sleep(10)
+    s.brokers.kill(1, loss='all')
+
+    path, begin, _ = block_of(s, 1, last)
+    files.write(path, bytes(files.size(path) - begin), begin)
+    require(not starts(s, 1), 23, 'the log passes for whole')
+
+
+@known('the mark of how far the log was synced awaits the write-back')
+def test_a_lost_end_is_noticed_after_a_power_cut():
+    assert 'passes for whole' not in violation(lose_the_end_after_a_power_cut, ledger=1)
