@@ -89,6 +89,7 @@ class WorldBrokers(Brokers):
 
     def __init__(self, folder, clock=False, defaults=False, **setup):
         super().__init__(folder, **setup)
+        del self.options['debug.lossy.disk']
         if defaults:
             self.options = {k: v for k, v in self.options.items() if k not in OPTIONS or k.endswith(KEPT_OPTIONS)}
             self.changed = {'shards': 'auto'}
@@ -98,7 +99,6 @@ class WorldBrokers(Brokers):
         self.has_racks = not self.single
         self.lists = {} if self.single else dict.fromkeys(self.founders, self.list_of(self.founders))
 
-        del self.options['debug.lossy.disk']
         files.make_directory(folder)
         self.disks, self.store_disk = {}, self.store and Disk(self.store)
 
