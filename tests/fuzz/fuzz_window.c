@@ -29,6 +29,7 @@ static int load(cnk_delivery_window *w, cnk_reader *r) {
         ranges[i].due_ms = number(r);
         ranges[i].count = (int16_t)number(r);
         ranges[i].state = cnk_read_u8(r);
+        if (w->in_grace) ranges[i].cause = CNK_MARK_ALONE;
     }
     return cnk_delivery_window_load(w, 0, ranges, count, WALL_MS);
 }
@@ -44,11 +45,12 @@ static void acknowledge(cnk_delivery_window *w, uint64_t holder, cnk_reader *r) 
         acks[i].delay_ms = (int32_t)number(r);
         acks[i].own_delay = acks[i].begun = acks[i].delay_ms != 0;
         acks[i].strict = acks[i].delay_ms & 1;
+        acks[i].claim = (int16_t)(w->in_grace ? acks[i].delay_ms >> 1 & 3 : 0);
     }
     if (cnk_delivery_window_acknowledge(w, holder, acks, count) != 0)
         check(w->version == before.version && w->count == before.count);
     else
-        check(count == 0 || !acks[0].strict || acks[0].first >= before.start);
+        check(count == 0 || !acks[0].strict || acks[0].claim != 0 || acks[0].first >= before.start);
     check(w->capacity == before.capacity);
 }
 
@@ -65,6 +67,7 @@ static void step(cnk_delivery_window *w, cnk_reader *r) {
     case 3: cnk_delivery_window_release(w, holder); break;
     case 4:
         w->now_ms += amount;
+        w->in_grace &= choice < 128;
         cnk_delivery_window_expire(w);
         break;
     case 5:
@@ -97,7 +100,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     cnk_delivery_window w = {
         .rules = {.lock_ms = 100, .deliveries_max = 3, .delay_ms = 10, .delay_max_ms = 15, .renew = true},
         .stats = stats};
-    w.rules.dead_letters = cnk_read_u8(&r) % 2;
+    const uint8_t flags = cnk_read_u8(&r);
+    w.rules.dead_letters = flags & 1;
+    w.in_grace = flags & 2;
     if (load(&w, &r) == 0) {
         for (int i = 0; i < STEPS_MAX && cnk_reader_left(&r) > 0; i++) step(&w, &r);
         store_and_load(&w);

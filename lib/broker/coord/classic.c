@@ -17,6 +17,7 @@
 #include "platform/base/assert.h"
 
 #define MS UINT64_C(1000000)
+enum { GRACE_CHECK_MS = 50 };
 
 const char *const cnk_coord_state_names[CNK_COORD_STATES] = {
     "Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Assigning", "Reconciling", "NotReady"};
@@ -43,6 +44,7 @@ void cnk_classic_move(cnk_group *g, cnk_coord_state to, int64_t now_ms) {
 }
 
 void cnk_classic_session(cnk_member *m, int32_t timeout_ms, uint64_t now_ns) {
+    m->is_awaited = false;
     m->session.fire = on_session;
     m->session.arg = m;
     cnk_coord_session_set(m->group->groups->shard, &m->session, now_ns + (uint64_t)timeout_ms * MS);
@@ -252,13 +254,25 @@ int cnk_classic_apply(cnk_groups *m, cnk_group *g, const cnk_record *record) {
 /* Members that live in a single node's process have no address. */
 static bool is_local(const cnk_member *m) { return m->client_host.len == 1; }
 
+static bool in_grace(const cnk_group *g) {
+    const _Atomic bool *flag = g->groups->shard->settings.in_grace;
+    return flag && *flag;
+}
+
+static void await_member(cnk_member *m, uint64_t now_ns) {
+    cnk_classic_session(m, in_grace(m->group) ? GRACE_CHECK_MS : 0, now_ns);
+    m->is_awaited = true;
+}
+
 /* Every member has its whole session before it, but for those that lived in the process and ended with it. A static one comes back for its
  * partitions. */
 int cnk_classic_loaded(cnk_group *g, cnk_coord_out *out) {
     CNK_LIST_EACH (node, &g->members) {
         cnk_member *m = CNK_CONTAINER(node, cnk_member, node);
-        const bool gone = is_local(m) && m->instance_id.len == 0;
-        cnk_classic_session(m, gone ? 0 : m->session_timeout_ms, out->now_ns);
+        if (is_local(m) && m->instance_id.len == 0)
+            await_member(m, out->now_ns);
+        else
+            cnk_classic_session(m, m->session_timeout_ms, out->now_ns);
     }
     if (g->by_id.count <= (size_t)g->groups->shard->settings.members_max && !(g->leaderless && g->leader)) return 0;
     return cnk_classic_prepare(g, out);
@@ -464,5 +478,8 @@ static int step_expired(void *machine, void *arg, cnk_coord_out *out) {
 
 static void on_session(cnk_coord_timer *timer) {
     cnk_member *m = timer->arg;
-    cnk_coord_event(m->group->groups->instance, timer, step_expired, m);
+    if (m->is_awaited && in_grace(m->group))
+        await_member(m, cnk_coord_now_ns(m->group->groups->shard));
+    else
+        cnk_coord_event(m->group->groups->instance, timer, step_expired, m);
 }

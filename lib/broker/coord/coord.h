@@ -107,6 +107,8 @@ typedef struct cnk_coord_settings { /* broker options */
     struct cnk_tallies *share_groups;
     cnk_coord_expiry expiry;
     struct cnk_run_clock *clock; /* of all timers; NULL: the loop's clock */
+    /* True while the programs of a shared directory may reclaim their members and jobs (X11). NULL: never. */
+    const _Atomic bool *in_grace;
 } cnk_coord_settings;
 
 #define CNK_COORD_SETTINGS_INIT                                                                                        \

@@ -50,7 +50,8 @@ typedef struct cnk_member {
     bool joining, syncing;          /* an answer is owed, whether or not somebody waits */
     bool is_new;                    /* has not been told its first generation */
     bool pending;
-    bool sync_due; /* has been told the generation, and has not asked for its assignment yet */
+    bool sync_due;   /* has been told the generation, and has not asked for its assignment yet */
+    bool is_awaited; /* it lived in the last process, and ends with the grace period unless it calls */
     cnk_coord_timer session;
 } cnk_member;
 

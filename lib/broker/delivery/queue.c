@@ -122,6 +122,9 @@ void cnk_delivery_refresh(cnk_share_queue *q) {
     const uint64_t paused_ns = now_ns - cnk_run_clock_at(cnk_shard_run_clock(q->shard), now_ns);
     cnk_delivery_window_time_set(&q->window, (int64_t)(now_ns / 1000000), (int64_t)(paused_ns / 1000000));
 
+    const _Atomic bool *in_grace = q->shard->broker->options.groups.in_grace;
+    q->window.in_grace = in_grace && *in_grace;
+
     if (q->image_version == q->shard->image->version) return;
     const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
     q->image_version = q->shard->image->version;

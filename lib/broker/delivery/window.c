@@ -9,13 +9,19 @@
 #include "platform/base/mem.h"
 
 #define OFFSET_MAX (INT64_MAX - 1)
-enum { JITTER_PART = 5, SPARE_FACTOR = 8 };
+enum { JITTER_PART = 5, SPARE_FACTOR = 8, GRACE_CHECK_MS = 50, RESERVED_MAX = 10000 };
 
 typedef cnk_window_span span;
 
 /* ---- spans ------------------------------------------------------------------------------------------------------ */
 
 static int64_t length(const span *s) { return s->last - s->first + 1; }
+
+static bool is_reserved(const span *s) { return s->counted == CNK_COUNTED_RESERVED; }
+
+static bool is_held_by(const span *s, uint64_t holder) {
+    return s->state == CNK_SHARE_ACQUIRED && s->holder == holder && !is_reserved(s);
+}
 
 /* The first span that ends at or after the offset. */
 static size_t find(const cnk_delivery_window *w, int64_t offset) {
@@ -178,6 +184,10 @@ static bool may_outlive(const span *s) { return s->cause / CNK_MARK_OUTLIVED < C
 
 /* For a counted attempt that ends with this leader. */
 static uint8_t interrupted_marks(const cnk_delivery_window *w, const span *s) {
+    if (is_reserved(s)) return s->cause;
+    if (s->counted == CNK_COUNTED_HANDED_OVER && may_outlive(s))
+        return (uint8_t)((s->cause + CNK_MARK_OUTLIVED) | CNK_MARK_HANDED_OVER);
+
     const bool outlives = s->counted == CNK_COUNTED_REMOTE && may_outlive(s);
     return outlives ? (uint8_t)(s->cause + CNK_MARK_OUTLIVED) : unanswered_marks(s, w->totals.locked);
 }
@@ -208,6 +218,7 @@ int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last
     s->damaged = false;
     s->state = CNK_SHARE_ACQUIRED;
     s->count++;
+    s->cause &= (uint8_t)~CNK_MARK_HANDED_OVER;
     s->holder = holder;
     s->due_ms = w->now_ms + w->rules.lock_ms;
     s->counted = counted;
@@ -237,6 +248,7 @@ static bool well_formed(const cnk_share_ack *acks, size_t count) {
     for (size_t i = 0; i < count; i++) {
         const cnk_share_ack *a = &acks[i];
         if (a->first > a->last || a->first <= (i > 0 ? acks[i - 1].last : -1) || a->type >= CNK_ACK_TYPES) return false;
+        if (a->claim != 0 && a->first != a->last) return false;
         if (a->own_delay && (a->delay_ms < 0 || a->delay_ms > CNK_SHARE_DELAY_MAX_MS)) return false;
     }
     return true;
@@ -244,9 +256,50 @@ static bool well_formed(const cnk_share_ack *acks, size_t count) {
 
 static bool holds(const cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *ack) {
     for (size_t i = find(w, ack->first); i < w->count && w->spans[i].first <= ack->last; i++)
-        if (w->spans[i].state != CNK_SHARE_ACQUIRED || w->spans[i].holder != holder) return false;
+        if (!is_held_by(&w->spans[i], holder)) return false;
     if (ack->strict && ack->first < w->start) return false;
     return ack->last < w->end && (ack->type != CNK_ACK_RENEW || w->rules.renew);
+}
+
+typedef enum ack_verdict { ACK_REFUSED, ACK_APPLIES, ACK_REPEATS } ack_verdict;
+
+/* The last process may have stored a claim's answer without confirming it. */
+static ack_verdict judge(const cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *ack) {
+    static const span finished = {.state = CNK_SHARE_ACKNOWLEDGED};
+    if (ack->claim == 0) return holds(w, holder, ack) ? ACK_APPLIES : ACK_REFUSED;
+    if (ack->first >= w->end) return ACK_REFUSED;
+
+    const span *s = ack->first < w->start ? &finished : &w->spans[find(w, ack->first)];
+    if (s->count == ack->claim && (is_reserved(s) || is_held_by(s, holder))) return ACK_APPLIES;
+
+    const bool is_finished = s->state == CNK_SHARE_ACKNOWLEDGED;
+    switch (ack->type) {
+    case CNK_ACK_ACCEPT: return is_finished ? ACK_REPEATS : ACK_REFUSED;
+    case CNK_ACK_REJECT: return is_finished || s->state == CNK_SHARE_ARCHIVING ? ACK_REPEATS : ACK_REFUSED;
+    case CNK_ACK_RELEASE: return ACK_REPEATS;
+    default: return ACK_REFUSED;
+    }
+}
+
+/* The attempt goes on, so it loses the marks of an interrupted one. */
+static void reclaim(span *s, uint64_t holder, const cnk_share_ack *ack) {
+    CNK_ASSERT(s->state == CNK_SHARE_ACQUIRED && s->count == ack->claim && length(s) == 1);
+    s->holder = holder;
+    s->counted = CNK_COUNTED;
+
+    if ((s->cause & CNK_MARK_HANDED_OVER) && s->cause >= CNK_MARK_OUTLIVED)
+        s->cause = (uint8_t)(s->cause - CNK_MARK_OUTLIVED - CNK_MARK_HANDED_OVER);
+    else
+        s->cause &= (uint8_t) ~(CNK_MARK_ALONE | CNK_MARK_EXCUSED);
+}
+
+static void renew(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
+    s->due_ms = w->now_ms + w->rules.lock_ms;
+    if (ack->claim == 0 || !ack->begun) return;
+
+    s->counted = CNK_COUNTED_HANDED_OVER;
+    s->changed = true;
+    w->version++;
 }
 
 /* A begun job may have made its program end, so its excuses are limited. */
@@ -268,7 +321,7 @@ static void apply(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
         fail_attempt(w, s, CNK_QUEUE_RELEASED, ack->own_delay ? ack->delay_ms : backoff_ms(w, s));
         break;
     case CNK_ACK_REJECT: give_up(w, s, CNK_CAUSE_REJECTED); break;
-    case CNK_ACK_RENEW: s->due_ms = w->now_ms + w->rules.lock_ms; break;
+    case CNK_ACK_RENEW: renew(w, s, ack); break;
     case CNK_ACK_UNTAKEN: give_back(w, s, ack->begun); break;
     default:
         if (ack->type == CNK_ACK_ACCEPT) tally(w, CNK_QUEUE_ACCEPTED, s);
@@ -279,9 +332,12 @@ static void apply(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
 int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count) {
     if (!well_formed(acks, count)) return CHRONIK_EINVALIDREQUEST;
     for (size_t n = 0; n < count; n++)
-        if (!holds(w, holder, &acks[n])) return CHRONIK_ERECORDSTATE;
+        if (judge(w, holder, &acks[n]) == ACK_REFUSED) return CHRONIK_ERECORDSTATE;
     for (size_t n = 0; n < count; n++) {
+        if (acks[n].claim != 0 && judge(w, holder, &acks[n]) == ACK_REPEATS) continue;
+
         const size_t from = split(w, acks[n].first), to = split(w, acks[n].last + 1);
+        if (from < to && is_reserved(&w->spans[from])) reclaim(&w->spans[from], holder, &acks[n]);
         for (size_t i = from; i < to; i++) apply(w, &w->spans[i], &acks[n]);
     }
     return 0;
@@ -290,7 +346,7 @@ int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, con
 void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder) {
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];
-        if (s->state == CNK_SHARE_ACQUIRED && s->holder == holder) fail_attempt(w, s, CNK_QUEUE_RELEASED, 0);
+        if (is_held_by(s, holder)) fail_attempt(w, s, CNK_QUEUE_RELEASED, 0);
     }
 }
 
@@ -304,7 +360,19 @@ void cnk_delivery_window_time_set(cnk_delivery_window *w, int64_t now_ms, int64_
     w->paused_ms = paused_ms;
 }
 
+static void review_reserved(cnk_delivery_window *w, span *s) {
+    if (w->in_grace)
+        s->due_ms = w->now_ms + GRACE_CHECK_MS;
+    else if (is_exhausted(w, s))
+        give_up(w, s, CNK_CAUSE_EXHAUSTED);
+    else
+        move(w, s, CNK_SHARE_AVAILABLE);
+}
+
 void cnk_delivery_window_expire(cnk_delivery_window *w) {
+    for (size_t i = 0; i < w->count; i++)
+        if (is_reserved(&w->spans[i])) review_reserved(w, &w->spans[i]);
+
     int64_t unanswered = 0;
     for (size_t i = 0; i < w->count; i++)
         if (w->spans[i].counted && w->spans[i].due_ms <= w->now_ms) unanswered += length(&w->spans[i]);
@@ -346,6 +414,16 @@ static void load_range(cnk_delivery_window *w, const cnk_share_range *r, int64_t
     }
     if (s.state != CNK_SHARE_ACKNOWLEDGED) s.cause = r->cause;
     if (s.state == CNK_SHARE_AVAILABLE) s.due_ms = loaded_due_ms(w, r, wall_ms);
+
+    const bool may_run = s.state == CNK_SHARE_AVAILABLE && r->due_ms <= 0 && s.count > 0 &&
+                         (s.cause & (CNK_MARK_ALONE | CNK_MARK_HANDED_OVER));
+    if (may_run && w->in_grace && length(&s) <= RESERVED_MAX - w->totals.locked) {
+        s.state = CNK_SHARE_ACQUIRED;
+        s.counted = CNK_COUNTED_RESERVED;
+        s.due_ms = w->now_ms + GRACE_CHECK_MS;
+        w->totals.locked += length(&s);
+    }
+
     /* The last attempt was counted first, and ended with its leader. */
     if (s.state == CNK_SHARE_AVAILABLE && is_exhausted(w, &s)) give_up(w, &s, CNK_CAUSE_EXHAUSTED);
     if (s.first > w->end) append(w, (span){.first = w->end, .last = s.first - 1});
@@ -365,6 +443,7 @@ int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_sh
         load_range(w, r, wall_ms);
     }
     cnk_delivery_window_settle(w);
+    if (reserve(w, 0) != 0) return CHRONIK_ENOMEM;
     return w->totals.archiving > CNK_SHARE_RANGES_MAX ? CHRONIK_ECORRUPT : 0;
 }
 

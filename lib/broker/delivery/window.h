@@ -22,6 +22,8 @@
 enum { CNK_CAUSE_REJECTED = 1, CNK_CAUSE_EXHAUSTED = 2 }; /* of a dead letter; stored */
 /* The bits of `cause` while a job is AVAILABLE or ACQUIRED; stored. They follow a counted attempt that got no answer (J8). */
 enum {
+    CNK_MARK_HANDED_OVER =
+        1,                /* the last of the OUTLIVED attempts may still run, and a claim takes its excuse back (J9) */
     CNK_MARK_ALONE = 4,   /* it comes without other records */
     CNK_MARK_EXCUSED = 8, /* other records were locked with it, so that attempt does not count towards the limit */
     /* Times the number of attempts that a remote leader's end or a worker's close has cut short. These do not count either. */
@@ -30,7 +32,13 @@ enum {
 };
 
 /* Whether the stored count includes a delivery. A crash of the leader may be the fault of a job in its own process. */
-enum { CNK_UNCOUNTED, CNK_COUNTED, CNK_COUNTED_REMOTE };
+enum {
+    CNK_UNCOUNTED,
+    CNK_COUNTED,
+    CNK_COUNTED_REMOTE,
+    CNK_COUNTED_HANDED_OVER, /* this process stops, and the holder goes on */
+    CNK_COUNTED_RESERVED     /* by the last process. The lock has no holder until a claim comes (J9) */
+};
 
 typedef struct cnk_window_span {
     int64_t first, last;
@@ -63,6 +71,7 @@ typedef struct cnk_delivery_window {
     cnk_window_rules rules;
     int64_t now_ms;     /* of a monotonic clock */
     cnk_counter *stats; /* by cnk_queue_stat */
+    bool in_grace;      /* interrupted deliveries stay reserved */
     /* the window's */
     int64_t start, end;
     int64_t paused_ms; /* of the last cnk_delivery_window_time_set */
