@@ -332,14 +332,11 @@ int cnk_directory_make(const chronik_io *io, const char *dir, chronik_error *err
 }
 
 static int refuse_busy(const char *dir, chronik_error *err) {
-    const long pid = cnk_lock_holder(dir);
-    char holder[32] = "";
-
-    if (pid > 0) snprintf(holder, sizeof holder, " (pid %ld)", pid);
+    const cnk_holder_name holder = cnk_lock_holder_name(dir);
     return cnk_error(err, CHRONIK_EBUSY, 0,
                      "%.110s is in use by another node%s; stop that process, give another data.dir, or set shared=true "
                      "in all programs",
-                     dir, holder);
+                     dir, holder.text);
 }
 
 int cnk_directory_lock(const chronik_io *io, const char *dir, chronik_error *err, chronik_file **ret_lock) {

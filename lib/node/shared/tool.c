@@ -50,24 +50,26 @@ static bool has_file(const cnk_shared_tool *t, const char *name) {
     return snprintf(path, sizeof path, "%s/%s", t->path, name) < PATH_MAX && access(path, F_OK) == 0;
 }
 
-static int refuse_held(long pid, chronik_error *err) {
+static int refuse_held(const char *path, chronik_error *err) {
+    const cnk_holder_name holder = cnk_lock_holder_name(path);
     return cnk_error(err, CHRONIK_EBUSY, 0,
-                     "the directory is open in a process (pid %ld) that does not share it. Set shared=true there, "
+                     "the directory is open in a process%s that does not share it. Set shared=true there, "
                      "name its address, or stop it",
-                     pid);
+                     holder.text);
 }
 
 static int reach(cnk_shared_tool *t, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     long pid = cnk_lock_holder(t->path);
-    if (pid > 0 && !has_file(t, SHARED_SOCKET_FILE) && !has_file(t, SHARED_STARTERS_FILE)) return refuse_held(pid, err);
+    if (pid > 0 && !has_file(t, SHARED_SOCKET_FILE) && !has_file(t, SHARED_STARTERS_FILE))
+        return refuse_held(t->path, err);
 
     const int rc = open_session(t, &why);
     if (rc == 0) return 0;
     if (rc != CHRONIK_EBUSY && rc != CHRONIK_ENOTFOUND && rc != CHRONIK_EIO) return cnk_error_because(err, rc, &why);
 
     pid = cnk_lock_holder(t->path);
-    if (pid > 0 && (rc == CHRONIK_EBUSY || !has_file(t, SHARED_SOCKET_FILE))) return refuse_held(pid, err);
+    if (pid > 0 && (rc == CHRONIK_EBUSY || !has_file(t, SHARED_SOCKET_FILE))) return refuse_held(t->path, err);
     if (rc == CHRONIK_ENOTFOUND && !t->dial.may_start)
         return cnk_error(err, CHRONIK_EBUSY, 0, "this command needs the directory's program. Start it");
     return cnk_error_because(err, CHRONIK_EBUSY, &why);

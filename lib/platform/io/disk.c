@@ -32,6 +32,7 @@
 #include "platform/base/mem.h"
 #include "platform/base/port.h"
 #include "platform/io/file_limits.h"
+#include "platform/io/lock_holder.h"
 #include "platform/io/owner.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
@@ -169,7 +170,10 @@ static int disk_open(void *self, const char *path, unsigned flags, chronik_error
 static int lock_fd(int fd) {
 #ifdef CNK_LINUX
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = getpid()}; /* see lock_holder.c */
-    if (fcntl(fd, F_OFD_SETLK, &lock) == 0) return 0;
+    if (fcntl(fd, F_OFD_SETLK, &lock) == 0) {
+        cnk_lock_holder_sign(fd);
+        return 0;
+    }
     if (errno != EINVAL) return -1;
 #endif
     return flock(fd, LOCK_EX | LOCK_NB);
