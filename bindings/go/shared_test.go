@@ -54,35 +54,27 @@ func TestLoopsOutliveAKilledServer(t *testing.T) {
 	must(n.Produce(ctx, "t", chronik.AnyPartition, numbered(4)...))
 
 	for _, group := range []string{"", "g"} {
-		c, got, committed := subscribe(n, group, "t"), "", ""
+		c, got := subscribe(n, group, "t"), ""
 		for r, err := range c.UntilEnd(ctx) {
 			if got += string(must(r, err).Value); got == "01" {
 				killServer(n, dir)
 			}
 
 			if group != "" {
-				err = c.Commit(ctx)
-			}
-			if err != nil {
-				is(t, err, chronik.EUNKNOWNMEMBER) // the record comes again
-			} else {
-				committed += string(r.Value)
+				is(t, c.Commit(ctx))
 			}
 		}
-		equal(t, committed, "0123")
-		equal(t, got != committed, group != "")
+		equal(t, got, "0123")
 	}
 
 	got := ""
 	for job, err := range must(n.NewWorker("w", nil, "t")).UntilEnd(ctx) {
 		if got += string(must(job, err).Value); got == "0" {
 			killServer(n, dir)
-			is(t, job.Accept(), chronik.ERECORDSTATE)
-		} else {
-			is(t, job.Accept())
 		}
+		is(t, job.Accept())
 	}
-	equal(t, got, "00123")
+	equal(t, got, "0123")
 }
 
 func TestAContextEndsTheWaitForAStoppedServer(t *testing.T) {
@@ -117,12 +109,10 @@ func TestWorkOutlivesAKilledWorkerAndAKilledServer(t *testing.T) {
 
 	var attempts []int
 	is(t, q.Work(ctx, 1, func(job *chronik.Job) error {
-		if attempts = append(attempts, job.Deliveries); len(attempts) == 1 {
-			killServer(n, dir)
-		} else {
-			stop()
-		}
+		attempts = append(attempts, job.Deliveries)
+		killServer(n, dir)
+		stop()
 		return nil
 	}))
-	equal(t, []any{attempts[0], len(attempts), must(q.Counts(t.Context()))}, []any{2, 2, chronik.QueueCounts{}})
+	equal(t, []any{attempts[0], len(attempts), must(q.Counts(t.Context()))}, []any{2, 1, chronik.QueueCounts{}})
 }

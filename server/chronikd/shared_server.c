@@ -108,11 +108,12 @@ static int load(const char *directory, bool looks, chronik_config *config, chron
 }
 
 static int detach(const char *directory, chronik_error *err) {
+    reset_signals(); /* the child would not inherit a pending SIGTERM */
+
     const pid_t child = fork();
     if (child > 0) _exit(0);
     if (child < 0 || setsid() < 0) return cnk_error(err, CHRONIK_EIO, errno, "cannot start the directory's server");
 
-    reset_signals();
     if (chdir(directory) != 0 || !become_owner())
         return cnk_error(err, CHRONIK_EIO, errno, "cannot run as the owner of %s", directory);
 

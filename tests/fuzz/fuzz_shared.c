@@ -8,6 +8,7 @@
 #include <chronik/sql.h>
 
 #include "node/shared/calls.h"
+#include "node/shared/claim_codec.h"
 #include "node/shared/reply.h"
 #include "node/shared/stream.h"
 #include "platform/base/assert.h"
@@ -43,6 +44,28 @@ static void read_call(cnk_reader body) {
 
     if (rewrite(body, op, &first) == 0 && first.len > 0) {
         CNK_ASSERT(rewrite(cnk_reader_of(first.data, first.len), op, &second) == 0);
+        CNK_ASSERT(first.len == second.len && memcmp(first.data, second.data, first.len) == 0);
+    }
+    cnk_writer_free(&first);
+    cnk_writer_free(&second);
+}
+
+static void rewrite_claims(cnk_reader from, cnk_writer *to) {
+    cnk_client_claim *claims = NULL;
+    size_t count = 0;
+    cnk_writer_growing(to, 0);
+
+    (void)cnk_shared_claims_read(from, &claims, &count);
+    for (size_t i = 0; i < count; i++) cnk_shared_claim_write(to, &claims[i]);
+    cnk_free(claims);
+}
+
+static void read_claims(cnk_reader body) {
+    cnk_writer first, second = {0};
+
+    rewrite_claims(body, &first);
+    if (first.len > 0) {
+        rewrite_claims(cnk_reader_of(first.data, first.len), &second);
         CNK_ASSERT(first.len == second.len && memcmp(first.data, second.data, first.len) == 0);
     }
     cnk_writer_free(&first);
@@ -128,6 +151,7 @@ static int read_frames(shared_stream *s, cnk_reader *rest) {
         void *exact = cnk_memdup(frame.body.p, len); /* so that ASan sees a read behind it */
         const cnk_reader body = cnk_reader_of(exact, len);
         if (frame.kind == FRAME_CALL) read_call(body);
+        if (frame.kind == FRAME_RECLAIM) read_claims(body);
         if (frame.kind == FRAME_REPLY) read_reply(&body, (cnk_proxy_op)(frame.id % CNK_PROXY_OP_COUNT));
         cnk_free(exact);
         cnk_shared_stream_pass(s);

@@ -22,6 +22,11 @@ def shared(directory='data', **options):
     return chronik.Node(directory, shared=True, **options)
 
 
+def attached():
+    """It cannot start a server, so a stop waits for its jobs."""
+    return chronik.Node('data', shared='attach')
+
+
 def refusal(call, *arguments, **keywords):
     with pytest.raises(chronik.Error) as caught:
         call(*arguments, **keywords)
@@ -57,20 +62,25 @@ def restart(node, how=signal.SIGKILL):
     node.partitions()
 
 
+def freeze(process):
+    process.send_signal(signal.SIGSTOP)
+    until(lambda: all('T (stopped)' in p.read_text() for p in Path(f'/proc/{process.pid}/task').glob('*/status')))
+
+
 def values(node, topic):
     with node.consumer(topic) as consumer:
         return [r.value for r in consumer.records(chronik.UNTIL_END)]
 
 
 @contextlib.contextmanager
-def program(text, before='', **keywords):
+def program(text, before='', prefix=(), package=f'{ROOT}/bindings/python/src', **keywords):
     """Runs the text in a process that has `node`, until its input ends. It is killed at the end of the block."""
     source = (
-        f'import os, sys; sys.path.insert(0, "{ROOT}/bindings/python/src"); import chronik\n{before}\n'
+        f'import os, sys; sys.path.insert(0, "{package}"); import chronik\n{before}\n'
         f'node = chronik.Node("data", shared=True)\n{text}\nsys.stdin.read(); node.close()'
     )
     pipes = {'stdin': subprocess.PIPE, 'stdout': subprocess.PIPE}
-    with subprocess.Popen([sys.executable, '-Buc', source], text=True, **(pipes | keywords)) as process:
+    with subprocess.Popen([*prefix, sys.executable, '-Buc', source], text=True, **(pipes | keywords)) as process:
         try:
             yield process
         finally:

@@ -1,14 +1,17 @@
 """Kills the server and the clients of a shared directory under load, and freezes them. CNK_TEST_KILLS sets the count."""
 
 import contextlib
+import itertools
 import os
 import random
 import signal
+import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from shared_directory import SMALL, end_server, program, refusal, server, shared, values
+from shared_directory import SMALL, end_server, freeze, program, refusal, server, shared, values
 
 from lib import until
 from lib.embedded import chronik
@@ -64,6 +67,62 @@ def test_kills_lose_and_duplicate_nothing():
     print(f'{KILLS} kills: {len(acknowledged)} records acknowledged, {len(stored)} stored')
     assert len(set(stored)) == len(stored) and set(acknowledged) <= set(stored)
     assert followed == stored
+
+
+@pytest.mark.parametrize('how', [signal.SIGKILL, signal.SIGTERM])
+def test_replacements_repeat_no_job(how):
+    """Every third server ends just after its start. The longest time without a new job is printed."""
+    draw, stop, runs, times = random.Random(1), threading.Event(), [], []
+
+    def handle(job):
+        runs.append(job.record.offset)
+        times.append(time.monotonic())
+        stop.wait(None if job.record.offset == 0 else 0.01)
+
+    with shared() as node, ThreadPoolExecutor() as pool:
+        q = node.queue('q', share_delivery_count_limit=10)
+        last = q.enqueue(b'long')
+        working = pool.submit(q.work, handle, threads=4, stop=stop)
+        try:
+            for kill in range(KILLS // 10):
+                while last < len(runs) + 100:
+                    last = q.enqueue(b'short')
+                until(lambda count=len(runs): len(runs) > count, 'the queue stalls')  # noqa: B008
+
+                for _ in range(1 + kill % 2):
+                    time.sleep(draw.random() / 20)
+                    end_server(how)
+                    node.partitions()
+            until(lambda: len(set(runs)) == last + 1, 'a job is missing')
+        finally:
+            stop.set()
+
+        working.result()
+        assert sorted(runs) == list(range(last + 1)) and q.counts()[:4] == (0, 0, 0, 0)
+    print(f'{len(runs)} jobs; the longest pause was {max(b - a for a, b in itertools.pairwise(times)):.2f} s')
+
+
+def test_a_frozen_program_misses_the_grace_period():
+    holds = """
+worker = node.worker('w', 't', lock_renew_ms=-1); job = next(worker.jobs()); print('holds'); input()
+try: job.accept()
+except chronik.Error as e: print(e.name)"""
+
+    with shared(**SMALL) as node:
+        node.produce('t', b'a')
+        with program(holds) as frozen:
+            assert frozen.stdout.readline() == 'holds\n'
+            freeze(frozen)
+            end_server()
+
+            worker = node.worker('w', 't', lock_renew_ms=-1)
+            job = next(worker.jobs(90000))
+            until(lambda: 'were silent' in Path('data/shared.log').read_text())
+            frozen.send_signal(signal.SIGCONT)
+            assert frozen.communicate('\n', timeout=60)[0] == 'ERECORDSTATE\n'
+
+        job.accept()
+        worker.commit()
 
 
 def test_a_stopped_server_is_named():

@@ -14,6 +14,7 @@ CLIENTS_OWN = {
     'data.dir',
     'log.level',
     'shared',
+    'shared.options',
     'shared.program',
     'calls.records.bytes',
     'calls.answers.bytes',

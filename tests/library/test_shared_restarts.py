@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from shared_directory import SMALL, holder, program, refusal, restart, server, shared, values
+from shared_directory import SMALL, attached, holder, program, refusal, restart, server, shared, values
 
 from lib import PATIENCE_S, until
 from lib.daemon import Daemon
@@ -22,6 +22,12 @@ PATIENCE_MS = int(PATIENCE_S * 1000)
 def node(d, monkeypatch):
     monkeypatch.chdir(d)
     with shared(**SMALL) as opened:
+        yield opened
+
+
+@pytest.fixture
+def guest(node):
+    with attached() as opened:
         yield opened
 
 
@@ -75,7 +81,7 @@ def test_a_position_belongs_to_its_topics_id(node):
 
 def test_a_late_commit_does_not_move_the_group_back(node):
     node.produce('t', b'a', b'b', b'c')
-    late = node.consumer('t', group='g')
+    late = node.consumer('t', group='g', max_poll_interval_ms=1000)
     assert take(late, 1) == [b'a']
 
     restart(node, signal.SIGTERM)
@@ -94,9 +100,9 @@ def begin_stop():
     return pid
 
 
-def test_a_stop_waits_for_running_jobs_and_begins_none(node):
-    node.produce('t', b'running', b'fetched')
-    worker = node.worker('w', 't', lock_renew_ms=-1)
+def test_a_stop_waits_for_running_jobs_and_begins_none(guest):
+    guest.produce('t', b'running', b'fetched')
+    worker = guest.worker('w', 't', lock_renew_ms=-1)
     running = next(worker.jobs(PATIENCE_MS))
     pid = begin_stop()
 
@@ -117,7 +123,7 @@ def test_a_stop_waits_for_running_jobs_and_begins_none(node):
 
 def test_a_stop_waits_no_longer_than_its_timeout(d, monkeypatch):
     monkeypatch.chdir(d)
-    with shared(shutdown_timeout_ms=200, **SMALL) as node:
+    with shared(shutdown_timeout_ms=200, **SMALL), attached() as node:
         node.produce('t', b'a')
         worker = node.worker('w', 't', lock_renew_ms=-1)
         job = next(worker.jobs(PATIENCE_MS))
@@ -144,16 +150,15 @@ def test_a_server_that_somebody_runs_waits_for_jobs(d):
         assert next(worker.jobs(PATIENCE_MS)).record.value == b'b'
 
 
-@ENDS
-def test_a_worker_hears_of_lost_locks(node, how):
-    node.produce('t', b'a', b'b')
-    worker = node.worker('w', 't')
+def test_a_worker_hears_of_lost_locks(guest):
+    guest.produce('t', b'a', b'b')
+    worker = guest.worker('w', 't')
     jobs = worker.jobs(PATIENCE_MS)
     next(jobs).accept()
     second = next(jobs)
 
     begin_stop()
-    restart(node, how)
+    restart(guest, signal.SIGTERM)
     assert refusal(second.accept).name == refusal(worker.commit).name == 'ERECORDSTATE'
     next(j for j in jobs if j.record.value == b'b').accept()
     worker.commit()

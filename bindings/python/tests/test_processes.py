@@ -171,18 +171,14 @@ def test_the_next_server_has_loaded_the_groups(node):
 
 def test_a_member_goes_on_after_a_kill(node):
     node.produce('t', *[b'x'] * 30)
-    consumer, got, refused = node.consumer('t', group='g', max_poll_records=10), [], []
+    consumer, got = node.consumer('t', group='g', max_poll_records=10), []
     for record in consumer.records(UNTIL_END):
         got.append(record.offset)
         if len(got) == 15:
             kill_server(node)
-        try:
-            consumer.commit()
-        except chronik.Error as error:
-            refused.append((record.offset, error.name))
+        consumer.commit()
 
-    assert refused[0] == (14, 'EUNKNOWNMEMBER')
-    assert got == [*range(refused[-1][0] + 1), *range(14, 30)]
+    assert got == list(range(30))
     assert node.group('g')[0].offset == 30
 
 
@@ -194,16 +190,14 @@ def test_a_loop_over_jobs_goes_on_after_a_kill(node, caplog):
             got.append(job.record.offset)
             if got == [0]:
                 kill_server(node)
-    assert got == [0, 0, 1, 2] and 'cannot accept the job at offset 0 of t' in caplog.text
+    assert got == [0, 1, 2] and 'cannot accept' not in caplog.text
 
 
 def test_work_outlives_a_killed_worker_and_a_killed_server(node):
     def handle(job):
         runs.append((job.record.value, job.deliveries))
-        if len(runs) == 1:
-            kill_server(node)
-        else:
-            stop.set()
+        kill_server(node)
+        stop.set()
 
     q, runs, stop = node.queue('q', share_redelivery_delay_ms=0), [], threading.Event()
     q.enqueue(b'job')
@@ -213,4 +207,4 @@ if not os.fork():
 assert os.wait()[1] == 9""")
 
     q.work(handle, stop=stop)
-    assert runs[0] == (b'job', 2) and len(runs) == 2 and q.counts() == chronik.QueueCounts(0, 0, 0, 0)
+    assert runs == [(b'job', 2)] and q.counts() == chronik.QueueCounts(0, 0, 0, 0)

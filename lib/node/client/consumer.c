@@ -309,6 +309,7 @@ static void run_wake(chronik_post *post) {
     pthread_mutex_lock(&c->mutex);
     c->waking = false;
     pthread_mutex_unlock(&c->mutex);
+    cnk_client_member_resume(c);
     cnk_client_poll_hurry(c);
     cnk_client_consumer_schedule(c);
     sent(c);

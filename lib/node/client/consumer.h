@@ -72,6 +72,10 @@ typedef struct client_member { /* the shard's; `id` and `generation` are written
     char host[sizeof "/node-2147483647"]; /* as the group knows it: coord/classic.c */
     cnk_context op_context, leave_context;
     client_outage outage; /* of the coordinator */
+    /* With the mutex: the last event that the program got in this generation. */
+    enum member_standing { STANDING_NONE, STANDING_ASSIGNED, STANDING_REVOKED } standing;
+    atomic_bool is_reclaiming;  /* it comes from another server, and no heartbeat has a response yet (claims.h) */
+    atomic_bool is_handed_over; /* it stays in its group for the next server */
 } client_member;
 
 /* auto.offset.reset; without it, a position outside of the log moves to the nearer end. */

@@ -378,6 +378,12 @@ static void join(chronik_consumer *c) {
 
 /* ---- a poll's part ------------------------------------------------------------------------------------------------- */
 
+void cnk_client_member_standing_set(chronik_consumer *c, enum member_standing standing) {
+    pthread_mutex_lock(&c->mutex);
+    c->member.standing = standing;
+    pthread_mutex_unlock(&c->mutex);
+}
+
 static bool has_partitions(chronik_consumer *c) {
     bool any = false;
     pthread_mutex_lock(&c->mutex);
@@ -394,6 +400,8 @@ static void give_up_partitions(chronik_consumer *c) {
         slot->owned = slot->missing = false;
     }
     c->txn.revoked |= c->txn.taken;
+    c->member.standing = STANDING_NONE;
+    c->member.is_reclaiming = false;
     pthread_mutex_unlock(&c->mutex);
 }
 
@@ -418,6 +426,7 @@ bool cnk_client_member_prepare(chronik_consumer *c, client_call *call) {
     if (m->lost || (m->rejoins && m->state == MEMBER_IN)) {
         if (!m->told && !m->assigned && has_partitions(c)) {
             m->told = true;
+            cnk_client_member_standing_set(c, STANDING_REVOKED);
             cnk_client_poll_tell(call, CHRONIK_EVENT_REVOKED, m->lost);
             return false;
         }
@@ -446,8 +455,9 @@ static void beaten(cnk_group_call *op) {
     if (error == CHRONIK_EREBALANCE) m->rejoins = true;
     if (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION || error == CHRONIK_EFENCEDINSTANCE) {
         m->lost = error;
-        id_set(c, NULL, -1);
+        id_set(c, NULL, m->is_reclaiming ? 0 : -1); /* an empty group would accept a commit without a generation */
     }
+    if (!cnk_client_group_passes(error)) m->is_reclaiming = false;
     if (m->rejoins || m->lost || m->outage.error) cnk_client_poll_hurry(c);
     over(c, op, &m->beating);
 }
@@ -463,6 +473,23 @@ static void beat(chronik_consumer *c, uint64_t now) {
     m->beat = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_HEARTBEAT}}};
     identify(c, &m->beat.call, m->beat_id);
     start(c, &m->beat, &m->beating, beaten);
+}
+
+/* Without memory, the member stays lost. */
+void cnk_client_member_resume(chronik_consumer *c) {
+    const chronik_loop *loop = c->shard->loop;
+    client_member *m = &c->member;
+    if (!m->is_reclaiming || m->state != MEMBER_OUT || c->gone) return;
+    if (!c->timer && loop->ops->timer_new(loop->self, cnk_client_consumer_timer, c, &c->timer)) {
+        m->is_reclaiming = false;
+        return;
+    }
+
+    m->state = MEMBER_IN;
+    m->lost = 0;
+    m->told = m->rejoins = m->standing == STANDING_REVOKED;
+    m->polled_ns = cnk_shard_run_ns(c->shard->broker);
+    cnk_client_member_tick(c, cnk_client_consumer_now(c));
 }
 
 /* The others wait in their joins, where nobody can tell them for whom. */
@@ -495,6 +522,7 @@ void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
     if (!c->call && idle_ns > (uint64_t)c->poll_interval_ms * NS_OF_MS) { /* the program may be stuck */
         leave(c);
         m->lost = CHRONIK_EUNKNOWNMEMBER;
+        m->is_reclaiming = false;
         id_set(c, NULL, -1);
         return;
     }
@@ -529,5 +557,5 @@ void cnk_client_member_end(chronik_consumer *c) {
     }
     const bool in = m->state != MEMBER_OUT && !m->lost;
     cnk_client_member_cancel(c);
-    if (in) leave(c);
+    if (in && !m->is_handed_over) leave(c);
 }

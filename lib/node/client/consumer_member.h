@@ -7,6 +7,10 @@
 
 bool cnk_client_member_prepare(chronik_consumer *c,
                                client_call *call); /* false: the poll waits, or has been answered */
+/* Notes the event that tells the program of its partitions. It takes the mutex. */
+void cnk_client_member_standing_set(chronik_consumer *c, enum member_standing standing);
+/* Begins the heartbeats of a member that comes from another server. It ignores any other. */
+void cnk_client_member_resume(chronik_consumer *c);
 void cnk_client_member_tick(chronik_consumer *c, uint64_t now);
 uint64_t cnk_client_member_due(const chronik_consumer *c); /* UINT64_MAX: nothing is */
 void cnk_client_member_end(chronik_consumer *c);           /* leaves the group; what is under way comes home later */

@@ -549,6 +549,7 @@ void cnk_client_poll_go_on(client_call *call) {
         return;
     if (c->member.assigned) {
         c->member.assigned = false;
+        cnk_client_member_standing_set(c, STANDING_ASSIGNED);
         cnk_client_poll_tell(call, CHRONIK_EVENT_ASSIGNED, 0);
         return;
     }

@@ -25,7 +25,7 @@ typedef struct cnk_event_tie {
 
 /* Appends the consumer's state. */
 void cnk_client_consumer_export(chronik_consumer *c, cnk_writer *to);
-/* Gives a new consumer such a state. A member's next poll revokes its partitions. Returns 0, EPROTO or ENOMEM. */
+/* Gives a new consumer such a state. A member loses its partitions unless it reclaims them. Returns 0, EPROTO or ENOMEM. */
 int cnk_client_consumer_import(chronik_consumer *c, cnk_reader *from);
 
 /* Describes an event of which nothing is taken yet. */

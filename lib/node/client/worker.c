@@ -92,6 +92,7 @@ int cnk_client_worker_new(cnk_runtime *rt, const cnk_context *context, const cha
     cnk_arena_init(&w->arena, 512, 0);
     cnk_list_init(&w->topics);
     cnk_list_init(&w->sources);
+    cnk_list_init(&w->claimed);
     cnk_list_init(&w->commits);
     cnk_list_init(&w->takes.waiting);
     const int rc = take_settings(w, group, settings, err);

@@ -49,6 +49,7 @@ typedef struct worker_source {
         int fetching, successes; /* fetches under way; fetches in a row that have found jobs */
     } takes;
     uint64_t retry_ns, asked_ns;
+    uint64_t load_until_ns; /* its claims wait so long for the queue to load; 0: they do not wait */
     client_outage outage;
     struct worker_op {
         cnk_share_op op;
@@ -98,10 +99,13 @@ typedef struct client_worker {
     size_t option_count;
     chronik_post turn;
     atomic_bool polling;
-    atomic_bool deserted; /* freed while its node runs, so its open jobs may have failed */
+    atomic_bool deserted;       /* freed while its node runs, so its open jobs may have failed */
+    atomic_bool is_handed_over; /* its open jobs stay locked for the next server (claims.h) */
     pthread_mutex_t mutex;
     /* with the mutex; the shard also reads `sources`, `closed` and `ended` without it */
     cnk_list topics, sources;
+    cnk_list claimed; /* sources with claims, until the shard moves them to `sources` */
+    atomic_bool has_claimed;
     atomic_size_t topic_count;
     bool from_start, waking, closed, ended;
     uint64_t ticket; /* of the next poll or commit, which waits for the acknowledgements with tickets up to its own */

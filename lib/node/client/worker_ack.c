@@ -36,6 +36,7 @@ static int check_lease(const chronik_consumer *c, const worker_lease *lease, chr
 static int check_job(const worker_lease *lease, worker_job *job, bool *ret_urgent) {
     const client_worker *w = lease->source->worker;
     if (w->closed) return CHRONIK_ESHUTDOWN;
+    if (!job && !lease->data.iov_base) return CHRONIK_ERECORDSTATE; /* a reclaimed lease lacks its finished jobs */
     if (!job || job->state == JOB_UNTAKEN) return CHRONIK_EINVAL;
     const uint64_t now_ns = cnk_run_clock_at(lease->clock, cnk_client_worker_now_anywhere(w));
     if (job->state != JOB_OPEN || cnk_client_lease_close_late(lease, job, now_ns)) return CHRONIK_ERECORDSTATE;

@@ -42,6 +42,13 @@ void cnk_client_lease_excuse(const worker_lease *lease, worker_job *job) {
     job->begun = true;
 }
 
+static void hand_over(const worker_lease *lease, worker_job *job) {
+    if (job->begun) return;
+
+    cnk_client_lease_ack(lease, job, CNK_ACK_RENEW, -1);
+    job->begun = job->is_claim = true;
+}
+
 /* `stops`: the node's stop is the cause, so the taken jobs go back too. Returns false if all jobs had an answer. */
 static bool abandon(worker_lease *lease, bool stops) {
     bool any = false;
@@ -49,7 +56,9 @@ static bool abandon(worker_lease *lease, bool stops) {
     for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
         if (job->state != JOB_UNTAKEN && job->state != JOB_OPEN) continue;
         any = true;
-        if (job->state == JOB_UNTAKEN || stops) {
+        if (job->state == JOB_OPEN && lease->source->worker->is_handed_over) {
+            hand_over(lease, job);
+        } else if (job->state == JOB_UNTAKEN || stops) {
             cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
         } else {
             job->state = JOB_LEFT;
@@ -212,6 +221,16 @@ int cnk_client_lease_fill(worker_lease *lease, worker_source *s) {
     return 0;
 }
 
+void cnk_client_leases_adopt(worker_source *s) {
+    CNK_LIST_EACH (l, &s->leases) {
+        worker_lease *lease = lease_of(l);
+        lease->clock = lock_clock(s);
+
+        const uint64_t now_ns = cnk_run_clock_at(lease->clock, cnk_client_worker_now(s->worker));
+        for (size_t i = 0; i < lease->count; i++) lease->jobs[i].taken_ns = now_ns;
+    }
+}
+
 /* The job keeps its state. */
 static void renew(const worker_lease *lease, worker_job *job) {
     const uint8_t state = job->state;
@@ -291,7 +310,7 @@ static void send_job(worker_source *s, worker_job *job) {
     s->sent++;
     cnk_share_ack *last = part->ack_count > 0 ? &s->acks[part->ack_count - 1] : NULL;
     if (last && last->last + 1 == job->offset && last->type == job->ack && last->delay_ms == job->delay_ms &&
-        last->begun == job->begun)
+        last->begun == job->begun && last->claim == 0 && !job->is_claim)
         last->last++;
     else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
         s->acks[part->ack_count++] = (cnk_share_ack){.first = job->offset,
@@ -300,7 +319,8 @@ static void send_job(worker_source *s, worker_job *job) {
                                                      .own_delay = job->delay_ms >= 0,
                                                      .delay_ms = job->delay_ms,
                                                      .begun = job->begun,
-                                                     .strict = true};
+                                                     .strict = true,
+                                                     .claim = (int16_t)(job->is_claim ? job->deliveries : 0)};
     else
         part->ack_error = CHRONIK_ENOMEM;
 }
@@ -333,10 +353,11 @@ static void settle_job(worker_source *s, worker_job *job, uint64_t expires_ns) {
     const int error = s->call.part.ack_error;
     if (!job->sent) return;
     job->sent = false;
-    if (job->due && job->ack != CNK_ACK_RENEW) return; /* this was a renewal, and the job's answer follows */
+    if (job->due && (job->ack != CNK_ACK_RENEW || job->begun)) return; /* a renewal, and the job's answer follows */
     job->due = false;
     if (error == 0) {
         job->expires_ns = expires_ns;
+        job->is_claim = false;
     } else if (job->state == JOB_UNTAKEN) { /* its lock is in doubt, so the program does not get it */
         job->state = JOB_CLOSED;
         job->ack = CNK_ACK_UNTAKEN;

@@ -32,6 +32,7 @@ typedef struct worker_job {
     bool begun;       /* its acknowledgement has this flag of cnk_share_ack */
     bool superseded;  /* a later lease has the job */
     bool newly_taken; /* since the last round of renewals */
+    bool is_claim;    /* its lock is from another server, and not confirmed yet */
 } worker_job;
 
 typedef struct worker_lease {
@@ -40,6 +41,7 @@ typedef struct worker_lease {
     const cnk_run_clock *clock; /* of its jobs' `expires_ns`; may be NULL */
     bool held;                  /* by a poll or its event */
     bool abandoned;             /* the program can acknowledge no more */
+    uint64_t event_id;          /* in a shared directory's client; 0: none */
     uint64_t round_ns;          /* of the next renewals */
     int idle_rounds;            /* since the program took a job */
     struct {
@@ -85,6 +87,8 @@ void cnk_client_lease_drop(worker_lease *lease);
 
 /* The rest is for the shard. Fills a lease from the source's answer; the caller holds it even after ENOMEM. */
 int cnk_client_lease_fill(worker_lease *lease, worker_source *source);
+/* Completes the leases of a source that has only claims. Unlike its neighbours, it needs the mutex held. */
+void cnk_client_leases_adopt(worker_source *source);
 /* Makes the renewals and releases that are due. Returns the time of the next ones, or UINT64_MAX. */
 uint64_t cnk_client_leases_renew(worker_source *source, uint64_t now_ns);
 /* Puts due acknowledgements into the source's call. Returns 0 or ENOMEM. */

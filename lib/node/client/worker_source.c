@@ -10,26 +10,73 @@
 #include "node/client/worker_lease.h"
 #include "platform/base/error.h"
 
-enum { WATCH_MS = 10000, SENT_MAX = 16384 };
+enum { WATCH_MS = 10000, SENT_MAX = 16384, LOAD_MS = 30000 };
 
 static worker_source *source_of(const cnk_list *node) { return CNK_CONTAINER(node, worker_source, node); }
+
+static worker_source *find_source(cnk_list *sources, const cnk_route *route) {
+    CNK_LIST_EACH (l, sources) {
+        worker_source *s = source_of(l);
+        if (s->route.partition == route->partition && cnk_uuid_equal(&s->route.topic_id, &route->topic_id)) return s;
+    }
+    return NULL;
+}
+
+static worker_source *source_new(client_worker *w, const worker_topic *topic, const cnk_route *route,
+                                 cnk_list *sources) {
+    worker_source *s = cnk_calloc(1, sizeof *s);
+    if (!s) return NULL;
+
+    s->worker = w;
+    s->topic = topic;
+    s->route = *route;
+    s->fresh = true;
+    s->sent_max = SENT_MAX;
+    cnk_list_init(&s->leases);
+    cnk_list_push_back(sources, &s->node);
+    return s;
+}
+
+int cnk_client_source_for_claims(client_worker *w, const char *name, const cnk_route *route,
+                                 worker_source **ret_source) {
+    const worker_topic *topic = NULL;
+    CNK_LIST_EACH (l, &w->topics)
+        if (strcmp(CNK_CONTAINER(l, worker_topic, node)->name, name) == 0) topic = CNK_CONTAINER(l, worker_topic, node);
+    if (!topic) return CHRONIK_EPROTO;
+
+    worker_source *s = find_source(&w->sources, route);
+    if (!s) s = find_source(&w->claimed, route);
+    if (!s) s = source_new(w, topic, route, &w->claimed);
+    if (!s) return CHRONIK_ENOMEM;
+
+    w->has_claimed = true;
+    *ret_source = s;
+    return 0;
+}
+
+void cnk_client_sources_adopt(client_worker *w) {
+    pthread_mutex_lock(&w->mutex);
+    for (cnk_list *l; (l = cnk_list_pop_front(&w->claimed));) {
+        source_of(l)->load_until_ns = cnk_client_worker_now(w) + LOAD_MS * WORKER_NS_OF_MS;
+        cnk_list_push_back(&w->sources, l);
+    }
+
+    CNK_LIST_EACH (l, &w->sources) cnk_client_leases_adopt(source_of(l));
+    pthread_mutex_unlock(&w->mutex);
+}
 
 static int add_sources(client_worker *w, worker_topic *topic, int32_t partitions) {
     if (cnk_array_reserve((void **)&topic->paused, &topic->paused_capacity, (size_t)partitions, 1))
         return CHRONIK_ENOMEM;
     while (topic->paused_count < (size_t)partitions) topic->paused[topic->paused_count++] = false;
 
+    const bool may_exist = !cnk_list_empty(&w->sources); /* for claims */
     for (; topic->partitions < partitions; topic->partitions++) {
-        worker_source *s = cnk_calloc(1, sizeof *s);
+        const cnk_route route = {.topic_id = topic->id, .partition = topic->partitions};
+        worker_source *s = may_exist ? find_source(&w->sources, &route) : NULL;
+        if (!s || s->topic != topic) s = source_new(w, topic, &route, &w->sources);
         if (!s) return CHRONIK_ENOMEM;
-        s->worker = w;
-        s->topic = topic;
-        s->route = (cnk_route){.topic_id = topic->id, .partition = topic->partitions};
         s->paused = topic->paused[topic->partitions] != 0;
-        s->fresh = true;
-        s->sent_max = SENT_MAX;
-        cnk_list_init(&s->leases);
-        cnk_list_push_back(&w->sources, &s->node);
     }
     return 0;
 }
@@ -169,6 +216,30 @@ static void watch(worker_source *s) {
     start(s->worker, &s->watch, 0);
 }
 
+static void loaded(cnk_share_op *op) {
+    worker_source *s = op->arg;
+    const int error = op->parts->error;
+    const bool is_hopeless = error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID ||
+                             s->worker->canceled || !s->worker->timer ||
+                             cnk_client_worker_now(s->worker) >= s->load_until_ns;
+
+    if (!op->parts->fresh || is_hopeless)
+        s->load_until_ns = 0;
+    else
+        pause_source(s);
+
+    s->call.busy = false;
+    cnk_broker_share_end(op);
+    cnk_client_worker_wake(s->worker);
+}
+
+/* Only a fetch loads a queue, so a probe goes ahead of the claims. */
+static void load(worker_source *s) {
+    prepare(s, &s->call, loaded);
+    s->call.op.watch = s->call.part.fetch = s->call.part.fresh = true;
+    start(s->worker, &s->call, 0);
+}
+
 /* The lease is made first, so that locked jobs can always be given back. */
 static int add_fetch(worker_source *s) {
     client_worker *w = s->worker;
@@ -221,8 +292,10 @@ uint64_t cnk_client_sources_advance(client_worker *w, bool looks) {
         const uint64_t round_ns = cnk_client_leases_renew(s, now);
         if (round_ns < next_ns) next_ns = round_ns;
         if (!w->member.assigned) s->fresh = true; /* a group without members can be reset */
-        if (now < s->retry_ns && !w->closed)
+        if (now < s->retry_ns && (!w->closed || s->load_until_ns != 0))
             next_ns = s->retry_ns < next_ns ? s->retry_ns : next_ns;
+        else if (!s->call.busy && s->load_until_ns != 0)
+            load(s);
         else if (!s->call.busy && advance(s, looks && is_read(s), now))
             served = s;
     }

@@ -6,6 +6,11 @@
 
 /* Makes sources for new partitions. Returns the name of a subscribed topic that does not exist, or NULL. */
 const char *cnk_client_sources_update(client_worker *w);
+/* Finds or makes the source of reclaimed jobs. Any thread, with the mutex. EPROTO: the topic is not subscribed. ENOMEM. */
+int cnk_client_source_for_claims(client_worker *w, const char *topic, const cnk_route *route,
+                                 worker_source **ret_source);
+/* Begins to serve those sources. */
+void cnk_client_sources_adopt(client_worker *w);
 /* Sends due acknowledgements and renewals; with `looks`, also looks for jobs. Returns the time of the next retry or
  * renewal, or UINT64_MAX. */
 uint64_t cnk_client_sources_advance(client_worker *w, bool looks);

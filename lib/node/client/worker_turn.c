@@ -113,7 +113,16 @@ static void end_worker(client_worker *w) {
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
+/* Without memory for the timer, the locks are not renewed until the next poll. */
+static void adopt_claims(client_worker *w) {
+    if (!atomic_exchange(&w->has_claimed, false)) return;
+
+    (void)cnk_client_worker_make_timer(w);
+    cnk_client_sources_adopt(w);
+}
+
 static void begin_close(client_worker *w, int poll_error) {
+    adopt_claims(w);
     w->close_error = poll_error;
     pthread_mutex_lock(&w->mutex);
     w->closed = true;
@@ -135,6 +144,7 @@ static bool may_fetch(client_worker *w) {
 /* It may free the worker. */
 static void turn(client_worker *w) {
     const uint64_t now = cnk_client_worker_now(w);
+    adopt_claims(w);
     if (!w->closed) cnk_run_clock_watch(cnk_shard_run_clock(w->shard->broker), WORKER_TICK_MS * UINT64_C(2));
     if (w->takes.user && !w->closed && cnk_client_takes_have_ceased(w)) begin_close(w, 0);
     const bool polls = cnk_client_worker_is_polled(w) && !w->closed, late = now >= w->poll.deadline_ns;
@@ -248,7 +258,7 @@ static void call_free(client_call *call) {
     cnk_client_worker_unref(call->jobs.worker);
 }
 
-static int send_call(client_worker *w, int type, int timeout_ms, chronik_queue *queue, void *opaque) {
+int cnk_client_worker_call_new(client_worker *w, int type, chronik_queue *queue, void *opaque, client_call **ret_call) {
     client_call *call;
     const int rc = cnk_call_new(cnk_runtime_node(w->rt), type, NULL, -1, queue, opaque, &call);
     if (rc) return rc;
@@ -257,6 +267,14 @@ static int send_call(client_worker *w, int type, int timeout_ms, chronik_queue *
     call->free = call_free;
     call->event.fetched = &call->u.fetch.got;
     call->jobs.worker = w;
+    *ret_call = call;
+    return 0;
+}
+
+static int send_call(client_worker *w, int type, int timeout_ms, chronik_queue *queue, void *opaque) {
+    client_call *call;
+    const int rc = cnk_client_worker_call_new(w, type, queue, opaque, &call);
+    if (rc) return rc;
     call->jobs.timeout_ms = timeout_ms;
     pthread_mutex_lock(&w->mutex);
     call->jobs.ticket = w->ticket++;

@@ -12,6 +12,8 @@ void cnk_client_workers_cancel(cnk_runtime_shard *shard); /* at the deadline of 
 void cnk_client_shared_workers_close(cnk_runtime_shard *shard);
 /* Gives the worker its timer, unless it has one. Returns 0 or ENOMEM. */
 int cnk_client_worker_make_timer(client_worker *w);
+/* Makes a call that holds the worker, and drops its lease when it is freed. Any thread. */
+int cnk_client_worker_call_new(client_worker *w, int type, chronik_queue *queue, void *opaque, client_call **ret_call);
 
 /* chronik_consumer_poll and _commit. */
 int cnk_client_worker_poll(client_worker *w, int timeout_ms, chronik_queue *queue, void *opaque);

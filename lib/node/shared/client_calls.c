@@ -86,7 +86,13 @@ void cnk_shared_call_answer(shared_client *c, shared_call *sc, const cnk_reader 
 }
 
 void cnk_shared_calls_deliver(cnk_list *done) {
-    for (cnk_list *l; (l = cnk_list_pop_front(done));) cnk_call_deliver(call_at(l)->call);
+    for (cnk_list *l; (l = cnk_list_pop_front(done));) {
+        shared_call *sc = call_at(l);
+        chronik_error why;
+
+        if (sc->backup.path && cnk_shared_backup_check(sc, &why)) set_error(sc->call, &why);
+        cnk_call_deliver(sc->call);
+    }
 }
 
 static void call_free(client_call *call) {
@@ -116,6 +122,12 @@ static int encode(shared_call *sc, const cnk_argument *given) {
         const shared_call *poll = poll_of(given[0].p, sc->handle);
         if (!poll) return CHRONIK_EINVAL;
         arguments[0].n = (int64_t)poll->id;
+        sc->event_id = poll->id;
+    }
+
+    if (sc->op == CNK_PROXY_NODE_BACKUP && given[0].p) {
+        arguments[0].p = cnk_shared_backup_route(sc, given[0].p);
+        if (!arguments[0].p) return CHRONIK_ENOMEM;
     }
 
     if (sc->op == CNK_PROXY_PRODUCER_NEW) {
@@ -149,6 +161,7 @@ static int admit(shared_client *c, shared_call *sc) {
     cnk_store_le64(sc->frame.data + FRAME_ID_AT, sc->id);
     cnk_list_push_back(&c->calls, &sc->link);
     if (h) h->is_busy |= is_alone;
+    if (h && sc->op == CNK_PROXY_CONSUMER_SEEK) h->moved_id = sc->id;
     if (h) h->has_sent |= sc->op == CNK_PROXY_PRODUCER_SEND;
     return 0;
 }

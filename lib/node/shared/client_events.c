@@ -18,6 +18,7 @@ static bool take(shared_call *sc, int64_t offset, bool has_records) {
     if (gives && sc->is_held && offset > sc->tie.next) {
         cnk_shared_handle_move(sc->handle, &sc->tie, offset);
         sc->tie.next = offset;
+        sc->handle->moved_id = c->last_id;
         sc->has_taken_records |= has_records;
         if (!cnk_list_linked(&sc->taken_link)) cnk_list_push_back(&c->taken, &sc->taken_link);
     }
@@ -96,15 +97,16 @@ void cnk_shared_events_withdraw(shared_client *c, const shared_handle *consumer)
 }
 
 void cnk_shared_events_untie(shared_client *c, bool is_withdrawn) {
+    cnk_map claimed = {0};
     size_t it = 0;
 
     for (shared_call *sc; (sc = cnk_map_next(&c->event_of, &it));) {
         cnk_list_remove(&sc->taken_link);
-        sc->is_held = false;
+        sc->is_held = sc->copy.has_jobs && sc->handle->claims.len > 0 && cnk_map_put(&claimed, sc->id, sc) == 0;
         sc->is_withdrawn |= is_withdrawn && sc->tie.next < sc->end;
     }
     cnk_map_free(&c->event_of);
-    c->event_of = (cnk_map){0};
+    c->event_of = claimed;
 }
 
 /* Records that are left make the server withdraw later events, and the program must find that done. The client's own

@@ -14,6 +14,7 @@ shared_handle *cnk_shared_handle_new(cnk_runtime *rt) {
     if (!h) return NULL;
 
     h->as.rt = rt;
+    cnk_writer_growing(&h->claims, 0);
     atomic_init(&h->refs, 1);
     atomic_fetch_add(&rt->holders, CNK_RUNTIME_HOLDER);
     return h;
@@ -25,6 +26,7 @@ void cnk_shared_handle_unref(shared_handle *h) {
 
     cnk_writer_free(&h->recipe);
     cnk_writer_free(&h->state);
+    cnk_writer_free(&h->claims);
     cnk_free(h->ahead);
     cnk_free(h);
     cnk_runtime_release(rt, CNK_RUNTIME_HOLDER);
@@ -202,6 +204,32 @@ static void hand_places_over(shared_handle *h) {
     h->ahead_count = 0;
 }
 
+int cnk_shared_handle_claims_set(shared_handle *h, cnk_reader *body) {
+    if (cnk_read_u8(body)) h->claims.len = 0;
+    if (cnk_reader_left(body) > 0) cnk_write_bytes(&h->claims, body->p, cnk_reader_left(body));
+    if (!h->claims.error) return 0;
+
+    cnk_writer_free(&h->claims);
+    cnk_writer_growing(&h->claims, 0);
+    return CHRONIK_ENOMEM;
+}
+
+/* A call may name an event that the program has freed since. */
+static void reclaim(shared_client *c, const shared_handle *h) {
+    cnk_writer *to = &c->stream.out;
+    const size_t at = cnk_shared_frame_begin(to, FRAME_RECLAIM, h->id);
+    size_t it = 0;
+    cnk_write_text(to, (cnk_text){(const char *)h->claims.data, h->claims.len});
+
+    for (const shared_call *poll; (poll = cnk_map_next(&c->event_of, &it));)
+        if (poll->handle == h) cnk_write_le64(to, poll->id);
+    CNK_LIST_EACH (l, &c->calls) {
+        const shared_call *sc = CNK_CONTAINER(l, shared_call, link);
+        if (sc->handle == h && sc->event_id != 0) cnk_write_le64(to, sc->event_id);
+    }
+    cnk_shared_frame_end(to, at);
+}
+
 void cnk_shared_handles_remake(shared_client *c) {
     cnk_writer *to = &c->stream.out;
 
@@ -214,5 +242,7 @@ void cnk_shared_handles_remake(shared_client *c) {
         const size_t at = cnk_shared_frame_begin(to, FRAME_STATE, h->id);
         cnk_write_bytes(to, h->state.data, h->state.len);
         cnk_shared_frame_end(to, at);
+        if (h->claims.len > 0) reclaim(c, h);
     }
+    if (c->dial.offers & WELCOME_RECLAIMS) cnk_shared_frame_put(to, FRAME_RECLAIMED, 0);
 }

@@ -60,6 +60,8 @@ typedef struct shared_handle {
     uint64_t id;
     cnk_writer recipe; /* the frame that makes it again */
     cnk_writer state;  /* of a consumer: client/consumer_state.h */
+    cnk_writer claims; /* of a worker or a member: claim_codec.h. Empty: it loses them with its server */
+    uint64_t moved_id; /* of the last call before the program took a record, or of its last seek */
     shared_range *ahead;
     size_t ahead_count, ahead_capacity;
     bool is_busy, is_subscribed;
@@ -81,11 +83,18 @@ typedef struct shared_call {
     uint64_t stream_end;  /* behind its last byte on this connection; 0: it is not written */
     uint64_t unserved_ns; /* since when it has had no server */
     int losses;           /* connections in a row that broke while it ran */
+    uint64_t event_id;    /* of its argument `e`; 0: it has none */
+    bool is_in_doubt;     /* an earlier server may have stored it */
+
+    struct {
+        const char *path; /* as the program sees it; NULL in other calls */
+        bool has_existed;
+    } backup;
 
     cnk_event_tie tie;
     cnk_list taken_link;
     int64_t end;       /* behind the event's last offset */
-    bool is_held;      /* by the present server */
+    bool is_held;      /* by the present server, or by a claim */
     bool is_withdrawn; /* it gives no more records */
     bool has_taken_records;
 } shared_call;
@@ -120,6 +129,13 @@ void cnk_shared_call_answer(shared_client *c, shared_call *sc, const cnk_reader 
 /* Ends a call with an error of the client's own. */
 void cnk_shared_call_fail(shared_client *c, shared_call *sc, const chronik_error *why, cnk_list *done);
 
+/* ---- client_backup.c ---- */
+
+/* Notes a backup's path, and returns the one by which the server reaches it. NULL: there is no memory. */
+const char *cnk_shared_backup_route(shared_call *sc, const char *path);
+/* Returns an error if the server reports a backup that the program does not see. */
+int cnk_shared_backup_check(const shared_call *sc, chronik_error *err);
+
 /* ---- client_handles.c: with the mutex, but for the first two ---- */
 
 /* Returns a handle with one reference, or NULL. */
@@ -136,7 +152,9 @@ void cnk_shared_handle_answered(shared_client *c, shared_call *sc);
 int cnk_shared_handle_state_set(shared_handle *h, const cnk_reader *state);
 /* Moves a consumer's place over the offsets that the program takes from an event. */
 void cnk_shared_handle_move(shared_handle *h, const cnk_event_tie *tie, int64_t offset);
-/* Writes the frames that make all handles again. */
+/* Stores the body of a FRAME_CLAIMS. Returns 0, or ENOMEM after it has dropped all claims. */
+int cnk_shared_handle_claims_set(shared_handle *h, cnk_reader *body);
+/* Writes the frames that make all handles again, and reclaim. */
 void cnk_shared_handles_remake(shared_client *c);
 
 /* ---- client_events.c: with the mutex, but for the last ---- */
@@ -147,7 +165,7 @@ int cnk_shared_event_hold(shared_client *c, shared_call *sc);
 void cnk_shared_events_tell_taken(shared_client *c);
 /* Makes a consumer's events give no more records. */
 void cnk_shared_events_withdraw(shared_client *c, const shared_handle *consumer);
-/* Notes that the originals are gone. With `is_withdrawn`, their records come again. */
+/* Notes that the originals are gone, but for claimed jobs. With `is_withdrawn`, their records come again. */
 void cnk_shared_events_untie(shared_client *c, bool is_withdrawn);
 /* Frees the original of an event that the program frees. */
 void cnk_shared_event_release(shared_call *sc);

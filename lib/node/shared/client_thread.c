@@ -39,6 +39,50 @@ static bool stop_is_due(shared_client *c, cnk_list *done) {
 
 /* ---- without a server --------------------------------------------------------------------------------------------- */
 
+/* With the mutex, as are the next three. */
+static void drop_claims(shared_client *c) {
+    CNK_LIST_EACH (l, &c->handles) CNK_CONTAINER(l, shared_handle, link)->claims.len = 0;
+}
+
+/* A claim fences these calls, so their repetition changes nothing. But a commit must not cover later records. */
+static bool repeats_with_claims(const shared_call *sc) {
+    if (sc->op == CNK_PROXY_CONSUMER_COMMIT) return sc->handle->moved_id < sc->id;
+    return sc->op == CNK_PROXY_CONSUMER_ACK || sc->op == CNK_PROXY_EVENT_RECORD;
+}
+
+/* A call stays for the next server only if it has not run, or may run again (X2). */
+static void sort_out(shared_client *c, shared_call *sc, cnk_list *done) {
+    const bool has_claims = sc->handle && sc->handle->claims.len > 0;
+    const bool is_open = sc->is_in_doubt && !(has_claims && repeats_with_claims(sc));
+    chronik_error why;
+
+    int refusal = cnk_shared_handle_check(sc, has_claims, &why);
+    if (!refusal && sc->losses >= LOSSES_MAX)
+        refusal = cnk_error(&why, CHRONIK_ESTORAGE, 0,
+                            "the directory's server has ended %d times during this call. See its log", LOSSES_MAX);
+
+    if (is_open && (!refusal || refusal == CHRONIK_ECANCELED || sc->op == CNK_PROXY_CONSUMER_PASS_ON))
+        cnk_error(&why, CHRONIK_ESTORAGE, 0, "the outcome is unknown: %s", c->outage.text);
+    if (is_open || refusal) cnk_shared_call_fail(c, sc, &why, done);
+}
+
+/* Gives up all that the last server had, and no claim covers. */
+static void lose_unclaimed(shared_client *c, bool is_withdrawn, cnk_list *done) {
+    cnk_shared_events_untie(c, is_withdrawn);
+
+    CNK_LIST_EACH (l, &c->handles) {
+        shared_handle *h = CNK_CONTAINER(l, shared_handle, link);
+        if (h->claims.len > 0) continue;
+        h->is_lost |= h->used_id != 0;
+        h->used_id = 0;
+    }
+    CNK_LIST_EACH (l, &c->calls) sort_out(c, call_at(l), done);
+}
+
+static bool is_overdue(const shared_call *sc, uint64_t now_ns) {
+    return now_ns > sc->unserved_ns + SHARED_SILENCE_MS * UINT64_C(1000000);
+}
+
 static bool dial_goes_on(shared_dial *dial) {
     shared_client *c = CNK_CONTAINER(dial, shared_client, dial);
     const uint64_t now_ns = cnk_posix_now_ns();
@@ -48,9 +92,12 @@ static bool dial_goes_on(shared_dial *dial) {
     cnk_error(&why, CHRONIK_ELEADERUNAVAILABLE, 0, "the call has not run: %s", c->outage.text);
 
     pthread_mutex_lock(&c->mutex);
+    if (!cnk_list_empty(&c->calls) && is_overdue(call_at(c->calls.next), now_ns)) {
+        drop_claims(c);
+        lose_unclaimed(c, true, &done);
+    }
     CNK_LIST_EACH (l, &c->calls)
-        if (now_ns > call_at(l)->unserved_ns + SHARED_SILENCE_MS * UINT64_C(1000000))
-            cnk_shared_call_fail(c, call_at(l), &why, &done);
+        if (is_overdue(call_at(l), now_ns)) cnk_shared_call_fail(c, call_at(l), &why, &done);
     const bool stops = stop_is_due(c, &done);
     unlock_and_deliver(c, &done);
     return !stops;
@@ -75,14 +122,24 @@ static int connect_once(shared_client *c) {
 
     if (!c->dial.is_on_demand) atomic_store(&c->may_start, false);
     keep_addresses(c, c->dial.addresses);
-    cnk_runtime_log(c->rt, CHRONIK_LOG_INFO, "connected to the server (pid %ld) of %s", c->dial.pid, c->path);
+    cnk_runtime_log(c->rt, CHRONIK_LOG_INFO, "connected to the server%s of %s", c->dial.server.text, c->path);
+
+    cnk_list done;
+    cnk_list_init(&done);
 
     pthread_mutex_lock(&c->mutex);
+    if (!(c->dial.offers & WELCOME_RECLAIMS)) drop_claims(c);
+    lose_unclaimed(c, true, &done);
+
     c->stream = stream;
     c->is_connected = true;
     cnk_shared_handles_remake(c);
     CNK_LIST_EACH (l, &c->calls) cnk_shared_call_write(c, call_at(l));
-    pthread_mutex_unlock(&c->mutex);
+    CNK_LIST_EACH (l, &c->calls) {
+        const uint64_t event_id = call_at(l)->event_id;
+        if (event_id != 0 && !cnk_map_get(&c->event_of, event_id)) cnk_shared_note(c, FRAME_FREE_EVENT, event_id);
+    }
+    unlock_and_deliver(c, &done);
     return 0;
 }
 
@@ -93,6 +150,7 @@ static int open_first(shared_client *c) {
     cnk_shared_options_write(c->rt->conf, &options);
     c->dial.options = (cnk_text){(const char *)options.data, options.len};
     c->dial.may_create = true;
+    c->dial.applies_options = cnk_conf_int(c->rt->conf, CNK_CONF_SHARED_OPTIONS) != 0;
 
     int rc = options.error;
     rc = rc ? cnk_error(&c->outage, rc, 0, "cannot pass the options on: %s", chronik_strerror(rc)) : connect_once(c);
@@ -100,7 +158,7 @@ static int open_first(shared_client *c) {
     if (rc == CHRONIK_ETIMEDOUT) rc = c->outage.code = CHRONIK_ELEADERUNAVAILABLE; /* wait_ready's means "not yet" */
 
     c->dial.options = (cnk_text){0};
-    c->dial.may_create = false;
+    c->dial.may_create = c->dial.applies_options = false;
     cnk_writer_free(&options);
 
     if (rc == 0) cnk_runtime_state_set(c->rt, CNK_RUNTIME_READY);
@@ -149,6 +207,11 @@ static int run_frame(shared_client *c, shared_frame *frame, cnk_list *done) {
     } else if (frame->kind == FRAME_STATE) {
         shared_handle *h = cnk_map_get(&c->handle_of, frame->id);
         if (h) return cnk_shared_handle_state_set(h, &frame->body);
+    } else if (frame->kind == FRAME_CLAIMS) {
+        shared_handle *h = cnk_map_get(&c->handle_of, frame->id);
+        if (h) return cnk_shared_handle_claims_set(h, &frame->body);
+    } else if (frame->kind == FRAME_GOODBYE && frame->id == 0) {
+        drop_claims(c);
     } else if (frame->kind == FRAME_WITHDRAWN) {
         shared_call *sc = cnk_map_get(&c->event_of, frame->id);
         if (sc) sc->is_withdrawn = true;
@@ -164,11 +227,19 @@ static int run_frame(shared_client *c, shared_frame *frame, cnk_list *done) {
     return frame->kind == FRAME_GOODBYE ? CHRONIK_ESHUTDOWN : 0;
 }
 
+static bool lacks_second_frame(shared_stream stream) {
+    cnk_shared_stream_pass(&stream);
+    return cnk_shared_stream_peek(&stream, &(shared_frame){0}) == 0;
+}
+
+/* Claims count only together with their call's reply, since a call without one runs again. */
 static int run_frames(shared_client *c, cnk_list *done) {
     shared_frame frame;
     int rc;
 
     while ((rc = cnk_shared_stream_peek(&c->stream, &frame)) == 1) {
+        if (frame.kind == FRAME_CLAIMS && lacks_second_frame(c->stream)) return 0;
+
         cnk_shared_stream_pass(&c->stream);
         rc = run_frame(c, &frame, done);
         if (rc) break;
@@ -231,44 +302,28 @@ static int converse(shared_client *c) {
     return CHRONIK_ETIMEDOUT;
 }
 
-/* With the mutex. A call stays for the next server only if it has not run, or stores nothing (X2). */
-static void sort_out(shared_client *c, shared_call *sc, bool is_orderly, cnk_list *done) {
-    const bool may_have_run = !is_orderly && sc->stream_end <= c->stream.sent_bytes;
-    const bool is_open = may_have_run && !(cnk_shared_rows[sc->op].traits & CALL_REPEATS);
-    chronik_error why;
-
-    sc->stream_end = 0;
-    sc->unserved_ns = cnk_posix_now_ns();
-    sc->losses += may_have_run;
-
-    int refusal = cnk_shared_handle_check(sc, false, &why);
-    if (!refusal && sc->losses >= LOSSES_MAX)
-        refusal = cnk_error(&why, CHRONIK_ESTORAGE, 0,
-                            "the directory's server has ended %d times during this call. See its log", LOSSES_MAX);
-
-    if (is_open && (!refusal || refusal == CHRONIK_ECANCELED || sc->op == CNK_PROXY_CONSUMER_PASS_ON))
-        cnk_error(&why, CHRONIK_ESTORAGE, 0, "the outcome is unknown: %s", c->outage.text);
-    if (is_open || refusal) cnk_shared_call_fail(c, sc, &why, done);
-}
-
 static void disconnect(shared_client *c, int cause) {
     const char *what = cause == CHRONIK_ETIMEDOUT ? "does not answer. Is it stopped?" : "has ended";
     cnk_list done;
     cnk_list_init(&done);
-    cnk_error(&c->outage, cause, 0, "the directory's server (pid %ld) %s", c->dial.pid, what);
+    cnk_error(&c->outage, cause, 0, "the directory's server%s %s", c->dial.server.text, what);
 
     pthread_mutex_lock(&c->mutex);
     const bool stops = stop_is_due(c, &done);
     c->is_connected = false;
-    cnk_shared_events_untie(c, !stops);
+    if (stops) drop_claims(c);
     if (stops) shut_calls_down(c, 0, &done);
 
-    CNK_LIST_EACH (l, &c->handles) {
-        shared_handle *h = CNK_CONTAINER(l, shared_handle, link);
-        h->is_lost |= h->used_id != 0;
-        h->used_id = 0;
+    CNK_LIST_EACH (l, &c->calls) {
+        shared_call *sc = call_at(l);
+        const bool may_have_run = cause != CHRONIK_ESHUTDOWN && sc->stream_end <= c->stream.sent_bytes;
+
+        sc->is_in_doubt |= may_have_run && !(cnk_shared_rows[sc->op].traits & CALL_REPEATS);
+        sc->losses += may_have_run;
+        sc->stream_end = 0;
+        sc->unserved_ns = cnk_posix_now_ns();
     }
-    CNK_LIST_EACH (l, &c->calls) sort_out(c, call_at(l), cause == CHRONIK_ESHUTDOWN, &done);
+    lose_unclaimed(c, !stops, &done);
 
     cnk_descriptors_close(&c->opened, c->stream.fd);
     cnk_shared_stream_free(&c->stream);
@@ -287,6 +342,7 @@ static void stop(shared_client *c, int error) {
     shut_calls_down(c, 0, &done);
     unlock_and_deliver(c, &done);
 
+    if (c->dial.mark != 0) cnk_descriptors_close(&c->opened, c->dial.marked);
     cnk_runtime_state_set(c->rt, CNK_RUNTIME_STOPPING);
     cnk_room_announce(c->rt);
     cnk_runtime_notify(c->rt, &c->stopped_event, error, error ? chronik_strerror(error) : "");

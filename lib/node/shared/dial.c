@@ -4,19 +4,21 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include <chronik/node.h>
 
+#include "node/shared/marks.h"
 #include "node/shared/socket.h"
 #include "node/shared/start.h"
 #include "platform/base/error.h"
-#include "platform/io/lock_holder.h"
 
 enum {
     SLICE_MS = 50,
     RETRY_MS = 10,
-    BUSY_MS = 1000 /* a server that ends, or begins, has the lock for a moment without a socket */
+    REPLACEMENTS_MAX = 3, /* by one open; another may want other options */
+    BUSY_MS = 1000        /* a server that ends, or begins, has the lock for a moment without a socket */
 };
 
 int cnk_shared_dial_wait(shared_dial *dial, int fd, short events, int ms) {
@@ -46,6 +48,19 @@ static int await_frame(shared_dial *dial, shared_stream *s, int kind, shared_fra
     return ret_frame->kind == kind ? 0 : CHRONIK_EPROTO;
 }
 
+/* The path may lead to another directory by now, whose server must not take the old claims. It has listed the marks
+ * before its challenge. */
+static void set_mark(shared_dial *dial, int directory, const cnk_uuid *challenge) {
+    const int fd = cnk_descriptors_note(dial->opened, fcntl(directory, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
+    const int before = dial->mark != 0 ? dial->marked : -1;
+    if (fd < 0) return;
+
+    if (dial->mark == 0) dial->mark = cnk_shared_mark_of(cnk_load_le64(challenge->bytes));
+    cnk_shared_mark_set(fd, dial->mark);
+    cnk_descriptors_close(dial->opened, before);
+    dial->marked = fd;
+}
+
 static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_error *err) {
     shared_frame frame;
     int rc = await_frame(dial, s, FRAME_CHALLENGE, &frame);
@@ -53,13 +68,16 @@ static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_er
 
     const cnk_uuid challenge = cnk_read_uuid(&frame.body);
     const int proof_errno = cnk_shared_proof_create(directory, &challenge);
-    dial->pid = (long)frame.id;
+    dial->server = cnk_lock_holder_name(dial->path);
+    if (!dial->server.text[0]) snprintf(dial->server.text, sizeof dial->server.text, " (pid %ld)", (long)frame.id);
+    if (dial->role == ROLE_PROGRAM) set_mark(dial, directory, &challenge);
 
     const size_t at = cnk_shared_frame_begin(&s->out, FRAME_HELLO, CHRONIK_VERSION_NUMBER);
     cnk_write_text(&s->out, dial->options);
     cnk_write_u8(&s->out, (uint8_t)dial->role);
     cnk_write_u8(&s->out, !dial->may_start);
     cnk_write_varint(&s->out, getpid());
+    cnk_write_le64(&s->out, dial->mark);
     cnk_shared_frame_end(&s->out, at);
     rc = await_frame(dial, s, FRAME_WELCOME, &frame);
     if (proof_errno == 0) cnk_shared_proof_remove(directory, &challenge);
@@ -67,11 +85,12 @@ static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_er
 
     rc = (int)cnk_read_varint(&frame.body);
     const char *text = cnk_shared_string_read(&frame.body);
+    dial->is_on_demand = cnk_read_u8(&frame.body);
+    dial->offers = cnk_read_u8(&frame.body);
     if (!text) return CHRONIK_EPROTO;
     if (rc) return cnk_error(err, rc, proof_errno, "%s", text);
 
     dial->addresses = text;
-    dial->is_on_demand = cnk_read_u8(&frame.body);
     s->frame_bytes_max = FRAME_BYTES_MAX;
     return 0;
 }
@@ -100,26 +119,62 @@ static int attach(shared_dial *dial, chronik_error *err, shared_stream *s) {
     return rc;
 }
 
+/* Returns once the directory is free. The server may first wait for jobs (X9), and sends heartbeats meanwhile. */
+static int stop_server(shared_dial *dial, chronik_error *err) {
+    const cnk_text options = dial->options;
+    shared_stream s;
+
+    dial->options = (cnk_text){0};
+    int rc = attach(dial, err, &s);
+    dial->options = options;
+    if (rc) return rc == CHRONIK_ENOTFOUND ? CHRONIK_ECLOSED : rc;
+
+    if (!(dial->offers & WELCOME_REPLACEABLE)) rc = CHRONIK_EBUSY;
+    cnk_shared_frame_put(&s.out, FRAME_RECLAIMED, 0);
+    cnk_shared_frame_put(&s.out, FRAME_REPLACE, 0);
+
+    while (rc == 0 || rc == CHRONIK_EAGAIN) {
+        cnk_shared_stream_flush(&s);
+        s.in_at = s.in.len;
+        rc = cnk_shared_dial_wait(dial, s.fd, POLLIN, SHARED_SILENCE_MS);
+        if (rc == 0) rc = CHRONIK_ETIMEDOUT;
+        if (rc == 1) rc = cnk_shared_stream_receive(&s);
+    }
+
+    cnk_descriptors_close(dial->opened, s.fd);
+    cnk_shared_stream_free(&s);
+    return rc == CHRONIK_ECLOSED ? 0 : rc;
+}
+
 static int explain(const shared_dial *dial, int rc, const chronik_error *why, chronik_error *err) {
     if (why->code == rc) return cnk_error_because(err, rc, why);
     if (rc == CHRONIK_ENOTFOUND)
         return cnk_error(err, rc, 0, "no server shares the directory. Run: chronikd --shared serve -d %s", dial->path);
     if (rc != CHRONIK_ETIMEDOUT) return cnk_error(err, rc, 0, "%s: %s", dial->path, chronik_strerror(rc));
 
-    return cnk_error(err, rc, 0, "the server (pid %ld) has not answered for %d s. It is stopped, or still recovers %s",
-                     cnk_lock_holder(dial->path), SHARED_SILENCE_MS / 1000, dial->path);
+    const cnk_holder_name holder = cnk_lock_holder_name(dial->path);
+    return cnk_error(err, rc, 0, "the server%s has not answered for %d s. It is stopped, or still recovers %s",
+                     holder.text, SHARED_SILENCE_MS / 1000, dial->path);
 }
 
 int cnk_shared_dial(shared_dial *dial, chronik_error *err, shared_stream *ret_stream) {
     const int retry_ms = dial->role == ROLE_PROGRAM ? RETRY_MS : SHARED_TOOL_RETRY_MS;
     cnk_descriptors_fill_standard();
 
-    for (int waited_ms = 0, busy_ms = 0;; waited_ms += retry_ms) {
+    for (int waited_ms = 0, busy_ms = 0, replacements = 0;; waited_ms += retry_ms) {
         chronik_error why = CHRONIK_ERROR_INIT;
         int rc = attach(dial, &why, ret_stream);
         if (rc == 0) return 0;
 
-        if (rc == CHRONIK_ENOTFOUND && dial->may_start) rc = cnk_shared_start(dial, &why);
+        const bool may_replace = dial->applies_options && (dial->offers & WELCOME_REPLACEABLE);
+        if (rc == CHRONIK_EINVAL && may_replace && replacements < REPLACEMENTS_MAX) {
+            rc = cnk_shared_start(dial, stop_server, &why);
+            if (rc && rc != CHRONIK_ECLOSED) return explain(dial, rc, &why, err); /* each try disturbs the others */
+            replacements += rc == 0;
+        } else if (rc == CHRONIK_ENOTFOUND && dial->may_start) {
+            rc = cnk_shared_start(dial, NULL, &why);
+        }
+
         busy_ms = rc == CHRONIK_EBUSY ? busy_ms + retry_ms : 0;
         if (rc == CHRONIK_ECLOSED || (rc == CHRONIK_EBUSY && busy_ms < BUSY_MS))
             rc = cnk_shared_dial_wait(dial, -1, 0, retry_ms);

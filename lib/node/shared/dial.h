@@ -4,6 +4,7 @@
 
 #include "node/shared/stream.h"
 #include "platform/io/descriptors.h"
+#include "platform/io/lock_holder.h"
 
 enum { SHARED_SILENCE_MS = 30000 };
 enum { SHARED_TOOL_RETRY_MS = 200 }; /* a program tries sooner, so it starts the next server */
@@ -14,14 +15,19 @@ typedef struct shared_dial {
     cnk_text options;    /* lines of TOML that the server must have */
     shared_role role;    /* a tool starts a server that only looks */
     bool may_start;
-    bool may_create; /* the directory */
+    bool may_create;      /* the directory */
+    bool applies_options; /* it replaces a server that has others */
     cnk_descriptors *opened;
     /* Runs between waits, which are short. False ends the attempt with ESHUTDOWN. May be NULL. */
     bool (*goes_on)(struct shared_dial *dial);
 
+    uint64_t mark; /* a program's, from its first login on; otherwise 0 */
+    int marked;    /* the directory with that mark, in `opened`; the caller closes it */
+
     /* the server that was reached */
-    long pid;
+    cnk_holder_name server;
     bool is_on_demand;
+    unsigned offers;       /* WELCOME_… */
     const char *addresses; /* borrowed until the stream receives again */
 } shared_dial;
 

@@ -1,4 +1,4 @@
-/* Defers a server's stop while its clients run jobs (X9). Shard 0's thread. */
+/* Defers a server's stop while its clients run jobs that they cannot reclaim (X9). Shard 0's thread. */
 #include "node/runtime/state.h"
 #include "node/shared/session_calls.h"
 
@@ -6,8 +6,7 @@
 
 enum {
     TICK_MS = 50,
-    ON_DEMAND_MS = 600000, /* longer than a service manager waits for the workers */
-    STOP_MS_MIN = 2000     /* for the calls under way, after jobs have used up the deadline */
+    ON_DEMAND_MS = 600000 /* longer than a service manager waits for the workers */
 };
 
 static int64_t patience_ms(const cnk_conf *conf, int deadline_ms) {
@@ -15,12 +14,29 @@ static int64_t patience_ms(const cnk_conf *conf, int deadline_ms) {
     return deadline_ms > 0 && is_default && cnk_conf_bool(conf, CNK_CONF_SHARED_ON_DEMAND) ? ON_DEMAND_MS : deadline_ms;
 }
 
+/* A program of 0.1.4 may start its own chronikd, which takes no claims. */
+static bool successor_takes_claims(cnk_shared_server *server) {
+    CNK_LIST_EACH (l, &server->sessions) {
+        const shared_session *s = CNK_CONTAINER(l, shared_session, link);
+        if (s->state == SESSION_OPEN && s->can_start && !s->has_mark) return false;
+    }
+    return cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND);
+}
+
+/* With `confirms`, the other sessions are handed over. */
 static size_t busy_workers(cnk_shared_server *server, bool confirms) {
+    const bool hands_over = successor_takes_claims(server);
     size_t count = 0;
 
     CNK_LIST_EACH (l, &server->sessions) {
         shared_session *s = CNK_CONTAINER(l, shared_session, link);
-        if (s->state == SESSION_OPEN) count += cnk_shared_session_settle(s, confirms);
+        if (s->state != SESSION_OPEN) continue;
+
+        const size_t busy_count = cnk_shared_session_settle(s, confirms);
+        if (!hands_over || (!s->can_start && (busy_count > 0 || !s->has_mark)))
+            count += busy_count;
+        else if (confirms)
+            cnk_shared_session_hand_over(s);
     }
     return count;
 }
@@ -47,7 +63,8 @@ void cnk_shared_server_drain_tick(void *arg) {
     if (!cnk_shared_server_serves(server) || wait_or_leave(server, now_ns)) return;
 
     const uint64_t left_ms = now_ns < server->drain_until_ns ? (server->drain_until_ns - now_ns) / NS_OF_MS : 0;
-    chronik_node_stop(cnk_runtime_node(server->rt), left_ms > STOP_MS_MIN ? (int)left_ms : STOP_MS_MIN);
+    chronik_node_stop(cnk_runtime_node(server->rt),
+                      left_ms > CNK_SHARED_STOP_MS_MIN ? (int)left_ms : CNK_SHARED_STOP_MS_MIN);
 }
 
 bool cnk_shared_server_drain(cnk_shared_server *server, int deadline_ms) {
@@ -64,3 +81,5 @@ bool cnk_shared_server_drain(cnk_shared_server *server, int deadline_ms) {
                         (long long)ms);
     return true;
 }
+
+bool cnk_shared_server_is_replaced(const cnk_shared_server *server) { return server && server->is_replaced; }

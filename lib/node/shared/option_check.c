@@ -135,10 +135,14 @@ static void refuse(option_check *c, const char *name, const char *running, const
     else
         snprintf(difference, sizeof difference, "another value of %.100s", name);
 
-    c->code =
-        cnk_error(c->err, CHRONIK_EINVAL, 0,
-                  "the directory's server (pid %ld) runs with %s. Leave the option out, or first %s", (long)getpid(),
-                  difference, is_dynamic ? "change it with chronik-ctl config" : "close the directory in all programs");
+    const char *remedy = "first close the directory in all programs";
+    if (cnk_conf_bool(c->rt->conf, CNK_CONF_SHARED_ON_DEMAND))
+        remedy = "set shared.options=apply in a program of the data's owner";
+    if (is_dynamic) remedy = "first change it with chronik-ctl config";
+
+    c->code = cnk_error(c->err, CHRONIK_EINVAL, 0,
+                        "the directory's server (pid %ld) runs with %s. Leave the option out, or %s", (long)getpid(),
+                        difference, remedy);
 }
 
 /* Returns a text without its secret parts, or NULL. */

@@ -23,8 +23,8 @@ enum { FILE_BYTES_MAX = 1 << 20, NAME_BYTES = 512 };
 
 static bool is_clients_own(cnk_conf_id id) {
     return id == CNK_CONF_CONFIG || id == CNK_CONF_DATA_DIR || id == CNK_CONF_LOG_LEVEL || id == CNK_CONF_SHARED ||
-           id == CNK_CONF_SHARED_PROGRAM || id == CNK_CONF_SHARED_ON_DEMAND || id == CNK_CONF_LOOK ||
-           id == CNK_CONF_CALLS_RECORDS || id == CNK_CONF_CALLS_ANSWERS;
+           id == CNK_CONF_SHARED_PROGRAM || id == CNK_CONF_SHARED_OPTIONS || id == CNK_CONF_SHARED_ON_DEMAND ||
+           id == CNK_CONF_LOOK || id == CNK_CONF_CALLS_RECORDS || id == CNK_CONF_CALLS_ANSWERS;
 }
 
 static void each_of_table(const cnk_conf *conf, const char *listener, cnk_shared_option_visit *visit, void *arg) {

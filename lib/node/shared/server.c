@@ -197,12 +197,14 @@ int cnk_shared_server_start(cnk_shared_server *server, const char *addresses) {
     server->addresses = cnk_strdup(addresses);
     if (!server->addresses || loop->ops->timer_new(loop->self, on_tick, server, &server->timer) ||
         loop->ops->timer_new(loop->self, cnk_shared_server_drain_tick, server, &server->drain_timer) ||
+        loop->ops->timer_new(loop->self, cnk_shared_server_grace_tick, server, &server->grace.timer) ||
         loop->ops->watch_new(loop->self, server->listener, on_listener, server, &server->listener_watch))
         return CHRONIK_ENOMEM;
 
     server->queue_post.run = on_queue;
     cnk_queue_notify_set(server->queue, post_queue, server);
     post_queue(server); /* for the warnings of the start */
+    cnk_shared_server_grace_tick(server);
     listen_and_wait(server);
     return 0;
 }
@@ -216,7 +218,7 @@ static void say_goodbye(shared_session *s, bool is_late) {
     }
     if (s->state == SESSION_ENDED || s->call_count > 0) return;
 
-    if (!s->has_goodbye) cnk_shared_frame_put(&s->stream.out, FRAME_GOODBYE, 0);
+    if (!s->has_goodbye) cnk_shared_frame_put(&s->stream.out, FRAME_GOODBYE, s->is_handed_over);
     s->has_goodbye = true;
     cnk_shared_stream_flush(&s->stream);
     if (is_late || cnk_shared_stream_unsent(&s->stream) == 0) cnk_shared_session_end(s, true);
@@ -235,6 +237,7 @@ bool cnk_shared_server_stop(cnk_shared_server *server, bool is_late) {
     loop->ops->watch_free(loop->self, server->listener_watch);
     loop->ops->timer_free(loop->self, server->timer);
     loop->ops->timer_free(loop->self, server->drain_timer);
+    loop->ops->timer_free(loop->self, server->grace.timer);
     server->loop = NULL;
     return true;
 }

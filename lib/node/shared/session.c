@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "node/runtime/state.h"
+#include "node/shared/marks.h"
 #include "node/shared/option_check.h"
 #include "node/shared/session_calls.h"
 #include "node/shared/socket.h"
@@ -66,6 +67,7 @@ static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err)
     const unsigned role = cnk_read_u8(hello);
     const bool only_attaches = cnk_read_u8(hello);
     s->pid = (long)cnk_read_varint(hello);
+    s->can_start = !only_attaches && cnk_shared_socket_is_own_user(s->stream.fd);
 
     if (!cnk_shared_proof_check(server->directory, &s->challenge, s->stream.fd))
         return cnk_error(err, CHRONIK_EIO, 0, "only a user who can write the directory may open it");
@@ -85,6 +87,23 @@ static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err)
     return rc;
 }
 
+static void welcome(shared_session *s, int error, const char *text, uint64_t mark) {
+    cnk_shared_server *server = s->server;
+    const bool is_on_demand = cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND);
+    cnk_writer *to = &s->stream.out;
+
+    s->has_mark = !error && server->rt->peer_count == 0 && cnk_shared_mark_is_set(server->directory, mark);
+    s->may_reclaim = s->has_mark && cnk_shared_server_grace_admit(server, mark);
+
+    const size_t at = cnk_shared_frame_begin(to, FRAME_WELCOME, 0);
+    cnk_write_varint(to, error);
+    cnk_shared_string_write(to, text);
+    cnk_write_u8(to, is_on_demand);
+    cnk_write_u8(
+        to, (uint8_t)(s->may_reclaim * WELCOME_RECLAIMS | cnk_shared_session_may_replace(s) * WELCOME_REPLACEABLE));
+    cnk_shared_frame_end(to, at);
+}
+
 static int log_in(shared_session *s, shared_frame *frame) {
     cnk_shared_server *server = s->server;
     cnk_writer *to = &s->stream.out;
@@ -98,11 +117,7 @@ static int log_in(shared_session *s, shared_frame *frame) {
         return rc;
     }
 
-    const size_t at = cnk_shared_frame_begin(to, FRAME_WELCOME, 0);
-    cnk_write_varint(to, rc);
-    cnk_shared_string_write(to, rc ? why.text : server->addresses);
-    cnk_write_u8(to, cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND));
-    cnk_shared_frame_end(to, at);
+    welcome(s, rc, rc ? why.text : server->addresses, cnk_read_le64(&frame->body));
     if (rc || s->role >= ROLE_KAFKA) return CHRONIK_ECLOSED;
 
     server->logins--;

@@ -37,10 +37,18 @@ struct cnk_shared_server {
     atomic_bool is_queue_posted;
     chronik_timer *timer, *drain_timer;
     uint64_t drain_until_ns; /* 0: no stop waits for jobs */
+    struct {
+        atomic_bool is_on; /* all shards read it */
+        chronik_timer *timer;
+        int ticks;
+        size_t count;
+        uint64_t awaited[SHARED_CLIENTS_MAX]; /* marks */
+    } grace;
     char *addresses;
     cnk_list sessions, touched; /* touched: they have new replies */
     size_t logins, clients, tools;
     bool is_leaving;      /* it has asked the node to stop */
+    bool is_replaced;     /* it has handed sessions over */
     cnk_writer early_log; /* the warnings before the first client */
     cnk_arena arguments;
 };
@@ -57,6 +65,10 @@ typedef struct shared_session {
     int login_ticks;
     unsigned version; /* the client's CHRONIK_VERSION_NUMBER */
     bool lacks_room, has_goodbye;
+    bool can_start;      /* the next server */
+    bool has_mark;       /* so it gets its claims */
+    bool may_reclaim;    /* until FRAME_RECLAIMED */
+    bool is_handed_over; /* its claims hold after this server's stop */
     size_t call_count;
     cnk_list unanswered; /* events of these calls */
     uint64_t sent_at_tick;
@@ -75,8 +87,17 @@ static inline bool cnk_shared_server_only_looks(const cnk_shared_server *server)
     return cnk_conf_bool(server->rt->conf, CNK_CONF_LOOK);
 }
 
+/* Returns whether the session's program may replace the server. */
+static inline bool cnk_shared_session_may_replace(const shared_session *s) {
+    return s->can_start && cnk_conf_bool(s->server->rt->conf, CNK_CONF_SHARED_ON_DEMAND);
+}
+
 /* Stops the node once its clients' jobs have ended. It is the callback of `drain_timer`. */
 void cnk_shared_server_drain_tick(void *arg);
+/* Ends the grace period when it is due. It is the callback of its timer. */
+void cnk_shared_server_grace_tick(void *arg);
+/* Returns whether the program with this mark may reclaim, which it may once. */
+bool cnk_shared_server_grace_admit(cnk_shared_server *server, uint64_t mark);
 /* Stops the node. */
 void cnk_shared_server_leave(cnk_shared_server *server);
 /* Stops the node if it runs on demand and has no client. Tools count only if it only looks (X8). */

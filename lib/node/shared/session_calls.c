@@ -4,6 +4,8 @@
 #include <chronik/jobs.h>
 
 #include "node/client/worker_progress.h"
+#include "node/runtime/state.h"
+#include "node/shared/claim_codec.h"
 #include "node/shared/invoke.h"
 #include "node/shared/reply.h"
 #include "platform/base/error.h"
@@ -14,6 +16,7 @@ typedef struct served_handle {
     void *object;
     uint64_t consumer_id; /* its own, or that of a producer's consumer; 0: none */
     bool is_new;          /* it has had no call yet */
+    bool may_reclaim;     /* it has had only its state */
     cnk_list events;
 } served_handle;
 
@@ -30,6 +33,8 @@ typedef struct served_call {
     shared_session *session;
     uint64_t id, consumer_id;
     cnk_proxy_op op;
+    uint64_t event_id; /* with the next: the job that it takes or answers; 0: none */
+    int64_t offset;
     uint8_t bytes[]; /* of an argument `b`, which the call borrows */
 } served_call;
 
@@ -71,7 +76,7 @@ void cnk_shared_session_release(shared_session *s, bool is_orderly) {
     size_t it = 0;
 
     for (served_handle *h; (h = cnk_map_next(&s->handles, &it));) {
-        answer_jobs(h, is_orderly ? CHRONIK_ACK_RETURN : CHRONIK_ACK_RELEASE);
+        if (!s->is_handed_over) answer_jobs(h, is_orderly ? CHRONIK_ACK_RETURN : CHRONIK_ACK_RELEASE);
         free_handle(s, h);
     }
     cnk_map_free(&s->handles);
@@ -89,6 +94,22 @@ size_t cnk_shared_session_settle(shared_session *s, bool confirms) {
         if (confirms && progress == CNK_WORKER_SETTLED) cnk_shared_frame_put(&s->stream.out, FRAME_SETTLED, h->id);
     }
     return busy_count;
+}
+
+void cnk_shared_session_hand_over(shared_session *s) {
+    size_t it = 0;
+
+    s->is_handed_over = s->server->is_replaced = true;
+    for (served_handle *h; (h = cnk_map_next(&s->handles, &it));)
+        if (h->kind == TARGET_CONSUMER) cnk_client_claims_hand_over(h->object);
+}
+
+bool cnk_shared_session_is_reclaiming(const shared_session *s) {
+    size_t it = 0;
+
+    for (served_handle *h; (h = cnk_map_next(&s->handles, &it));)
+        if (h->kind == TARGET_CONSUMER && cnk_client_is_reclaiming(h->object)) return true;
+    return s->may_reclaim;
 }
 
 /* Frees the new handle after a failure. */
@@ -118,6 +139,7 @@ static int keep_event(shared_session *s, const served_call *call, chronik_event 
 
     *held = (held_event){.id = call->id, .event = event};
     cnk_list_push_back(&h->events, &held->link);
+    cnk_client_claims_name_event(event, held->id);
     return 0;
 }
 
@@ -141,6 +163,21 @@ static void tell_state(shared_session *s, const served_call *call) {
     cnk_shared_frame_end(to, at);
 }
 
+/* The reply must follow at once. A call for one job tells only of that, since a poll may have thousands. */
+static void tell_claims(shared_session *s, const served_call *call) {
+    const served_handle *h = s->has_mark ? find_handle(s, call->consumer_id, TARGET_CONSUMER) : NULL;
+    cnk_writer *to = &s->stream.out;
+    if (!h || call->op == CNK_PROXY_PRODUCER_SEND) return;
+
+    const size_t at = cnk_shared_frame_begin(to, FRAME_CLAIMS, h->id);
+    cnk_write_u8(to, call->event_id == 0);
+    if (call->event_id == 0)
+        cnk_client_claims_each(h->object, cnk_shared_claim_write, to);
+    else
+        cnk_client_claims_of_job(h->object, call->event_id, call->offset, cnk_shared_claim_write, to);
+    cnk_shared_frame_end(to, at);
+}
+
 /* ---- replies ------------------------------------------------------------------------------------------------------ */
 
 /* Returns whether the session keeps the event. The next server gets the reads that this one's stop has ended. */
@@ -150,6 +187,8 @@ static bool reply(shared_session *s, const served_call *call, chronik_event *eve
 
     tell_state(s, call);
     if (is_cut_off && (cnk_shared_rows[call->op].traits & CALL_REPEATS)) return false;
+
+    tell_claims(s, call);
     if (is_cut_off) {
         cnk_shared_reply_write_plain(to, call->id, CHRONIK_ESTORAGE,
                                      "the directory's server has stopped during the call, so its outcome is unknown",
@@ -204,7 +243,7 @@ static int resolve(shared_session *s, served_call *call, uint64_t handle_id, sha
     if (!h && (row->target != TARGET_NODE || (is_new_producer && v->arguments[1].n != 0)))
         return cnk_error(&v->error, CHRONIK_EINVAL, 0, "the server does not know this handle. Make a new one");
 
-    if (h) h->is_new = false;
+    if (h) h->is_new = h->may_reclaim = false;
     call->consumer_id = h ? h->consumer_id : 0;
     v->target = h && !is_new_producer ? h->object : cnk_runtime_node(s->server->rt);
     if (is_new_producer) v->arguments[1].p = h ? h->object : NULL;
@@ -225,16 +264,29 @@ static int check_bounds(const shared_session *s, cnk_proxy_op op, chronik_error 
     return 0;
 }
 
+/* Renewals can go on without end, so they replace the client's claims, and add none. */
+static void note_job(served_call *call, const held_event *held, const shared_invocation *v) {
+    if (call->op == CNK_PROXY_CONSUMER_ACK && v->arguments[2].n == CHRONIK_ACK_RENEW) return;
+
+    call->event_id = held->id;
+    call->offset = cnk_shared_rows[call->op].arguments[1] == 'n' ? v->arguments[1].n : v->offset;
+}
+
 /* Returns the call's result. */
 static int perform(shared_session *s, served_call *call, uint64_t handle_id, shared_invocation *v) {
     held_event *held = NULL;
-    if (call->op == CNK_PROXY_EVENT_RECORD && s->server->drain_until_ns != 0) return 0; /* no more jobs (X9) */
+
+    /* An event has no more jobs during a stop (X9), or after its server's end. */
+    if (call->op == CNK_PROXY_EVENT_RECORD &&
+        (s->server->drain_until_ns != 0 || !cnk_map_get(&s->events, (uint64_t)v->arguments[0].n)))
+        return 0;
 
     int rc = check_bounds(s, call->op, &v->error);
     if (!rc) rc = resolve(s, call, handle_id, v, &held);
     if (!rc) rc = cnk_shared_invoke(call->op, v);
     if (!rc && v->made) rc = keep_handle(s, call, v);
     if (!rc && held && v->offset >= 0) held->jobs[held->job_count++] = v->offset;
+    if (!rc && held) note_job(call, held, v);
     if (held && call->op == CNK_PROXY_EVENT_FREE) free_event(s, held->id);
     return rc;
 }
@@ -294,6 +346,7 @@ static int run_call(shared_session *s, shared_frame *frame) {
 
     if (!is_remake && !s->lacks_room) {
         tell_state(s, call);
+        tell_claims(s, call);
         cnk_shared_reply_write_plain(&s->stream.out, call->id, rc, v.error.text, v.offset, v.deliveries);
     }
     cnk_free(call);
@@ -306,9 +359,74 @@ static int import_state(shared_session *s, shared_frame *frame) {
     if (!h || !h->is_new) return 0;
 
     h->is_new = false;
+    h->may_reclaim = s->may_reclaim;
     const int rc = cnk_client_consumer_import(h->object, &frame->body);
     if (rc) free_handle(s, cnk_map_remove(&s->handles, h->id));
     return rc == CHRONIK_ENOMEM ? rc : 0;
+}
+
+static bool is_listed(cnk_reader ids, uint64_t id) {
+    while (cnk_reader_left(&ids) >= sizeof id)
+        if (cnk_read_le64(&ids) == id) return true;
+    return false;
+}
+
+/* Of an event that the program has freed, only the acknowledgements count. */
+static int reclaim_event(shared_session *s, served_handle *h, cnk_client_claim *jobs, size_t count, bool is_in_use) {
+    const served_call poll = {.id = jobs->job.event_id, .consumer_id = h->id};
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (jobs[i].job.ack != CHRONIK_ACK_RETURN && (is_in_use || jobs[i].job.ack != CHRONIK_ACK_RENEW))
+            jobs[kept++] = jobs[i];
+    if (kept == 0) return 0;
+
+    chronik_event *event = NULL;
+    int rc = cnk_client_reclaim_jobs(h->object, jobs, kept, s->server->queue, &event);
+    if (!rc) rc = keep_event(s, &poll, event);
+    if (rc) {
+        chronik_event_free(event);
+        return rc;
+    }
+
+    held_event *held = cnk_map_get(&s->events, poll.id);
+    rc = cnk_array_reserve((void **)&held->jobs, &held->job_capacity, kept, sizeof *held->jobs);
+    for (size_t i = 0; !rc && i < kept; i++) held->jobs[held->job_count++] = jobs[i].job.offset;
+    if (!is_in_use) free_event(s, poll.id);
+    return rc;
+}
+
+/* A failure ends the session. The next one may not reclaim, so the program hears of its loss. */
+static int reclaim(shared_session *s, shared_frame *frame) {
+    served_handle *h = find_handle(s, frame->id, TARGET_CONSUMER);
+    const cnk_text bytes = cnk_read_text(&frame->body);
+    if (!h) return 0;
+    if (!h->may_reclaim || !bytes.p) return CHRONIK_EPROTO;
+
+    cnk_client_claim *claims = NULL;
+    size_t count = 0;
+    int rc = cnk_shared_claims_read(cnk_reader_of(bytes.p, bytes.len), &claims, &count);
+    h->may_reclaim = false;
+
+    for (size_t i = 0, end = 1; !rc && i < count; i = end++) {
+        if (claims[i].kind == CNK_CLAIM_JOB) {
+            while (end < count && claims[end].job.event_id == claims[i].job.event_id) end++;
+            rc = reclaim_event(s, h, &claims[i], end - i, is_listed(frame->body, claims[i].job.event_id));
+        } else {
+            rc = cnk_client_reclaim(h->object, &claims[i]);
+        }
+    }
+
+    cnk_free(claims);
+    return rc;
+}
+
+static int give_way(shared_session *s) {
+    if (!cnk_shared_session_may_replace(s)) return CHRONIK_EPROTO;
+
+    cnk_runtime_log(s->server->rt, CHRONIK_LOG_INFO, "a program (pid %ld) replaces the server, to change its options",
+                    s->pid);
+    chronik_node_stop(cnk_runtime_node(s->server->rt), -1);
+    return 0;
 }
 
 static void note_taken(shared_session *s, shared_frame *frame) {
@@ -328,6 +446,9 @@ int cnk_shared_session_run(shared_session *s, shared_frame *frame) {
         cnk_arena_reset(&s->server->arguments);
         break;
     case FRAME_STATE: rc = import_state(s, frame); break;
+    case FRAME_RECLAIM: rc = reclaim(s, frame); break;
+    case FRAME_RECLAIMED: s->may_reclaim = false; break;
+    case FRAME_REPLACE: rc = give_way(s); break;
     case FRAME_TAKEN: note_taken(s, frame); break;
     case FRAME_FREE_EVENT: free_event(s, frame->id); break;
     case FRAME_FREE_HANDLE: free_handle(s, cnk_map_remove(&s->handles, frame->id)); break;

@@ -12,6 +12,10 @@ shared_session *cnk_shared_session_answer(chronik_event *event);
 void cnk_shared_session_reply(shared_session *s);
 /* Returns the number of the session's busy workers. With `confirms`, the client learns which ones are settled. */
 size_t cnk_shared_session_settle(shared_session *s, bool confirms);
+/* Leaves the session's running jobs and its members to the next server. */
+void cnk_shared_session_hand_over(shared_session *s);
+/* Returns true while the session has claims to send, or undecided ones. */
+bool cnk_shared_session_is_reclaiming(const shared_session *s);
 /* Frees the session's handles and events. */
 void cnk_shared_session_release(shared_session *s, bool is_orderly);
 

@@ -9,11 +9,15 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/vfs.h>
+#endif
 
 #include "platform/base/port.h"
 #include "platform/io/descriptors.h"
 
 #define PROOF_PREFIX "shared.login."
+#define SPARE_FILE "shared.spare"
 
 enum { BACKLOG = 1024, SEND_BUFFER_BYTES = 4 << 20 /* a wish, which the system cuts */ };
 
@@ -43,7 +47,7 @@ void cnk_shared_proof_remove(int directory, const cnk_uuid *challenge) {
     (void)unlinkat(directory, name.text, 0);
 }
 
-static bool is_own_user(int fd) {
+bool cnk_shared_socket_is_own_user(int fd) {
 #ifdef __linux__
     struct ucred peer;
     return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) == 0 &&
@@ -57,7 +61,7 @@ static bool is_own_user(int fd) {
 bool cnk_shared_proof_check(int directory, const cnk_uuid *challenge, int fd) {
     const proof_name name = name_of(challenge);
     if (fstatat(directory, name.text, &(struct stat){0}, AT_SYMLINK_NOFOLLOW) == 0) return true;
-    if (!is_own_user(fd)) return false;
+    if (!cnk_shared_socket_is_own_user(fd)) return false;
 
     const int e = cnk_shared_proof_create(directory, challenge);
     if (e == 0) cnk_shared_proof_remove(directory, challenge);
@@ -111,6 +115,35 @@ static struct sockaddr_un address_of(const char *path, int directory) {
     return address;
 }
 
+/* A full XFS creates no inode, not even a socket's. It needs the space only for that moment, so a spare file lends it. */
+static int bind_with_spare(int fd, const struct sockaddr_un *address, int directory) {
+    int rc = bind(fd, (const struct sockaddr *)address, sizeof *address);
+
+#ifdef __linux__
+    enum { XFS_MAGIC = 0x58465342, SPARE_BYTES = 2 << 20, PIECE_BYTES = 16 << 10 };
+    int e = errno;
+    struct statfs disk;
+    struct stat file;
+    const bool is_xfs = fstatfs(directory, &disk) == 0 && disk.f_type == XFS_MAGIC;
+    const int spare = is_xfs ? openat(directory, SPARE_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+
+    if (spare >= 0 && fstat(spare, &file) == 0 && file.st_nlink == 1) {
+        if (rc != 0 && e == ENOSPC && ftruncate(spare, 0) == 0) {
+            rc = bind(fd, (const struct sockaddr *)address, sizeof *address);
+            e = errno;
+            file.st_size = 0;
+        }
+        for (off_t at = file.st_size; at < SPARE_BYTES && fallocate(spare, 0, at, PIECE_BYTES) == 0;) at += PIECE_BYTES;
+    }
+
+    if (spare >= 0) close(spare);
+    errno = e;
+#else
+    (void)directory;
+#endif
+    return rc;
+}
+
 int cnk_shared_socket_listen(const char *path, int directory) {
     const struct sockaddr_un address = address_of(path, directory);
     struct stat old;
@@ -120,7 +153,7 @@ int cnk_shared_socket_listen(const char *path, int directory) {
         (void)unlinkat(directory, SHARED_SOCKET_FILE, 0);
 
     const int fd = socket_new();
-    if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof address) != 0) return fail(fd);
+    if (fd < 0 || bind_with_spare(fd, &address, directory) != 0) return fail(fd);
 
     /* The proof decides, and not the mode. Where a C library lacks this flag, the umask limits the clients. */
     (void)!fchmodat(directory, SHARED_SOCKET_FILE, 0666, AT_SYMLINK_NOFOLLOW);

@@ -16,6 +16,8 @@ int cnk_shared_socket_listen(const char *path, int directory);
 int cnk_shared_socket_accept(int listener);
 /* Connects to the directory's socket. */
 int cnk_shared_socket_connect(const char *path, int directory);
+/* Returns whether the peer runs as this user or as root. */
+bool cnk_shared_socket_is_own_user(int fd);
 
 /* Creates the empty file that answers a challenge. Returns 0 or an errno. */
 int cnk_shared_proof_create(int directory, const cnk_uuid *challenge);

@@ -108,13 +108,13 @@ static int run_server(shared_dial *dial, chronik_error *err) {
 /* ---- the directory ------------------------------------------------------------------------------------------------ */
 
 static void explain_busy(const char *path, chronik_error *err) {
-    const long pid = cnk_lock_holder(path);
-    if (pid <= 0) return;
+    const cnk_holder_name holder = cnk_lock_holder_name(path);
+    if (!holder.text[0]) return;
 
     cnk_error(err, CHRONIK_EBUSY, 0,
-              "%.90s is in use by another node (pid %ld); stop it, or set shared=true there. If it shares already, its "
+              "%.90s is in use by another node%s; stop it, or set shared=true there. If it shares already, its "
               "socket was deleted: try again in %d s",
-              path, pid, SHARED_HEARTBEAT_MS / 1000);
+              path, holder.text, SHARED_HEARTBEAT_MS / 1000);
 }
 
 /* Runs under the starters' lock, so that taking the directory's lock disturbs no server's start. A start that fails
@@ -147,7 +147,7 @@ static int open_starters_file(int directory) {
     return fd < 0 && errno == EEXIST ? openat(directory, SHARED_STARTERS_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC) : fd;
 }
 
-static int start_in(shared_dial *dial, const chronik_io *io, int directory, chronik_error *err) {
+static int start_in(shared_dial *dial, shared_stopper *stop, const chronik_io *io, int directory, chronik_error *err) {
     struct stat st;
     if (!dial->may_create && fstatat(directory, "identity", &st, 0) != 0)
         return cnk_error(err, CHRONIK_ENOTFOUND, errno, "%s is no data directory", dial->path);
@@ -161,13 +161,16 @@ static int start_in(shared_dial *dial, const chronik_io *io, int directory, chro
     if (fd < 0) return cnk_error(err, cnk_error_from_errno(errno), errno, "cannot write %s", dial->path);
 
     const bool is_second = flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    const int rc = is_second ? CHRONIK_ECLOSED : start_alone(dial, io, directory, err);
+    int rc = is_second ? CHRONIK_ECLOSED : 0;
+    if (!rc && stop) rc = stop(dial, err);
+    if (!rc) rc = start_alone(dial, io, directory, err);
+
     (void)flock(fd, LOCK_UN);
     cnk_descriptors_close(dial->opened, fd);
     return rc;
 }
 
-int cnk_shared_start(shared_dial *dial, chronik_error *err) {
+int cnk_shared_start(shared_dial *dial, shared_stopper *stop, chronik_error *err) {
     chronik_io *io;
     int rc = chronik_io_posix_new(NULL, err, &io);
     if (rc) return rc;
@@ -177,7 +180,7 @@ int cnk_shared_start(shared_dial *dial, chronik_error *err) {
 
     const int directory = cnk_descriptors_note(dial->opened, open(dial->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!rc && directory < 0) rc = cnk_error(err, cnk_error_from_errno(errno), errno, "cannot open %s", dial->path);
-    if (!rc) rc = start_in(dial, io, directory, err);
+    if (!rc) rc = start_in(dial, stop, io, directory, err);
 
     cnk_descriptors_close(dial->opened, directory);
     chronik_io_posix_free(io);

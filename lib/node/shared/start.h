@@ -8,7 +8,10 @@
 
 #define SHARED_STARTERS_FILE "shared.lock"
 
-/* Stores the options, and waits until a new server is ready. ECLOSED: another process is starting one. */
-int cnk_shared_start(shared_dial *dial, chronik_error *err);
+/* Ends the running server, while no other process can start one. */
+typedef int shared_stopper(shared_dial *dial, chronik_error *err);
+
+/* Stores the options, and waits until a new server is ready. `stop` may be NULL. ECLOSED: another process is starting one. */
+int cnk_shared_start(shared_dial *dial, shared_stopper *stop, chronik_error *err);
 
 #endif

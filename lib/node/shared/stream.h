@@ -10,25 +10,34 @@
 typedef enum shared_frame_kind {
     /* from the server */
     FRAME_CHALLENGE = 1, /* the id is its pid; the name of a file that the client must create */
-    FRAME_WELCOME,       /* an error; its text, or the listeners; whether it runs on demand */
+    FRAME_WELCOME,       /* an error; its text, or the listeners; whether it runs on demand; WELCOME_… */
     FRAME_REPLY,         /* the event of the call with this id */
     FRAME_STATE,         /* of the consumer with this id; also from a client, after FRAME_REMAKE */
     FRAME_WITHDRAWN,     /* the event with this id gives no more records */
     FRAME_LOG,           /* the id is the level; a time, a line, and its values */
     FRAME_HEARTBEAT,     /* also from a program */
-    FRAME_GOODBYE,       /* it has begun no call that it has not answered */
+    FRAME_GOODBYE,       /* it has begun no call that it has not answered; the id is 1 if the claims hold */
     FRAME_SETTLED,       /* all acknowledgements of the worker with this id are durable */
+    FRAME_CLAIMS, /* of the consumer with this id: whether they replace the earlier ones; they count with the next frame */
 
     /* from a client */
-    FRAME_HELLO =
-        32,       /* the id is its version; the options that it names; its role; whether it starts no server; its pid */
-    FRAME_CALL,   /* a le16 cnk_proxy_op, the le64 id of its handle, its arguments */
-    FRAME_REMAKE, /* the call that made a handle for an earlier server; it gets no reply */
-    FRAME_TAKEN,  /* the offset up to which the program has taken this event; whether that had records */
+    /* The id is its version; the options that it names; its role; whether it starts no server; its pid; its mark. */
+    FRAME_HELLO = 32,
+    FRAME_CALL,       /* a le16 cnk_proxy_op, the le64 id of its handle, its arguments */
+    FRAME_REMAKE,     /* the call that made a handle for an earlier server; it gets no reply */
+    FRAME_TAKEN,      /* the offset up to which the program has taken this event; whether that had records */
     FRAME_FREE_EVENT, /* the id of an event or a handle is that of the call that made it */
     FRAME_FREE_HANDLE,
-    FRAME_BYE /* the server closes the connection; after its last client, once the directory is free */
+    FRAME_BYE,       /* the server closes the connection; after its last client, once the directory is free */
+    FRAME_RECLAIM,   /* after the FRAME_STATE of this consumer: its claims, and the le64 ids of its events in use */
+    FRAME_RECLAIMED, /* no more of those follow */
+    FRAME_REPLACE    /* the server stops, since the client starts another */
 } shared_frame_kind;
+
+enum {
+    WELCOME_RECLAIMS = 1,   /* the server has waited for this client's claims */
+    WELCOME_REPLACEABLE = 2 /* it obeys FRAME_REPLACE */
+};
 
 typedef enum shared_role {
     ROLE_PROGRAM,

@@ -607,6 +607,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.groups.transaction_idle_ms = cnk_conf_int(c, CNK_CONF_TXN_EXPIRATION);
     o.groups.offset_metadata_max = (int32_t)cnk_conf_int(c, CNK_CONF_OFFSETS_METADATA);
     o.groups.offsets_retention_ms = cnk_conf_int(c, CNK_CONF_OFFSETS_RETENTION) * 60000;
+    o.groups.in_grace = cnk_shared_server_grace_begin(node->shared);
     o.groups.session_min_ms = (int32_t)cnk_conf_int(c, CNK_CONF_GROUP_MIN_SESSION);
     o.groups.session_max_ms = (int32_t)cnk_conf_int(c, CNK_CONF_GROUP_MAX_SESSION);
     o.groups.initial_delay_ms = (int32_t)cnk_conf_int(c, CNK_CONF_GROUP_DELAY);

@@ -160,7 +160,7 @@ static bool leave(chronik_node *node, uint64_t now) {
 
 /* Returns true while a short run does its housekeeping. */
 static bool catch_up(chronik_node *node, uint64_t now) {
-    if (node->stopper.begun_ns == 0) return false;
+    if (node->stopper.begun_ns == 0 || cnk_shared_server_is_replaced(node->shared)) return false;
 
     bool has_time = node->stop_deadline_ns != UINT64_MAX;
     if (atomic_load(&node->stopper.by_free))
@@ -273,13 +273,16 @@ static void stop_message(chronik_post *post) {
     node->stopper.posted = false;
     int deadline_ms = node->stopper.deadline_ms;
     pthread_mutex_unlock(&node->rt.mutex);
+    if (!node->stop_begun && cnk_shared_server_drain(node->shared, deadline_ms)) return;
+
+    const bool is_replaced = cnk_shared_server_is_replaced(node->shared);
+    if (is_replaced && deadline_ms < CNK_SHARED_STOP_MS_MIN) deadline_ms = CNK_SHARED_STOP_MS_MIN;
     uint64_t until = loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 1000000u;
     if (node->stop_begun) {
         if (until < node->stop_deadline_ns && node->stop_deadline_ns != UINT64_MAX) node->stop_deadline_ns = until;
         if (!node->broker_stopping) stop_tick(node);
         return;
     }
-    if (cnk_shared_server_drain(node->shared, deadline_ms)) return;
 
     node->stop_begun = true;
     cnk_node_start_watch_end(node);

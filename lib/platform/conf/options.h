@@ -36,6 +36,8 @@
       "none. serve makes this node the server. See chronik-shared(7).")                                               \
     X(SHARED_PROGRAM, NODE, "shared.program", TEXT, "", 0, 4000, "path", 0, "",                                       \
       "The chronikd that a shared open starts. Default: the one that is installed with the library, or in PATH.")     \
+    X(SHARED_OPTIONS, NODE, "shared.options", CHOICE, "check", 0, 0, "check|apply", 0, "",                            \
+      "What a shared open does if the server runs with other options. check fails. apply replaces the server.")       \
     X(SHARED_ON_DEMAND, NODE, "shared.on.demand", BOOL, "false", 0, 0, "", HIDDEN, "",                                \
       "Whether the server of a shared directory stops when its last client has left.")                                \
     X(LOOK, NODE, "look", BOOL, "false", 0, 0, "", HIDDEN, "",                                                        \

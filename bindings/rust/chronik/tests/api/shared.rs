@@ -1,4 +1,4 @@
-use crate::common::{Joined, kind};
+use crate::common::Joined;
 use crate::one;
 use chronik::testing::TempDir;
 use chronik::{ErrorKind::*, *};
@@ -48,7 +48,7 @@ fn loops_outlive_a_killed_server() -> Result<()> {
     node.produce("t", ANY_PARTITION, &vec![Record::default(); 4])?;
 
     for group in [None, Some("g")] {
-        let (consumer, mut got, mut committed) = (node.consumer(group, &[])?, Vec::new(), Vec::new());
+        let (consumer, mut got) = (node.consumer(group, &[])?, Vec::new());
         consumer.subscribe("t", ANY_PARTITION, START)?;
         while let Some(mut batch) = consumer.poll(Wait::UntilEnd)? {
             while let Some(record) = batch.record()? {
@@ -57,14 +57,12 @@ fn loops_outlive_a_killed_server() -> Result<()> {
                     kill_server(&node, &dir);
                 }
 
-                match group.and_then(|_| kind(consumer.commit())) {
-                    Some(refusal) => assert_eq!(refusal, UnknownMember), // the record comes again
-                    None => committed.push(record.offset),
+                if group.is_some() {
+                    consumer.commit()?;
                 }
             }
         }
-        assert_eq!(committed, [0, 1, 2, 3]);
-        assert_eq!(got != committed, group.is_some());
+        assert_eq!(got, [0, 1, 2, 3]);
     }
 
     let (worker, mut got) = (node.worker("w", "t", &[])?, Vec::new());
@@ -74,10 +72,10 @@ fn loops_outlive_a_killed_server() -> Result<()> {
             if got == [0] {
                 kill_server(&node, &dir);
             }
-            assert_eq!(kind(job.accept()), (got == [0]).then_some(RecordState));
+            job.accept()?;
         }
     }
-    assert_eq!(got, [0, 0, 1, 2, 3]);
+    assert_eq!(got, [0, 1, 2, 3]);
     Ok(())
 }
 
@@ -97,12 +95,11 @@ fn work_outlives_a_killed_worker_and_a_killed_server() -> Result<()> {
     assert_eq!(victim.output().unwrap().status.signal(), Some(SIGKILL));
 
     queue.work(1, &stop, |_| {
-        match runs.fetch_add(1, SeqCst) {
-            0 => kill_server(&node, &dir),
-            _ => stop.store(true, SeqCst),
-        }
+        runs.fetch_add(1, SeqCst);
+        kill_server(&node, &dir);
+        stop.store(true, SeqCst);
         Ok(())
     })?;
-    assert_eq!((runs.into_inner(), queue.counts()?), (2, QueueCounts::default()));
+    assert_eq!((runs.into_inner(), queue.counts()?), (1, QueueCounts::default()));
     Ok(())
 }
