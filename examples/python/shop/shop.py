@@ -3,5 +3,6 @@
 import chronik
 
 # The default retention would delete reports and finished orders after seven days.
-node = chronik.Node('data', shared=True, log_retention_ms=-1)
+# With 'apply', a deploy may change these options while older processes run.
+node = chronik.Node('data', shared=True, shared_options='apply', log_retention_ms=-1)
 orders = node.queue('orders')
