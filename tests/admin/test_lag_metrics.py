@@ -7,6 +7,7 @@ import urllib.request
 
 from lib import PATIENCE_S, Cluster, Daemon, raw, until
 from lib.cluster import NODES
+from lib.members import http_port
 from lib.routing import Routed
 from lib.web import ask, metric, url
 
@@ -27,8 +28,8 @@ def await_series(nodes, name, expected):
     until(lambda: series() == sorted(expected.items()), lambda: f'{series()} instead of {expected}')
 
 
-def fill(c, topic):
-    assert c.create_topic(topic, 3, -1) == 0
+def fill(c, topic, **more):
+    assert c.create_topic(topic, 3, -1, **more) == 0
     for partition in range(3):
         assert c.produce(topic, raw.batch([b'x'] * 10), partition) == (0, 0)
 
@@ -59,6 +60,22 @@ def test_groups_and_queues_without_members(d):
         await_series(nodes(), LAG, {('a', 't'): 23, ('a', 'u'): 0, ('b', 't'): 14})
         await_series(nodes(), BACKLOG, {('q', 't'): 34})
         until(lambda: sum(metric(node, 'chronik_queue_waiting_records') for node in nodes()) == 34)
+
+
+def test_a_queue_whose_worker_has_never_started(d):
+    options = ['--offsets-topic-num-partitions', '3', '--share-coordinator-state-topic-num-partitions', '1']
+    with contextlib.closing(Cluster(d, relayed=False, options=options)) as cluster:
+        cluster.start_all()
+        nodes = [f'127.0.0.1:{http_port(cluster, n)}' for n in NODES]
+        c = raw.Connection(Routed(cluster.address_of(1)))
+        for topic in 't', 'u':
+            fill(c, topic, configs=[('retention.group', f'of-{topic}')])
+        await_series(nodes, BACKLOG, {('of-t', 't'): 30, ('of-u', 'u'): 30})
+
+        (job,) = until(lambda: ask(nodes[0], 'POST /_queues/of-t/take?topic=t&wait=10s', body=b'')[1].get('jobs'))
+        assert ask(nodes[0], 'POST /_queues/of-t/ack', body=[job['receipt']])[0] == 200
+        await_series(nodes, BACKLOG, {('of-t', 't'): 29, ('of-u', 'u'): 30})
+        until(lambda: sum(metric(node, 'chronik_queue_waiting_records') for node in nodes) == 59)
 
 
 def test_the_largest_lags_have_series(d):

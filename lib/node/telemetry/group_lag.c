@@ -2,6 +2,8 @@
  *
  *     for each partition of __consumer_offsets: list its groups ─► for each: its stored offsets ─► the partitions' bounds
  *
+ *     then, for each topic with a retention.group: that group's state ─► the bounds of the partitions where it has not begun
+ *
  * It reads stored state, so a group needs no members. A pair of group and topic with an unknown partition is left out, since a
  * sum without that partition would look like progress.
  *
@@ -20,6 +22,7 @@
 #include "platform/base/prometheus.h"
 #include "node/client/queue_survey.h"
 #include "platform/problem/list.h"
+#include "replication/meta/retention_group.h"
 
 #define MS_NS UINT64_C(1000000)
 enum { PAUSE_MS = 15000, FRESH_MS = 1000, UNUSED_MS = 600000, CALL_MS = 2000 };
@@ -46,10 +49,17 @@ typedef struct telemetry_survey {
     cnk_list_offsets bounds;
     cnk_queue_survey queue;
     cnk_arena arena; /* of `queue` */
+    struct {         /* the topic with a retention.group at hand */
+        char name[CNK_TOPIC_NAME_MAX + 1];
+        int32_t partitions;
+        uint64_t lag;
+    } kept;
 } survey;
 
 static void list_groups(survey *s, int32_t partition);
 static void ask_group(survey *s, size_t group);
+static void ask_kept_topic(cnk_service_task *task);
+static void end_round(survey *s);
 
 static survey *survey_of(cnk_service_task *task) { return CNK_CONTAINER(task, survey, task); }
 
@@ -65,9 +75,9 @@ static const cnk_context *new_context(survey *s) {
 
 /* ---- one group ------------------------------------------------------------------------------------------------------ */
 
-static void add(survey *s, int table, cnk_text topic, uint64_t lag) {
+static void add(survey *s, int table, cnk_text group, cnk_text topic, uint64_t lag) {
     const size_t rows_max = (size_t)cnk_conf_int(s->telemetry->rt->conf, CNK_CONF_METRICS_TOPICS);
-    cnk_telemetry_lag_table_add(&s->next[table], rows_max, s->list.call.ret_groups[s->group].id, topic, lag);
+    cnk_telemetry_lag_table_add(&s->next[table], rows_max, group, topic, lag);
 }
 
 static void end_group(survey *s) {
@@ -108,7 +118,7 @@ static void on_bounds(cnk_service_task *task) {
             known &= part->error == 0;
             if (known && part->offset > next) lag += (uint64_t)(part->offset - next);
         }
-        if (known) add(s, GROUPS, topic->name, lag);
+        if (known) add(s, GROUPS, group->id, topic->name, lag);
     }
 
     add_unread(&s->unread, group->id, unread);
@@ -144,6 +154,12 @@ static void add_counts(struct queue_sums *sums, const cnk_share_counts *counts) 
     sums->archiving += (uint64_t)counts->archiving;
 }
 
+static bool is_kept_for(const survey *s, cnk_text topic, cnk_text group) {
+    const cnk_meta_topic *found = cnk_meta_topic_by_name(cnk_shard_image(s->task.shard), topic.p, topic.len);
+    const char *keeper = found ? cnk_meta_retention_group(found) : NULL;
+    return keeper && cnk_text_is(group, keeper);
+}
+
 static void on_queue(cnk_service_task *task) {
     survey *s = survey_of(task);
     const cnk_queue_row *rows = s->queue.rows;
@@ -157,7 +173,8 @@ static void on_queue(cnk_service_task *task) {
             lag += (uint64_t)rows[i].counts.lag;
             add_counts(&s->next_sums, &rows[i].counts);
         }
-        if (known) add(s, QUEUES, rows[first].topic, lag);
+        if (known && !is_kept_for(s, rows[first].topic, s->queue.group))
+            add(s, QUEUES, s->queue.group, rows[first].topic, lag);
     }
 
     cnk_arena_free(&s->arena);
@@ -168,9 +185,8 @@ static void queue_done(cnk_queue_survey *queue) { cnk_service_task_end(queue->ar
 
 static void cancel_queue(cnk_service_task *task) { cnk_client_queue_survey_cancel(&survey_of(task)->queue); }
 
-static void ask_queue(survey *s, cnk_text id) {
+static void ask_queue(survey *s, cnk_text id, cnk_service_step *then) {
     cnk_shard *shard = s->task.shard;
-    cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
     s->context = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER};
     s->queue = (cnk_queue_survey){.shard = shard,
                                   .loop = cnk_shard_loop(shard),
@@ -181,8 +197,11 @@ static void ask_queue(survey *s, cnk_text id) {
                                   .done = queue_done,
                                   .arg = &s->task};
 
-    cnk_service_task_begin(&s->task, cancel_queue, on_queue);
-    cnk_client_queue_survey(&s->queue);
+    cnk_service_task_begin(&s->task, cancel_queue, then);
+    if (cnk_broker_group_partitions(shard) > 0)
+        cnk_client_queue_survey(&s->queue);
+    else
+        queue_done(&s->queue);
 }
 
 static void ask_group(survey *s, size_t group) {
@@ -198,7 +217,8 @@ static void ask_group(survey *s, size_t group) {
     const cnk_coord_listed *listed = &s->list.call.ret_groups[group];
     s->group = group;
     if (listed->type == CNK_GROUP_SHARE) {
-        ask_queue(s, listed->id);
+        cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
+        ask_queue(s, listed->id, on_queue);
         return;
     }
 
@@ -207,6 +227,103 @@ static void ask_group(survey *s, size_t group) {
         .call = {.head = {.kind = CNK_GROUP_OFFSET_FETCH, .key = listed->id}, .generation = -1, .all_topics = true},
         .partition = -1};
     cnk_service_group(&s->task, &s->offsets, on_offsets);
+}
+
+/* ---- topics with a retention.group ---------------------------------------------------------------------------------- */
+
+/* The group's coordinator counts the topic. Before there is one, the topic's first leader does. */
+static bool is_counted_here(cnk_shard *shard, const cnk_meta_topic *topic) {
+    const char *group = cnk_meta_retention_group(topic);
+    if (!group || !cnk_broker_cluster(cnk_shard_broker(shard))) return group != NULL;
+
+    const int32_t partitions = cnk_broker_group_partitions(shard);
+    cnk_route route = {.topic = cnk_text_of(partitions > 0 ? CNK_COORD_GROUPS_TOPIC : topic->name)};
+    if (partitions > 0) route.partition = cnk_coord_partition_of(cnk_text_of(group), partitions);
+    return cnk_broker_is_led_here(shard, &route);
+}
+
+/* It goes by names, since the metadata may change during a round. Returns NULL at the end. */
+static const cnk_meta_topic *kept_topic_after(cnk_shard *shard, const char *name) {
+    const cnk_meta_image *image = cnk_shard_image(shard);
+
+    for (size_t i = 0; i < image->topic_count; i++)
+        if (strcmp(image->by_name[i]->name, name) > 0 && is_counted_here(shard, image->by_name[i]))
+            return image->by_name[i];
+    return NULL;
+}
+
+static void end_kept_topic(survey *s, bool is_known) {
+    if (is_known) add(s, QUEUES, s->queue.group, cnk_text_of(s->kept.name), s->kept.lag);
+    cnk_arena_free(&s->arena);
+    cnk_service_sleep(&s->task, 0, ask_kept_topic);
+}
+
+static void on_kept_bounds(cnk_service_task *task) {
+    survey *s = survey_of(task);
+    bool is_known = task->error == 0;
+
+    for (size_t i = 0; is_known && i < s->bounds.part_count; i++) {
+        const cnk_list_offsets_part *part = &s->bounds.parts[i];
+        is_known = part->error == 0;
+        if (!is_known || part->offset <= part->start) continue;
+
+        s->kept.lag += (uint64_t)(part->offset - part->start);
+        s->next_sums.waiting += (uint64_t)(part->offset - part->start);
+    }
+    end_kept_topic(s, is_known);
+}
+
+static void on_kept_queue(cnk_service_task *task) {
+    survey *s = survey_of(task);
+    cnk_list_offsets_part *parts = cnk_arena_alloc(&s->arena, ((size_t)s->kept.partitions + 1) * sizeof *parts);
+    bool is_known = parts && !s->stopping && (task->error == 0 || task->error == CHRONIK_EGROUPNOTFOUND);
+    size_t at = 0, count = 0;
+    while (at < s->queue.count && !cnk_text_is(s->queue.rows[at].topic, s->kept.name)) at++;
+
+    for (int32_t partition = 0; is_known && partition < s->kept.partitions; partition++) {
+        const cnk_queue_row *row = at < s->queue.count ? &s->queue.rows[at] : NULL;
+        const bool has_row = row && row->partition == partition && cnk_text_is(row->topic, s->kept.name);
+        at += has_row;
+        is_known = !has_row || row->error == 0;
+
+        if (has_row && row->counts.start >= 0)
+            s->kept.lag += (uint64_t)row->counts.lag;
+        else
+            parts[count++] =
+                (cnk_list_offsets_part){.route = {.topic = cnk_text_of(s->kept.name), .partition = partition},
+                                        .leader_epoch = -1,
+                                        .timestamp = CNK_OFFSET_BOUNDS};
+    }
+
+    if (!is_known || count == 0) {
+        end_kept_topic(s, is_known);
+        return;
+    }
+
+    s->bounds = (cnk_list_offsets){.context = new_context(s), .parts = parts, .part_count = count};
+    s->context.anywhere = CNK_ANYWHERE_BROKER;
+    cnk_service_list_offsets(task, &s->bounds, on_kept_bounds);
+}
+
+static void ask_kept_topic(cnk_service_task *task) {
+    survey *s = survey_of(task);
+    const cnk_meta_topic *topic = s->for_metrics && !s->stopping ? kept_topic_after(task->shard, s->kept.name) : NULL;
+    if (!topic) {
+        end_round(s);
+        return;
+    }
+
+    snprintf(s->kept.name, sizeof s->kept.name, "%s", topic->name);
+    s->kept.partitions = topic->partition_count;
+    s->kept.lag = 0;
+
+    cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
+    cnk_copier memory = {&s->arena, 0};
+    const cnk_text group = cnk_copier_text(&memory, cnk_text_of(cnk_meta_retention_group(topic)));
+    if (memory.error)
+        end_kept_topic(s, false);
+    else
+        ask_queue(s, group, on_kept_queue);
 }
 
 /* ---- all groups ----------------------------------------------------------------------------------------------------- */
@@ -248,6 +365,11 @@ static void list_groups(survey *s, int32_t partition) {
         return;
     }
 
+    s->kept.name[0] = 0;
+    ask_kept_topic(&s->task);
+}
+
+static void end_round(survey *s) {
     for (int i = 0; i < TABLES; i++) {
         cnk_telemetry_lag_table_free(&s->shown[i]);
         s->shown[i] = s->next[i];
@@ -266,7 +388,7 @@ static void list_groups(survey *s, int32_t partition) {
 static void start(cnk_telemetry *telemetry) {
     cnk_runtime *rt = telemetry->rt;
     if (!cnk_runtime_was_ready(rt) || rt->stop_asked || rt->shards[0].draining) return;
-    if (cnk_broker_group_partitions(rt->shards[0].broker) == 0) return;
+    if (cnk_broker_group_partitions(rt->shards[0].broker) == 0 && !kept_topic_after(rt->shards[0].broker, "")) return;
 
     survey *s = cnk_calloc(1, sizeof *s);
     if (s == NULL || cnk_service_task_open(&s->task, rt->shards[0].broker, &rt->calls_open) != 0) {
