@@ -50,7 +50,8 @@ ctl_spots ctl_group_offsets(const ctl_group *g) {
 
 static const cnk_offset_commit_response *ask_commit(const ctl_group *g, const ctl_spots *to, bool with_metadata) {
     cnk_offset_commit_request q = {.group_id = ctl_string(g->name),
-                                   .generation_id_or_member_epoch = -1,
+                                   .generation_id_or_member_epoch = g->own_id ? g->own_generation : -1,
+                                   .member_id = ctl_string(g->own_id ? g->own_id : ""),
                                    .group_instance_id = CNK_KAFKA_STRING_NULL,
                                    .retention_time_ms = -1};
     CTL_PUSH_SPOTS(q.topics, name, to, s, .committed_offset = s->at, .commit_timestamp = -1,

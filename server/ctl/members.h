@@ -26,6 +26,8 @@ typedef struct ctl_group {
     ctl_reader *readers; /* sorted by topic and partition */
     ctl_spots topology;  /* of a streams group: topics, with the index of the subtopology that reads each, or -1 */
     const char **subtopologies;
+    const char *own_id; /* NULL, unless this program is a member */
+    int32_t own_generation;
 } ctl_group;
 
 ctl_group ctl_members_ask(const char *name);

@@ -18,6 +18,7 @@
 #include "print.h"
 #include "queue.h"
 #include "range.h"
+#include "retry_lock.h"
 #include "retry_position.h"
 
 #define PREFIX "__dlq.errors."
@@ -34,7 +35,8 @@ typedef struct job {
 
 typedef struct retrying {
     const ctl *c;
-    const ctl_group *keeper; /* of the positions */
+    ctl_group *keeper; /* of the positions */
+    const ctl_topics *letter_topic;
     const char *group;
     ctl_spots sources;
     ctl_spots strangers;           /* other topics that letters name, with their errors */
@@ -161,6 +163,7 @@ static rd_kafka_t *open_producer(const ctl *c, const char *codec) {
 }
 
 static void send_jobs(rd_kafka_t *producer, const ctl_spot *to, job *jobs, int count) {
+    ctl_retry_lock_keep();
     for (job *j = jobs; j < jobs + count; j++) {
         if (!j->headers) continue;
         rd_kafka_headers_t *headers = rd_kafka_headers_copy(j->headers);
@@ -176,7 +179,10 @@ static void send_jobs(rd_kafka_t *producer, const ctl_spot *to, job *jobs, int c
         rd_kafka_error_destroy(error);
         rd_kafka_headers_destroy(headers);
     }
-    while (rd_kafka_outq_len(producer) > 0) rd_kafka_flush(producer, POLL_MS);
+    while (rd_kafka_outq_len(producer) > 0) {
+        rd_kafka_flush(producer, POLL_MS);
+        ctl_retry_lock_keep();
+    }
 }
 
 /* The topic has refused the record itself, or another one in its batch. */
@@ -321,6 +327,7 @@ static int step_jobs_max(const retrying *r) {
 static void retry_letter(retrying *r, const ctl_spot *source, const rd_kafka_headers_t *headers) {
     const int64_t letter = r->letter->offset;
     const ctl_spot *stranger = source ? NULL : stranger_of(r, headers);
+    r->letters++;
     if (is_denied(stranger)) {
         send_step(r, letter);
         end_at(r, letter, failure_text(stranger->topic, stranger->error));
@@ -339,6 +346,7 @@ static void on_letter(void *arg, const rd_kafka_message_t *m) {
     retrying *r = arg;
     rd_kafka_headers_t *headers;
     if (ctl_interrupted) ctl_die(130, "interrupted; the next retry goes on with the letters that are left");
+    ctl_retry_lock_keep();
     if (rd_kafka_message_headers(m, &headers) || !header_is(headers, PREFIX "group", r->group)) return;
     const ctl_spot *source = source_of(r, headers);
     r->letter = m;
@@ -366,15 +374,31 @@ static ctl_topics letter_topic(const char *group) {
     ctl_die(CTL_FAILED, "group %s has no dead letters: its option %s is not set", group, option);
 }
 
-static void load_positions(retrying *r, const ctl_topics *topic) {
+static void load_positions(retrying *r) {
     ctl_spots all, done = ctl_group_committed(r->keeper->name, r->keeper->node);
-    all.spots = ctl_spots_of(topic, &all.count);
+    all.spots = ctl_spots_of(r->letter_topic, &all.count);
     need_ends(&all);
     ctl_sort(done.spots, done.count, sizeof *done.spots, ctl_spot_compare);
+    r->position_count = 0;
     r->positions = ctl_alloc((size_t)all.count, sizeof *r->positions);
     for (const ctl_spot *s = all.spots; s < all.spots + all.count; s++)
         r->positions[r->position_count++] = ctl_retry_position_load(s, ctl_spots_get(&done, s->topic, s->partition));
     free(done.spots);
+}
+
+static ctl_spot *new_letters(const ctl_retry_position *p) { return &p->due.spots[p->due.count - 1]; }
+
+/* Another retry may have moved the positions since the preview. Letters that the preview lacked stay for the next run. */
+static void lock_positions(retrying *r) {
+    const ctl_retry_position *previewed = r->positions;
+    ctl_retry_lock(r->keeper, new_letters(previewed)->topic);
+    load_positions(r);
+
+    for (int i = 0; i < r->position_count; i++) {
+        ctl_spot *range = new_letters(&r->positions[i]);
+        const int64_t end = new_letters(&previewed[i])->end;
+        if (end < range->end) range->end = end > range->at ? end : range->at;
+    }
 }
 
 /* A missing right on the keeper shows here, before any record is produced. */
@@ -407,7 +431,7 @@ static void preview(const retrying *r) {
     ctl_table_print(t, NULL);
 }
 
-static int forget_skipped(const ctl *c, const retrying *r) {
+static int forget_skipped(const ctl *c, retrying *r) {
     ctl_table *t = ctl_table_new("topic|#partition|#first|#last");
     int ranges = 0;
     for (int i = 0; i < r->position_count; i++) {
@@ -422,7 +446,15 @@ static int forget_skipped(const ctl *c, const retrying *r) {
     ctl_table_print(t, NULL);
     if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
     if (ranges > 0) ctl_confirm(c, "Give up these skipped letters, so that no retry ever sends them");
+
+    const ctl_retry_position *previewed = r->positions;
+    lock_positions(r);
+    for (int i = 0; i < r->position_count; i++) {
+        ctl_spots *due = &r->positions[i].due;
+        for (; due->count > 1 && due->spots->end <= new_letters(&previewed[i])->at; due->count--) due->spots++;
+    }
     commit_unchanged(r);
+    ctl_retry_unlock();
     return CTL_OK;
 }
 
@@ -433,10 +465,15 @@ static int retry_all(const ctl *c, retrying *r) {
     preview(r);
     if (r->letters == 0 || ctl_value(c, CTL_DRY_RUN)) return r->denied ? CTL_FAILED : CTL_OK;
     ctl_confirm(c, "Produce these records again, for all readers of their topics");
+
+    lock_positions(r);
+    r->letters = 0;
     r->list_bytes_max = ctl_retry_position_probe(r->positions, r->keeper);
     commit_unchanged(r);
     r->producer = open_producer(c, "none");
     read_letters(c, r);
+    ctl_retry_unlock();
+
     rd_kafka_destroy(r->producer);
     if (r->compressor) rd_kafka_destroy(r->compressor);
     if (r->produced == r->letters) return CTL_OK;
@@ -449,9 +486,9 @@ int ctl_group_retry(const ctl *c) {
     const ctl_group g = ctl_members_ask(c->words[0]);
     if (!g.share) ctl_die(CTL_FAILED, "there is no share group %s; only share groups have dead letters", g.name);
     const ctl_topics topic = letter_topic(g.name);
-    const ctl_group keeper = ctl_members_ask(ctl_text("%s.retry", g.name));
-    retrying r = {.c = c, .keeper = &keeper, .group = g.name};
-    load_positions(&r, &topic);
+    ctl_group keeper = ctl_members_ask(ctl_text("%s.retry", g.name));
+    retrying r = {.c = c, .keeper = &keeper, .letter_topic = &topic, .group = g.name};
+    load_positions(&r);
     if (ctl_value(c, CTL_FORGET_SKIPPED)) return forget_skipped(c, &r);
     r.sources = ctl_queue_offsets(g.name, g.node);
     r.originals = (ctl_range_reader){.c = c, .take = on_original, .arg = &r, .lenient = true};

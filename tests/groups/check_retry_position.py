@@ -1,6 +1,7 @@
-"""The position of `group retry` lasts as long as its dead-letter topic."""
+"""The position of `group retry` lasts as long as its dead-letter topic, and one retry moves it at a time."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import Daemon, options, queues, until
 from lib.ctl import ctl, listed
@@ -45,6 +46,21 @@ def test_a_later_retry_sends_no_letter_again(d):
         expires(q, 'jobs.retry', 'jobs')
         expires(q, 'readers', 'dlq.jobs')
         assert listed(b.kafka, 'group', 'retry', 'jobs', '-y') == [{'topic': 'jobs', 'partition': 0, 'letters': 1}]
+
+
+def test_retries_at_once_send_each_letter_once(d):
+    with Daemon(d, *OPTIONS) as b, ThreadPoolExecutor(3) as pool:
+        q = Queue(
+            b.kafka, errors_deadletterqueue_topic_name='dlq.jobs', errors_deadletterqueue_copy_record_enable='true'
+        )
+        assert q.c.create_topic('dlq.jobs', replication=-1, configs=[(ENABLED, 'true')]) == 0
+        q.add(300)
+        m = Member(q)
+        assert len(m.take(300)) == 300 and m.ack((0, 299, REJECT)) == 0
+        q.letters(300)
+
+        list(pool.map(lambda _: ctl(b.kafka, 'group', 'retry', 'jobs', '-y'), range(3)))
+        assert q.c.end_offset('jobs') == (0, 600)
 
 
 def test_the_position_goes_with_its_topic(d):

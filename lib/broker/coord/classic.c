@@ -15,6 +15,7 @@
 #include "broker/coord/groups.h"
 
 #include "platform/base/assert.h"
+#include "replication/meta/group_settings.h"
 
 #define MS UINT64_C(1000000)
 enum { GRACE_CHECK_MS = 50 };
@@ -325,8 +326,13 @@ static bool is_embedded(const cnk_member *m) {
            (m->client_host.len >= sizeof prefix && memcmp(m->client_host.p, prefix, sizeof prefix - 1) == 0);
 }
 
-/* Clients on the network start one after the other, so the first one waits for more. Members in the process join when they are made. */
+/* Clients on the network start one after the other, so the first one waits for more. Members in the process join when they are made.
+ * A retry of dead letters is its group's only member. */
 static int32_t initial_delay(const cnk_group *g) {
+    const cnk_text queue = cnk_coord_retried_queue(cnk_group_id(g));
+    if (queue.len > 0 && cnk_meta_group_settings(cnk_coord_image(g->groups->instance), queue).dead_letter_topic[0])
+        return 0;
+
     bool local = true;
     CNK_LIST_EACH (node, &g->members) local &= is_embedded(CNK_CONTAINER(node, cnk_member, node));
     CNK_LIST_EACH (node, &g->pending_members) local &= is_embedded(CNK_CONTAINER(node, cnk_member, node));

@@ -42,6 +42,8 @@ typedef struct cnk_coord cnk_coord;
 typedef struct cnk_coord_shard cnk_coord_shard;
 typedef struct cnk_coord_machine cnk_coord_machine; /* what a coordinator coordinates: machine.h */
 
+/* Returns QUEUE for the group QUEUE.retry, which records the retries of dead letters. Otherwise the text is empty. */
+cnk_text cnk_coord_retried_queue(cnk_text group);
 /* The absolute value of Java's String.hashCode of the id, as Kafka finds the partition of a group and others. `partitions` > 0. */
 int32_t cnk_coord_partition_of(cnk_text id, int32_t partitions);
 

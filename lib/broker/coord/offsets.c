@@ -799,16 +799,22 @@ static bool expired(const cnk_groups *m, const cnk_group *g, const cnk_group_off
     return false;
 }
 
+cnk_text cnk_coord_retried_queue(cnk_text group) {
+    const cnk_text suffix = cnk_text_of(".retry");
+    const bool fits = group.len > suffix.len && memcmp(group.p + group.len - suffix.len, suffix.p, suffix.len) == 0;
+    return (cnk_text){group.p, fits ? group.len - suffix.len : 0};
+}
+
 /* The group QUEUE.retry marks the dead letters that were sent again. Without its offset, finished jobs would run again. */
 static bool is_retry_position(const cnk_group *g, const cnk_group_topic *t, const cnk_group_offset *o) {
-    const cnk_text id = cnk_group_id(g), suffix = cnk_text_of(".retry");
-    if (id.len <= suffix.len || memcmp(id.p + id.len - suffix.len, suffix.p, suffix.len) != 0) return false;
+    const cnk_text name = cnk_coord_retried_queue(cnk_group_id(g));
+    if (name.len == 0) return false;
 
     const cnk_meta_image *image = cnk_coord_image(g->groups->instance);
     const cnk_position position = {plain_name(t), o->topic_id, o->partition, o->offset};
     const cnk_position_verdict v = cnk_meta_position_judge(image, &position);
     if (v.state == CNK_POSITION_CURRENT) {
-        const cnk_group_settings queue = cnk_meta_group_settings(image, (cnk_text){id.p, id.len - suffix.len});
+        const cnk_group_settings queue = cnk_meta_group_settings(image, name);
         if (v.topic->settings.dead_letters || strcmp(queue.dead_letter_topic, v.topic->name) == 0) return true;
     }
     return !cnk_coord_image_current(g->groups->instance);
