@@ -6,7 +6,7 @@
  *
  * Each line of the input becomes a job. The program then works until no job is left, and writes the results to the
  * topic `done`. The job `crash` kills it. After five attempts that job is in `dlq.jobs`, and the others get done.
- * These topics have the default retention, which also deletes unfinished jobs. queue.c has the settings for a service. */
+ * These topics have the default retention, which also deletes unfinished jobs. queue.c has safe defaults. */
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>

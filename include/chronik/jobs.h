@@ -19,7 +19,7 @@
  * A job is a record of any topic. A worker is a consumer in a share group, on any node of a cluster. Each job is
  * locked for one worker at a time, and is delivered at least once. chronik-queues(7) describes the group's options.
  * The topic's retention also deletes unfinished jobs, unless its option retention.group names the group. A deleted topic
- * takes its jobs with it, and their acknowledgements have no effect. examples/queue.c has safe settings for a service.
+ * takes its jobs with it, and their acknowledgements have no effect. chronik/jobqueue.h has safe defaults.
  *
  * Set a delay and a topic for dead letters, as above. Without the delay, a short outage uses up a job's five attempts.
  * Without the topic, the job is then dropped, and only a LOG event in the node's queue says so. The first poll makes a

@@ -410,6 +410,11 @@ CHRONIK_API int chronik_produce_sync(chronik_node *node, const char *topic, int3
                                      const chronik_record *records, size_t record_count, chronik_error *err,
                                      int64_t *ret_offset);
 
+/* Returns 1 if a write that ended with this code may be stored, in whole or in part, so that a repeat could duplicate it.
+ * Returns 0 if nothing is stored. It serves all writes: records, commits, transactions and changes of topics.
+ * Pass the records of a write to partition -1, since different keys let it fail in part. Otherwise pass NULL and 0. */
+CHRONIK_API int chronik_may_be_stored(int code, const chronik_record *records, size_t record_count);
+
 /* As chronik_produce, from a record batch (Kafka's format v2) that is there already, compressed or not. Its bytes are
  * borrowed until the event; they are copied once, into the log's own memory.
  *

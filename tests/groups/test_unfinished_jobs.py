@@ -125,16 +125,13 @@ def test_a_stored_directory_keeps_its_jobs(d):
 
 def run_example(d, jobs, count):
     """Sends SIGTERM after so many attempts have begun, and returns the lines of all."""
-    settings = [word.removeprefix('--').replace('-', '.') for word in queues.OPTIONS]
-    argv = f'{BUILD}/examples/queue', f'{d}/data', *settings, 'group.share.record.lock.duration.ms', '2000'
+    argv = f'{BUILD}/examples/queue', f'{d}/data', *jobs
     output = Path(d, 'output')
     with (
         output.open('w') as out,
-        subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=out, stderr=out, env=clean_env()) as p,
+        subprocess.Popen(argv, stdout=out, stderr=out, env=clean_env()) as p,
     ):
         try:
-            p.stdin.write(jobs)
-            p.stdin.close()
             until(lambda: output.read_text().count('\n') >= count, output.read_text)
         finally:
             p.terminate()
@@ -144,8 +141,8 @@ def run_example(d, jobs, count):
 
 
 def test_the_example_repeats_only_the_failed_job(d):
-    assert run_example(d, b'4\n4\n4\ninvalid\n', 4) == [f'job {offset}: attempt 1' for offset in range(4)]
-    assert run_example(d, b'', 1) == ['job 3: attempt 2']
+    assert run_example(d, ['anna', 'bob', 'carl', ''], 4) == [f'job {offset}: attempt 1' for offset in range(4)]
+    assert run_example(d, [], 1) == ['job 3: attempt 2']
 
 
 if __name__ == '__main__':

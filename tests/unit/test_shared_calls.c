@@ -3,6 +3,7 @@
 #include <glob.h>
 
 #include <chronik/kafka.h>
+#include <chronik/jobqueue.h>
 #include <chronik/link.h>
 #include <chronik/machine.h>
 #include <chronik/store.h>
@@ -212,6 +213,11 @@ static void use_consumer(chronik_node *n) {
     CALL(producer_start, p);
     CALL(fetch, n, "t", 2, 0, NULL);
     CALL(group_describe, n, "g");
+
+    chronik_jobqueue *jobs = NULL;
+    ASK(jobqueue_open, n, "mails", NULL, &err, &jobs);
+    CALL(topic_describe, n, "mails");
+    chronik_jobqueue_free(jobs);
     chronik_producer_free(p);
     chronik_consumer_free(c);
 }
@@ -319,8 +325,9 @@ static bool is_in(const char *const *names, const char *name) {
 /* Returns the number of the header's functions that take a node or a handle. */
 static int check_header(const char *path, const char *const *refused) {
     const char *const *types = LIST("node", "consumer", "producer", "sql_cursor");
-    const char *const *own = LIST("node_start", "node_wait_ready", "node_stop", "node_wait_stopped", "node_free",
-                                  "node_address", "node_room", "consumer_free", "producer_free", "sql_cursor_free");
+    const char *const *own =
+        LIST("node_start", "node_wait_ready", "node_stop", "node_wait_stopped", "node_free", "node_address",
+             "node_room", "consumer_free", "producer_free", "sql_cursor_free", "jobqueue_open");
     char *text = NULL, name[64], type[64];
     size_t size = 0;
     int count = 0;

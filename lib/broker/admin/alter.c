@@ -520,6 +520,7 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     if (admin->view && value.p && strcmp(name, CNK_VIEW_NUMBER) == 0 &&
         check_view_number(admin, item, at < *count ? configs[at].value : "0", value.p) != 0)
         return item->error;
+    if (change == CNK_CHANGE_DEFAULT && at < *count) return 0;
     if (change == CNK_CHANGE_DELETE) { /* also what there is none of */
         if (at < *count) configs[at] = configs[--*count];
         return 0;
@@ -528,7 +529,7 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     if (value.p == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Null value not supported for : %s", name);
     value = normalized(admin, item, name, value);
-    if (change != CNK_CHANGE_SET &&
+    if (change != CNK_CHANGE_SET && change != CNK_CHANGE_DEFAULT &&
         list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, value, &value) != 0)
         return item->error;
     if (!is_mark && !(admin->view && cnk_meta_is_view_option(name)) && check_value(admin, item, name, value) != 0)

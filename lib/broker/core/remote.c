@@ -55,8 +55,13 @@ static void (*const operations[])(cnk_admin *admin) = {
  * settings, each: text name · text value · u8 changes or 0xff · u8 feature · i32 level · i32 newest · u8 change of the level
  * Behind the items, if anything: who asks. u64 tenant · u8 lenient · text user · text client id
  * Behind that, of deletions, restores and purges: u8 flags (1 purge, 2 replace, 4 of anybody) · text principal · text reason · each item: i64 time of
- * the deletion that is meant. Or, of a change of groups' options: text owner of dead letters */
+ * the deletion that is meant. Or, of a change of groups' options: text owner of dead letters
+ * The upper four bits of an item's flags count its last settings that are CNK_CHANGE_DEFAULT. They travel as CNK_CHANGE_SET. */
 static void write_item(cnk_writer *w, const cnk_admin_item *item) {
+    size_t defaults = 0;
+    for (size_t i = 0; item->changes && i < item->setting_count; i++)
+        defaults += item->changes[i] == CNK_CHANGE_DEFAULT;
+
     cnk_write_le32(w, (uint32_t)item->error);
     cnk_write_text(w, (cnk_text){item->text, strlen(item->text)});
     cnk_write_text(w, item->name);
@@ -64,7 +69,7 @@ static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     cnk_write_le32(w, (uint32_t)item->partitions);
     cnk_write_le16(w, (uint16_t)item->replication);
     cnk_write_u8(w, (uint8_t)((item->assigned ? 1 : 0) | (item->broker ? 2 : 0) | (item->group ? 4 : 0) |
-                              (item->subscription ? 8 : 0)));
+                              (item->subscription ? 8 : 0) | (int)defaults << 4));
     cnk_write_le32(w, (uint32_t)item->assignment_count);
     for (size_t i = 0; i < item->assignment_count; i++) {
         cnk_write_le32(w, (uint32_t)item->assignments[i].partition);
@@ -76,7 +81,8 @@ static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     for (size_t i = 0; i < item->setting_count; i++) {
         cnk_write_text(w, item->settings[i].name);
         cnk_write_text(w, item->settings[i].value);
-        cnk_write_u8(w, item->changes ? item->changes[i] : UINT8_MAX);
+        const uint8_t change = item->changes ? item->changes[i] : UINT8_MAX;
+        cnk_write_u8(w, change == CNK_CHANGE_DEFAULT ? CNK_CHANGE_SET : change);
     }
     cnk_write_u8(w, (uint8_t)item->level.feature);
     cnk_write_le32(w, (uint32_t)item->level.level);
@@ -102,7 +108,7 @@ static int read_assignments(cnk_reader *r, cnk_admin *admin, cnk_admin_item *ite
     return 0;
 }
 
-static int read_settings(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
+static int read_settings(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item, uint32_t defaults) {
     const uint32_t count = cnk_read_le32(r);
     if (r->error != 0 || count > cnk_reader_left(r) / 9) return CHRONIK_EPROTO;
     uint8_t *changes = cnk_arena_alloc(&admin->arena, count + 1u);
@@ -114,6 +120,7 @@ static int read_settings(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) 
         if (rc == 0) rc = cnk_admin_text(admin, cnk_read_text(r), &item->settings[i].value);
         if (rc != 0) return rc;
         changes[i] = cnk_read_u8(r);
+        if (item->group && count - i <= defaults) changes[i] = CNK_CHANGE_DEFAULT;
         if (changes[i] != UINT8_MAX) item->changes = changes;
     }
     return 0;
@@ -133,7 +140,7 @@ static int read_item(cnk_reader *r, cnk_admin *admin, cnk_admin_item *item) {
     item->group = !item->broker && (flags & 4);
     item->subscription = !item->broker && !item->group && (flags & 8);
     if (rc == 0) rc = read_assignments(r, admin, item);
-    if (rc == 0) rc = read_settings(r, admin, item);
+    if (rc == 0) rc = read_settings(r, admin, item, flags >> 4);
     item->level.feature = cnk_read_u8(r);
     item->level.level = (int)cnk_read_le32(r);
     item->level.newest = (int)cnk_read_le32(r);

@@ -7,6 +7,7 @@
 #include "node/client/call.h"
 #include "node/client/description.h"
 #include "node/client/proxy.h"
+#include "node/client/queue_calls.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
 
@@ -123,6 +124,54 @@ int cnk_client_topic_create_for(chronik_node *node, const cnk_context *user, con
 int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
                                      const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     return create(node, user, topic, given, true, queue, opaque);
+}
+
+/* ---- the options of a new queue's group ---------------------------------------------------------------------------- */
+
+static void defaults_done(cnk_alter_configs *op) {
+    cnk_call_answer(op->arg, op->topics->error, op->topics->error_text);
+}
+
+static void defaults_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    cnk_alter_configs *op = &call->u.alter.configs;
+    if (cnk_call_begin(call))
+        CNK_CALL_STARTED(call, cnk_broker_alter_configs(call->shard->broker, op), defaults_done, op);
+}
+
+static void defaults_cancel(client_call *call) { cnk_broker_alter_configs_cancel(&call->u.alter.configs); }
+
+int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *given, chronik_queue *queue,
+                              void *opaque) {
+    CNK_PROXY_CALL(node, GROUP_DEFAULTS, {group}, {given});
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, group, -1, queue, opaque, &call);
+    if (rc) return rc;
+
+    cnk_topic_setting *settings = NULL;
+    size_t count = 0;
+    uint8_t *changes = cnk_arena_alloc(&call->arena, CNK_CHANGE_DEFAULTS_MAX);
+    rc = changes ? take_settings(call, given, &settings, &count) : CHRONIK_ENOMEM;
+    if (!rc && (count == 0 || count > CNK_CHANGE_DEFAULTS_MAX)) rc = CHRONIK_EINVAL;
+    if (rc) {
+        cnk_call_free(call);
+        return rc;
+    }
+
+    memset(changes, CNK_CHANGE_DEFAULT, count);
+    call->u.alter.settings = (cnk_alter_topic){.group = true,
+                                               .name = cnk_text_of(call->topic),
+                                               .settings = settings,
+                                               .changes = changes,
+                                               .setting_count = count};
+    call->u.alter.configs = (cnk_alter_configs){.context = &call->context,
+                                                .timeout_ms = CALL_TIMEOUT_MS,
+                                                .topics = &call->u.alter.settings,
+                                                .topic_count = 1,
+                                                .done = defaults_done,
+                                                .arg = call};
+    call->cancel = defaults_cancel;
+    return cnk_call_send(call, defaults_run);
 }
 
 /* ---- deleting ----------------------------------------------------------------------------------------------------- */
@@ -311,7 +360,7 @@ static const cnk_meta_group *retention_group_of(const client_call *call, const c
     return name ? cnk_meta_group_find(cnk_shard_image(call->shard->broker), cnk_text_of(name)) : NULL;
 }
 
-/* The bindings' queues read these values, so that their defaults replace no stored option. */
+/* A job queue reads its attempts and its dead-letter topic from these values. */
 static int note_group_options(client_call *call, const cnk_meta_group *group) {
     int rc = 0;
     for (const cnk_meta_config *c = group->configs; c < group->configs + group->config_count && !rc; c++) {

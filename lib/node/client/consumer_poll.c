@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "node/client/proxy.h"
+#include "node/client/queue_calls.h"
 #include "platform/base/error.h"
 #include "node/client/call.h"
 #include "node/client/call_fetch.h"
@@ -621,7 +622,7 @@ int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *qu
     if (!c || !queue || timeout_ms < CHRONIK_UNTIL_END) return CHRONIK_EINVAL;
     CNK_PROXY_CALL(c, CONSUMER_POLL, {.n = timeout_ms});
     if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
-    if (c->worker) return cnk_client_worker_poll(c->worker, timeout_ms, queue, opaque);
+    if (c->worker) return cnk_client_worker_poll(c->worker, timeout_ms, 0, queue, opaque);
     pthread_mutex_lock(&c->mutex);
     int rc = c->gone || c->closed                ? CHRONIK_ESHUTDOWN
              : cnk_list_empty(&c->subscriptions) ? CHRONIK_EINVAL
@@ -684,4 +685,12 @@ void cnk_client_consumer_timer(void *consumer) {
     cnk_client_remote_tick(c);
     cnk_client_consumer_schedule(c);
     cnk_client_consumer_unref(c);
+}
+
+int cnk_client_poll_jobs(chronik_consumer *c, int timeout_ms, int32_t jobs_max, chronik_queue *queue, void *opaque) {
+    if (jobs_max <= 0) return chronik_consumer_poll(c, timeout_ms, queue, opaque);
+
+    CNK_PROXY_CALL(c, CONSUMER_POLL, {.n = (int64_t)jobs_max << 32 | (uint32_t)timeout_ms});
+    if (!c || !c->worker || timeout_ms < 0 || jobs_max > CNK_POLL_JOBS_MAX) return CHRONIK_EINVAL;
+    return cnk_client_worker_poll(c->worker, timeout_ms, jobs_max, queue, opaque);
 }

@@ -51,7 +51,8 @@
     X(PRODUCER_COMMIT,    PRODUCER, DONE,      "n",      CALL_IS_ALONE)                        \
     X(PRODUCER_ABORT,     PRODUCER, DONE,      "",       CALL_IS_ALONE)                        \
     X(SQL_CURSOR_NEW,     NODE,     DONE,      "tq#n",   CALL_REPEATS | CALL_MAKES)            \
-    X(SQL_CURSOR_NEXT,    CURSOR,   ROWS,      "",       CALL_IS_LARGE)
+    X(SQL_CURSOR_NEXT,    CURSOR,   ROWS,      "",       CALL_IS_LARGE)                        \
+    X(GROUP_DEFAULTS,     NODE,     DONE,      "ts",     0)
 /* clang-format on */
 
 typedef enum cnk_proxy_op {

@@ -72,6 +72,7 @@ typedef struct worker_member {
     int32_t epoch;      /* 0: it has to join */
     size_t topics_told; /* to the group */
     uint64_t beat_ns, retry_ns, asked_ns;
+    uint64_t configured_ns;
     client_outage outage;
     char id[CNK_UUID_TEXT_SIZE], host[sizeof "/node-2147483647"];
     cnk_context context; /* of `beat` */
@@ -79,7 +80,8 @@ typedef struct worker_member {
     cnk_text *names; /* of `beat` */
     cnk_alter_configs alter;
     cnk_alter_topic altered;
-    cnk_topic_setting retention; /* of `altered` */
+    uint8_t changes[WORKER_OPTIONS_MAX + WORKER_DEFAULTS]; /* of the worker's options */
+    cnk_topic_setting retention;                           /* of `altered` */
     char retention_ms[sizeof "-9223372036854775808"];
     cnk_create_topics create;
     cnk_create_topic created;
@@ -151,6 +153,13 @@ static inline uint64_t cnk_client_worker_now(const client_worker *w) {
 /* The same clock for any thread. With the mutex, and only while the worker is not closed. */
 static inline uint64_t cnk_client_worker_now_anywhere(const client_worker *w) {
     return w->rt->io->jobs_ops->now_ns(w->rt->io->jobs);
+}
+
+/* Returns the pause before another try. It grows from 1 ms, since a new group and its state are ready within moments. */
+static inline uint64_t cnk_client_worker_retry_ns(const client_worker *w) {
+    const uint64_t most_ns = WORKER_RETRY_MS * WORKER_NS_OF_MS;
+    const uint64_t pause_ns = WORKER_NS_OF_MS + (cnk_client_worker_now(w) - w->member.configured_ns) / 8;
+    return w->member.configured && pause_ns < most_ns ? pause_ns : most_ns;
 }
 
 /* Returns true while a poll or a take is under way. */

@@ -26,7 +26,7 @@ static bool passes(int error) {
 static void step_ended(client_worker *w, int error, cnk_text why, cnk_text subject) {
     worker_member *m = &w->member;
     const uint64_t now = cnk_client_worker_now(w);
-    if (error) m->retry_ns = now + WORKER_RETRY_MS * WORKER_NS_OF_MS;
+    if (error) m->retry_ns = now + cnk_client_worker_retry_ns(w);
     CNK_ASSERT(m->step != STEP_NONE);
     m->step = STEP_NONE;
     cnk_client_worker_wake(w);
@@ -87,6 +87,7 @@ static bool may_configure(client_worker *w) {
 static void configured(cnk_alter_configs *op) {
     client_worker *w = op->arg;
     w->member.configured = op->topics->error == 0;
+    w->member.configured_ns = cnk_client_worker_now(w);
     step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
 }
 
@@ -105,17 +106,19 @@ static void validated(cnk_alter_configs *op) {
 }
 
 static void add_default(client_worker *w, const char *name, const char *value) {
-    if (!wanted_option(w, name) && !stored_option(w, name))
-        w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value)};
+    if (wanted_option(w, name) || stored_option(w, name)) return;
+
+    w->member.changes[w->option_count] = CNK_CHANGE_DEFAULT;
+    w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value)};
 }
 
 /* Sets the options in member.altered. `needed` false: it only calls `done`. */
 static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs *op)) {
-    static const uint8_t all_set[WORKER_OPTIONS_MAX + WORKER_DEFAULTS] = {CNK_CHANGE_SET};
+    static const uint8_t set = CNK_CHANGE_SET;
     worker_member *m = &w->member;
     CNK_ASSERT(m->step == STEP_NONE);
     m->step = STEP_CONFIGURES;
-    m->altered.changes = all_set;
+    m->altered.changes = m->altered.group ? m->changes : &set;
     m->alter = (cnk_alter_configs){.context = &w->context,
                                    .timeout_ms = CALL_TIMEOUT_MS,
                                    .validate_only = done == validated,
@@ -306,8 +309,8 @@ static void beaten(cnk_group_call *op) {
         m->epoch = error = 0;
     } else if (!error) {
         m->assigned |= call->heartbeat.ret_assignment.count > 0;
-        const int32_t interval_ms = m->assigned ? call->heartbeat.ret_interval_ms : WORKER_RETRY_MS;
-        m->beat_ns = cnk_client_worker_now(w) + (uint64_t)interval_ms * WORKER_NS_OF_MS;
+        const uint64_t interval_ns = (uint64_t)call->heartbeat.ret_interval_ms * WORKER_NS_OF_MS;
+        m->beat_ns = cnk_client_worker_now(w) + (m->assigned ? interval_ns : cnk_client_worker_retry_ns(w));
     } else if (!passes(error)) {
         m->assigned = false;
         if (call->generation != CNK_MEMBER_JOINS) error = 0; /* the group has dropped the member */

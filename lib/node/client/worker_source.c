@@ -109,7 +109,7 @@ static bool is_read(const worker_source *s) { return !s->paused && cnk_uuid_equa
 
 static void pause_source(worker_source *s) {
     s->state = SOURCE_UNKNOWN;
-    s->retry_ns = cnk_client_worker_now(s->worker) + WORKER_RETRY_MS * WORKER_NS_OF_MS;
+    s->retry_ns = cnk_client_worker_now(s->worker) + cnk_client_worker_retry_ns(s->worker);
 }
 
 static void note_outage(worker_source *s, int error) {

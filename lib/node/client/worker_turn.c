@@ -282,9 +282,10 @@ static int send_call(client_worker *w, int type, int timeout_ms, chronik_queue *
     return cnk_call_send(call, type == CHRONIK_EVENT_FETCHED ? run_poll : run_commit);
 }
 
-int cnk_client_worker_poll(client_worker *w, int timeout_ms, chronik_queue *queue, void *opaque) {
+int cnk_client_worker_poll(client_worker *w, int timeout_ms, int32_t jobs_max, chronik_queue *queue, void *opaque) {
     if (w->topic_count == 0) return CHRONIK_EINVAL;
     if (atomic_exchange(&w->polling, true)) return CHRONIK_EBUSY;
+    if (jobs_max > 0) w->records_max = jobs_max; /* the shard reads it only during a poll */
     atomic_fetch_add(&w->refs, 1); /* another thread may free the consumer while the call waits for room */
     const int rc = send_call(w, CHRONIK_EVENT_FETCHED, timeout_ms, queue, opaque);
     if (rc) w->polling = false;

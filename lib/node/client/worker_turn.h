@@ -16,7 +16,7 @@ int cnk_client_worker_make_timer(client_worker *w);
 int cnk_client_worker_call_new(client_worker *w, int type, chronik_queue *queue, void *opaque, client_call **ret_call);
 
 /* chronik_consumer_poll and _commit. */
-int cnk_client_worker_poll(client_worker *w, int timeout_ms, chronik_queue *queue, void *opaque);
+int cnk_client_worker_poll(client_worker *w, int timeout_ms, int32_t jobs_max, chronik_queue *queue, void *opaque);
 int cnk_client_worker_commit(client_worker *w, chronik_queue *queue, void *opaque);
 
 #endif

@@ -7,6 +7,8 @@
 #include <chronik/producer.h>
 #include <chronik/sql.h>
 
+#include "node/client/queue_calls.h"
+
 #define P(i) (v->arguments[i].p)
 #define N(i) (v->arguments[i].n)
 #define INT(i) ((int32_t)N(i))
@@ -28,6 +30,7 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_TOPIC_RESTORE: return chronik_topic_restore(t, P(0), P(1), P(2), (unsigned)N(3), THEN);
     case CNK_PROXY_TOPIC_PURGE: return chronik_topic_purge(t, P(0), P(1), THEN);
     case CNK_PROXY_GROUP_DESCRIBE: return chronik_group_describe(t, P(0), THEN);
+    case CNK_PROXY_GROUP_DEFAULTS: return cnk_client_group_defaults(t, P(0), P(1), THEN);
     case CNK_PROXY_STATS: return chronik_stats(t, THEN);
     case CNK_PROXY_OFFSET_FIND: return chronik_offset_find(t, P(0), INT(1), N(2), THEN);
     case CNK_PROXY_PRODUCE: return chronik_produce(t, P(0), INT(1), P(2), COUNT(3), THEN);
@@ -45,7 +48,7 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
         return chronik_cluster_recover(t, P(0), COUNT(1) / sizeof(int32_t), (unsigned)N(2), THEN);
     case CNK_PROXY_LINK_FLUSH: return chronik_link_flush(t, P(0), INT(1), THEN);
     case CNK_PROXY_NODE_BACKUP: return chronik_node_backup(t, P(0), THEN);
-    case CNK_PROXY_CONSUMER_POLL: return chronik_consumer_poll(t, INT(0), THEN);
+    case CNK_PROXY_CONSUMER_POLL: return cnk_client_poll_jobs(t, INT(0), (int32_t)(N(0) >> 32), THEN);
     case CNK_PROXY_CONSUMER_COMMIT: return chronik_consumer_commit(t, THEN);
     case CNK_PROXY_CONSUMER_PASS_ON: return chronik_consumer_pass_on(t, EVENT, N(1), P(2), P(3), COUNT(4), THEN);
     case CNK_PROXY_PRODUCER_START: return chronik_producer_start(t, THEN);

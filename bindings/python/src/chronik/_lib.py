@@ -91,6 +91,7 @@ FUNCTIONS = [
     'offset_find_sync(psiqpp)i',
     'produce(psipnpp)i',
     'produce_sync(psipnpp)i',
+    'may_be_stored(ipn)i',
     'produce_batch(psipnpp)i',
     'fetch(psiqppp)i',
     'fetch_sync(psiqppp)i',

@@ -1,0 +1,124 @@
+/* chronik/jobqueue.h: a job queue with safe defaults.
+ *
+ *     chronik_jobqueue_open(node, "mails", NULL, &err, &mails);
+ *     chronik_jobqueue_add_sync(mails, &record, 1, &err, NULL);
+ *     chronik_worker_new(mails, &err, &worker);
+ *
+ *     // Any number of threads run this loop with the same worker.
+ *     const chronik_attempt *job = NULL;
+ *     int how = CHRONIK_ACK_NONE;
+ *     while (!stopping) {
+ *         int rc = chronik_worker_next_sync(worker, &job, how, 250, &err);
+ *         if (rc == 1) how = send_mail(job->record) ? CHRONIK_ACK_ACCEPT : CHRONIK_ACK_RELEASE;
+ *         if (rc < 0) fprintf(stderr, "%s\n", err.text);
+ *         if (rc < 0 && rc != CHRONIK_EAGAIN) break;
+ *     }
+ *     chronik_worker_finish_sync(worker, &job, how, &err);
+ *
+ * A job is a record. It runs at least once, and may take any time. It gets ten attempts, with delays from 10 seconds
+ * to an hour. Then it stays in the topic dlq.NAME for ever. Retention deletes only finished jobs. A job that is
+ * running at a crash runs again.
+ *
+ * A queue is a topic and a share group of one name, so Kafka and HTTP clients can use it too. See chronik-queues(7).
+ *
+ * Any thread may call these functions, except a thread that runs a loop of the node. Nodes, queues and workers may be
+ * freed in any order. A forked child can use the queue of a shared node until it frees that node, but it needs its
+ * own worker. */
+#ifndef CHRONIK_JOBQUEUE_H
+#define CHRONIK_JOBQUEUE_H
+
+#include <chronik/jobs.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct chronik_jobqueue chronik_jobqueue;
+
+/* Opens a queue, and creates it if it is missing. It waits while the node starts or leaders change.
+ *
+ * `settings` is NULL, or names and values that end with NULL. They are those of chronik/jobs.h, and are copied. A new
+ * queue stores its attempts, delays and dead-letter topic for all workers. Opening an existing queue stores nothing.
+ *
+ * EINVAL: a setting is unknown, or an existing topic could lose jobs. The text names the remedy. */
+CHRONIK_API int chronik_jobqueue_open(chronik_node *node, const char *name, const char *const *settings,
+                                      chronik_error *err, chronik_jobqueue **ret_jobqueue);
+
+/* Frees the handle. The jobs stay. NULL-safe. */
+CHRONIK_API void chronik_jobqueue_free(chronik_jobqueue *jobqueue);
+
+/* Returns the dead-letter topic that the open has found. The name is borrowed from the handle. */
+CHRONIK_API const char *chronik_jobqueue_dead_letters(const chronik_jobqueue *jobqueue);
+
+/* Adds jobs as chronik_produce does with partition -1, and returns when they are durable. `ret_offset` gets the first
+ * job's offset, and may be NULL. After an error, ask chronik_may_be_stored before you repeat the call. */
+CHRONIK_API int chronik_jobqueue_add_sync(chronik_jobqueue *jobqueue, const chronik_record *jobs, size_t job_count,
+                                          chronik_error *err, int64_t *ret_offset);
+
+/* Sets the queue up again if its topic has lost its options, as after a shared directory was replaced.
+ * chronik_jobqueue_add_sync does that itself. If you add jobs with chronik_produce, call this when one gets offset 0. */
+CHRONIK_API int chronik_jobqueue_repair_sync(chronik_jobqueue *jobqueue, chronik_error *err);
+
+typedef struct chronik_jobqueue_counts {
+    size_t size;
+    int64_t waiting;    /* for a worker */
+    int64_t running;    /* in any process */
+    int64_t delayed;    /* until their next attempt, or until their dead letter is written */
+    int64_t dead;       /* since the last `chronik-ctl group retry` */
+    char trouble[1024]; /* why the queue stalls, or "" */
+} chronik_jobqueue_counts;
+
+#define CHRONIK_JOBQUEUE_COUNTS_INIT                                                                                   \
+    {                                                                                                                  \
+        sizeof(chronik_jobqueue_counts), 0, 0, 0, 0, { 0 }                                                             \
+    }
+
+/* Counts the jobs. Initialize `*ret_counts` with CHRONIK_JOBQUEUE_COUNTS_INIT. It fails if a partition does not respond. */
+CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_error *err,
+                                            chronik_jobqueue_counts *ret_counts);
+
+/* ---- workers ----------------------------------------------------------------------------------------------------
+ * A worker takes one job for each thread that waits, and no more. Its threads share their fsyncs. During a job's last
+ * two attempts it takes no other job, so a job that crashes the process spares its neighbours. */
+
+typedef struct chronik_worker chronik_worker;
+
+/* One attempt at a job. The worker owns it until you pass it back. Later releases may append members. */
+typedef struct chronik_attempt {
+    const chronik_record *record;
+    int32_t partition;
+    int32_t deliveries;         /* 1 at the first attempt */
+    chronik_consumer *consumer; /* only for chronik_consumer_ack and chronik_consumer_pass_on */
+    chronik_event *event;       /* only for the same functions */
+} chronik_attempt;
+
+/* For `how`: there is no job, or you have acknowledged it with one of those two functions. */
+enum { CHRONIK_ACK_NONE = 0 };
+
+/* Creates a worker, and returns at once. Its first poll stores the settings that the open has named. ENOMEM. */
+CHRONIK_API int chronik_worker_new(chronik_jobqueue *jobqueue, chronik_error *err, chronik_worker **ret_worker);
+
+/* Frees the worker and its attempts, once no thread uses them. Unfinished jobs run again. NULL-safe. */
+CHRONIK_API void chronik_worker_free(chronik_worker *worker);
+
+/* Finishes `*attempt` as chronik_worker_finish_sync does, and takes the next job. One fsync covers both.
+ *
+ * Returns 1, and sets `*attempt`. Returns 0 if no job comes within `timeout_ms`; 0 only looks, and -1 waits for ever.
+ * A write under way may outlast the timeout.
+ *
+ * EAGAIN: there is an outage, or a finished job may run again. Log the text, and call again; the worker paces its
+ * retries. No retry helps after any other error, such as ESHUTDOWN or EINVALIDCONFIG. */
+CHRONIK_API int chronik_worker_next_sync(chronik_worker *worker, const chronik_attempt **attempt, int how,
+                                         int timeout_ms, chronik_error *err);
+
+/* Acknowledges `*attempt`, waits for the fsync, and sets it to NULL. It does nothing if that is NULL already.
+ * `how` is CHRONIK_ACK_ACCEPT, _RELEASE, _REJECT, _RETURN or _NONE.
+ *
+ * EAGAIN: the attempt has ended, but the job may run again. Log the text. EINVAL, EFORKED: nothing has changed. */
+CHRONIK_API int chronik_worker_finish_sync(chronik_worker *worker, const chronik_attempt **attempt, int how,
+                                           chronik_error *err);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

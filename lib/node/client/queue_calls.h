@@ -1,0 +1,19 @@
+/* The two calls that a job queue needs beyond the public ones. Both work through a proxy. Any thread. */
+#ifndef CNK_CLIENT_QUEUE_CALLS_H
+#define CNK_CLIENT_QUEUE_CALLS_H
+
+#include <chronik/node.h>
+
+enum { CNK_POLL_JOBS_MAX = 256 };
+
+/* Stores those of the options that the group lacks, in one metadata change. The event is DONE. The server of a shared
+ * directory before 0.1.5 responds with EUNSUPPORTED. */
+int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *settings, chronik_queue *queue,
+                              void *opaque);
+
+/* Polls like chronik_consumer_poll. A positive `jobs_max` replaces a worker's max.poll.records. On a socket it is the
+ * upper half of the timeout's number, which a server before 0.1.5 ignores. */
+int cnk_client_poll_jobs(chronik_consumer *consumer, int timeout_ms, int32_t jobs_max, chronik_queue *queue,
+                         void *opaque);
+
+#endif

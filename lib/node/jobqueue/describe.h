@@ -1,0 +1,17 @@
+/* Reads descriptions of topics and groups, and repeats calls after transient errors. For the program's threads. */
+#ifndef CNK_JOBQUEUE_DESCRIBE_H
+#define CNK_JOBQUEUE_DESCRIBE_H
+
+#include <stdbool.h>
+
+#include <chronik/node.h>
+
+/* Sleeps briefly and returns true if the error is transient, until 30 s after `began_ns`. */
+bool cnk_jobqueue_retries(int error, uint64_t began_ns);
+
+/* Returns the last value of this name, borrowed from the description. Returns "" if there is none. NULL-safe. */
+const char *cnk_jobqueue_value(const chronik_event *description, const char *name);
+/* Returns an option of the group from the description of a queue's topic, as cnk_jobqueue_value does. */
+const char *cnk_jobqueue_stored(const chronik_event *topic, const char *option);
+
+#endif

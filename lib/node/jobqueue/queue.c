@@ -1,0 +1,361 @@
+/* A queue's policy and its topics. The policy is stored before the job topic exists, so no worker finds jobs without it. */
+#include "node/jobqueue/queue.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/client/call_sync.h"
+#include "node/client/proxy.h"
+#include "node/client/queue_calls.h"
+#include "node/jobqueue/describe.h"
+#include "node/jobqueue/errors.h"
+#include "node/runtime/queue.h"
+#include "node/runtime/state.h"
+#include "platform/base/assert.h"
+#include "platform/base/cancel.h"
+#include "platform/base/error.h"
+#include "platform/io/posix.h"
+#include "replication/meta/group_config.h"
+#include "replication/meta/retention_group.h"
+
+#define ATTEMPTS "share.delivery.count.limit"
+enum { GIVEN_MAX = 32, LETTER_HEADERS_BYTES = 128 << 10 };
+
+/* clang-format off */
+/* These replace no stored option. */
+static const char *const retry_defaults[] = {
+    ATTEMPTS,                        "10",
+    "share.redelivery.delay.ms",     "10000",
+    "share.redelivery.delay.max.ms", "3600000",
+    NULL};
+
+static const char *const worker_defaults[] = {
+    "group.protocol",                            "share",
+    "lock.renew.ms",                             "-1",
+    "max.poll.interval.ms",                      "2147483647",
+    "share.auto.offset.reset",                   "earliest",
+    "share.renew.acknowledge.enable",            "true",
+    "errors.deadletterqueue.copy.record.enable", "true",
+    NULL};
+
+static const char *const letter_options[] = {
+    "cleanup.policy",        "delete",
+    CNK_TOPIC_TAKES_LETTERS, "true",
+    "retention.bytes",       "-1",
+    "retention.ms",          "-1",
+    NULL};
+/* clang-format on */
+
+#define JOB_OPTIONS(q) ((const char *const[]){"cleanup.policy", "delete", CNK_RETENTION_GROUP, (q)->name, NULL})
+
+/* ---- settings ----------------------------------------------------------------------------------------------------- */
+
+static const char *get(const queue_settings *s, const char *name) {
+    for (size_t i = 0; i < s->count; i++)
+        if (strcmp(s->at[2 * i], name) == 0) return s->at[2 * i + 1];
+    return NULL;
+}
+
+static void put(queue_settings *s, const char *name, const char *value) {
+    size_t i = 0;
+    while (i < s->count && strcmp(s->at[2 * i], name) != 0) i++;
+    CNK_ASSERT(i < QUEUE_SETTINGS_MAX);
+
+    s->at[2 * i] = name;
+    s->at[2 * i + 1] = value;
+    s->count += i == s->count;
+}
+
+static void put_all(queue_settings *s, const char *const *pairs) {
+    for (; pairs[0]; pairs += 2) put(s, pairs[0], pairs[1]);
+}
+
+const char *cnk_jobqueue_letters(const chronik_jobqueue *q, const chronik_event *topic) {
+    const char *given = get(&q->given, CNK_GROUP_DEAD_LETTER_TOPIC);
+    if (given) return given;
+
+    const char *stored = cnk_jobqueue_stored(topic, CNK_GROUP_DEAD_LETTER_TOPIC);
+    return stored[0] ? stored : q->letters;
+}
+
+/* `topic` is the description of the job topic, or NULL. */
+static void put_worker_settings(queue_settings *s, const chronik_jobqueue *q, const chronik_event *topic) {
+    put_all(s, worker_defaults);
+    put_all(s, q->given.at);
+    put(s, CNK_GROUP_DEAD_LETTER_TOPIC, cnk_jobqueue_letters(q, topic));
+}
+
+/* Stores the options that the group lacks. */
+static int store_policy(const chronik_jobqueue *q, chronik_error *err) {
+    queue_settings all = {0}, policy = {0};
+    put_all(&all, retry_defaults);
+    put_worker_settings(&all, q, NULL);
+
+    for (const char **s = all.at; s[0]; s += 2)
+        if (cnk_group_option_find(s[0], &(cnk_topic_option){0})) put(&policy, s[0], s[1]);
+
+    chronik_queue *waiter;
+    const int rc = cnk_queue_new_waiter(err, &waiter);
+    if (rc) return rc;
+    return cnk_client_await(waiter, cnk_client_group_defaults(q->node, q->name, policy.at, waiter, NULL), err, NULL);
+}
+
+/* ---- topics ------------------------------------------------------------------------------------------------------- */
+
+static int check_topic(const char *name, const chronik_event *topic, const char *const *needed, chronik_error *err) {
+    char lacking[sizeof err->text] = "";
+
+    for (; needed[0]; needed += 2) {
+        const size_t len = strlen(lacking);
+        if (strcmp(cnk_jobqueue_value(topic, needed[0]), needed[1]) == 0) continue;
+        snprintf(lacking + len, sizeof lacking - len, "%s%s=%s", len ? ", " : "", needed[0], needed[1]);
+    }
+
+    if (!lacking[0]) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0, "the existing topic %s could lose jobs. Alter it to have %s", name,
+                     lacking);
+}
+
+/* Returns EUNKNOWNTOPIC if the topic is missing. */
+static int check_letters(const chronik_jobqueue *q, const char *name, chronik_error *err) {
+    chronik_event *topic = NULL;
+    int rc = chronik_topic_describe_sync(q->node, name, err, &topic);
+    if (!rc) rc = check_topic(name, topic, letter_options, err);
+
+    chronik_event_free(topic);
+    return rc;
+}
+
+/* A dead letter has its job uncompressed, and more headers. `repairs`: an existing topic gets the options too. */
+static int create_letters(const chronik_jobqueue *q, const chronik_event *jobs, bool repairs, chronik_error *err) {
+    const long long most = 2 * strtoll(cnk_jobqueue_value(jobs, "max.message.bytes"), NULL, 10) + LETTER_HEADERS_BYTES;
+    char bytes[24];
+    snprintf(bytes, sizeof bytes, "%lld", most < INT32_MAX ? most : INT32_MAX);
+
+    queue_settings settings = {0};
+    put_all(&settings, letter_options);
+    put(&settings, "max.message.bytes", bytes);
+
+    chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
+    options.settings = settings.at;
+    const int rc = chronik_topic_create_sync(q->node, q->letters, &options, err);
+    return rc == CHRONIK_ETOPICEXISTS && repairs ? chronik_topic_alter_sync(q->node, q->letters, &options, err) : rc;
+}
+
+/* A program that only adds jobs must go on with an older server or an invalid value. The worker reports such a value. */
+static int store_policy_or_warn(const chronik_jobqueue *q, chronik_error *err) {
+    const int rc = store_policy(q, err);
+    if (rc != CHRONIK_EUNSUPPORTED && rc != CHRONIK_EINVALIDCONFIG && rc != CHRONIK_EPOLICY) return rc;
+
+    cnk_runtime_log(cnk_runtime_of(cnk_proxy_here(q->node)), CHRONIK_LOG_WARN,
+                    "queue %s has no delays and dead letters until its own worker starts: %s", q->name, err->text);
+    return 0;
+}
+
+/* An open that will be refused stores no policy, since the next open would inherit its dead-letter topic. */
+static int create_jobs(const chronik_jobqueue *q, chronik_error *err, chronik_event **ret_topic) {
+    const char *letters = get(&q->given, CNK_GROUP_DEAD_LETTER_TOPIC);
+    if (cnk_topic_name_check(q->name, strlen(q->name), err) ||
+        (letters && cnk_topic_name_check(letters, strlen(letters), err)))
+        return CHRONIK_EINVALIDTOPIC;
+
+    int rc = letters ? check_letters(q, letters, err) : 0;
+    if (!rc || rc == CHRONIK_EUNKNOWNTOPIC) rc = store_policy_or_warn(q, err);
+
+    chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
+    options.settings = JOB_OPTIONS(q);
+    if (!rc) rc = chronik_topic_create_sync(q->node, q->name, &options, err);
+    return rc ? rc : chronik_topic_describe_sync(q->node, q->name, err, ret_topic);
+}
+
+/* ---- opening ------------------------------------------------------------------------------------------------------ */
+
+static int keep(chronik_jobqueue *q, const char *prefix, const char *text, chronik_error *err, const char **ret_copy) {
+    char *copy = cnk_arena_alloc(&q->arena, strlen(prefix) + strlen(text) + 1);
+    if (!copy) {
+        cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+        return CHRONIK_ENOMEM;
+    }
+
+    stpcpy(stpcpy(copy, prefix), text);
+    *ret_copy = copy;
+    return 0;
+}
+
+static int keep_arguments(chronik_jobqueue *q, const char *name, const char *const *s, chronik_error *err) {
+    int rc = keep(q, "", name, err, &q->name);
+    if (!rc) rc = keep(q, "dlq.", name, err, &q->letters);
+
+    for (; !rc && s && s[0]; s += 2) {
+        if (!s[1]) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", s[0]);
+        if (q->given.count == GIVEN_MAX)
+            return cnk_error(err, CHRONIK_EINVAL, 0, "a queue takes at most %d settings", GIVEN_MAX);
+
+        const char *option = NULL, *value = NULL;
+        rc = keep(q, "", s[0], err, &option);
+        if (!rc) rc = keep(q, "", s[1], err, &value);
+        if (!rc) put(&q->given, option, value);
+    }
+    return rc;
+}
+
+/* A consumer checks the names, and stores nothing before its first poll. */
+static int check_settings(const chronik_jobqueue *q, chronik_error *err) {
+    queue_settings settings = {0};
+    chronik_consumer *consumer = NULL;
+    put_worker_settings(&settings, q, NULL);
+
+    const int rc = chronik_consumer_new(q->node, q->name, settings.at, err, &consumer);
+    chronik_consumer_free(consumer);
+    return rc;
+}
+
+static int set_up(chronik_jobqueue *q, chronik_error *err) {
+    chronik_event *jobs = NULL;
+    int rc = q->given.count > 0 ? check_settings(q, err) : 0;
+
+    if (!rc) rc = chronik_topic_describe_sync(q->node, q->name, err, &jobs);
+    if (rc == CHRONIK_EUNKNOWNTOPIC) rc = create_jobs(q, err, &jobs);
+    if (!rc) rc = check_topic(q->name, jobs, JOB_OPTIONS(q), err);
+
+    if (!rc) rc = keep(q, "", cnk_jobqueue_letters(q, jobs), err, &q->letters);
+    if (!rc) rc = check_letters(q, q->letters, err);
+    if (jobs && rc == CHRONIK_EUNKNOWNTOPIC) rc = create_letters(q, jobs, false, err);
+
+    chronik_event_free(jobs);
+    return rc;
+}
+
+int chronik_jobqueue_open(chronik_node *node, const char *name, const char *const *settings, chronik_error *err,
+                          chronik_jobqueue **ret_jobqueue) {
+    CNK_DEFER_CANCEL();
+    if (!node || !name || !ret_jobqueue)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "node, name and ret_jobqueue must not be NULL");
+
+    chronik_jobqueue *q = cnk_calloc(1, sizeof *q);
+    if (!q) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    q->node = node;
+    q->refs = 1;
+    cnk_arena_init(&q->arena, 512, 0);
+    atomic_fetch_add(&cnk_runtime_of(q->node)->holders, CNK_RUNTIME_HOLDER);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const uint64_t began_ns = cnk_posix_now_ns();
+    int rc = keep_arguments(q, name, settings, &why);
+    if (!rc) rc = set_up(q, &why);
+    while (cnk_jobqueue_retries(rc, began_ns)) rc = set_up(q, &why);
+
+    if (rc) {
+        chronik_jobqueue_free(q);
+        return cnk_error_because(err, rc, &why);
+    }
+    *ret_jobqueue = q;
+    return 0;
+}
+
+void chronik_jobqueue_free(chronik_jobqueue *q) {
+    if (!q || atomic_fetch_sub(&q->refs, 1) != 1) return;
+    cnk_runtime *rt = cnk_runtime_of(q->node);
+
+    cnk_arena_free(&q->arena);
+    cnk_free(q);
+    if (!cnk_forked(rt->process)) cnk_runtime_release(rt, CNK_RUNTIME_HOLDER);
+}
+
+const char *chronik_jobqueue_dead_letters(const chronik_jobqueue *q) { return q ? q->letters : NULL; }
+
+/* ---- adding jobs -------------------------------------------------------------------------------------------------- */
+
+static int restore(const chronik_jobqueue *q, const chronik_event *jobs, chronik_error *err) {
+    chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
+    options.settings = JOB_OPTIONS(q);
+
+    int rc = chronik_topic_alter_sync(q->node, q->name, &options, err);
+    if (!rc) rc = create_letters(q, jobs, true, err);
+    return rc ? rc : store_policy_or_warn(q, err);
+}
+
+/* The broker itself protects the successor of a deleted topic. */
+int chronik_jobqueue_repair_sync(chronik_jobqueue *q, chronik_error *err) {
+    CNK_DEFER_CANCEL();
+    if (!q) return cnk_error(err, CHRONIK_EINVAL, 0, "jobqueue must not be NULL");
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    chronik_event *jobs = NULL;
+    int rc = chronik_topic_describe_sync(q->node, q->name, &why, &jobs);
+
+    if (!rc && strcmp(cnk_jobqueue_value(jobs, CNK_RETENTION_GROUP), q->name) != 0) {
+        const uint64_t began_ns = cnk_posix_now_ns();
+        do rc = restore(q, jobs, &why);
+        while (cnk_jobqueue_retries(rc, began_ns));
+    }
+
+    chronik_event_free(jobs);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+int chronik_jobqueue_add_sync(chronik_jobqueue *q, const chronik_record *jobs, size_t job_count, chronik_error *err,
+                              int64_t *ret_offset) {
+    if (!q) return cnk_error(err, CHRONIK_EINVAL, 0, "jobqueue must not be NULL");
+
+    int64_t offset = -1;
+    int rc = chronik_produce_sync(q->node, q->name, -1, jobs, job_count, err, &offset);
+    if (rc) return rc;
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    rc = offset == 0 ? chronik_jobqueue_repair_sync(q, &why) : 0;
+    if (rc)
+        return cnk_error(err, cnk_jobqueue_error_is(rc, ERROR_UNCERTAIN) ? rc : CHRONIK_ESTORAGE, 0,
+                         "the jobs are stored, but the queue's topics cannot be checked: %s", why.text);
+
+    if (ret_offset) *ret_offset = offset;
+    return 0;
+}
+
+/* ---- a worker's consumer ------------------------------------------------------------------------------------------ */
+
+static queue_settings absent_defaults(const chronik_event *topic) {
+    queue_settings absent = {0};
+    for (const char *const *s = retry_defaults; s[0]; s += 2)
+        if (!cnk_jobqueue_stored(topic, s[0])[0]) put(&absent, s[0], s[1]);
+    return absent;
+}
+
+/* Describes the job topic with a whole policy, which a queue of an older release may lack. With an older server, the
+ * defaults stay absent. */
+static int describe_policy(const chronik_jobqueue *q, chronik_error *err, chronik_event **topic) {
+    int rc = chronik_topic_describe_sync(q->node, q->name, err, topic);
+    if (rc == CHRONIK_EUNKNOWNTOPIC) return create_jobs(q, err, topic);
+    if (rc || absent_defaults(*topic).count == 0) return rc;
+
+    rc = store_policy(q, err);
+    if (rc) return rc == CHRONIK_EUNSUPPORTED ? 0 : rc;
+
+    chronik_event_free(*topic);
+    *topic = NULL;
+    return chronik_topic_describe_sync(q->node, q->name, err, topic);
+}
+
+int cnk_jobqueue_consumer_new(const chronik_jobqueue *q, chronik_error *err, chronik_consumer **ret_consumer,
+                              long *ret_attempts) {
+    chronik_event *topic = NULL;
+    int rc = describe_policy(q, err, &topic);
+
+    queue_settings settings = absent_defaults(topic);
+    put_worker_settings(&settings, q, topic);
+    put(&settings, "max.poll.records", "1"); /* an older server ignores a poll's own limit */
+
+    chronik_consumer *consumer = NULL;
+    if (!rc) rc = chronik_consumer_new(q->node, q->name, settings.at, err, &consumer);
+    if (!rc) rc = chronik_consumer_subscribe(consumer, q->name, -1, CHRONIK_OFFSET_START, err);
+
+    if (rc) {
+        chronik_consumer_free(consumer);
+    } else {
+        const char *attempts = get(&settings, ATTEMPTS);
+        *ret_attempts = strtol(attempts ? attempts : cnk_jobqueue_stored(topic, ATTEMPTS), NULL, 10);
+        *ret_consumer = consumer;
+    }
+    chronik_event_free(topic);
+    return rc;
+}

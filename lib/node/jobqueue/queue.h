@@ -1,0 +1,31 @@
+/* An open job queue. It is constant after the open, so threads and forked children share it without a lock. */
+#ifndef CNK_JOBQUEUE_QUEUE_H
+#define CNK_JOBQUEUE_QUEUE_H
+
+#include <chronik/jobqueue.h>
+
+#include "platform/base/mem.h"
+
+enum { QUEUE_SETTINGS_MAX = 48 };
+
+typedef struct queue_settings {
+    const char *at[2 * QUEUE_SETTINGS_MAX + 1]; /* names and values, then NULL */
+    size_t count;                               /* of pairs */
+} queue_settings;
+
+struct chronik_jobqueue {
+    chronik_node *node;    /* its memory is held */
+    _Atomic uint32_t refs; /* the program's, and one for each worker */
+    cnk_arena arena;       /* of the texts */
+    const char *name, *letters;
+    queue_settings given;
+};
+
+/* Returns the dead-letter topic: the given one, else the one in the topic's description, else that of the open. */
+const char *cnk_jobqueue_letters(const chronik_jobqueue *q, const chronik_event *topic);
+
+/* Creates and subscribes a worker's consumer, and finds a job's number of attempts. `err` must not be NULL. */
+int cnk_jobqueue_consumer_new(const chronik_jobqueue *q, chronik_error *err, chronik_consumer **ret_consumer,
+                              long *ret_attempts);
+
+#endif

@@ -1,0 +1,184 @@
+/* chronik/jobqueue.h, in the server's process (0) and through its socket (1). tests/library/test_jobqueue.py has more. */
+#include <chronik/jobqueue.h>
+
+#include "shared_host.h"
+
+enum { THREADS = 6, JOBS = 60 };
+
+static const chronik_record blank = CHRONIK_RECORD_INIT;
+static chronik_jobqueue *jobs;
+static chronik_worker *worker;
+
+static void begin(int is_shared, int job_count) {
+    const char *const *settings = LIST("share.delivery.count.limit", "3", "share.redelivery.delay.ms", "0");
+    chronik_record records[JOBS];
+    for (int i = 0; i < job_count; i++) records[i] = blank;
+
+    OK(chronik_jobqueue_open(is_shared ? client : server, "q", settings, &err, &jobs));
+    OK(chronik_jobqueue_add_sync(jobs, records, (size_t)job_count, &err, NULL));
+    OK(chronik_worker_new(jobs, &err, &worker));
+}
+
+static void end(void) {
+    chronik_jobqueue_free(jobs);
+    chronik_worker_free(worker);
+}
+
+static chronik_jobqueue_counts counted(void) {
+    chronik_jobqueue_counts counts = CHRONIK_JOBQUEUE_COUNTS_INIT;
+    OK(chronik_jobqueue_count_sync(jobs, &err, &counts));
+    return counts;
+}
+
+static void take(const chronik_attempt **job, int how, int64_t offset, int deliveries) {
+    ck_assert_msg(chronik_worker_next_sync(worker, job, how, PATIENCE_MS, &err) == 1, "%s", err.text);
+    ck_assert_int_eq((*job)->record->offset, offset);
+    ck_assert_int_eq((*job)->deliveries, deliveries);
+}
+
+START_TEST(a_late_attempt_stops_the_polls) {
+    const chronik_attempt *job = NULL, *other = NULL;
+    begin(_i, 2);
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    take(&job, CHRONIK_ACK_RETURN, 0, 1);
+    take(&job, CHRONIK_ACK_RELEASE, 0, 2);
+    OK(chronik_worker_next_sync(worker, &other, CHRONIK_ACK_NONE, 50, &err));
+    ck_assert(counted().waiting == 1 && counted().running == 1);
+
+    OK(chronik_worker_finish_sync(worker, &job, CHRONIK_ACK_ACCEPT, &err));
+    take(&other, CHRONIK_ACK_NONE, 1, 1);
+    OK(chronik_worker_next_sync(worker, &other, CHRONIK_ACK_ACCEPT, 0, &err));
+    ck_assert(!job && !other && counted().waiting == 0 && counted().running == 0);
+    end();
+}
+END_TEST
+
+static atomic_int runs[JOBS], accepted, late_jobs, mistakes;
+
+/* Each third job fails once, so polls bring first and late attempts together. */
+static void *work(void *unused) {
+    const chronik_attempt *job = NULL;
+    int how = CHRONIK_ACK_NONE;
+
+    while (accepted < JOBS && !mistakes) {
+        mistakes += chronik_worker_next_sync(worker, &job, how, 20, NULL) < 0;
+        if (!job) continue;
+
+        mistakes += ++runs[job->record->offset] != job->deliveries;
+        how = job->deliveries == 1 && job->record->offset % 3 == 0 ? CHRONIK_ACK_RELEASE : CHRONIK_ACK_ACCEPT;
+        accepted += how == CHRONIK_ACK_ACCEPT;
+        if (job->deliveries == 1) continue;
+
+        mistakes += ++late_jobs != 1;
+        nanosleep(&(struct timespec){.tv_nsec = 2000000}, NULL);
+        late_jobs--;
+    }
+    mistakes += chronik_worker_finish_sync(worker, &job, how, NULL) != 0;
+    return unused;
+}
+
+START_TEST(threads_waste_no_attempt) {
+    pthread_t threads[THREADS];
+    accepted = 0;
+    for (int i = 0; i < JOBS; i++) runs[i] = 0;
+    begin(_i, JOBS);
+
+    for (int i = 0; i < THREADS; i++) OK(pthread_create(&threads[i], NULL, work, NULL));
+    for (int i = 0; i < THREADS; i++) pthread_join(threads[i], NULL);
+
+    ck_assert_int_eq(mistakes, 0);
+    for (int i = 0; i < JOBS; i++) ck_assert_int_eq(runs[i], 1 + (i % 3 == 0));
+    ck_assert(counted().waiting == 0 && counted().running == 0 && counted().dead == 0);
+    end();
+}
+END_TEST
+
+START_TEST(handles_outlive_their_node) {
+    const chronik_attempt *job = NULL;
+    begin(_i, 1);
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    chronik_node_free(client);
+    client = NULL;
+    server_restart();
+
+    ck_assert_int_eq(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, -1, &err), CHRONIK_EAGAIN);
+    ck_assert(!job && strstr(err.text, "offset 0 may run again"));
+    ck_assert_int_eq(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_NONE, -1, &err), CHRONIK_ESHUTDOWN);
+    ck_assert_int_eq(chronik_jobqueue_add_sync(jobs, &blank, 1, &err, NULL), CHRONIK_ESHUTDOWN);
+    ck_assert_int_eq(chronik_jobqueue_repair_sync(jobs, &err), CHRONIK_ESHUTDOWN);
+    end();
+}
+END_TEST
+
+START_TEST(misuse_is_refused) {
+    const chronik_attempt *job = NULL;
+    chronik_worker *other = NULL;
+    begin(0, 1);
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    OK(chronik_worker_new(jobs, &err, &other));
+
+    ck_assert_int_eq(chronik_worker_finish_sync(other, &job, CHRONIK_ACK_ACCEPT, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_RENEW, 0, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, -2, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_jobqueue_count_sync(jobs, NULL, &(chronik_jobqueue_counts){0}), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_jobqueue_open(server, "r", LIST("lock.renew.ms"), NULL, &jobs), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_jobqueue_open(server, "no name", NULL, NULL, &jobs), CHRONIK_EINVALIDTOPIC);
+    ck_assert(job && counted().running == 1);
+
+    chronik_worker_free(other);
+    end();
+}
+END_TEST
+
+#if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
+/* A lost acknowledgement leaves its job locked, so each try adds one. */
+START_TEST(a_worker_goes_on_after_each_failed_allocation) {
+    const chronik_attempt *job = NULL;
+    int failures = 0;
+    begin(0, 1);
+
+    for (long n = 0, made = 1; n <= made; n++) {
+        OK(chronik_jobqueue_add_sync(jobs, (chronik_record[]){blank, blank}, 2, &err, NULL));
+        while (!job) {
+            const int rc = chronik_worker_next_sync(worker, &job, CHRONIK_ACK_NONE, PATIENCE_MS, &err);
+            ck_assert_msg(rc == 1 || rc == CHRONIK_EAGAIN, "%d: %s", rc, err.text);
+        }
+
+        const long before = cnk_mem_count();
+        cnk_mem_fail_at(n);
+        const int rc = chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, PATIENCE_MS, &err);
+        cnk_mem_fail_at(-1);
+        made = cnk_mem_count() - before;
+
+        ck_assert_msg(rc == (job ? 1 : CHRONIK_EAGAIN), "%d: %s", rc, err.text);
+        failures += !job;
+    }
+    ck_assert_int_gt(failures, 3);
+    end();
+}
+END_TEST
+#endif
+
+START_TEST(a_write_by_keys_may_be_stored_in_part) {
+    chronik_record records[] = {blank, blank};
+    ck_assert(!chronik_may_be_stored(CHRONIK_EMESSAGETOOLARGE, records, 2));
+    records[1].key = "";
+    ck_assert(chronik_may_be_stored(CHRONIK_EMESSAGETOOLARGE, records, 2));
+
+    ck_assert(!chronik_may_be_stored(CHRONIK_ELEADERUNAVAILABLE, NULL, 0));
+    ck_assert(chronik_may_be_stored(CHRONIK_ETIMEDOUT, NULL, 0) && chronik_may_be_stored(-9999, NULL, 0));
+}
+END_TEST
+
+int main(void) {
+    TCase *t = tcase_create("jobqueue");
+    tcase_add_loop_test(t, a_late_attempt_stops_the_polls, 0, 2);
+    tcase_add_loop_test(t, threads_waste_no_attempt, 0, 2);
+    tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
+    tcase_add_test(t, misuse_is_refused);
+#if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
+    tcase_add_test(t, a_worker_goes_on_after_each_failed_allocation);
+#endif
+    tcase_add_test(t, a_write_by_keys_may_be_stored_in_part);
+    return shared_run("jobqueue", t);
+}
