@@ -107,10 +107,4 @@ func interrupted(ctx context.Context, uncertain bool) *Error {
 }
 
 // leavesOpen tells whether a change that has ended with this code may have been made.
-func (c Code) leavesOpen() bool {
-	switch c {
-	case ETIMEDOUT, ESTORAGE, ESHUTDOWN, ECANCELED, EFENCED, ENOTCONTROLLER, ECLOSED, EPRODUCERFENCED, EPRODUCERMAPPING:
-		return true
-	}
-	return false
-}
+func (c Code) leavesOpen() bool { return C.chronik_may_be_stored(C.int(c), nil, 0) != 0 }

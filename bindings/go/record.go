@@ -82,16 +82,19 @@ func (r *recordReader) next(to *Record) (bool, error) {
 	if rc := C.chronik_event_record(r.event, r.record); rc != 1 {
 		return false, check(rc, nil)
 	}
-	from := r.record
-	r.taken = int64(from.offset) + 1
+	r.taken = int64(r.record.offset) + 1
+	to.copyFrom(r.record, r.topic, r.partition)
+	return true, nil
+}
+
+func (to *Record) copyFrom(from *C.chronik_record, topic string, partition int) {
 	*to = Record{
 		Key:   bytes.Clone(borrowed(from.key, from.key_len)),
 		Value: bytes.Clone(borrowed(from.value, from.value_len)),
 		Time:  recordTime(int64(from.timestamp_ms)),
-		Topic: r.topic, Partition: r.partition, Offset: int64(from.offset),
+		Topic: topic, Partition: partition, Offset: int64(from.offset),
 	}
 	for _, h := range unsafe.Slice(from.headers, from.header_count) {
 		to.Headers = append(to.Headers, Header{C.GoStringN(h.name, C.int(h.name_len)), bytes.Clone(borrowed(h.value, h.value_len))})
 	}
-	return true, nil
 }

@@ -62,6 +62,7 @@ def test_every_function(d):
     """With the parameters and the result that the headers declare."""
     declared = functions_of('error', 'node', 'link')
     assert len(declared) > 70 and sorted(declared) == sorted(chronik.FUNCTIONS), set(declared) ^ set(chronik.FUNCTIONS)
+    assert functions_of('jobqueue') == importlib.import_module('chronik.queue').FUNCTIONS
     for path in glob.glob(f'{ROOT}/examples/python/chronik_*.py'):
         part = os.path.basename(path).removesuffix('.py')
         declared, bound = functions_of(part.removeprefix('chronik_')), importlib.import_module(part).FUNCTIONS

@@ -14,7 +14,7 @@ import pytest
 from conftest import PATIENCE_S, SMALL, raises, run
 
 import chronik
-from chronik import QueueCounts, _lib
+from chronik import QueueCounts
 
 LOCK_S = 2
 OPTIONS = {
@@ -155,25 +155,6 @@ os._exit(0)""")
         with working(q, lambda job: runs.append(job.record.offset), threads=4):
             reaches(q)
     assert sorted(runs) == list(range(100))
-
-
-@pytest.mark.parametrize('step', ['Worker.__init__', 'Worker.jobs', 'Job.accept', 'Worker.commit'])
-def test_work_goes_on_after_an_outage(node, monkeypatch, step):
-    owner, name = step.split('.')
-    real, codes = getattr(getattr(chronik, owner), name), [_lib.ERECORDSTATE, _lib.ESTORAGE, _lib.ETIMEDOUT]
-
-    def fail_first(*arguments, **keywords):
-        if codes:
-            raise chronik.Error(codes.pop())
-        return real(*arguments, **keywords)
-
-    q = node.queue('q', share_redelivery_delay_ms=0)
-    monkeypatch.setattr(f'chronik.{step}', fail_first)
-    monkeypatch.setattr('chronik.queue._PAUSE_S', 0)
-    q.enqueue(*[b'job'] * 4)
-    with working(q, id):
-        reaches(q)
-    assert not codes
 
 
 def test_a_queue_that_stalls_behind_delayed_jobs_says_so(node, caplog):

@@ -10,24 +10,8 @@ import weakref
 from collections.abc import Iterator, Sequence
 
 from ._guard import Closing, running_task
-from ._lib import EINVAL, Error
-from ._records import Bytes, Record
-
-_OPEN_ERRORS = [
-    'ETIMEDOUT',
-    'ESTORAGE',
-    'ESHUTDOWN',
-    'ECANCELED',
-    'EFENCED',
-    'ENOTCONTROLLER',
-    'EPRODUCERFENCED',
-    'EPRODUCERMAPPING',
-    'ERECORDSTATE',
-    'EIO',
-    'ECLOSED',
-    'EPROTO',
-    'EINTERNAL',
-]
+from ._lib import EINVAL, Error, lib
+from ._records import Bytes, Given, Record
 
 
 def may_have_happened(error: BaseException) -> bool:
@@ -39,7 +23,7 @@ def may_have_happened(error: BaseException) -> bool:
     if '_chronik_open' in vars(error):
         return True
     if isinstance(error, Error):
-        return error.name in _OPEN_ERRORS
+        return bool(lib.chronik_may_be_stored(error.code, None, 0))
     if isinstance(error, (asyncio.TimeoutError, TimeoutError)) and isinstance(error.__cause__, asyncio.CancelledError):
         error = error.__cause__
     if spared := vars(error).get('_chronik_spared'):  # in another task, the exception may stand for several writes
@@ -77,8 +61,7 @@ def writing(records: Sequence[Record | Bytes], partition: int = -1, may_be_empty
     except Error as error:
         if error.code == EINVAL and not records and not may_be_empty:
             raise Error(EINVAL, 'a write needs at least one record: leave the call out if the list is empty') from None
-        keys = [record.key if isinstance(record, Record) else None for record in records]
-        if partition == -1 and any(key != keys[0] for key in keys):
+        if partition == -1 and lib.chronik_may_be_stored(EINVAL, Given(records), len(records)):  # by their keys alone
             mark_open(error)
             _add_note(error, 'chronik: the records of other partitions may be stored')
         raise

@@ -163,14 +163,19 @@ def take(event: c_void_p) -> Record | None:
     found = CRecord(sizeof(CRecord))
     if not check(lib.chronik_event_record(event, byref(found))):
         return None
+    return record_of(found, decode(lib.chronik_event_topic(event)), lib.chronik_event_partition(event))
+
+
+def record_of(found: CRecord, topic: str, partition: int) -> Record:
+    """Copies a record of the library."""
     headers = (_CHeader * found.header_count).from_address(found.headers) if found.header_count else ()
     return Record(
         _bytes(found.value, found.value_len),
         _bytes(found.key, found.key_len),
         [(decode(_bytes(h.name, h.name_len)), _bytes(h.value, h.value_len)) for h in headers],
         found.time_ms,
-        decode(lib.chronik_event_topic(event)),
-        lib.chronik_event_partition(event),
+        topic,
+        partition,
         found.offset,
     )
 

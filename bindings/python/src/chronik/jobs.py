@@ -32,11 +32,11 @@ import logging
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from ctypes import c_void_p
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from ._callbacks import log
 from ._calls import ROOM_RECORDS, Event
-from ._guard import Closing, Members
+from ._guard import Closing, Guard, Members
 from ._lib import ERECORDSTATE, Error, declare, lib
 from ._outcome import writing
 from ._readers import AsyncLoop, Reader
@@ -56,6 +56,19 @@ _ACCEPT, _RELEASE, _REJECT, _RENEW, _RETURN = 1, 2, 3, 4, 5
 _JobT = TypeVar('_JobT', bound='Job')
 
 
+class _Holder(Protocol):
+    """The consumer that has a job's lock."""
+
+    _node: Node
+    _consumer: Guard
+
+
+class _Polled(Protocol):
+    """The event that has brought a job."""
+
+    pointer: c_void_p
+
+
 class Job:
     """A `record` that is locked for this worker. `deliveries` is 1 at its first attempt.
 
@@ -64,7 +77,7 @@ class Job:
     `with job:` accepts the job at the block's end, unless it has an answer. An Exception releases it, and is passed on. Ctrl-C and
     a cancel give it back without costing an attempt. A lost lock is only logged there, and the job may come again."""
 
-    def __init__(self, member: Consumer, event: Event, record: Record, deliveries: int) -> None:
+    def __init__(self, member: _Holder, event: _Polled, record: Record, deliveries: int) -> None:
         self._member, self._event = member, event
         self.record: Record = record
         self.deliveries: int = deliveries
@@ -214,7 +227,7 @@ class Worker(Closing):
         """The rest of the poll stays for the next loop. An iterator keeps its worker alive by this method."""
 
 
-_workers = Members[Worker]()
+_workers = Members[Closing]()
 
 
 @atexit.register

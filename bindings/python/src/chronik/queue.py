@@ -24,61 +24,54 @@ import signal
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple, TypeVar
+from ctypes import POINTER, Structure, byref, c_char, c_int32, c_int64, c_size_t, c_void_p, sizeof
+from typing import Any, NamedTuple
 
 from ._callbacks import check_plain, finished, log
-from ._calls import ask
-from ._guard import join
-from ._lib import EINVAL, ERECORDSTATE, ESHUTDOWN, Error, lib
+from ._green import Scheduler
+from ._guard import Closing, Guard, join
+from ._lib import EAGAIN, ERECORDSTATE, ESHUTDOWN, Error, Failure, check, checked, declare, decode, lib, pairs
 from ._outcome import mark_open
-from ._records import Bytes, Record
-from .jobs import Job, Worker
-from .node import Node, Partition, _partitions
+from ._records import Bytes, CRecord, Record, record_of
+from .jobs import _ACCEPT, _RELEASE, _RETURN, Job, _workers
+from .node import Node, _is_failing
 
-T = TypeVar('T')
-_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
-_ATTEMPTS = 'share.delivery.count.limit'
-_STORED = 'retention.group.'  # the prefix of the group's options among the topic's settings
-_RETRY_DEFAULTS = {_ATTEMPTS: 10, 'share.redelivery.delay.ms': 10_000, 'share.redelivery.delay.max.ms': 3_600_000}
-_WORKER_SETTINGS = {
-    'lock.renew.ms': -1,
-    'max.poll.interval.ms': 2**31 - 1,
-    'max.poll.records': 1,
-    'share.auto.offset.reset': 'earliest',
-    'share.renew.acknowledge.enable': True,
-    'errors.deadletterqueue.copy.record.enable': True,
-}
-_LETTER_SETTINGS = {
-    'cleanup.policy': 'delete',
-    'errors.deadletterqueue.group.enable': 'true',
-    'retention.bytes': '-1',
-    'retention.ms': '-1',
-}
-_LETTER_HEADERS_BYTES = 128 << 10
+FUNCTIONS = [
+    'jobqueue_open(psppp)i',
+    'jobqueue_free(p)-',
+    'jobqueue_dead_letters(p)s',
+    'jobqueue_add_sync(ppnpp)i',
+    'jobqueue_repair_sync(pp)i',
+    'jobqueue_count_sync(ppp)i',
+    'worker_new(ppp)i',
+    'worker_free(p)-',
+    'worker_next_sync(ppiip)i',
+    'worker_finish_sync(ppip)i',
+]
+declare(FUNCTIONS)
+_NONE = 0  # CHRONIK_ACK_NONE
+_STEP_S, _POLL_MS = 0.05, 250
 
-# Another caller is creating a topic, or the node has just started.
-_TRANSIENT = {
-    'ECOORDINATORLOADING',
-    'ECOORDINATORUNAVAILABLE',
-    'ELEADERUNAVAILABLE',
-    'ENOTCOORDINATOR',
-    'ESTORAGE',
-    'ETIMEDOUT',
-    'ETOPICEXISTS',
-}
-# No retry helps a worker after these.
-_FATAL = {
-    'EFENCED',
-    'EFORKED',
-    'EGROUPNOTFOUND',
-    'EINVAL',
-    'EINVALIDCONFIG',
-    'EINVALIDGROUP',
-    'EINVALIDREQUEST',
-    'EUNSUPPORTED',
-    'EUNSUPPORTEDVERSION',
-}
-_RETRY_S, _STEP_S, _PAUSE_S, _POLL_MS = 30, 0.05, 1, 250
+
+class _CCounts(Structure):
+    _fields_ = [
+        ('size', c_size_t),
+        ('waiting', c_int64),
+        ('running', c_int64),
+        ('delayed', c_int64),
+        ('dead', c_int64),
+        ('trouble', c_char * 1024),
+    ]
+
+
+class _CAttempt(Structure):
+    _fields_ = [
+        ('record', POINTER(CRecord)),
+        ('partition', c_int32),
+        ('deliveries', c_int32),
+        ('consumer', c_void_p),
+        ('event', c_void_p),
+    ]
 
 
 class QueueCounts(NamedTuple):
@@ -96,37 +89,27 @@ class QueueCounts(NamedTuple):
 class Queue:
     """A topic and a share group with one `name`, and the topic `dead_letters`. `Node.queue` makes one. It needs no closing.
 
-    `work` stores the given attempts, delays and dead-letter topic for all processes. An unknown setting raises EINVAL.
-    An existing topic whose options could lose jobs raises EINVAL, which names the options to set."""
+    A new queue stores its attempts, delays and dead-letter topic for all workers. Later, only `work` stores the given ones.
+    An unknown setting raises EINVAL. An existing topic whose options could lose jobs raises EINVAL, which names the options to set."""
 
     def __init__(self, node: Node, name: str, **settings: object) -> None:
-        given = {key.replace('_', '.'): value for key, value in settings.items()}
-        self._node = node
-        self._settings: dict[str, Any] = {**_WORKER_SETTINGS, **given}
+        self._node, self._queue = node, Guard(lib.chronik_jobqueue_free)
+        node._node.checked(lib.chronik_jobqueue_open, name, pairs(settings), outputs=[self._queue.pointer])
         self.name: str = name
-        if given:  # checks the names, and stores nothing
-            _with_retries(lambda: Worker(node, name, name, **self._settings)).close()
-
-        self._job_settings = {'cleanup.policy': 'delete', 'retention.group': name}
-        jobs = self._at_open = self._set_up(name, self._job_settings)
-        self._settings.setdefault(_LETTER_TOPIC, jobs.get(_STORED + _LETTER_TOPIC) or f'dlq.{name}')
-        self.dead_letters: str = str(self._settings[_LETTER_TOPIC])
-
-        self._letter_bytes = min(2 * int(jobs['max.message.bytes']) + _LETTER_HEADERS_BYTES, 2**31 - 1)
-        self._set_up(self.dead_letters, _LETTER_SETTINGS, max_message_bytes=self._letter_bytes)
+        self.dead_letters: str = decode(lib.chronik_jobqueue_dead_letters(self._queue.pointer))
 
     def enqueue(self, *jobs: Record | Bytes) -> int:
         """Adds jobs as `Node.produce` does, and returns the first one's offset when all are durable."""
         offset = self._node.produce(self.name, *jobs)
         if offset == 0:
-            self._protect()
+            self._repair()
         return offset
 
     async def enqueue_async(self, *jobs: Record | Bytes) -> int:
         """As `enqueue`."""
         offset = await self._node.produce_async(self.name, *jobs)
         if offset == 0:
-            await asyncio.to_thread(self._protect)
+            await asyncio.to_thread(self._repair)
         return offset
 
     def work(self, handler: Callable[[Job], object], threads: int = 1, stop: threading.Event | None = None) -> None:
@@ -134,7 +117,7 @@ class Queue:
 
         It returns after `stop` is set or the node is closed. On the main thread SIGTERM ends it too, unless the program handles that
         signal, and Ctrl-C raises KeyboardInterrupt. It waits for the running jobs first; a second signal does not.
-        Failed jobs and outages go to the logger `chronik`. A wrong setting raises an Error."""
+        Failed jobs and outages go to the logger `chronik`. A wrong setting raises an Error. A handler's SystemExit is logged and raised."""
         check_plain('the handler', handler)
         if not callable(handler):
             raise TypeError(f'the handler is a function, not {type(handler).__name__}')
@@ -145,95 +128,67 @@ class Queue:
 
     def counts(self) -> QueueCounts:
         """Counts the unfinished and the dead jobs."""
-        rows, values = _with_retries(lambda: self._describe_group(self.name))
-        figures = {name: int(value) for name, value in values.items() if value.isdigit()}  # not the group's own name
-        waiting, locked, delayed, archiving = (
-            figures.get(name, 0) for name in ('waiting', 'locked', 'delayed', 'archiving')
-        )
+        found = _CCounts(sizeof(_CCounts))
+        self._call(lib.chronik_jobqueue_count_sync, found)
+        return QueueCounts(found.waiting, found.running, found.delayed, found.dead, decode(found.trouble))
 
-        begun = {p.partition for p in rows if p.topic == self.name and p.offset >= 0}
-        waiting += sum(p.end - p.start for p in self._node.partitions(self.name) if p.partition not in begun)
-        return QueueCounts(waiting, locked, delayed + archiving, self._count_dead(), values.get('trouble', ''))
-
-    def _protect(self) -> None:
-        """The broker protects the successor of a deleted topic. But a shared directory that was replaced knows no queue."""
-        letters = {**_LETTER_SETTINGS, 'max.message.bytes': self._letter_bytes}
+    def _repair(self) -> None:
         try:
-            if self._node.settings(self.name).get('retention.group') != self.name:
-                self._node.alter_topic(self.name, -1, **self._job_settings)
-                _with_retries(lambda: self._describe_or_create(self.dead_letters, letters))
-                self._node.alter_topic(self.dead_letters, -1, **letters)
+            self._call(lib.chronik_jobqueue_repair_sync)
         except Error as error:
             mark_open(error)
             raise
 
-    def _count_dead(self) -> int:
-        rows, _ = _with_retries(lambda: self._describe_group(f'{self.name}.retry'))
-        retried = {p.partition: p.offset for p in rows if p.topic == self.dead_letters and p.offset <= p.end}
-        return sum(p.end - max(p.start, retried.get(p.partition, 0)) for p in self._node.partitions(self.dead_letters))
-
-    def _worker_settings(self) -> tuple[dict[str, Any], int]:
-        """Returns the settings of a new worker, and the number of attempts. No default replaces a stored option."""
-        try:
-            found = self._node.settings(self.name)
-        except Error:  # the worker reports an outage, and creates a deleted topic
-            found = self._at_open
-
-        defaults = {name: value for name, value in _RETRY_DEFAULTS.items() if _STORED + name not in found}
-        settings: dict[str, Any] = {**defaults, **self._settings}
-        attempts = str(settings.get(_ATTEMPTS, found.get(_STORED + _ATTEMPTS)))
-        return settings, int(attempts) if attempts.isdecimal() else 0
-
-    def _describe_group(self, group: str) -> tuple[list[Partition], dict[str, str]]:
-        try:
-            with ask(self._node._node, lib.chronik_group_describe_sync, group) as event:
-                return _partitions(event.whole()), event.values()
-        except Error as error:
-            if error.name != 'EGROUPNOTFOUND':
-                raise
-            return [], {}
-
-    def _set_up(self, topic: str, needed: dict[str, str], **initial: object) -> dict[str, str]:
-        """Returns the topic's settings."""
-        found = _with_retries(lambda: self._describe_or_create(topic, {**needed, **initial}))
-        if lacking := [f'{name}={value}' for name, value in needed.items() if found.get(name) != value]:
-            raise Error(EINVAL, f'the existing topic {topic} could lose jobs. Alter it to have {", ".join(lacking)}')
-        return found
-
-    def _describe_or_create(self, topic: str, settings: dict[str, Any]) -> dict[str, str]:
-        try:
-            return self._node.settings(topic)
-        except Error as error:
-            if error.name != 'EUNKNOWNTOPIC':
-                raise
-
-        self._node.create_topic(topic, **settings)
-        return self._node.settings(topic)
+    def _call(self, function: Any, *outputs: object) -> None:
+        """The node's guard refuses a closed node, and a forked child unless the node is shared."""
+        self._node._node.use(lambda _: checked(function, self._queue.pointer, outputs=outputs))
 
 
-def _with_retries(call: Callable[[], T]) -> T:
-    deadline = time.monotonic() + _RETRY_S
-    while True:
-        try:
-            return call()
-        except Error as error:
-            if error.name not in _TRANSIENT or time.monotonic() > deadline:
-                raise
-        time.sleep(_STEP_S)
+class _Loan(Guard):
+    """The worker's consumer, which a Job may use until its handler ends."""
+
+    def check_caller(self) -> None:
+        super().check_caller()
+        if self.closed:
+            raise Error(ERECORDSTATE, 'the job is acknowledged already, since its handler has ended')
 
 
-class _Pool:
-    """The threads of one call of `work`. Each has a Worker of its own.
+class _Attempt:
+    """Stands for the consumer and the event of a Job."""
 
-    An attempt counts from its poll on. So the threads poll in turn, and one whose job is near its last attempt keeps the turn."""
+    def __init__(self, node: Node, attempt: _CAttempt) -> None:
+        self._node, self.pointer = node, c_void_p(attempt.event)
+        self._consumer: Guard = _Loan(id, attempt.consumer)
+
+
+class _Pool(Closing):
+    """The threads of one call of `work`. They share a chronik_worker, which outlives the node."""
 
     def __init__(self, queue: Queue, handler: Callable[[Job], object], stop: threading.Event) -> None:
         self._queue, self._handler, self._stop = queue, handler, stop
         self._ending = False  # no Event, since a signal handler must take no lock
-        self._turn = threading.Lock()
         self._failure: BaseException | None = None
+        self._worker = Guard(lib.chronik_worker_free)
+        self._running: set[Job] = set()
+        self._is_green, self._idle_turn = bool(Scheduler().name), threading.Lock()
+
+    def close(self) -> None:
+        """The node closes, or the program ends. The running jobs go back."""
+        self._ending = True
+        for job in self._running.copy():
+            with contextlib.suppress(Error):  # it has its answer
+                job._call(lib.chronik_consumer_ack, _RELEASE if _is_failing() else _RETURN, -1)
 
     def run(self, count: int) -> None:
+        try:
+            self._queue._call(lib.chronik_worker_new, self._worker.pointer)
+        except Error as error:
+            if error.code != ESHUTDOWN:
+                raise
+            return
+        self._queue._node._children.add(self)
+        _workers.add(self)
+
         threads = [threading.Thread(target=self._thread, name='chronik-work', daemon=True) for _ in range(count)]
         with self._ending_at_sigterm():
             try:
@@ -245,6 +200,7 @@ class _Pool:
                 self._ending = True
                 for thread in threads:
                     join(thread)
+                self._worker.close()
 
         if self._failure:
             raise self._failure
@@ -272,56 +228,65 @@ class _Pool:
 
     def _thread(self) -> None:
         try:
-            self._work_through_outages()
+            self._worker.use(self._work)
         except BaseException as failure:  # noqa: BLE001
             self._failure = self._failure or failure
         self._ending = True
 
-    def _work_through_outages(self) -> None:
-        while not self._ends():
-            try:
-                self._work()
-            except Error as error:
-                if error.code == ESHUTDOWN:
-                    return
-                if error.name in _FATAL:
-                    raise
-                log(logging.WARNING, f'queue {self._queue.name}: a worker tries again: {error}')
-                time.sleep(_PAUSE_S)
-
-    def _work(self) -> None:
-        queue = self._queue
-        settings, attempts = queue._worker_settings()
-        takes_turns = str(settings['max.poll.records']) == '1'  # the rest of a larger poll must not wait
-
-        with Worker(queue._node, queue.name, queue.name, **settings) as worker:
+    def _work(self, worker: c_void_p) -> None:
+        attempt, failure, how = POINTER(_CAttempt)(), Failure(), _NONE
+        try:
             while not self._ends():
-                with contextlib.ExitStack() as turn:
-                    if takes_turns:
-                        turn.enter_context(self._turn)
-                    job = None if self._ends() else next(worker.jobs(_POLL_MS), None)
-                    if not job or self._ends():
-                        continue
+                code = self._next(worker, attempt, how, failure)
+                how = _RELEASE  # if the job cannot be copied
+                if code == 1:
+                    how = _RETURN if self._ends() else self._run_job(attempt[0])
+                elif code == ESHUTDOWN:
+                    return
+                else:
+                    self._report(code, failure)
+        finally:
+            self._report(lib.chronik_worker_finish_sync(worker, byref(attempt), how, byref(failure)), failure)
 
-                    if job.deliveries < max(2, attempts - 1):
-                        turn.close()
-                    self._run_job(worker, job)
+    def _next(self, worker: c_void_p, attempt: Any, how: int, failure: Failure) -> int:
+        """A greenlet must not wait for jobs in C. So idle ones look in turn, and sleep in between."""
+        timeout_ms = 0 if self._is_green else _POLL_MS
+        code: int = lib.chronik_worker_next_sync(worker, byref(attempt), how, timeout_ms, byref(failure))
+        if not self._is_green:
+            return code
 
-    def _run_job(self, worker: Worker, job: Job) -> None:
-        answer: Callable[[], None] = job.release
+        time.sleep(0)
+        with contextlib.nullcontext() if code else self._idle_turn:
+            while not code and not self._ends():
+                code = lib.chronik_worker_next_sync(worker, byref(attempt), _NONE, 0, byref(failure))
+                time.sleep(0 if code else _STEP_S)
+        return code
+
+    def _report(self, code: int, failure: Failure) -> None:
+        if code == EAGAIN:
+            log(logging.WARNING, f'queue {self._queue.name}: {decode(failure.text)}')
+        else:
+            check(code, failure)
+
+    def _run_job(self, found: _CAttempt) -> int:
+        """Returns the acknowledgement that the job still needs."""
+        name, attempt = self._queue.name, _Attempt(self._queue._node, found)
+        job = Job(attempt, attempt, record_of(found.record[0], name, found.partition), found.deliveries)
+        self._running.add(job)
+
+        how = _RELEASE
         try:
             if inspect.isgenerator(finished('the handler', self._handler(job))):
                 raise TypeError('the handler is a generator, so its work has not run. Remove its `yield`')
-            answer = job.accept
-        except Exception:  # noqa: BLE001
-            line = f'queue {self._queue.name}: attempt {job.deliveries} of the job at offset {job.record.offset} has failed'
-            log(logging.WARNING, line, exc_info=True)
+            how = _ACCEPT
         except BaseException as failure:  # noqa: BLE001
-            self._failure, self._ending = failure, True  # such as SystemExit
+            line = f'queue {name}: attempt {job.deliveries} of the job at offset {job.record.offset} has failed'
+            if isinstance(failure, Exception):
+                log(logging.WARNING, line, exc_info=True)
+            else:
+                self._failure, self._ending = failure, True
+                log(logging.ERROR, f'{line}, and its {type(failure).__name__} ends the work', exc_info=True)
 
-        try:
-            answer()
-        except Error as error:
-            if error.code != ERECORDSTATE:  # the handler has answered, or the commit reports the lost lock
-                raise
-        worker.commit()
+        self._running.discard(job)
+        attempt._consumer.close_and_wait()
+        return _NONE if job._is_answered else how

@@ -30,6 +30,7 @@ macro_rules! opaque {
 
 mod admin;
 mod error;
+mod jobqueue;
 mod jobs;
 mod kafka;
 mod link;
@@ -41,7 +42,7 @@ mod sql;
 mod store;
 mod wal;
 
-pub use {admin::*, error::*, jobs::*, kafka::*, link::*, log::*, machine::*, node::*, producer::*, sql::*, store::*, wal::*};
+pub use {admin::*, error::*, jobqueue::*, jobs::*, kafka::*, link::*, log::*, machine::*, node::*, producer::*, sql::*, store::*, wal::*};
 
 #[repr(C)]
 #[derive(Debug, Clone, Copy)]

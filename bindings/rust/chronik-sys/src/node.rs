@@ -278,6 +278,7 @@ unsafe extern "C" {
         err: *mut chronik_error,
         ret_offset: *mut i64,
     ) -> c_int;
+    pub fn chronik_may_be_stored(code: c_int, records: *const chronik_record, record_count: usize) -> c_int;
     pub fn chronik_produce_batch(
         node: *mut chronik_node,
         topic: *const c_char,

@@ -76,16 +76,13 @@ impl Batch<'_> {
 
     #[inline]
     pub(crate) fn current(&self) -> Record<'_> {
-        let found = &self.last;
         // SAFETY: the bytes stay until the next call, and the record's borrow of `self` ends before that.
-        let (key, value) = unsafe { (borrowed(found.key.cast(), found.key_len), borrowed(found.value.cast(), found.value_len)) };
-        let headers = if found.header_count == 0 { Vec::new() } else { self.named_headers() };
-        Record { key, value, headers, time_ms: Some(found.timestamp_ms), offset: found.offset }
+        unsafe { record_of(&self.last) }
     }
 
     /// Returns the names of the last record's headers, byte for byte.
     pub fn header_names(&self) -> Vec<&[u8]> {
-        self.headers().map(|(name, _)| name).collect()
+        unsafe { headers_of(&self.last) }.map(|(name, _)| name).collect()
     }
 
     /// Returns the topic. In the hits of a search, it is that of the last record.
@@ -112,15 +109,23 @@ impl Batch<'_> {
     pub fn rebalance(&self) -> Option<&Rebalance> {
         self.rebalance.as_ref()
     }
+}
 
-    fn named_headers(&self) -> Vec<(&str, Option<&[u8]>)> {
-        self.headers().map(|(name, value)| (std::str::from_utf8(name).unwrap_or("?"), value)).collect()
-    }
+/// # Safety
+/// The record's bytes live as long as the borrow.
+#[inline]
+pub(crate) unsafe fn record_of(found: &c::chronik_record) -> Record<'_> {
+    let (key, value) = unsafe { (borrowed(found.key.cast(), found.key_len), borrowed(found.value.cast(), found.value_len)) };
+    let named = |(name, value)| (std::str::from_utf8(name).unwrap_or("?"), value);
+    let headers = if found.header_count == 0 { Vec::new() } else { unsafe { headers_of(found) }.map(named).collect() };
+    Record { key, value, headers, time_ms: Some(found.timestamp_ms), offset: found.offset }
+}
 
-    fn headers(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
-        let headers = unsafe { borrowed(self.last.headers, self.last.header_count) }.unwrap_or_default();
-        headers.iter().map(|h| unsafe { (borrowed(h.name.cast(), h.name_len).unwrap_or_default(), borrowed(h.value.cast(), h.value_len)) })
-    }
+/// # Safety
+/// As for `record_of`.
+unsafe fn headers_of(found: &c::chronik_record) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+    let headers = unsafe { borrowed(found.headers, found.header_count) }.unwrap_or_default();
+    headers.iter().map(|h| unsafe { (borrowed(h.name.cast(), h.name_len).unwrap_or_default(), borrowed(h.value.cast(), h.value_len)) })
 }
 
 /// Sets a flag when its batch is dropped before the last record was taken.

@@ -2,7 +2,7 @@
 use crate::text::string;
 use crate::{ErrorKind, c};
 use std::ffi::c_int;
-use std::{fmt, io};
+use std::{fmt, io, ptr};
 
 /// The error of every call. Match on its [`kind`](Self::kind), and show its text.
 ///
@@ -40,11 +40,7 @@ impl Error {
     /// Returns true if a write that ended with this error may have taken effect, in whole or in part, or may still do so.
     /// A repeat may then double it.
     pub fn may_have_happened(&self) -> bool {
-        use ErrorKind::*;
-        let kind = self.kind();
-        matches!(kind, TimedOut | Storage | Shutdown | Canceled | Fenced | NotController | ProducerFenced | ProducerMapping | Forked)
-            || matches!(kind, Io | ConnectionClosed | Protocol | Internal | Other)
-            || self.text.ends_with(UNCERTAIN)
+        self.text.ends_with(UNCERTAIN) || unsafe { c::chronik_may_be_stored(self.kind().code(), ptr::null(), 0) } != 0
     }
 
     /// Marks the error of a call that may have written something, whatever the error's kind.

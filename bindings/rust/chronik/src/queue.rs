@@ -1,37 +1,20 @@
 //! A job queue with safe defaults.
-use crate::ErrorKind::*;
-use crate::call::block_on;
-use crate::error::of_io;
-use crate::handle::{catch, lock};
-use crate::{ANY_PARTITION, Ack, Description, Error, Node, Partition, Record, Result, Wait};
-use std::collections::BTreeMap;
+use crate::ErrorKind::{Again, InvalidArgument, Storage};
+use crate::batch::record_of;
+use crate::call::spawn;
+use crate::error::{checked, of_io, output};
+use crate::handle::{Handle, catch, lock};
+use crate::text::{Settings, Text, string};
+use crate::{ANY_PARTITION, Error, Node, Record, Result, c};
+use std::ffi::c_int;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, OnceLock};
-use std::time::{Duration, Instant};
-use std::{fmt, thread};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::task::{Poll, Waker};
+use std::{fmt, future, ptr, thread};
 
-const LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
-const ATTEMPTS: &str = "share.delivery.count.limit";
-const RETRY_DEFAULTS: [(&str, &str); 3] = [(ATTEMPTS, "10"), ("share.redelivery.delay.ms", "10000"), ("share.redelivery.delay.max.ms", "3600000")];
-const WORKER_OPTIONS: [(&str, &str); 6] = [
-    ("lock.renew.ms", "-1"),
-    ("max.poll.interval.ms", "2147483647"),
-    ("max.poll.records", "1"),
-    ("share.auto.offset.reset", "earliest"),
-    ("share.renew.acknowledge.enable", "true"),
-    ("errors.deadletterqueue.copy.record.enable", "true"),
-];
-const LETTER_SETTINGS: [(&str, &str); 4] =
-    [("cleanup.policy", "delete"), ("errors.deadletterqueue.group.enable", "true"), ("retention.bytes", "-1"), ("retention.ms", "-1")];
-const LETTER_HEADERS_BYTES: i64 = 128 << 10;
+const POLL_MS: c_int = 250;
 
-const RETRY_TIME: Duration = Duration::from_secs(30);
-const RETRY_PAUSE: Duration = Duration::from_millis(50);
-const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
-const POLL: Wait = Wait::For(Duration::from_millis(250));
-
-type Values = BTreeMap<String, String>;
 type Outcome = std::result::Result<(), Box<dyn std::error::Error>>;
 
 /// A job queue with safe defaults, which chronik-queues(7) lists.
@@ -52,14 +35,18 @@ type Outcome = std::result::Result<(), Box<dyn std::error::Error>>;
 /// })?;
 /// # Ok::<(), chronik::Error>(())
 /// ```
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Queue<'node> {
     node: &'node Node,
     /// Of the topic and of the share group.
     name: String,
-    options: Values,
-    /// The topic's settings.
-    at_open: Values,
+    handle: Arc<Handle<c::chronik_jobqueue>>,
+}
+
+impl fmt::Debug for Queue<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Queue").field(&self.name).finish()
+    }
 }
 
 /// The jobs of a [`Queue`].
@@ -79,20 +66,14 @@ pub struct QueueCounts {
 
 impl Node {
     /// Opens a job queue, and creates its topics if they are missing. The options are those of its [workers](Self::worker).
-    /// `work` stores the given attempts, delays and dead-letter topic for all processes.
+    /// A new queue stores its attempts, delays and dead-letter topic for all workers. Later, only `work` stores the given ones.
     ///
     /// `InvalidArgument`: an option is unknown, or an existing topic could lose jobs. The text names the settings that it needs.
     pub fn queue(&self, name: &str, options: &[(&str, &str)]) -> Result<Queue<'_>> {
-        let mut all: Values = WORKER_OPTIONS.iter().chain(options).map(|&(name, value)| (name.into(), value.into())).collect();
-        if !options.is_empty() {
-            drop(with_retries(|| self.worker(name, name, options))?); // checks the names, and stores nothing
-        }
-
-        let jobs = set_up(self, name, &job_settings(name), &[])?;
-        all.entry(LETTER_TOPIC.into()).or_insert_with(|| stored(&jobs, LETTER_TOPIC).map_or_else(|| format!("dlq.{name}"), String::from));
-
-        set_up(self, &all[LETTER_TOPIC], &LETTER_SETTINGS, &[("max.message.bytes", &letter_bytes(&jobs))])?;
-        Ok(Queue { node: self, name: name.into(), options: all, at_open: jobs })
+        let (text, settings) = (Text::new(name)?, Settings::new(options)?);
+        let open = |node, error, queue| unsafe { c::chronik_jobqueue_open(node, text.ptr(), settings.ptr(), error, queue) };
+        let queue = self.handle.with(|node| output(ptr::null_mut(), |error, queue| open(node, error, queue)))?;
+        Ok(Queue { node: self, name: name.into(), handle: Arc::new(unsafe { Handle::new("queue", queue, c::chronik_jobqueue_free) }) })
     }
 }
 
@@ -101,7 +82,7 @@ impl Queue<'_> {
     pub fn enqueue(&self, jobs: &[Record<'_>]) -> Result<i64> {
         let offset = self.node.produce(&self.name, ANY_PARTITION, jobs)?;
         if offset == 0 {
-            block_on(self.protect()).map_err(unprotected)?;
+            repair(&self.handle).map_err(unprotected)?;
         }
         Ok(offset)
     }
@@ -110,7 +91,7 @@ impl Queue<'_> {
     pub async fn enqueue_async(&self, jobs: &[Record<'_>]) -> Result<i64> {
         let offset = self.node.produce_async(&self.name, ANY_PARTITION, jobs).await?;
         if offset == 0 {
-            self.protect().await.map_err(unprotected)?;
+            self.repair_async().await.map_err(unprotected)?;
         }
         Ok(offset)
     }
@@ -125,23 +106,19 @@ impl Queue<'_> {
             return Err(Error::new(InvalidArgument, "work needs at least one thread"));
         }
 
-        let (failure, turn) = (OnceLock::new(), Mutex::new(()));
+        let worker = self.handle.with(|queue| output(ptr::null_mut(), |error, worker| unsafe { c::chronik_worker_new(queue, error, worker) }))?;
+        let worker = unsafe { Handle::new("worker", worker, c::chronik_worker_free) };
+
+        let failure = OnceLock::new();
         let ends = || stop.load(Ordering::SeqCst) || failure.get().is_some();
-        let work_through_outages = || {
-            while !ends() {
-                match self.work_until(ends, &turn, &handler) {
-                    Ok(()) => {}
-                    Err(error) if is_fatal(&error) => drop(failure.set(error)),
-                    Err(error) => {
-                        self.warn(format_args!("a worker tries again: {error}"));
-                        thread::sleep(OUTAGE_PAUSE);
-                    }
-                }
+        let work = || {
+            if let Err(error) = worker.with(|worker| self.work_until(worker, ends, &handler)) {
+                let _ = failure.set(error);
             }
         };
 
         thread::scope(|scope| {
-            let start = |_| thread::Builder::new().name("chronik-work".into()).spawn_scoped(scope, work_through_outages).map(drop);
+            let start = |_| thread::Builder::new().name("chronik-work".into()).spawn_scoped(scope, work).map(drop);
             if let Err(error) = (0..threads).try_for_each(start) {
                 let _ = failure.set(of_io("start a thread", error));
             }
@@ -151,95 +128,58 @@ impl Queue<'_> {
 
     /// Counts the unfinished and the dead jobs.
     pub fn counts(&self) -> Result<QueueCounts> {
-        let (group, mut values) = self.describe_group(&self.name)?;
+        let count = |queue| output(c::CHRONIK_JOBQUEUE_COUNTS_INIT, |error, counts| unsafe { c::chronik_jobqueue_count_sync(queue, error, counts) });
+        let c::chronik_jobqueue_counts { waiting, running, delayed, dead, trouble, .. } = self.handle.with(count)?;
+        Ok(QueueCounts { waiting, running, delayed, dead, trouble: (trouble[0] != 0).then(|| unsafe { string(trouble.as_ptr()) }) })
+    }
 
-        Ok(QueueCounts {
-            waiting: figure(&values, "waiting") + self.count_unread(&self.name, &group)?,
-            running: figure(&values, "locked"),
-            delayed: figure(&values, "delayed") + figure(&values, "archiving"),
-            dead: self.count_dead()?,
-            trouble: values.remove("trouble"),
+    fn work_until(&self, worker: *mut c::chronik_worker, ends: impl Fn() -> bool, handler: impl Fn(&Record<'_>) -> Outcome) -> Result<()> {
+        let (mut attempt, mut how) = (ptr::null(), c::CHRONIK_ACK_NONE);
+
+        while !ends() {
+            self.report(checked(|error| unsafe { c::chronik_worker_next_sync(worker, &mut attempt, how, POLL_MS, error) }))?;
+
+            // SAFETY: the attempt and its record live until the next call.
+            let Some(taken) = (unsafe { attempt.as_ref() }) else { continue };
+            let job = unsafe { record_of(&*taken.record) };
+            how = if ends() { c::CHRONIK_ACK_RETURN } else { self.run(&job, taken.deliveries, &handler) };
+        }
+        self.report(checked(|error| unsafe { c::chronik_worker_finish_sync(worker, &mut attempt, how, error) }))
+    }
+
+    /// Returns the job's acknowledgement.
+    fn run(&self, job: &Record<'_>, deliveries: i32, handler: impl Fn(&Record<'_>) -> Outcome) -> c_int {
+        let Err(error) = catch("the handler", || handler(job)).unwrap_or_else(|panic| Err(panic.into())) else { return c::CHRONIK_ACK_ACCEPT };
+        self.warn(format_args!("attempt {deliveries} of the job at offset {} has failed: {error}", job.offset));
+        c::CHRONIK_ACK_RELEASE
+    }
+
+    /// Passes on only the errors that end the work.
+    fn report(&self, result: Result<c_int>) -> Result<()> {
+        match result {
+            Err(error) if error.kind() == Again => self.warn(format_args!("{error}")),
+            other => return other.map(drop),
+        }
+        Ok(())
+    }
+
+    /// The call blocks, so it gets a thread.
+    async fn repair_async(&self) -> Result<()> {
+        let state = Arc::new(Mutex::new((None, None::<Waker>)));
+        let (handle, theirs) = (self.handle.clone(), state.clone());
+        spawn("chronik-repair", move || {
+            let result = repair(&handle);
+            let (_, waker) = std::mem::replace(&mut *lock(&theirs), (Some(result), None));
+            waker.into_iter().for_each(Waker::wake);
+        })?;
+
+        future::poll_fn(|context| {
+            self.handle.check()?;
+            let mut state = lock(&state);
+            state.1 = Some(context.waker().clone());
+            state.0.take().map_or(Poll::Pending, Poll::Ready)
         })
-    }
-
-    /// An attempt counts from its poll on. So the threads poll in turn, and one whose job is near its last attempt keeps the turn.
-    fn work_until(&self, ends: impl Fn() -> bool, turn: &Mutex<()>, handler: impl Fn(&Record<'_>) -> Outcome) -> Result<()> {
-        let (options, attempts) = self.worker_options();
-        let takes_turns = self.options["max.poll.records"] == "1"; // the rest of a larger poll must not wait
-        let worker = self.node.worker(&self.name, &self.name, &options)?;
-
-        loop {
-            let mut own_turn = takes_turns.then(|| lock(turn));
-            if ends() {
-                return Ok(());
-            }
-
-            let Some(mut batch) = worker.poll(POLL)? else { continue };
-            while !ends() && batch.advance()? {
-                if batch.deliveries() < attempts.max(3) - 1 {
-                    drop(own_turn.take());
-                }
-
-                let job = batch.current();
-                let (offset, outcome) = (job.offset, catch("the handler", || handler(&job)).unwrap_or_else(|panic| Err(panic.into())));
-                if let Err(error) = &outcome {
-                    self.warn(format_args!("attempt {} of the job at offset {offset} has failed: {error}", batch.deliveries()));
-                }
-
-                worker.ack(&batch, offset, if outcome.is_ok() { Ack::Accept } else { Ack::Release(None) })?;
-                worker.commit()?;
-            }
-        }
-    }
-
-    /// The broker protects the successor of a deleted topic. But a shared directory that was replaced knows no queue.
-    async fn protect(&self) -> Result<()> {
-        let (_, jobs) = self.node.topic_async(Some(&self.name)).await?;
-        if jobs.get("retention.group") == Some(&self.name) {
-            return Ok(());
-        }
-        self.node.alter_topic_async(&self.name, ANY_PARTITION, &job_settings(&self.name)).await?;
-
-        let (letters, bytes) = (&self.options[LETTER_TOPIC], letter_bytes(&jobs));
-        let settings = [&LETTER_SETTINGS[..], &[("max.message.bytes", &bytes)]].concat();
-        match self.node.create_topic_async(letters, ANY_PARTITION, &settings).await {
-            Err(error) if error.kind() == TopicExists => self.node.alter_topic_async(letters, ANY_PARTITION, &settings).await,
-            other => other,
-        }
-    }
-
-    /// Returns the options of a new worker, and the number of attempts. No default replaces a stored option.
-    fn worker_options(&self) -> (Vec<(&str, &str)>, i32) {
-        let described = self.node.topic(Some(&self.name)); // the worker reports an outage, and creates a deleted topic
-        let found = described.as_ref().map_or(&self.at_open, |(_, values)| values);
-
-        let mut options: BTreeMap<_, _> = RETRY_DEFAULTS.into_iter().filter(|(name, _)| stored(found, name).is_none()).collect();
-        options.extend(self.options.iter().map(|(name, value)| (name.as_str(), value.as_str())));
-
-        let attempts = options.get(ATTEMPTS).copied().or(stored(found, ATTEMPTS)).and_then(|value| value.parse().ok());
-        (options.into_iter().collect(), attempts.unwrap_or(0))
-    }
-
-    /// Returns an empty description for a missing group.
-    fn describe_group(&self, name: &str) -> Result<Description> {
-        match with_retries(|| self.node.group(Some(name))) {
-            Err(error) if error.kind() == GroupNotFound => Ok(Description::default()),
-            other => other,
-        }
-    }
-
-    fn count_dead(&self) -> Result<i64> {
-        let (retries, _) = self.describe_group(&format!("{}.retry", self.name))?;
-        let (letters, _) = self.node.topic(Some(&self.options[LETTER_TOPIC]))?;
-
-        let retried = |p: &Partition| retries.iter().find(|r| r.topic == p.topic && r.partition == p.partition && r.offset <= p.end);
-        Ok(letters.iter().map(|p| p.end - retried(p).map_or(p.start, |r| r.offset.max(p.start))).sum())
-    }
-
-    /// Counts the records of the partitions in which a group has not begun.
-    fn count_unread(&self, topic: &str, group: &[Partition]) -> Result<i64> {
-        let has_begun = |p: &Partition| group.iter().any(|g| g.topic == topic && g.partition == p.partition && g.offset >= 0);
-        Ok(self.node.topic(Some(topic))?.0.iter().filter(|p| !has_begun(p)).map(|p| p.end - p.start).sum())
+        .await
     }
 
     fn warn(&self, line: fmt::Arguments<'_>) {
@@ -247,61 +187,11 @@ impl Queue<'_> {
     }
 }
 
-fn job_settings(name: &str) -> [(&str, &str); 2] {
-    [("cleanup.policy", "delete"), ("retention.group", name)]
-}
-
-fn letter_bytes(jobs: &Values) -> String {
-    (2 * figure(jobs, "max.message.bytes") + LETTER_HEADERS_BYTES).min(i32::MAX.into()).to_string()
-}
-
-/// Returns the topic's settings.
-fn set_up(node: &Node, topic: &str, needed: &[(&str, &str)], initial: &[(&str, &str)]) -> Result<Values> {
-    let (_, found) = with_retries(|| match node.topic(Some(topic)) {
-        Err(error) if error.kind() == UnknownTopic => {
-            node.create_topic(topic, ANY_PARTITION, &[needed, initial].concat())?;
-            node.topic(Some(topic))
-        }
-        other => other,
-    })?;
-
-    let lacking = needed.iter().filter(|(name, value)| found.get(*name).is_none_or(|own| own != value));
-    let lacking: Vec<_> = lacking.map(|(name, value)| format!("{name}={value}")).collect();
-    if lacking.is_empty() {
-        return Ok(found);
-    }
-    Err(Error::invalid(format!("the existing topic {topic} could lose jobs. Alter it to have {}", lacking.join(", "))))
-}
-
-/// Waits while another caller creates a topic, or the node has just started.
-fn with_retries<T>(call: impl Fn() -> Result<T>) -> Result<T> {
-    let transient = [CoordinatorLoading, CoordinatorUnavailable, LeaderUnavailable, NotCoordinator, Storage, TimedOut, TopicExists];
-    let began = Instant::now();
-    loop {
-        match call() {
-            Err(error) if transient.contains(&error.kind()) && began.elapsed() < RETRY_TIME => thread::sleep(RETRY_PAUSE),
-            other => return other,
-        }
-    }
+fn repair(queue: &Handle<c::chronik_jobqueue>) -> Result<()> {
+    queue.with(|queue| checked(|error| unsafe { c::chronik_jobqueue_repair_sync(queue, error) })).map(drop)
 }
 
 /// The kind says that the write may have happened.
 fn unprotected(cause: Error) -> Error {
     Error::new(Storage, format!("the jobs are stored, but the queue's topics cannot be checked: {cause}"))
-}
-
-/// No retry helps a worker after these.
-fn is_fatal(error: &Error) -> bool {
-    matches!(error.kind(), Fenced | Forked | Shutdown | Unsupported | UnsupportedVersion)
-        || matches!(error.kind(), GroupNotFound | InvalidArgument | InvalidConfig | InvalidGroup | InvalidRequest)
-}
-
-/// Finds an option of the group among the topic's settings.
-fn stored<'a>(topic: &'a Values, name: &str) -> Option<&'a str> {
-    topic.get(&format!("retention.group.{name}")).map(String::as_str).filter(|value| !value.is_empty())
-}
-
-/// Returns 0 for a missing value.
-fn figure(values: &Values, name: &str) -> i64 {
-    values.get(name).and_then(|value| value.parse().ok()).unwrap_or(0)
 }

@@ -1,0 +1,181 @@
+"""The job queue through Python: its stored policy, its fsyncs, its warnings, and the last release as its server and its client."""
+
+import asyncio
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from shared_directory import SMALL, end_server, refusal, shared
+
+from lib import PATIENCE_S, ROOT, bare, clean_env, releases, until
+from lib.embedded import chronik
+
+RELEASE = 'b3a3dea3'
+OPTIONS = {**SMALL, 'share_coordinator_state_topic_num_partitions': 1}
+ATTEMPTS = 'retention.group.share.delivery.count.limit'
+
+
+@pytest.fixture(autouse=True)
+def own_folder(d, monkeypatch):
+    monkeypatch.chdir(d)
+
+
+@pytest.fixture(params=[False, True], ids=['plain', 'shared'])
+def node(request):
+    with chronik.Node('data', shared=request.param, **OPTIONS) as opened:
+        yield opened
+
+
+def work_off(q, count, threads=1, handler=id):
+    """Returns the offsets of so many attempts."""
+    stop, runs = threading.Event(), []
+
+    def handle(job):
+        runs.append(job.record.offset)
+        if len(runs) >= count:
+            stop.set()
+        handler(job)
+
+    watchdog = threading.Timer(PATIENCE_S, stop.set)
+    watchdog.start()
+    try:
+        q.work(handle, threads, stop)
+    finally:
+        watchdog.cancel()
+    return sorted(runs)
+
+
+def run_program(text, **variables):
+    env = clean_env(LIBCHRONIK=os.environ['LIBCHRONIK']) | variables
+    subprocess.run([sys.executable, '-Bc', text], env=env, timeout=PATIENCE_S, check=True)
+
+
+def test_a_plain_worker_gets_the_policy(node):
+    q = node.queue('q')
+    q.enqueue(b'fails', b'is rejected')
+    with node.worker('q', 'q') as worker:
+        next(iter(worker)).release()
+        next(iter(worker)).reject()
+        worker.commit()
+    until(lambda: q.counts()[:4] == (0, 0, 1, 1), q.counts)
+
+
+def test_only_a_worker_replaces_a_stored_option(node):
+    """Without the topic, the open cannot see the option. So the metadata leader must keep it."""
+    node.queue('q', share_delivery_count_limit=3)
+    node.delete_topic('q')
+    node.queue('q')
+    q = node.queue('q', share_delivery_count_limit=4)
+    assert node.settings('q')[ATTEMPTS] == '3'
+
+    q.enqueue(b'job')
+    assert work_off(q, 1) == [0] and node.settings('q')[ATTEMPTS] == '4'
+
+
+@pytest.mark.parametrize(('threads', 'most'), [(1, 1.02), (32, 0.25)])
+def test_fsyncs_for_each_job(node, threads, most):
+    """The worker's join and its last commit take a few more."""
+    q = node.queue('q')
+    q.enqueue(*[b''] * 501)
+    work_off(q, 1)
+
+    before = int(node.stats()['chronik_wal_syncs_total'])
+    assert work_off(q, 500, threads) == list(range(1, 501))
+    each = (int(node.stats()['chronik_wal_syncs_total']) - before) / 500
+    print(f'{each} fsyncs for each job')
+    assert 1 / threads <= each <= most and q.counts()[:4] == (0, 0, 0, 0)
+
+
+def test_more_threads_than_a_group_has_members(node):
+    q, together = node.queue('q'), threading.Barrier(300, timeout=PATIENCE_S)
+    q.enqueue(*[b''] * 300)
+    assert work_off(q, 300, 300, lambda _: together.wait()) == list(range(300)) and not together.broken
+
+
+def test_a_handler_passes_its_job_on(node, caplog):
+    def pass_on(job):
+        jobs.append(job)
+        job.renew()
+        job.pass_on('out', job.record) if job.record.offset else asyncio.run(job.pass_on_async('out', job.record))
+
+    q, jobs, record = node.queue('q'), [], chronik.Record(b'', b'key', [('a', b'1'), ('', None)])
+    q.enqueue(record, record)
+    assert work_off(q, 2, 2, pass_on) == [0, 1] and q.counts()[:4] == (0, 0, 0, 0) and 'queue q' not in caplog.text
+    assert [r[:3] for r in node.consumer('out').records(chronik.UNTIL_END)] == [record[:3]] * 2
+    assert refusal(jobs[0].accept).name == 'ERECORDSTATE'
+
+
+@pytest.mark.parametrize('kind', [SystemExit, asyncio.CancelledError])
+def test_a_job_that_ends_the_work_is_logged(node, caplog, kind):
+    def end(_):
+        raise kind
+
+    q = node.queue('q')
+    q.enqueue(b'job')
+    with pytest.raises(kind):
+        q.work(end)
+    assert f'offset 0 has failed, and its {kind.__name__} ends the work' in caplog.text
+
+
+def test_a_job_that_a_close_cuts_off_is_logged(node, caplog):
+    q = node.queue('q')
+    q.enqueue(b'job')
+    q.work(lambda _: node.close(), threads=2)
+    assert 'queue q: the job at offset 0 may run again' in caplog.text
+
+
+@pytest.mark.parametrize('is_old', [False, True])
+def test_work_outlasts_its_servers_and_names_each_repeated_job(caplog, is_old):
+    program = {'shared_program': releases.built(RELEASE)} if is_old else {}
+    runs, stop = [], threading.Event()
+
+    def handle(job):
+        runs.append(job.record.offset)
+        if job.record.value and runs.count(job.record.offset) == 1:
+            end_server(signal.SIGKILL)
+
+    with shared(**OPTIONS, **program) as node, ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        q = node.queue('q', share_redelivery_delay_ms=0)
+        stack.callback(stop.set)
+        work = pool.submit(q.work, handle, 8, stop)
+        for _ in range(3):
+            q.enqueue(*[b''] * 20, b'kills', *[b''] * 19)
+            until(lambda: work.done() or q.counts()[:4] == (0, 0, 0, 0), q.counts)
+        assert node.settings('q')[ATTEMPTS] == '10'
+
+    work.result()
+    assert set(runs) == set(range(120)) and ('until its own worker starts' in caplog.text) == is_old
+    assert all(f'offset {offset} may run again' in caplog.text for offset in runs if runs.count(offset) > 1)
+
+
+def test_a_released_program_shares_queues():
+    bare.run('sh', '-c', 'git -C "$0" archive "$1" bindings/python/src | tar -x', ROOT, RELEASE, cwd='.')
+    text = """import threading, chronik
+with chronik.Node('data', shared='attach') as node:
+    stop = threading.Event()
+    node.queue('new').work(lambda job: (node.queue('old').enqueue(job.record.value), stop.set()), 2, stop)"""
+
+    with shared(**OPTIONS) as node:
+        node.queue('new', share_delivery_count_limit=3).enqueue(b'job')
+        run_program(text, PYTHONPATH='bindings/python/src', LIBCHRONIK=releases.built(RELEASE, 'libchronik.so'))
+
+        old = node.queue('old')
+        assert node.settings('new')[ATTEMPTS] == '3' and ATTEMPTS not in node.settings('old')
+        assert work_off(old, 1) == [0] and node.settings('old')[ATTEMPTS] == '10'
+
+
+def test_greenlets_run_jobs_side_by_side():
+    text = f"""from gevent import monkey; monkey.patch_all()
+import threading, chronik
+with chronik.Node('data', **{OPTIONS}) as node:
+    q, stop = node.queue('q'), threading.Event()
+    together = threading.Barrier(20, stop.set)
+    threading.Timer(0.2, q.enqueue, [b''] * 20).start()
+    q.work(lambda _: together.wait(), 500, stop)
+    assert q.counts()[:4] == (0, 0, 0, 0)"""
+    run_program(text, PYTHONPATH=f'{ROOT}/bindings/python/src:{bare.pypi("gevent==26.9.0", "eventlet==0.41.3")}')
