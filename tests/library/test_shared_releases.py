@@ -80,8 +80,9 @@ def test_a_new_worker_at_an_old_server():
         assert next(worker.jobs(PATIENCE_MS)).record.value == b'b'
 
 
-@pytest.mark.parametrize('step', [1, -1], ids=['upgrade', 'downgrade'])
-def test_a_worker_hears_of_a_lock_that_the_other_release_cannot_keep(step):
+@pytest.mark.parametrize(('step', 'how'), [(1, signal.SIGKILL), (-1, signal.SIGKILL), (-1, signal.SIGTERM)])
+def test_a_worker_hears_of_a_lock_that_the_other_release_cannot_keep(step, how):
+    """Step 1 is an upgrade, and -1 a downgrade."""
     first, second = [releases.built(RELEASE), CHRONIKD][::step]
     os.symlink(first, 'chronikd')
 
@@ -92,6 +93,6 @@ def test_a_worker_hears_of_a_lock_that_the_other_release_cannot_keep(step):
 
         os.remove('chronikd')
         os.symlink(second, 'chronikd')
-        restart(node)
+        restart(node, how)
         assert refusal(job.accept).name == 'ERECORDSTATE'
         assert next(worker.jobs(PATIENCE_MS)).deliveries == 2
