@@ -272,6 +272,10 @@ def test_a_queue_outlasts_its_leader(d):
             until(lambda: node.partitions('jobs')[0].start >= 2, 'finished jobs stay')
             assert node.partitions('jobs')[0].start == 2
 
+            node.delete_topic('jobs')
+            node.queue('jobs', share_record_lock_duration_ms=6000)  # another node decides that the option is set
+            assert node.settings('jobs')['retention.group.share.record.lock.duration.ms'] == '5000'
+
 
 def test_gaps_and_unreadable_jobs(d):
     def is_compacted():

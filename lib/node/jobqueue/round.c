@@ -94,7 +94,8 @@ static void end_ack(round_request *r, const chronik_error *commit) {
     (void)await(&r->call, &ack, NULL);
 
     const chronik_error *why = commit->code ? commit : &ack;
-    if (why->code && r->how != CHRONIK_ACK_RETURN)
+    const bool is_returned_anyway = r->how == CHRONIK_ACK_RETURN && why->code == CHRONIK_ESHUTDOWN;
+    if (why->code && !is_returned_anyway)
         cnk_error(&r->error, CHRONIK_EAGAIN, 0, "the job at offset %lld may run again: %s",
                   (long long)r->finished->record.offset, why->text);
 
@@ -129,7 +130,7 @@ static int end_take(round_call *call, chronik_event *event, chronik_record *reco
 
     chronik_event *taken = NULL;
     const int rc = await(call, NULL, &taken);
-    if (!taken) return rc;
+    if (!taken) return rc == CHRONIK_ERECORDSTATE ? 0 : rc; /* the event has ended with its server */
 
     record->offset = taken->a;
     *ret_deliveries = (int)taken->b;
