@@ -436,7 +436,7 @@
       "none|rack|org.apache.kafka.common.replica.RackAwareReplicaSelector", 0, "",                                    \
       "With rack, or Kafka's class, a consumer with client.rack reads from the replica in its own rack.")             \
     X(SCRUB_MS, CLUSTER, "log.scrub.interval.ms", MS, "7d", 0, CNK_INT64_MAX / 4000000, "", 0, "",                    \
-      "The pause between two scrubs. A scrub reads all packs, to find damage while other replicas can repair it. 0: " \
+      "The pause between two scrubs. A scrub reads all packs, to find damage while a replica or backup is whole. 0: " \
       "never.")                                                                                                       \
     X(INTER_BROKER, CLUSTER, "security.inter.broker.protocol", CHOICE, "PLAINTEXT", 0, 0, "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL", 0, "",\
       "The protocol of this node's connections to other nodes. SSL: TLS, with certificates on both sides. Nodes "     \
