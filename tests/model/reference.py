@@ -30,6 +30,7 @@ class Record:
 class Partition:
     start: int = 0
     end: int = 0  # read from the broker after each step, since markers and recoveries take offsets
+    expired: int = 0  # no record is left below it
 
 
 @dataclass(eq=False)

@@ -169,13 +169,14 @@ class Ages:
 
     def records(self, t):
         def drop(p, offset):
-            self.s.model.ends[t.id, p].discard(offset)
+            partition = t.partitions[p]
+            partition.expired = max(partition.expired, offset)
             if t.compacted:  # retention does not pass offsets whose records compaction has taken
                 api = self.s.admin('kafka')
                 start, _, rows = self.s.wait(lambda: api.log(t.name, p, api.leaders(t.name)[p]), 'a log cannot be read')
                 same([r for r in rows if r[1] < offset], [], 15, 'expired records stay')
                 offset = min(offset, start)
-            t.partitions[p].start = max(t.partitions[p].start, offset)
+            partition.start = max(partition.start, offset)
 
         own = t.config.get('retention.ms')
         retention = int(own) / 1000 if own else self.limits['log.retention.ms']
@@ -183,7 +184,8 @@ class Ages:
 
         self.held(t, Span(0, 0), 0)  # notes the changes of an empty topic too
         for p, partition in enumerate(t.partitions):
-            for offset in [offset for offset in self.s.model.ends.get((t.id, p), ()) if offset > partition.start]:
+            gone = max(partition.start, partition.expired)
+            for offset in [offset for offset in self.s.model.ends.get((t.id, p), ()) if offset > gone]:
                 end = self.held(t, self.after(('records', t.id, p, offset), retention, slack), slack)
                 if 'delete' in t.policy:
                     yield Mortal(end, functools.partial(drop, p, offset))

@@ -65,6 +65,14 @@ def test_a_tombstone_goes_after_its_compaction():
         s.idle(seconds=2 * DAY)
 
 
+def test_compaction_empties_a_partition_before_retention():
+    with Sequence(seeds=1, aging=True) as s:
+        s.create(config={'cleanup.policy': 'compact,delete'})
+        s.produce(count=0)
+        s.compact()
+        s.idle(seconds=8 * DAY)
+
+
 def link(owner, remote, options):
     proxy, address = connect(owner, remote)
     restart_with(owner, address | {f'link.l.{name}': value for name, value in options.items()})
