@@ -877,6 +877,8 @@ struct cnk_cluster *cnk_shard_cluster(const cnk_shard *shard) {
     (void)shard;
     return NULL;
 }
+bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node) { return cnk_shard_node_up(shard, node); }
+
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node) { return cnk_shard_node_up(shard, node); }
 bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) { return !cnk_shard_node_up(shard, node); }
 bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node) {
