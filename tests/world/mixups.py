@@ -71,6 +71,8 @@ def accept_snapshot(s):
     _, logs = s.ledger.snapshots.popitem()
     shut_down(s, 1, 'kill')
     replace_directory(s, 1, s.brokers.path(1, 'older'))
+    if s.brokers.fsck(1)[0] != 0:  # a start bears some damage that accept-loss refuses
+        repair(s, 1, None)
     files.touch(s.brokers.path(1, 'data/accept-loss'))
 
     for log, lost in zip(logs, s.ledger.logs):
