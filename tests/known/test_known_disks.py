@@ -30,17 +30,6 @@ def test_a_reader_of_the_ledger_notices_an_older_directory():
     assert 'skips records silently' not in s.violation()
 
 
-@known('a trim passes only whole sections of packs')
-def test_a_full_disk_frees_a_trim_within_a_pack():
-    s = Sequence(seeds=1, ledger=1)
-    s.burst(mb=20, kb=16, partitions=2)
-    s.rest(seconds=70)
-    s.trim_ledger(keep=0.5)
-    s.shrink_disk(free_mb=24)
-    s.burst(mb=40)
-    assert 'keeps the start of a trimmed section' not in s.violation()
-
-
 def serve_beside_a_torn_block(s):
     tear_last_block(s)
     time.sleep(90)

@@ -5,5 +5,4 @@ A failure of a link has its name in brackets."""
 
 KNOWN = {
     'notices_an_older_directory': 'a cursor may skip records after a start on a snapshot',
-    'trim_within_a_pack': "a full disk may keep a partition's trimmed records in the pack of its first live one",
 }

@@ -27,22 +27,14 @@ def check_packs(s, node):
     """A pack frees its deleted records through a copy of the others, which must fit."""
     packs, disk = s.brokers.path(node, 'data/packs'), s.brokers.disk(node)
     room = disk.capacity - disk.used + bytes_in(f'{packs}/ballast')
-    live = {entry.number: entry for entry in s.ledger.entries()} | s.ledger.unsure
-    sections = starts = 0  # deleted bytes: of partitions that have no others in their pack, and of those that have
+    deleted = 0
 
     for path in files.walk(packs):
-        numbers = numbers_in(path)
-        partitions = {live[number].partition for number in numbers if number in live}
-        trimmed = [s.ledger.trimmed[number] for number in numbers if number in s.ledger.trimmed]
-
-        gain = sum(entry.size for entry in trimmed if entry.partition not in partitions)
-        sections += gain if files.size(path) - gain < room else 0
-        starts += sum(entry.size for entry in trimmed) - gain
+        gain = sum(s.ledger.trimmed[number].size for number in numbers_in(path) if number in s.ledger.trimmed)
+        deleted += gain if files.size(path) - gain < room else 0
 
     limit = max(MB / 2, disk.used / 50)
-    require(sections <= limit, 20, 'a full disk keeps deleted records', f'{sections} bytes in {listing(packs)}')
-    is_kept = starts > limit and not s.excuses('trim_within_a_pack')
-    require(not is_kept, 20, 'a full disk keeps the start of a trimmed section', f'{starts} bytes in {listing(packs)}')
+    require(deleted <= limit, 20, 'a full disk keeps deleted records', f'{deleted} bytes in {listing(packs)}')
 
 
 def check_refusal(s):

@@ -299,3 +299,39 @@ def test_an_idle_node_keeps_its_wal_file(s):
         assert t.write(1)
         assert files() == files()
         assert t.metric('packs_live_bytes') > t.bytes_each
+
+
+def check_a_trim_within_a_section(s):
+    """After a restart the packs are closed, so a trim knows only where their sections end."""
+    topics = Topics(s, 1)
+    assert topics.write(12)
+    time.sleep(1900 if s.brokers.single else 30)
+    s.brokers.stop('stop')
+    s.start_nodes()
+
+    def reclaimed(node):
+        return before[node] - topics.used(node) + topics.metric(CONVERTED, node)
+
+    for node in s.brokers.founders:  # Beside this file, a ninth of the disk holds the pack's copy.
+        s.brokers.files.touch(s.brokers.path(node, 'data/other'))
+        s.brokers.files.truncate(s.brokers.path(node, 'data/other'), 120 * MB)
+
+    before = {node: topics.used(node) - topics.metric(CONVERTED, node) for node in s.brokers.founders}
+    s.wait(lambda: s.admin('kafka').trim('t0', 0, 100), 'the trim is refused')
+    topics.leave_free(0.11)
+    time.sleep(60)
+
+    assert min(map(reclaimed, before)) >= 90 * len(VALUE)
+    leader = raw.Connection(s.brokers.address_of(s.admin('kafka').leaders('t0')[0]))
+    error, end, batches = leader.fetch('t0', 100)
+    assert (error, end, int.from_bytes(batches[:8], 'big')) == (0, topics.rounds, 100)
+
+
+@scene(options=OPTIONS)
+def test_a_low_disk_frees_a_trim_within_a_section(s):
+    check_a_trim_within_a_section(s)
+
+
+@scene(nodes=3, options=OPTIONS | {'shards': 2, 'wal.rotation.ms': 10000})
+def test_followers_free_a_trim_within_a_section(s):
+    check_a_trim_within_a_section(s)

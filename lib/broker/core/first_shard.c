@@ -3,6 +3,7 @@
 
 #include "broker/housekeeping/clock.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/retention.h"
 #include "broker/housekeeping/store_watch.h"
 #include "broker/shard/features.h"
 #include "broker/shard/problems.h"
@@ -25,6 +26,7 @@ void cnk_broker_first_survey(cnk_shard *first) {
     cnk_housekeeping_clock_survey(first);
     cnk_housekeeping_limits_survey(first);
     cnk_housekeeping_store_survey(first);
+    cnk_housekeeping_retention_survey(first);
 
     if (cnk_broker_upgrade_due(first->broker))
         cnk_shard_problem(first, CNK_PROBLEM_UPGRADE_DUE, "",

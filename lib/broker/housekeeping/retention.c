@@ -32,6 +32,7 @@
  * Owner: the shard's thread. A search belongs to its job until `done`. */
 #include "broker/housekeeping/retention.h"
 
+#include "broker/housekeeping/exact_trim.h"
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/limits.h"
@@ -44,6 +45,7 @@
 #include "platform/base/mem.h"
 #include "replication/meta/retention_group.h"
 #include "replication/meta/rules.h"
+#include "storage/tier/space.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)
@@ -82,6 +84,7 @@ struct cnk_retention {
     uint64_t next_step_ns;
 
     cnk_unfinished unfinished;
+    cnk_exact_trim exact_trim;
 
     /* the search under way */
     chronik_job job;
@@ -113,6 +116,7 @@ int cnk_housekeeping_retention_new(cnk_shard *shard) {
 
 void cnk_housekeeping_retention_free(cnk_shard *shard) {
     if (shard->retention) cnk_map_free(&shard->retention->unfinished.calls);
+    if (shard->retention) cnk_housekeeping_exact_trim_free(&shard->retention->exact_trim);
     cnk_free(shard->retention);
     shard->retention = NULL;
 }
@@ -219,6 +223,14 @@ void cnk_housekeeping_retention_catch_up(cnk_shard *shard) {
 bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries) {
     const cnk_retention *r = shard->retention;
     return r->going || r->again || r->unfinished.calls.count > 0 || (r->retries && with_retries);
+}
+
+void cnk_housekeeping_retention_survey(cnk_shard *first) {
+    cnk_broker *broker = first->broker;
+    if (broker->stop_begun || cnk_broker_only_looks(broker) || broker->options.tier == NULL) return;
+
+    for (size_t i = 0; i < broker->shard_count && cnk_tier_space_is_short(broker->options.tier); i++)
+        cnk_housekeeping_exact_trim_start(&broker->shards[i].retention->exact_trim, &broker->shards[i]);
 }
 
 unsigned cnk_housekeeping_retention_waits(const cnk_partition *p) { return p->retention.warned; }

@@ -41,6 +41,8 @@ bool cnk_tier_erase_trimmed(cnk_tier_port *p, const cnk_wal_stream *stream) {
     const bool noted =
         !s || s->first_wanted >= state->first_index || death_add_locked(p, state->id, state->first_index);
     cnk_tier_unlock(t);
+
+    if (cnk_tier_space_is_short(t)) cnk_tier_nudge(p);
     return noted;
 }
 

@@ -19,6 +19,7 @@
 #include "platform/io/cut.h"
 #include "storage/segment/pack.h"
 #include "storage/tier/pages.h"
+#include "storage/tier/space.h"
 #include "storage/tier/tier.h"
 #include "storage/tier/written.h"
 #include "storage/wal/pace.h"
@@ -710,7 +711,6 @@ void cnk_tier_space_count(cnk_tier *t);           /* home: begins or ends reclai
 tier_pack *cnk_tier_space_choose(cnk_tier *t);    /* home: the pack to rewrite for its space, or NULL */
 uint64_t cnk_tier_space_free(const cnk_tier *t);  /* UINT64_MAX: unknown */
 uint64_t cnk_tier_space_spare(const cnk_tier *t); /* 0 if that is unknown */
-bool cnk_tier_space_is_short(const cnk_tier *t);  /* the disk is known to have no spare space */
 bool cnk_tier_space_is_urgent(const cnk_tier *t); /* reclaiming comes before conversions */
 
 /* written.c: job */

@@ -24,6 +24,8 @@ typedef enum cnk_space_need {
 
 /* Returns the account. It visits each pack. Any thread; a NULL tier gives zeros. */
 cnk_space_account cnk_tier_space_account(cnk_tier *tier);
+/* Returns whether the disk is known to have no spare space. Any thread. */
+bool cnk_tier_space_is_short(const cnk_tier *tier);
 /* Returns how much the disk needs the held bytes. Any thread. */
 cnk_space_need cnk_tier_space_need(cnk_tier *tier);
 /* Returns whether packs are being rewritten for a nearly full disk. A new upload would hold the old ones. Any thread, and quick. */
