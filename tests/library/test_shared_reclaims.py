@@ -98,7 +98,10 @@ def test_a_job_is_reserved_while_its_program_lives(node, wakes):
         for how in signal.SIGKILL, signal.SIGTERM, signal.SIGKILL:
             restart(node, how)
             node.produce('t', b'new')
-            assert finish_all(node) == [(b'new', 1)]
+            with worker_of(node) as worker:
+                with next_job(worker) as job:
+                    assert job.record.value == b'new'
+                worker.commit()
 
         if wakes:
             other.send_signal(signal.SIGCONT)
@@ -106,7 +109,7 @@ def test_a_job_is_reserved_while_its_program_lives(node, wakes):
             assert finish_all(node) == []
         else:
             other.kill()
-            assert until(lambda: finish_all(node)) == [(b'held', 2)]
+            assert finish_all(node) == [(b'held', 2)]
     assert 'were silent' not in Path('data/shared.log').read_text()
 
 
@@ -120,7 +123,7 @@ def test_a_program_that_stops_with_its_server_uses_no_attempt(node):
         assert other.stdout.readline() == '2\n'
         freeze(other)
         restart(node, signal.SIGTERM)
-    assert until(lambda: finish_all(node)) == [(b'held', 3)]
+    assert finish_all(node) == [(b'held', 3)]
 
 
 def test_a_restored_directory_takes_no_claims(node):

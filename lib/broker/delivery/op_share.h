@@ -75,6 +75,7 @@ typedef struct cnk_share_part {
     size_t slice_count;
     uint32_t bytes;
     bool available;          /* with `watch` */
+    bool has_reserved;       /* the end of the grace period may free records (J9) */
     cnk_share_counts counts; /* with `describe` */
 } cnk_share_part;
 

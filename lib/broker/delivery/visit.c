@@ -150,6 +150,7 @@ static cnk_list *take_turn(cnk_delivery_part *part) {
     cnk_share_queue *q = part->queue;
     if (!q->ready || part->asked->fresh) return q->state.retry.pause_ms == 0 ? keep_turn(part) : &q->blocked;
     if (cnk_delivery_lock_room(q) <= 0 && q->state.committed < part->ack_version) return keep_turn(part);
+    part->asked->has_reserved = q->window.totals.has_reserved;
     if (!cnk_delivery_has_records(q)) return &q->waiting;
     if (c->op->watch) {
         part->asked->available = c->news = true;

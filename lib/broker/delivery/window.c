@@ -83,6 +83,7 @@ static void add_up(cnk_delivery_window *w) {
     for (size_t i = w->count; i-- > 0;) {
         const span *s = &w->spans[i];
         t.changed += s->changed;
+        t.has_reserved |= is_reserved(s);
         if (s->state == CNK_SHARE_ACKNOWLEDGED) continue;
         t.unfinished += length(s);
         if (s->due_ms != 0 && s->due_ms < t.due_ms) t.due_ms = s->due_ms;

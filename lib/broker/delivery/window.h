@@ -64,6 +64,7 @@ typedef struct cnk_window_totals {
     int64_t next_again; /* the lowest such offset among the delivered ones, or CNK_WINDOW_NEVER */
     int64_t due_ms;     /* the earliest end of a lock or delay, or CNK_WINDOW_NEVER */
     size_t changed;     /* spans */
+    bool has_reserved;
 } cnk_window_totals;
 
 typedef struct cnk_delivery_window {

@@ -167,6 +167,11 @@ static void called(cnk_share_op *op) {
     if (s->sent > 0) take_ack_result(s);
     if (s->filling) take_jobs(s);
     note_answer(s, part);
+
+    /* A poll up to the end must not miss the jobs that nobody will reclaim. */
+    const bool seeks_end = s->worker->poll.call && s->worker->poll.sweeps;
+    if (seeks_end && s->state == SOURCE_EMPTY && part->has_reserved) pause_source(s);
+
     if (op->watch && s->state == SOURCE_EMPTY) s->empty_number = s->poll_number;
     s->call.busy = false;
     cnk_broker_share_end(op);
