@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import subprocess
 import urllib.parse
 
 import pytest
@@ -9,7 +10,7 @@ from console import KEY, MARKUP, OPTIONS, Console
 
 from lib import Daemon, nginx, queues, raw, security, until
 from lib.browser import Browser, need_chromium
-from lib.ctl import ctl
+from lib.ctl import CTL, ctl, environment
 from lib.web import ask
 
 need_chromium()
@@ -73,6 +74,88 @@ def test_dead_jobs_are_retried_once_by_the_page_or_the_command(d):
         c.press('Retry', 'No dead job waits')  # The open dialog's preview is out of date.
         assert jobs(b, 7) == [first[1]]
         c.go('#group/others', '1 dead job,')
+
+
+def preview_three_dead_jobs(b, *consoles):
+    consoles[0].send('mail', 1, 2, 3)
+    reject(b, 'mailers', 3)
+    for c in consoles:
+        c.go('#group/mailers')
+        c.press('Retry dead jobs', '3 jobs will be appended')
+
+
+def retry_up_to(c, path):
+    """The page's first request with this in its path waits for `resume()`. `served` lists the successful ones."""
+    c.page.run(f"""(real => window.fetch = async (path, options) => {{
+        if (path.includes("{path}") && !window.resume) await new Promise(done => window.resume = done);
+        const response = await real(path, options);
+        if (response.ok) (window.served ||= []).push(path);
+        return response;
+    }})(fetch)""")
+    c.press('Retry')
+    c.page.until('window.resume')
+
+
+def retried(b):
+    return [int(job['value']) for job in jobs(b, 3)]
+
+
+def is_locked(b):
+    return ask(b, 'GET /admin/groups/mailers.retry', KEY)[1]['state'] != 'Empty'
+
+
+def test_two_pages_at_once_send_each_letter_once(d):
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as first, Console(BROWSER, b) as second:
+        preview_three_dead_jobs(b, first, second)
+        retry_up_to(first, '/records')
+        second.press('Retry', 'Another retry is running', 'No job was sent')
+        assert retried(b) == []
+
+        retry_up_to(second, '/join')  # Positions from before its lock would be out of date.
+        for c, outcome in (first, 'Retried 3 jobs'), (second, 'Retried 0 jobs'):
+            c.page.run('resume()')
+            c.sees(outcome)
+        assert retried(b) == [1, 2, 3] and not is_locked(b)
+
+
+def test_the_command_waits_for_the_page(d):
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as c:
+        preview_three_dead_jobs(b, c)
+        retry_up_to(c, '/records')
+        assert 'Stable, 1 member' in ctl(b.kafka, 'group', 'describe', 'mailers.retry')
+
+        argv = CTL, 'group', 'retry', 'mailers', '--yes'
+        with subprocess.Popen(argv, env=environment(b.kafka), stderr=subprocess.PIPE, text=True) as command:
+            assert any('waiting for another retry' in line for line in command.stderr)
+            c.page.run('resume()')
+            c.sees('Retried 3 jobs')
+            assert command.wait(60) == 0
+        assert retried(b) == [1, 2, 3]
+
+
+def test_a_cancelled_retry_releases_its_lock(d):
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as c:
+        preview_three_dead_jobs(b, c)
+        retry_up_to(c, '/records')
+        assert is_locked(b)
+
+        c.press('Cancel')
+        c.page.run('resume()')
+        c.page.until('served.some(path => path.includes("/leave"))')
+        assert retried(b) == [] and not is_locked(b)
+
+
+def test_a_retry_stops_when_its_lock_has_expired(d):
+    with Daemon(d, *QUEUES, '--group-max-session-timeout-ms', '6000') as b, Console(BROWSER, b) as c:
+        preview_three_dead_jobs(b, c)
+        retry_up_to(c, '/records')
+        c.page.until('served.some(path => path.includes("/heartbeat"))')
+        c.page.call('Network.setBlockedURLs', urls=['*/heartbeat*'])
+        until(lambda: not is_locked(b))
+
+        c.page.run('resume()')
+        c.sees('has lost its lock', 'may send the last job once more')
+        assert retried(b) == [1]
 
 
 def test_letters_without_a_copy_and_forged_ones(d):

@@ -538,6 +538,15 @@ CONSOLE = [
     example('POST /_page/logout', headers=FROM_PAGE),
 ]
 
+# The coordinator refuses these, so they leave no member behind.
+RETRY_LOCK = [
+    example('POST /_page/lock/{group}/join', on=job, status=409, group='workers<queue>'),
+    example('POST /_page/lock/{group}/sync member=gone generation=1', on=group, status=409),
+    example('POST /_page/lock/{group}/heartbeat member=gone generation=1', on=group, status=409),
+    example('POST /_page/lock/{group}/leave member=gone', on=group, status=409),
+]
+
 # An erasure goes on in the background, so it comes last.
 RELEASED = [*PROBES, *CONSOLE, *SQL, *ELASTIC, *DOCUMENTS, *REGISTRY, *REST_PROXY, *GATEWAY, *ADMIN]
-EXAMPLES = [example('GET /admin/check'), *RELEASED]
+RELEASED_B3A3DEA3 = [example('GET /admin/check'), *RELEASED]
+EXAMPLES = [*RETRY_LOCK, *RELEASED_B3A3DEA3]

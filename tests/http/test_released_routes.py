@@ -158,7 +158,7 @@ def daemons(release):
 
 
 def examples_of(release):
-    return routes.RELEASED if release == '6cf6dbc2' else routes.EXAMPLES
+    return routes.RELEASED if release == '6cf6dbc2' else routes.RELEASED_B3A3DEA3
 
 
 def hosts(release):

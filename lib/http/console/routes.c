@@ -6,8 +6,12 @@
 #include "platform/http/text.h"
 
 #define DATA(path, which)                                                                                              \
-    CNK_API_ROUTE("GET", "/_page/" path, MESSAGES, READS, ANY, NONE), .handler = &cnk_console_handler,                 \
-                                                                      .variant = (which), .flags = CNK_API_COUNTED
+    CNK_API_ROUTE("GET", "/_page/" path, MESSAGES, READS, ANY, NONE),                                                  \
+        .handler = &cnk_console_handler, .variant = (which), .flags = CNK_API_LENIENT | CNK_API_COUNTED
+#define LOCK(step, kind)                                                                                               \
+    CNK_API_ROUTE("POST", "/_page/lock/{group}/" step, ADMIN_CHANGE, APPENDS, GROUP, READ),                            \
+        .handler = &cnk_console_retry_lock, .variant = (kind), .flags = CNK_API_COUNTED
+#define HOLDER CNK_API_PARAMETERS(TEXT("member"), {"generation", CNK_HTTP_NUMBER, .max = INT32_MAX})
 #define TEXT(name_)                                                                                                    \
     { .name = (name_) }
 #define NUMBER(name)                                                                                                   \
@@ -37,11 +41,12 @@ static int refuse_path(cnk_http_request *r) {
 
 static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("GET", "/", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file, .applies = wants_page,
-     .flags = CNK_API_BEFORE_READY},
+     .flags = CNK_API_LENIENT | CNK_API_BEFORE_READY},
     {CNK_API_ROUTE("GET", "/_page/{file}", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file,
-     .applies = names_file, .flags = CNK_API_BEFORE_READY},
+     .applies = names_file, .flags = CNK_API_LENIENT | CNK_API_BEFORE_READY},
 
-    {CNK_API_ROUTE("GET", "/_page/node", MESSAGES, READS, ANY, NONE), .respond = cnk_console_node},
+    {CNK_API_ROUTE("GET", "/_page/node", MESSAGES, READS, ANY, NONE), .respond = cnk_console_node,
+     .flags = CNK_API_LENIENT},
     {DATA("topics", PAGE_TOPICS),
      CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), SWITCH("bytes"), SWITCH("all"), CNK_API_PARTIAL)},
     {DATA("groups", PAGE_GROUPS), CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), TEXT("topic"), NUMBER("partition"),
@@ -51,12 +56,17 @@ static const cnk_api_route routes[] = {
     {DATA("rights", PAGE_RIGHTS), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
     {DATA("history", PAGE_HISTORY), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
 
+    {LOCK("join", CNK_GROUP_JOIN)},
+    {LOCK("sync", CNK_GROUP_SYNC), HOLDER},
+    {LOCK("heartbeat", CNK_GROUP_HEARTBEAT), HOLDER},
+    {LOCK("leave", CNK_GROUP_LEAVE), CNK_API_PARAMETERS(TEXT("member"))},
+
     {CNK_API_REFUSAL("GET", "/_page/*", MESSAGES, refuse_path)},
     {CNK_API_REFUSAL("*", "/_page/*", OPEN, refuse_path)},
     {0}};
 
 const cnk_api_table cnk_console_routes = {.routes = routes,
-                                          .flags = CNK_API_LENIENT | CNK_API_UNLISTED,
+                                          .flags = CNK_API_UNLISTED,
                                           .repeats = CNK_HTTP_LAST_COUNTS,
                                           .style = style,
                                           .other_methods = CNK_API_PASSES_ON,

@@ -3,7 +3,7 @@
  *     the partitions' bounds ─► the group's type ─► a commit, or a share group's reset
  *
  * An offset outside its partition is refused, since the consumer would jump by its auto.offset.reset. The coordinator
- * refuses both changes while the group has members.
+ * refuses both changes while the group has members, except a commit with a member's own `member` and `generation`.
  *
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"
@@ -23,6 +23,7 @@ typedef struct group_change {
     cnk_coord_offset *offsets; /* one for each part of `bounds` */
     cnk_coord_topic *topics;
     size_t topic_count;
+    cnk_text member; /* p NULL: the change comes from outside the group */
     cnk_group_call op;
 } group_change;
 
@@ -33,6 +34,10 @@ static void ask(group_change *c, cnk_group_kind kind, cnk_service_step *done) {
                                      .member_id = cnk_text_of(""),
                                      .generation = -1,
                                      .retention_ms = -1};
+    if (c->member.p) {
+        c->op.call.member_id = c->member;
+        c->op.call.generation = (int32_t)cnk_api_number(c->call.asked, "generation");
+    }
     if (kind != CNK_GROUP_DESCRIBE) {
         c->op.call.topics = c->topics;
         c->op.call.topic_count = c->topic_count;
@@ -53,7 +58,9 @@ static void changed(cnk_service_task *task) {
         for (size_t i = 0; i < op->call.topics[t].offset_count && !error; i++)
             error = op->call.topics[t].offsets[i].error;
     cnk_broker_group_end(op);
-    if (error == CHRONIK_ENONEMPTYGROUP || error == CHRONIK_EUNKNOWNMEMBER)
+    if (c->member.p && (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION))
+        cnk_api_refuse(&c->call, 409, "the group has no such member in this generation");
+    else if (error == CHRONIK_ENONEMPTYGROUP || error == CHRONIK_EUNKNOWNMEMBER)
         cnk_api_refuse(&c->call, 409, "the group has members; stop its consumers first");
     else
         cnk_api_end(&c->call, error, op->node);
@@ -98,7 +105,10 @@ static void bounded(cnk_service_task *task) {
         cnk_api_refuse(&c->call, 400, "%s", why);
         return;
     }
-    ask(c, CNK_GROUP_DESCRIBE, described);
+    if (c->member.p)
+        ask(c, CNK_GROUP_OFFSET_COMMIT, changed);
+    else
+        ask(c, CNK_GROUP_DESCRIBE, described);
 }
 
 /* Returns 200, or the status of the refusal. */
@@ -127,6 +137,11 @@ static int offsets_begin(cnk_api_call *call, cnk_http_request *r) {
     group_change *c = (group_change *)call;
     const cnk_json_value *list = cnk_json_member(call->asked, "offsets");
     if (list->count == 0 || list->count > OFFSETS_MAX) return cnk_http_refuse(r, 400, "give 1 to 10,000 offsets");
+
+    c->member = cnk_api_text(call->asked, "member");
+    if ((c->member.p != NULL) != (cnk_api_number(call->asked, "generation") >= 0))
+        return cnk_http_refuse(r, 400, "give both member and generation, or neither");
+
     c->bounds = (cnk_list_offsets){.context = cnk_api_context(call, CNK_API_CHANGE_MS), .current = true};
     c->bounds.parts = cnk_api_array(call, list->count, sizeof *c->bounds.parts);
     c->offsets = cnk_api_array(call, list->count, sizeof *c->offsets);

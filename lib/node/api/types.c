@@ -41,7 +41,7 @@ static const type requests[] = {
     {"Trim", "offsets:PartitionOffset[]"},
     {"Restore", "id?:string replace?:boolean accept_skips?:boolean config?:any{} dry_run?:boolean"},
     {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
-    {"GroupOffsets", "offsets:GroupOffset[] create?:boolean"},
+    {"GroupOffsets", "offsets:GroupOffset[] create?:boolean member?:string generation?:index"},
     {"LinkChange", "options:string{}|null"},
     {"LinkSkip", "topics:string partition?:index"},
     {"LinkReset", "topics:string partition?:index offset?:count to?:string timestamp?:count"},

@@ -21,6 +21,7 @@ import { asSentence, formatCount, plural } from './format.js';
 import { recordOf } from './hits.js';
 import { fetchMessage } from './message.js';
 import { allPartitions, fetchNamedGroup, fetchPartitions } from './requests.js';
+import { withRetryLock } from './retry_lock.js';
 import { displayText } from './values.js';
 
 const VALUE_BYTES_MAX = 700000; // In base64 it fits into a request.
@@ -69,10 +70,13 @@ async function sendJob(call, queue, letter, signal) {
 const loadPositions = async (group, topic, signal) =>
   fetchPositions(topic, await fetchCommits(group, topic, signal), signal);
 
-// Sends the previewed letters. It reads the positions again, since another retry may have sent some of them.
-async function retry(call, tell, queue, topic, previewed, signal) {
+// Sends the previewed letters under the lock. It reads the positions again, since another retry may have sent some.
+async function retry(call, tell, holder, queue, topic, previewed, signal) {
   const path = `admin/groups/${encodeURIComponent(retryGroupOf(queue.group))}/offsets`;
-  const commit = some => call('POST', path, { offsets: some.map(commitOf), create: true });
+  const commit = some =>
+    call('POST', path, { offsets: some.map(commitOf), ...holder }).catch(error => {
+      throw error.status === 409 ? new Refusal('This retry has lost its lock, and has stopped') : error;
+    });
   const [positions, bounds] = await Promise.all([loadPositions(queue.group, topic, signal), allPartitions(topic)]);
   const places = new Set(previewed.map(placeOf));
   const letters = (await fetchLetters(queue.group, positions, signal)).letters;
@@ -131,6 +135,6 @@ export const retryDeadJobs = (group, topic) =>
         displayText(`The dead letters stay in ${topic}. The group ${retryGroupOf(group)} records which are retried.`),
       ),
       command: ctlCommand('group', 'retry', group),
-      run: (call, tell) => retry(call, tell, queue, topic, letters, signal),
+      run: (call, tell) => withRetryLock(group, holder => retry(call, tell, holder, queue, topic, letters, signal)),
     };
   });
