@@ -171,6 +171,16 @@ def test_a_plus_in_a_path_is_a_plus(node):
     assert {g['group'] for g in node.do('GET /admin/groups')['groups']} & {'a b', 'a+b'} == {'a b'}
 
 
+def test_a_commit_creates_a_group_only_if_asked(node):
+    def status(**more):
+        body = json.dumps(routes.offsets(1) | more)
+        return node.send(routes.Request('POST', '/admin/groups/fresh/offsets', body)).status
+
+    assert status(member='gone') == status(generation=1) == 400
+    assert status(member='gone', generation=1) == 409
+    assert [status(), status(create=True), status()] == [404, 200, 200]
+
+
 def test_too_many_new_partitions_get_429(node):
     def status(method, path, body):
         return node.send(routes.Request(method, path, json.dumps(body), caller='alice')).status
