@@ -179,3 +179,30 @@ with chronik.Node('data', **{OPTIONS}) as node:
     q.work(lambda _: together.wait(), 500, stop)
     assert q.counts()[:4] == (0, 0, 0, 0)"""
     run_program(text, PYTHONPATH=f'{ROOT}/bindings/python/src:{bare.pypi("gevent==26.9.0", "eventlet==0.41.3")}')
+
+
+def test_counts_need_no_dead_letter_topic(node):
+    q = node.queue('q')
+    node.delete_topic('dlq.q')
+    q.enqueue(b'job')
+    assert q.counts()[:4] == (1, 0, 0, 0)
+
+
+def test_a_start_that_skips_jobs_is_logged(node, caplog):
+    node.queue('q', share_auto_offset_reset='latest')
+    until(lambda: 'queue q skips jobs' in caplog.text)
+
+
+def test_a_long_last_attempt_is_logged(caplog):
+    def handle(job):
+        if job.record.offset == 0 and job.deliveries == 1:
+            raise ValueError('the first attempt fails')
+        if job.record.offset == 0:
+            q.enqueue(b'waits')
+            until(lambda: 'other threads wait' in caplog.text)
+
+    with chronik.Node('data', **OPTIONS) as node:
+        q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
+        q.enqueue(b'long')
+        assert work_off(q, 3, threads=2, handler=handle) == [0, 0, 1]
+        assert caplog.text.count('other threads wait') == 1

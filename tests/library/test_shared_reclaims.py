@@ -190,3 +190,19 @@ def test_a_server_that_somebody_runs_keeps_its_options_and_takes_claims(d):
         assert finish_all(node) == []
         job.accept()
         worker.commit()
+
+
+def test_an_earlier_worker_does_not_store_its_options_again(node):
+    node.queue('q')
+    with node.worker('q', 'q', share_delivery_count_limit=2) as earlier:
+        assert not list(earlier.jobs(chronik.UNTIL_END))
+        with node.worker('q', 'q', share_delivery_count_limit=5) as later:
+            assert not list(later.jobs(chronik.UNTIL_END))
+
+        end_server(signal.SIGKILL)
+        restart(node, signal.SIGKILL)
+        node.produce('q', b'job')
+        for attempt in 1, 2, 3:
+            job = next_job(earlier)
+            assert job.deliveries == attempt
+            job.release(0)

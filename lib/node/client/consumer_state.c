@@ -26,8 +26,8 @@ static void write_subscription(cnk_writer *to, const char *topic, const client_s
 
 static void export_worker(client_worker *w, cnk_writer *to) {
     pthread_mutex_lock(&w->mutex);
-    const client_subscription s = {.partition = -1,
-                                   .offset = w->from_start ? CHRONIK_OFFSET_START : CHRONIK_OFFSET_END};
+    const client_subscription s = {
+        .partition = -1, .begun = w->has_stored, .offset = w->from_start ? CHRONIK_OFFSET_START : CHRONIK_OFFSET_END};
     CNK_LIST_EACH (l, &w->topics) {
         const worker_topic *topic = CNK_CONTAINER(l, worker_topic, node);
         write_subscription(to, topic->name, &s);
@@ -132,7 +132,10 @@ static int import_subscription(chronik_consumer *c, cnk_reader *from) {
     const int32_t partitions = (int32_t)cnk_read_varint(from);
     const int rc = chronik_consumer_subscribe(c, topic, partition, offset, NULL);
     if (rc) return rc;
-    if (c->worker) return import_pauses(c->worker, cnk_read_text(from));
+    if (c->worker) {
+        c->worker->has_stored = begun;
+        return import_pauses(c->worker, cnk_read_text(from));
+    }
 
     pthread_mutex_lock(&c->mutex);
     client_subscription *s = CNK_CONTAINER(c->subscriptions.prev, client_subscription, node);

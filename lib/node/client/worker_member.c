@@ -53,10 +53,11 @@ static const char *stored_option(const client_worker *w, const char *name) {
     return NULL;
 }
 
+/* A worker that has stored its options once does not undo a later change of their values. */
 static bool options_are_stored(const client_worker *w, size_t count) {
     for (size_t i = 0; i < count; i++) {
         const char *value = stored_option(w, w->options[i].name.p);
-        if (!value || strcmp(value, w->options[i].value.p) != 0) return false;
+        if (!value || (!w->has_stored && strcmp(value, w->options[i].value.p) != 0)) return false;
     }
     return true;
 }
@@ -87,6 +88,7 @@ static bool may_configure(client_worker *w) {
 static void configured(cnk_alter_configs *op) {
     client_worker *w = op->arg;
     w->member.configured = op->topics->error == 0;
+    if (w->member.configured && !w->takes.user) w->has_stored = true;
     w->member.configured_ns = cnk_client_worker_now(w);
     step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
 }

@@ -56,7 +56,7 @@ static void count_unfinished(const chronik_event *group, chronik_event *jobs, ch
 static int64_t count_dead(const chronik_event *retries, chronik_event *letters) {
     int64_t dead = 0;
 
-    while (chronik_event_next_partition(letters)) {
+    while (letters && chronik_event_next_partition(letters)) {
         const int64_t start = chronik_event_start_offset(letters), end = chronik_event_end_offset(letters);
         const int64_t retried = offset_of(retries, letters);
         dead += end - (retried > start && retried <= end ? retried : start);
@@ -72,7 +72,10 @@ static int count(const chronik_jobqueue *q, chronik_error *err, chronik_jobqueue
     int rc = describe_whole(q, chronik_group_describe_sync, q->name, err, &group);
     if (!rc) rc = describe_whole(q, chronik_topic_describe_sync, q->name, err, &jobs);
     if (!rc) rc = describe_whole(q, chronik_group_describe_sync, retry_group, err, &retries);
-    if (!rc) rc = describe_whole(q, chronik_topic_describe_sync, cnk_jobqueue_letters(q, jobs), err, &letters);
+    if (!rc) {
+        rc = describe_whole(q, chronik_topic_describe_sync, cnk_jobqueue_letters(q, jobs), err, &letters);
+        if (rc == CHRONIK_EUNKNOWNTOPIC && !letters) rc = 0; /* it was deleted, and a worker creates it again */
+    }
 
     if (!rc) {
         count_unfinished(group, jobs, counts);

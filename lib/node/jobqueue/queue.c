@@ -226,6 +226,15 @@ static int set_up(chronik_jobqueue *q, chronik_error *err) {
     return rc;
 }
 
+static void warn_of_start(const chronik_jobqueue *q) {
+    const char *start = get(&q->given, "share.auto.offset.reset");
+    if (start && strcmp(start, "earliest") != 0)
+        cnk_runtime_log(
+            cnk_runtime_of(cnk_proxy_here(q->node)), CHRONIK_LOG_WARN,
+            "queue %s skips jobs that are added before its first worker starts. Leave share.auto.offset.reset out",
+            q->name);
+}
+
 int chronik_jobqueue_open(chronik_node *node, const char *name, const char *const *settings, chronik_error *err,
                           chronik_jobqueue **ret_jobqueue) {
     CNK_DEFER_CANCEL();
@@ -249,6 +258,7 @@ int chronik_jobqueue_open(chronik_node *node, const char *name, const char *cons
         chronik_jobqueue_free(q);
         return cnk_error_because(err, rc, &why);
     }
+    warn_of_start(q);
     *ret_jobqueue = q;
     return 0;
 }

@@ -18,7 +18,7 @@
 #include "platform/io/posix.h"
 
 #define MS_NS UINT64_C(1000000)
-enum { IDLE_POLL_MS = 10000, OUTAGE_PAUSE_MS = 1000 };
+enum { IDLE_POLL_MS = 10000, OUTAGE_PAUSE_MS = 1000, LATE_WARNING_MS = 5000 };
 
 typedef struct waiting_thread {
     round_request request;
@@ -39,6 +39,7 @@ struct chronik_worker {
     enum { ROUND_NONE, ROUND_BUSY, ROUND_IDLE } round;
     bool is_drained;       /* the last poll was empty */
     bool has_late_attempt; /* it stops all polls */
+    uint64_t warn_ns;      /* when the log tells of that; 0: it has, or need not */
     uint64_t resume_ns;    /* of polls, after an error */
 };
 
@@ -113,6 +114,7 @@ static void end_round(chronik_worker *w, const queue_round *round) {
         if (attempt) {
             CNK_ASSERT(!w->has_late_attempt);
             w->has_late_attempt = attempt->is_late;
+            w->warn_ns = attempt->is_late ? cnk_posix_now_ns() + LATE_WARNING_MS * MS_NS : 0;
             attempt->worker = w;
             cnk_list_push_back(&w->attempts, &attempt->link);
         } else if (!t->request.error.code) {
@@ -227,7 +229,14 @@ int chronik_worker_next_sync(chronik_worker *w, const chronik_attempt **attempt,
     pthread_mutex_lock(&w->mutex);
     take_back(w, attempt, &t.request);
     wait_for_job(w, &t);
+    const bool warns = w->has_late_attempt && w->warn_ns != 0 && cnk_posix_now_ns() >= w->warn_ns;
+    if (warns) w->warn_ns = 0;
     pthread_mutex_unlock(&w->mutex);
+
+    if (warns)
+        cnk_runtime_log(w->rt, CHRONIK_LOG_WARN,
+                        "a job of queue %s runs one of its last attempts alone, so this worker's other threads wait",
+                        w->queue->name);
     cnk_bell_free(&t.bell);
 
     if (t.request.error.code) return cnk_error_because(err, t.request.error.code, &t.request.error);
