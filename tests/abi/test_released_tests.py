@@ -31,12 +31,17 @@ EXCEPTIONS = {
         'it lists the files of a node without a store, which now has wal/unchecked too',
     ),
 }
-# These tests of the package expect that a killed server costs a job's lock or a partition. The last would wait for ever.
-LEFT_OUT = (
-    'test_a_member_goes_on_after_a_kill',
-    'test_a_loop_over_jobs_goes_on_after_a_kill',
-    'test_work_outlives_a_killed_worker_and_a_killed_server',
-)
+# These tests are deleted, since some would wait for ever.
+LEFT_OUT = {
+    # They expect that a killed server costs a job's lock or a partition.
+    'bindings/python/tests/test_processes.py': (
+        'test_a_member_goes_on_after_a_kill',
+        'test_a_loop_over_jobs_goes_on_after_a_kill',
+        'test_work_outlives_a_killed_worker_and_a_killed_server',
+    ),
+    # It expects that an idle node keeps writing checkpoints.
+    'tests/storage/check_shared_reads.py': ('test_groups_share_the_page_cache_only_beside_producers',),
+}
 
 
 def scripts():
@@ -54,8 +59,9 @@ def tree():
     """It has no build, so no test can reach the release's programs."""
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as folder:
         bare.run('sh', '-c', 'git archive "$0" | tar -x -C "$1"', RELEASE, folder, cwd=ROOT)
-        with open(f'{folder}/bindings/python/tests/test_processes.py', 'a') as tests:
-            print('del', ', '.join(LEFT_OUT), file=tests)
+        for path, names in LEFT_OUT.items():
+            with open(f'{folder}/{path}', 'a') as tests:
+                print('del', ', '.join(names), file=tests)
         yield folder
 
 
