@@ -1,5 +1,5 @@
 /* Each node runs a producer, a member of one consumer group, and a worker of one queue. The members copy the input in
- * transactions. applications.py checks their history, whose lines are "EVENT VALUE NUMBER":
+ * transactions. host_clients.py checks their history, whose lines are "EVENT VALUE NUMBER":
  *
  *     stored     the producer got this offset
  *     refused    it got this error, after which the record is not in the log

@@ -4,8 +4,8 @@ import contextlib
 import random
 import time
 
-from applications import Applications
 from faults import OF_CLUSTERS, OF_NODES, Faults
+from host_clients import Applications
 from steps import operation
 from turns import Thread
 from verdicts import PATIENCE_S, Refused, given, require, same
