@@ -23,6 +23,9 @@ struct chronik_file {
 };
 static struct chronik_file the_file;
 
+static char fresh[FILE_BYTES_MAX];
+static size_t fresh_len;
+
 static int f_mkdir(void *d, const char *path, chronik_error *err) {
     (void)d, (void)path, (void)err;
     return CHRONIK_EEXIST;
@@ -34,7 +37,8 @@ static int f_lock(void *d, const char *path, chronik_error *err, chronik_file **
     return 0;
 }
 static int f_open(void *d, const char *path, unsigned flags, chronik_error *err, chronik_file **ret) {
-    (void)d, (void)path, (void)flags, (void)err;
+    (void)d, (void)path, (void)err;
+    if (flags & CHRONIK_OPEN_EXCL) fresh_len = 0;
     open_files++;
     *ret = &the_file;
     return 0;
@@ -50,8 +54,6 @@ static int64_t f_read(void *d, chronik_file *f, void *buf, size_t len, uint64_t 
     return (int64_t)n;
 }
 
-static char fresh[FILE_BYTES_MAX];
-static size_t fresh_len;
 static int f_truncate(void *d, chronik_file *f, uint64_t size, chronik_error *err) {
     (void)d, (void)f, (void)err;
     fresh_len = (size_t)size;
