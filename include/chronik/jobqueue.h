@@ -79,7 +79,8 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
 
 /* ---- workers ----------------------------------------------------------------------------------------------------
  * A worker takes one job for each thread that waits, and no more. Its threads share their fsyncs. During a job's last
- * two attempts it takes no other job, so a job that crashes the process spares its neighbours. */
+ * two attempts it takes no other job, so a job that crashes the process spares its neighbours.
+ * With a max.poll.records above 1, it locks so many jobs ahead, and runs none alone. */
 
 typedef struct chronik_worker chronik_worker;
 

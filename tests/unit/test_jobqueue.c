@@ -9,8 +9,9 @@ static const chronik_record blank = CHRONIK_RECORD_INIT;
 static chronik_jobqueue *jobs;
 static chronik_worker *worker;
 
-static void begin(int is_shared, int job_count) {
-    const char *const *settings = LIST("share.delivery.count.limit", "3", "share.redelivery.delay.ms", "0");
+static void begin_with(int is_shared, int job_count, const char *poll_jobs) {
+    const char *const *settings = LIST("share.delivery.count.limit", "3", "share.redelivery.delay.ms", "0",
+                                       poll_jobs ? "max.poll.records" : NULL, poll_jobs);
     chronik_record records[JOBS];
     for (int i = 0; i < job_count; i++) records[i] = blank;
 
@@ -18,6 +19,8 @@ static void begin(int is_shared, int job_count) {
     OK(chronik_jobqueue_add_sync(jobs, records, (size_t)job_count, &err, NULL));
     OK(chronik_worker_new(jobs, &err, &worker));
 }
+
+static void begin(int is_shared, int job_count) { begin_with(is_shared, job_count, NULL); }
 
 static void end(void) {
     chronik_jobqueue_free(jobs);
@@ -53,7 +56,34 @@ START_TEST(a_late_attempt_stops_the_polls) {
 }
 END_TEST
 
+START_TEST(a_larger_poll_locks_jobs_ahead) {
+    const chronik_attempt *job = NULL, *other = NULL;
+    begin_with(_i, 10, "4");
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    ck_assert(counted().running == 4 && counted().waiting == 6);
+
+    take(&job, CHRONIK_ACK_RELEASE, 1, 1);
+    take(&job, CHRONIK_ACK_ACCEPT, 2, 1);
+    take(&job, CHRONIK_ACK_ACCEPT, 3, 1);
+    ck_assert_int_eq(counted().running, 1);
+
+    take(&job, CHRONIK_ACK_ACCEPT, 0, 2); /* a late attempt, which stops nothing */
+    take(&other, CHRONIK_ACK_NONE, 4, 1);
+    OK(chronik_worker_finish_sync(worker, &job, CHRONIK_ACK_ACCEPT, &err));
+    OK(chronik_worker_finish_sync(worker, &other, CHRONIK_ACK_ACCEPT, &err));
+
+    chronik_worker_free(worker);
+    OK(chronik_worker_new(jobs, &err, &worker));
+    for (int left = 5; left > 0; left--) {
+        ck_assert_int_eq(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, PATIENCE_MS, &err), 1);
+        ck_assert(job->record->offset >= 5 && job->deliveries == 1);
+    }
+    end();
+}
+END_TEST
+
 static atomic_int runs[JOBS], accepted, late_jobs, mistakes;
+static bool polls_ahead;
 
 /* Each third job fails once, so polls bring first and late attempts together. */
 static void *work(void *unused) {
@@ -67,7 +97,7 @@ static void *work(void *unused) {
         mistakes += ++runs[job->record->offset] != job->deliveries;
         how = job->deliveries == 1 && job->record->offset % 3 == 0 ? CHRONIK_ACK_RELEASE : CHRONIK_ACK_ACCEPT;
         accepted += how == CHRONIK_ACK_ACCEPT;
-        if (job->deliveries == 1) continue;
+        if (job->deliveries == 1 || polls_ahead) continue;
 
         mistakes += ++late_jobs != 1;
         nanosleep(&(struct timespec){.tv_nsec = 2000000}, NULL);
@@ -81,7 +111,8 @@ START_TEST(threads_waste_no_attempt) {
     pthread_t threads[THREADS];
     accepted = 0;
     for (int i = 0; i < JOBS; i++) runs[i] = 0;
-    begin(_i, JOBS);
+    polls_ahead = _i >= 2;
+    begin_with(_i % 2, JOBS, polls_ahead ? "16" : NULL);
 
     for (int i = 0; i < THREADS; i++) OK(pthread_create(&threads[i], NULL, work, NULL));
     for (int i = 0; i < THREADS; i++) pthread_join(threads[i], NULL);
@@ -173,7 +204,8 @@ END_TEST
 int main(void) {
     TCase *t = tcase_create("jobqueue");
     tcase_add_loop_test(t, a_late_attempt_stops_the_polls, 0, 2);
-    tcase_add_loop_test(t, threads_waste_no_attempt, 0, 2);
+    tcase_add_loop_test(t, threads_waste_no_attempt, 0, 4);
+    tcase_add_loop_test(t, a_larger_poll_locks_jobs_ahead, 0, 2);
     tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
     tcase_add_test(t, misuse_is_refused);
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__

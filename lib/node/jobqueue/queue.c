@@ -33,6 +33,7 @@ static const char *const worker_defaults[] = {
     "group.protocol",                            "share",
     "lock.renew.ms",                             "-1",
     "max.poll.interval.ms",                      "2147483647",
+    "max.poll.records",                          "1", /* an older server ignores a poll's own limit */
     "share.auto.offset.reset",                   "earliest",
     "share.renew.acknowledge.enable",            "true",
     "errors.deadletterqueue.copy.record.enable", "true",
@@ -76,6 +77,11 @@ const char *cnk_jobqueue_letters(const chronik_jobqueue *q, const chronik_event 
 
     const char *stored = cnk_jobqueue_stored(topic, CNK_GROUP_DEAD_LETTER_TOPIC);
     return stored[0] ? stored : q->letters;
+}
+
+long cnk_jobqueue_poll_jobs(const chronik_jobqueue *q) {
+    const char *given = get(&q->given, "max.poll.records");
+    return given ? strtol(given, NULL, 10) : 1;
 }
 
 /* `topic` is the description of the job topic, or NULL. */
@@ -353,7 +359,6 @@ int cnk_jobqueue_consumer_new(const chronik_jobqueue *q, chronik_error *err, chr
 
     queue_settings settings = absent_defaults(topic);
     put_worker_settings(&settings, q, topic);
-    put(&settings, "max.poll.records", "1"); /* an older server ignores a poll's own limit */
 
     chronik_consumer *consumer = NULL;
     if (!rc) rc = chronik_consumer_new(q->node, q->name, settings.at, err, &consumer);

@@ -24,6 +24,9 @@ struct chronik_jobqueue {
 /* Returns the dead-letter topic: the given one, else the one in the topic's description, else that of the open. */
 const char *cnk_jobqueue_letters(const chronik_jobqueue *q, const chronik_event *topic);
 
+/* Returns the given max.poll.records, or 1. */
+long cnk_jobqueue_poll_jobs(const chronik_jobqueue *q);
+
 /* Creates and subscribes a worker's consumer, and finds a job's number of attempts. `err` must not be NULL. */
 int cnk_jobqueue_consumer_new(const chronik_jobqueue *q, chronik_error *err, chronik_consumer **ret_consumer,
                               long *ret_attempts);

@@ -5,6 +5,7 @@
 #include "node/client/call_sync.h"
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
+#include "platform/base/assert.h"
 #include "platform/base/error.h"
 
 typedef struct polled_event {
@@ -19,6 +20,8 @@ static void polled_unref(polled_event *polled) {
     chronik_event_free(polled->event);
     cnk_free(polled);
 }
+
+void cnk_jobqueue_untaken_free(polled_event *untaken) { polled_unref(untaken); }
 
 static const void *append(char **at, const void *bytes, size_t len) {
     if (!bytes) return NULL;
@@ -36,8 +39,8 @@ static queue_attempt *attempt_new(const queue_round *round, polled_event *polled
     queue_attempt *a = cnk_malloc(sizeof *a + bytes + 1); /* an empty last value points into the block too */
     if (!a) return NULL;
 
-    *a =
-        (queue_attempt){.record = *r, .polled = polled, .is_late = deliveries > 1 && deliveries + 1 >= round->attempts};
+    *a = (queue_attempt){.record = *r, .polled = polled};
+    a->is_late = round->poll_jobs == 1 && deliveries > 1 && deliveries + 1 >= round->attempts;
     a->shown = (chronik_attempt){&a->record, chronik_event_partition(polled->event), deliveries, round->consumer,
                                  polled->event};
     atomic_fetch_add(&polled->refs, 1);
@@ -141,16 +144,18 @@ static int end_take(round_call *call, chronik_event *event, chronik_record *reco
     return cnk_log_batch_reader_record(event->fetched, record, &(int64_t){0});
 }
 
-/* The jobs behind a late one go back durably before it starts, so that its crash costs them no attempt. */
-static void hand_out(queue_round *round, polled_event *polled) {
+/* The jobs behind a late one go back durably before it starts, so that its crash costs them no attempt.
+ * Returns whether the event may have more jobs. */
+static bool hand_out(queue_round *round, polled_event *polled) {
     const size_t takes = begin_takes(round, polled->event);
     size_t served = 0;
-    bool has_late = false, has_returned = false;
+    bool has_late = false, has_returned = false, has_more = takes > 0;
 
     for (size_t i = 0; i < takes; i++) {
         chronik_record record = CHRONIK_RECORD_INIT;
         int deliveries = 0;
         int rc = end_take(&round->requests[i]->call, polled->event, &record, &deliveries);
+        has_more &= rc == 1;
 
         while (served < round->count && round->requests[served]->error.code) served++;
         const bool is_wanted = rc == 1 && !has_late && served < round->count;
@@ -168,9 +173,10 @@ static void hand_out(queue_round *round, polled_event *polled) {
     }
 
     if (has_returned) (void)chronik_consumer_commit_sync(round->consumer, &round->error);
+    return has_more;
 }
 
-static void take_jobs(queue_round *round, chronik_event *event) {
+static void keep_jobs(queue_round *round, chronik_event *event) {
     round->has_found_jobs = event && cnk_client_event_has_data(event);
     polled_event *polled = round->has_found_jobs ? cnk_malloc(sizeof *polled) : NULL;
     if (!polled) {
@@ -180,8 +186,17 @@ static void take_jobs(queue_round *round, chronik_event *event) {
     }
 
     *polled = (polled_event){event, 1};
-    hand_out(round, polled);
-    polled_unref(polled);
+    round->untaken = polled;
+}
+
+static void take_jobs(queue_round *round) {
+    if (!round->untaken) return;
+
+    round->has_found_jobs = true;
+    if (hand_out(round, round->untaken) && round->poll_jobs > 1) return;
+
+    polled_unref(round->untaken);
+    round->untaken = NULL;
 }
 
 /* The commit follows the poll, so it needs no fsync of its own. Only it tells of a server that has lost acknowledgements. */
@@ -195,9 +210,11 @@ void cnk_jobqueue_round_run(queue_round *round) {
         if (r->finished && r->how != CHRONIK_ACK_NONE) begin_ack(consumer, r);
     }
 
+    CNK_ASSERT(!round->polls || !round->untaken);
+    const int32_t jobs_max = round->poll_jobs > (long)round->count ? 0 : (int32_t)round->count;
     round_call poll = {0}, commit = {0};
     if (round->polls && prepare(&poll))
-        poll.rc = cnk_client_poll_jobs(consumer, round->timeout_ms, (int32_t)round->count, poll.waiter, NULL);
+        poll.rc = cnk_client_poll_jobs(consumer, round->timeout_ms, jobs_max, poll.waiter, NULL);
     if (commits && prepare(&commit)) commit.rc = chronik_consumer_commit(consumer, commit.waiter, NULL);
 
     chronik_event *event = NULL;
@@ -207,5 +224,6 @@ void cnk_jobqueue_round_run(queue_round *round) {
 
     for (size_t i = 0; i < round->count; i++)
         if (round->requests[i]->finished) end_ack(round->requests[i], &committed);
-    take_jobs(round, event);
+    keep_jobs(round, event);
+    take_jobs(round);
 }

@@ -44,14 +44,18 @@ typedef struct queue_round {
     size_t count;
     bool polls;
     int timeout_ms;
-    long attempts;       /* of a job */
-    bool has_found_jobs; /* a result, as is the next */
-    chronik_error error; /* of the poll */
+    long attempts;                /* of a job */
+    long poll_jobs;               /* max.poll.records; 1 means one for each request */
+    struct polled_event *untaken; /* the rest of a larger poll, or NULL. A round takes from it instead of polling */
+    bool has_found_jobs;          /* a result, as is the next */
+    chronik_error error;          /* of the poll */
 } queue_round;
 
 /* Runs the round. At most one of the jobs that it hands out is late. */
 void cnk_jobqueue_round_run(queue_round *round);
 /* Frees an attempt, and with the last one its poll's event. NULL-safe; any thread. */
 void cnk_jobqueue_attempt_free(queue_attempt *attempt);
+/* Gives the rest of a larger poll back to the queue. NULL-safe. */
+void cnk_jobqueue_untaken_free(struct polled_event *untaken);
 
 #endif

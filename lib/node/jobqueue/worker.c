@@ -33,6 +33,7 @@ struct chronik_worker {
     cnk_runtime *rt;            /* of this process; held */
     chronik_consumer *consumer; /* the first round creates it, and sets the next */
     long job_attempts;
+    struct polled_event *untaken; /* see queue_round */
 
     pthread_mutex_t mutex;
     cnk_list waiting, attempts;
@@ -103,6 +104,7 @@ static void report(chronik_worker *w, const queue_round *round) {
 
 static void end_round(chronik_worker *w, const queue_round *round) {
     w->round = ROUND_NONE;
+    w->untaken = round->untaken;
     w->is_drained = !round->has_found_jobs;
     if (round->error.code) report(w, round);
 
@@ -122,7 +124,7 @@ static void end_round(chronik_worker *w, const queue_round *round) {
         }
 
         t->is_in_round = false;
-        t->has_looked = true;
+        t->has_looked |= round->polls;
         cnk_bell_ring(&t->bell);
     }
     wake_successor(w);
@@ -130,7 +132,7 @@ static void end_round(chronik_worker *w, const queue_round *round) {
 
 static void lead_round(chronik_worker *w, waiting_thread *leader, uint64_t now_ns) {
     round_request *requests[CNK_POLL_JOBS_MAX];
-    queue_round round = {.requests = requests, .polls = true};
+    queue_round round = {.requests = requests, .polls = !w->untaken, .untaken = w->untaken};
 
     CNK_ASSERT(w->round == ROUND_NONE && !w->has_late_attempt);
     w->round = is_idle(w) && now_ns < leader->deadline_ns ? ROUND_IDLE : ROUND_BUSY;
@@ -148,6 +150,7 @@ static void lead_round(chronik_worker *w, waiting_thread *leader, uint64_t now_n
     const int rc = w->consumer ? 0 : cnk_jobqueue_consumer_new(w->queue, &why, &w->consumer, &w->job_attempts);
     round.consumer = w->consumer;
     round.attempts = w->job_attempts;
+    round.poll_jobs = cnk_jobqueue_poll_jobs(w->queue);
     if (rc)
         cnk_error_because(&round.error, rc, &why);
     else
@@ -282,6 +285,7 @@ int chronik_worker_new(chronik_jobqueue *q, chronik_error *err, chronik_worker *
 void chronik_worker_free(chronik_worker *w) {
     if (!w || cnk_forked(w->rt->process)) return;
 
+    cnk_jobqueue_untaken_free(w->untaken);
     chronik_consumer_free(w->consumer);
     for (cnk_list *l; (l = cnk_list_pop_front(&w->attempts));)
         cnk_jobqueue_attempt_free(CNK_CONTAINER(l, queue_attempt, link));
