@@ -39,7 +39,7 @@ LEFT_OUT = {
         'test_a_loop_over_jobs_goes_on_after_a_kill',
         'test_work_outlives_a_killed_worker_and_a_killed_server',
     ),
-    # It expects that an idle node keeps writing checkpoints.
+    # It expects that an idle node keeps writing checkpoints, and that backlogs go through the page cache.
     'tests/storage/check_shared_reads.py': ('test_groups_share_the_page_cache_only_beside_producers',),
 }
 

@@ -3,6 +3,7 @@
  *
  *   ALL        all streams are read, in turns and on several threads: few reads of the disk, and no pack is sorted
  *   BAD_READ   the same, but the read of a window fails: no reader notices
+ *              and one reader keeps all its responses: their bytes stay, and the others still share reads
  *   ONE        one stream is read: no windows, and its packs are sorted afterwards
  *   PEEK       a few entries of one stream are read: no pack is sorted
  *   PADDED     each entry has a commit of its own, so the files have much padding: they are copied
@@ -44,6 +45,7 @@ static struct sim {
     chronik_job readers[READERS];
     unsigned next_stream, end_stream, readers_busy; /* of a round of reads */
     uint64_t appended, entries_read, source_reads;
+    cnk_rope kept; /* by the slow reader */
     bool failed, drained;
 } t;
 static uint64_t entries_all, reads_all;
@@ -118,9 +120,16 @@ static void read_once(unsigned stream) {
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_writer out;
     if (t.offsets[stream] >= end) return;
+
+    const cnk_log_cold *cold = cnk_tier_cold(t.tier);
+    if (t.scene == BAD_READ && stream == 0) {
+        check(cold->read(cold->self, 1, t.offsets[0], end, READ_BYTES, true, &t.kept, &t.offsets[0], &err) == 0,
+              err.text);
+        return;
+    }
+
     cnk_writer_growing(&out, 0);
-    check(cold_read(cnk_tier_cold(t.tier), stream + 1, t.offsets[stream], end, READ_BYTES, true, &out, &err) == 0,
-          err.text);
+    check(cold_read(cold, stream + 1, t.offsets[stream], end, READ_BYTES, true, &out, &err) == 0, err.text);
     check(out.len > 0, "a read brings nothing");
     for (size_t at = 0; at < out.len; at += ENTRY_BYTES, t.entries_read++)
         check(cnk_load_le64(out.data + at) == (uint64_t)t.offsets[stream]++ * STREAMS_MAX + stream,
@@ -152,7 +161,7 @@ static bool read_round(unsigned streams) {
 
 static size_t windows_in_memory(void) {
     size_t count = 0;
-    for (size_t i = 0; i < CNK_TIER_WINDOWS; i++) count += t.tier->windows[i].bytes != NULL;
+    for (size_t i = 0; i < CNK_TIER_WINDOWS; i++) count += t.tier->windows[i].pages != NULL;
     return count;
 }
 
@@ -166,10 +175,24 @@ static void read_all(void) {
     reads_all += t.source_reads;
 }
 
+static void check_kept(void) {
+    cnk_slices at = {t.kept.slices, 0, t.kept.len};
+    uint8_t entry[ENTRY_BYTES];
+    for (uint64_t offset = 0; at.left > 0; offset++) {
+        cnk_slices_copy(&at, entry, ENTRY_BYTES);
+        check(cnk_load_le64(entry) == offset * STREAMS_MAX, "a response changes before it is sent");
+    }
+
+    sim_world_run(t.world, 10 * SIM_SECOND);
+    check(windows_in_memory() == CNK_TIER_WINDOWS / 2, "a slow reader does not hold half of the windows");
+    cnk_rope_release(&t.kept);
+}
+
 static void play(void) {
     const uint64_t scattered = stats().packs_scattered;
     t.source_reads = 0;
-    if (t.scene == ALL || t.scene == BAD_READ) read_all();
+    if (t.scene < ONE) read_all();
+    if (t.scene == BAD_READ) check_kept();
     while ((t.scene == ONE || t.scene == PEEK) && read_round(1) && t.scene == ONE) {
     }
     check(t.scene < ONE || windows_in_memory() == 0, "windows are read for one stream");
@@ -238,7 +261,11 @@ static bool run_seed(sim_run *run) {
     return !t.failed;
 }
 
-static void bug_set(size_t bug) { cnk_tier_bug = bug ? CNK_TIER_BUG_WRONG_WINDOW : CNK_TIER_BUG_NONE; }
+static void bug_set(size_t bug) {
+    static const enum cnk_tier_bug bugs[] = {CNK_TIER_BUG_NONE, CNK_TIER_BUG_WRONG_WINDOW,
+                                             CNK_TIER_BUG_WINDOW_NOT_HELD};
+    cnk_tier_bug = bugs[bug];
+}
 
 static void print_totals(void) {
     printf("readers of all streams got %llu entries with %llu reads", (unsigned long long)entries_all,
@@ -246,6 +273,6 @@ static void print_totals(void) {
 }
 
 int main(int argc, char **argv) {
-    static const char *const bugs[] = {"none", "wrong-window", NULL};
+    static const char *const bugs[] = {"none", "wrong-window", "window-not-held", NULL};
     return sim_main(&(sim_program){"sim_sweep", 2 * SCENES, bugs, bug_set, run_seed, print_totals}, argc, argv);
 }

@@ -1,12 +1,10 @@
-"""Readers of a backlog share reads: partitions in a WAL file, and groups in packs."""
+"""Readers of a backlog share the reads of a WAL file."""
 
 import contextlib
 import os
 import pathlib
 import re
 import struct
-
-import pytest
 
 from lib import Daemon, messages, raw, until, web
 
@@ -88,30 +86,3 @@ def test_damage_in_a_shared_read_fails_only_its_batch(d):
                     os.pwrite(f.fileno(), b'X', at)
                     os.fsync(f.fileno())
         assert drain(c, logs) == {30: 100}
-
-
-def test_groups_share_the_page_cache_only_beside_producers(d):
-    batch, count = raw.batch([os.urandom(500_000)]), 60
-
-    def times_read(producing):
-        """Each answer is one batch. The shard may keep data for a reader, but the memory budget leaves it only 8 MB."""
-        before = io(broker, 'read_bytes')
-        for offset in range(count):
-            if producing:
-                assert c.produce('other', raw.batch([b'x']))[0] == 0
-            error, _, records = c.fetch('t', offset, max_bytes=len(batch))
-            assert error == 0 and records[:8] == struct.pack('>q', offset) and records[16:] == batch[16:]
-        return (io(broker, 'read_bytes') - before) / (count * len(batch))
-
-    with Daemon(d, '--wal-cache-bytes', '1MiB', '--wal-rotation-ms', '1000', '--memory-bytes', '128MiB') as broker:
-        c = raw.Connection(broker.kafka)
-        assert c.create_topic('t') == 0 and c.create_topic('other') == 0
-        assert [c.produce('t', batch) for _ in range(count)] == [(0, offset) for offset in range(count)]
-        until(lambda: web.metric(broker, 'chronik_packs_live_bytes') >= count * len(batch))
-
-        if times_read(producing=False) < 0.5:
-            pytest.skip('this file system has no direct reads')
-
-        # The first reads may follow the last write closely, and then the page cache is used for some seconds.
-        until(lambda: times_read(producing=False) >= 0.7, 'idle nodes use the page cache')
-        until(lambda: times_read(producing=True) < 0.1, 'each reader reads the disk')

@@ -7,6 +7,7 @@
 #include "platform/base/rope.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include <chronik/error.h>
@@ -82,7 +83,7 @@ static cnk_rope_chunk pair_take(cnk_rope_pool *pool) {
     if (pair == NULL) {
         pthread_mutex_unlock(&pool->mutex);
         pair = pair_new();
-        if (pair == NULL) return (cnk_rope_chunk){NULL, LARGEST, NULL};
+        if (pair == NULL) return (cnk_rope_chunk){0};
         pthread_mutex_lock(&pool->mutex);
         pool->kept += PAIR_BYTES;
         pool->pair_count++;
@@ -92,7 +93,7 @@ static cnk_rope_chunk pair_take(cnk_rope_pool *pool) {
     pool->kept -= CNK_ROPE_CHUNK_BYTES_MAX;
     if (pair->free != 0) cnk_list_push_front(&pool->halves, &pair->node);
     pthread_mutex_unlock(&pool->mutex);
-    return (cnk_rope_chunk){pair->data + second * CNK_ROPE_CHUNK_BYTES_MAX, LARGEST, pair};
+    return (cnk_rope_chunk){pair->data + second * CNK_ROPE_CHUNK_BYTES_MAX, LARGEST, pair, NULL};
 }
 
 static void pair_give(cnk_rope_pool *pool, cnk_rope_chunk chunk) {
@@ -171,11 +172,13 @@ void cnk_rope_pool_free(cnk_rope_pool *pool) {
 static cnk_rope_chunk chunk_take(cnk_rope_pool *pool, unsigned size_class) {
     if (pool && size_class == LARGEST) return pair_take(pool);
     uint8_t *data = pool ? pool_take(pool, size_class) : NULL;
-    return (cnk_rope_chunk){data ? data : cnk_pages_alloc(class_bytes(size_class)), size_class, NULL};
+    return (cnk_rope_chunk){data ? data : cnk_pages_alloc(class_bytes(size_class)), size_class, NULL, NULL};
 }
 
 static void chunk_give(cnk_rope_pool *pool, cnk_rope_chunk chunk) {
-    if (chunk.pair)
+    if (chunk.held)
+        cnk_rope_pages_unref(chunk.held);
+    else if (chunk.pair)
         pair_give(pool, chunk);
     else if (pool)
         pool_give(pool, chunk);
@@ -183,7 +186,36 @@ static void chunk_give(cnk_rope_pool *pool, cnk_rope_chunk chunk) {
         cnk_pages_free(chunk.data, class_bytes(chunk.size_class));
 }
 
+/* ---- shared pages ---- */
+
+cnk_rope_pages *cnk_rope_pages_new(size_t len) {
+    cnk_rope_pages *pages = cnk_malloc(sizeof *pages);
+    if (pages == NULL) return NULL;
+
+    *pages = (cnk_rope_pages){1, len, cnk_pages_alloc(len)};
+    if (pages->data) return pages;
+
+    cnk_free(pages);
+    return NULL;
+}
+
+void cnk_rope_pages_unref(cnk_rope_pages *pages) {
+    if (pages == NULL || atomic_fetch_sub(&pages->refs, 1) > 1) return;
+
+    cnk_pages_free(pages->data, pages->len);
+    cnk_free(pages);
+}
+
 /* ---- ropes ---- */
+
+int cnk_rope_hold(cnk_rope *rope, cnk_rope_pages *pages) {
+    if (cnk_array_reserve((void **)&rope->chunks, &rope->chunk_capacity, rope->chunk_count + 1, sizeof *rope->chunks))
+        return CHRONIK_ENOMEM;
+
+    atomic_fetch_add(&pages->refs, 1);
+    rope->chunks[rope->chunk_count++] = (cnk_rope_chunk){.held = pages};
+    return 0;
+}
 
 void cnk_rope_expect(cnk_rope *rope, size_t bytes) { rope->expected = bytes; }
 

@@ -23,10 +23,22 @@ void cnk_rope_pool_ref(cnk_rope_pool *pool);    /* one more has to free it. Whil
 /* After every rope has been released. NULL-safe. */
 void cnk_rope_pool_free(cnk_rope_pool *pool);
 
+/* Pages that belong to no pool, and that several ropes may point into. They change only while they have one reference. */
+typedef struct cnk_rope_pages {
+    _Atomic uint32_t refs;
+    size_t len;
+    uint8_t *data;
+} cnk_rope_pages;
+/* Returns pages with one reference, or NULL. */
+cnk_rope_pages *cnk_rope_pages_new(size_t len);
+/* Frees the pages with their last reference. NULL-safe; any thread. */
+void cnk_rope_pages_unref(cnk_rope_pages *pages);
+
 typedef struct cnk_rope_chunk {
     uint8_t *data;
     unsigned size_class;
-    cnk_rope_pair *pair; /* NULL: it is none of one */
+    cnk_rope_pair *pair;  /* NULL: it is none of one */
+    cnk_rope_pages *held; /* if it is set, the other members are not */
 } cnk_rope_chunk;
 
 typedef struct cnk_rope {
@@ -47,6 +59,8 @@ typedef struct cnk_rope {
 void cnk_rope_expect(cnk_rope *rope, size_t bytes);
 /* Page-aligned memory that lives until the rope is released; size at most CNK_ROPE_CHUNK_BYTES_MAX. NULL: no memory. */
 uint8_t *cnk_rope_room(cnk_rope *rope, size_t size);
+/* Adds a reference to the pages until the rope is released, and counts them among its chunks. 0, ENOMEM. */
+int cnk_rope_hold(cnk_rope *rope, cnk_rope_pages *pages);
 /* Appends a slice, which lies in the rope's chunks; one that goes on where the last ends becomes one with it. 0, ENOMEM. */
 int cnk_rope_add(cnk_rope *rope, const uint8_t *data, size_t len);
 /* Keeps the first `len` bytes. */

@@ -4,7 +4,7 @@
  *   1. Find the stream's section under the catalog's mutex, and take its pack into use. Open the pack if it is closed.
  *   2. Get the row block, from the cache or with one read.
  *   3. Find a stretch of payloads that lie side by side. Read it in pieces into the caller's rope, and check each
- *      payload's CRC there. Nothing is copied, except from the windows that readers of a scattered pack share (sweep.c).
+ *      payload's CRC there. Readers of a scattered pack get slices of shared windows instead (sweep.c).
  *
  * Any thread may read. A read holds only its use of the pack and references to rows.
  *
@@ -16,7 +16,6 @@
 #include "platform/io/file_limits.h"
 #include "storage/store/store.h"
 #include "storage/tier/internal.h"
-#include "storage/tier/reread.h"
 #include "storage/tier/sweep.h"
 
 #define READ_BYTES ((size_t)1 << 20) /* a piece: with what lies before and after it, it fits a chunk */
@@ -200,17 +199,17 @@ static int payload_damaged(const found *f, const cnk_pack_row *r, chronik_error 
                      (long long)(r->base_offset + r->count - 1), (unsigned long long)pos);
 }
 
-/* Adds a piece of a stretch to the rope, and says where it lies. */
-static int read_piece(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t len, cnk_rope *out,
+/* Adds a piece of a stretch to the rope, and says where it lies. It may shorten the piece. */
+static int read_piece(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t *len, cnk_rope *out,
                       chronik_error *err, const uint8_t **ret_bytes) {
     size_t skew = 0;
-    *ret_bytes = cnk_tier_sweep_copy(t, sweep, pack, pos, len, out);
-    if (*ret_bytes) return cnk_rope_add(out, *ret_bytes, len);
-    uint8_t *to = cnk_rope_room(out, CNK_PACK_SPAN(pos, len));
+    *ret_bytes = cnk_tier_sweep_bytes(t, sweep, pack, pos, len, out);
+    if (*ret_bytes) return cnk_rope_add(out, *ret_bytes, *len);
+    uint8_t *to = cnk_rope_room(out, CNK_PACK_SPAN(pos, *len));
     if (!to) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a read from a pack");
-    const int rc = cnk_tier_payloads_read(t, pack, pos, len, to, err, &skew);
+    const int rc = cnk_pack_read(pack, pos, *len, to, err, &skew);
     *ret_bytes = to + skew;
-    return rc ? rc : cnk_rope_add(out, to + skew, len);
+    return rc ? rc : cnk_rope_add(out, to + skew, *len);
 }
 
 /* Reads the stretch in pieces that end with a page, so that the next one begins with one; checks CRCs where the bytes lie.
@@ -225,7 +224,7 @@ static int read_stretch(cnk_tier *t, tier_sweep *sweep, const found *f, const st
         uint64_t left = x->len - done, pos = x->pos + done;
         size_t n = left <= READ_BYTES ? (size_t)left : READ_BYTES - (size_t)(pos % CNK_PACK_ALIGN);
         const uint8_t *bytes = NULL;
-        rc = read_piece(t, sweep, f->pack, pos, n, out, err, &bytes);
+        rc = read_piece(t, sweep, f->pack, pos, &n, out, err, &bytes);
         for (size_t at = 0; rc == 0 && at < n;) {
             size_t part = c.row.len - row_done < n - at ? c.row.len - row_done : n - at;
             crc = cnk_crc32c(crc, bytes + at, part);
@@ -310,13 +309,11 @@ static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, u
         if (rc == 0) {
             uint32_t block = cnk_pack_block_of_offset(f.pack, f.s, offset);
             CNK_ASSERT(block != UINT32_MAX);
-            const size_t before = out->len;
             rc = read_block(t, &sweep, &f, block, offset, end, bytes_max - (out->len - start),
                             one_always && out->len == start, out, err, &next, &full, &bad_end);
             if (rc == CHRONIK_ENOTFOUND) bad_end = f.s->end_offset;
             if (rc == CHRONIK_ENOTFOUND) rc = lost(t, &f, err);
             if (rc == 0 && f.pack->io != t->io) fetch_ahead(t, &f, stream, next);
-            if (rc == 0 && f.pack->io == t->io) cnk_tier_reread_note(t, stream, offset, next, out->len - before);
         }
         cnk_tier_pack_unuse(t, f.pack);
         offset = rc || full || next > offset ? next : offset + 1;

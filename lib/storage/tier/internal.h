@@ -51,9 +51,9 @@ typedef enum tier_sort {
 
 typedef struct tier_window {
     enum { WINDOW_FREE, WINDOW_READING, WINDOW_READY, WINDOW_FAILED } state;
-    uint32_t users;
+    bool is_lent;            /* to ropes, while its pages have further references */
     uint64_t start, used_ns; /* start: a place */
-    uint8_t *bytes;
+    cnk_rope_pages *pages;
 } tier_window;
 
 typedef struct tier_pack {
@@ -125,10 +125,6 @@ typedef struct tier_stream {
     uint64_t version;         /* see cnk_tier_dirt */
     /* its reads from scattered packs: sweep.c */
     uint64_t place, lately_until_ns, alone_bytes;
-    struct { /* the offsets that were lately read: reread.c */
-        int64_t from, to;
-        uint64_t until_ns;
-    } recent;
 } tier_stream;
 
 typedef struct tier_stored { /* what the object store has of a group */
@@ -418,10 +414,6 @@ struct cnk_tier {
     uint32_t scratch_count;
     tier_window windows[CNK_TIER_WINDOWS];
     uint64_t next_place;
-    struct {
-        uint64_t bytes, counts_until_ns;
-        _Atomic uint64_t cached_until_ns; /* read without the mutex */
-    } reread;
     bool home_listens; /* readers may nudge it */
     cnk_tier_stats stats;
     bool converting; /* between the walk and the release: dropped streams are remembered */
@@ -701,6 +693,7 @@ static inline bool cnk_tier_rewrites_wait(const cnk_tier *t) {
 
 /* slack.c: home. The decisions rest on the last count */
 void cnk_tier_slack_count(cnk_tier *t);
+void cnk_tier_slack_limit_reuse(cnk_tier *t, uint64_t taken_bytes); /* of the spare space */
 bool cnk_tier_slack_admits(const cnk_tier *t, uint64_t bytes);
 uint64_t cnk_tier_slack_wait_ms_locked(cnk_tier *t, tier_pack *p);        /* before it is thinned out; 0: none */
 bool cnk_tier_slack_spares_locked(const cnk_tier *t, const tier_pack *p); /* from merging and spreading */

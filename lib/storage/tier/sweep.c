@@ -89,25 +89,46 @@ bool cnk_tier_sweep_advance(cnk_tier *t, tier_sweep *sweep, const tier_found *f,
 }
 
 /* Payloads are put side by side, so that an answer has few slices. */
-const uint8_t *cnk_tier_sweep_copy(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t len,
-                                   cnk_rope *rope) {
-    if (!sweep->entered || !sweep->shares || pos < pack->file_bytes) return NULL;
+static const uint8_t *copy(tier_sweep *sweep, const uint8_t *from, size_t len, cnk_rope *rope) {
     if (len > sweep->room_len) {
         const size_t room_len = len > ROOM_BYTES ? len : ROOM_BYTES;
         sweep->room = cnk_rope_room(rope, room_len);
         sweep->room_len = sweep->room ? room_len : 0;
     }
     uint8_t *to = sweep->room;
-    if (!to || !cnk_tier_windows_copy(t, pack, sweep->base, sweep->base + pos - pack->file_bytes, len, to)) return NULL;
+    if (!to) return NULL;
+
     sweep->room += len;
     sweep->room_len -= len;
-    return to;
+    return memcpy(to, from, len);
+}
+
+const uint8_t *cnk_tier_sweep_bytes(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t *len,
+                                    cnk_rope *rope) {
+    if (!sweep->entered || !sweep->shares || pos < pack->file_bytes) return NULL;
+
+    const uint64_t place = sweep->base + pos - pack->file_bytes;
+    const size_t at = (size_t)(place % t->options.window_bytes), left = t->options.window_bytes - at;
+    if (!sweep->window || sweep->window_start != place - at) {
+        bool is_lent = false;
+        cnk_rope_pages_unref(sweep->window);
+        sweep->window_start = place - at;
+        sweep->window = cnk_tier_window_get(t, pack, sweep->base, sweep->window_start, &is_lent);
+        sweep->is_held = is_lent && (TIER_BUG(WINDOW_NOT_HELD) || cnk_rope_hold(rope, sweep->window) == 0);
+    }
+    if (!sweep->window) return NULL;
+
+    if (*len > left) *len = left;
+    return sweep->is_held ? sweep->window->data + at : copy(sweep, sweep->window->data + at, *len, rope);
 }
 
 /* The company's mean place moves a little with each read, so the disk works while the answers are sent. */
 void cnk_tier_sweep_leave(cnk_tier *t, tier_sweep *sweep, const tier_found *f) {
     if (!sweep->entered) return;
     sweep->entered = false;
+    cnk_rope_pages_unref(sweep->window);
+    sweep->window = NULL;
+
     cnk_tier_lock(t);
     tier_stream *s = cnk_tier_stream_locked(t, f->s->stream, false);
     if (s) s->place = sweep->until > 0 && sweep->until < sweep->place ? sweep->until : sweep->place;

@@ -12,15 +12,19 @@ typedef struct tier_sweep { /* begins as zeros */
     uint64_t place, bytes;  /* of the last payload that it has come to; of all that it has read */
     uint64_t ahead_to;      /* the company will soon need the windows up to this place */
     uint64_t until;         /* the read ends at this place, in whatever pack; 0: not decided yet */
-    uint8_t *room;          /* unused memory of the read's rope */
+    cnk_rope_pages *window; /* a reference to the one at hand, or NULL */
+    uint64_t window_start;
+    bool is_held;  /* the read's rope has a reference too */
+    uint8_t *room; /* unused memory of the read's rope */
     size_t room_len;
 } tier_sweep;
 
 /* Call before reading payloads at `pos` of any pack. Returns false if the read must end before them; never for a read's first ones. */
 bool cnk_tier_sweep_advance(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t pos, uint64_t len);
-/* Copies payloads from windows into memory of the rope, without adding them. Blocks. NULL: the caller has to read them. */
-const uint8_t *cnk_tier_sweep_copy(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t len,
-                                   cnk_rope *rope);
+/* Returns payloads from a window, in memory of the rope, and shortens *len to the window's end. Blocks. NULL: the caller has to
+ * read them. */
+const uint8_t *cnk_tier_sweep_bytes(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t *len,
+                                    cnk_rope *rope);
 /* Call before the pack is given back. Notes how far the stream has come, and reads ahead for its company. Blocks. */
 void cnk_tier_sweep_leave(cnk_tier *t, tier_sweep *sweep, const tier_found *f);
 /* Notes that so many bytes were read from the pack for this stream alone. After a while, that has the packs sorted. */

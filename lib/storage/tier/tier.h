@@ -400,7 +400,8 @@ enum cnk_tier_bug {
     /* unit tests' */
     CNK_TIER_BUG_MARKER_BY_KEY, /* a marker goes for a later one, which has the same key */
     /* sim_sweep's */
-    CNK_TIER_BUG_WRONG_WINDOW /* a reader takes another window for the one that it needs */
+    CNK_TIER_BUG_WRONG_WINDOW,   /* a reader takes another window for the one that it needs */
+    CNK_TIER_BUG_WINDOW_NOT_HELD /* a window is filled anew while a response points into it */
 };
 extern enum cnk_tier_bug cnk_tier_bug;
 #endif

@@ -3,18 +3,23 @@
  * The first reader that needs a window reads it, without the mutex. Others read the next windows meanwhile, which keeps the disk
  * busy. The least recently used window gives its memory to the next one.
  *
+ * Responses are sent from the windows. Slow readers hold LENT_MAX at most; readers of further windows copy their entries.
+ *
  * Owner: the holder of the tier's mutex. The bytes belong to the reader that fills them, and then change only without users. */
 #include "storage/tier/windows.h"
 
-#include "platform/base/mem.h"
-#include "storage/tier/reread.h"
-
+#define LENT_MAX (CNK_TIER_WINDOWS / 2)
 #define KEEP_MS 2000u
 #define HELP_WINDOWS 4u /* a reader that waits for a window may read so many behind it */
 #define POLL_NS 200000u /* the first pause; each later one is longer by as much */
 #define POLLS_MAX 64u
 
 static uint64_t now_ns(const cnk_tier *t) { return t->io->jobs_ops->now_ns(t->io->jobs); }
+
+/* Only a holder of the mutex or of a reference adds one. So a window without users stays so while the mutex is held. */
+static bool has_users(const tier_window *w) {
+    return w->state == WINDOW_READING || (w->pages && atomic_load(&w->pages->refs) > 1);
+}
 
 static tier_window *find_locked(cnk_tier *t, uint64_t start) {
     for (tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++)
@@ -26,10 +31,10 @@ static tier_window *find_locked(cnk_tier *t, uint64_t start) {
 static tier_window *claim_locked(cnk_tier *t, uint64_t start) {
     tier_window *oldest = NULL;
     for (tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++)
-        if (w->users == 0 && (!oldest || w->used_ns < oldest->used_ns)) oldest = w;
+        if (!has_users(w) && (!oldest || w->used_ns < oldest->used_ns)) oldest = w;
     if (!oldest || !t->home_listens) return NULL;
-    if (!oldest->bytes) cnk_tier_nudge(t->ports[0]);
-    *oldest = (tier_window){.state = WINDOW_READING, .start = start, .users = 1, .bytes = oldest->bytes};
+    if (!oldest->pages) cnk_tier_nudge(t->ports[0]);
+    *oldest = (tier_window){.state = WINDOW_READING, .start = start, .pages = oldest->pages};
     return oldest;
 }
 
@@ -37,18 +42,17 @@ static tier_window *claim_locked(cnk_tier *t, uint64_t start) {
 static void fill_locked(cnk_tier *t, tier_window *w, const cnk_pack *pack, uint64_t base) {
     const uint64_t pos = w->start - base, left = pack->source_bytes - pos;
     const size_t len = left < t->options.window_bytes ? (size_t)left : t->options.window_bytes;
-    uint8_t *bytes = w->bytes;
+    cnk_rope_pages *pages = w->pages;
     size_t skew = 0;
     cnk_tier_unlock(t);
-    if (!bytes) bytes = cnk_pages_alloc(t->options.window_bytes);
-    const bool good = bytes && cnk_tier_payloads_read(t, pack, pack->file_bytes + pos, len, bytes, NULL, &skew) == 0;
+    if (!pages) pages = cnk_rope_pages_new(t->options.window_bytes);
+    const bool good = pages && cnk_pack_read(pack, pack->file_bytes + pos, len, pages->data, NULL, &skew) == 0;
     CNK_ASSERT(skew == 0);
     const uint64_t now = now_ns(t);
     cnk_tier_lock(t);
-    w->bytes = bytes;
+    w->pages = pages;
     w->state = good ? WINDOW_READY : WINDOW_FAILED;
     w->used_ns = now;
-    w->users--;
 }
 
 static bool read_ahead_locked(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t from, uint64_t to) {
@@ -69,8 +73,16 @@ bool cnk_tier_windows_read_ahead(cnk_tier *t, const cnk_pack *pack, uint64_t bas
     return has_read;
 }
 
-/* Returns the filled window with one more user, or NULL. It polls, because the io has no way to wait for another job. */
-static tier_window *use(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t start) {
+static bool may_lend_locked(const cnk_tier *t, const tier_window *wanted) {
+    size_t others = 0;
+    for (const tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++)
+        others += w != wanted && w->is_lent && has_users(w);
+    return others < LENT_MAX;
+}
+
+/* It polls, because the io has no way to wait for another job. */
+cnk_rope_pages *cnk_tier_window_get(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t start,
+                                    bool *ret_is_lent) {
     const uint64_t now = now_ns(t), help_end = start + (uint64_t)HELP_WINDOWS * t->options.window_bytes;
     cnk_tier_lock(t);
     tier_window *w = find_locked(t, start);
@@ -83,28 +95,15 @@ static tier_window *use(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64
         }
         w = find_locked(t, start);
     }
-    if (w && w->state != WINDOW_READY) w = NULL;
-    if (w) w->users++;
-    if (w && w->used_ns < now) w->used_ns = now;
-    cnk_tier_unlock(t);
-    return w;
-}
 
-bool cnk_tier_windows_copy(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t place, size_t len, uint8_t *to) {
-    while (len > 0) {
-        const size_t at = (size_t)(place % t->options.window_bytes), there = t->options.window_bytes - at;
-        const size_t n = len < there ? len : there;
-        tier_window *w = use(t, pack, base, place - at);
-        if (!w) return false;
-        memcpy(to, w->bytes + at, n);
-        cnk_tier_lock(t);
-        w->users--;
-        cnk_tier_unlock(t);
-        to += n;
-        place += n;
-        len -= n;
+    cnk_rope_pages *pages = w && w->state == WINDOW_READY ? w->pages : NULL;
+    if (pages) {
+        *ret_is_lent = w->is_lent = may_lend_locked(t, w);
+        atomic_fetch_add(&pages->refs, 1);
+        if (w->used_ns < now) w->used_ns = now;
     }
-    return true;
+    cnk_tier_unlock(t);
+    return pages;
 }
 
 /* Readers nudge home with the mutex held. So once `home_listens` is false, every nudge is in the loop's queue, before the drain's end. */
@@ -112,24 +111,24 @@ uint64_t cnk_tier_windows_expire(cnk_tier *t) {
     if (t->options.window_bytes == 0) return 0;
     const uint64_t now = now_ns(t);
     const bool listens = t->started && !atomic_load(&t->stopping);
-    uint8_t *idle[CNK_TIER_WINDOWS];
+    cnk_rope_pages *idle[CNK_TIER_WINDOWS];
     size_t idle_count = 0, kept = 0;
     cnk_tier_lock(t);
     t->home_listens = listens;
     for (tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++) {
         if (w->state == WINDOW_FREE) continue;
-        if (w->users > 0 || now < w->used_ns + KEEP_MS * UINT64_C(1000000)) {
+        if (has_users(w) || now < w->used_ns + KEEP_MS * UINT64_C(1000000)) {
             kept++;
             continue;
         }
-        idle[idle_count++] = w->bytes;
+        idle[idle_count++] = w->pages;
         *w = (tier_window){0};
     }
     cnk_tier_unlock(t);
-    while (idle_count > 0) cnk_pages_free(idle[--idle_count], t->options.window_bytes);
+    while (idle_count > 0) cnk_rope_pages_unref(idle[--idle_count]);
     return kept > 0 && listens ? KEEP_MS : 0;
 }
 
 void cnk_tier_windows_free(cnk_tier *t) {
-    for (size_t i = 0; i < CNK_TIER_WINDOWS; i++) cnk_pages_free(t->windows[i].bytes, t->options.window_bytes);
+    for (size_t i = 0; i < CNK_TIER_WINDOWS; i++) cnk_rope_pages_unref(t->windows[i].pages);
 }

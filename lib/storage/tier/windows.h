@@ -6,9 +6,10 @@
 
 #include "storage/tier/internal.h"
 
-/* Copies bytes of the pack's source, which begins at the place `base`. Blocks. Returns false if a window cannot be had; the caller
- * then reads its own bytes, so that a bad sector fails only the entry that it is in. */
-bool cnk_tier_windows_copy(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t place, size_t len, uint8_t *to);
+/* Returns a reference to the window at the place `start` of the pack's source, which begins at `base`. Blocks. Without
+ * *ret_is_lent, the reference must end with the read. NULL: the caller reads its own bytes, so that a bad sector fails only its entry. */
+cnk_rope_pages *cnk_tier_window_get(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t start,
+                                    bool *ret_is_lent);
 /* Reads the first window between the two places that is missing. Blocks. Returns false if it has read none. */
 bool cnk_tier_windows_read_ahead(cnk_tier *t, const cnk_pack *pack, uint64_t base, uint64_t from, uint64_t to);
 /* Home: frees the windows that have not been used for a while. Returns the milliseconds until the next call is due; 0: none is. */
