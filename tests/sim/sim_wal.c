@@ -881,6 +881,8 @@ static const char *const bugs[] = {
     "unwritten-synced",
     "(sim_tier)",
     "drained-early",
+    "(world)",
+    "(world)",
     [CNK_WAL_BUG_COUNT] = "inline-job-dropped", /* from here on, those of io/bugs.h */
     "inline-report-unheard",
     "standin-keeps-job",

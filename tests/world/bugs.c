@@ -6,10 +6,13 @@
 
 static const sim_bug bugs[] = {
     {"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE_SYNC},
+    {"erased-reused", .wal = CNK_WAL_BUG_ERASED_REUSED},
     {"expires-deleted", .broker = CNK_BROKER_BUG_EXPIRES_DELETED},
     {"expires-hidden", .coord = CNK_COORD_BUG_EXPIRES_HIDDEN},
     {"marker-dropped", .broker = CNK_BROKER_BUG_MARKER_DROPPED},
     {"purges-on-jump", .broker = CNK_BROKER_BUG_PURGES_ON_JUMP},
+    {"shared-reused", .wal = CNK_WAL_BUG_SHARED_REUSED},
+    {"source-first", .tier = CNK_TIER_BUG_SOURCE_FIRST},
 };
 
 void world_plant(const char *name) {
@@ -17,6 +20,7 @@ void world_plant(const char *name) {
         if (strcmp(bugs[i].name, name) != 0) continue;
 
         cnk_wal_bug = bugs[i].wal;
+        cnk_tier_bug = bugs[i].tier;
         cnk_broker_bug = bugs[i].broker;
         cnk_coord_bug = bugs[i].coord;
         return;

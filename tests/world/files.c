@@ -187,6 +187,8 @@ int WRAP(fcntl)(int fd, int command, struct flock *lock) {
     switch (command) {
     case F_OFD_GETLK: *lock = conflict(file_of(fd), lock); return 0;
     case F_OFD_SETLK: return set_lock(file_of(fd), lock);
+    case F_SETLEASE: return (int)(intptr_t)lock == F_UNLCK || file_inode(fd)->descriptors == 1 ? 0 : fail_with(EAGAIN);
+    case F_SETSIG:
     case F_GETFD:
     case F_SETFD:
     case F_GETFL:

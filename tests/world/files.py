@@ -16,6 +16,9 @@ class Path:
 
 size = function('size', c_int64, Path)
 truncate = function('truncate', None, Path, c_uint64)
+link = function('link', None, Path, Path)
+inode = function('inode', c_uint64, Path)
+keep_open = function('keep_open', None, Path)
 _create = function('create', None, Path, c_bool)
 _list = function('list', None, Path, EachName)
 _read = function('read', None, Path, c_void_p, c_size_t)

@@ -56,6 +56,15 @@ void world_truncate(const char *path, uint64_t size) {
 
 void world_copy(const char *from, const char *to) { contents_copy(inode_of(from), inode_of(to)); }
 
+void world_link(const char *from, const char *to) {
+    const place at = place_of(to, false);
+    set_durably(&at, inode_of(from));
+}
+
+uint64_t world_inode(const char *path) { return inode_of(path)->number; }
+
+void world_keep_open(const char *path) { inode_of(path)->descriptors++; }
+
 void world_remove(const char *path) {
     const place at = place_of(path, true);
     CNK_ASSERT(!at.inode->entries);

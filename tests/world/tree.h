@@ -30,6 +30,9 @@ void world_truncate(const char *path, uint64_t size);
 
 /* Gives an empty file the bytes and the time of another. */
 void world_copy(const char *from, const char *to);
+void world_link(const char *from, const char *to);
+uint64_t world_inode(const char *path);
+void world_keep_open(const char *path); /* as another program that never closes it */
 
 /* Deletes a file or an empty directory. A mount point stays. */
 void world_remove(const char *path);

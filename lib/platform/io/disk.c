@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -625,11 +626,12 @@ static int cached_link_count(const chronik_file *file) {
     return names < INT_MAX ? (int)names : INT_MAX;
 }
 
+enum { XFS = 0x58465342, ZFS = 0x2fc12fc1 };
+
 /* On these file systems the kernel owns the count. FUSE and network file systems only cache it: mergerfs reports 0 for a file
  * that has lost one of its two names. */
 static bool has_exact_link_count(const chronik_file *file) {
 #ifdef __linux__
-    enum { XFS = 0x58465342, ZFS = 0x2fc12fc1 };
     static const uint32_t exact[] = {EXT4_SUPER_MAGIC, XFS,         BTRFS_SUPER_MAGIC,    ZFS,
                                      F2FS_SUPER_MAGIC, TMPFS_MAGIC, OVERLAYFS_SUPER_MAGIC};
     struct statfs fs;
@@ -706,6 +708,21 @@ bool cnk_disk_is_deleted(const chronik_disk_ops *ops, void *disk, chronik_file *
     const bool is_replaced = ops->names(disk, named) > 0 && ops->names(disk, file) == 0;
     ops->close(disk, named);
     return is_replaced;
+}
+
+/* Only the sole opener gets a write lease. An open during the lease raises a signal, so that is one which is ignored by default. */
+bool cnk_disk_may_overwrite(const chronik_disk_ops *ops, const chronik_file *file) {
+#ifdef CNK_LINUX
+    struct statfs fs;
+    if (ops != &cnk_posix_disk_ops || fstatfs(file->fd, &fs) != 0) return false;
+    if (fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS) return false;
+
+    return cached_link_count(file) == 1 && fcntl(file->fd, F_SETSIG, SIGURG) == 0 &&
+           fcntl(file->fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(file->fd, F_SETLEASE, F_UNLCK) == 0;
+#else
+    (void)ops, (void)file;
+    return false;
+#endif
 }
 
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path) {

@@ -11,10 +11,11 @@
  *   - Its link count is 0, since a user may have linked a copy meanwhile.
  *
  * All other files are just closed. So are files that remain when the tier stops, and files deleted while the disk is
- * full, since their space is needed at once. */
+ * full, since their space is needed at once. A source without readers goes back to the WAL, if that wants it (wal/reuse.h). */
 #include "platform/base/assert.h"
 #include "platform/io/posix.h"
 #include "storage/tier/internal.h"
+#include "storage/wal/reuse.h"
 
 enum { WAITS_MAX = 100 };
 
@@ -56,10 +57,14 @@ int cnk_tier_delete_step(tier_job *j) {
     if (rc == CHRONIK_ENOTFOUND) rc = 0;
 
     const bool gone = rc == 0 && (file || pack->source) && (TIER_BUG(SOURCE_FIRST) || sync_names(t));
-    if (gone && pack->source) ops->unlink(disk, pack->source_path, NULL);
+    const bool frees_source = gone && pack->source;
+    const bool is_unused = rc == 0 && cnk_tier_pack_close(t, pack) && gone && is_unlinked;
+
+    if (frees_source && !(is_unused && cnk_wal_reuse_offer(t->wal, pack->source_path)))
+        ops->unlink(disk, pack->source_path, NULL);
     if (rc == 0) cnk_tier_catalog_note(t, NULL, pack);
 
-    if (rc == 0 && cnk_tier_pack_close(t, pack) && gone && is_unlinked)
+    if (is_unused)
         cnk_cut_add(&t->cutting.cut, t->io, file);
     else
         ops->close(disk, file);

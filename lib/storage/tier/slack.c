@@ -11,12 +11,14 @@
 #include "storage/tier/slack.h"
 
 #include "storage/tier/pressure.h"
+#include "storage/wal/reuse.h"
 #include "storage/wal/usual.h"
 
 #define WAIT_NS_MAX UINT64_C(7200000000000) /* two of retention's longest steps */
 
 enum {
-    WAIT_SHARE = 4, /* of a pack's age; retention moves by a sixteenth */
+    WAIT_SHARE = 4,  /* of a pack's age; retention moves by a sixteenth */
+    REUSE_SHARE = 4, /* of all packs, for expired sources that wait for their reuse */
     REMNANT_SHARE = 256,
     SMALL_PACKS_MAX = 96,
     FILE_SHARE = 16 /* of all unsorted packs, for one WAL file */
@@ -34,6 +36,15 @@ uint64_t cnk_tier_slack_bytes(cnk_tier *t) { return atomic_load(&t->slack.bytes)
 
 bool cnk_tier_slack_admits(const cnk_tier *t, uint64_t bytes) {
     return atomic_load(&t->slack.bytes) + bytes <= spare_bytes(t) / 2;
+}
+
+void cnk_tier_slack_limit_reuse(cnk_tier *t, uint64_t taken_bytes) {
+    const uint64_t spare = spare_bytes(t), left = spare > taken_bytes ? spare - taken_bytes : 0;
+
+    cnk_tier_lock(t);
+    const uint64_t share = t->stats.pack_bytes / REUSE_SHARE;
+    cnk_tier_unlock(t);
+    cnk_wal_reuse_limit(t->wal, share < left ? share : left);
 }
 
 /* ---- packs ---- */

@@ -113,6 +113,7 @@ cnk_space_account cnk_tier_space_account(cnk_tier *t) {
 
     cnk_tier_lock(t);
     a.live_bytes = wal.live_bytes + t->stats.pack_bytes;
+    a.reclaimable_bytes = wal.reusable_bytes;
     a.held_bytes = wal.held_bytes + t->space.unlinked_bytes;
     CNK_LIST_EACH (it, &t->packs) {
         const tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
@@ -148,10 +149,15 @@ void cnk_tier_space_count(cnk_tier *t) {
     const uint64_t free_bytes = cnk_tier_space_free(t), spare = cnk_tier_space_spare(t);
     const cnk_space_account a = free_bytes == UINT64_MAX ? (cnk_space_account){0} : cnk_tier_space_account(t);
 
+    /* Files that wait for their reuse get only the spare space that packs leave, so no pack is rewritten for their sake. */
+    const uint64_t reusable = cnk_wal_usage_of(t->wal).reusable_bytes, all = a.reclaimable_bytes + a.held_bytes;
+    const uint64_t unwanted = all > reusable ? all - reusable : 0;
+    cnk_tier_slack_limit_reuse(t, unwanted);
+
     /* The tier keeps slack by choice, so that gets no margin. */
     const bool has_margin = !atomic_load(&t->space.is_reclaiming) && atomic_load(&t->slack.bytes) <= spare;
     const uint64_t allowed = spare + (has_margin ? free_bytes / MARGIN_SHARE : 0);
-    const bool is_reclaiming = a.reclaimable_bytes + a.held_bytes > allowed;
+    const bool is_reclaiming = unwanted > allowed;
     atomic_store(&t->space.is_reclaiming, is_reclaiming);
 
     /* Other threads release held files, and their space may be the ballast's. */

@@ -41,8 +41,8 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
     bool mark = wal->locked.mark, mark_due = wal->locked.mark_due;
     wal->locked.mark_due = false;
-    const bool note = wal->locked.note.len > 0, used = wal->locked.used_due;
-    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark_due && !note && !used;
+    const bool note = wal->locked.note.len > 0, used = wal->locked.used_due, drop = cnk_wal_reuse_drop_is_due(wal);
+    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark_due && !note && !used && !drop;
     if (rest && wal->background.cut.count > 0) {
         pthread_mutex_unlock(&wal->mutex);
         return cut_pause;
@@ -68,7 +68,9 @@ int64_t cnk_wal_background_step(chronik_job *job) {
         checkpoint_step(wal);
     else if (filling || (prepare && !footer))
         cnk_wal_spare_step(wal);
-    else
+    else if (footer)
         cnk_wal_footer_step(wal, footer);
+    else
+        cnk_wal_reuse_drop_step(wal);
     return !free_file && !checkpoint && !footer ? cnk_wal_spare_pause(wal) : 0;
 }

@@ -245,6 +245,7 @@ cnk_wal_usage cnk_wal_usage_of(cnk_wal *wal) {
         const cnk_wal_file *f = wal->locked.files[n];
         *(f->state == FILE_FREE && atomic_load(&f->pins) > 0 ? &usage.held_bytes : &usage.live_bytes) += f->bytes;
     }
+    usage.reusable_bytes = wal->locked.reuse.bytes;
     pthread_mutex_unlock(&wal->mutex);
     return usage;
 }

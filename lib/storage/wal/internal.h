@@ -27,6 +27,7 @@ enum {
     CNK_WAL_COMMIT_BLOCKS_MAX = 512,
     CNK_WAL_FILE_ROWS_MAX = 262144,
     CNK_WAL_SPARES = 2,
+    CNK_WAL_OLD_FILES_MAX = 256, /* that wait for their reuse */
     CNK_WAL_FOUND_OPEN_MAX = 20, /* of the small files that a start finds, so many keep their descriptors */
     CNK_WAL_SPARES_RECYCLED = 3, /* with `is_emptied`, freed files are kept up to so many spares */
 #ifdef CNK_TEST_HOOKS
@@ -78,6 +79,8 @@ enum cnk_wal_bug {
     CNK_WAL_BUG_UNWRITTEN_SYNCED, /* a commit for which there was no space is taken as written */
     CNK_WAL_BUG_LOAN_IGNORED,     /* the writer puts blocks where the open file's end was cut off; sim_tier's */
     CNK_WAL_BUG_DRAINED_EARLY,    /* a port counts as drained while its loop has a message for it */
+    CNK_WAL_BUG_SHARED_REUSED,    /* an expired pack's file is reused despite another name or a reader; the world's */
+    CNK_WAL_BUG_ERASED_REUSED,    /* or despite an erasure; the world's */
     CNK_WAL_BUG_COUNT
 };
 extern enum cnk_wal_bug cnk_wal_bug;
@@ -328,6 +331,18 @@ typedef struct cnk_wal_load { /* the bytes of commits, in windows of time: sizes
     uint64_t large_until_ns;         /* until then, an entry that is larger than a slab is not the only one */
 } cnk_wal_load;
 
+typedef struct cnk_wal_old_file {
+    uint64_t number; /* of its last use */
+    uint64_t bytes, until_ns;
+} cnk_wal_old_file;
+
+typedef struct cnk_wal_reuse {                     /* reuse.c */
+    cnk_wal_old_file files[CNK_WAL_OLD_FILES_MAX]; /* the oldest first */
+    size_t count;
+    uint64_t bytes, bytes_max;
+    bool is_arriving, is_leaving; /* a file is between its pack and this list; between this list and the log's table */
+} cnk_wal_reuse;
+
 struct cnk_wal {
     /* as it was opened */
     const chronik_io *io;
@@ -335,6 +350,7 @@ struct cnk_wal {
     char *dir;
     bool inspect;     /* nothing on disk is changed or synced: fsck */
     bool torn;        /* see cnk_wal_was_torn */
+    bool has_journal; /* its file system is known to have one */
     bool marks_used;  /* it keeps the mark of used.h */
     bool dropped_end; /* see cnk_wal_end_was_dropped */
     uint64_t reserve_bytes, block_bytes_max, usual_bytes;
@@ -374,6 +390,7 @@ struct cnk_wal {
         /* Why the last spare could not be made. Its code is 0 if it was made, or lacked only space or memory. */
         chronik_error spare_failure;
         cnk_wal_load load;
+        cnk_wal_reuse reuse;
         cnk_map used_ids;
         size_t recovered_left; /* no port has them yet */
 
@@ -639,6 +656,13 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f);
 /* The space of files that were let go of is freed piece by piece, beside all else; where room is short, at once. Returns the
  * nanoseconds until the next piece is due, or CHRONIK_JOB_DONE. */
 int64_t cnk_wal_cut_step(cnk_wal *wal);
+
+/* reuse.c */
+uint64_t cnk_wal_reuse_retired(const cnk_wal *wal); /* [mutex] the files for which an erasure waits */
+bool cnk_wal_reuse_drop_is_due(const cnk_wal *wal); /* [mutex] */
+void cnk_wal_reuse_drop_step(cnk_wal *wal);         /* [background] deletes the oldest file */
+/* Moves the oldest file to `to`, with at most `wanted_bytes`. After NULL, `to` may be another's file, and must be unlinked. [background] */
+chronik_file *cnk_wal_reuse_take(cnk_wal *wal, const char *to, uint64_t wanted_bytes, uint64_t *ret_bytes);
 
 /* lend.c */
 /* Counts the stream's entries up to this index as deleted in their files. The port's thread. */

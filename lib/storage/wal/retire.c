@@ -22,6 +22,8 @@ uint64_t cnk_wal_retire_advance(cnk_wal_port *port) {
     const uint64_t number = open ? open->number : 0;
     const bool seals = open && number < wal->locked.retired_below && wal->locked.open_since_ns != 0;
     const bool opens = !open && left > 0 && !wal->locked.checkpoint_running;
+    left += cnk_wal_reuse_retired(wal);
+    if (cnk_wal_reuse_drop_is_due(wal)) cnk_wal_background_wake(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (seals) (void)cnk_wal_seal_file(wal, (uint32_t)number, 0);
     if (opens) cnk_wal_checkpoint(port); /* its row opens the next spare of an idle log */

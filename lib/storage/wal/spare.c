@@ -1,6 +1,6 @@
 /* Prepares files for later commits, recycles free files, and deletes those that cannot be used again.
  *
- * A file that was given a second name (cnk_wal_file_keep) is never recycled or cut. Neither is a file with data from before
+ * A file that was given a second name (cnk_wal_file_keep) is never recycled or cut here; see reuse.c. Neither is a file with data from before
  * the log was opened, since it may have been kept then. While files are being kept and commits are long, new files
  * are not filled with zeros: the zeros would be half of all bytes written.
  *
@@ -18,7 +18,7 @@
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
-enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
+enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16, JOURNAL_WEIGHT = 8 };
 
 /* ---- which there are, and which are wanted ---------------------------------------------------------------------- */
 
@@ -44,10 +44,11 @@ static bool spare_there(const cnk_wal *wal, uint64_t bytes) {
 
 /* Space that was never written makes each sync dearer: the file system writes down what has been, too. That is nothing beside a
  * long commit, and half of a short one; so short ones ask for a file that was filled. A recycled file is filled only once. While files are
- * kept, each would need its zeros, and only the shortest commits are worth that. */
+ * kept, each would need its zeros, and only the shortest commits are worth that. A journal costs each sync three pages, and a flush. */
 static bool zeros_pay(const cnk_wal *wal) {
     if (wal->options.never_fills) return false;
-    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? KEPT_WEIGHT : 1;
+    const uint64_t kept_weight = wal->has_journal ? JOURNAL_WEIGHT : KEPT_WEIGHT;
+    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? kept_weight : 1;
     return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
 }
 
@@ -217,7 +218,20 @@ static int fence_after_last_number(cnk_wal *wal, chronik_error *err) {
     return cnk_error_because(err, why.code, &why);
 }
 
-/* Creates the temporary file and takes its space. */
+/* A file that has survived the unlink may be one that reuse.c has refused, so it is never opened. */
+static int prep_create(cnk_wal *wal, chronik_error *err, chronik_file **ret_handle) {
+    const chronik_disk_ops *ops = wal->io->disk_ops;
+    const char *path = wal->background.spare.tmp_path;
+    const unsigned flags =
+        CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_EXCL | CHRONIK_OPEN_DIRECT;
+
+    (void)ops->unlink(wal->io->disk, path, NULL);
+    const int code = ops->open(wal->io->disk, path, flags, err, ret_handle);
+    if (code == 0) cnk_disk_in_place(ops, wal->io->disk, path);
+    return code;
+}
+
+/* Gets the temporary file and takes its space. */
 static int prep_start(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
     cnk_wal_file *f = NULL;
@@ -228,10 +242,9 @@ static int prep_start(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_err
     f->state = FILE_SPARE;
     wal->background.spare.file = f;
     wal->background.spare.filled = 0;
-    unsigned flags = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_DIRECT;
-    (void)ops->unlink(wal->io->disk, wal->background.spare.tmp_path, NULL);
-    code = ops->open(wal->io->disk, wal->background.spare.tmp_path, flags, err, &f->handle);
-    if (code == 0) cnk_disk_in_place(ops, wal->io->disk, wal->background.spare.tmp_path);
+
+    f->handle = cnk_wal_reuse_take(wal, wal->background.spare.tmp_path, bytes, &wal->background.spare.filled);
+    if (!f->handle) code = prep_create(wal, err, &f->handle);
     if (code == 0) code = ops->allocate(wal->io->disk, f->handle, bytes, err);
     return code;
 }
@@ -299,6 +312,7 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
             wal->io->jobs_ops->now_ns(wal->io->jobs) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
     }
     pthread_mutex_lock(&wal->mutex);
+    wal->locked.reuse.is_leaving = false;
     wal->locked.spare_failure = explained ? *why : (chronik_error)CHRONIK_ERROR_INIT;
     oversize_note(wal, explained && why->sys_errno == EFBIG);
     if (code == 0) {
@@ -413,7 +427,7 @@ static int prep_begin(cnk_wal *wal, chronik_error *err) {
     if (code && err->sys_errno == EFBIG) code = prep_start_smaller(wal, number, bytes, err);
     wal->background.spare.is_reduced = code == CHRONIK_ENOSPC && wal->options.first_file_bytes;
     if (wal->background.spare.is_reduced) code = prep_start_reduced(wal, number, bytes, err);
-    if (!fill && code == 0) {
+    if (!fill && code == 0 && wal->background.spare.filled < wal->background.spare.file->bytes) {
         wal->background.spare.filled = wal->background.spare.file->bytes;
         wal->background.spare.file->unwritten = true;
     }

@@ -5,8 +5,9 @@
 #include "storage/wal/wal.h"
 
 typedef struct cnk_wal_usage {
-    uint64_t live_bytes; /* of files that are in use or prepared */
-    uint64_t held_bytes; /* of free files that somebody has pinned */
+    uint64_t live_bytes;     /* of files that are in use or prepared */
+    uint64_t held_bytes;     /* of free files that somebody has pinned */
+    uint64_t reusable_bytes; /* of the files of expired packs: reuse.h */
 } cnk_wal_usage;
 
 /* Returns the bytes of the log's files. Any thread. */

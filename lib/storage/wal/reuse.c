@@ -1,0 +1,182 @@
+/* Retention deletes in steps, so the files of expired packs wait here until the log needs them.
+ *
+ *     packs/NAME.wal ─ offer ─► wal/N.old.tmp ─ take ─► wal/prepare.tmp ─► as a new file (spare.c)
+ *
+ * A file is overwritten only if all of this holds:
+ *   - No crash can bring its pack back.
+ *   - After its last rename, the kernel confirms that it has no other name, and that nobody else has it open.
+ *   - No erasure has begun since its last use as the file N.
+ *
+ * Crash rule: every start deletes *.tmp. The old header and first block are zeros before the file has its number, so recovery
+ * takes it for a new file, whatever history it comes from. */
+#include "storage/wal/reuse.h"
+
+#include <stdio.h>
+
+#include "platform/base/mem.h"
+#include "platform/io/posix.h"
+#include "storage/wal/internal.h"
+
+#define WAIT_NS_MAX UINT64_C(3600000000000) /* retention's longest step */
+
+enum {
+    FRONT_BYTES = 2 * CNK_WAL_ALIGN,
+    PATH_BYTES = 4200,
+    OPEN_FLAGS = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_DIRECT
+};
+
+static uint64_t now_ns(const cnk_wal *wal) { return wal->io->jobs_ops->now_ns(wal->io->jobs); }
+
+static const char *path_of(const cnk_wal *wal, const cnk_wal_old_file *old, char ret_path[PATH_BYTES]) {
+    snprintf(ret_path, PATH_BYTES, "%s/%020llu.old.tmp", wal->dir, (unsigned long long)old->number);
+    return ret_path;
+}
+
+/* Returns NULL unless the file is the log's alone. */
+static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
+    const chronik_io *io = wal->io;
+    chronik_file *file = NULL;
+    if (io->disk_ops->open(io->disk, path, OPEN_FLAGS, NULL, &file) != 0) return NULL;
+    if (cnk_disk_may_overwrite(io->disk_ops, file) || CNK_WAL_BUG(SHARED_REUSED)) return file;
+
+    io->disk_ops->close(io->disk, file);
+    return NULL;
+}
+
+/* ---- the list; wal->mutex held ---- */
+
+static bool is_retired(const cnk_wal *wal, const cnk_wal_old_file *old) {
+    return old->number < wal->locked.retired_below && !CNK_WAL_BUG(ERASED_REUSED);
+}
+
+static uint64_t bytes_max(const cnk_wal *wal) {
+    const bool is_short = atomic_load(&wal->full) || wal->locked.tight;
+    return is_short || atomic_load(&wal->shutdown) || atomic_load(&wal->fenced) ? 0 : wal->locked.reuse.bytes_max;
+}
+
+static cnk_wal_old_file pop(cnk_wal_reuse *r) {
+    CNK_ASSERT(r->count > 0 && r->bytes >= r->files[0].bytes);
+    const cnk_wal_old_file old = r->files[0];
+
+    memmove(r->files, r->files + 1, --r->count * sizeof old);
+    r->bytes -= old.bytes;
+    return old;
+}
+
+uint64_t cnk_wal_reuse_retired(const cnk_wal *wal) {
+    const cnk_wal_reuse *r = &wal->locked.reuse;
+    uint64_t count = (uint64_t)r->is_arriving + r->is_leaving;
+
+    for (size_t i = 0; i < r->count; i++) count += is_retired(wal, &r->files[i]);
+    return count;
+}
+
+/* An erasure retires all files that wait, so the retired ones come first. */
+bool cnk_wal_reuse_drop_is_due(const cnk_wal *wal) {
+    const cnk_wal_reuse *r = &wal->locked.reuse;
+    if (r->count == 0) return false;
+
+    return r->bytes > bytes_max(wal) || is_retired(wal, r->files) || now_ns(wal) >= r->files[0].until_ns;
+}
+
+/* ---- arriving ---- */
+
+void cnk_wal_reuse_limit(cnk_wal *wal, uint64_t bytes) {
+    pthread_mutex_lock(&wal->mutex);
+    wal->locked.reuse.bytes_max = bytes;
+    if (cnk_wal_reuse_drop_is_due(wal)) cnk_wal_background_wake(wal);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+static bool describe(const cnk_wal *wal, const char *path, cnk_wal_old_file *ret_old) {
+    const chronik_io *io = wal->io;
+    chronik_file *file = open_alone(wal, path);
+    uint8_t *page = file ? cnk_pages_alloc(CNK_WAL_ALIGN) : NULL;
+    cnk_wal_file_header header = {0};
+
+    const bool is_sound = page && io->disk_ops->size_get(io->disk, file, NULL, &ret_old->bytes) == 0 &&
+                          io->disk_ops->read(io->disk, file, page, CNK_WAL_ALIGN, 0, NULL) == CNK_WAL_ALIGN &&
+                          cnk_wal_file_header_get(page, &header) == 0;
+    ret_old->number = header.number;
+    ret_old->until_ns = now_ns(wal) + WAIT_NS_MAX;
+
+    cnk_pages_free(page, CNK_WAL_ALIGN);
+    io->disk_ops->close(io->disk, file);
+    return is_sound;
+}
+
+bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path) {
+    cnk_wal_reuse *r = &wal->locked.reuse;
+    cnk_wal_old_file old;
+    if (wal->io->disk_ops != &cnk_posix_disk_ops || !describe(wal, path, &old)) return false;
+
+    pthread_mutex_lock(&wal->mutex);
+    CNK_ASSERT(!r->is_arriving);
+    const bool fits = r->count < CNK_WAL_OLD_FILES_MAX && r->bytes + old.bytes <= bytes_max(wal);
+    const bool is_wanted = r->is_arriving = fits && old.number < wal->locked.next_number && !is_retired(wal, &old);
+    pthread_mutex_unlock(&wal->mutex);
+    if (!is_wanted) return false;
+
+    char to[PATH_BYTES];
+    const bool is_moved = wal->io->disk_ops->rename(wal->io->disk, path, path_of(wal, &old, to), NULL) == 0;
+    if (!is_moved) (void)wal->io->disk_ops->unlink(wal->io->disk, to, NULL); /* it may have happened all the same */
+
+    pthread_mutex_lock(&wal->mutex);
+    r->is_arriving = false;
+    if (is_moved) {
+        r->files[r->count++] = old;
+        r->bytes += old.bytes;
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    return is_moved;
+}
+
+/* ---- leaving; the background job ---- */
+
+void cnk_wal_reuse_drop_step(cnk_wal *wal) {
+    char path[PATH_BYTES];
+    pthread_mutex_lock(&wal->mutex);
+    path_of(wal, wal->locked.reuse.files, path);
+    pthread_mutex_unlock(&wal->mutex);
+
+    (void)wal->io->disk_ops->unlink(wal->io->disk, path, NULL);
+    (void)cnk_wal_sync_dir(wal, NULL);
+
+    pthread_mutex_lock(&wal->mutex);
+    (void)pop(&wal->locked.reuse);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+static bool clear(const cnk_wal *wal, chronik_file *file, uint64_t bytes) {
+    const chronik_io *io = wal->io;
+    const struct iovec zeros = {cnk_pages_alloc(FRONT_BYTES), FRONT_BYTES};
+
+    const bool is_cleared = zeros.iov_base && io->disk_ops->truncate(io->disk, file, bytes, NULL) == 0 &&
+                            io->disk_ops->write(io->disk, file, &zeros, 1, 0, NULL) == 0;
+    cnk_pages_free(zeros.iov_base, FRONT_BYTES);
+    return is_cleared;
+}
+
+chronik_file *cnk_wal_reuse_take(cnk_wal *wal, const char *to, uint64_t wanted_bytes, uint64_t *ret_bytes) {
+    const chronik_io *io = wal->io;
+    cnk_wal_reuse *r = &wal->locked.reuse;
+
+    pthread_mutex_lock(&wal->mutex);
+    const bool takes = r->is_leaving = r->count > 0 && !is_retired(wal, r->files);
+    const cnk_wal_old_file old = takes ? pop(r) : (cnk_wal_old_file){0};
+    pthread_mutex_unlock(&wal->mutex);
+    if (!takes) return NULL;
+
+    char from[PATH_BYTES];
+    const uint64_t bytes = old.bytes < wanted_bytes ? old.bytes / CNK_WAL_ALIGN * CNK_WAL_ALIGN : wanted_bytes;
+    const bool is_moved = io->disk_ops->rename(io->disk, path_of(wal, &old, from), to, NULL) == 0;
+    chronik_file *file = is_moved ? open_alone(wal, to) : NULL;
+    if (file && clear(wal, file, bytes)) {
+        *ret_bytes = bytes;
+        return file;
+    }
+
+    io->disk_ops->close(io->disk, file);
+    (void)io->disk_ops->unlink(io->disk, from, NULL);
+    return NULL;
+}
