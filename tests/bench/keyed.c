@@ -41,6 +41,7 @@ typedef struct drainer {
     pthread_t thread;
     progress at, end;
     int group, mb_s;
+    int64_t since_ms; /* about the time of its first records */
     double began, ended;
     bool expired; /* retention was faster */
 } drainer;
@@ -256,7 +257,11 @@ static void *drain(void *arg) {
     drainer *d = arg;
     rd_kafka_t *rk = consumer(d->group, "error");
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(PARTITIONS);
-    for (int p = 0; p < PARTITIONS; p++) rd_kafka_topic_partition_list_add(list, topic, p)->offset = d->at.count[p];
+    for (int p = 0; p < PARTITIONS; p++) rd_kafka_topic_partition_list_add(list, topic, p)->offset = d->since_ms;
+
+    /* The first group seeks by time. It then moves to the nearby offsets whose digests are known. */
+    if (d->group == 1 && rd_kafka_offsets_for_times(rk, list, PATIENCE_S * 1000)) die("drain", "cannot seek");
+    for (int i = 0; i < PARTITIONS; i++) list->elems[i].offset = d->at.count[list->elems[i].partition];
     if (rd_kafka_assign(rk, list)) die("drain", "cannot assign");
     rd_kafka_topic_partition_list_destroy(list);
 
@@ -315,6 +320,7 @@ static void command_drain(int groups, int back_s, int mb_s) {
     for (int i = 0; i < groups; i++) {
         all[i] = plan;
         all[i].group = 1 + i;
+        all[i].since_ms = ((int64_t)time(NULL) - back_s) * 1000;
         all[i].thread = spawn(drain, &all[i]);
     }
 

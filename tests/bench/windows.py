@@ -142,4 +142,5 @@ def summary(windows: list[dict]) -> dict[str, Any]:
     }
     if s['backlog_bytes']:
         found |= {'drain_mb_s': s['drain_mb_s'] / len(windows), 'times_read': s['read_bytes'] / s['backlog_bytes']}
+        found['cpu_s_gb'] = (s['cpu_s'] - s['compiler_s']) / s['backlog_bytes'] * 1e9
     return found
