@@ -9,6 +9,7 @@ import time
 import files
 import pytest
 from disks import NAME, SYNC
+from outages import has_ended
 from sequence import Sequence, scene
 from test_reclaiming import MB, Topics
 from verdicts import Unknown
@@ -169,14 +170,17 @@ def test_power_cuts_and_failed_calls_lose_nothing(s):
             t.append(FILE_RECORDS)
             t.expire()
 
-        s.brokers.cut_power(1)
+        if not has_ended(s, 1):
+            s.brokers.kill(1, loss='none')
+        disk.crash('some')
         disk.heal()
         code, said = s.brokers.run(1, 'fsck', '--data-dir', t.data)
         assert code == 0, f'fsck finds damage: {said}'
         s.start_nodes()
         t.api = s.admin('kafka')
         t.let_a_file_wait()
-        if after % 4 == 0:
+        assert len(t.paths('wal', '.checkpoint')) == 2, 'old checkpoints stay'
+        if after % 4 == 3:
             t.audit()
 
 

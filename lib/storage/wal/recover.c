@@ -504,6 +504,14 @@ static int finish_files(recovery *rc) {
 }
 
 static void remove_stale(recovery *rc) {
+    /* A power cut may have undone their deletion, which no later checkpoint repeats. */
+    for (size_t n = 2; n < rc->names.checkpoints_count; n++) {
+        const uint64_t number = rc->names.checkpoints[n];
+        char *path = number < rc->checkpoint_number ? cnk_wal_path(rc->wal, number, ".checkpoint") : NULL;
+        if (path) (void)rc->wal->io->disk_ops->unlink(rc->wal->io->disk, path, NULL);
+        cnk_free(path);
+    }
+
     for (size_t n = 0; n < rc->names.stale_count; n++) {
         size_t size = strlen(rc->wal->dir) + strlen(rc->names.stale[n]) + 2;
         char *path = cnk_malloc(size);
