@@ -8,6 +8,7 @@ from lib import bare
 
 MAKERS = {
     'ext4': ('mkfs.ext4', '-q', '-b', '4096', '-E', 'nodiscard,lazy_itable_init=0,lazy_journal_init=0'),
+    'ext4-no-journal': ('mkfs.ext4', '-q', '-b', '4096', '-E', 'nodiscard,lazy_itable_init=0', '-O', '^has_journal'),
     'xfs': ('mkfs.xfs', '-q', '-K'),
 }
 

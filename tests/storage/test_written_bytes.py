@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from lib import Daemon, fuse, raw, until
+from lib import Daemon, fuse, loop_disk, raw, until
 from lib.padded import need_spare_space
 from lib.web import metric
 
@@ -42,6 +42,8 @@ def test_batches_of_8_kib_are_written_once(d, on_mergerfs):
     with contextlib.ExitStack() as stack:
         if on_mergerfs:
             stack.enter_context(fuse.mergerfs(f'{d}/below', f'{d}/above'))
+        else:  # With a journal, new files are filled with zeros.
+            d = stack.enter_context(loop_disk.mounted('ext4-no-journal', d, 1000)) + '/data'
         broker = stack.enter_context(Daemon(f'{d}/above' if on_mergerfs else d, '--wal-rotation-size', '10MB'))
         c = raw.Connection(broker.kafka)
         assert c.create_topic('t', PARTITIONS) == 0

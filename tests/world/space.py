@@ -5,7 +5,7 @@ import time
 
 import files
 from disks import ROOMY
-from ledger import KB, MB, PARTITIONS, TOPIC, node_of, numbers_in, problems
+from ledger import KB, MB, PARTITIONS, TOPIC, node_of, numbers_in, problems, trim_ledger
 from outages import MINUTE, make_room
 from steps import operation
 from verdicts import given, require, same
@@ -74,6 +74,15 @@ def load(s, rounds, kb, partitions):
 def burst(s, mb, kb, partitions):
     given(node_of(s, 1) and sum(entry.size for entry in s.ledger.entries()) < LIVE_BYTES_MAX)
     write_rounds(s, mb * MB // (kb * KB * partitions), kb * KB, partitions)
+
+
+@operation('ledger', weight=1)
+def turn_over(s):
+    """Packs keep the WAL files of long records. When these expire, the WAL reuses the files."""
+    given(node_of(s, 1) and s.brokers.single and not s.brokers.store and s.brokers.disk(1).capacity == ROOMY)
+    given(s.ledger.live_bytes() < LIVE_BYTES_MAX / 4)
+    write_rounds(s, 80, 300 * KB, 1)
+    trim_ledger(s, 0, 1, 0.5)
 
 
 @operation('space', weight=4, which=(1, 2, 3), free_mb=(12, 4, 24))
