@@ -1,7 +1,8 @@
-/* Compares the ACLs. A difference blocks a promotion if this cluster allows access that the source refuses.
+/* Compares the ACLs. A difference blocks a promotion if this cluster allows access that the source refuses, unless it
+ * is a grant that was made here.
  *
- * Operators stop the source's clients with ACLs, which must not come here. So a denial of WRITE never blocks, and neither
- * does a change while the promotion waits.
+ * Operators fence the source's clients with ACLs, which must not come here. So a fence never blocks, and neither does a
+ * change while the promotion waits.
  *
  * Owner: shard 0. */
 #include <stdio.h>
@@ -11,53 +12,176 @@
 #include "links/link/sync_round.h"
 #include "replication/meta/acl_text.h"
 
-typedef struct tally {
+enum { LIST_BYTES = 900 };
+
+typedef struct both_sides {
     cnk_sync *sync;
-    const cnk_authorizer *authorizer;
-    size_t count; /* of the ACLs that differ */
-    char example[2 * CNK_ACL_TEXT_BYTES];
+    const cnk_meta_acls *ours;
+    cnk_meta_acls *theirs;
+    cnk_sync_acl *different; /* those that only one side has */
+    size_t count;
+    bool is_open; /* here, a resource without ACLs is open to all */
+} both_sides;
+
+typedef struct tally {
+    size_t count, len;
+    char list[LIST_BYTES];
 } tally;
 
 static cnk_difference_severity weakened(const cnk_sync *s) {
     return s->round.promotes && s->promotion.is_compared ? CNK_DIFFERENCE_LISTED : CNK_DIFFERENCE_BLOCKS;
 }
 
-/* Returns whether a resource is more open here, for want of this ACL. */
-static bool opens(const tally *t, cnk_acl acl, cnk_text resource) {
-    const cnk_meta_acls *ours = t->sync->link->shard->image->acls;
-    acl.name = resource;
-    const cnk_verdict verdict = cnk_meta_acls_ask(ours, &acl);
+/* Returns whether a resource is more open here, for want of this ACL, which has the resource's name. */
+static bool lack_opens(const both_sides *b, const cnk_acl *acl) {
+    const cnk_verdict verdict = cnk_meta_acls_ask(b->ours, acl);
+    if (verdict == CNK_VERDICT_NONE) return b->is_open;
+    if (acl->permission != CNK_PERMISSION_DENY || cnk_meta_acls_deny(b->ours, acl)) return false;
+    if (verdict == CNK_VERDICT_ALLOWED || acl->right == CNK_RIGHT_ALL || cnk_text_is(acl->principal, "User:*"))
+        return true;
 
-    if (acl.permission == CNK_PERMISSION_DENY && acl.right == CNK_RIGHT_WRITE) return false;
-    if (verdict == CNK_VERDICT_NONE) return t->authorizer->open;
-    if (acl.permission != CNK_PERMISSION_DENY || cnk_meta_acls_deny(ours, &acl)) return false;
-    return verdict == CNK_VERDICT_ALLOWED || acl.right == CNK_RIGHT_ALL || cnk_text_is(acl.principal, "User:*");
+    /* A grant may be for only some of the denied hosts. */
+    for (size_t i = 0; i < b->ours->count; i++) {
+        cnk_acl request = *acl;
+        request.host = b->ours->at[i]->acl.host;
+        if (cnk_sync_acls_overlap(&b->ours->at[i]->acl, acl) && cnk_meta_acls_deny(b->theirs, &request) &&
+            cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_ALLOWED)
+            return true;
+    }
+    return false;
 }
 
-static bool note_acl(const void *arg, const cnk_acl *acl) {
-    tally *t = *(tally *const *)arg;
-    cnk_sync *s = t->sync;
+static bool opens(const both_sides *b, const cnk_sync_acl *a, const char *name) {
+    cnk_acl request = a->acl;
+    request.name = cnk_text_of(name);
+    request.pattern = CNK_PATTERN_LITERAL;
+    if (!a->is_here) return lack_opens(b, &request);
+
+    return a->is_copied && a->acl.permission == CNK_PERMISSION_ALLOW &&
+           cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_ALLOWED &&
+           cnk_meta_acls_ask(b->theirs, &request) != CNK_VERDICT_ALLOWED;
+}
+
+/* A fence denies WRITE, or deletes a producer's grants on a topic whose promotion has begun. */
+static bool is_fence(const cnk_sync_acl *a) {
+    const cnk_right right = a->acl.right;
+    if (!a->is_here) return a->acl.permission == CNK_PERMISSION_DENY && right == CNK_RIGHT_WRITE;
+    if (a->acl.resource != CNK_RESOURCE_TOPIC) return right == CNK_RIGHT_IDEMPOTENT_WRITE;
+
+    return a->is_frozen && !cnk_sync_acl_is_pattern(&a->acl) &&
+           (right == CNK_RIGHT_WRITE || right == CNK_RIGHT_CREATE || right == CNK_RIGHT_DESCRIBE);
+}
+
+static void add_to(tally *t, const cnk_acl *acl) {
     char buffer[CNK_ACL_TEXT_BYTES];
     const cnk_text text = cnk_meta_acl_text(acl, buffer);
-    bool matters = acl->resource != CNK_RESOURCE_TOPIC;
+    const char *comma = t->count++ > 0 ? ", " : "";
+    if (t->len >= LIST_BYTES) return;
 
-    for (cnk_sync_topic *topic = s->round.topics; topic < s->round.topics + s->round.topic_count; topic++) {
-        const char *name = topic->meta->name;
-        if (!topic->follows || !cnk_sync_acl_covers(acl, name)) continue;
+    t->len += (size_t)snprintf(t->list + t->len, LIST_BYTES - t->len, "%s'%.*s' on %s %.*s", comma, (int)text.len,
+                               text.p, cnk_resource_name(acl->resource), (int)acl->name.len, acl->name.p);
+    if (t->len >= LIST_BYTES) memcpy(t->list + LIST_BYTES - sizeof "...", "...", sizeof "...");
+}
 
-        matters = true;
-        if (topic->is_opened || !opens(t, *acl, cnk_text_of(name))) continue;
+/* Names the gravest difference that opens a topic or, for NULL, the cluster. Returns whether that is more than a fence. */
+static bool compare_access(const both_sides *b, const char *topic) {
+    const char *name = topic ? topic : CNK_CLUSTER_NAME;
+    const cnk_sync_acl *found = NULL;
+    tally t = {0};
 
-        topic->is_opened = true;
-        cnk_compare_add(s, weakened(s), "access", name, name,
-                        "The topic %s is open to more users here, since it lacks the source's ACL '%.*s'.", name,
-                        (int)text.len, text.p);
+    for (const cnk_sync_acl *a = b->different; a < b->different + b->count && (!found || is_fence(found)); a++) {
+        const bool covers = topic ? cnk_sync_acl_covers(&a->acl, topic) : a->acl.resource == CNK_RESOURCE_CLUSTER;
+        const bool is_own_fence = a->is_frozen && is_fence(a) && !cnk_sync_acl_is_pattern(&a->acl);
+        if (covers && !is_own_fence && opens(b, a, name)) found = a;
+    }
+    if (found == NULL) return false;
+
+    const bool blocks = !is_fence(found) && (topic || b->sync->link->settings.sync_acls);
+    add_to(&t, &found->acl);
+    cnk_compare_add(b->sync, blocks ? weakened(b->sync) : CNK_DIFFERENCE_LISTED, topic ? "access" : "acls",
+                    topic ? topic : "cluster", topic ? topic : "",
+                    "The %s %s is open to more users here, since %s ACL %s.%s", cnk_resource_name(found->acl.resource),
+                    name, found->is_here ? "the source has deleted the" : "it lacks the source's", t.list,
+                    blocks ? " Make that change here too." : "");
+    return blocks;
+}
+
+static void compare_topics(const both_sides *b) {
+    cnk_sync *s = b->sync;
+    for (cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+        const char *name = t->meta->name;
+        const cnk_acl request = {.resource = CNK_RESOURCE_TOPIC, .name = cnk_text_of(name)};
+        if (!t->follows || t->is_opened || compare_access(b, name)) continue;
+
+        if (b->is_open && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_NONE)
+            cnk_compare_add(s, CNK_DIFFERENCE_ACCEPTED, "open", name, name,
+                            "The topic %s has no ACL, so allow.everyone.if.no.acl.found opens it to all users here. "
+                            "The source's option is not compared.",
+                            name);
+    }
+}
+
+/* Returns whether the ACL covers one of the round's following topics, or one of its promoted ones. */
+static bool covers_any(const cnk_sync_round *r, const cnk_acl *acl, bool follows) {
+    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++)
+        if (t->follows == follows && cnk_sync_acl_covers(acl, t->meta->name)) return true;
+    return false;
+}
+
+static void add_changes(cnk_sync *s, const char *subject, const char *lead, const tally *missing,
+                        const tally *deleted) {
+    if (missing->count + deleted->count == 0) return;
+
+    cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", subject, "", "%s that only one side has: %zu%s%s%s%s.", lead,
+                    missing->count + deleted->count, deleted->count ? ". Here: " : "", deleted->list,
+                    missing->count ? ". At the source: " : "", missing->list);
+}
+
+static void list_differences(const both_sides *b) {
+    cnk_sync *s = b->sync;
+    tally following[2] = {0}, promoted[2] = {0}, local = {0};
+
+    for (const cnk_sync_acl *a = b->different; a < b->different + b->count; a++) {
+        const bool follows = a->acl.resource != CNK_RESOURCE_TOPIC || covers_any(&s->round, &a->acl, true);
+        if (follows && a->is_changed)
+            add_to(&following[a->is_here], &a->acl);
+        else if (follows && a->acl.permission == CNK_PERMISSION_ALLOW)
+            add_to(&local, &a->acl);
+        else if (a->is_changed && covers_any(&s->round, &a->acl, false))
+            add_to(&promoted[a->is_here], &a->acl);
     }
 
-    if (matters && t->count++ == 0)
-        snprintf(t->example, sizeof t->example, "'%.*s' on %.*s", (int)text.len, text.p,
-                 acl->name.len < CNK_TOPIC_NAME_MAX ? (int)acl->name.len : CNK_TOPIC_NAME_MAX, acl->name.p);
-    return false;
+    add_changes(s, "different", "ACLs", &following[false], &following[true]);
+    add_changes(s, "promoted", "ACLs of promoted topics", &promoted[false], &promoted[true]);
+    if (local.count > 0)
+        cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", "local", "",
+                        "Grants that were made here, and that the source lacks: %zu. They stay: %s.", local.count,
+                        local.list);
+}
+
+static int compare_lists(cnk_sync *s, const cnk_describe_acls_response *response, bool is_open) {
+    both_sides b = {.sync = s, .ours = s->link->shard->image->acls, .is_open = is_open};
+    size_t count = 0;
+    b.different = cnk_sync_acls_list(s->link, response, &s->arena, &count);
+    b.theirs = cnk_arena_alloc(&s->arena, sizeof *b.theirs + count * sizeof(cnk_meta_acl *));
+    if (!b.different || !b.theirs) return CHRONIK_ENOMEM;
+
+    b.theirs->count = 0;
+    for (const cnk_sync_acl *a = b.different; a < b.different + count; a++) {
+        if (a->is_here != a->is_at_source) b.different[b.count++] = *a;
+        if (!a->is_at_source) continue;
+
+        cnk_meta_acl *entry = cnk_arena_alloc(&s->arena, sizeof *entry);
+        if (entry == NULL) return CHRONIK_ENOMEM;
+        entry->acl = a->acl;
+        b.theirs->at[b.theirs->count++] = entry;
+    }
+    cnk_meta_acls_sort(b.theirs);
+
+    compare_topics(&b);
+    compare_access(&b, NULL);
+    list_differences(&b);
+    return 0;
 }
 
 /* Each login here is a User, so a copied denial for a role or a group holds nobody back. */
@@ -83,25 +207,22 @@ static void compare_principals(cnk_sync *s) {
 }
 
 static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
-    tally t = {.sync = s, .authorizer = s->link->shard->broker->options.authorizer}, *const arg = &t;
+    const cnk_authorizer *authorizer = s->link->shard->broker->options.authorizer;
     const bool has_acls =
         response->resources.count > 0 || response->error_code == CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED;
 
-    if (has_acls && !(t.authorizer && t.authorizer->enforced))
-        cnk_compare_add(s, weakened(s), "acls", "unenforced", "",
+    if (has_acls) compare_principals(s);
+
+    if ((has_acls || response->error_code == 0) && !(authorizer && authorizer->enforced))
+        cnk_compare_add(s, has_acls ? weakened(s) : CNK_DIFFERENCE_LISTED, "acls", "unenforced", "",
                         "The source enforces ACLs, and this cluster does not, so every client may use the copies. Set "
                         "authorizer.class.name.");
     else if (response->error_code != 0)
         cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", "unknown", "",
                         "The ACLs are not compared (%s). The link's login needs Describe on the source's cluster.",
                         cnk_kafka_error_name(response->error_code));
-    else if (has_acls && cnk_sync_acls_differ(s->link, response, note_acl, &arg) < 0)
+    else if (compare_lists(s, response, authorizer->open) != 0)
         s->comparison.draft.error = CHRONIK_ENOMEM;
-
-    if (has_acls) compare_principals(s);
-    if (t.count > 0)
-        cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", "different", "",
-                        "ACLs that only one side has: %zu, such as %s.", t.count, t.example);
 }
 
 static void on_described(cnk_sync *s) {

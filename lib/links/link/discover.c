@@ -12,6 +12,7 @@
 
 #include "links/link/discover_options.h"
 #include "links/link/sync_acls.h"
+#include "replication/meta/acl_text.h"
 
 enum { BATCH_TOPICS = 128, ARENA_BYTES = 16384, TIMEOUT_MS = 30000, RESOURCE_TOPIC = 2 };
 enum { PAUSE_MIN_MS = 2000, PAUSE_MAX_MS = 60000 }; /* between them, each partition of the source adds a millisecond */
@@ -408,26 +409,60 @@ static void ask_for_schemas(cnk_service_task *t) {
 
 /* ---- the ACLs of new copies (L17) ------------------------------------------------------------------------------------ */
 
-/* Once a promotion has ended the copying, ACLs differ on purpose: they stop the source's producers. */
-static bool guards_new_copy(const void *arg, const cnk_acl *acl) {
-    const discovery *d = arg;
-    const bool denies_reading =
-        acl->permission == CNK_PERMISSION_DENY && (acl->right == CNK_RIGHT_READ || acl->right == CNK_RIGHT_ALL);
-    if (acl->resource != CNK_RESOURCE_TOPIC || (d->link->settings.promoting[0] && !denies_reading)) return false;
-    for (const discover_topic *topic = d->topics; topic < d->topics + d->count; topic++)
-        if (cnk_sync_acl_covers(acl, topic->name) && !copy_of(d, topic->name)) return true;
+/* A frozen ACL never comes, so only a denial of reading is worth the wait for the operator. */
+static bool lacks_frozen_denial(discovery *d, const char *topic, const cnk_sync_acl *acls, size_t count) {
+    for (const cnk_sync_acl *a = acls; a < acls + count; a++) {
+        if (!a->is_frozen || a->is_here || a->acl.permission != CNK_PERMISSION_DENY) continue;
+        if (a->acl.right != CNK_RIGHT_READ && a->acl.right != CNK_RIGHT_ALL) continue;
+
+        cnk_acl request = a->acl;
+        request.name = cnk_text_of(topic);
+        request.pattern = CNK_PATTERN_LITERAL;
+        if (!cnk_sync_acl_covers(&a->acl, topic) || cnk_meta_acls_deny(d->link->shard->image->acls, &request)) continue;
+
+        char buffer[CNK_ACL_TEXT_BYTES];
+        const cnk_text text = cnk_meta_acl_text(&request, buffer);
+        cnk_link_duty_note(d->duty, topic,
+                           "It gets no copy until you add the ACL '%.*s' for it here. The source's is not copied, "
+                           "since it also covers a topic whose promotion has begun",
+                           (int)text.len, text.p);
+        return true;
+    }
     return false;
 }
 
-/* All new copies wait together, so that `start` holds for all of them, and the schemas still come first. */
-static void defer_new_copies(discovery *d) {
+static bool awaits_acl(const char *topic, const cnk_sync_acl *acls, size_t count) {
+    for (size_t i = 0; i < count; i++)
+        if (acls[i].is_changed && !acls[i].is_frozen && cnk_sync_acl_covers(&acls[i].acl, topic)) return true;
+    return false;
+}
+
+/* `acls` is NULL if they are unknown. The topics of new patterns wait together, so that `start` holds for all of them.
+ * All topics wait for the schemas. */
+static void defer_new_copies(discovery *d, const cnk_sync_acl *acls, size_t count) {
+    const bool has_new_patterns = strcmp(d->link->settings.discovered, d->link->settings.follow) != 0;
+    bool all_wait = acls == NULL;
     size_t kept = 0;
-    for (size_t i = 0; i < d->count; i++)
-        if (copy_of(d, d->topics[i].name)) d->topics[kept++] = d->topics[i];
+
+    for (const discover_topic *t = d->topics; t < d->topics + d->count && !all_wait; t++)
+        all_wait = (has_new_patterns || strcmp(t->name, FOLLOW_SCHEMAS) == 0) && !copy_of(d, t->name) &&
+                   awaits_acl(t->name, acls, count);
+
+    for (const discover_topic *t = d->topics; t < d->topics + d->count; t++) {
+        const bool is_new = !copy_of(d, t->name);
+        if (is_new && (all_wait || awaits_acl(t->name, acls, count)))
+            d->link->awaits_acls = true;
+        else if (is_new && lacks_frozen_denial(d, t->name, acls, count))
+            d->missing--;
+        else
+            d->topics[kept++] = *t;
+    }
     d->count = kept;
-    cnk_link_duty_note(
-        d->duty, "new topics",
-        "They get no copy until their ACLs are here. If that lasts, see the note on acls, or take acls out of `sync`");
+
+    if (d->link->awaits_acls)
+        cnk_link_duty_note(d->duty, "new topics",
+                           "They get no copy until their ACLs are here. If that lasts, see the note on acls, or take "
+                           "acls out of `sync`");
 }
 
 static void on_acls(cnk_kclient_call *call) {
@@ -437,9 +472,11 @@ static void on_acls(cnk_kclient_call *call) {
         end_call(d, call->status);
         return;
     }
-    d->link->awaits_acls = response->error_code ? response->error_code != CNK_KAFKA_SECURITY_DISABLED
-                                                : cnk_sync_acls_differ(d->link, response, guards_new_copy, d) != 0;
-    if (d->link->awaits_acls) defer_new_copies(d);
+
+    size_t count = 0;
+    const cnk_sync_acl *acls = response->error_code ? NULL : cnk_sync_acls_list(d->link, response, &d->round, &count);
+    d->link->awaits_acls = false;
+    if (response->error_code != CNK_KAFKA_SECURITY_DISABLED) defer_new_copies(d, acls, count);
     end_call(d, 0);
 }
 

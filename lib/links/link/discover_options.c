@@ -12,8 +12,10 @@
 
 #include "broker/shard/configs.h"
 #include "links/link/bugs.h"
+#include "links/link/frozen_acls.h"
 #include "platform/base/ascii.h"
 #include "platform/base/parts.h"
+#include "replication/meta/promotion.h"
 #include "replication/meta/view_topic.h"
 
 #define POLICY "cleanup.policy"
@@ -235,7 +237,16 @@ static void set_own(discover_options *o) {
     set(o, "retention.bytes", "-1");
 }
 
-/* Archived records need the schemas that the source deletes (schemas/registry/archive.c). */
+/* A standby's drill is forced, and must not change what the standby keeps. */
+static bool has_moved_topic(const cnk_link *link) {
+    const cnk_meta_image *image = link->shard->image;
+    for (size_t i = 0; i < image->topic_count; i++)
+        if (cnk_frozen_acls_is_promoted(link, image->by_name[i]) && !cnk_meta_promotion_of(image->by_name[i]).forced)
+            return true;
+    return false;
+}
+
+/* Archived and promoted records need the schemas that the source deletes (schemas/registry/archive.c). */
 static void keep_schemas(discover_options *o) {
     set(o, CNK_LINK_MARK_ARCHIVE, "true");
     set(o, "retention.ms", "-1");
@@ -285,7 +296,8 @@ static void drop_unchanged(discover_options *o) {
 
 void cnk_discover_options(discover_options *o, const source_options *source) {
     const bool is_schemas = strcmp(o->topic->name, FOLLOW_SCHEMAS) == 0;
-    const bool is_archive = cnk_follow_mark_is_archive(o->copy, &o->duty->link->settings);
+    const bool is_archive =
+        cnk_follow_mark_is_archive(o->copy, &o->duty->link->settings) || (is_schemas && has_moved_topic(o->duty->link));
 
     o->settings = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX * sizeof *o->settings);
     o->changes = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX);

@@ -9,6 +9,7 @@
 
 #include "links/link/follow_mark.h"
 #include "links/link/frame.h"
+#include "links/link/frozen_acls.h"
 #include "links/link/sync_round.h"
 #include "platform/base/json_writer.h"
 #include "replication/meta/foreign_schemas.h"
@@ -59,10 +60,21 @@ static int64_t sum_of_ends(const cnk_sync_topic *t, bool at_source) {
 /* ---- the beginning ---------------------------------------------------------------------------------------------- */
 
 static void on_stored(cnk_sync *s) {
+    cnk_sync_pause_acls(s);
     if (s->task.error != 0)
         cnk_sync_give_up(s, "The metadata cannot be changed: %s", cnk_sync_failure(s));
     else
         cnk_sync_continue(s);
+}
+
+static void freeze_acls(cnk_sync *s) {
+    const char *promoting = cnk_frozen_acls_promoting(s);
+    if (promoting == NULL) return;
+
+    if (strcmp(promoting, s->link->settings.promoting) == 0)
+        cnk_sync_continue(s);
+    else
+        cnk_sync_store(s, "promoting", promoting, on_stored);
 }
 
 /* Returns a word of the promotion's patterns that is a plain name, and none of the link's topics. Otherwise it is empty. */
@@ -89,10 +101,10 @@ void cnk_promote_begin(cnk_sync *s) {
         refuse(s, CHRONIK_EPOLICY, "Promote at most %d topics at a time.", CNK_CREATE_TOPICS_MAX);
     else if (due == 0)
         await_leaders(s);
-    else if (s->link->settings.promoting[0] || !s->link->client)
+    else if (!s->link->client)
         cnk_sync_continue(s);
     else
-        cnk_sync_store(s, "promoting", s->promotion.topics, on_stored);
+        freeze_acls(s);
 }
 
 /* Without an answer the promotion goes on: a stopped partition does not pass judge_partition either. */
@@ -242,7 +254,8 @@ static void on_leaders(cnk_sync *s) {
             report(s, "Topic %s is promoted%s, and takes records.", now->name,
                    cnk_meta_promotion_of(now).forced ? " by force" : "");
         else if (t->follows && strcmp(t->meta->name, FOLLOW_SCHEMAS) == 0)
-            report(s, FOLLOW_SCHEMAS " still follows, so register schemas at the source. Promote it when the source's "
+            report(s, FOLLOW_SCHEMAS " still follows, so register schemas at the source, and delete no subject there. "
+                                     "Promote it when the source's "
                                      "last topic has moved.");
     }
     s->promotion.done = true;

@@ -1,4 +1,4 @@
-/* Copies the source's ACLs, until a promotion is ordered.
+/* Copies the source's ACLs, except those that a promotion has frozen.
  *
  * The link removes only the ACLs that it has added. Its option `copied.acls` lists them, by a hash of eight characters each.
  *
@@ -11,17 +11,12 @@
 #include <stdlib.h>
 
 #include "broker/shard/rights.h"
+#include "links/link/frozen_acls.h"
 #include "links/link/sync_round.h"
 #include "platform/base/assert.h"
 #include "platform/base/siphash.h"
 
-enum { TAG_BYTES = 8, COPIED_MAX = 4000, TEXT_BYTES_MAX = 1024 };
-
-typedef struct tagged {
-    char tag[TAG_BYTES]; /* first, for by_tag */
-    cnk_acl acl;
-    bool is_here;
-} tagged;
+enum { TAG_BYTES = CNK_SYNC_TAG_BYTES, COPIED_MAX = 4000, TEXT_BYTES_MAX = 1024 };
 
 static int by_tag(const void *a, const void *b) { return memcmp(a, b, TAG_BYTES); }
 
@@ -37,10 +32,6 @@ static bool make_tag(const cnk_acl *acl, char ret_tag[TAG_BYTES]) {
     const uint64_t hash = cnk_siphash_of((const uint64_t[2]){0, 0}, bytes, w.len).part[0];
     for (int i = 0; i < TAG_BYTES; i++) ret_tag[i] = digits[hash >> 6 * i & 63];
     return true;
-}
-
-static bool is_wanted(const cnk_sync *s) {
-    return s->link->settings.sync_acls && (!s->link->settings.promoting[0] || BROKER_BUG(LINK_COPIES_FENCE));
 }
 
 static void fail(cnk_sync *s, const char *why) {
@@ -74,10 +65,20 @@ bool cnk_sync_acl_is_for_user(const cnk_acl *acl) {
     return acl->principal.len >= strlen(user) && memcmp(acl->principal.p, user, strlen(user)) == 0;
 }
 
+static bool covers_name(const cnk_acl *acl, cnk_text name) {
+    if (acl->pattern != CNK_PATTERN_PREFIXED) return cnk_text_is(acl->name, "*") || cnk_text_equal(acl->name, name);
+    return name.len >= acl->name.len && memcmp(name.p, acl->name.p, acl->name.len) == 0;
+}
+
 bool cnk_sync_acl_covers(const cnk_acl *acl, const char *topic) {
-    if (acl->resource != CNK_RESOURCE_TOPIC) return false;
-    if (acl->pattern == CNK_PATTERN_PREFIXED) return strncmp(topic, acl->name.p, acl->name.len) == 0;
-    return cnk_text_is(acl->name, "*") || cnk_text_is(acl->name, topic);
+    return acl->resource == CNK_RESOURCE_TOPIC && covers_name(acl, cnk_text_of(topic));
+}
+
+bool cnk_sync_acls_overlap(const cnk_acl *a, const cnk_acl *b) {
+    if (a->right != b->right && a->right != CNK_RIGHT_ALL && b->right != CNK_RIGHT_ALL) return false;
+    if (a->resource != b->resource || !(covers_name(a, b->name) || covers_name(b, a->name))) return false;
+    return cnk_text_equal(a->principal, b->principal) || cnk_text_is(a->principal, "User:*") ||
+           cnk_text_is(b->principal, "User:*");
 }
 
 /* The source's cleanup of a deleted topic must not open its copy. Such a denial leaves the list, and stays as a local ACL. */
@@ -93,40 +94,38 @@ static bool guards_last_copy(const cnk_sync *s, const cnk_acl *acl) {
     return false;
 }
 
-/* `theirs` is sorted. If the list has no room for the new ACLs, this round only removes. */
-static void reconcile(cnk_sync *s, tagged *theirs, size_t count) {
-    const cnk_meta_acls *ours = s->round.image->acls;
-    const char *before = s->link->settings.copied_acls;
-    const size_t most = count + (ours ? ours->count : 0), before_count = strlen(before) / TAG_BYTES;
-    char *list = cnk_sync_array(s, most + 1, TAG_BYTES), tag[TAG_BYTES];
-    cnk_acl *acls = list ? cnk_sync_array(s, most, sizeof *acls) : NULL;
-    bool *gone = acls ? cnk_sync_array(s, most, sizeof *gone) : NULL;
-    size_t listed = 0, changes = 0, lacking = count;
+/* If the list has no room for the new ACLs, this round only removes. */
+static void reconcile(cnk_sync *s, const cnk_sync_acl *all, size_t count) {
+    char *list = cnk_sync_array(s, count + 1, TAG_BYTES);
+    cnk_acl *acls = list ? cnk_sync_array(s, count, sizeof *acls) : NULL;
+    bool *gone = acls ? cnk_sync_array(s, count, sizeof *gone) : NULL;
+    size_t listed = 0, changes = 0, lacking = 0;
     if (gone == NULL) return;
-    for (size_t i = 0; ours && i < ours->count; i++) {
-        if (!make_tag(&ours->at[i]->acl, tag)) continue;
-        tagged *same = bsearch(tag, theirs, count, sizeof *theirs, by_tag);
-        lacking -= same && !same->is_here;
-        if (same) same->is_here = true;
-        if (!bsearch(tag, before, before_count, TAG_BYTES, by_tag)) continue;
-        if (!same && guards_last_copy(s, &ours->at[i]->acl)) continue;
-        memcpy(list + TAG_BYTES * listed++, tag, TAG_BYTES);
-        if (same) continue;
+
+    for (const cnk_sync_acl *a = all; a < all + count; a++) {
+        const bool is_due = a->is_changed && !a->is_frozen;
+        lacking += is_due && !a->is_here;
+        if (!a->is_copied || (is_due && guards_last_copy(s, &a->acl))) continue;
+
+        memcpy(list + TAG_BYTES * listed++, a->tag, TAG_BYTES);
+        if (!is_due) continue;
         gone[changes] = true;
-        acls[changes++] = ours->at[i]->acl;
+        acls[changes++] = a->acl;
     }
+
     const bool has_room = listed + lacking <= COPIED_MAX;
     if (!has_room)
         cnk_link_duty_note(s->duty, "acls",
                            "New ACLs are not copied, since a link copies at most %d. Create them here.", COPIED_MAX);
     for (size_t i = 0; has_room && i < count; i++) {
-        if (theirs[i].is_here) continue;
-        memcpy(list + TAG_BYTES * listed++, theirs[i].tag, TAG_BYTES);
-        acls[changes++] = theirs[i].acl;
+        if (all[i].is_here || all[i].is_frozen) continue;
+        memcpy(list + TAG_BYTES * listed++, all[i].tag, TAG_BYTES);
+        acls[changes++] = all[i].acl;
     }
+
     qsort(list, listed, TAG_BYTES, by_tag);
     s->round.acls = (cnk_alter_acls){.timeout_ms = CNK_SYNC_CALL_MS, .acls = acls, .gone = gone, .count = changes};
-    if (strcmp(list, before) == 0)
+    if (strcmp(list, s->link->settings.copied_acls) == 0)
         on_listed(s);
     else
         cnk_sync_store(s, "copied.acls", list, on_listed);
@@ -138,69 +137,85 @@ static size_t count_acls(const cnk_describe_acls_response *response) {
     return all;
 }
 
-/* Fills `theirs` with the distinct ACLs in the order of their tags, and returns their number. */
-static size_t sort_acls(const cnk_describe_acls_response *response, tagged *theirs, size_t *ret_left_out) {
-    size_t count = 0, distinct = 0;
+/* Fills `theirs` with the ACLs that can be stored here, and returns their number. */
+static size_t read_acls(const cnk_describe_acls_response *response, cnk_sync_acl *theirs) {
+    size_t count = 0;
     for (int32_t i = 0; i < response->resources.count; i++) {
         const cnk_describe_acls_response_describe_acls_resource *of = &response->resources.items[i];
         for (int32_t j = 0; j < of->acls.count; j++) {
             const cnk_describe_acls_response_acl_description *a = &of->acls.items[j];
-            theirs[count].acl = (cnk_acl){.resource = (uint8_t)of->resource_type,
-                                          .pattern = (uint8_t)of->pattern_type,
-                                          .right = (uint8_t)a->operation,
-                                          .permission = (uint8_t)a->permission_type,
-                                          .name = cnk_sync_text(of->resource_name),
-                                          .principal = cnk_sync_text(a->principal),
-                                          .host = cnk_sync_text(a->host)};
+            theirs[count] = (cnk_sync_acl){.acl = {.resource = (uint8_t)of->resource_type,
+                                                   .pattern = (uint8_t)of->pattern_type,
+                                                   .right = (uint8_t)a->operation,
+                                                   .permission = (uint8_t)a->permission_type,
+                                                   .name = cnk_sync_text(of->resource_name),
+                                                   .principal = cnk_sync_text(a->principal),
+                                                   .host = cnk_sync_text(a->host)},
+                                           .is_at_source = true};
             if (make_tag(&theirs[count].acl, theirs[count].tag)) count++;
         }
     }
-    qsort(theirs, count, sizeof *theirs, by_tag);
-    for (size_t i = 0; i < count; i++)
-        if (i == 0 || by_tag(&theirs[i], &theirs[i - 1]) != 0) theirs[distinct++] = theirs[i];
-    *ret_left_out = count_acls(response) - count;
-    return distinct;
+    return count;
+}
+
+cnk_sync_acl *cnk_sync_acls_list(const cnk_link *link, const cnk_describe_acls_response *response, cnk_arena *arena,
+                                 size_t *ret_count) {
+    const cnk_meta_acls *ours = link->shard->image->acls;
+    const char *copied = link->settings.copied_acls;
+    const size_t copied_count = strlen(copied) / TAG_BYTES;
+    cnk_sync_acl *all = cnk_arena_alloc(arena, (count_acls(response) + (ours ? ours->count : 0) + 1) * sizeof *all);
+    if (all == NULL) return NULL;
+
+    size_t count = read_acls(response, all), distinct = 0;
+    for (size_t i = 0; ours && i < ours->count; i++) {
+        all[count] = (cnk_sync_acl){.acl = ours->at[i]->acl, .is_here = true};
+        if (make_tag(&all[count].acl, all[count].tag)) count++;
+    }
+    qsort(all, count, sizeof *all, by_tag);
+
+    for (size_t i = 0; i < count; i++) {
+        if (distinct == 0 || by_tag(&all[i], &all[distinct - 1]) != 0) all[distinct++] = all[i];
+
+        cnk_sync_acl *a = &all[distinct - 1];
+        a->is_here |= all[i].is_here;
+        a->is_at_source |= all[i].is_at_source;
+        a->is_copied = a->is_here && bsearch(a->tag, copied, copied_count, TAG_BYTES, by_tag);
+        a->is_changed = !a->is_here || (a->is_copied && !a->is_at_source);
+    }
+
+    cnk_frozen_acls_mark(link, all, distinct);
+    *ret_count = distinct;
+    return all;
 }
 
 static void take_acls(cnk_sync *s, const cnk_describe_acls_response *response) {
-    size_t left_out;
-    tagged *theirs = cnk_sync_array(s, count_acls(response), sizeof *theirs);
-    if (theirs == NULL) return;
-    const size_t count = sort_acls(response, theirs, &left_out);
+    size_t count, left_out = count_acls(response);
+    const cnk_sync_acl *all = cnk_sync_acls_list(s->link, response, &s->arena, &count);
+    if (all == NULL) {
+        fail(s, "memory is short.");
+        return;
+    }
+
+    for (size_t i = 0; i < count; i++) left_out -= all[i].is_at_source;
     if (left_out > 0)
         cnk_link_duty_note(s->duty, "acls",
-                           "%zu of the source's ACLs are left out: they are too long, or of an unknown kind.",
+                           "%zu of the source's ACLs are left out: they are too long, repeated, or of an unknown kind.",
                            left_out);
-    reconcile(s, theirs, count);
-}
-
-int cnk_sync_acls_differ(const cnk_link *link, const cnk_describe_acls_response *response,
-                         bool (*matters)(const void *arg, const cnk_acl *acl), const void *arg) {
-    const cnk_meta_acls *ours = link->shard->image->acls;
-    const char *copied = link->settings.copied_acls;
-    tagged *theirs = cnk_calloc(count_acls(response) + 1, sizeof *theirs);
-    char tag[TAG_BYTES];
-    bool differ = false;
-    if (theirs == NULL) return CHRONIK_ENOMEM;
-    const size_t count = sort_acls(response, theirs, &(size_t){0}), copied_count = strlen(copied) / TAG_BYTES;
-    for (size_t i = 0; ours && i < ours->count && !differ; i++) {
-        if (!make_tag(&ours->at[i]->acl, tag)) continue;
-        tagged *same = bsearch(tag, theirs, count, sizeof *theirs, by_tag);
-        if (same) same->is_here = true;
-        differ = !same && bsearch(tag, copied, copied_count, TAG_BYTES, by_tag) && matters(arg, &ours->at[i]->acl);
-    }
-    for (size_t i = 0; i < count && !differ; i++) differ = !theirs[i].is_here && matters(arg, &theirs[i].acl);
-    cnk_free(theirs);
-    return differ;
+    reconcile(s, all, count);
 }
 
 static bool is_outdated(const cnk_sync *s) {
-    return !is_wanted(s) || s->round.image->acls != s->link->shard->image->acls;
+    return !s->link->settings.sync_acls || s->round.image->acls != s->link->shard->image->acls ||
+           cnk_sync_now_ms(s) < s->acls_paused_until_ms;
 }
 
-static bool is_denial(const void *arg, const cnk_acl *acl) {
-    (void)arg;
-    return acl->permission == CNK_PERMISSION_DENY;
+static bool may_remove_denial(cnk_sync *s) {
+    size_t count = 0;
+    const cnk_sync_acl *all = cnk_sync_acls_list(s->link, s->round.source_acls, &s->arena, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (all[i].is_changed && all[i].is_here && all[i].acl.permission == CNK_PERMISSION_DENY) return true;
+    return all == NULL;
 }
 
 /* guards_last_copy needs a list of topics that is newer than the list of ACLs. */
@@ -212,7 +227,7 @@ static void keep_acls(cnk_sync *s) {
     r->kept_acls = s->kept;
     s->response = s->kept = NULL;
 
-    if (cnk_sync_acls_differ(s->link, r->source_acls, is_denial, NULL) != 0)
+    if (may_remove_denial(s))
         cnk_sync_read_topics(s);
     else
         cnk_sync_continue(s);
@@ -271,16 +286,27 @@ static void note_foreign_principals(cnk_sync *s) {
                            (int)named->name.len, named->name.p);
 }
 
+static void note_unfinished_promotion(cnk_sync *s) {
+    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+        if (!t->follows || t->ordered || !cnk_link_matches(s->link->settings.promoting, t->meta->name)) continue;
+
+        cnk_link_duty_note(s->duty, "acls",
+                           "The ACLs of %s are not copied: a promotion was ordered. Repeat it. To abandon it, let the "
+                           "source's producers write again, and take its topics out of the link's option promoting.",
+                           t->meta->name);
+        return;
+    }
+}
+
 void cnk_sync_read_acls(cnk_sync *s) {
     const cnk_describe_acls_request all = cnk_sync_acls_request();
     bool is_source = s->link->awaits_acls;
     for (size_t i = 0; i < s->round.partition_count; i++) is_source |= s->round.partitions[i].leader >= 0;
     note_foreign_principals(s);
+    if (s->link->settings.sync_acls) note_unfinished_promotion(s);
 
     if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls))
         cnk_sync_continue(s);
-    else if (!is_wanted(s))
-        fail(s, "a promotion was ordered. To copy them again, empty the link's option promoting.");
     else if (!is_source)
         fail(s, "the cluster that answers has none of the followed topics.");
     else

@@ -92,11 +92,11 @@ static const char *cause_of_delay(const cnk_sync_partition *p) {
     return p->end < p->source_end ? "its copy is behind" : "it has an open transaction";
 }
 
-static const char *explain_delay(const cnk_sync_round *r, const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]) {
+static const char *explain_delay(const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]) {
     const cnk_sync_partition *p = g->awaited;
-    if (r->uncopied)
+    if (g->awaited_copy)
         snprintf(text, CNK_LINK_REASON_BYTES, "The commits wait until all partitions of %s have a copy.",
-                 r->uncopied->name);
+                 g->awaited_copy);
     else if (p->state != CNK_LINK_FOLLOWING)
         snprintf(text, CNK_LINK_REASON_BYTES, "The commits wait for partition %d of %s: it is %s.%s", (int)p->number,
                  p->topic->meta->name, cnk_link_state_name(p->state),
@@ -109,9 +109,7 @@ static const char *explain_delay(const cnk_sync_round *r, const cnk_sync_group *
     return text;
 }
 
-static bool is_held(const cnk_sync_round *r, const cnk_sync_group *g) {
-    return is_due(g) && (g->awaited || r->uncopied);
-}
+static bool is_held(const cnk_sync_group *g) { return is_due(g) && (g->awaited || g->awaited_copy); }
 
 static void show_groups(cnk_sync *s) {
     char text[CNK_LINK_REASON_BYTES];
@@ -132,8 +130,8 @@ static void show_groups(cnk_sync *s) {
             put_group(&s->groups, g, "active", "It has members at the source.");
         else if (would_miss_records(g, text))
             put_group(&s->groups, g, "waiting", text);
-        else if (is_held(&s->round, g) && !BROKER_BUG(LINK_MOVES_EARLY))
-            put_group(&s->groups, g, "waiting", explain_delay(&s->round, g, text));
+        else if (is_held(g) && !BROKER_BUG(LINK_MOVES_EARLY))
+            put_group(&s->groups, g, "waiting", explain_delay(g, text));
         else
             put_group(&s->groups, g, "ready", "Its last commits are here, so it may move.");
     }
@@ -147,8 +145,8 @@ static void note_delays(cnk_sync *s) {
     char text[CNK_LINK_REASON_BYTES];
 
     for (const cnk_sync_group *g = r->groups; g; g = g->next)
-        if (is_held(r, g) && (lasts || r->uncopied || g->awaited->state >= CNK_LINK_DENIED))
-            cnk_link_duty_note(s->duty, "sync", "%s", explain_delay(r, g, text));
+        if (is_held(g) && (lasts || g->awaited_copy || g->awaited->state >= CNK_LINK_DENIED))
+            cnk_link_duty_note(s->duty, "sync", "%s", explain_delay(g, text));
 
     bool is_ahead = false;
     for (const cnk_sync_group *g = r->groups; g; g = g->next)
@@ -159,6 +157,12 @@ static void note_delays(cnk_sync *s) {
                            "Commits are ahead of copies that lag, such as partition %d of %s. A forced promotion "
                            "rewinds their groups to the beginning of that lag.",
                            (int)r->behind->number, r->behind->topic->meta->name);
+    else if (is_ahead && r->uncopied)
+        cnk_link_duty_note(
+            s->duty, "commits",
+            "Commits are ahead of %s, which lacks a copy. A forced promotion rewinds their groups to the "
+            "time before it was found.",
+            r->uncopied->name);
 }
 
 /* Only a person knows which side's commits count, so the obstacle holds a planned promotion back. */
@@ -177,7 +181,7 @@ static void note_moved_back(cnk_sync *s, cnk_sync_group *g) {
 static const cnk_sync_group *group_that_holds_promotion(const cnk_sync_round *r) {
     for (const cnk_sync_group *g = r->groups; g; g = g->next)
         for (size_t i = 0; i < g->commit_count; i++)
-            if (g->commits[i].due && g->commits[i].partition->topic->ordered && is_held(r, g)) return g;
+            if (g->commits[i].due && g->commits[i].partition->topic->ordered && is_held(g)) return g;
     return NULL;
 }
 
@@ -194,7 +198,7 @@ static void end_writing(cnk_sync *s) {
     }
 
     cnk_sync_wait_clear(s);
-    cnk_sync_wait_for(s, "%s See 'chronik-ctl link status'.", explain_delay(&s->round, g, text));
+    cnk_sync_wait_for(s, "%s See 'chronik-ctl link status'.", explain_delay(g, text));
     cnk_sync_history_add(s);
     cnk_sync_finish(s);
 }
@@ -383,7 +387,7 @@ static void find_transactions(cnk_sync *s) {
 static void on_copies(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
     r->behind = cnk_sync_hold_worst(r, NULL);
-    if (!cnk_sync_hold_worst(r, s->history[0]))
+    if (!r->uncopied && !cnk_sync_hold_worst(r, s->history[0]))
         s->behind_since_ms = 0;
     else if (s->behind_since_ms == 0)
         s->behind_since_ms = r->waits_since_ms;

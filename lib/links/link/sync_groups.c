@@ -37,10 +37,22 @@ static bool note_error(cnk_sync *s, int16_t code) {
     return g->obstacle != NULL;
 }
 
+static bool add_absent(cnk_sync *s, cnk_text topic) {
+    cnk_sync_group *g = s->round.group;
+    if (g->absent && cnk_text_is(topic, g->absent->name)) return true;
+
+    cnk_sync_uncopied *absent = cnk_sync_array(s, 1, sizeof *absent);
+    if (absent == NULL || (absent->name = cnk_sync_copy(s, topic)) == NULL) return false;
+    absent->next = g->absent;
+    g->absent = absent;
+    return true;
+}
+
 static bool add_commit(cnk_sync *s, cnk_kafka_string topic, int32_t number, int16_t code, cnk_sync_commit c) {
     cnk_sync_group *g = s->round.group;
     c.partition = cnk_sync_partition_of(s, cnk_sync_text(topic), number);
-    if (c.partition == NULL || !c.partition->topic->follows) return true;
+    if (c.partition == NULL) return (code == 0 && c.offset < 0) || add_absent(s, cnk_sync_text(topic));
+    if (!c.partition->topic->follows) return true;
     if (!s->link->settings.sync_groups && !c.partition->topic->ordered) return true;
     if (code != 0 || c.offset < 0) c.offset = -1;
     if (c.metadata.len > 0 && (c.metadata.p = cnk_sync_copy(s, c.metadata)) == NULL) return false;

@@ -4,6 +4,7 @@
  *  - the topics whose names begin with the group's and a dash, as Kafka Streams names its own;
  *  - the partitions with transactions, where an exactly-once job has its output;
  *  - the topics that the link's `accept` names as !lag:TOPIC.
+ * These rules also hold for a topic without a copy, whose transactions are unknown.
  * A transaction that is still open by then holds nothing back: that of a stable commit had been decided. */
 #include "links/link/sync_hold.h"
 
@@ -45,14 +46,34 @@ static const cnk_sync_partition *find_lagging(cnk_sync_round *r, const cnk_sync_
     return worst;
 }
 
+static bool is_named_after(const cnk_sync_group *g, const char *topic) {
+    return strlen(topic) > g->id.len && topic[g->id.len] == '-' && memcmp(topic, g->id.p, g->id.len) == 0;
+}
+
+static bool uses(const cnk_sync_group *g, const char *topic) {
+    for (const cnk_sync_uncopied *absent = g->absent; absent; absent = absent->next)
+        if (strcmp(absent->name, topic) == 0) return true;
+    return is_named_after(g, topic);
+}
+
+/* Sets each group's `awaited_copy`, if it waits for one after the grace period. */
+static void find_awaited_copies(cnk_sync *s) {
+    for (const cnk_sync_uncopied *u = s->round.uncopied; u; u = u->next) {
+        const cnk_sync_topic *t = cnk_map_get_bytes(&s->round.by_name, u->name, strlen(u->name));
+        bool holds_all = cnk_compare_is_accepted(s, "!lag", u->name);
+        for (int32_t i = 0; t && i < t->meta->partition_count; i++) holds_all |= t->partitions[i].holds_all;
+
+        for (cnk_sync_group *g = s->round.groups; g; g = g->next)
+            if (!g->awaited_copy && (holds_all || uses(g, u->name))) g->awaited_copy = u->name;
+    }
+}
+
 static const cnk_sync_partition *worst_of_group(const cnk_sync_round *r, const cnk_sync_group *g) {
     const cnk_sync_partition *worst = NULL;
     for (size_t i = 0; i < g->commit_count; i++) worst = worse(worst, g->commits[i].partition->topic->lagging);
 
     for (const cnk_sync_topic *t = r->topics; !worst && t < r->topics + r->topic_count; t++)
-        if (t->lagging && t->meta->name_len > g->id.len && t->meta->name[g->id.len] == '-' &&
-            memcmp(t->meta->name, g->id.p, g->id.len) == 0)
-            worst = t->lagging;
+        if (t->lagging && is_named_after(g, t->meta->name)) worst = t->lagging;
     return worst;
 }
 
@@ -66,11 +87,11 @@ static const cnk_sync_old_commit *later(const cnk_sync_old_commit *best, const c
 static void pass_snapshot(cnk_sync *s, const cnk_sync_snapshot *snapshot) {
     cnk_sync_round *r = &s->round;
     const int64_t age_ms = r->waits_since_ms - snapshot->taken_ms;
-    if (age_ms < CNK_SYNC_GRACE_MS && cnk_sync_hold_worst(r, snapshot)) return;
+    if (age_ms < CNK_SYNC_GRACE_MS && (r->uncopied || cnk_sync_hold_worst(r, snapshot))) return;
     if (find_lagging(r, snapshot, age_ms)) return;
 
     for (const cnk_sync_group *g = r->groups; g; g = g->next) {
-        if (worst_of_group(r, g)) continue;
+        if (g->awaited_copy || worst_of_group(r, g)) continue;
         for (size_t i = 0; i < g->commit_count; i++)
             if (g->commits[i].due) g->commits[i].passed = later(g->commits[i].passed, snapshot, g, &g->commits[i]);
     }
@@ -99,12 +120,14 @@ void cnk_sync_hold_find_covered(cnk_sync *s) {
 
 void cnk_sync_hold_decide(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
-    for (size_t i = 0; i < CNK_SYNC_SNAPSHOTS && !r->uncopied; i++)
+    find_awaited_copies(s);
+    for (size_t i = 0; i < CNK_SYNC_SNAPSHOTS; i++)
         if (s->history[i]) pass_snapshot(s, s->history[i]);
 
     const cnk_sync_partition *for_all = find_lagging(r, NULL, 0);
     for (cnk_sync_group *g = r->groups; g; g = g->next) {
         g->awaited = worse(worst_of_group(r, g), for_all);
+        if (!g->awaited && !g->awaited_copy && r->uncopied) g->awaited_copy = r->uncopied->name;
         if (g->awaited == NULL) g->awaited = r->behind;
     }
 }

@@ -60,6 +60,9 @@ static cnk_sync_step *const ordinary[] = {identify_source,
 /* Writing the commits may take long, so the ends are read again for the verdict. */
 static cnk_sync_step *const planned[] = {cnk_promote_begin,
                                          cnk_promote_check_states,
+                                         identify_source,
+                                         cnk_sync_read_acls,
+                                         cnk_sync_copy_acls,
                                          cnk_sync_read_groups,
                                          cnk_sync_read_topics,
                                          cnk_sync_read_starts,
@@ -180,14 +183,15 @@ static void look_for_copies(cnk_sync *s) {
     } else if (cnk_sync_now_ms(s) - r->waits_since_ms < DISCOVERY_MS + (int64_t)r->partition_count) {
         cnk_service_sleep(&s->task, LOOK_MS, cnk_sync_then(s, look_for_copies));
     } else {
-        r->uncopied = u;
+        s->lacks_copies = true;
         cnk_sync_continue(s);
     }
 }
 
 static void await_copies(cnk_sync *s) {
     s->round.waits_since_ms = cnk_sync_now_ms(s);
-    if (s->round.groups && s->round.uncopied)
+    s->lacks_copies &= s->round.uncopied != NULL;
+    if (s->round.groups && s->round.uncopied && !s->lacks_copies)
         look_for_copies(s);
     else
         cnk_sync_continue(s);
@@ -291,6 +295,7 @@ static int start(cnk_link_duty *duty) {
     cnk_writer_growing(&s->promotion.waiting, 0);
     cnk_writer_growing(&s->promotion.report, 0);
     duty->own = s;
+    if (s->link->settings.promoting[0]) cnk_sync_pause_acls(s); /* the last leader may run an earlier release */
     cnk_sync_continue(s);
     return 0;
 }
@@ -342,9 +347,10 @@ static void promote(cnk_link_duty *duty, cnk_link_order *order) {
     const int64_t silent_ms = cnk_sync_now_ms(s) - p->asked_ms;
     const bool same = p->topics && strcmp(p->topics, order->topics) == 0 && p->force == order->force;
     if (!same && p->topics && silent_ms < ABANDONED_MS && (p->force || !order->force)) {
+        cnk_sync_pause_acls(s);
         cnk_json_bool(order->answer, "done", false);
         cnk_json_array(order->answer, "waiting");
-        cnk_json_string(order->answer, NULL, "Another promotion of this link is under way.");
+        cnk_json_string(order->answer, NULL, "Another promotion of this link is under way. This one has not begun.");
         cnk_json_array_end(order->answer);
         order->done(order, 0, "");
         return;

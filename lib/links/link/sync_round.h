@@ -15,6 +15,7 @@ enum {
     CNK_SYNC_WATCH_MS = 86400000,     /* after a promotion */
     CNK_SYNC_GRACE_MS = 10000,        /* so long a commit waits for all copies */
     CNK_SYNC_SNAPSHOTS = 11,          /* the last one lives for 85 minutes */
+    CNK_SYNC_ACL_PAUSE_MS = 5000,
     CNK_SYNC_CALL_MS = 15000
 };
 
@@ -44,7 +45,7 @@ typedef struct cnk_sync_topic {
     int64_t producer_id;              /* for its mark */
     bool matched;                     /* the link's patterns still cover it */
     const cnk_sync_partition *unwell; /* the partition in the worst state; NULL: all are following */
-    bool is_opened;                   /* the comparison has named an ACL that it lacks */
+    bool is_opened;                   /* the comparison has named a denial without effect */
 
     const cnk_sync_partition *lagging; /* sync_hold.c's */
 } cnk_sync_topic;
@@ -78,6 +79,9 @@ typedef struct cnk_sync_group {
     struct cnk_sync_group *reserved;   /* has its covered commits, in the same order; may be NULL */
     const cnk_sync_partition *awaited; /* by its due commits */
     bool lacks_state;                  /* the source's ListGroups does not tell it */
+
+    const struct cnk_sync_uncopied *absent; /* topics in which it has a commit, and the round lacks the partition */
+    const char *awaited_copy;               /* an uncopied topic for which its due commits wait */
 } cnk_sync_group;
 
 typedef struct cnk_sync_uncopied {
@@ -156,6 +160,8 @@ struct cnk_sync {
 
     struct cnk_sync_snapshot *history[CNK_SYNC_SNAPSHOTS]; /* each may be NULL */
     int64_t behind_since_ms;                               /* some copy has been over a round behind since then; or 0 */
+    bool lacks_copies;                                     /* the last wait for new copies was in vain */
+    int64_t acls_paused_until_ms;
 
     cnk_kclient_call call;
     cnk_kclient_response *kept;
@@ -179,6 +185,11 @@ static inline cnk_text cnk_sync_text(cnk_kafka_string s) {
 }
 static inline int64_t cnk_sync_now_ms(const cnk_sync *s) {
     return (int64_t)(cnk_shard_now_ns(s->link->shard) / 1000000);
+}
+
+/* Copies no ACLs for a moment, since a promotion may wait that the option `promoting` does not name yet. */
+static inline void cnk_sync_pause_acls(cnk_sync *s) {
+    s->acls_paused_until_ms = cnk_sync_now_ms(s) + CNK_SYNC_ACL_PAUSE_MS;
 }
 
 /* Returns whether the group has yet to read records that the source has, and that lie before the copy's start. */
@@ -261,14 +272,14 @@ void cnk_sync_write_commits(cnk_sync *s);
 void cnk_sync_compare_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
 /* Writes the due commits of a list as copies, likewise. */
 void cnk_sync_write_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
-/* Reads the source's ACLs. If a denial has changed, it then reads the topics again. */
+/* Reads the source's ACLs. If a denial is deleted, it then reads the topics again. */
 void cnk_sync_read_acls(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);
 
 /* ---- promote.c, promote_rewind.c ---- */
 
-/* Ends the copying of ACLs. It completes the promotion if no topic that it names still follows. */
+/* Freezes the topics' ACLs (L24). It completes the promotion if no topic that it names still follows. */
 void cnk_promote_begin(cnk_sync *s);
 /* Refuses the promotion if a partition has stopped. */
 void cnk_promote_check_states(cnk_sync *s);

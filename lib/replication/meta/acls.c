@@ -7,6 +7,7 @@
  * An image holds them sorted, in one array of references. So each question is a few binary searches: for the name itself, for "*", and for each
  * prefix that the name really has, within which those of the principal stand together. */
 #include <arpa/inet.h>
+#include <stdlib.h>
 
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -123,6 +124,12 @@ static int order(const cnk_acl *a, const cnk_acl *b) {
     if (rc == 0) rc = (int)a->right - (int)b->right;
     return rc != 0 ? rc : (int)a->permission - (int)b->permission;
 }
+
+static int by_order(const void *a, const void *b) {
+    return order(&(*(cnk_meta_acl *const *)a)->acl, &(*(cnk_meta_acl *const *)b)->acl);
+}
+
+void cnk_meta_acls_sort(cnk_meta_acls *acls) { qsort(acls->at, acls->count, sizeof acls->at[0], by_order); }
 
 /* The first that is not before `key`; with `past`: behind all that are about the same. */
 static size_t position(const cnk_meta_acls *acls, const cnk_acl *key, bool past) {
