@@ -184,7 +184,7 @@ def finish_four_jobs(old):
 
 
 def move_all(d, address, modern=True):
-    """Moves a group and a transactional job by the manual's steps. modern: the source has share groups, and the groups of KIP-848."""
+    """Moves a group and a transactional job in one cutover. modern: the source has share groups, and the groups of KIP-848."""
     old, orders = Side(address), [b'%d' % n for n in range(30)]
     protocol = {'group.protocol': 'consumer' if modern else 'classic'}
     old.create('orders', 2)
@@ -194,10 +194,9 @@ def move_all(d, address, modern=True):
     run_job(old, 10)
     if modern:
         finish_four_jobs(old)
-    with started(f'{d}/new', printed('Start the copy', old=address)[0]) as broker:
+    with started(f'{d}/new', f'chronikd start --link-old-bootstrap-servers {address}') as broker:
         new, link = Side(broker.kafka), links.Link(broker, 'old')
-        _, follow, switch, remove = printed('Moving with a link', new=broker.kafka)
-        shell(broker, follow)
+        shell(broker, "chronik-ctl link set old follow='*' sync=groups,retention; chronik-ctl link status")
         with old.member('readers', 'orders', **protocol) as reader:
             read = take(reader, 5)
             until(lambda: reader.commit(asynchronous=False), transient=KafkaException)
@@ -208,7 +207,7 @@ def move_all(d, address, modern=True):
             run_job(old, 5)
             read += take(reader, 7)
             until(lambda: reader.commit(asynchronous=False), transient=KafkaException)
-        assert 'Topic orders is promoted' in shell(broker, switch)
+        assert 'Topic orders is promoted' in shell(broker, "chronik-ctl link promote old '*'")
         assert new.produce('orders', *orders[20:]) == (0, 10)
         with new.member('readers', 'orders', **protocol) as reader:
             assert sorted(read + take(reader, 18), key=int) == orders
@@ -222,5 +221,5 @@ def move_all(d, address, modern=True):
         assert metric(broker, 'chronik_link_late_records{link="old"}') == 0
         assert old.produce('orders', b'late', b'later')[0] == 0
         link.notes('orders', 'has 2 offsets')
-        shell(broker, remove)
+        shell(broker, 'chronik-ctl link remove old --yes')
         assert new.produce('orders', b'on') == (0, 20)
