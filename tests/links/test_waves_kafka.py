@@ -30,7 +30,9 @@ GRANTS = (
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required '
 SOURCE = {
     'super.users': 'User:ANONYMOUS;User:admin',
-    'listener.name.sasl_plaintext.plain.sasl.jaas.config': PLAIN + ' '.join(f'user_{user}="{security.PASSWORD}"' for user in USERS) + ';',
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config': PLAIN
+    + ' '.join(f'user_{user}="{security.PASSWORD}"' for user in USERS)
+    + ';',
 }
 TARGET = [
     *SMALL,
@@ -41,7 +43,12 @@ TARGET = [
 
 
 def login(user):
-    return {'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN', 'sasl.username': user, 'sasl.password': security.PASSWORD}
+    return {
+        'security.protocol': 'SASL_PLAINTEXT',
+        'sasl.mechanism': 'PLAIN',
+        'sasl.username': user,
+        'sasl.password': security.PASSWORD,
+    }
 
 
 class Application:
@@ -97,8 +104,15 @@ class Terminal:
         self.steps = [step.splitlines() for step in re.split(r'(?m)^\$ ', ''.join(blocks))[1:]]
 
     def start(self, command):
-        return subprocess.Popen(['timeout', str(2 * PATIENCE_S), 'sh', '-c', command], cwd=self.folder, env=self.env, text=True,
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return subprocess.Popen(
+            ['timeout', str(2 * PATIENCE_S), 'sh', '-c', command],
+            cwd=self.folder,
+            env=self.env,
+            text=True,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
 
     def run(self, command, lines=(), code=0, meanwhile=None):
         with self.start(command) as process:

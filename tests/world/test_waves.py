@@ -112,7 +112,9 @@ def test_only_the_acls_of_mirrors_follow(s):
     w.old.add(*granted, *fences, *shared)
     assert w.settled(*kept, revoked, *granted, *fences, *shared) == kept + granted
     assert not w.status()['notes'] and not w.blockers()
-    assert "At the source: 'DENY WRITE to User:shop from *' on topic first" in w.differences()['acls:promoted']['reason']
+    assert (
+        "At the source: 'DENY WRITE to User:shop from *' on topic first" in w.differences()['acls:promoted']['reason']
+    )
 
     w.set({'promoting': None})
     assert w.settled(*kept, *fences, *shared) == kept[:2] + shared
@@ -128,13 +130,22 @@ def test_a_promoted_topic_stays_for_good(s):
 
     w.old.kafka.grow('first', 2)
     w.old.commit('g', 'first', 0)
-    w.old.call('IncrementalAlterConfigs', Resources=[{'ResourceType': 2, 'ResourceName': 'first', 'Configs': [{'Name': 'retention.ms', 'Value': '987654321'}]}])
+    w.old.call(
+        'IncrementalAlterConfigs',
+        Resources=[
+            {'ResourceType': 2, 'ResourceName': 'first', 'Configs': [{'Name': 'retention.ms', 'Value': '987654321'}]}
+        ],
+    )
     time.sleep(SETTLED_S)
     w.old.kafka.delete('first')
     w.old.remove(grant)
     assert w.settled(grant) and w.new.kafka.topics()['first'] == before
     assert not w.other.wait(lambda: w.new.kafka.commits('g'), 'no commits')
-    assert '987654321' not in str(w.new.call('DescribeConfigs', Resources=[{'ResourceType': 2, 'ResourceName': 'first', 'ConfigurationKeys': None}]))
+    assert '987654321' not in str(
+        w.new.call(
+            'DescribeConfigs', Resources=[{'ResourceType': 2, 'ResourceName': 'first', 'ConfigurationKeys': None}]
+        )
+    )
 
     w.new.kafka.delete('first')
     assert w.settled(grant), 'a restore would lack it'
@@ -211,7 +222,9 @@ def test_a_revocation_that_is_not_copied_blocks(s):
 def test_the_last_acl_is_revoked(s):
     w = Waves(s, 'allow eve READ topic first', 'allow shop WRITE topic second')
     w.begin('*')
-    w.old.remove('allow eve READ topic first', 'allow shop WRITE topic second', 'allow bob ALL topic *', 'allow bob ALL group *')
+    w.old.remove(
+        'allow eve READ topic first', 'allow shop WRITE topic second', 'allow bob ALL topic *', 'allow bob ALL group *'
+    )
     assert w.blockers() == {'access:first'}
     assert 'User:shop' in w.differences()['acls:different']['reason']
 

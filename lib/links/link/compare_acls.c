@@ -110,7 +110,8 @@ static void compare_topics(const both_sides *b) {
     cnk_sync *s = b->sync;
     for (cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
         const char *name = t->meta->name;
-        const cnk_acl request = {.resource = CNK_RESOURCE_TOPIC, .name = cnk_text_of(name)};
+        const cnk_acl request = {
+            .resource = CNK_RESOURCE_TOPIC, .name = cnk_text_of(name), .principal = {"", 0}, .host = {"", 0}};
         if (!t->follows || t->is_opened || compare_access(b, name)) continue;
 
         if (b->is_open && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_NONE)
