@@ -110,6 +110,36 @@ def test_other_producers_do_not_hide_the_loss(d, habits, receipts):
         assert ('no topic ids' in edge.rows()[0]['reason']) == bool(habits)
 
 
+@pytest.mark.parametrize('refill', [5, 9])
+def test_a_refilled_target_does_not_hide_its_loss(d, refill):
+    with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address, delivery='at-least-once') as edge:
+        go_back(d, hq, line, edge)
+        edge.crash()
+        links.fill(hq, 't', refill)
+
+        line.up = True
+        edge.put([b'later'])
+        (row,) = until(lambda: [r for r in edge.rows() if r['state'] == 'diverged' or r['position'] == 11])
+        assert row['state'] == 'diverged'
+        edge.reaches('diverged', '--to 5')
+
+
+@pytest.mark.parametrize('reason', ['is deleted', 'cannot be fetched'])
+def test_a_last_record_that_cannot_be_compared_is_named(d, reason):
+    with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address, delivery='at-least-once') as edge:
+        put_five(edge)
+        line.down()
+        if reason == 'is deleted':
+            ctl(hq.address, 'topic', 'trim', 't', '--to', 'end', '-y')
+        else:
+            for _ in range(30):
+                line.plan('Fetch', 'response')
+
+        line.up = True
+        put_five(edge)
+        edge.reaches('forwarding', f'the last record {reason}')
+
+
 @pytest.mark.parametrize('delivery', DELIVERIES)
 def test_an_idle_link_notices_a_deleted_target(d, delivery):
     with (

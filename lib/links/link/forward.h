@@ -109,8 +109,10 @@ typedef struct cnk_forward {
         int32_t node;
         uint32_t lane;
         uint64_t number;
-    } witness;                              /* the connection that has last shown the tail */
-    bool lacks_ids, lacks_ends, lacks_read; /* the checks that the target does not allow */
+    } witness;                  /* the connection that has last shown the tail */
+    bool lacks_ids, lacks_ends; /* the checks that the target does not allow */
+    const char *tail_unchecked; /* why the tail's record was not compared; NULL: it was */
+    uint32_t tail_failures;     /* fetches of this tail, in a row */
 
     /* forward_diverged.c */
     cnk_forward_search search;
@@ -251,7 +253,7 @@ void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const c
 void cnk_forward_tail_forget(cnk_forward *f);
 /* Compares the tail with fresh metadata. */
 void cnk_forward_tail_check_topic(cnk_forward *f);
-/* Asks whether the tail's partition reaches the tail. */
+/* Asks whether the tail's partition reaches the tail, and has the same record there. */
 void cnk_forward_tail_check_end(cnk_forward *f);
 /* Returns whether the connection has ended on which the tail was last seen. */
 bool cnk_forward_tail_is_stale(const cnk_forward *f);

@@ -4,6 +4,7 @@
 
 #include "platform/base/assert.h"
 #include "platform/base/base64.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "platform/base/siphash.h"
 #include "platform/codec/codec.h"
@@ -23,6 +24,7 @@ typedef struct open_batch {
     cnk_batch_builder builder;
     int64_t *offsets;
     size_t offsets_capacity;
+    uint32_t last_origin;
 } open_batch;
 
 typedef struct cutter {
@@ -50,6 +52,10 @@ void cnk_forward_chunks_free(cnk_list *chunks) {
     CNK_LIST_EACH (l, chunks) cnk_forward_chunk_free(CNK_CONTAINER(l, cnk_forward_chunk, node));
 }
 
+uint32_t cnk_forward_origin_hash(const cnk_record_header *origin) {
+    return cnk_crc32c(0, origin->value, (size_t)origin->value_len) | 1;
+}
+
 void cnk_forward_batch_stamp(cnk_forward_batch *batch, int64_t producer_id, int16_t epoch, int32_t sequence) {
     uint8_t header[CNK_BATCH_HEADER_BYTES];
     cnk_batch parsed;
@@ -68,7 +74,7 @@ static int finish_batch(cutter *c, int32_t partition, cnk_forward_chunk *chunk) 
     open_batch *from = &c->batches[partition];
     cnk_batch_builder *builder = &from->builder;
     cnk_forward_batch *batch = &chunk->batches[chunk->batch_count++];
-    *batch = (cnk_forward_batch){.partition = partition, .count = builder->count};
+    *batch = (cnk_forward_batch){.partition = partition, .count = builder->count, .last_origin = from->last_origin};
     batch->plain_bytes = (uint32_t)builder->out.len;
     builder->attributes = c->build->transactional ? CNK_BATCH_TRANSACTIONAL : 0;
     builder->codec = batch->plain_bytes < COMPRESSED_BYTES_MIN ? CNK_CODEC_NONE : c->build->codec;
@@ -165,6 +171,7 @@ static int add_record(cutter *c, open_batch *to, const cnk_record *r) {
     if (c->build->seeks_schema_ids && has_schema_id(r, c->headers)) c->build->has_schema_ids = true;
     c->headers[own] = (cnk_record_header){(const uint8_t *)CNK_FORWARD_ORIGIN_HEADER, c->origin,
                                           sizeof CNK_FORWARD_ORIGIN_HEADER - 1, write_origin(c, r)};
+    to->last_origin = cnk_forward_origin_hash(&c->headers[own]);
     const cnk_record_spec spec = {.timestamp = r->timestamp,
                                   .key = r->key,
                                   .key_len = r->key ? (size_t)r->key_len : 0,

@@ -19,8 +19,9 @@ typedef struct cnk_forward_batch {
     int32_t partition, count;
     uint8_t *data;
     uint32_t len, plain_bytes;
-    int64_t *offsets;   /* the local offset of each record */
-    int64_t least_base; /* the owner's: the partition had reached this offset when the batch left */
+    uint32_t last_origin; /* a hash of its last record's origin */
+    int64_t *offsets;     /* the local offset of each record */
+    int64_t least_base;   /* the owner's: the partition had reached this offset when the batch left */
 } cnk_forward_batch;
 
 /* The records of the local offsets [from, to), in at most one batch for each partition. It may have no batch. */
@@ -60,6 +61,8 @@ int cnk_forward_chunks_build(cnk_forward_build *build, cnk_log_batch_reader *rea
 void cnk_forward_chunk_free(cnk_forward_chunk *chunk);
 /* Frees all chunks of a list. */
 void cnk_forward_chunks_free(cnk_list *chunks);
+/* Returns the hash of an origin, which is never 0. */
+uint32_t cnk_forward_origin_hash(const cnk_record_header *origin);
 /* Writes the producer into the batch, and corrects its CRC. */
 void cnk_forward_batch_stamp(cnk_forward_batch *batch, int64_t producer_id, int16_t epoch, int32_t sequence);
 /* Returns the partition for the records that no key places. The local topic's id chooses it, because the edge's name

@@ -8,7 +8,7 @@
 #define ANNEX_SIGN ".~"
 
 enum {
-    ANNEX_BYTES = 58,
+    ANNEX_BYTES = 62,
     SIGN_LEN = sizeof ANNEX_SIGN - 1,
     ID_LEN_MAX = CNK_FORWARD_ID_MAX - 1 - SIGN_LEN - (ANNEX_BYTES + 2) / 3 * 4
 };
@@ -40,10 +40,11 @@ static size_t write_annex(const cnk_forward_state *state, char *ret_text) {
     cnk_write_u8(&w, annex->schema_ids);
     cnk_write_le64(&w, annex->directory);
     cnk_write_le64(&w, (uint64_t)state->recovered_end);
-    CNK_ASSERT(!w.error && w.len == sizeof bytes);
+    if (annex->tail.origin) cnk_write_le32(&w, annex->tail.origin);
+    CNK_ASSERT(!w.error);
 
     memcpy(ret_text, ANNEX_SIGN, SIGN_LEN);
-    return SIGN_LEN + cnk_base64_encode(CNK_BASE64_URL, bytes, sizeof bytes, ret_text + SIGN_LEN);
+    return SIGN_LEN + cnk_base64_encode(CNK_BASE64_URL, bytes, w.len, ret_text + SIGN_LEN);
 }
 
 void cnk_forward_state_write(const cnk_forward_state *state, cnk_writer *out) {
@@ -110,6 +111,7 @@ static bool read_annex(cnk_forward_state *state) {
     annex->directory = cnk_read_le64(&r);
     const int64_t copied_end = read_count(&r);
     if (!state->recoveries) state->recovered_end = copied_end;
+    if (cnk_reader_left(&r) >= sizeof annex->tail.origin) annex->tail.origin = cnk_read_le32(&r);
     return !r.error && annex->tail.partition >= 0;
 }
 

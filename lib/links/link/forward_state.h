@@ -11,7 +11,7 @@
  * anywhere else. It takes the whole text for an id of another edge: it settles a range in doubt, and draws a new id.
  *     u32 name · u32 topic · u32 receipts · i32 partition · i64 end · u64 written
  *     · i64 diverged end · u8 located · u8 schema ids · u64 directory · i64 end of the copied backlog
- *     · bytes of later releases, which are skipped
+ *     · only if it is known: u32 origin · bytes of later releases, which are skipped
  *
  * Crash rule: EndTxn leaves only after the entry with its range in doubt is committed. So the target has committed no
  * record beyond that range, and the receipt tells whether it has committed the range. */
@@ -32,6 +32,7 @@ typedef struct cnk_forward_range {
 typedef struct cnk_forward_tail {
     uint32_t name, topic; /* hashes of the topic's name and id; 0: the target has no ids */
     uint32_t receipts;    /* the same of the id of the topic with the last receipt */
+    uint32_t origin;      /* the hash of the last record's origin; 0: unknown */
     int32_t partition;
     int64_t end; /* 0: there is no tail */
 } cnk_forward_tail;

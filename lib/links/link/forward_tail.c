@@ -9,6 +9,8 @@
 
 #define SHORT_NS UINT64_C(3000000000) /* a deposed leader may answer for a moment */
 
+enum { FETCH_FAILURES_MAX = 3, OPENED_BYTES_MAX = 16 << 20 };
+
 static uint32_t name_hash(const cnk_forward *f) { return cnk_crc32c(0, f->to, strlen(f->to)); }
 
 static uint32_t id_hash(const cnk_kclient_topic *t) {
@@ -45,6 +47,8 @@ void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const c
         tail->topic = cnk_forward_topic_hash(f, f->to);
     }
     tail->partition = batch->partition;
+    tail->origin = batch->last_origin;
+    f->tail_failures = 0;
     tail->end = f->target_ends[batch->partition] = base_offset + batch->count;
     take_witness(f, call);
 }
@@ -53,6 +57,7 @@ void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const c
 void cnk_forward_tail_forget(cnk_forward *f) {
     f->state.annex.tail = (cnk_forward_tail){0};
     f->state.last.nonce = 0;
+    f->tail_unchecked = NULL;
     f->short_since_ns = 0;
     if (f->target_count) memset(f->target_ends, 0, (size_t)f->target_count * sizeof *f->target_ends);
 }
@@ -69,7 +74,8 @@ void cnk_forward_tail_check_topic(cnk_forward *f) {
         cnk_forward_diverge(f, "its topic is another one with the same name");
 }
 
-static void pass(cnk_forward *f, const cnk_kclient_call *call) {
+static void pass(cnk_forward *f, const cnk_kclient_call *call, const char *unchecked) {
+    f->tail_unchecked = unchecked;
     f->check = CNK_FORWARD_CHECK_RECEIPT;
     f->short_since_ns = 0;
     f->repeats = 0;
@@ -77,20 +83,48 @@ static void pass(cnk_forward *f, const cnk_kclient_call *call) {
     cnk_forward_wake(f);
 }
 
+static bool has_origin(const cnk_record *r, uint32_t hash) {
+    cnk_record_header h;
+    for (cnk_reader headers = cnk_record_headers(r); cnk_record_header_next(&headers, &h) == 1;)
+        if (h.value && cnk_forward_origin_hash(&h) == hash) return true;
+    return false;
+}
+
+/* Returns 0 if the tail's record is at its offset, ECONFLICT if something else is, and otherwise ENOTFOUND. */
+static int compare_record(const cnk_forward_tail *tail, cnk_kafka_bytes fetched) {
+    cnk_batch batch;
+    if (fetched.len <= 0 || cnk_batch_parse(fetched.data, (size_t)fetched.len, &batch) != 0) return CHRONIK_ENOTFOUND;
+    if (!cnk_batch_crc_valid(&batch) || batch.base_offset < 0 || batch.base_offset >= tail->end)
+        return CHRONIK_ENOTFOUND;
+    if (cnk_log_is_leap(batch.data)) return CHRONIK_ECONFLICT;
+
+    cnk_records records;
+    if (!tail->origin || cnk_records_open(&batch, OPENED_BYTES_MAX, &records) != 0) return CHRONIK_ENOTFOUND;
+
+    int rc = CHRONIK_ENOTFOUND;
+    for (cnk_record r; cnk_records_next(&records, &r) == 1;)
+        if (r.offset == tail->end - 1) rc = has_origin(&r, tail->origin) ? 0 : CHRONIK_ECONFLICT;
+    cnk_records_close(&records);
+    return rc;
+}
+
 static void on_tail_fetched(cnk_kclient_call *call) {
     cnk_forward *f = call->arg;
     const cnk_forward_tail *tail = &f->state.annex.tail;
     const cnk_fetch_response_partition_data *a = cnk_forward_take_fetched(call, f->to, tail->partition);
-    if (!a) return;
+    const int rc = a ? compare_record(tail, a->records) : CHRONIK_ENOTFOUND;
+    const int code = a ? a->error_code : 0;
 
-    f->lacks_read = a->error_code == CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED;
-    if (a->error_code && a->error_code != CNK_KAFKA_OFFSET_OUT_OF_RANGE && !f->lacks_read)
+    if (code == CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        pass(f, call, "its user lacks READ on the topic");
+    else if (code && code != CNK_KAFKA_OFFSET_OUT_OF_RANGE)
         cnk_forward_fail_code(f, "Fetch", f->to, a->error_code);
-    else if (a->records.len >= (int32_t)CNK_BATCH_HEADER_BYTES && cnk_log_is_leap(a->records.data) &&
-             (int64_t)cnk_load_be64(a->records.data) < tail->end)
-        cnk_forward_diverge(f, "it was recovered without the last acknowledged record");
-    else if (a->error_code || a->records.len > 0 || !cnk_forward_repeat(f))
-        pass(f, call);
+    else if (rc == CHRONIK_ECONFLICT)
+        cnk_forward_diverge(f, "a gap or another record has replaced the last acknowledged one");
+    else if (a && (code || a->records.len > 0 || !cnk_forward_repeat(f)))
+        pass(f, call, rc == 0 ? NULL : "the last record is deleted, compacted or unreadable there");
+
+    f->tail_failures = rc == 0 ? 0 : f->tail_failures + f->failed;
 }
 
 static void note_short(cnk_forward *f) {
@@ -102,7 +136,8 @@ static void note_short(cnk_forward *f) {
         cnk_forward_diverge(f, "its partition ends before the last acknowledged record");
 }
 
-/* A recovered Chronik leaps over the offsets that it may have lost, so an end far ahead proves nothing. */
+/* Other producers may have refilled the lost offsets, and a recovered Chronik leaps over them. So the end proves nothing.
+ * A bad network may never carry the tail's batch again, and only the suspicion of a leap is worth a stall. */
 static void on_end(cnk_kclient_call *call) {
     cnk_forward *f = call->arg;
     const cnk_forward_tail *tail = &f->state.annex.tail;
@@ -112,10 +147,11 @@ static void on_end(cnk_kclient_call *call) {
 
     if (end < tail->end)
         note_short(f);
-    else if (end - tail->end > CNK_LOG_LEAP / 2)
+    else if (end - tail->end > CNK_LOG_LEAP / 2 || (tail->origin && f->tail_failures < FETCH_FAILURES_MAX))
         cnk_forward_fetch(f, f->to, tail->partition, tail->end - 1, 1, false, on_tail_fetched);
     else
-        pass(f, call);
+        pass(f, call,
+             tail->origin ? "the last record cannot be fetched" : "an earlier release has sent the last record");
 }
 
 void cnk_forward_tail_check_end(cnk_forward *f) { cnk_forward_ask_end(f, f->state.annex.tail.partition, on_end); }

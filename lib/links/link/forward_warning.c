@@ -38,9 +38,10 @@ const char *cnk_forward_warnings(cnk_forward *f) {
     if (f->state.annex.schema_ids == CNK_FORWARD_IDS_SENT) add(&w, FOREIGN_IDS);
     if (f->lacks_ids)
         add(&w, "the target has no topic ids, so a topic that is created again and refilled goes unnoticed");
-    if (f->lacks_read && !f->exactly_once)
-        add(&w, "the target may have been recovered from a backup. Without READ on its topic, the link cannot tell "
-                "whether it has lost records");
+    if (f->tail_unchecked) {
+        add(&w, "the link could not check whether the target lost records during an interruption: ");
+        cnk_put(&w, f->tail_unchecked);
+    }
     if (f->lacks_ends) add(&w, "the target lists no offsets, so a loss there shows only with the next record");
 
     f->warning[w.len] = 0;

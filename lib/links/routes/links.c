@@ -127,10 +127,17 @@ static int status_begin(link_request *q) {
 
 static void on_set(cnk_service_task *task) {
     link_request *q = cnk_api_call_of(task);
-    if (task->error)
+    if (task->error) {
         fail(q);
-    else
-        cnk_api_end(&q->call, 0, -1);
+        return;
+    }
+
+    const cnk_json_value *follow = cnk_json_member(cnk_json_member(q->call.asked, "options"), "follow");
+    const char *warning =
+        cnk_links_wildcard_warning(q->links, follow && follow->type == CNK_JSON_STRING ? follow->text.p : "");
+    cnk_json_object(&q->call.body, NULL);
+    if (warning) cnk_json_string(&q->call.body, "warning", warning);
+    succeed(q);
 }
 
 /* Returns whether the link will have this pattern after the change. */

@@ -134,13 +134,14 @@ static const type answers[] = {
     {"LinkPartition", "topic:string partition:integer node:integer|null state:string stopped:boolean reason:string "
                       "position:integer|null end:integer|null lag:integer|null backlog_bytes?:integer|null "
                       "records:integer|null bytes:integer|null lost:integer|null resent:integer|null"},
-    {"LinkNote", "subject:string reason:string"},
+    {"LinkNote", "subject:string reason:string repeats?:boolean"},
     {"LinkGroup", "group:string state:string reason:string"},
-    {"LinkDifference", "name:string blocks:boolean accepted:boolean reason:string"},
+    {"LinkDifference", "name:string blocks:boolean accepted:boolean reason:string cause_id?:string"},
     {"Link", "link:string direction:string|null paused?:boolean options:string{} warnings:string[] notes:LinkNote[] "
              "follows_topic?:boolean compared_ms_ago?:integer|null differences?:LinkDifference[] "
              "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null state:string"},
     {"Links", "links:Link[] silent_nodes:integer[]"},
+    {"LinkChanged", "warning?:string"},
     {"LinkRemoval", "released:string[] unsent:integer|null read_only:string[]"},
     {"LinkOutcome", "topic:string partition:integer changed:boolean outcome:string"},
     {"LinkOutcomes", "partitions:LinkOutcome[] error?:string"},
