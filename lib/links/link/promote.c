@@ -15,7 +15,7 @@
 #include "replication/meta/foreign_schemas.h"
 #include "replication/meta/promotion.h"
 
-enum { QUIET_MS = 10000, LOOK_MS = 100, LEADERS_MS = 3000 };
+enum { LOOK_MS = 100, LEADERS_MS = 3000 };
 
 static void await_leaders(cnk_sync *s);
 
@@ -173,10 +173,10 @@ static void judge_partition(cnk_sync *s, const cnk_sync_partition *p) {
     const char *why = p->topic->source_partitions == 0           ? "is not found at the source"
                       : p->error != 0                            ? "has no leader here"
                       : p->source_end < 0 || p->source_start < 0 ? "has no leader at the source"
-                      : p->end != p->source_end  ? "has another end than the source. Stop its producers there"
-                      : p->stable != p->end      ? "has an open transaction at the source"
-                      : p->behind_ms >= QUIET_MS ? "has not heard from the source lately"
-                                                 : NULL;
+                      : p->end != p->source_end           ? "has another end than the source. Stop its producers there"
+                      : p->stable != p->end               ? "has an open transaction at the source"
+                      : p->behind_ms >= CNK_SYNC_QUIET_MS ? "has not heard from the source lately"
+                                                          : NULL;
     if (why) cnk_sync_wait_for(s, "Partition %d of %s %s.", (int)p->number, p->topic->meta->name, why);
 }
 
@@ -211,6 +211,21 @@ static uint64_t judge_topics(cnk_sync *s) {
     return ends;
 }
 
+/* Each commit has a quiet time of its own. Returns whether all of those in the topics to promote are over. */
+static bool are_commits_quiet(cnk_sync *s) {
+    bool are_quiet = true;
+    for (const cnk_sync_group *g = s->round.groups; g; g = g->next) {
+        cnk_sync_activity most = CNK_SYNC_QUIET;
+        for (size_t i = 0; i < g->commit_count; i++)
+            if (is_due(g->commits[i].partition->topic) && g->commits[i].activity > most) most = g->commits[i].activity;
+
+        are_quiet &= most == CNK_SYNC_QUIET;
+        if (most == CNK_SYNC_CHANGING)
+            cnk_sync_wait_for(s, "Group %.200s still commits at the source. Stop its consumers.", g->id.p);
+    }
+    return are_quiet;
+}
+
 static void on_measured(cnk_sync *s) {
     cnk_sync_promotion *p = &s->promotion;
     const int64_t now_ms = cnk_sync_now_ms(s);
@@ -221,12 +236,14 @@ static void on_measured(cnk_sync *s) {
     if (p->waiting_count > 0 || ends != p->quiet_ends) p->quiet_since_ms = now_ms;
     p->quiet_ends = p->waiting_count > 0 ? 0 : ends;
     /* The whole round must lie behind the quiet time, with its reading of the commits. Its user may have left during a long one. */
-    if (s->round.begun_ms - p->quiet_since_ms >= QUIET_MS && now_ms - p->asked_ms < QUIET_MS) {
+    if (are_commits_quiet(s) && s->round.begun_ms - p->quiet_since_ms >= CNK_SYNC_QUIET_MS &&
+        now_ms - p->asked_ms < CNK_SYNC_QUIET_MS) {
         if (!refuse_differences(s, CNK_DIFFERENCE_PENDING)) cnk_sync_continue(s);
         return;
     }
-    if (p->waiting_count == 0)
-        cnk_sync_wait_for(s, "The source must get no records for %d seconds. Stop its producers.", QUIET_MS / 1000);
+    if (p->quiet_ends != 0)
+        cnk_sync_wait_for(s, "The source must get no records for %d seconds. Stop its producers.",
+                          CNK_SYNC_QUIET_MS / 1000);
     cnk_sync_finish(s);
 }
 
@@ -338,6 +355,12 @@ static void report_moved(cnk_sync *s, const cnk_sync_group *g) {
     char difference[CNK_LINK_REASON_BYTES];
     cnk_sync_tell_difference(g, difference);
     report(s, "Group %.200s keeps the commits that it has made here.%s", g->id.p, difference);
+}
+
+static void report_absent(cnk_sync *s, const cnk_sync_group *g) {
+    char absent[CNK_LINK_REASON_BYTES];
+    (void)cnk_sync_tell_absent(s, g, absent);
+    if (absent[0]) report(s, "Group %.200s also reads other topics.%s", g->id.p, absent);
 }
 
 static void report_remembered_groups(cnk_sync *s) {
@@ -478,6 +501,7 @@ static void on_described(cnk_sync *s) {
     for (const cnk_sync_group *g = r->groups; g; g = g->next) {
         groups += !g->moved && reads_due_topic(g);
         if (g->moved && reads_due_topic(g)) report_moved(s, g);
+        if (reads_due_topic(g)) report_absent(s, g);
         if (g->share && !g->moved && reads_due_topic(g))
             report(s,
                    "Share group %.200s goes on at its start offset. Jobs that it has finished beyond that run again.",

@@ -34,20 +34,26 @@ static bool is_copied(const cnk_sync_topic *t) { return t->matched && t->source_
 
 /* ---- the status ------------------------------------------------------------------------------------------------- */
 
-static void put_group(cnk_writer *json, const cnk_sync_group *g, const char *state, const char *reason) {
+static void put_group(cnk_sync *s, const cnk_sync_group *g, const char *state, const char *reason) {
+    cnk_writer *json = &s->groups;
+    char absent[CNK_LINK_REASON_BYTES], text[CNK_DIFFERENCE_BYTES + sizeof absent];
+    (void)cnk_sync_tell_absent(s, g, absent);
+    snprintf(text, sizeof text, "%s%s", reason, absent);
+
     cnk_json_object(json, NULL);
     cnk_json_text(json, "group", (cnk_text){g->id.p, g->id.len < ID_SHOWN_BYTES ? g->id.len : ID_SHOWN_BYTES});
     cnk_json_string(json, "state", state);
-    cnk_json_string(json, "reason", reason);
+    cnk_json_string(json, "reason", text);
     cnk_json_object_end(json);
 }
 
-static void put_moved(cnk_writer *json, const cnk_sync_group *g) {
+static void put_moved(cnk_sync *s, const cnk_sync_group *g) {
     char difference[CNK_LINK_REASON_BYTES], text[2 * CNK_LINK_REASON_BYTES];
     cnk_sync_tell_difference(g, difference);
+    const char *commits = g->activity == CNK_SYNC_CHANGING ? " It still commits at the source." : "";
     snprintf(text, sizeof text, "It has commits of its own here, which stay.%s%s If it has moved back, delete it here.",
-             difference, g->active ? " It has members at the source." : "");
-    put_group(json, g, "moved", text);
+             difference, g->active ? " It has members at the source." : commits);
+    put_group(s, g, "moved", text);
 }
 
 /* A forced promotion cannot ask the source, and may cover only some of the group's topics. */
@@ -111,29 +117,40 @@ static const char *explain_delay(const cnk_sync_group *g, char text[CNK_LINK_REA
 
 static bool is_held(const cnk_sync_group *g) { return is_due(g) && (g->awaited || g->awaited_copy); }
 
-static void show_groups(cnk_sync *s) {
+static void show_group(cnk_sync *s, const cnk_sync_group *g) {
     char text[CNK_LINK_REASON_BYTES];
+    const char *obstacle = g->obstacle ? g->obstacle : cnk_compare_blocker(s, "commits", g->id.p);
+
+    if (obstacle)
+        put_group(s, g, "waiting", obstacle);
+    else if (g->moved)
+        put_moved(s, g);
+    else if (g->active)
+        put_group(s, g, "active", "It has members at the source.");
+    else if (g->activity == CNK_SYNC_CHANGING)
+        put_group(s, g, "active", "It still commits at the source.");
+    else if (would_miss_records(g, text))
+        put_group(s, g, "waiting", text);
+    else if (is_held(g) && !BROKER_BUG(LINK_MOVES_EARLY))
+        put_group(s, g, "waiting", explain_delay(g, text));
+    else if (cnk_sync_tell_absent(s, g, text))
+        put_group(s, g, "waiting", "It reads a followed partition that has no copy.");
+    else if (g->is_late)
+        put_group(s, g, "waiting", "A promoted topic lacks its last commit.");
+    else if (g->activity == CNK_SYNC_NEW)
+        put_group(s, g, "waiting", "The link watches for some seconds whether it still commits at the source.");
+    else
+        put_group(s, g, "ready", "Its last commits are here, so it may move.");
+}
+
+static void show_groups(cnk_sync *s) {
     size_t count = 0;
     cnk_sync_clear(&s->groups);
     cnk_sync_clear(&s->moved);
     s->round.groups_shown = true;
     for (const cnk_sync_group *g = s->round.groups; g; g = g->next) {
         if (g->moved) remember_moved(s, g);
-        if ((g->commit_count == 0 && !g->obstacle) || count++ >= CNK_SYNC_LINES_MAX) continue;
-
-        const char *obstacle = g->obstacle ? g->obstacle : cnk_compare_blocker(s, "commits", g->id.p);
-        if (obstacle)
-            put_group(&s->groups, g, "waiting", obstacle);
-        else if (g->moved)
-            put_moved(&s->groups, g);
-        else if (g->active)
-            put_group(&s->groups, g, "active", "It has members at the source.");
-        else if (would_miss_records(g, text))
-            put_group(&s->groups, g, "waiting", text);
-        else if (is_held(g) && !BROKER_BUG(LINK_MOVES_EARLY))
-            put_group(&s->groups, g, "waiting", explain_delay(g, text));
-        else
-            put_group(&s->groups, g, "ready", "Its last commits are here, so it may move.");
+        if ((g->commit_count > 0 || g->obstacle) && count++ < CNK_SYNC_LINES_MAX) show_group(s, g);
     }
     if (count > CNK_SYNC_LINES_MAX)
         cnk_link_duty_note(s->duty, "status", "All groups are copied, but only %d are shown.", CNK_SYNC_LINES_MAX);

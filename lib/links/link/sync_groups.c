@@ -1,11 +1,11 @@
 /* Reads the source's groups, and their stable commits in following topics. It joins no group.
  *
- * A group's state is read before its commits. So the commits of a group without members are its last ones.
+ * A group's state is read before its commits. So the round has the last commits of the members that have left.
  *
  * Owner: shard 0. */
 #include <stdio.h>
 
-#include "links/link/sync_round.h"
+#include "links/link/sync_activity.h"
 
 typedef cnk_describe_share_group_offsets_request_describe_share_group_offsets_request_group share_question;
 typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_group share_group;
@@ -51,6 +51,8 @@ static bool add_absent(cnk_sync *s, cnk_text topic) {
 static bool add_commit(cnk_sync *s, cnk_kafka_string topic, int32_t number, int16_t code, cnk_sync_commit c) {
     cnk_sync_group *g = s->round.group;
     c.partition = cnk_sync_partition_of(s, cnk_sync_text(topic), number);
+    if (code == 0 && c.offset >= 0 && !cnk_sync_activity_note(s, cnk_sync_text(topic), number, &c)) return false;
+
     if (c.partition == NULL) return (code == 0 && c.offset < 0) || add_absent(s, cnk_sync_text(topic));
     if (!c.partition->topic->follows) return true;
     if (!s->link->settings.sync_groups && !c.partition->topic->ordered) return true;
@@ -211,7 +213,7 @@ static void on_brokers(cnk_sync *s) {
         return;
     }
     find_hidden(s, response);
-    if (r->groups_hidden) cnk_link_duty_note(s->duty, "groups", "%s", r->groups_hidden);
+    if (r->groups_hidden && cnk_sync_copies_commits(s)) cnk_link_duty_note(s->duty, "groups", "%s", r->groups_hidden);
     if ((r->brokers = cnk_sync_array(s, (size_t)response->brokers.count, sizeof *r->brokers)) == NULL) return;
     for (; r->broker_count < response->brokers.count; r->broker_count++)
         r->brokers[r->broker_count] = response->brokers.items[r->broker_count].node_id;
@@ -227,8 +229,39 @@ static void ask_for_brokers(cnk_sync *s, bool with_rights) {
 }
 
 void cnk_sync_read_groups(cnk_sync *s) {
-    if (s->round.promotes || (s->round.follows && s->link->settings.sync_groups))
+    if (cnk_sync_copies_commits(s))
         ask_for_brokers(s, true);
     else
         cnk_sync_continue(s);
+}
+
+void cnk_sync_read_late_groups(cnk_sync *s) {
+    bool watches = false;
+    for (size_t i = 0; i < s->round.topic_count; i++) watches |= cnk_sync_activity_is_watched(s, &s->round.topics[i]);
+
+    if (watches && !s->round.brokers)
+        ask_for_brokers(s, true);
+    else
+        cnk_sync_continue(s);
+}
+
+bool cnk_sync_tell_absent(const cnk_sync *s, const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]) {
+    enum { NAMES_BYTES = 200 };
+    bool is_followed = false, has_more = false;
+    size_t len = 0;
+
+    for (const cnk_sync_uncopied *t = g->absent; t; t = t->next) {
+        const cnk_meta_topic *here = cnk_meta_topic_by_name(s->round.image, t->name, strlen(t->name));
+        if (here && here->settings.link == CNK_TOPIC_PROMOTED) continue;
+
+        is_followed |=
+            cnk_link_matches(s->link->settings.follow, t->name) && !cnk_compare_is_accepted(s, "topic", t->name);
+        has_more = len > NAMES_BYTES;
+        if (!has_more)
+            len += (size_t)snprintf(text + len, CNK_LINK_REASON_BYTES - len, "%s %.249s",
+                                    len ? "," : " The link has not copied its commits in", t->name);
+    }
+
+    snprintf(text + len, CNK_LINK_REASON_BYTES - len, "%s%s", has_more ? " and more" : "", len ? "." : "");
+    return is_followed;
 }

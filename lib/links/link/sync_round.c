@@ -8,6 +8,7 @@
 #include "links/link/sync_round.h"
 
 #include "links/link/follow_mark.h"
+#include "links/link/sync_activity.h"
 #include "links/link/sync_history.h"
 #include "platform/base/json_writer.h"
 #include "replication/meta/promotion.h"
@@ -54,6 +55,8 @@ static cnk_sync_step *const ordinary[] = {identify_source,
                                           cnk_sync_read_starts,
                                           cnk_sync_read_ends,
                                           cnk_promote_watch,
+                                          cnk_sync_read_late_groups,
+                                          cnk_sync_activity_report_late,
                                           cnk_sync_write_commits,
                                           end_round,
                                           NULL};
@@ -68,6 +71,7 @@ static cnk_sync_step *const planned[] = {cnk_promote_begin,
                                          cnk_sync_read_starts,
                                          cnk_sync_read_ends,
                                          cnk_promote_watch,
+                                         cnk_sync_activity_report_late,
                                          cnk_sync_write_commits,
                                          COMPARE,
                                          cnk_promote_check_differences,
@@ -263,6 +267,8 @@ static void end_round(cnk_sync *s) {
     }
     forget_promotion(&s->promotion);
     cnk_sync_history_clear(s);
+    cnk_sync_activity_forget(s, INT64_MAX);
+    cnk_map_free(&s->seen_by_key);
     cnk_writer_free(&s->groups);
     cnk_writer_free(&s->moved);
     cnk_writer_free(&s->comparison.last);
@@ -287,6 +293,7 @@ static int start(cnk_link_duty *duty) {
     s->duty = duty;
     s->context = duty->link->context;
     s->round.steps = idle;
+    cnk_list_init(&s->seen);
     cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, CNK_SYNC_ROUND_BYTES);
     cnk_writer_growing(&s->groups, 0);
     cnk_writer_growing(&s->moved, 0);
@@ -320,9 +327,11 @@ static void put_array(cnk_writer *json, const char *name, const cnk_writer *elem
     cnk_json_array_end(json);
 }
 
+/* A call to a silent source fails only at its timeout, and its groups may run meanwhile. */
 static void describe(const cnk_link_duty *duty, cnk_writer *json) {
     const cnk_sync *s = duty->own;
-    put_array(json, "groups", &s->groups);
+    const bool is_silent = cnk_kclient_busy(&s->call) && cnk_sync_now_ms(s) - s->called_ms >= CNK_SYNC_QUIET_MS;
+    put_array(json, "groups", is_silent ? &(cnk_writer){0} : &s->groups);
     cnk_compare_put(s, json);
 }
 

@@ -12,6 +12,7 @@
 enum {
     CNK_SYNC_ROUND_BYTES = 128 << 20, /* of its lists of partitions, groups, commits and ACLs */
     CNK_SYNC_LINES_MAX = 1000,        /* groups in the status, and lines in an answer */
+    CNK_SYNC_QUIET_MS = 10000,        /* so long the source must get no records and no commits */
     CNK_SYNC_WATCH_MS = 86400000,     /* after a promotion */
     CNK_SYNC_GRACE_MS = 10000,        /* so long a commit waits for all copies */
     CNK_SYNC_SNAPSHOTS = 11,          /* the last one lives for 85 minutes */
@@ -50,10 +51,14 @@ typedef struct cnk_sync_topic {
     const cnk_sync_partition *lagging; /* sync_hold.c's */
 } cnk_sync_topic;
 
+/* What the last CNK_SYNC_QUIET_MS have shown of a commit at the source. */
+typedef enum cnk_sync_activity { CNK_SYNC_QUIET, CNK_SYNC_NEW, CNK_SYNC_CHANGING } cnk_sync_activity;
+
 typedef struct cnk_sync_commit {
     cnk_sync_partition *partition;
     int64_t offset, local; /* -1: none, or a transaction is deciding it */
     int32_t leader_epoch;
+    cnk_sync_activity activity;
     cnk_text metadata;
     cnk_text local_metadata;
     bool has_local;                            /* `local` was read */
@@ -82,6 +87,10 @@ typedef struct cnk_sync_group {
 
     const struct cnk_sync_uncopied *absent; /* topics in which it has a commit, and the round lacks the partition */
     const char *awaited_copy;               /* an uncopied topic for which its due commits wait */
+
+    cnk_sync_activity activity;       /* the highest of all its commits */
+    const struct cnk_sync_late *late; /* its commits in promoted topics that may be missing here */
+    bool is_late;                     /* one of them is */
 } cnk_sync_group;
 
 typedef struct cnk_sync_uncopied {
@@ -114,6 +123,7 @@ typedef struct cnk_sync_round {
     cnk_sync_group *groups, *group; /* all, and the one at hand */
     cnk_sync_group *reserved;       /* those that hold their covered commits */
     cnk_sync_group *rewound;        /* the groups here, with the commits that a forced promotion gives them */
+    cnk_sync_group *late;           /* those that hold their commits in promoted topics */
     cnk_sync_group *listed;         /* the groups here that are still to be visited */
     int32_t coordinator_count;      /* those here whose groups are still to be listed */
     int64_t asked_time;             /* of the ListOffsets at hand */
@@ -163,7 +173,11 @@ struct cnk_sync {
     bool lacks_copies;                                     /* the last wait for new copies was in vain */
     int64_t acls_paused_until_ms;
 
+    cnk_list seen; /* sync_activity.c's commits */
+    cnk_map seen_by_key;
+
     cnk_kclient_call call;
+    int64_t called_ms;
     cnk_kclient_response *kept;
     const void *response; /* the last one; NULL: `why` says why there is none */
     char why[CNK_LINK_REASON_BYTES];
@@ -197,6 +211,11 @@ static inline bool cnk_sync_is_before_start(const cnk_sync_commit *c) {
     const cnk_sync_partition *p = c->partition;
     if (p->error != 0 || c->offset < 0 || p->source_start < 0) return false;
     return c->offset < p->start && c->local < p->start && p->source_start < p->start;
+}
+
+/* Returns whether the round copies commits. */
+static inline bool cnk_sync_copies_commits(const cnk_sync *s) {
+    return s->round.promotes || (s->round.follows && s->link->settings.sync_groups);
 }
 
 /* Returns the text of the last operation's error. */
@@ -265,6 +284,11 @@ void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next);
 
 /* Reads the source's groups that have commits in following topics. */
 void cnk_sync_read_groups(cnk_sync *s);
+/* Reads them for the promoted topics' sake, in a round that copies no commits. */
+void cnk_sync_read_late_groups(cnk_sync *s);
+/* Writes a sentence, behind a blank, that names the group's topics without a copy; "" if there are none. Returns whether
+ * the link is to copy one of them. */
+bool cnk_sync_tell_absent(const cnk_sync *s, const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]);
 /* Writes the commits that differ here, once the copy has passed the source's ends (L6). Then it trims (L5). */
 void cnk_sync_write_commits(cnk_sync *s);
 /* Reads `local` for the due commits of a list, and then calls `next`. Those that differ stay due. A failure becomes the

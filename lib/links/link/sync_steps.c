@@ -134,6 +134,7 @@ void cnk_sync_ask(cnk_sync *s, cnk_kclient_call how, const cnk_kafka_message *me
                   cnk_sync_step *step) {
     cnk_kclient_response_free(s->kept);
     s->response = s->kept = NULL;
+    s->called_ms = cnk_sync_now_ms(s);
     s->call = how;
     s->call.done = on_response;
     s->call.arg = s;
