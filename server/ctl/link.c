@@ -20,7 +20,7 @@
 #define TOPIC_PREFIX "topic."
 
 enum { HAS_STOPPED = 3 }; /* the exit code of `status` */
-enum { UNAVAILABLE_TRIES = 30, REASONS_MAX = 20, TRY_TIMEOUT_S = 7, ARENA_CHUNK_BYTES = 65536 };
+enum { UNAVAILABLE_TRIES = 30, REASONS_MAX = 20, NAMES_MAX = 5, TRY_TIMEOUT_S = 7, ARENA_CHUNK_BYTES = 65536 };
 
 typedef struct answer {
     int status;
@@ -105,6 +105,43 @@ static void print_reasons(const cnk_json_value *link) {
     }
 }
 
+/* Only a mirror that is following knows the source's present end. */
+static bool has_stale_lag(const cnk_json_value *row) {
+    return !cnk_json_member(row, "backlog_bytes") && strcmp(text_of(row, "state"), "following") != 0;
+}
+
+static const char *lag_text(const cnk_json_value *link_or_row, bool is_stale) {
+    const char *lag = text_of(link_or_row, "lag");
+    if (!lag[0] || (is_stale && strcmp(lag, "0") == 0)) return "unknown";
+    return is_stale ? ctl_text("%s+", lag) : lag;
+}
+
+/* Names the later elements whose member `key` is the same. Returns NULL if an earlier element stands for this one. */
+static const char *others_like(const cnk_json_value *first, const cnk_json_value *element, const char *key,
+                               const char *name) {
+    const char *value = text_of(element, key), *names = "";
+    int count = 0;
+
+    for (const cnk_json_value *other = first; other && value[0]; other = other->next) {
+        if (strcmp(text_of(other, key), value) != 0) continue;
+        if (count++ == 0 && other != element) return NULL;
+        if (count > 1 && count <= NAMES_MAX)
+            names = ctl_text("%s%s %s", names, count > 2 ? "," : "", text_of(other, name));
+    }
+
+    if (count > NAMES_MAX) names = ctl_text("%s and %d more, which --json lists", names, count - NAMES_MAX);
+    return count > 1 ? ctl_text(" (Likewise%s.)", names) : "";
+}
+
+static void print_notes(const cnk_json_value *link) {
+    for (const cnk_json_value *note = first_of(link, "notes"); note; note = note->next) {
+        const char *subject = text_of(note, "subject");
+        const char *others = others_like(first_of(link, "notes"), note, "reason", "subject");
+        if (others && !is_true(note, "repeats"))
+            print_line(ctl_text("%s: %s%s", subject[0] ? subject : "problem", text_of(note, "reason"), others));
+    }
+}
+
 static void print_partitions(const cnk_json_value *link) {
     static const char *const members[] = {"topic", "partition", "node",   "state",        "position",
                                           "lag",   "lost",      "resent", "backlog_bytes"};
@@ -114,7 +151,9 @@ static void print_partitions(const cnk_json_value *link) {
     ctl_table *t = ctl_table_new(
         ctl_text("topic|#partition|#node|state|#position|#lag|#lost%s", forwards ? "|#resent|#backlog bytes" : ""));
     for (const cnk_json_value *row = first_of(link, "partitions"); row; row = row->next)
-        for (size_t i = 0; i < columns; i++) ctl_cell(t, "%s", text_of(row, members[i]));
+        for (size_t i = 0; i < columns; i++)
+            ctl_cell(t, "%s",
+                     strcmp(members[i], "lag") == 0 ? lag_text(row, has_stale_lag(row)) : text_of(row, members[i]));
     ctl_table_print(t, NULL);
     print_reasons(link);
 }
@@ -129,8 +168,10 @@ static void print_differences(const cnk_json_value *link) {
         if (is_true(d, "accepted")) continue;
 
         open++;
-        print_line(ctl_text("difference %s%s: %s", text_of(d, "name"),
-                            is_true(d, "blocks") ? " (blocks a promotion)" : "", text_of(d, "reason")));
+        const char *others = others_like(first_of(link, "differences"), d, "cause_id", "name");
+        if (others)
+            print_line(ctl_text("difference %s%s: %s%s", text_of(d, "name"),
+                                is_true(d, "blocks") ? " (blocks a promotion)" : "", text_of(d, "reason"), others));
     }
 
     if (!age_ms[0])
@@ -144,12 +185,15 @@ static void print_differences(const cnk_json_value *link) {
 }
 
 static void print_link(const cnk_json_value *link) {
-    const char *name = text_of(link, "link"), *lag = text_of(link, "lag"), *options = "";
+    const char *name = text_of(link, "link"), *options = "";
     const bool has_topics = first_of(link, "partitions") != NULL;
+    bool is_stale = false;
+    for (const cnk_json_value *row = first_of(link, "partitions"); row; row = row->next) is_stale |= has_stale_lag(row);
+
     for (const cnk_json_value *option = first_of(link, "options"); option; option = option->next)
         options = ctl_text("%s %s=%s", options, option->name.p, element_text(option));
     print_line(ctl_text("link %s: %s%s", name, text_of(link, "state"),
-                        has_topics ? ctl_text(", lag %s", lag[0] ? lag : "unknown") : ""));
+                        has_topics ? ctl_text(", lag %s", lag_text(link, is_stale)) : ""));
     if (options[0]) print_line(ctl_text("options:%s", options));
     for (const cnk_json_value *warning = first_of(link, "warnings"); warning; warning = warning->next)
         print_line(ctl_text("warning: %s", element_text(warning)));
@@ -159,9 +203,7 @@ static void print_link(const cnk_json_value *link) {
                 ? "No topic is linked at present."
                 : ctl_text("Choose its topics: chronik-ctl link set %s follow=PATTERN, or forward=PATTERN", name));
     print_partitions(link);
-    for (const cnk_json_value *note = first_of(link, "notes"); note; note = note->next)
-        print_line(ctl_text("%s: %s", text_of(note, "subject")[0] ? text_of(note, "subject") : "problem",
-                            text_of(note, "reason")));
+    print_notes(link);
     for (const cnk_json_value *group = first_of(link, "groups"); group; group = group->next)
         print_line(
             ctl_text("group %s: %s. %s", text_of(group, "group"), text_of(group, "state"), text_of(group, "reason")));
@@ -242,7 +284,9 @@ static int set(const ctl *c, const chronik_config *node) {
         cnk_json_string(&body, NULL, value);
     }
     cnk_json_object_end(&body);
-    accepted(ask(c, node, "PATCH", "", ctl_object_text(&body)));
+
+    const char *warning = text_of(accepted(ask(c, node, "PATCH", "", ctl_object_text(&body))), "warning");
+    if (warning[0]) ctl_note("%s", warning);
     ctl_done("link %s is changed; see: chronik-ctl link status", c->words[0]);
     return CTL_OK;
 }

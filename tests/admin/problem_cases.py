@@ -933,6 +933,31 @@ def a_paused_forwarding(w):
     until(lambda: write(b, 1, b'x'))
 
 
+@case('backlog-high')
+def a_growing_backlog(w):
+    target = w.enter_context(links.other_side(f'{w.d}/target'))
+    b = w.enter_context(
+        Daemon(w.data, *links.flags('hq', target.kafka, forward='t', paused='true', backlog_bytes=9000))
+    )
+    links.fill(b, 't', 0)
+    assert write(b, 1, b'x' * 8000)
+    yield b
+    links.Link(b, 'hq').set(backlog_bytes='1MB')
+
+
+@case('link-dropped', ends_in_log=False)
+def a_skipped_record(w):
+    target = w.enter_context(links.other_side(f'{w.d}/target'))
+    options = links.flags('hq', target.kafka, forward='t', errors='skip', topic_max_message_bytes=1000)
+    b = w.enter_context(Daemon(w.data, *options))
+    links.fill(b, 't', 0)
+    assert write(b, 1, os.urandom(8000))
+    yield b
+
+    b.stop()
+    b.start()
+
+
 @case('view-paused')
 def a_paused_view(w):
     b = w.node()

@@ -38,6 +38,10 @@ def test_states_and_reasons(d: str) -> None:
                 MARKUP,
             )
             c.call('GET links')
+            other.stop()
+            c.sees('old: waiting', '2 partitions; the lag is unknown')
+            other.start()
+            c.sees('old: following')
             ctl(other.kafka, 'topic', 'delete', 'orders', '-y')
             c.sees('old: stopped', 'gone', 'orders/0 and 1 more')
             c.page.until('document.getElementById("health").textContent === "needs a look"')

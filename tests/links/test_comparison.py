@@ -283,6 +283,38 @@ def test_a_client_does_not_take_a_followed_name(d, source):
         link.caught_up('t', {0: 2})
 
 
+def test_a_link_warns_that_an_early_client_keeps_a_topic_from_being_copied(d, source):
+    warning = 'a client can auto-create a topic'
+    with follower(d, source) as (b, link), Side(b.kafka).wire() as c:
+        assert b.says(warning) and link.set(follow='first,!test*') == {}
+        assert warning in run(b, "link set old follow='first,o*'")
+
+        until(lambda: c.metadata('orders', create=True) and option(b, 'orders', 'undo.ms'))
+        for topic in 'first', 'orders':
+            links.fill(source, topic, 1)
+        assert difference(link, 'topic:orders')['blocks'] and not link.rows('orders')
+
+    with follower(d, source, '--auto-create-topics-enable=false') as (b, link):
+        assert link.set(follow='*') == {}
+
+
+def test_one_cause_has_one_line_and_an_outage_has_no_lag(d, source):
+    for topic in 'abc':
+        run(source, f'topic create {topic} -p 1 -c flush.ms={6 if topic == "c" else 5}')
+
+    with follower(d, source, sync='groups') as (b, link):
+        difference(link, 'flush.ms:c')
+        until(lambda: 'following, lag 0' in run(b, 'link status'))
+        said = run(b, 'link status')
+        assert said.count('difference flush.ms') == 2 and '(Likewise flush.ms:b.)' in said
+
+        source.stop()
+        link.wait(lambda s: len(s['notes']) == 2 and {r['state'] for r in s['partitions']} == {'waiting'}, 'no outage')
+        until(lambda: run(b, 'link status').count(source.kafka) == 1, lambda: run(b, 'link status'))
+        said = run(b, 'link status')
+        assert 'waiting, lag unknown' in said and said.count('unknown') == 4 and link.status()['lag'] == 0
+
+
 def test_a_reset_to_a_time(d, source):
     with Daemon(f'{d}/edge', *links.flags('hq', source.kafka, forward='t')) as b:
         link, edge = links.Link(b, 'hq'), Side(b.kafka)

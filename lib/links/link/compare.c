@@ -12,6 +12,7 @@
 
 #include "links/link/frame.h"
 #include "links/link/sync_round.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/json_writer.h"
 
 enum { NAME_BYTES = 512, PAUSE_MS = 10000, PARTITION_PAUSE_MS = 50 };
@@ -115,8 +116,26 @@ void cnk_compare_end(cnk_sync *s) {
 
     cnk_difference d;
     for (cnk_reader r = cnk_reader_of(c->last.data, c->last.len); cnk_compare_next(&r, &d);)
-        s->duty->differences += d.severity != CNK_DIFFERENCE_ACCEPTED;
+        s->duty->differences += d.severity >= CNK_DIFFERENCE_LISTED;
     cnk_sync_continue(s);
+}
+
+/* Differences have one cause if their reasons differ only in their subjects. The offsets of deleted commits and overdue
+ * records do not count either. */
+static uint32_t cause_of(const cnk_difference *d) {
+    const size_t kind_len = strcspn(d->name, ":");
+    const cnk_text kind = {d->name, kind_len};
+    const char *subject = d->name + kind_len + (d->name[kind_len] == ':');
+    uint32_t hash = cnk_crc32c((uint32_t)d->severity, kind.p, kind.len);
+    if (d->severity == CNK_DIFFERENCE_NOTED && (cnk_text_is(kind, "commits") || cnk_text_is(kind, "retention")))
+        return hash;
+
+    for (const char *p = d->reason; *(p += strspn(p, ", ")); p += strcspn(p, ", ")) {
+        cnk_text word = {p, strcspn(p, ", ")};
+        word.len -= p[word.len - 1] == '.';
+        if (!cnk_text_is(word, subject)) hash = cnk_crc32c(hash, word.p, word.len);
+    }
+    return hash;
 }
 
 static void put_difference(const cnk_difference *d, cnk_writer *json) {
@@ -125,6 +144,7 @@ static void put_difference(const cnk_difference *d, cnk_writer *json) {
     cnk_json_bool(json, "blocks", d->severity >= CNK_DIFFERENCE_PENDING);
     cnk_json_bool(json, "accepted", d->severity == CNK_DIFFERENCE_ACCEPTED);
     cnk_json_string(json, "reason", d->reason);
+    cnk_json_stringf(json, "cause_id", "%08x", (unsigned)cause_of(d));
     cnk_json_object_end(json);
 }
 

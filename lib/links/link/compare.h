@@ -11,6 +11,7 @@ enum { CNK_DIFFERENCE_BYTES = 2048 };
 
 typedef enum cnk_difference_severity {
     CNK_DIFFERENCE_ACCEPTED, /* the link's `accept` names it, or another option asks for it */
+    CNK_DIFFERENCE_NOTED,    /* it needs no action, so it raises no problem */
     CNK_DIFFERENCE_LISTED,
     CNK_DIFFERENCE_PENDING, /* it blocks, unless discovery removes it while the promotion waits */
     CNK_DIFFERENCE_BLOCKS   /* records would be lost, or a guard weakened */

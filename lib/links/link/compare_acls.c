@@ -129,11 +129,11 @@ static bool covers_any(const cnk_sync_round *r, const cnk_acl *acl, bool follows
     return false;
 }
 
-static void add_changes(cnk_sync *s, const char *subject, const char *lead, const tally *missing,
-                        const tally *deleted) {
+static void add_changes(cnk_sync *s, cnk_difference_severity severity, const char *subject, const char *lead,
+                        const tally *missing, const tally *deleted) {
     if (missing->count + deleted->count == 0) return;
 
-    cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", subject, "", "%s that only one side has: %zu%s%s%s%s.", lead,
+    cnk_compare_add(s, severity, "acls", subject, "", "%s that only one side has: %zu%s%s%s%s.", lead,
                     missing->count + deleted->count, deleted->count ? ". Here: " : "", deleted->list,
                     missing->count ? ". At the source: " : "", missing->list);
 }
@@ -152,10 +152,10 @@ static void list_differences(const both_sides *b) {
             add_to(&promoted[a->is_here], &a->acl);
     }
 
-    add_changes(s, "different", "ACLs", &following[false], &following[true]);
-    add_changes(s, "promoted", "ACLs of promoted topics", &promoted[false], &promoted[true]);
+    add_changes(s, CNK_DIFFERENCE_LISTED, "different", "ACLs", &following[false], &following[true]);
+    add_changes(s, CNK_DIFFERENCE_NOTED, "promoted", "ACLs of promoted topics", &promoted[false], &promoted[true]);
     if (local.count > 0)
-        cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", "local", "",
+        cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "acls", "local", "",
                         "Grants that were made here, and that the source lacks: %zu. They stay: %s.", local.count,
                         local.list);
 }

@@ -35,7 +35,7 @@ static void compare_topic(cnk_sync *s, const char *group, const cnk_sync_group *
         if (has_partition) continue;
 
         cnk_compare_add(
-            s, has_topic ? CNK_DIFFERENCE_BLOCKS : CNK_DIFFERENCE_LISTED, "commits", group, p->topic->meta->name,
+            s, has_topic ? CNK_DIFFERENCE_BLOCKS : CNK_DIFFERENCE_NOTED, "commits", group, p->topic->meta->name,
             "The group %.200s is at offset %lld in partition %d of %s here, and the source has deleted that commit. To "
             "read the earlier records, delete the group here; the link then copies it again.",
             group, (long long)o->offset, (int)p->number, p->topic->meta->name);

@@ -84,6 +84,12 @@ static const char *string_of(cnk_kafka_string from, char ret_text[TEXT_BYTES]) {
     return ret_text;
 }
 
+/* A single node cannot take a cluster's default. */
+static bool needs_more_nodes(const subject *x, const char *option) {
+    const cnk_meta_nodes *nodes = x->sync->round.image->nodes;
+    return (!nodes || nodes->count <= 1) && strcmp(option, "min.insync.replicas") == 0;
+}
+
 static cnk_difference_severity severity_of(const subject *x, const cnk_config_row *row, const source_option *theirs,
                                            const char *there) {
     const cnk_link *link = x->sync->link;
@@ -92,7 +98,9 @@ static cnk_difference_severity severity_of(const subject *x, const cnk_config_ro
 
     if (origin == DISCOVER_CHOSEN) return CNK_DIFFERENCE_ACCEPTED;
     if (origin == DISCOVER_ALWAYS) return weakens ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_LISTED;
-    if (!is_own(theirs->config_source)) return is_own(row->source) ? CNK_DIFFERENCE_ACCEPTED : CNK_DIFFERENCE_LISTED;
+    if (!is_own(theirs->config_source) && is_own(row->source)) return CNK_DIFFERENCE_ACCEPTED;
+    if (!is_own(theirs->config_source))
+        return needs_more_nodes(x, row->name) ? CNK_DIFFERENCE_NOTED : CNK_DIFFERENCE_LISTED;
     if (!weakens) return CNK_DIFFERENCE_LISTED;
     return origin == DISCOVER_IF_SET ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_BLOCKS;
 }

@@ -73,7 +73,7 @@ static void compare_starts(cnk_sync *s, const cnk_sync_topic *t) {
         cnk_compare_add(s, is_chosen ? CNK_DIFFERENCE_ACCEPTED : CNK_DIFFERENCE_LISTED, "start", name, name,
                         "The source has %llu offsets of %s from before the copy's start.", missing, name);
     if (expiring > 0)
-        cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "retention", name, name,
+        cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "retention", name, name,
                         "After a promotion and expiry.grace.ms, retention deletes %llu offsets of %s that the source "
                         "still has. To keep them, raise the promoted topic's retention within that time.",
                         expiring, name);

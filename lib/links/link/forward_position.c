@@ -88,6 +88,7 @@ void cnk_forward_confirm(cnk_forward *f, cnk_forward_range range) {
     const bool in_doubt = f->state.doubt.end != 0, has_more = range.end < cnk_log_last_stable(cnk_forward_log(f));
     const uint64_t store_by_ns = in_doubt && has_more ? cnk_forward_now_ns(f) + STORE_DELAY_NS : 0;
     if (range.left_out) report_left_out(f, &range);
+    f->worker->has_dropped |= range.left_out > 0;
     advance(f, range.end, range.left_out);
     if (in_doubt) {
         cnk_link_worker_count(f->worker, CNK_LINK_RECORDS, (uint64_t)range.records);
@@ -122,6 +123,7 @@ void cnk_forward_lose(cnk_forward *f, int64_t end, const char *why) {
 void cnk_forward_pass_leap(cnk_forward *f, int64_t end) {
     log_loss(f, f->state.confirmed, end,
              "this log may have lost an unknown number of records there, which count as one");
+    f->worker->has_dropped = true;
     pass_lost(f, end, 1);
 }
 
@@ -136,6 +138,7 @@ void cnk_forward_pass_deleted(cnk_forward *f, int64_t end) {
         f->deleted_from = f->state.confirmed;
     }
     f->deleted_end = end;
+    f->worker->has_dropped = true;
     pass_lost(f, end, end - f->state.confirmed);
 }
 

@@ -127,6 +127,8 @@ void cnk_link_worker_close(link_worker *worker);
 void cnk_link_workers_update(link_local *local, bool changed);
 /* Logs lasting waits, and renews the gauges. With `measures` it measures each backlog again. */
 void cnk_link_workers_review(link_local *local, bool measures);
+/* Writes a warning if a backlog of so many bytes is full or nearly so; otherwise "". Returns whether it is full. */
+bool cnk_link_worker_explain_backlog(const link_worker *worker, uint64_t bytes, char ret_text[CNK_LINK_REASON_BYTES]);
 /* Returns the worker's row, which borrows its texts. */
 cnk_link_row cnk_link_worker_row(const link_worker *worker);
 

@@ -73,15 +73,18 @@ void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to) {
 void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
     for (size_t i = 0; links && i <= links->count; i++) {
         const char *name = i < links->count ? links->shared[i]->name : "(unconfigured)";
+        uint64_t notes = i < links->count ? value_of(links, i, NOTES) : 0;
 
-        for (cnk_link_state state = CNK_LINK_DENIED; state < CNK_LINK_STATES; state++)
-            if (partitions_in(links, i, state) > 0)
-                cnk_problem_raise(problems, CNK_PROBLEM_LINK_STOPPED, name,
-                                  "partitions of the link %s have stopped: %s", name, cnk_link_state_name(state));
+        for (cnk_link_state state = CNK_LINK_DENIED; state < CNK_LINK_STATES; state++) {
+            if (partitions_in(links, i, state) == 0) continue;
+            notes = 0; /* most are effects of the stop, whose remedy shows them all */
+            cnk_problem_raise(problems, CNK_PROBLEM_LINK_STOPPED, name, "partitions of the link %s have stopped: %s",
+                              name, cnk_link_state_name(state));
+        }
 
         if (partitions_in(links, i, CNK_LINK_PAUSED) > 0)
             cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s is paused", name);
-        else if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + value_of(links, i, NOTES) > 0)
+        else if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + notes > 0)
             cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s cannot do all its work", name);
 
         const size_t differences = i < links->count ? links->shared[i]->duties[LINK_PROMOTION].duty.differences : 0;

@@ -172,6 +172,10 @@ static void add_worker(collection *c, const link_worker *w, int error, const cha
     row.error = error;
     row.outcome = outcome;
     add_row(c, &row);
+
+    char text[CNK_LINK_REASON_BYTES];
+    (void)cnk_link_worker_explain_backlog(w, (uint64_t)row.backlog_bytes, text);
+    if (text[0]) add_fact(c, CNK_LINK_FACT_WARNING, w->link_name, "", text);
 }
 
 static uint64_t last_index(const cnk_partition *p) {

@@ -82,6 +82,14 @@ static void put_partitions(const cnk_link_survey *s, const char *link, cnk_write
     cnk_json_string(w, "state", worst >= CNK_LINK_DENIED ? "stopped" : state);
 }
 
+/* An outage fails the partitions, discovery and the rounds. Their notes say "ACTION: CAUSE", and a row has that cause. */
+static bool repeats_row(const cnk_link_survey *s, const cnk_link_fact *note) {
+    const char *colon = strstr(note->text, ": ");
+    for (size_t i = 0; colon && (!note->subject[0] || strcmp(note->subject, "sync") == 0) && i < s->row_count; i++)
+        if (strcmp(s->rows[i].link, note->link) == 0 && strstr(s->rows[i].reason, colon + 2)) return true;
+    return false;
+}
+
 static void put_notes(const cnk_link_survey *s, const char *link, cnk_writer *w) {
     cnk_json_array(w, "notes");
     for (const cnk_link_fact *f = s->facts; f < s->facts + s->fact_count; f++) {
@@ -89,6 +97,7 @@ static void put_notes(const cnk_link_survey *s, const char *link, cnk_writer *w)
         cnk_json_object(w, NULL);
         cnk_json_string(w, "subject", f->subject);
         cnk_json_string(w, "reason", f->text);
+        if (repeats_row(s, f)) cnk_json_bool(w, "repeats", true);
         cnk_json_object_end(w);
     }
     cnk_json_array_end(w);

@@ -9,8 +9,11 @@
 
 #include "links/link/frame.h"
 #include "platform/base/mem.h"
+#include "platform/problem/list.h"
 
 #define QUIET_NS UINT64_C(3000000000) /* a shorter wait, such as an election, is not logged */
+
+enum { BACKLOG_HIGH_PERCENT = 75 };
 
 static link_worker *whole_of(cnk_link_worker *worker) { return CNK_CONTAINER(worker, link_worker, worker); }
 
@@ -89,6 +92,40 @@ cnk_link_row cnk_link_worker_row(const link_worker *w) {
     return row;
 }
 
+/* Each drop frees a little space, so such a backlog counts as full until half of it is sent. */
+bool cnk_link_worker_explain_backlog(const link_worker *w, uint64_t bytes, char ret_text[CNK_LINK_REASON_BYTES]) {
+    const cnk_partition *p = w->worker.partition;
+    const uint64_t max = p->link.backlog_max;
+    const bool is_full = bytes > max / 2 && (bytes >= max || (p->link.drops && p->link.full));
+    const char *effect = p->link.drops ? "its oldest records are dropped" : "new records are refused";
+
+    ret_text[0] = '\0';
+    if (is_full)
+        snprintf(ret_text, CNK_LINK_REASON_BYTES, "a backlog of topic %s has reached backlog.bytes, so %s", w->topic,
+                 effect);
+    else if (bytes > max / 100 * BACKLOG_HIGH_PERCENT)
+        snprintf(ret_text, CNK_LINK_REASON_BYTES,
+                 "a backlog of topic %s is above %d %% of backlog.bytes. At that limit, %s", w->topic,
+                 BACKLOG_HIGH_PERCENT, effect);
+    return is_full;
+}
+
+/* A full backlog stays an error after its producers have given up. That error covers its drops while it lasts. */
+static void raise_problems(link_worker *w) {
+    cnk_problems *problems = w->worker.link->shard->broker->options.problems;
+    char text[CNK_LINK_REASON_BYTES];
+    const bool is_full = cnk_link_worker_explain_backlog(w, w->backlog_bytes, text);
+
+    if (text[0])
+        cnk_problem_raise(problems, is_full ? CNK_PROBLEM_BACKLOG_FULL : CNK_PROBLEM_BACKLOG_HIGH, w->topic,
+                          "link %s: %s", w->link_name, text);
+    if (is_full || !w->worker.has_dropped) return;
+
+    w->worker.has_dropped = false;
+    cnk_problem_raise(problems, CNK_PROBLEM_LINK_DROPPED, w->topic, "link %s has left out records of topic %s",
+                      w->link_name, w->topic);
+}
+
 void cnk_link_workers_review(link_local *local, bool measures) {
     const uint64_t now = cnk_shard_now_ns(local->link.shard);
     uint64_t partitions[CNK_LINK_STATES] = {0}, lag = 0, backlog_bytes = 0, warnings = 0;
@@ -102,6 +139,8 @@ void cnk_link_workers_review(link_local *local, bool measures) {
             w->backlog_bytes = 0;
         else if (measures || w->backlog_bytes == 0)
             w->backlog_bytes = cnk_link_partition_backlog(w->worker.partition);
+        if (w->forwards) raise_problems(w);
+
         partitions[row.state]++;
         warnings += w->worker.warns;
         lag += row.lag > 0 ? (uint64_t)row.lag : 0;

@@ -143,6 +143,10 @@ enum { CNK_EACH_CAUSE = -1 };
       CNK_LINK_REMEDY)                                                                                                 \
     X(BACKLOG_FULL, "backlog-full", ERROR, TOPIC, 30, 0, "the backlog has refused or dropped nothing for 30 s",        \
       "'chronik-ctl link status' shows why it is not sent.")                                                           \
+    X(BACKLOG_HIGH, "backlog-high", WARNING, TOPIC, 5, 0, "the backlog has shrunk, or is full",                        \
+      "'chronik-ctl link status' shows why it is not sent. Fix that, or raise the link's backlog.bytes.")              \
+    X(LINK_DROPPED, "link-dropped", WARNING, TOPIC, 3600, 0, "the link has left out no record for an hour",            \
+      "'chronik-ctl link status' counts them, and the log has their offsets and the cause.")                           \
     X(LINK_WAITING, "link-waiting", WARNING, NODE, CNK_SURVEYED, 15, "the link has stopped waiting",                   \
       CNK_LINK_REMEDY)                                                                                                 \
     X(VIEW_PAUSED, "view-paused", WARNING, TOPIC, CNK_SURVEYED, 5, "the view is resumed, or dropped",                  \

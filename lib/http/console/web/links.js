@@ -38,17 +38,24 @@ function pauseButton(link) {
   return element('div.buttons', needing('ALTER', {}, actionButton(text, 'links', open)));
 }
 
-// Partitions with the same reason share a line.
-function reasons(rows) {
-  const byReason = new Map();
-  for (const row of rows.filter(entry => entry.reason)) {
-    if (!byReason.has(row.reason)) byReason.set(row.reason, []);
-    byReason.get(row.reason).push(row);
+// Entries with the same cause share a line.
+function reasons(entries, nameOf) {
+  const byCause = new Map();
+  for (const entry of entries.filter(one => one.reason && !one.accepted && !one.repeats)) {
+    const cause = entry.cause_id ?? entry.reason;
+    if (!byCause.has(cause)) byCause.set(cause, []);
+    byCause.get(cause).push(entry);
   }
-  return [...byReason].map(([reason, [first, ...more]]) => [
-    `${first.topic}/${first.partition}${more.length ? ` and ${formatCount(more.length)} more` : ''}`,
-    reason,
+  return [...byCause.values()].map(([first, ...more]) => [
+    `${nameOf(first)}${more.length ? ` and ${formatCount(more.length)} more` : ''}`,
+    first.reason,
   ]);
+}
+
+// Only a mirror that is following knows the source's present end.
+function lagText(lag, rows) {
+  if (rows.every(row => 'backlog_bytes' in row || row.state === 'following')) return countOrUnknown(lag);
+  return lag ? `at least ${formatCount(lag)}` : 'unknown';
 }
 
 const partitionTable = (rows, forwards) => [
@@ -59,7 +66,7 @@ const partitionTable = (rows, forwards) => [
       .map(row => [
         [topicLink(row.topic), `/${row.partition}`],
         stateText(row.state),
-        countOrUnknown(row.lag),
+        lagText(row.lag, [row]),
         countOrUnknown(row.position),
         row.lost ? warningText(formatCount(row.lost)) : countOrUnknown(row.lost),
         ...(forwards ? [countOrUnknown(row.resent), row.lag === null ? '' : formatBytes(row.backlog_bytes || 0)] : []),
@@ -74,9 +81,9 @@ function linkSection(link) {
   );
   const problems = [
     ...link.warnings.map(text => ['Warning', text]),
-    ...reasons(rows),
-    ...link.notes.map(note => [note.subject || 'Problem', note.reason]),
-    ...(link.differences || []).filter(one => !one.accepted).map(one => [one.name, one.reason]),
+    ...reasons(rows, row => `${row.topic}/${row.partition}`),
+    ...reasons(link.notes, note => note.subject || 'Problem'),
+    ...reasons(link.differences || [], one => one.name),
   ];
   const stopped = sumOf(rows, row => row.stopped);
   return section(
@@ -84,7 +91,7 @@ function linkSection(link) {
     element(
       'p',
       link.direction ? `It ${link.direction}s ${link.options[link.direction]}. ` : 'It has no pattern of topics. ',
-      rows.length > 0 && `${plural(rows.length, 'partition')}; the lag is ${countOrUnknown(link.lag)}. `,
+      rows.length > 0 && `${plural(rows.length, 'partition')}; the lag is ${lagText(link.lag, rows)}. `,
       stopped > 0 && warningText(`Stopped: ${formatCount(stopped)}.`),
     ),
     problems.slice(0, REASONS_SHOWN).map(problem => remark(...problem)),
