@@ -192,7 +192,7 @@ class Session:
             try:
                 return call()
             except Unknown as e:
-                check_settled(self.brokers.single, e)
+                check_settled(self.brokers.single and (not self.link or self.link.other.brokers.single), e)
                 raise
 
         return eventually(once, symptom)

@@ -15,7 +15,18 @@ from verdicts import Refused
 from lib.waiting import NotYet
 
 GUARDS = {'confluent.value.schema.validation': 'true', 'max.message.bytes': '2000'}
-SETTINGS = 'topic-option', 'topic-guard', 'compaction', 'retention', 'group-option', 'acl', 'view'  # kinds
+# Kinds of differences
+SETTINGS = (
+    'topic-option',
+    'topic-guard',
+    'compaction',
+    'retention',
+    'group-option',
+    'acl',
+    'revoked',
+    'authorizer',
+    'view',
+)
 LOSS = r'los[est]|lack|no copy|not copied|diverged|gone|left out|miss'
 
 
@@ -48,6 +59,11 @@ class Side:
     subjects: dict
     schemas: dict
     views: set
+    grants: set  # the topics, or '*', that carol may read
+
+    def acls_on(self, *names):
+        """Each as (the right that is denied or 'grant', name)."""
+        return {acl for acl in (self.denials or set()) | {('grant', name) for name in self.grants} if acl[1] in names}
 
 
 class Difference(NamedTuple):
@@ -101,9 +117,10 @@ def read_side(s):
         subjects.setdefault(version['subject'], []).append(version['id'])
         schemas[version['id']] = json.loads(version['schema'])
 
-    denials = api.denials() if s.brokers.users else None
+    denials, grants = (api.denials(), api.grants()) if s.brokers.users else (None, set())
     views = {view['name'] for view in web.sql('SHOW VIEWS')[0]}
-    return Side(read_topics(s), commits, api.options([QUEUE], GROUP_CONFIG)[QUEUE], denials, subjects, schemas, views)
+    queue_options = api.options([QUEUE], GROUP_CONFIG)[QUEUE]
+    return Side(read_topics(s), commits, queue_options, denials, subjects, schemas, views, grants)
 
 
 def firsts(rows):
@@ -188,7 +205,7 @@ def commit_differences(source, standby):
             yield Difference('commit', group, (named(group),), True, topic, at)
 
 
-def differences(source, standby, model):
+def differences(source, standby, model, local_grants):
     for name, t in source.topics.items():
         yield from record_differences(name, t, standby.topics.get(name), model.topics.get(name))
         if name in standby.topics:
@@ -202,12 +219,16 @@ def differences(source, standby, model):
             )
 
     if source.denials is not None and standby.denials is None:
-        yield Difference('authorizer', 'ACL', ('enforce|authorizer',), True)
+        yield from (Difference('authorizer', 'ACL', ('enforce|authorizer',), True, topic) for topic in standby.topics)
 
     # A denial of WRITE is the way to stop the source's producers.
-    for right, topic in (source.denials or set()) - (standby.denials or set()):
-        if topic in source.topics or (topic == '*' and source.topics):
-            yield Difference('acl', 'ACL', ('ACL',), right != 'WRITE', None if topic == '*' else topic)
+    for right, name in (source.denials or set()) - (standby.denials or set()):
+        for topic in source.topics if name == '*' else {name} & source.topics.keys():
+            yield Difference('acl', 'ACL', ('ACL',), right != 'WRITE', topic)
+
+    for topic in sorted(source.topics.keys() & standby.topics.keys()):
+        if {topic, '*'} & standby.grants and not {topic, '*'} & source.grants and source.denials is not None:
+            yield Difference('revoked', 'ACL', ('ACL',), not {topic, '*'} & local_grants, topic)
 
     if any(standby.schemas.get(number) != schema for number, schema in source.schemas.items()):
         yield Difference('schema', 'schema', ('schema',), topic='_schemas')

@@ -9,11 +9,10 @@ from steps import OPERATIONS
 
 import examples
 
-SLICES = {
-    name: examples.SLICES[name] for name in ('node', 'derived', 'store', 'floods', 'follow', 'forward', 'cluster')
-}
+SLICES = {name: examples.SLICES[name] for name in ('node', 'derived', 'store', 'floods', 'forward', 'cluster')}
 FEATURES = tuple(feature for feature in examples.CORE + examples.DERIVED if feature != 'clock')
 SLICES |= {
+    'follow': (*examples.SLICES['follow'][:2], (*examples.LINKED, 'standby clusters')),
     'storm': ({}, ('storms',), FEATURES),
     'storm-cluster': ({'nodes': 3}, ('storms',), FEATURES),
     'members': ({'nodes': 3}, ('members', 'nodes'), FEATURES),

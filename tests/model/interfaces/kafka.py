@@ -17,7 +17,7 @@ GROUP, TRANSACTION = 0, 1
 TOPIC = security.RESOURCES['topic']
 GROUP_CONFIG = 32
 OWN_SOURCES = 1, 8  # of a topic's and a group's options
-DENY = 2
+DENY, ALLOW = 2, 3
 TRANSACTIONAL_ID_NOT_FOUND = 105
 RETRIABLE = {5, 6, 14, 15, 16, 19, 41, 51, 56, 74, 75, 78, 88}
 TIMED_OUT = {7, 20}
@@ -233,16 +233,28 @@ class Kafka:
 
     # ACLs
 
-    def set_denial(self, operation, topic, denied):
-        acl = {'Operation': security.OPERATIONS[operation], 'PermissionType': DENY}
-        names = {'ResourceType': TOPIC, 'ResourceName': topic, 'Principal': 'User:bob', 'Host': '*'}
-        if denied:
+    def set_acl(self, user, permission, operation, topic, exists):
+        acl = {'Operation': security.OPERATIONS[operation], 'PermissionType': permission}
+        names = {'ResourceType': TOPIC, 'ResourceName': topic, 'Principal': f'User:{user}', 'Host': '*'}
+        if exists:
             self.call('CreateAcls', 1, Creations=[acl | names])
         else:
             self.call('DeleteAcls', 1, Filters=[acl | {f'{name}Filter': value for name, value in names.items()}])
 
-    def denials(self):
-        anything = dict.fromkeys(('ResourceNameFilter', 'PrincipalFilter', 'HostFilter'))
-        found = self.call('DescribeAcls', 1, ResourceTypeFilter=TOPIC, Operation=1, PermissionType=DENY, **anything)
+    def acls(self, user, permission):
+        wanted = {'ResourceNameFilter': None, 'PrincipalFilter': user and f'User:{user}', 'HostFilter': None}
+        found = self.call('DescribeAcls', 1, ResourceTypeFilter=TOPIC, Operation=1, PermissionType=permission, **wanted)
         names = {code: name for name, code in security.OPERATIONS.items()}
         return {(names[a['Operation']], r['ResourceName'].decode()) for r in found['Resources'] for a in r['Acls']}
+
+    def set_denial(self, operation, topic, denied):
+        self.set_acl('bob', DENY, operation, topic, denied)
+
+    def denials(self):
+        return self.acls(None, DENY)
+
+    def set_grant(self, topic, granted):
+        self.set_acl('carol', ALLOW, 'READ', topic, granted)
+
+    def grants(self):
+        return {topic for _, topic in self.acls('carol', ALLOW)}

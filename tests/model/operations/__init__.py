@@ -22,6 +22,7 @@ for name in (
     'linking',
     'standby',
     'promotion',
+    'waves',
     'forwarding',
     'floods',
 ):

@@ -88,7 +88,8 @@ def demand(s, holds, invariant, bug, symptom, detail=''):
 def unlisted_problems(link, status):
     stopped = any(row['stopped'] for row in status['partitions'])
     if stopped or status['notes']:
-        codes = {problem['code'] for problem in link.owner.admin('http').ask('GET /admin/status')['problems']}
+        nodes = [link.owner.client('http', node) for node in link.owner.brokers.processes]
+        codes = {problem['code'] for node in nodes for problem in node.ask('GET /admin/status')['problems']}
         if not codes & ({'link-stopped'} if stopped else {'link-stopped', 'link-waiting'}):
             yield 'problem', 'the list of problems lacks a link', codes
 
@@ -112,7 +113,7 @@ def reconnect(s):
 
 @operation('links', weight=1, blames=8)
 def copy_directory(s):
-    given(not s.brokers.store and 'copy' not in s.saved)
+    given(s.brokers.single and not s.brokers.store and 'copy' not in s.saved)
     s.brokers.stop('kill')
     save(s, 'copy', s.brokers.path(1, 'data'))
     s.start_nodes()

@@ -174,6 +174,7 @@ def move(s, followed):
     if late := {row['topic'] for row in link.status()['partitions']} - followed:  # copies from after the promotion
         order(s, {'topics': ','.join(late), 'force': True})
 
+    other.start_nodes()
     link.ask('DELETE')
     if s.model.transaction:
         new_producer(s)
@@ -199,8 +200,8 @@ def accept_differences(s):
 
 
 @operation('following', weight=5, force=(False, True), only=(None, None, None, 't2'), overdue=(False,) * 5 + (True,))
-def promote(s, force, only, overdue):
-    """only: one topic, whose applications stay at the source by mistake.
+def promote(s, force, only, overdue, thaw=True):
+    """only: one topic, whose applications stay at the source by mistake. thaw: the operator then empties `promoting`.
 
     overdue: the source has records beyond its retention, as Kafka often has. Here a grace period keeps them."""
     link, options = standby_of(s), s.brokers.changed
@@ -225,7 +226,9 @@ def promote(s, force, only, overdue):
 
     if response:
         link.promoted[only] = s.model.topics[only].id if only in s.model.topics else None
+        link.frozen[only] = compared(s)[1].acls_on(only, '*')
         link.other.saved = {}  # going back would undo the promotion
     if overdue:
         restart(s, 'stop', options)
-    link.set({'promoting': None})
+    if thaw:
+        link.set({'promoting': None})

@@ -41,6 +41,10 @@ class Standby(Link):
         self.copies = {}  # by the topic id at the standby
         self.ids = collections.defaultdict(set)  # name → the ids that it has had at the source; None for a deletion
         self.promoted = {}  # name → the id that it had at the source then
+        self.frozen = {}  # name → the ACLs that covered it at its promotion
+        self.local_grants = (
+            other.wait(other.admin('kafka').grants, 'no ACLs are listed') if other.brokers.users else set()
+        )
         self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
@@ -80,7 +84,9 @@ def compare(s):
     standby, source = read_side(s.link.other), read_side(s)
     written = {name: committed(t) for name, t in s.model.topics.items()}
     found = [
-        d for d in differences(source, standby, s.model) if d.kind != 'deleted-commit' or d.subject not in s.link.moved
+        d
+        for d in differences(source, standby, s.model, s.link.local_grants)
+        if d.kind != 'deleted-commit' or d.subject not in s.link.moved
     ]
     for name, topic_id in s.link.promoted.items():
         if name in source.topics and source.topics[name].id != topic_id:
@@ -198,6 +204,36 @@ def held_commits(s, source, status, found):
             yield 'held-commit', 'a commit waits for a topic that its group does not read', d
 
 
+def late_commits(s, source, standby, status):
+    for key, offset in source.commits.items() if s.link.works and s.link.syncs('groups') else ():
+        group, topic, partition = key
+        if topic not in s.link.promoted or group in s.link.moved or not has_one_history(s, topic):
+            continue
+
+        is_late = partition < len(standby.topics[topic].logs) and offset > standby.commits.get(key, 0)
+        if is_late and all(note['subject'] != f'group {group}' for note in status['notes']):
+            yield 'late-commit', 'the status conceals a commit that a promoted topic lacks', key
+
+
+def acl_complaints(s, source, standby, status):
+    """A promoted topic keeps its ACLs. A mirror gets those that name it, until its own promotion begins."""
+    link = s.link
+    for topic, acls in link.frozen.items():
+        changed = acls ^ standby.acls_on(topic, '*')
+        if not has_one_history(s, topic):  # wildcards follow again once the source has deleted the topic
+            changed = {acl for acl in changed if acl[1] != '*'}
+        demand(s, not changed, 10, 'thawed-acl', "the source changes a promoted topic's ACLs", (topic, changed))
+
+    if not (link.works and link.syncs('acls') and link.other.brokers.users):
+        return
+
+    begun = status['options'].get('promoting', '').split(',')
+    for topic in sorted({row['topic'] for row in status['partitions'] if row['state'] == 'following'} - set(begun)):
+        is_revoked = topic in standby.grants - source.grants - link.local_grants
+        if '*' not in begun and (is_revoked or source.acls_on(topic) - standby.acls_on(topic)):
+            yield 'stale-acl', 'the ACLs of a mirror do not follow its source', (topic, standby.acls_on(topic))
+
+
 def check_archived_schemas(s, source, standby):
     link = s.link
     link.schemas |= {
@@ -218,6 +254,8 @@ def complaints(s):
     check_archived_schemas(s, source, standby)
     yield from unlisted_problems(link, status)
     yield from held_commits(s, source, status, found)
+    yield from late_commits(s, source, standby, status)
+    yield from acl_complaints(s, source, standby, status)
     if link.view:
         yield from view_complaints(s, standby)
 
@@ -242,7 +280,7 @@ def complaints(s):
     on=(*['empty'] * 4, 'former', 'open', 'own schemas'),
     start=(*[None] * 4, 'latest'),
 )
-def follow(s, sync, on, start):
+def follow(s, sync, on, start, nodes=1):
     """on: the standby is empty, is the source of the last promotion, has no authentication, or has a schema."""
     given(s.brokers.fast and not s.link and (on != 'former' or s.former))
     proxy, options = connect(s, s)
@@ -250,16 +288,32 @@ def follow(s, sync, on, start):
         other = s.former
         restart_with(other, options)
     else:
-        other = s.open_other(options, users=s.brokers.users and on != 'open')
+        cluster = {'nodes': nodes, 'store': False} if nodes > 1 else {}
+        other = s.open_other(options, users=s.brokers.users and on != 'open', **cluster)
 
     if on == 'own schemas':
         other.wait(lambda: other.admin('http').register('own', record(('own', 'int', 0))), 'no schema is registered')
     if on == 'former':
         for topic in other.wait(lambda: read_side(other), 'a side cannot be read').topics:
-            other.admin('kafka').delete(topic)
+            other.wait(lambda: other.admin('kafka').delete(topic), 'a topic is not deleted')
 
     s.link, s.former = Standby(s, other, proxy), None
     s.link.set({'follow': '*', 'sync': sync, 'start': start, 'paused': 'false'})
+
+
+@operation('standby clusters', weight=10, sync=SYNCS)
+def follow_with_cluster(s, sync):
+    follow(s, sync, 'empty', None, nodes=3)
+
+
+@operation('standby clusters', weight=5, which=(1, 2, 3), how=('kill', 'stop'))
+def standby_node(s, which, how):
+    """Stops a node of the standby, or starts the one that is down."""
+    other = standby_of(s).other
+    if len(other.brokers.processes) < len(other.brokers.founders):
+        other.start_node()
+    else:
+        other.stop_node(which=which, how=how)
 
 
 @operation('following', weight=14)
@@ -347,7 +401,7 @@ def delete_copy(s, topic, undo):
     topic_id = copy_id(s, topic)
     given(topic not in s.link.promoted)
 
-    s.link.other.admin('kafka').delete(topic)
+    s.attempt(lambda: s.link.other.admin('kafka').delete(topic))
     s.link.awaited.clear()
     if undo:
         standby_status(s)
@@ -368,7 +422,7 @@ def move_group(s, topic, group):
     """The group reads the copy to its end."""
     copy_id(s, topic)
     api = s.link.other.admin('kafka')
-    s.attempt(lambda: api.commit(group, topic, 0, api.log(topic, 0, 1)[1]))
+    s.attempt(lambda: api.commit(group, topic, 0, api.log(topic, 0, api.leaders(topic)[0])[1]))
     s.link.moved.add(group)
 
 
