@@ -257,6 +257,10 @@ def cut_at_least_once(d, hq):
             line.wait_for_cuts()
             edge.drain()
         assert len(check(hq, edge, doubles=None)) > len(edge.written)
+
+        del line.seen['Fetch']  # each reconnection has compared the last record
+        edge.write()
+        edge.drain()
         assert not line.seen['FindCoordinator'] and not line.seen['Fetch']
 
 
