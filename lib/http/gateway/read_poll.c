@@ -63,6 +63,14 @@ static void finish(cnk_gateway_read *read) {
         cnk_api_close(call);
         return;
     }
+    if (read->reader.status == 410) {
+        cnk_json_object(&call->body, NULL);
+        cnk_json_string(&call->body, "error", read->reader.why);
+        cnk_json_bool(&call->body, "replaced", read->reader.is_replaced);
+        cnk_json_finish(&call->body);
+        cnk_api_answer(call, 410);
+        return;
+    }
     if (read->reader.status) {
         cnk_api_refuse(call, read->reader.status, "%s", read->reader.why);
         return;

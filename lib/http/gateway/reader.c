@@ -417,6 +417,7 @@ static int check_position(cnk_gateway_reader *r, uint32_t index) {
     const cnk_position_verdict v = judge_position(r, index);
     const char *name = r->call.name, *undo = v.restorable ? ". It holds again after 'chronik-ctl topic restore'" : "";
 
+    r->is_replaced = false;
     if (v.state == CNK_POSITION_DELETED)
         return refuse(r, 410, "there is no topic '%s'. The cursor is of a deleted topic, or of another%s", name, undo);
     if (v.state != CNK_POSITION_REPLACED) return 0;
@@ -424,6 +425,8 @@ static int check_position(cnk_gateway_reader *r, uint32_t index) {
     if (v.topic->settings.link == CNK_TOPIC_FOLLOWING)
         return refuse(r, 410, "the cursor is of another topic. '%s' takes its source's cursors once it is promoted",
                       name);
+
+    r->is_replaced = true;
     return refuse(r, 410,
                   "the cursor is of another topic: '%s' may have been deleted and made again. Read it with from=start",
                   name);

@@ -50,6 +50,7 @@ struct cnk_gateway_reader { /* zeroed at first */
     /* Unless it is 0, this is the HTTP status with which reading ends, and the read's output is void. With 503 the
      * same cursor may work later, or on another node. */
     int status;
+    bool is_replaced; /* with 410: another topic has the name */
     char why[CNK_RUNTIME_WHY_BYTES];
     cnk_gateway_stall *stalls;   /* one for each partition of the cursor */
     cnk_gateway_watches watches; /* the owner waits with it */

@@ -2,12 +2,14 @@
 
 import { brokerAddress, nodeInfo } from './api.js';
 
-// A word for a POSIX shell. Control characters are escaped, since a terminal would act on them.
+const escapeBytes = character =>
+  Array.from(new TextEncoder().encode(character), byte => '\\x' + byte.toString(16).padStart(2, '0')).join('');
+
+// A word for a POSIX shell. Invisible characters are escaped, since a terminal would act on them or drop them.
 export function shellQuote(word) {
   if (/^[\w.,:=/@+-]+$/.test(word)) return word;
-  const escaped = character => '\\x' + character.charCodeAt(0).toString(16).padStart(2, '0');
-  return /[\0-\x1f\x7f]/.test(word)
-    ? `$'${word.replace(/[\0-\x1f\x7f'\\]/g, escaped)}'`
+  return /[\p{C}\u2028\u2029]/u.test(word)
+    ? `$'${word.replace(/[\p{C}\u2028\u2029'\\]/gu, escapeBytes)}'`
     : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
@@ -19,7 +21,13 @@ export const curlLogin = () =>
     password: `-u ${shellQuote(nodeInfo.user || '')} `,
   })[nodeInfo.login] || '';
 
-export const ctlCommand = (...words) =>
-  ['chronik-ctl', ...words.flat(Infinity).filter(word => word !== false), '-b', brokerAddress()]
-    .map(word => shellQuote(String(word)))
-    .join(' ');
+// An operand that begins with a hyphen would be read as an option, so then all operands go behind --.
+export function ctlCommand(command, operands, ...options) {
+  const flags = [options, '-b', brokerAddress()];
+  const words = operands.some(word => /^-./s.test(word)) ? [flags, '--', operands] : [operands, flags];
+  const quoted = words
+    .flat(Infinity)
+    .filter(word => word !== false)
+    .map(word => shellQuote(String(word)));
+  return `chronik-ctl ${command} ${quoted.join(' ')}`;
+}

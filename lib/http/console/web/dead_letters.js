@@ -88,24 +88,28 @@ export async function fetchPositions(topic, commits, signal) {
 }
 
 // Returns the first letters of a range. A sorted search reads all of its range, so a short one is tried first.
-async function readSome({ topic, partition }, from, to, size, signal) {
+async function readSome({ topic, partition }, from, to, size, notes, signal) {
   for (const end of new Set([Math.min(to, from + size), to])) {
     const only = [{ topic, partition, from, to: end }];
     const body = { size, sort: [{ offset: 'asc' }], _chronik: { only, header_list: true, value_bytes: PREVIEW_BYTES } };
-    const { hits } = (await searchAll(topic, body, signal)).hits;
+    const {
+      hits: { hits },
+      _chronik: extras,
+    } = await searchAll(topic, body, signal);
+    notes.push(...(extras.notes || []));
     if (hits.length) return hits.map(sourceOf);
   }
   return [];
 }
 
-async function readRanges(group, ranges, signal) {
+async function readRanges(group, ranges, notes, signal) {
   const letters = [];
   let left = LETTERS_MAX;
   for (const [position, start, end] of ranges) {
     let from = start;
     for (let next = start; next < end;) {
       if (left <= 0) return { letters, cut: true };
-      const some = await readSome(position, next, end, left, signal);
+      const some = await readSome(position, next, end, left, notes, signal);
       for (const letter of some.filter(one => headerOf(one, 'group') === group)) {
         letters.push({ ...letter, from });
         from = letter.offset + 1;
@@ -117,20 +121,23 @@ async function readRanges(group, ranges, signal) {
   return { letters, cut: false };
 }
 
-// Returns {letters, cut}: the group's unsent letters with the starts of their values, and whether there may be more.
+// Returns {letters, cut, notes}: the group's unsent letters with the starts of their values; whether there may be more.
 // The offsets between a letter's `from` and its own have no other letter of the group.
 export async function fetchLetters(group, positions, signal) {
+  const notes = [];
   const [old, fresh] = await Promise.all([
     readRanges(
       group,
       positions.flatMap(position => position.skipped.map(range => [position, ...range])),
+      notes,
       signal,
     ),
     readRanges(
       group,
       positions.map(position => [position, position.offset, position.end]),
+      notes,
       signal,
     ),
   ]);
-  return { letters: [...old.letters, ...fresh.letters], cut: old.cut || fresh.cut };
+  return { letters: [...old.letters, ...fresh.letters], cut: old.cut || fresh.cut, notes };
 }

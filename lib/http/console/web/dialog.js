@@ -4,6 +4,8 @@ import { Refusal, pendingLogin, sleep } from './api.js';
 import { button, byId, element, showToast, softText, updateChildren } from './dom.js';
 import { formatJson } from './editor.js';
 import { DAY, HOUR, MINUTE, asSentence } from './format.js';
+import { notesOf } from './list.js';
+import { showWarningsOf } from './notices.js';
 import { copyToClipboard } from './output.js';
 import { sendOnce } from './requests.js';
 import { navigate } from './router.js';
@@ -136,7 +138,7 @@ export const formValues = form =>
     ]),
   );
 
-// plan(values, signal) changes nothing. It gives {says, more, warning, command, run, done, next}:
+// plan(values, signal) changes nothing. It gives {says, more, warning, notes, command, run, done, next}:
 // - Without `run` the button stays off. With `waits` it does too, and the plan is made again every second.
 // - run(call, tell) makes exactly the previewed change, through `call`. `next` is the address afterwards; false: the
 // view stays as it is. If the node's answer decides `done` and `next`, then `run` returns them.
@@ -168,6 +170,7 @@ export function openChangeDialog(title, verb, fields, plan, danger) {
         preview,
         element('p', planned.says),
         !footWarning && (planned.waits || planned.warning) && element('p.warn', planned.waits || planned.warning),
+        notesOf(planned),
         planned.more,
         planned.command && [
           element(
@@ -201,7 +204,7 @@ export function openChangeDialog(title, verb, fields, plan, danger) {
     problem.textContent = '';
     try {
       const result = await current.run(
-        (method, path, body) => sendOnce(method, path, body, { signal }),
+        (method, path, body) => sendOnce(method, path, body, { signal }).then(showWarningsOf),
         text => updateChildren(preview, element('p', text)),
       );
       end();

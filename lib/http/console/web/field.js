@@ -5,7 +5,7 @@ import { search } from './api.js';
 import { openDialog } from './dialog.js';
 import { element, softText, updateChildren } from './dom.js';
 import { formatCount } from './format.js';
-import { buildQuery } from './list.js';
+import { buildQuery, notesOf } from './list.js';
 import { meter, table } from './parts.js';
 import { ROW_CHARS } from './rows.js';
 import { displayText, maskedLine } from './values.js';
@@ -55,6 +55,7 @@ export async function openFieldMenu({ field: name, text, cut }, topic) {
   const { buckets, sum_other_doc_count: others } = answer.aggregations.top;
   updateChildren(
     top,
+    notesOf(answer._chronik),
     table(
       ['Value', 'Messages', ''],
       buckets.map(bucket => [

@@ -83,7 +83,7 @@ function openMoveDialog(title, verb, name, place, step) {
     const plan = movePlan(
       group,
       [{ topic, partition, from, offset: newOffset }],
-      ctlCommand('group', 'reset', name, '-t', topic, '-p', partition, '--to', newOffset),
+      ctlCommand('group reset', [name], '-t', topic, '-p', partition, '--to', newOffset),
     );
     return hit
       ? {
@@ -155,9 +155,8 @@ export async function resetGroup(name) {
             group,
             moves,
             ctlCommand(
-              'group',
-              'reset',
-              name,
+              'group reset',
+              [name],
               topics.map(topic => ['-t', topic]),
               partition !== '' && ['-p', partition],
               '--to',
@@ -180,7 +179,7 @@ export const deleteGroup = name =>
           `Deletes its offsets in ${plural(group.partitions.length, 'partition')}. ` +
           'The messages stay. A consumer that joins later starts by its auto.offset.reset.',
         waits: runningWarning(group),
-        command: ctlCommand('group', 'delete', name),
+        command: ctlCommand('group delete', [name]),
         run: call => call('DELETE', groupPath(name)),
         done: 'The group is deleted',
         next: '#groups',

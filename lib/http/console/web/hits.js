@@ -2,7 +2,7 @@
 
 import { address, placeOf } from './address.js';
 import { Refusal, search } from './api.js';
-import { ctlCommand } from './command.js';
+import { ctlCommand, shellQuote } from './command.js';
 import { element } from './dom.js';
 import { formatCount, plural, sumOf } from './format.js';
 import { buildQuery, scanText, sortByArrival } from './list.js';
@@ -22,6 +22,7 @@ export const recordOf = ({ key, key_base64, value, value_base64, headers }) => (
 // The newest hits, in their order of arrival. It fails rather than leave one out.
 async function collectHits(limit, signal) {
   const hits = [];
+  const notes = [];
   for (let more = true, chars = 0; more && hits.length <= limit;) {
     const wanted = Math.min(5000, limit + 1 - hits.length);
     const answer = await search(
@@ -49,10 +50,11 @@ async function collectHits(limit, signal) {
     ) {
       throw new Refusal('The hits have more than 200 MB. Take fewer');
     }
+    notes.push(...(answer._chronik.notes || []));
     hits.push(...answer.hits.hits);
     more = answer.hits.hits.length === wanted || answer._chronik.page_cut;
   }
-  return { hits: sortByArrival(hits.slice(0, limit)).reverse(), cut: hits.length > limit };
+  return { hits: sortByArrival(hits.slice(0, limit)).reverse(), cut: hits.length > limit, notes };
 }
 
 // Searches again only if the limit has changed.
@@ -69,16 +71,31 @@ export const hitCount = ({ hits, cut }) => element('b', (cut ? 'The newest ' : '
 
 export const cutWarning = ({ cut }) => cut && 'There are more hits. Raise the limit to take them all.';
 
-// False if the list has filters, which a typed query cannot express.
-export const searchCommand = limit =>
+// The order of sortByArrival, reversed.
+const JQ_ORDER =
+  '(now * 1000) as $now | [group_by(._source | [.topic, .partition])[] | sort_by(._source.offset) | ' +
+  'foreach .[] as $hit (0; [., ([$hit._source.timestamp, $now] | min)] | max; $hit + {came: .})] | ' +
+  'sort_by(.came, ._source.offset)[]';
+
+const JQ_HEADER_LIST = '._source.headers |= [to_entries[] | [.key] + ([.value] | flatten[] | [.])]';
+
+// `chronik-ctl search` gives at most 256 headers, and groups them by name.
+const keepsHeaders = ({ _source: { headers } }) =>
+  headers.length <= 256 && headers.filter(([name], i) => name !== headers[i - 1]?.[0]).length === new Map(headers).size;
+
+// The command that prints these hits in their order, each through jq's `filter`. False if there is none: a typed query
+// has no filters, and scans only for a single word.
+export const searchCommand = ({ hits, limit }, filter) =>
   !address.filters.length &&
+  !(address.within && /[\s*?"()\\]/.test(scanText())) &&
+  hits.every(keepsHeaders) &&
   ctlCommand(
     'search',
-    address.within ? `*${scanText()}*` : address.q.replace(/^-/, ' -'),
-    !!address.topic && ['-t', address.topic],
+    [address.q && address.within ? `*${scanText()}*` : address.q.replace(/^-/, ' -')],
+    !!address.topic && `--topic=${address.topic}`,
     !!address.from && ['--since', new Date(address.from).toISOString()],
     !!address.to && ['--until', new Date(address.to - 1).toISOString()],
     '-n',
-    limit,
+    Math.floor(limit),
     '--json',
-  ) + ' | tac';
+  ) + ` | jq -cs ${shellQuote(`${JQ_ORDER} | ${JQ_HEADER_LIST} | ${filter}`)}`;

@@ -26,7 +26,7 @@ function openPauseDialog(link, paused) {
       : 'Its backlog grows meanwhile.';
   openChangeDialog(`${verb} ${link.link}`, verb, {}, () => ({
     says: paused ? `The link moves no records until it is resumed. ${meanwhile}` : 'The link goes on where it paused.',
-    command: ctlCommand('link', 'set', link.link, `paused=${paused}`),
+    command: ctlCommand('link set', [link.link, `paused=${paused}`]),
     run: call => call('PATCH', `admin/links/${link.link}`, { options: { paused: String(paused) } }),
     done: `${verb}d ${link.link}`,
   }));

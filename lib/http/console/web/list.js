@@ -109,8 +109,11 @@ export const describeUnsearched = results =>
     'message',
   );
 
+export const addNotes = (results, answer) =>
+  (results.notes = [...(results.notes || []), ...(answer._chronik.notes || [])]);
+
 export const notesOf = results =>
-  (results.notes || []).map(note => element('p.warn.hint', displayText(asSentence(note))));
+  [...new Set(results.notes)].map(note => element('p.warn.hint', displayText(asSentence(note))));
 
 export const startListing = () => {
   listing = { hits: [], words: highlightPattern(address.q), places: new Set(), bytes: 0, binary: 0, began: Date.now() };
@@ -148,7 +151,7 @@ export async function searchFurther(results, again) {
     results.reading = address.within
       ? `contains “${scanText()}”, by a scan${results.instead ? '. No message has it as whole words' : ''}`
       : extras.read_as;
-    results.notes = extras.notes;
+    addNotes(results, answer);
     results.skipped ||= extras.batches_not_opened;
     results.missing = answer._shards.failed;
     results.held = extras.partitions_behind_open_transactions;
@@ -177,19 +180,24 @@ async function loadOverview(results) {
     track_total_hits: 1000000,
     _chronik: { bars: true },
   });
+  addNotes(results, answer);
   results.total = answer.hits.total;
   results.bars = answer._chronik.bars;
   drawListing(results);
 }
 
-// Returns the end offset of each partition in view.
+// Returns {ends, notes}, with the end offset of each partition in view.
 export const fetchPartitionEnds = async () =>
-  (await search(address.topic, { size: 0, track_total_hits: false, _chronik: { ends: true } }))._chronik.ends;
+  (await search(address.topic, { size: 0, track_total_hits: false, _chronik: { ends: true } }))._chronik;
 
 // Lists a topic backwards by offsets, so that the producers' clocks do not matter.
 export async function loadEarlier(results) {
   const first = !results.arrival;
-  if (first) results.arrival = (await fetchPartitionEnds()).map(end => ({ ...end, to: end.from }));
+  if (first) {
+    const { ends, notes } = await fetchPartitionEnds();
+    results.notes = notes;
+    results.arrival = ends.map(end => ({ ...end, to: end.from }));
+  }
   for (
     let step = Math.max(5, Math.ceil(PAGE_HITS / results.arrival.length)), got = 0;
     !got && results.arrival.some(range => range.to);
@@ -203,6 +211,7 @@ export async function loadEarlier(results) {
       track_total_hits: false,
       _chronik: { only, value_bytes: ROW_VALUE_BYTES },
     });
+    addNotes(results, answer);
     got = addHits(results, sortByArrival(answer.hits.hits)).length;
     results.arrival = only.map(range => ({ ...range, to: range.from }));
   }
@@ -215,14 +224,16 @@ export async function loadEarlier(results) {
 // decides, capped at the present.
 export function sortByArrival(hits) {
   const latest = {};
-  hits.sort((a, b) => a._source.offset - b._source.offset);
+  const now = Date.now();
+  hits.sort(
+    ({ _source: a }, { _source: b }) =>
+      a.offset - b.offset || (a.topic > b.topic) - (a.topic < b.topic) || a.partition - b.partition,
+  );
   for (const hit of hits) {
-    hit.came = latest[hit._index + hit._source.partition] = Math.max(
-      latest[hit._index + hit._source.partition] || 0,
-      Math.min(hit._source.timestamp, Date.now()),
-    );
+    const { topic, partition, timestamp } = hit._source;
+    hit.came = latest[[topic, partition]] = Math.max(latest[[topic, partition]] || 0, Math.min(timestamp, now));
   }
-  return hits.sort((a, b) => b.came - a.came || b._source.offset - a._source.offset);
+  return hits.sort((a, b) => a.came - b.came).reverse();
 }
 
 function drawListing(results) {

@@ -2,7 +2,7 @@
 
 import { address, currentView } from './address.js';
 import { brokerAddress, nodeInfo, refreshNodeInfo, search, sleep, untilVisible } from './api.js';
-import { button, card, element, headline, listPane, showToast } from './dom.js';
+import { button, byId, card, element, headline, listPane, showToast, updateChildren } from './dom.js';
 import { formatCount, plural } from './format.js';
 import {
   PAGE_HITS,
@@ -12,6 +12,7 @@ import {
   fetchPartitionEnds,
   listing,
   live,
+  notesOf,
   showLiveStatus,
   sortByArrival,
   startListing,
@@ -26,7 +27,7 @@ const ROWS_MAX = 500;
 
 // Adds the new messages to the list every second. With `awaitsFirst` the page stays as it is until one arrives.
 export async function followLive(results, awaitsFirst) {
-  const start = (await search(address.topic, { size: 0, track_total_hits: false, _chronik: { ends: true } }))._chronik;
+  const start = await fetchPartitionEnds();
   const topicIds = new Map(start.topics.map(({ topic, id }) => [topic, id]));
   let { ends } = start;
   let since = null; // The ends at which the current pause began.
@@ -35,6 +36,7 @@ export async function followLive(results, awaitsFirst) {
     awaitsFirst = false;
     showPage(
       headline('Live', element('span.soft', { id: 'live-text' }), unreadableNote()),
+      element('div', { id: 'live-notes' }, notesOf(start)),
       rowList(results.hits, results.words),
     );
     showLiveStatus();
@@ -55,7 +57,7 @@ export async function followLive(results, awaitsFirst) {
     if (turn % 5 === 0) {
       // topics that are new
       const known = new Set(ends.map(end => end.topic + end.partition));
-      for (const end of await fetchPartitionEnds()) {
+      for (const end of (await fetchPartitionEnds()).ends) {
         if (!known.has(end.topic + end.partition)) ends.push({ ...end, from: 0 });
       }
     }
@@ -77,6 +79,7 @@ export async function followLive(results, awaitsFirst) {
       return;
     }
     ends = answer._chronik.ends;
+    if (byId('live-notes')) updateChildren(byId('live-notes'), notesOf(answer._chronik));
     if (since) live.missed += total;
     const fresh = addHits(results, sortByArrival(answer.hits.hits));
     const rows = listPane.querySelector('.rows');

@@ -122,6 +122,19 @@ function describeDate(date) {
   return `, ${formatDay(date)}, ${age}${utc}`;
 }
 
+const valueText = source => source.decoded?.value?.text ?? source.value_base64 ?? source.value;
+
+const messageJson = source => JSON.stringify({ ...source, shown: undefined, decoded: undefined }, null, 2);
+
+const isCut = source => source.value_size || source.value_left_out || source.decoded?.value?.size;
+
+// The pane may have only the start of the value.
+async function copyWhole(shown, textOf, what, signal) {
+  const source = isCut(shown) ? await fetchMessage(placeOf(shown), undefined, signal) : shown;
+  if (source && !isCut(source)) await copyToClipboard(textOf(source), what);
+  else showToast('Nothing was copied: the message is gone, or too large');
+}
+
 export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
   const words = highlightPattern(address.q);
   const { topic, partition, offset } = parsePlace(place);
@@ -146,7 +159,6 @@ export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
   source.shown = bytes;
   const parsedKey = parseValue(source, 'key');
   const date = new Date(source.timestamp);
-  const { shown: _, decoded, ...plain } = source;
   const menu = element(
     'details.menu',
     element('summary.button', 'Copy'),
@@ -154,8 +166,8 @@ export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
       'div',
       Object.entries({
         Link: absoluteUrl('#/' + place),
-        Value: decoded?.value?.text ?? source.value_base64 ?? source.value,
-        'Message as JSON': JSON.stringify(plain, null, 2),
+        Value: source.value === null ? null : valueText,
+        'Message as JSON': messageJson,
         'kcat command': `kcat -b ${brokerAddress()} -C -t ${topic} -p ${partition} -o ${offset} -c 1`,
         'curl command': `curl -s ${curlLogin()}'${absoluteUrl(`${topic}/_doc/${partition}-${offset}`)}'`,
       }).map(
@@ -163,7 +175,8 @@ export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
           text !== null &&
           button([name, name === 'Link' && element('kbd.wide', 'y')], () => {
             menu.open = false;
-            copyToClipboard(text, name.toLowerCase());
+            if (typeof text === 'string') copyToClipboard(text, name.toLowerCase());
+            else copyWhole(source, text, name.toLowerCase(), signal).catch(error => showToast(error.message));
           }),
       ),
     ),

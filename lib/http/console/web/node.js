@@ -46,14 +46,14 @@ const nodeTable = status =>
     ]),
   );
 
-const problemSection = (problems, now) =>
+const problemSection = (title, problems, now) =>
   problems.length > 0 &&
   section(
-    'Problems',
+    title,
     problems.map(problem =>
       element(
         'p',
-        element('b', warningText(problem.code)),
+        element('b', problem.severity === 'note' ? problem.code : warningText(problem.code)),
         softText(` ${problem.severity}, for ${formatDuration(Math.max(0, now - problem.since_ms))}`),
         element('br'),
         displayText(problem.cause),
@@ -118,7 +118,8 @@ const showNode = () =>
         ],
         `Kafka clients connect to ${brokerAddress()}.`,
       ),
-      status.cluster && problemSection(status.cluster.problems, status.now),
+      status.cluster && problemSection('Problems', status.cluster.problems, status.now),
+      status.cluster && problemSection('Notes', status.cluster.notes ?? [], status.now),
       status.paused.map(pauseNotice),
       missing,
       tiles({

@@ -1,8 +1,9 @@
-// The notices of paused views.
+// The notices of paused views, and the warnings that the node has given for changes.
 
 import { address } from './address.js';
 import { nodeInfo } from './api.js';
-import { element } from './dom.js';
+import { button, byId, element, updateChildren } from './dom.js';
+import { asSentence } from './format.js';
 import { actionButton, needing } from './loader.js';
 import { displayText } from './values.js';
 
@@ -45,7 +46,7 @@ export function pauseNotice({ topic, reason: why }) {
 }
 
 // The notice of the view on the screen, or else of the first one, and a link to all.
-export function pauseNotices() {
+function pauseNotices() {
   const { paused } = nodeInfo;
   return (
     address.view !== 'node' &&
@@ -54,4 +55,36 @@ export function pauseNotices() {
       paused.length > 1 && element('a.notice', { href: '#node' }, `See all ${paused.length} paused views`),
     ]
   );
+}
+
+// A warning stays until the user dismisses it.
+const warnings = new Set();
+
+function warningNotice(text) {
+  const dismiss = () => {
+    warnings.delete(text);
+    drawNotices();
+  };
+  return element(
+    'div.notice',
+    element('p', displayText(asSentence(text))),
+    element('span.end', button('Dismiss', dismiss)),
+  );
+}
+
+export const drawNotices = () => updateChildren(byId('notices'), [...warnings].map(warningNotice), pauseNotices());
+
+// Shows the warnings in a response's header and JSON. Returns the response, still unread.
+export async function showWarningsOf(response) {
+  const body = /json/.test(response.headers.get('Content-Type'))
+    ? await response
+        .clone()
+        .json()
+        .catch(() => null)
+    : null;
+  for (const text of [body?.warning, body?.warnings ?? response.headers.get('Chronik-Warning')].flat()) {
+    if (text) warnings.add(text);
+  }
+  drawNotices();
+  return response;
 }

@@ -23,6 +23,13 @@ const jsonBytes = value => new TextEncoder().encode(JSON.stringify(value)).lengt
 
 const recordsPath = topic => `admin/topics/${encodeURIComponent(topic)}/records`;
 
+// The button refuses a missing topic, which chronik-ctl would create.
+const mayExist = (topic, signal) =>
+  sendOnce('GET', `admin/topics/${encodeURIComponent(topic)}/options`, undefined, { signal }).then(
+    () => true,
+    error => error.status !== 404,
+  );
+
 // The latest version of the subject TOPIC-key or TOPIC-value, or null. A node without a registry answers 404 too.
 const latestSchema = (topic, name, signal) =>
   sendOnce('GET', `registry/subjects/${encodeURIComponent(topic)}-${name}/versions/latest`, undefined, { signal }).then(
@@ -108,8 +115,9 @@ function messageForm(title, topic, old, parts) {
           part => part.kind === 'JSON' && values[part.name] && part.schemas?.[values[part.name + '_format']],
         ) && element('p.soft', 'A JSON Schema is not checked here.'),
       command:
+        (await mayExist(values.topic, signal)) &&
         `printf '%s\\n' ${shellQuote(JSON.stringify(record))} | ` +
-        `${ctlCommand('produce', values.topic, '--json', partition !== undefined && ['-p', partition])}`,
+          `${ctlCommand('produce', [values.topic], '--json', partition !== undefined && ['-p', partition])}`,
       done: 'Sent',
       async run(call) {
         const [sent] = (await (await call('POST', recordsPath(values.topic), { records: [record], partition })).json())
@@ -220,8 +228,9 @@ export function replayHits() {
     async ({ topic, limit }, signal) => {
       const got = await take(+limit, signal);
       const batches = batchesOf(got.hits);
+      const source = searchCommand(got, '._source | del(.topic, .partition, .offset, .timestamp)');
       let sent = 0;
-      if (!topic) return { says: [hitCount(got), '. Name the topic that gets them.'] };
+      if (!topic) return { says: [hitCount(got), '. Name the topic that gets them.'], notes: got.notes };
       return {
         says: [
           hitCount(got),
@@ -233,10 +242,8 @@ export function replayHits() {
           cutWarning(got) ||
           (got.hits.some(hit => hit._index === topic) &&
             `${topic} has some of them already, and will have them twice.`),
-        command:
-          searchCommand(limit) &&
-          `${searchCommand(limit)} | jq -c '._source | {key, key_base64, value, ` +
-            `value_base64, headers}' | ${ctlCommand('produce', topic, '--json')}`,
+        notes: got.notes,
+        command: source && (await mayExist(topic, signal)) && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
         done: `Sent ${plural(got.hits.length, 'message')} to ${topic}`,
         next: '#?in=' + encodeURIComponent(topic),
         async run(call, tell) {

@@ -116,7 +116,7 @@ async function retry(call, tell, holder, queue, topic, previewed, signal) {
 export const retryDeadJobs = (group, topic) =>
   openChangeDialog(`Retry the dead jobs of ${group}`, 'Retry', {}, async (_, signal) => {
     const queue = await fetchNamedGroup('admin', group, '', signal);
-    const { letters, cut } = await fetchLetters(group, await loadPositions(group, topic, signal), signal);
+    const { letters, cut, notes } = await fetchLetters(group, await loadPositions(group, topic, signal), signal);
     const targets = letters.map(letter => destinationOf(queue, letter)?.topic).filter(Boolean);
     const names = [...new Set(targets)].join(', ');
     if (!targets.length) return { says: 'No dead job of this queue’s partitions waits for a retry.' };
@@ -134,7 +134,8 @@ export const retryDeadJobs = (group, topic) =>
         'p.soft',
         displayText(`The dead letters stay in ${topic}. The group ${retryGroupOf(group)} records which are retried.`),
       ),
-      command: ctlCommand('group', 'retry', group),
+      notes,
+      command: ctlCommand('group retry', [group]),
       run: (call, tell) => withRetryLock(group, holder => retry(call, tell, holder, queue, topic, letters, signal)),
     };
   });

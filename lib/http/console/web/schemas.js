@@ -153,10 +153,8 @@ async function registerSchema(latest) {
           ? [element('b', 'It is compatible,'), ' and becomes the next version.']
           : ['It becomes the first version of ', element('b', subject), '.'],
         command: `printf '%s\\n' ${schema.split('\n').map(shellQuote).join(' \\\n  ')} |\n${ctlCommand(
-          'schema',
-          'add',
-          subject,
-          '-',
+          'schema add',
+          [subject, '-'],
           '--type',
           type.toLowerCase(),
           body.references.map(reference => ['--reference', referenceText(reference)]),
@@ -184,7 +182,7 @@ const setCompatibility = (subject, value) =>
     },
     ({ level }) => ({
       says: levelText(level),
-      command: ctlCommand('schema', 'compatibility', subject, level),
+      command: ctlCommand('schema compatibility', [subject, level]),
       run: call => call('PUT', `registry/config/${encodeURIComponent(subject)}`, { compatibility: level }),
       done: 'Saved',
     }),
@@ -199,7 +197,7 @@ const deleteSchema = ({ subject, version }, versions) =>
       says:
         `${plural(which === 'one' ? 1 : versions.length, 'version')} will leave the subject. ` +
         'The ids keep working, so stored messages can still be read.',
-      command: ctlCommand('schema', 'delete', subject, which === 'one' && ['--version', version]),
+      command: ctlCommand('schema delete', [subject], which === 'one' && ['--version', version]),
       run: call =>
         call(
           'DELETE',

@@ -37,12 +37,11 @@ export function describeTrouble(status, incomplete) {
 
 // After a failure the next refresh tries again.
 export const showNotices = () =>
-  nodeInfo.paused.length
-    ? loadModule('notices').then(
-        module => updateChildren(byId('notices'), module.pauseNotices()),
-        () => {},
-      )
-    : updateChildren(byId('notices'));
+  (nodeInfo.paused.length || byId('notices').firstChild) &&
+  loadModule('notices').then(
+    module => module.drawNotices(),
+    () => {},
+  );
 
 export async function fetchNodeStatus(signal) {
   const node = await refreshNodeInfo(signal);

@@ -5,6 +5,7 @@ import { Refusal, nodeInfo, requestJson } from './api.js';
 import { lineChart } from './chart.js';
 import { button, card, element, headline, showToast, softText } from './dom.js';
 import { formatDuration, formatTime, plural } from './format.js';
+import { showWarningsOf } from './notices.js';
 import { saveFile } from './output.js';
 import { sendOnce } from './requests.js';
 import { navigate, showPage } from './router.js';
@@ -18,7 +19,8 @@ const sqlLink = text => '#sql/' + encodeURIComponent(text);
 const runSql = (query, signal, options, accept) => sendOnce('POST', '_sql?' + options, { query }, { signal, accept });
 
 // Integers that JavaScript would round become text. So do objects and lists in a row, which keep their spelling.
-function parseExactly(text) {
+// With `spells`, so do all numbers.
+function parseExactly(text, spells) {
   const ROW_DEPTH = 3;
   let depth = 0;
   let nested = '';
@@ -26,14 +28,14 @@ function parseExactly(text) {
     if (token === '{' || token === '[') depth++;
     const isNested = depth > ROW_DEPTH;
     if (token === '}' || token === ']') depth--;
-    if (!isNested) return /^-?\d{16,}$/.test(token) ? `"${token}"` : token;
+    if (!isNested) return (spells ? /^-?\d/ : /^-?\d{16,}$/).test(token) ? `"${token}"` : token;
     nested += token;
     if (depth > ROW_DEPTH) return '';
     const cell = JSON.stringify(nested);
     nested = '';
     return cell;
   };
-  return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]+|[^]/g, rewrite));
+  return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\deE]+|[^]/g, rewrite));
 }
 
 const isLabel = value => typeof value === 'string' || typeof value === 'boolean';
@@ -71,22 +73,23 @@ function seriesOf({ columns: [time, ...others], rows }) {
     .sort((a, b) => b.top - a.top);
 }
 
-function rowTable({ columns, rows }) {
+// `spelled` has the same rows with the node's digits.
+function rowTable({ columns, rows }, spelled) {
   const isTime = column => /^(_timestamp|window_start|window_end)$/.test(column);
   const kinds = columns.map(column => (isTime(column) || rows.some(row => isLabel(row[column])) ? '' : '.r'));
-  const cell = (column, value) =>
+  const cell = (column, value, text) =>
     value === null
       ? softText('NULL')
       : isSecretName(column)
-        ? button(MASK, error => error.target.replaceWith(element('span', displayText(String(value)))), '.plain')
+        ? button(MASK, error => error.target.replaceWith(element('span', displayText(text))), '.plain')
         : typeof value === 'string'
           ? displayText(
               maskedLine(value.slice(0, CELL_CHARS), value.length > CELL_CHARS) +
                 (value.length > CELL_CHARS ? ' …' : ''),
             )
           : isTime(column)
-            ? element('span', { title: value }, formatTime(value, column === '_timestamp' || value % 1000 ? 1 : 1000))
-            : String(value);
+            ? element('span', { title: text }, formatTime(value, column === '_timestamp' || value % 1000 ? 1 : 1000))
+            : text;
   return element(
     'div.card',
     { tabindex: 0, role: 'region', 'aria-label': 'Rows' },
@@ -96,10 +99,10 @@ function rowTable({ columns, rows }) {
         'tr',
         columns.map((column, i) => element('th' + kinds[i], displayText(column))),
       ),
-      rows.map(row =>
+      rows.map((row, at) =>
         element(
           'tr',
-          columns.map((column, i) => element('td' + kinds[i], cell(column, row[column]))),
+          columns.map((column, i) => element('td' + kinds[i], cell(column, row[column], String(spelled[at][column])))),
         ),
       ),
     ),
@@ -112,14 +115,14 @@ async function saveCsv(text) {
     throw new Refusal('The rows broke off, so no file was saved');
   });
   saveFile([rows], 'rows.csv');
-  const warnings = answer.headers.get('Chronik-Warning');
-  if (warnings) showToast(`The file has warnings: ${displayText(warnings)}`);
+  await showWarningsOf(answer);
   // Only a node of an earlier release cuts the rows.
   if (answer.headers.has('Chronik-Truncated')) showToast('There are more rows than the file has.');
 }
 
 async function sqlResult(text, signal) {
-  const answer = parseExactly(await (await runSql(text, signal, 'typed=true')).text());
+  const json = await (await runSql(text, signal, 'typed=true')).text();
+  const answer = parseExactly(json);
   const has = answer.columns.length > 0;
   return [
     headline(
@@ -129,7 +132,7 @@ async function sqlResult(text, signal) {
     ),
     answer.warnings.map(warning => element('p.warning', displayText(warning))),
     lineChart(seriesOf(answer), 'The rows over time'),
-    has && rowTable(answer),
+    has && rowTable(answer, parseExactly(json, true).rows),
   ];
 }
 

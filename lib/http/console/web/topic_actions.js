@@ -43,9 +43,8 @@ export function createTopic() {
           ms > 0 && ` Messages are deleted after ${formatDuration(+ms)}.`,
         ],
         command: ctlCommand(
-          'topic',
-          'create',
-          topic,
+          'topic create',
+          [topic],
           !!partitions && ['-p', partitions],
           !!replicas && ['-r', replicas],
           Object.entries(config).map(setting => ['-c', setting.join('=')]),
@@ -133,8 +132,8 @@ export async function configureTopic(topic, first = 'retention.ms') {
         warning,
         command:
           value === null
-            ? ctlCommand('config', 'unset', topic, name)
-            : ctlCommand('config', 'set', topic, `${name}=${value}`),
+            ? ctlCommand('config unset', [topic, name])
+            : ctlCommand('config set', [topic, `${name}=${value}`]),
         run: call => call('PATCH', topicPath(topic), { config: { [name]: value } }),
         done: `Changed ${name}`,
       };
@@ -156,7 +155,7 @@ export async function growTopic(topic) {
             warning:
               'Keys will go to other partitions, so a key’s new messages may be read before its old ones. ' +
               'Compaction and tombstones will not remove the old ones.',
-            command: ctlCommand('topic', 'alter', topic, '-p', partitions),
+            command: ctlCommand('topic alter', [topic], '-p', partitions),
             run: call => call('PATCH', topicPath(topic), { partitions: +partitions }),
             done: `${topic} has ${partitions} partitions`,
           },
@@ -201,7 +200,10 @@ export async function emptyTopic(topic) {
         ' for good. The topic and its options stay.',
       ],
       warning,
-      command: ctlCommand('topic', 'trim', topic, '--to', 'end'),
+      command: parts
+        .filter(({ start, end }) => end > start)
+        .map(({ partition, end }) => ctlCommand('topic trim', [topic], '-p', partition, '--to', end))
+        .join(' &&\n'),
       run: confirm === topic && (call => call('POST', `${topicPath(topic)}/trim?id=${answer.id}`, { offsets })),
       done: `Emptied ${topic}`,
     }),
@@ -231,7 +233,7 @@ export async function deleteTopic(topic) {
         deletion.final && ` This cannot be undone: ${deletion.final}`,
       ],
       warning,
-      command: ctlCommand('topic', 'delete', topic, !!purge && '--purge'),
+      command: ctlCommand('topic delete', [topic], !!purge && '--purge'),
       run: confirm === topic && (call => sendDeletion(call, topic, answer.id, purge)),
     }),
     true,
@@ -263,7 +265,7 @@ export function changeView(topic, verb) {
     drops ? CONFIRM_FIELD : {},
     ({ confirm = topic }) => ({
       says,
-      command: ctlCommand('sql', query),
+      command: ctlCommand('sql', [query]),
       run: confirm === topic && (call => call('POST', '_sql', { query })),
       done: 'Done',
       next: drops ? '#' : '',

@@ -93,10 +93,8 @@ const grantRight = (user, users) =>
             says: [element('b', values.user), ` gets ${plural(add.length, 'ACL')}:`],
             more: aclTable(add),
             command: ctlCommand(
-              'acl',
-              'add',
-              values.user,
-              values.right,
+              'acl add',
+              [values.user, values.right],
               targets.map(resourceFlag),
               !!values.deny && '--deny',
             ),
@@ -116,11 +114,11 @@ const revokeRight = (remove, [acl] = remove) =>
       more: aclTable(remove),
       command:
         RESOURCES.includes(acl.resource) &&
+        // The command takes a final asterisk for a prefix.
+        (acl.prefixed || !/.\*$/s.test(acl.name)) &&
         ctlCommand(
-          'acl',
-          'remove',
-          userOf(acl),
-          remove.map(rightOf),
+          'acl remove',
+          [userOf(acl), ...remove.map(rightOf)],
           resourceFlag(acl),
           '--host',
           acl.host,
@@ -148,7 +146,7 @@ const setUser = (name, users) =>
                 : ' can then log in with SCRAM, with PLAIN, and on this page.',
             ],
             warning: !users.length && 'Once there is a user, this page and /metrics need a login or the key.',
-            command: ctlCommand('user', 'add', user),
+            command: ctlCommand('user add', [user]),
             run: password && (call => call('POST', 'admin/users', { user, password })),
             done: `Saved ${user}`,
           },
@@ -161,7 +159,7 @@ const deleteUser = user =>
     {},
     () => ({
       says: 'The user cannot log in afterwards. Its ACLs and quotas stay.',
-      command: ctlCommand('user', 'delete', user),
+      command: ctlCommand('user delete', [user]),
       run: call => call('DELETE', `admin/users/${encodeURIComponent(user)}`),
       done: `Deleted ${user}`,
     }),
@@ -198,13 +196,13 @@ const setQuota = (user, old) =>
         command: [
           set.length &&
             ctlCommand(
-              'quota',
-              'set',
+              'quota set',
+              [],
               '--user',
               user,
               set.map(name => `${name}=${quota[name]}`),
             ),
-          unset.length && ctlCommand('quota', 'unset', '--user', user, unset),
+          unset.length && ctlCommand('quota unset', [], '--user', user, unset),
         ]
           .filter(Boolean)
           .join('\n'),

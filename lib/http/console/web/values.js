@@ -72,7 +72,7 @@ export const SECRET_PAIR =
 
 // Splits JSON into tokens, so that no digit is lost. Returns null unless the text is an object or a list.
 // Each token has `text`, `at` and `depth`. A name also has `name`. A value has `path`, `field` (the path without
-// indexes), `of` (the name before it), `secret` and `cut` (its end may be missing).
+// `indexes`), `of` (the name before it), `secret` and `cut` (its end may be missing).
 export function tokenizeJson(text, isCut) {
   const result = [];
   const open = [];
@@ -103,6 +103,7 @@ export function tokenizeJson(text, isCut) {
             .filter(level => !level.list)
             .map(level => level.name)
             .join('.'),
+          indexes: open.filter(level => level.list).map(level => level.name),
           of: top.name,
           cut: isCut && token.at + symbol.length >= text.length - 1,
           secret: secret && (symbol[0] === '"' ? symbol.length > 2 : /\d{12}/.test(symbol)),
@@ -180,5 +181,5 @@ export function numberIn(bytes) {
   return bytes.length === 8 ? String(data.getBigInt64(0)) : bytes.length === 4 ? String(data.getInt32(0)) : '';
 }
 
-export const keyText = key =>
-  key.none ? 'no key' : key.bytes ? numberIn(key.bytes) || hexOf(key.bytes.subarray(0, 20)) : key.text;
+export const keyText = (key, bytes = 20) =>
+  key.none ? 'no key' : key.bytes ? numberIn(key.bytes) || hexOf(key.bytes.subarray(0, bytes)) : key.text;
