@@ -30,6 +30,7 @@
 #include "cluster_wait.h"
 #include "http_client.h"
 #include "program.h"
+#include "text.h"
 
 enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 1500, TRIES = 100, PAUSE_NS = 100000000 };
 
@@ -83,9 +84,9 @@ static int change(const chronik_config *config, const char *target, int tries) {
     char *text = strstr(a.body, "\":\""), *end = text ? strrchr(text + 3, '"') : NULL;
     if (end && !(ok && http_wants_json)) *end = '\0';
     if (ok && (http_wants_json || !end))
-        fputs(a.body, stdout);
+        text_print(stdout, "%s", a.body);
     else if (ok)
-        puts(text + 3);
+        text_print(stdout, "%s\n", text + 3);
     else
         program_fail(end ? text + 3 : a.body, NULL);
     free(a.all);

@@ -26,8 +26,8 @@ static bool show(question *q, const char *body) {
     const bool yes = verdict && strncmp(verdict, "true", 4) == 0;
     size_t len;
     char *text = text_from_json(cnk_json_view_member(body, q->sentence), &len);
-    if (http_wants_json && (yes || !q->wait)) fputs(body, stdout);
-    if (!http_wants_json && text && (!q->printed || strcmp(text, q->printed) != 0)) puts(text);
+    if (http_wants_json && (yes || !q->wait)) text_print(stdout, "%s", body);
+    if (!http_wants_json && text && (!q->printed || strcmp(text, q->printed) != 0)) text_print(stdout, "%s\n", text);
     fflush(stdout);
     free(q->printed);
     q->printed = text;

@@ -17,6 +17,7 @@
 
 #include "http_client.h"
 #include "program.h"
+#include "text.h"
 
 enum { TARGET_BYTES = 2048, POLL_MS = 200 };
 
@@ -29,7 +30,7 @@ static int now(const chronik_config *config) {
         if (a.status != 200)
             http_print_error(&a);
         else if (over)
-            fputs(a.body, stdout);
+            text_print(stdout, "%s", a.body);
         const int code = a.status != 200;
         free(a.all);
         if (over) return code;

@@ -267,7 +267,7 @@ void http_print_error(const http_response *response) {
     if (message)
         program_fail(message, NULL);
     else
-        fputs(response->body, stderr);
+        text_print(stderr, "%s", response->body);
     free(message);
 }
 
@@ -276,7 +276,7 @@ int http_show(const chronik_config *config, const char *method, const char *targ
     if (http_request(config, method, target, &a)) return 1;
     const bool ok = a.status / 100 == 2;
     if (!ok) http_print_error(&a);
-    if (ok && !quiet) fputs(a.body, stdout);
+    if (ok && !quiet) text_print(stdout, "%s", a.body);
     free(a.all);
     return !ok;
 }

@@ -28,7 +28,7 @@ enum { POLL_MS = 50 };
 
 static void print_line(void *arg, const char *text) {
     (void)arg;
-    puts(text);
+    text_print(stdout, "%s\n", text);
 }
 
 int store(const chronik_config *config, int count, char **words) {
@@ -42,7 +42,7 @@ int store(const chronik_config *config, int count, char **words) {
     const int rc = chronik_store_check(config, count > 1 ? words[1] : NULL, print_line, NULL, &err);
     if (rc == 0) puts("Chronik can use this store.");
     fflush(stdout);
-    if (rc) fprintf(stderr, "%s: %s\n", program_name, err.text);
+    if (rc) text_print(stderr, "%s: %s\n", program_name, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;
 }
 
@@ -142,6 +142,6 @@ int backup(const chronik_config *config, int count, char **words) {
                    : restore ? chronik_store_restore(config, url, print_line, NULL, &err)
                              : chronik_store_backup(config, url, verify, print_line, NULL, &err);
     fflush(stdout);
-    if (rc) fprintf(stderr, "%s: %s\n", program_name, err.text);
+    if (rc) text_print(stderr, "%s: %s\n", program_name, err.text);
     return rc == 0 ? 0 : rc == CHRONIK_EINVAL ? 2 : 1;
 }

@@ -1,7 +1,9 @@
 #include "text.h"
 
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "platform/base/json_view.h"
 #include "platform/base/json_writer.h"
@@ -42,6 +44,18 @@ void text_put_shown(FILE *to, const char *text, size_t len, bool lines) {
             fprintf(to, "\\x%02x", (unsigned)(unsigned char)*p);
         p += n ? n : 1;
     }
+}
+
+void text_print(FILE *to, const char *format, ...) {
+    char *text = NULL;
+    va_list args;
+    va_start(args, format);
+    const int len = isatty(fileno(to)) ? vasprintf(&text, format, args) : vfprintf(to, format, args);
+    va_end(args);
+    if (len < 0 || !text) return;
+
+    text_put_shown(to, text, (size_t)len, true);
+    free(text);
 }
 
 void text_put_json(cnk_writer *to, const char *name, const char *text) {

@@ -19,5 +19,7 @@ size_t text_char(const char *p, size_t left);     /* the bytes of a character of
 size_t text_showable(const char *p, size_t left); /* likewise, but 0 for a character that can command a terminal */
 /* Control characters, those that turn the direction of text, and bytes that are no text come as \xNN. lines: but for \n and \t. */
 void text_put_shown(FILE *to, const char *text, size_t len, bool lines);
+/* Like fprintf. On a terminal it escapes as text_put_shown does with `lines`; a script gets the bytes. */
+void text_print(FILE *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -81,7 +81,7 @@ static int report(const char *body, cnk_arena *arena) {
         }
 
     if (ctl_json)
-        fputs(body, stdout);
+        text_print(stdout, "%s", body);
     else if (!first)
         puts("No problems.");
 

@@ -11,6 +11,7 @@
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/text.h"
+#include "common/text.h"
 #include "admin.h"
 #include "client.h"
 #include "context.h"
@@ -30,6 +31,12 @@ static const char *beginning; /* of the word at the cursor */
 
 static void offer(const char *word, const char *doc) {
     if (strncmp(word, beginning, strlen(beginning)) != 0) return;
+
+    /* The shell shows the word, and a group's name may have any bytes. */
+    for (size_t at = 0, len = strlen(word), n; at < len; at += n) {
+        n = text_showable(word + at, len - at);
+        if (n == 0) return;
+    }
     printf("%s", word);
     if (doc) printf("\t%.*s", (int)strcspn(doc, "."), doc);
     putchar('\n');

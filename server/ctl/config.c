@@ -10,6 +10,7 @@
 #include "options.h"
 #include "print.h"
 #include "retention.h"
+#include "common/text.h"
 
 typedef struct subject { /* whose options */
     int resource;
@@ -87,7 +88,7 @@ int ctl_config_get(const ctl *c) {
     if (s.count == 1 && !ctl_json) { /* the value alone, for $(…) */
         const ctl_setting *found =
             ctl_find(&(ctl_setting){.name = s.words[0]}, settings, count, sizeof *settings, by_setting);
-        puts(found->value ? found->value : "");
+        text_print(stdout, "%s\n", found->value ? found->value : "");
         return CTL_OK;
     }
     const char *own = s.resource == CTL_RESOURCE_GROUP ? "group" : "topic";

@@ -71,7 +71,7 @@ static int judge(const char *body, cnk_arena *arena, bool tells) {
     const cnk_json_value *complete = cnk_json_member(answer, "complete");
     const bool is_complete = complete && complete->type == CNK_JSON_TRUE;
     if (ctl_json)
-        fputs(body, stdout);
+        text_print(stdout, "%s", body);
     else
         print_result(answer, is_complete);
 

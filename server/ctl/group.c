@@ -308,7 +308,8 @@ int ctl_group_describe(const ctl *c) {
             ctl_json_text("state", g.state);
             ctl_json_number("members", g.members);
         } else {
-            printf("%sgroup %s: %s, %d member%s", i ? "\n" : "", g.name, g.state, g.members, g.members == 1 ? "" : "s");
+            text_print(stdout, "%sgroup %s: %s, %d member%s", i ? "\n" : "", g.name, g.state, g.members,
+                       g.members == 1 ? "" : "s");
         }
         print_type(&g);
         if (explains) print_cause(cause);

@@ -73,7 +73,7 @@ static answer ask(const ctl *c, const chronik_config *node, const char *method, 
 /* Ends the program unless the request has succeeded. */
 static const cnk_json_value *accepted(answer a) {
     if (a.status != 200) ctl_die(CTL_FAILED, "%s", text_of(a.json, "error"));
-    if (ctl_json) fputs(a.body, stdout);
+    if (ctl_json) text_print(stdout, "%s", a.body);
     return a.json;
 }
 
@@ -308,7 +308,7 @@ static int print_outcomes(answer a) {
             print_line(
                 ctl_text("%s/%s: %s", text_of(row, "topic"), text_of(row, "partition"), text_of(row, "outcome")));
     }
-    if (ctl_json && a.status != 200) fputs(a.body, stdout);
+    if (ctl_json && a.status != 200) text_print(stdout, "%s", a.body);
     const cnk_json_value *first = first_of(accepted(a), "partitions");
     if (changed == 0) ctl_die(CTL_FAILED, "nothing was changed: %s", first ? text_of(first, "outcome") : "");
     return CTL_OK;

@@ -64,7 +64,7 @@ static const char *try_ask(const char *method, const char *path, const char *jso
 
 static const char *ask(const char *method, const char *path, const char *json) {
     const char *body = try_ask(method, path, json, 0);
-    if (ctl_json && body) puts(body);
+    if (ctl_json && body) text_print(stdout, "%s\n", body);
     return body;
 }
 
@@ -159,7 +159,8 @@ static int get(const ctl *c) {
 static int add(const ctl *c) {
     const char *answer = ask("POST", ctl_text("%s/versions", path_of("subjects", c->words[0])), request_of(c));
     if (!ctl_json)
-        printf("%s: version %ld, id %ld\n", c->words[0], number_of(answer, "version"), number_of(answer, "id"));
+        text_print(stdout, "%s: version %ld, id %ld\n", c->words[0], number_of(answer, "version"),
+                   number_of(answer, "id"));
     return CTL_OK;
 }
 
@@ -181,7 +182,7 @@ static int delete_schemas(const ctl *c) {
     ctl_confirm(c, "Delete %s%s", name, permanent ? " permanently, so that its records cannot be decoded" : "");
     if (permanent) (void)try_ask("DELETE", path, NULL, version ? VERSION_DELETED : SUBJECT_DELETED);
     ask("DELETE", ctl_text("%s%s", path, permanent ? "?permanent=true" : ""), NULL);
-    if (!ctl_json) printf("deleted %s\n", name);
+    if (!ctl_json) text_print(stdout, "deleted %s\n", name);
     return CTL_OK;
 }
 

@@ -17,6 +17,7 @@
 #include "retention.h"
 #include "undo.h"
 #include "validation.h"
+#include "common/text.h"
 
 enum { ADMIN_MS = 30000 };
 
@@ -191,7 +192,7 @@ static void print_settings(const ctl_setting *settings, int count) {
         if (ctl_json)
             ctl_json_text(settings[i].name, settings[i].value);
         else
-            printf("%s=%s\n", settings[i].name, settings[i].value ? settings[i].value : "");
+            text_print(stdout, "%s=%s\n", settings[i].name, settings[i].value ? settings[i].value : "");
     }
     if (ctl_json) ctl_json_close();
 }

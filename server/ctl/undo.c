@@ -479,7 +479,7 @@ int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
         if (tell_readers(answer)) ctl_note("restart these consumers now, and check their groups' offsets");
     }
     tell_restart(answer);
-    if (ctl_json) fputs(answer, stdout);
+    if (ctl_json) text_print(stdout, "%s", answer);
     if (dry_run && !ctl_json)
         printf("would restore topic %s%s, id %s\n", name, size_text(number_of(answer, "messages")), id);
     if (!dry_run) ctl_done("restored topic %s%s", name, size_text(number_of(answer, "messages")));

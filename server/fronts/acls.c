@@ -8,6 +8,7 @@
 #include "ctl/acl.h"
 #include "ctl/print.h"
 #include "tools.h"
+#include "common/text.h"
 
 /* The numbers of the protocol. */
 enum { ANY = 1, MATCH, LITERAL, PREFIXED, PATTERNS };
@@ -105,7 +106,7 @@ static const char *entry_text(const ctl_rule *r) {
 }
 
 static void print_entries(const ctl_rules *r) {
-    for (int i = 0; i < r->count; i++) printf("%s\t%s", i ? "\n" : "", entry_text(&r->list[i]));
+    for (int i = 0; i < r->count; i++) text_print(stdout, "%s\t%s", i ? "\n" : "", entry_text(&r->list[i]));
 }
 
 /* ---- lists -------------------------------------------------------------------------------------------------------- */
@@ -296,7 +297,7 @@ static void print_current(const ctl_rules *sorted, const char *user) {
         const ctl_rule *r = &sorted->list[i];
         if (!user || strcmp(r->user, user) == 0) ctl_rules_add(&own, *r);
         if (own.count == 0 || (i + 1 < sorted->count && by_resource(r, r + 1) == 0)) continue;
-        printf("Current ACLs for resource `%s`:\n", resource_text(r));
+        text_print(stdout, "Current ACLs for resource `%s`:\n", resource_text(r));
         print_entries(&own);
         puts("\n");
         own.count = 0;

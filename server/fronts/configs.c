@@ -15,6 +15,7 @@
 #include "ctl/quota.h"
 #include "ctl/user.h"
 #include "tools.h"
+#include "common/text.h"
 
 enum { ENTITIES_MAX = 2, ITERATIONS_MIN = 4096 };
 
@@ -223,12 +224,13 @@ static void print_setting(const ctl_setting *s) {
                                           "DYNAMIC_BROKER_LOGGER_CONFIG",
                                           "DYNAMIC_CLIENT_METRICS_CONFIG",
                                           "DYNAMIC_GROUP_CONFIG"};
-    printf("  %s=%s sensitive=%s synonyms={", s->name, s->value ? s->value : "null", s->secret ? "true" : "false");
+    text_print(stdout, "  %s=%s sensitive=%s synonyms={", s->name, s->value ? s->value : "null",
+               s->secret ? "true" : "false");
     for (int i = 0; i < s->synonym_count; i++) {
         const struct ctl_synonym *other = &s->synonyms[i];
-        printf("%s%s:%s=%s", i ? ", " : "",
-               sources[(size_t)other->source < sizeof sources / sizeof *sources ? other->source : 0], other->name,
-               other->value ? other->value : "null");
+        text_print(stdout, "%s%s:%s=%s", i ? ", " : "",
+                   sources[(size_t)other->source < sizeof sources / sizeof *sources ? other->source : 0], other->name,
+                   other->value ? other->value : "null");
     }
     puts("}");
 }
@@ -240,7 +242,8 @@ static void describe_resources(const kind *k) {
     for (const ctl_setting *e = known.all; e && e < known.all + known.count; e++) {
         int count;
         if (*e->name)
-            printf("%s configs for %s %s are:\n", front_has("all") ? "All" : "Dynamic", singular(k), e->name);
+            text_print(stdout, "%s configs for %s %s are:\n", front_has("all") ? "All" : "Dynamic", singular(k),
+                       e->name);
         else
             printf("Default configs for %s in the cluster are:\n", k->type);
         ctl_setting *settings = ctl_settings_of(k->resource, e->name, &count);
@@ -298,7 +301,7 @@ static front_settings ask_quotas(bool prints) {
         CTL_EACH (v, entry->values) front_settings_put(&quotas, ctl_chars(v->key), rate_text(v->value));
         if (!prints) continue;
         front_hash_order(quotas.all, quotas.count, quotas.count);
-        printf("Quota configs for %s are ", entity_text(entry));
+        text_print(stdout, "Quota configs for %s are ", entity_text(entry));
         for (int i = 0; i < quotas.count; i++)
             printf("%s%s=%s", i ? ", " : "", quotas.all[i].name, quotas.all[i].value);
         putchar('\n');
@@ -343,7 +346,7 @@ static void describe_credentials(void) {
     for (int i = 0; i < count; i++) {
         if (names[0] && strcmp(names[0], all[i].user) != 0) continue;
         if (i == 0 || all[i - 1].user != all[i].user)
-            printf("SCRAM credential configs for user-principal '%s' are ", all[i].user);
+            text_print(stdout, "SCRAM credential configs for user-principal '%s' are ", all[i].user);
         printf("%s=iterations=%" PRId32 "%s", ctl_user_mechanism_name(all[i].mechanism), all[i].iterations,
                i + 1 < count && all[i + 1].user == all[i].user ? ", " : "\n");
     }

@@ -15,6 +15,7 @@
 #include "ctl/print.h"
 #include "ctl/properties.h"
 #include "tools.h"
+#include "common/text.h"
 
 #define SCENARIOS "to-offset to-datetime by-duration to-earliest to-latest to-current shift-by from-file"
 
@@ -96,7 +97,8 @@ static void print_table(table *t) {
             if ((int)strlen(t->rows[i].cells[c]) > -t->widths[c]) t->widths[c] = -(int)strlen(t->rows[i].cells[c]);
     for (int i = 0; i < t->count; i++)
         for (int c = 0; c < COLUMNS_MAX; c++)
-            if (t->rows[0].cells[c]) printf("%c%-*s", c ? ' ' : '\n', abs(t->widths[c]), t->rows[i].cells[c]);
+            if (t->rows[0].cells[c])
+                text_print(stdout, "%c%-*s", c ? ' ' : '\n', abs(t->widths[c]), t->rows[i].cells[c]);
     putchar('\n');
     free(t->rows);
 }
@@ -160,7 +162,7 @@ static ctl_group group_named(const char *name) {
 }
 
 static void print_listed(int width, const char *name, const char *type, const char *state) {
-    printf("%-*s", front_count("type state") ? width : 0, name);
+    text_print(stdout, "%-*s", front_count("type state") ? width : 0, name);
     if (front_has("type")) printf(" %-20s", type);
     if (front_has("state")) printf(" %-20s", state);
     putchar('\n');
@@ -259,9 +261,9 @@ static void describe(const char *name) {
     if (ctl_members_gone(&g)) front_check(RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND, ctl_text("Group %s not found.", name));
     fflush(stdout);
     if (strcmp(g.state, "Empty") == 0)
-        fprintf(stderr, "\nConsumer group '%s' has no active members.\n", name);
+        text_print(stderr, "\nConsumer group '%s' has no active members.\n", name);
     else if (strcmp(g.state, "Stable") != 0)
-        fprintf(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", name);
+        text_print(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", name);
     (front_has("members") ? print_members : front_has("state") ? print_state : print_offsets)(&g);
 }
 

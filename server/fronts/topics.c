@@ -14,6 +14,7 @@
 #include "ctl/validation.h"
 #include "platform/base/base64.h"
 #include "tools.h"
+#include "common/text.h"
 
 #define REPORTS "under-replicated-partitions under-min-isr-partitions at-min-isr-partitions unavailable-partitions"
 
@@ -313,8 +314,8 @@ static void print_topic(const partition *first, int count, const ctl_topics *clu
             set = ctl_text("%s%s%s=%s", set, *set ? "," : "", s->name, s->value ? s->value : "null");
     }
     if (!front_count(REPORTS) && (*set || !front_has("topics-with-overrides")))
-        printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n", first->topic,
-               first->topic_id, count, first->replicas.count - first->adding.count, set);
+        text_print(stdout, "Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
+                   first->topic, first->topic_id, count, first->replicas.count - first->adding.count, set);
     for (int i = 0; i < count && !front_has("topics-with-overrides"); i++) print_partition(&first[i], cluster, least);
 }
 
