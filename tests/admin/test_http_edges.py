@@ -216,6 +216,20 @@ def test_errors_name_the_cause(d):
         assert 'Host header' in ask(at, f'POST {path}', {}, {'Origin': 'http://shop.example'})[1]['error']
 
 
+def test_openapi_declares_headers_free_parameters_and_tokens(d):
+    with Daemon(d, '--admin-api-key', 'secret') as b:
+        api = ask(b.addresses['http'], 'GET /openapi.json')[1]
+
+    records = api['paths']['/_topics/{topic}/records']
+    headers = {method: [p['name'] for p in r['parameters'] if p['in'] == 'header'] for method, r in records.items()}
+    assert headers == {'post': ['Idempotency-Key'], 'get': ['Last-Event-ID']}
+    assert 'application/x-ndjson' in records['post']['requestBody']['content']
+
+    (options,) = api['paths']['/admin/options']['post']['parameters']
+    assert options['explode'] and options['schema']['type'] == 'object'
+    assert {'token': []} in api['security'] and api['components']['securitySchemes']['token']['scheme'] == 'bearer'
+
+
 def test_paths_of_a_single_node(d):
     with Daemon(f'{d}/data', '--admin-api-key', 'secret') as b:
         at = b.addresses['http']

@@ -29,7 +29,8 @@ static const cnk_api_route routes[] = {
 
     /* A stream pauses for its quota, and a poll is refused. */
     {CNK_API_ROUTE("GET", "/_topics/{topic}/records", READING, READS, TOPIC, READ),
-     .handler = &cnk_gateway_read_handler, .flags = CNK_API_RELEASED, .parameters = cnk_gateway_read_parameters,
+     .handler = &cnk_gateway_read_handler, .flags = CNK_API_RELEASED | CNK_API_EVENT_STREAM,
+     .parameters = cnk_gateway_read_parameters,
      .summary = "Reads committed records. With Accept: text/event-stream, they come as server-sent events.",
      .type = "ReadRecords",
      .example =

@@ -12,6 +12,9 @@
     "\"topic\":{\"type\":\"string\"},\"partition\":{\"type\":\"integer\"},"                                            \
     "\"node\":{\"type\":\"integer\",\"nullable\":true},\"reason\":{\"type\":\"string\"}}}}"
 
+#define SCHEMES "{\"key\":[]},{\"login\":[]},{\"token\":[]}"
+#define BYTES "{\"schema\":{\"type\":\"string\",\"format\":\"binary\"}}"
+
 static const char *type_of(const cnk_http_param *p) {
     if (p->kind == CNK_HTTP_TEXTS) return "array";
     if (p->words) return "string";
@@ -19,7 +22,24 @@ static const char *type_of(const cnk_http_param *p) {
     return p->kind == CNK_HTTP_NUMBER ? "integer" : "string";
 }
 
+static void put_header(cnk_writer *w, const char *name, const char *description) {
+    cnk_json_object(w, NULL);
+    cnk_json_string(w, "name", name);
+    cnk_json_string(w, "in", "header");
+    cnk_json_raw(w, "schema", "{\"type\":\"string\"}");
+    cnk_json_string(w, "description", description);
+    cnk_json_object_end(w);
+}
+
+/* Free parameters are an object, whose members a client puts into the query. */
 static void put_parameter(cnk_writer *w, const cnk_http_param *p) {
+    if (strcmp(p->name, "*") == 0) {
+        cnk_json_raw(w, NULL,
+                     "{\"name\":\"options\",\"in\":\"query\",\"style\":\"form\",\"explode\":true,"
+                     "\"schema\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\"}}}");
+        return;
+    }
+
     cnk_json_object(w, NULL);
     cnk_json_string(w, "name", p->name);
     cnk_json_string(w, "in", "query");
@@ -34,13 +54,13 @@ static void put_parameter(cnk_writer *w, const cnk_http_param *p) {
     }
     cnk_json_object_end(w);
 
-    cnk_json_string(w, "description", p->description);
+    if (p->description) cnk_json_string(w, "description", p->description);
     cnk_json_object_end(w);
 }
 
 static void put_parameters(cnk_writer *w, const cnk_api_route *t) {
     const char *name = strchr(t->path, '{');
-    if (!name && !(t->parameters && t->parameters->description)) return;
+    if (!name && !t->parameters) return;
 
     cnk_json_array(w, "parameters");
     if (name) {
@@ -52,6 +72,9 @@ static void put_parameters(cnk_writer *w, const cnk_api_route *t) {
         cnk_json_object_end(w);
     }
     for (const cnk_http_param *p = t->parameters; p && p->name; p++) put_parameter(w, p);
+    if (t->flags & CNK_API_IDEMPOTENCY_KEY)
+        put_header(w, "Idempotency-Key", "A repeat with the same key stores nothing");
+    if (t->flags & CNK_API_EVENT_STREAM) put_header(w, "Last-Event-ID", "A cursor, which overrides `from`");
     cnk_json_array_end(w);
 }
 
@@ -67,6 +90,12 @@ static void put_content(cnk_writer *w, const cnk_api_route *t, bool of_request) 
         cnk_json_raw(w, "example", t->example);
     }
     cnk_json_object_end(w);
+
+    if (of_request && t->flags & CNK_API_TAKES_RECORDS) {
+        cnk_json_raw(w, "application/x-ndjson", BYTES);
+        cnk_json_raw(w, "application/octet-stream", BYTES);
+    }
+    if (!of_request && t->flags & CNK_API_EVENT_STREAM) cnk_json_raw(w, "text/event-stream", BYTES);
     cnk_json_object_end(w);
 }
 
@@ -79,12 +108,11 @@ static void put_route(cnk_writer *w, const cnk_api_route *t) {
     cnk_json_line(w);
     cnk_json_object(w, method);
     cnk_json_string(w, "summary", t->summary);
-    if (strcmp(t->methods, "GET") == 0)
-        cnk_json_raw(w, "security", "[{\"key\":[]},{\"login\":[]},{}]"); /* for this machine */
+    if (strcmp(t->methods, "GET") == 0) cnk_json_raw(w, "security", "[" SCHEMES ",{}]"); /* for this machine */
     put_parameters(w, t);
     if (t->body) {
         cnk_json_object(w, "requestBody");
-        cnk_json_bool(w, "required", true);
+        cnk_json_bool(w, "required", !(t->flags & CNK_API_OPTIONAL_BODY));
         put_content(w, t, true);
         cnk_json_object_end(w);
     }
@@ -124,15 +152,17 @@ static int describe(cnk_http_request *r) {
                     "What administrators ask. Show the key, or log in. Without users and ACLs, this machine may read "
                     "without either.");
     cnk_json_object_end(r->body);
-    cnk_json_raw(r->body, "security", "[{\"key\":[]},{\"login\":[]}]");
+    cnk_json_raw(r->body, "security", "[" SCHEMES "]");
     cnk_json_object(r->body, "components");
     cnk_json_raw(r->body, "securitySchemes",
                  "{\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},"
+                 "\"token\":{\"type\":\"http\",\"scheme\":\"bearer\"},"
                  "\"key\":{\"type\":\"apiKey\",\"in\":\"header\",\"name\":\"X-API-Key\"}}");
     cnk_json_raw(r->body, "responses",
                  "{\"Error\":{\"description\":\"It was refused, or could not be done\","
                  "\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
-                 "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}}");
+                 "\"properties\":{\"error\":{\"type\":\"string\"},\"replaced\":{\"type\":\"boolean\"}," MISSING
+                 "}}}}}}");
     cnk_json_key(r->body, "schemas");
     cnk_api_types_put(r->body);
     cnk_json_object_end(r->body);

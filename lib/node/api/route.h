@@ -36,6 +36,7 @@ enum {
     CNK_API_UNLISTED = 1 << 16,     /* the manual leaves it out */
     CNK_API_FALLBACK = 1 << 17,     /* it only refuses the paths that the rows before it lack */
     CNK_API_FIRST_COUNTS = 1 << 18, /* of a repeated parameter, whatever the table says */
+    CNK_API_EVENT_STREAM = 1 << 21, /* it can send server-sent events, and reads Last-Event-ID */
     /* Only released routes have these two. They answer with a warning where a new route refuses. */
     CNK_API_RELEASED = 1 << 19, /* a body, or a header such as If-Match, that it does not take */
     CNK_API_LENIENT = 1 << 20   /* the same, and unknown parameters */
@@ -133,6 +134,11 @@ struct cnk_api_match {
     cnk_text prefix; /* for the handler */
     size_t implied;  /* so many bytes of each pattern are implied by the port */
 };
+
+/* Returns whether the audit log gets a line for each request of this row. */
+static inline bool cnk_api_is_audited(const cnk_api_match *m) {
+    return m->route->effect < CNK_API_APPENDS && !(m->flags & CNK_API_AUDITS_ITSELF);
+}
 
 /* Finds a request's row in `tables`, which end with NULL. It needs only the method, path, head and listener. Returns false without one. */
 bool cnk_api_route_find(const cnk_api_table *const *tables, const cnk_http_request *request, cnk_api_match *ret_match);
