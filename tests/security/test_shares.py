@@ -236,6 +236,16 @@ def test_a_tenant_leaves_room_for_others(d, pool):
             until(lambda n=n: pool.take(node, 'bob', n) is None, 'the share is not returned')
 
 
+def test_slow_readers_leave_room_for_small_writes(d):
+    with node_with(d, '--multi-tenant', '--http-memory-bytes', '4MiB') as node:
+        for _ in range(20):
+            assert node.ask('key', 'POST /_topics/bob.t/records', 'x' * 500_000, 'text/plain') is None
+
+        for _ in range(3):
+            assert 'share of http.memory.bytes' in until(lambda: stream(node, 'bob', 0))
+            assert node.ask('bob', 'POST /_topics/bob.t/records', 'x' * 10_000, 'text/plain') is None
+
+
 @pytest.mark.parametrize('pool', RESERVES, ids=name_of)
 def test_an_administrator_gets_into_a_full_pool(d, pool):
     with node_with(d, *pool.options.split()) as node:

@@ -149,6 +149,9 @@ static int check_head(cnk_http_request *r, cnk_api_dispatch *d) {
     const int status = take_login(r, &d->login);
     if (status != 200) return status;
 
+    const bool writes = d->match.route->effect == CNK_API_APPENDS || d->match.flags & CNK_API_PRODUCE_QUOTA;
+    if (writes && !(d->match.flags & CNK_API_FETCH_QUOTA)) cnk_http_mark_write(r->waiter);
+
     const bool may_wait = !(d->match.flags & CNK_API_ANY_SHARD);
     const int refused = is_open_probe(&d->match) ? 0 : cnk_api_share_begin(&d->share, r, may_wait);
     if (refused) return refused;

@@ -293,6 +293,7 @@ void cnk_http_free(cnk_http_server *server) {
     for (size_t i = 0; i < server->options.shard_count; i++) cnk_http_close(server, i);
     cnk_holdings_free(&server->held_requests);
     cnk_holdings_free(&server->held_bytes);
+    cnk_holdings_free(&server->held_by_writes);
     cnk_free(server->shards);
     server->shards = NULL;
     server->unfinished = 0;

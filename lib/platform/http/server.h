@@ -145,6 +145,8 @@ void cnk_http_resume(cnk_http_conn *waiter);
 /* Counts the request and its memory for a holder, until it is freed. The hook `head` calls it once, after the login. Returns NULL, or
  * the refusal for a tenant whose share is used up. An administrator's request is served beyond the limit of connections. */
 const cnk_http_refusal *cnk_http_claim(cnk_http_conn *waiter, cnk_holder holder);
+/* Marks the request as a write with a short response, before its claim. A tenant's writes have a reserve of memory. */
+void cnk_http_mark_write(cnk_http_conn *waiter);
 /* Returns whether the client holds its body back until it is asked. */
 bool cnk_http_expects_continue(const cnk_http_conn *waiter);
 
@@ -161,13 +163,13 @@ typedef struct cnk_http_server {
     const cnk_http_hooks *hooks;
     void *arg;
     cnk_http_options options;
-    struct http_shard *shards;              /* NULL until the first connection */
-    size_t local_count;                     /* requests of cnk_http_run; shard 0's */
-    atomic_size_t connections;              /* that count against the limit */
-    atomic_size_t displacing;               /* further ones, on their way to a shard that has idle ones */
-    atomic_size_t unfinished;               /* all connections, held requests and messages */
-    _Atomic uint64_t memory_bytes;          /* of bodies and unsent answers */
-    cnk_holdings held_requests, held_bytes; /* share.c's */
+    struct http_shard *shards;     /* NULL until the first connection */
+    size_t local_count;            /* requests of cnk_http_run; shard 0's */
+    atomic_size_t connections;     /* that count against the limit */
+    atomic_size_t displacing;      /* further ones, on their way to a shard that has idle ones */
+    atomic_size_t unfinished;      /* all connections, held requests and messages */
+    _Atomic uint64_t memory_bytes; /* of bodies and unsent answers */
+    cnk_holdings held_requests, held_bytes, held_by_writes; /* share.c's */
 } cnk_http_server;
 
 /* Initializes a server, which borrows the hooks. It takes no memory and no timer before the first connection. */

@@ -106,6 +106,7 @@ struct http_exchange {
     chronik_address peer;
     size_t holds, charged, head_len;
     cnk_holder holder;
+    bool is_write;
     size_t held_bytes;           /* that count for the holder */
     cnk_reservation reservation; /* of the unsent answer */
     uint64_t begun_ns;
