@@ -119,6 +119,7 @@ def test_one_node_without_ports(d):
     assert {
         ('Host:program', 'DeleteAcls', 'b', 'DENY READ to User:bob from *, prefixed'),
         ('Host:program', 'POST', '/admin/users', None),
+        ('Host:program', 'CreateTopics', 'a', None),
     } <= changes, changes
     with chronik.Node(f'{d}/data') as node, fails('EUNSUPPORTED', 'authorizer.class.name'):
         Admin(node).add_acl('bob', 'all', topic='a', deny=True)

@@ -25,6 +25,8 @@ from lib import BUILD, ROOT, releases
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
 SINCE_B3A3DEA3 = {
     r' \| body\S*\.(version|chronik): "0\.1\.[34]" -> "[\d.]+"': 'each release names its own version',
+    r'audit of (failed|unknown): added| (topic|group|user|cluster) .* \| audit of changed: added': 'the audit log names objects and outcomes',
+    r'(admin|program)  topic (Purge|Restore|Delete)Topic.* \| audit of changed: lost': 'these lines also name their client',
 }
 SINCE_6CF6DBC2 = SINCE_B3A3DEA3 | {
     r'^conflicting \| \S+ (DELETE|PUT \S*/mode|POST /admin).* \| status: \d+ -> 400': 'a change must not guess between two values',
@@ -285,7 +287,8 @@ class Pair:
 
     def compare_audits(self):
         old, new = map(audit_events, self.audits)
-        for event in sorted(old ^ new):
+        failed = {('changed', *event[1:]) for event in new if event[0] in ('failed', 'unknown')}
+        for event in sorted((old - new - failed) | (new - old)):
             if event[-2:] not in self.disputed:
                 what = f'audit of {event[0]}: {"lost" if event in old else "added"}'
                 self.note('at the end', ' '.join(event[1:])[:120], [what])

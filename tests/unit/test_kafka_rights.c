@@ -130,13 +130,10 @@ START_TEST(acls_are_made_one_by_one) {
         ck_assert_int_eq(out.results.items[i].error_message.len > 0, errors[i] != 0);
     }
     ck_assert_uint_eq(fake.acls_changed, 2);
-    ck_assert_uint_eq(changed, 2);
-    ck_assert_str_eq(last, "changed CreateAcls topic d: ALLOW READ to User:bob from *");
     fake.part_error = CHRONIK_ENOTCONTROLLER;
     ck_assert(client_call(&c, CNK_KAFKA_API_CREATE_ACLS, 3, &in, &out));
     ck_assert_int_eq(out.results.items[0].error_code, CNK_KAFKA_NOT_CONTROLLER);
     ck_assert_int_eq(out.results.items[1].error_code, CNK_KAFKA_INVALID_REQUEST);
-    ck_assert_uint_eq(changed, 2);
     close_all();
 }
 END_TEST

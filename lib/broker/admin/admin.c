@@ -179,6 +179,7 @@ static void refusal_committed(cnk_wait *wait, int code) {
 
 static void run_at_home(chronik_post *post) {
     cnk_admin *admin = CNK_CONTAINER(post, cnk_admin, post);
+    cnk_admin_audit(admin);
     cnk_admin_end(admin,
                   admin->no_time ? CHRONIK_ETIMEDOUT : 0); /* whichever comes first, the answer or the deadline */
     destroy(admin);

@@ -6,6 +6,7 @@
 #include "broker/admin/op_deleted.h"
 #include "broker/admin/op_topics.h"
 #include "broker/shard/publish.h"
+#include "broker/shard/rights.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/cluster.h"
 
@@ -87,11 +88,13 @@ struct cnk_admin {
     void (*at_first)(cnk_admin *admin);         /* on shard 0 */
     void (*answer)(cnk_admin *admin, int code); /* at home: fills the caller's operation, and calls its `done` */
     bool validate_only, automatic, coordinator, index, over;
-    bool machine; /* as in the caller's context */
-    bool view;    /* likewise */
-    bool link;    /* likewise */
-    bool no_time; /* timed out as soon as it is begun, whatever becomes of it (as with Kafka) */
-    bool refused; /* the caller's shard has refused all items */
+    bool machine;    /* as in the caller's context */
+    bool view;       /* likewise */
+    bool link;       /* likewise */
+    bool no_time;    /* timed out as soon as it is begun, whatever becomes of it (as with Kafka) */
+    bool refused;    /* the caller's shard has refused all items */
+    bool has_author; /* audit.c */
+    cnk_audit author;
     cnk_admin_asker asker;
     cnk_admin_undo undo;
     /* "HOST PRINCIPAL" for the dead-letter topics that it sets. "": they have no owner. p NULL: they keep theirs. */
@@ -109,6 +112,12 @@ int cnk_admin_new(cnk_shard *shard, size_t count, int32_t timeout_ms, void *op, 
 int cnk_admin_text(cnk_admin *admin, cnk_text from, cnk_text *ret); /* a copy that lives as long */
 int cnk_admin_assignments(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *from, size_t count);
 int cnk_admin_settings(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_setting *from, size_t count);
+/* Copies the caller's names for the audit log. Returns 0 or ENOMEM. */
+int cnk_admin_audit_begin(cnk_admin *admin, const cnk_context *context);
+/* Writes the items' results to the audit log. */
+void cnk_admin_audit(const cnk_admin *admin);
+/* Returns why topics are purged. */
+const char *cnk_admin_purge_reason(const cnk_admin *admin);
 /* CNK_PENDING; or, where filling it failed, that error, and it is freed. */
 int cnk_admin_start(cnk_admin *admin, int rc, cnk_admin **ret_started);
 

@@ -69,6 +69,7 @@ int cnk_broker_create_partitions(cnk_shard *shard, cnk_create_partitions *op) {
         rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
         if (rc == 0) rc = cnk_admin_assignments(admin, item, t->assignments, t->assignment_count);
     }
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 
@@ -220,6 +221,7 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
         item->changes = changes;
     }
     if (rc == 0) rc = cnk_admin_check_named_resources(admin, op->context);
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

@@ -38,6 +38,7 @@ int cnk_broker_delete_topics(cnk_shard *shard, cnk_delete_topics *op) {
         admin->items[i].id = op->topics[i].topic_id;
         if (op->topics[i].name.p) rc = cnk_admin_text(admin, op->topics[i].name, &admin->items[i].name);
     }
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

@@ -8,6 +8,7 @@
 
 typedef struct cnk_alter_acls cnk_alter_acls;
 struct cnk_alter_acls {
+    const cnk_context *context; /* only for the audit log; NULL: the broker itself */
     int32_t timeout_ms;
     /* asked */
     const cnk_acl *acls; /* whole ones: they come, or go. One that is there already, or gone, is fine */

@@ -13,6 +13,7 @@ typedef struct cnk_alter_quota {
 
 typedef struct cnk_alter_quotas cnk_alter_quotas;
 struct cnk_alter_quotas {
+    const cnk_context *context; /* only for the audit log; NULL: the broker itself */
     int32_t timeout_ms;
     /* asked */
     const cnk_alter_quota *quotas;

@@ -78,7 +78,7 @@ struct cnk_delete_topics {
     struct cnk_admin *admin; /* the broker's */
 };
 
-/* Deletes topics. The caller checks the rights, and writes the audit log. A restorable deletion records the context's
+/* Deletes topics. The caller checks the rights. A restorable deletion records the context's
  * principal. */
 int cnk_broker_delete_topics(cnk_shard *shard, cnk_delete_topics *op);
 /* Ends the wait with ECANCELED. The change may still take effect. */

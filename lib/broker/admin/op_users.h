@@ -18,6 +18,7 @@ typedef struct cnk_alter_user {
 
 typedef struct cnk_alter_users cnk_alter_users;
 struct cnk_alter_users {
+    const cnk_context *context; /* only for the audit log; NULL: the broker itself */
     int32_t timeout_ms;
     cnk_alter_user *users; /* each name once */
     size_t user_count;

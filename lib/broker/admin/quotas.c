@@ -49,6 +49,7 @@ int cnk_broker_alter_quotas(cnk_shard *shard, cnk_alter_quotas *op) {
 
     const char *warning = cnk_broker_quotas_warning(op);
     if (warning) cnk_shard_notice(shard, CHRONIK_EINVAL, "%s", warning);
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

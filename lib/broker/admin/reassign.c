@@ -26,6 +26,7 @@ int cnk_broker_reassign(cnk_shard *shard, cnk_reassign *op) {
         if (rc == 0) rc = cnk_admin_assignments(admin, &admin->items[i], &to, 1);
         admin->items[i].assigned = !part->cancel;
     }
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

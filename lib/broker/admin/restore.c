@@ -30,24 +30,6 @@ static bool may(const cnk_context *context, cnk_right right, cnk_text topic) {
     return false;
 }
 
-/* The broker's own changes have no asker, and are written down too. */
-static void audit(const cnk_admin *admin, const cnk_context *context, const char *action, const char *topic,
-                  const cnk_uuid *id, const char *more) {
-    const cnk_authorizer *authorizer = admin->home->broker->options.authorizer;
-    char id_text[CNK_UUID_TEXT_SIZE], detail[CNK_NOTICE_TEXT];
-    cnk_uuid_format(id, id_text);
-    snprintf(detail, sizeof detail, "id %s%s%s", id_text, more[0] ? ": " : "", more);
-    if (context && context->asker)
-        cnk_shard_audit_change(context, action, "topic", cnk_text_of(topic), cnk_text_of(detail));
-    else if (authorizer && authorizer->audit)
-        authorizer->audit(authorizer->audit_arg, &(cnk_audit){.event = "changed",
-                                                              .action = action,
-                                                              .resource = "topic",
-                                                              .name = cnk_text_of(topic),
-                                                              .detail = cnk_text_of(detail),
-                                                              .principal = admin->undo.principal});
-}
-
 /* ---- restoring: the caller's shard -------------------------------------------------------------------------------- */
 
 static int refuse_unknown(cnk_admin_item *item) {
@@ -76,20 +58,6 @@ static int check_rights(cnk_admin *admin, const cnk_restore_topic *op) {
     return 0;
 }
 
-static void audit_restore(const cnk_admin *admin, const cnk_restore_topic *op) {
-    const char *name = admin->items->name.p;
-    char options[CNK_NOTICE_TEXT / 2] = "";
-    size_t len = 0;
-    if (op->error == CHRONIK_ETOPICAUTH && !admin->refused)
-        cnk_shard_audit_refusal(op->context, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME));
-    if (op->error != 0 || op->validate_only) return;
-    for (size_t i = 0; i < admin->items->setting_count && len < sizeof options; i++)
-        len += (size_t)snprintf(options + len, sizeof options - len, "%s%s", i ? ", " : "changes ",
-                                admin->items->settings[i].name.p ? admin->items->settings[i].name.p : "");
-    if (!cnk_uuid_is_zero(&op->other_id)) audit(admin, op->context, "DeleteTopics", name, &op->other_id, "replaced");
-    audit(admin, op->context, "RestoreTopic", name, &op->topic_id, options);
-}
-
 static void answer_restore(cnk_admin *admin, int code) {
     cnk_restore_topic *op = admin->op;
     const cnk_admin_item *item = admin->items;
@@ -98,7 +66,8 @@ static void answer_restore(cnk_admin *admin, int code) {
     if (code == 0) op->topic_id = item->id;
     op->partitions = code == 0 ? item->partitions_made : 0;
     op->other_id = code == 0 ? item->other_id : (cnk_uuid){{0}};
-    if (code == 0) audit_restore(admin, op);
+    if (op->error == CHRONIK_ETOPICAUTH && !admin->refused)
+        cnk_shard_audit_refusal(op->context, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME));
     if (op->error == 0 && !admin->validate_only)
         atomic_fetch_add(&cnk_publisher_undo_state(admin->home->broker->publisher)->restores, 1);
     op->admin = NULL;
@@ -134,6 +103,7 @@ int cnk_broker_restore_topic(cnk_shard *shard, cnk_restore_topic *op) {
         refuse_unknown(admin->items);
     if (rc == 0 && admin->items->error == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     admin->refused = admin->items->error != 0;
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 
@@ -266,7 +236,9 @@ void cnk_admin_restore_topic(cnk_admin *admin) {
 
 /* ---- purging ------------------------------------------------------------------------------------------------------ */
 
-static const char *reason_of(const cnk_admin *admin) { return admin->undo.reason.p ? admin->undo.reason.p : ASKED_FOR; }
+const char *cnk_admin_purge_reason(const cnk_admin *admin) {
+    return admin->undo.reason.p ? admin->undo.reason.p : ASKED_FOR;
+}
 
 static void answer_purge(cnk_admin *admin, int code) {
     cnk_purge_topics *op = admin->op;
@@ -274,7 +246,6 @@ static void answer_purge(cnk_admin *admin, int code) {
         const cnk_admin_item *item = &admin->items[i];
         op->topics[i].error = code != 0 ? code : item->error;
         if (op->topics[i].error != 0) continue;
-        audit(admin, op->context, "PurgeTopic", item->name_found, &item->id, reason_of(admin));
         if (op->reason == NULL) /* own_purge.c counts the others */
             atomic_fetch_add(&cnk_publisher_undo_state(admin->home->broker->publisher)->purges[CNK_PURGE_ASKED], 1);
     }
@@ -305,6 +276,7 @@ int cnk_broker_purge_topics(cnk_shard *shard, cnk_purge_topics *op) {
             item->error = CHRONIK_ETOPICAUTH;
         admin->refused &= item->error != 0;
     }
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 
@@ -347,7 +319,7 @@ void cnk_admin_purge_topics(cnk_admin *admin) {
     const int rc = count > 0 ? propose(admin, &command) : 0;
     for (const cnk_admin_item *item = admin->items; item < end && rc == 0; item++)
         if (item->error == 0)
-            cnk_shard_notice(admin->home, 0, "topic %s is purged: %s", item->name_found, reason_of(admin));
+            cnk_shard_notice(admin->home, 0, "topic %s is purged: %s", item->name_found, cnk_admin_purge_reason(admin));
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, rc);
 }

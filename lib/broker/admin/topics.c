@@ -64,6 +64,7 @@ int cnk_broker_create_topics(cnk_shard *shard, cnk_create_topics *op) {
     rc = copy_create(admin, op);
     if (rc == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, op->lenient);
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

@@ -38,6 +38,7 @@ int cnk_broker_alter_users(cnk_shard *shard, cnk_alter_users *op) {
             rc = add_credential(admin, u->name, &u->credentials[c], &item->settings[c].value);
         }
     }
+    if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

@@ -11,7 +11,6 @@ typedef cnk_alter_client_quotas_response_entry_data entry_out;
 
 typedef struct quotas_state {
     cnk_alter_quotas op;
-    bool changes; /* something */
     cnk_alter_client_quotas_response out;
     cnk_alter_quota *quotas;
 } quotas_state;
@@ -125,18 +124,11 @@ static int tell_entity(cnk_kafka_request *r, const entry_in *in, entry_out *out)
 
 /* ---- the answer -------------------------------------------------------------------------------------------------- */
 
-static void tell(const cnk_kafka_request *r, const entry_out *e) {
-    for (int32_t i = 0; i < e->entity.count; i++)
-        cnk_kafka_changed(r, CNK_RESOURCE_USER, cnk_kafka_text_of(e->entity.items[i].entity_name),
-                          (cnk_text){"quota", 5});
-}
-
 static int answer(cnk_kafka_request *r, quotas_state *s) {
     for (int32_t i = 0; i < s->out.entries.count; i++) {
         entry_out *e = &s->out.entries.items[i];
         if (e->error_code) continue;
         if (s->op.error) e->error_code = cnk_kafka_error(s->op.error);
-        if (!s->op.error && s->changes) tell(r, e);
     }
     return cnk_kafka_answer(r, &s->out);
 }
@@ -201,8 +193,8 @@ int cnk_kafka_handle_alter_client_quotas(cnk_kafka_request *r) {
     if (code) return code;
     r->op = s;
     if (s->op.count > 0 && !in.validate_only) {
-        s->changes = true;
         s->op.quotas = s->quotas;
+        s->op.context = &r->context;
         s->op.timeout_ms = CNK_KAFKA_ALTER_MS;
         s->op.done = altered;
         s->op.arg = r;

@@ -39,12 +39,6 @@ static int answer(cnk_kafka_request *r, alter_state *s) {
     for (size_t i = 0; i < s->op.topic_count; i++) {
         const cnk_alter_topic *t = &s->op.topics[i];
         if (t->error) out_error(s->answers[i], cnk_kafka_error(t->error), t->error_text[0] ? t->error_text : NULL);
-        if (t->error || s->op.validate_only) continue;
-        cnk_kafka_changed(r,
-                          t->broker || t->subscription ? CNK_RESOURCE_CLUSTER
-                          : t->group                   ? CNK_RESOURCE_GROUP
-                                                       : CNK_RESOURCE_TOPIC,
-                          t->name, t->setting_count > 0 ? t->settings[0].name : (cnk_text){NULL, 0});
     }
     if (r->api->key == CNK_KAFKA_API_INCREMENTAL_ALTER_CONFIGS) {
         cnk_incremental_alter_configs_response out;

@@ -96,7 +96,6 @@ static int answer(cnk_kafka_request *r, reassign_state *s) {
         const int16_t error =
             part->error == CHRONIK_ENOTFOUND ? CNK_KAFKA_NO_REASSIGNMENT_IN_PROGRESS : cnk_kafka_error(part->error);
         s->answers[i]->error_code = error;
-        if (error == 0) cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, part->topic, (cnk_text){NULL, 0});
         s->answers[i]->error_message = cnk_kafka_string_of(part->error_text[0] ? part->error_text : NULL);
         /* These hit the operation as a whole: clients look for them at the top, and ask again. */
         if (error == CNK_KAFKA_NOT_CONTROLLER || error == CNK_KAFKA_REQUEST_TIMED_OUT) s->out.error_code = error;

@@ -22,9 +22,13 @@ static int answer(cnk_kafka_request *r) {
     out.responses.count = s->in.topics.count;
     for (topic_out *t = s->out; t < s->out + s->in.topics.count; t++) {
         if (cnk_uuid_is_zero(&t->topic_id)) continue;
-        for (size_t i = 0; i < asked->offset_count; i++)
+        bool has_changed = false;
+        for (size_t i = 0; i < asked->offset_count; i++) {
             t->partitions.items[i].error_code = cnk_kafka_group_error(asked->offsets[i].error);
-        cnk_kafka_changed(r, CNK_RESOURCE_GROUP, call->head.key, asked++->name);
+            has_changed |= asked->offsets[i].error == 0;
+        }
+        if (has_changed) cnk_kafka_changed(r, CNK_RESOURCE_GROUP, call->head.key, asked->name);
+        asked++;
     }
     return cnk_kafka_answer(r, &out);
 }

@@ -55,8 +55,6 @@ static int answer(cnk_kafka_request *r, users_state *s) {
     if (!out.results.items) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < s->count; i++) {
         take_error(&s->users[i]);
-        if (!s->users[i].error)
-            cnk_kafka_changed(r, CNK_RESOURCE_USER, cnk_kafka_text_of(s->users[i].name), (cnk_text){NULL, 0});
         if (!s->users[i].error && s->users[i].hidden) {
             s->users[i].error = CNK_KAFKA_UNACCEPTABLE_CREDENTIAL;
             s->users[i].text = CONFIGURED ". The stored password that it was hiding is deleted";
@@ -201,6 +199,7 @@ static int start(cnk_kafka_request *r, users_state *s) {
         *u->op = (cnk_alter_user){
             .name = cnk_kafka_text_of(u->name), .credentials = u->credentials, .credential_count = u->count};
     }
+    s->op.context = &r->context;
     s->op.timeout_ms = CNK_KAFKA_ALTER_MS;
     s->op.done = altered;
     s->op.arg = r;

@@ -15,7 +15,6 @@ static int answer(cnk_kafka_request *r, create_state *s) {
         s->results[i]->error_code = cnk_kafka_error(s->op.error);
         if (s->op.error == CHRONIK_EINVALIDREQUEST)
             s->results[i]->error_message = CNK_KAFKA_STRING("There is no room for more ACLs");
-        if (s->op.error == 0) cnk_kafka_acl_changed(r, &s->acls[i]);
     }
     return cnk_kafka_answer(r, &s->out);
 }
@@ -83,6 +82,7 @@ int cnk_kafka_handle_create_acls(cnk_kafka_request *r) {
     if (!cnk_kafka_has_rights(r)) return refuse_all(r, s, in.creations.count);
     if ((code = collect(s, &in)) != 0) return code;
     s->op.acls = s->acls;
+    s->op.context = &r->context;
     s->op.timeout_ms = CNK_KAFKA_ALTER_MS;
     s->op.done = altered;
     s->op.arg = r;

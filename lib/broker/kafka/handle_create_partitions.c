@@ -25,8 +25,6 @@ static int answer(cnk_kafka_request *r, grow_state *s) {
         if (t->error)
             out_error(s->answers[i], cnk_kafka_mutation_error(t->error),
                       cnk_kafka_string_of(t->error_text[0] ? t->error_text : NULL));
-        else if (!s->op.validate_only)
-            cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, t->name, (cnk_text){NULL, 0});
     }
     cnk_kafka_defaults(cnk_create_partitions_response_message.root, &out);
     out.results.items = s->out;

@@ -127,7 +127,6 @@ static int answer(cnk_kafka_request *r, create_state *s) {
             continue;
         }
         to->topic_id = t->topic_id;
-        if (!s->op.validate_only) cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, t->name, (cnk_text){NULL, 0});
         if (!cnk_kafka_may_see(r, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC, to->name)) {
             to->topic_config_error_code = CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED;
             to->num_partitions = to->replication_factor = -1;

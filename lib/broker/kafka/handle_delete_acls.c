@@ -16,7 +16,6 @@ static int answer(cnk_kafka_request *r, delete_state *s) {
         s->out.filter_results.items[i].error_code = cnk_kafka_error(s->op.error);
         s->out.filter_results.items[i].matching_acls.count = 0;
     }
-    for (size_t i = 0; i < s->op.count && s->op.error == 0; i++) cnk_kafka_acl_changed(r, &s->acls[i]);
     return cnk_kafka_answer(r, &s->out);
 }
 
@@ -116,6 +115,7 @@ int cnk_kafka_handle_delete_acls(cnk_kafka_request *r) {
     if ((code = collect_all(r, s, &in)) != 0) return code;
     s->op.acls = s->acls;
     s->op.gone = s->gone;
+    s->op.context = &r->context;
     s->op.timeout_ms = CNK_KAFKA_ALTER_MS;
     s->op.done = altered;
     s->op.arg = r;

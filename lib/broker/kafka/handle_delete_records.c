@@ -22,14 +22,14 @@ static int answer(cnk_kafka_request *r, records_state *s) {
         topic->partitions.count = in->partitions.count;
         topic->partitions.items = cnk_kafka_request_alloc(r, (size_t)in->partitions.count, sizeof(part_out));
         if (!topic->partitions.items) return CHRONIK_ENOMEM;
-        bool any = false;
+        if (r->context.asker)
+            cnk_broker_delete_records_audit(cnk_kafka_request_shard(r), &r->context, cnk_kafka_text_of(in->name), p,
+                                            (size_t)in->partitions.count);
         for (int32_t i = 0; i < in->partitions.count; i++, p++) {
             topic->partitions.items[i] = (part_out){.partition_index = p->route.partition,
                                                     .low_watermark = p->error ? -1 : p->low_watermark,
                                                     .error_code = cnk_kafka_error(p->error)};
-            any |= p->error == 0;
         }
-        if (any) cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, cnk_kafka_text_of(in->name), (cnk_text){NULL, 0});
         out.topics.count++;
     }
     return cnk_kafka_answer(r, &out);

@@ -27,9 +27,6 @@ static int answer(cnk_kafka_request *r, delete_state *s) {
         if (t->error) out_error(to, cnk_kafka_mutation_error(t->error), t->error_text);
         if (t->name_found[0]) to->name = cnk_kafka_string_of(t->name_found);
         if (t->error == 0) to->topic_id = t->topic_id;
-        if (t->error == 0)
-            cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, cnk_kafka_text_of(to->name),
-                              t->restorable_until_ms ? cnk_text_of("restorable") : (cnk_text){NULL, 0});
     }
     cnk_kafka_defaults(cnk_delete_topics_response_message.root, &out);
     out.responses.items = s->out;

@@ -18,9 +18,14 @@ static int answer(cnk_kafka_request *r) {
     cnk_kafka_defaults(cnk_offset_delete_response_message.root, &out);
     out.error_code = cnk_kafka_group_error(call->head.error);
     if (out.error_code) return cnk_kafka_answer(r, &out);
-    for (size_t t = 0; t < call->topic_count; t++)
-        for (size_t i = 0; i < call->topics[t].offset_count; i++)
+    for (size_t t = 0; t < call->topic_count; t++) {
+        bool has_changed = false;
+        for (size_t i = 0; i < call->topics[t].offset_count; i++) {
             s->parts[t][i]->error_code = cnk_kafka_group_error(call->topics[t].offsets[i].error);
+            has_changed |= call->topics[t].offsets[i].error == 0;
+        }
+        if (has_changed) cnk_kafka_changed(r, CNK_RESOURCE_GROUP, call->head.key, call->topics[t].name);
+    }
     out.topics.items = s->out;
     out.topics.count = s->in.topics.count > 0 ? s->in.topics.count : 0;
     return cnk_kafka_answer(r, &out);

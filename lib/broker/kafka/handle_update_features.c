@@ -48,6 +48,10 @@ static int answer_set(cnk_kafka_request *r) {
     const features_state *s = r->op;
     if (s->op.error == CHRONIK_EINVALIDREQUEST)
         return answer(r, s, CNK_KAFKA_INVALID_UPDATE_VERSION, s->keys[s->op.refused]);
+
+    for (size_t i = 0; i < s->op.count && !s->op.error && !s->op.validate_only; i++)
+        cnk_kafka_changed(r, CNK_RESOURCE_CLUSTER, cnk_kafka_text_of(s->in.feature_updates.items[s->keys[i]].feature),
+                          cnk_kafka_text_of(cnk_kafka_request_print(r, "level %d", s->op.levels[i].level)));
     return answer(r, s, cnk_kafka_error(s->op.error), -1);
 }
 

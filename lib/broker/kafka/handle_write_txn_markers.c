@@ -10,6 +10,13 @@ typedef struct markers_state {
     size_t open;
 } markers_state;
 
+static void audit(cnk_kafka_request *r, const marker_in *in, cnk_kafka_string topic, int32_t partition) {
+    const cnk_kafka_string detail =
+        cnk_kafka_request_print(r, "%s producer %lld in partition %d", in->transaction_result ? "commit" : "abort",
+                                (long long)in->producer_id, (int)partition);
+    cnk_kafka_changed(r, CNK_RESOURCE_TOPIC, cnk_kafka_text_of(topic), cnk_kafka_text_of(detail));
+}
+
 static int fill_result(cnk_kafka_request *r, const marker_in *in, const int *errors,
                        cnk_write_txn_markers_response_writable_txn_marker_result *out) {
     out->producer_id = in->producer_id;
@@ -22,6 +29,8 @@ static int fill_result(cnk_kafka_request *r, const marker_in *in, const int *err
         to->name = from->name;
         to->partitions.items = cnk_kafka_request_alloc(r, count, sizeof *to->partitions.items);
         if (!to->partitions.items) return CHRONIK_ENOMEM;
+        for (size_t i = 0; i < count && r->context.asker; i++)
+            if (errors[i] == 0) audit(r, in, from->name, from->partition_indexes.items[i]);
         for (size_t i = 0; i < count; i++)
             to->partitions.items[to->partitions.count++] =
                 (cnk_write_txn_markers_response_writable_txn_marker_partition_result){from->partition_indexes.items[i],

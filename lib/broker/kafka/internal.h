@@ -304,9 +304,8 @@ int32_t cnk_kafka_cluster_operations(const cnk_kafka_request *r); /* none, where
 int32_t cnk_kafka_operations(const cnk_kafka_request *r, cnk_resource resource, cnk_kafka_string name, int32_t all);
 /* Why cnk_shard_view_topic has found nothing. */
 int16_t cnk_kafka_missing(const cnk_view *view, cnk_text name, const cnk_uuid *id);
-/* It is done. For the audit log. */
+/* Tells the audit log of a change that admin/audit.c does not see. */
 void cnk_kafka_changed(const cnk_kafka_request *r, cnk_resource resource, cnk_text name, cnk_text detail);
-void cnk_kafka_acl_changed(const cnk_kafka_request *r, const cnk_acl *acl);
 /* Kafka's clients write 0 for what they do not know; it closes the connection. */
 static inline bool cnk_kafka_acl_is_known(const cnk_acl *a) {
     return a->resource != 0 && a->pattern != 0 && a->right != 0 && a->permission != 0;
@@ -578,7 +577,6 @@ void cnk_kafka_throttle_answer(cnk_kafka_request *r); /* the same, and the answe
 static inline bool cnk_kafka_throttle_may_acquire(const cnk_kafka_request *r) {
     return !r->quotas || r->context.begun_ns >= r->conn->acquires_at_ns;
 }
-const char *cnk_kafka_quota_key(cnk_quota_kind kind);
 int cnk_kafka_quota_find(cnk_kafka_string key);         /* -1: there is none */
 unsigned cnk_kafka_quota_entity(cnk_kafka_string type); /* CNK_QUOTA_USER, _CLIENT or _ADDRESS; 0: there is none */
 const char *cnk_kafka_quota_entity_name(unsigned part);

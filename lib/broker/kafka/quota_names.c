@@ -1,18 +1,11 @@
 /* What Kafka calls quotas, and whom they are about. */
 #include "broker/kafka/internal.h"
 
-static const char *const keys[CNK_QUOTA_KINDS] = {[CNK_QUOTA_PRODUCE] = "producer_byte_rate",
-                                                  [CNK_QUOTA_FETCH] = "consumer_byte_rate",
-                                                  [CNK_QUOTA_TIME] = "request_percentage",
-                                                  [CNK_QUOTA_MUTATIONS] = "controller_mutation_rate",
-                                                  [CNK_QUOTA_CONNECTIONS] = "connection_creation_rate"};
 static const char *const names[] = {"user", "client-id", "ip"}; /* by bit */
 
-const char *cnk_kafka_quota_key(cnk_quota_kind kind) { return keys[kind]; }
-
 int cnk_kafka_quota_find(cnk_kafka_string key) {
-    for (int k = 0; k < CNK_QUOTA_KINDS; k++)
-        if (strlen(keys[k]) == (size_t)key.len && memcmp(keys[k], key.data, (size_t)key.len) == 0) return k;
+    for (cnk_quota_kind k = 0; k < CNK_QUOTA_KINDS; k++)
+        if (cnk_text_is(cnk_kafka_text_of(key), cnk_meta_quota_key(k))) return (int)k;
     return -1;
 }
 

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "broker/kafka/internal.h"
-#include "replication/meta/acl_text.h"
 
 bool cnk_kafka_may(const cnk_kafka_request *r, cnk_right right, cnk_resource resource, cnk_kafka_string name) {
     if (cnk_kafka_may_see(r, right, resource, name)) return true;
@@ -72,9 +71,4 @@ void cnk_kafka_changed(const cnk_kafka_request *r, cnk_resource resource, cnk_te
     if (!r->context.asker) return;
     snprintf(action, sizeof action, "%.*s", (int)(strlen(request) - strlen("Request")), request);
     cnk_shard_audit_change(&r->context, action, cnk_resource_name(resource), name, detail);
-}
-
-void cnk_kafka_acl_changed(const cnk_kafka_request *r, const cnk_acl *a) {
-    char detail[CNK_ACL_TEXT_BYTES];
-    if (r->context.asker) cnk_kafka_changed(r, a->resource, a->name, cnk_meta_acl_text(a, detail));
 }

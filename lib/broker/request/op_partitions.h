@@ -39,6 +39,9 @@ struct cnk_delete_records {
  * internal one). Only forwarded parts have a deadline, and can be cancelled. Others end with the next sync, or when the
  * storage has failed. */
 int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op);
+/* Writes the answered parts of one topic to the audit log. */
+void cnk_broker_delete_records_audit(const cnk_shard *shard, const cnk_context *context, cnk_text topic,
+                                     const cnk_delete_records_part *parts, size_t count);
 /* Cancels the parts that are at other nodes; `done` still follows. */
 void cnk_broker_delete_records_cancel(cnk_delete_records *op);
 

@@ -171,3 +171,40 @@ void cnk_shard_audit_change(const cnk_context *context, const char *action, cons
     tell(context,
          (cnk_audit){.event = "changed", .action = action, .resource = resource, .name = name, .detail = detail});
 }
+
+/* Without an asker, a caller with all rights is the admin key or the host. HTTP has put its name into the context. */
+bool cnk_shard_audit_author(const cnk_context *context, cnk_audit *entry) {
+    if (!context || context->anywhere > CNK_ANYWHERE_HOST || (!context->asker && !context->principal.p)) return false;
+
+    entry->client_id =
+        cnk_text_is(context->listener, "HTTP") && !context->connection ? context->listener : context->client_id;
+    if (context->asker) {
+        entry->principal = context->asker->principal;
+        entry->host = context->asker->host;
+    } else if (!context->connection && cnk_text_is(context->listener, "INTERNAL")) {
+        entry->principal = cnk_text_of(CNK_HOST_PRINCIPAL);
+        entry->host = cnk_text_of("local");
+    } else if (context->anywhere != CNK_ANYWHERE_HOST || !cnk_text_is(context->principal, "User:ANONYMOUS")) {
+        entry->principal = context->principal;
+        entry->host = cnk_text_of(context->peer ? context->peer->host : "");
+    }
+    return true;
+}
+
+/* After these errors, a proposed change may still be committed. */
+void cnk_shard_audit_outcome(int error, cnk_audit *entry) {
+    static const int doubtful[] = {CHRONIK_ETIMEDOUT,      CHRONIK_ECANCELED,  CHRONIK_ESHUTDOWN,
+                                   CHRONIK_ENOTCONTROLLER, CHRONIK_ENOTLEADER, CHRONIK_ELEADERUNAVAILABLE,
+                                   CHRONIK_ESTORAGE,       CHRONIK_EFENCED,    CHRONIK_ENOMEM};
+    entry->event = error ? "failed" : "changed";
+    entry->error = error ? chronik_strerror(error) : NULL;
+
+    for (size_t i = 0; i < sizeof doubtful / sizeof *doubtful; i++)
+        if (error == doubtful[i]) entry->event = "unknown";
+}
+
+void cnk_shard_audit(const cnk_shard *shard, const cnk_context *context, cnk_audit entry) {
+    const cnk_authorizer *a =
+        context && context->asker ? context->asker->authorizer : shard->broker->options.authorizer;
+    if (a && a->audit && (!context || cnk_shard_audit_author(context, &entry))) a->audit(a->audit_arg, &entry);
+}

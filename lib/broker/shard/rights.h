@@ -9,14 +9,21 @@
 #include "broker/shard/shares.h"
 #include "platform/base/siphash.h"
 
+#define CNK_HOST_PRINCIPAL "Host:program"
+#define CNK_KEY_PRINCIPAL "Key:admin"
+
+enum { CNK_AUDIT_CHANGE_MAX = 2048 }; /* bytes */
+
 /* Something for the audit log. Borrowed for the call. */
 typedef struct cnk_audit {
-    const char *event;        /* "refused", "changed", "login", "login refused" */
+    const char *event;        /* "refused", "changed", "failed", "unknown", "login", "login refused" */
     const char *action;       /* a right, or an API; NULL: none */
     const char *resource;     /* "topic", …; NULL: none */
     cnk_text name, detail;    /* as clients have sent them; p NULL: none */
     cnk_text principal, host; /* whose request it was */
     cnk_text client_id;
+    cnk_text change;   /* the new state, without secrets */
+    const char *error; /* NULL: none */
 } cnk_audit;
 
 /* The node's rules for all askers. They never change, so any thread may read them. */
@@ -97,5 +104,11 @@ void cnk_shard_audit_login(const cnk_context *context, bool done, cnk_text user,
 /* Writes to the audit log that the caller has changed a resource. `action` names the API. */
 void cnk_shard_audit_change(const cnk_context *context, const char *action, const char *resource, cnk_text name,
                             cnk_text detail);
+/* Sets the entry's principal, host and client, which borrow from the context. Returns false for the broker itself. */
+bool cnk_shard_audit_author(const cnk_context *context, cnk_audit *entry);
+/* Sets the entry's event and error from the result of a change. */
+void cnk_shard_audit_outcome(int error, cnk_audit *entry);
+/* Writes an entry to the audit log, with the context's author. context NULL: the entry has its author. */
+void cnk_shard_audit(const cnk_shard *shard, const cnk_context *context, cnk_audit entry);
 
 #endif

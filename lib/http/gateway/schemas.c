@@ -170,7 +170,8 @@ static void begin_registry_call(chronik_post *post) {
                                 "Register the schema first, and send its id.");
     c->request.content = (cnk_text){(const char *)g->content.data, g->content.len};
     const cnk_runtime_caller *asked = &g->call->caller;
-    cnk_runtime_caller_init(&g->user, g->call->rt, asked->context.asker ? asked->principal : NULL, asked->context.peer);
+    cnk_runtime_caller_init(&g->user, g->call->rt, asked->context.asker ? asked->principal : NULL,
+                            asked->context.anywhere == CNK_ANYWHERE_HOST ? NULL : asked->context.peer);
     c->user = &g->user.context;
     c->dry_run = g->asked->dry_run;
     c->vouched = rt->authorizer.enforced;

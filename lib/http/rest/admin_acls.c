@@ -11,7 +11,6 @@
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
-#include "replication/meta/acl_text.h"
 
 enum { NAME_BYTES_MAX = 32000 };
 
@@ -96,20 +95,6 @@ int cnk_rest_acls_check(cnk_http_request *r) {
 
 /* ---- changes -------------------------------------------------------------------------------------------------------- */
 
-static void audit(const acl_change *c, const cnk_acl *acl, bool gone) {
-    const cnk_authorizer *a = &c->base.call.rt->authorizer;
-    char detail[CNK_ACL_TEXT_BYTES];
-    const cnk_audit entry = {.event = "changed",
-                             .principal = cnk_text_of(c->base.call.author),
-                             .host = cnk_text_of(c->base.call.caller.peer.host),
-                             .client_id = cnk_text_of("HTTP"),
-                             .action = gone ? "DeleteAcls" : "CreateAcls",
-                             .resource = cnk_resource_name(acl->resource),
-                             .name = acl->name,
-                             .detail = cnk_meta_acl_text(acl, detail)};
-    if (a->audit) a->audit(a->audit_arg, &entry);
-}
-
 static bool adds_false_pattern(const cnk_alter_acls *op) {
     for (size_t i = 0; i < op->count; i++) {
         const cnk_acl *acl = &op->acls[i];
@@ -142,7 +127,6 @@ static void answer(acl_change *c) {
 static void altered(cnk_service_task *task) {
     acl_change *c = cnk_api_call_of(task);
     const cnk_alter_acls *op = &c->op;
-    for (size_t i = 0; i < op->count && !op->error; i++) audit(c, &op->acls[i], op->gone[i]);
     if (op->error == CHRONIK_EINVALIDREQUEST)
         cnk_api_refuse(&c->base.call, 409, "there is no room for more ACLs; remove some");
     else if (op->error)
@@ -185,7 +169,8 @@ static int change_begin(cnk_api_call *call, cnk_http_request *r) {
     cnk_acl *acls = cnk_api_array(call, count, sizeof *acls);
     bool *gone = cnk_api_array(call, count, sizeof *gone);
     if (!acls || !gone) return cnk_http_refuse(r, 503, "out of memory");
-    c->op = (cnk_alter_acls){.timeout_ms = CNK_API_CHANGE_MS, .acls = acls, .gone = gone};
+    c->op =
+        (cnk_alter_acls){.context = &call->caller.context, .timeout_ms = CNK_API_CHANGE_MS, .acls = acls, .gone = gone};
     for (const cnk_json_value *list = call->asked->first; list; list = list->next)
         for (const cnk_json_value *v = list->first; v; v = v->next) {
             const char *why = read_acl(v, &acls[c->op.count]);

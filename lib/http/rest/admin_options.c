@@ -54,7 +54,6 @@ int cnk_rest_backup_post(cnk_http_request *r) {
 
 typedef struct options_change {
     cnk_api_call call;
-    cnk_context context;
     cnk_alter_configs op;
     cnk_alter_topic broker;
     cnk_topic_setting settings[CHANGES_MAX];
@@ -126,7 +125,7 @@ static int change_run(cnk_api_call *call, cnk_http_request *r) {
                                   .changes = c->kinds,
                                   .setting_count = r->arguments->count};
     c->op = (cnk_alter_configs){
-        .context = &c->context, .timeout_ms = CNK_API_CHANGE_MS, .topics = &c->broker, .topic_count = 1};
+        .context = &call->caller.context, .timeout_ms = CNK_API_CHANGE_MS, .topics = &c->broker, .topic_count = 1};
     cnk_service_alter_configs(&call->task, &c->op, changed);
     return CNK_HTTP_LATER;
 }

@@ -8,8 +8,6 @@
 #include "platform/base/put.h"
 #include "platform/http/text.h"
 
-static const char *const kinds[CNK_QUOTA_KINDS] = {"producer_byte_rate", "consumer_byte_rate", "request_percentage",
-                                                   "controller_mutation_rate", "connection_creation_rate"};
 static const char *const parts[] = {
     [CNK_QUOTA_USER] = "user", [CNK_QUOTA_CLIENT] = "client_id", [CNK_QUOTA_ADDRESS] = "ip"};
 
@@ -32,8 +30,8 @@ static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
     for (unsigned i = 0; i < 2; i++)
         if (cnk_meta_quota_part(q, i))
             cnk_json_text(w, parts[cnk_meta_quota_part(q, i)], (cnk_text){q->name[i], q->len[i]});
-    for (size_t k = 0; k < CNK_QUOTA_KINDS; k++)
-        if (q->value[k] > 0) put_value(w, kinds[k], q->value[k]);
+    for (cnk_quota_kind k = 0; k < CNK_QUOTA_KINDS; k++)
+        if (q->value[k] > 0) put_value(w, cnk_meta_quota_key(k), q->value[k]);
     cnk_json_object_end(w);
 }
 
@@ -68,10 +66,10 @@ static const char *read_quota(const cnk_json_value *asked, cnk_alter_quota *ret)
         const cnk_text name = cnk_api_text(asked, parts[part]);
         if (name.p && !cnk_meta_quota_name(&ret->quota, part, name)) return "a name may have at most 255 bytes";
     }
-    for (size_t k = 0; k < CNK_QUOTA_KINDS; k++) {
-        const int64_t value = cnk_api_number(asked, kinds[k]);
+    for (cnk_quota_kind k = 0; k < CNK_QUOTA_KINDS; k++) {
+        const int64_t value = cnk_api_number(asked, cnk_meta_quota_key(k));
         if (value == 0) return "a quota must be above 0; null removes it";
-        ret->changes[k] = cnk_json_member(asked, kinds[k]) != NULL;
+        ret->changes[k] = cnk_json_member(asked, cnk_meta_quota_key(k)) != NULL;
         ret->quota.value[k] = value > 0 ? (double)value : 0;
         changes |= ret->changes[k];
     }
@@ -82,7 +80,8 @@ static int change_begin(cnk_api_call *call, cnk_http_request *r) {
     quota_change *c = (quota_change *)call;
     const char *why = read_quota(call->asked, &c->quota);
     if (why) return cnk_http_refuse(r, 400, why);
-    c->op = (cnk_alter_quotas){.timeout_ms = CNK_API_CHANGE_MS, .quotas = &c->quota, .count = 1};
+    c->op = (cnk_alter_quotas){
+        .context = &call->caller.context, .timeout_ms = CNK_API_CHANGE_MS, .quotas = &c->quota, .count = 1};
     cnk_service_alter_quotas(&call->task, &c->op, altered);
     return CNK_HTTP_LATER;
 }

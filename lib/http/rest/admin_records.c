@@ -124,6 +124,8 @@ static void trimmed(cnk_service_task *task) {
         cnk_api_end(call, task->error, -1);
         return;
     }
+    cnk_broker_delete_records_audit(task->shard, op->context, cnk_text_of(call->name), op->parts, op->part_count);
+
     const cnk_delete_records_part *failed = NULL;
     char why[CNK_FORWARD_WHY_BYTES];
     cnk_json_object(&call->body, NULL);

@@ -334,7 +334,6 @@ static int delete_run(cnk_api_call *call, cnk_http_request *r) {
 
     const cnk_uuid *id = topic && cnk_http_arg_text(r->arguments, "id").p ? &topic->id : NULL;
     const bool purges = cnk_http_arg_number(r->arguments, "purge", 0);
-    cnk_api_sign(call);
     const int rc = cnk_client_topic_delete_for(cnk_runtime_node(call->rt), &call->caller.context, r->name, id, purges,
                                                queue, call);
     return await(call, rc, 200, put_gone);

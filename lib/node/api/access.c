@@ -35,7 +35,6 @@
 #include "node/api/api.h"
 #include "node/api/dispatch.h"
 #include "node/api/session.h"
-#include "node/client/call.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/runtime.h"
@@ -403,7 +402,8 @@ bool cnk_api_authorize(const cnk_http_request *r, cnk_right right, cnk_resource 
 
 const char *cnk_api_author(const cnk_http_request *r) {
     if (r->principal) return r->principal;
-    return r->from_host ? CNK_CALL_HOST_PRINCIPAL : cnk_api_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+    if (r->from_host) return CNK_HOST_PRINCIPAL;
+    return cnk_api_shows_key(r) ? CNK_KEY_PRINCIPAL : "User:ANONYMOUS";
 }
 
 /* Never what is behind the '?': an option may be a secret. */

@@ -782,7 +782,6 @@ static void on_created(cnk_service_task *task) {
         on_validated(call, run->topic.partitions_made);
     } else {
         run->asked = true;
-        if (run->topic.partitions_made > 0) cnk_api_audit_change(call, "CreateTopics", "topic", call->append->topic);
         find_topic(task);
     }
 }
@@ -795,6 +794,7 @@ static void create(cnk_api_call *call, bool validate_only) {
         fail(call, CHRONIK_ENOTCONTROLLER, "the topic cannot be made while the metadata has no leader; try again");
         return;
     }
+    cnk_api_sign(call);
     run->topic = (cnk_create_topic){.name = cnk_text_of(call->append->topic), .partitions = -1, .replication = -1};
     run->create = (cnk_create_topics){.context = cnk_api_context(call, ms),
                                       .timeout_ms = ms,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "broker/core/broker.h"
+#include "node/api/dispatch.h"
 #include "node/api/host_request.h"
 #include "node/api/quota.h"
 #include "node/api/types.h"
@@ -50,6 +51,7 @@ cnk_api_call *cnk_api_call_new(cnk_http_request *r, const cnk_api_match *match) 
     call->caller.peer = *r->peer; /* the audit log also names the host of the admin key */
     call->reservation.holder = cnk_holder_of(&call->caller.context);
     call->author = r->principal ? call->caller.principal : cnk_api_author(r);
+    if (match->route->effect < CNK_API_APPENDS) cnk_api_sign(call);
 
     cnk_arena_init(&call->arena, ARENA_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
     cnk_writer_growing(&call->body, call->handler->run ? 0 : CNK_HTTP_ANSWER_MAX);
@@ -212,18 +214,68 @@ const char *cnk_api_why(const cnk_api_call *call, int error, int32_t node, char 
     return elsewhere ? cnk_broker_forward_why(error, node, ret_why) : chronik_strerror(error);
 }
 
-void cnk_api_sign(cnk_api_call *call) { call->caller.context.principal = cnk_text_of(call->author); }
+void cnk_api_sign(cnk_api_call *call) {
+    call->caller.context.principal = cnk_text_of(call->author);
+    call->caller.context.peer = &call->caller.peer;
+}
+
+static void audit(const cnk_api_call *call, cnk_audit entry) {
+    entry.principal = cnk_text_of(call->author);
+    entry.host = cnk_text_of(call->caller.peer.host);
+    entry.client_id = call->caller.context.client_id;
+    cnk_shard_audit(call->task.shard, NULL, entry);
+}
 
 void cnk_api_audit_change(const cnk_api_call *call, const char *action, const char *resource, const char *name) {
-    const cnk_authorizer *a = &call->rt->authorizer;
-    const cnk_audit entry = {.event = "changed",
-                             .action = action,
-                             .resource = resource,
-                             .name = cnk_text_of(name),
-                             .principal = cnk_text_of(call->author),
-                             .host = cnk_text_of(call->caller.peer.host),
-                             .client_id = call->caller.context.client_id};
-    if (a->audit) a->audit(a->audit_arg, &entry);
+    audit(call, (cnk_audit){.event = "changed", .action = action, .resource = resource, .name = cnk_text_of(name)});
+}
+
+/* Free parameters and most bodies may hold passwords or records. A body that changes nodes, discards data or moves a
+ * group has only names and numbers. */
+static void put_arguments(const cnk_api_call *call, bool was_refused, cnk_writer *w) {
+    const cnk_api_route *route = call->match->route;
+    const bool are_free = route->parameters && route->parameters->name && route->parameters->name[0] == '*';
+
+    for (size_t i = 0; i < call->arguments.count && !are_free; i++)
+        cnk_putf(w, "%s%s=%.80s", i ? ", " : "", call->arguments.at[i].name, call->arguments.at[i].text.p);
+
+    if (was_refused || !route->body || (route->effect >= CNK_API_CHANGES && route->resource != CNK_RESOURCE_GROUP))
+        return;
+    if (w->len > 0) cnk_put(w, ", ");
+    cnk_write_bytes(w, call->content.p, call->content.len);
+}
+
+/* A missing permission has its line "refused" already. */
+void cnk_api_audit_call(const cnk_api_call *call, int status) {
+    const cnk_api_match *m = call->match;
+    if (!call->rt->audit || status == 403) return;
+
+    cnk_audit entry = {.event = "changed",
+                       .action = call->request->method,
+                       .resource = "path",
+                       .name = m->table->audits_inner_path ? m->path : cnk_text_of(call->request->path)};
+    if (status / 100 != 2) {
+        entry.event = status / 100 == 4 ? "failed" : "unknown";
+        entry.error = status ? cnk_http_reason(status) : "the request has ended without a response";
+    }
+
+    cnk_writer change;
+    cnk_writer_growing(&change, 0);
+    put_arguments(call, status / 100 == 4, &change);
+    entry.change = (cnk_text){(const char *)change.data, change.len};
+    audit(call, entry);
+    cnk_writer_free(&change);
+}
+
+void cnk_api_audit_skip(cnk_api_call *call) {
+    ((cnk_api_dispatch *)cnk_http_state(call->request->waiter))->match.flags |= CNK_API_AUDITS_ITSELF;
+}
+
+static void audit_once(cnk_api_call *call, int status) {
+    if (!call->has_begun || !cnk_api_is_audited(call->match)) return;
+
+    cnk_api_audit_call(call, status);
+    cnk_api_audit_skip(call);
 }
 
 cnk_text cnk_api_header(const cnk_http_request *r, const char *name) {
@@ -263,6 +315,7 @@ static void replace_body(cnk_api_call *call, int status, const char *why) {
 
 void cnk_api_answer(cnk_api_call *call, int status) {
     cnk_http_request *r = call->request;
+    audit_once(call, status);
     if (call->body.error) {
         status = 503;
         replace_body(call, status, NO_MEMORY);
@@ -343,6 +396,7 @@ static void call_free(cnk_service_task *task) {
 
 void cnk_api_close(cnk_api_call *call) {
     CNK_ASSERT(!call->has_ended);
+    audit_once(call, 0);
     call->has_ended = true;
     call->request->body = call->own_body;
     if (call->status) *call->status = CNK_HTTP_LATER;

@@ -89,12 +89,18 @@ int cnk_api_status_of(int error);
 int cnk_api_admin_status_of(int error);
 /* Describes an operation's error. `node` was asked last; -1: none. */
 const char *cnk_api_why(const cnk_api_call *call, int error, int32_t node, char ret_why[CNK_FORWARD_WHY_BYTES]);
-/* Names the admin key or the host in the caller's context, for an operation that writes the audit log itself. */
+/* Names the admin key or the host in the caller's context, for the audit log. A call of a row that changes something
+ * begins signed. */
 void cnk_api_sign(cnk_api_call *call);
 /* Counts bytes against the user's quota. Returns how many nanoseconds the user has to wait now. */
 uint64_t cnk_api_charge(cnk_api_call *call, cnk_quota_kind kind, size_t bytes);
 /* Tells the audit log that the caller has changed something, such as a "topic". */
 void cnk_api_audit_change(const cnk_api_call *call, const char *action, const char *resource, const char *name);
+/* Writes the request and its outcome to the audit log. `status` 0: it has no response. The end of a call does this, unless
+ * the row has CNK_API_AUDITS_ITSELF. */
+void cnk_api_audit_call(const cnk_api_call *call, int status);
+/* Keeps a call out of the audit log, because it only shows a plan. */
+void cnk_api_audit_skip(cnk_api_call *call);
 /* Returns the value of a request's header. Its pointer is NULL if there is no such header. */
 cnk_text cnk_api_header(const cnk_http_request *request, const char *name);
 /* Returns whether the request's Content-Type is this one, whatever its case and its parameters. */

@@ -258,6 +258,7 @@ static int respond(cnk_http_request *r, const cnk_api_match *m) {
 
     int status = enforce(r, m, has_caller ? &caller : NULL, &arena, &arguments);
     if (status == 200) status = m->route->respond(r);
+    if (status >= 200 && status < 300 && cnk_api_is_audited(m)) cnk_api_audit_request(r, "changed");
 
     r->arguments = NULL;
     cnk_arena_free(&arena);
@@ -284,11 +285,7 @@ static int run(cnk_http_request *r, const cnk_api_match *m) {
     if (!(m->flags & CNK_API_TAKES_RECORDS) && cnk_text_file_mark(r->content) == 3)
         r->content = (cnk_text){r->content.p + 3, r->content.len - 3};
 
-    const int status = m->route->handler ? run_call(r, m) : respond(r, m);
-
-    const bool is_audited = m->route->effect < CNK_API_APPENDS && !(m->flags & CNK_API_AUDITS_ITSELF);
-    if (is_audited && (status == CNK_HTTP_LATER || status < 300)) cnk_api_audit_request(r, "changed");
-    return status;
+    return m->route->handler ? run_call(r, m) : respond(r, m);
 }
 
 /* Access may have been revoked while a slow body arrived. */

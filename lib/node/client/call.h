@@ -13,7 +13,6 @@
 #include "storage/record/given.h"
 
 enum { CALL_TIMEOUT_MS = 30000 };
-#define CNK_CALL_HOST_PRINCIPAL "Host:program" /* in the audit log */
 
 /* A partition's row in an event, and a name with its value. Texts are the call's, or constants. */
 typedef struct client_row {

@@ -7,7 +7,6 @@
 #include "node/client/call_sync.h"
 #include "node/client/proxy.h"
 #include "platform/base/error.h"
-#include "replication/meta/acl_text.h"
 
 /* The fields. Those that name a resource come first, in the order of cnk_resource. */
 enum { TOPIC, GROUP, CLUSTER, TXN_ID, RESOURCES, USER = RESOURCES, OPERATION, HOST, DENY, FIELDS };
@@ -138,21 +137,8 @@ static int prepare(client_call *call, const char *const *fields, bool present, c
 
 /* ---- the shard's thread --------------------------------------------------------------------------------------------- */
 
-static void audit(const cnk_authorizer *authorizer, const cnk_acl *acl, bool gone) {
-    char detail[CNK_ACL_TEXT_BYTES];
-    if (!authorizer->audit) return;
-    authorizer->audit(authorizer->audit_arg, &(cnk_audit){.event = "changed",
-                                                          .action = gone ? "DeleteAcls" : "CreateAcls",
-                                                          .resource = cnk_resource_name(acl->resource),
-                                                          .name = acl->name,
-                                                          .detail = cnk_meta_acl_text(acl, detail),
-                                                          .principal = cnk_text_of(CNK_CALL_HOST_PRINCIPAL),
-                                                          .host = cnk_text_of("local")});
-}
-
 static void altered(cnk_alter_acls *op) {
     client_call *call = op->arg;
-    for (size_t i = 0; !op->error && i < op->count; i++) audit(&call->rt->authorizer, &op->acls[i], op->gone[i]);
     cnk_call_answer(call, op->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : op->error,
                     op->error == CHRONIK_EINVALIDREQUEST ? "there is no room for more ACLs; remove some" : NULL);
 }
@@ -167,6 +153,7 @@ static void run(chronik_post *post) {
         cnk_call_answer(call, CHRONIK_EUNSUPPORTED, "the node does not check ACLs; set authorizer.class.name");
         return;
     }
+    op->context = &call->context;
     op->timeout_ms = CALL_TIMEOUT_MS;
     op->done = altered;
     op->arg = call;

@@ -32,12 +32,20 @@ static int take_settings(client_call *call, const char *const *from, cnk_topic_s
     return 0;
 }
 
-/* The call counts for the limits of a tenant. ENOMEM. */
-static int take_tenant(client_call *call, const cnk_context *of) {
-    if (!of || of->tenant == 0) return 0;
-    call->context.tenant = of->tenant;
-    call->context.principal = (cnk_text){cnk_call_text(call, of->principal.p, of->principal.len), of->principal.len};
-    return call->context.principal.p ? 0 : CHRONIK_ENOMEM;
+/* The call counts for the user's limits as a tenant, and the audit log names the user. ENOMEM. */
+static int take_user(client_call *call, const cnk_context *user) {
+    cnk_context *to = &call->context;
+    if (!user) return 0;
+
+    chronik_address *peer = cnk_arena_alloc(&call->arena, sizeof *peer);
+    if (!peer) return CHRONIK_ENOMEM;
+    *peer = user->peer ? *user->peer : (chronik_address){0};
+
+    to->peer = peer;
+    to->tenant = user->tenant;
+    to->principal = (cnk_text){cnk_call_text(call, user->principal.p, user->principal.len), user->principal.len};
+    to->listener = cnk_text_of("HTTP");
+    return to->principal.p ? 0 : CHRONIK_ENOMEM;
 }
 
 /* Returns the call's context with the user's rights, for the resources that options name. NULL: no memory. */
@@ -91,7 +99,7 @@ static int create(chronik_node *node, const cnk_context *user, const char *topic
         .name = {call->topic, strlen(call->topic)}, .partitions = o.partitions, .replication = o.replication};
     cnk_topic_setting *settings;
     rc = take_settings(call, o.settings, &settings, &t->setting_count);
-    if (!rc) rc = take_tenant(call, user);
+    if (!rc) rc = take_user(call, user);
     const cnk_context *context = context_with_rights(call, user);
     if (!rc && !context) rc = CHRONIK_ENOMEM;
     if (rc) {
@@ -202,10 +210,8 @@ int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, con
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
-    const cnk_text deleter = user ? user->principal : cnk_text_of(CNK_CALL_HOST_PRINCIPAL);
-    call->context.tenant = user ? user->tenant : 0;
-    call->context.principal = (cnk_text){cnk_call_text(call, deleter.p, deleter.len), deleter.len};
-    if (!call->context.principal.p) {
+    call->context.principal = cnk_text_of(CNK_HOST_PRINCIPAL);
+    if (take_user(call, user) != 0) {
         cnk_call_free(call);
         return CHRONIK_ENOMEM;
     }
@@ -312,7 +318,7 @@ int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, cons
     cnk_topic_setting *settings;
     size_t count = 0;
     rc = take_settings(call, o.settings, &settings, &count);
-    if (!rc) rc = take_tenant(call, user);
+    if (!rc) rc = take_user(call, user);
     uint8_t *changes = rc ? NULL : cnk_arena_alloc(&call->arena, count + 1);
     const cnk_context *context = context_with_rights(call, user);
     if (!rc && (!changes || !context)) rc = CHRONIK_ENOMEM;

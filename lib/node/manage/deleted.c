@@ -124,7 +124,6 @@ static int purge_begin(cnk_api_call *call, cnk_http_request *r) {
     const cnk_text text = cnk_http_arg_text(r->arguments, "id");
     if (text.p && (cnk_uuid_parse(text.p, id) != 0 || cnk_uuid_is_zero(id)))
         return cnk_http_refuse(r, 400, CNK_MANAGE_BAD_ID);
-    cnk_api_sign(call);
     return cnk_manage_tally_begin(call, choose);
 }
 

@@ -211,6 +211,7 @@ static int recover_run(cnk_api_call *call, cnk_http_request *r) {
         return refuse(r, 409, CHRONIK_EUNSUPPORTED,
                       "this is a single node; chronik-recovery(7) says how to recover one");
     if (cnk_http_arg_number(a, "accept-loss", 0)) return accept_loss(r, o);
+    if (!o->carry_out) cnk_api_audit_skip(call);
     if (call->rest->nodes_change)
         return refuse(r, 409, CHRONIK_EBUSY, "another change of the nodes is under way; try again");
 

@@ -327,7 +327,6 @@ static int restore_begin(cnk_api_call *call, cnk_http_request *r) {
     if (id && (cnk_uuid_parse(id->text.p, &s->op.topic_id) != 0 || cnk_uuid_is_zero(&s->op.topic_id)))
         why = CNK_MANAGE_BAD_ID;
     if (why) return cnk_http_refuse(r, 400, why);
-    cnk_api_sign(call);
     return cnk_manage_tally_begin(call, try_out);
 }
 

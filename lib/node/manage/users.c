@@ -91,8 +91,12 @@ static void alter(cnk_service_task *task) {
     }
 
     c->user.credentials = c->credentials;
-    c->op = (cnk_alter_users){
-        .timeout_ms = CNK_API_CHANGE_MS, .users = &c->user, .user_count = 1, .done = altered, .arg = task};
+    c->op = (cnk_alter_users){.context = &c->call.caller.context,
+                              .timeout_ms = CNK_API_CHANGE_MS,
+                              .users = &c->user,
+                              .user_count = 1,
+                              .done = altered,
+                              .arg = task};
     cnk_service_task_begin(task, NULL, finish);
     const int rc = cnk_broker_alter_users(task->shard, &c->op);
     if (rc != CNK_PENDING) cnk_service_task_end(task, rc < 0 ? rc : c->user.error, NULL);

@@ -137,6 +137,12 @@ static void put_event(cnk_writer *w, const cnk_audit *e) {
     put(w, "resource", cnk_text_of(e->resource));
     put(w, "name", e->name);
     put(w, "detail", e->detail);
+    put(w, "error", cnk_text_of(e->error));
+
+    const bool is_cut = e->change.len > CNK_AUDIT_CHANGE_MAX;
+    if (e->change.len > 0)
+        cnk_json_text(w, "change", (cnk_text){e->change.p, is_cut ? CNK_AUDIT_CHANGE_MAX : e->change.len});
+    if (is_cut) cnk_json_bool(w, "cut", true);
 }
 
 /* A line, to the log or to the file. False: there is no room. */
@@ -168,7 +174,7 @@ static bool say(struct runtime_audit *a, const cnk_writer *body, int64_t now_ms,
 static void on_audit(void *arg, const cnk_audit *e) {
     cnk_runtime *rt = arg;
     struct runtime_audit *a = rt->audit;
-    uint8_t bytes[8 * (6 * TEXT_MAX + 32)]; /* a byte takes six at most */
+    uint8_t bytes[10 * (6 * TEXT_MAX + 32) + 6 * CNK_AUDIT_CHANGE_MAX]; /* a byte takes six at most */
     const int64_t now_ms = cnk_wall_ms();
     unsigned repeated;
     cnk_writer body;
@@ -177,7 +183,7 @@ static void on_audit(void *arg, const cnk_audit *e) {
     cnk_writer_fixed(&body, bytes, sizeof bytes);
     put_event(&body, e);
     pthread_mutex_lock(&a->mutex);
-    if (admit_line(a, &body, strcmp(e->event, "changed") == 0, now_ms, &repeated))
+    if (admit_line(a, &body, strcmp(e->event, "changed") == 0 || strcmp(e->event, "unknown") == 0, now_ms, &repeated))
         a->unsaid = say(a, &body, now_ms, repeated) ? 0 : a->unsaid + 1;
     pthread_mutex_unlock(&a->mutex);
 }

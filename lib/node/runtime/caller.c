@@ -42,6 +42,6 @@ bool cnk_runtime_caller_may(const cnk_runtime_caller *c, cnk_right right, cnk_re
 
 uint64_t cnk_runtime_caller_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes) {
     const cnk_context *c = &caller->context;
-    if (!c->peer || !cnk_shard_has_quotas(caller->shard)) return 0;
+    if (c->anywhere == CNK_ANYWHERE_HOST || !c->peer || !cnk_shard_has_quotas(caller->shard)) return 0;
     return cnk_shard_throttle_ns(caller->shard, kind, cnk_user_of(c->principal), c->client_id, bytes);
 }

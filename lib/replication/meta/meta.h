@@ -578,6 +578,8 @@ uint64_t cnk_meta_user_created(const cnk_meta_image *image, cnk_text name);
 void cnk_meta_user_write(const cnk_meta_user *user, cnk_writer *out); /* the body of its record, and back: ECORRUPT */
 int cnk_meta_user_read(cnk_reader *body, cnk_meta_user *ret_user);
 
+/* Returns Kafka's name of a quota, such as producer_byte_rate. */
+const char *cnk_meta_quota_key(cnk_quota_kind kind);
 /* Quotas (quotas.c). Names that are too long have none. */
 bool cnk_meta_quota_name(cnk_meta_quota *quota, unsigned part, cnk_text name);
 const cnk_meta_quota *cnk_meta_quota_find(const cnk_meta_quotas *quotas, const cnk_meta_quota *who); /* NULL: none */

@@ -174,3 +174,12 @@ int cnk_meta_quota_apply(cnk_meta_image *image, cnk_reader *body) {
     }
     return 0;
 }
+
+const char *cnk_meta_quota_key(cnk_quota_kind kind) {
+    static const char *const keys[CNK_QUOTA_KINDS] = {[CNK_QUOTA_PRODUCE] = "producer_byte_rate",
+                                                      [CNK_QUOTA_FETCH] = "consumer_byte_rate",
+                                                      [CNK_QUOTA_TIME] = "request_percentage",
+                                                      [CNK_QUOTA_MUTATIONS] = "controller_mutation_rate",
+                                                      [CNK_QUOTA_CONNECTIONS] = "connection_creation_rate"};
+    return keys[kind];
+}

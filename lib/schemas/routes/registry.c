@@ -97,6 +97,8 @@ static void answer(registry_call *c) {
 static void on_done(cnk_registry_call *call) {
     registry_call *c = CNK_CONTAINER(call, registry_call, call);
     if (call->request.only_referred && call->request.code == REGISTRY_DENIED) (void)require_right(c);
+    if (call->request.route->kind == REGISTRY_CHANGES && !call->request.only_referred)
+        cnk_api_audit_call(&c->base, cnk_registry_status(call->request.code));
     answer(c);
 }
 
@@ -115,10 +117,7 @@ static int run(cnk_api_call *base, cnk_http_request *r) {
     if (code == 0) code = check_rights(c);
     if (code == 0) code = cnk_registry_call_begin(base->rt->registry, &c->call);
 
-    if (code != 0)
-        answer(c);
-    else if (q->route->kind == REGISTRY_CHANGES && !q->only_referred)
-        cnk_api_audit_request(r, "changed");
+    if (code != 0) answer(c);
     return CNK_HTTP_LATER;
 }
 

@@ -263,8 +263,6 @@ static void look_again(cnk_service_task *task) {
 static void on_created(cnk_service_task *task) {
     bulk *b = cnk_api_call_of(task);
     if (task->error == 0 || task->error == CHRONIK_ETOPICEXISTS) {
-        if (task->error == 0 && (b->of_documents || b->topic.partitions_made > 0))
-            cnk_api_audit_change(&b->call, "CreateTopics", "topic", index_of(b));
         look_again(task);
         return;
     }
@@ -287,6 +285,7 @@ static void create(bulk *b) {
                                   .replication = -1,
                                   .settings = b->settings,
                                   .setting_count = !b->of_documents ? 0 : sizeof b->settings / sizeof b->settings[0]};
+    cnk_api_sign(&b->call);
     b->create = (cnk_create_topics){.context = cnk_api_context(&b->call, CNK_API_APPEND_MS),
                                     .timeout_ms = CNK_API_APPEND_MS,
                                     .index = b->of_documents,

@@ -368,6 +368,7 @@ void cnk_elastic_make_ids(const chronik_io *io, size_t count, char *ret_ids) {
 /* Another client may have made the index first. */
 static void index_created(cnk_service_task *task) {
     change *c = cnk_api_call_of(task);
+    if (!task->error) cnk_api_audit_call(&c->call, 201);
     if (task->error && task->error != CHRONIK_ETOPICEXISTS)
         fail(c, task->error, task->text);
     else
@@ -410,9 +411,8 @@ static int document_write(cnk_http_request *r, change *c) {
     if (bytes > cnk_api_planned_topic(&c->call, c->index).settings.max_message_bytes)
         return cnk_http_refuse(r, 413, "the document exceeds message.max.bytes, so its index is not created");
 
-    const int status = index_create(r, c, cnk_text_of(""), index_created);
-    if (status == CNK_HTTP_LATER) cnk_api_audit_request(r, "changed");
-    return status;
+    cnk_api_sign(&c->call);
+    return index_create(r, c, cnk_text_of(""), index_created);
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------------------------- */

@@ -168,6 +168,7 @@ static void copy_session(pgwire_portal *p) {
     const char *principal = c->login.request.principal;
     size_t count = 0;
     cnk_runtime_caller_init(&p->caller, cnk_pgwire_runtime(c), principal, c->login.is_key ? NULL : &c->peer);
+    if (c->login.is_key) p->caller.context.principal = cnk_text_of(CNK_KEY_PRINCIPAL);
     if (p->caller.context.asker) (void)cnk_runtime_guards_narrow(&p->caller.asker);
     snprintf(p->user, sizeof p->user, "%.255s", principal ? principal + strlen("User:") : c->login.user);
     memcpy(p->database, c->database, sizeof p->database);

@@ -33,6 +33,7 @@ struct sql_call {
     cnk_api *rest;
     cnk_http_conn *waiter; /* NULL: the client has gone */
     cnk_runtime_caller caller;
+    const cnk_http_request *keyed_change; /* by the admin key or the host; valid while there is a waiter */
     uint64_t begun_ns;
     cnk_arena arena;
     rest_sql_request request;
@@ -275,6 +276,7 @@ static int execute(sql_call *c, const cnk_http_request *r) {
 static void command_done(cnk_executor_command *command, int error) {
     sql_call *c = CNK_CONTAINER(command, sql_call, command);
     c->rest->admin_count--;
+    if (!error && c->waiter && c->keyed_change) cnk_api_audit_request(c->keyed_change, "changed");
     finish(c, error);
 }
 
@@ -288,12 +290,16 @@ static void run_command(chronik_post *post) {
 }
 
 /* Returns the status. A client that may only read must not change a view. */
-static int admit_command(const sql_call *c, const cnk_http_request *r) {
+static int admit_command(sql_call *c, const cnk_http_request *r) {
     const char *why;
     if (cnk_api_are_too_many(r, c->rest->admin_count)) return refuse(r->body, 429, "TooManyRequests", CNK_API_TOO_MANY);
     if (c->command.command.verb == CNK_SQL_SHOW_VIEWS) return 200;
     const int status = cnk_api_admit(r, API_AREA_ADMIN_CHANGE, &why);
-    if (status != 200 || !r->principal) cnk_api_audit_request(r, status == 200 ? "changed" : "refused");
+    if (status != 200) cnk_api_audit_request(r, "refused");
+    if (!r->principal) {
+        c->caller.context.principal = cnk_text_of(cnk_api_author(r));
+        c->keyed_change = r;
+    }
     return status == 200 ? 200 : refuse(r->body, status, "AccessDenied", why);
 }
 

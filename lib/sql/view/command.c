@@ -45,13 +45,22 @@ static bool is_excused(const view_command *c, int error) {
     return error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID;
 }
 
+static void audit(const view_command *c, const view_verb *verb, int error) {
+    if (is_excused(c, error) || error == CHRONIK_ETOPICAUTH) return;
+
+    cnk_audit entry = {.action = verb->action, .resource = "topic", .name = c->asked->command.name};
+    if (error == 0) entry.detail = detail_of(c);
+    cnk_shard_audit_outcome(error, &entry);
+    cnk_shard_audit(c->asked->caller->shard, &c->asked->caller->context, entry);
+}
+
 static void finish(view_task *t) {
     view_command *c = CNK_CONTAINER(t, view_command, task);
     cnk_executor_command *asked = c->asked;
     const cnk_sql_command *command = &asked->command;
     const view_verb *verb = verb_of(command, c->alters);
     int error = t->err.code;
-    if (error == 0) cnk_shard_audit_change(&asked->caller->context, verb->action, "topic", command->name, detail_of(c));
+    audit(c, verb, error);
     if (error == 0 || is_excused(c, error)) {
         const cnk_sql_value row[] = {text(c->name), text(error ? "unchanged" : verb->outcome)};
         cnk_executor_answer_column(asked->answer, "view");
