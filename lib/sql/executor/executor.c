@@ -89,6 +89,7 @@ static void run_free(executor_run *run) {
         cnk_free(run->topics[i].expired_note);
         cnk_free(run->topics[i].held_note);
         cnk_free(run->topics[i].paused_note);
+        cnk_free(run->topics[i].late_note);
         cnk_decode_session_end(&run->topics[i].session);
     }
     cnk_free(run->topics);

@@ -66,9 +66,17 @@ typedef struct cnk_executor_queue {
     size_t waiting_count, running_count;
 } cnk_executor_queue;
 
+/* Asks whether a view has dropped late records. `done` may be called at once. */
+typedef struct cnk_executor_lateness {
+    const cnk_meta_topic *view;
+    void (*done)(struct cnk_executor_lateness *question, int found); /* 1, 0 or an error */
+} cnk_executor_lateness;
+
 typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     cnk_runtime *rt;
     const struct cnk_query_service *searches; /* has the indexer */
+    struct cnk_views *view_service;
+    void (*find_lateness)(struct cnk_views *views, cnk_executor_lateness *question);
     cnk_executor_queue queries, views;
     cnk_list streams;
     size_t stream_count, stream_files;

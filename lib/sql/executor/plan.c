@@ -10,15 +10,46 @@
 
 enum { SAMPLE_PARTITIONS_MIN = 4 };
 
-/* The reason tells of the view's sources, which the caller may not know. */
-static int note_paused(executor_topic *topic, chronik_error *err) {
-    char text[CNK_TOPIC_NAME_MAX + 160];
-    if (topic->paused_note || !cnk_meta_topic_config(topic->meta, CNK_VIEW_PAUSED)) return 0;
+typedef struct lateness_call {
+    executor_call call;
+    cnk_executor_lateness question;
+    int found;
+} lateness_call;
 
-    snprintf(text, sizeof text, "The view %s is paused, so it may lack rows. SHOW VIEWS gives the reason.",
-             topic->meta->name);
-    topic->paused_note = cnk_strdup(text);
-    return topic->paused_note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+/* These two run on shard 0's thread. */
+static void on_lateness(cnk_executor_lateness *question, int found) {
+    lateness_call *c = CNK_CONTAINER(question, lateness_call, question);
+    c->found = found;
+    cnk_executor_call_done(&c->call);
+}
+
+static void find_lateness(executor_call *call) {
+    const cnk_executor *e = call->run->executor;
+    e->find_lateness(e->view_service, &CNK_CONTAINER(call, lateness_call, call)->question);
+}
+
+static int note(const executor_topic *topic, const char *predicate, chronik_error *err, char **ret_note) {
+    char text[CNK_TOPIC_NAME_MAX + 160];
+    snprintf(text, sizeof text, "The view %s %s.", topic->meta->name, predicate);
+    *ret_note = cnk_strdup(text);
+    return *ret_note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+}
+
+/* The reason and the counts tell of the view's sources, which the caller may not know. */
+static int note_view(executor_run *run, executor_topic *topic, chronik_error *err) {
+    lateness_call c = {.question = {topic->meta, on_lateness}};
+    if (!topic->meta->settings.view || topic->has_view_notes) return 0;
+
+    topic->has_view_notes = true;
+    cnk_executor_call_send(run, &c.call, find_lateness, NULL);
+    int rc = cnk_executor_call_wait(&c.call, err);
+
+    const char *late = c.found > 0 ? "has dropped late records, so its rows may be incomplete. SHOW VIEWS counts them"
+                                   : "may be incomplete, since its count of late records cannot be read now";
+    if (rc == 0 && c.found != 0) rc = note(topic, late, err, &topic->late_note);
+    if (rc == 0 && cnk_meta_topic_config(topic->meta, CNK_VIEW_PAUSED))
+        rc = note(topic, "is paused, so it may lack rows. SHOW VIEWS gives the reason", err, &topic->paused_note);
+    return rc;
 }
 
 int cnk_executor_plan_begin(executor_plan *p, executor_run *run, const cnk_sql_scan *scan, chronik_error *err) {
@@ -29,7 +60,7 @@ int cnk_executor_plan_begin(executor_plan *p, executor_run *run, const cnk_sql_s
     if (scan->query) (void)cnk_terms_of(scan->query, &(cnk_terms_use){0}, &p->terms); /* without them all is read */
 
     const int rc = cnk_executor_topic_open(run, topic, err);
-    return rc || scan->sample ? rc : note_paused(topic, err); /* the catalog samples every topic */
+    return rc || scan->sample ? rc : note_view(run, topic, err); /* the catalog samples every topic */
 }
 
 void cnk_executor_plan_free(executor_plan *p) {

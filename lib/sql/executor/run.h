@@ -15,6 +15,8 @@ typedef struct executor_topic {
     char *held_note;            /* about records behind an open transaction, or not yet copied; NULL: none */
     char *expired_note;         /* about records that a scan came too late for; NULL: none */
     char *paused_note;          /* about a view that is paused; NULL: none */
+    char *late_note;            /* about a view that has dropped late records; NULL: none */
+    bool has_view_notes;        /* these two are final */
 } executor_topic;
 
 typedef struct executor_run {

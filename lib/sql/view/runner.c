@@ -322,6 +322,7 @@ static void log_sentence(void *runner, const char *sentence) {
 
 static void take_counts(view_runner *r) {
     const view_counts *now = &r->state.counts;
+    if (now->late > 0 && r->shown.late == 0) r->commit_ms = -COMMIT_MS; /* so that other nodes warn at once */
     count(r, &r->counts.late, r->shown.late, now->late);
     count(r, &r->counts.untimed, r->shown.untimed, now->untimed);
     count(r, &r->counts.unreadable, r->shown.unreadable, now->unreadable);

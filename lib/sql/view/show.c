@@ -15,7 +15,8 @@ typedef struct view_show {
     view_task task;
     cnk_views *views;
     cnk_executor_command *asked;
-    cnk_view topics; /* holds its image */
+    cnk_executor_lateness *question; /* in place of `asked` */
+    cnk_view topics;                 /* holds its image */
     size_t it;
     int64_t until_ms;
     /* of the view at hand */
@@ -121,13 +122,30 @@ static void show_view(view_show *s) {
         cnk_view_progress_peek(&s->progress, on_peeked);
 }
 
+static view_show *show_new(cnk_views *v) {
+    view_show *s = cnk_calloc(1, sizeof *s);
+    if (!s || cnk_view_task_open(&s->task, v->rt) != 0) {
+        cnk_free(s);
+        return NULL;
+    }
+
+    s->views = v;
+    cnk_view_definition_init(&s->definition);
+    cnk_view_state_init(&s->state, &s->definition.rules);
+    return s;
+}
+
+static void forget_view(view_show *s) {
+    cnk_view_progress_free(&s->progress);
+    cnk_view_state_free(&s->state);
+    cnk_arena_free(&s->definition.arena);
+}
+
 static void show_next(view_task *t) {
     view_show *s = CNK_CONTAINER(t, view_show, task);
     cnk_executor_command *asked = s->asked;
     t->err = (chronik_error)CHRONIK_ERROR_INIT;
-    cnk_view_progress_free(&s->progress);
-    cnk_view_state_free(&s->state);
-    cnk_arena_free(&s->definition.arena);
+    forget_view(s);
     cnk_view_definition_init(&s->definition);
     while ((s->topic = cnk_shard_view_next(&s->topics, &s->it)) && !s->topic->settings.view) continue;
     if (s->topic && !asked->answer->truncated) {
@@ -143,20 +161,50 @@ static void show_next(view_task *t) {
 void cnk_view_show(cnk_views *v, cnk_executor_command *asked) {
     static const char *const columns[] = {"name",  "state",      "reason", "node",    "owner",      "grace",   "idle",
                                           "query", "window_end", "late",   "untimed", "unreadable", "left_out"};
-    view_show *s = cnk_calloc(1, sizeof *s);
-    if (!s || cnk_view_task_open(&s->task, v->rt) != 0) {
-        cnk_free(s);
+    view_show *s = show_new(v);
+    if (!s) {
         asked->done(asked, cnk_error(asked->err, CHRONIK_ENOMEM, 0, "out of memory"));
         return;
     }
     for (size_t i = 0; i < sizeof columns / sizeof columns[0]; i++)
         cnk_executor_answer_column(asked->answer, columns[i]);
-    s->views = v;
     s->asked = asked;
     s->topics = cnk_shard_view_of(s->task.shard, &asked->caller->context);
     (void)cnk_meta_image_ref((cnk_meta_image *)s->topics.image);
     s->until_ms = cnk_view_task_now_ms(&s->task) + PATIENCE_MS;
-    cnk_view_definition_init(&s->definition);
-    cnk_view_state_init(&s->state, &s->definition.rules);
     show_next(&s->task);
+}
+
+static void on_lateness(view_task *t) {
+    view_show *s = CNK_CONTAINER(t, view_show, task);
+    const int rc = t->err.code ? t->err.code : cnk_view_succeed(&s->state, &s->definition.lineage);
+    s->question->done(s->question, rc == 0 || rc == CHRONIK_ENOTFOUND ? s->state.counts.late > 0 : rc);
+
+    forget_view(s);
+    cnk_view_task_close(t);
+    cnk_free(s);
+}
+
+static bool may_have_windows(const view_definition *d) {
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
+        if (t->followed && (!t->shape || t->shape[0])) return true;
+    return false;
+}
+
+void cnk_view_find_lateness(cnk_views *v, cnk_executor_lateness *question) {
+    const view_runner *r = cnk_view_runner_find(v, &question->view->id);
+    const bool is_known = r && r->has_shown;
+    view_show *s = is_known ? NULL : show_new(v);
+    if (!s) {
+        question->done(question, is_known ? r->shown.late > 0 : CHRONIK_ENOMEM);
+        return;
+    }
+
+    s->question = question;
+    cnk_view_progress_init(&s->progress, &s->task, &question->view->id, &s->definition, &s->state);
+    const int rc = cnk_view_definition_of_topic(&s->definition, question->view, &s->task.err);
+    if (rc == 0 && may_have_windows(&s->definition))
+        cnk_view_progress_peek(&s->progress, on_lateness);
+    else
+        cnk_view_task_continue(&s->task, rc ? rc : CHRONIK_ENOTFOUND, on_lateness);
 }

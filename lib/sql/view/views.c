@@ -3,6 +3,7 @@
 #include "sql/view/views.h"
 
 #include "sql/view/runner.h"
+#include "sql/view/show.h"
 #include "storage/backup/read_only.h"
 
 enum { LOOK_MS = 200 };
@@ -10,6 +11,8 @@ enum { LOOK_MS = 200 };
 void cnk_views_init(cnk_views *v, cnk_runtime *rt, cnk_executor *executor) {
     *v = (cnk_views){.rt = rt, .executor = executor};
     cnk_list_init(&v->runners);
+    executor->view_service = v;
+    executor->find_lateness = cnk_view_find_lateness;
 }
 
 static bool is_ours(const cnk_views *v, const cnk_uuid *id) {
