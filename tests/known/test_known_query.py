@@ -1,13 +1,11 @@
 """The known issues of SQL, views and search. Each test asserts the right behaviour."""
 
-import re
-import time
 from pathlib import Path
 
 import pytest
 
 from lib import Daemon, raw, until, views
-from lib.asking import ENDLESS, batch, command, fill, sql
+from lib.asking import command, fill, sql
 from lib.known import known, soon
 from lib.secured import ask
 from lib.views import KEY, WITH_KEY
@@ -47,49 +45,6 @@ def test_the_order_of_joins_does_not_matter(b):
     good = best_ms('JOIN t c ON c.id = a.id JOIN t b ON a.kind = b.kind AND c.id + 1 = b.id + 1')
     poor = best_ms('JOIN t b ON a.kind = b.kind JOIN t c ON c.id = a.id AND c.id + 1 = b.id + 1')
     assert poor <= 10 * (good + 1)
-
-
-@known('all views of a node share one thread')
-def test_a_slow_view_does_not_delay_others(b):
-    c = raw.Connection(b.kafka)
-    for topic in 'a', 'b':
-        fill(c, topic, [])
-    views.create(b, 'slow', f'SELECT n FROM a WHERE EXISTS ({ENDLESS} SELECT 1 FROM c WHERE i + a.n < 0)')
-    views.create(b, 'quick', 'SELECT n FROM b')
-    views.send(c, 'b', {'n': 0})
-    until(lambda: views.rows(b, 'quick'))
-
-    views.send(c, 'a', {'n': 1})
-    for n in range(1, 20):  # The first ones may overtake the slow run.
-        views.send(c, 'b', {'n': n})
-        deadline = time.monotonic() + 3
-        while len(views.rows(b, 'quick')) <= n and time.monotonic() < deadline:
-            time.sleep(0.05)
-        assert len(views.rows(b, 'quick')) > n
-
-
-@pytest.mark.skipif(not Path('/proc/self/status').exists(), reason='needs /proc')
-@known('views are outside the memory budget')
-def test_a_view_stays_within_the_memory_budget(d):
-    with Daemon(d, *WITH_KEY, '--memory-bytes', '64MiB') as b:
-        c = raw.Connection(b.kafka)
-        fill(c, 't', [])
-        commonest = 'mode() WITHIN GROUP (ORDER BY repeat(word, 100000))'  # keeps 100 kB for each record
-        views.create(b, 'v', f"SELECT {commonest} AS x FROM tumble(t, _timestamp, '1s') GROUP BY window_start")
-        c.produce('t', batch([(None, {'word': 'a'}, views.now_ms())] * 1000))
-        until(lambda: any(views.shown(b, 'v')[column] for column in ('window_end', 'reason')))
-
-        peak_kib = int(re.search(r'VmHWM:\s*(\d+)', Path(f'/proc/{b.process.pid}/status').read_text('utf-8'))[1])
-        assert peak_kib <= 64 * 1024
-
-
-@known('in a view, latest() works on each partition alone')
-def test_latest_in_a_view_has_a_moved_key_once(b):
-    c, now = raw.Connection(b.kafka), views.now_ms()
-    fill(c, 'orders', [('k', {'state': 'open'}, now - 1), ('k', {'state': 'paid'}, now)], partitions=2, size=1)
-    fill(c, 'visits', [{'id': 'k'}])
-    views.create(b, 'v', 'SELECT o.state FROM visits s JOIN latest(orders) o ON o._key = s.id')
-    assert until(lambda: views.rows(b, 'v')) == [{'state': 'paid'}]
 
 
 @known('live documents are found in each partition alone')

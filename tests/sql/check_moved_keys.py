@@ -6,7 +6,7 @@ import random
 import pytest
 
 from lib import Daemon, raw, until, views
-from lib.asking import batch, sql
+from lib.asking import batch, fill, sql
 from lib.secured import ask
 from lib.views import KEY, WITH_KEY
 from lib.waiting import check_status
@@ -110,6 +110,14 @@ def test_offsets_decide_within_a_partition_and_timestamps_between_them(b):
         assert ask(b, f'GET /t/_doc/{key}', KEY).body.get('_id') == (f'{rows[0][1]}-{rows[0][2]}' if rows else None)
 
 
+def test_latest_in_a_view_has_a_moved_key_once(b):
+    c = raw.Connection(b.kafka)
+    fill(c, 'orders', [('k', {'state': 'open'}, NOW - 1), ('k', {'state': 'paid'}, NOW)], partitions=2, size=1)
+    fill(c, 'visits', [{'id': 'k'}])
+    views.create(b, 'v', 'SELECT o.state FROM visits s JOIN latest(orders) o ON o._key = s.id')
+    assert until(lambda: views.rows(b, 'v')) == [{'state': 'paid'}]
+
+
 def test_views_warn(b):
     def warnings_of(view):
         return ' '.join(w for w in sql(b, 'SHOW VIEWS', KEY).body['warnings'] if view in w)
@@ -123,7 +131,7 @@ def test_views_warn(b):
     views.create(b, 'copied', 'SELECT _key, state FROM orders')
     views.create(b, 'filtered', "SELECT _key, state FROM orders WHERE state = 'open'", "'cleanup.policy'='compact'")
     views.create(b, 'joined', 'SELECT l.state FROM orders o JOIN latest(orders) l ON l._key = o._key')
-    for view, words in ('copied', 'last row'), ('filtered', 'last row'), ('joined', 'a row from each'):
+    for view, words in ('copied', 'last row'), ('filtered', 'last row'), ('joined', 'by timestamp'):
         until(lambda: words in warnings_of(view), f'{view} does not warn')
 
     until(lambda: len(views.rows(b, 'caught_up')) == 60)

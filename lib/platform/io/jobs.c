@@ -73,7 +73,7 @@ int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_err
         [CHRONIK_LANE_COMPUTE] = {"chronik-compute", compute_threads(read_threads), COMPUTE_NICE},
         [CHRONIK_LANE_REMOTE] = {"chronik-remote", CNK_LANE_REMOTE_THREADS, 0},
         [CHRONIK_LANE_IDLE] = {"chronik-idle", cnk_idle_threads_max(), CNK_LANE_IDLE},
-        [CHRONIK_LANE_QUERY] = {"chronik-query", cnk_query_threads() + 1, COMPUTE_NICE},
+        [CHRONIK_LANE_QUERY] = {"chronik-query", cnk_query_threads() + CNK_VIEW_THREADS, COMPUTE_NICE},
         [CNK_LANE_PACKS] = {"chronik-packs", CNK_LANE_PACKS_THREADS, BACKGROUND_NICE},
     };
     CNK_ASSERT(read_threads >= 1 && read_threads <= CNK_LANE_THREADS_MAX);

@@ -19,8 +19,9 @@ static inline unsigned cnk_idle_threads(void) {
     const unsigned half = cnk_processors() / 2;
     return half < 1 ? 1 : half > 8 ? 8 : half;
 }
+enum { CNK_VIEW_THREADS = 2 }; /* one for quick views, and one for slow ones */
 /* Returns the number of threads for one-shot SQL. There are two at least, so that one long query cannot hold up all
- * others. Views have one more. */
+ * others. Views have their own. */
 static inline unsigned cnk_query_threads(void) {
     const unsigned half = cnk_processors() / 2;
     return half < 2 ? 2 : half > 32 ? 32 : half;

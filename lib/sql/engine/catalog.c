@@ -77,7 +77,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
                      .number = (uint8_t)c->count,
                      .is_typed = c->is_typed,
                      .fixes_star = c->has_session,
-                     .is_per_partition = c->is_of_view,
+                     .is_per_partition = c->is_per_partition,
                      .nulls_unreadable = b->nulls_unreadable,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};

@@ -13,11 +13,11 @@ typedef struct sql_catalog {
     sql_table *tables[CNK_SQL_TABLES_MAX];
     size_t count;
     bool is_typed;
-    bool has_session;  /* see session.h */
-    bool only_lists;   /* no statement reads its tables, so they need no more than their columns */
-    bool is_declaring; /* SQLite compiles our own CREATE TABLE, which the authorizer lets pass */
-    bool is_of_view;
-    bool has_odd_join; /* an alias before JOIN is a word that DuckDB reads as a kind of join */
+    bool has_session;      /* see session.h */
+    bool only_lists;       /* no statement reads its tables, so they need no more than their columns */
+    bool is_declaring;     /* SQLite compiles our own CREATE TABLE, which the authorizer lets pass */
+    bool is_per_partition; /* as in its tables */
+    bool has_odd_join;     /* an alias before JOIN is a word that DuckDB reads as a kind of join */
     int64_t window_end_min, window_end_max;
     uint32_t differences; /* a bit for each sql_difference that the statement itself shows */
 } sql_catalog;

@@ -190,10 +190,11 @@ typedef struct cnk_sql_request {
     bool marks_absent; /* results may have the form CNK_SQL_AS_ABSENT. Not for a view */
     /* A record may refute what the sample suggested about a name, a field's values or `*`. The statement then begins again.
      * If it has given rows by then, it fails, unless one of these two is set. */
-    bool may_restart;  /* cnk_sql_step may return CNK_SQL_AGAIN */
-    bool rehearses;    /* a statement with guesses first runs without giving rows */
-    bool for_view;     /* the rows are as cnk_sql_view describes them */
-    bool defines_view; /* besides, names that the sample cannot decide are refused */
+    bool may_restart;       /* cnk_sql_step may return CNK_SQL_AGAIN */
+    bool rehearses;         /* a statement with guesses first runs without giving rows */
+    bool for_view;          /* the rows are as cnk_sql_view describes them */
+    bool defines_view;      /* besides, names that the sample cannot decide are refused */
+    bool merges_partitions; /* a view's latest() has each key once, as a query's does */
     /* Borrowed by a view's statement. Unless it defines the view, it fails at a fraction in any other field that it divides. */
     const cnk_sql_traits *traits;
     size_t traits_count;

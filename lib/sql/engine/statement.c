@@ -90,7 +90,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
     s->catalog.has_session = r->session != NULL;
     s->catalog.window_end_min = clamp_end(r->cut ? r->window_end_min : INT64_MIN);
     s->catalog.window_end_max = clamp_end(r->cut ? r->window_end_max : INT64_MAX);
-    s->catalog.is_of_view = r->for_view || r->dialect == CNK_SQL_UNTYPED;
+    s->catalog.is_per_partition = (r->for_view && !r->merges_partitions) || r->dialect == CNK_SQL_UNTYPED;
     s->request = *r;
     s->request.off &= CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING;
 #ifdef CNK_TEST_HOOKS

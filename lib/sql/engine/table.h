@@ -128,7 +128,7 @@ typedef struct sql_table {
     char module[8];                              /* its name in SQLite */
     uint8_t number;                              /* in the catalog */
     bool is_typed;         /* its fields have the type any. Otherwise objects are texts, and booleans are integers */
-    bool is_per_partition; /* latest() of a view has a key's row from each partition */
+    bool is_per_partition; /* latest() of an older view has a key's row from each partition */
     bool has_moved_keys;   /* latest() has met a key in several partitions */
     bool in_seconds;       /* its time column stands in to_timestamp() */
     int64_t window_end_min, window_end_max;

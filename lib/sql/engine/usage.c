@@ -2,6 +2,7 @@
 #include "sql/engine/usage.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "platform/base/put.h"
 #include "sql/engine/guess.h"
@@ -45,4 +46,13 @@ uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table) {
     return cnk_sql_has_windows(t) && t->time >= SQL_FIRST_FIELD ? 0 : t->not_json;
 }
 
-bool cnk_sql_table_has_moved_keys(const cnk_sql_table *table) { return ((const sql_table *)table)->has_moved_keys; }
+bool cnk_sql_table_moved_keys_warning(const cnk_sql_table *table, char *ret_text, size_t size) {
+    const sql_table *t = (const sql_table *)table;
+    if (!t->has_moved_keys) return false;
+
+    snprintf(ret_text, size, "Keys of %s are in several partitions, %s.", table->topic,
+             t->is_per_partition ? "so latest() in a view has a row from each. Write tombstones to the keys' old "
+                                   "partitions, and then their values again"
+                                 : "which have no common order. So latest() chose their records by timestamp");
+    return true;
+}

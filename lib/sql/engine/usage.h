@@ -14,11 +14,7 @@ uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
 /* Returns the number of rows whose value was not JSON. */
 uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table);
 
-#define CNK_SQL_REPEATED_KEYS_FORMAT                                                                                   \
-    "Keys of %s are in several partitions, so latest() in a view has a row from each. Write tombstones to the keys' "  \
-    "old partitions, and then their values again."
-
-/* Returns whether latest() has met a key in several partitions. */
-bool cnk_sql_table_has_moved_keys(const cnk_sql_table *table);
+/* Writes the warning about a key that latest() has met in several partitions. Returns false if there is none. */
+bool cnk_sql_table_moved_keys_warning(const cnk_sql_table *table, char *ret_text, size_t size);
 
 #endif

@@ -124,12 +124,7 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
                      "No record of %s has the field \"%s\", so this name belongs to the outer query. Write its table "
                      "before it.",
                      t->about.topic, it->name);
-        if (t->has_moved_keys && t->is_per_partition) warn(&w, CNK_SQL_REPEATED_KEYS_FORMAT, t->about.topic);
-        if (t->has_moved_keys && !t->is_per_partition)
-            warn(&w,
-                 "Keys of %s are in several partitions, which have no common order. So latest() chose their records by "
-                 "timestamp.",
-                 t->about.topic);
+        if (cnk_sql_table_moved_keys_warning(&t->about, text, sizeof text)) warn(&w, "%s", text);
         if (t->not_json)
             warn(&w, "Values of %s that are not JSON: %" PRIu64 ". Their fields are NULL.", t->about.topic,
                  t->not_json);

@@ -3,6 +3,7 @@
 #include "sql/executor/executor.h"
 
 #include "broker/core/broker.h"
+#include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/system.h"
@@ -11,6 +12,7 @@
 
 #define MS_NS UINT64_C(1000000)
 #define TICK_NS (100 * MS_NS)
+#define SLOW_NS (1000 * MS_NS)
 #define BUSY_BYTES (UINT64_C(16) << 20) /* that producers write in a second, for each processor */
 #define BUSY_NS (2000 * MS_NS)          /* outlasts a stall: producers that wait for the disk write nothing */
 
@@ -52,6 +54,10 @@ int cnk_executor_check_sources(const cnk_execution *x, chronik_error *err) {
 
 static cnk_executor_queue *queue_of(const executor_run *run) {
     return run->x->for_view ? &run->executor->views : &run->executor->queries;
+}
+
+static bool has_run_long(const executor_run *run) {
+    return run->running && cnk_executor_now_ns(run->executor) - run->started_ns >= SLOW_NS;
 }
 
 static void pace(cnk_executor *e) {
@@ -125,6 +131,7 @@ static void finish(executor_run *run) {
     else
         queue_of(run)->waiting_count--;
 
+    x->is_slow = has_run_long(run);
     if (x->for_view && run->running) end_turn(e, cnk_holder_of(&x->caller->context));
     if (!x->for_view) {
         if (!x->error) x->error = cnk_executor_check_sources(x, &x->err);
@@ -150,6 +157,7 @@ static void on_tick(void *arg) {
     if (!x->for_view && cnk_executor_now_ns(run->executor) - run->timed_since_ns >= (uint64_t)x->timeout_ms * MS_NS)
         cnk_executor_run_end(run, CHRONIK_ETIMEDOUT);
     if (run->running || !atomic_load(&run->ended)) {
+        if (x->for_view && has_run_long(run)) begin_next(run->executor);
         pace(run->executor);
         tick_after(run, TICK_NS);
         return;
@@ -234,9 +242,9 @@ static void start(executor_run *run) {
     pace(e);
     list_topics(run);
     run->running = true;
+    run->started_ns = cnk_executor_now_ns(e);
     run->now_ms = loop->ops->wall_ms(loop->self);
-    run->deadline_ns =
-        (run->x->for_view ? cnk_executor_now_ns(e) : run->begun_ns) + (uint64_t)run->x->timeout_ms * MS_NS;
+    run->deadline_ns = (run->x->for_view ? run->started_ns : run->begun_ns) + (uint64_t)run->x->timeout_ms * MS_NS;
     run->job = (chronik_job){.loop = loop, .step = work, .done = worked};
     reserve(run);
 }
@@ -253,6 +261,29 @@ static size_t held_by(cnk_list *runs, cnk_holder holder) {
     return count;
 }
 
+static executor_run *first_view(cnk_list *runs, bool is_slow) {
+    CNK_LIST_EACH (l, runs)
+        if (CNK_CONTAINER(l, executor_run, link)->x->is_slow == is_slow) return CNK_CONTAINER(l, executor_run, link);
+    return NULL;
+}
+
+/* Q62 */
+static void begin_views(cnk_executor *e) {
+    executor_run *quick = first_view(&e->views.running, false);
+    if (quick && has_run_long(quick)) {
+        if (!first_view(&e->views.running, true))
+            quick->x->is_slow = true;
+        else if (quick->x->may_yield && first_view(&e->views.waiting, false))
+            cnk_executor_run_end(quick, CHRONIK_ECANCELED);
+    }
+
+    for (int is_slow = 0; is_slow < CNK_VIEW_THREADS; is_slow++) {
+        executor_run *next = first_view(&e->views.waiting, is_slow);
+        if (next && !first_view(&e->views.running, is_slow)) start(next);
+    }
+    CNK_ASSERT(e->views.running_count <= CNK_VIEW_THREADS);
+}
+
 /* One tenant never has all threads. */
 static void begin_next(cnk_executor *e) {
     CNK_LIST_EACH (l, &e->queries.waiting) {
@@ -265,8 +296,7 @@ static void begin_next(cnk_executor *e) {
             continue;
         if (tenant == 0 || count_of(&e->queries.running, tenant) + 1 < e->threads) start(run);
     }
-    if (e->views.running_count == 0 && e->views.waiting_count > 0)
-        start(CNK_CONTAINER(e->views.waiting.next, executor_run, link));
+    begin_views(e);
 }
 
 static bool is_user_full(cnk_executor *e, const cnk_runtime_caller *caller) {
@@ -298,11 +328,11 @@ static executor_run *run_new(cnk_executor *e, cnk_execution *x) {
     executor_run *run = cnk_malloc(sizeof *run);
     if (!run) return NULL;
 
-    /* A stored view keeps its memory under any budget, since it would pause with less. */
+    /* A view that is not budgeted keeps its memory, since it would pause with less. */
     const uint64_t option = (uint64_t)cnk_conf_int(e->rt->conf, CNK_CONF_SQL_MEMORY);
     *run = (executor_run){.executor = e,
                           .x = x,
-                          .spill_bytes = x->for_view ? option : e->rt->budget.statement_bytes,
+                          .spill_bytes = x->for_view && !x->is_budgeted ? option : e->rt->budget.statement_bytes,
                           .batches_max = option,
                           .reservation.pool = &e->rt->budget.sql,
                           .reservation.holder = x->for_view ? CNK_HOLDER_ANYBODY : cnk_holder_of(&x->caller->context),

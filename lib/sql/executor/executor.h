@@ -26,7 +26,11 @@ typedef struct cnk_executor_stock {
 
 struct cnk_execution {                /* borrowed until `done` */
     const cnk_runtime_caller *caller; /* its rights are checked */
-    bool for_view;                    /* these take turns on a thread of their own */
+    bool for_view;                    /* these take turns in two slots of their own (Q62) */
+    bool is_slow;                     /* it waits for the slow slot. Answered: it has run for over a second */
+    bool may_yield;                   /* it may be canceled if it turns out slow, and holds up quick views */
+    bool is_budgeted;                 /* it has a query's memory, although it is a view's */
+    bool exceeds_budget;              /* answered, on the query thread: it has taken more than a query could */
     bool decodes_plainly;             /* records have the JSON of the earlier releases */
     bool describes_topics;            /* its statements have a session, as sql/engine/session.h has it */
     int64_t timeout_ms;               /* a view's counts neither the wait for its turn nor rests */

@@ -151,7 +151,9 @@ static uint64_t loan_for(const executor_run *run, uint64_t statement_bytes) {
 
 bool cnk_executor_run_charge(executor_run *run, int64_t bytes) {
     const uint64_t before = run->loan.bytes;
-    const uint64_t loan = loan_for(run, run->memory_bytes - run->buffer_bytes + (uint64_t)bytes);
+    const uint64_t wanted = run->memory_bytes - run->buffer_bytes + (uint64_t)bytes, loan = loan_for(run, wanted);
+    if (run->x->for_view && !run->x->is_budgeted && run->executor->rt->budget.bytes > 0)
+        run->x->exceeds_budget |= wanted > cnk_reservation_max(&run->reservation) + cnk_reservation_max(&run->loan);
     if (cnk_reservation_grow(&run->loan, loan, false) != 0) return false;
 
     cnk_reservation_set(&run->loan, loan);

@@ -32,7 +32,7 @@ typedef struct executor_run {
     cnk_list calls; /* that can be canceled */
     chronik_job job;
     chronik_timer *timer;
-    uint64_t begun_ns, timed_since_ns;
+    uint64_t begun_ns, timed_since_ns, started_ns;
     bool running;
     cnk_writer sources; /* for an execution without its own */
     /* the query thread, while it runs */

@@ -419,7 +419,11 @@ static int read_statement(view_command *c, const cnk_meta_topic *view, chronik_e
     d->lineage.number = view ? c->old.lineage.number + 1 : 0;
     if (d->query && has_new_query(c) && strlen(d->query) != c->asked->command.select.len)
         return cnk_error(err, CHRONIK_EINVAL, 0, "the query contains a NUL byte");
-    return d->query ? 0 : CHRONIK_ENOMEM;
+    if (!d->query) return CHRONIK_ENOMEM;
+
+    /* A script may repeat CREATE OR REPLACE, which must change no result. */
+    d->is_revised = c->is_extended && (!view || c->old.is_revised || strcmp(d->query, c->old.query) != 0);
+    return 0;
 }
 
 void cnk_view_create(view_command *c, const cnk_meta_topic *view) {

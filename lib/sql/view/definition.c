@@ -57,6 +57,7 @@ cnk_sql_request cnk_view_request_of(const view_definition *d) {
                              .sources = d->sources,
                              .source_count = d->is_strict ? d->table_count : 0,
                              .may_restart = true,
+                             .merges_partitions = d->is_revised,
                              .traits = d->traits,
                              .traits_count = d->traits_count,
                              .nulls_unreadable = d->nulls_unreadable,
@@ -155,6 +156,7 @@ void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
         for (size_t i = 0; i < t->field_count; i++) cnk_json_string(to, NULL, t->fields[i]);
         cnk_json_array_end(to);
         if (d->is_strict) cnk_json_string(to, "types", d->sources[t - d->tables].types);
+        if (d->is_revised) cnk_json_bool(to, "revised", true);
         if (t->followed) {
             cnk_json_uint(to, "slot", t->slot);
             cnk_json_uint(to, "since", (uint64_t)d->lineage.since[t->slot]);
@@ -241,6 +243,7 @@ static int read_table(view_definition *d, const cnk_json_value *from) {
     if (t->slot >= CNK_SQL_TABLES_MAX) return CHRONIK_EINVAL;
     if (since) d->lineage.since[t->slot] = strtoll(since->text.p, NULL, 10);
     d->sources[d->table_count++] = (cnk_sql_topic){.name = topic->text.p, .types = types ? types->text.p : ""};
+    d->is_revised = member(from, "revised", CNK_JSON_TRUE) != NULL;
     t->shape = shape ? shape->text.p : NULL;
     t->topic = topic->text.p;
     t->followed = member(from, "followed", CNK_JSON_TRUE) != NULL;

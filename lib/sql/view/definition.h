@@ -9,7 +9,7 @@
 #include "sql/view/succession.h"
 
 #define VIEW_TABLES                                                                                                    \
-    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types}], in the statement's order */
+    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types, revised}], in the statement's order */
 #define VIEW_DIALECT "view.dialect"   /* without it, the view runs as in the release that made it (V12) */
 #define VIEW_STRICT " strict"         /* behind the dialect, so that an earlier release cannot run the view (V24) */
 #define VIEW_COLUMNS CNK_VIEW_COLUMNS /* as sql/engine/stored_types.h has it (V25) */
@@ -42,6 +42,7 @@ typedef struct view_definition {
     cnk_sql_dialect dialect;
     const char *columns; /* the list of VIEW_COLUMNS; NULL: the types of its rows are unknown */
     bool is_strict, nulls_unreadable;
+    bool is_revised;        /* its query was stored by 0.1.5 or later (V26, V29) */
     cnk_sql_traits *traits; /* the stored ones, and what the runs have learned since the load */
     size_t traits_count;
     view_lineage lineage;

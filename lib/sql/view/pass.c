@@ -27,7 +27,8 @@ static void drop_spool(view_runner *r) {
 }
 
 void cnk_view_pass_init(view_runner *r) {
-    cnk_view_spool_init(&r->pass.spool, (view_spool_file){write_file, read_file, r}, RUN_BYTES);
+    const int64_t run_bytes = cnk_view_min(RUN_BYTES, (int64_t)(r->task.rt->budget.sql.limit / 4));
+    cnk_view_spool_init(&r->pass.spool, (view_spool_file){write_file, read_file, r}, (size_t)run_bytes);
 }
 
 bool cnk_view_pass_plan(view_runner *r) {

@@ -250,6 +250,11 @@ static void on_written(view_task *t) {
     }
     charge(r, 0, r->batch.len);
     cnk_writer_free(&r->batch);
+    if (r->is_slow && r->run_error.code == CHRONIK_ECANCELED) { /* it has yielded its slot */
+        cnk_view_task_continue(t, 0, begin_round);
+        return;
+    }
+
     t->err = r->run_error;
     if (t->err.code == CHRONIK_ETIMEDOUT) r->span = 0;
     if (!retry_on_error(r, t->err.code)) proceed(t);
@@ -257,6 +262,8 @@ static void on_written(view_task *t) {
 
 static void on_run(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
+    r->is_slow = t->execution.is_slow;
+
     /* A run finds its topics by name. They must still be those of the definition. */
     int rc = t->err.code
                  ? t->err.code
@@ -393,7 +400,7 @@ static void on_leap_fetched(view_task *t) {
         snprintf(text, sizeof text,
                  "It may have rows of lost records, from offset %" PRId64
                  " of partition %d of %s. To remove them, create the view anew.",
-                 first, (int)in->partition, r->definition.tables[in->table].topic);
+                 first, (int)in->partition, cnk_view_definition_table(&r->definition, in->table)->topic);
         cnk_view_counts_note_warning(&r->state.counts, r->definition.query, "a recovery", text);
         r->uncommitted = true;
     }

@@ -34,6 +34,7 @@ typedef struct view_runner {
     bool told;                     /* the log has the reason of its pause */
     bool changed;                  /* a source or the metadata, since the round began */
     bool missed_source;            /* since then, so another topic may have had its name */
+    bool is_slow;                  /* its last run was (Q62) */
     bool uncommitted;              /* the group's checkpoint is behind */
     unsigned failures;             /* in a row */
     int64_t round_ms, commit_ms;   /* monotonic: the start of the last round; of the last commit */

@@ -17,6 +17,23 @@ enum { TURN_MS = 200, TURN_BYTES = 512 << 10 }; /* then the rows are written, an
 
 static view_runner *runner_of(cnk_execution *x) { return CNK_CONTAINER(x, view_runner, task.execution); }
 
+/* ---- the memory budget (V29) ------------------------------------------------------------------------------------------ */
+
+#define EXCEED_SHARE "exceed SQL's share of memory.bytes. Raise that option, or set sql.memory.bytes"
+
+static bool is_budgeted(const view_runner *r) {
+    return r->definition.is_revised && cnk_conf_int(r->task.rt->conf, CNK_CONF_MEMORY) > 0;
+}
+
+static bool exceeds_share(const view_runner *r, size_t bytes) {
+    return r->task.rt->budget.bytes > 0 && bytes > r->task.rt->budget.sql.limit;
+}
+
+static void warn_of_memory(const view_runner *r, const char *since, view_counts *counts) {
+    cnk_view_counts_note_warning(counts, r->definition.query, since,
+                                 "It took more than SQL's share of memory.bytes, so the node may run out of memory.");
+}
+
 /* ---- the statement's tables ------------------------------------------------------------------------------------------ */
 
 /* NULL: the table is read whole. */
@@ -95,10 +112,13 @@ static int prepare(view_runner *r, cnk_sql_request request, chronik_error *err, 
     return cnk_executor_prepare(&r->task.execution, request, err, ret_sql);
 }
 
-static void execute(view_runner *r, int (*work)(cnk_execution *x, chronik_error *err), view_step *next) {
+static void execute(view_runner *r, int (*work)(cnk_execution *x, chronik_error *err), bool is_run, view_step *next) {
     static const cnk_executor_stock stock = {stock_open, stock_next, stock_close};
     r->task.execution = (cnk_execution){.caller = &r->owner,
                                         .for_view = true,
+                                        .is_slow = is_run && r->is_slow,
+                                        .may_yield = is_run,
+                                        .is_budgeted = is_budgeted(r),
                                         .decodes_plainly = r->definition.dialect == CNK_SQL_UNTYPED,
                                         .work = work,
                                         .range = range,
@@ -138,7 +158,7 @@ static int inspect(cnk_execution *x, chronik_error *err) {
     return rc;
 }
 
-void cnk_view_statement_inspect(view_runner *r, view_step *next) { execute(r, inspect, next); }
+void cnk_view_statement_inspect(view_runner *r, view_step *next) { execute(r, inspect, false, next); }
 
 static void advance(view_runner *r, int64_t offset) {
     if (r->pass.filling)
@@ -173,11 +193,19 @@ static int probe(view_task *t) {
     const int rc = cnk_view_task_records(t, r->pass.filling ? r->reading->unspooled.to : r->reading->end, probe_record);
     if (rc == 0) advance(r, t->fetch.next);
     if (rc == 0) (void)cnk_view_round_is_due(&r->state); /* so the shard need not search for the next window */
-    if (rc != CHRONIK_ETOOLARGE) return rc == CHRONIK_EAGAIN ? 0 : rc;
+    if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ETOOLARGE) return rc;
+
+    const bool exceeds = exceeds_share(r, r->state.open_bytes);
+    if (exceeds && !is_budgeted(r)) warn_of_memory(r, "its open windows grew", &r->state.counts);
+    if (rc != CHRONIK_ETOOLARGE && !(exceeds && is_budgeted(r))) return 0;
+
     snprintf(r->run, sizeof r->run, "the open windows after row %lld", (long long)r->state.output_end);
     if (strcmp(r->run, r->skip) != 0)
-        return cnk_error(&t->err, CHRONIK_EINVAL, 0,
-                         "they are too many, or too many late records lie among them; see LIMITS in chronik-views(7)");
+        return cnk_error(
+            &t->err, CHRONIK_EINVAL, 0, "%s",
+            rc != CHRONIK_ETOOLARGE
+                ? "they " EXCEED_SHARE
+                : "they are too many, or too many late records lie among them; see LIMITS in chronik-views(7)");
     cnk_view_round_abandon(&r->state);
     r->run[0] = 0;
     return 0;
@@ -226,6 +254,7 @@ typedef struct view_run {
     view_deletions deletions; /* only if the view passes them on */
     view_counts counts;       /* the state's, with those of this run */
     const char *warning;      /* about a row */
+    bool exceeds_budget;      /* with its rows */
     int64_t timestamp;
 } view_run;
 
@@ -236,10 +265,13 @@ static void take_back(view_run *run) {
     cnk_view_deletions_free(&run->deletions);
 }
 
-static int check_size(size_t bytes, chronik_error *err) {
-    return bytes <= VIEW_ROWS_BYTES_MAX
-               ? 0
-               : cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
+static int check_size(const view_runner *r, view_run *run, size_t held_bytes, chronik_error *err) {
+    const size_t bytes = run->rows->bytes.len - run->before.bytes.len + held_bytes;
+    if (bytes > VIEW_ROWS_BYTES_MAX)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
+
+    run->exceeds_budget |= exceeds_share(r, bytes);
+    return run->exceeds_budget && is_budgeted(r) ? cnk_error(err, CHRONIK_EINVAL, 0, "its rows " EXCEED_SHARE) : 0;
 }
 
 static int check_key(const cnk_sql *sql, chronik_error *err) {
@@ -271,7 +303,7 @@ static int take_rows(view_runner *r, view_run *run, cnk_sql *sql, chronik_error 
         rc = cnk_sql_view_of(sql)->key ? cnk_view_deletions_hold(&run->deletions, sql, run->timestamp)
                                        : cnk_view_rows_add(run->rows, sql, run->timestamp);
         if (rc == 0) rc = watch_key(r, sql);
-        if (rc == 0) rc = check_size(run->rows->bytes.len - run->before.bytes.len + run->deletions.held.bytes.len, err);
+        if (rc == 0) rc = check_size(r, run, run->deletions.held.bytes.len, err);
         if (rc != 0) break;
     }
     return rc;
@@ -288,15 +320,12 @@ static void take_warnings(const view_runner *r, cnk_sql *sql, view_run *run) {
 
 /* V26. A view without a dialect gets this warning too. */
 static void note_repeated_keys(const view_runner *r, const cnk_sql *sql, view_counts *counts) {
-    char text[CNK_TOPIC_NAME_MAX + sizeof CNK_SQL_REPEATED_KEYS_FORMAT];
+    char text[VIEW_SENTENCE_BYTES];
     const cnk_sql_table *table;
 
-    for (size_t n = 0; (table = cnk_sql_table_at(sql, n)); n++) {
-        if (!cnk_sql_table_has_moved_keys(table)) continue;
-
-        snprintf(text, sizeof text, CNK_SQL_REPEATED_KEYS_FORMAT, table->topic);
-        cnk_view_counts_note_warning(counts, r->definition.query, r->run, text);
-    }
+    for (size_t n = 0; (table = cnk_sql_table_at(sql, n)); n++)
+        if (cnk_sql_table_moved_keys_warning(table, text, sizeof text))
+            cnk_view_counts_note_warning(counts, r->definition.query, r->run, text);
 }
 
 static int take_notes(view_runner *r, const cnk_sql *sql, view_counts *counts) {
@@ -321,7 +350,7 @@ static int pass_deletions(view_runner *r, view_run *run, cnk_sql **sql, chronik_
     while (rc == 0 && (rc = cnk_sql_step(*sql, err)) > 0) {
         rc = cnk_view_deletions_merge(&run->deletions, cnk_sql_row(*sql), run->timestamp, run->rows);
         if (rc == 0 && r->state.input_count > 1) rc = cnk_view_deletions_watch(cnk_sql_row(*sql), &r->moved_keys);
-        if (rc == 0) rc = check_size(run->rows->bytes.len - run->before.bytes.len, err);
+        if (rc == 0) rc = check_size(r, run, 0, err);
     }
 
     if (r->moved_keys.is_found)
@@ -351,6 +380,7 @@ static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_
     if (rc == 0 && cnk_sql_view_of(sql)->key) rc = pass_deletions(r, &run, &sql, err);
     cnk_sql_free(sql);
     note_end(r);
+    if (run.exceeds_budget || r->task.execution.exceeds_budget) warn_of_memory(r, r->run, &run.counts);
     if (rc == 0)
         s->counts = run.counts;
     else
@@ -432,5 +462,5 @@ static int run_due(cnk_execution *x, chronik_error *err) {
 void cnk_view_statement_run(view_runner *r, view_step *next) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &r->id);
     r->is_compacted = topic && topic->settings.compact;
-    execute(r, run_due, next);
+    execute(r, run_due, true, next);
 }
