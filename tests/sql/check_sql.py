@@ -77,6 +77,7 @@ def test_the_manuals_ten_questions(d):
         assert len(statements) == len(answers) == 10
         for statement, answer in zip(statements, answers):
             assert rows(b, statement) == answer, (statement, rows(b, statement))
+            assert sql(b, statement).body['warnings'] == [], statement
         with open(f'{ROOT}/examples/monitoring/sql-panel.json') as f:
             body = (
                 json.load(f)['targets'][0]['url_options']['data']

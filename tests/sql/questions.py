@@ -24,6 +24,9 @@ TOPICS = {
     ],
 }
 
+# Parts of the questions whose answers differ on purpose: quotients of sums of integers, and the order of NULL.
+UNLIKE_POSTGRES = 'sum(hours) / 4', 'sum(due - sent + fee) / 2', 'ORDER BY place DESC'
+
 ANSWERS = [
     # Names.
     ("SELECT count(*) FROM orders WHERE order_id IN (SELECT order_id FROM events WHERE type = 'refund')", [(3,)]),
@@ -234,3 +237,9 @@ FOREIGN = [
     ('json_set', "json_remove(x, '$.a')", {'x': {'a': 1}}, {}),
     ('size', 'cardinality(x)', {'x': [7, 8]}, 2),
 ]
+
+
+def check_few_warn(warnings):
+    """At most one right result in twenty may warn. Takes the warnings of each query."""
+    warned = [f'{query}: {found}' for query, found in warnings.items() if found]
+    assert 20 * len(warned) <= len(warnings), f'{len(warned)} of {len(warnings)} warn:\n' + '\n'.join(warned)

@@ -7,6 +7,7 @@ import itertools
 import json
 import os
 import tempfile
+from pathlib import Path
 
 import pytest
 from port import PORT, Session, bind, describe, execute, parse
@@ -151,6 +152,9 @@ class Interfaces:
     def json(self, query, **more):
         body = self.http(query, **more).body
         return [list(row.values()) for row in body['rows']], body['warnings']
+
+    def strict(self, query):
+        return self.json(query, strict=True)
 
     def ndjson(self, query):
         _, body, headers = self.http(query, format='ndjson', dialect='postgres')
@@ -321,6 +325,143 @@ def test_computed_decimals_as_text_warn(d, compare):
             compare([ask.json, ask.port], different, 'computed decimal')
             compare([ask.view], different[:1], 'computed decimal')
             compare([ask.json, ask.port], same)
+
+
+def check_quiet(ways, queries):
+    warned = [(way.__name__, query, found) for way in ways for query in queries if (found := way(query)[1])]
+    assert not warned, str(warned)
+
+
+def selects(*parts, topic='t'):
+    return [f'SELECT {part}' if ' FROM ' in part else f'SELECT {part} FROM {topic}' for part in parts]
+
+
+def test_a_decimal_keeps_its_zeros_or_csv_warns(d, compare):
+    different = selects(
+        *('price * 2', 'sum(price + price)', 'round(price * 2, 2)', 'price * 0.2 + 1', 'n * 1.50'),
+        'p FROM (SELECT price * n AS p FROM sales) s',
+        'price FROM ledger GROUP BY price',
+        'price FROM (SELECT DISTINCT price FROM ledger) x',
+        'min(price) FROM ledger',
+        'l.price * 2 FROM orders o JOIN ledger l ON l.id + 1 IS NOT DISTINCT FROM o.id + 1',
+        topic='sales',
+    )
+    same = selects(
+        'price * 3, n * 2, price * price + 1',
+        'round(price * 2, 2)::text',
+        'price::float * 2',
+        'sum(price), max(price)',
+        topic='sales',
+    )
+    with interfaces(d, is_declared=False) as ask:
+        compare([ask.csv], different, 'trailing zeros')
+        compare([ask.csv], same)
+        check_quiet([ask.json], different)
+
+
+def test_quoted_numbers_that_sort_as_texts_warn(d):
+    records = [
+        {'a': {'total': '99.50'}, 'zip': '10115', 'low': '5', 'neg': '-1', 'clock': '9:45', 'name': 'x'},
+        {'a': {'total': '450.00'}, 'zip': '80331', 'low': '7', 'neg': '-2', 'clock': '10:00', 'name': 'yy'},
+    ]
+    different = selects(
+        *('max(a.total)', 'min(neg)', 'zip > low', "zip > '9'", "low BETWEEN '1' AND '10'", 'greatest(zip, low)'),
+        *('rank() OVER (ORDER BY a.total)', 'percentile_disc(0.5) WITHIN GROUP (ORDER BY a.total)'),
+        'name FROM t ORDER BY a.total',
+        'a.total FROM t GROUP BY 1 ORDER BY 1',
+        'DISTINCT a.total FROM t ORDER BY 1',
+        "max(x) FROM (SELECT coalesce(a.total, '0') AS x FROM t) s",
+        'max(n) FROM changed',
+    )
+    same = selects(
+        *('max(zip), min(low), max(name)', "a.total > 100, zip > '50000', zip = low", 'max(a.total::text)'),
+        *('max(a.total::decimal), sum(a.total)', 'max(a.total) FROM declared'),
+    )
+    with interfaces(d, is_declared=False) as ask, contextlib.closing(raw.Connection(ask.broker.kafka)) as c:
+        fill(c, 't', records)
+        fill(c, 'declared', records, **{'sql.columns': 'a.total text'})
+        fill(c, 'changed', [{'n': 9}, {'n': 100}] + [{'n': '20'}] * 300)
+
+        check_warned([ask.port, ask.strict], different, 'ordered by their bytes')
+        check_warned([ask.port, ask.strict], selects('max(clock)'), 'x::time')
+        check_quiet([ask.port, ask.strict], same)
+
+        create(ask.broker, 'v', 'SELECT zip > low AS x FROM t', "strict='true'")
+        until(lambda: 'ordered by their bytes' in str(ask.json('SHOW VIEWS')[1]))
+
+
+def test_text_functions_warn_of_a_rewritten_time(d):
+    different = selects(
+        *("ts LIKE '2025-06-24T14%'", 'substr(at, 1, 10)', "split_part(ts, 'T', 2)", "ts ~ 'T14'", "ts MATCH '24T14'"),
+        *('length(max(at))', "left(coalesce(at, 'none'), 13)", 'left(ts, 13) FROM sales GROUP BY ts'),
+        'left(x, 13) FROM (SELECT ts AS x FROM sales) s',
+        topic='sales',
+    )
+    same = of_sales(
+        *("ts LIKE '2025-06%'", 'substr(ts, 1, 10) || left(ts, 7)', 'left(plain, 13) || length(day)'),
+        *('left(ts::text, 13)', "to_char(at, 'HH24')", 'left(iso(at), 13)'),
+    )
+    with interfaces(d, is_declared=False) as ask:
+        check_warned([ask.port, ask.strict], different, 'TRY_CAST(x AS text)')
+        check_quiet([ask.port, ask.strict], same)
+        check_quiet([ask.ndjson], different)
+        assert ask.port('SELECT left(TRY_CAST(at AS text), 13) FROM sales') == ([('2025-06-24T14',)], [])
+
+
+def test_other_units_than_milliseconds_warn(d):
+    ms = now_ms()
+    span = {'s': ms // 1000, 'ms': ms, 'us': ms * 1000, 'ns': ms * 10**6, 'quoted': str(ms * 1000), 'took': 5}
+    uses = (
+        "{} > ago('1h')",
+        '_timestamp = {}',
+        "{}::bigint BETWEEN ago('1h') AND _timestamp",
+        'coalesce({}, _timestamp)',
+    )
+    different = [use.format(field) for use in uses for field in ('s', 'us', 'ns', 'quoted')]
+    different += ['_timestamp - ns', "us + took > ago('1h')", "max(us) > ago('1h')", 'millis(us) IS NULL', 'iso(us)']
+    same = [use.format('ms') for use in uses] + ["us / 1000 > ago('1h')", '_timestamp - took', 'ms + took > _timestamp']
+    with interfaces(d, is_declared=False) as ask, contextlib.closing(raw.Connection(ask.broker.kafka)) as c:
+        fill(c, 't', [span])
+        fill(c, 'declared', [span], **{'sql.columns': 's bigint, ms bigint, us bigint, ns numeric'})
+
+        for topic, ways in ('t', [ask.json, ask.port]), ('declared', [ask.strict]):
+            check_warned(ways, selects(*different, topic=topic), 'as milliseconds')
+            check_quiet(ways, selects(*same, topic=topic))
+
+
+def test_a_field_without_a_sampled_value_has_a_notice(d):
+    old = {'speed': 95, 'ok': True, 'at': '2025-06-24T14:36:25Z', 'a': {'n': 1}, 'name': 'x'}
+    different = selects(
+        'speed', '*', 'max(speed)', 'speed - a.n', 'ok', 'at', 'a.n', 'x FROM (SELECT speed AS x FROM t) s'
+    )
+    with interfaces(d, is_declared=False) as ask, contextlib.closing(raw.Connection(ask.broker.kafka)) as c:
+        fill(c, 't', [old] + [{'speed': None}] * 300)
+
+        check_warned([ask.port], different, 'was sent as text')
+        check_quiet([ask.port], selects('name', 'speed::bigint, speed::text', 'count(speed)', "speed > 5, a ->> 'n'"))
+        check_quiet([ask.strict], different)
+        assert ask.session.ask('SELECT sum(speed) FROM t').types == ['numeric']
+
+
+@pytest.mark.skipif(not os.path.exists('/proc/self/schedstat'), reason='needs /proc')
+def test_types_are_inferred_in_linear_time(d):
+    """Both samples have 100,000 values."""
+
+    def cpu_ns():
+        tasks = Path(f'/proc/{ask.broker.process.pid}/task').glob('*/schedstat')
+        return sum(int(task.read_text().split()[0]) for task in tasks)
+
+    def cost(topic):
+        before = cpu_ns()
+        ask.port(f'SELECT 1 FROM {topic} LIMIT 1')
+        return cpu_ns() - before
+
+    with interfaces(d, is_declared=False) as ask, contextlib.closing(raw.Connection(ask.broker.kafka)) as c:
+        for topic, names in ('narrow', 20), ('wide', 2000):
+            members = ','.join(f'"f{n % names:04}":1' for n in range(2000))
+            fill(c, topic, [f'{{{members}}}'.encode()] * 50, size=1, packed=True)
+
+        assert min(map(cost, ['wide'] * 3)) <= 5 * min(map(cost, ['narrow'] * 3))
 
 
 def test_reading_a_paused_view_warns(d):

@@ -1,13 +1,16 @@
 """A broker and DuckDB give the same answers over the same records."""
 
+import contextlib
 import json
 import math
 import random
 
 import pytest
+from port import PORT, Session
+from questions import check_few_warn
 
 from lib import Daemon, raw
-from lib.asking import duckdb, fill, need_sql, rows
+from lib.asking import duckdb, fill, need_sql, rows, sql
 from lib.logs import records
 
 FIRST_MS, PARTITIONS, BATCH = 1700000000000, 3, 100
@@ -104,7 +107,7 @@ def test_thirty_queries(d):
     db = duckdb()
     if not db:
         pytest.skip('DuckDB cannot be installed')
-    with Daemon(f'{d}/data') as b:
+    with Daemon(f'{d}/data', *PORT) as b:
         for name, content, partitions in topics():
             fill(raw.Connection(b.kafka), name, content, partitions, BATCH, **{'retention.ms': '-1'})
             with open(f'{d}/{name}.json', 'w') as f:
@@ -123,6 +126,13 @@ def test_thirty_queries(d):
             assert len(got) == len(wanted) > 0, (ours, len(got), len(wanted))
             for x, y in zip(got, wanted):
                 assert same(x, y), (ours, x, y)
+
+        asked = [q[0] if isinstance(q, tuple) else q for q in QUERIES]
+        for mode in {}, {'strict': True, 'dialect': 'postgres'}:
+            check_few_warn({q: sql(b, q, limit=10**9, **mode).body['warnings'] for q in asked})
+        with contextlib.closing(Session(b)) as session:
+            answers = {q: session.ask(q) for q in asked}
+        check_few_warn({q: answer.error or answer.warnings for q, answer in answers.items()})
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -122,6 +122,25 @@ def test_a_join_is_right_and_linear(pair, tenfold, query):
     assert tenfold.ask(query)['work'] <= GROWTH_MAX * pair.engine.ask(query)['work'], query
 
 
+def test_a_poor_order_of_joins_warns():
+    """It has 500 times as many intermediate rows."""
+
+    def ask(joins):
+        answer = engine.ask(f'SELECT count(*) FROM t a {joins}')
+        return answer['rows'], 'most selective key first' in answer['warnings']
+
+    with Engine() as engine:
+        for n in range(500):
+            engine.add('t', f'{{"id":{n},"kind":0}}')
+
+        assert ask('JOIN t b ON a.kind = b.kind JOIN t c ON c.id = a.id AND c.id + 1 = b.id + 1') == ([[500]], True)
+        assert ask('JOIN t c ON c.id = a.id JOIN t b ON a.kind = b.kind AND c.id + 1 = b.id + 1') == ([[500]], False)
+        assert ask('JOIN t b ON a.kind = b.kind') == ([[250000]], False)
+        assert not engine.ask(
+            'SELECT count(t.id) FROM generate_series(1, 110000) s(n) LEFT JOIN t ON t.id = s.n % 500'
+        )['warnings']
+
+
 def test_a_condition_still_guards_a_key(pair):
     """The cast fails for the rows of the kind 1, which the first equality spares."""
     mixed = '(SELECT kind, CASE kind WHEN 0 THEN id::text ELSE name END AS id FROM b)'

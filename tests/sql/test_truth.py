@@ -35,7 +35,13 @@ def test_questions_of_an_analyst(_):
     with Engine() as engine:
         fill(engine)
         faults = [fault for query, rows in questions.ANSWERS for fault in differs(engine, query, rows)]
-    assert not faults, '\n'.join(faults)
+        assert not faults, '\n'.join(faults)
+        warnings = {query: engine.ask(query)['warnings'] for query, _ in questions.ANSWERS}
+
+    for part in questions.UNLIKE_POSTGRES:
+        (query,) = (query for query in warnings if part in query)
+        assert 'PostgreSQL' in warnings.pop(query)
+    questions.check_few_warn(warnings)
 
 
 def test_remedies_work(_):

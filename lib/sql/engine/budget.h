@@ -18,6 +18,9 @@ typedef struct sql_budget {
     uint64_t row_ns_per_kib; /* of value_bytes: the longest time for which SQLite may run without a check */
     bool nulls_unreadable;   /* as in the request */
     uint64_t unreadable;     /* values of expressions that became NULL for that reason, in this run */
+    struct {
+        uint64_t read, given, lookups;
+    } rows; /* of all tables in this run: from the host; to SQLite, behind each lookup's first; SQLite's lookups */
     chronik_error error;
 } sql_budget;
 

@@ -33,6 +33,8 @@ static void millis(sql_call *c) {
         warn_of_no_time(c);
     if (cnk_sql_is_number(&c->args[0]) && c->result.type != CNK_SQL_NULL && c->result.integer < SQL_EARLY_MS)
         warn_of_early(c);
+    if (c->result.type != CNK_SQL_NULL && c->result.integer >= SQL_LATE_MS)
+        warn_of_value(c, "is after 9999 as milliseconds. For microseconds, write x / 1000.");
 }
 
 static void ago(sql_call *c) {

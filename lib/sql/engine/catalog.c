@@ -79,6 +79,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
                      .fixes_star = c->has_session,
                      .is_per_partition = c->is_per_partition,
                      .nulls_unreadable = b->nulls_unreadable,
+                     .prints_numbers = c->request && c->request->prints_numbers,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};
     snprintf(t->module, sizeof t->module, "x%u", t->number);

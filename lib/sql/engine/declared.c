@@ -1,4 +1,4 @@
-/* A table's fields are a list by path, which also has nested ones. It is apart from the facts, since it decides no name. */
+/* A table's fields include nested ones. They are apart from the facts, since they decide no name. */
 #include "sql/engine/declared.h"
 
 #include "sql/engine/datum.h"
@@ -6,22 +6,32 @@
 
 enum { FIELDS_MAX = 2000, DEPTH_MAX = 8 }; /* of the sample's members. Others leave as text */
 
+static sql_declared_field **slot_of(sql_declared *d, cnk_text path) {
+    sql_declared_field **at = &d->trie;
+    for (uint64_t hash = cnk_sql_hash(0, path.p, path.len); *at && !cnk_text_is(path, (*at)->path);
+         hash /= SQL_TRIE_WIDTH)
+        at = &(*at)->children[hash % SQL_TRIE_WIDTH];
+    return at;
+}
+
 const sql_declared_field *cnk_sql_declared_field(const sql_table *t, const char *path) {
-    const sql_declared_field *it = t->declared && path ? t->declared->fields : NULL;
-    while (it && strcmp(it->path, path) != 0) it = it->next;
-    return it;
+    return t->declared && path ? *slot_of(t->declared, cnk_text_of(path)) : NULL;
 }
 
 sql_declared_field *cnk_sql_declared_add(sql_budget *b, sql_table *t, cnk_text path) {
     sql_declared *d = t->declared;
-    sql_declared_field **at = &d->fields;
-    while (*at && !((*at)->path[0] == path.p[0] && cnk_text_is(path, (*at)->path))) at = &(*at)->next;
+    if (!cnk_sql_work(b, 100) || memchr(path.p, 0, path.len)) return NULL;
+
+    sql_declared_field **at = slot_of(d, path);
     if (*at || d->field_count == FIELDS_MAX) return *at;
+
     const char *copy = cnk_sql_pool_text(b, &t->pool, path);
     *at = copy ? cnk_sql_pool_take(b, &t->pool, sizeof **at) : NULL;
-    if (*at) (*at)->path = copy;
+    if (!*at) return NULL;
+
+    **at = (sql_declared_field){.path = copy, .next = d->fields};
     d->field_count++;
-    return *at;
+    return d->fields = *at;
 }
 
 /* Behind its date, a time without a zone has only digits and separators. */
@@ -64,8 +74,7 @@ void cnk_sql_declared_sample(sql_budget *b, sql_table *t, cnk_text value) {
             begins[depth] + json.text.len >= sizeof path)
             continue;
         const size_t len = begins[depth] + cnk_json_unescape(json.text, (uint8_t *)path + begins[depth]);
-        sql_declared_field *field =
-            cnk_sql_work(b, 2 * t->declared->field_count) ? cnk_sql_declared_add(b, t, (cnk_text){path, len}) : NULL;
+        sql_declared_field *field = cnk_sql_declared_add(b, t, (cnk_text){path, len});
         type = cnk_json_next(&json);
         if (field) field->kinds |= 1u << kind_of_member(type, json.text);
         if (type != CNK_JSON_OBJECT || depth > DEPTH_MAX) continue;

@@ -14,11 +14,11 @@ typedef struct sql_declared_field {
     unsigned stated; /* likewise for each type that the sample's schemas or the view's queries give it */
     bool is_array;   /* it had only lists when a strict view was defined */
     bool is_refuted; /* an older value cannot be read as the type that these suggest */
-    struct sql_declared_field *next;
+    struct sql_declared_field *next, *children[SQL_TRIE_WIDTH];
 } sql_declared_field;
 
 typedef struct sql_declared { /* in its table's pool */
-    sql_declared_field *fields;
+    sql_declared_field *fields, *trie;
     size_t field_count;
     struct sql_doubt *doubts; /* see doubts.h */
 

@@ -3,10 +3,13 @@
 
 #include <stdio.h>
 
+#include "sql/engine/call.h"
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
+#include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/guess.h"
+#include "sql/engine/interval.h"
 #include "sql/engine/origins.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/runtime.h"
@@ -21,12 +24,26 @@ enum {
     IF_ISO = 4,
     IF_FRACTIONS = 8,
     IF_OLD_FRACTIONS = 16,
+    IF_OFFSET = 32,
+    IF_REWRITTEN = 64,
+    IF_EARLY = 128,
+    IF_LATE = 256,
+    IF_NUMERALS = 512,
+    IF_RIVALS = 1024, /* the numerals of all such fields count together */
+    IF_UNSAMPLED = 2048,
 };
 
-/* Only a way has these outcomes, so their bits are free in a field. */
+/* The shapes of values. From MET_DIGIT on, numerals have a bit for each count of digits before the point. */
 enum {
-    MET_LOCAL = 1 << SQL_UNREADABLE,
-    MET_ISO = 1 << SQL_NO_MEMORY,
+    MET_LOCAL = 1,
+    MET_ISO = 2,
+    MET_OFFSET = 4,
+    MET_REWRITTEN = 8, /* a time that is not spelled like 2026-12-24 18:30:00 */
+    MET_EARLY = 16,    /* these two are numbers, as milliseconds */
+    MET_LATE = 32,
+    MET_SPAN = 64,
+    MET_DIGIT = 128,
+    WIDTHS_MAX = 24
 };
 
 typedef struct sql_doubt {
@@ -45,6 +62,11 @@ static sql_doubt *doubt_of(const sql_table *t, const char *path) {
     sql_doubt *it = t->declared->doubts;
     while (it && strcmp(it->path, path) != 0) it = it->next;
     return it;
+}
+
+static unsigned conditions_of(const sql_table *t, const sql_column *c) {
+    const sql_doubt *it = c->uses & SQL_USED_IN_DOUBT ? doubt_of(t, c->path) : NULL;
+    return it ? it->conditions : 0;
 }
 
 static void doubt_field(sql_tree *t, const sql_expr *origin, unsigned conditions) {
@@ -85,8 +107,10 @@ static void walk_query(walk *w, sql_query *q, size_t column, unsigned conditions
     q->is_traced = false;
 }
 
+static bool is_field(const sql_expr *e) { return e->kind == EXPR_COLUMN && e->from->table; }
+
 static void walk_sources(walk *w, const sql_expr *e, unsigned conditions) {
-    if (e->kind == EXPR_COLUMN && e->from->table) doubt_field(w->tree, e, conditions);
+    if (is_field(e)) doubt_field(w->tree, e, conditions);
     if (e->kind == EXPR_COLUMN && e->from->query) walk_query(w, e->from->query, e->number, conditions);
     if (e->kind == EXPR_SUBQUERY) walk_query(w, e->query, 0, conditions);
 
@@ -98,6 +122,8 @@ static bool calls(const sql_expr *e, const char *names) {
     const char *name = e->function ? e->function->name : " ";
     return name[0] != ' ' && cnk_sql_is_among((cnk_text){name, strcspn(name, " ")}, names);
 }
+
+static bool passes_on(const sql_expr *e) { return !e->function || cnk_sql_passes_values(e->function); }
 
 /* ---- times ---------------------------------------------------------------------------------------------------------- */
 
@@ -119,14 +145,27 @@ void cnk_sql_doubt_zone(sql_tree *t, const sql_expr *e) {
         walk_expr(&(walk){.tree = t, .visit = visit_instant}, e, IF_LOCAL | IF_DATES);
 }
 
+/* Finds the fields that give a result no type, since the sample has no value of theirs. */
+static void visit_unsampled(walk *w, const sql_expr *e, unsigned conditions) {
+    const sql_table *t = is_field(e) ? e->from->table : NULL;
+    const sql_declared_field *field = t ? cnk_sql_declared_field(t, t->columns[e->number].path) : NULL;
+    if (field && cnk_sql_declared_kinds(field)) return;
+
+    if (e->type == SQL_TYPE_AMOUNT || e->type == SQL_TYPE_NUMBER || (e->type == SQL_TYPE_ANY && passes_on(e)))
+        walk_sources(w, e, conditions);
+}
+
 /* A view stores its _timestamp as an instant in any case. */
 void cnk_sql_doubt_results(sql_tree *t) {
     if (!cnk_sql_ok(t->budget)) return;
 
     for (const sql_select *s = t->query->first; s; s = s->next)
-        for (size_t i = 0; i < t->view.shown_count && cnk_sql_ok(t->budget); i++)
+        for (size_t i = 0; i < t->view.shown_count && cnk_sql_ok(t->budget); i++) {
+            if (t->request->session && cnk_sql_shown_type(t, s->results.at[i]) == SQL_TYPE_TEXT)
+                walk_expr(&(walk){.tree = t, .visit = visit_unsampled}, s->results.at[i], IF_UNSAMPLED);
             if (!t->request->for_view || strcmp(cnk_sql_query_label(t->query, i), "_timestamp") != 0)
                 cnk_sql_doubt_zone(t, cnk_sql_expr_value(s->results.at[i]));
+        }
 }
 
 /* PostgreSQL drops a literal's offset beside a timestamp, and its clock too beside a date. */
@@ -143,14 +182,23 @@ void cnk_sql_doubt_spelling(sql_tree *t, const sql_expr *e) {
     if (e->type == SQL_TYPE_ANY && !cnk_sql_has_column_types(t)) doubt_origins(t, e, IF_ISO);
 }
 
-uint8_t cnk_sql_time_outcomes(cnk_text time) {
-    const char last = time.p[time.len - 1];
-    uint8_t met = last >= '0' && last <= '9' ? MET_LOCAL : 0;
+bool cnk_sql_is_spelled(const sql_table *t, const sql_column *c) { return conditions_of(t, c) & IF_ISO; }
 
-    for (size_t i = time.len - OFFSET_BYTES; met && i < time.len; i++)
-        if (i > DATE_BYTES && (time.p[i] == '+' || time.p[i] == '-')) met = 0;
-    if (time.p[DATE_BYTES] == 'T' && time.len < sizeof "2026-12-24T18:30:00.123456789+01:00") met |= MET_ISO;
-    return met;
+static void visit_rewritten(walk *w, const sql_expr *e, unsigned conditions) {
+    if (cnk_sql_is_instant(e->type)) doubt_origins(w->tree, e, conditions);
+    if (e->type == SQL_TYPE_ANY && passes_on(e) && !is_field(e)) walk_sources(w, e, conditions);
+}
+
+void cnk_sql_doubt_rewriting(sql_tree *t, const sql_expr *e, bool uses_only_date) {
+    if (cnk_sql_has_column_types(t))
+        walk_expr(&(walk){.tree = t, .visit = visit_rewritten}, e, uses_only_date ? IF_OFFSET : IF_REWRITTEN);
+}
+
+/* A small number in a sum may be a duration. */
+static void visit_millis(walk *w, const sql_expr *e, unsigned conditions) {
+    if (e->type == SQL_TYPE_MILLIS || cnk_sql_is_instant(e->type)) return;
+    if (passes_on(e)) walk_sources(w, e, conditions);
+    if (calls(e, "+ -") && e->args.count == 2) walk_sources(w, e, IF_LATE);
 }
 
 /* ---- numbers -------------------------------------------------------------------------------------------------------- */
@@ -185,19 +233,105 @@ void cnk_sql_doubt_division(sql_tree *t, const sql_exprs *operands) {
     for (size_t i = 0; i < origins.count; i++) doubt_field(t, origins.at[i], IF_OLD_FRACTIONS);
 }
 
+/* ---- comparisons and calls ------------------------------------------------------------------------------------------ */
+
+/* A reading of the type any checks its values itself. */
+void cnk_sql_doubt_comparison(sql_tree *t, const sql_expr *e, bool orders_texts, const sql_expr *other) {
+    if (other && other->type == SQL_TYPE_MILLIS && e->type != SQL_TYPE_ANY)
+        walk_expr(&(walk){.tree = t, .visit = visit_millis}, e, IF_EARLY | IF_LATE);
+    if (!orders_texts || e->type != SQL_TYPE_TEXT || !cnk_sql_has_column_types(t)) return;
+
+    const cnk_sql_value *literal = other && other->kind == EXPR_VALUE ? &other->value : NULL;
+    sql_exprs origins = {0};
+    cnk_sql_origins_add(t, e, &origins);
+    for (size_t i = 0; i < origins.count; i++) {
+        sql_column *field = cnk_sql_origin_field(origins.at[i]);
+        const bool has_rivals = origins.count > 1 || (other && !literal);
+        doubt_field(t, origins.at[i], has_rivals ? IF_NUMERALS | IF_RIVALS : IF_NUMERALS);
+        if (field && literal)
+            field->shapes |= cnk_sql_shapes_of(literal, cnk_sql_traits_of(literal) & SQL_SEEN_NUMERAL);
+    }
+}
+
+/* Returns whether the call looks only at the date of a time's text, as left(x, 7) and x LIKE '2026-12%' do. */
+static bool uses_only_date(cnk_text name, const sql_exprs *args) {
+    if (args->count == 2 && cnk_text_is(name, " like") && args->at[1]->type == SQL_TYPE_LITERAL) {
+        const cnk_text pattern = args->at[1]->value.text;
+        return pattern.len > 0 && pattern.len <= DATE_BYTES + 1 &&
+               memchr(pattern.p, '%', pattern.len) == pattern.p + pattern.len - 1;
+    }
+
+    int64_t sum = 0;
+    for (size_t i = 1; i < args->count; i++) {
+        const sql_expr *n = args->at[i];
+        if (n->kind != EXPR_VALUE || n->type != SQL_TYPE_INTEGER || (uint64_t)n->value.integer > DATE_BYTES)
+            return false;
+        sum += n->value.integer;
+    }
+    return cnk_text_is(name, "left") || (strstr(name.p, "substr") && args->count == 3 && sum <= DATE_BYTES + 1);
+}
+
+void cnk_sql_doubt_call(sql_tree *t, const char *name, const sql_exprs *args, const sql_reading *readings) {
+    const cnk_text word = cnk_text_of(name);
+    const bool orders = cnk_sql_is_among(word, "greatest least max min percentile_disc");
+    const bool chooses = orders || cnk_sql_is_among(word, "coalesce ifnull"), adds = cnk_sql_is_among(word, "+ -");
+    bool has_millis = false;
+    for (size_t i = 0; i < args->count; i++) has_millis |= args->at[i]->type == SQL_TYPE_MILLIS;
+
+    for (size_t i = 0; i < args->count; i++) {
+        const sql_expr *e = args->at[i];
+        if (orders && args->count > 1) cnk_sql_doubt_comparison(t, e, true, args->at[!i]);
+        if (has_millis && (chooses || adds))
+            walk_expr(&(walk){.tree = t, .visit = visit_millis}, e, adds ? IF_LATE : IF_EARLY | IF_LATE);
+        if (readings[i].to == SQL_TYPE_TEXT && !cnk_sql_is_among(word, "|| concat concat_ws format"))
+            cnk_sql_doubt_rewriting(t, e, uses_only_date(word, args));
+    }
+}
+
+/* ---- values --------------------------------------------------------------------------------------------------------- */
+
+static uint32_t shapes_of_time(cnk_text time) {
+    const char last = time.p[time.len - 1];
+    uint32_t met = last >= '0' && last <= '9' ? MET_LOCAL : 0;
+
+    for (size_t i = time.len - OFFSET_BYTES; met == MET_LOCAL && i < time.len; i++)
+        if (i > DATE_BYTES && (time.p[i] == '+' || time.p[i] == '-'))
+            met = memcmp(time.p + i, "+00:00", time.len - i) == 0 ? 0 : MET_OFFSET;
+    if (met != MET_LOCAL || time.p[DATE_BYTES] != ' ' || time.len != strlen("2026-12-24 18:30:00"))
+        met |= MET_REWRITTEN;
+    if (time.p[DATE_BYTES] == 'T' && time.len < sizeof "2026-12-24T18:30:00.123456789+01:00") met |= MET_ISO;
+    return met;
+}
+
+static uint32_t shapes_of_number(double ms) {
+    return (ms < (double)SQL_EARLY_MS ? MET_EARLY : 0) | (ms >= (double)SQL_LATE_MS ? MET_LATE : 0);
+}
+
+/* Negative numerals never sort by their bytes, so they count as two widths. */
+uint32_t cnk_sql_shapes_of(const cnk_sql_value *v, unsigned traits) {
+    if (traits & SQL_SEEN_TIME) return shapes_of_time(v->text);
+    if (traits & CNK_SQL_HAS_NUMBERS) return shapes_of_number(v->type == CNK_SQL_REAL ? v->real : (double)v->integer);
+    if (!(traits & SQL_SEEN_NUMERAL)) return 0;
+
+    const int digits = cnk_sql_whole_digits(v->text);
+    if (digits == 0) return cnk_sql_span_read(v->text, &(int64_t){0}) ? MET_SPAN : 0;
+    if (digits < 0) return 3 * MET_DIGIT;
+    return (uint32_t)MET_DIGIT << (digits - 1) % WIDTHS_MAX |
+           shapes_of_number((double)cnk_exact_powers[digits < 16 ? digits - 1 : 15]);
+}
+
 /* ---- warnings ------------------------------------------------------------------------------------------------------- */
 
 static const char *confirmed(const sql_table *t, const sql_column *c, unsigned conditions) {
     const sql_type type = cnk_sql_known_type(cnk_sql_declared_field(t, c->path));
     const bool has_dates = (c->seen & (SQL_SEEN_DATE | SQL_SEEN_TIME)) == SQL_SEEN_DATE;
-    const bool lacks_offset =
-        (conditions & IF_LOCAL && c->outcomes & MET_LOCAL) || (conditions & IF_DATES && has_dates);
+    const bool lacks_offset = (conditions & IF_LOCAL && c->shapes & MET_LOCAL) || (conditions & IF_DATES && has_dates);
     if (lacks_offset && type != SQL_TYPE_TIMESTAMPTZ)
         return "has dates or times without an offset, but was read as timestamptz in UTC, unlike in PostgreSQL. Cast "
                "the field to date, timestamp or timestamptz, or set strict=true.";
 
     const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(c->path));
-    if (conditions & IF_ISO && c->outcomes & MET_ISO && !type && !(fact && fact->has_no_time))
+    if (conditions & IF_ISO && c->shapes & MET_ISO && !type && !(fact && fact->has_no_time))
         return "has times that kept their T as text, where PostgreSQL writes a blank. Cast the field to timestamp or "
                "timestamptz first, set strict=true, or declare it as text in sql.columns.";
 
@@ -208,12 +342,54 @@ static const char *confirmed(const sql_table *t, const sql_column *c, unsigned c
     if (conditions & IF_FRACTIONS && c->seen & CNK_SQL_HAS_FRACTIONS && type != SQL_TYPE_FLOAT)
         return "has fractions. " SQL_SCALE_WARNING;
 
+    if ((conditions & IF_EARLY && c->shapes & MET_EARLY) || (conditions & IF_LATE && c->shapes & MET_LATE))
+        return SQL_ODD_TIMES_WARNING;
+
     return NULL;
 }
 
-bool cnk_sql_doubt_warning(const sql_table *t, const sql_column *c, char *ret_text, size_t size) {
-    const sql_doubt *it = c->uses & SQL_USED_IN_DOUBT ? doubt_of(t, c->path) : NULL;
-    const char *what = it ? confirmed(t, c, it->conditions) : NULL;
+static bool has_unequal_widths(const sql_catalog *catalog, const sql_column *c, bool has_rivals) {
+    uint32_t widths = c->shapes / MET_DIGIT;
+    for (size_t i = 0; has_rivals && i < catalog->count; i++) {
+        const sql_table *t = catalog->tables[i];
+        for (const sql_column *it = t->columns; it < t->columns + t->column_count; it++)
+            if (conditions_of(t, it) & IF_RIVALS) widths |= it->shapes / MET_DIGIT;
+    }
+    return c->seen & SQL_SEEN_NUMERAL && widths & (widths - 1);
+}
+
+/* These doubts concern a type that the user has not declared. */
+static const char *confirmed_of_type(const sql_catalog *catalog, const sql_table *t, const sql_column *c,
+                                     unsigned conditions) {
+    enum { NO_TEXT = CNK_SQL_HAS_NUMBERS | 1 << CNK_SQL_BLOB };
+    const sql_type type = cnk_sql_suggested_type(t, (size_t)(c - t->columns));
+    const bool orders_texts = type == SQL_TYPE_TEXT && conditions & IF_NUMERALS;
+
+    if (orders_texts && (c->seen & NO_TEXT || has_unequal_widths(catalog, c, conditions & IF_RIVALS)))
+        return "has the type text, so its numbers were ordered by their bytes, where '99' is greater than '100'. Write "
+               "CAST(x AS decimal), or CAST(x AS text) if that is meant.";
+    if (orders_texts && c->shapes & MET_SPAN) return "has the type text. " SQL_SPAN_WARNING;
+
+    const bool is_rewritten =
+        (conditions & IF_REWRITTEN && c->shapes & MET_REWRITTEN) || (conditions & IF_OFFSET && c->shapes & MET_OFFSET);
+    if (cnk_sql_is_instant(type) && is_rewritten)
+        return "is a time, so a text function saw it in UTC and with a blank for its T. Write TRY_CAST(x AS text) for "
+               "the record's own text, or x::text if this is meant.";
+
+    if (conditions & IF_UNSAMPLED && c->seen & (NO_TEXT | SQL_SEEN_TIME | SQL_SEEN_DATE))
+        return "was sent as text, since the newest records do not show its type. Cast it, or declare it in the topic's "
+               "option sql.columns.";
+
+    return NULL;
+}
+
+bool cnk_sql_doubt_warning(const sql_catalog *catalog, const sql_table *t, const sql_column *c, char *ret_text,
+                           size_t size) {
+    const unsigned conditions = conditions_of(t, c);
+    if (!conditions) return false;
+
+    const char *what = confirmed_of_type(catalog, t, c, conditions);
+    if (!what) what = confirmed(t, c, conditions);
 
     if (what) snprintf(ret_text, size, "The field \"%.60s\" of %.60s %s", c->path, t->about.topic, what);
     return what != NULL;

@@ -5,7 +5,7 @@
 
 #include "sql/engine/tree.h"
 
-/* Among the uses of a field: it has a doubt, so readers look at its times. */
+/* Among the uses of a field: it has a doubt, so readers look at the shapes of its values. */
 enum { SQL_USED_IN_DOUBT = 2 * SQL_USED_BESIDE_DURATION };
 /* Among the catalog's differences: a decimal of unknown scale becomes text. */
 enum { SQL_DIFFERS_SCALE = SQL_DIFFERENCE_COUNT };
@@ -26,10 +26,19 @@ void cnk_sql_doubt_spelling(sql_tree *t, const sql_expr *e);
 void cnk_sql_doubt_scale(sql_tree *t, const sql_expr *e);
 /* Notes that these operands are divided as decimals. */
 void cnk_sql_doubt_division(sql_tree *t, const sql_exprs *operands);
+/* Notes that a typed value is compared with `other`, or with its own values if that is NULL. */
+void cnk_sql_doubt_comparison(sql_tree *t, const sql_expr *e, bool orders_texts, const sql_expr *other);
+/* Notes what a call does with its typed arguments, which it reads in these ways. */
+void cnk_sql_doubt_call(sql_tree *t, const char *name, const sql_exprs *args, const sql_reading *readings);
+/* Notes that a typed value becomes text where PostgreSQL takes no time. */
+void cnk_sql_doubt_rewriting(sql_tree *t, const sql_expr *e, bool uses_only_date);
 
-/* Returns the bits for a field's outcomes, of a value with the trait SQL_SEEN_TIME. Any thread. */
-uint8_t cnk_sql_time_outcomes(cnk_text time);
+/* Returns the bits for a field's `shapes`, of a value with these traits. Any thread. */
+uint32_t cnk_sql_shapes_of(const cnk_sql_value *v, unsigned traits);
+/* Returns whether cnk_sql_doubt_spelling has met this field. */
+bool cnk_sql_is_spelled(const sql_table *t, const sql_column *c);
 /* Writes the warning about the doubts of a field. Returns false if there is none. */
-bool cnk_sql_doubt_warning(const sql_table *t, const sql_column *c, char *ret_text, size_t size);
+bool cnk_sql_doubt_warning(const sql_catalog *catalog, const sql_table *t, const sql_column *c, char *ret_text,
+                           size_t size);
 
 #endif

@@ -32,6 +32,7 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     f->piece = piece;
     f->next = piece->rows.p;
     f->rows_left = piece->row_count;
+    f->budget->rows.read += piece->row_count;
     f->not_json += piece->not_json;
     t->has_odd_times |= piece->has_odd_times;
     f->timeless += piece->timeless;
@@ -42,6 +43,8 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
         t->columns[i].seen |= piece->seen[i];
         t->columns[i].outcomes |= piece->outcomes[i];
+        t->columns[i].shapes |= piece->shapes[i];
+        if (piece->places[i] > t->columns[i].places) t->columns[i].places = piece->places[i];
     }
     return cnk_sql_guesses_learn(f->budget, t, piece);
 }

@@ -16,6 +16,8 @@ void cnk_sql_use_in_comparison(sql_tree *t, const sql_expr *e, sql_type read_as,
     const cnk_text literal = other ? cnk_sql_operand(other).literal : cnk_text_of("");
     unsigned uses = 0;
     if (read_as == SQL_TYPE_TIMESTAMPTZ) cnk_sql_doubt_literal(t, e, literal);
+    cnk_sql_doubt_comparison(t, e, use == SQL_USE_ORDER && (read_as == SQL_TYPE_TEXT || read_as == SQL_TYPE_ANY),
+                             other);
     if (e->type != SQL_TYPE_ANY && e->type != SQL_TYPE_TEXT) return;
 
     if (read_as == SQL_TYPE_ANY || read_as == SQL_TYPE_LITERAL || read_as == SQL_TYPE_TEXT)
@@ -53,7 +55,7 @@ static bool spells_sampled_times(const sql_catalog *c, const sql_table *t, const
     if (c->request->dialect != CNK_SQL_POSTGRES || c->budget->host->field) return false;
 
     const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(column->path));
-    return column->uses & SQL_USED_AS_TEXT && column->seen & SQL_SEEN_TIME && !(fact && fact->has_no_time);
+    return cnk_sql_is_spelled(t, column) && column->seen & SQL_SEEN_TIME && !(fact && fact->has_no_time);
 }
 
 /* Returns the name of the field's type if the statement lacks it, and that may have changed the result. */
@@ -97,6 +99,6 @@ bool cnk_sql_use_warning(const sql_catalog *c, const sql_table *t, size_t column
                  "digits, as in x::numeric(12, 2).",
                  it->path, topic);
     else
-        return cnk_sql_doubt_warning(t, it, ret_text, size);
+        return cnk_sql_doubt_warning(c, t, it, ret_text, size);
     return true;
 }

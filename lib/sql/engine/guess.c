@@ -6,11 +6,19 @@
 
 enum { FACTS_MAX = 4096 };
 
-const sql_fact *cnk_sql_fact_of(const sql_table *t, cnk_text path) {
-    for (size_t i = 0; path.len > 0 && i < t->fact_count; i++)
-        if (t->facts[i].path[0] == path.p[0] && cnk_text_is(path, t->facts[i].path)) return &t->facts[i];
-    return NULL;
+/* Returns the fact. If there is none, `ret_slot` gets the empty child where it belongs, unless that is the root. */
+static sql_fact *find_fact(const sql_table *t, cnk_text path, uint16_t **ret_slot) {
+    sql_fact *it = t->fact_count > 0 && path.len > 0 ? t->facts : NULL;
+    for (uint64_t hash = it ? cnk_sql_hash(0, path.p, path.len) : 0; it && !cnk_text_is(path, it->path);
+         hash /= SQL_TRIE_WIDTH) {
+        uint16_t *child = &it->children[hash % SQL_TRIE_WIDTH];
+        if (*child == 0) *ret_slot = child;
+        it = *child ? &t->facts[*child] : NULL;
+    }
+    return it;
 }
+
+const sql_fact *cnk_sql_fact_of(const sql_table *t, cnk_text path) { return find_fact(t, path, &(uint16_t *){NULL}); }
 
 bool cnk_sql_has_field(const sql_table *t, const char *path) {
     const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(path));
@@ -24,6 +32,9 @@ static sql_fact *add_fact(sql_budget *b, sql_table *t, cnk_text path) {
     sql_fact *facts = copy ? cnk_sql_resize(b, t->facts, (t->fact_count + 1) * sizeof *facts) : NULL;
     if (!facts) return NULL;
     t->facts = facts;
+
+    uint16_t *slot = NULL;
+    if (!find_fact(t, path, &slot) && slot) *slot = (uint16_t)t->fact_count;
     facts[t->fact_count] = (sql_fact){.path = copy};
     return &facts[t->fact_count++];
 }

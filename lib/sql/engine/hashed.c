@@ -220,6 +220,7 @@ static int on_next(sqlite3_vtab_cursor *base) {
         c->current++;
 
     if (c->current && !read_row(c, c->store->width)) c->current = 0;
+    c->store->tree->budget->rows.given += c->current != 0;
     return cnk_sql_ok(c->store->tree->budget) ? SQLITE_OK : SQLITE_ERROR;
 }
 
@@ -229,6 +230,7 @@ static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, in
     const unsigned keys = (unsigned)number & KEY_BITS, strict = (unsigned)number >> SQL_HASH_KEYS_MAX;
     c->current = c->next = 0;
     c->index = NULL;
+    c->store->tree->budget->rows.lookups++;
     if (!keys) {
         cnk_sql_entries_seek(&c->entries, 0, c->store->spool.len);
         return on_next(base);
@@ -243,7 +245,10 @@ static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, in
 
     c->hash = hash_of(c, keys);
     c->next = c->index->buckets[c->hash & c->index->mask];
-    return on_next(base);
+
+    const int rc = on_next(base);
+    c->store->tree->budget->rows.given -= c->current != 0;
+    return rc;
 }
 
 static int on_eof(sqlite3_vtab_cursor *base) { return !((cursor *)base)->current; }

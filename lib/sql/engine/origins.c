@@ -3,6 +3,7 @@
 
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
+#include "sql/engine/declared.h"
 #include "sql/engine/runtime.h"
 #include "sql/engine/ways.h"
 
@@ -36,13 +37,25 @@ static void walk_column(walk *w, sql_expr *e) {
     if (column->path && (!is_cast || column->how.to == SQL_TYPE_DECIMAL)) cnk_sql_exprs_add(w->tree, w->found, e);
 }
 
+bool cnk_sql_passes_values(const sql_function *f) {
+    return cnk_sql_is_among(cnk_text_of(strrchr(f->types, ' ') + 1), "same all plain sortable");
+}
+
+/* Behind GROUP BY, a call gives a field its column type, as a way does elsewhere. */
+static bool gives_column_type(const walk *w, const sql_expr *read) {
+    const bool cuts = read->type == SQL_TYPE_TEXT && w->tree->dialect == CNK_SQL_RELEASED;
+    const sql_reading how = {.from = SQL_TYPE_ANY, .to = (uint8_t)read->type, .cuts = cuts};
+    return cnk_sql_has_column_types(w->tree) && read->args.at[1]->value.integer == cnk_sql_reading_code(how);
+}
+
 static bool passes(const walk *w, const sql_expr *e, size_t i) {
     if (e->kind == EXPR_CASE) return cnk_sql_is_branch(e, i);
     if (w->passes_arithmetic) return e->type != SQL_TYPE_INTEGER;
-    if (cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION)) return i == 0 && e->type == SQL_TYPE_DECIMAL;
+    if (cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION))
+        return i == 0 && (e->type == SQL_TYPE_DECIMAL || gives_column_type(w, e));
     if (e->args.at[i]->type != e->type) return false;
     if (!e->function) return i == 0 && (e->kind == EXPR_TEMPLATE || cnk_sql_expr_is(e, EXPR_CALL, SQL_CHECK_FUNCTION));
-    return cnk_sql_is_among(cnk_text_of(strrchr(e->function->types, ' ') + 1), "same all plain sortable");
+    return cnk_sql_passes_values(e->function);
 }
 
 static void walk_expr(walk *w, sql_expr *e) {

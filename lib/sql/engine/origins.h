@@ -13,6 +13,9 @@ sql_column *cnk_sql_origin_field(const sql_expr *origin);
 /* Notes a use, which has bits of SQL_USED_*, in each field that the value comes from. */
 void cnk_sql_origins_use(sql_tree *t, const sql_expr *e, unsigned use);
 
+/* Returns whether the function's result is one of its arguments. */
+bool cnk_sql_passes_values(const struct sql_function *f);
+
 /* Returns whether this argument of a CASE stands behind THEN or ELSE. */
 static inline bool cnk_sql_is_branch(const sql_expr *e, size_t i) {
     return i + 1 == e->args.count || (i > 0 && (e->args.count - i) % 2 == 0);

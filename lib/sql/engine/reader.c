@@ -7,6 +7,7 @@
 #include "sql/engine/reading.h"
 #include "sql/engine/times.h"
 #include "sql/engine/ways.h"
+#include "sql/engine/zeros.h"
 
 typedef struct way {
     uint16_t column, source;
@@ -19,6 +20,7 @@ struct cnk_sql_reader {
     const sql_scan *scan;
     bool wants[SQL_FIRST_FIELD];
     bool has_fields, reads_json; /* it may also read JSON only to watch for names */
+    bool examines;               /* some warning needs more than the traits of values */
     sql_fields fields;
     cnk_writer headers;
     way *ways;
@@ -47,6 +49,7 @@ static bool want(cnk_sql_reader *r, uint16_t column) {
 
     sql_field *field = cnk_sql_fields_want(&r->fields, cnk_text_of(about->path), &r->row[column]);
     if (!field) return false;
+    r->examines |= r->scan->table->prints_numbers || r->scan->table->columns[column].uses & SQL_USED_IN_DOUBT;
     field->is_computed |= !about->how.keeps_digits;
     if (about->source) r->ways[r->way_count - 1].field = field;
     return true;
@@ -118,6 +121,16 @@ static bool may_have_news(const sql_table *t, const cnk_record *record) {
     return t->watches_star;
 }
 
+static void examine(cnk_sql_reader *r, const sql_field *f, unsigned traits) {
+    const sql_table *t = r->scan->table;
+    const ptrdiff_t column = f->value - r->row;
+    if (t->columns[column].uses & SQL_USED_IN_DOUBT) r->piece.shapes[column] |= cnk_sql_shapes_of(f->value, traits);
+    if (!t->prints_numbers || !(traits & (CNK_SQL_HAS_FRACTIONS | SQL_SEEN_NUMERAL))) return;
+
+    const uint8_t places = cnk_sql_places_written(traits & SQL_SEEN_NUMERAL ? f->value->text : f->fraction);
+    if (places > r->piece.places[column]) r->piece.places[column] = places;
+}
+
 static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     if (!r->has_fields && !may_have_news(r->scan->table, record)) return 0;
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
@@ -127,8 +140,7 @@ static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
             const ptrdiff_t column = f->value - r->row;
             const uint16_t traits = cnk_sql_traits_of(f->value);
             r->piece.seen[column] |= traits;
-            if (traits & SQL_SEEN_TIME && r->scan->table->columns[column].uses & SQL_USED_IN_DOUBT)
-                r->piece.outcomes[column] |= cnk_sql_time_outcomes(f->value->text);
+            if (r->examines) examine(r, f, traits);
         }
 
         _Static_assert(SQL_LOST_DIGITS > 1 << SQL_NO_MEMORY, "no outcome has this bit");

@@ -150,7 +150,9 @@ static sql_outcome as_millis(reader *r) {
         r->source = SQL_TYPE_NUMBER;
         if (!makes_key(r->how)) return as_integer(r);
         if (r->value.type == CNK_SQL_BLOB) r->value = cnk_sql_real(cnk_sql_real_of(&r->value));
-        return r->how.from == SQL_TYPE_ANY && is_early(&r->value) ? SQL_EARLY : SQL_READ;
+        const double ms = cnk_sql_real_of(&r->value);
+        const bool is_odd = ms < (double)SQL_EARLY_MS || ms >= (double)SQL_LATE_MS;
+        return (r->how.from == SQL_TYPE_ANY || r->how.from == SQL_TYPE_JSON) && is_odd ? SQL_ODD_TIME : SQL_READ;
     }
     if (!read_instant(r, &time)) return SQL_UNREADABLE;
     const int64_t ms = cnk_sql_floor(time, 1000) / 1000;

@@ -18,6 +18,10 @@ static inline const char *cnk_sql_cut_warning(sql_reading how) {
 
 #define SQL_NO_ISO_TIME "is compared with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'"
 
+#define SQL_ODD_TIMES_WARNING                                                                                          \
+    "is read as milliseconds, and has times before 1973 or after 9999. For seconds, write to_timestamp(x). For "       \
+    "microseconds, write x / 1000."
+
 #define SQL_SUBSCRIPT_WARNING                                                                                          \
     "A subscript on a field counts from 1, as in an array. To count from 0, as in JSON, write x -> 0 or "              \
     "(x::jsonb)[0]."
@@ -26,7 +30,7 @@ typedef enum sql_outcome {
     SQL_READ,       /* the value is the result */
     SQL_UNEQUAL,    /* for SQL_USE_EQUAL: the result equals nothing, and the answer should warn */
     SQL_ROUNDED,    /* the result has lost digits, and the answer should warn */
-    SQL_EARLY,      /* the result is a number of milliseconds before 1973, and the answer should warn */
+    SQL_ODD_TIME,   /* the result is a number as in cnk_sql_time_is_odd, and the answer should warn */
     SQL_CUT,        /* `cuts` has changed the result, and the answer should warn */
     SQL_UNREADABLE, /* the value is unchanged, and using it is an error */
     SQL_NO_MEMORY
@@ -34,7 +38,7 @@ typedef enum sql_outcome {
 
 /* Returns whether the time lies before 1973 or after 9999. Such a number probably has another unit than
  * milliseconds. */
-static inline bool cnk_sql_time_is_odd(int64_t ms) { return ms < SQL_EARLY_MS || ms >= INT64_C(253402300800000); }
+static inline bool cnk_sql_time_is_odd(int64_t ms) { return ms < SQL_EARLY_MS || ms >= SQL_LATE_MS; }
 
 /* Returns false if the reading leaves every value as it is, so that the writer can leave it out. */
 bool cnk_sql_reading_changes(sql_reading how);

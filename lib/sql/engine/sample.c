@@ -46,7 +46,7 @@ static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
     uint8_t room[6 * SQL_NAME_BYTES_MAX];
     cnk_json json;
     cnk_json_open(&json, valid.p, valid.len);
-    for (cnk_json_type type; cnk_sql_work(b, 20 + 2 * t->fact_count) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
+    for (cnk_json_type type; cnk_sql_work(b, 50) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
         t->has_nested_lists |= type == CNK_JSON_ARRAY;
         if (type != CNK_JSON_NAME || json.depth != 1) continue;
         cnk_text name = json.text;
@@ -66,7 +66,6 @@ typedef struct sampling {
 static void take_type(const cnk_sql_scan *scan, cnk_text path, const char *type) {
     const sampling *s = (const sampling *)((const char *)scan - offsetof(sampling, feed.scan.about));
     sql_lexer l = cnk_sql_lex(cnk_text_of(type));
-    if (!cnk_sql_work(s->feed.budget, 2 * s->table->declared->field_count)) return;
     sql_declared_field *field = cnk_sql_declared_add(s->feed.budget, s->table, path);
     if (field) field->stated |= 1u << cnk_sql_pg_type_take(&l)->type;
 }

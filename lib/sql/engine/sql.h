@@ -184,10 +184,11 @@ typedef struct cnk_sql_request {
     bool cut;
     int64_t window_end_min, window_end_max;
     cnk_sql_dialect dialect;
-    bool keeps_types;  /* results have their cnk_sql_form, as they always have with CNK_SQL_POSTGRES */
-    bool shows_digits; /* results may have the form CNK_SQL_AS_DIGITS */
-    bool is_strict;    /* NULL sorts as in PostgreSQL, and fields have their types as in a session */
-    bool marks_absent; /* results may have the form CNK_SQL_AS_ABSENT. Not for a view */
+    bool keeps_types;    /* results have their cnk_sql_form, as they always have with CNK_SQL_POSTGRES */
+    bool shows_digits;   /* results may have the form CNK_SQL_AS_DIGITS */
+    bool prints_numbers; /* they leave as texts without a type, so lost zeros warn */
+    bool is_strict;      /* NULL sorts as in PostgreSQL, and fields have their types as in a session */
+    bool marks_absent;   /* results may have the form CNK_SQL_AS_ABSENT. Not for a view */
     /* A record may refute what the sample suggested about a name, a field's values or `*`. The statement then begins again.
      * If it has given rows by then, it fails, unless one of these two is set. */
     bool may_restart;       /* cnk_sql_step may return CNK_SQL_AGAIN */

@@ -24,6 +24,8 @@ struct cnk_sql {
 bool cnk_sql_is_built(void) { return true; }
 
 static int outcome(const cnk_sql *s, chronik_error *err) {
+    if (s->budget.error.code == CHRONIK_ETIMEDOUT && cnk_sql_has_poor_join_order(&s->budget))
+        return cnk_error(err, CHRONIK_ETIMEDOUT, 0, "%s. " SQL_JOIN_ORDER_WARNING, s->budget.error.text);
     return cnk_sql_ok(&s->budget) ? 0 : cnk_error_because(err, s->budget.error.code, &s->budget.error);
 }
 
@@ -125,6 +127,7 @@ static bool restart(cnk_sql *s) {
     cnk_sql_catalog_restart(&s->catalog);
     s->budget.error = (chronik_error)CHRONIK_ERROR_INIT;
     s->budget.row_ns_per_kib = s->budget.unreadable = 0;
+    memset(&s->budget.rows, 0, sizeof s->budget.rows);
     s->has_begun = s->has_rows = false;
     return make_program(s);
 }
@@ -194,6 +197,12 @@ int cnk_sql_explain(cnk_sql *s, cnk_writer *to, chronik_error *err) {
     return outcome(s, err);
 }
 
+static bool loses_zeros(const sql_program *p) {
+    for (size_t i = 0; i < p->column_count; i++)
+        if (cnk_sql_zeros_are_lost(p->headings[i].zeros, p->tree.query, i)) return true;
+    return false;
+}
+
 size_t cnk_sql_column_count(const cnk_sql *s) {
     return s->program.tree.own_fields ? s->program.tree.view.shown_count : s->program.column_count;
 }
@@ -205,7 +214,10 @@ const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return s->program.row; }
 const char *cnk_sql_warning(cnk_sql *s, size_t n) {
     const size_t count =
         cnk_sql_warning_at(&s->catalog, s->request.for_view && !s->request.defines_view, n, s->warning);
-    return n < count ? s->warning : cnk_sql_runtime_warning(s->program.runtime, n - count);
+    if (n < count) return s->warning;
+
+    if (loses_zeros(&s->program) && n-- == count) return SQL_ZEROS_WARNING;
+    return cnk_sql_runtime_warning(s->program.runtime, n - count);
 }
 const cnk_sql_table *cnk_sql_table_at(const cnk_sql *s, size_t n) {
     return n < s->catalog.count ? &s->catalog.tables[n]->about : NULL;

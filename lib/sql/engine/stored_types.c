@@ -24,7 +24,7 @@ void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
     sql_lexer l = cnk_sql_lex(cnk_text_of(list));
     cnk_text path, name;
 
-    while (cnk_sql_lex_name(&l, &path) && cnk_sql_work(b, 2 * t->declared->field_count)) {
+    while (cnk_sql_lex_name(&l, &path)) {
         const bool is_declared = cnk_sql_lex_take(&l, "declared");
         if (path.len == 0 || !cnk_sql_lex_name(&l, &name) || !cnk_sql_lex_take(&l, ",")) return;
 

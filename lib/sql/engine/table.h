@@ -81,16 +81,20 @@ static inline uint16_t cnk_sql_traits_of(const cnk_sql_value *v) {
     return (uint16_t)(1u << v->type | of_text | of_form | (is_duration ? SQL_SEEN_DURATION : 0));
 }
 
+/* Paths are found in hash tries. At each entry with another path, the next digit of the hash chooses a child. */
+enum { SQL_TRIE_WIDTH = 4 };
+
 /* What the records have told about one name. It holds for all runs of the statement. */
 typedef struct sql_fact {
     const char *path;
-    bool is_absent;        /* the whole table lacks this field. Otherwise some record has it */
-    bool is_shown;         /* by `*` */
-    bool has_long_numbers; /* in the sample, as cnk_sql_is_too_long */
-    bool loses_digits;     /* likewise, or as cnk_sql_is_padded */
-    bool has_no_time;      /* some value of the sample is neither a date, a time nor null */
-    uint8_t sampled;       /* the traits of the sample, in which a boolean is an integer */
-    uint16_t traits;       /* of all values so far, as a statement with types reads them */
+    bool is_absent;                    /* the whole table lacks this field. Otherwise some record has it */
+    bool is_shown;                     /* by `*` */
+    bool has_long_numbers;             /* in the sample, as cnk_sql_is_too_long */
+    bool loses_digits;                 /* likewise, or as cnk_sql_is_padded */
+    bool has_no_time;                  /* some value of the sample is neither a date, a time nor null */
+    uint8_t sampled;                   /* the traits of the sample, in which a boolean is an integer */
+    uint16_t traits;                   /* of all values so far, as a statement with types reads them */
+    uint16_t children[SQL_TRIE_WIDTH]; /* places among the facts; 0: none, since the first is the root */
 } sql_fact;
 
 /* A field that would change the meaning of a name. No record has had it so far. */
@@ -112,6 +116,8 @@ typedef struct sql_column {
     uint16_t refuting; /* the traits that the statement assumes it lacks */
     uint16_t doubted;  /* the traits that show that its lists are not read as they should be */
     uint8_t uses;      /* SQL_USED_* */
+    uint8_t places;    /* with `prints_numbers`: the most digits behind a point */
+    uint32_t shapes;   /* of its values, if it has a doubt; see doubts.h */
     bool doubts_null;  /* as a key of hashed groups, its NULL sorts elsewhere than in PostgreSQL */
     bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
@@ -148,10 +154,10 @@ typedef struct sql_table {
     bool watches_star, watches_traits;
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
-    bool has_odd_times;  /* the number in some record's time column seems to have another unit */
-    const char *refuter; /* the field that has refuted a guess */
-    bool is_refuted;     /* the budget's error says so */
-    bool nulls_unreadable;
+    bool has_odd_times;                      /* the number in some record's time column seems to have another unit */
+    const char *refuter;                     /* the field that has refuted a guess */
+    bool is_refuted;                         /* the budget's error says so */
+    bool nulls_unreadable, prints_numbers;   /* as in the request */
     uint64_t not_json, timeless, unreadable; /* records, in the scan that met the most */
 } sql_table;
 
@@ -187,7 +193,8 @@ struct cnk_sql_piece {
     uint64_t row_count, not_json, timeless, unreadable;
     bool has_odd_times;
     uint16_t seen[SQL_COLUMNS_MAX];
-    uint8_t outcomes[SQL_COLUMNS_MAX];
+    uint8_t outcomes[SQL_COLUMNS_MAX], places[SQL_COLUMNS_MAX];
+    uint32_t shapes[SQL_COLUMNS_MAX];
 };
 
 #endif

@@ -10,6 +10,7 @@
 #define SQL_DAY (24 * SQL_HOUR)
 /* A smaller number of milliseconds lies before March 1973, and probably counts seconds. */
 #define SQL_EARLY_MS INT64_C(100000000000)
+#define SQL_LATE_MS INT64_C(253402300800000) /* the year 10000 */
 
 enum { SQL_TIME_BYTES = 96 };
 

@@ -1,5 +1,6 @@
 /* Finds the row of calls.h for typed arguments, and builds its call. */
 #include "sql/engine/declared.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/typer.h"
 
@@ -85,6 +86,8 @@ sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name
     sql_expr *call = cnk_sql_expr(t, EXPR_TEMPLATE, at,
                                   m ? cnk_sql_tree_text(t, cnk_text_of(has_over ? m->window_text : m->text)) : "");
     if (!m) return call;
+    cnk_sql_doubt_call(t, name, args, m->arguments);
+
     const bool are_alike =
         args->count == 2 && cnk_sql_is_among(cnk_text_of(name), "+ - * / % mod coalesce nullif least greatest");
     for (size_t i = 0; are_alike && i < 2; i++) cnk_sql_parameter_use(t, args->at[i], m->arguments[i].to, args->at[!i]);

@@ -207,6 +207,7 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
 
 sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type) {
     if (e->type == type) return e;
+    if (type == SQL_TYPE_TEXT) cnk_sql_doubt_rewriting(in->tree, e, false);
     if (cnk_sql_type_distance(cnk_sql_operand(e), type) < 0 && type != SQL_TYPE_AMOUNT &&
         !(type == SQL_TYPE_MILLIS && cnk_sql_counts(e->type)))
         return cnk_sql_refuse_typed(in->tree, e->at,

@@ -208,6 +208,7 @@ static int on_close(sqlite3_vtab_cursor *base) {
 static int on_next(sqlite3_vtab_cursor *base) {
     cursor *c = (cursor *)base;
     c->has_row = c->has_row && cnk_sql_loop_next(c->loop);
+    c->loop->budget->rows.given += c->has_row;
     if (c->has_row) return SQLITE_OK;
     cnk_sql_loop_end(c->loop);
     return cnk_sql_ok(c->loop->budget) ? SQLITE_OK : SQLITE_ERROR;
@@ -227,9 +228,13 @@ static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, in
     for (int i = 0; i < argc; i++) values[i] = cnk_sql_value_from(argv[i]);
     if (c->loop) cnk_sql_loop_end(c->loop);
     c->loop = loop_at(((vtab *)base->pVtab)->all, (size_t)number);
+    c->loop->budget->rows.lookups++;
     c->has_row = cnk_sql_loop_begin(c->loop, argc ? values : NULL);
     warn_of_null_groups(((vtab *)base->pVtab)->all->catalog, c->loop);
-    return on_next(base);
+
+    const int rc = on_next(base);
+    c->loop->budget->rows.given -= c->has_row;
+    return rc;
 }
 
 static int on_eof(sqlite3_vtab_cursor *base) { return !((cursor *)base)->has_row; }

@@ -83,11 +83,15 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
              "The field \"%s\" of %s has lists, but not all of its values were read as arrays. Write ARRAY[] || "
              "coalesce(x, ARRAY[]) for an array, or cast it to jsonb or text.",
              c->name, t->about.topic);
-    if (c->outcomes & 1 << SQL_EARLY)
-        warn(w,
-             "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "
-             "to_timestamp(x).",
-             c->name, t->about.topic);
+    if (c->outcomes & 1 << SQL_ODD_TIME)
+        warn(w, "The field \"%s\" of %s " SQL_ODD_TIMES_WARNING, c->name, t->about.topic);
+}
+
+/* The last join begins no lookups, so a result that is merely large does not count. */
+bool cnk_sql_has_poor_join_order(const sql_budget *b) {
+    enum { GROWTH_MAX = 100, LOOKUPS_MIN = 100000 };
+    const uint64_t passed = b->rows.lookups < b->rows.given ? b->rows.lookups : b->rows.given;
+    return passed > LOOKUPS_MIN && passed > GROWTH_MAX * b->rows.read;
 }
 
 size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char ret_text[SQL_WARNING_BYTES]) {
@@ -98,6 +102,7 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
     if (c->has_odd_join)
         warn(&w, "ANTI, SEMI, ASOF or POSITIONAL before JOIN is read as an alias, so this is a plain join. For the "
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");
+    if (cnk_sql_has_poor_join_order(c->budget)) warn(&w, SQL_JOIN_ORDER_WARNING ".");
     for (sql_difference it = 0; c->is_typed && it < SQL_DIFFERENCE_COUNT; it++)
         if (c->differences >> it & 1) warn(&w, "%s", cnk_sql_difference_text(it));
     if (c->differences >> SQL_DIFFERS_SCALE & 1) warn(&w, SQL_SCALE_WARNING);

@@ -194,6 +194,7 @@ cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *q, bool streams)
                              .dialect = q->dialect,
                              .is_strict = q->strict,
                              .shows_digits = q->shows_digits,
+                             .prints_numbers = q->format == REST_SQL_CSV,
                              .keeps_types = q->typed || q->format != REST_SQL_JSON,
                              .marks_absent = q->format == REST_SQL_NDJSON,
                              .may_restart = !streams,
