@@ -106,6 +106,28 @@ def test_copy(s):
     assert s.ask(copy(f'SELECT NULL FROM orders WHERE {conditions} AND "_key" = \'k3\' COLLATE "C"')).tags == ['COPY 1']
 
 
+def test_copy_in_csv_and_in_the_older_syntax(s):
+    """polars sends WITH BINARY, and psql's copy command passes its options on."""
+    assert s.rows('COPY (SELECT id FROM orders) TO STDOUT WITH BINARY') == s.rows(copy('SELECT id FROM orders'))
+
+    select = """SELECT id AS "a,b", note, '' AS e, geo.city || '"' AS q, 'x\ny' AS l, paid FROM orders WHERE id = 2"""
+    names, line = b'"a,b",note,e,q,l,paid\n', b'2,,"","Bonn""","x\ny",f\n'
+    for form, lines in {
+        'WITH CSV': [line],
+        'csv header': [names, line],
+        "(HEADER, FORMAT 'csv')": [names, line],
+        'WITH (FORMAT csv, HEADER false)': [line],
+        "DELIMITER AS ';' CSV HEADER": [b'a,b;note;e;q;l;paid\n', line.replace(b',', b';')],
+    }.items():
+        a = s.ask(f'COPY ({select}) TO STDOUT {form}')
+        assert (a.kinds, a.tags, a.rows) == ('HcCZ', ['COPY 1'], lines), form
+
+    assert s.rows(f'COPY ({select} LIMIT 0) TO STDOUT CSV HEADER') == [names]
+    assert s.rows("COPY (SELECT '\\.') TO STDOUT CSV") == [b'"\\."\n']
+    lines = s.rows('COPY (SELECT n, pad FROM "page-views") TO STDOUT CSV HEADER')
+    assert lines == [b'n,pad\n', *(b'%d,%s\n' % (n, b'x' * 100) for n in range(3000))]
+
+
 def test_a_copy_that_fails(s):
     for text, state in [
         (copy('SELECT * FROM hidden'), '42P01'),
@@ -113,7 +135,18 @@ def test_a_copy_that_fails(s):
         (copy('DELETE FROM orders'), '42000'),
         (copy(''), '42000'),
         (copy('SELECT (1'), '0A000'),
-        ('COPY (SELECT 1) TO STDOUT (FORMAT csv)', '0A000'),
+        *(
+            (f'COPY (SELECT 1) TO STDOUT {form}', '0A000')
+            for form in (
+                '',
+                'BINARY HEADER',
+                'CSV BINARY',
+                '(FORMAT text)',
+                '(FORMAT csv',
+                "CSV DELIMITER ''",
+                "CSV NULL 'x'",
+            )
+        ),
         ('COPY orders FROM STDIN (FORMAT binary)', '0A000'),
     ]:
         a = s.ask(text)

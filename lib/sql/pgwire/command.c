@@ -129,6 +129,30 @@ static bool take_select(sql_lexer *l, pgwire_command *c) {
     return c->select.len > 0;
 }
 
+/* An option in parentheses names its format, and may give HEADER a value. The older syntax has only words. */
+static bool take_copy_option(sql_lexer *l, bool is_listed, pgwire_command *c) {
+    char word[8] = "";
+    if (cnk_sql_lex_take(l, "HEADER")) {
+        c->has_header = true;
+        if (!is_listed || cnk_sql_lex_sees(*l, ",") || cnk_sql_lex_sees(*l, ")")) return true;
+
+        take_token(l, word, sizeof word);
+        c->has_header = cnk_sql_is_among(cnk_text_of(word), "true on 1");
+        return c->has_header || cnk_sql_is_among(cnk_text_of(word), "false off 0");
+    }
+
+    if (cnk_sql_lex_take(l, "DELIMITER")) {
+        (void)cnk_sql_lex_take(l, "AS");
+        if (l->kind == SQL_STRING) take_token(l, word, sizeof word);
+        c->delimiter = word[0];
+        return strlen(word) == 1 && !strchr("\"\r\n", word[0]);
+    }
+
+    if (c->value[0] || (is_listed && !cnk_sql_lex_take(l, "FORMAT"))) return false;
+    take_token(l, c->value, sizeof c->value);
+    return true;
+}
+
 static bool take_copy(sql_lexer *l, pgwire_command *c) {
     if (!cnk_sql_lex_take(l, "(")) return false;
 
@@ -141,9 +165,16 @@ static bool take_copy(sql_lexer *l, pgwire_command *c) {
     if (!cnk_sql_lex_take(l, ") TO STDOUT")) return false;
 
     (void)cnk_sql_lex_take(l, "WITH");
-    if (!cnk_sql_lex_take(l, "( FORMAT")) return false;
-    take_token(l, c->value, sizeof c->value);
-    return strcmp(c->value, "binary") == 0 && cnk_sql_lex_take(l, ")");
+    const bool is_listed = cnk_sql_lex_take(l, "(");
+    do {
+        if (!take_copy_option(l, is_listed, c)) return false;
+    } while (is_listed ? cnk_sql_lex_take(l, ",") : l->kind != SQL_END);
+    if (is_listed && !cnk_sql_lex_take(l, ")")) return false;
+
+    c->is_binary = strcmp(c->value, "binary") == 0;
+    if (c->is_binary) return !c->has_header && !c->delimiter;
+    if (!c->delimiter) c->delimiter = ',';
+    return strcmp(c->value, "csv") == 0;
 }
 
 static bool take_declare(sql_lexer *l, pgwire_command *c) {
@@ -196,7 +227,7 @@ static const struct form {
 } forms[] = {
     {"EXPLAIN", PGWIRE_EXPLAIN, "EXPLAIN", take_select, "Write EXPLAIN SELECT ..."},
     {"COPY", PGWIRE_COPY, "COPY", take_copy,
-     "Write COPY (SELECT ...) TO STDOUT (FORMAT binary). For a text file, run the SELECT with psql --csv"},
+     "Write COPY (SELECT ...) TO STDOUT (FORMAT binary) or (FORMAT csv, HEADER, DELIMITER ','), or use psql --csv"},
     {"BEGIN", PGWIRE_BEGIN, "BEGIN", take_begin, MODES},
     {"START TRANSACTION", PGWIRE_BEGIN, "START TRANSACTION", take_begin, MODES},
     {"COMMIT", PGWIRE_COMMIT, "COMMIT", take_end, "Write COMMIT"},

@@ -36,6 +36,8 @@ typedef struct pgwire_command {
     char value[PGWIRE_SETTING_BYTES];
     uint64_t count; /* of rows to fetch */
     bool has_value, is_local, is_held, is_binary;
+    bool has_header; /* of COPY in CSV, like the next */
+    char delimiter;
     bool asks_snapshot; /* BEGIN with REPEATABLE READ */
 } pgwire_command;
 

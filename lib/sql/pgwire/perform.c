@@ -260,16 +260,16 @@ static pgwire_outcome select_rows(pgwire_portal *p, uint32_t rows_max) {
 
 static pgwire_outcome copy_rows(pgwire_portal *p) {
     pgwire_connection *c = p->owner;
-    if (p->state == PGWIRE_NEW) p->query.formats = (pgwire_numbers){binary, 1};
+    if (p->state == PGWIRE_NEW) p->query.formats = (pgwire_numbers){binary, p->command.is_binary};
     pgwire_outcome outcome = cnk_pgwire_portal_open(p);
     if (outcome != PGWIRE_DONE) return outcome;
 
-    if (!c->turn.is_copying) cnk_pgwire_copy_begin(&c->out, cnk_pgwire_columns_count(&p->query.columns));
+    if (!c->turn.is_copying) cnk_pgwire_copy_begin(&c->out, &p->command, &p->query.columns);
     c->turn.is_copying = true;
     outcome = cnk_pgwire_portal_fetch(p, UINT64_MAX, false);
     if (outcome != PGWIRE_DONE) return outcome;
 
-    cnk_pgwire_copy_end(&c->out, c->turn.row_count == 0);
+    cnk_pgwire_copy_end(&c->out, &p->command, c->turn.row_count == 0);
     return complete_with_count(p);
 }
 

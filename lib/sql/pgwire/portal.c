@@ -240,7 +240,7 @@ static void give_rows(pgwire_portal *p, uint64_t limit, bool drops) {
     if (drops || p->rows_at == from) return;
 
     if (c->turn.is_copying)
-        cnk_pgwire_copy_rows(&c->out, p->rows.data + from, p->rows_at - from, is_first);
+        cnk_pgwire_copy_rows(&c->out, &p->command, p->rows.data + from, p->rows_at - from, is_first);
     else
         cnk_write_bytes(&c->out, p->rows.data + from, p->rows_at - from);
 }

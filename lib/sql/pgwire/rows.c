@@ -34,6 +34,12 @@ static const sql_pg_type *type_at(const cnk_writer *columns, size_t at) {
 }
 static size_t behind(const cnk_writer *columns, size_t at) { return at + 3 + strlen(name_at(columns, at)); }
 
+const char *cnk_pgwire_columns_next(const cnk_writer *columns, size_t *at) {
+    const char *name = name_at(columns, *at);
+    *at = behind(columns, *at);
+    return name;
+}
+
 size_t cnk_pgwire_columns_count(const cnk_writer *columns) {
     size_t count = 0;
     for (size_t at = 0; at < columns->len; at = behind(columns, at)) count++;

@@ -10,6 +10,8 @@
 /* A list of columns is a writer that has, for each, its type's oid in two bytes and its name with a NUL. Any thread. */
 void cnk_pgwire_columns_add(cnk_writer *columns, uint32_t oid, const char *name);
 size_t cnk_pgwire_columns_count(const cnk_writer *columns);
+/* Returns the name of the column at *at, which is 0 for the first, and moves on. */
+const char *cnk_pgwire_columns_next(const cnk_writer *columns, size_t *at);
 /* Writes their RowDescription. Returns false if the formats do not suit their count. */
 bool cnk_pgwire_columns_put(const cnk_writer *columns, pgwire_numbers formats, pgwire_error *e, cnk_writer *to);
 
