@@ -14,10 +14,10 @@ import threading
 import time
 from pathlib import Path
 
-from lib import CHRONIKD, PATIENCE_S, Daemon, asking, client_python, orders, raw, setups, until, views
+from lib import CHRONIKD, PATIENCE_S, Daemon, asking, client_python, deleted, orders, raw, setups, until, views
 from lib.ctl import ctl
 from lib.programs import faulty_disk
-from lib.registry import Registry, body
+from lib.registry import Registry, body, record
 
 client_python.need()
 from following import Admin, Follower, alike, has, numbered, producer, read, send, transact, values
@@ -432,6 +432,28 @@ def test_sql_and_search_warn_of_schemas_that_are_not_the_sources(d):
         until(
             lambda: 'decoded wrongly' in str(asking.sql(copy, 'SHOW VIEWS', views.KEY).body), 'the view does not warn'
         )
+
+
+def test_sql_and_search_warn_while_the_source_has_new_schemas(d):
+    def warnings():
+        answers = asking.sql(copy, 'SELECT cents FROM orders', views.KEY).body, copy.request('GET /orders/_search')
+        return sum('orders may be decoded wrongly' in str(answer) for answer in answers)
+
+    with Source(d) as source, Follower(d, source.kafka, follow='orders') as copy:
+        number = orders.register(source, 'orders-value', json.dumps(record(('cents', 'int'))))
+        source.create('orders')
+        source.append('orders', records := [orders.framed(number, b'\2')])
+        has(copy, 'orders', records)
+        until(lambda: asking.rows(copy, 'SELECT cents FROM orders', views.KEY) == [(1,)])
+        assert warnings() == 0
+
+        deleted.hide(source, '_schemas')
+        source.create('_schemas', cleanup_policy='compact', undo_ms=0)
+        until(lambda: warnings() == 2, 'the old ids pass for those of the source')
+
+        deleted.delete(source, '_schemas')
+        deleted.restore(source, '_schemas')
+        until(lambda: warnings() == 0, 'the warning outlasts its cause')
 
 
 def test_sql_and_search_warn_of_a_copy_that_lags(d):

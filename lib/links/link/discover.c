@@ -13,6 +13,7 @@
 #include "links/link/discover_options.h"
 #include "links/link/sync_acls.h"
 #include "replication/meta/acl_text.h"
+#include "replication/meta/foreign_schemas.h"
 
 enum { BATCH_TOPICS = 128, ARENA_BYTES = 16384, TIMEOUT_MS = 30000, RESOURCE_TOPIC = 2 };
 enum { PAUSE_MIN_MS = 2000, PAUSE_MAX_MS = 60000 }; /* between them, each partition of the source adds a millisecond */
@@ -231,10 +232,37 @@ static void create(cnk_service_task *t) {
         on_created(t);
 }
 
+/* A new _schemas at the source gives out the ids of the mirror's schemas again. Queries warn while the mirror has the mark. */
+static bool has_wrong_schemas_mark(const discovery *d, const discover_topic *topic, const cnk_meta_topic *copy) {
+    if (!copy || strcmp(topic->name, FOLLOW_SCHEMAS) != 0 || copy->settings.link != CNK_TOPIC_FOLLOWING ||
+        strcmp(cnk_meta_link_of(copy), d->link->name) != 0)
+        return false;
+
+    return cnk_discover_is_copy(d->link, copy, &topic->id) ==
+           (cnk_meta_topic_config(copy, CNK_LINK_MARK_FOREIGN_SCHEMAS) != NULL);
+}
+
+static void toggle_schemas_mark(discovery *d, const cnk_meta_topic *copy) {
+    static const cnk_topic_setting mark = {{CNK_LINK_MARK_FOREIGN_SCHEMAS, sizeof CNK_LINK_MARK_FOREIGN_SCHEMAS - 1},
+                                           {"true", 4}};
+    static const uint8_t removal[] = {CNK_CHANGE_DELETE};
+    d->altered[d->alter.topic_count++] =
+        (cnk_alter_topic){.name = cnk_text_of(FOLLOW_SCHEMAS),
+                          .settings = &mark,
+                          .changes = cnk_meta_topic_config(copy, mark.name.p) ? removal : all_set,
+                          .setting_count = 1,
+                          .view_id = copy->id};
+}
+
 static int plan(discovery *d, const discover_topic *topic,
                 const cnk_describe_configs_response_describe_configs_result *result) {
     discover_options o = {.duty = d->duty, .topic = topic, .copy = copy_of(d, topic->name), .arena = &d->batch};
     const cnk_text name = cnk_text_of(topic->name);
+    if (has_wrong_schemas_mark(d, topic, o.copy)) {
+        toggle_schemas_mark(d, o.copy);
+        return 0;
+    }
+
     if (result->error_code == CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED)
         cnk_link_duty_note(d->duty, name.p, "The link's user needs DescribeConfigs on the topic %s at the source",
                            name.p);
@@ -352,7 +380,7 @@ static void keep_claimed(discovery *d) {
         const cnk_meta_topic *copy = copy_of(d, d->topics[i].name);
         if (!claim(d, &d->topics[i], copy)) {
             has_foreign_schemas |= strcmp(d->topics[i].name, FOLLOW_SCHEMAS) == 0;
-            continue;
+            if (!has_wrong_schemas_mark(d, &d->topics[i], copy)) continue;
         }
         d->missing += !copy;
         d->topics[kept++] = d->topics[i];
