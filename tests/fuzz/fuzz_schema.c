@@ -10,7 +10,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/base64.h"
 #include "platform/base/json.h"
-#include "schemas/schema/schema.h"
+#include "schemas/schema/resolve.h"
 
 enum { OUTPUT_BYTES_MAX = 1 << 16 };
 
@@ -106,6 +106,16 @@ static void try_record(const cnk_schema *schema, cnk_text record) {
     cnk_writer_free(&json);
 }
 
+static void resolve(const cnk_schema *reader, const cnk_schema *written, cnk_text record) {
+    cnk_writer json = writer();
+    cnk_schema *resolved = cnk_schema_resolve(reader, written);
+    CNK_ASSERT(cnk_schema_changes(reader, written, NULL, "") >= 0 &&
+               cnk_schema_changes(reader, written, "", "a.a") >= 0);
+    (void)check_json(cnk_schema_json(resolved, NULL, record.p, record.len, &json), &json);
+    cnk_schema_unref(resolved);
+    cnk_writer_free(&json);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     cnk_reader r = cnk_reader_of(data, size);
     cnk_writer output = writer();
@@ -117,6 +127,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     try_record(second, parts[1]);
     if (first && second) cnk_schema_check(first, second, &output, NULL);
     if (first && second) cnk_schema_check(second, first, NULL, NULL);
+    if (first && second) resolve(first, second, parts[1]);
+    if (first && second) resolve(second, first, parts[1]);
     if (second) cnk_schema_print(second, CNK_SCHEMA_RESOLVED, &output);
     if (first) cnk_schema_print(first, CNK_SCHEMA_UNORDERED, &output);
     cnk_schema_unref(first);

@@ -86,6 +86,31 @@ def test_a_view_waits_while_a_proxy_answers(d):
         expect(b, 'v', [{'cents': n} for n in range(1, 5)])
 
 
+def test_other_versions_of_a_subject(d):
+    """The proxy refuses all other routes. That fails only a statement that needs the latest version."""
+    known = {
+        '/schemas/ids/1': schema('a', 'b'),
+        '/schemas/ids/3': schema('a', 'b', 'c'),
+        '/subjects/s/versions/1': schema('a', 'b', id=1, version=1),
+    }
+    known |= {
+        f'/subjects/{s}/versions/latest': schema('b', id=2, version=2) for s in ('s', 'plain-value', 'resolved-value')
+    }
+
+    def select(topic, *configs):
+        assert raw.Connection(b.kafka).create_topic(topic, 1, -1, configs) == 0
+        send(b, topic, framed(1, b'\2\4'), framed(3, b'\2\4\6'))
+        return ask(b, 'POST /_sql', KEY, {'query': f'SELECT a FROM {topic}'}).body
+
+    with registry(lambda path, *_: known.get(path, (403, b'<html>'))) as url, broker(d, url) as b:
+        assert select('proxied')['rows'] == [{'a': 1}] * 2
+        assert 'older schema 1' in select('plain')['warnings'][0]
+        assert 'differ in their encoding' in select('bare', ('value.schema', 's'))['warnings'][0]
+        # The second record is newer than the latest version that the node knows.
+        assert select('resolved', ('sql.reader.schema', 'latest'))['rows'] == [{'a': None}, {'a': 1}]
+        assert 'unavailable' in select('needy', ('sql.reader.schema', 'latest'))['error']
+
+
 def test_a_registry_that_still_loads_gives_no_verdict(d):
     """It answers as Karapace does. At last it becomes ready between a miss and the question for its health."""
     loaded, is_ending = set(), False
@@ -150,7 +175,9 @@ def test_a_refused_id_stops_nothing_else(d):
 def test_a_busy_registry_is_asked_again(d):
     answers, times = [(429, {}, '1'), (503, b''), schema('cents'), (429, {}, '3600')], []
 
-    def answer(*_):
+    def answer(path, *_):
+        if path == '/subjects/t-value/versions/latest':
+            return schema('cents', id=1)
         times.append(time.monotonic())
         return answers.pop(0)
 

@@ -84,8 +84,9 @@ def test_no_unset_option_is_copied_that_kafka_refuses(d):
         described = until(lambda: rows(c, TOPIC, 't'))
         assert {name for name, row in described.items() if not row['ReadOnly']} == set(OF_KAFKA.split())
 
-        assert alter(c, TOPIC, 't', {'searchable': 'true'})[0] == 0
+        assert alter(c, TOPIC, 't', {'searchable': 'true', 'sql.reader.schema': 'latest'})[0] == 0
         until(lambda: not rows(c, TOPIC, 't')['searchable']['ReadOnly'])
+        assert rows(c, TOPIC, 't')['sql.reader.schema']['ReadOnly'], 'the filters of earlier releases would pass it'
 
 
 def test_the_recipe_passes_only_options_of_kafka(d):

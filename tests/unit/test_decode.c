@@ -2,6 +2,7 @@
 #include <check.h>
 
 #include "schemas/decode/split.h"
+#include "schemas/schema/resolve.h"
 #include "unit/decode_fixture.h"
 
 #define BYTES(text) (text), sizeof(text) - 1
@@ -69,6 +70,33 @@ START_TEST(a_failed_allocation_never_passes_for_bytes) {
         cnk_decoder_free(&d);
         cnk_decode_session_end(&session);
     }
+}
+END_TEST
+
+#define RECORD(field) "{\"type\":\"record\",\"name\":\"R\",\"fields\":[{" field "}]}"
+
+START_TEST(a_failed_allocation_never_loses_a_default) {
+    static const char *const texts[] = {RECORD("\"name\":\"new\",\"type\":\"bytes\",\"default\":\"\\u00ff\""),
+                                        RECORD("\"name\":\"old\",\"type\":\"int\"")};
+    cnk_schema *versions[2], *resolved = NULL;
+    char text[32] = "";
+    cnk_writer json;
+    for (size_t i = 0; i < 2; i++)
+        ck_assert_int_eq(cnk_schema_parse(CNK_SCHEMA_AVRO, cnk_text_of(texts[i]), NULL, 0, NULL, &versions[i]), 0);
+
+    for (long n = 0; !resolved; n++) {
+        cnk_mem_fail_at(n);
+        const int changes = cnk_schema_changes(versions[0], versions[1], NULL, "new");
+        if (changes >= 0) resolved = cnk_schema_resolve(versions[0], versions[1]);
+        cnk_mem_fail_at(-1);
+        ck_assert(changes == CHRONIK_ENOMEM || changes == (CNK_SCHEMA_DIFFERS | CNK_SCHEMA_MISREAD));
+    }
+
+    cnk_writer_fixed(&json, text, sizeof text - 1);
+    ck_assert_int_eq(cnk_schema_json(resolved, NULL, "\2", 1, &json), 0);
+    ck_assert_str_eq(text, "{\"new\":\"/w==\"}");
+    cnk_schema_unref(resolved);
+    for (size_t i = 0; i < 2; i++) cnk_schema_unref(versions[i]);
 }
 END_TEST
 
@@ -194,6 +222,7 @@ int main(void) {
     tcase_add_test(t, a_selection_accepts_only_whole_records);
     tcase_add_test(t, unknown_ids_take_bounded_memory);
     tcase_add_test(t, a_failed_allocation_never_passes_for_bytes);
+    tcase_add_test(t, a_failed_allocation_never_loses_a_default);
     tcase_add_test(t, a_split_serves_only_its_own_style);
     tcase_add_test(t, a_merged_split_serves_only_the_schemas_of_all_its_parts);
     tcase_add_test(t, a_split_without_a_list_serves_only_without_frames);

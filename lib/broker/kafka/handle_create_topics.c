@@ -85,7 +85,7 @@ static int each_option(gather *g, const topic_in *in) {
             source = CNK_SOURCE_TOPIC;
         }
         code = add_config(g, o->name, value, len, source,
-                          source != CNK_SOURCE_TOPIC && cnk_topic_option_is_extension(o->name), false);
+                          cnk_topic_option_is_read_only(o->name, source == CNK_SOURCE_TOPIC), false);
     }
     return code;
 }

@@ -71,7 +71,7 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         if (o->broker_name) broker_synonyms(shard, image, o->broker_name, &row);
         row.value = cnk_meta_option_value(image, options, t->configs, t->config_count, o);
         row.source = row.synonym_count > 0 ? row.synonyms[0].source : CNK_SOURCE_DEFAULT;
-        row.read_only = !own && cnk_topic_option_is_extension(o->name);
+        row.read_only = cnk_topic_option_is_read_only(o->name, own != NULL);
         if (kept) row.value = "-1";
         if (t->settings.stored && strcmp(o->name, "remote.storage.enable") == 0) row.value = "true";
         if (!own && strcmp(o->name, MIN_INSYNC) == 0) row.value = at_least_majority(t, row.value);

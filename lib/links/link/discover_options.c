@@ -59,6 +59,7 @@ static const struct copied_option {
               {"schema.logical.types", IF_SET},
               {"search.order", IF_SET},
               {"sql.columns", IF_SET},
+              {"sql.reader.schema", IF_SET},
               {"confluent.key.subject.name.strategy", IF_SET},
               {"confluent.value.subject.name.strategy", IF_SET},
               {"confluent.key.schema.validation", IF_SET | SCHEMAS},

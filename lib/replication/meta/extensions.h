@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-/* Returns whether Kafka refuses this option of the table. Until a topic sets it, it is described as read-only: MirrorMaker
+/* Returns whether an option is described as read-only. Those that Kafka lacks are, until a topic sets them: MirrorMaker
  * copies all other options, and Kafka would refuse the whole topic. */
-bool cnk_topic_option_is_extension(const char *name);
+bool cnk_topic_option_is_read_only(const char *name, bool is_set);
 
 #endif

@@ -27,6 +27,7 @@
 
 static const char *const policies[] = {"compact", "delete", NULL};
 static const char *const codecs[] = {"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer", NULL};
+static const char *const reader_schemas[] = {"writer", "latest", NULL};
 static const char *const replica_pairs[] = {"[partitionId]:[brokerId]", NULL}; /* not these words: a format */
 static const char *const logical_types[] = {"standard", "all", NULL};
 static const char *const strategies[] = {CNK_VALIDATION_STRATEGIES "TopicNameStrategy",
@@ -125,6 +126,8 @@ static const cnk_topic_option table[] = {
      "Records of this age can be compacted."},
     {SQL_COLUMNS_OPTION, CNK_CONFIG_STRING, "", NULL, 0, 0, NULL,
      "The types of fields at the PostgreSQL port and in strict SQL, such as: at timestamptz, total numeric."},
+    {"sql.reader.schema", CNK_CONFIG_STRING, "writer", NULL, 0, 0, reader_schemas,
+     "With latest, SQL and new views read Avro and Protobuf records with their subject's latest version."},
     {"unclean.leader.election.enable", CNK_CONFIG_BOOLEAN, "false", "unclean.leader.election.enable", 0, 0, NULL,
      "Accepted for compatibility: a replica without the committed records never leads."},
     {"undo.ms", CNK_CONFIG_LONG, "0", "undo.ms", 0, ANY_HIGH, NULL,
@@ -165,9 +168,12 @@ const cnk_topic_option *cnk_topic_option_find(const char *name, size_t len) {
     return NULL;
 }
 
-bool cnk_topic_option_is_extension(const char *name) {
+bool cnk_topic_option_is_read_only(const char *name, bool is_set) {
     static const char *const prefixes[] = {"confluent.", "key.",  CNK_RETENTION_GROUP, "schema.", "search", "sql.",
                                            "undo.",      "value."};
+    /* Filters that were written for earlier releases list the other options by name. */
+    if (is_set) return strcmp(name, "sql.reader.schema") == 0;
+
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) return true;
     return false;

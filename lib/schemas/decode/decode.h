@@ -87,7 +87,8 @@ typedef struct cnk_decode_lookup {
     cnk_decode_name name;
     const char *subject; /* unless NULL, its latest version is meant */
     const char *scope;   /* unless NULL, the subject in whose context an id is meant */
-    /* These two are for an outside registry alone. */
+    /* These three are for an outside registry alone. */
+    bool is_optional;  /* it only serves a warning, so its failure holds up no other lookup */
     bool is_current;   /* only a download that begins after the lookup may answer it */
     bool for_subjects; /* the image has no schema, but an empty version of each subject that has the id or GUID */
     void (*done)(struct cnk_decode_lookup *lookup);

@@ -1,6 +1,7 @@
 /* See decoder.h. */
 #include "schemas/decode/decoder.h"
 
+#include "schemas/schema/proto.h"
 #include "search/match/hidden.h"
 #include "search/match/search.h"
 
@@ -38,6 +39,15 @@ const char *cnk_decoder_message(const cnk_decoder *d, unsigned i) {
     return e == d->schemas.of_option ? d->schemas.message : cnk_schema_message_of(e->schema, indexes.p, indexes.len);
 }
 
+const cnk_schema *cnk_decoder_schema(const cnk_decoder *d, unsigned i) {
+    const cnk_decode_entry *e = d->parts[i].entry;
+    if (!e->resolved) return e->schema;
+    if (e->type != CNK_SCHEMA_PROTOBUF) return e->resolved;
+
+    const char *message = cnk_decoder_message(d, i);
+    return message[0] && cnk_proto_message_named(e->resolved, message) ? e->resolved : e->schema;
+}
+
 static void empty(cnk_writer *w) {
     if (w->capacity > TEXT_KEPT_BYTES) cnk_writer_free(w);
     w->len = 0;
@@ -51,7 +61,8 @@ static int write_json(cnk_decoder *d, const cnk_schema *schema, const char *mess
     empty(&part->text);
     empty(&part->hidden);
     const int rc = cnk_schema_json_as(schema, style, message, data, hidden, &part->text);
-    d->work += rc ? part->text.capacity : part->text.len;
+    /* Resolution takes the text of dropped fields back. */
+    d->work += rc || d->schemas.evolution == CNK_DECODE_RESOLVES ? part->text.capacity : part->text.len;
     return rc ? rc : part->hidden.error;
 }
 
@@ -65,7 +76,8 @@ static int unquote(cnk_writer *w) {
 
 static bool write_selected(cnk_decoder *d, cnk_decode_entry *e, cnk_text data, cnk_writer *to) {
     if (!e->selected)
-        e->selection = cnk_schema_select(e->schema, cnk_decode_style(&d->schemas), d->wants, d->wants_arg);
+        e->selection = cnk_schema_select(cnk_decoder_schema(d, CNK_DECODE_VALUE), cnk_decode_style(&d->schemas),
+                                         d->wants, d->wants_arg);
     e->selected = true;
     to->len = d->parts[CNK_DECODE_VALUE].hidden.len = 0;
     d->is_partial = e->selection && cnk_schema_json_selected(e->selection, data.p, data.len, to);
@@ -79,7 +91,16 @@ static int decode_part(cnk_decoder *d, unsigned i, bool all) {
     cnk_writer *to = &d->parts[i].text;
     const char *message = f->indexes.p ? cnk_decoder_message(d, i) : NULL;
     if (message && !message[0] && f->indexes.len > 0 && e->type == CNK_SCHEMA_PROTOBUF) return CHRONIK_ENOTFOUND;
-    int rc = !all && write_selected(d, e, f->data, to) ? 0 : write_json(d, e->schema, message, f->data, &d->parts[i]);
+
+    const cnk_schema *schema = cnk_decoder_schema(d, i);
+    cnk_text data = f->data;
+    if (schema != e->schema && !message && e->type == CNK_SCHEMA_PROTOBUF) { /* the indexes are the writer's */
+        cnk_reader payload = cnk_reader_of(data.p, data.len);
+        message = cnk_proto_read_indexes(e->schema->proto, &payload)->full_name;
+        data = (cnk_text){(const char *)payload.p, cnk_reader_left(&payload)};
+    }
+
+    int rc = !all && write_selected(d, e, data, to) ? 0 : write_json(d, schema, message, data, &d->parts[i]);
     if (!rc && !d->is_strict && to->data[0] == '"' && to->data[to->len - 1] == '"') rc = unquote(to);
     if (!rc) rc = cnk_writer_reserve(to, CNK_QUERY_PADDING_BYTES);
     if (!rc) memset(to->data + to->len, 0, CNK_QUERY_PADDING_BYTES);
@@ -115,11 +136,24 @@ static inline int get(cnk_decoder *d, const cnk_decode_name *name, cnk_decode_en
     return rc;
 }
 
+static void note_message(cnk_decode_entry *e, const char *message) {
+    if (e->message == message || e->has_other_messages) return;
+
+    e->has_other_messages = e->message != NULL;
+    e->message = message;
+    e->is_checked = false;
+}
+
 static inline int find_named(cnk_decoder *d, unsigned i) {
     const cnk_decode_name name = cnk_decode_name_for(d->frames[i].name, i);
+    d->schemas.part = i;
     const int rc = get(d, &name, &d->schemas.recent[i]);
-    if (!rc) d->parts[i].entry = d->schemas.recent[i];
-    return rc;
+    d->schemas.part = CNK_DECODE_VALUE;
+    if (rc) return rc;
+
+    cnk_decode_entry *e = d->parts[i].entry = d->schemas.recent[i];
+    if (e->is_outdated && e->type == CNK_SCHEMA_PROTOBUF) note_message(e, cnk_decoder_message(d, i));
+    return 0;
 }
 
 /* Most keys that begin with 0 are numbers. So a frame counts only where the subject TOPIC-key exists. */

@@ -54,5 +54,7 @@ const cnk_record *cnk_decoder_read_all(cnk_decoder *d, const cnk_record *record)
 int cnk_decoder_decode(cnk_decoder *d, const cnk_record *record, const cnk_record **ret_decoded);
 /* Returns the Protobuf type of a known part, or "". */
 const char *cnk_decoder_message(const cnk_decoder *d, unsigned part);
+/* Returns the schema that decodes a known part. */
+const cnk_schema *cnk_decoder_schema(const cnk_decoder *d, unsigned part);
 
 #endif

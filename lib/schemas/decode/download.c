@@ -47,7 +47,8 @@ void cnk_decode_download_path(const cnk_decode_lookup *l, char ret[DECODE_PATH_B
     char text[CNK_DECODE_NAME_TEXT];
     cnk_writer w;
     if (l->subject) {
-        version_path(l->subject, CNK_REGISTRY_LATEST, ret);
+        const bool is_numbered = l->name.kind == CNK_DECODE_OPTION_VERSION;
+        version_path(l->subject, is_numbered ? (int32_t)cnk_load_be32(l->name.bytes) : CNK_REGISTRY_LATEST, ret);
         return;
     }
     cnk_decode_name_format(&l->name, text);
@@ -124,7 +125,7 @@ static int add_asked(download *d) {
     int rc = get(d, cnk_text_of(path), &v);
     if (rc == CHRONIK_ENOTFOUND && query) rc = get(d, (cnk_text){path, (size_t)(query - path)}, &v);
     if (d->asked->id > 0 || v.id < 0) v.id = d->asked->id;
-    return rc ? rc : add(d, &v, "", 1);
+    return rc ? rc : add(d, &v, "", v.version > 0 ? v.version : 1);
 }
 
 /* Nobody reads a reference's id. It only has to be one of its own. */
@@ -213,5 +214,6 @@ int cnk_decode_download(decode_download *asked) {
 }
 
 const cnk_registry_version *cnk_decode_downloaded(const cnk_registry_image *image) {
-    return cnk_registry_by_subject(image, "", 1);
+    const cnk_registry_range asked = cnk_registry_versions(image, "");
+    return asked.count > 0 ? asked.at[0] : NULL;
 }

@@ -13,6 +13,8 @@ enum { CNK_DECODE_NAME_TEXT = 37 };
 /* Splits store these numbers. The last two stand for the subject TOPIC-key, and for the topic's value.schema. */
 enum { CNK_DECODE_BY_ID = 1, CNK_DECODE_BY_GUID, CNK_DECODE_KEY_SUBJECT, CNK_DECODE_BY_OPTION };
 enum { CNK_DECODE_VALUE_SUBJECT = CNK_DECODE_BY_OPTION + 1 }; /* stands for TOPIC-value; no split has it */
+/* No split has this either. It stands for the version of value.schema's subject whose number is in the place of an id. */
+enum { CNK_DECODE_OPTION_VERSION = CNK_DECODE_VALUE_SUBJECT + 1 };
 
 typedef struct cnk_decode_name { /* of a schema */
     uint8_t kind;

@@ -43,7 +43,7 @@ typedef struct decode_outside {
     cnk_map cache; /* by path */
     uint64_t bytes, pause_until_ms;
     cnk_list waiting;
-    bool busy;
+    bool busy, is_optional;                     /* the download under way */
     char why[sizeof((chronik_error *)0)->text]; /* of the last failure */
     /* the job's, while `busy` */
     chronik_job job;
@@ -124,7 +124,7 @@ static bool try_addresses(decode_outside *o) {
 static int64_t download(chronik_job *job) {
     decode_outside *o = CNK_CONTAINER(job, decode_outside, job);
     if (o->wait_ms == 0) {
-        if (!try_addresses(o) || o->retries == RETRIES_MAX) return CHRONIK_JOB_DONE;
+        if (!try_addresses(o) || o->is_optional || o->retries == RETRIES_MAX) return CHRONIK_JOB_DONE;
         const uint64_t own_ms = cnk_backoff(RETRY_MS, o->retries++, WAITS_MS_MAX), asked_ms = retry_after_ms(o);
         o->wait_ms = asked_ms > own_ms ? asked_ms : own_ms;
         o->waits_ms += o->wait_ms;
@@ -143,10 +143,22 @@ static void note_failure(decode_outside *o) {
     atomic_fetch_add(&o->decode->download_failures, 1);
 }
 
+/* A proxy may pass only the routes that decoding needs. Only optional lookups see such an entry. */
+static void note_optional_failure(decode_outside *o) {
+    cached *c = cache_entry(o);
+    if (!c) return;
+
+    if (!c->download) c->problem = CNK_DECODE_UNAVAILABLE;
+    c->until_ms = now_ms(o) + FRESH_MS;
+}
+
 static void downloaded(chronik_job *job) {
     decode_outside *o = CNK_CONTAINER(job, decode_outside, job);
     cnk_list waiting;
-    if (cnk_decode_is_outage(o->error) || cache_put(o)) note_failure(o);
+    if (cnk_decode_is_outage(o->error) && o->is_optional)
+        note_optional_failure(o);
+    else if (cnk_decode_is_outage(o->error) || cache_put(o))
+        note_failure(o);
     cnk_registry_image_unref(o->download.image);
     o->busy = false;
     cnk_list_init(&waiting);
@@ -161,6 +173,7 @@ static void wait_for_download(decode_outside *o, cnk_decode_lookup *l, const cha
     cnk_list_push_back(&o->waiting, &l->link);
     if (o->busy) return;
     o->busy = true;
+    o->is_optional = l->is_optional;
     memcpy(o->download.path, path, strlen(path) + 1);
     o->download.id = !l->subject && l->name.kind == CNK_DECODE_BY_ID ? (int32_t)cnk_load_be32(l->name.bytes) : 0;
     o->download.for_subjects = l->for_subjects;
@@ -192,7 +205,7 @@ void cnk_decode_outside_ask(decode_outside *o, cnk_decode_lookup *l) {
     cnk_decode_download_path(l, path);
     const cached *c = cnk_map_get_bytes(&o->cache, path, strlen(path));
     if (l->is_current && !l->first_download) l->first_download = o->decode->downloads + 1;
-    if (c && c->download < l->first_download) c = NULL;
+    if (c && (c->download < l->first_download || (c->problem == CNK_DECODE_UNAVAILABLE && !l->is_optional))) c = NULL;
     const bool paused = now_ms(o) < o->pause_until_ms;
     const bool spent = !l->subject && !l->session->is_for_view && l->session->misses >= MISSES_MAX;
     if (!paused && !spent && (!c || now_ms(o) >= c->until_ms)) {

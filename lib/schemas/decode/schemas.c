@@ -5,6 +5,7 @@
 
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
+#include "schemas/decode/evolution.h"
 
 static void on_answer(cnk_decode_lookup *lookup) {
     cnk_decode_schemas *s = CNK_CONTAINER(lookup, cnk_decode_schemas, lookup);
@@ -16,6 +17,7 @@ void cnk_decode_schemas_begin(cnk_decode_schemas *s, cnk_decode_session *session
                               const char *option) {
     const char *colon = option ? strrchr(option, ':') : NULL;
     s->topic = topic;
+    s->part = CNK_DECODE_VALUE;
     s->option = option && option[0] ? option : NULL;
     s->message = colon ? colon + 1 : "";
     s->lookup.session = session;
@@ -26,6 +28,8 @@ static void forget_from(cnk_decode_schemas *s, size_t number) {
     while (s->count > number) {
         cnk_decode_entry *e = s->at[--s->count];
         cnk_map_remove_bytes(&s->by_name, &e->name, sizeof e->name);
+        cnk_schema_unref(e->resolved);
+        cnk_registry_image_unref(e->latest_image);
         cnk_registry_image_unref(e->image);
         cnk_free(e->selection);
         cnk_free(e);
@@ -59,7 +63,7 @@ static uint64_t salt_of(cnk_schema_style style, cnk_schema_type type) {
 
 static int parse(const cnk_decode_schemas *s, cnk_decode_entry *e) {
     const cnk_registry_version *version = s->lookup.version;
-    if (is_own_subject(&e->name)) { /* it only has to exist */
+    if (is_own_subject(&e->name) || e->name.kind == CNK_DECODE_OPTION_VERSION) { /* it only has to exist */
         e->fingerprint = 1;
         return 0;
     }
@@ -79,18 +83,20 @@ static int parse(const cnk_decode_schemas *s, cnk_decode_entry *e) {
 /* A registry elsewhere is taken for the source's. */
 static void note_foreign_id(cnk_decode_schemas *s, const cnk_decode_entry *e) {
     if (!e->schema || e->name.kind != CNK_DECODE_BY_ID || s->lookup.session->decode->outside || s->note[0]) return;
-    snprintf(
-        s->note, sizeof s->note,
-        "The records of %.249s may be decoded wrongly, or not at all: its link copies no schemas, so the id %d may "
-        "mean another schema here. Set schema.registry.url to the source's registry.",
-        s->topic, (int)e->id);
+    snprintf(s->note, sizeof s->note,
+             "The records of %.249s may be decoded wrongly, or not at all: its link copies no schemas, or the source "
+             "has created its _schemas anew. So the id %d may "
+             "mean another schema here. Set schema.registry.url to the source's registry.",
+             s->topic, (int)e->id);
 }
 
 static int take_answer(cnk_decode_schemas *s) {
     const cnk_decode_lookup *l = &s->lookup;
     cnk_decode_entry *e = cnk_malloc(sizeof *e);
     if (!e) return CHRONIK_ENOMEM;
-    *e = (cnk_decode_entry){.name = l->name, .number = s->count, .problem = l->problem, .image = l->image};
+    *e = (cnk_decode_entry){
+        .name = l->name, .number = s->count, .problem = l->problem, .image = l->image, .version = l->version};
+    e->part = cnk_decode_is_id_of_key(&e->name) ? CNK_DECODE_KEY : s->part;
     if ((!e->problem && parse(s, e)) ||
         cnk_array_reserve((void **)&s->at, &s->capacity, s->count + 1, sizeof(cnk_decode_entry *)) ||
         cnk_map_put_bytes(&s->by_name, &e->name, sizeof e->name, e)) {
@@ -110,7 +116,7 @@ static const char *subject_of(cnk_decode_schemas *s, const cnk_decode_name *name
                  name->kind == CNK_DECODE_KEY_SUBJECT ? "key" : "value");
         return s->subject;
     }
-    if (name->kind != CNK_DECODE_BY_OPTION || !s->option) return NULL;
+    if ((name->kind != CNK_DECODE_BY_OPTION && name->kind != CNK_DECODE_OPTION_VERSION) || !s->option) return NULL;
     const size_t len = strchr(s->option, ':') ? (size_t)(s->message - 1 - s->option) : strlen(s->option);
     snprintf(s->subject, sizeof s->subject, "%.*s", (int)len, s->option);
     return s->subject;
@@ -121,10 +127,13 @@ int cnk_decode_schemas_get(cnk_decode_schemas *s, const cnk_decode_name *name, c
         if (s->answered && take_answer(s)) return CHRONIK_ENOMEM;
         cnk_decode_entry *known = cnk_map_get_bytes(&s->by_name, name, sizeof *name);
         if (known) {
-            *ret = known;
-            return 0;
+            const int rc = s->evolution && !known->is_compared ? cnk_decode_evolution_compare(s, known) : 0;
+            known->is_compared = rc == 0;
+            if (rc == 0) *ret = known;
+            return rc;
         }
         s->lookup.name = *name;
+        s->lookup.is_optional = false;
         s->lookup.subject = subject_of(s, name);
         s->lookup.scope = s->scope;
         snprintf(s->scope, sizeof s->scope, "%s-%s", s->topic, cnk_decode_is_id_of_key(name) ? "key" : "value");

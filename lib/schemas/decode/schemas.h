@@ -21,21 +21,41 @@ typedef struct cnk_decode_entry {
     int32_t id;           /* of the schema, in its registry */
     uint64_t fingerprint; /* equal ones decode alike; 0 with a problem */
     cnk_registry_image *image;
+    const cnk_registry_version *version;
+    unsigned part;                                                               /* that named it first */
     enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* these two are scan.c's */
     cnk_schema_symbols symbols;                                                  /* those with a needle */
     bool selected;                                                               /* these two are decoder.c's */
     cnk_schema_selection *selection;
+    /* These belong to evolution.h. */
+    bool is_compared, is_outdated, is_checked;
+    cnk_registry_image *latest_image;
+    const cnk_schema *latest; /* of its subject; NULL: unknown */
+    cnk_schema *resolved;     /* unless NULL, it decodes in the place of `schema` */
+    const char *message;      /* the Protobuf type of an outdated entry's first record */
+    bool has_other_messages;
 } cnk_decode_entry;
 
-typedef struct cnk_decode_schemas {   /* zeroed at first */
-    const char *topic, *option;       /* option: value.schema, or NULL */
-    const char *message;              /* the option's Protobuf type */
-    bool has_all_types;               /* may be set after the begin: see cnk_decode_has_all_types */
-    bool has_foreign_ids;             /* may be set after the begin: see cnk_decode_has_foreign_ids */
+/* What a decoder does about the other versions of a subject. Each includes those before it. */
+typedef enum cnk_decode_evolution {
+    CNK_DECODE_AS_WRITTEN,
+    CNK_DECODE_CHECKS_OPTION, /* it notes if those of value.schema differ in their encoding */
+    CNK_DECODE_COMPARES,      /* it finds the latest version of each schema */
+    CNK_DECODE_RESOLVES       /* it decodes with that version as the reader's */
+} cnk_decode_evolution;
+
+typedef struct cnk_decode_schemas {           /* zeroed at first */
+    const char *topic, *option;               /* option: value.schema, or NULL */
+    const char *message;                      /* the option's Protobuf type */
+    bool has_all_types;                       /* may be set after the begin: see cnk_decode_has_all_types */
+    bool has_foreign_ids;                     /* may be set after the begin: see cnk_decode_has_foreign_ids */
+    cnk_decode_evolution evolution;           /* may be set after the begin */
+    char version_note[CNK_DECODE_NOTE_BYTES]; /* a sentence about the versions of a subject, or "" */
     char note[CNK_DECODE_NOTE_BYTES]; /* a sentence about foreign ids, or the first record that stayed bytes; or "" */
     bool unavailable;                 /* one did because the registry is unavailable; the note is about that one */
     uint64_t undecoded;               /* keys and values */
     cnk_decode_entry *recent[CNK_DECODE_PARTS], *of_keys, *of_option; /* the decoder's last ones; NULL after a trim */
+    unsigned part; /* that the decoder looks up, since a GUID does not tell */
     /* private */
     cnk_decode_entry **at;
     size_t count, capacity;

@@ -44,6 +44,10 @@ typedef struct cnk_avro_member {
     const cnk_avro_type *type;
     const cnk_json_value *source, *default_value;
     cnk_schema_names aliases;
+    /* Only resolved fields have these; see avro_resolve.c. */
+    bool is_dropped;
+    const struct cnk_avro_member *added; /* the reader's field, which the writer lacks */
+    cnk_text default_bytes;
 } cnk_avro_member;
 
 struct cnk_avro_type {
@@ -55,6 +59,7 @@ struct cnk_avro_type {
     const cnk_avro_type *items; /* of an array or a map */
     size_t size;                /* of a fixed */
     bool has_default;           /* of an enum */
+    bool becomes_double;        /* of a resolved number */
     const cnk_avro_time *time;
     cnk_schema_decimal decimal; /* precision 0: it is none */
     /* Only CNK_SCHEMA_ALL_TYPES converts these three. */
@@ -79,6 +84,8 @@ void cnk_avro_parse(cnk_schema_walk *w, cnk_schema *schema, cnk_text text);
 void cnk_avro_print(cnk_schema_walk *w, const cnk_schema *schema, cnk_schema_form form, cnk_writer *to);
 /* Gives the checker each reason why the type `reader` cannot read values of the type `writer`. */
 void cnk_avro_check(cnk_schema_checker *c, const cnk_avro_type *reader, const cnk_avro_type *writer);
+/* Returns the reader, or its branch, that stands for a writer's type which is no union. NULL: there is none. */
+const cnk_avro_type *cnk_avro_match(cnk_schema_checker *c, const cnk_avro_type *reader, const cnk_avro_type *writer);
 /* Writes a record as JSON. It fails with EPROTO unless the record fills the data exactly. */
 void cnk_avro_decode(cnk_schema_output *o, const cnk_avro_type *type, bool framed, cnk_reader *data);
 /* Writes a record's field as a member, with the name of its branch if that is not evident. False: it has failed. */
@@ -86,6 +93,8 @@ bool cnk_avro_decode_field(cnk_schema_output *o, const cnk_avro_member *field, c
 /* Appends a JSON value in Avro's binary encoding. `tagged`: the value is in Avro's own JSON encoding. */
 void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, bool tagged,
                      const cnk_json_value *value, cnk_writer *to);
+/* Appends the default of a field in Avro's binary encoding. */
+void cnk_avro_encode_default(cnk_schema_walk *w, const cnk_avro_member *field, cnk_writer *to);
 
 /* Marks the type if it is a UUID, or a time or decimal of Debezium. Call it after the type's members are parsed. */
 void cnk_avro_find_debezium_or_uuid(cnk_avro_type *type);

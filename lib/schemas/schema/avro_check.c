@@ -32,6 +32,12 @@ static const cnk_avro_type *find_branch(cnk_schema_checker *c, const cnk_avro_ty
     return NULL;
 }
 
+const cnk_avro_type *cnk_avro_match(cnk_schema_checker *c, const cnk_avro_type *reader, const cnk_avro_type *writer) {
+    if (reader->kind == CNK_AVRO_UNION) reader = find_branch(c, reader, writer);
+    return reader && kinds_match(reader, writer) && names_match(reader, writer) && reader->size == writer->size ? reader
+                                                                                                                : NULL;
+}
+
 static bool holds(cnk_schema_checker *c, const cnk_avro_type *type, const cnk_json_value *value);
 
 static bool holds_members(cnk_schema_checker *c, const cnk_avro_type *type, const cnk_json_value *value) {

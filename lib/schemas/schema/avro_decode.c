@@ -38,8 +38,17 @@ static void put_integer(cnk_schema_output *o, const cnk_avro_type *type, cnk_rea
     const int64_t value = cnk_read_varint(r);
     if (type->kind == CNK_AVRO_INT && value != (int32_t)value)
         cnk_reader_fail(r);
+    else if (type->becomes_double && !time)
+        cnk_schema_put_real(o->to, cnk_schema_real_bits((double)value, false), false);
     else if (!time || !put_time(o->to, time, value))
         cnk_schema_put_signed(o->to, value);
+}
+
+static void put_float(cnk_writer *to, const cnk_avro_type *type, uint32_t bits) {
+    float value;
+    memcpy(&value, &bits, sizeof value);
+    cnk_schema_put_real(to, type->becomes_double ? cnk_schema_real_bits((double)value, false) : bits,
+                        !type->becomes_double);
 }
 
 static void put_boolean(cnk_writer *to, cnk_reader *r) {
@@ -82,8 +91,13 @@ static void put_record(cnk_schema_output *o, const cnk_avro_type *type, bool nam
     if (type->is_variable_decimal && o->style == CNK_SCHEMA_ALL_TYPES && put_variable_decimal(o->to, r)) return;
     const bool outer = cnk_schema_output_record(o);
     for (size_t i = 0; i < type->names.count; i++) {
+        const size_t start = o->to->len;
         if (!cnk_avro_decode_field(o, &type->members[i], r)) return;
         cnk_write_u8(o->to, ',');
+        if (!type->members[i].is_dropped) continue;
+
+        o->start -= o->to->len - start; /* the dropped text counts towards the limit, which bounds the work */
+        o->to->len = start;
     }
     if (named && !cnk_schema_names_find(&type->names, cnk_text_of(CNK_SCHEMA_BRANCH))) {
         cnk_schema_output_annotation(o, CNK_SCHEMA_BRANCH);
@@ -123,6 +137,11 @@ static bool put_union(cnk_schema_output *o, const cnk_avro_type *type, const cnk
 }
 
 bool cnk_avro_decode_field(cnk_schema_output *o, const cnk_avro_member *field, cnk_reader *r) {
+    if (field->added) {
+        cnk_reader bytes = cnk_reader_of(field->default_bytes.p, field->default_bytes.len);
+        return cnk_avro_decode_field(o, field->added, &bytes);
+    }
+
     cnk_schema_output_name(o, field->name, true);
     return field->type->kind == CNK_AVRO_UNION ? put_union(o, field->type, field, r) : put_value(o, field->type, r);
 }
@@ -161,7 +180,7 @@ static bool put_value(cnk_schema_output *o, const cnk_avro_type *type, cnk_reade
     case CNK_AVRO_BOOLEAN: put_boolean(o->to, r); break;
     case CNK_AVRO_INT:
     case CNK_AVRO_LONG: put_integer(o, type, r); break;
-    case CNK_AVRO_FLOAT: cnk_schema_put_real(o->to, cnk_read_le32(r), true); break;
+    case CNK_AVRO_FLOAT: put_float(o->to, type, cnk_read_le32(r)); break;
     case CNK_AVRO_DOUBLE: cnk_schema_put_real(o->to, cnk_read_le64(r), false); break;
     case CNK_AVRO_BYTES: put_bytes(o, type, read_sized(r)); break;
     case CNK_AVRO_FIXED: put_bytes(o, type, read_fixed(r, type->size)); break;

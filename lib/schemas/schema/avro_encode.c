@@ -295,3 +295,7 @@ void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed,
     else
         write_value(&e, type, value);
 }
+
+void cnk_avro_encode_default(cnk_schema_walk *w, const cnk_avro_member *field, cnk_writer *to) {
+    write_value(&(encoder){w, to, to->len, .in_default = true}, field->type, field->default_value);
+}

@@ -34,6 +34,8 @@ static bool is_nested(const cnk_avro_type *type) {
 /* The name of a field's branch comes with the field. */
 static bool wants_field(const cnk_avro_member *field, cnk_schema_wants *wants, const void *arg) {
     char name[CNK_SCHEMA_NAME_BYTES_MAX + sizeof CNK_SCHEMA_BRANCH];
+    if (field->is_dropped) return false;
+    if (field->added) field = field->added;
     if (wants(arg, field->name, is_nested(field->type))) return true;
     if (!cnk_avro_has_choice(field->type)) return false;
     snprintf(name, sizeof name, "%s" CNK_SCHEMA_BRANCH, field->name.p);

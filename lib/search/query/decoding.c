@@ -71,6 +71,7 @@ void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decode
     cnk_decoder_begin(decoder, &s->decoding.session, t->topic.p, t->value_schema.p, CNK_DECODE_ALL);
     decoder->schemas.has_all_types = t->has_all_types;
     decoder->schemas.has_foreign_ids = t->has_foreign_ids;
+    decoder->schemas.evolution = CNK_DECODE_CHECKS_OPTION;
     decoder->is_for_search = true;
     decoder->wants = s->scorer ? NULL : wants; /* a score depends on the whole record's length */
     decoder->wants_arg = s;
@@ -80,5 +81,7 @@ void cnk_query_decoding_note(query_search *s, search_target *t, const cnk_decode
     const cnk_decode_schemas *schemas = &decoder->schemas;
     if (schemas->unavailable || (schemas->note[0] && !s->decoding.note[0]))
         memcpy(s->decoding.note, schemas->note, sizeof schemas->note);
+    if (!s->decoding.note[0] && schemas->version_note[0])
+        memcpy(s->decoding.note, schemas->version_note, sizeof schemas->version_note);
     if (schemas->unavailable) t->lacks_schemas = true;
 }

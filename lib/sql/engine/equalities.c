@@ -3,8 +3,10 @@
 
 #include <stdio.h>
 
+#include "sql/engine/key_formats.h"
 #include "sql/engine/origins.h"
 #include "sql/engine/runtime.h"
+#include "sql/engine/sample.h"
 #include "sql/engine/typer.h"
 
 enum { TEXT = 1 << CNK_SQL_TEXT, BLOB = 1 << CNK_SQL_BLOB, NO_TEXT = CNK_SQL_HAS_NUMBERS | BLOB, NAME_BYTES = 140 };
@@ -13,7 +15,8 @@ typedef struct side {
     const sql_expr *value; /* the first. NULL: the side is empty */
     const char *name;
     sql_exprs origins;
-    uint16_t seen; /* the traits of the values that SQLite has read */
+    sql_exprs key_origins; /* in a comparison of a record's key, which has no other origins or traits */
+    uint16_t seen;         /* the traits of the values that SQLite has read */
 } side;
 
 static size_t side_count(const sql_catalog *c) { return c->equalities.len / sizeof(side); }
@@ -139,5 +142,76 @@ bool cnk_sql_equality_warning(const sql_catalog *c, char *ret_text, size_t size)
 
     for (size_t i = 0; i < c->count; i++)
         if (warn_of_sessions(c->tables[i], ret_text, size)) return true;
+    return false;
+}
+
+/* ---- the keys of records -------------------------------------------------------------------------------------------- */
+
+static const sql_key_formats *formats_of_column(const sql_expr *e) {
+    const sql_table *t = e->from->table;
+    return &t->key_formats[cnk_sql_origin_field(e) == &t->columns[SQL_DECODED_KEY]];
+}
+
+/* Bytes and the empty text are meant as they are stored. */
+static bool suits_all_keys(const sql_expr *e) {
+    return e->type == SQL_TYPE_BYTES || (e->type == SQL_TYPE_LITERAL && e->value.text.len == 0);
+}
+
+void cnk_sql_equality_of_keys(sql_tree *t, const sql_expr *left, const sql_expr *right) {
+    side sides[2] = {{.value = left}, {.value = right}};
+    bool has_keys = false;
+    if (suits_all_keys(left) || suits_all_keys(right)) return;
+
+    for (size_t n = 0; n < 2; n++) {
+        cnk_sql_key_origins_add(t, sides[n].value, &sides[n].key_origins);
+        for (size_t i = 0; i < sides[n].key_origins.count; i++) {
+            const sql_expr *e = sides[n].key_origins.at[i];
+            if (e->kind != EXPR_COLUMN) continue;
+
+            sql_table *table = e->from->table;
+            has_keys = table->compares_keys = true;
+            /* A search for a constant may pass no record on to the reader. */
+            if (sides[!n].value->kind == EXPR_VALUE && !formats_of_column(e)->high &&
+                cnk_sql_keys_are_encoded(table->key_formats[0]))
+                cnk_sql_sample_decoded_keys(t->budget, table);
+        }
+    }
+    if (has_keys) (void)cnk_sql_buffer_add(t->budget, &t->catalog->equalities, sides, sizeof sides);
+}
+
+/* Fields and computed values count as plain. */
+static sql_key_formats formats_of(const side *s) {
+    const cnk_sql_value plain = cnk_sql_integer(0);
+    sql_key_formats all = {0};
+    bool has_keys = false;
+
+    for (size_t i = 0; i < s->key_origins.count; i++) {
+        const sql_expr *e = s->key_origins.at[i];
+        has_keys |= e->kind == EXPR_COLUMN;
+        if (e->kind == EXPR_COLUMN)
+            cnk_sql_key_formats_merge(&all, *formats_of_column(e));
+        else
+            cnk_sql_key_formats_add(&all, &e->value);
+    }
+    if (!has_keys && !all.high) cnk_sql_key_formats_add(&all, &plain);
+    return all;
+}
+
+bool cnk_sql_key_warning(const sql_catalog *c, char *ret_text, size_t size) {
+    for (size_t n = 0; n < side_count(c); n++) {
+        const sql_exprs *origins = &side_at(c, n)->key_origins;
+        const sql_key_formats others = formats_of(side_at(c, n ^ 1));
+
+        for (size_t i = 0; i < origins->count; i++) {
+            const sql_expr *e = origins->at[i];
+            const char *advice =
+                e->kind == EXPR_COLUMN ? cnk_sql_key_formats_advice(*formats_of_column(e), others) : NULL;
+            if (!advice) continue;
+
+            snprintf(ret_text, size, "Keys of %s are compared with values of another format. They %s.",
+                     e->from->table->about.topic, advice);
+            return true;
+        }
+    }
     return false;
 }

@@ -9,6 +9,10 @@
 void cnk_sql_equality_between(sql_tree *t, sql_expr *left, const sql_exprs *right);
 /* Adds a key whose values are compared with each other, as in a group or a set. It may get another argument too. */
 void cnk_sql_equality_among(sql_tree *t, sql_expr *key);
+/* Adds a comparison of two typed values if one is a record's key; see key_formats.h. */
+void cnk_sql_equality_of_keys(sql_tree *t, const sql_expr *left, const sql_expr *right);
+/* Writes the warning about the first such comparison whose formats differ. Returns false if there is none. */
+bool cnk_sql_key_warning(const sql_catalog *c, char *ret_text, size_t size);
 /* Notes a value of the type any. `side` is the fourth argument of SQL_READ_FUNCTION. */
 void cnk_sql_equality_note(const sql_catalog *c, size_t side, const cnk_sql_value *value);
 /* Writes the warning about the first place with mixed values. Returns false if there is none. */

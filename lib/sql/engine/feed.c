@@ -2,6 +2,7 @@
 #include "sql/engine/feed.h"
 
 #include "sql/engine/guess.h"
+#include "sql/engine/key_formats.h"
 
 bool cnk_sql_feed_open(sql_feed *f) {
     sql_budget *b = f->budget;
@@ -35,6 +36,7 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     f->budget->rows.read += piece->row_count;
     f->not_json += piece->not_json;
     t->has_odd_times |= piece->has_odd_times;
+    for (size_t i = 0; i < 2; i++) cnk_sql_key_formats_merge(&t->key_formats[i], piece->key_formats[i]);
     f->timeless += piece->timeless;
     f->unreadable += piece->unreadable;
     if (f->unreadable > t->unreadable) t->unreadable = f->unreadable;

@@ -12,7 +12,7 @@ enum { STEPS_MAX = 2000 }; /* tables of WITH that each name a column twice have 
 typedef struct walk {
     sql_tree *tree;
     sql_exprs *found;
-    bool passes_arithmetic;
+    bool passes_arithmetic, seeks_keys;
     size_t steps;
 } walk;
 
@@ -34,7 +34,10 @@ static void walk_column(walk *w, sql_expr *e) {
 
     const sql_column *column = &e->from->table->columns[e->number];
     const bool is_cast = column->how.use == SQL_USE_CAST || column->how.use == SQL_USE_TRY;
-    if (column->path && (!is_cast || column->how.to == SQL_TYPE_DECIMAL)) cnk_sql_exprs_add(w->tree, w->found, e);
+    const size_t source = column->source ? column->source : e->number;
+    const bool is_key = (source == SQL_KEY || source == SQL_DECODED_KEY) && column->how.to != SQL_TYPE_JSON;
+    if (w->seeks_keys ? is_key : column->path && (!is_cast || column->how.to == SQL_TYPE_DECIMAL))
+        cnk_sql_exprs_add(w->tree, w->found, e);
 }
 
 bool cnk_sql_passes_values(const sql_function *f) {
@@ -52,7 +55,8 @@ static bool passes(const walk *w, const sql_expr *e, size_t i) {
     if (e->kind == EXPR_CASE) return cnk_sql_is_branch(e, i);
     if (w->passes_arithmetic) return e->type != SQL_TYPE_INTEGER;
     if (cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION))
-        return i == 0 && (e->type == SQL_TYPE_DECIMAL || gives_column_type(w, e));
+        return i == 0 &&
+               (w->seeks_keys ? e->type != SQL_TYPE_JSON : e->type == SQL_TYPE_DECIMAL || gives_column_type(w, e));
     if (e->args.at[i]->type != e->type) return false;
     if (!e->function) return i == 0 && (e->kind == EXPR_TEMPLATE || cnk_sql_expr_is(e, EXPR_CALL, SQL_CHECK_FUNCTION));
     return cnk_sql_passes_values(e->function);
@@ -75,6 +79,10 @@ void cnk_sql_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
 
 void cnk_sql_operands_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
     walk_expr(&(walk){.tree = t, .found = to, .passes_arithmetic = true}, (sql_expr *)e);
+}
+
+void cnk_sql_key_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
+    walk_expr(&(walk){.tree = t, .found = to, .seeks_keys = true}, (sql_expr *)e);
 }
 
 sql_column *cnk_sql_origin_field(const sql_expr *origin) {

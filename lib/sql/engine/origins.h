@@ -8,6 +8,8 @@
 void cnk_sql_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to);
 /* Does the same, and also passes arithmetic. */
 void cnk_sql_operands_add(sql_tree *t, const sql_expr *e, sql_exprs *to);
+/* Appends the columns _key and _decoded_key in the place of fields. It also passes casts, except to JSON. */
+void cnk_sql_key_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to);
 /* Returns the field behind an origin, or NULL for a constant. It is valid until its table gets another column. */
 sql_column *cnk_sql_origin_field(const sql_expr *origin);
 /* Notes a use, which has bits of SQL_USED_*, in each field that the value comes from. */

@@ -4,6 +4,7 @@
 #include "sql/engine/fields.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/guess.h"
+#include "sql/engine/key_formats.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/times.h"
 #include "sql/engine/ways.h"
@@ -211,6 +212,10 @@ static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *reco
         row[SQL_DECODED_KEY] = cnk_sql_value_of_bytes(decoded->key, (size_t)decoded->key_len);
     if (r->wants[SQL_DECODED_VALUE])
         row[SQL_DECODED_VALUE] = cnk_sql_value_of_bytes(decoded->value, (size_t)decoded->value_len);
+    if (t->compares_keys) {
+        cnk_sql_key_formats_add(&r->piece.key_formats[0], &row[SQL_KEY]);
+        cnk_sql_key_formats_add(&r->piece.key_formats[1], &row[SQL_DECODED_KEY]);
+    }
     if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
     if (r->reads_json && read_fields(r, decoded) < 0) return CHRONIK_ENOMEM;
     if (r->wants[SQL_NULLS]) list_nulls(r);
@@ -279,6 +284,17 @@ bool cnk_sql_reader_wants(const cnk_sql_reader *r, cnk_text name) {
         if (cnk_text_equal(f->path, name)) return true;
     return r->wants[SQL_DECODED_VALUE] || cnk_sql_is_watched(r->scan->table, name, false);
 }
+
+const char *cnk_sql_reader_path(const cnk_sql_reader *r, bool of_key, size_t n) {
+    const sql_table *t = r->scan->table;
+    for (const sql_field *f = r->fields.first; f && !of_key; f = f->next)
+        if (f->value && n-- == 0) return t->columns[f->value - r->row].path;
+
+    const bool is_whole = of_key ? r->wants[SQL_DECODED_KEY] : r->wants[SQL_DECODED_VALUE] || t->watches_star;
+    return is_whole && n == 0 ? "" : NULL;
+}
+
+bool cnk_sql_reader_compares_keys(const cnk_sql_reader *r) { return r->scan->table->compares_keys; }
 
 size_t cnk_sql_reader_bytes(const cnk_sql_reader *r) { return r->piece.rows.len; }
 

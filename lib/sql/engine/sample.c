@@ -71,15 +71,15 @@ static void take_type(const cnk_sql_scan *scan, cnk_text path, const char *type)
 }
 
 static void read_sample(sql_budget *b, sql_table *t) {
-    static const uint16_t value = SQL_DECODED_VALUE;
+    static const uint16_t value = SQL_DECODED_VALUE, wanted[] = {SQL_KEY, SQL_DECODED_VALUE};
     /* Readers get a table of their own, since `t` grows while they run. */
     sql_column columns[SQL_FIRST_FIELD] = {0};
     sql_table plain = {.about = {.topic = t->about.topic}, .columns = columns, .column_count = SQL_FIRST_FIELD};
-    sampling s = {{.budget = b, .scan = cnk_sql_scan_of(&plain, (sql_columns){&value, 1})}, t};
+    sampling s = {{.budget = b, .scan = cnk_sql_scan_of(&plain, (sql_columns){wanted, 2})}, t};
     sql_feed *feed = &s.feed;
     cnk_sql_value row[SQL_FIRST_FIELD] = {0};
     sql_fields none = {0};
-    feed->scan.about.sample = true;
+    feed->scan.about.sample = plain.compares_keys = true;
     const bool needs_values = t->declared && cnk_sql_declared_needs_values(t->declared);
     if (t->declared && !t->declared->is_fixed) feed->scan.about.take_type = take_type;
     if (!cnk_sql_feed_open(feed)) return;
@@ -91,6 +91,19 @@ static void read_sample(sql_budget *b, sql_table *t) {
     }
     cnk_sql_fields_free(&none);
     cnk_sql_feed_close(feed);
+    t->key_formats[0] = plain.key_formats[0];
+}
+
+void cnk_sql_sample_decoded_keys(sql_budget *b, sql_table *t) {
+    static const uint16_t key = SQL_DECODED_KEY;
+    sql_column columns[SQL_FIRST_FIELD] = {0};
+    sql_table plain = {.about = {.topic = t->about.topic}, .columns = columns, .column_count = SQL_FIRST_FIELD};
+    sql_feed feed = {.budget = b, .scan = cnk_sql_scan_of(&plain, (sql_columns){&key, 1})};
+    feed.scan.about.sample = plain.compares_keys = true;
+
+    if (cnk_sql_feed_open(&feed)) (void)cnk_sql_feed_refill(&feed);
+    cnk_sql_feed_close(&feed);
+    t->key_formats[1] = plain.key_formats[1];
 }
 
 bool cnk_sql_sample(sql_budget *b, sql_table *t) {

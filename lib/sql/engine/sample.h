@@ -10,5 +10,7 @@ bool cnk_sql_sample(sql_budget *b, sql_table *t);
 bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t);
 /* Reads the table until a record refutes a guess, which fails. At the end, the watched fields are known to be absent. */
 bool cnk_sql_survey(sql_budget *b, sql_table *t);
+/* Learns the format of _decoded_key, which the table's first sample leaves out. */
+void cnk_sql_sample_decoded_keys(sql_budget *b, sql_table *t);
 
 #endif

@@ -89,6 +89,10 @@ int cnk_sql_reader_add(cnk_sql_reader *reader, int32_t partition, const cnk_reco
 unsigned cnk_sql_reader_decodes(const cnk_sql_reader *reader);
 /* Returns whether the reader needs this top-level field of the decoded value. */
 bool cnk_sql_reader_wants(const cnk_sql_reader *reader, cnk_text name);
+/* Returns the nth path that the reader uses of the decoded key or value. "": all of it. NULL: there are no more. */
+const char *cnk_sql_reader_path(const cnk_sql_reader *reader, bool of_key, size_t n);
+/* Returns whether the statement compares the table's keys, and so needs to see some. */
+bool cnk_sql_reader_compares_keys(const cnk_sql_reader *reader);
 /* Returns the bytes of the rows that were added since the last piece. */
 size_t cnk_sql_reader_bytes(const cnk_sql_reader *reader);
 /* Moves the rows so far into a new piece, which the caller owns. It may have no rows. Returns 0 or ENOMEM. */

@@ -127,6 +127,11 @@ typedef struct sql_column {
     uint8_t outcomes; /* a bit for each sql_outcome that a reader has met */
 } sql_column;
 
+/* The range of formats that some keys have; see key_formats.h. 0: there was no key. */
+typedef struct sql_key_formats {
+    uint64_t low, high;
+} sql_key_formats;
+
 typedef struct sql_table {
     cnk_sql_table about;                         /* first */
     const char *name;                            /* as the statement writes it. NULL: it is a call */
@@ -138,6 +143,8 @@ typedef struct sql_table {
     bool has_moved_keys;   /* latest() has met a key in several partitions */
     bool in_seconds;       /* its time column stands in to_timestamp() */
     int64_t window_end_min, window_end_max;
+    bool compares_keys;
+    sql_key_formats key_formats[2]; /* of _key and _decoded_key */
     sql_pool pool;
     sql_fact *facts;
     size_t fact_count, shown_count;
@@ -192,6 +199,7 @@ struct cnk_sql_piece {
     sql_buffer news; /* fields that the table watches for, as sql_fields has them */
     uint64_t row_count, not_json, timeless, unreadable;
     bool has_odd_times;
+    sql_key_formats key_formats[2];
     uint16_t seen[SQL_COLUMNS_MAX];
     uint8_t outcomes[SQL_COLUMNS_MAX], places[SQL_COLUMNS_MAX];
     uint32_t shapes[SQL_COLUMNS_MAX];

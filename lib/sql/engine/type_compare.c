@@ -25,6 +25,7 @@ static bool find(sql_tree *t, const sql_expr *left, const sql_expr *right, sql_u
                               "the types %s and %s cannot be compared" SQL_PLACE ". Write a CAST on one side",
                               cnk_sql_type_name(left->type), cnk_sql_type_name(right->type));
 
+    cnk_sql_equality_of_keys(t, left, right);
     cnk_sql_use_in_comparison(t, left, ret->left.to, use, right);
     cnk_sql_use_in_comparison(t, right, ret->right.to, use, left);
     return true;

@@ -101,6 +101,11 @@ static void combine(sql_tree *t, sql_query *q) {
     for (const sql_select *s = q->first->next; s; s = s->next) compares |= strcmp(s->combiner, "UNION ALL") != 0;
     if (!compares) return;
 
+    for (const sql_select *s = q->first->next; s; s = s->next)
+        for (size_t i = 0; s->combiner[0] != 'U' && i < cnk_sql_select_width(s); i++)
+            cnk_sql_equality_of_keys(t, cnk_sql_expr_value(q->first->results.at[i]),
+                                     cnk_sql_expr_value(s->results.at[i]));
+
     for (const sql_select *s = q->first; s && !q->is_recursive && !has_keys; s = s->next) has_keys = needs_keys(t, s);
     if (!has_keys) add_equalities(t, q);
 

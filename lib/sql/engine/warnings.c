@@ -99,6 +99,7 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
     char text[SQL_WARNING_BYTES];
     ret_text[0] = '\0';
     if (cnk_sql_equality_warning(c, text, sizeof text)) warn(&w, "%s", text);
+    if (cnk_sql_key_warning(c, text, sizeof text)) warn(&w, "%s", text);
     if (c->has_odd_join)
         warn(&w, "ANTI, SEMI, ASOF or POSITIONAL before JOIN is read as an alias, so this is a plain join. For the "
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");

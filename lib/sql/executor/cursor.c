@@ -3,6 +3,7 @@
 
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "schemas/decode/evolution.h"
 #include "schemas/decode/scan.h"
 #include "sql/executor/decoding.h"
 #include "sql/executor/field_types.h"
@@ -114,12 +115,36 @@ static bool wants_field(const void *cursor, cnk_text name, bool nested) {
     return cnk_sql_reader_wants(c->reader, name) || (query && cnk_decode_query_wants(query, name, nested));
 }
 
+static const char *path_at(void *cursor, unsigned part, size_t n) {
+    executor_cursor *c = cursor;
+    const int rc = cnk_executor_run_check(c->plan.run, &c->plan_err); /* each path costs a walk over two schemas */
+    if (rc) c->plan_error = rc;
+    return rc ? NULL : cnk_sql_reader_path(c->reader, part == CNK_DECODE_KEY, n);
+}
+
+/* A sample reads all fields, so it says nothing about those of the statement. */
+static int note_versions(executor_cursor *c, chronik_error *err) {
+    cnk_decode_schemas *schemas = &c->plan.decoder.schemas;
+    char **note = &c->plan.topic->version_note;
+    if (c->plan.scan->sample || *note) return 0;
+
+    if (cnk_decode_evolution_note(schemas, path_at, c) ||
+        (schemas->version_note[0] && !(*note = cnk_strdup(schemas->version_note))))
+        return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    return 0;
+}
+
 static void decoding_begin(executor_cursor *c) {
     executor_topic *topic = c->plan.topic;
+    cnk_execution *x = c->plan.run->x;
     cnk_decoder_begin(&c->plan.decoder, &topic->session, topic->meta->name,
                       cnk_meta_topic_config(topic->meta, CNK_DECODE_OPTION), cnk_sql_reader_decodes(c->reader));
     c->plan.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic->meta);
     c->plan.decoder.schemas.has_foreign_ids = cnk_decode_has_foreign_ids(c->plan.run->image, topic->meta);
+    if (x->resolves ? x->resolves(x, topic->meta->name) : cnk_decode_reads_latest(topic->meta))
+        c->plan.decoder.schemas.evolution = CNK_DECODE_RESOLVES;
+    else if (!c->plan.scan->sample)
+        c->plan.decoder.schemas.evolution = CNK_DECODE_COMPARES;
     c->plan.decoder.wants = wants_field;
     c->plan.decoder.wants_arg = c;
 }
@@ -132,7 +157,9 @@ static int batch_open(executor_cursor *c) {
     if (rc != 1 || b->base_offset >= r->offsets.to) return rc < 0 ? rc : 0;
     c->plan.run->reads_transactions |= cnk_batch_transactional(b) && !c->plan.scan->sample;
     if (c->seen >= FILTER_PERIOD) c->seen = c->passed = 0;
-    const bool filters = c->seen < FILTER_TRIAL || c->passed * FILTER_SHARE <= c->seen;
+    /* The run of a view has no sample, so its first batch shows the format of the keys. */
+    const bool shows_keys = c->seen == 0 && c->plan.run->x->for_view && cnk_sql_reader_compares_keys(c->reader);
+    const bool filters = !shows_keys && (c->seen < FILTER_TRIAL || c->passed * FILTER_SHARE <= c->seen);
     const cnk_search_place place = {{r->topic->meta->name, r->topic->meta->name_len}, r->partition};
     rc = cnk_scan_open(&c->batch, filters ? c->plan.scan->query : NULL, &c->matcher, &place, b, r->offsets.from,
                        r->offsets.to, c->plan.run->batches_max);
@@ -260,6 +287,7 @@ int cnk_executor_cursor_next(void *run, void *cursor, chronik_error *err, cnk_sq
     for (c->has_rows = false;;) {
         int rc = c->stock ? fill_from_stock(c, err) : c->read ? fill(c, err) : 0;
         if (!rc) rc = cnk_executor_schemas_note(c->plan.topic, &c->plan.decoder.schemas, err);
+        if (!rc) rc = note_versions(c, err);
         if (!rc) rc = cnk_executor_transactions_check(run, err);
         if (rc) return rc;
         if (c->has_rows) break;

@@ -92,6 +92,7 @@ static void run_free(executor_run *run) {
     for (size_t i = 0; i < run->topic_count; i++) {
         cnk_free(run->topics[i].bounds);
         cnk_free(run->topics[i].note);
+        cnk_free(run->topics[i].version_note);
         cnk_free(run->topics[i].expired_note);
         cnk_free(run->topics[i].held_note);
         cnk_free(run->topics[i].paused_note);

@@ -43,6 +43,7 @@ struct cnk_execution {                /* borrowed until `done` */
     void (*range)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to);
     bool (*skips)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t offset);
     const char *(*field)(cnk_execution *x, const char *topic, size_t n);
+    bool (*resolves)(cnk_execution *x, const char *topic); /* in the place of the topic's sql.reader.schema */
     const cnk_executor_stock *stock;
     /* Optional, for a door that keeps rows after `done`: a growing writer for the names of the topics that were read. */
     cnk_writer *sources;

@@ -33,7 +33,7 @@ static const char *type_of_avro(const walk *w, const cnk_avro_type *type) {
     const cnk_avro_time *time = type->debezium_time && w->has_all_types ? type->debezium_time : type->time;
     if (time) return type_of_time(time);
     if (type->decimal.precision || (type->is_variable_decimal && w->has_all_types)) return "numeric";
-    switch (type->kind) {
+    switch (type->becomes_double ? CNK_AVRO_DOUBLE : type->kind) {
     case CNK_AVRO_BOOLEAN: return "boolean";
     case CNK_AVRO_INT:
     case CNK_AVRO_LONG: return "bigint";
@@ -54,8 +54,11 @@ static const cnk_avro_type *without_null(const cnk_avro_type *type) {
 
 static void walk_avro(walk *w, const cnk_avro_type *record, size_t len, int depth) {
     for (size_t i = 0; record->kind == CNK_AVRO_RECORD && i < record->names.count; i++) {
-        const cnk_avro_type *type = without_null(record->members[i].type);
-        const size_t end = enter(w, len, record->members[i].name, depth);
+        const cnk_avro_member *field = record->members[i].added ? record->members[i].added : &record->members[i];
+        if (field->is_dropped) continue;
+
+        const cnk_avro_type *type = without_null(field->type);
+        const size_t end = enter(w, len, field->name, depth);
         const char *name = type_of_avro(w, type);
         if (end && name) w->scan->take_type(w->scan, (cnk_text){w->path, end}, name);
         if (end && !name) walk_avro(w, type, end, depth + 1);
@@ -94,8 +97,9 @@ void cnk_executor_field_types_tell(executor_field_types *told, const cnk_decoder
         decoder->known & 1u << CNK_DECODE_VALUE ? decoder->parts[CNK_DECODE_VALUE].entry : NULL;
     if (!entry || !entry->schema || entry->type == CNK_SCHEMA_JSON) return;
     const bool is_avro = entry->type == CNK_SCHEMA_AVRO;
-    const void *root = is_avro ? (const void *)entry->schema->avro
-                               : cnk_proto_message_named(entry->schema, cnk_decoder_message(decoder, CNK_DECODE_VALUE));
+    const cnk_schema *schema = cnk_decoder_schema(decoder, CNK_DECODE_VALUE);
+    const void *root = is_avro ? (const void *)schema->avro
+                               : cnk_proto_message_named(schema, cnk_decoder_message(decoder, CNK_DECODE_VALUE));
     if (told->root == root && told->fingerprint == entry->fingerprint) return;
     *told = (executor_field_types){entry->fingerprint, root};
     walk w = {.scan = scan, .has_all_types = cnk_decode_style(&decoder->schemas) == CNK_SCHEMA_ALL_TYPES};

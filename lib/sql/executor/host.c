@@ -68,8 +68,10 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
 }
 
 const char *cnk_executor_schema_warning(const cnk_execution *x) {
-    for (const executor_topic *t = x->run->topics; t < x->run->topics + x->run->topic_count; t++)
+    for (const executor_topic *t = x->run->topics; t < x->run->topics + x->run->topic_count; t++) {
         if (t->note && strstr(t->note, "may be decoded wrongly")) return t->note;
+        if (t->version_note) return t->version_note;
+    }
     return NULL;
 }
 
@@ -80,6 +82,7 @@ const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
         if (t->late_note && n-- == 0) return t->late_note;
         if (t->held_note && n-- == 0) return t->held_note;
         if (t->note && n-- == 0) return t->note;
+        if (t->version_note && n-- == 0) return t->version_note;
     }
     return x->run->may_split_transaction && n == 0 ? EXECUTOR_SPLIT_TRANSACTION_WARNING : NULL;
 }

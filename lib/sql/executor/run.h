@@ -12,6 +12,7 @@ typedef struct executor_topic {
     cnk_service_bound *bounds;  /* one for each partition; NULL until the first scan */
     cnk_decode_session session; /* shard 0 begins it with the bounds */
     char *note;                 /* about records that stay bytes; NULL: none */
+    char *version_note;         /* about other versions of their schemas; NULL: none */
     char *held_note;            /* about records behind an open transaction, or not yet copied; NULL: none */
     char *expired_note;         /* about records that a scan came too late for; NULL: none */
     char *paused_note;          /* about a view that is paused; NULL: none */

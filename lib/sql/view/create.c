@@ -8,6 +8,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/base/put.h"
+#include "schemas/decode/evolution.h"
 #include "sql/engine/stored_types.h"
 #include "sql/executor/host.h"
 #include "sql/view/alter.h"
@@ -73,7 +74,6 @@ static cnk_text settle(view_command *c, const cnk_meta_topic *view, const char *
 static int choose_dialect(view_command *c, cnk_text dialect, cnk_text strict, chronik_error *err) {
     const cnk_sql_command *command = &c->asked->command;
     view_definition *d = &c->definition;
-    cnk_writer name;
     c->binds_anew = has_new_query(c) || dialect.p || strict.p;
     if (!c->is_extended) return dialect.p || strict.p ? need_upgrade(err, "dialects") : 0;
 
@@ -86,9 +86,27 @@ static int choose_dialect(view_command *c, cnk_text dialect, cnk_text strict, ch
     if (strict.p) d->is_strict = is_word(strict, "true");
     if (strict.p && !d->is_strict && !is_word(strict, "false"))
         return cnk_error(err, CHRONIK_EINVAL, 0, "strict must be 'true' or 'false'");
+    return 0;
+}
+
+/* V28. A new query takes each source's sql.reader.schema, and any other change keeps the stored ones. */
+static int set_dialect(view_command *c, const cnk_meta_image *image) {
+    view_definition *d = &c->definition;
+    const bool is_new = c->binds_anew && c->is_extended;
+    bool resolves = false;
+    cnk_writer name;
+
+    for (view_table *t = d->tables; t < d->tables + d->table_count; t++) {
+        const view_table *old = cnk_view_definition_topic(&c->old, t->topic);
+        t->resolves = old && old->resolves;
+        if (is_new && has_new_query(c)) t->resolves = cnk_decode_reads_latest(cnk_meta_topic_by_id(image, &t->id));
+        resolves |= t->resolves;
+    }
+    if (!is_new) return 0;
 
     cnk_writer_growing(&name, 0);
-    cnk_putf(&name, "%s%s", cnk_view_dialect_name(d->dialect), d->is_strict ? VIEW_STRICT : "");
+    cnk_putf(&name, "%s%s%s", cnk_view_dialect_name(d->dialect), d->is_strict ? VIEW_STRICT : "",
+             resolves ? VIEW_RESOLVES : "");
     return set_written(c, VIEW_DIALECT, &name) ? 0 : CHRONIK_ENOMEM;
 }
 
@@ -234,6 +252,11 @@ static void newest(cnk_execution *x, const cnk_sql_table *table, int32_t partiti
     *from = cnk_view_max(*from, *to - CNK_SQL_SAMPLE_RECORDS);
 }
 
+static bool resolves_as_before(cnk_execution *x, const char *topic) {
+    const view_table *t = cnk_view_definition_topic(&command_of(x)->old, topic);
+    return t && t->resolves;
+}
+
 static int try_sample(cnk_execution *x, chronik_error *err) {
     view_command *c = command_of(x);
     cnk_sql *sql = NULL;
@@ -318,11 +341,15 @@ static void on_inspected(view_task *t) {
     if (rc == 0 && !c->is_extended && (rules->zone || rules->offset_ms))
         rc = need_upgrade(&t->err, "windows with an offset or a zone");
     if (rc == 0) rc = find_sources(&c->definition, image, &t->err);
+    if (rc == 0) rc = set_dialect(c, image);
     if (rc == 0 && c->alters) rc = cnk_view_alter_compare(c, &t->err);
     if (rc == 0) rc = cnk_view_sources_list(&c->definition, image, &c->start, &t->bounds, &t->err);
     if (finish_on_error(c, rc)) return;
-    t->execution =
-        (cnk_execution){.caller = c->reader, .timeout_ms = SAMPLE_TIMEOUT_MS, .work = try_sample, .range = newest};
+    t->execution = (cnk_execution){.caller = c->reader,
+                                   .timeout_ms = SAMPLE_TIMEOUT_MS,
+                                   .work = try_sample,
+                                   .range = newest,
+                                   .resolves = t->execution.resolves};
     if (c->has_own_key) warn_of_key(c, image);
     if (c->binds_anew)
         cnk_view_task_execute(t, c->views->executor, on_sampled);
@@ -435,5 +462,6 @@ void cnk_view_create(view_command *c, const cnk_meta_topic *view) {
     if (view) c->id = view->id;
     if (finish_on_error(c, read_statement(c, view, &t->err))) return;
     t->execution = (cnk_execution){.caller = c->reader, .work = inspect, .field = c->binds_anew ? NULL : old_field};
+    if (!has_new_query(c) || !c->is_extended) t->execution.resolves = resolves_as_before;
     cnk_view_task_execute(t, c->views->executor, on_inspected);
 }

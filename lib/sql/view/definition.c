@@ -152,6 +152,7 @@ void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
         cnk_json_string(to, "topic", t->topic);
         cnk_json_string(to, "id", id);
         cnk_json_bool(to, "followed", t->followed);
+        if (t->resolves) cnk_json_bool(to, "resolves", true);
         cnk_json_array(to, "fields");
         for (size_t i = 0; i < t->field_count; i++) cnk_json_string(to, NULL, t->fields[i]);
         cnk_json_array_end(to);
@@ -247,6 +248,7 @@ static int read_table(view_definition *d, const cnk_json_value *from) {
     t->shape = shape ? shape->text.p : NULL;
     t->topic = topic->text.p;
     t->followed = member(from, "followed", CNK_JSON_TRUE) != NULL;
+    t->resolves = member(from, "resolves", CNK_JSON_TRUE) != NULL;
     t->fields = cnk_arena_alloc(&d->arena, (fields->count + 1) * sizeof *t->fields);
     if (!t->fields) return CHRONIK_ENOMEM;
     for (const cnk_json_value *field = fields->first; field; field = field->next)
@@ -296,10 +298,16 @@ int cnk_view_owner_check(const cnk_context *owner, const char *view, int error, 
                      owner->principal.p, view);
 }
 
+static bool take_suffix(cnk_text *text, const char *suffix) {
+    const size_t len = strlen(suffix);
+    const bool has = text->len >= len && memcmp(text->p + text->len - len, suffix, len) == 0;
+    if (has) text->len -= len;
+    return has;
+}
+
 static int read_dialect(view_definition *d, cnk_text text, chronik_error *err) {
-    const char *blank = strchr(text.p, ' ');
-    d->is_strict = blank && strcmp(blank, VIEW_STRICT) == 0;
-    if (d->is_strict) text.len -= strlen(VIEW_STRICT);
+    (void)take_suffix(&text, VIEW_RESOLVES);
+    d->is_strict = take_suffix(&text, VIEW_STRICT);
     return cnk_view_dialect_read(text, err, &d->dialect);
 }
 

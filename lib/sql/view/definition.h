@@ -9,9 +9,10 @@
 #include "sql/view/succession.h"
 
 #define VIEW_TABLES                                                                                                    \
-    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types, revised}], in the statement's order */
+    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types, revised, resolves}], in order */
 #define VIEW_DIALECT "view.dialect"   /* without it, the view runs as in the release that made it (V12) */
 #define VIEW_STRICT " strict"         /* behind the dialect, so that an earlier release cannot run the view (V24) */
+#define VIEW_RESOLVES " resolves"     /* likewise, behind that, if a table resolves (V28) */
 #define VIEW_COLUMNS CNK_VIEW_COLUMNS /* as sql/engine/stored_types.h has it (V25) */
 /* JSON: [{topic, field, had}], the fields that had fractions when the query was stored, or else "dates" or "numbers". */
 #define VIEW_DECIMALS CNK_VIEW_DECIMALS
@@ -30,6 +31,7 @@ typedef struct view_table {
     const char *topic;
     cnk_uuid id;
     bool followed;     /* else each run reads all of it */
+    bool resolves;     /* its topic had sql.reader.schema=latest when the query was stored */
     uint32_t slot;     /* the `table` of its inputs. It stays when a new query moves the table */
     const char *shape; /* of its windows; NULL: the view is older than this member */
     const char **fields;

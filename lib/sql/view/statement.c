@@ -67,6 +67,11 @@ static const char *field(cnk_execution *x, const char *topic, size_t n) {
     return t && n < t->field_count ? t->fields[n] : NULL;
 }
 
+static bool resolves(cnk_execution *x, const char *topic) {
+    const view_table *t = cnk_view_definition_topic(&runner_of(x)->definition, topic);
+    return t && t->resolves;
+}
+
 static int stock_open(cnk_execution *x, const cnk_sql_table *table, void **ret_reader) {
     view_runner *r = runner_of(x);
     const view_table *t = r->pass.ready ? followed_as(r, table) : NULL;
@@ -124,6 +129,7 @@ static void execute(view_runner *r, int (*work)(cnk_execution *x, chronik_error 
                                         .range = range,
                                         .skips = r->state.rules.kind == VIEW_SESSIONS ? skips : NULL,
                                         .field = field,
+                                        .resolves = resolves,
                                         .stock = &stock};
     cnk_view_task_execute(&r->task, r->views->executor, next);
 }
@@ -232,6 +238,7 @@ static int decoding_begin(view_runner *r, uint32_t table) {
     cnk_permit_take(&r->session.permit, &r->owner.context);
     cnk_decoder_begin(&r->task.decoder, &r->session, source->topic, r->value_schema,
                       cnk_sql_probe_decodes(r->probes[table]));
+    if (source->resolves) r->task.decoder.schemas.evolution = CNK_DECODE_RESOLVES;
     r->task.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);
     return 0;
 }

@@ -1,0 +1,212 @@
+"""SQL and views on topics whose schemas have several versions: sql.reader.schema, and the warnings without it."""
+
+import json
+import random
+
+import pytest
+
+from lib import Daemon, asking, options, raw, releases, setups, until, views
+from lib.orders import framed, register, string
+from lib.registry import record
+from lib.secured import ask
+from lib.views import KEY, WITH_KEY
+
+OPTION = 'sql.reader.schema'
+LATEST = OPTION, 'latest'
+OLD = record(('cents', 'int'), ('shop', 'string'))
+NEW = record(('store', 'string'), ('cents', 'long'), ('currency', 'string', 'EUR'), ('note', ['null', 'string'], None))
+NEW['fields'][0]['aliases'] = ['shop']
+PAYMENT = raw.varint(10) + string('north')
+
+
+@pytest.fixture(scope='module')
+def b(tmp_path_factory):
+    asking.need_sql()
+    with Daemon(f'{tmp_path_factory.mktemp("evolution")}/data', *WITH_KEY) as broker:
+        yield broker
+
+
+def add(b, subject, schema):
+    return (
+        register(b, subject, schema, 'PROTOBUF')
+        if isinstance(schema, str)
+        else register(b, subject, json.dumps(schema))
+    )
+
+
+def send(b, topic, values, *configs, **more):
+    c = raw.Connection(b.kafka)
+    c.create_topic(topic, 1, -1, configs)
+    assert c.produce(topic, raw.batch(values, **more))[0] == 0
+    c.close()
+
+
+def payments(b, topic, *configs):
+    old, new = add(b, f'{topic}-value', OLD), add(b, f'{topic}-value', NEW)
+    send(b, topic, [framed(old, PAYMENT), framed(new, string('north') + b'\2' + string('EUR') + b'\0')], *configs)
+    return old
+
+
+def select(b, query, **more):
+    status, body, _ = asking.sql(b, query, KEY, **more)
+    assert status == 200, body
+    return [tuple(row.values()) for row in body['rows']], ' '.join(body.get('warnings', []))
+
+
+def set_option(b, topic, value):
+    c = raw.Connection(b.kafka)
+    assert options.alter(c, options.TOPIC, topic, {OPTION: value})[0] == 0
+    until(lambda: options.values(c, options.TOPIC, topic)[OPTION] == value)
+
+
+@pytest.mark.parametrize('strict', [False, True])
+def test_defaults_and_aliases_apply_or_warn(b, strict):
+    payments(b, t := f'pay{strict:d}')
+    sums = {
+        name: f"SELECT sum(cents) FROM {t} WHERE {name} = '{v}'"
+        for name, v in [('currency', 'EUR'), ('store', 'north')]
+    }
+    for name, query in sums.items():
+        rows, warning = select(b, query, strict=strict)
+        assert rows == [(1,)] and f'"{name}"' in warning and f'{OPTION}=latest' in warning
+    for columns in 'shop', '*', '_decoded_value':
+        assert OPTION in select(b, f'SELECT {columns} FROM {t}', strict=strict)[1]
+
+    assert select(b, f'SELECT sum(cents), count(note), count(*) FROM {t}', strict=strict) == ([(11, 0, 2)], '')
+    assert select(b, f'{sums["store"]} AND _offset > 0', strict=strict) == ([(1,)], '')
+
+    set_option(b, t, 'latest')
+    for query in sums.values():
+        assert select(b, query, strict=strict) == ([(11,)], '')
+    assert 'No record' in select(b, f'SELECT shop FROM {t}', strict=strict)[1]
+
+
+def test_only_changed_nested_fields_warn(b):
+    old, _ = (
+        add(b, 'cdc-value', record(('before', ['null', row]), ('after', ['null', 'Order']), name='Envelope'))
+        for row in (OLD, NEW)
+    )
+    send(b, 'cdc', [framed(old, b'\0\2' + PAYMENT)])
+    assert select(b, 'SELECT after.cents FROM cdc') == ([(10,)], '')
+    assert 'changes the field "after.currency"' in select(b, 'SELECT after.currency FROM cdc')[1]
+
+
+def test_an_index_hides_neither_a_default_nor_the_warning(b):
+    old, rng = add(b, 'indexed-value', OLD), random.Random(1)
+    for _ in range(3):
+        send(
+            b,
+            'indexed',
+            [framed(old, b'\2' + string(f'north {rng.randbytes(1000).hex()}'))] * 300,
+            ('searchable', 'true'),
+        )
+    search = {'query': {'match': {'shop': 'north'}}, 'track_total_hits': True, 'size': 0}
+    until(lambda: ask(b, 'POST /indexed/_search', KEY, search).body['_chronik'].get('counted_by_index'))
+    payments(b, 'indexed')
+
+    query = "SELECT count(*) FROM indexed WHERE currency = 'EUR' AND _offset < 900"
+    assert OPTION in select(b, query)[1]
+    set_option(b, 'indexed', 'latest')
+    assert select(b, query) == ([(900,)], '')
+
+
+def test_keys_and_subjects_by_record_name(b):
+    key, value = add(b, 'named-key', OLD), add(b, 'Refund', record(('n', 'int'), name='Refund'))
+    add(b, 'named-key', NEW)
+    add(b, 'Refund', record(('n', 'double'), name='Refund'))
+    send(b, 'named', [framed(value, b'\2')], LATEST, key=framed(key, PAYMENT))
+    assert select(b, "SELECT _decoded_key::json ->> 'store', n / 2 FROM named", strict=True) == ([('north', 0.5)], '')
+
+
+def test_a_version_that_cannot_read_a_record_warns(b):
+    add(b, 'unfit-value', record(('cents', 'string'), ('shop', 'string'), ('due', 'int'), ('bad', 'int', 'x')))
+    send(b, 'unfit', [framed(add(b, 'elsewhere', OLD), PAYMENT)], LATEST)
+    assert select(b, 'SELECT shop FROM unfit') == ([('north',)], '')
+    for name, value in ('cents', 10), ('due', None), ('bad', None):
+        rows, warning = select(b, f'SELECT {name} FROM unfit')
+        assert rows == [(value,)] and 'do not fit a latest version' in warning
+
+
+def test_a_view_keeps_the_option_of_its_creation(b):
+    old, query = payments(b, 'sales'), 'SELECT currency FROM sales WHERE cents = 10'
+    views.create(b, 'as_written', query)
+    set_option(b, 'sales', 'latest')
+    views.create(b, 'resolved', query, "strict='true'")
+
+    for count, value in (2, 'latest'), (3, 'writer'):
+        set_option(b, 'sales', value)
+        for view in 'as_written', 'resolved':
+            views.sql(b, f"ALTER MATERIALIZED VIEW {view} SET (grace='{count}s')")
+        send(b, 'sales', [framed(old, PAYMENT)])
+        views.expect(b, 'as_written', [{'currency': None}] * count)
+        views.expect(b, 'resolved', [{'currency': 'EUR'}] * count)
+    until(lambda: 'then create the view again' in select(b, 'SHOW VIEWS')[1])
+
+    set_option(b, 'sales', 'latest')
+    views.sql(b, f'CREATE OR REPLACE MATERIALIZED VIEW as_written AS {query}')
+    send(b, 'sales', [framed(old, PAYMENT)])
+    views.expect(b, 'as_written', [{'currency': None}] * 3 + [{'currency': 'EUR'}])
+    assert 'older schema' in select(b, 'SHOW VIEWS')[1], 'its first rows still lack the default'
+
+    views.sql(b, 'DROP MATERIALIZED VIEW as_written')
+    views.create(b, 'again', query)
+    views.expect(b, 'again', [{'currency': 'EUR'}] * 4)
+    until(lambda: 'older schema' not in select(b, 'SHOW VIEWS')[1])
+
+
+def test_windows_find_a_renamed_time(b):
+    old, new = add(b, 'timed-value', record(('at', 'long'))), record(('ts', 'long'))
+    new['fields'][0]['aliases'] = ['at']
+    add(b, 'timed-value', new)
+    send(b, 'timed', [framed(old, raw.varint(views.now_ms() - 600000))], LATEST)
+    views.create(b, 'counted', "SELECT count(*) AS n FROM tumble(timed, ts, '1m') GROUP BY window_start")
+    views.expect(b, 'counted', [{'n': 1}])
+
+
+def proto(fields, before=''):
+    return f'syntax = "proto3"; {before} message M {{ {fields} }}'
+
+
+PAIR, MESSAGE = record(('a', 'int'), ('b', 'int')), proto('int32 a = 1; int32 b = 2;')
+VERSIONS = {
+    'swapped': (PAIR, record(('b', 'int'), ('a', 'int')), True),
+    'dated': (PAIR, record(('a', {'type': 'int', 'logicalType': 'date'}), ('b', 'int')), True),
+    'widened': (PAIR, record(('a', 'long'), ('b', 'int', 1), doc='The same bytes'), False),
+    'renumbered': (MESSAGE, proto('int32 a = 2; int32 b = 1;'), True),
+    'preceded': (MESSAGE, proto('int32 a = 1; int32 b = 2;', 'message First { int32 b = 1; }'), True),
+    'extended': (MESSAGE, proto('int64 a = 1; int32 b = 2; string c = 3;'), False),
+}
+
+
+@pytest.mark.parametrize('t', VERSIONS)
+def test_values_without_an_id_warn_of_another_encoding(b, t):
+    old, new, warns = VERSIONS[t]
+    add(b, t, old)
+    send(b, t, [b'\2\4' if old is PAIR else b'\x08\1\x10\2'], ('value.schema', t))
+    assert select(b, f'SELECT a, b FROM {t}') == ([(1, 2)], '')
+
+    add(b, t, new)
+    rows, warning = select(b, f'SELECT a, b FROM {t}')
+    assert (rows != [(1, 2)]) == ('differ in their encoding' in warning) == warns
+    assert ('differ in their encoding' in str(ask(b, f'GET /{t}/_search', KEY).body)) == warns
+
+
+@pytest.mark.skipif(setups.NAME != 'single', reason='it starts its own node')
+def test_the_last_release_ignores_the_option_and_pauses_its_views(d):
+    with Daemon(d, *WITH_KEY) as b:
+        old = payments(b, 't', LATEST)
+        views.create(b, 'v', 'SELECT currency FROM t')
+        views.expect(b, 'v', [{'currency': 'EUR'}] * 2)
+        assert b.stop() == 0
+
+    command = [releases.built('b3a3dea3'), 'start', '-d', d, '--bind=127.0.0.1', '--http-port=0']
+    with Daemon(d, *WITH_KEY, command=command) as b:
+        send(b, 't', [framed(old, PAYMENT)])
+        assert options.alter(raw.Connection(b.kafka), options.TOPIC, 't', {'retention.ms': '-1'})[0] == 0
+        assert select(b, 'SELECT count(currency) FROM t')[0] == [(1,)] and 'dialect' in views.reason(b, 'v')
+        assert b.stop() == 0
+
+    with Daemon(d, *WITH_KEY) as b:
+        assert select(b, 'SELECT count(currency) FROM t') == ([(3,)], '')
+        views.sql(b, 'ALTER MATERIALIZED VIEW v RESUME')
+        views.expect(b, 'v', [{'currency': 'EUR'}] * 3)
