@@ -93,7 +93,7 @@ def test_only_changed_nested_fields_warn(b):
 
 def test_an_index_hides_neither_a_default_nor_the_warning(b):
     old, rng = add(b, 'indexed-value', OLD), random.Random(1)
-    for _ in range(3):
+    for _ in range(8):  # less than 4 MiB would wait a minute for the indexer
         send(
             b,
             'indexed',
