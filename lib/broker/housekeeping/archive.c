@@ -470,7 +470,7 @@ static void orphans_swept(chronik_job *job) {
 
 /* Each partition's week ends at a moment of its own. That goes by the wall clock, so restarts and elections do not put it off. One
  * sweep runs at a time, beside the partition's other tasks. */
-static void orphans_due(cnk_archive *a, cnk_partition *p) {
+static void orphans_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const int64_t day_ms = a->shard->broker->options.store_orphan_ms, now_ms = cnk_shard_wall_ms(a->shard);
     const int64_t shift_ms = (int64_t)((p->stream & UINT32_MAX) * UINT64_C(2654435761) % (uint64_t)(7 * day_ms));
     const int64_t week = 1 + (now_ms + shift_ms) / (7 * day_ms);
@@ -487,6 +487,7 @@ static void orphans_due(cnk_archive *a, cnk_partition *p) {
     }
     k->name = p->manifest->name;
     k->orphans = orphans;
+    if (!topic->settings.searchable) cnk_housekeeping_orphans_add_splits(orphans);
     p->archive.week = week;
     a->seeks_orphans = true;
     submit(k);
@@ -633,7 +634,7 @@ static void look(cnk_archive *a, cnk_partition *p) {
     if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
     (void)cnk_shard_tiered_pass_gap(p); /* else with the next round */
     let_go(a, p, &topic->settings);
-    orphans_due(a, p);
+    orphans_due(a, p, topic);
     if (p->archive.failures == 0 && check_if_due(a, p, topic)) {
         a->seen += cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
         return;

@@ -20,6 +20,8 @@ struct cnk_orphans {
     uint32_t term;
     int64_t before_ms;
     size_t deleted;
+    bool takes_splits;
+    cnk_writer splits;                 /* their keys, each with its NUL */
     char after[CNK_SEGMENT_KEY_BYTES]; /* the last key of the step before */
     cnk_segment *found;                /* as far as their keys tell */
     size_t found_count, found_capacity;
@@ -46,6 +48,7 @@ cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *m, uint32_t term, 
 
 void cnk_housekeeping_orphans_free(cnk_orphans *o) {
     if (o == NULL) return;
+    cnk_writer_free(&o->splits);
     cnk_free(o->found);
     cnk_free(o->segments);
     cnk_free(o);
@@ -53,8 +56,32 @@ void cnk_housekeeping_orphans_free(cnk_orphans *o) {
 
 size_t cnk_housekeeping_orphans_deleted(const cnk_orphans *o) { return o->deleted; }
 
+void cnk_housekeeping_orphans_add_splits(cnk_orphans *o) {
+    o->takes_splits = true;
+    cnk_writer_growing(&o->splits, 0);
+}
+
+/* The indexer deletes these at once, unless its node stops first. indexer/upload.c has the form of their keys. */
+static bool is_unwanted_split(const cnk_orphans *o, const chronik_store_object *object) {
+    const char *name = object->key + strlen(o->name.place);
+    if (!o->takes_splits || strncmp(name, "index/", strlen("index/")) != 0) return false;
+
+    char id[2 * sizeof(cnk_uuid) + 3];
+    cnk_segment_key_id(&o->name.topic_id, id);
+    return strstr(name, id) && object->time_ms < o->before_ms;
+}
+
+static int delete_splits(cnk_orphans *o, const chronik_store_ops *store, void *self, chronik_error *err) {
+    const char *keys = (const char *)o->splits.data;
+    int rc = o->splits.error;
+    for (size_t at = 0; rc == 0 && at < o->splits.len; at += strlen(keys + at) + 1)
+        rc = store->remove(self, keys + at, err);
+    return rc;
+}
+
 static int note_key(void *arg, const chronik_store_object *object) {
     cnk_orphans *o = arg;
+    if (is_unwanted_split(o, object)) cnk_write_bytes(&o->splits, object->key, strlen(object->key) + 1);
     if (cnk_array_reserve((void **)&o->found, &o->found_capacity, o->found_count + 1, sizeof *o->found))
         return CHRONIK_ENOMEM;
     cnk_segment *s = &o->found[o->found_count];
@@ -111,5 +138,5 @@ int cnk_housekeeping_orphans_step(cnk_orphans *o, const chronik_store_ops *store
         if (rc != 0) return rc;
         o->deleted += (size_t)orphan;
     }
-    return more;
+    return more != 0 ? more : delete_splits(o, store, self, err);
 }
