@@ -90,7 +90,7 @@ CHRONIK_API void chronik_sql_cursor_free(chronik_sql_cursor *cursor);
 CHRONIK_API size_t chronik_event_column_count(const chronik_event *event);
 /* Returns a column's name, which is unique in the answer. */
 CHRONIK_API const char *chronik_event_column_name(const chronik_event *event, size_t column);
-/* Returns the nth warning, such as about a field that no record has. NULL: there are no more. */
+/* Returns the nth warning of a statement, search, chronik_fetch or write. NULL: there are no more. */
 CHRONIK_API const char *chronik_event_warning(const chronik_event *event, size_t n);
 
 /* Moves to the next row, or to the first. Returns 1, or 0 at the end. */

@@ -72,8 +72,8 @@ static void look(bool takes, bool by_score, cnk_text bytes, const cnk_split *spl
     CNK_ASSERT(!by_score || cnk_scorer_new(query, &scorer) == 0);
     if (by_score) cnk_scorer_settle(scorer);
     const column_collector collector = {.hit = on_hit, .order = order};
-    const cnk_split_taker taker = {{{"t", 1}, 3}, by_score ? NULL : &collector, on_count, goes_on, bar_of, on_scored,
-                                   &within};
+    const cnk_split_taker taker = {{{"t", 1}, 3}, by_score ? NULL : &collector,  on_count,      goes_on, bar_of,
+                                   on_scored,     .skips_tombstones = !by_score, .arg = &within};
     const cnk_terms_use use = {.by_score = by_score, .takes = takes, .all = true, .rows = true, .order = order};
     CNK_ASSERT(cnk_terms_of(query, &use, &terms) == 0 && terms);
     const cnk_split_question question = {.terms = terms, .within = within, .scorer = scorer, .taker = &taker};

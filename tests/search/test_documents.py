@@ -161,9 +161,15 @@ def test_many_documents_after_a_kill(d):
 
 
 def test_a_partition_with_too_many_keys_is_named(d):
+    """Only repeated keys are kept whole."""
     with Daemon(d, *WITH_KEY) as b:
-        assert raw.Connection(b.kafka).create_topic('t', 2, -1, [('cleanup.policy', 'compact')]) == 0
-        for partition, count in ('0', 280), ('1', 3):
+        assert (
+            raw.Connection(b.kafka).create_topic(
+                't', 2, -1, [('cleanup.policy', 'compact'), ('min.compaction.lag.ms', '3600000')]
+            )
+            == 0
+        )
+        for partition, count in ('0', 280), ('0', 280), ('1', 3):
             ctl(
                 b.kafka,
                 'produce',

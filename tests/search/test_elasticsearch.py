@@ -14,6 +14,7 @@ import corpus
 import differences
 import drawn
 import elastic
+import everyday
 from hits import KEY, WITH_KEY
 
 from lib import Daemon, bare, manual
@@ -82,6 +83,22 @@ def compare_drawn(judge, port, sets, suffix):
             judge.compare(port, name + suffix, name, searches.search())
 
 
+def compare_everyday(judge, port, suffix):
+    right = []
+    for name, bodies in everyday.SEARCHES.items():
+        for body in bodies:
+            answer = port.ask(f'POST /{name}{suffix}/_search?timeout=2m', body)[1]
+            if not beside.difference(judge.theirs(name, body), beside.essence(body, answer)):
+                right.append((body, answer['_chronik'].get('warnings') or answer['_chronik'].get('notes')))
+            elif not differences.warned_rows(answer):
+                judge.wrong.append(f'{name}{suffix} {body} differs without a warning')
+
+    warned = [(body, warnings) for body, warnings in right if warnings]
+    print(f'{len(warned)} of {len(right)} right everyday results warn')
+    if len(right) < 40 or len(warned) > len(right) / 20:
+        judge.wrong.append(f'of {len(right)} right everyday results, these warn: {warned}')
+
+
 def compare_envelopes(es, port):
     """The addresses get the same bytes, but for the last line break."""
     for address in ADDRESSES:
@@ -147,6 +164,8 @@ def test_the_answers_are_the_same(d):
             beside.wait_for_index(port, f'{name}-indexed')
         compare_drawn(judge, port, sets, '-indexed')
         print(dict(judge.outcomes))
+        compare_everyday(judge, port, '')
+        compare_everyday(judge, port, '-indexed')
         assert not judge.wrong, '\n'.join(sorted(judge.wrong, key=len)[:10])
         same, needless = judge.outcomes['same'], judge.outcomes['same, with a needless warning']
         assert same + needless > 0.8 * 2 * len(sets) * SEARCHES and needless < same / 2

@@ -483,6 +483,54 @@ START_TEST(compacted_topics_have_an_index) {
 }
 END_TEST
 
+enum { DOCUMENTS = 2000, DOCUMENTS_AT_ONCE = 100 };
+
+/* `value` NULL: tombstones. */
+static void put_documents(int first, int count, const char *value) {
+    char ids[DOCUMENTS_AT_ONCE][16];
+    chronik_record records[DOCUMENTS_AT_ONCE];
+    for (int i = 0; i < count; i++) {
+        records[i] = (chronik_record)CHRONIK_RECORD_INIT;
+        records[i].key = ids[i];
+        records[i].key_len = (size_t)snprintf(ids[i], sizeof ids[i], "id%d", first + i);
+        records[i].value = value;
+        records[i].value_len = value ? strlen(value) : 0;
+    }
+    ck_assert_msg(chronik_produce_sync(node, "with", 0, records, (size_t)count, &err, NULL) == 0, "%s", err.text);
+    ck_assert_msg(chronik_produce_sync(node, "none", 0, records, (size_t)count, &err, NULL) == 0, "%s", err.text);
+}
+
+/* Returns whether the index has counted some. */
+static bool expect_documents(int count) {
+    char wanted[32];
+    snprintf(wanted, sizeof wanted, "\"count\":%d,", count);
+    const char *answer = ask(0, "/_documents/with/_count?q=m:first&timeout=1m", NULL);
+    ck_assert_msg(strstr(answer, wanted), "not %d: %s", count, answer);
+    return strstr(answer, "counted_by_index") != NULL;
+}
+
+START_TEST(the_index_counts_no_replaced_document) {
+    char value[256];
+    snprintf(value, sizeof value, "{\"m\":\"first%200s\"}", "");
+    policy = "compact";
+    topic("with", "true");
+    topic("none", "false");
+    policy = "delete";
+    for (int i = 0; i < DOCUMENTS; i += DOCUMENTS_AT_ONCE) put_documents(i, DOCUMENTS_AT_ONCE, value);
+    for (int i = 0; !expect_documents(DOCUMENTS) || strstr(answers[0], "unindexed"); i++) {
+        ck_assert_msg(i < WAIT_MS / 20, "the index counts nothing");
+        usleep(20000);
+    }
+
+    for (int gone = 1; gone <= 3; gone++) {
+        put_documents((gone - 1) * 700, 1, gone % 2 ? "{}" : NULL);
+        ck_assert(expect_documents(DOCUMENTS - gone));
+        compact_both();
+        ck_assert(expect_documents(DOCUMENTS - gone));
+    }
+}
+END_TEST
+
 /* CK_RUN_CASE picks one. */
 static void add(Suite *s, const char *name, const TTest *test, int times) {
     TCase *t = tcase_create(name);
@@ -501,6 +549,7 @@ int main(int argc, char **argv) {
     add(s, "anew", a_topic_that_is_made_anew_has_a_new_index, 2);
     add(s, "random", answers_are_the_scan_s, 4);
     add(s, "compacted", compacted_topics_have_an_index, 2);
+    add(s, "documents", the_index_counts_no_replaced_document, 1);
     add(s, "version 3", splits_of_version_3_are_replaced, 1);
     add(s, "unindexed", records_without_an_index_are_counted, 1);
     SRunner *r = srunner_create(s);

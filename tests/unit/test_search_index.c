@@ -571,7 +571,7 @@ static void judge(tally *t, cnk_text bytes, const cnk_query *query, cnk_offsets 
     const cnk_terms_use use = {
         .takes = true, .all = true, .rows = t->aggs || t->order, .aggs = t->aggs, .order = t->order};
     const column_collector collector = {.aggs = t->aggs, .hit = tally_row, .order = t->order, .arg = t};
-    const cnk_split_taker taker = {here, &collector, tally_count, tally_goes_on, NULL, NULL, t};
+    const cnk_split_taker taker = {here, &collector, tally_count, tally_goes_on, .arg = t};
     announced reader = {.split = bytes};
     cnk_split_range ranges[RECORDS];
     cnk_terms *terms;
@@ -650,7 +650,7 @@ static uint64_t judged_of(const char *before, const char *behind, const char *js
     const cnk_split_place place = {.partition = 3, .offsets = {0, 6000}};
     static char value[TEXT];
     tally t = {0};
-    const cnk_split_taker taker = {here, NULL, tally_count, tally_goes_on, NULL, NULL, &t};
+    const cnk_split_taker taker = {here, NULL, tally_count, tally_goes_on, .arg = &t};
     cnk_query *query = parse(json);
     cnk_split_range range;
     cnk_split_answer answer = {.ranges = &range, .max = 1};

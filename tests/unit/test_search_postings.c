@@ -160,7 +160,7 @@ static void scan(result *r, cnk_split_range range) {
 
 static result search(const cnk_query *query, const cnk_scorer *scorer, cnk_offsets within, bool counts) {
     result r = {.counts = counts};
-    const cnk_split_taker taker = {here, NULL, on_count, goes_on, bar_of, on_scored, &r};
+    const cnk_split_taker taker = {here, NULL, on_count, goes_on, bar_of, on_scored, .arg = &r};
     cnk_split_range ranges[50];
     cnk_terms *terms;
     ck_assert_int_eq(

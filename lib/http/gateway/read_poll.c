@@ -4,6 +4,7 @@
  * the request, and misses nothing. */
 #include "http/gateway/read.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/warnings.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -51,6 +52,8 @@ static int put_rest(cnk_gateway_read *read) {
         cnk_gateway_reader_stall_why(r, (uint32_t)stalled, text);
         cnk_json_string(w, "error", text);
     }
+    if (cnk_gateway_watches_are_held(&r->watches))
+        cnk_json_stringf(w, "warning", CNK_HELD_WARNING_FORMAT, r->call.name);
     cnk_json_bool(w, "more", stalled >= 0 || !cnk_gateway_watches_are_at_end(&r->watches));
     cnk_json_text(w, "next", (cnk_text){text, cnk_gateway_cursor_format(&r->cursor, text)});
     cnk_json_finish(w);

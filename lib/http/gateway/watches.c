@@ -28,6 +28,7 @@ typedef struct shared_watch {
 typedef struct gateway_partition {
     enum { DUE, AT_END, WATCHED, PAUSED } state;
     uint64_t due_ns; /* of a paused one */
+    bool held;       /* its last read has ended at an open transaction */
     partition_end end;
     cnk_service_task *task;
     shared_watch *watch; /* of a watched one */
@@ -127,10 +128,17 @@ bool cnk_gateway_watches_are_at_end(const cnk_gateway_watches *all) {
     return true;
 }
 
+bool cnk_gateway_watches_are_held(const cnk_gateway_watches *all) {
+    for (size_t i = 0; i < all->count; i++)
+        if (all->at[i]->held && all->at[i]->state != DUE) return true;
+    return false;
+}
+
 void cnk_gateway_watches_at_end(cnk_gateway_watches *all, size_t i, const cnk_fetch_part *told) {
     gateway_partition *p = all->at[i];
     CNK_ASSERT(p->state != WATCHED);
     p->state = AT_END;
+    p->held = told->last_stable_offset < told->high_watermark;
     p->end = (partition_end){told->route.topic_id, told->route.partition, told->high_watermark, told->log_start_offset};
 }
 

@@ -35,6 +35,8 @@ int cnk_gateway_watches_add(cnk_gateway_watches *watches);
 bool cnk_gateway_watches_is_due(const cnk_gateway_watches *watches, size_t index);
 /* Returns whether no partition is known to have records left. */
 bool cnk_gateway_watches_are_at_end(const cnk_gateway_watches *watches);
+/* Returns whether a partition has been read up to an open transaction. */
+bool cnk_gateway_watches_are_held(const cnk_gateway_watches *watches);
 /* Notes that a due partition has been read to the end that `told` names. Its route has the topic's id. */
 void cnk_gateway_watches_at_end(cnk_gateway_watches *watches, size_t index, const cnk_fetch_part *told);
 /* Makes a due partition due again `ms` from now. */

@@ -44,7 +44,7 @@ static void appended(cnk_service_task *task) {
 
     cnk_json_object(w, NULL);
     if (a->append.has_expired)
-        cnk_json_string(w, "warning", CNK_API_EXPIRED_WARNING);
+        cnk_json_string(w, "warning", CNK_EXPIRED_WARNING);
     else if (cnk_api_header(a->call.request, "Idempotency-Key").p)
         cnk_json_string(w, "warning", CNK_API_KEY_IGNORED);
 

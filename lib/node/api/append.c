@@ -537,7 +537,7 @@ static int sort(cnk_api_call *call, const cnk_meta_topic *topic, int64_t now_ms,
             *end = &o->next;
             continue;
         }
-        a->has_expired |= cnk_api_record_is_expired(&topic->settings, r->spec.timestamp, now_ms);
+        a->has_expired |= cnk_meta_is_expired(&topic->settings, r->spec.timestamp, now_ms);
         const int32_t p = partition_of(a->run, r, turn, (size_t)topic->partition_count);
         if (add_to_lane(call, &all[p], p, i, limit < BATCH_BYTES_MAX ? limit : BATCH_BYTES_MAX)) return CHRONIK_ENOMEM;
     }

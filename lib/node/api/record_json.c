@@ -74,8 +74,3 @@ int cnk_api_headers_add(cnk_record_spec *to, const chronik_record *from, cnk_are
     to->headers = all;
     return 0;
 }
-
-bool cnk_api_record_is_expired(const cnk_topic_settings *s, int64_t timestamp_ms, int64_t now_ms) {
-    return s->delete_ && !s->append_time && s->retention_ms >= 0 && timestamp_ms >= 0 &&
-           now_ms - timestamp_ms > s->retention_ms;
-}

@@ -5,13 +5,10 @@
 #include <chronik/node.h>
 
 #include "platform/base/json.h"
+#include "platform/base/warnings.h"
 #include "replication/meta/meta.h"
 #include "storage/record/batch.h"
 #include "storage/record/record.h"
-
-#define CNK_API_EXPIRED_WARNING                                                                                        \
-    "some timestamps are older than the topic's retention.ms, so these records may be deleted at once. "               \
-    "To keep such records, raise retention.ms before you send them, or leave their timestamps out"
 
 /* Reads a list, not empty, of objects of the type Record (types.h). The records borrow from it and from the arena.
  * EINVAL, ENOMEM. */
@@ -19,8 +16,6 @@ int cnk_api_records_read(const cnk_json_value *list, cnk_arena *arena, chronik_e
                          chronik_record **ret_records);
 /* Reads one such object in the same way. */
 int cnk_api_record_read(const cnk_json_value *object, cnk_arena *arena, chronik_error *err, chronik_record *ret_record);
-/* Returns whether retention may delete a new record with this timestamp at once. A negative one stands for now. */
-bool cnk_api_record_is_expired(const cnk_topic_settings *settings, int64_t timestamp_ms, int64_t now_ms);
 /* Appends a record's headers to those of `to`, in the arena. Returns 0 or ENOMEM. */
 int cnk_api_headers_add(cnk_record_spec *to, const chronik_record *from, cnk_arena *arena);
 

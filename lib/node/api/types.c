@@ -118,7 +118,7 @@ static const type answers[] = {
     {"SkippedOffsets", "partition:integer from:integer to:integer"},
     {"StalledPartition", "partition:integer offset:integer error:string"},
     {"ReadRecords", "records:ReadRecord[] skipped?:SkippedOffsets[] lost?:SkippedOffsets[] stalled?:StalledPartition[] "
-                    "more:boolean next:string"},
+                    "warning?:string more:boolean next:string"},
     {"GroupSummary", "group:string state:string type:string"},
     {"Groups", "groups:GroupSummary[]" MISSING},
     {"GroupPartition", "topic:string partition:integer offset:integer end:integer|null lag:integer|null" QUEUE

@@ -1,12 +1,15 @@
 /* Reading a partition, and finding offsets in it. */
 #include "node/client/call_fetch.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "node/client/call.h"
 #include "node/client/client.h"
 #include "node/client/proxy.h"
+#include "node/client/warnings.h"
 #include "node/runtime/runtime.h"
+#include "platform/base/warnings.h"
 #include "storage/log/batch_reader.h"
 
 static void list_start(client_call *call);
@@ -92,6 +95,12 @@ static void fetch_done(cnk_fetch *op) {
     call->one.end = p->high_watermark;
     call->rows = &call->one;
     call->row_count = 1;
+
+    if (!p->error && p->last_stable_offset < p->high_watermark) {
+        char text[CNK_TOPIC_NAME_MAX + sizeof CNK_HELD_WARNING_FORMAT];
+        snprintf(text, sizeof text, CNK_HELD_WARNING_FORMAT, call->topic);
+        cnk_call_warn(call, text);
+    }
     answer(call, p->error, &p->route);
 }
 

@@ -14,6 +14,7 @@
 
 #include "broker/core/broker.h"
 #include "node/client/call.h"
+#include "node/client/warnings.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
 #include "platform/codec/codec.h"
@@ -206,6 +207,7 @@ static int make_batches(client_call *call, uint32_t partitions) {
                                       .route.partition = (int32_t)p,
                                       .data = batches[i].data,
                                       .len = (uint32_t)batches[i].len};
+        cnk_call_warn_if_expired(call, &parts[i]);
     }
     return 0;
 }

@@ -1,6 +1,8 @@
 /* See event_rows.h. */
 #include "node/client/event_rows.h"
 
+#include "node/client/warnings.h"
+
 chronik_sql_param cnk_client_value_read(cnk_reader *from) {
     chronik_sql_param v = {.type = cnk_read_u8(from)};
 
@@ -60,7 +62,10 @@ const char *chronik_event_column_name(const chronik_event *event, size_t column)
 
 const char *chronik_event_warning(const chronik_event *event, size_t n) {
     const client_table *t = table_of(event);
-    return t && n < t->warning_count ? t->values[2 * t->column_count + n].data : NULL;
+    if (t) return n < t->warning_count ? t->values[2 * t->column_count + n].data : NULL;
+
+    const client_call *call = event ? cnk_call_of(event) : NULL;
+    return call ? cnk_call_warning(call, n) : NULL;
 }
 
 int chronik_event_next_row(chronik_event *event) {

@@ -87,6 +87,12 @@ typedef struct cnk_topic_settings {
     int64_t undo_ms; /* how long it can be restored after a deletion; 0: not at all */
 } cnk_topic_settings;
 
+/* Returns whether retention may delete a new record with this timestamp at once. A negative one stands for now. */
+static inline bool cnk_meta_is_expired(const cnk_topic_settings *s, int64_t timestamp_ms, int64_t now_ms) {
+    return s->delete_ && !s->append_time && s->retention_ms >= 0 && timestamp_ms >= 0 &&
+           now_ms - timestamp_ms > s->retention_ms;
+}
+
 /* One row of the table of topic options (topic_config.c), or of brokers' options. */
 typedef struct cnk_topic_option {
     const char *name;

@@ -263,7 +263,11 @@ run_column *cnk_chunk_column(column_reader *r, const search_field *field) {
     run_column *own = plain_column(r, field);
     if (!own || !cnk_search_field_split(field, two) || is_complete(own)) return own;
     run_column *other = two[1].part != PART_TIMESTAMP ? plain_column(r, &two[1]) : field->whole ? NULL : time_column(r);
-    return own == r->columns[SLOT_ABSENT] ? other : other && other == r->columns[SLOT_ABSENT] ? own : NULL;
+    if (other && other == r->columns[SLOT_ABSENT]) return own;
+    if (!other || own != r->columns[SLOT_ABSENT]) return NULL;
+
+    cnk_search_note(field->instead.differences, DIFFERS_IN_NAMES_OF_FIELDS);
+    return other;
 }
 
 /* ---- blocks ----------------------------------------------------------------------------------------------------------- */

@@ -65,6 +65,8 @@ static void choose_rows(answering *a) {
     if (has_unknown) cnk_set_and(a->unknown, a->unknown, a->asked, f->words);
     if (has_unknown) cnk_set_minus(a->asked, a->asked, a->unknown, f->words);
     (void)read_marked(f, MARK_PIECES, f->pieces);
+    if (f->taker && f->taker->skips_tombstones && read_marked(f, MARK_TOMBSTONE, f->scratch[0]))
+        cnk_set_minus(a->asked, a->asked, f->scratch[0], f->words);
 }
 
 static cnk_bar bar_below(const answering *a, int64_t offset) {
@@ -89,7 +91,7 @@ static void judge_run(answering *a) {
     }
     if (promises && !f->source.error) cnk_rank_prepare(a->ranker, a->bar, v);
     if (promises && !a->bar.counts) cnk_set_and(v.may, v.may, a->ranker->promising, f->words);
-    if (!f->taker) cnk_set_clear(v.yes, f->words);
+    if (!cnk_finder_takes(f, f->run.offsets)) cnk_set_clear(v.yes, f->words);
     cnk_set_minus(a->scanned, v.may, v.yes, f->words);
     if (cnk_finder_has_mark(f, MARK_UNKNOWN)) cnk_set_or(a->scanned, a->unknown, f->words);
     if (collects(f) && cnk_set_before(v.yes, &(uint32_t){f->run.rows}) && cnk_finder_columns(f))
@@ -220,8 +222,8 @@ static void answer_runs(answering *a) {
 static void answer_version3(const cnk_split *s, const cnk_split_question *q, cnk_split_answer *answer) {
     const cnk_query *query = q->terms->query;
     const bool whole = q->within.from == s->place.offsets.from && q->within.to == s->place.offsets.to && s->marks == 0;
-    if (whole && q->taker && q->terms->judges && !q->terms->rows && query->leaf_count == 0 &&
-        cnk_search_decide(&(cnk_matcher){0}, query->root))
+    if (whole && q->taker && !q->taker->skips_tombstones && q->terms->judges && !q->terms->rows &&
+        query->leaf_count == 0 && cnk_search_decide(&(cnk_matcher){0}, query->root))
         count(q->taker, s->documents, answer);
     else
         answer->ranges[answer->count++] = (cnk_split_range){q->within.from, q->within.to, INFINITY};
@@ -238,6 +240,7 @@ int cnk_split_find(const cnk_split *s, const cnk_split_question *q, cnk_split_re
     }
     cnk_finder_begin(&a.f, s, q, read, arg);
     if (a.f.end_run == 0 || !cnk_lookup_query(&a.f)) return cnk_finder_end(&a.f);
+    answer->outdated = a.f.outdated;
     if (cnk_shortcut_count(&a.f, &matches)) {
         count(a.f.taker, matches, answer);
         answer->unreadable = s->unreadable;

@@ -70,7 +70,8 @@ struct finder {
     found_leaf *leaves;
     found_node *root, *filters; /* filters: those of the aggregations, linked by `next` */
     uint32_t leaf_count;
-    found_list *marked[MARK_UNREADABLE + 1];
+    found_list *marked[MARK_TOMBSTONE + 1];
+    bool outdated;                                       /* as in cnk_split_answer */
     uint64_t entries;                                    /* read so far */
     void (*skips_list)(finder *f, const postings *list); /* not NULL: it gets the lists of `more`, which are not read */
     /* the run at hand */
@@ -105,6 +106,10 @@ int64_t cnk_finder_offset(finder *f, uint32_t row);         /* behind the last r
 uint32_t cnk_finder_rows_before(finder *f, int64_t offset); /* how many rows have lower offsets */
 
 static inline bool cnk_finder_has_mark(const finder *f, index_mark mark) { return f->run.marks >> mark & 1; }
+/* Whether the taker may get the sure matches among these offsets. */
+static inline bool cnk_finder_takes(const finder *f, cnk_offsets offsets) {
+    return f->taker && !(f->taker->doubts && f->taker->doubts(f->taker->arg, offsets));
+}
 static inline bool cnk_finder_ranks(const finder *f) { return f->question->scorer && f->question->terms->ranks; }
 
 #endif

@@ -140,7 +140,8 @@ typedef struct cnk_split { /* borrows its directory; does not change, and any th
     /* private */
     uint32_t unreadable, marks, rows_max; /* of all runs */
     cnk_query_times times;
-    bool has_unnamed; /* some field is missing in `fields` */
+    bool has_unnamed;  /* some field is missing in `fields` */
+    bool has_unmarked; /* some run is not `for_documents` */
     uint64_t stream_bytes;
     cnk_split_piece columns;
     uint32_t columns_crc;
@@ -167,7 +168,7 @@ static inline bool cnk_bar_passes(cnk_bar bar, float score) {
     return bar.above ? score > bar.score : score >= bar.score;
 }
 
-/* Takes records that match for sure. The split must have exactly the records that the log has. */
+/* Takes records that match for sure. The split must have exactly the records that the log has, except where it `doubts`. */
 typedef struct cnk_split_taker {
     cnk_search_place place;
     const struct column_collector *collector;   /* aggregations, and hits in an order without scores; or NULL */
@@ -176,6 +177,9 @@ typedef struct cnk_split_taker {
     /* With a scorer: the bar for offsets below this one, and each record that passes it. `scored` returns 0 or an error. */
     cnk_bar (*bar)(void *arg, int64_t below);
     int (*scored)(void *arg, int64_t offset, float score);
+    /* Whether some of these records may be replaced or gone, so that the scan gets their matches. May be NULL. */
+    bool (*doubts)(void *arg, cnk_offsets offsets);
+    bool skips_tombstones;
     void *arg;
 } cnk_split_taker;
 
@@ -198,6 +202,7 @@ typedef struct cnk_split_answer {
     int64_t below;       /* older offsets have not been looked at; `within.from`: all have */
     bool counted;        /* the taker has got records from `below` on; none of them lies in a range */
     uint64_t unreadable; /* records from `below` on that lie in no range, and are neither JSON nor text */
+    bool outdated;       /* the split cannot tell its tombstones, so the taker has got nothing */
 } cnk_split_answer;
 
 /* Finds the newest ranges in which records may match, the newest first. ECORRUPT, ENOMEM, or the reader's error or the

@@ -142,6 +142,9 @@ void cnk_judge_node(finder *f, found_node *n, const uint64_t *asked, row_verdict
         set_verdict(f, to, asked);
     else if (node->count == 1 || n->child.may || cnk_finder_verdict(f, &n->child))
         (node->least == node->count ? judge_all : node->least == 1 ? judge_one : judge_some)(f, n, asked, to);
+
+    if (node->stand_in && !f->source.error && cnk_set_before(to.yes, &(uint32_t){f->run.rows}))
+        cnk_search_note(node->stand_in, DIFFERS_IN_NAMES_OF_FIELDS);
 }
 
 int cnk_judge_filter(void *arg, const cnk_query *filter, const uint64_t *asked, uint64_t *yes, uint64_t *may) {

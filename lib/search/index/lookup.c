@@ -1,5 +1,7 @@
 #include "search/index/lookup.h"
 
+#include "search/match/dotted.h"
+
 enum {
     WORD_LISTS_MAX = 64, /* that are read run by run. Further lists of a word are joined at once */
     FEW_DOCUMENTS = 4    /* so many records are read faster than a column */
@@ -31,6 +33,11 @@ bool cnk_lookup_has_field(const cnk_split *s, const search_leaf *leaf) {
         has = cnk_search_looks_at(leaf, field.part, field.path);
     }
     return has;
+}
+
+static bool is_in_value(const cnk_split *s, uint32_t id) {
+    split_field field;
+    return cnk_split_field_find(s, id, &field) && field.part == PART_VALUE;
 }
 
 /* ---- words ---------------------------------------------------------------------------------------------------------- */
@@ -151,6 +158,28 @@ static found_option *look_up_option(finder *f, const search_leaf *leaf, const te
     return option;
 }
 
+static bool is_joined(finder *f, const search_leaf *leaf, const terms_word *word) {
+    const index_term *term = &f->dictionary.entry.term;
+    if (f->split->has_unmarked) return true;
+    if (word->next && cnk_dotted_count(leaf->written) != leaf->count)
+        return true; /* records may lack the query's dots */
+
+    for (bool more = cnk_dictionary_seek(&f->dictionary, &word->joined.low, &word->joined.high);
+         more && cnk_words_compare(&term->word, &word->joined.high) <= 0; more = cnk_dictionary_next(&f->dictionary))
+        if (term->field != FIELD_TOTAL && fit_of(f->split, leaf, term->field) != FIT_NO) return true;
+    return false;
+}
+
+/* No scan sees the records that an option decides, so the dictionary tells whether Elasticsearch may judge them otherwise. */
+static void note_differences(finder *f, const search_leaf *leaf, const terms_option *plan, const found_word *rarest) {
+    for (const terms_word *word = plan->words; word; word = word->next)
+        if (word->may_be_joined && is_joined(f, leaf, word)) cnk_search_note(leaf->differences, DIFFERS_IN_WORDS);
+
+    for (const found_list *list = rarest->lists; list && leaf->field.part == PART_ANY; list = list->next)
+        if (rarest->list_count > WORD_LISTS_MAX || !is_in_value(f->split, list->field))
+            cnk_search_note(leaf->differences, DIFFERS_IN_SEVERAL_FIELDS);
+}
+
 static void look_up_leaf(finder *f, const terms_leaf *plan, found_leaf *to) {
     const search_leaf *leaf = plan->leaf;
     bool doubt = !plan->by_terms;
@@ -160,6 +189,8 @@ static void look_up_leaf(finder *f, const terms_leaf *plan, found_leaf *to) {
     for (const terms_option *asked = plan->options; asked; asked = asked->next) {
         found_option *option = look_up_option(f, leaf, asked);
         if (!option) continue;
+        if (leaf->differences && option->sure && (f->taker || f->question->terms->query->negates))
+            note_differences(f, leaf, asked, option->words);
         option->next = to->options;
         to->options = option;
         to->cost += option->words[0].documents;
@@ -207,8 +238,29 @@ static found_node *look_up_tree(finder *f, const cnk_query *query) {
     return tree_of(f, f->leaves + first, query->root);
 }
 
+/* A field that all records have proves that none is a tombstone. */
+static bool has_common_field(finder *f) {
+    const index_word mark = cnk_mark_word(MARK_VALUE);
+    const index_term *term = &f->dictionary.entry.term;
+    for (bool more = cnk_dictionary_seek(&f->dictionary, &mark, &mark);
+         more && cnk_words_compare(&term->word, &mark) == 0; more = cnk_dictionary_next(&f->dictionary))
+        if (is_in_value(f->split, term->field) && open_spare(f) && f->spare->postings.documents == f->split->documents)
+            return true;
+    return false;
+}
+
+/* Drops a taker that no run can serve. */
+static void settle_taker(finder *f) {
+    uint32_t run = f->first_run;
+    while (run < f->end_run && !cnk_finder_takes(f, cnk_split_run(f->split, run).offsets)) run++;
+
+    f->outdated = run < f->end_run && f->taker->skips_tombstones && f->split->has_unmarked && !has_common_field(f);
+    if (run == f->end_run || f->outdated) f->taker = NULL;
+}
+
 bool cnk_lookup_query(finder *f) {
     const cnk_terms *terms = f->question->terms;
+    if (f->taker) settle_taker(f);
     f->leaves = cnk_finder_take(f, terms->leaf_count * sizeof *f->leaves);
     if (!f->leaves) return false;
     f->root = look_up_tree(f, terms->query);

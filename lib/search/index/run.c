@@ -5,14 +5,17 @@
  *
  * The values of one field in a record share their positions, with a free one between two values. So no phrase spans two values. */
 #include "platform/base/assert.h"
+#include "platform/base/map.h"
 #include "search/index/columns.h"
 #include "search/index/invert.h"
+#include "search/match/dotted.h"
 #include "search/match/score.h"
 #include "search/match/tokens.h"
 
 enum {
     FIELD_SLOTS = 4 * SPLIT_FIELDS_MAX,
-    ROW_MARKS_MAX = 3, /* without a field */
+    ROW_MARKS_MAX = 4, /* without a field */
+    JOINED_SLOTS = 1024,
     DICTIONARY_BLOCK_BYTES = 4096,
     BUFFER_BYTES = 512 << 10, /* holds all names, or the blocks of the longest list */
     GAP_BYTES_MAX = 9,
@@ -42,6 +45,10 @@ struct cnk_run {
     uint16_t field_slots[FIELD_SLOTS]; /* from 1 */
     char names[SPLIT_FIELDS_MAX * SPLIT_NAME_BYTES_MAX];
     uint8_t lengths[RUN_ROWS_MAX], gaps[RUN_ROWS_MAX * GAP_BYTES_MAX];
+    struct run_joined { /* recent terms of cnk_joined_word, which need no second occurrence */
+        uint64_t word;
+        uint32_t field;
+    } joined[JOINED_SLOTS];
     split_writer writer;
     uint32_t positions[BLOCK_POSITIONS_MAX];
     uint8_t buffers[WRITER_BUFFERS][BUFFER_BYTES];
@@ -147,9 +154,35 @@ static void mark_unknown(cnk_run *r) {
     cnk_chunks_doubt(r->chunks);
 }
 
+static void add_joined(cnk_run *r, uint32_t term, uint32_t field) {
+    const cnk_text text = r->tokens.terms[term];
+    const uint64_t word = cnk_joined_word(cnk_load_le64(text.p) & UINT64_MAX >> (text.len < 8 ? 64 - 8 * text.len : 0));
+    struct run_joined *slot = &r->joined[cnk_hash_u64(word + field) % JOINED_SLOTS];
+    if (slot->word == word && slot->field == field) return;
+
+    *slot = (struct run_joined){word, field};
+    set_short_term(cnk_inverter_add(&r->inverter, term), word, field);
+}
+
+/* Elasticsearch would not find these words alone, so a search for one of them warns. Adds each term once at most. */
+static void add_joined_words(cnk_run *r, const token_value *v) {
+    const cnk_text *words = r->tokens.terms;
+    uint32_t field = FIELD_NONE;
+    for (uint32_t i = v->first + 1; v->kind == TOKEN_TEXT && i < v->first + v->count; i++) {
+        const char *gap = words[i - 1].p + words[i - 1].len;
+        if (*gap == ' ' || (gap != words[i].p && !cnk_dotted_joins(words[i - 1], words[i]))) continue;
+
+        if (field == FIELD_NONE) field = cnk_field_id(v->part, v->path);
+        add_joined(r, i - 1, field);
+        add_joined(r, i, field);
+    }
+}
+
 static void add_tokens(cnk_run *r, const cnk_record *record) {
     const cnk_tokens *t = &r->tokens;
     for (uint32_t i = 0; i < t->value_count; i++) add_value(r, &t->values[i]);
+    for (uint32_t i = 0; i < t->value_count; i++) add_joined_words(r, &t->values[i]);
+    if (!record->value) add_mark(r, MARK_TOMBSTONE, FIELD_NONE);
     r->lengths[r->run.rows - 1] = (uint8_t)cnk_length_class(t->length);
     if (t->has_pieces) add_mark(r, MARK_PIECES, FIELD_NONE);
     if (!cnk_search_is_unreadable(record)) return;
@@ -169,8 +202,8 @@ bool cnk_run_add(cnk_run *r, const cnk_record *record) {
     if (record->offset <= r->last_offset)
         return cnk_run_add_unknown(r, r->begin); /* its batch numbers records wrongly */
     const bool known = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record) &&
-                       t->term_count + t->value_count + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
-    if (!has_room(r, known ? t->term_count + t->value_count : 0)) return false;
+                       2 * t->term_count + t->value_count + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
+    if (!has_room(r, known ? 2 * t->term_count + t->value_count : 0)) return false;
     add_row(r, record->offset, record->timestamp);
     if (known)
         add_tokens(r, record);
@@ -276,11 +309,12 @@ void cnk_run_begin(cnk_run *r, int64_t offset) {
     r->begin = offset;
     r->last_offset = offset - 1;
     r->text = r->field_count = r->name_bytes = r->other.row = 0;
-    r->run = (split_run){.times = {INT64_MAX, INT64_MIN}};
+    r->run = (split_run){.times = {INT64_MAX, INT64_MIN}, .for_documents = true};
     r->has_unnamed = false;
     r->schemas = (cnk_split_schemas){0};
     r->stage = STAGE_ADDING;
     memset(r->field_slots, 0, sizeof r->field_slots);
+    memset(r->joined, 0, sizeof r->joined);
     cnk_inverter_begin(&r->inverter);
     cnk_chunks_begin(r->chunks);
 }

@@ -80,6 +80,7 @@ static int64_t count_node(const finder *f, const found_node *n) {
         partial++;
         last_partial = count;
     }
+    if (n->node->stand_in && full + partial >= n->node->least) return NOT_KNOWN; /* judge.c notes it */
     if (full >= n->node->least) return all;
     return full + partial < n->node->least ? 0 : partial == 1 ? last_partial : NOT_KNOWN;
 }
@@ -90,7 +91,10 @@ bool cnk_shortcut_count(const finder *f, uint64_t *ret) {
     if (s->marks >> MARK_UNKNOWN & 1) return false;
     if (s->unreadable > 0 && !(whole && cnk_shortcut_query_times(f, s->times) == TIMES_ALL)) return false;
     const int64_t count = count_node(f, f->root);
-    if (count == NOT_KNOWN || (count > 0 && !(whole && f->taker && !f->question->terms->rows))) return false;
+    if (count == NOT_KNOWN ||
+        (count > 0 && !(whole && cnk_finder_takes(f, s->place.offsets) && !f->question->terms->rows)))
+        return false;
+    if (count > 0 && f->taker->skips_tombstones && s->marks >> MARK_TOMBSTONE & 1) return false;
     *ret = (uint64_t)count;
     return true;
 }

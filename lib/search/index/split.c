@@ -39,7 +39,8 @@ split_run cnk_split_run(const cnk_split *s, uint32_t run) {
     return (split_run){.offsets = {(int64_t)cnk_load_le64(row), end},
                        .times = {(int64_t)cnk_load_le64(row + 8), (int64_t)cnk_load_le64(row + 16)},
                        .unreadable = cnk_load_le32(row + 24),
-                       .marks = cnk_load_le32(row + 28) & ~(uint32_t)RUN_LISTED,
+                       .marks = cnk_load_le32(row + 28) & ~(uint32_t)(RUN_LISTED | RUN_FOR_DOCUMENTS),
+                       .for_documents = cnk_load_le32(row + 28) & RUN_FOR_DOCUMENTS,
                        .listed = cnk_load_le32(row + 28) & RUN_LISTED,
                        .first = first,
                        .rows = cnk_load_le32(row + 32) - first,
@@ -171,6 +172,7 @@ static bool read_runs(cnk_reader *r, cnk_split *s) {
         documents += run.rows;
         s->unreadable += run.unreadable;
         s->marks |= run.marks;
+        s->has_unmarked |= !run.for_documents;
         s->has_unlisted |= !run.listed;
         s->has_unlisted_binary |= !run.listed && run.marks & (1u << MARK_PIECES | 1u << MARK_UNREADABLE);
         if (run.rows > s->rows_max) s->rows_max = run.rows;

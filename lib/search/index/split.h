@@ -17,6 +17,7 @@ enum {
     SPLIT_HAS_SCHEMAS = 1,      /* a bit that readers must understand */
     SPLIT_OPTIONS_DIFFER = 2,
     RUN_LISTED = 1 << 16, /* beside its marks */
+    RUN_FOR_DOCUMENTS = 1 << 17,
     RUN_ROWS_MAX = 1 << 16
 };
 
@@ -26,8 +27,9 @@ typedef struct split_run {
     cnk_split_piece gaps;  /* in the stream; empty: its offsets are consecutive */
     cnk_query_times times; /* the least and the greatest timestamp */
     uint32_t unreadable;
-    uint32_t marks; /* a bit for each index_mark without a field that one of its records has */
-    bool listed;    /* the split lists all schemas that its records name */
+    uint32_t marks;     /* a bit for each index_mark without a field that one of its records has */
+    bool listed;        /* the split lists all schemas that its records name */
+    bool for_documents; /* it marks tombstones and joined words, as those of 0.1.4 do not */
 } split_run;
 
 typedef struct split_field {

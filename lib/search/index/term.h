@@ -27,10 +27,16 @@ typedef enum index_mark {
     MARK_EMPTY,     /* it has null, [] or {} there */
     MARK_UNKNOWN,   /* every query scans it, and the offsets up to the next record */
     MARK_PIECES,    /* it has texts within binary data: terms can rule it out, but cannot confirm it */
-    MARK_UNREADABLE
+    MARK_UNREADABLE,
+    MARK_TOMBSTONE,
+    MARK_JOINED /* begins the words of cnk_joined_word, which have a field */
 } index_mark;
 
 static inline index_word cnk_mark_word(index_mark mark) { return (index_word){{(uint8_t)mark}}; }
+
+/* Returns the word that a run has once if a word is part of a dotted word or a compound there. Both are 8 bytes, little-endian.
+ * All words that begin with a digit share one, since fractions and addresses have many. */
+static inline uint64_t cnk_joined_word(uint64_t head) { return ((uint8_t)head <= '9' ? '0' : head) << 8 | MARK_JOINED; }
 
 static inline uint32_t cnk_field_id(search_part part, cnk_text path) {
     return (cnk_crc32c((uint32_t)part, path.p, path.len) & INT32_MAX) + 1;

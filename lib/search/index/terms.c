@@ -27,12 +27,21 @@ static word_range prefix_range(const char *prefix, size_t len) {
     return range;
 }
 
+static word_range joined_range(cnk_text text, bool open) {
+    char bytes[WORD_BYTES] = {0};
+    const index_word word = cnk_index_word(text);
+    cnk_store_le64(bytes, cnk_joined_word(cnk_load_le64(word.bytes)));
+    return prefix_range(bytes, open ? strlen(bytes) : WORD_BYTES);
+}
+
 /* `text` is a term. open: any term that begins with it will do. */
 static void add_word(cnk_terms *t, terms_option *to, cnk_text text, bool open) {
     terms_word *word = take(t, sizeof *word);
     if (!word || !to) return;
     *word = (terms_word){.position = to->count++, .next = to->words};
     to->words = word;
+    word->may_be_joined = (uint8_t)text.p[0] >= '0';
+    word->joined = joined_range(text, open);
     if (!open)
         word->ranges[word->range_count++] =
             (word_range){cnk_index_word(text), cnk_index_word(text), text.len > WORD_BYTES};

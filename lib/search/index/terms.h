@@ -15,7 +15,9 @@ typedef struct word_range {
 typedef struct terms_word { /* a long prefix has two ranges: whole words, and words with a hash */
     word_range ranges[2];
     uint32_t range_count;
-    uint32_t position; /* in its phrase */
+    word_range joined;  /* its terms of cnk_joined_word */
+    bool may_be_joined; /* it is neither a number nor a mark */
+    uint32_t position;  /* in its phrase */
     struct terms_word *next;
 } terms_word;
 

@@ -45,13 +45,17 @@ static void want_range(wants *w, const word_range *range) {
 
 static void want_dictionary(wants *w) {
     const cnk_terms *terms = w->f.question->terms;
+    if (w->f.split->has_unmarked && w->f.question->taker && w->f.question->taker->skips_tombstones)
+        want_range(w, &(word_range){cnk_mark_word(MARK_VALUE), cnk_mark_word(MARK_VALUE), false});
     if (w->f.split->marks)
-        want_range(w, &(word_range){cnk_mark_word(MARK_UNKNOWN), cnk_mark_word(MARK_UNREADABLE), false});
+        want_range(w, &(word_range){cnk_mark_word(MARK_UNKNOWN), cnk_mark_word(MARK_TOMBSTONE), false});
     for (uint32_t i = 0; i < terms->leaf_count; i++) {
         if (!cnk_lookup_has_field(w->f.split, terms->leaves[i].leaf)) continue;
         for (const terms_option *option = terms->leaves[i].options; option; option = option->next)
-            for (const terms_word *word = option->words; word; word = word->next)
+            for (const terms_word *word = option->words; word; word = word->next) {
+                if (terms->leaves[i].leaf->differences && word->may_be_joined) want_range(w, &word->joined);
                 for (uint32_t k = 0; k < word->range_count; k++) want_range(w, &word->ranges[k]);
+            }
     }
 }
 
@@ -121,7 +125,7 @@ static void want_runs(wants *w) {
         marks |= f->run.marks;
         any = true;
     }
-    for (index_mark mark = MARK_UNKNOWN; mark <= MARK_UNREADABLE; mark++)
+    for (index_mark mark = MARK_UNKNOWN; mark <= MARK_TOMBSTONE; mark++)
         if (marks >> mark & 1) want_list(f, cnk_lookup_mark(f, mark));
     for (uint32_t i = 0; any && i < f->leaf_count; i++)
         for (const found_option *option = f->leaves[i].options; option; option = option->next) want_option(w, option);

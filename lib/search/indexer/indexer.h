@@ -77,6 +77,7 @@ typedef struct index_split {
     struct index_cached *cached; /* NULL: it is not open */
     /* It could not be read. Jobs set this, so it stands apart from the other flags, which a compiler may load as one word. */
     atomic_bool damaged;
+    atomic_bool hides_tombstones; /* a search for documents has had to scan it: idle time replaces it */
 } index_split;
 
 typedef struct index_view { /* immutable: what is covered at a time */

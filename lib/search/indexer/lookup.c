@@ -146,6 +146,7 @@ static bool ask_split(index_lookup *l, index_use *use, cnk_split_question questi
     cnk_split_answer answer = {.ranges = l->ranges, .max = l->room, .below = question.within.from};
     if (use->split->bytes > 0) l->error = cnk_indexer_blame(use->split, find(l, use, &question, &answer));
     if (l->error) return false;
+    if (answer.outdated) atomic_store(&use->split->hides_tombstones, true);
     l->above = l->below;
     l->below = answer.below;
     l->count = answer.count;

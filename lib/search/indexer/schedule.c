@@ -1,7 +1,7 @@
 /* A partition's turn. It does the first of these that is due, and has another turn if that may have led to more:
  *
  *     its ends ─► drop what is below the start, or damaged ─► compare files and objects that were found with the log ─► delete unwanted objects ─►
- *     list objects ─► drop what has words of deleted records ─► copy ─► merge ─► upload ─► index the newest gap (build.c) ─► drop a split of version 3
+ *     list objects ─► drop what has words of deleted records ─► copy ─► merge ─► upload ─► index the newest gap (build.c) ─► drop an outdated split
  *
  * It only begins a copy, a merge or a build (work.c). Only a leader merges, uploads and indexes. Other replicas use the objects, their copies, and the files of their own time as leader. */
 #include "search/indexer/schedule.h"
@@ -111,10 +111,10 @@ static void renew(cnk_indexer *x, index_part *part) {
     cnk_indexer_uncover(x, part, false);
 }
 
-/* The newest split of version 3 becomes a gap. False: there is none, or the last one is still being indexed again. */
+/* The newest outdated split becomes a gap. False: there is none, or the last one is still being indexed again. */
 static bool drop_outdated(cnk_indexer *x, index_part *part) {
     for (size_t i = part->view && cnk_list_empty(&part->works) ? part->view->count : 0; i-- > 0;) {
-        if (!part->view->at[i]->outdated) continue;
+        if (!part->view->at[i]->outdated && !atomic_load(&part->view->at[i]->hides_tombstones)) continue;
         part->view->at[i]->stale = true;
         cnk_indexer_uncover(x, part, false);
         return true;

@@ -108,7 +108,7 @@ static inline bool cnk_aggs_has_steps(const agg *x) { return x->type == AGG_DATE
 static inline bool cnk_aggs_is_pipeline(const agg *x) { return x->type >= AGG_DERIVATIVE; }
 
 typedef struct agg_request { /* does not change once it is parsed */
-    cnk_query names;         /* its arena alone is used */
+    cnk_query names;         /* for its arena and its differences */
     agg *first;
     uint32_t count, field_count, filter_count;
     bool empty_terms; /* terms have min_doc_count 0, below /_documents */

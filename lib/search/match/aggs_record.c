@@ -84,7 +84,10 @@ static int make_row(cnk_aggs *a, int32_t partition, const cnk_record *record) {
         const search_field *f = &a->request->fields[field];
         const uint32_t first = n;
         n += put_cells(a, field, f->part, partition, record, cells + n);
-        if (n == first && f->instead.part != PART_ANY) n += put_stand_in(a, field, partition, record, cells + n);
+        if (n == first && f->instead.part != PART_ANY) {
+            n += put_stand_in(a, field, partition, record, cells + n);
+            if (n > first) cnk_search_note(f->instead.differences, DIFFERS_IN_NAMES_OF_FIELDS);
+        }
         a->spans[field] = (cell_span){first, n - first};
         a->row[field] = (cell_rows){cells, &a->spans[field], texts};
         a->inputs[field] = &a->row[field];

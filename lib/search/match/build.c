@@ -179,7 +179,7 @@ bool cnk_query_is_meta(cnk_text name) {
 
 /* Below /_documents the name is a field of the document, and the record's part stands in for it. */
 static void prefer_own(search_builder *b, cnk_text name, search_field *f) {
-    cnk_search_differs(b, DIFFERS_IN_NAMES_OF_FIELDS);
+    f->instead.differences = &b->query->differences;
     f->instead.part = f->part;
     f->instead.path = f->path;
     f->part = PART_VALUE;
@@ -211,6 +211,7 @@ bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret) 
         f.part = rows[i].part;
         f.path = rest.len ? cnk_search_keep(b, behind(rest, 1), false) : (cnk_text){"", 0};
         if (b->documents && name.p[0] != '_' && f.part != PART_ANY) prefer_own(b, name, &f);
+        if (f.part == PART_ANY && name.p[0] != '*') cnk_search_differs(b, DIFFERS_IN_SEVERAL_FIELDS);
         *ret = f;
         return !b->error;
     }
@@ -226,6 +227,7 @@ bool cnk_search_field_read(search_builder *b, cnk_text name, search_field *ret) 
 
 search_node *cnk_search_own_or(search_builder *b, const search_field two[2], search_node *own, search_node *other) {
     search_node *either = cnk_search_best(b), *lacking = cnk_search_some(b, 0);
+    if (lacking) lacking->stand_in = &b->query->differences;
     cnk_search_add(lacking, other);
     cnk_search_add(lacking, cnk_search_not(b, cnk_search_exists(b, &two[0])));
     cnk_search_add(either, own);
@@ -353,6 +355,8 @@ search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_t
     if (some->count == 0) return some; /* no words: nothing has them */
     if (how->least.len > 0 && !cnk_search_least(b, how->least, some->count, &some->least)) return NULL;
     if (some->least == 0 || some->count == 1) some->least = 1;
+    if (field->part == PART_ANY && (how->all ? some->count : some->least) > 1)
+        cnk_search_differs(b, DIFFERS_IN_SEVERAL_FIELDS);
     return how->all ? cnk_search_all(b, some) : some;
 }
 

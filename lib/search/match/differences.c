@@ -25,24 +25,23 @@ static bool names_typed_value(const search_leaf *leaf) {
     return false;
 }
 
-static unsigned of_query(const cnk_query *q, search_index_use use) {
-    /* An index does not know the punctuation around a word. Under a negation, it skips records that have the word. */
-    const bool hides_values = use == SEARCH_INDEX_JUDGES || (use == SEARCH_INDEX_SKIPS && q->negates);
+static unsigned of_query(const cnk_query *q) {
     unsigned found = atomic_load(&q->differences);
 
     for (uint32_t i = 0; i < q->leaf_count; i++) {
         const search_leaf *leaf = q->leaves[i];
-        const bool is_by_terms = leaf->kind == LEAF_WORDS || leaf->kind == LEAF_EXACT || leaf->kind == LEAF_PREFIX;
-        if (leaf->differences && is_by_terms && hides_values) found |= DIFFERS_IN_WORDS;
-        if (leaf->differences && leaf->field.part == PART_ANY) found |= DIFFERS_IN_SEVERAL_FIELDS;
+        /* Digits may also match within a time or an address, which have no words in Elasticsearch. */
+        const bool is_word = leaf->kind == LEAF_WORDS && leaf->count > 0 && (uint8_t)leaf->texts[0].p[0] > '9';
+        if (leaf->differences && leaf->field.part == PART_ANY && !is_word) found |= DIFFERS_IN_SEVERAL_FIELDS;
         if (leaf->field.as_text && names_typed_value(leaf)) found |= DIFFERS_IN_SUB_FIELDS;
     }
     return found;
 }
 
-unsigned cnk_query_differences(const cnk_query *query, const cnk_aggs *aggs, search_index_use use) {
-    unsigned found = of_query(query, use);
-    for (uint32_t i = 0; aggs && cnk_aggs_filter(aggs, i); i++) found |= of_query(cnk_aggs_filter(aggs, i), use);
+unsigned cnk_query_differences(const cnk_query *query, const cnk_aggs *aggs, const cnk_order *order) {
+    unsigned found = of_query(query) | (order ? cnk_order_differences(order) : 0);
+    if (aggs) found |= atomic_load(&aggs->request->names.differences);
+    for (uint32_t i = 0; aggs && cnk_aggs_filter(aggs, i); i++) found |= of_query(cnk_aggs_filter(aggs, i));
     return found;
 }
 
@@ -55,19 +54,7 @@ bool cnk_query_takes_dotted_words(const cnk_query *query, const cnk_aggs *aggs) 
     return false;
 }
 
-/* ---- orders and aggregations ------------------------------------------------------------------------------------------- */
-
-static bool note_field(void *found, const search_field *field, const search_leaf *leaf) {
-    (void)leaf;
-    if (field->instead.part != PART_ANY) *(unsigned *)found |= DIFFERS_IN_NAMES_OF_FIELDS;
-    return true;
-}
-
-unsigned cnk_order_differences(const cnk_order *order) {
-    unsigned found = 0;
-    (void)cnk_order_fields(order, note_field, &found);
-    return found;
-}
+/* ---- aggregations ------------------------------------------------------------------------------------------------------ */
 
 static unsigned of_metric(const cnk_aggs *a, const agg *x, const agg_metric *m) {
     if (x->type == AGG_PERCENTILES) return DIFFERS_IN_ESTIMATES;
@@ -106,7 +93,6 @@ static unsigned of_result(const cnk_aggs *a, const agg *x, const agg_result *r) 
 
 unsigned cnk_aggs_differences(const cnk_aggs *a) {
     unsigned found = a->request->empty_terms ? DIFFERS_IN_EMPTY_BUCKETS : 0;
-    (void)cnk_aggs_fields(a, note_field, &found);
     for (const agg *x = a->request->first; x; x = x->next) found |= of_result(a, x, &a->results[x->place]);
     return found;
 }

@@ -24,13 +24,11 @@ typedef enum search_difference { /* nodes exchange these bits */
                                  DIFFERS_IN_EMPTY_RESULTS = 1 << 15
 } search_difference;
 
-typedef enum search_index_use { SEARCH_INDEX_UNUSED, SEARCH_INDEX_SKIPS, SEARCH_INDEX_JUDGES } search_index_use;
-
-/* Returns the differences of a query and of the filters of `aggs`, which may be NULL, by the values that they have met so far. */
-unsigned cnk_query_differences(const cnk_query *query, const cnk_aggs *aggs, search_index_use use);
-/* Returns the differences of the aggregations' fields and final results. */
+/* Returns the differences of a query, its aggregations and its order, by the records that they have met so far. The last two may be NULL. */
+unsigned cnk_query_differences(const cnk_query *query, const cnk_aggs *aggs, const cnk_order *order);
+/* Returns the differences of the aggregations' final results. */
 unsigned cnk_aggs_differences(const cnk_aggs *aggs);
-/* Returns the differences of an order. */
+/* Returns the differences of an order, by the records that it and its forks have ranked. */
 unsigned cnk_order_differences(const cnk_order *order);
 /* Returns whether a dotted word may meet a condition of the query or of the filters of `aggs`, which may be NULL. */
 bool cnk_query_takes_dotted_words(const cnk_query *query, const cnk_aggs *aggs);

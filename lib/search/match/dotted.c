@@ -32,18 +32,24 @@ static bool next_part(const uint8_t **at, const uint8_t *end, cnk_text *ret) {
     return cnk_compound_next(at, end, ret);
 }
 
+bool cnk_dotted_joins(cnk_text word, cnk_text next) {
+    const uint8_t *first = (const uint8_t *)word.p + word.len, *last = first - 1;
+    const uint8_t *end = (const uint8_t *)next.p + next.len;
+    const unsigned joined = kinds_joined_by(cnk_utf8_next(&first, end));
+    if (!joined || next.p != (const char *)first) return false;
+
+    while ((*last & 0xc0) == 0x80) last--;
+    return joined & kind_at(last, end) & kind_at(first, end);
+}
+
 bool cnk_dotted_next(const uint8_t **at, const uint8_t *end, cnk_text *ret) {
     if (!next_part(at, end, ret)) return false;
 
     while (*at < end) {
-        const uint8_t *last = *at - 1, *first = *at;
-        const unsigned joined = kinds_joined_by(cnk_utf8_next(&first, end));
-        const uint8_t *behind = first;
+        const uint8_t *behind = *at;
         cnk_text next;
-        if (!joined || !next_part(&behind, end, &next) || next.p != (const char *)first) break;
-
-        while ((*last & 0xc0) == 0x80) last--;
-        if (!(joined & kind_at(last, end) & kind_at(first, end))) break;
+        if (!kinds_joined_by(cnk_utf8_next(&behind, end))) break;
+        if (!next_part(&behind, end, &next) || !cnk_dotted_joins(*ret, next)) break;
 
         *at = behind;
         ret->len = (size_t)(next.p + next.len - ret->p);

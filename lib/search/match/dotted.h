@@ -8,6 +8,8 @@
 /* Works like cnk_compound_next, but a point or an apostrophe joins two letters or two digits, a colon joins letters, and a comma or
  * a semicolon joins digits. */
 bool cnk_dotted_next(const uint8_t **p, const uint8_t *end, cnk_text *ret_word);
+/* Returns whether punctuation joins a word and the next one of its text. */
+bool cnk_dotted_joins(cnk_text word, cnk_text next);
 /* Returns the number of words that cnk_dotted_next would find. */
 size_t cnk_dotted_count(cnk_text text);
 /* Returns false if the text has no character that could join words. */

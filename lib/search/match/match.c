@@ -284,7 +284,7 @@ int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
 
     const int difference = difference_of(leaf, m, value);
     if (difference < 0) return difference;
-    if ((unsigned)difference & ~known) atomic_fetch_or(leaf->differences, (unsigned)difference);
+    cnk_search_note(leaf->differences, (unsigned)difference);
     return met;
 }
 
@@ -329,8 +329,14 @@ static void look_for(judge *j, uint32_t leaf, cnk_text value) {
 }
 
 static void look(judge *j, search_part part, cnk_text path, cnk_text value) {
-    for (uint32_t i = 0; i < j->query->leaf_count; i++)
-        if (!cnk_search_is_met(j->m, i) && cnk_search_looks_at(j->query->leaves[i], part, path)) look_for(j, i, value);
+    for (uint32_t i = 0; i < j->query->leaf_count; i++) {
+        const search_leaf *leaf = j->query->leaves[i];
+        if (cnk_search_is_met(j->m, i) || !cnk_search_looks_at(leaf, part, path)) continue;
+
+        look_for(j, i, value);
+        if (part != PART_VALUE && leaf->field.part == PART_ANY && cnk_search_is_met(j->m, i))
+            cnk_search_note(leaf->differences, DIFFERS_IN_SEVERAL_FIELDS);
+    }
 }
 
 /* There is a condition that a value here could still meet. */
@@ -401,7 +407,10 @@ bool cnk_search_decide(const cnk_matcher *m, const search_node *node) {
     if (node->type == NODE_LEAF) return cnk_search_is_met(m, node->leaf);
     if (node->type == NODE_NOT) return !cnk_search_decide(m, node->first);
     for (const search_node *n = node->first; n && yes < node->least; n = n->next) yes += cnk_search_decide(m, n);
-    return yes >= node->least;
+    if (yes < node->least) return false;
+
+    cnk_search_note(node->stand_in, DIFFERS_IN_NAMES_OF_FIELDS);
+    return true;
 }
 
 static bool has_key(const cnk_query *query, const cnk_record *r) {

@@ -33,7 +33,7 @@ typedef struct order_key {
 } order_key;
 
 struct cnk_order {
-    cnk_query names; /* its arena alone */
+    cnk_query names; /* for its arena and its differences */
     order_key keys[CNK_ORDER_KEYS_MAX];
     size_t count;
     search_walk walk;
@@ -101,6 +101,8 @@ bool cnk_order_is_revised(const cnk_order *o) {
         if (!key->score && key->field.part <= PART_TOPIC) return true;
     return false;
 }
+
+unsigned cnk_order_differences(const cnk_order *o) { return atomic_load(&o->names.differences); }
 
 bool cnk_order_fields(const cnk_order *o, search_field_visit *visit, void *arg) {
     for (const order_key *key = o->keys; key < o->keys + o->count; key++)
@@ -254,6 +256,9 @@ int cnk_order_rank(cnk_order *o, cnk_matcher *m, const cnk_search_place *place, 
     if (parts & 1u << PART_HEADER) cnk_search_walk_headers(&o->walk, r);
     if (parts & 1u << PART_VALUE) cnk_search_walk_value(&o->walk, r);
     cnk_search_walk_known(&o->walk, known);
+    for (const order_key *key = o->keys; key < o->keys + o->count; key++)
+        if (key->value.kind != RANK_MISSING && key->value.stands_in)
+            cnk_search_note(key->field.instead.differences, DIFFERS_IN_NAMES_OF_FIELDS);
     if (!o->walk.error) *ret = rank_made(o);
     return o->walk.error;
 }

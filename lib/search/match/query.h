@@ -40,8 +40,15 @@ typedef struct search_field {
     struct {      /* what stands in for the field in a record that lacks it; PART_ANY: nothing */
         search_part part;
         cnk_text path;
+        atomic_uint *differences; /* of the query, order or aggregations that name the field */
     } instead;
 } search_field;
+
+/* Notes a difference that a record has shown. `differences` may be NULL. Any thread. */
+static inline void cnk_search_note(atomic_uint *differences, unsigned difference) {
+    if (differences && difference & ~atomic_load_explicit(differences, memory_order_relaxed))
+        atomic_fetch_or(differences, difference);
+}
 
 /* Splits a field into ret[0], the field alone, and ret[1], its stand-in. Returns false if it has no stand-in. */
 static inline bool cnk_search_field_split(const search_field *f, search_field ret[2]) {
@@ -130,6 +137,7 @@ typedef struct search_node {
     enum { SCORING_SUM, SCORING_BEST, SCORING_CONSTANT } scoring; /* of the children that match; constant: 1 */
     float boost;                                                  /* multiplies its score; 0: it is a filter */
     struct search_node *first, *last, *next;
+    atomic_uint *stand_in; /* the query's differences, if only the stand-in of a field meets the node; else NULL */
 } search_node;
 
 enum { NEEDLE_BYTES_MAX = 32 };

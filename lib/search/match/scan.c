@@ -27,6 +27,7 @@ int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
         if (ret->offset >= s->to) return CNK_SCAN_END;
         if (ret->offset < s->from || ret->timestamp < times.from_ms || ret->timestamp > times.to_ms) continue;
         if (s->skips && s->skips(s->arg, ret->offset)) continue;
+        if (s->skips_tombstones && !ret->value) continue;
         const bool may = may_match(s, begin, ret);
         if (s->judge) {
             rc = s->judge(s, ret, may);

@@ -208,6 +208,7 @@ typedef struct cnk_scan {
     int64_t from, to;                               /* offsets; `to` is not looked at any more */
     bool (*skips)(const void *arg, int64_t offset); /* may be set after the open: offsets that are not looked at */
     const void *arg;
+    bool skips_tombstones; /* may be set after the open */
     /* May be set after the open, and then counts and matches each record. `may_match`: by its stored bytes. Returns 0, or the
      * result of cnk_scan_next. After EAGAIN the next call takes the same record. */
     int (*judge)(struct cnk_scan *scan, const cnk_record *record, bool may_match);

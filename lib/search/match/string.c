@@ -306,6 +306,9 @@ static search_node *read_query(parser *q, bool inner) {
         skip_blanks(q);
         if (q->p == q->end || *q->p == ')')
             return cnk_search_refuse(b, "query_string: something is missing at the end");
+        if (last && !both && !either && q->how.all && q->how.fields[0].part == PART_ANY &&
+            take_bare_word((parser[]){*q}))
+            cnk_search_differs(b, DIFFERS_IN_SEVERAL_FIELDS);
         int kind = both || (q->how.all && !either) ? CLAUSE_MUST : CLAUSE_MAY;
         if (take(q, "+")) kind = CLAUSE_MUST;
         if (take(q, "-") || take(q, "!") || take_word(q, "NOT")) kind = CLAUSE_NOT;

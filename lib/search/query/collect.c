@@ -89,7 +89,7 @@ static int offer(search_collector *c, const cnk_record *record, const cnk_record
 void cnk_query_collect(search_collector *c, const cnk_record *record) {
     const cnk_search_place place = place_of(c);
     float score = 0;
-    if ((c->target->has_documents || c->target->needs_values) && !cnk_query_is_live(c->target, record)) return;
+    if (!cnk_query_is_live(c->target, record)) return;
     c->counts.found++;
     if (c->search->bars.wanted)
         cnk_query_histogram_add(&c->counts.bars, record->timestamp, record->timestamp, 1, c->search->begun_ms);
@@ -153,6 +153,10 @@ static bool goes_on(void *arg) {
            cnk_query_now_ns(c->search) < c->until_ns;
 }
 
+static bool doubts(void *arg, cnk_offsets offsets) {
+    return cnk_query_live_doubts(((const search_collector *)arg)->target, offsets);
+}
+
 cnk_split_taker cnk_query_collector_taker(search_collector *c) {
     const bool hits = c->page.wanted > 0 && !c->scorer;
     c->until_ns = cnk_query_now_ns(c->search) + c->search->service->step_ns;
@@ -170,5 +174,7 @@ cnk_split_taker cnk_query_collector_taker(search_collector *c) {
                              .goes_on = goes_on,
                              .bar = bar_below,
                              .scored = on_scored,
+                             .doubts = c->target->has_documents ? doubts : NULL,
+                             .skips_tombstones = c->target->needs_values,
                              .arg = c};
 }

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/service/stale_copy.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
@@ -19,6 +18,7 @@
 #include "search/query/hit_json.h"
 #include "search/query/mapping.h"
 #include "search/query/query.h"
+#include "search/query/notes.h"
 #include "search/query/warnings.h"
 
 /* ---- order ------------------------------------------------------------------------------------------------------------ */
@@ -341,46 +341,11 @@ static void put_topic_ids(cnk_writer *w, const query_search *s) {
     cnk_json_array_end(w);
 }
 
-/* Returns a stale target of the next topic that has one, or NULL. `after` is NULL at first. */
-static const search_target *next_stale(const query_search *s, const search_target *after) {
-    for (size_t i = after ? (size_t)(after - s->targets) : 0; i < s->target_count; i++)
-        if (s->targets[i].stale && !(after && cnk_text_equal(s->targets[i].topic, after->topic))) return &s->targets[i];
-    return NULL;
-}
-
-/* Returns the first key of the sort that no hit has; `p` is NULL if there is none. Records without a field come last, so
- * a later page proves nothing. */
-static cnk_text unknown_sort_key(const search_page *page) {
-    const bool is_first_page = page->order && page->count > 0 && !page->after.set;
-    for (size_t key = 0; is_first_page && key < page->kind.keys; key++) {
-        size_t i = 0;
-        while (i < page->count && !cnk_order_has_value(page->hits[i]->rank.p, key)) i++;
-        if (i == page->count) return cnk_order_name(page->order, key);
-    }
-    return (cnk_text){NULL, 0};
-}
-
 /* How the query was understood, and why it may have found nothing. */
 static void put_reading(cnk_writer *w, const query_search *s) {
     const cnk_text reading = cnk_query_reading(s->query);
-    const char *name;
     if (reading.len > 0) cnk_json_text(w, "read_as", reading);
-    const bool empty_terms = s->aggs && cnk_aggs_ask_for_empty_terms(s->aggs);
-    const search_target *stale = next_stale(s, NULL);
-    const cnk_text unsorted = unknown_sort_key(&s->page);
-    if (cnk_query_shadowed(s->query, 0) || unsorted.p || empty_terms || s->decoding.note[0] || stale) {
-        cnk_json_array(w, "notes");
-        for (size_t i = 0; (name = cnk_query_shadowed(s->query, i)); i++)
-            cnk_json_stringf(w, NULL, "'%s' is a part of the record; a JSON field of that name is 'value.%s'", name,
-                             name);
-        if (unsorted.p)
-            cnk_json_stringf(w, NULL, "no hit has the field '%.*s', so the sort by it has no effect", (int)unsorted.len,
-                             unsorted.p);
-        if (empty_terms) cnk_json_string(w, NULL, "terms has no empty buckets: min_doc_count 0 counts as 1");
-        if (s->decoding.note[0]) cnk_json_string(w, NULL, s->decoding.note);
-        for (; stale; stale = next_stale(s, stale)) cnk_json_stringf(w, NULL, CNK_SERVICE_STALE_FORMAT, stale->topic.p);
-        cnk_json_array_end(w);
-    }
+    cnk_query_notes_put(w, s);
     if ((s->found == 0 || s->decoding.note[0]) && s->unreadable > 0)
         cnk_json_uint(w, "unreadable_records", s->unreadable);
 }

@@ -1,7 +1,11 @@
 /* Before a search for documents, each compacted partition is read from the search's first offset to the log's end. A map has the newest offset of
  * each key. The offsets that leave it go onto the target's list `replaced`. Only that list outlives the partition's turn.
  *
- * A partition that exceeds the search's time, its bytes or SEARCH_KEYS_BYTES has failed: it never yields a deleted document.
+ * Most keys of a log occur once. If the map grows too large for that, two other passes replace the first:
+ *
+ *     PASS_ALL ─► PASS_FILTER: all keys go into a filter ─► PASS_REPEATS: its suspects go into the map; only their zones are read
+ *
+ * A partition that exceeds the search's time or SEARCH_KEYS_BYTES has failed: it never yields a deleted document.
  * Owner: shard 0's thread, but for `take_keys`, which is a job's. */
 #include "search/query/live.h"
 
@@ -9,10 +13,34 @@
 #include <string.h>
 
 #include "search/query/jobs.h"
+#include "search/query/key_filter.h"
 #include "search/query/partitioners.h"
 #include "search/query/reserve.h"
 
-enum { KEYS_CHUNK_BYTES = 64 << 10 };
+enum { KEYS_CHUNK_BYTES = 64 << 10, FEW_KEYS_BYTES = 4 << 20, KEYS_PER_REPLACED = 8 };
+
+typedef struct search_zones {
+    int64_t first;  /* offset */
+    unsigned shift; /* a zone has 2^shift offsets */
+    bool doubted[SEARCH_ZONES];
+} search_zones;
+
+/* Offsets outside the zones count for the nearest. */
+static uint32_t zone_of(const search_zones *z, int64_t offset) {
+    const int64_t zone = offset > z->first ? (offset - z->first) >> z->shift : 0;
+    return zone < SEARCH_ZONES ? (uint32_t)zone : SEARCH_ZONES - 1;
+}
+
+static void doubt(search_zones *z, int64_t from, int64_t to) {
+    if (from < to) memset(z->doubted + zone_of(z, from), true, zone_of(z, to - 1) - zone_of(z, from) + 1);
+}
+
+bool cnk_query_live_doubts(const search_target *t, cnk_offsets offsets) {
+    if (!t->zones) return true;
+
+    const uint32_t first = zone_of(t->zones, offsets.from), last = zone_of(t->zones, offsets.to - 1);
+    return memchr(t->zones->doubted + first, true, last - first + 1) != NULL;
+}
 
 static uint64_t keys_bytes(const search_live *l) {
     return l->keys.total + l->newest.capacity * sizeof(cnk_map_slot) + l->replaced * sizeof(int64_t);
@@ -24,20 +52,31 @@ static int compare_offsets(const void *a, const void *b) {
 }
 
 bool cnk_query_is_live(const search_target *t, const cnk_record *r) {
-    return r->value &&
-           !(t->replaced && bsearch(&r->offset, t->replaced, t->replaced_count, sizeof *t->replaced, compare_offsets));
+    return !(t->replaced && bsearch(&r->offset, t->replaced, t->replaced_count, sizeof *t->replaced, compare_offsets));
+}
+
+static size_t filter_slots(const search_target *t) { return cnk_query_filter_slots((uint64_t)(t->log_end - t->floor)); }
+
+static bool is_map_full(const search_live *l) {
+    const uint64_t bytes = keys_bytes(l);
+    if (bytes > SEARCH_KEYS_BYTES) return true;
+
+    const bool are_unique = l->target->replaced_count < l->newest.count / KEYS_PER_REPLACED;
+    return l->pass == PASS_ALL && are_unique && bytes > FEW_KEYS_BYTES &&
+           bytes > filter_slots(l->target) * sizeof(uint32_t);
 }
 
 static int take_key(search_live *l, const cnk_record *r) {
     search_target *t = l->target;
     const size_t len = (size_t)r->key_len;
     int64_t *newest = cnk_map_get_bytes(&l->newest, r->key, len);
-    if (keys_bytes(l) > SEARCH_KEYS_BYTES) return CHRONIK_ETOOLARGE;
+    if (is_map_full(l)) return CHRONIK_ETOOLARGE;
     if (newest) {
         if (cnk_array_reserve((void **)&t->replaced, &l->capacity, t->replaced_count + 1, sizeof *newest))
             return CHRONIK_ENOMEM;
         t->replaced[t->replaced_count++] = *newest;
         l->replaced++;
+        doubt(t->zones, *newest, *newest + 1);
     } else {
         cnk_query_partitioners_try(t, r->key, len);
         newest = cnk_arena_alloc(&l->keys, sizeof *newest + len);
@@ -48,14 +87,36 @@ static int take_key(search_live *l, const cnk_record *r) {
     return 0;
 }
 
+static int take_record(search_live *l, const cnk_record *r) {
+    const cnk_text key = {(const char *)r->key, (size_t)r->key_len};
+    if (l->pass == PASS_REPEATS) return r->key && cnk_query_filter_repeats(l->filter, key) ? take_key(l, r) : 0;
+
+    doubt(l->target->zones, l->seen, r->offset);
+    l->seen = r->offset + 1;
+    if (!r->key) return 0;
+    if (l->pass == PASS_ALL) return take_key(l, r);
+
+    cnk_query_partitioners_try(l->target, r->key, key.len);
+    return cnk_query_filter_add(l->filter, key, zone_of(l->target->zones, r->offset));
+}
+
+/* Returns the first offset from this one on that the pass needs, or one from the log's end on. */
+static int64_t next_needed(const search_live *l, int64_t offset) {
+    const search_zones *z = l->target->zones;
+    uint32_t zone = zone_of(z, offset);
+    if (l->pass != PASS_REPEATS || l->filter->has_repeats[zone]) return offset;
+
+    while (zone < SEARCH_ZONES && !l->filter->has_repeats[zone]) zone++;
+    return zone < SEARCH_ZONES ? z->first + ((int64_t)zone << z->shift) : l->target->log_end;
+}
+
 static int take_batch(search_live *l) {
     cnk_records records;
     cnk_record r;
     int rc = cnk_records_open(&l->fetch.batches.batch, SEARCH_OPENED_BYTES, &records);
     if (rc) return rc == CHRONIK_ENOMEM ? rc : CHRONIK_ECORRUPTMESSAGE;
-    l->bytes += (uint64_t)(records.end - records.p);
     while (!rc && (rc = cnk_records_next(&records, &r)) == 1)
-        rc = r.key && r.offset >= l->at && r.offset < l->target->log_end ? take_key(l, &r) : 0;
+        rc = r.offset >= l->at && r.offset < l->target->log_end ? take_record(l, &r) : 0;
     cnk_records_close(&records);
     return rc;
 }
@@ -68,16 +129,49 @@ static int64_t take_keys(chronik_job *job) {
         l->error = rc < 0 ? rc : take_batch(l);
         if (cnk_query_now_ns(s) >= until) return 0;
     }
-    if (l->fetch.next >= l->target->log_end && l->target->replaced)
+    if (next_needed(l, l->fetch.next) >= l->target->log_end && l->target->replaced)
         qsort(l->target->replaced, l->target->replaced_count, sizeof(int64_t), compare_offsets);
     return CHRONIK_JOB_DONE;
 }
 
+static void keys_clear(search_live *l) {
+    cnk_map_free(&l->newest);
+    cnk_arena_free(&l->keys);
+    cnk_arena_init(&l->keys, KEYS_CHUNK_BYTES, 0);
+}
+
+/* Begins the partition again. */
+static int filter_begin(search_live *l) {
+    search_target *t = l->target;
+    keys_clear(l);
+    l->replaced -= t->replaced_count;
+    t->replaced_count = 0;
+    l->pass = PASS_FILTER;
+    l->at = l->seen = t->floor;
+
+    l->filter = cnk_calloc(1, sizeof *l->filter + filter_slots(t) * sizeof(uint32_t));
+    if (!l->filter) return CHRONIK_ENOMEM;
+    l->filter->size = filter_slots(t);
+    return 0;
+}
+
 static void keys_taken(search_job *job) {
     search_live *l = &job->search->live;
-    l->target->error = l->error;
-    l->at = l->fetch.next;
-    cnk_query_reserve_work(job->search, keys_bytes(l));
+    search_target *t = l->target;
+    t->error = l->error;
+    l->at = next_needed(l, l->fetch.next);
+
+    if (l->pass == PASS_ALL && l->error == CHRONIK_ETOOLARGE) {
+        t->error = filter_begin(l);
+    } else if (l->pass != PASS_REPEATS && l->at >= t->log_end) {
+        doubt(t->zones, l->seen, t->log_end);
+        if (l->pass == PASS_FILTER) {
+            l->pass = PASS_REPEATS;
+            l->at = next_needed(l, t->floor);
+        }
+    }
+
+    cnk_query_reserve_work(job->search, keys_bytes(l) + (l->filter ? l->filter->size * sizeof(uint32_t) : 0));
     cnk_service_scan_end(&l->fetch);
     cnk_query_go_on(job->search);
 }
@@ -88,20 +182,31 @@ static void fetched(cnk_service_scan *f) {
     cnk_query_job_submit(s, &s->live.job, take_keys, keys_taken);
 }
 
+static int zones_new(search_target *t) {
+    t->zones = cnk_calloc(1, sizeof *t->zones);
+    if (!t->zones) return CHRONIK_ENOMEM;
+
+    t->zones->first = t->floor;
+    while ((t->log_end - t->floor) >> t->zones->shift >= SEARCH_ZONES) t->zones->shift++;
+    return 0;
+}
+
 /* False: there is none. */
 static bool target_next(query_search *s) {
     search_live *l = &s->live;
-    cnk_map_free(&l->newest);
-    cnk_arena_free(&l->keys);
+    keys_clear(l);
+    cnk_free(l->filter);
     while (l->next < s->open_count && !s->open[l->next]->has_documents) l->next++;
     const bool more = l->next < s->open_count && !cnk_query_check_given_up(s);
     *l = (search_live){.target = more ? s->open[l->next] : NULL,
                        .next = more ? l->next + 1 : 0,
                        .replaced = l->replaced,
-                       .bytes = l->bytes};
-    cnk_arena_init(&l->keys, KEYS_CHUNK_BYTES, 0);
-    if (more) l->at = l->target->floor;
-    return more;
+                       .keys = l->keys};
+    if (!more) return false;
+
+    l->at = l->seen = l->target->floor;
+    s->error = zones_new(l->target);
+    return true;
 }
 
 bool cnk_query_live_find(query_search *s) {
@@ -109,7 +214,7 @@ bool cnk_query_live_find(query_search *s) {
     do {
         search_target *t = l->target;
         if (!t || t->error || l->at >= t->log_end || cnk_query_check_given_up(s)) continue;
-        if (cnk_query_now_ns(s) < s->deadline_ns && l->bytes < SEARCH_READ_BYTES_MAX) {
+        if (cnk_query_now_ns(s) < s->deadline_ns) {
             cnk_query_fetch_range(s, &l->fetch, t, (cnk_offsets){l->at, t->log_end}, fetched);
             return true;
         }

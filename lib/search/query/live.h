@@ -8,4 +8,7 @@
 bool cnk_query_live_find(query_search *s);
 bool cnk_query_is_live(const search_target *t, const cnk_record *record); /* any thread, afterwards */
 
+/* Returns whether some of these offsets may be replaced, or have no record. An index cannot count there. Any thread. */
+bool cnk_query_live_doubts(const search_target *target, cnk_offsets offsets);
+
 #endif

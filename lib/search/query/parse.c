@@ -477,8 +477,12 @@ static bool add_topic(query_search *s, const cnk_meta_topic *topic, size_t *room
     }
     if (!cnk_query_keep_text(s, (cnk_text){topic->name, topic->name_len}, &name)) return false;
     for (int32_t p = 0; p < topic->partition_count; p++)
-        s->targets[s->target_count++] = (search_target){
-            .topic = name, .partition = p, .end = INT64_MAX, .topic_id = topic->id, .mappings = mappings.p};
+        s->targets[s->target_count++] = (search_target){.topic = name,
+                                                        .partition = p,
+                                                        .end = INT64_MAX,
+                                                        .topic_id = topic->id,
+                                                        .mappings = mappings.p,
+                                                        .is_view = topic->settings.view};
     return true;
 }
 
@@ -522,6 +526,7 @@ static void check_targets(query_search *s) {
             s->targets[i].error = CHRONIK_ENOTFOUND;
         else
             s->targets[i].topic_id = topic->id;
+        s->targets[i].is_view = topic && topic->settings.view;
     }
 }
 

@@ -13,6 +13,8 @@ enum { /* nodes exchange these bits */
        PARTITIONERS_ALL = 15
 };
 
+/* Takes the topic's partition counts. Its recorded growth rules out the partitioners whose keys it has moved. */
+void cnk_query_partitioners_begin(search_target *target, const cnk_meta_topic *topic);
 /* Adds the partitioners that would put this key elsewhere to target->ruled_out. */
 void cnk_query_partitioners_try(search_target *target, const uint8_t *key, size_t len);
 

@@ -87,6 +87,7 @@ void cnk_query_search_free(query_search *s) {
     for (size_t i = 0; i < s->target_count; i++) {
         cnk_indexer_look_free(s->targets[i].look);
         cnk_free(s->targets[i].replaced);
+        cnk_free(s->targets[i].zones);
     }
     cnk_query_scatter_free(s);
     cnk_decoder_free(&s->decoding.decoder);

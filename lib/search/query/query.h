@@ -38,6 +38,7 @@ enum {
     SEARCH_ROUND_BYTES = 1 << 20,
     SEARCH_WINDOW_MAX = 1 << 30,   /* offsets */
     SEARCH_KEYS_BYTES = 128 << 20, /* to tell the live documents */
+    SEARCH_ZONES = 1024,           /* equal ranges of a compacted partition's offsets */
     SEARCH_BARS = 120,
     SEARCH_TALLIES_BYTES = 4 << 20, /* kept between searches, for scores */
     SEARCH_TALLIES_MAX = 512,       /* pairs of a query and a partition that have some */
@@ -72,6 +73,7 @@ typedef struct search_target {
     bool queued;        /* in query_search.open */
     bool settling;      /* a task asks for the first offset of `settled_ms` */
     bool held;          /* an open transaction hides what follows */
+    bool is_view;       /* its own round is a transaction, and no cause for a note */
     bool stale;         /* a link copies it, and lags or has stopped */
     cnk_uuid topic_id;
     const char *mappings;    /* for _mapping: those that the topic was made with; NULL: none */
@@ -82,11 +84,12 @@ typedef struct search_target {
     bool lacks_schemas;      /* the registry is unavailable: bytes are searched, and the partition counts as failed */
     /* live.c's */
     bool has_documents; /* documents are asked for, and the topic is compacted */
-    bool needs_values;  /* documents are asked for, and no index counts the topic's tombstones */
+    bool needs_values;  /* documents are asked for, so tombstones do not count */
     int64_t log_end;    /* `end` may lie before it */
     int64_t *replaced;  /* offsets whose keys have newer records, sorted */
     size_t replaced_count;
-    uint8_t ruled_out; /* the partitioners that would have put one of its keys elsewhere; partitioners.h */
+    struct search_zones *zones; /* NULL: its keys have not been read */
+    uint8_t ruled_out;          /* the partitioners that would have put one of its keys elsewhere; partitioners.h */
     int32_t topic_partitions, key_partitions; /* the second as in cnk_meta_key_partitions */
 } search_target;
 
@@ -159,15 +162,23 @@ typedef struct search_tallies { /* tallies.c */
     chronik_timer *timer; /* NULL: nothing is kept */
 } search_tallies;
 
+typedef struct search_filter { /* key_filter.c */
+    size_t size, count;
+    bool has_repeats[SEARCH_ZONES];
+    uint32_t slots[];
+} search_filter;
+
 typedef struct search_live { /* live.c */
     search_target *target;   /* whose keys are read; NULL: none */
     size_t next;             /* in query_search.open */
-    int64_t at;
+    enum { PASS_ALL, PASS_FILTER, PASS_REPEATS } pass;
+    int64_t at, seen; /* seen: behind the last record */
     int error;
-    cnk_map newest; /* a key's offset, in `keys` */
+    search_filter *filter; /* NULL in PASS_ALL */
+    cnk_map newest;        /* a key's offset, in `keys` */
     cnk_arena keys;
-    size_t capacity;          /* of target->replaced */
-    uint64_t replaced, bytes; /* of all targets */
+    size_t capacity;   /* of target->replaced */
+    uint64_t replaced; /* of all targets */
     cnk_service_scan fetch;
     search_job job;
 } search_live;
@@ -358,7 +369,6 @@ typedef struct query_search {
     uint64_t unindexed;            /* offsets of searchable topics that no split covers */
     uint64_t unreadable;           /* records that are neither JSON nor text */
     uint64_t judged;               /* of those found, by the index alone */
-    search_index_use index_use;    /* the greatest of any target */
     unsigned differences;          /* search_difference: those that other nodes have met */
     cnk_writer answer;
     cnk_text shape; /* the client's address, while a job applies its filter_path and pretty */

@@ -1,7 +1,9 @@
 /* See records.h. All copies lie in the call's arena, because its event may outlive the node. */
 #include "search/query/records.h"
 
+#include "node/client/warnings.h"
 #include "search/query/hits.h"
+#include "search/query/notes.h"
 
 /* Points *bytes to a copy; NULL stays NULL. False: no memory. */
 static bool keep(client_call *call, const uint8_t **bytes, int64_t len) {
@@ -57,9 +59,12 @@ static int copy_missing(const query_search *s, client_call *call) {
     return 0;
 }
 
+static void copy_note(void *call, const char *note) { cnk_call_warn(call, note); }
+
 int cnk_query_records_copy(const query_search *s, client_call *call) {
     call->event.a = (int64_t)s->found;
     call->event.b = cnk_query_is_whole(s);
+    (void)cnk_query_notes_each(s, copy_note, call);
     const int rc = copy_hits(s, call);
     return rc ? rc : copy_missing(s, call);
 }

@@ -168,7 +168,7 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     if (s->decoding.session.decode) cnk_write_text(w, cnk_text_of(s->decoding.note));
     if (cnk_query_subquery_type(s) < SHARE_BEGIN_DOTTED) return;
 
-    cnk_write_le32(w, cnk_query_differences(s->query, s->aggs, s->index_use));
+    cnk_write_le32(w, cnk_query_differences(s->query, s->aggs, s->page.order));
     for (size_t i = 0; i < s->target_count; i++) cnk_write_u8(w, s->targets[i].ruled_out);
 }
 
@@ -231,7 +231,7 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
     if (flags & FLAG_DECODED) take_note(s, cnk_read_text(r));
     if (cnk_query_subquery_type(s) >= SHARE_BEGIN_DOTTED) {
         s->differences |= cnk_read_le32(r);
-        for (size_t i = 0; i < share->count; i++) share->targets[i]->ruled_out = cnk_read_u8(r);
+        for (size_t i = 0; i < share->count; i++) share->targets[i]->ruled_out |= cnk_read_u8(r);
     }
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }

@@ -6,13 +6,13 @@
 #include "search/query/scan.h"
 
 #include "platform/base/mem.h"
-#include "replication/meta/index_topic.h"
 #include "search/indexer/lookup.h"
 #include "search/query/collect.h"
 #include "search/query/decoding.h"
 #include "search/query/fetch_hits.h"
 #include "search/query/jobs.h"
 #include "search/query/live.h"
+#include "search/query/partitioners.h"
 #include "search/query/reserve.h"
 #include "search/query/sample.h"
 #include "search/query/schedule.h"
@@ -80,9 +80,8 @@ static void terms_make(query_search *s) {
 /* Splits keep the records that compaction removes. They choose hits by time, so they cannot tell the last record of a key. */
 static int64_t exact_from(const query_search *s, const search_target *t) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(s->rt->shards[0].broker), &t->topic_id);
-    if (INDEX_BUG(COUNTS_GONE)) return 0;
-    if (!topic || topic->settings.compact || t->has_documents || s->by_key || t->partition >= topic->partition_count)
-        return INT64_MAX;
+    if (INDEX_BUG(COUNTS_GONE) || t->has_documents) return 0; /* live.c tells where documents have gone */
+    if (!topic || topic->settings.compact || s->by_key || t->partition >= topic->partition_count) return INT64_MAX;
     return s->rt->tier ? cnk_tier_compaction_reach(s->rt->tier, topic->partitions[t->partition].stream) : 0;
 }
 
@@ -94,8 +93,6 @@ static void target_begin(query_search *s, search_target *t) {
     if (s->service->indexer)
         s->unindexed += cnk_indexer_unindexed(s->service->indexer, &key, (cnk_offsets){t->floor, t->low});
     if (s->terms) t->look = cnk_indexer_look_new(s->service->indexer, &t->topic_id, t->partition, exact_from(s, t));
-    if (t->look && s->index_use != SEARCH_INDEX_JUDGES)
-        s->index_use = exact_from(s, t) == INT64_MAX ? SEARCH_INDEX_SKIPS : SEARCH_INDEX_JUDGES;
     cnk_query_schedule_add(s, t);
 }
 
@@ -190,11 +187,8 @@ static void mark_documents(query_search *s) {
     for (size_t i = 0; (s->kind == SEARCH_HITS || s->kind == SEARCH_COUNT || by_place) && i < s->target_count; i++) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &s->targets[i].topic_id);
         s->targets[i].has_documents = topic && topic->settings.compact;
-        s->targets[i].needs_values = topic && (by_place || !topic->settings.searchable);
-        if (!topic) continue;
-
-        s->targets[i].topic_partitions = topic->partition_count;
-        s->targets[i].key_partitions = cnk_meta_key_partitions(topic);
+        s->targets[i].needs_values = true;
+        if (s->targets[i].has_documents) cnk_query_partitioners_begin(&s->targets[i], topic);
     }
 }
 

@@ -155,6 +155,7 @@ static bool open_batch(search_task *task) {
     }
     task->scan.skips = task->lookup ? cnk_indexer_lookup_skips : NULL;
     task->scan.arg = task->lookup;
+    task->scan.skips_tombstones = task->target->needs_values;
     cnk_decode_scan_attach(&task->scan, &c->decoder);
     task->scanning = true;
     task->bytes += b->len;

@@ -5,6 +5,7 @@
 
 #include "platform/base/json_writer.h"
 #include "search/query/hits.h"
+#include "search/query/notes.h"
 #include "search/query/partitioners.h"
 
 static const struct {
@@ -37,7 +38,7 @@ static const struct {
 };
 
 static unsigned differences_of_hits(const query_search *s) {
-    unsigned found = s->page.order ? cnk_order_differences(s->page.order) : 0;
+    unsigned found = 0;
     if (s->page.kind.scores || s->tracks_scores) found |= DIFFERS_IN_SCORES;
     if (!s->sorted && !s->page.kind.by_score && (s->found > 1 || !cnk_query_is_whole(s))) found |= DIFFERS_IN_ORDER;
 
@@ -70,7 +71,7 @@ static void put_warning(cnk_writer *w, const char *type, const char *topic, cons
 void cnk_query_warnings_put(cnk_writer *w, const query_search *s) {
     if (!s->form.documents) return;
 
-    unsigned found = s->differences | cnk_query_differences(s->query, s->aggs, s->index_use);
+    unsigned found = s->differences | cnk_query_differences(s->query, s->aggs, s->page.order);
     if (s->aggs) found |= cnk_aggs_differences(s->aggs);
     if (s->page.count > 0) found |= differences_of_hits(s);
 
@@ -103,11 +104,15 @@ static const char *doubt_about_key(const query_search *s) {
 
 void cnk_query_key_warning_put(cnk_writer *w, const query_search *s) {
     const char *reason = s->by_key ? doubt_about_key(s) : NULL;
-    if (!reason) return;
+    if (s->kind != SEARCH_DOCUMENT && s->kind != SEARCH_VALUE) return;
+    if (!reason && cnk_query_notes_each(s, NULL, NULL) == 0) return;
 
     cnk_json_object(w, "_chronik");
-    cnk_json_array(w, "warnings");
-    put_warning(w, "moved_keys", s->targets[0].topic.p, reason);
-    cnk_json_array_end(w);
+    cnk_query_notes_put(w, s);
+    if (reason) {
+        cnk_json_array(w, "warnings");
+        put_warning(w, "moved_keys", s->targets[0].topic.p, reason);
+        cnk_json_array_end(w);
+    }
     cnk_json_object_end(w);
 }

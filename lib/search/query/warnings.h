@@ -6,7 +6,7 @@
 
 /* Writes the member `warnings` of a search or a count below /_documents, if there are any. */
 void cnk_query_warnings_put(cnk_writer *to, const query_search *s);
-/* Writes the member `_chronik` of a request for a key, if another partition may have a newer record. */
+/* Writes the member `_chronik` of a request for one record, if it has notes, or if another partition may have a newer record. */
 void cnk_query_key_warning_put(cnk_writer *to, const query_search *s);
 
 #endif

@@ -7,6 +7,7 @@
 #include "broker/service/stale_copy.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/base/warnings.h"
 
 typedef struct bounds_call {
     executor_call call;
@@ -93,9 +94,7 @@ static int note_held(executor_topic *topic, const cnk_service_bound *parts, size
     size_t i = 0;
     while (i < count && (parts[i].error || parts[i].end >= parts[i].high_watermark)) i++;
     if (i == count || topic->meta->settings.view) return 0; /* a view's own round is no cause for a warning */
-    snprintf(text, sizeof text,
-             "an open transaction hides the newest records of '%s' until it ends. 'chronik-ctl txn list' names it",
-             topic->meta->name);
+    snprintf(text, sizeof text, CNK_HELD_WARNING_FORMAT, topic->meta->name);
     topic->held_note = cnk_strdup(text);
     return topic->held_note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
 }
