@@ -38,7 +38,7 @@ typedef struct searching {
     char *only;  /* what is still to be looked at; NULL: all */
     long page, timeout_s, left;
     uint64_t found, bytes, unreadable;
-    bool terminal, partial, warned, told_cut;
+    bool terminal, partial;
 } searching;
 
 /* ---- options -------------------------------------------------------------------------------------------------------- */
@@ -227,7 +227,7 @@ static char *query_of(const search_options *o, int count, char **words) {
     if (o->since || o->until) {
         cnk_json_object(&to, NULL);
         cnk_json_object(&to, "range");
-        cnk_json_object(&to, "timestamp");
+        cnk_json_object(&to, "_timestamp");
         if (o->since) put_limit(&to, "gte", o->since);
         if (o->until) put_limit(&to, "lte", o->until);
         cnk_json_object_end(&to);
@@ -277,32 +277,23 @@ static int tell_error(const char *body) {
     return FAILED;
 }
 
-static void warn_of_copies(searching *s, const char *body) {
+void search_tell_notes(const char *body) {
     const char *notes = cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "notes");
     for (const char *at = cnk_json_view_next(notes, NULL); at; at = cnk_json_view_next(notes, at)) {
         size_t len;
         char *note = text_from_json(at, &len);
-        if (note && strstr(note, SEARCH_COPY_NOTE)) {
-            text_put_shown(stderr, note, len, false);
-            fputc('\n', stderr);
-            s->warned = true;
-        }
+        if (note) program_warn_once(note);
         free(note);
     }
 }
 
 /* The node ends `read_as` with these words if it has cut the query. */
-static void warn_of_cut(searching *s, const char *body) {
+static void warn_of_cut(const char *body) {
     size_t len;
     char *reading = text_from_json(cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "read_as"), &len);
     const char *cut = reading ? strstr(reading, "the text is too long, and only its first ") : NULL;
 
-    if (cut) {
-        fprintf(stderr, "%s: ", program_name);
-        text_put_shown(stderr, cut, strlen(cut), false);
-        fputc('\n', stderr);
-        s->told_cut = true;
-    }
+    if (cut) program_warn_once(cut);
     free(reading);
 }
 
@@ -312,8 +303,8 @@ static bool ask_for(searching *s, bool ends, http_response *a) {
     const bool failed = !json || http_post_json(s->config, s->target, json, a);
     free(json);
     if (failed) return false;
-    if (!s->warned) warn_of_copies(s, a->body);
-    if (!s->told_cut) warn_of_cut(s, a->body);
+    search_tell_notes(a->body);
+    warn_of_cut(a->body);
     if (a->status == 200) return true;
     tell_error(a->body);
     free(a->all);

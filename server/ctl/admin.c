@@ -13,8 +13,10 @@
 
 #include "broker/protocol/stored_form.h"
 #include "common/date.h"
+#include "common/program.h"
 #include "client.h"
 #include "options.h"
+#include "platform/base/warnings.h"
 #include "print.h"
 #include "tail.h"
 #include "undo.h"
@@ -310,8 +312,8 @@ const cnk_fetch_response *ctl_spot_fetch(int32_t node, ctl_spot *s, int32_t byte
 }
 
 /* `at` is the time. */
-static void list_offsets(int32_t node, const ctl_spots *own) {
-    cnk_list_offsets_request q = {.replica_id = -1};
+static void list_isolated(int32_t node, const ctl_spots *own, bool committed) {
+    cnk_list_offsets_request q = {.replica_id = -1, .isolation_level = (int8_t)committed};
     CTL_PUSH_SPOTS(q.topics, name, own, s, .timestamp = s->at, .max_num_offsets = 1);
     const cnk_list_offsets_response *a = CTL_ASK(list_offsets, node, &q);
     CTL_EACH (t, a->topics)
@@ -322,6 +324,27 @@ static void list_offsets(int32_t node, const ctl_spots *own) {
             spot->answer = p->offset;
         }
     ctl_response_free(a);
+}
+
+static void list_offsets(int32_t node, const ctl_spots *own) { list_isolated(node, own, false); }
+static void list_stable_offsets(int32_t node, const ctl_spots *own) {
+    list_isolated(node, own, ctl_versions(node, CNK_KAFKA_API_LIST_OFFSETS, &(int){0}) >= 2);
+}
+
+bool ctl_spots_warn_of_held(const ctl_spots *all) {
+    ctl_spot *stable = ctl_alloc((size_t)all->count, sizeof *stable);
+    for (int i = 0; i < all->count; i++)
+        stable[i] = (ctl_spot){.topic = all->spots[i].topic, .partition = all->spots[i].partition, .at = ASK_END};
+    ctl_ask_leaders(list_stable_offsets, stable, all->count, CTL_LOOKS);
+
+    bool any = false;
+    for (int i = 0; i < all->count; i++) {
+        if (stable[i].error || stable[i].answer >= all->spots[i].end) continue;
+        program_warn_once(ctl_text(CNK_HELD_WARNING_FORMAT, stable[i].topic));
+        any = true;
+    }
+    free(stable);
+    return any;
 }
 
 /* The offsets of a time in all spots. A spot keeps its first error. */
@@ -438,7 +461,7 @@ static ctl_setting setting_of(const cnk_describe_configs_response_describe_confi
     return s;
 }
 
-ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
+static ctl_setting *describe_settings(int resource, const char *name, bool needed, int *ret_count) {
     const int32_t node = node_of(resource, name);
     cnk_describe_configs_request q = {.include_synonyms = true};
     CTL_PUSH(q.resources, .resource_type = (int8_t)resource, .resource_name = ctl_string(name),
@@ -446,12 +469,20 @@ ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
     const cnk_describe_configs_response *a = CTL_ASK(describe_configs, node, &q);
     if (a->results.count != 1) ctl_die(CTL_FAILED, "the broker's response has no result for %s", name);
     const cnk_describe_configs_response_describe_configs_result *r = a->results.items;
-    if (r->error_code && ctl_on_failure) ctl_on_failure(r->error_code, ctl_chars(r->error_message));
-    if (r->error_code) ctl_die(CTL_FAILED, "%s: %s", name, ctl_error(r->error_code, r->error_message.data));
+    if (r->error_code && needed && ctl_on_failure) ctl_on_failure(r->error_code, ctl_chars(r->error_message));
+    if (r->error_code && needed) ctl_die(CTL_FAILED, "%s: %s", name, ctl_error(r->error_code, r->error_message.data));
     *ret_count = r->configs.count;
     ctl_setting *settings = ctl_alloc((size_t)*ret_count, sizeof *settings);
     for (int i = 0; i < *ret_count; i++) settings[i] = setting_of(&r->configs.items[i]);
     return settings;
+}
+
+ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count) {
+    return describe_settings(resource, name, true, ret_count);
+}
+
+ctl_setting *ctl_settings_try(int resource, const char *name, int *ret_count) {
+    return describe_settings(resource, name, false, ret_count);
 }
 
 typedef struct new_settings {

@@ -113,6 +113,8 @@ int ctl_spot_compare(const void *a, const void *b); /* by topic and partition */
 void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position);
 /* The same for the topics' partitions, or only for --partition. Ends the program if one does not answer. */
 ctl_spots ctl_spots_chosen(const ctl *c, const ctl_topics *topics, const ctl_position *position);
+/* Warns, and returns true, if an open transaction begins before the `end` of one of the sorted spots. Call it before they are read. */
+bool ctl_spots_warn_of_held(const ctl_spots *sorted);
 bool ctl_spot_is_missing(const ctl_spot *spot); /* it exists, but its leader has not answered */
 /* Names the missing spots on standard error. Returns true if there are any. */
 bool ctl_spots_note_missing(const ctl_spot *spots, int count);
@@ -143,6 +145,8 @@ enum {
     CTL_RESOURCE_GROUP = 32
 };
 ctl_setting *ctl_settings_of(int resource, const char *name, int *ret_count);
+/* The same, but a refusal gives no settings, and does not end the program. */
+ctl_setting *ctl_settings_try(int resource, const char *name, int *ret_count);
 /* Sets the options in one request, and removes those without a value. Ends the program if that fails. */
 void ctl_settings_alter(int resource, const char *name, const ctl_setting *settings, int count);
 void ctl_settings_change(int resource, const char *name, char *const *words, int count, bool set);

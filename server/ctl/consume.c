@@ -31,10 +31,18 @@ typedef struct consuming {
     ctl_format format;
     const char *group;            /* NULL: none */
     bool terminal, follow, waits; /* waits: for the group to share the partitions out */
+    bool held;                    /* an open transaction hides records */
     part *parts;
     int part_count;
     int64_t printed, total, committed_ms;
 } consuming;
+
+/* With --follow, the hidden records come when the transaction ends. */
+static bool ends_at_transactions(const consuming *s) {
+    char level[32] = "";
+    (void)rd_kafka_conf_get(rd_kafka_conf(s->rk), "isolation.level", level, &(size_t){sizeof level});
+    return !s->follow && strcmp(level, "read_committed") == 0;
+}
 
 /* ---- without a group ---------------------------------------------------------------------------------------------- */
 
@@ -55,6 +63,7 @@ static void assign_parts(consuming *s) {
     ctl_spot *spots = chosen.spots;
     ctl_position_check("--from", &position, spots, count);
     if (ctl_value(s->c, CTL_UNTIL)) end_at(s->c, &topics, spots, ctl_value(s->c, CTL_UNTIL));
+    s->held = ends_at_transactions(s) && ctl_spots_warn_of_held(&chosen);
     s->parts = ctl_alloc((size_t)count, sizeof *s->parts);
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(count);
     for (int i = 0; i < count; i++) {
@@ -113,6 +122,13 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event, rd_kafka_top
 
 static void subscribe(consuming *s) {
     const ctl_topics topics = ctl_topics_need(s->c->words, s->c->count);
+    if (ends_at_transactions(s)) {
+        ctl_spots all;
+        all.spots = ctl_spots_of(&topics, &all.count);
+        ctl_spots_find(all.spots, all.count, NULL);
+        s->held = ctl_spots_warn_of_held(&all);
+    }
+
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(topics.count);
     for (int i = 0; i < topics.count; i++)
         rd_kafka_topic_partition_list_add(list, topics.topics[i].name, RD_KAFKA_PARTITION_UA);
@@ -225,7 +241,7 @@ int ctl_consume(const ctl *c) {
         assign_parts(&s);
     read_on(&s);
     ctl_progress_end();
-    if (s.printed == 0 && s.total > 0 && is_done(&s))
+    if (s.printed == 0 && s.total > 0 && is_done(&s) && !s.held)
         ctl_note("these offsets have no records: transactions, compaction and recoveries leave gaps. --from also takes "
                  "a time, such as 2h");
     if (s.group) commit(&s);

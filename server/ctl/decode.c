@@ -23,7 +23,6 @@ static struct {
     http_response answer;
     const char *hits, *hit; /* the first that has not been passed */
     char *key, *value, *key_message, *value_message;
-    bool warned;
 } window;
 
 static const char *member_of(const char *object, const char *outer, const char *name) {
@@ -34,11 +33,7 @@ static void check_answer(const char *body) {
     size_t len;
     const char *failure = cnk_json_view_next(member_of(body, "_shards", "failures"), NULL);
     const char *late = cnk_json_view_member(body, "timed_out");
-    char *note = text_from_json(cnk_json_view_next(member_of(body, "_chronik", "notes"), NULL), &len);
-    const bool is_about_decoding = note && !strstr(note, SEARCH_COPY_NOTE); /* the notes of links come last */
-    if (is_about_decoding && !window.warned) ctl_note("%s", note);
-    window.warned |= is_about_decoding;
-    free(note);
+    search_tell_notes(body);
     if (window.answer.status == 200 && !failure && late && *late == 'f') return;
     const char *why =
         text_from_json(failure ? member_of(failure, "reason", "reason") : member_of(body, "error", "reason"), &len);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/search.h"
 #include "daemon.h"
 #include "decode.h"
 #include "encode.h"
@@ -45,6 +46,7 @@ static bool suits_http(const char *key) {
 /* Narrows the ranges to the key's record, or to nothing, if the node can tell. */
 static void ask_node(const ctl *c, const lookup *l, ctl_spots *ranges) {
     const char *body = ctl_node_try_get(c, ctl_text("/%s/_doc/%s", l->topic, ctl_url_encoded(l->key.p)), ASK_TIMEOUT_S);
+    search_tell_notes(body);
     if (cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "warnings")) return; /* it lacks a partition */
 
     const char *found = cnk_json_view_member(body, "found"), *source = cnk_json_view_member(body, "_source");
@@ -137,6 +139,7 @@ int ctl_get(const ctl *c) {
     l.topic = topics.topics[0].name;
     const ctl_spots all = ctl_spots_chosen(c, &topics, &(ctl_position){.kind = CTL_START});
     ctl_spots ranges = all;
+    (void)ctl_spots_warn_of_held(&all);
     if (format.key_type == CTL_KEY_TEXT && !ctl_value(c, CTL_PARTITION) && suits_http(key)) ask_node(c, &l, &ranges);
     ctl_range_reader reader = {.c = c, .take = compare, .arg = &l, .committed = true};
     hit newest = scan(&reader, &l, &ranges);

@@ -204,6 +204,7 @@ int ctl_group_skip(const ctl *c) {
     }
     ctl_range_close(&reader);
     if (ctl_interrupted) return 128 + SIGINT;
+    if (!stuck) (void)ctl_spots_warn_of_held(&all);
     if (!stuck) ctl_die(CTL_FAILED, "group %s has no record to skip there", t.g.name);
     stuck->at = next;
     if (move(c, &t, &(ctl_spots){stuck, 1}))

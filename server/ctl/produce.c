@@ -20,6 +20,7 @@
 #include "options.h"
 #include "print.h"
 #include "records.h"
+#include "retention.h"
 #include "undo.h"
 
 enum { POLL_MS = 100, METADATA_MS = 2000 };
@@ -117,6 +118,8 @@ static rd_kafka_resp_err_t try_record(const producing *p, const record *r) {
 }
 
 static void send_record(producing *p, const record *r) {
+    if (r->time_ms > 0) ctl_retention_warn_if_expired(p->topic, r->time_ms);
+
     rd_kafka_resp_err_t error;
     do {
         error = try_record(p, r);

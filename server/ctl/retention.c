@@ -10,11 +10,12 @@
 
 #include "admin.h"
 #include "options.h"
+#include "platform/base/warnings.h"
 #include "print.h"
 #include "topic.h"
 #include "undo.h"
 
-enum { BARE_BELOW = 1000 };
+enum { BARE_BELOW = 1000, DEFAULT_RETENTION_MS = 7 * 86400 * 1000 };
 
 static const char *without_prefix(const char *word) { return strncmp(word, "log.", 4) == 0 ? word + 4 : word; }
 
@@ -87,6 +88,21 @@ static int64_t limit_of(const ctl_setting *settings, int count, const change *c,
 /* The age in ms at which the topic's records go; INT64_MAX: never. */
 static int64_t age_limit(const ctl_setting *settings, int count, const change *c) {
     return limit_of(settings, count, c, value_after(settings, count, "retention.ms", c->level, c->ms));
+}
+
+void ctl_retention_warn_if_expired(const char *topic, int64_t time_ms) {
+    static int64_t limit_ms = -1;
+    static int count;
+    if (limit_ms < 0) {
+        const ctl_setting *settings = ctl_settings_try(CTL_RESOURCE_TOPIC, topic, &count);
+        const char *type = value_after(settings, count, "message.timestamp.type", "topic", NULL);
+        limit_ms = count > 0 ? age_limit(settings, count, &(change){.level = "topic"}) : DEFAULT_RETENTION_MS;
+        if (strcmp(type, "LogAppendTime") == 0) limit_ms = INT64_MAX;
+    }
+    if (ctl_wall_ms() - time_ms <= limit_ms) return;
+
+    ctl_note("%s" CNK_EXPIRED_WARNING, count > 0 ? "" : "the topic's options cannot be read. If it has the defaults, ");
+    limit_ms = INT64_MAX;
 }
 
 /* The bytes that each partition keeps; INT64_MAX: all. */

@@ -80,6 +80,7 @@ static int64_t read_topic(const ctl *c, const char *topic, survey *s) {
     ctl_spot all = {.topic = topic};
     ctl_spots_find(&all, 1, &start);
     if (all.error) ctl_die(CTL_FAILED, "%s: %s", topic, ctl_error(all.error, NULL));
+    (void)ctl_spots_warn_of_held(&(ctl_spots){&all, 1});
     const int64_t count = ctl_range_read(&reader, &all);
     ctl_range_close(&reader);
     if (ctl_interrupted) ctl_die(CTL_FAILED, "interrupted");
