@@ -121,6 +121,7 @@ def test_splits_of_the_last_release(d):
 
 def test_only_records_cause_warnings(b):
     values = [{'@timestamp': '2026-10-01T10:00:00Z', 'm': 'mail.example.com is down', 'to': 'mail', 'pad': PAD}] * 1000
+    values[0] = {**values[0], 'm': 'mail from 192.0.2.7'}
     fill(raw.Connection(b.kafka), 'plain', [('shop', value, now_ms()) for value in [*values[:9], None]])
     fill_indexed(b, 'indexed', [('shop', value) for value in [*values, None]])
 
@@ -132,7 +133,7 @@ def test_only_records_cause_warnings(b):
             assert warnings(b, topic, query=since) == warnings(b, topic, query={'bool': {'must_not': since}}) == types
 
         for types, texts in [
-            ([], ['m:down', 'to:mail', 'down', 'm:"is down"', 'NOT m:down', 'm:do*']),
+            ([], ['m:down', 'to:mail', 'down', 'm:"is down"', 'NOT m:down', 'm:do*', 'm:192.0.2.7', 'm:"mail from"']),
             (['words'], ['m:mail', 'm:exa*', 'NOT m:com', 'm:"com is"', 'm:is.down']),
             (['several_fields'], ['shop']),
         ]:
@@ -144,7 +145,7 @@ def test_splits_in_the_store_know_tombstones_and_joined_words(d):
     Path(d, 'store').mkdir()
     options = [*WITH_KEY, f'--object-store-url=file://{d}/store', '--wal-rotation-ms=1000']
     with Daemon(f'{d}/data', *options) as b:
-        values = [{'m': f'host{n}.example is down', 'pad': 4 * PAD} if n % 2 else None for n in range(9000)]
+        values = [{'m': f'{n} mail.example is down', 'pad': 4 * PAD} if n % 2 else None for n in range(9000)]
         fill(raw.Connection(b.kafka), 't', [('k', value, now_ms()) for value in values], size=50, searchable='true')
         until(lambda: list(Path(d).glob('store/segments/t/0/index/*.index')), 'no split is uploaded', 200)
     shutil.rmtree(f'{d}/data/index')

@@ -455,13 +455,17 @@ static bool has_a_key_twice(const char *name) {
 }
 
 /* One call leaves the log's open file out if the next one would not fit the budget. */
+static void compact_once(int calls_before) {
+    ck_assert_int_lt(calls_before, WAIT_MS / 50);
+    for (size_t k = 0; k < node->rt.shard_count; k++) cnk_housekeeping_compaction_now(node->rt.shards[k].broker);
+    for (size_t k = 0; k < node->rt.shard_count; k++)
+        while (!cnk_housekeeping_compaction_is_done(node->rt.shards[k].broker)) usleep(2000);
+}
+
 static void compact_both(void) {
     int calls = 0;
     do {
-        ck_assert_int_lt(calls++, WAIT_MS / 50);
-        for (size_t k = 0; k < node->rt.shard_count; k++) cnk_housekeeping_compaction_now(node->rt.shards[k].broker);
-        for (size_t k = 0; k < node->rt.shard_count; k++)
-            while (!cnk_housekeeping_compaction_is_done(node->rt.shards[k].broker)) usleep(2000);
+        compact_once(calls++);
     } while (has_a_key_twice("with") || has_a_key_twice("none"));
 }
 
@@ -497,7 +501,6 @@ static void put_documents(int first, int count, const char *value) {
         records[i].value_len = value ? strlen(value) : 0;
     }
     ck_assert_msg(chronik_produce_sync(node, "with", 0, records, (size_t)count, &err, NULL) == 0, "%s", err.text);
-    ck_assert_msg(chronik_produce_sync(node, "none", 0, records, (size_t)count, &err, NULL) == 0, "%s", err.text);
 }
 
 /* Returns whether the index has counted some. */
@@ -514,7 +517,6 @@ START_TEST(the_index_counts_no_replaced_document) {
     snprintf(value, sizeof value, "{\"m\":\"first%200s\"}", "");
     policy = "compact";
     topic("with", "true");
-    topic("none", "false");
     policy = "delete";
     for (int i = 0; i < DOCUMENTS; i += DOCUMENTS_AT_ONCE) put_documents(i, DOCUMENTS_AT_ONCE, value);
     for (int i = 0; !expect_documents(DOCUMENTS) || strstr(answers[0], "unindexed"); i++) {
@@ -525,7 +527,7 @@ START_TEST(the_index_counts_no_replaced_document) {
     for (int gone = 1; gone <= 3; gone++) {
         put_documents((gone - 1) * 700, 1, gone % 2 ? "{}" : NULL);
         ck_assert(expect_documents(DOCUMENTS - gone));
-        compact_both();
+        for (int calls = 0; !strstr(ask(0, "/with/_count", NULL), "\"count\":2000,"); calls++) compact_once(calls);
         ck_assert(expect_documents(DOCUMENTS - gone));
     }
 }

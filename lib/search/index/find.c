@@ -75,6 +75,17 @@ static cnk_bar bar_below(const answering *a, int64_t offset) {
 
 static bool collects(const finder *f) { return f->taker && f->taker->collector && f->question->terms->rows; }
 
+/* Leaves a few matches to the scan, which warns only if a word is joined there. Any more cause the warning unread. */
+static void check_joined(const finder *f, uint64_t *yes) {
+    const uint64_t rows = atomic_load(f->joined) & DIFFERS_IN_WORDS ? 0 : cnk_set_count(yes, f->words);
+    if (rows == 0) return;
+
+    if (f->question->is_tiered || atomic_fetch_add(f->question->terms->checked_rows, rows) + rows > CHECKED_ROWS_MAX)
+        cnk_search_note(f->joined, DIFFERS_IN_WORDS);
+    else
+        cnk_set_clear(yes, f->words);
+}
+
 /* Leaves the taker's rows in verdict.yes, and fills `scanned`. */
 static void judge_run(answering *a) {
     finder *f = &a->f;
@@ -92,6 +103,7 @@ static void judge_run(answering *a) {
     if (promises && !f->source.error) cnk_rank_prepare(a->ranker, a->bar, v);
     if (promises && !a->bar.counts) cnk_set_and(v.may, v.may, a->ranker->promising, f->words);
     if (!cnk_finder_takes(f, f->run.offsets)) cnk_set_clear(v.yes, f->words);
+    if (f->joined) check_joined(f, v.yes);
     cnk_set_minus(a->scanned, v.may, v.yes, f->words);
     if (cnk_finder_has_mark(f, MARK_UNKNOWN)) cnk_set_or(a->scanned, a->unknown, f->words);
     if (collects(f) && cnk_set_before(v.yes, &(uint32_t){f->run.rows}) && cnk_finder_columns(f))

@@ -71,8 +71,9 @@ struct finder {
     found_node *root, *filters; /* filters: those of the aggregations, linked by `next` */
     uint32_t leaf_count;
     found_list *marked[MARK_TOMBSTONE + 1];
-    bool outdated;                                       /* as in cnk_split_answer */
-    uint64_t entries;                                    /* read so far */
+    bool outdated;       /* as in cnk_split_answer */
+    atomic_uint *joined; /* the query's differences, if a match may rest on a joined word; else NULL */
+    uint64_t entries;    /* read so far */
     void (*skips_list)(finder *f, const postings *list); /* not NULL: it gets the lists of `more`, which are not read */
     /* the run at hand */
     uint32_t run_number;

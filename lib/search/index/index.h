@@ -189,6 +189,7 @@ typedef struct cnk_split_question {
     const cnk_scorer *scorer;     /* settled; NULL: scores do not matter */
     cnk_bar bar;                  /* used unless a taker gets the records */
     const cnk_split_taker *taker; /* NULL: all that may match is in the ranges */
+    bool is_tiered;               /* its records are slow to read */
 } cnk_split_question;
 
 typedef struct cnk_split_range {

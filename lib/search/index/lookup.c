@@ -172,8 +172,15 @@ static bool is_joined(finder *f, const search_leaf *leaf, const terms_word *word
 
 /* No scan sees the records that an option decides, so the dictionary tells whether Elasticsearch may judge them otherwise. */
 static void note_differences(finder *f, const search_leaf *leaf, const terms_option *plan, const found_word *rarest) {
-    for (const terms_word *word = plan->words; word; word = word->next)
-        if (word->may_be_joined && is_joined(f, leaf, word)) cnk_search_note(leaf->differences, DIFFERS_IN_WORDS);
+    const cnk_query *query = f->question->terms->query;
+    const bool matches_tell = leaf->differences == &query->differences && !query->negates;
+    for (const terms_word *word = plan->words; word; word = word->next) {
+        if (!word->may_be_joined || !is_joined(f, leaf, word)) continue;
+        if (matches_tell)
+            f->joined = leaf->differences;
+        else
+            cnk_search_note(leaf->differences, DIFFERS_IN_WORDS);
+    }
 
     for (const found_list *list = rarest->lists; list && leaf->field.part == PART_ANY; list = list->next)
         if (rarest->list_count > WORD_LISTS_MAX || !is_in_value(f->split, list->field))

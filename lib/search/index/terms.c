@@ -176,6 +176,7 @@ int cnk_terms_of(const cnk_query *query, const cnk_terms_use *use, cnk_terms **r
     cnk_arena_init(&t->arena, 2048, 0);
     t->query = query;
     t->aggs = use->aggs;
+    t->checked_rows = take(t, sizeof *t->checked_rows);
     plan_leaves(t);
     for (uint32_t i = 0; i < query->leaf_count; i++)
         narrows |= t->error || t->leaves[i].by_terms || query->leaves[i]->kind == LEAF_IDS ||

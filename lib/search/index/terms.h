@@ -7,6 +7,8 @@
 
 enum { RANKED_LEAVES_MAX = 128 }; /* a query with more gets its scores from the scan */
 
+enum { CHECKED_ROWS_MAX = 256 }; /* matches that a search reads only to see whether it must warn of joined words */
+
 typedef struct word_range {
     index_word low, high;
     bool hashed; /* other words may share its terms */
@@ -47,10 +49,11 @@ struct cnk_terms {
     const cnk_aggs *aggs;
     terms_leaf *leaves; /* of the query, then of each filter of the aggregations */
     uint32_t leaf_count, filter_count;
-    bool judges;         /* a taker gets the records that match for sure */
-    bool rows;           /* it needs more than their number */
-    bool ranks;          /* the index computes scores */
-    terms_field *fields; /* whose columns the taker needs */
+    bool judges;                    /* a taker gets the records that match for sure */
+    bool rows;                      /* it needs more than their number */
+    bool ranks;                     /* the index computes scores */
+    terms_field *fields;            /* whose columns the taker needs */
+    _Atomic uint64_t *checked_rows; /* so far, by all threads */
     int error;
 };
 

@@ -28,6 +28,8 @@ index_look *cnk_indexer_look_new(cnk_indexer *x, const cnk_uuid *topic, int32_t 
     look->exact_from = exact_from;
     look->view = part->view;
     look->view->refs++;
+    for (size_t i = splits; i-- > 0 && look->stored_end == 0;)
+        if (look->view->at[i]->key) look->stored_end = look->view->at[i]->place.offsets.to;
     return look;
 }
 
@@ -142,6 +144,7 @@ static int find(index_lookup *l, index_use *use, const cnk_split_question *quest
 static bool ask_split(index_lookup *l, index_use *use, cnk_split_question question) {
     const int64_t first = use->split->place.offsets.from;
     question.within = (cnk_offsets){first > question.within.from ? first : question.within.from, l->below};
+    question.is_tiered = first < l->look->stored_end;
     if (first < l->look->exact_from) question.taker = NULL;
     cnk_split_answer answer = {.ranges = l->ranges, .max = l->room, .below = question.within.from};
     if (use->split->bytes > 0) l->error = cnk_indexer_blame(use->split, find(l, use, &question, &answer));

@@ -13,6 +13,7 @@ typedef struct index_look { /* a partition's splits, as one search sees them */
     index_key key;
     index_view *view;
     int64_t exact_from; /* splits that begin before it may have records that the log has not */
+    int64_t stored_end; /* of the last split that the store has */
     bool damaged;       /* one of its splits is damaged */
     bool failed[];      /* for each split: this search scans its offsets */
 } index_look;
