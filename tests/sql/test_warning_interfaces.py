@@ -29,8 +29,8 @@ KEY = {'X-API-Key': links.KEY}
 OLD = {'value': '{}', 'timestamp': views.now_ms() - 10 * 86400_000}
 
 
-def create(b, topic, value=b'{"n":1}', **options):
-    fill(raw.Connection(b.kafka), topic, [('k', value, views.now_ms())], **options)
+def create(b, topic, value=b'{"n":1}', key='k', **options):
+    fill(raw.Connection(b.kafka), topic, [(key, value, views.now_ms())], **options)
 
 
 def hold(b, topic):
@@ -45,8 +45,9 @@ def pause_mirror(b, topic):
     until(lambda: sql(b, f'SELECT n FROM {topic}', KEY).body['warnings'], 'the mirror passes for complete')
 
 
-def register(b, subject, *fields):
-    schema = {'type': 'record', 'name': 'r', 'fields': [{'name': name, 'type': 'int', 'default': 0} for name in fields]}
+def register(b, subject, *fields, has_defaults=True):
+    default = {'default': 7} if has_defaults else {}
+    schema = {'type': 'record', 'name': 'r', 'fields': [{'name': name, 'type': 'int', **default} for name in fields]}
     response = ask(b, f'POST /registry/subjects/{subject}/versions', KEY, {'schema': json.dumps(schema)})
     assert response.status == 200, response
     return b'\0' + json.loads(response.body)['id'].to_bytes(4, 'big')
@@ -54,6 +55,31 @@ def register(b, subject, *fields):
 
 def cut_avro(b, topic):
     create(b, topic, register(b, f'{topic}-value', 'n') + b'\xff')
+
+
+def add_field(b, topic):
+    create(b, topic, register(b, f'{topic}-value', 'm') + b'\2')
+    register(b, f'{topic}-value', 'm', 'n')
+
+
+def use_other_subject(b, topic):
+    register(b, f'{topic}-value', 'm', 'n', has_defaults=False)
+    create(b, topic, register(b, 'other', 'm') + b'\2', **{'sql.reader.schema': 'latest'})
+
+
+def swap_fields(b, topic):
+    register(b, topic, 'm', 'n')
+    register(b, topic, 'n', 'm')
+    create(b, topic, b'\2\4', **{'value.schema': topic})
+
+
+def arrive_late(b, view):
+    record = {'ms': views.now_ms() - 60000}
+    create(b, 'events', record)
+    views.create(b, view, "SELECT count(*) AS n FROM tumble(events, ms, '1s')", who=KEY)
+    until(lambda: views.sql(b, statement(view), KEY))
+    views.send(raw.Connection(b.kafka), 'events', record)
+    until(lambda: sql(b, statement(view), KEY).body['warnings'], 'the view counts no late record')
 
 
 class Cause(NamedTuple):
@@ -68,6 +94,22 @@ WARNINGS = {  # by their topics
     'expiring': Cause("older than the topic's retention.ms", 'write', create),
     'mirror': Cause("'mirror' is a copy that may lack records", 'select search get', pause_mirror),
     'undecoded': Cause('are not decoded', 'select search', cut_avro),
+    'evolved': Cause('were read with the older schema', 'select', add_field),
+    'unfit': Cause('do not fit a latest version', 'select', use_other_subject),
+    'swapped': Cause('differ in their encoding', 'select search', swap_fields),
+    'keyed': Cause(
+        'values of another format',
+        'select',
+        functools.partial(create, key='{"id":1}'),
+        "SELECT count(*) FROM {} WHERE _key = '1'",
+    ),
+    'late': Cause('has dropped late records', 'select', arrive_late),
+    'micros': Cause(
+        'after 9999',
+        'select',
+        functools.partial(create, value={'n': OLD['timestamp'] * 1000}),
+        "SELECT count(*) FROM {} WHERE n > ago('1h')",
+    ),
     'sound': Cause('', 'select search get read write', functools.partial(create, **{'retention.ms': '-1'})),
 }
 
@@ -93,7 +135,7 @@ def streamed(b, topic):
 
 
 def port(b, topic):
-    with contextlib.closing(Session(b, password=links.KEY)) as session:
+    with contextlib.closing(Session(b, 'key', links.KEY)) as session:
         answer = session.ask(statement(topic))
     assert not answer.error
     return answer.warnings
