@@ -12,8 +12,8 @@ from lib.secured import ask
 FORGETS = *WITH_KEY, '--log-cleaner-delete-retention-ms=0'
 
 
-def post(node):
-    return ask(node, 'POST /_topics/t/records?key=7', {**KEY, 'Idempotency-Key': 'once'}, 'x')
+def post(node, key='once'):
+    return ask(node, 'POST /_topics/t/records?key=7', {**KEY, 'Idempotency-Key': key}, 'x')
 
 
 def check_retry(b, home):
@@ -58,4 +58,5 @@ def test_another_partition_without_a_leader_only_causes_a_warning(d):
         leader = partitions(cluster, 1, 't')[ends.index(1)][0]
         cluster.kill(leader % 3 + 1)
         response = until(lambda: (r := post(nodes[leader])).status == 200 and r)
-        assert 'not all partitions were asked' in response.body['warning']
+        assert response.body['partitions'][0]['duplicate']
+        assert 'not all partitions were asked' in post(nodes[leader], 'new').body['warning']

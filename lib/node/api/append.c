@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "broker/core/broker.h"
+#include "broker/service/metadata.h"
 #include "node/api/duplicates.h"
 #include "node/api/recall.h"
 #include "node/api/record_json.h"
@@ -29,7 +30,9 @@ enum {
     RECORD_SLACK_BYTES = 14,   /* for the deltas of timestamp and offset, which a record has behind a batch's first */
     FEATURE_PAUSE_MS = 10,
     LEADER_PAUSE_MS = 100,
-    COMPARE_MS = 5000, /* for the duplicates of one round */
+    COMPARE_MS = 5000,       /* for the duplicates of one round */
+    RECALL_MOVED_MS = 2000,  /* for a partition's leader, after a recorded change; it covers a failover */
+    RECALL_DOUBTED_MS = 500, /* the same, if nothing shows a change */
     WHY_BYTES = 600
 };
 #define NO_RECORD CNK_API_NO_RECORD
@@ -40,8 +43,8 @@ enum {
 #define OTHER_BODY                                                                                                     \
     "this idempotency key has stored different records, so these are not stored. Give each new request a new key"
 #define NOT_RECALLED                                                                                                   \
-    "not all partitions were asked for this idempotency key. If a key schema was deleted since an earlier try, the "   \
-    "records are stored twice"
+    "not all partitions were asked for this idempotency key. If this is a retry, and partitions were added or a key "  \
+    "schema was deleted, the records may be stored twice"
 #define NOT_COMPARED                                                                                                   \
     "this idempotency key has stored records that cannot be compared with these: they are deleted or unreadable, or "  \
     "a schema may have changed. If this request is no retry, send it with a new key"
@@ -88,7 +91,7 @@ typedef struct append_run {
     cnk_create_topic topic;
     cnk_list_offsets list;
     cnk_list_offsets_part end;
-    bool may_skip_recall; /* nothing shows that records have moved, so a partition without a leader refuses nothing */
+    bool may_miss_earlier; /* an earlier try may be in a partition that was not asked */
 } append_run;
 
 static void find_topic(cnk_service_task *task);
@@ -349,6 +352,8 @@ static void take_part(cnk_api_call *call, lane *l, const cnk_produce_part *part)
         o->status = 200;
         o->offset = part->base_offset;
         if (is_known) add_duplicate(call->append->run, o);
+        if (!is_known && call->append->run->may_miss_earlier && !call->append->warning)
+            call->append->warning = NOT_RECALLED;
         l->stored = l->due;
         l->due = l->due->later;
     }
@@ -583,17 +588,26 @@ static void make_tag(const cnk_api_append *a, const cnk_meta_topic *topic) {
     run->tag = (uint16_t)(1 + (a->count + partitions * 40507 + schema * 27073) % UINT16_MAX);
 }
 
-/* Returns whether an earlier try, whose key the logs still know, may have chosen other partitions. */
-static bool may_have_moved(const cnk_api_call *call, const cnk_meta_topic *topic) {
+static bool names_all_partitions(const cnk_api_append *a) {
+    for (size_t i = 0; a->records && i < a->count; i++)
+        if (a->records[i].partition < 0) return false;
+    return true;
+}
+
+/* Returns the recall's `patience_ms`, or -1 if no earlier try can have chosen other partitions. After added partitions or
+ * a purged schema, a write still needs only the leaders of its own partitions. */
+static int32_t recall_patience_ms(const cnk_api_call *call, const cnk_meta_topic *topic) {
     const cnk_api_append *a = call->append;
+    const bool keys_choose = a->run->is_spread && topic->partition_count > 1;
+    if (!a->run->key || a->run->misfit == CHRONIK_ENOMEM) return -1;
+    if (a->run->misfit || a->dry_run) return 0;
+    if (keys_choose && (a->key_schema_id || a->had_key_schema_ms == INT64_MAX)) return 0;
+
     const int64_t since_ms = cnk_broker_keys_kept_since_ms(call->task.shard);
     const bool had_schema = a->had_key_schema_ms > 0 && a->had_key_schema_ms >= since_ms;
-    if (a->run->is_spread && topic->partition_count > 1 && (a->key_schema_id || had_schema)) return true;
-
     const bool has_grown = topic->growth.from > 0 && topic->growth.at_ms >= since_ms;
-    for (size_t i = 0; has_grown && i < a->count; i++)
-        if (a->records[i].partition < 0) return true;
-    return false;
+    if ((keys_choose && had_schema) || (has_grown && !names_all_partitions(a))) return RECALL_MOVED_MS;
+    return keys_choose && a->doubts_key_schema ? RECALL_DOUBTED_MS : -1;
 }
 
 /* Returns whether the request still goes to all partitions that have a part of it. The tag misses moved keyless records. */
@@ -652,16 +666,19 @@ static void on_recall_compared(cnk_service_task *task) {
 static void on_recalled(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     cnk_api_append *a = call->append;
-    const append_run *run = a->run;
+    append_run *run = a->run;
     const uint64_t count = run->recall.count;
-    if (task->error && run->may_skip_recall) {
-        a->warning = NOT_RECALLED;
-        start_rounds(call);
-    } else if (task->error && task->error != CHRONIK_EUNSUPPORTED) {
+    run->may_miss_earlier |= run->recall.left_out != 0;
+
+    /* The rest of a retry that has moved may be in a partition that was left out. */
+    const bool has_moved = !task->error && (run->recall.has_other_tag || !meets_recalled(run));
+    const int error = has_moved && count < a->count ? run->recall.left_out : task->error;
+
+    if (error && error != CHRONIK_EUNSUPPORTED) {
         a->at_fault = NO_RECORD;
-        fail(call, cnk_api_status_of(task->error) == 403 ? task->error : CHRONIK_EAGAIN,
+        fail(call, cnk_api_status_of(error) == 403 ? error : CHRONIK_EAGAIN,
              sentence(call, "not all partitions have told what this idempotency key has stored (%s); try again",
-                      chronik_strerror(task->error)));
+                      chronik_strerror(error)));
     } else if (count == a->count) {
         adopt_recalled(a);
         compare_duplicates(call, on_recall_compared);
@@ -673,23 +690,11 @@ static void on_recalled(cnk_service_task *task) {
         fail(call, run->misfit, run->misfit_why);
     } else if (task->error && a->dry_run) {
         fail(call, task->error, CNK_PRODUCE_KEY_UNSUPPORTED);
-    } else if (run->recall.has_other_tag || !meets_recalled(run)) {
+    } else if (has_moved) {
         fail(call, CHRONIK_ECONFLICT, OTHER_OR_MOVED);
     } else {
         start_rounds(call);
     }
-}
-
-/* A recall that may be skipped leaves most of the time to the write. */
-static uint64_t recall_deadline_ns(const cnk_api_call *call) {
-    enum { SKIPPED_AFTER_NS = 500000000 };
-    const append_run *run = call->append->run;
-    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
-    const uint64_t begun_ns = loop->ops->now_ns(loop->self);
-    if (!run->may_skip_recall || run->deadline_ns <= begun_ns) return run->deadline_ns;
-
-    const uint64_t share_ns = (run->deadline_ns - begun_ns) / 4;
-    return begun_ns + (share_ns < SKIPPED_AFTER_NS ? share_ns : SKIPPED_AFTER_NS);
 }
 
 /* Options and schemas may have changed since an earlier try, and must not refuse or move what that has stored. */
@@ -705,15 +710,15 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
         run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
 
     if (run->key) make_tag(a, topic);
-    const bool needs_recall = run->key && (run->misfit || may_have_moved(call, topic) || a->dry_run);
-    run->may_skip_recall =
-        run->key && !needs_recall && a->doubts_key_schema && run->is_spread && topic->partition_count > 1;
+    run->may_miss_earlier = run->key && !cnk_service_metadata_has_leader(call->task.shard) && !names_all_partitions(a);
 
-    if ((needs_recall && run->misfit != CHRONIK_ENOMEM) || run->may_skip_recall) {
+    const int32_t patience_ms = recall_patience_ms(call, topic);
+    if (patience_ms >= 0) {
         run->recall = (cnk_api_recall){.topic = a->topic,
                                        .partition_count = (size_t)topic->partition_count,
                                        .key = run->key,
-                                       .deadline_ns = recall_deadline_ns(call),
+                                       .deadline_ns = run->deadline_ns,
+                                       .patience_ms = patience_ms,
                                        .tag = run->tag};
         cnk_api_recall_run(call, &run->recall, on_recalled);
     } else if (run->misfit) {

@@ -54,6 +54,11 @@ static int take_parts(cnk_api_call *call) {
     }
     for (const cnk_produce_part *part = op->parts; part < op->parts + op->part_count; part++) {
         if (part->error == CHRONIK_ENOTFOUND) continue;
+        if (part->error && r->patience_ms) {
+            r->left_out = part->error;
+            continue;
+        }
+
         const int rc = part->error ? part->error : note(call, part);
         if (rc) return rc;
         op->parts[open++].route.partition = part->route.partition;
@@ -91,7 +96,9 @@ static void ask(cnk_service_task *task) {
     cnk_api_recall *r = call->recall;
     const chronik_loop *loop = cnk_shard_loop(task->shard);
     const uint64_t now_ns = loop->ops->now_ns(loop->self);
-    const int32_t ms = now_ns < r->deadline_ns ? (int32_t)((r->deadline_ns - now_ns) / 1000000) : 0;
+    int32_t ms = now_ns < r->deadline_ns ? (int32_t)((r->deadline_ns - now_ns) / 1000000) : 0;
+    if (r->patience_ms && ms > r->patience_ms) ms = r->patience_ms;
+
     r->produce = (cnk_produce){.context = cnk_api_context(call, ms),
                                .acks = -1,
                                .timeout_ms = ms,
