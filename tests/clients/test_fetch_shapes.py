@@ -62,6 +62,8 @@ class Fetcher:
         self.version, self.read_committed = version, read_committed
         self.session, self.epoch, self.in_session = 0, 0 if has_session else -1, {}
         self.positions = {}
+        if version >= FIRST_WITH_MARKER:
+            messages.call(self.connection, 'ApiVersions', 3, ClientSoftwareName='a', ClientSoftwareVersion='1')
 
     def due(self, topic):
         """The records and markers from the position on. A made-up marker has no value here."""
@@ -161,7 +163,7 @@ def test_one_partition_from_each_offset(aged, name):
 
 
 @both_levels
-@pytest.mark.parametrize('version, has_session', [(4, False), (10, True), (11, False), (12, True), (18, True)])
+@pytest.mark.parametrize('version, has_session', [(4, False), (10, False), (11, False), (12, True), (18, True)])
 def test_all_partitions_in_one_request(aged, version, has_session, read_committed):
     """An empty batch has 61 bytes, and a marker has 78."""
     limits = [{'partition_bytes': n} for n in (1, 61, 78, 200)] + [{'MaxBytes': n} for n in (1, 140, 1000)]
@@ -176,6 +178,8 @@ def test_all_partitions_in_one_request(aged, version, has_session, read_committe
 ENDINGS = {
     'kafka-python 2.0': (4, None, {}, None),
     'a script that polls': (4, None, {'wait_ms': 0}, 'gap'),
+    'a script that waits': (7, None, {}, 'empty'),
+    'a script with a session': (10, None, {'SessionEpoch': 0}, 'empty'),
     'kafka-go': (10, 0, {}, None),
     'kafka-go without a wait': (10, 0, {'wait_ms': 0}, None),
     'chronik-ctl of 0.1.4': (10, 0, {'client_id': 'chronik-ctl'}, 'gap'),
@@ -187,6 +191,7 @@ ENDINGS = {
     'Java 2.8': (12, 3, {}, 'commit'),
     'a link': (13, 3, {'RackId': 'chronik:stored'}, 'gap'),
     'a link of 0.1.4 with its own client id': (13, 0, {}, 'gap'),
+    'that link behind a proxy': (13, None, {}, 'gap'),
 }
 
 
@@ -195,6 +200,7 @@ def test_the_last_gap_for_each_kind_of_reader(aged, reader):
     version, api_versions, fields, ending = ENDINGS[reader]
     fetcher, topic = Fetcher(aged, version, read_committed=False), aged.topics['gap-at-the-end']
     fields = {'wait_ms': 1, **fields}
+    fetcher.connection = raw.Connection(aged.broker.kafka, PATIENCE_S)
     fetcher.connection.client_id = fields.pop('client_id', 'own')
     if api_versions is not None:
         messages.call(
@@ -265,7 +271,7 @@ def test_later_records_wake_a_waiting_fetch(aged):
     """It comes last, since it changes the shapes."""
     fetchers = []
     for topic, version, read_committed in itertools.product(aged.topics.values(), [10, 12], [False, True]):
-        fetchers.append(Fetcher(aged, version, read_committed, has_session=read_committed))
+        fetchers.append(Fetcher(aged, version, read_committed, has_session=read_committed and version > 10))
         fetchers[-1].read({topic: topic.start})
 
     with ThreadPoolExecutor(len(fetchers)) as pool:

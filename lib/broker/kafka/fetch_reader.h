@@ -19,8 +19,7 @@ static inline bool cnk_kafka_fetch_is_of_earlier_release(const cnk_kafka_request
     if (r->version == FETCH_OF_KAFKA_GO) return cnk_text_is(r->context.client_id, "chronik-ctl");
     if (cnk_text_is(r->context.client_id, "chronik-link")) return true;
 
-    return r->version >= FETCH_OF_LINKS_MIN && r->version <= FETCH_OF_LINKS_MAX && r->conn->has_asked_versions &&
-           !r->conn->software[0];
+    return r->version >= FETCH_OF_LINKS_MIN && r->version <= FETCH_OF_LINKS_MAX && !r->conn->software[0];
 }
 
 /* Below version 11, some clients hand markers to their application. Two of these also fail on an empty batch: kafka-go,
@@ -33,10 +32,11 @@ static inline cnk_fetch_shape cnk_kafka_fetch_shape(const cnk_kafka_request *r, 
     if (r->version >= FETCH_WITH_MARKER) return CNK_SHAPE_END_MARKER;
 
     if (r->version < FETCH_WITH_BATCHES) return CNK_SHAPE_END_WAIT;
-    if (!r->conn->has_asked_versions) return in->max_wait_ms > 0 ? CNK_SHAPE_END_WAIT : CNK_SHAPE_STORED;
+    if (!r->conn->has_asked_versions && in->max_wait_ms <= 0) return CNK_SHAPE_STORED;
 
     const bool may_be_kafka_go = r->version == FETCH_OF_KAFKA_GO && in->session_epoch == CNK_KAFKA_SESSION_EPOCH_FINAL;
-    return may_be_kafka_go ? CNK_SHAPE_END_WAIT : CNK_SHAPE_END_EMPTY;
+    const bool may_be_kafka_python = r->version == FETCH_WITH_BATCHES && !r->conn->has_asked_versions;
+    return may_be_kafka_go || may_be_kafka_python ? CNK_SHAPE_END_WAIT : CNK_SHAPE_END_EMPTY;
 }
 
 #endif
