@@ -22,7 +22,7 @@
 #include "platform/tls/store.h"
 
 enum { STORE_BYTES_MAX = 1 << 20 };
-enum { TAG_IP_ADDRESS = 0x87 }; /* among a certificate's other names (RFC 5280, 4.2.1.6) */
+enum { TAG_DNS_NAME = 0x82, TAG_IP_ADDRESS = 0x87 }; /* among a certificate's other names (RFC 5280, 4.2.1.6) */
 
 typedef struct client {
     mbedtls_ssl_context ssl;
@@ -148,6 +148,33 @@ static bool is_trusted(const client *c, const char *host) {
     return shown->raw.len == c->own.raw.len && memcmp(shown->raw.p, c->own.raw.p, shown->raw.len) == 0;
 }
 
+static void list_hosts(const mbedtls_x509_crt *shown, char *to, size_t size) {
+    for (const mbedtls_x509_sequence *n = &shown->subject_alt_names; n; n = n->next) {
+        char host[HTTP_WHY_BYTES] = "";
+        if (n->buf.tag == TAG_DNS_NAME) snprintf(host, sizeof host, "%.*s", (int)n->buf.len, (const char *)n->buf.p);
+        if (n->buf.tag == TAG_IP_ADDRESS && (n->buf.len == 4 || n->buf.len == 16))
+            inet_ntop(n->buf.len == 4 ? AF_INET : AF_INET6, n->buf.p, host, sizeof host);
+
+        const size_t len = strlen(to);
+        if (host[0] && snprintf(to + len, size - len, "%s%s", len ? ", " : "", host) >= (int)(size - len)) break;
+    }
+    if (!to[0]) (void)mbedtls_x509_dn_gets(to, size, &shown->subject);
+
+    for (; *to; to++)
+        if (*to < ' ' || *to > '~') *to = '?';
+}
+
+static void explain_distrust(const client *c, char *why) {
+    const mbedtls_x509_crt *shown = mbedtls_ssl_get_peer_cert(&c->ssl);
+    char hosts[HTTP_WHY_BYTES / 2] = "";
+    if (shown && mbedtls_ssl_get_verify_result(&c->ssl) == MBEDTLS_X509_BADCERT_CN_MISMATCH)
+        list_hosts(shown, hosts, sizeof hosts);
+
+    snprintf(why, HTTP_WHY_BYTES, "its certificate is not trusted, or not for this host; %s%s",
+             hosts[0] ? "connect to a host that it names: " : "--tls-ca-cert FILE names the CA certificates to trust",
+             hosts);
+}
+
 /* ---- one question ------------------------------------------------------------------------------------------------ */
 
 static bool shake(client *c, const chronik_config *config, const char *host, char *why) {
@@ -175,9 +202,7 @@ static bool shake(client *c, const chronik_config *config, const char *host, cha
     if (!rc) rc = mbedtls_ssl_handshake(&c->ssl);
     if (rc) return fail(why, "the TLS handshake failed", rc);
     if (is_trusted(c, host)) return true;
-    snprintf(
-        why, HTTP_WHY_BYTES,
-        "its certificate is not trusted, or not for this host; --tls-ca-cert FILE names the CA certificates to trust");
+    explain_distrust(c, why);
     return false;
 }
 

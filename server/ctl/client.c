@@ -193,13 +193,22 @@ static _Noreturn void die_of_failure(void) {
     ctl_die(CTL_FAILED, "%s", text);
 }
 
+/* The failure lacks the certificate, so a second handshake fetches it. */
+static const char *why_untrusted(void) {
+    ctl_stream s;
+    char why[256];
+    if (ctl_stream_open(&s, failure.address.host, failure.address.port, timeout_ms, why, sizeof why))
+        ctl_stream_close(&s);
+    return s.is_other_host ? ctl_text("%s", why) : ctl_text(CTL_TLS_UNTRUSTED, failure.detail);
+}
+
 /* Returns why no broker is there. Any other failure ends the program. */
 static const char *absence(void) {
     const bool at_first_request = strcmp(failure.detail, "ApiVersions") == 0,
                silent = failure.cause == CNK_KCLIENT_SILENT;
     if (failure.cause == CNK_KCLIENT_UNREACHABLE) return ctl_text("%s", failure.detail);
     if (failure.cause == CNK_KCLIENT_TLS_FAILED) return ctl_text(CTL_TLS_FAILED, failure.detail);
-    if (failure.cause == CNK_KCLIENT_UNTRUSTED) return ctl_text(CTL_TLS_UNTRUSTED, failure.detail);
+    if (failure.cause == CNK_KCLIENT_UNTRUSTED) return why_untrusted();
     if (at_first_request && waits && (silent || failure.cause == CNK_KCLIENT_TURNED_AWAY))
         return "it has closed the connection, or has not answered";
     if (at_first_request && silent)

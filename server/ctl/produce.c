@@ -98,6 +98,9 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     if (m->err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION) /* librdkafka drops the broker's sentence */
         trouble = "Policy violation; the node is read-only, the partition is halted, or the topic is a link's copy "
                   "that is not promoted";
+    if (m->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
+        trouble = ctl_text("%s; raise the limit with 'chronik-ctl config set %s max.message.bytes=SIZE'",
+                           ctl_error(m->err, NULL), p->topic);
     ctl_note("topic %s: %s", p->topic, *trouble ? trouble : ctl_error(m->err, NULL));
 }
 

@@ -152,6 +152,20 @@ const char *ctl_pem_check(void) {
     return text_of(to);
 }
 
+static const char *hosts_of(X509 *certificate) {
+    BIO *to = BIO_new(BIO_s_mem());
+    if (!to) ctl_die(CTL_FAILED, "out of memory");
+
+    X509_EXTENSION *names = X509_get_ext(certificate, X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1));
+    if (!names || !X509V3_EXT_print(to, names, 0, 0))
+        X509_NAME_print_ex(to, X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253);
+
+    char *text = ctl_text("%s", text_of(to));
+    for (char *p = text; *p; p++)
+        if (*p < ' ' || *p > '~') *p = '?';
+    return text;
+}
+
 /* The certificate has to be the host's, whose name may be an address. */
 static bool start_tls(ctl_stream *s, const char *host, char *why, size_t size) {
     SSL *tls = SSL_new(context_of());
@@ -163,7 +177,13 @@ static bool start_tls(ctl_stream *s, const char *host, char *why, size_t size) {
     s->tls = tls;
     if (SSL_set_fd(tls, s->fd) && SSL_connect(tls) == 1) return true;
     const long verdict = SSL_get_verify_result(tls);
-    if (verdict != X509_V_OK)
+    X509 *shown = sk_X509_value(SSL_get_peer_cert_chain(tls), 0);
+    s->is_other_host = shown && (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH);
+
+    if (s->is_other_host)
+        snprintf(why, size, "its certificate is not trusted: %s. Connect to a host that it names: %s",
+                 X509_verify_cert_error_string(verdict), hosts_of(shown));
+    else if (verdict != X509_V_OK)
         snprintf(why, size, CTL_TLS_UNTRUSTED, X509_verify_cert_error_string(verdict));
     else
         snprintf(why, size, CTL_TLS_FAILED, tls_reason());
@@ -232,5 +252,6 @@ ssize_t ctl_stream_some(void *stream, char *to, size_t len) {
 void ctl_stream_close(ctl_stream *s) {
     SSL_free(s->tls);
     if (s->fd >= 0) close(s->fd);
-    *s = (ctl_stream){.fd = -1};
+    s->fd = -1;
+    s->tls = NULL;
 }

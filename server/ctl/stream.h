@@ -13,6 +13,7 @@
 typedef struct ctl_stream {
     int fd;
     void *tls;
+    bool is_other_host; /* the open has failed, since the certificate names only other hosts */
 } ctl_stream;
 /* false: why has a sentence. */
 bool ctl_stream_open(ctl_stream *s, const char *host, int port, int timeout_ms, char *why, size_t size);

@@ -12,6 +12,7 @@ import threading
 import pytest
 
 from lib import BUILD, Daemon, clean_env, raw
+from lib.ctl import ctl
 from lib.secured import PATIENCE_S, RIGHTS, connect
 from lib.security import certificate
 
@@ -23,7 +24,7 @@ ENV = {
 
 
 @contextlib.contextmanager
-def relay(b, host):
+def relay(b, host, listener_name='http'):
     """Its port, and what clients have sent."""
     seen = bytearray()
 
@@ -32,7 +33,7 @@ def relay(b, host):
             while True:
                 with (  # noqa: SIM117
                     listener.accept()[0] as one,
-                    socket.create_connection(('127.0.0.1', int(b.addresses['http'].split(':')[1]))) as other,
+                    socket.create_connection(('127.0.0.1', int(b.addresses[listener_name].split(':')[1]))) as other,
                 ):
                     with contextlib.suppress(ConnectionError):
                         while data := (s := select.select([one, other], [], [])[0][0]).recv(65536):
@@ -80,7 +81,8 @@ def test_chronikd(d):
     with Daemon(f'{d}/data', *own, *KEY) as b:
         assert secret(b, 'chronikd', '127.0.0.1', '--tls-ca-cert', ca, *KEY) == 'ok'
         assert 'not trusted' in secret(b, 'chronikd', '127.0.0.1', '--tls-ca-cert', other_ca, *KEY)
-        assert 'not for this host' in secret(b, 'chronikd', '127.0.0.2', '--tls-ca-cert', ca, *KEY)
+        said = secret(b, 'chronikd', '127.0.0.2', '--tls-ca-cert', ca, *KEY)
+        assert 'not for this host; connect to a host that it names: 127.0.0.1' in said
         assert secret(b, 'chronikd', '127.0.0.2', *own, *KEY) == 'ok'
         assert 'not trusted' in secret(b, 'chronikd', '127.0.0.2', *other, *KEY)
         assert 'ssl.truststore.location' in secret(b, 'chronikd', '127.0.0.1', '--tls-ca-cert', f'{d}/none', *KEY)
@@ -109,6 +111,19 @@ def test_ctl(d):
         )
         assert 'User:bob needs the permission DESCRIBE' in secret(b, 'chronik-ctl', '127.0.0.1', *trust, *bob)
         assert 'not trusted' in secret(b, 'chronik-ctl', '127.0.0.1', '-X', f'ssl.ca.location={other_ca}', *alice)
+        hosts = 'mismatch. Connect to a host that it names: IP Address:127.0.0.1'
+        assert hosts in secret(b, 'chronik-ctl', '127.0.0.2', *trust, *alice)
+        with relay(b, '127.0.0.2', 'kafka') as (port, _):
+            ctl(
+                f'127.0.0.2:{port}',
+                'topic',
+                'list',
+                *trust,
+                *alice,
+                code=1,
+                words=[hosts],
+                ASAN_OPTIONS='detect_leaks=0',
+            )
         assert 'the password is not sent' in secret(b, 'chronik-ctl', '127.0.0.2', *alice)
         assert status(b, 'chronik-ctl', '127.0.0.1', *alice)[0] == 'ok'
         c, value = (

@@ -19,6 +19,7 @@
 #include "replication/replica/fsck.h"
 #include "storage/tier/tier.h"
 #include "platform/io/file_kinds.h"
+#include "platform/io/lock_holder.h"
 
 enum { PATH_BYTES = 4300 };
 
@@ -173,6 +174,10 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     if (!is_file(io, path) && !is_directory(io, packs))
         return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: this is not a node's data directory", dir);
     int rc = cnk_directory_take(io, dir, -1, err, &lock, &id);
+    if (rc == CHRONIK_EBUSY) {
+        const cnk_holder_name holder = cnk_lock_holder_name(dir);
+        return cnk_error(err, rc, 0, "%.110s is in use by another node%s; stop that process first", dir, holder.text);
+    }
     if (rc && rc != CHRONIK_ECORRUPT) return rc;
 
     const int mixed = rc ? 0 : cnk_directory_mixed_check(io, dir, flags != 0, err);

@@ -154,6 +154,20 @@ static int read_based(parser *s, text *t, const char *from, size_t len) {
     return put(s, t, plain, (size_t)snprintf(plain, sizeof plain, "%" PRIu64, v));
 }
 
+/* Only a number with a unit is shown, since any other word may be a password. */
+static int fail_unquoted(parser *s, const char *from, size_t len) {
+    enum { DIGITS_MAX = 4, UNIT_BYTES_MAX = 3 };
+    size_t digits = 0;
+    while (digits < len && isdigit((unsigned char)from[digits])) digits++;
+
+    bool has_unit = digits > 0 && digits <= DIGITS_MAX && len - digits <= UNIT_BYTES_MAX;
+    for (size_t i = digits; i < len; i++) has_unit &= strchr("smhdwkgtib", tolower((unsigned char)from[i])) != NULL;
+
+    static const char what[] = "not a value: strings stand in quotes; dates are not accepted";
+    if (!has_unit) return fail(s, what);
+    return cnk_error(s->err, CHRONIK_EINVAL, 0, "%s:%d: %s. Write \"%.*s\"", s->path, s->line, what, (int)len, from);
+}
+
 /* Numbers and booleans: their form is checked here, their meaning by the option. Underscores between digits go. */
 static int read_bare_value(parser *s, text *t) {
     const char *from = s->p;
@@ -172,7 +186,7 @@ static int read_bare_value(parser *s, text *t) {
         else if (c == '.' && between && !dots)
             dots++;
         else if (!(c == '_' && between) && !(sign && i == 0))
-            return fail(s, "not a value: strings stand in quotes; dates are not accepted");
+            return fail_unquoted(s, from, len);
     }
     if (!digits) return fail_here(s, "the value is missing, or a string that has no quotes");
     if (len > sign + 1 && from[sign] == '0' && from[sign + 1] != '.')
