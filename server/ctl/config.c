@@ -11,6 +11,7 @@
 #include "print.h"
 #include "retention.h"
 #include "common/text.h"
+#include "retry.h"
 
 typedef struct subject { /* whose options */
     int resource;
@@ -108,11 +109,29 @@ int ctl_config_get(const ctl *c) {
     return CTL_OK;
 }
 
+/* Returns the dead-letter topic that these words replace or unset, or "". */
+static const char *replaced_letter_topic(const subject *s) {
+    const size_t len = strlen(CTL_LETTER_OPTION);
+    for (int i = 0; s->resource == CTL_RESOURCE_GROUP && i < s->count; i++) {
+        const char *word = s->words[i];
+        if (strcspn(word, "=") != len || strncmp(word, CTL_LETTER_OPTION, len) != 0) continue;
+
+        const char *old = ctl_config_try(s->resource, s->name, CTL_LETTER_OPTION);
+        if (!word[len] || strcmp(word + len + 1, old) != 0) return old;
+    }
+    return "";
+}
+
 static int change(const ctl *c, bool set) {
     const subject s = subject_of(c);
     if (s.count == 0) ctl_die(CTL_USAGE, set ? "say which option: retention.ms=7d" : "say which option: retention.ms");
     if (s.resource != CTL_RESOURCE_GROUP) ctl_retention_confirm(c, s.resource, s.name, s.words, s.count, set);
+
+    const char *letters = replaced_letter_topic(&s);
     ctl_settings_change(s.resource, s.name, s.words, s.count, set);
+    if (*letters)
+        ctl_note("any letters in %s are not counted or retried until the group names that topic again", letters);
+
     const char *kind = s.resource == CTL_RESOURCE_TOPIC   ? "topic "
                        : s.resource == CTL_RESOURCE_GROUP ? "group "
                                                           : "broker ";

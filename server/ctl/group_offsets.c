@@ -9,6 +9,7 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include "child.h"
 #include "client.h"
 #include "group.h"
 #include "options.h"
@@ -399,9 +400,29 @@ static const char *discarded_with(const ctl *c, const char *group) {
                                    : ctl_text("any waiting dead letters of group %s", group));
 }
 
+static bool find_share_group(const void *arg, void *result) {
+    const ctl *c = arg;
+    int *i = result;
+    for (*i = 0; *i < c->count; ++*i)
+        if (ctl_members_ask(c->words[*i]).share) return true;
+    return false;
+}
+
+/* A child asks, so that a failure does not prevent the deletion. */
+static void note_jobs(const ctl *c) {
+    enum { TIMEOUT_S = 10 };
+    const int *i = ctl_child_try(find_share_group, c, sizeof *i, TIMEOUT_S);
+    if (i)
+        ctl_note(
+            "%s is a share group, whose jobs and options stay. With share.auto.offset.reset=earliest, its next worker "
+            "runs finished jobs again. With latest, it skips the unfinished ones",
+            c->words[*i]);
+}
+
 int ctl_group_delete(const ctl *c) {
     const char *discarded = "";
     int failed = 0;
+    note_jobs(c);
     if (ctl_value(c, CTL_TOPIC)) return forget_topics(c);
     for (int i = 0; i < c->count && !ctl_value(c, CTL_YES); i++) {
         const char *more = discarded_with(c, c->words[i]);

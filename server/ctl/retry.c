@@ -365,7 +365,7 @@ static void need_ends(const ctl_spots *all) {
 }
 
 static ctl_topics letter_topic(const char *group) {
-    static const char option[] = "errors.deadletterqueue.topic.name";
+    static const char option[] = CTL_LETTER_OPTION;
     int count;
     const ctl_setting *settings = ctl_settings_of(CTL_RESOURCE_GROUP, group, &count);
     for (const ctl_setting *s = settings; s < settings + count; s++)
@@ -383,6 +383,34 @@ static void load_positions(retrying *r) {
     r->positions = ctl_alloc((size_t)all.count, sizeof *r->positions);
     for (const ctl_spot *s = all.spots; s < all.spots + all.count; s++)
         r->positions[r->position_count++] = ctl_retry_position_load(s, ctl_spots_get(&done, s->topic, s->partition));
+    free(done.spots);
+}
+
+/* No list of former dead-letter topics is stored. These are a queue's default, and those of earlier retries. */
+static void note_other_letters(const retrying *r) {
+    ctl_spots done = ctl_group_committed(r->keeper->name, r->keeper->node);
+    ctl_sort(done.spots, done.count, sizeof *done.spots, ctl_spot_compare);
+    const char *usual = ctl_text("dlq.%s", r->group);
+    const ctl_topics all = ctl_topics_all();
+
+    for (ctl_topic *t = all.topics; t < all.topics + all.count; t++) {
+        if (strcmp(t->name, r->letter_topic->topics->name) == 0) continue;
+        if (strcmp(t->name, usual) != 0 && !ctl_spots_get(&done, t->name, 0)) continue;
+
+        int count;
+        ctl_spot *spots = ctl_spots_of(&(ctl_topics){.topics = t, .count = 1}, &count);
+        ctl_spots_find(spots, count, NULL);
+
+        int64_t letters = 0;
+        for (const ctl_spot *s = spots; s < spots + count; s++) {
+            const ctl_spot *retried = ctl_spots_get(&done, s->topic, s->partition);
+            const bool is_within = retried && retried->at > s->start && retried->at <= s->end;
+            if (!s->error) letters += s->end - (is_within ? retried->at : s->start);
+        }
+        if (letters > 0)
+            ctl_note("this leaves out %s in %s, since the group's " CTL_LETTER_OPTION " names another topic",
+                     ctl_counted(letters, "letter"), t->name);
+    }
     free(done.spots);
 }
 
@@ -490,6 +518,7 @@ int ctl_group_retry(const ctl *c) {
     retrying r = {.c = c, .keeper = &keeper, .letter_topic = &topic, .group = g.name};
     load_positions(&r);
     if (ctl_value(c, CTL_FORGET_SKIPPED)) return forget_skipped(c, &r);
+    note_other_letters(&r);
     r.sources = ctl_queue_offsets(g.name, g.node);
     r.originals = (ctl_range_reader){.c = c, .take = on_original, .arg = &r, .lenient = true};
     return retry_all(c, &r);

@@ -4,6 +4,8 @@
 
 #include "commands.h"
 
+#define CTL_LETTER_OPTION "errors.deadletterqueue.topic.name"
+
 int ctl_group_retry(const ctl *c);
 
 #endif

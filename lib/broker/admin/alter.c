@@ -298,6 +298,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
             continue;
         if (item->subscription && check_subscription_room(head, item, count, &subscriptions) != 0) continue;
         if (admin->validate_only) continue;
+        if (item->group && rc == 0) cnk_admin_warn_of_old_letters(admin, item, configs, count);
         if (is_topic(item)) cnk_admin_retention_group_add(admin, item, &command);
         if (admin->link && is_topic(item)) cnk_admin_link_marks_add(admin, configs, count, &next_producer, &command);
         if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
@@ -565,8 +566,7 @@ static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char 
                                     "Broker-level min.insync.replicas cannot be altered: set it for all brokers.");
     } else {
         const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
-        if (option == NULL)
-            return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s", name);
+        if (option == NULL) return cnk_admin_refuse_unknown_option(item, name);
         rc = cnk_topic_option_check(option, value.p, value.len, &err);
     }
     return rc == 0 ? 0 : cnk_admin_refuse(item, rc, "%s", err.text);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/shard/publish.h"
+#include "platform/base/edit_distance.h"
 #include "platform/conf/kafka_rules.h"
 #include "replication/meta/tiering.h"
 
@@ -50,4 +51,20 @@ int cnk_admin_check_config_guards(const cnk_config_change *c) {
     chronik_error err = CHRONIK_ERROR_INIT;
     const int rc = cnk_conf_rules_check(&values, &err);
     return rc != 0 ? cnk_admin_refuse(c->item, rc, "%s", err.text) : 0;
+}
+
+int cnk_admin_refuse_unknown_option(cnk_admin_item *item, const char *name) {
+    const size_t len = strlen(name);
+    const char *nearest = NULL;
+    size_t least = len / 3 + 2;
+
+    for (size_t i = 0; len <= CNK_EDIT_DISTANCE_BYTES_MAX && i < cnk_topic_option_count(); i++) {
+        const char *known = cnk_topic_option_at(i)->name;
+        const size_t distance = cnk_edit_distance(name, known, least);
+        if (distance < least) nearest = known, least = distance;
+    }
+
+    if (!nearest) return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s", name);
+    return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s; did you mean %s?", name,
+                            nearest);
 }

@@ -15,5 +15,7 @@ typedef struct cnk_config_change {
 
 /* Applies Kafka's rules to a broker's item. It refuses a harmful value, and logs any other that Kafka refuses. */
 int cnk_admin_check_config_guards(const cnk_config_change *change);
+/* Refuses a topic option that does not exist, with Kafka's text and the nearest name. */
+int cnk_admin_refuse_unknown_option(cnk_admin_item *item, const char *name);
 
 #endif

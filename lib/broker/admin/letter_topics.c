@@ -121,3 +121,17 @@ int cnk_admin_put_letter_owner(cnk_admin *admin, cnk_admin_item *group, cnk_meta
     configs[(*count)++] = (cnk_meta_config){(char *)(uintptr_t)name, value};
     return 0;
 }
+
+void cnk_admin_warn_of_old_letters(const cnk_admin *admin, const cnk_admin_item *group, const cnk_meta_config *configs,
+                                   size_t count) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    const cnk_meta_group *before = cnk_meta_group_find(head, group->name);
+    const cnk_meta_topic *old = before ? letter_topic_of(head, before) : NULL;
+    const char *name = value_among(configs, count, CNK_GROUP_DEAD_LETTER_TOPIC);
+    if (!old || (name && strcmp(name, old->name) == 0)) return;
+
+    cnk_shard_notice(admin->home, CHRONIK_EINVALIDCONFIG,
+                     "group %.*s changes its dead-letter topic. Any letters in %s are not counted or retried "
+                     "until " CNK_GROUP_DEAD_LETTER_TOPIC " names that topic again",
+                     shown(group->name), group->name.p, old->name);
+}

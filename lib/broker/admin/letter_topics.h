@@ -13,5 +13,8 @@ int cnk_admin_check_letter_defaults(const cnk_admin *admin, cnk_admin_item *brok
                                     const cnk_meta_config *configs, size_t count);
 /* Adds, keeps or removes the group's owner (meta/letter_owner.h). `configs` has room for one more. */
 int cnk_admin_put_letter_owner(cnk_admin *admin, cnk_admin_item *group, cnk_meta_config *configs, size_t *count);
+/* Logs a warning if these options take the group away from a dead-letter topic that exists. */
+void cnk_admin_warn_of_old_letters(const cnk_admin *admin, const cnk_admin_item *group, const cnk_meta_config *configs,
+                                   size_t count);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/admin/admin.h"
+#include "broker/admin/config_guards.h"
 #include "broker/admin/link_marks.h"
 #include "broker/admin/mutation_quota.h"
 #include "broker/admin/named_resources.h"
@@ -349,9 +350,7 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         if (admin->view && s->name.p && cnk_meta_is_view_option(s->name.p)) option = &of_view;
         if (admin->link && s->name.p && cnk_meta_is_link_option(s->name.p)) option = &of_link;
         if (s->name.p && cnk_topic_option_is_foreign(s->name.p)) option = &foreign;
-        if (option == NULL)
-            return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown topic config name: %s",
-                                    s->name.p ? s->name.p : "null");
+        if (option == NULL) return cnk_admin_refuse_unknown_option(item, s->name.p ? s->name.p : "null");
         if (s->value.p == NULL)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Null value not supported for topic configs: %s",
                                     s->name.p);

@@ -6,9 +6,13 @@
  * Owner: the instance's shard. */
 #include "broker/coord/share.h"
 
+#include <stdio.h>
+
 #include "broker/coord/heartbeat.h"
+#include "broker/coord/runtime.h"
 #include "broker/coord/share_orders.h"
 #include "platform/base/tally.h"
+#include "replication/meta/retention_group.h"
 
 /* ---- the group's record ----------------------------------------------------------------------------------------- */
 
@@ -143,6 +147,25 @@ int cnk_share_list_topics(cnk_groups *m, cnk_group_request *call, cnk_coord_out 
     return memory.error;
 }
 
+/* The topic of a job queue names its group. */
+static void warn_of_jobs(const cnk_groups *m, const cnk_meta_image *image, cnk_text group,
+                         const cnk_share_draft *draft) {
+    const cnk_coord *c = m->instance;
+    for (size_t t = 0; t < draft->topics.count; t++) {
+        const cnk_share_topic *own = &draft->topics.at[t];
+        const cnk_meta_topic *topic = own->deleting ? cnk_meta_topic_by_id(image, &own->id) : NULL;
+        const char *keeper = topic ? cnk_meta_retention_group(topic) : NULL;
+        if (!keeper || !cnk_text_is(group, keeper)) continue;
+
+        char text[512];
+        snprintf(text, sizeof text,
+                 "the progress of queue %.249s is deleted, and its jobs stay. With share.auto.offset.reset=earliest, "
+                 "its next worker runs finished jobs again. With latest, it skips the unfinished ones",
+                 topic->name);
+        c->host.notice(c->host.arg, CHRONIK_EGROUPNOTFOUND, text);
+    }
+}
+
 typedef void change(const cnk_meta_image *image, cnk_group_request *call, cnk_share_draft *draft);
 
 static int change_state(cnk_groups *m, cnk_group_request *call, change *make, cnk_coord_out *out) {
@@ -158,6 +181,7 @@ static int change_state(cnk_groups *m, cnk_group_request *call, change *make, cn
             return cnk_members_refuse(call, out, CHRONIK_ENONEMPTYGROUP, "The group has members. Stop them first.");
         if (cnk_share_draft_begin(g, call->topic_count, out, &draft)) make(cnk_part_image(&g->part), call, &draft);
         call->stamp = draft.stamp;
+        if (draft.memory.error == 0 && draft.changed) warn_of_jobs(m, cnk_part_image(&g->part), call->head.key, &draft);
         const int rc = cnk_share_draft_end(g, &draft, out);
         if (rc != 0 || draft.changed) return cnk_members_continue(call, out, rc);
     }

@@ -3,11 +3,14 @@
 #include <stdlib.h>
 
 #include "node/client/call.h"
+#include "node/client/proxy.h"
 #include "node/jobqueue/describe.h"
 #include "node/jobqueue/queue.h"
+#include "node/runtime/state.h"
 #include "platform/base/cancel.h"
 #include "platform/base/error.h"
 #include "platform/io/posix.h"
+#include "replication/meta/group_config.h"
 
 typedef int describer(chronik_node *node, const char *name, chronik_error *err, chronik_event **ret_event);
 
@@ -64,7 +67,33 @@ static int64_t count_dead(const chronik_event *retries, chronik_event *letters) 
     return dead;
 }
 
-static int count(const chronik_jobqueue *q, chronik_error *err, chronik_jobqueue_counts *counts) {
+static void warn_of_letters_in(chronik_jobqueue *q, const char *name, const char *counted,
+                               const chronik_event *retries) {
+    if (!name[0] || strcmp(name, counted) == 0 || q->has_warned) return;
+
+    chronik_event *letters = NULL;
+    const int rc = describe_whole(q, chronik_topic_describe_sync, name, NULL, &letters);
+    const int64_t dead = rc ? 0 : count_dead(retries, letters);
+    chronik_event_free(letters);
+
+    if (dead > 0 && !atomic_exchange(&q->has_warned, true))
+        cnk_runtime_log(cnk_runtime_of(cnk_proxy_here(q->node)), CHRONIK_LOG_WARN,
+                        "queue %s counts the dead letters in %s, and leaves out %lld in %s", q->name, counted,
+                        (long long)dead, name);
+}
+
+/* No list of former dead-letter topics is stored. These are the stored one, that of the open, and the default. */
+static void warn_of_other_letters(chronik_jobqueue *q, const chronik_event *jobs, const chronik_event *retries) {
+    const char *counted = cnk_jobqueue_letters(q, jobs);
+    char usual[CNK_TOPIC_NAME_MAX + sizeof "dlq."];
+    snprintf(usual, sizeof usual, "dlq.%s", q->name);
+
+    warn_of_letters_in(q, cnk_jobqueue_stored(jobs, CNK_GROUP_DEAD_LETTER_TOPIC), counted, retries);
+    warn_of_letters_in(q, q->letters, counted, retries);
+    warn_of_letters_in(q, usual, counted, retries);
+}
+
+static int count(chronik_jobqueue *q, chronik_error *err, chronik_jobqueue_counts *counts) {
     chronik_event *group = NULL, *jobs = NULL, *retries = NULL, *letters = NULL;
     char retry_group[CNK_TOPIC_NAME_MAX + sizeof ".retry"];
     snprintf(retry_group, sizeof retry_group, "%s.retry", q->name);
@@ -80,6 +109,7 @@ static int count(const chronik_jobqueue *q, chronik_error *err, chronik_jobqueue
     if (!rc) {
         count_unfinished(group, jobs, counts);
         counts->dead = count_dead(retries, letters);
+        warn_of_other_letters(q, jobs, retries);
     }
 
     chronik_event_free(group);

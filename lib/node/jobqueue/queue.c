@@ -158,6 +158,20 @@ static int store_policy_or_warn(const chronik_jobqueue *q, chronik_error *err) {
     return 0;
 }
 
+/* A group's options outlast both the group and its topic. */
+static void warn_of_inherited(const chronik_jobqueue *q, const chronik_event *topic) {
+    for (const char *const *s = retry_defaults; s[0]; s += 2) {
+        const char *stored = cnk_jobqueue_stored(topic, s[0]), *given = get(&q->given, s[0]);
+        const char *wanted = given ? given : s[1];
+        if (!stored[0] || strcmp(stored, wanted) == 0) continue;
+
+        cnk_runtime_log(cnk_runtime_of(cnk_proxy_here(q->node)), CHRONIK_LOG_WARN,
+                        "queue %s is new, but keeps its group's earlier %s=%s instead of %s. A worker that names the "
+                        "setting replaces it",
+                        q->name, s[0], stored, wanted);
+    }
+}
+
 /* An open that will be refused stores no policy, since the next open would inherit its dead-letter topic. */
 static int create_jobs(const chronik_jobqueue *q, chronik_error *err, chronik_event **ret_topic) {
     const char *letters = get(&q->given, CNK_GROUP_DEAD_LETTER_TOPIC);
@@ -171,7 +185,9 @@ static int create_jobs(const chronik_jobqueue *q, chronik_error *err, chronik_ev
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
     options.settings = JOB_OPTIONS(q);
     if (!rc) rc = chronik_topic_create_sync(q->node, q->name, &options, err);
-    return rc ? rc : chronik_topic_describe_sync(q->node, q->name, err, ret_topic);
+    if (!rc) rc = chronik_topic_describe_sync(q->node, q->name, err, ret_topic);
+    if (!rc) warn_of_inherited(q, *ret_topic);
+    return rc;
 }
 
 /* ---- opening ------------------------------------------------------------------------------------------------------ */

@@ -1,6 +1,8 @@
-/* An open job queue. It is constant after the open, so threads and forked children share it without a lock. */
+/* An open job queue. Only its atomics change after the open, so threads and forked children share it without a lock. */
 #ifndef CNK_JOBQUEUE_QUEUE_H
 #define CNK_JOBQUEUE_QUEUE_H
+
+#include <stdbool.h>
 
 #include <chronik/jobqueue.h>
 
@@ -19,6 +21,7 @@ struct chronik_jobqueue {
     cnk_arena arena;       /* of the texts */
     const char *name, *letters;
     queue_settings given;
+    _Atomic bool has_warned; /* of letters that the counts leave out */
 };
 
 /* Returns the dead-letter topic: the given one, else the one in the topic's description, else that of the open. */

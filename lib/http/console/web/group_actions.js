@@ -177,7 +177,11 @@ export const deleteGroup = name =>
       return {
         says:
           `Deletes its offsets in ${plural(group.partitions.length, 'partition')}. ` +
-          'The messages stay. A consumer that joins later starts by its auto.offset.reset.',
+          (group.type === 'share'
+            ? 'The jobs and options stay, and waiting dead letters are discarded. ' +
+              'With share.auto.offset.reset=earliest, the next worker runs finished jobs again. ' +
+              'With latest, it skips the unfinished ones.'
+            : 'The messages stay. A consumer that joins later starts by its auto.offset.reset.'),
         waits: runningWarning(group),
         command: ctlCommand('group delete', [name]),
         run: call => call('DELETE', groupPath(name)),
