@@ -8,8 +8,6 @@
 
 enum { WARNINGS_MAX = 100 };
 
-#include "text.h"
-
 const char *program_name = "chronikd";
 
 int program_fail(const char *message, const char *detail) {

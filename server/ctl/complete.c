@@ -11,7 +11,6 @@
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/text.h"
-#include "common/text.h"
 #include "admin.h"
 #include "client.h"
 #include "context.h"
