@@ -125,6 +125,7 @@ def join_store_on_snapshot(s, runs):
     data, snapshot = fork(s)
     files.make_directory(path := s.brokers.path(1, f'store{next(s.numbers)}'))
     store = {'object.store.url': f'file://{path}', 'object.store.tiering': 'false'}
+    store['object.store.upload.rate'] = '0'  # Only a finished backup shows that the snapshot is older.
     require(run_briefly(s, 1, store | {'data.dir': data}, writes=1), 11, 'a node cannot get its first store')
 
     for path in [data, snapshot] * runs:
