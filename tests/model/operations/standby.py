@@ -380,6 +380,9 @@ def overtake(s, topic, key):
     for value in values:
         s.attempt(lambda: api.produce(topic, key, [value]))
     kept = t.append(key, values)[-1]
+    if s.model.view:
+        s.compare()  # the view may read the first record before the trim
+
     s.attempt(lambda: api.trim(topic, kept.partition, kept.offset))
     t.partitions[kept.partition].start = kept.offset
     reconnect(s)
