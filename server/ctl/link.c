@@ -17,6 +17,7 @@
 #include "retention.h"
 
 #define NO_LINKS "this broker has no links; they need a recent release of chronikd"
+#define WARNING_HEADER "\nChronik-Warning: "
 #define TOPIC_PREFIX "topic."
 
 enum { HAS_STOPPED = 3 }; /* the exit code of `status` */
@@ -67,6 +68,12 @@ static answer ask(const ctl *c, const chronik_config *node, const char *method, 
     if (a.status == 404 && !strstr(a.body, "link")) ctl_die(CTL_FAILED, NO_LINKS);
     if (cnk_json_tree(a.body, strlen(a.body), &arena, NULL, &a.json))
         ctl_die(CTL_FAILED, "the node's answer is not JSON");
+
+    const char *warning = strcasestr(response.all, WARNING_HEADER);
+    if (warning && warning < a.body && a.status == 200) {
+        warning += strlen(WARNING_HEADER);
+        ctl_note("%.*s", (int)strcspn(warning, "\r"), warning);
+    }
     return a;
 }
 
@@ -284,9 +291,7 @@ static int set(const ctl *c, const chronik_config *node) {
         cnk_json_string(&body, NULL, value);
     }
     cnk_json_object_end(&body);
-
-    const char *warning = text_of(accepted(ask(c, node, "PATCH", "", ctl_object_text(&body))), "warning");
-    if (warning[0]) ctl_note("%s", warning);
+    accepted(ask(c, node, "PATCH", "", ctl_object_text(&body)));
     ctl_done("link %s is changed; see: chronik-ctl link status", c->words[0]);
     return CTL_OK;
 }

@@ -286,8 +286,9 @@ def test_a_client_does_not_take_a_followed_name(d, source):
 def test_a_link_warns_that_an_early_client_keeps_a_topic_from_being_copied(d, source):
     warning = 'a client can auto-create a topic'
     with follower(d, source) as (b, link), Side(b.kafka).wire() as c:
-        assert b.says(warning) and link.set(follow='first,!test*') == {}
-        assert warning in run(b, "link set old follow='first,o*'")
+        assert b.says(warning) and warning not in run(b, "link set old follow='first,!test*'")
+        said = run(b, "link set old follow='first,o*'")
+        assert warning in said and 'auto.create.topics.enable=false' in said
 
         until(lambda: c.metadata('orders', create=True) and option(b, 'orders', 'undo.ms'))
         for topic in 'first', 'orders':
@@ -295,7 +296,7 @@ def test_a_link_warns_that_an_early_client_keeps_a_topic_from_being_copied(d, so
         assert difference(link, 'topic:orders')['blocks'] and not link.rows('orders')
 
     with follower(d, source, '--auto-create-topics-enable=false') as (b, link):
-        assert link.set(follow='*') == {}
+        assert warning not in run(b, "link set old follow='*'")
 
 
 def test_one_cause_has_one_line_and_an_outage_has_no_lag(d, source):

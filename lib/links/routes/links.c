@@ -127,17 +127,10 @@ static int status_begin(link_request *q) {
 
 static void on_set(cnk_service_task *task) {
     link_request *q = cnk_api_call_of(task);
-    if (task->error) {
+    if (task->error)
         fail(q);
-        return;
-    }
-
-    const cnk_json_value *follow = cnk_json_member(cnk_json_member(q->call.asked, "options"), "follow");
-    const char *warning =
-        cnk_links_wildcard_warning(q->links, follow && follow->type == CNK_JSON_STRING ? follow->text.p : "");
-    cnk_json_object(&q->call.body, NULL);
-    if (warning) cnk_json_string(&q->call.body, "warning", warning);
-    succeed(q);
+    else
+        cnk_api_end(&q->call, 0, -1);
 }
 
 /* Returns whether the link will have this pattern after the change. */
@@ -145,6 +138,13 @@ static bool will_have(const link_request *q, const cnk_json_value *options, cons
     const cnk_json_value *v = cnk_json_member(options, direction);
     if (v) now = v->type == CNK_JSON_STRING ? v->text.p : cnk_links_own_option(q->links, q->call.name, direction);
     return now[0] != '\0';
+}
+
+static void warn_of_wildcards(const link_request *q, const cnk_json_value *follow) {
+    if (!follow || follow->type != CNK_JSON_STRING) return;
+
+    const char *warning = cnk_links_wildcard_warning(q->links, follow->text.p);
+    if (warning) cnk_http_warn(q->call.request->warning, "%s", warning);
 }
 
 static int set_begin(link_request *q) {
@@ -166,6 +166,8 @@ static int set_begin(link_request *q) {
     if (follows && forwards)
         return refuse(q, 400, "link %s cannot both follow and forward; give each direction a link of its own",
                       q->call.name);
+
+    warn_of_wildcards(q, cnk_json_member(options, "follow"));
     alter(q, &q->brokers, 1, on_set);
     return CNK_HTTP_LATER;
 }

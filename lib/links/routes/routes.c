@@ -19,7 +19,7 @@ static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("PATCH", "/admin/links/{link}", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER),
      .handler = &cnk_links_handler, .variant = LINKS_SET, .flags = CNK_API_LENIENT,
      .summary = "Change a link's options on all nodes; null takes an option back",
-     CNK_API_BODY("LinkChange", "{\"options\":{\"follow\":\"orders*\"}}"), .type = "LinkChanged", .example = "{}"},
+     CNK_API_BODY("LinkChange", "{\"options\":{\"follow\":\"orders*\"}}"), .type = "Empty", .example = "{}"},
 
     {CNK_API_ROUTE("DELETE", "/admin/links/{link}", ADMIN_CHANGE, DISCARDS, CLUSTER, ALTER),
      .handler = &cnk_links_handler, .variant = LINKS_REMOVE, .flags = CNK_API_RELEASED,

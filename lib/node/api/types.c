@@ -141,7 +141,6 @@ static const type answers[] = {
              "follows_topic?:boolean compared_ms_ago?:integer|null differences?:LinkDifference[] "
              "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null state:string"},
     {"Links", "links:Link[] silent_nodes:integer[]"},
-    {"LinkChanged", "warning?:string"},
     {"LinkRemoval", "released:string[] unsent:integer|null read_only:string[]"},
     {"LinkOutcome", "topic:string partition:integer changed:boolean outcome:string"},
     {"LinkOutcomes", "partitions:LinkOutcome[] error?:string"},
