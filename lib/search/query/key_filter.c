@@ -10,11 +10,17 @@ size_t cnk_query_filter_slots(uint64_t offsets) {
     return (size_t)(wanted < most ? wanted : most);
 }
 
+static size_t home_of(const search_filter *f, uint64_t hash) { return (size_t)((hash >> 32) * f->size >> 32); }
+
+void cnk_query_filter_prefetch(const search_filter *f, cnk_text key) {
+    __builtin_prefetch(&f->slots[home_of(f, cnk_hash_bytes(key.p, key.len))]);
+}
+
 /* Returns the key's slot, or the free one where it belongs. */
 static size_t slot_of(const search_filter *f, cnk_text key, uint32_t *ret_tag) {
     const uint64_t hash = cnk_hash_bytes(key.p, key.len);
     const uint32_t tag = (uint32_t)hash < TAG_UNIT ? 1 : (uint32_t)hash / TAG_UNIT;
-    size_t at = (size_t)((hash >> 32) * f->size >> 32);
+    size_t at = home_of(f, hash);
     while (f->slots[at] && f->slots[at] / TAG_UNIT != tag) at = at + 1 < f->size ? at + 1 : 0;
 
     *ret_tag = tag;

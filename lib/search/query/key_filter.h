@@ -7,6 +7,8 @@
 
 /* Returns the slots for a partition with so many offsets. */
 size_t cnk_query_filter_slots(uint64_t offsets);
+/* Begins to load the key's slot into the processor's cache. */
+void cnk_query_filter_prefetch(const search_filter *filter, cnk_text key);
 /* Adds a key that stands in this zone. Returns 0, or ETOOLARGE if the filter is full. */
 int cnk_query_filter_add(search_filter *filter, cnk_text key, uint32_t zone);
 /* Returns whether a key that was added may have been added twice. */

@@ -17,7 +17,7 @@
 #include "search/query/partitioners.h"
 #include "search/query/reserve.h"
 
-enum { KEYS_CHUNK_BYTES = 64 << 10, FEW_KEYS_BYTES = 4 << 20, KEYS_PER_REPLACED = 8 };
+enum { KEYS_CHUNK_BYTES = 64 << 10, FEW_KEYS_BYTES = 4 << 20, KEYS_PER_REPLACED = 8, RECORDS_AHEAD = 32 };
 
 typedef struct search_zones {
     int64_t first;  /* offset */
@@ -110,13 +110,25 @@ static int64_t next_needed(const search_live *l, int64_t offset) {
     return zone < SEARCH_ZONES ? z->first + ((int64_t)zone << z->shift) : l->target->log_end;
 }
 
+/* Reads ahead, since each key misses the cache in the filter. Returns 1 if more records may follow, 0, or an error. */
+static int take_some(search_live *l, cnk_records *records) {
+    cnk_record ahead[RECORDS_AHEAD], *end = ahead;
+    int more = 1;
+    for (; end < ahead + RECORDS_AHEAD && (more = cnk_records_next(records, end)) == 1; end++)
+        if (l->filter && end->key)
+            cnk_query_filter_prefetch(l->filter, (cnk_text){(const char *)end->key, (size_t)end->key_len});
+
+    int rc = 0;
+    for (const cnk_record *r = ahead; r < end && !rc; r++)
+        if (r->offset >= l->at && r->offset < l->target->log_end) rc = take_record(l, r);
+    return rc ? rc : more;
+}
+
 static int take_batch(search_live *l) {
     cnk_records records;
-    cnk_record r;
     int rc = cnk_records_open(&l->fetch.batches.batch, SEARCH_OPENED_BYTES, &records);
     if (rc) return rc == CHRONIK_ENOMEM ? rc : CHRONIK_ECORRUPTMESSAGE;
-    while (!rc && (rc = cnk_records_next(&records, &r)) == 1)
-        rc = r.offset >= l->at && r.offset < l->target->log_end ? take_record(l, &r) : 0;
+    for (rc = 1; rc == 1;) rc = take_some(l, &records);
     cnk_records_close(&records);
     return rc;
 }
