@@ -1,6 +1,11 @@
 /* The calls of a shared directory's client. One script runs on a plain node and on a client, and the transcripts of their
  * events must be equal. */
+#include <errno.h>
 #include <glob.h>
+#ifdef __linux__
+#include <sys/epoll.h>
+#include <sys/syscall.h>
+#endif
 
 #include <chronik/kafka.h>
 #include <chronik/jobqueue.h>
@@ -397,11 +402,38 @@ START_TEST(a_call_that_no_server_answers_names_its_partition) {
 }
 END_TEST
 
+#ifdef __linux__
+static atomic_bool refuses_next_watch;
+
+/* Replaces libc's. */
+__attribute__((visibility("default"))) int epoll_ctl(int epfd, int op, int fd, struct epoll_event *event) {
+    if (op != EPOLL_CTL_ADD || !atomic_exchange(&refuses_next_watch, false))
+        return (int)syscall(SYS_epoll_ctl, epfd, op, fd, event);
+
+    errno = ENOSPC;
+    return -1;
+}
+
+START_TEST(a_session_outlasts_a_refused_watch) {
+    chronik_node *second = NULL;
+    atomic_store(&refuses_next_watch, true);
+
+    OK(client_open(&second));
+    OK(chronik_topic_describe_sync(second, NULL, &err, NULL));
+    ck_assert(!atomic_load(&refuses_next_watch));
+    chronik_node_free(second);
+}
+END_TEST
+#endif
+
 int main(void) {
     TCase *t = tcase_create("calls");
     if (!cnk_part_is_left_out(CNK_PART_SQL) && !cnk_part_is_left_out(CNK_PART_LINKS))
         tcase_add_test(t, each_row_gives_the_event_of_the_plain_call);
     tcase_add_test(t, each_public_function_is_sent_or_refused_by_name);
     tcase_add_test(t, a_call_that_no_server_answers_names_its_partition);
+#ifdef __linux__
+    tcase_add_test(t, a_session_outlasts_a_refused_watch);
+#endif
     return shared_run("shared_calls", t);
 }

@@ -2,15 +2,25 @@
 #include "node/api/events.h"
 #include "platform/base/assert.h"
 
+enum { REWATCH_NS = 100000000 };
+
 struct api_events {
     chronik_queue *queue;
     chronik_watch *watch;
+    chronik_timer *rewatch; /* after the loop has failed to watch the queue */
     const chronik_loop *loop;
 };
 
+static void watch_queue(void *arg) {
+    const struct api_events *all = arg;
+    all->loop->ops->watch_set(all->loop->self, all->watch, CHRONIK_WATCH_READ);
+}
+
 static void on_events(void *arg, unsigned events) {
     const struct api_events *all = arg;
-    (void)events;
+    const chronik_loop *loop = all->loop;
+    if (events & CHRONIK_WATCH_FAILED)
+        loop->ops->timer_set(loop->self, all->rewatch, loop->ops->now_ns(loop->self) + REWATCH_NS);
 
     for (chronik_event *event = NULL; chronik_queue_poll(all->queue, 0, &event) == 1 && event;) {
         cnk_api_call *call = chronik_event_opaque(event);
@@ -31,14 +41,16 @@ chronik_queue *cnk_api_events_queue(cnk_api_call *call) {
 
     all->loop = call->rt->shards[0].loop;
     int rc = chronik_queue_new(NULL, &all->queue);
+    if (!rc) rc = all->loop->ops->timer_new(all->loop->self, watch_queue, all, &all->rewatch);
     if (!rc) rc = all->loop->ops->watch_new(all->loop->self, chronik_queue_fd(all->queue), on_events, all, &all->watch);
     if (rc) {
+        all->loop->ops->timer_free(all->loop->self, all->rewatch);
         chronik_queue_free(all->queue);
         cnk_free(all);
         return NULL;
     }
 
-    all->loop->ops->watch_set(all->loop->self, all->watch, CHRONIK_WATCH_READ);
+    watch_queue(all);
     call->rest->events = all;
     return all->queue;
 }
@@ -53,6 +65,7 @@ void cnk_api_events_free(cnk_api *api) {
     struct api_events *all = api->events;
     if (!all) return;
 
+    all->loop->ops->timer_free(all->loop->self, all->rewatch);
     all->loop->ops->watch_free(all->loop->self, all->watch);
     chronik_queue_free(all->queue);
     cnk_free(all);

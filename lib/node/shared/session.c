@@ -250,13 +250,14 @@ static void leave_if_moved(cnk_shared_server *server) {
     cnk_shared_server_leave(server);
 }
 
+/* A socket that the loop cannot watch would never be heard again. Its client reconnects. */
 static void on_socket(void *arg, unsigned events) {
     shared_session *s = arg;
     const int rc = events != CHRONIK_WATCH_WRITE ? cnk_shared_stream_receive(&s->stream) : 0;
 
     s->silent_ticks = 0;
     leave_if_moved(s->server);
-    if (rc && rc != CHRONIK_EAGAIN)
+    if ((events & CHRONIK_WATCH_FAILED) || (rc && rc != CHRONIK_EAGAIN))
         cnk_shared_session_end(s, false);
     else
         cnk_shared_session_pump(s);
