@@ -52,6 +52,26 @@ static void begin_file(cnk_tier *t) {
     ask_all(t, TIER_WALKING, ASK_WALK);
 }
 
+static void note_missed(cnk_tier *t, uint32_t file_seq) {
+    if (t->missed_first == 0 || file_seq < t->missed_first) t->missed_first = file_seq;
+    if (file_seq > t->missed_last) t->missed_last = file_seq;
+    cnk_tier_wake(t, LATER_MS);
+}
+
+/* The range may include converted files. Their walks find nothing. */
+static void enqueue_missed(cnk_tier *t) {
+    const uint32_t first = t->missed_first, last = t->missed_last;
+    t->missed_first = t->missed_last = 0;
+
+    for (uint32_t file_seq = first; file_seq != 0 && file_seq <= last; file_seq++) {
+        cnk_wal_file *file = cnk_wal_file_pin(t->wal, file_seq);
+        if (!file) continue;
+
+        cnk_wal_file_unpin(file);
+        cnk_tier_enqueue(t, file_seq);
+    }
+}
+
 /* However much else there is to do: files that were looked at a second ago are looked at again. */
 static void later_due(cnk_tier *t) {
     const chronik_loop *loop = t->ports[0]->loop;
@@ -128,8 +148,10 @@ void cnk_tier_move(cnk_tier *t) {
 void cnk_tier_enqueue(cnk_tier *t, uint32_t file_seq) {
     for (size_t i = 0; i < t->sealed_count; i++)
         if (t->sealed[i] == file_seq) return;
-    /* Without memory for four bytes the file waits in the WAL until the next start. */
-    if (cnk_array_reserve((void **)&t->sealed, &t->sealed_capacity, t->sealed_count + 1, sizeof *t->sealed)) return;
+    if (cnk_array_reserve((void **)&t->sealed, &t->sealed_capacity, t->sealed_count + 1, sizeof *t->sealed)) {
+        note_missed(t, file_seq);
+        return;
+    }
     bool busy = t->phase > TIER_IDLE && t->phase < TIER_COLLECTING;
     size_t at = t->sealed_count++;
     for (; at > busy && t->sealed[at - 1] > file_seq; at--) t->sealed[at] = t->sealed[at - 1];
@@ -149,6 +171,7 @@ void cnk_tier_timer(void *arg) {
     cnk_tier *t = arg;
     t->wake_at_ns = 0;
     if (t->phase == TIER_PAUSED) t->phase = TIER_IDLE;
+    enqueue_missed(t);
     cnk_tier_move(t);
 }
 
@@ -272,6 +295,8 @@ static void file_done(cnk_tier *t) {
         cnk_array_reserve((void **)&t->later, &t->later_capacity, t->later_count + 1, sizeof *t->later) == 0) {
         if (t->later_count == 0) t->later_at_ns = loop->ops->now_ns(loop->self) + LATER_MS * UINT64_C(1000000);
         t->later[t->later_count++] = t->sealed[0];
+    } else if (t->left_over) {
+        note_missed(t, t->sealed[0]);
     }
     t->left_over = false;
     memmove(t->sealed, t->sealed + 1, --t->sealed_count * sizeof *t->sealed);

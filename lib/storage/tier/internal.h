@@ -427,6 +427,7 @@ struct cnk_tier {
     size_t sealed_count, sealed_capacity;
     uint32_t *later; /* converted files with uncommitted entries that cannot be rewritten yet: looked at again */
     size_t later_count, later_capacity;
+    uint32_t missed_first, missed_last; /* the range of the files that found no memory in these lists; 0: none */
     uint64_t later_at_ns;
     tier_phase phase;
     size_t asked_count; /* replies that are missing */
