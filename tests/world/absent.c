@@ -27,6 +27,7 @@ IGNORED(nice);
 IGNORED(posix_fadvise);
 IGNORED(prctl);
 IGNORED(pthread_atfork);
+IGNORED(madvise); /* with MADV_WIPEONFORK, the library would notice that the world forks */
 IGNORED(pthread_cond_destroy);
 IGNORED(pthread_setcancelstate);
 IGNORED(pthread_setschedparam);

@@ -38,7 +38,8 @@ class Process:
     def __init__(self, host, words, output, log):
         self.argv = (ctypes.c_char_p * (len(words) + 2))(b'program', *map(str.encode, words))
         fds = [
-            os.open(path, os.O_WRONLY | os.O_CREAT | how) for path, how in ((output, os.O_TRUNC), (log, os.O_APPEND))
+            os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | how)
+            for path, how in ((output, os.O_TRUNC), (log, 0))
         ]
         self.handle, self.returncode = kernel.spawn(host, self.argv, *fds), None
 

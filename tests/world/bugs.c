@@ -13,6 +13,7 @@ static const sim_bug bugs[] = {
     {"purges-on-jump", .broker = CNK_BROKER_BUG_PURGES_ON_JUMP},
     {"shared-reused", .wal = CNK_WAL_BUG_SHARED_REUSED},
     {"source-first", .tier = CNK_TIER_BUG_SOURCE_FIRST},
+    {"unwritten-synced", .wal = CNK_WAL_BUG_UNWRITTEN_SYNCED},
 };
 
 void world_plant(const char *name) {

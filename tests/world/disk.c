@@ -1,10 +1,12 @@
 /* A disk's space and faults, and the life of its inodes. A disk is never freed. */
 #include "world/disk.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
 #include "world/clocks.h"
+#include "world/failures.h"
 #include "world/scheduler.h"
 
 enum { DEFAULT_BLOCKS = 1 << 24, READ_NS = 20 * MICROSECOND, SYNC_NS = 500 * MICROSECOND };
@@ -41,6 +43,8 @@ int disk_enter(disk *d, disk_call call) {
         fiber_sleep(draw_delay(call == CALL_READ ? READ_NS : SYNC_NS));
     else
         fiber_preempt();
+
+    if (call_fails(call == CALL_READ ? FALLIBLE_READ : FALLIBLE_CHANGE, EIO)) return -1;
 
     const disk_fault fault = d->fault;
     if (!(fault.calls & call) || d->strikes == fault.count) return 0;

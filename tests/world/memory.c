@@ -2,9 +2,11 @@
  * A block that libc has allocated for the library, as strdup does, is not in the table.
  *
  * A killed process's memory stays, because the library's globals may point into it. */
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "world/failures.h"
 #include "world/scheduler.h"
 
 enum { BUCKET_BITS = 16 };
@@ -48,11 +50,15 @@ static void forget(void *memory) {
     spare = b;
 }
 
-void *WRAP(malloc)(size_t bytes) { return remember(malloc(bytes), bytes); }
+void *WRAP(malloc)(size_t bytes) { return call_fails(FALLIBLE_MEMORY, ENOMEM) ? NULL : remember(malloc(bytes), bytes); }
 
-void *WRAP(calloc)(size_t count, size_t bytes) { return remember(calloc(count, bytes), count * bytes); }
+void *WRAP(calloc)(size_t count, size_t bytes) {
+    return call_fails(FALLIBLE_MEMORY, ENOMEM) ? NULL : remember(calloc(count, bytes), count * bytes);
+}
 
 void *WRAP(realloc)(void *memory, size_t bytes) {
+    if (call_fails(FALLIBLE_MEMORY, ENOMEM)) return NULL;
+
     forget(memory);
     return remember(realloc(memory, bytes), bytes);
 }
@@ -64,6 +70,8 @@ void WRAP(free)(void *memory) {
 
 void *WRAP(mmap)(void *address, size_t bytes, int protection, int flags, int fd, off_t offset) {
     CNK_ASSERT(flags & MAP_ANONYMOUS);
+    if (call_fails(FALLIBLE_MEMORY, ENOMEM)) return MAP_FAILED;
+
     void *memory = mmap(address, bytes, protection, flags, fd, offset);
     if (memory == MAP_FAILED) halt("there is no memory for %zu bytes", bytes);
 

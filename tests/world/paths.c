@@ -9,6 +9,7 @@
 #include <sys/vfs.h>
 
 #include "world/clocks.h"
+#include "world/failures.h"
 #include "world/files.h"
 #include "world/scheduler.h"
 
@@ -17,7 +18,7 @@ static int find(int directory, const char *path, place *ret_place) {
 }
 
 static int find_existing(int directory, const char *path, place *ret_place) {
-    if (find(directory, path, ret_place) != 0) return -1;
+    if (call_fails(FALLIBLE_READ, EIO) || find(directory, path, ret_place) != 0) return -1;
     return ret_place->inode ? 0 : fail_with(ENOENT);
 }
 

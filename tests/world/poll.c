@@ -3,6 +3,7 @@
 #include <limits.h>
 
 #include "world/descriptors.h"
+#include "world/failures.h"
 #include "world/scheduler.h"
 
 _Static_assert(POLLIN == EPOLLIN && POLLOUT == EPOLLOUT, "both calls share their events");
@@ -84,6 +85,7 @@ int WRAP(epoll_ctl)(int set_fd, int operation, int fd, const struct epoll_event 
     epoll_set *set = descriptor_get(running->process, set_fd, &set_kind);
     descriptor *d = descriptor_get(running->process, fd, NULL);
     CNK_ASSERT(d->set == (operation == EPOLL_CTL_ADD ? NULL : set));
+    if (operation == EPOLL_CTL_ADD && call_fails(FALLIBLE_SOCKET, ENOSPC)) return -1;
 
     descriptor_unwatch(d);
     if (operation == EPOLL_CTL_DEL) return 0;

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "world/failures.h"
 #include "world/network.h"
 #include "world/scheduler.h"
 
@@ -22,7 +23,7 @@ int WRAP(socket)(int family, int type, int protocol) {
     if (family != AF_INET) return fail_with(EAFNOSUPPORT);
 
     CNK_ASSERT((type & ~SOCK_CLOEXEC) == (SOCK_STREAM | SOCK_NONBLOCK));
-    return world_socket();
+    return call_fails(FALLIBLE_SOCKET, EMFILE) ? -1 : world_socket();
 }
 
 int WRAP(setsockopt)(int fd, int level, int option, const int *value, socklen_t len) {
@@ -39,7 +40,7 @@ int WRAP(bind)(int fd, const struct sockaddr_in *address, socklen_t len) {
 
 int WRAP(listen)(int fd, int backlog) {
     (void)backlog;
-    return world_listen(fd);
+    return call_fails(FALLIBLE_SOCKET, EADDRINUSE) ? -1 : world_listen(fd);
 }
 
 static int address_of(int port, struct sockaddr_in *ret_address, socklen_t *ret_len) {
@@ -58,7 +59,7 @@ int WRAP(getpeername)(int fd, struct sockaddr_in *ret_address, socklen_t *ret_le
 
 int WRAP(accept4)(int listener, struct sockaddr_in *ret_address, socklen_t *ret_len, int flags) {
     (void)flags;
-    const int fd = world_accept(listener);
+    const int fd = call_fails(FALLIBLE_SOCKET, EMFILE) ? -1 : world_accept(listener);
     if (fd >= 0) (void)WRAP(getpeername)(fd, ret_address, ret_len);
     return fd;
 }
@@ -66,7 +67,7 @@ int WRAP(accept4)(int listener, struct sockaddr_in *ret_address, socklen_t *ret_
 int WRAP(connect)(int fd, const struct sockaddr_in *address, socklen_t len) {
     (void)len;
     fiber_sleep(draw_delay(HANDSHAKE_NS));
-    return world_connect(fd, ntohs(address->sin_port));
+    return call_fails(FALLIBLE_SOCKET, ENETUNREACH) ? -1 : world_connect(fd, ntohs(address->sin_port));
 }
 
 int WRAP(shutdown)(int fd, int how) {
@@ -78,6 +79,7 @@ int WRAP(shutdown)(int fd, int how) {
 static ssize_t transfer(int fd, const struct iovec *pieces, size_t count, bool sends) {
     ssize_t total = 0;
     fiber_preempt();
+    if (call_fails(FALLIBLE_SOCKET, ECONNRESET)) return -1;
 
     for (const struct iovec *p = pieces; p < pieces + count; p++) {
         const ssize_t n = sends ? world_send(fd, p->iov_base, p->iov_len) : world_receive(fd, p->iov_base, p->iov_len);

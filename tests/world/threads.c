@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "world/clocks.h"
+#include "world/failures.h"
 #include "world/scheduler.h"
 
 /* Lies in a pthread_mutex_t. PTHREAD_MUTEX_INITIALIZER gives zeros. */
@@ -21,6 +22,7 @@ int WRAP(pthread_create)(pthread_t *ret_thread, const pthread_attr_t *attributes
     size_t stack_bytes = 0;
     if (attributes) pthread_attr_getstacksize(attributes, &stack_bytes);
     CNK_ASSERT(stack_bytes <= STACK_BYTES);
+    if (call_fails(FALLIBLE_MEMORY, EAGAIN)) return EAGAIN;
 
     *ret_thread = (pthread_t)fiber_new(running->process, run, arg);
     fiber_preempt();
