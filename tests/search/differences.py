@@ -90,6 +90,15 @@ def words(body, texts):
     return each_clause(body, change)
 
 
+def operator(body, _):
+    def change(kind, options):
+        field, given = next(iter(options.items()), (None, None))
+        is_and = kind == 'match' and isinstance(given, dict) and given.get('operator') == 'and'
+        return is_and and {kind: {field: {**given, 'minimum_should_match': 0}}}
+
+    return each_clause(body, change)
+
+
 def prefixes(body, _):
     def change(kind, options):
         return kind == 'match_phrase_prefix' and {
@@ -209,6 +218,7 @@ REWRITES = {
     'Whole values': whole_values,
     'Prefixes': prefixes,
     'Words': words,
+    'Operator': operator,
     'Case': case,
     'Milliseconds': milliseconds,
     'Terms': exact_terms,
@@ -220,6 +230,9 @@ EXAMPLES = {
     'Sort values': search('typed', {'sort': 'n'}, 'hits.hits.0.sort'),
     'Words': count('logs', {'match': {'message': 'example'}}),
     'Whole values': count('typed', {'term': {'level': 'not set'}}),
+    'Operator': count(
+        'typed', {'match': {'title': {'query': 'card card', 'operator': 'and', 'minimum_should_match': 2}}}
+    ),
     'Prefixes': count('logs', {'match_phrase_prefix': {'message': 'a'}}),
     'Case': count('typed', {'term': {'user.name.keyword': {'value': 'ZOË', 'case_insensitive': True}}}),
     'Milliseconds': count('typed', {'range': {'at': {'lte': 1711800000000, 'time_zone': '-05:00'}}}),

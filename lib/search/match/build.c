@@ -354,6 +354,10 @@ search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_t
     if (!some || b->error) return NULL;
     if (some->count == 0) return some; /* no words: nothing has them */
     if (how->least.len > 0 && !cnk_search_least(b, how->least, some->count, &some->least)) return NULL;
+
+    const bool is_absolute = how->least.len > 0 && how->least.p[0] != '-' && !memchr(how->least.p, '%', how->least.len);
+    if (how->all && is_absolute && some->least > 0 && some->count > 1) cnk_search_differs(b, DIFFERS_IN_OPERATOR);
+
     if (some->least == 0 || some->count == 1) some->least = 1;
     if (field->part == PART_ANY && (how->all ? some->count : some->least) > 1)
         cnk_search_differs(b, DIFFERS_IN_SEVERAL_FIELDS);

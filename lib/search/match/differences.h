@@ -21,7 +21,8 @@ typedef enum search_difference { /* nodes exchange these bits */
                                  DIFFERS_IN_TERMS = 1 << 12,
                                  DIFFERS_IN_EMPTY_BUCKETS = 1 << 13,
                                  DIFFERS_IN_ESTIMATES = 1 << 14,
-                                 DIFFERS_IN_EMPTY_RESULTS = 1 << 15
+                                 DIFFERS_IN_EMPTY_RESULTS = 1 << 15,
+                                 DIFFERS_IN_OPERATOR = 1 << 16
 } search_difference;
 
 /* Returns the differences of a query, its aggregations and its order, by the records that they have met so far. The last two may be NULL. */

@@ -19,6 +19,8 @@ static const struct {
      "a phrase"},
     {DIFFERS_IN_WHOLE_VALUES, "whole_values",
      "a text has matched as a whole; Elasticsearch compares only its words. Use FIELD.keyword"},
+    {DIFFERS_IN_OPERATOR, "operator",
+     "with the operator and, minimum_should_match is ignored; Elasticsearch finds nothing"},
     {DIFFERS_IN_PREFIXES, "prefixes", "all words with the prefix count; Elasticsearch tries the first 50"},
     {DIFFERS_IN_CASE, "case", "case is ignored for all letters; Elasticsearch does so only for ASCII"},
     {DIFFERS_IN_MILLISECONDS, "milliseconds",
