@@ -27,3 +27,11 @@ def test_admin_routes_outlast_a_refused_watch():
 
 def test_a_file_that_was_sealed_without_memory_is_converted():
     in_turn('tiering', '--within=cnk_tier_enqueue')
+
+
+def test_the_advice_of_an_erasure_helps_after_an_io_error():
+    in_turn('erase', '--fault=disk', '--depth=0', '--within=cnk_pack_writer_sync')
+
+
+def test_the_advice_of_an_erasure_helps_after_a_failed_allocation():
+    in_turn('erase', '--fault=memory', '--within=cnk_tier_pack_add')

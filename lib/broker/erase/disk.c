@@ -61,7 +61,8 @@ static void tell_packs(cnk_eraser *e, const cnk_tier_erasure *packs) {
         cnk_erase_remain(
             e, node, "pack",
             "Packs could not be written anew (%" PRIu64 "), such as packs/%016" PRIx64
-            ".pack. Make room on the disk, or run 'chronikd fsck' if the log tells of damage, and erase again.",
+            ".pack. Make room on the disk, or run 'chronikd fsck' if the log tells of damage, and erase again. "
+            "Restart the node first after an I/O error.",
             packs->failed, packs->failed_pack);
 }
 

@@ -94,7 +94,8 @@ static void tell(cnk_eraser *e, size_t splits) {
     if (r->files.packs.count > 0)
         cnk_erase_remain(e, node, "pack",
                          "Files in packs/ belong to no pack in use (%zu), such as number %016" PRIx64
-                         ". Erase again when no replica is being copied; else run 'chronikd fsck'.",
+                         ". Erase again when no replica is being copied. "
+                         "Restart the node if they stay, or run 'chronikd fsck'.",
                          r->files.packs.count, r->files.packs.first);
     if (splits > 0)
         cnk_erase_remain(e, node, "index",
