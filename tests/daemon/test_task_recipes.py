@@ -1,0 +1,152 @@
+"""Types the manual's recipes for a queue worker, adding SASL and finding the busiest client, and its worked examples."""
+
+import contextlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, client_python, manual, raw, security, until
+from lib.cluster import NODES
+from lib.ctl import ctl, environment
+from lib.members import KEY
+from lib.properties import Configured
+
+SEND = """
+def send(value):
+    assert value != b'poison'
+    with open('sent', 'ab') as sent:
+        sent.write(value)
+"""
+
+
+def shell(b, text):
+    env = environment(b.kafka, CHRONIK_ADMIN_API_KEY=KEY[1], CHRONIK_HTTP_PORT=b.addresses['http'].split(':')[1])
+    return subprocess.check_output(['bash', '-ec', text], env=env, stdin=subprocess.DEVNULL, text=True, timeout=60)
+
+
+def follow(b, block):
+    """Types each command but the broker's start, until it prints what the page shows. Times may differ."""
+    for command, shown in re.findall(r'(?m)^\$ (?!chronikd start)(.*)\n((?:[^$].*\n)*)', block):
+        pattern = '.*'.join(map(re.escape, re.split(r'\.\.\.|\S+ \S+ UTC', shown)))
+        line = f'{command} || true' if shown else command
+        until(lambda: re.fullmatch(pattern, shell(b, line), re.DOTALL), f'{command} prints something else')
+
+
+@contextlib.contextmanager
+def running(source, folder):
+    with subprocess.Popen([sys.executable, '-Bc', SEND + source], cwd=folder) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def test_a_kafka_worker_finishes_a_job_and_keeps_a_failed_one(d):
+    client_python.need()
+    (worker,) = manual.examples('chronik-queues.7', 'A worker with a Kafka client')
+    with Daemon(f'{d}/data') as b:
+        shell(b, manual.examples('chronik-queues.7', 'A queue with safe defaults')[0].replace('=10000', '=10'))
+        ctl(b.kafka, 'produce', 'jobs', '-p', '0', 'poison', 'to anna')
+
+        with running(worker.replace('localhost:9092', b.kafka), d):
+            assert ctl(b.kafka, 'consume', 'dlq.jobs', '--from', 'start', '-f', '-n', '1') == 'poison\n'
+        assert Path(d, 'sent').read_text() == 'to anna'
+
+
+def test_clients_produce_while_sasl_is_added(d):
+    client_python.need()
+    from confluent_kafka import Producer
+
+    section = 'chronik-security.7', 'Add SASL without downtime'
+    both, *common = manual.examples(*section)[0].splitlines()
+    only_sasl = re.search('`(listeners=.*?)`', manual.text(*section))[1]
+    (_, cert, _, key), _ = security.certificate(d)
+    common = [line.replace('cert.pem', cert).replace('key.pem', key) for line in common]
+    login = {'sasl.mechanism': 'SCRAM-SHA-512', 'sasl.username': 'alice', 'sasl.password': 'change-me'}
+    errors = []
+
+    def produce(producer):
+        for partition in range(3):
+            producer.produce('t', b'x', partition=partition, on_delivery=lambda error, _: errors.append(error))
+        assert producer.flush(PATIENCE_S) == 0
+
+    def roll(listeners, producer):
+        for n in NODES:
+            c.end(n, signal.SIGTERM)
+            produce(producer)
+            c.lines[n] = [listeners.replace(':9092', c.address_of(n)).replace(':9093', c.at(n, 'sasl')), *common]
+            c.start_all()
+            produce(producer)
+
+    with contextlib.closing(Configured(d)) as c:
+        c.start_all()
+        until(lambda: ctl(c.address, 'topic', 'create', 't', '-p', '3', '--if-not-exists') == '')
+        roll(both, Producer(client_python.common(c.address)))
+
+        moved = client_python.common(','.join(c.at(n, 'sasl') for n in NODES))
+        roll(only_sasl, Producer({**moved, **login, 'security.protocol': 'SASL_SSL', 'ssl.ca.location': cert}))
+
+        assert errors == [None] * 36
+        with pytest.raises(ConnectionRefusedError):
+            raw.Connection(c.address_of(1))
+
+
+def test_the_busiest_client_comes_first(d):
+    if not shutil.which('ss'):
+        pytest.skip('ss is missing')
+    (recipe,) = manual.examples('chronik-monitoring.7', 'Find the busiest client')
+    with Daemon(d) as b:
+        writer, reader = raw.Connection(b.kafka), raw.Connection(b.kafka)
+        assert writer.create_topic('t') == 0 and writer.produce('t', raw.batch([bytes(50000)])) == (0, 0)
+        assert len(reader.read_all('t')) == 1
+
+        recipe = recipe.replace('9092', b.kafka.split(':')[1])
+        for counter, client in ('bytes_received', writer), ('bytes_sent', reader):
+            count, address, *_ = shell(b, recipe.replace('bytes_received', counter)).split()
+            assert int(count) > 50000 and address == '{}:{}'.format(*client.socket.getsockname())
+
+
+def test_the_example_of_links(d):
+    with Daemon(f'{d}/other') as other:
+        shell(other, 'chronik-ctl topic create orders -p 1; chronik-ctl produce orders placed paid shipped')
+        ctl(other.kafka, 'consume', 'orders', '--group', 'billing', '--from', 'start')
+
+        with Daemon(f'{d}/shop', *KEY, *(f'--link-{n}-bootstrap-servers={other.kafka}' for n in ('old', 'hq'))) as b:
+            for heading in 'Following', 'Consumer offsets', 'Forwarding':
+                follow(b, manual.examples('chronik-links.7', heading)[0].replace('hq:9092', other.kafka))
+            shell(b, *manual.examples('chronik-links.7', 'Differences'))
+
+
+def test_the_example_of_recovery(d):
+    backup, restore, gap = (
+        manual.examples('chronik-recovery.7', heading)[0].replace('/mnt/', f'{d}/').replace('/var/lib/', f'{d}/')
+        for heading in ('Back up a node', 'Recovering a node', 'The offset gap')
+    )
+    options = [*KEY, *re.search(r'(?s)chronikd start (.*?)&', backup)[1].replace('\\', '').split()]
+    Path(d, 'backup').mkdir()
+    with Daemon(f'{d}/lost', *options, '--object-store-backup-ms=1h') as b:
+        follow(b, backup)
+
+    shell(b, restore)
+    with Daemon(f'{d}/chronik', *options) as b:
+        follow(b, gap)
+
+
+def test_the_example_of_a_shared_directory(d, monkeypatch):
+    monkeypatch.setenv('PYTHONPATH', f'{ROOT}/bindings/python/src')
+    monkeypatch.setenv('LIBCHRONIK', f'{BUILD}/libchronik.so')
+    monkeypatch.setenv('PATH', environment('')['PATH'])
+    web, runner, change = (f'import chronik\n{block}' for block in manual.examples('chronik-shared.7')[:3])
+
+    with running(runner, d):
+        for source, mails in (web, 1), (change + web, 2):
+            with running(source, d) as program:
+                assert program.wait(PATIENCE_S) == 0
+            until(lambda: Path(d, 'sent').read_text() == 'to anna' * mails)
+        assert 'retention' in Path(d, 'data/shared.toml').read_text()
+    until(lambda: not Path(d, 'data/shared.socket').exists(), 'the server stays')
