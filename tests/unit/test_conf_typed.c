@@ -407,6 +407,9 @@ START_TEST(listeners_of_kafkas_are_served) {
     ck_assert_int_eq(cnk_conf_int(conf, CNK_CONF_KAFKA_PORT), 2);
     ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_BIND_ADDR), "::1");
     again();
+    ck_assert_int_eq(load("s.properties", "listeners=SSL://:1,PLAINTEXT://:2\ntls.cert=c.pem\n"), 0);
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_LISTENERS), "SSL://:1,PLAINTEXT://:2");
+    again();
     ck_assert_int_eq(load("s.properties", "listeners=SASL_SSL://:1\n"), CHRONIK_EUNSUPPORTED);
     const char *two = "listeners=A://:1,B://:2\nlistener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\n";
     ck_assert_int_eq(load("s.properties", two), 0);

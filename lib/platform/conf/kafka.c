@@ -282,7 +282,9 @@ static bool has_keystore(const properties *f, const cnk_conf_entry *e) {
     for (size_t i = 0; i < f->count; i++) {
         const char *key = f->items[i].key, *value = f->items[i].value;
         if (cnk_conf_key_is_of(key, e->name, e->name_len)) key += strlen(CNK_CONF_LISTENER_PREFIX) + e->name_len + 1;
-        if (value[0] && cnk_conf_is_among("ssl.keystore.location ssl.keystore.key", key)) return true;
+
+        const cnk_conf_option *o = value[0] ? cnk_conf_option_find(key) : NULL;
+        if (o && (o->id == CNK_CONF_SSL_KEYSTORE || o->id == CNK_CONF_SSL_KEYSTORE_KEY)) return true;
     }
     return strcasecmp(value_of(f, "ssl.keystore.type"), "PEM") == 0;
 }
