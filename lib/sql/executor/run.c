@@ -142,8 +142,11 @@ uint64_t cnk_executor_run_memory_max(const executor_run *run) {
     return most < option ? most : option;
 }
 
-/* The engine rounds its memory up, so it may ask for a little more than its limit. */
+/* The engine rounds its memory up, so it may ask for a little more than its limit.
+ * A view borrows nothing, so it neither refuses a request nor fails because of one. */
 static uint64_t loan_for(const executor_run *run, uint64_t statement_bytes) {
+    if (run->x->for_view) return 0;
+
     const uint64_t own = own_bytes(run), most = cnk_executor_run_memory_max(run);
     const uint64_t bytes = statement_bytes < most ? statement_bytes : most;
     return bytes > own ? bytes - own : 0;
