@@ -29,14 +29,16 @@ ENTER = 'echo $$ >"$0/cgroup.procs" && exec unshare --cgroup --mount sh -c "$1"'
 BOOT = f'mount -t cgroup2 none /sys/fs/cgroup && mount -t tmpfs none /run && mkdir -p /run/systemd/system && exec {SYSTEMD} --user'
 
 # Some jobs outlast a server's replacement. A job's lock ends with its process.
+# Only their first two runs are slow: a kill hits every other slow run, and doubles the job's delay, up to an hour.
 WATCHED_WORKER = """import fcntl, os, runpy, time, chronik
 def work(queue, handler, plain=chronik.Queue.work, **options):
     def watched(job):
-        with open(f'runs/{job.record.offset}', 'a', buffering=1) as runs:
+        with open(f'runs/{job.record.offset}', 'a+', buffering=1) as runs:
             try: fcntl.flock(runs, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError: print('overlap', file=runs)
             print(os.getpid(), file=runs)
-            time.sleep(0 if job.record.offset % 50 else 1)
+            runs.seek(0)
+            time.sleep(0 if job.record.offset % 50 or len(runs.readlines()) > 2 else 1)
             handler(job)
     plain(queue, watched, **options)
 chronik.Queue.work = work
@@ -97,6 +99,12 @@ def systemctl(shop, control_group):
     return call
 
 
+def unfinished(shop):
+    runs = {path.name: path.read_text().split() for path in shop.folder.glob('runs/*')}
+    begun = {number: pids for number, pids in runs.items() if not (shop.folder / f'invoices/{number}.txt').exists()}
+    return f'{ask(shop.address, "GET /status")[1]}; the workers of the jobs without an invoice: {begun}'
+
+
 def check_counts(shop, killed):
     stored = [json.loads(line)['cents'] for line in shop.run('-c', LIST_ORDERS).splitlines()]
     assert len(set(stored)) == len(stored) and set(stored) <= shop.accepted.keys() | shop.uncertain
@@ -134,7 +142,7 @@ def test_the_units_restart_in_every_order(shop, systemctl, how):
             systemctl('restart', *['--no-block'] * (unit == REPORT), unit)
         shop.await_progress()
 
-    until(lambda: not any(ask(shop.address, 'GET /status')[1].values()))
+    until(lambda: not any(ask(shop.address, 'GET /status')[1].values()), lambda: unfinished(shop))
     systemctl('stop', 'shop-report.timer', 'shop-web.socket', *SERVICES)
     until(lambda: not shop.server())
 
