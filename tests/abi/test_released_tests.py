@@ -1,6 +1,7 @@
 """The last release's own check_* scripts, and its Python package with its tests, run unchanged against this build."""
 
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -26,10 +27,6 @@ EXCEPTIONS = {
         'assert (0 == 42)',
         'a harmless value is accepted as by 0.1.3, with a warning',
     ),
-    'storage/check_every_file.py::test_only_the_damaged_unit_is_lost_and_that_is_reported': (
-        'is a kind of file that this test does not know',
-        'it lists the files of a node without a store, which now has wal/unchecked too',
-    ),
 }
 # These tests are deleted, since some would wait for ever.
 LEFT_OUT = {
@@ -39,6 +36,8 @@ LEFT_OUT = {
         'test_a_loop_over_jobs_goes_on_after_a_kill',
         'test_work_outlives_a_killed_worker_and_a_killed_server',
     ),
+    # It expects the warning that a new view has a moved key twice. That result is corrected.
+    'tests/sql/check_moved_keys.py': ('test_views_warn',),
     # It expects that an idle node keeps writing checkpoints, and that backlogs go through the page cache.
     'tests/storage/check_shared_reads.py': ('test_groups_share_the_page_cache_only_beside_producers',),
 }
@@ -59,6 +58,7 @@ def tree():
     """It has no build, so no test can reach the release's programs."""
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as folder:
         bare.run('sh', '-c', 'git archive "$0" | tar -x -C "$1"', RELEASE, folder, cwd=ROOT)
+        shutil.copy(f'{ROOT}/tests/http/route_examples.py', f'{folder}/tests/http')  # New routes need examples too.
         for path, names in LEFT_OUT.items():
             with open(f'{folder}/{path}', 'a') as tests:
                 print('del', ', '.join(names), file=tests)
