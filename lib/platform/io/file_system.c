@@ -5,9 +5,7 @@
 #include <stdint.h>
 #ifdef __linux__
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #endif
 
@@ -35,27 +33,6 @@ const char *cnk_file_system_doubt(const char *path) {
     (void)path;
 #endif
     return NULL;
-}
-
-bool cnk_file_system_has_journal(const char *path) {
-#ifdef __linux__
-    struct statfs fs;
-    struct stat st;
-    if (statfs(path, &fs) != 0 || stat(path, &st) != 0) return false;
-    if (fs.f_type != 0xef53) return fs.f_type == 0x58465342;
-
-    char text[128], device[64] = "";
-    snprintf(text, sizeof text, "/sys/dev/block/%u:%u/uevent", major(st.st_dev), minor(st.st_dev));
-    FILE *file = fopen(text, "re");
-    while (file && fgets(text, sizeof text, file)) (void)sscanf(text, "DEVNAME=%63s", device);
-    if (file) fclose(file);
-
-    snprintf(text, sizeof text, "/proc/fs/jbd2/%s-8", device); /* the journal is inode 8 */
-    return stat(text, &st) == 0;
-#else
-    (void)path;
-    return false;
-#endif
 }
 
 uint64_t cnk_file_birth_ns(const char *path) {

@@ -350,7 +350,6 @@ struct cnk_wal {
     char *dir;
     bool inspect;     /* nothing on disk is changed or synced: fsck */
     bool torn;        /* see cnk_wal_was_torn */
-    bool has_journal; /* its file system is known to have one */
     bool marks_used;  /* it keeps the mark of used.h */
     bool dropped_end; /* see cnk_wal_end_was_dropped */
     uint64_t reserve_bytes, block_bytes_max, usual_bytes;

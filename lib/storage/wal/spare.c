@@ -18,7 +18,7 @@
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
-enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16, JOURNAL_WEIGHT = 8 };
+enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
 
 /* ---- which there are, and which are wanted ---------------------------------------------------------------------- */
 
@@ -44,11 +44,10 @@ static bool spare_there(const cnk_wal *wal, uint64_t bytes) {
 
 /* Space that was never written makes each sync dearer: the file system writes down what has been, too. That is nothing beside a
  * long commit, and half of a short one; so short ones ask for a file that was filled. A recycled file is filled only once. While files are
- * kept, each would need its zeros, and only the shortest commits are worth that. A journal costs each sync three pages, and a flush. */
+ * kept, each would need its zeros, and only the shortest commits are worth that. */
 static bool zeros_pay(const cnk_wal *wal) {
     if (wal->options.never_fills) return false;
-    const uint64_t kept_weight = wal->has_journal ? JOURNAL_WEIGHT : KEPT_WEIGHT;
-    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? kept_weight : 1;
+    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? KEPT_WEIGHT : 1;
     return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
 }
 

@@ -4,7 +4,6 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
-#include "platform/io/file_system.h"
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
@@ -58,7 +57,6 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
     wal->writer.header_block = cnk_pages_alloc(CNK_WAL_ALIGN);
     code = wal->dir && wal->writer.witness_block && wal->writer.header_block ? 0 : CHRONIK_ENOMEM;
     if (code == 0) code = make_dir(wal, err);
-    wal->has_journal = io->disk_ops == &cnk_posix_disk_ops && cnk_file_system_has_journal(options->dir);
     if (code == 0) code = cnk_wal_recover(wal, progress, progress_arg, err);
     if (code == 0 && cnk_wal_files_spare_count(wal) == 0) {
         code = cnk_wal_first_file(wal, err);
