@@ -22,14 +22,15 @@ class Load:
 
     def __init__(self, broker, top):
         self.broker, self.data, self.c, self.end = broker, pathlib.Path(top, 'data'), raw.Connection(broker.kafka), 0
-        self.has_waited = False
+        self.packs, self.has_waited = set(), False
         assert self.c.create_topic('t', PARTITIONS) == 0
 
     def turn_over(self, files):
         for _ in range(files):
             for partition, batch in list(enumerate(BATCHES)) * FILE_ROUNDS:
                 assert self.c.produce('t', batch, partition)[0] == 0
-                self.has_waited = self.has_waited or any(self.data.glob('wal/*.old.tmp'))
+                self.packs |= {path.stem for path in self.data.glob('packs/*.pack')}
+                self.has_waited |= any(path.stem in self.packs for path in self.data.glob('packs/*.tmp'))
 
             self.end += FILE_ROUNDS
             start = max(0, self.end - KEPT_FILES * FILE_ROUNDS)

@@ -37,7 +37,7 @@ class Churn(Topics):
         return [path for path in files.walk(f'{self.data}/{folder}') if path.endswith(suffix)]
 
     def waiting(self):
-        return self.paths('wal', '.old.tmp')
+        return self.paths('packs', '.tmp')
 
     def leader(self):
         return self.s.wait(lambda: self.api.leaders('t0'), 'no leader')[0]
@@ -156,6 +156,15 @@ def test_waiting_files_are_reclaimable(s):
         cause()
         time.sleep(15)
         assert not t.waiting()
+
+
+@scene(options=OPTIONS | {'wal.budget.bytes': '8MiB'})
+def test_waiting_files_take_no_space_of_the_wal(s):
+    t = Churn(s)
+    t.append(6 * KEPT_RECORDS)
+    t.api.trim('t0', 0, 2 * KEPT_RECORDS)
+    time.sleep(2)
+    assert t.waiting() and sum(map(files.size, t.paths('wal', ''))) < 9 * MB
 
 
 @scene(options=OPTIONS)

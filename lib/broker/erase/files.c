@@ -15,7 +15,7 @@ static bool ends_with(const char *name, const char *end) {
 
 static int note_wal(void *arg, const char *name) {
     erase_run *r = arg;
-    r->files.wal += (ends_with(name, ".wal") || ends_with(name, ".old.tmp")) && strtoull(name, NULL, 10) < r->wal_below;
+    r->files.wal += ends_with(name, ".wal") && strtoull(name, NULL, 10) < r->wal_below;
     return 0;
 }
 

@@ -13,6 +13,7 @@
  * All other files are just closed. So are files that remain when the tier stops, and files deleted while the disk is
  * full, since their space is needed at once. A source without readers goes back to the WAL, if that wants it (wal/reuse.h). */
 #include "platform/base/assert.h"
+#include "platform/base/mem.h"
 #include "platform/io/posix.h"
 #include "storage/tier/internal.h"
 #include "storage/wal/reuse.h"
@@ -40,6 +41,14 @@ static chronik_file *open_to_cut(const tier_job *j, const cnk_pack *pack) {
 
 static bool sync_names(cnk_tier *t) { return TIER_BUG(CUT_EARLY) || cnk_tier_sync_dir(t, NULL) == 0; }
 
+static bool offer_source(cnk_tier *t, const cnk_pack *pack) {
+    char *to = cnk_tier_path(t->dir, pack->seq, ".tmp");
+    if (to && cnk_wal_reuse_offer(t->wal, pack->source_path, to)) return true;
+
+    cnk_free(to);
+    return false;
+}
+
 /* It is opened first, since readers may have found it before it died. A deletion that a crash undoes is done again at the
  * next start; so the WAL file that has stayed with it goes only when it is gone for good. Where that cannot be had it is
  * left to the next start: after a sync that failed a later one proves nothing. */
@@ -60,8 +69,7 @@ int cnk_tier_delete_step(tier_job *j) {
     const bool frees_source = gone && pack->source;
     const bool is_unused = rc == 0 && cnk_tier_pack_close(t, pack) && gone && is_unlinked;
 
-    if (frees_source && !(is_unused && cnk_wal_reuse_offer(t->wal, pack->source_path)))
-        ops->unlink(disk, pack->source_path, NULL);
+    if (frees_source && !(is_unused && offer_source(t, pack))) ops->unlink(disk, pack->source_path, NULL);
     if (rc == 0) cnk_tier_catalog_note(t, NULL, pack);
 
     if (is_unused)

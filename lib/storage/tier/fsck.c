@@ -369,7 +369,7 @@ int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcome
     if (rc == 0 || rc == CHRONIK_ECORRUPT) rc = check_packs(&k, err);
     if (rc == 0) rc = catalog;
     for (size_t i = 0; i < k.names.temporary.count; i++)
-        tell(&k, "%s/%016llx.tmp: of a pack that was not finished; the next start removes it", dir,
+        tell(&k, "%s/%016llx.tmp: of a pack that was not finished, or is deleted; the next start removes it", dir,
              (ull)k.names.temporary.seqs[i]);
     for (size_t i = 0; i < k.names.sources.count; i++)
         if (cnk_tier_source_alone(&k.names, i) && !description_of(&k, k.names.sources.seqs[i]))

@@ -332,6 +332,7 @@ typedef struct cnk_wal_load { /* the bytes of commits, in windows of time: sizes
 } cnk_wal_load;
 
 typedef struct cnk_wal_old_file {
+    char *path;
     uint64_t number; /* of its last use */
     uint64_t bytes, until_ns;
 } cnk_wal_old_file;

@@ -1,17 +1,15 @@
 /* Retention deletes in steps, so the files of expired packs wait here until the log needs them.
  *
- *     packs/NAME.wal ─ offer ─► wal/N.old.tmp ─ take ─► wal/prepare.tmp ─► as a new file (spare.c)
+ *     packs/NAME.wal ─ offer ─► packs/NAME.tmp ─ take ─► wal/prepare.tmp ─► as a new file (spare.c)
  *
- * A file is overwritten only if all of this holds:
+ * They wait among the packs, since they are no part of the log's budget. A file is overwritten only if all of this holds:
  *   - No crash can bring its pack back.
  *   - After its last rename, the kernel confirms that it has no other name, and that nobody else has it open.
- *   - No erasure has begun since its last use as the file N.
+ *   - No erasure has begun since its last use in the log.
  *
  * Crash rule: every start deletes *.tmp. The old header and first block are zeros before the file has its number, so recovery
  * takes it for a new file, whatever history it comes from. */
 #include "storage/wal/reuse.h"
-
-#include <stdio.h>
 
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
@@ -19,18 +17,9 @@
 
 #define WAIT_NS_MAX UINT64_C(3600000000000) /* retention's longest step */
 
-enum {
-    FRONT_BYTES = 2 * CNK_WAL_ALIGN,
-    PATH_BYTES = 4200,
-    OPEN_FLAGS = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_DIRECT
-};
+enum { FRONT_BYTES = 2 * CNK_WAL_ALIGN, OPEN_FLAGS = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_DIRECT };
 
 static uint64_t now_ns(const cnk_wal *wal) { return wal->io->jobs_ops->now_ns(wal->io->jobs); }
-
-static const char *path_of(const cnk_wal *wal, const cnk_wal_old_file *old, char ret_path[PATH_BYTES]) {
-    snprintf(ret_path, PATH_BYTES, "%s/%020llu.old.tmp", wal->dir, (unsigned long long)old->number);
-    return ret_path;
-}
 
 /* Returns NULL unless the file is the log's alone. */
 static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
@@ -105,9 +94,9 @@ static bool describe(const cnk_wal *wal, const char *path, cnk_wal_old_file *ret
     return is_sound;
 }
 
-bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path) {
+bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path, char *to) {
     cnk_wal_reuse *r = &wal->locked.reuse;
-    cnk_wal_old_file old;
+    cnk_wal_old_file old = {.path = to};
     if (wal->io->disk_ops != &cnk_posix_disk_ops || !describe(wal, path, &old)) return false;
 
     pthread_mutex_lock(&wal->mutex);
@@ -117,8 +106,7 @@ bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path) {
     pthread_mutex_unlock(&wal->mutex);
     if (!is_wanted) return false;
 
-    char to[PATH_BYTES];
-    const bool is_moved = wal->io->disk_ops->rename(wal->io->disk, path, path_of(wal, &old, to), NULL) == 0;
+    const bool is_moved = wal->io->disk_ops->rename(wal->io->disk, path, to, NULL) == 0;
     if (!is_moved) (void)wal->io->disk_ops->unlink(wal->io->disk, to, NULL); /* it may have happened all the same */
 
     pthread_mutex_lock(&wal->mutex);
@@ -134,16 +122,14 @@ bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path) {
 /* ---- leaving; the background job ---- */
 
 void cnk_wal_reuse_drop_step(cnk_wal *wal) {
-    char path[PATH_BYTES];
     pthread_mutex_lock(&wal->mutex);
-    path_of(wal, wal->locked.reuse.files, path);
+    const char *path = wal->locked.reuse.files[0].path;
     pthread_mutex_unlock(&wal->mutex);
 
-    (void)wal->io->disk_ops->unlink(wal->io->disk, path, NULL);
-    (void)cnk_wal_sync_dir(wal, NULL);
+    (void)wal->io->disk_ops->unlink(wal->io->disk, path, NULL); /* an erasure fsyncs the directory itself */
 
     pthread_mutex_lock(&wal->mutex);
-    (void)pop(&wal->locked.reuse);
+    cnk_free(pop(&wal->locked.reuse).path);
     pthread_mutex_unlock(&wal->mutex);
 }
 
@@ -167,9 +153,11 @@ chronik_file *cnk_wal_reuse_take(cnk_wal *wal, const char *to, uint64_t wanted_b
     pthread_mutex_unlock(&wal->mutex);
     if (!takes) return NULL;
 
-    char from[PATH_BYTES];
     const uint64_t bytes = old.bytes < wanted_bytes ? old.bytes / CNK_WAL_ALIGN * CNK_WAL_ALIGN : wanted_bytes;
-    const bool is_moved = io->disk_ops->rename(io->disk, path_of(wal, &old, from), to, NULL) == 0;
+    const bool is_moved = io->disk_ops->rename(io->disk, old.path, to, NULL) == 0;
+    if (!is_moved) (void)io->disk_ops->unlink(io->disk, old.path, NULL);
+    cnk_free(old.path);
+
     chronik_file *file = is_moved ? open_alone(wal, to) : NULL;
     if (file && clear(wal, file, bytes)) {
         *ret_bytes = bytes;
@@ -177,6 +165,5 @@ chronik_file *cnk_wal_reuse_take(cnk_wal *wal, const char *to, uint64_t wanted_b
     }
 
     io->disk_ops->close(io->disk, file);
-    (void)io->disk_ops->unlink(io->disk, from, NULL);
     return NULL;
 }

@@ -92,6 +92,7 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_wal_checkpoint_abandon(wal);
     cnk_pages_free(wal->background.spare.zeros, CNK_WAL_ZEROS_BYTES);
     cnk_free(wal->background.spare.tmp_path);
+    for (size_t n = 0; n < wal->locked.reuse.count; n++) cnk_free(wal->locked.reuse.files[n].path);
     cnk_free(wal->locked.files);
     cnk_writer_free(&wal->locked.note);
     cnk_writer_free(&wal->locked.draft);
