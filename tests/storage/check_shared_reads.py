@@ -86,3 +86,17 @@ def test_damage_in_a_shared_read_fails_only_its_batch(d):
                     os.pwrite(f.fileno(), b'X', at)
                     os.fsync(f.fileno())
         assert drain(c, logs) == {30: 100}
+
+
+def test_partitions_take_turns_while_the_client_rotates_them(d):
+    """librdkafka does that. A partition that missed its turn would fall behind the shared reads."""
+    with Daemon(d) as broker:
+        c, served = raw.Connection(broker.kafka), []
+        mixed(c, 1)
+
+        for turn in range(PARTITIONS // 10):
+            order = [(turn + n) % PARTITIONS for n in range(PARTITIONS)]
+            asked = [{'Partition': p, 'FetchOffset': 0, 'PartitionMaxBytes': 1 << 20} for p in order]
+            response = messages.call(c, 'Fetch', 11, MaxBytes=43000, Topics=[{'Topic': 't', 'Partitions': asked}])
+            served += [p['PartitionIndex'] for p in response['Responses'][0]['Partitions'] if p['Records']]
+        assert sorted(served) == list(range(PARTITIONS))

@@ -3,6 +3,7 @@
 #include "broker/kafka/fetch_reader.h"
 #include "broker/kafka/session.h"
 #include "broker/kafka/spans.h"
+#include "platform/base/crc32c.h"
 
 typedef struct fetch_state {
     cnk_fetch op;
@@ -32,12 +33,37 @@ static int encode(cnk_kafka_request *r, fetch_state *s) {
     return code ? code : cnk_kafka_answer_end(r);
 }
 
+static uint32_t topic_hash(const cnk_route *route) {
+    if (route->topic.p) return cnk_crc32c(0, route->topic.p, route->topic.len);
+    return cnk_crc32c(0, &route->topic_id, sizeof route->topic_id);
+}
+
+static void turn_note(cnk_kafka_conn *conn, const cnk_fetch *op) {
+    if (op->part_count == 0) return;
+
+    const size_t index = op->next % op->part_count;
+    conn->fetch_turn.index = (uint32_t)index;
+    conn->fetch_turn.topic_hash = topic_hash(&op->parts[index].route);
+    conn->fetch_turn.partition = op->parts[index].route.partition;
+}
+
+/* Clients reorder their partitions. By the index alone, some would miss turns, and their part of a backlog would be read again. */
+static size_t turn_find(const cnk_kafka_conn *conn, const cnk_fetch *op) {
+    for (size_t n = 0; n < op->part_count; n++) {
+        const size_t i = (conn->fetch_turn.index + n) % op->part_count;
+        const cnk_route *route = &op->parts[i].route;
+        if (route->partition == conn->fetch_turn.partition && topic_hash(route) == conn->fetch_turn.topic_hash)
+            return i;
+    }
+    return conn->fetch_turn.index % op->part_count;
+}
+
 static int answer(cnk_kafka_request *r, fetch_state *s) {
     cnk_kafka_session *session = s->session;
     s->out.parts = s->op.parts;
     r->ended_ns = s->op.ended_ns;
     if (cnk_kafka_tracer(r)) cnk_kafka_fetch_spans(r, &s->op);
-    if (!session) r->conn->fetch_rotation = s->op.next;
+    if (!session) turn_note(r->conn, &s->op);
     if (s->make_session && !r->conn->closed)
         s->out.session_id =
             cnk_kafka_session_make(r->conn->kafka, r->context.tenant, r->version >= 13, s->op.read_committed, &s->out);
@@ -230,7 +256,7 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     s->until_ns = r->context.begun_ns + (uint64_t)s->op.max_wait_ms * 1000000u;
     s->op.bytes_max = limit(in.max_bytes, cnk_kafka_fetch_bytes_max(r));
     s->op.min_bytes = limit(in.min_bytes, s->op.bytes_max);
-    s->op.first = s->session ? 0 : r->conn->fetch_rotation % s->op.part_count;
+    s->op.first = s->session ? 0 : turn_find(r->conn, &s->op);
     s->op.watching = s->session != NULL;
     s->op.exact_max = r->version < 3;
     s->op.no_zstd = r->version < 4; /* Kafka 4 serves zstd to all that it still serves */

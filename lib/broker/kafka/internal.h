@@ -526,7 +526,10 @@ struct cnk_kafka_conn {
     uint64_t unsent, bytes_sent, answers_sent;
     uint64_t look_ns, look_answers, look_sent; /* the last look at the answer in front: when, which, bytes_sent then */
     size_t sent_piece, sent_iov, sent_offset;  /* within the first request */
-    size_t fetch_rotation;
+    struct {                                   /* the partition that comes first in the next fetch without a session */
+        uint32_t index, topic_hash;
+        int32_t partition;
+    } fetch_turn;
     struct cnk_kafka_share_session *share_sessions; /* share_session.h */
     char software[48], software_version[48];        /* as ApiVersions has named them; "": it has not */
     bool has_asked_versions;
