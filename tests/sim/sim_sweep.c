@@ -2,6 +2,7 @@
  * A calm producer writes to 12 to 100 streams. Then each seed plays one scene:
  *
  *   ALL        all streams are read, in turns and on several threads: few reads of the disk, and no pack is sorted
+ *              Then three groups read, at different places: each reads the sources about once
  *   BAD_READ   the same, but the read of a window fails: no reader notices
  *              and one reader keeps all its responses: their bytes stay, and the others still share reads
  *   ONE        one stream is read: no windows, and its packs are sorted afterwards
@@ -28,7 +29,9 @@ enum {
     READ_BYTES = 32 << 10,
     FILE_BYTES = 4 << 20,
     STREAMS_MAX = 100,
-    READERS = 4
+    READERS = 4,
+    GROUPS = 3,
+    FETCHES = 4 /* of a group's round */
 };
 enum { ALL, BAD_READ, ONE, PEEK, PADDED, SCENES };
 
@@ -144,12 +147,12 @@ static int64_t reader_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-/* Reads once from each of the first streams, as a fetch does. Returns false if they all are at their ends. */
-static bool read_round(unsigned streams) {
+/* Reads once from each of the streams, as a fetch does. Returns false if they all are at their ends. */
+static bool read_streams(unsigned first, unsigned end) {
     const chronik_io *io = sim_world_io(t.world);
     const uint64_t before = t.entries_read;
-    t.next_stream = 0;
-    t.end_stream = streams;
+    t.next_stream = first;
+    t.end_stream = end;
     for (t.readers_busy = 0; t.readers_busy < READERS; t.readers_busy++) {
         t.readers[t.readers_busy] = (chronik_job){.step = reader_step};
         io->jobs_ops->submit(io->jobs, CHRONIK_LANE_READ, &t.readers[t.readers_busy]);
@@ -158,6 +161,8 @@ static bool read_round(unsigned streams) {
     while (t.readers_busy > 0);
     return !t.failed && t.entries_read > before;
 }
+
+static bool read_round(unsigned streams) { return read_streams(0, streams); }
 
 static size_t windows_in_memory(void) {
     size_t count = 0;
@@ -175,6 +180,23 @@ static void read_all(void) {
     reads_all += t.source_reads;
 }
 
+/* A fetch has room for a part of the streams, so the groups' rounds overlap. */
+static void read_in_groups(void) {
+    int64_t offsets[GROUPS][STREAMS_MAX] = {{0}};
+    const uint64_t one_group = t.source_reads, all = t.entries_read * GROUPS;
+    const unsigned fetch_streams = t.stream_count / FETCHES, lead = FETCHES * (1 + (unsigned)(t.run->seed % 7));
+    t.source_reads = t.entries_read = 0;
+
+    for (unsigned fetch = 0; !t.failed && t.entries_read < all; fetch++)
+        for (unsigned g = 0; g < GROUPS && fetch >= g * lead; g++) {
+            const unsigned first = fetch % FETCHES * fetch_streams;
+            memcpy(t.offsets, offsets[g], sizeof t.offsets);
+            (void)read_streams(first, first + fetch_streams);
+            memcpy(offsets[g], t.offsets, sizeof t.offsets);
+        }
+    check(t.source_reads <= one_group * (GROUPS + 1), "groups evict each other's windows");
+}
+
 static void check_kept(void) {
     cnk_slices at = {t.kept.slices, 0, t.kept.len};
     uint8_t entry[ENTRY_BYTES];
@@ -184,7 +206,7 @@ static void check_kept(void) {
     }
 
     sim_world_run(t.world, 10 * SIM_SECOND);
-    check(windows_in_memory() == CNK_TIER_WINDOWS / 2, "a slow reader does not hold half of the windows");
+    check(windows_in_memory() == CNK_TIER_WINDOWS / 4, "a slow reader does not hold a quarter of the windows");
     cnk_rope_release(&t.kept);
 }
 
@@ -200,6 +222,8 @@ static void play(void) {
     check(t.scene == ONE || stats().packs_scattered == scattered, "packs are sorted that nobody needs sorted");
     check(t.scene != ONE || stats().packs_scattered < scattered, "no pack is sorted for the reader of one stream");
     check(windows_in_memory() == 0, "idle windows stay in memory");
+    if (t.scene == ALL) read_in_groups();
+
     memset(t.offsets, 0, sizeof t.offsets);
     while (t.scene >= ONE && read_round(t.stream_count)) {
     }

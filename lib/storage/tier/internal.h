@@ -105,6 +105,12 @@ typedef struct tier_hole {
     uint64_t first_index, last_index;
 } tier_hole;
 
+enum { TIER_READERS = 4 };
+
+typedef struct tier_reader { /* where one group reads a stream */
+    uint64_t place, lately_until_ns;
+} tier_reader;
+
 typedef struct tier_stream {
     uint64_t id;
     cnk_list dropped_link; /* in tier->dropped */
@@ -124,7 +130,8 @@ typedef struct tier_stream {
     int64_t compaction_reach; /* see cnk_tier_compaction_reach */
     uint64_t version;         /* see cnk_tier_dirt */
     /* its reads from scattered packs: sweep.c */
-    uint64_t place, lately_until_ns, alone_bytes;
+    tier_reader readers[TIER_READERS];
+    uint64_t alone_bytes;
 } tier_stream;
 
 typedef struct tier_stored { /* what the object store has of a group */
@@ -361,6 +368,7 @@ typedef struct tier_job {
     uint64_t catalog_bytes;
     cnk_list *catalog_next; /* the pack that comes next; packs neither come nor go meanwhile */
     uint64_t bad_stream;
+    bool is_old_unreadable; /* the failure is that of old[old_at] */
     int code;
     chronik_error error;
 } tier_job;
@@ -414,7 +422,8 @@ struct cnk_tier {
     uint32_t scratch_count;
     tier_window windows[CNK_TIER_WINDOWS];
     uint64_t next_place;
-    bool home_listens; /* readers may nudge it */
+    bool home_listens;         /* readers may nudge it */
+    uint64_t crowded_until_ns; /* a stream has been read at places that are far apart */
     cnk_tier_stats stats;
     bool converting; /* between the walk and the release: dropped streams are remembered */
 
@@ -539,7 +548,8 @@ void cnk_tier_pack_spoilt(cnk_tier *t, const cnk_pack *pack, const chronik_error
 /* Is a trim worth being noted: does it let go of a section, or of half of what is wanted of one? */
 bool cnk_tier_trim_counts_locked(const tier_stream *s, uint64_t first_index);
 void cnk_tier_sections_kill_locked(cnk_tier *t, tier_stream *s, uint64_t first_index);
-bool cnk_tier_deaths_settle(cnk_tier *t); /* those that are durable now; false: some are not */
+bool cnk_tier_deaths_reserve_locked(cnk_tier *t); /* one more, besides one for the drop of each stream */
+bool cnk_tier_deaths_settle(cnk_tier *t);         /* those that are durable now; false: some are not */
 void cnk_tier_damage_note(cnk_tier *t, uint64_t name);
 void cnk_tier_stream_dropped_locked(cnk_tier *t, tier_stream *s);
 void cnk_tier_stream_forget_locked(cnk_tier *t, tier_stream *s);

@@ -7,8 +7,8 @@
  *     under two thirds                     windows (windows.c)    is sorted
  *     more                                 windows                stays as it is
  *
- * A company must stay within the cache of windows. So a read ends after a stride, or at the place of the company's foremost stream
- * if that is further. Each company begins as one stream. So a stream keeps to strides, and has nothing sorted, until it has read
+ * A company must stay within the cache of windows. So all reads end at the same places, a stride apart. A stream that is behind
+ * the foremost one reads two strides. Each company begins as one stream. So a stream keeps to strides, and has nothing sorted, until it has read
  * ALONE_WINDOWS windows' worth of bytes without enough company. */
 #include "storage/tier/sweep.h"
 
@@ -20,6 +20,7 @@
 #define AHEAD_WINDOWS 2u /* that one reader reads for the others */
 #define ROOM_BYTES ((size_t)64 << 10)
 #define COMPACTED_SHARE 8u
+#define CROWDED_NS UINT64_C(2000000000)
 #define LATELY_NS UINT64_C(10000000000)
 
 typedef struct company {
@@ -29,10 +30,42 @@ typedef struct company {
 
 static uint64_t windows(const cnk_tier *t, uint32_t count) { return (uint64_t)count * t->options.window_bytes; }
 
-/* librdkafka rotates its partitions, so some miss a round and fall behind by whole strides. Shorter strides keep them within the cache,
- * at the price of more fetches. That pays while commits need the disk. */
-static uint64_t stride_bytes(const cnk_tier *t) {
-    return windows(t, t->wal && cnk_wal_busy(t->wal) ? STRIDE_WINDOWS / 2 : STRIDE_WINDOWS);
+static uint64_t stride_end(uint64_t place, uint64_t front, uint64_t stride) {
+    const uint64_t end = place - place % stride + stride;
+    return front >= end + stride ? end + stride : end;
+}
+
+/* Returns NULL if no reader was lately within that distance. */
+static tier_reader *nearest(tier_stream *s, uint64_t place, uint64_t distance, uint64_t now) {
+    tier_reader *found = NULL;
+    for (tier_reader *r = s->readers; r < s->readers + TIER_READERS; r++) {
+        const uint64_t apart = r->place > place ? r->place - place : place - r->place;
+        if (r->lately_until_ns <= now || apart > distance) continue;
+
+        found = r;
+        distance = apart;
+    }
+    return found;
+}
+
+/* A read continues the nearest reader, or replaces the oldest. Returns its index. */
+static size_t arrive_locked(cnk_tier *t, tier_stream *s, uint64_t place, uint64_t now) {
+    const uint64_t stride = windows(t, STRIDE_WINDOWS);
+    tier_reader *oldest = s->readers, *newest = s->readers;
+    for (tier_reader *r = s->readers; r < s->readers + TIER_READERS; r++) {
+        if (r->lately_until_ns < oldest->lately_until_ns) oldest = r;
+        if (r->lately_until_ns > newest->lately_until_ns) newest = r;
+    }
+
+    if (newest->lately_until_ns <= now)
+        s->alone_bytes = 0;
+    else if (place + stride < newest->place)
+        t->crowded_until_ns = now + CROWDED_NS;
+
+    tier_reader *r = nearest(s, place, stride, now);
+    if (!r) r = oldest;
+    *r = (tier_reader){place, now + LATELY_NS};
+    return (size_t)(r - s->readers);
 }
 
 static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place, uint64_t now) {
@@ -41,38 +74,44 @@ static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place,
     int64_t distances = 0, count = 0;
     if (pack->section_count > CNK_TIER_UNSORTED_SECTIONS_MAX) return c;
     for (const cnk_pack_section *x = pack->sections; x < pack->sections + pack->section_count; x++) {
-        const tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
-        if (!s || s->lately_until_ns <= now || s->place + near < place || s->place > place + near) continue;
+        tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
+        const tier_reader *r = s ? nearest(s, place, near, now) : NULL;
+        if (!r) continue;
+
         c.bytes += x->data_bytes;
-        distances += (int64_t)s->place - (int64_t)place;
+        distances += (int64_t)r->place - (int64_t)place;
         count++;
-        if (s->place > c.front) c.front = s->place;
+        if (r->place > c.front) c.front = r->place;
     }
     if (count > 0) c.mean = (uint64_t)((int64_t)place + distances / count);
     return c;
 }
 
+/* Half strides cost more fetches. They pay while commits need the disk, and while several groups need the cache. */
 static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t source_pos) {
-    const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs), stride = stride_bytes(t);
+    const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs);
+    const bool is_busy = t->wal && cnk_wal_busy(t->wal);
+
     cnk_tier_lock(t);
     const tier_pack *p = f->pack->owner;
     tier_stream *s = cnk_tier_stream_locked(t, f->s->stream, false);
     if (p && s) {
-        if (s->lately_until_ns <= now) s->alone_bytes = 0;
-        s->place = p->place + source_pos;
-        s->lately_until_ns = now + LATELY_NS;
-        const company c = company_locked(t, f->pack, s->place, now);
+        const uint64_t place = p->place + source_pos;
+        sweep->reader = arrive_locked(t, s, place, now);
+
+        const bool is_crowded = now < t->crowded_until_ns;
+        const uint64_t stride = windows(t, is_busy || is_crowded ? STRIDE_WINDOWS / 2 : STRIDE_WINDOWS);
+        const company c = company_locked(t, f->pack, place, now);
         sweep->entered = true;
         sweep->base = p->place;
         sweep->bytes = 0;
         sweep->shares = c.bytes >= p->payload_bytes / 4;
         sweep->wastes = c.bytes < p->payload_bytes / 3 * 2;
-        sweep->ahead_to = c.mean + stride + windows(t, AHEAD_WINDOWS);
+        sweep->ahead_to = is_crowded ? 0 : c.mean + stride + windows(t, AHEAD_WINDOWS);
         if (!sweep->wastes) s->alone_bytes = 0;
         const bool may_gather =
             f->pack->section_count <= CNK_TIER_UNSORTED_SECTIONS_MAX && s->alone_bytes < windows(t, ALONE_WINDOWS);
-        if (sweep->until == 0 && (sweep->shares || may_gather))
-            sweep->until = s->place + stride > c.front ? s->place + stride : c.front;
+        if (sweep->until == 0 && (sweep->shares || may_gather)) sweep->until = stride_end(place, c.front, stride);
     }
     cnk_tier_unlock(t);
 }
@@ -131,7 +170,8 @@ void cnk_tier_sweep_leave(cnk_tier *t, tier_sweep *sweep, const tier_found *f) {
 
     cnk_tier_lock(t);
     tier_stream *s = cnk_tier_stream_locked(t, f->s->stream, false);
-    if (s) s->place = sweep->until > 0 && sweep->until < sweep->place ? sweep->until : sweep->place;
+    if (s)
+        s->readers[sweep->reader].place = sweep->until > 0 && sweep->until < sweep->place ? sweep->until : sweep->place;
     cnk_tier_unlock(t);
     if (sweep->wastes) cnk_tier_sweep_alone(t, f, sweep->bytes);
     if (!sweep->shares || sweep->bytes < t->options.window_bytes / 64) return; /* a look at one batch */

@@ -8,6 +8,7 @@ typedef struct tier_sweep { /* begins as zeros */
     bool entered;           /* the members below describe the pack at hand */
     bool shares;            /* it reads through windows */
     bool wastes;            /* a sorted pack would be read much faster */
+    size_t reader;          /* among the stream's */
     uint64_t base;          /* the place of the source */
     uint64_t place, bytes;  /* of the last payload that it has come to; of all that it has read */
     uint64_t ahead_to;      /* the company will soon need the windows up to this place */

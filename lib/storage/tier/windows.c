@@ -8,7 +8,7 @@
  * Owner: the holder of the tier's mutex. The bytes belong to the reader that fills them, and then change only without users. */
 #include "storage/tier/windows.h"
 
-#define LENT_MAX (CNK_TIER_WINDOWS / 2)
+#define LENT_MAX (CNK_TIER_WINDOWS / 4) /* the rest must hold the two strides of a reader that catches up */
 #define KEEP_MS 2000u
 #define HELP_WINDOWS 4u /* a reader that waits for a window may read so many behind it */
 #define POLL_NS 200000u /* the first pause; each later one is longer by as much */
