@@ -9,6 +9,7 @@ from interfaces.kafka import one
 
 from lib.registry import record
 from lib.waiting import check_settled
+from lib.web import metric
 
 SCRIPTS = {}
 OPTIONS = {'wal.rotation.size': '400000', 'log.retention.ms': -1}
@@ -175,6 +176,16 @@ def undelete(t):
         t.compare(lambda: len(t.http.deleted()), 1)
         t.ask('POST /admin/deleted-topics/t/restore', body={}, done=404)
     t.expect(lambda: t.kafka.commits('g'), {('t', 0): 1})
+
+
+@script()
+def purge(t):
+    fill(t, {'undo.ms': '0'})
+    del t.rows['t']
+    with t.failing():
+        t.do(t.kafka.delete, 't', done=UNKNOWN_TOPIC)
+        time.sleep(2)
+    t.expect(lambda: metric(t.b.http(1), 'chronik_packs_live_bytes') < 90000, True, lags=True)
 
 
 @script()

@@ -35,3 +35,7 @@ def test_the_advice_of_an_erasure_helps_after_an_io_error():
 
 def test_the_advice_of_an_erasure_helps_after_a_failed_allocation():
     in_turn('erase', '--fault=memory', '--within=cnk_tier_pack_add')
+
+
+def test_a_purge_frees_its_space_after_a_failed_allocation():
+    in_turn('purge', '--fault=memory')

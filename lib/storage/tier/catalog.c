@@ -27,6 +27,8 @@
 tier_stream *cnk_tier_stream_locked(cnk_tier *t, uint64_t id, bool make) {
     tier_stream *s = cnk_map_get(&t->streams, id);
     if (s || !make) return s;
+    if (!cnk_tier_deaths_reserve_locked(t)) return NULL;
+
     s = cnk_calloc(1, sizeof *s);
     if (!s) return NULL;
     s->id = id;

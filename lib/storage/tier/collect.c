@@ -14,6 +14,8 @@
  * name. Drops and trims are rows of the WAL, and a crash undoes them until they are durable. So the section counts as
  * dead only once the port reports the row as durable. A pack is deleted when all its sections are dead, and for no
  * other reason. */
+#include <errno.h>
+
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/file_limits.h"
@@ -150,12 +152,15 @@ static void catalog_done(cnk_tier *t) {
     cnk_tier_move(t);
 }
 
-/* Says what became of the old packs. 0, or why there was no room for a new one. */
+/* Says what became of the old packs. 0, or why a new one could not be written. */
 static int old_done(cnk_tier *t, const tier_job *j) {
     cnk_pack *at = j->old[j->old_at];
     const int rc = j->code;
     const bool no_room =
         rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM || (rc && cnk_lacks_descriptors(j->error.sys_errno));
+    const bool write_failed =
+        rc == CHRONIK_EIO && j->what == JOB_REWRITE && !j->is_old_unreadable && j->error.sys_errno != EFBIG;
+
     if (j->sorts && rc != CHRONIK_EBUSY) ((tier_pack *)at->owner)->sort_tried = true;
     if (rc == 0) {
         cnk_tier_lock(t);
@@ -168,11 +173,12 @@ static int old_done(cnk_tier *t, const tier_job *j) {
         return 0;
     } else if (rc == CHRONIK_ECANCELED) {
         ((tier_pack *)at->owner)->apart = true;
-    } else if (no_room && j->old_count > 1) { /* nothing depends on it */
+    } else if ((no_room || write_failed) && j->old_count > 1) { /* nothing depends on it */
         ((tier_pack *)j->old[j->old_count - 1]->owner)->apart = true;
+        return no_room ? 0 : rc;
     } else if (no_room && j->reclaims && ((tier_pack *)at->owner)->live_bytes > 0) { /* a smaller pack may fit */
         atomic_store(&t->space.refused_bytes, ((tier_pack *)at->owner)->live_bytes);
-    } else if (no_room || rc == CHRONIK_ESHUTDOWN) {
+    } else if (no_room || write_failed || rc == CHRONIK_ESHUTDOWN) {
         return rc;
     } else {
         if (j->bad_stream) cnk_tier_damage_note(t, j->bad_stream);

@@ -139,6 +139,7 @@ void cnk_tier_move(cnk_tier *t) {
     if (t->sealed_count > 0) {
         begin_file(t);
     } else if (!has_side_work(t)) {
+        if (t->retries > 0) cnk_tier_wake(t, t->options.retry_ms); /* for the work that a pause puts off */
         went_well(t); /* an idle node has no conversion that would end the pause of a rewrite */
         rest(t);
     }

@@ -275,6 +275,7 @@ static int list_old(tier_job *j) {
     cnk_free(all);
     j->lists[0] = &j->list;
     j->list_count = 1;
+    j->is_old_unreadable = rc != 0;
     return rc;
 }
 
@@ -331,6 +332,7 @@ static int64_t source_read(tier_job *j, uint64_t source, uint64_t pos, size_t le
     size_t skew, n = left < len ? (size_t)left : len;
     j->old_at = (uint32_t)source;
     int rc = cnk_pack_read(pack, pos, n, j->buf, &j->error, &skew);
+    j->is_old_unreadable = rc != 0;
     return rc ? rc : (int64_t)n;
 }
 

@@ -11,11 +11,18 @@ void cnk_tier_nudge(cnk_tier_port *p) {
     home->ops->post(home->self, &p->nudge);
 }
 
-/* What the port has appended last makes sections die, once it is durable. Without memory to note it, they die at the
- * next start. */
+bool cnk_tier_deaths_reserve_locked(cnk_tier *t) {
+    const size_t count = t->death_count + t->streams.count + 1;
+    return cnk_array_reserve((void **)&t->deaths, &t->death_capacity, count, sizeof *t->deaths) == 0;
+}
+
+/* What the port has appended last makes sections die, once it is durable. A trim that finds no memory is noted with the next
+ * one, or when space is short. A drop comes only once, so its room is reserved. */
 static bool death_add_locked(cnk_tier_port *p, uint64_t stream, uint64_t first_index) {
     cnk_tier *t = p->tier;
-    if (cnk_array_reserve((void **)&t->deaths, &t->death_capacity, t->death_count + 1, sizeof *t->deaths)) return false;
+    const bool is_reserved = first_index == UINT64_MAX && t->death_count < t->death_capacity;
+    if (!is_reserved && !cnk_tier_deaths_reserve_locked(t)) return false;
+
     t->deaths[t->death_count++] =
         (tier_death){p->wal_port, cnk_wal_port_appended(p->wal_port), stream, first_index, false};
     return true;
