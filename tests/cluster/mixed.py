@@ -19,7 +19,14 @@ class Mixed(Cluster):
         return [self.program if node in self.earlier else argv[0], *argv[1:]], env
 
     def upgrade(self, node):
-        self.end(node, signal.SIGTERM)
         self.earlier.remove(node)
+        self.restart_in_sync(node)
+
+    def roll_back(self, node):
+        self.earlier.add(node)
+        self.restart_in_sync(node)
+
+    def restart_in_sync(self, node):
+        self.end(node, signal.SIGTERM)
         self.start_all()
         until(lambda: whole(self, node, list(NODES)), f'node {node} does not catch up')

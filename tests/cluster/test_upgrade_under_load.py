@@ -1,6 +1,7 @@
-"""A cluster of an earlier release is upgraded node by node, while producers, transactions and groups go on."""
+"""A cluster of an earlier release is upgraded, rolled back and upgraded again, while producers, transactions and groups go on."""
 
 import contextlib
+import itertools
 import os
 
 import pytest
@@ -24,10 +25,10 @@ def test_no_error_reaches_an_application(d, release, has_store):
         cluster.start_all()
         applications = Applications(cluster)
 
-        for node in NODES:
+        for replace, node in itertools.product((cluster.upgrade, cluster.roll_back, cluster.upgrade), NODES):
             for _ in range(20):
                 applications.await_new_records()
-            cluster.upgrade(node)
+            replace(node)
 
         change(cluster, 1, 'upgrade')
         applications.await_new_records()
