@@ -62,10 +62,11 @@ check check-slow quick:
 
 # The counts of a failed test hold, too.
 coverage: export PYTHONPATH := $(CURDIR)/tests/coverage
+coverage: export CNK_WORLD := $(CURDIR)/build/coverage/world/libworld.so
 coverage: export CNK_TEST_SLOWNESS ?= 3
 coverage:
-	@tools/deps install build check model coverage
-	@$(MAKE) --no-print-directory VARIANT=coverage all tests
+	@tools/deps install build check ci postgresql model coverage
+	@$(MAKE) --no-print-directory VARIANT=coverage all tests test-programs world
 	@find build/coverage -name '*.gcda' -delete
 	-@tests/run --variant coverage --suite coverage --only '$(ONLY)'
 	@tests/coverage/report build/coverage

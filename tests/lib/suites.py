@@ -171,7 +171,12 @@ def programs(suite, built, words=(), short=False):
         'release': release,
         'coverage': lambda: (
             [p for p in checks() if not p.name.startswith('lint/')]
-            + [p for folder in ('storage', 'admin', 'model') for p in scripts(f'{folder}/test_*.py')]
+            + [
+                p
+                for p in listed('features')
+                if not re.match('(abi|bench|bindings|deploy|(cluster|world)/test)', p.name)
+            ]
+            + [p for folder in ('world', 'cluster') for p in scripts(f'{folder}/test_*.py')]
         ),
         'long': lambda: [p._replace(alone=True) for p in scripts('*/long_*')],
     }[suite]()

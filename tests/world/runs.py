@@ -2,6 +2,7 @@
 
 The child writes its state to a file before each step, so a crash has its steps too."""
 
+import ctypes
 import gc
 import os
 import pathlib
@@ -21,6 +22,7 @@ import standard
 import turns
 from backend import WorldSession
 from brokers import SPEED
+from environment import LIBRARY
 from hunting import Run
 from steps import script
 from verdicts import Violation
@@ -81,6 +83,8 @@ def child(folder, setup, steps, excused):
     except Exception:
         traceback.print_exc()
     finally:
+        if '/coverage/' in LIBRARY:
+            ctypes.CDLL(None).exit(code)  # it writes the counters
         os._exit(code)
 
 
