@@ -167,6 +167,19 @@ def test_a_statement_waits_for_the_memory_of_another(d):
         assert asking.rows(b, 'SELECT 1') == [(1,)]
 
 
+def test_a_view_does_not_need_the_memory_of_requests(d):
+    with Daemon(d, *WITH_KEY, '--memory-bytes', '64MB', '--message-max-bytes', '7000000') as b:
+        c = raw.Connection(b.kafka)
+        asking.fill(c, 't', [{'text': 'x'}])
+        views.create(b, 'v', 'SELECT length(text) AS bytes FROM t')
+
+        with send_bulk(b, int(pool(b, 'limit_bytes')) // 1000) as unread:
+            assert unread.recv(12) == b'HTTP/1.1 200'
+            assert c.produce('t', raw.batch([json.dumps({'text': 'x' * 6500000}).encode()]))[0] == 0
+            until(lambda: any(b'6500000' in value for value in c.read_all('v')))
+            assert pool(b, 'refused_total') == 0
+
+
 def test_stored_data_stays_readable_under_any_budget(d):
     """The batches are larger than the shares through which they pass."""
     options = *WITH_KEY, '--message-max-bytes', '5000000'

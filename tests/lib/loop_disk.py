@@ -19,7 +19,7 @@ def mounted(kind, parent, size_mb):
     bare.need(**{'mkfs.ext4': 'e2fsprogs', 'mkfs.xfs': 'xfsprogs', 'losetup': 'mount'})
     with tempfile.TemporaryDirectory(prefix='chronik-disk-', dir=parent) as folder, contextlib.ExitStack() as stack:
         image, top = f'{folder}/image', f'{folder}/top'
-        bare.run('dd', 'if=/dev/zero', f'of={image}', 'bs=1M', f'count={size_mb}', 'conv=fsync', 'oflag=nocache')
+        bare.run('dd', 'if=/dev/zero', f'of={image}', 'bs=1M', f'count={size_mb}', 'conv=fsync', 'oflag=direct')
         device = bare.run('losetup', '--find', '--show', '--direct-io=on', '--sector-size=4096', image).strip()
         stack.callback(bare.run, 'losetup', '--detach', device)
 
