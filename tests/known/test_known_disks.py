@@ -1,5 +1,6 @@
 """Known bugs on the world's disks. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
+import copy
 import sys
 import time
 
@@ -28,6 +29,24 @@ def test_a_reader_of_the_ledger_notices_an_older_directory():
     s.load(rounds=12)
     s.tail()
     assert 'skips records silently' not in s.violation()
+
+
+def accept_one_copy_twice(s):
+    s.take_snapshot()
+    kept = copy.deepcopy(s.ledger.snapshots)
+    files.copy(s.brokers.path(1, 'older'), s.brokers.path(1, 'kept'))
+    s.accept_snapshot()
+    s.load()
+
+    files.remove(s.brokers.path(1, 'older'))
+    files.rename(s.brokers.path(1, 'kept'), s.brokers.path(1, 'older'))
+    s.ledger.snapshots = kept
+    s.accept_snapshot()
+
+
+@known('the gap has one size, and a copy cannot know of a later one')
+def test_an_older_copy_skips_an_earlier_gap():
+    assert 'an offset is used again' not in violation(accept_one_copy_twice, ledger=1)
 
 
 def serve_beside_a_torn_block(s):

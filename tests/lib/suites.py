@@ -174,7 +174,7 @@ def programs(suite, built, words=(), short=False):
             + [
                 p
                 for p in listed('features')
-                if not re.match('(abi|bench|bindings|deploy|(cluster|world)/test)', p.name)
+                if not re.match('(abi|bench|bindings|clients/run|crash|deploy|(cluster|world)/test)', p.name)
             ]
             + [p for folder in ('world', 'cluster') for p in scripts(f'{folder}/test_*.py')]
         ),

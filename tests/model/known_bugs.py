@@ -5,4 +5,5 @@ A failure of a link has its name in brackets."""
 
 KNOWN = {
     'notices_an_older_directory': 'a cursor may skip records after a start on a snapshot',
+    'skips_an_earlier_gap': 'a copy from before a gap uses the offsets behind that gap again',
 }

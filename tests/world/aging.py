@@ -34,6 +34,7 @@ LIMITS = {
     'expiry.grace.ms': (DAY, 5 * MINUTE),
 }
 CLUSTER_WAIT_MAX = 5 * MINUTE
+GAP_MIN = 1 << 29  # of a recovery
 
 
 class Span(NamedTuple):
@@ -171,7 +172,7 @@ class Ages:
         def drop(p, offset):
             partition = t.partitions[p]
             partition.expired = max(partition.expired, offset)
-            if t.compacted:  # retention does not pass offsets whose records compaction has taken
+            if t.compacted or offset > GAP_MIN:  # retention ends with the last expired record
                 api = self.s.admin('kafka')
                 start, _, rows = self.s.wait(lambda: api.log(t.name, p, api.leaders(t.name)[p]), 'a log cannot be read')
                 same([r for r in rows if r[1] < offset], [], 15, 'expired records stay')

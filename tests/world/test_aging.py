@@ -112,3 +112,12 @@ def test_an_archive_outlives_the_records_and_commits_of_its_source(s):
     time.sleep(300)
     assert (values(s), s.admin('kafka').commits('a b')) == ([], {})
     assert (values(standby), standby.admin('kafka').commits('a b')) == (written, {('t1', 0): 2})
+
+
+def test_a_partition_with_only_a_gap_has_nothing_to_expire():
+    with Sequence(seeds=1, aging=True, store=True) as s:
+        s.create(partitions=2, config={'retention.ms': '172800000'})
+        s.produce()
+        s.back_up()
+        s.recover()
+        s.idle(seconds=3 * DAY)
