@@ -45,7 +45,7 @@ def test_a_repair_in_a_cluster_uses_no_offset_again(s):
     go_on(s)
 
 
-@scene(nodes=3, ledger=1)
+@scene(seeds=8, nodes=3, ledger=1)
 def test_a_partition_whose_creation_is_cut_off_uses_no_offset_again(s):
     cut(s, b'_ledger')
     go_on(s)

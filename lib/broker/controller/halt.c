@@ -10,6 +10,7 @@
  *  - A halted replica appends nothing and begins no term. So the right directory can come back, and nothing is lost by that.
  *  - The node stays the partition's leader in Metadata, so that clients come and are told the cause.
  *  - No partition leaps before the transactional producers are fenced, since their open transactions may have lost records.
+ *  - A replica that was lost as a whole leaps too, even if it is made anew only after the consent.
  *  - The mark (doubts.c) goes only in ENDED, when the batches that leave the lost offsets out are durable.
  *  - The node makes no backup until ENDED, since the last one may have the lost records (housekeeping/backup.c).
  *  - The node vouches for its log only in NONE and ENDED. Until then the others compare each start with the last whole directory.
@@ -105,8 +106,14 @@ bool cnk_controller_halt_covers_missing(const cnk_nodes *n, const cnk_partition 
 static bool tend(cnk_nodes *n, cnk_partition *p, cnk_halt_state state) {
     const cnk_meta_topic *topic = p->gone ? NULL : cnk_meta_topic_any_by_id(n->shard->image, &p->topic_id);
     if (topic == NULL) return false;
-    if (p->replica == NULL) return cnk_controller_halt_covers_missing(n, p);
-    if (state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && !n->controller->halt.swept)) halt(p);
+
+    const bool halts = state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && !n->controller->halt.swept);
+    if (p->replica == NULL) {
+        if (halts) p->was_lost = is_only_here(n, &topic->partitions[p->number]) && cnk_shard_bootstraps(p);
+        return cnk_controller_halt_covers_missing(n, p) || (p->was_lost && cnk_list_linked(&p->starting_node));
+    }
+
+    if (halts) halt(p);
     const bool waits = state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && !atomic_load(&fence_of(n)->done));
     if (cnk_replica_is_halted(p->replica) && n->confirmed && (!waits || is_led_elsewhere(p)))
         resume(p, topic, state == CNK_HALT_ACCEPTED);
@@ -154,7 +161,8 @@ void cnk_controller_halt_begin(cnk_nodes *n) {
 }
 
 void cnk_controller_halt_if_due(cnk_partition *p) {
-    if (p->shard->nodes && state_of(p->shard->nodes) == CNK_HALT_HALTED) halt(p);
+    const cnk_halt_state state = p->shard->nodes ? state_of(p->shard->nodes) : CNK_HALT_NONE;
+    if (state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && p->was_lost)) halt(p);
 }
 
 static bool has_only_replicas(const cnk_nodes *n) {

@@ -62,6 +62,7 @@ typedef struct cnk_partition {
     struct cnk_up_message *up; /* tells shard 0 that it leads; NULL: told */
     int64_t counted_to;        /* the offset to which stored messages have been counted */
     bool fresh;                /* the stream is still to be made */
+    bool was_lost;             /* its only replica was missing when the node halted (controller/halt.c) */
     bool gone;                 /* the topic is purged; the stream could not be dropped yet */
     bool deleted;              /* the topic can be restored: the replica goes on, and serves no client */
     bool damaged;              /* in a cluster: its replica is to be replaced */
