@@ -10,7 +10,7 @@ def test_a_diverged_replica_is_repaired_after_many_elections():
 
 
 def test_a_third_node_names_the_leaders_behind_a_cut():
-    with Sequence(seeds=1, nodes=3) as s:
+    with Sequence(seeds=6, nodes=3) as s:
         s.cut_two()
 
 

@@ -9,6 +9,8 @@
  * Owner: the shard's thread. */
 #include "broker/controller/leader_relay.h"
 
+#include "broker/shard/op_peers.h"
+#include "broker/shard/read_index.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/witness.h"
@@ -35,13 +37,20 @@ static void take_leaders(const cnk_nodes *n, int32_t node, cnk_reader rows) {
     }
 }
 
+/* A leader of the metadata that sleeps would never learn that the unheard node has replaced it. */
+static void confirm_lead(cnk_nodes *n) {
+    if (cnk_nodes_is_first(n) && cnk_shard_controller(n->shard) == n->broker->options.node_id)
+        cnk_shard_read_index_ask(n);
+}
+
 static void on_response(cnk_cluster_call *call, int code, cnk_reader rows) {
     relay_call *c = CNK_CONTAINER(call, relay_call, call);
-    const cnk_nodes *n = c->nodes;
+    cnk_nodes *n = c->nodes;
 
     if (code == 0 && !cnk_cluster_up(n->cluster, c->node)) {
         cnk_cluster_witness_set(n->cluster, c->node, c->witness);
         take_leaders(n, c->node, rows);
+        confirm_lead(n);
     } else if (cnk_cluster_witness(n->cluster, c->node) == c->witness) {
         cnk_cluster_witness_set(n->cluster, c->node, -1);
     }

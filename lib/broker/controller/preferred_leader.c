@@ -9,6 +9,7 @@
 #include "broker/controller/op_nodes.h"
 #include "broker/controller/preferred_leader.h"
 #include "broker/shard/messages.h"
+#include "broker/shard/op_peers.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
 
@@ -43,7 +44,10 @@ static void on_balance(cnk_deadline *deadline) {
     for (size_t i = 0; i < n->known_count; i++)
         n->known[i].rounds = cnk_shard_peers_may_lead(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
     const bool any_away = n->round - n->controller->away_round <= CNK_ROUNDS_IN_A_SWEEP;
-    for (size_t t = 0; any_away && t < image->held_count; t++)
+
+    /* Stale metadata may prefer another node, which would hand the partition back. */
+    const bool is_informed = cnk_shard_controller(n->shard) >= 0;
+    for (size_t t = 0; is_informed && any_away && t < image->held_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total && handed < most; i++)
             handed += goes_home(n, &image->by_id[t]->partitions[i]);
     cnk_shard_peers_after(n, deadline, CNK_NODES_BALANCE_TICKS);
