@@ -313,3 +313,5 @@ def jump_and_return(s, days, seconds, restarts):
     s.ages.sleep_until(time.time() + (seconds if s.brokers.single else MINUTE))
     for node in s.brokers.founders:
         s.brokers.set_clock_error(node, 0)
+
+    s.ages.pass_time(MINUTE)  # until the correction is on the disk

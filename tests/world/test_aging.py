@@ -121,3 +121,9 @@ def test_a_partition_with_only_a_gap_has_nothing_to_expire():
         s.back_up()
         s.recover()
         s.idle(seconds=3 * DAY)
+
+
+def test_a_corrected_jump_is_not_trusted_after_another():
+    with with_mortals() as s:
+        s.jump_and_return(days=2, seconds=10, restarts=True)
+        s.jump_and_return(days=3650, seconds=10, restarts=True)

@@ -292,7 +292,8 @@ void cnk_housekeeping_clock_survey(cnk_shard *first) {
                           skew > 0 ? "ahead of the majority's, so data expires by the majority's time"
                                    : "behind the majority's, so data that it stamps will expire early");
 
-    if (c->is_ahead != (skew > 0)) store(c);
+    /* A start must not come to trust a jump that has been corrected. */
+    if (c->is_ahead != (skew > 0) || c->last.lag_ms < c->stored.lag_ms) store(c);
     c->is_ahead = skew > 0;
 }
 
