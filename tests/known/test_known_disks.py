@@ -49,6 +49,18 @@ def test_an_older_copy_skips_an_earlier_gap():
     assert 'an offset is used again' not in violation(accept_one_copy_twice, ledger=1)
 
 
+@known('a restore knows nothing of the partitions that were added after its backup')
+def test_a_partition_is_added_again_after_a_restore():
+    s = Sequence(seeds=1, store=True)
+    s.create()
+    for step in s.back_up, s.recover:
+        step()
+        s.grow()
+        s.produce_in_transaction()
+        s.end_transaction()
+    assert 'an offset is used again' not in s.violation()
+
+
 def serve_beside_a_torn_block(s):
     tear_last_block(s)
     time.sleep(90)

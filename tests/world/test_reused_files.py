@@ -138,8 +138,8 @@ def test_an_erasure_leaves_no_byte(s):
     s.admin('http').ask('POST /admin/erase')
     while (report := t.ask('GET /admin/erase'))['state'] != 'done':
         time.sleep(0.1)
-    assert report['complete'], report
     assert not any(b'<secret' in files.read(path) for path in files.walk(t.data)), 'erased bytes stay'
+    assert report['complete'], report
     t.audit()
 
 

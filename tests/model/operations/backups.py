@@ -20,6 +20,12 @@ def put_back(s, name, folder):
     s.brokers.files.rename(s.brokers.path(1, name), folder)
     s.model, s.saved = s.saved[name], {}
 
+    counts = {t.id: len(t.partitions) for t in s.model.all_topics()}
+    for kind, place in list(s.meanings):
+        is_lost = kind == 'an offset' and place[0] in counts and place[1] >= counts[place[0]]
+        if is_lost and s.excuses('added_again_after_a_restore'):
+            del s.meanings[kind, place]
+
     # Producers and workers restart. Readers keep their cursors.
     s.last_write, s.receipts = None, []
     for record in (r for t in s.model.all_topics() for r in t.records if r.job != 'finished'):
