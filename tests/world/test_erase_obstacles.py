@@ -166,3 +166,21 @@ def test_a_partition_without_a_leader(s):
         s.brokers.stop('kill', 3)
         check_names(erase(s), 'Partition 0 of pair may keep deleted records: its leader does not answer')
         s.start_nodes()
+
+
+@scene(store=True, options=TIERED)
+def test_a_node_without_its_store(s):
+    with obstacle(s):
+        url = s.brokers.options.pop('object.store.url')
+        restart(s)
+        check_names(erase(s), "does not have the cluster's object store")
+
+        s.brokers.options['object.store.url'] = url
+        restart(s)
+
+
+@scene(store=True, options=TIERED)
+def test_a_topic_that_is_compacted_after_its_upload(s):
+    purge_a_secret(s)
+    s.admin('kafka').configure('public', {'cleanup.policy': 'compact'})
+    check_names(erase(s), 'Topic public has records in the object store, which compaction does not reach')

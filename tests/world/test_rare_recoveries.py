@@ -1,0 +1,98 @@
+"""Recoveries and removals that meet an open transaction, a move, or a failing disk or store."""
+
+import time
+
+import pytest
+from disks import CHANGES
+from interfaces.kafka import TRANSACTIONAL_ID
+from membership import admit, dismiss, settle, start_empty
+from sequence import scene
+from verdicts import Refused
+
+from lib import until
+from lib.leaders import create_on, partitions
+from lib.waiting import NotYet
+
+
+def begin_transaction(s):
+    """Its record is in a partition that only node 1 has. A plain record follows."""
+    assert create_on(s.brokers, 'mine', [1], 10000) == 0
+    api = s.client('kafka', 1)
+    producer = s.wait(lambda: api.new_producer(TRANSACTIONAL_ID), 'no producer')
+
+    added = [{'Name': 'mine', 'Partitions': [0]}]
+    api.transact('AddPartitionsToTxn', 3, producer, prefix='V3AndBelow', Topics=added)
+    api.produce('mine', 'k1', ['open'], (*producer, 0), transactional_id=TRANSACTIONAL_ID)
+    api.produce('mine', 'k1', ['plain'])
+    assert committed(s) == []
+
+
+def committed(s):
+    return [row[3] for row in s.wait(lambda: s.client('kafka', 1).read('mine'), 'no read')]
+
+
+def move(s, topic, count, nodes):
+    moves = [{'PartitionIndex': p, 'Replicas': nodes} for p in range(count)]
+    request = {'TimeoutMs': 3000, 'Topics': [{'Name': topic, 'Partitions': moves}]}
+    s.wait(lambda: s.client('kafka', 1).call('AlterPartitionReassignments', 0, **request), 'a move is refused')
+
+
+def lose_two(s):
+    time.sleep(1)
+    s.brokers.kill(2, 3)
+    time.sleep(10)
+    s.renew_clients()
+
+
+def recover(s, **more):
+    return s.client('http', 1).ask('POST /admin/recover', lost='2,3', yes='true', **more)
+
+
+@scene(seeds=3, nodes=3, options={'transaction.state.log.num.partitions': 1})
+def test_a_transaction_without_a_coordinator_is_aborted(s):
+    begin_transaction(s)
+    move(s, '__transaction_state', 1, [2, 3])
+    settle(s)
+    lose_two(s)
+
+    assert recover(s, empty='true')['aborted'] == 1
+    assert committed(s) == ['plain']
+
+
+@scene(seeds=3, nodes=3)
+def test_a_transaction_with_a_coordinator_is_left_to_it(s):
+    begin_transaction(s)
+    lose_two(s)
+    assert recover(s)['aborted'] == 0
+
+    s.wait(lambda: s.client('kafka', 1).new_producer(TRANSACTIONAL_ID), 'no producer')
+    until(lambda: committed(s) == ['plain'])
+
+
+@scene(nodes=3, store=True)
+def test_a_recovery_says_that_the_store_admits_the_lost_nodes(s):
+    s.create()
+    s.produce()
+    lose_two(s)
+
+    s.brokers.store_disk.fail(CHANGES)
+    with pytest.raises((Refused, NotYet), match='still admits the lost'):
+        recover(s)
+    s.brokers.store_disk.heal()
+    assert recover(s)['complete'] and len(s.client('kafka', 1).read('t1')) == 1
+
+
+@scene(seeds=2, nodes=3)
+def test_a_move_to_a_dead_node_that_is_removed_gets_another_target(s):
+    start_empty(s, 4)
+    admit(s, 4)
+    settle(s)
+    assert create_on(s.brokers, 'mine', [1, 2], 10000) == 0
+    s.wait(lambda: s.client('kafka', 1).produce('mine', 'k1', ['plain']), 'no write')
+
+    s.brokers.kill(4)
+    move(s, 'mine', 1, [1, 4])
+    time.sleep(10)
+    dismiss(s, 4)
+    settle(s)
+    assert committed(s) == ['plain'] and len(partitions(s.brokers, 1, 'mine')[0][1]) == 2
