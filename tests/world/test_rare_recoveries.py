@@ -6,7 +6,7 @@ import pytest
 from disks import CHANGES
 from interfaces.kafka import TRANSACTIONAL_ID
 from membership import admit, dismiss, settle, start_empty
-from sequence import scene
+from sequence import Sequence, scene
 from verdicts import Refused
 
 from lib import until
@@ -96,3 +96,14 @@ def test_a_move_to_a_dead_node_that_is_removed_gets_another_target(s):
     dismiss(s, 4)
     settle(s)
     assert committed(s) == ['plain'] and len(partitions(s.brokers, 1, 'mine')[0][1]) == 2
+
+
+def test_a_damaged_preferred_leader_is_repaired():
+    with Sequence(ledger=3, nodes=3, seed=1798929869001) as s:
+        s.reboot(options={'wal.rotation.size': '500KB'}, seed=704)
+        s.spoil_file(which=2, how='zero', seed=504)
+        s.spoil_file(which=3, pattern='*', how='zero', stop='stop', seed=557)
+        s.load(kb=20, seed=232)
+        s.spoil_file(pattern='packs/*.pack', how='flip', stop='stop', cut_after=45, seed=431)
+        s.spoil_file(pattern='*', seed=65)
+        s.spoil_file(which=3, pattern='packs/*.pack', how='flip', cut_after=2, seed=514)

@@ -41,7 +41,7 @@ static bool has_listener(const cnk_shard *shard, const cnk_meta_node *node, cnk_
                                  &host, &port);
 }
 
-static bool is_shunned(const cnk_partition *p, int32_t node) {
+bool cnk_request_rack_is_shunned(const cnk_partition *p, int32_t node) {
     return p->rack_reads.shunned == node && cnk_shard_now_ns(p->shard) < p->rack_reads.shunned_ns;
 }
 
@@ -76,8 +76,9 @@ int32_t cnk_request_rack_choose(cnk_partition *p, const char *rack, cnk_text lis
     for (unsigned i = 0; mp && i < mp->replica_count; i++) {
         const int32_t id = mp->replicas[i];
         const cnk_meta_node *node = cnk_meta_node_find(shard->image, id);
-        if (node && id != o->node_id && strcmp(node->rack, rack) == 0 && is_in_sync(p, mp, id) && !is_shunned(p, id) &&
-            reaches(p->replica, &node->who, offset) && has_listener(shard, node, listener))
+        if (node && id != o->node_id && strcmp(node->rack, rack) == 0 && is_in_sync(p, mp, id) &&
+            !cnk_request_rack_is_shunned(p, id) && reaches(p->replica, &node->who, offset) &&
+            has_listener(shard, node, listener))
             return name(p, id);
     }
     return -1;

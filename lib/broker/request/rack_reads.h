@@ -12,6 +12,8 @@ int32_t cnk_request_rack_choose(cnk_partition *partition, const char *rack, cnk_
 bool cnk_request_rack_strands(const cnk_partition *partition, const cnk_meta_partition *replicas);
 /* Keeps readers away from a node's damaged replica for a while. The leader calls it. */
 void cnk_request_rack_shun(cnk_partition *partition, int32_t node);
+/* Returns true during that while. */
+bool cnk_request_rack_is_shunned(const cnk_partition *partition, int32_t node);
 
 /* Returns 0 if this follower serves this reader. Else ENOTLEADER, EFENCEDEPOCH or EUNKNOWNEPOCH. An epoch of -1 fits
  * any. */
