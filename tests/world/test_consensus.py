@@ -1,7 +1,16 @@
 """Elections and replicas, while disks forget or get lost, and networks break."""
 
+import contextlib
+import time
+
+import consensus
 import pytest
-from sequence import Sequence
+from sequence import Sequence, scene
+from verdicts import given
+
+from lib import raw
+
+NOT_LEADER = 6
 
 
 def test_a_diverged_replica_is_repaired_after_many_elections():
@@ -37,3 +46,31 @@ def test_a_move_outlasts_a_lost_disk(first):
 def test_partitions_share_little_memory_without_a_stall(fault):
     with Sequence(seeds=1, nodes=3, options={'memory.bytes': '64MB', 'wal.budget.bytes': '8MB'}) as s:
         s.catch_up(fault=fault)
+
+
+@scene(seeds=2, nodes=3)
+def test_a_sleeping_leader_notices_its_successor_behind_a_cut(s):
+    """Node 3 misses node 1 just long enough to vote for node 2."""
+    faults = consensus.begin(s)
+    s.client('kafka', 1).create('many', 60, {})
+    time.sleep(15)
+    before = s.client('kafka', 3).leaders('many')
+    faults.cut(1, 2)
+
+    moved = []
+    for pause_ms in range(1000, 2500, 100):
+        time.sleep(25)
+        leaders = s.client('kafka', 3).leaders('many')
+        if moved := [p for p, leader in enumerate(leaders) if (before[p], leader) == (1, 2)]:
+            break
+
+        faults.reset(2, 3)  # node 2 then asks for votes more often
+        faults.cut_one_way(1, 3)
+        time.sleep(pause_ms / 1000)
+        faults.delay(1, 3, 0)
+
+    given(moved)  # node 3 may win all elections
+    with contextlib.closing(raw.Connection(s.brokers.address_of(1))) as c:
+        codes = [c.fetch('many', 0, partition=p)[0] for p in moved]
+    assert set(codes) == {NOT_LEADER}, codes
+    faults.heal()

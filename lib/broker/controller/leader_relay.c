@@ -1,6 +1,6 @@
 /* If only two nodes cannot reach each other, both still lead partitions, and each misses the other's elections. So a shard asks the
- * other nodes in turn about a node that is down, and stays with one that hears it. Only the leaders that clients and operators are told
- * depend on this. Elections do not.
+ * other nodes in turn about a node that is down, and stays with one that hears it. So clients and operators are told the right
+ * leaders, and a replaced leader that sleeps wakes up. Elections do not depend on this.
  *
  *   CNK_ASK_LEADERS   i32 node · u8 the asking shard · u8 shards
  *   the response      for each partition of that shard that the node leads: u64 stream · i32 epoch
@@ -10,7 +10,7 @@
 #include "broker/controller/leader_relay.h"
 
 #include "broker/shard/op_peers.h"
-#include "broker/shard/read_index.h"
+#include "broker/shard/publish.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/witness.h"
@@ -34,13 +34,10 @@ static void take_leaders(const cnk_nodes *n, int32_t node, cnk_reader rows) {
 
         cnk_meta_leader *known = topic->partitions[number].leader;
         if (leader.epoch > cnk_leader_of(known).epoch) cnk_leader_set(known, leader);
-    }
-}
 
-/* A leader of the metadata that sleeps would never learn that the unheard node has replaced it. */
-static void confirm_lead(cnk_nodes *n) {
-    if (cnk_nodes_is_first(n) && cnk_shard_controller(n->shard) == n->broker->options.node_id)
-        cnk_shard_read_index_ask(n);
+        const cnk_partition *p = cnk_shard_partition(n->shard, stream);
+        if (p && !p->gone && p->replica) cnk_replica_lead_confirm(p->replica);
+    }
 }
 
 static void on_response(cnk_cluster_call *call, int code, cnk_reader rows) {
@@ -50,7 +47,9 @@ static void on_response(cnk_cluster_call *call, int code, cnk_reader rows) {
     if (code == 0 && !cnk_cluster_up(n->cluster, c->node)) {
         cnk_cluster_witness_set(n->cluster, c->node, c->witness);
         take_leaders(n, c->node, rows);
-        confirm_lead(n);
+
+        /* The rows do not name the metadata's leader. */
+        if (cnk_nodes_is_first(n)) cnk_replica_lead_confirm(cnk_publisher_replica(n->broker->publisher));
     } else if (cnk_cluster_witness(n->cluster, c->node) == c->witness) {
         cnk_cluster_witness_set(n->cluster, c->node, -1);
     }

@@ -8,7 +8,7 @@
 #include "broker/controller/disk_health.h"
 #include "broker/controller/op_nodes.h"
 #include "broker/controller/preferred_leader.h"
-#include "broker/request/rack_reads.h"
+#include "broker/shard/damage.h"
 #include "broker/shard/messages.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/peers.h"
@@ -28,7 +28,7 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
     if (cnk_controller_disks_are_slow(n, p->replica, mp->replicas[0]) && !BROKER_BUG(RETURNS_TO_SLOW)) return false;
     if (would_lose_lead(n, p->replica, mp->replicas[0])) return false;
-    if (cnk_request_rack_is_shunned(p, mp->replicas[0])) return false; /* its repair needs another leader */
+    if (cnk_shard_damage_is_shunned(p, mp->replicas[0])) return false; /* its repair needs another leader */
 
     const uint64_t member = cnk_shard_peers_member(n, mp->replicas[0]);
     const bool has_all =

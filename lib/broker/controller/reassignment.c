@@ -30,6 +30,7 @@
 #include "broker/request/fetch.h"
 #include "broker/request/produce.h"
 #include "broker/request/rack_reads.h"
+#include "broker/shard/damage.h"
 #include "broker/request/producer_ids.h"
 #include "broker/shard/features.h"
 #include "broker/shard/isr.h"
@@ -429,7 +430,7 @@ int cnk_controller_reassign_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_re
     cnk_replica *r = topic && node ? p->replica : NULL;
     if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
     if (!is_member(r, &node->who)) return cnk_controller_reassign_join(n, asked, question);
-    cnk_request_rack_shun(p, asked->from);
+    cnk_shard_damage_shun(p, asked->from);
     if (p->damaged) return CHRONIK_ECORRUPT;
     if (cnk_controller_snapshot_check(n, r) && cnk_replica_settled(r) &&
         may_do_without(n, r, &node->who, topic->partitions[p->number].replica_count) &&

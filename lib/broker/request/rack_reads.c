@@ -5,12 +5,12 @@
  * Owner: the partition's shard. */
 #include "broker/request/rack_reads.h"
 
+#include "broker/shard/damage.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/route.h"
 #include "replication/meta/addresses.h"
 
-#define CLUSTER_LEVEL 7                 /* from it on, all nodes serve as followers */
-#define SHUNNED_NS UINT64_C(3000000000) /* a damaged replica reports once a second */
+#define CLUSTER_LEVEL 7 /* from it on, all nodes serve as followers */
 #define READ_LATELY_NS UINT64_C(1000000000)
 
 static const cnk_meta_partition *meta_of(const cnk_partition *p) {
@@ -39,10 +39,6 @@ static bool has_listener(const cnk_shard *shard, const cnk_meta_node *node, cnk_
     uint16_t port;
     return cnk_meta_node_address(cnk_meta_node_find(shard->image, shard->broker->options.node_id), listener, node,
                                  &host, &port);
-}
-
-bool cnk_request_rack_is_shunned(const cnk_partition *p, int32_t node) {
-    return p->rack_reads.shunned == node && cnk_shard_now_ns(p->shard) < p->rack_reads.shunned_ns;
 }
 
 static uint64_t bit_of(int32_t node) { return UINT64_C(1) << (uint32_t)node % 64; }
@@ -77,16 +73,11 @@ int32_t cnk_request_rack_choose(cnk_partition *p, const char *rack, cnk_text lis
         const int32_t id = mp->replicas[i];
         const cnk_meta_node *node = cnk_meta_node_find(shard->image, id);
         if (node && id != o->node_id && strcmp(node->rack, rack) == 0 && is_in_sync(p, mp, id) &&
-            !cnk_request_rack_is_shunned(p, id) && reaches(p->replica, &node->who, offset) &&
+            !cnk_shard_damage_is_shunned(p, id) && reaches(p->replica, &node->who, offset) &&
             has_listener(shard, node, listener))
             return name(p, id);
     }
     return -1;
-}
-
-void cnk_request_rack_shun(cnk_partition *p, int32_t node) {
-    p->rack_reads.shunned = node;
-    p->rack_reads.shunned_ns = cnk_shard_now_ns(p->shard) + SHUNNED_NS;
 }
 
 /* ---- a follower ---- */

@@ -10,10 +10,6 @@ int32_t cnk_request_rack_choose(cnk_partition *partition, const char *rack, cnk_
 /* Returns, on the leader, whether readers were sent to a node that is down. franz-go leaves it only when the leader
  * epoch changes. */
 bool cnk_request_rack_strands(const cnk_partition *partition, const cnk_meta_partition *replicas);
-/* Keeps readers away from a node's damaged replica for a while. The leader calls it. */
-void cnk_request_rack_shun(cnk_partition *partition, int32_t node);
-/* Returns true during that while. */
-bool cnk_request_rack_is_shunned(const cnk_partition *partition, int32_t node);
 
 /* Returns 0 if this follower serves this reader. Else ENOTLEADER, EFENCEDEPOCH or EUNKNOWNEPOCH. An epoch of -1 fits
  * any. */

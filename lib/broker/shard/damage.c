@@ -22,7 +22,8 @@
 #include "platform/base/mem.h"
 #include "replication/meta/stream_names.h"
 
-#define PATIENCE_ROUNDS 30u /* for so long readers are told to try again: another node is about to lead */
+#define PATIENCE_ROUNDS 30u             /* for so long readers are told to try again: another node is about to lead */
+#define SHUNNED_NS UINT64_C(3000000000) /* a damaged replica reports once a second */
 
 enum { NEW_PLACE, KNOWN_PLACE, NO_ROOM };
 typedef enum outlook { NO_REPAIR, REPAIR_LATE, REPAIR_SOON } outlook;
@@ -286,4 +287,13 @@ void cnk_shard_damages_free(cnk_nodes *n) {
     while (!cnk_list_empty(&n->damage.all))
         cnk_shard_damage_free(n, CNK_CONTAINER(n->damage.all.next, cnk_damage, node));
     cnk_map_free(&n->damage.by_stream);
+}
+
+void cnk_shard_damage_shun(cnk_partition *p, int32_t node) {
+    p->shunned.node = node;
+    p->shunned.until_ns = cnk_shard_now_ns(p->shard) + SHUNNED_NS;
+}
+
+bool cnk_shard_damage_is_shunned(const cnk_partition *p, int32_t node) {
+    return p->shunned.node == node && cnk_shard_now_ns(p->shard) < p->shunned.until_ns;
 }

@@ -41,6 +41,11 @@ void cnk_shard_damage_free(cnk_nodes *nodes, cnk_damage *damage);
 /* Forgets all damaged replicas of the shard. */
 void cnk_shard_damages_free(cnk_nodes *nodes);
 
+/* Notes on the leader that a node has reported its replica as damaged. Readers and the lead stay away from it. */
+void cnk_shard_damage_shun(cnk_partition *partition, int32_t node);
+/* Returns true until a few seconds after the node's last report. */
+bool cnk_shard_damage_is_shunned(const cnk_partition *partition, int32_t node);
+
 /* Schedules the next step of the metadata's repair, unless one is scheduled. */
 static inline void cnk_shard_meta_repair_after(cnk_nodes *n, uint32_t ticks) {
     if (n->renewal.due.slot == 0) cnk_shard_peers_after(n, &n->renewal.due, ticks);

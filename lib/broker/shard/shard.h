@@ -107,13 +107,15 @@ typedef struct cnk_partition {
         uint64_t index; /* the last entry that was acknowledged before this disk had it */
     } early_ack;
     struct {
-        uint64_t read_ns;    /* the last fetch of this replica as a follower */
-        uint64_t shunned_ns; /* until then no reader is sent to the node `shunned` */
-        int32_t shunned;
-        uint32_t named_term; /* in this term readers were sent to the nodes in `named`: a bit for each id modulo 64 */
+        uint64_t read_ns; /* the last fetch of this replica as a follower */
         uint64_t named;
-        bool serving; /* readers of this rack may be waiting */
+        uint32_t named_term; /* in this term readers were sent to the nodes in `named`: a bit for each id modulo 64 */
+        bool serving;        /* readers of this rack may be waiting */
     } rack_reads;
+    struct {
+        uint64_t until_ns;
+        int32_t node; /* its replica is damaged */
+    } shunned;
     struct {
         cnk_list node; /* in a list of the shard's rounds */
     } rounds;

@@ -329,6 +329,12 @@ void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member) {
     tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, leader);
 }
 
+void cnk_replica_lead_confirm(cnk_replica *r) {
+    const uint64_t self = cnk_replica_member(&r->shard->options.self);
+    if (r->asleep && cnk_replica_leads(r))
+        (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_WAKE, .peer = self});
+}
+
 void cnk_replica_leader_expire(cnk_replica *r, uint32_t ticks) {
     if (r->leader != 0 && !cnk_replica_leads(r) && r->now - r->heard > ticks)
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_WAKE, .peer = r->leader});

@@ -282,6 +282,8 @@ const cnk_replica *cnk_replica_shard_next(const cnk_replica_shard *shard, const 
 /* No leader has been heard for a while, or this node is no member as far as its log goes: the group may go on without it. */
 bool cnk_replica_is_deserted(const cnk_replica *replica);
 bool cnk_replica_has_member(const cnk_replica *replica, uint64_t member); /* a voter or a learner */
+/* Wakes a leader that sleeps. Its heartbeats then show whether a node that it cannot hear has replaced it. */
+void cnk_replica_lead_confirm(cnk_replica *replica);
 /* For observers, which have no election timeout: forgets a leader that has been silent for so long. */
 void cnk_replica_leader_expire(cnk_replica *replica, uint32_t ticks);
 /* No change is under way, and the last one is committed. */
