@@ -164,13 +164,28 @@ static void add_joined(cnk_run *r, uint32_t term, uint32_t field) {
     set_short_term(cnk_inverter_add(&r->inverter, term), word, field);
 }
 
+static inline bool joins_previous(const cnk_text *word) {
+    const char *gap = word[-1].p + word[-1].len;
+    return *gap != ' ' && (gap == word->p || cnk_dotted_joins(word[-1], *word));
+}
+
+/* Returns a bound for the terms of a record, without its marks. Any word may get a second term. The joins are counted only if that
+ * guess would keep the record out of the index. */
+static uint32_t terms_bound(const cnk_tokens *t) {
+    uint32_t terms = t->term_count + t->value_count;
+    if (terms + t->term_count + ROW_MARKS_MAX <= INVERTER_TERMS_MAX) return terms + t->term_count;
+
+    for (const token_value *v = t->values; v < t->values + t->value_count; v++)
+        for (uint32_t i = v->first + 1; v->kind == TOKEN_TEXT && i < v->first + v->count; i++)
+            if (joins_previous(&t->terms[i])) terms += 2;
+    return terms;
+}
+
 /* Elasticsearch would not find these words alone, so a search for one of them warns. Adds each term once at most. */
 static void add_joined_words(cnk_run *r, const token_value *v) {
-    const cnk_text *words = r->tokens.terms;
     uint32_t field = FIELD_NONE;
     for (uint32_t i = v->first + 1; v->kind == TOKEN_TEXT && i < v->first + v->count; i++) {
-        const char *gap = words[i - 1].p + words[i - 1].len;
-        if (*gap == ' ' || (gap != words[i].p && !cnk_dotted_joins(words[i - 1], words[i]))) continue;
+        if (!joins_previous(&r->tokens.terms[i])) continue;
 
         if (field == FIELD_NONE) field = cnk_field_id(v->part, v->path);
         add_joined(r, i - 1, field);
@@ -201,9 +216,12 @@ bool cnk_run_add(cnk_run *r, const cnk_record *record) {
     if (r->text > 0 && r->text + bytes > CNK_RUN_TEXT_MAX) return false;
     if (record->offset <= r->last_offset)
         return cnk_run_add_unknown(r, r->begin); /* its batch numbers records wrongly */
-    const bool known = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record) &&
-                       2 * t->term_count + t->value_count + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
-    if (!has_room(r, known ? 2 * t->term_count + t->value_count : 0)) return false;
+
+    const bool is_read = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record);
+    const uint32_t terms = is_read ? terms_bound(t) : 0;
+    const bool known = is_read && terms + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
+    if (!has_room(r, known ? terms : 0)) return false;
+
     add_row(r, record->offset, record->timestamp);
     if (known)
         add_tokens(r, record);
