@@ -160,6 +160,20 @@ def test_a_running_node_notices_that_its_store_is_not_mounted(d):
         c.is_led_by('t', 2, 3)
 
 
+def test_a_leader_without_the_store_says_why_nothing_is_uploaded(d):
+    def is_listed():
+        return any('the same object.store.url' in str(status(c, n)['problems']) for n in NODES)
+
+    with contextlib.closing(Stores(d, None, None, None)) as c:
+        c.start_all()
+        follower = until(lambda: max(status(c, 1)['leader_id'], 0), 'no node leads') % 3 + 1
+        c.restart(follower, 'right')
+        until(is_listed)
+
+        c.restart(follower, None)
+        until(lambda: not is_listed())
+
+
 def test_a_store_is_switched_on_node_by_node_and_then_needed(d):
     with contextlib.closing(Stores(d, 'right', None, None)) as c:
         c.start_all()

@@ -276,11 +276,18 @@ static void record(watch *w) {
     (void)cnk_shard_store_propose(w->shard->broker, &id); /* else later */
 }
 
-void cnk_housekeeping_store_survey(cnk_shard *first) {
-    const cnk_broker *broker = first->broker;
-    if (!broker->options.store || broker->store_watch->undecided < UNDECIDED_TICKS) return;
+static bool any_has_store(const cnk_nodes *n) {
+    const cnk_meta_nodes *all = n->shard->image->nodes;
+    for (size_t i = 0; i < all->count; i++)
+        if (cnk_cluster_condition(n->cluster, all->at[i].who.node).has_store) return true;
+    return false;
+}
 
-    if (!cnk_housekeeping_store_chosen(first))
+/* The metadata's leader reports it, also if it has no store itself. */
+void cnk_housekeeping_store_survey(cnk_shard *first) {
+    if (first->broker->store_watch->undecided < UNDECIDED_TICKS) return;
+
+    if (!cnk_housekeeping_store_chosen(first) && any_has_store(first->nodes))
         cnk_shard_problem(first, CNK_PROBLEM_OPTIONS_DIFFER, "object.store.url",
                           "no records go to the object store until the nodes reach the same one: give all of them "
                           "the same object.store.url");
