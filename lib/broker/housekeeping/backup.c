@@ -40,7 +40,7 @@ struct cnk_backups {
     char why[sizeof((chronik_error *)0)->text]; /* the last try failed; "": it did not */
     uint64_t ended_ns;                          /* of the last copy */
     uint64_t timely_ns;                         /* of the last one that has kept up with the interval */
-    cnk_wal_stats timely;                       /* at that time */
+    cnk_wal_stats begun, timely;                /* when the last copy began, and when that one did */
 };
 
 static void on_due(cnk_deadline *deadline);
@@ -231,7 +231,7 @@ static void note_pace(cnk_backups *c) {
     if (!is_timely) return;
 
     c->timely_ns = c->ended_ns;
-    cnk_wal_stats_get(c->shard->broker->wal, &c->timely);
+    c->timely = c->begun; /* it lacks what was written meanwhile */
 }
 
 /* Backups upload the log with its padding, and then its entries again in packs. */
@@ -321,6 +321,7 @@ static void on_due(cnk_deadline *deadline) {
     set_plan(c);
     atomic_fetch_add(&c->shard->broker->backup_tries.begun, 1);
     c->begun_ms = cnk_shard_wall_ms(c->shard);
+    cnk_wal_stats_get(c->shard->broker->wal, &c->begun);
     c->error = (chronik_error)CHRONIK_ERROR_INIT;
     c->job = (chronik_job){.loop = c->shard->loop, .step = step, .done = done};
     c->busy = true;
