@@ -6,7 +6,6 @@ import time
 import consensus
 import pytest
 from sequence import Sequence, scene
-from verdicts import given
 
 from lib import raw
 
@@ -48,28 +47,29 @@ def test_partitions_share_little_memory_without_a_stall(fault):
         s.catch_up(fault=fault)
 
 
-@scene(seeds=2, nodes=3)
-def test_a_sleeping_leader_notices_its_successor_behind_a_cut(s):
-    """Node 3 misses node 1 just long enough to vote for node 2."""
-    faults = consensus.begin(s)
-    s.client('kafka', 1).create('many', 60, {})
+def replace_sleepers(s, faults, pause_s):
+    """Node 3 misses node 1 just long enough to vote. Returns the partitions that node 2 has won from node 1."""
+    faults.heal()
     time.sleep(15)
     before = s.client('kafka', 3).leaders('many')
     faults.cut(1, 2)
+    time.sleep(25)
 
-    moved = []
-    for pause_ms in range(1000, 2500, 100):
-        time.sleep(25)
-        leaders = s.client('kafka', 3).leaders('many')
-        if moved := [p for p, leader in enumerate(leaders) if (before[p], leader) == (1, 2)]:
-            break
+    faults.reset(2, 3)  # node 2 then asks for votes more often
+    faults.cut_one_way(1, 3)
+    time.sleep(pause_s)
+    faults.delay(1, 3, 0)
 
-        faults.reset(2, 3)  # node 2 then asks for votes more often
-        faults.cut_one_way(1, 3)
-        time.sleep(pause_ms / 1000)
-        faults.delay(1, 3, 0)
+    time.sleep(10)
+    return [p for p, leader in enumerate(s.client('kafka', 3).leaders('many')) if (before[p], leader) == (1, 2)]
 
-    given(moved)  # node 3 may win all elections
+
+@scene(seeds=3, nodes=3)
+def test_a_sleeping_leader_notices_its_successor_behind_a_cut(s):
+    faults = consensus.begin(s)
+    s.client('kafka', 1).create('many', 60, {})
+    moved = next(filter(None, (replace_sleepers(s, faults, ms / 1000) for ms in range(1000, 2000, 50))))
+
     with contextlib.closing(raw.Connection(s.brokers.address_of(1))) as c:
         codes = [c.fetch('many', 0, partition=p)[0] for p in moved]
     assert set(codes) == {NOT_LEADER}, codes

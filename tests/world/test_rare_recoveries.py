@@ -5,7 +5,7 @@ import time
 import pytest
 from disks import CHANGES
 from interfaces.kafka import TRANSACTIONAL_ID
-from membership import admit, dismiss, settle, start_empty
+from membership import admit, dismiss, order, settle, start_empty, status
 from sequence import Sequence, scene
 from verdicts import Refused
 
@@ -107,3 +107,48 @@ def test_a_damaged_preferred_leader_is_repaired():
         s.spoil_file(pattern='packs/*.pack', how='flip', stop='stop', cut_after=45, seed=431)
         s.spoil_file(pattern='*', seed=65)
         s.spoil_file(which=3, pattern='packs/*.pack', how='flip', cut_after=2, seed=514)
+
+
+def refusal(s, **change):
+    with pytest.raises((Refused, NotYet)) as caught:
+        s.client('http', 1).ask('POST /admin/nodes', **change)
+    return str(caught.value)
+
+
+@scene(nodes=3)
+def test_a_removal_names_the_node_that_it_waits_for(s):
+    assert 'with this id already' in refusal(s, add=2)
+    start_empty(s, 4)
+    admit(s, 4)
+    settle(s)
+    assert create_on(s.brokers, 'mine', [1, 2, 4], 10000) == 0
+    s.wait(lambda: s.client('kafka', 1).produce('mine', 'k1', ['plain']), 'no write')
+
+    s.brokers.kill(3)
+    time.sleep(15)
+    order(s, 'remove', 4)
+    until(lambda: 'has to go to node 3, which is down' in str(status(s, 1)), lambda: str(status(s, 1)['nodes']))
+
+    s.start_nodes()
+    dismiss(s, 4)
+    settle(s)
+    assert committed(s) == ['plain']
+
+
+@scene(seeds=3, nodes=3, store=True, options={'object.store.local.bytes': 1, 'wal.rotation.ms': 1000})
+def test_streams_wait_through_restarts_for_their_metadata(s):
+    """Alone, node 1 cannot learn that the topics' creation is committed. Its checkpoints must keep their streams."""
+    assert create_on(s.brokers, 'mine', [1], 10000) == 0
+    s.wait(lambda: s.client('kafka', 1).produce('mine', 'k1', ['plain']), 'no write')
+    s.wait(lambda: s.client('kafka', 1).commit('g', 'mine', 0, 1), 'no commit')
+    commits = s.client('kafka', 1).commits('g')
+    s.brokers.kill(1, 2, 3)
+
+    for _ in range(3):
+        s.brokers.start(1)
+        time.sleep(120)
+        s.brokers.kill(1)
+
+    s.start_nodes()
+    s.renew_clients()
+    assert committed(s) == ['plain'] and s.wait(lambda: s.client('kafka', 1).commits('g'), 'no commits') == commits
