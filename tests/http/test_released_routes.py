@@ -27,6 +27,8 @@ SINCE_B3A3DEA3 = {
     r' \| body\S*\.(version|chronik): "0\.1\.[34]" -> "[\d.]+"': 'each release names its own version',
     r'audit of (failed|unknown): added| (topic|group|user|cluster) .* \| audit of changed: added': 'the audit log names objects and outcomes',
     r'(admin|program)  topic (Purge|Restore|Delete)Topic.* \| audit of changed: lost': 'these lines also name their client',
+    r'\?q=(false|wrong) \| body._chronik.warnings: .*several_fields.* -> absent': 'no record makes this result differ',
+    r' /(%zz|a%2Fb|a\+b)/_doc\S* \| audit of changed: lost': 'a write to an invalid name is no change',
 }
 SINCE_6CF6DBC2 = SINCE_B3A3DEA3 | {
     r'^conflicting \| \S+ (DELETE|PUT \S*/mode|POST /admin).* \| status: \d+ -> 400': 'a change must not guess between two values',

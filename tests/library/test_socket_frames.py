@@ -161,7 +161,8 @@ def test_unknown_calls_handles_and_frames_leave_the_connection_open(d, server):
         peer.send(call(3, 'CONSUMER_NEW', None, []))
         assert peer.errors(1) == [None]
         assert peer.ask('PRODUCER_START', on=3) == peer.ask('CONSUMER_POLL', 0, on=4) == 'EINVAL'
-        assert peer.ask('EVENT_RECORD', 3, on=3) == 'ERECORDSTATE'
+        assert peer.ask('CONSUMER_ACK', 3, 0, 1, -1, on=3) == 'ERECORDSTATE'
+        assert peer.ask('EVENT_RECORD', 3, on=3) is None  # an earlier server's event has no more jobs
 
 
 def test_mutated_conversations(d, server):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import run
+from lib import Daemon, raw, run, until
 from lib.embedded import chronik
 
 
@@ -13,17 +13,52 @@ def contents(data):
     return {path: path.read_bytes() for path in Path(data).glob('*/*')}
 
 
-def test_an_opened_backup_over_data_is_refused(d):
+def back_up(d):
+    """Returns the newest file of the opened backup's log, as the data directory names it."""
+    for name in 'data', 'backup':
+        shutil.rmtree(f'{d}/{name}', ignore_errors=True)
     with chronik.Node(f'{d}/data') as node:
         node.produce('t', b'old')
         node.backup(f'{d}/backup')
-    for _ in range(4):
+
+    chronik.Node(f'{d}/backup').close()
+    return Path(d, 'data/wal', max(Path(d).glob('backup/wal/*.wal')).name)
+
+
+def go_on(d, runs):
+    for _ in range(runs):
         with chronik.Node(f'{d}/data') as node:
             node.produce('t', b'new')
 
-    chronik.Node(f'{d}/backup').close()
+
+def mix(d):
     shutil.copytree(f'{d}/backup', f'{d}/data', dirs_exist_ok=True)
     assert 'copied over' in run('fsck', '-d', f'{d}/data').stdout
+
+
+def test_a_backup_that_replaces_no_file_loses_nothing(d):
+    """The node has moved the records of those files into packs."""
+    replaced, runs = back_up(d), 2
+    go_on(d, runs)
+    while replaced.exists():
+        go_on(d, 1)
+        runs += 1
+        assert runs < 100
+
+    mix(d)
+    with Daemon(f'{d}/data') as b:
+        error, end, _ = raw.Connection(b.kafka).fetch('t', 0)
+    assert (error, end) == (0, 1 + runs)
+
+
+def test_an_opened_backup_over_data_is_refused(d):
+    def needs_a_replaced_file():
+        replaced = back_up(d)
+        go_on(d, 3)
+        return replaced.exists() and not any(Path(d).glob('data/wal/*.checkpoint'))
+
+    until(needs_a_replaced_file)
+    mix(d)
 
     before = contents(f'{d}/data')
     for repair in 'cut', 'quarantine':

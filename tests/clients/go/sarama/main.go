@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log"
 	"sync/atomic"
@@ -144,7 +145,15 @@ func (c client) At(topic string, when time.Time) (map[int]int64, error) {
 func (c client) Committed(topic string) (map[int]int64, error) {
 	found := map[int]int64{}
 	return found, c.admin(func(a sarama.ClusterAdmin) error {
-		answer, err := a.ListConsumerGroupOffsets(topic, map[string][]int32{topic: {0, 1, 2}})
+		asked := map[string][]int32{topic: {0, 1, 2}}
+		answer, err := a.ListConsumerGroupOffsets(topic, asked)
+
+		// sarama leaves this retry to its caller.
+		for tries := 0; errors.Is(err, sarama.ErrOffsetsLoadInProgress) && tries < 300; tries++ {
+			time.Sleep(100 * time.Millisecond)
+			answer, err = a.ListConsumerGroupOffsets(topic, asked)
+		}
+
 		for p := int32(0); err == nil && p < driver.Partitions; p++ {
 			found[int(p)] = max(answer.GetBlock(topic, p).Offset, 0)
 		}
