@@ -269,25 +269,22 @@ static void record(watch *w) {
         !cnk_uuid_is_zero(&cnk_meta_image_head(cnk_publisher_meta(pub))->store_id))
         return;
     const cnk_uuid id = n ? id_of_most(n) : w->found;
-    if (cnk_uuid_is_zero(&id) || (n && !has_segments(w) && !cnk_shard_all_have_a_store(w->shard))) {
-        if (n && w->undecided < UNDECIDED_TICKS) w->undecided++;
-        return;
-    }
+    if (cnk_uuid_is_zero(&id) || (n && !has_segments(w) && !cnk_shard_all_have_a_store(w->shard))) return;
     (void)cnk_shard_store_propose(w->shard->broker, &id); /* else later */
 }
 
-static bool any_has_store(const cnk_nodes *n) {
-    const cnk_meta_nodes *all = n->shard->image->nodes;
-    for (size_t i = 0; i < all->count; i++)
-        if (cnk_cluster_condition(n->cluster, all->at[i].who.node).has_store) return true;
-    return false;
+/* Each node with a store counts for itself, since the metadata's leader may have none. */
+static void count_undecided(watch *w) {
+    const cnk_shard *shard = w->shard;
+    const bool could_decide =
+        shard->image->nodes && cnk_shard_peers_confirmed(shard) && cnk_shard_controller(shard) >= 0;
+    if (could_decide && shard->broker->options.store && w->undecided < UNDECIDED_TICKS) w->undecided++;
 }
 
-/* The metadata's leader reports it, also if it has no store itself. */
 void cnk_housekeeping_store_survey(cnk_shard *first) {
     if (first->broker->store_watch->undecided < UNDECIDED_TICKS) return;
 
-    if (!cnk_housekeeping_store_chosen(first) && any_has_store(first->nodes))
+    if (!cnk_housekeeping_store_chosen(first))
         cnk_shard_problem(first, CNK_PROBLEM_OPTIONS_DIFFER, "object.store.url",
                           "no records go to the object store until the nodes reach the same one: give all of them "
                           "the same object.store.url");
@@ -351,7 +348,10 @@ static void on_due(cnk_deadline *deadline) {
     else
         look(w);
     tell_others(w);
-    if (!chosen) record(w);
+    if (!chosen) {
+        record(w);
+        count_undecided(w);
+    }
     if (!w->told_retention && cnk_shard_peers_confirmed(shard)) tell_retention(w);
     cnk_housekeeping_backup_keep_record(shard);
     cnk_housekeeping_backup_if_wanted(shard->broker);
