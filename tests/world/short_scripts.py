@@ -173,6 +173,11 @@ def undelete(t):
     t.do(t.kafka.commit, 'g', 't', 0, 1)
     with t.failing():
         t.do(t.kafka.delete, 't', done=UNKNOWN_TOPIC)
+        if t.forks.fault == 'space' and not t.do(t.http.deleted):  # a full disk purges it, as chronik-undo(7) says
+            assert 'is purged: the disk' in t.b.log(1) or 'deleted for good. A disk' in t.b.log(1)
+            del t.rows['t']
+            return
+
         t.compare(lambda: len(t.http.deleted()), 1)
         t.ask('POST /admin/deleted-topics/t/restore', body={}, done=404)
     t.expect(lambda: t.kafka.commits('g'), {('t', 0): 1})
