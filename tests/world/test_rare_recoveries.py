@@ -2,6 +2,7 @@
 
 import time
 
+import files
 import pytest
 from disks import CHANGES
 from interfaces.kafka import TRANSACTIONAL_ID
@@ -137,11 +138,18 @@ def test_a_removal_names_the_node_that_it_waits_for(s):
 
 @scene(seeds=3, nodes=3, store=True, options={'object.store.local.bytes': 1, 'wal.rotation.ms': 1000})
 def test_streams_wait_through_restarts_for_their_metadata(s):
-    """Alone, node 1 cannot learn that the topics' creation is committed. Its checkpoints must keep their streams."""
-    assert create_on(s.brokers, 'mine', [1], 10000) == 0
-    s.wait(lambda: s.client('kafka', 1).produce('mine', 'k1', ['plain']), 'no write')
-    s.wait(lambda: s.client('kafka', 1).commit('g', 'mine', 0, 1), 'no commit')
-    commits = s.client('kafka', 1).commits('g')
+    """Alone, node 1 cannot learn that the topic's creation is committed. It must keep the stream, and its segments."""
+    s.brokers.kill(1)
+    s.brokers.changed = {'wal.rotation.ms': 3600_000}  # no checkpoint records that commit
+    s.start_nodes()
+    s.brokers.changed = {}
+
+    assert create_on(s.brokers, 'mine', [2, 1], 10000) == 0
+    values = [str(n) for n in range(3)]
+    for value in values:
+        s.wait(lambda: s.client('kafka', 2).produce('mine', 'k1', [value]), 'no write')
+        time.sleep(4)
+    assert any('/segments/mine' in path for path in files.walk(s.brokers.store))
     s.brokers.kill(1, 2, 3)
 
     for _ in range(3):
@@ -151,4 +159,6 @@ def test_streams_wait_through_restarts_for_their_metadata(s):
 
     s.start_nodes()
     s.renew_clients()
-    assert committed(s) == ['plain'] and s.wait(lambda: s.client('kafka', 1).commits('g'), 'no commits') == commits
+    move(s, 'mine', 1, [1])
+    settle(s)
+    assert committed(s) == values
