@@ -14,6 +14,8 @@ from lib import until
 from lib.leaders import create_on, partitions
 from lib.waiting import NotYet
 
+TIERED = {'object.store.local.bytes': 1, 'wal.rotation.ms': 1000}
+
 
 def begin_transaction(s):
     """Its record is in a partition that only node 1 has. A plain record follows."""
@@ -136,20 +138,29 @@ def test_a_removal_names_the_node_that_it_waits_for(s):
     assert committed(s) == ['plain']
 
 
-@scene(seeds=3, nodes=3, store=True, options={'object.store.local.bytes': 1, 'wal.rotation.ms': 1000})
-def test_streams_wait_through_restarts_for_their_metadata(s):
-    """Alone, node 1 cannot learn that the topic's creation is committed. It must keep the stream, and its segments."""
+def has_segments(s):
+    return any('/segments/mine' in path for path in files.walk(s.brokers.store))
+
+
+def stop_checkpoints(s):
+    """Node 1's next start reads all that follows from its log."""
     s.brokers.kill(1)
-    s.brokers.changed = {'wal.rotation.ms': 3600_000}  # no checkpoint records that commit
+    s.brokers.changed = {'wal.rotation.ms': 3600_000}
     s.start_nodes()
     s.brokers.changed = {}
+    s.renew_clients()
 
+
+@scene(seeds=3, nodes=3, store=True, options=TIERED)
+def test_streams_wait_through_restarts_for_their_metadata(s):
+    """Alone, node 1 cannot learn that the topic's creation is committed. It must keep the stream, and its segments."""
+    stop_checkpoints(s)
     assert create_on(s.brokers, 'mine', [2, 1], 10000) == 0
     values = [str(n) for n in range(3)]
     for value in values:
         s.wait(lambda: s.client('kafka', 2).produce('mine', 'k1', [value]), 'no write')
         time.sleep(4)
-    assert any('/segments/mine' in path for path in files.walk(s.brokers.store))
+    assert has_segments(s)
     s.brokers.kill(1, 2, 3)
 
     for _ in range(3):
@@ -162,3 +173,28 @@ def test_streams_wait_through_restarts_for_their_metadata(s):
     move(s, 'mine', 1, [1])
     settle(s)
     assert committed(s) == values
+
+
+@scene(seeds=3, nodes=3, store=True, options=TIERED)
+def test_a_repair_of_the_metadata_keeps_the_segments_of_a_sole_replica(s):
+    def write(value):
+        s.wait(lambda: s.client('kafka', 1).produce('mine', 'k1', [value]), 'no write')
+        time.sleep(10)
+
+    assert create_on(s.brokers, 'mine', [1], 10000) == 0
+    write('tiered')
+    assert has_segments(s)
+
+    stop_checkpoints(s)
+    s.wait(lambda: s.client('kafka', 1).configure('mine', {'retention.ms': '987654321'}), 'no change')
+    write('local')
+    s.brokers.kill(1)
+    for path in files.walk(s.brokers.path(1, 'data') + '/wal'):
+        if (position := files.read(path).find(b'987654321')) >= 0:
+            files.write(path, b'?', position)
+
+    s.start_nodes()
+    s.renew_clients()
+    until(lambda: 'the metadata is repaired' in s.brokers.log(1))
+    write('new')
+    assert committed(s) == ['tiered', 'local', 'new']
