@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import Daemon, raw, releases, until, views
+from lib import CHRONIKD, Daemon, raw, releases, until, views
 from lib.asking import ENDLESS, batch, fill, need_sql, sql
 from lib.views import KEY, WITH_KEY
 
@@ -102,7 +102,7 @@ def test_a_view_stays_within_the_memory_budget(d, view):
         assert 'memory.bytes' in views.reason(b, view)
 
         peak_kib = int(re.search(r'VmHWM:\s*(\d+)', Path(f'/proc/{b.process.pid}/status').read_text('utf-8'))[1])
-        assert peak_kib <= 64 * 1024
+        assert peak_kib <= 64 * 1024 or '/asan/' in CHRONIKD  # ASan keeps freed memory
 
 
 def test_stored_views_keep_their_rows_and_limits(d):
