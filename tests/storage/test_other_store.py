@@ -160,7 +160,7 @@ def test_a_running_node_notices_that_its_store_is_not_mounted(d):
         c.is_led_by('t', 2, 3)
 
 
-def test_a_leader_without_the_store_says_why_nothing_is_uploaded(d):
+def test_a_store_that_only_a_follower_has_is_reported(d):
     def is_listed():
         return any('the same object.store.url' in str(status(c, n)['problems']) for n in NODES)
 

@@ -112,15 +112,11 @@ def test_a_damaged_preferred_leader_is_repaired():
         s.spoil_file(which=3, pattern='packs/*.pack', how='flip', cut_after=2, seed=514)
 
 
-def refusal(s, **change):
-    with pytest.raises((Refused, NotYet)) as caught:
-        s.client('http', 1).ask('POST /admin/nodes', **change)
-    return str(caught.value)
-
-
 @scene(nodes=3)
 def test_a_removal_names_the_node_that_it_waits_for(s):
-    assert 'with this id already' in refusal(s, add=2)
+    with pytest.raises((Refused, NotYet), match='with this id already'):
+        s.client('http', 1).ask('POST /admin/nodes', add=2)
+
     start_empty(s, 4)
     admit(s, 4)
     settle(s)
