@@ -9,6 +9,7 @@
 #include "broker/controller/op_nodes.h"
 #include "broker/controller/preferred_leader.h"
 #include "broker/shard/damage.h"
+#include "broker/shard/hand_over.h"
 #include "broker/shard/messages.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/peers.h"
@@ -34,7 +35,7 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     const bool has_all =
         cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica);
     const bool may_get_all = cnk_replica_keeps_up(p->replica, member) && !cnk_replica_hands_over_in_vain(p->replica);
-    return (has_all || may_get_all) && cnk_replica_hand_over(p->replica, member) == 0;
+    return (has_all || may_get_all) && cnk_shard_hand_over(n->shard, p->replica, member);
 }
 
 static void on_balance(cnk_deadline *deadline) {
@@ -59,7 +60,7 @@ static bool hand_partitions_over(cnk_nodes *n) {
     const cnk_partition *p;
     bool any = false;
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;)
-        if (p->replica && !p->gone) any |= cnk_replica_hand_over(p->replica, 0) == 0;
+        if (p->replica && !p->gone) any |= cnk_shard_hand_over(n->shard, p->replica, 0);
     if (n->controller->balance.slot != 0) cnk_shard_deadline_clear(cnk_nodes_shard(n), &n->controller->balance);
     return any;
 }

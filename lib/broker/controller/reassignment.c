@@ -33,6 +33,7 @@
 #include "broker/shard/damage.h"
 #include "broker/request/producer_ids.h"
 #include "broker/shard/features.h"
+#include "broker/shard/hand_over.h"
 #include "broker/shard/isr.h"
 #include "broker/shard/messages.h"
 #include "broker/shard/peers.h"
@@ -79,12 +80,12 @@ static bool caught_up(const cnk_replica *r, const cnk_voter *who) {
 
 /* Whoever leads and is not to stay gives the lead to one who is, if there is one: without that the others would notice only after a while.
  * If that keeps failing, it takes itself out all the same. */
-static bool hands_over(cnk_replica *r, const cnk_voters *wanted, const cnk_voter *self) {
+static bool hands_over(cnk_shard *shard, cnk_replica *r, const cnk_voters *wanted, const cnk_voter *self) {
     const cnk_voters *now = &cnk_replica_config_of(r)->new_;
     if (has(wanted, self) || cnk_replica_hands_over_in_vain(r)) return false;
     for (size_t i = 0; i < wanted->count; i++)
         if (has(now, &wanted->voter[i]) && caught_up(r, &wanted->voter[i]) &&
-            cnk_replica_hand_over(r, cnk_replica_member(&wanted->voter[i])) == 0)
+            cnk_shard_hand_over(shard, r, cnk_replica_member(&wanted->voter[i])))
             return true;
     return false;
 }
@@ -133,7 +134,7 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, const c
     if (ready && !same(&now->new_, wanted) && waits_for_majority(n, wanted)) ready = false;
     if (ready) next = (cnk_replica_config){.new_ = *wanted};
     if (query && !has(wanted, query)) add(&next.learners, query);
-    if (!ready || !hands_over(r, wanted, &self)) configure(n, r, &next);
+    if (!ready || !hands_over(n->shard, r, wanted, &self)) configure(n, r, &next);
 }
 
 /* The metadata has the voters that it is to have. */

@@ -14,6 +14,7 @@
 #include "broker/delivery/letter_rights.h"
 #include "broker/delivery/letter_topic.h"
 #include "broker/request/op_produce.h"
+#include "broker/shard/hand_over.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/rights.h"
 #include "platform/base/mem.h"
@@ -65,6 +66,7 @@ static void archive(letters *l, bool written) {
     q->letters.retry = (cnk_queue_retry){0};
     if (q->p && rc != 0) cnk_delivery_retry_later(q, &q->letters.retry);
     if (q->p) cnk_delivery_changed(q);
+    q->letters.archived = q->window.version;
     letters_free(l);
 }
 
@@ -264,6 +266,8 @@ static void start(letters *l) {
         archive(l, false);
     else if (rc != 0)
         fail(l, rc, why);
+    else if (cnk_shard_hands_over(q->p))
+        try_later(l);
     else if (q->state.verified < l->verify)
         await_opener(l);
     else if (!check_owner(l->queue, lack))
@@ -307,6 +311,18 @@ void cnk_delivery_letters_send(cnk_share_queue *q) {
     if (q->letters.open == NULL) choose(q);
     letters *l = q->letters.open;
     if (l && !l->started && q->state.committed >= l->version) start(l);
+}
+
+void cnk_delivery_letters_pin(cnk_share_queue *q) {
+    const bool is_sending = q->letters.open && q->letters.open->started;
+    const bool is_storing = q->state.committed < q->letters.archived && !cnk_delivery_keeps_failing(&q->state.retry);
+    if (q->letters.pins_lead == (is_sending || is_storing)) return;
+
+    q->letters.pins_lead = !q->letters.pins_lead;
+    if (q->letters.pins_lead)
+        cnk_shard_lead_pin(q->p);
+    else
+        cnk_shard_lead_unpin(q->p);
 }
 
 void cnk_delivery_letters_cancel(cnk_share_queue *q) {

@@ -5,6 +5,7 @@
 #include "broker/delivery/queue.h"
 
 void cnk_delivery_letters_send(cnk_share_queue *q);   /* takes the next step, if one is due */
+void cnk_delivery_letters_pin(cnk_share_queue *q);    /* keeps the lead until a batch's end is committed */
 void cnk_delivery_letters_cancel(cnk_share_queue *q); /* the queue is dropped; steps under way end by themselves */
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/shard/hand_over.h"
 #include "broker/delivery/bugs.h"
 #include "platform/base/backoff.h"
 #include "platform/base/mem.h"
@@ -104,6 +105,7 @@ void cnk_delivery_drop(cnk_share_queue *q) {
     cnk_map *queues = &q->p->queues;
     if (q->window.dropped.count > 0) cnk_delivery_tell_dropped(q);
     cnk_delivery_work_soon(q); /* cancels its calls, and holds a reference until then */
+    if (q->letters.pins_lead) cnk_shard_lead_abandon(q->p);
     q->refs--;
     q->p = NULL;
     for (int stat = CNK_QUEUE_WAITING; stat <= CNK_QUEUE_ARCHIVING; stat++) set_gauge(q, stat, 0);

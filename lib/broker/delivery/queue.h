@@ -85,6 +85,8 @@ typedef struct cnk_share_queue {
     } read;
     struct { /* dead_letters.c */
         struct cnk_letters *open;
+        uint64_t archived; /* the window's version after the last batch */
+        bool pins_lead;
         char *why;   /* the last try has failed; NULL: it has not */
         bool warned; /* the log has said that their owner lacks a permission */
         cnk_queue_retry retry;

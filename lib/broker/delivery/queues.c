@@ -53,6 +53,7 @@ static void work(cnk_share_queue *q) {
     cnk_delivery_wake_next(q);
     if (q->ready) cnk_delivery_letters_send(q);
     cnk_delivery_persist(q);
+    if (q->p) cnk_delivery_letters_pin(q);
 }
 
 static void on_work(chronik_post *post) {

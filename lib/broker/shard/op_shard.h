@@ -20,6 +20,9 @@ struct cnk_stages *cnk_shard_stages(const cnk_shard *shard);
  * seconds without traffic the allocator gives it back to the system. */
 void cnk_shard_memory_freed(cnk_shard *shard);
 
+/* Returns whether work is under way that a stop should wait for (hand_over.h). Any thread. */
+bool cnk_broker_lead_is_pinned(const cnk_broker *broker);
+
 /* Counts a new connection (K12), and returns its id, which is unique in the broker and never 0. */
 uint64_t cnk_broker_connect(cnk_shard *shard, const chronik_address *peer);
 /* Takes a closed connection off the shard's count. */

@@ -183,6 +183,11 @@ typedef struct cnk_partition {
         uint64_t caught_up_ns; /* the loop's clock when the copy last had all of the source; 0: never */
         int64_t source_end;    /* the source's high watermark, as last heard; -1: unknown */
     } link;
+    struct { /* hand_over.c */
+        uint32_t pins;
+        bool has_heir;
+        uint64_t heir; /* a member; 0: any */
+    } lead;
     cnk_map queues;               /* a share group's id → its queue; delivery/queues.c */
     cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
     cnk_coordinator *coordinator; /* NULL: the topic has none */
@@ -411,6 +416,7 @@ struct cnk_broker {
     void *stopped_arg;
     size_t shards_draining;
     bool stop_begun;
+    _Atomic uint64_t lead_pins; /* of all partitions */
     _Atomic uint64_t elections; /* that partitions of several replicas have won here */
     uint64_t opened_ns, rules_recorded_ns;
     struct cnk_overdue *overdue;                      /* NULL until a stop begins such work */

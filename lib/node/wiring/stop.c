@@ -158,15 +158,17 @@ static bool leave(chronik_node *node, uint64_t now) {
                         (ms < HAND_OVER_MS && node->hands_over && cnk_broker_leads(node->rt.broker)));
 }
 
-/* Returns true while a short run does its housekeeping. */
+/* Returns true while dead letters are under way, or a short run does its housekeeping. */
 static bool catch_up(chronik_node *node, uint64_t now) {
-    if (node->stopper.begun_ns == 0 || cnk_shared_server_is_replaced(node->shared)) return false;
+    if (node->stopper.begun_ns == 0) return false;
 
     bool has_time = node->stop_deadline_ns != UINT64_MAX;
     if (atomic_load(&node->stopper.by_free))
         has_time =
             (now - node->stopper.begun_ns) / 1000000u < (uint64_t)cnk_conf_int(node->rt.conf, CNK_CONF_STOP_TIMEOUT);
-    return cnk_housekeeping_overdue_run(node->rt.broker, has_time);
+
+    if (has_time && cnk_broker_lead_is_pinned(node->rt.broker)) return true;
+    return !cnk_shared_server_is_replaced(node->shared) && cnk_housekeeping_overdue_run(node->rt.broker, has_time);
 }
 
 /* Looks whether everything has ended; at the deadline, ends it. */

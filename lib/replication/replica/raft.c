@@ -386,6 +386,8 @@ int cnk_replica_hand_over(cnk_replica *r, uint64_t member) {
     return rc;
 }
 
+bool cnk_replica_hands_over(const cnk_replica *r) { return r->hands_over; }
+
 bool cnk_replica_hands_over_in_vain(const cnk_replica *r) {
     return r->vain_hand_overs == VAIN_HAND_OVERS && !r->hands_over;
 }

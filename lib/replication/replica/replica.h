@@ -221,6 +221,8 @@ int cnk_replica_resume(cnk_replica *replica, uint32_t term_floor, bool follows);
 
 /* The member is to lead. Until it does, proposals here get EAGAIN; where nothing comes of it, they are taken again (`writable`). ENOTLEADER; EBUSY, EINVAL: it cannot now. */
 int cnk_replica_hand_over(cnk_replica *replica, uint64_t member);
+/* Returns true from the start of a hand-over until it has succeeded or failed. */
+bool cnk_replica_hands_over(const cnk_replica *replica);
 /* Returns true if the last hand-overs to a named member have all failed, as those to a distant one do under load. */
 bool cnk_replica_hands_over_in_vain(const cnk_replica *replica);
 
