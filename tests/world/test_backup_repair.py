@@ -180,6 +180,27 @@ def test_kept_backups_expire_in_a_full_store(s):
     assert not site.objects('/kept/') and site.verify()[0] == 0
 
 
+@scene(store=True, options=KEEPS)
+def test_a_full_store_keeps_the_newest_two_beside_the_kept_backups(s):
+    site = Site(s)
+    site.back_up()
+    site.write(50)
+    site.back_up()
+    second = [site.objects('/lists/')[-1], *site.holders(site.b.store, 70)]
+    trim(site)
+    site.back_up()
+
+    overfill(site)
+    for _ in range(2):
+        assert len(second) > 1 and set(second) <= set(site.objects())
+        site.restart()
+        assert 'No space' in site.try_backup()
+
+    site.b.store_disk.resize()
+    site.back_up()
+    assert not set(second) & set(site.objects()) and site.verify()[0] == 0
+
+
 @scene(store=True, options={'object.store.upload.rate': 100000, 'object.store.backup.ms': 2000})
 def test_the_cost_of_small_batches_is_reported(s):
     site = Site(s, count=1)

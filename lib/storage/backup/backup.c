@@ -54,10 +54,11 @@ struct cnk_backup {
     backup_log opened; /* the log at the start, until it has been compared with the newest list */
     backup_damage damage;
     backup_kept held;
-    bool judged;       /* the copy under way has its damage note, if it needs one */
-    bool store_full;   /* a put has lacked space since the last copy */
-    bool outranks;     /* no list that may still arrive has a greater key than lists[0] */
-    unsigned restarts; /* of the copy under way */
+    backup_kept second; /* the copy before the newest, while a full store is cleaned */
+    bool judged;        /* the copy under way has its damage note, if it needs one */
+    bool store_full;    /* a put has lacked space since the last copy */
+    bool outranks;      /* no list that may still arrive has a greater key than lists[0] */
+    unsigned restarts;  /* of the copy under way */
     uint64_t repairs;
     char repaired[BACKUP_KEY_BYTES];
 };
@@ -67,7 +68,8 @@ static bool spares_list(const cnk_backup *b, const char *key) {
 }
 
 static bool spares_part(const cnk_backup *b, const char *key) {
-    return cnk_backup_kept_has_part(&b->kept, key) || cnk_backup_kept_has_part(&b->held, key);
+    return cnk_backup_kept_has_part(&b->kept, key) || cnk_backup_kept_has_part(&b->held, key) ||
+           cnk_backup_kept_has_part(&b->second, key);
 }
 
 static int superseded(const cnk_backup *b, chronik_error *err) {
@@ -76,9 +78,16 @@ static int superseded(const cnk_backup *b, chronik_error *err) {
 
 /* ---- what is stored --------------------------------------------------------------------------------------------------- */
 
+static int64_t moment_of(const char *list_key) {
+    const char *moment = list_key[0] ? strstr(strrchr(list_key, '/'), "-t") : NULL;
+    return moment ? strtoll(moment + 2, NULL, 10) : 0;
+}
+
+/* A list that was put again has the same moment. */
 static int note_list(void *arg, const chronik_store_object *object) {
     cnk_backup *b = arg;
     if (strlen(object->key) >= sizeof b->lists[0]) return 0;
+    if (moment_of(object->key) != moment_of(b->lists[0])) memcpy(b->lists[1], b->lists[0], sizeof b->lists[1]);
     snprintf(b->lists[0], sizeof b->lists[0], "%s", object->key);
     const uint64_t serial = strtoull(strrchr(object->key, 'n') + 1, NULL, 10);
     if (serial > b->serial) b->serial = serial;
@@ -409,18 +418,16 @@ static int put_list(cnk_backup *b, const backup_stock *stock, int64_t moment_ms,
 
 /* Puts the newest list again under a greater key, since a late list may name the parts that are to go (invariant 2). */
 static int outrank(cnk_backup *b, chronik_error *err) {
-    const char *moment = strstr(strrchr(b->lists[0], '/'), "-t");
-    const int64_t moment_ms = moment ? strtoll(moment + 2, NULL, 10) : 0;
     backup_stock newest = {0};
 
     int rc = cnk_backup_list_read(b->of.store, b->of.store_self, b->lists[0], b->number, &newest, err);
-    if (!rc) rc = put_list(b, &newest, moment_ms, b->lists[0], err);
+    if (!rc) rc = put_list(b, &newest, moment_of(b->lists[0]), b->lists[0], err);
     cnk_backup_stock_free(&newest);
     return rc;
 }
 
 /* Deletes all but the newest copy, the spared ones, and the parts that the copy under way can use. Older copies stay
- * unless the newest is whole. */
+ * unless the newest is whole. A node that keeps copies also spares the one before the newest. */
 static int make_room(cnk_backup *b, chronik_error *err) {
     for (size_t i = 0; i < b->moment.count; i++) {
         backup_stored *s = cnk_backup_stock_find(&b->stock, b->moment.files[i].name);
@@ -432,13 +439,19 @@ static int make_room(cnk_backup *b, chronik_error *err) {
     rc = cnk_backup_is_whole(b->of.store, b->of.store_self, b->prefix, b->lists[0], err);
     if (rc <= 0) return rc;
 
-    b->lists[1][0] = '\0';
-    rc = cnk_backup_kept_hold(&b->held, &b->of, b->prefix, "", err);
+    if (b->plan.keep_ms == 0) b->lists[1][0] = '\0';
+    rc = b->lists[1][0] ? cnk_backup_kept_spare(&b->second, &b->of, b->prefix, b->lists[1], err) : 0;
+    if (!rc) rc = cnk_backup_kept_hold(&b->held, &b->of, b->prefix, "", err);
     if (!rc) rc = sweep(b, "kept/", err);
-    if (!rc) rc = sweep(b, "lists/", err); /* that leaves space for one list */
+    if (!rc) rc = sweep(b, "lists/", err); /* the next list needs their space */
     if (!rc && !b->outranks) rc = outrank(b, err);
     if (!rc) rc = sweep(b, "", err);
-    return rc ? rc : remove_before(b, b->number - 1, err);
+    if (!rc) rc = remove_before(b, b->number - 1, err);
+
+    CNK_ASSERT(!b->swept); /* so the next copy's sweep finds the spared parts */
+    cnk_backup_kept_free(&b->second);
+    b->second = (backup_kept){0};
+    return rc;
 }
 
 /* ---- the end of a copy ------------------------------------------------------------------------------------------------ */

@@ -170,6 +170,9 @@ int cnk_backup_kept_add(backup_kept *k, const cnk_backup_options *of, const char
 /* Marks a stored list as held, unless list_key is "". Then adds all held copies of the store. */
 int cnk_backup_kept_hold(backup_kept *held, const cnk_backup_options *of, const char *prefix, const char *list_key,
                          chronik_error *err);
+/* Adds a copy without marking it in the store. One whose list is lost or damaged is left out. */
+int cnk_backup_kept_spare(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *list_key,
+                          chronik_error *err);
 /* Takes the key of a list or of a mark. */
 bool cnk_backup_kept_has_list(const backup_kept *k, const char *key);
 /* Returns true for every part while a kept list is damaged, since that one may name any. */

@@ -148,6 +148,21 @@ int cnk_backup_kept_load(backup_kept *k, const cnk_backup_options *of, const cha
     return load(k, of, prefix, "kept", from_ms, err);
 }
 
+int cnk_backup_kept_spare(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *list_key,
+                          chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    backup_kept_list row = {0};
+    backup_stock stock = {0};
+    snprintf(row.name, sizeof row.name, "%s", name_of(list_key));
+
+    int rc = cnk_backup_list_read(of->store, of->store_self, list_key, 1, &stock, &why);
+    if (!rc) rc = note_list(k, prefix, &row, &stock, 1);
+    cnk_backup_stock_free(&stock);
+
+    if (rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECORRUPT) return 0;
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
 static int put_mark(const cnk_backup_options *of, const char *prefix, const char *kind, const char *list_key,
                     chronik_error *err) {
     static const char text[] = "the list of this name is kept\n";
