@@ -134,8 +134,8 @@ def test_a_removal_names_the_node_that_it_waits_for(s):
     assert committed(s) == ['plain']
 
 
-def has_segments(s):
-    return any('/segments/mine' in path for path in files.walk(s.brokers.store))
+def segments(s):
+    return [path for path in files.walk(s.brokers.store) if '/segments/mine' in path]
 
 
 def stop_checkpoints(s):
@@ -156,7 +156,7 @@ def test_streams_wait_through_restarts_for_their_metadata(s):
     for value in values:
         s.wait(lambda: s.client('kafka', 2).produce('mine', 'k1', [value]), 'no write')
         time.sleep(4)
-    assert has_segments(s)
+    assert segments(s)
     s.brokers.kill(1, 2, 3)
 
     for _ in range(3):
@@ -178,12 +178,16 @@ def test_a_repair_of_the_metadata_keeps_the_segments_of_a_sole_replica(s):
         time.sleep(10)
 
     assert create_on(s.brokers, 'mine', [1], 10000) == 0
+    write('trimmed')
+    (trimmed,) = segments(s)
     write('tiered')
-    assert has_segments(s)
+    assert len(segments(s)) == 2
 
     stop_checkpoints(s)
     s.wait(lambda: s.client('kafka', 1).configure('mine', {'retention.ms': '987654321'}), 'no change')
     write('local')
+    s.client('kafka', 1).trim('mine', 0, 1)
+    time.sleep(10)  # the manifest gets a command
     s.brokers.kill(1)
     for path in files.walk(s.brokers.path(1, 'data') + '/wal'):
         if (position := files.read(path).find(b'987654321')) >= 0:
@@ -194,3 +198,6 @@ def test_a_repair_of_the_metadata_keeps_the_segments_of_a_sole_replica(s):
     until(lambda: 'the metadata is repaired' in s.brokers.log(1))
     write('new')
     assert committed(s) == ['tiered', 'local', 'new']
+
+    time.sleep(3900)  # a dropped segment stays for an hour
+    assert trimmed not in segments(s) and committed(s) == ['tiered', 'local', 'new']

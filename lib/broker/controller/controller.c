@@ -568,16 +568,9 @@ static int parked_received(void *arg, cnk_replica *replica, uint64_t index, cons
     return cnk_replica_manifest_received(&p->manifest, p->tier, p->stream, index, command, len);
 }
 
-static void parked_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
-    (void)replica;
-    cnk_replica_manifest_taken_back(((const parked *)arg)->manifest, last_index_kept);
-}
-
-static const cnk_replica_events parked_events = {.snapshot = parked_snapshot,
-                                                 .restore = parked_restore,
-                                                 .apply = parked_apply,
-                                                 .received = parked_received,
-                                                 .taken_back = parked_taken_back};
+/* A parked replica is never started, so nothing is appended or taken back. */
+static const cnk_replica_events parked_events = {
+    .snapshot = parked_snapshot, .restore = parked_restore, .apply = parked_apply, .received = parked_received};
 
 int cnk_controller_park(cnk_broker *broker, cnk_wal_stream *stream) {
     const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
