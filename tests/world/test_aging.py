@@ -9,6 +9,7 @@ from sequence import Sequence, scene
 from lib import until
 
 DAY = 86400
+KEYS = 20
 SHORT = {'log.retention.ms': 60000, 'offsets.retention.minutes': 1}
 
 
@@ -127,3 +128,24 @@ def test_a_corrected_jump_is_not_trusted_after_another():
     with with_mortals() as s:
         s.jump_and_return(days=2, seconds=10, restarts=True)
         s.jump_and_return(days=3650, seconds=10, restarts=True)
+
+
+@scene(defaults=True)
+def test_compaction_keeps_up_with_a_trickle_behind_a_long_history(s):
+    """Packs are merged before their new records are due. Nearly all offsets of the merged one are then compacted, but few bytes."""
+
+    def write(key, count=1):
+        s.wait(lambda: s.admin('kafka').produce('t1', key, ['value'] * count, partition=0), 'a write fails')
+
+    s.wait(lambda: s.admin('kafka').create('t1', 1, {'cleanup.policy': 'compact'}), 'there is no topic')
+    for key in range(KEYS):
+        write(str(key), 200)
+
+    for hour in range(8 * KEYS):
+        time.sleep(3600)
+        if hour == 4 * KEYS:
+            s.brokers.stop('stop')
+            s.start_nodes()
+
+        assert len(values(s)) <= 2 * KEYS + 2, hour
+        write('0')

@@ -290,6 +290,9 @@ static int keep_row(tier_job *j, const cnk_pack_row *row, uint64_t src) {
 }
 
 static int keep_data(tier_job *j, cnk_pack_row row, const uint8_t *bytes) {
+    tier_round *r = &j->tier->round;
+    if (row.base_offset < r->mapped) r->kept_bytes += row.len;
+
     uint64_t pos = 0;
     int rc = source_put(j, bytes, row.len, &pos);
     return rc ? rc : keep_row(j, &row, CNK_PACK_STAYS | pos);

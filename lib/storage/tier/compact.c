@@ -92,6 +92,16 @@ void cnk_tier_compact_stop(cnk_tier *t) {
 
 /* ---- how much there is to do ---- */
 
+/* A merge or a round can leave a section that is compacted in part. Its offsets do not tell how much, since compaction and gaps
+ * thin them out. So it has the bytes that the last round has left, less those of the sections before it. */
+static uint64_t clean_bytes_of(const tier_cleaned *cleaned, const cnk_pack_section *x, uint64_t bytes_before) {
+    if (x->end_offset <= cleaned->to) return x->data_bytes;
+    if (x->first_offset >= cleaned->to || cleaned->bytes <= bytes_before) return 0;
+
+    const uint64_t left = cleaned->bytes - bytes_before;
+    return left < x->data_bytes ? left : x->data_bytes;
+}
+
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     cnk_tier_dirt dirt = {.clean_ms = -1};
     cnk_tier_lock(t);
@@ -106,12 +116,10 @@ cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     }
     for (size_t i = 0; s && i < s->count && s->sections[i].s->first_offset < end; i++) {
         const cnk_pack_section *x = s->sections[i].s;
-        const int64_t offsets = x->end_offset - x->first_offset;
-        const int64_t clean = to >= x->end_offset ? offsets : to > x->first_offset ? to - x->first_offset : 0;
-        const uint64_t bytes = offsets > 0 ? (uint64_t)((double)x->data_bytes * (double)clean / (double)offsets) : 0;
+        const uint64_t bytes = cleaned ? clean_bytes_of(cleaned, x, dirt.clean_bytes) : 0;
         dirt.clean_bytes += bytes;
         dirt.dirty_bytes += x->data_bytes - bytes;
-        if (clean == offsets && x->max_timestamp > dirt.clean_ms) dirt.clean_ms = x->max_timestamp;
+        if (x->end_offset <= to && x->max_timestamp > dirt.clean_ms) dirt.clean_ms = x->max_timestamp;
     }
     cnk_tier_unlock(t);
     return dirt;
@@ -214,6 +222,7 @@ static void horizons_set(tier_round *r) {
     k->horizon_count -= gone;
     memmove(k->horizons, k->horizons + gone, k->horizon_count * sizeof *k->horizons);
     k->to = r->mapped;
+    k->bytes = r->kept_bytes;
 
     const int64_t gap = r->mapped - r->tombstones_to;
     CNK_ASSERT(gap >= 0);

@@ -193,7 +193,8 @@ bool cnk_tier_keys_newer(const tier_keys *k, const void *key, size_t len, int64_
 /* What has been compacted of a stream. */
 typedef struct tier_cleaned {
     uint64_t stream;
-    int64_t to; /* every record before it */
+    int64_t to;     /* every record before it */
+    uint64_t bytes; /* of the batches that the last round has left before `to`. Not stored: 0 after a start */
     uint32_t horizon_count;
     uint32_t tombstone_gap; /* at least so many offsets before `to` have no tombstone; UINT32_MAX: none has */
     struct {
@@ -211,6 +212,7 @@ typedef struct tier_round {
     int64_t mapped;        /* before it they are in the map */
     int64_t dead_end;      /* tombstones before it go */
     int64_t tombstones_to; /* behind the last one that stays; 0: none does */
+    uint64_t kept_bytes;   /* of the batches before `mapped` that stay */
     uint64_t markers;      /* that stay, though nothing of their transactions is left */
     cnk_map unended;       /* producers: CLEAN has kept something of a transaction, and has not come to its marker */
     uint64_t link_index;   /* of the last forward position that MAP has seen; it outdates the earlier ones */
