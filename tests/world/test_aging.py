@@ -137,15 +137,21 @@ def test_compaction_keeps_up_with_a_trickle_behind_a_long_history(s):
     def write(key, count=1):
         s.wait(lambda: s.admin('kafka').produce('t1', key, ['value'] * count, partition=0), 'a write fails')
 
+    def dirt():
+        s.renew_clients()
+        return s.wait(lambda: s.admin('http').ask('GET /admin/compaction'), 'there is no report')['partitions']
+
     s.wait(lambda: s.admin('kafka').create('t1', 1, {'cleanup.policy': 'compact'}), 'there is no topic')
     for key in range(KEYS):
         write(str(key), 200)
 
     for hour in range(8 * KEYS):
         time.sleep(3600)
-        if hour == 4 * KEYS:
+        if hour >= 6 * KEYS:
+            before = dirt()
             s.brokers.stop('stop')
             s.start_nodes()
+            assert dirt() == before, hour
 
         assert len(values(s)) <= 2 * KEYS + 2, hour
         write('0')

@@ -14,6 +14,7 @@
  *                      32 rows of 16 bytes, ascending: i64 offset, i64 time (Unix, ms); from that time on, tombstones
  *                      before that offset may be removed
  *                      12, in place of the zero: so many of the last compacted offsets have no tombstone; 2^32 - 1: all
+ *     kind 4, KEPT:    16 u64 stream   24 u64 bytes of its compacted batches. It follows the stream's CLEANED; without it, 0
  *
  * Which record counts. A later PACK replaces an earlier one of the same seq, and GONE removes it. A later CLEANED
  * replaces an earlier one of the same stream. If a CLEANED record is lost, the next round of compaction reads the whole
@@ -44,6 +45,7 @@
 #define VERSION 1u
 #define HEADER_BYTES 40u
 #define RECORD_BYTES 16u /* before the description, or the seq */
+#define KEPT_BYTES (RECORD_BYTES + 16u)
 #define READ_BYTES ((size_t)1 << 20)
 #define WRITE_BYTES ((size_t)1 << 20)
 /* More than that, and more than half, is of packs that are gone: the file is written anew. */
@@ -56,7 +58,7 @@
 /* Memory for reading and writing is the kernel's own, so that none of it stays behind. */
 #define PAGES_BYTES(len) (((len) + 4095) / 4096 * 4096)
 
-enum { KIND_PACK = 1, KIND_GONE = 2, KIND_CLEANED = 3 };
+enum { KIND_PACK = 1, KIND_GONE = 2, KIND_CLEANED = 3, KIND_KEPT = 4 };
 
 char *cnk_tier_catalog_path(const char *dir, const char *suffix) {
     size_t size = strlen(dir) + strlen(suffix) + sizeof "/catalog";
@@ -190,6 +192,9 @@ static int read_record(input *in, const tier_catalog *c, const char *dir, cnk_ma
         if (seq > *seq_max && seq != UINT64_MAX) *seq_max = seq;
     } else if (kind == KIND_CLEANED && c->cleaned) {
         rc = take_cleaned(in, record, len, c->cleaned);
+    } else if (kind == KIND_KEPT && c->cleaned && len >= KEPT_BYTES) {
+        tier_cleaned *cleaned = cnk_map_get(c->cleaned, cnk_load_le64(record + RECORD_BYTES));
+        if (cleaned) cleaned->bytes = cnk_load_le64(record + RECORD_BYTES + 8);
     }
     in->at += len;
     return rc;
@@ -281,7 +286,7 @@ static void write_gone(cnk_writer *w, const uint8_t uid[16], uint64_t pos, uint6
     record_end(w, uid, pos, from, KIND_GONE);
 }
 
-#define CLEANED_BYTES_MAX (RECORD_BYTES + 16u + 16u * CNK_TIER_HORIZONS_MAX)
+#define CLEANED_BYTES_MAX (RECORD_BYTES + 16u + 16u * CNK_TIER_HORIZONS_MAX + KEPT_BYTES)
 
 static void write_cleaned(cnk_writer *w, const uint8_t uid[16], uint64_t pos, const tier_cleaned *c) {
     size_t from = record_begin(w);
@@ -293,6 +298,11 @@ static void write_cleaned(cnk_writer *w, const uint8_t uid[16], uint64_t pos, co
     }
     if (!w->error) cnk_store_le32(w->data + from + 12, c->tombstone_gap);
     record_end(w, uid, pos, from, KIND_CLEANED);
+
+    from = record_begin(w);
+    cnk_write_le64(w, c->stream);
+    cnk_write_le64(w, c->bytes);
+    record_end(w, uid, pos, from, KIND_KEPT);
 }
 
 static int write_all(const chronik_io *io, chronik_file *file, const cnk_writer *w, uint64_t pos, chronik_error *err) {

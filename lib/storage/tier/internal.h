@@ -194,7 +194,7 @@ bool cnk_tier_keys_newer(const tier_keys *k, const void *key, size_t len, int64_
 typedef struct tier_cleaned {
     uint64_t stream;
     int64_t to;     /* every record before it */
-    uint64_t bytes; /* of the batches that the last round has left before `to`. Not stored: 0 after a start */
+    uint64_t bytes; /* of the batches that the last round has left before `to`; 0 if that is unknown */
     uint32_t horizon_count;
     uint32_t tombstone_gap; /* at least so many offsets before `to` have no tombstone; UINT32_MAX: none has */
     struct {
