@@ -4,6 +4,8 @@ import copy
 import sys
 import time
 
+import pytest
+
 from lib import ROOT
 from lib.known import known
 
@@ -35,18 +37,22 @@ def accept_one_copy_twice(s):
     s.take_snapshot()
     kept = copy.deepcopy(s.ledger.snapshots)
     files.copy(s.brokers.path(1, 'older'), s.brokers.path(1, 'kept'))
-    s.accept_snapshot()
+    accept = s.accept_snapshot if s.brokers.single else s.start_on_snapshot
+    s.load()
+    accept()
     s.load()
 
     files.remove(s.brokers.path(1, 'older'))
     files.rename(s.brokers.path(1, 'kept'), s.brokers.path(1, 'older'))
     s.ledger.snapshots = kept
-    s.accept_snapshot()
+    accept()
+    s.load()
 
 
 @known('the gap has one size, and a copy cannot know of a later one')
-def test_an_older_copy_skips_an_earlier_gap():
-    assert 'an offset is used again' not in violation(accept_one_copy_twice, ledger=1)
+@pytest.mark.parametrize('nodes', [1, 3])
+def test_an_older_copy_skips_an_earlier_gap(nodes):
+    assert 'an offset is used again' not in violation(accept_one_copy_twice, nodes=nodes, ledger=1)
 
 
 @known('a restore knows nothing of the partitions that were added after its backup')

@@ -10,6 +10,7 @@ import re
 import time
 
 import files
+from aging import GAP_MIN
 from ledger import MARK, TOPIC, node_of, problems
 from membership import order, settle
 from outages import AFTER, make_room, starts
@@ -159,10 +160,20 @@ def take_snapshot(s, which):
     s.ledger.snapshots[node] = copy.deepcopy(s.ledger.logs)
 
 
+def avoid_snapshot_before_gap(s):
+    """For steps that leave a gap behind the snapshot's end."""
+    (logs,) = s.ledger.snapshots.values()
+    lacks_gap = any(now.end - old.end > GAP_MIN for old, now in zip(logs, s.ledger.logs))
+    given(not (lacks_gap and s.excuses('skips_an_earlier_gap')))
+
+
 @operation('mishaps', weight=3)
 def start_on_snapshot(s):
     """A single node without a store continues from the snapshot's offsets. A cluster notices the loss."""
     given(node_of(s, 1) and s.ledger.snapshots and not s.model.all_topics())
+    if s.ledger.replicas == 1 and not s.brokers.single:
+        avoid_snapshot_before_gap(s)
+
     node, logs = s.ledger.snapshots.popitem()
     shut_down(s, node, 'kill')
     replace_directory(s, node, s.brokers.path(node, 'older'))

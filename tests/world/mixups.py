@@ -4,10 +4,9 @@ import fnmatch
 import time
 
 import files
-from aging import GAP_MIN
 from ledger import KB, TOPIC, node_of
 from membership import settle
-from mishaps import BLOCK, repair, replace_directory, shut_down
+from mishaps import BLOCK, avoid_snapshot_before_gap, repair, replace_directory, shut_down
 from outages import resume, starts
 from steps import operation
 from verdicts import given, require
@@ -69,8 +68,7 @@ def mislay_packs(s, which):
 def accept_snapshot(s):
     """With the operator's consent, a single node uses no offset again."""
     given(node_of(s, 1) and s.brokers.single and s.ledger.snapshots)
-    lacks_gap = any(now.end - old.end > GAP_MIN for old, now in zip(s.ledger.snapshots[1], s.ledger.logs))
-    given(not (lacks_gap and s.excuses('skips_an_earlier_gap')))
+    avoid_snapshot_before_gap(s)
 
     _, logs = s.ledger.snapshots.popitem()
     shut_down(s, 1, 'kill')
