@@ -7,7 +7,7 @@
 
 #include "broker/shard/shard.h"
 
-/* As cnk_replica_hand_over, but it begins only when the last pin has gone. False: it cannot now. */
+/* Calls cnk_replica_hand_over, at once or when the last pin has gone. Returns false if it cannot now. */
 bool cnk_shard_hand_over(cnk_shard *shard, cnk_replica *replica, uint64_t member);
 /* Returns whether a hand-over waits or runs. Then no further work may begin. */
 bool cnk_shard_hands_over(const cnk_partition *p);
