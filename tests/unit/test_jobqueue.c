@@ -3,7 +3,7 @@
 
 #include "shared_host.h"
 
-enum { THREADS = 6, JOBS = 60 };
+enum { THREADS = 6, JOBS = 60, PASSES_MAX = 5 };
 
 static const chronik_record blank = CHRONIK_RECORD_INIT;
 static chronik_jobqueue *jobs;
@@ -162,28 +162,36 @@ START_TEST(misuse_is_refused) {
 END_TEST
 
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
-/* A lost acknowledgement leaves its job locked, so each try adds one. */
-START_TEST(a_worker_goes_on_after_each_failed_allocation) {
-    const chronik_attempt *job = NULL;
+/* Returns the number of calls that have failed. A lost acknowledgement leaves its job locked, so each try adds one. */
+static int fail_each_allocation(const chronik_attempt **job) {
     int failures = 0;
-    begin(0, 1);
 
     for (long n = 0, made = 1; n <= made; n++) {
         OK(chronik_jobqueue_add_sync(jobs, (chronik_record[]){blank, blank}, 2, &err, NULL));
-        while (!job) {
-            const int rc = chronik_worker_next_sync(worker, &job, CHRONIK_ACK_NONE, PATIENCE_MS, &err);
+        while (!*job) {
+            const int rc = chronik_worker_next_sync(worker, job, CHRONIK_ACK_NONE, PATIENCE_MS, &err);
             ck_assert_msg(rc == 1 || rc == CHRONIK_EAGAIN, "%d: %s", rc, err.text);
         }
 
         const long before = cnk_mem_count();
         cnk_mem_fail_at(n);
-        const int rc = chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, PATIENCE_MS, &err);
+        const int rc = chronik_worker_next_sync(worker, job, CHRONIK_ACK_ACCEPT, PATIENCE_MS, &err);
         cnk_mem_fail_at(-1);
         made = cnk_mem_count() - before;
 
-        ck_assert_msg(rc == (job ? 1 : CHRONIK_EAGAIN), "%d: %s", rc, err.text);
-        failures += !job;
+        ck_assert_msg(rc == (*job ? 1 : CHRONIK_EAGAIN), "%d: %s", rc, err.text);
+        failures += !*job;
     }
+    return failures;
+}
+
+/* The node's threads count too, and may take the failure that was meant for the worker. */
+START_TEST(a_worker_goes_on_after_each_failed_allocation) {
+    const chronik_attempt *job = NULL;
+    int failures = 0;
+    begin(0, 1);
+
+    for (int pass = 0; pass < PASSES_MAX && failures <= 3; pass++) failures += fail_each_allocation(&job);
     ck_assert_int_gt(failures, 3);
     end();
 }
