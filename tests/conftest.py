@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import tempfile
@@ -18,6 +19,7 @@ pytest.register_assert_rewrite(
 
 from lib import exceptions, fuse, known, scripts, setups, totals
 
+SANITIZED = re.compile(r'(?s)(\w+Sanitizer:|runtime error:).{,8000}')
 counted = totals.Totals()
 
 
@@ -78,6 +80,19 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if reason := exceptions.reason(f'{item.path.parent.name}/{item.path.name}', item.name, setups.NAME):
             item.add_marker(pytest.mark.skip(reason=reason))
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    """A failed test shows the sanitizers' reports in its nodes' logs, which are about to be deleted."""
+    report = (yield).get_result()
+    folder = getattr(item, 'funcargs', {}).get('d')
+    if not (report.failed and folder):
+        return
+
+    for path in sorted(pathlib.Path(folder).glob('node*.log')):
+        if found := SANITIZED.search(path.read_text(errors='replace')):
+            report.sections.append((path.name, found[0]))
 
 
 def count(report):
