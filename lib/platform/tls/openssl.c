@@ -36,6 +36,7 @@ enum {
     BIO_RETRY_READ = 0x01 | 0x08,
     BIO_INFO = 3,
     BIO_FLUSH = 11,
+    NO_PURPOSE = -1,
     V_FLAG_PARTIAL_CHAIN = 0x80000 /* an authority in the truststore need not be a root */
 };
 #define OP_NO_TICKET (UINT64_C(1) << 14)
@@ -102,6 +103,7 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(void *, PEM_read_bio_PrivateKey, (void *bio, void **into, password_callback *password, void *arg))               \
     X(void, X509_free, (void *certificate))                                                                            \
     X(int, X509_check_private_key, (const void *certificate, const void *key))                                         \
+    X(int, X509_check_purpose, (void *certificate, int purpose, int is_authority))                                     \
     X(const void *, X509_get0_notAfter, (const void *certificate))                                                     \
     X(int, X509_STORE_add_cert, (void *store, void *certificate))                                                      \
     X(int, ASN1_TIME_diff, (int *days, int *seconds, const void *from, const void *to))                                \
@@ -316,6 +318,9 @@ static int read_authorities(cnk_tls_context *c, const char *pem, chronik_error *
     for (void *next; bio && (next = (c->foreign ? ssl.PEM_read_bio_X509_AUX : ssl.PEM_read_bio_X509)(bio, NULL, NULL,
                                                                                                      NULL)) != NULL;
          count++) {
+        /* Parses the extensions now. Else the first handshake does, behind an atomic flag that TSan cannot see. */
+        (void)ssl.X509_check_purpose(next, NO_PURPOSE, 0);
+
         if (ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(c->context), next) &&
             ssl.SSL_CTX_add_client_CA(c->context, next) && ssl.OPENSSL_sk_push(c->authorities, next) > 0)
             continue;
