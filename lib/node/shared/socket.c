@@ -119,7 +119,7 @@ static struct sockaddr_un address_of(const char *path, int directory) {
 static int bind_with_spare(int fd, const struct sockaddr_un *address, int directory) {
     int rc = bind(fd, (const struct sockaddr *)address, sizeof *address);
 
-#ifdef __linux__
+#ifdef CNK_LINUX
     enum { XFS_MAGIC = 0x58465342, SPARE_BYTES = 2 << 20, PIECE_BYTES = 16 << 10 };
     int e = errno;
     struct statfs disk;
