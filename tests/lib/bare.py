@@ -77,12 +77,14 @@ def need(**packages):
     wanted = {program.replace('_', '-'): package for program, package in packages.items()}
     missing = [package for program, package in wanted.items() if not shutil.which(program)]
     install = ('apt-get', 'install', '-y', '-q', '--no-install-recommends', *missing)
+    cause = ''
     if missing and shutil.which('apt-get') and subprocess.run(install, capture_output=True, check=False).returncode:
         subprocess.run(('apt-get', 'update', '-q'), capture_output=True, check=False)
-        subprocess.run(install, capture_output=True, check=False)
+        cause = ' '.join(subprocess.run(install, capture_output=True, text=True, check=False).stderr.split())
+
     for program in wanted:
         if not shutil.which(program):
-            runner.skip(f'{program} is missing, and could not be installed')
+            runner.skip(f'{program} is missing, and could not be installed. {cause[-300:]}'.strip())
 
 
 def run(*argv, **more):
