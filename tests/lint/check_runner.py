@@ -43,6 +43,14 @@ def test_a_round_resumes_and_retries_nothing(d):
     assert pathlib.Path(d, 'runs').read_text().split() == ['bad', 'good', 'bad']
 
 
+def test_a_round_repeats_a_program_that_lacked_a_tool(d):
+    lacking = program(f'{d}/lacking', f'echo lacking >>{d}/runs; echo helm could not be installed; exit 77')
+    for _ in range(2):
+        code, text = ran(f'{ROOT}/tests/run', '--resume', f'{d}/round', '--script', lacking)
+        assert code == 0 and text.endswith('\n0 passed, 0 failed, 1 skipped\n'), text
+    assert pathlib.Path(d, 'runs').read_text().split() == ['lacking', 'lacking']
+
+
 def test_a_failure_shows_its_values(d):
     code, text = pytest_on(d, 'def test_a(): assert len("abc") == 4\ndef test_b(): return "text"\ndef test_c(d): pass')
     assert code == 1 and 'assert 3 == 4' in text and text.endswith('\n1 passed, 2 failed\n'), text
