@@ -212,6 +212,29 @@ def test_files_keep_within_the_size_limit(d: str) -> None:
     in_a_child(with_limited_files, d)
 
 
+def test_a_merge_beyond_the_size_limit_is_no_damage(d: str) -> None:
+    """The limit comes after the start, so the node plans larger packs than it may write."""
+
+    def has_tried():
+        """A failed merge has used up a pack's number."""
+        numbers = [int(name[:16], 16) for name in os.listdir(f'{d}/packs') if name.endswith('.pack')]
+        return max(numbers, default=0) > len(numbers)
+
+    with Daemon(d, '--wal-rotation-size', '400000') as broker:
+        c = raw.Connection(broker.kafka)
+        assert c.create_topic('t') == 0
+        resource.prlimit(broker.process.pid, resource.RLIMIT_FSIZE, (1_000_000, resource.RLIM_INFINITY))
+        written = []
+        while not has_tried():
+            assert len(written) < 1000, 'no merge is tried'
+            written.append(VALUES[len(written) % len(VALUES)])
+            assert c.produce('t', raw.batch(written[-1:]))[0] == 0
+
+        assert c.read_all('t') == written
+        assert broker.stop() == 0
+        assert 'damaged' not in broker.logged() and 'packs-failing' not in broker.logged(), broker.logged()
+
+
 def test_a_lack_of_descriptors_is_no_damage(d: str) -> None:
     """A start opens no pack that its catalog lists, so the first read has to."""
     with Daemon(d, '--wal-rotation-size', '400000') as broker:

@@ -156,10 +156,9 @@ static void catalog_done(cnk_tier *t) {
 static int old_done(cnk_tier *t, const tier_job *j) {
     cnk_pack *at = j->old[j->old_at];
     const int rc = j->code;
-    const bool no_room =
-        rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM || (rc && cnk_lacks_descriptors(j->error.sys_errno));
-    const bool write_failed =
-        rc == CHRONIK_EIO && j->what == JOB_REWRITE && !j->is_old_unreadable && j->error.sys_errno != EFBIG;
+    const int cause = rc ? j->error.sys_errno : 0;
+    const bool no_room = rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM || cause == EFBIG || cnk_lacks_descriptors(cause);
+    const bool write_failed = rc == CHRONIK_EIO && j->what == JOB_REWRITE && !j->is_old_unreadable;
 
     if (j->sorts && rc != CHRONIK_EBUSY) ((tier_pack *)at->owner)->sort_tried = true;
     if (rc == 0) {
