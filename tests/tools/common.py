@@ -4,6 +4,7 @@ import contextlib, fcntl, os, re, shutil, signal, subprocess, sys, tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
 from lib.runner import skip
+from lib.waiting import SLOWNESS
 from lib import CACHE, RUN_KAFKA, Daemon
 
 
@@ -89,7 +90,9 @@ def logged(argv, **more):
 
 
 def limit(seconds):
-    """The whole test may take so long."""
+    """The whole test may take so long, times CNK_TEST_SLOWNESS."""
+    seconds = int(seconds * SLOWNESS)
+
     def late(*_):
         sys.exit(f'FAIL: not done after {seconds} s')
     signal.signal(signal.SIGALRM, late)
