@@ -44,12 +44,13 @@ class Daemon:
 
     def start(self):
         """Returns when the broker serves. After stop() it starts the broker again."""
-        if self.process:
-            self.process.stdout.close()
+        former = self.process
         argv = [*self.command, *self.setup.prepare(self)]
         began, self.sent = time.monotonic(), set()
         self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self.log, text=True,
                                         env=self.env, preexec_fn=self.before)
+        if former:
+            former.stdout.close()
         ready, _, _ = select.select([self.process.stdout], [], [], self.wait)
         self.line = self.process.stdout.readline().strip() if ready else ''
         self.start_seconds = time.monotonic() - began
