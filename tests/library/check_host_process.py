@@ -281,12 +281,16 @@ def with_closed_descriptors(d):
     sys.stderr = os.fdopen(report, 'w')
     os.mkdir(f'{d}/store')
 
+    def is_free(fd):
+        with contextlib.suppress(FileNotFoundError):
+            return os.readlink(f'/proc/self/fd/{fd}') == '/dev/null'
+        return True
+
     def close_and(call):
+        """A thread that opens a file in the instant of the close gets such a number, and moves the file at once."""
         os.closerange(0, 3)
         result = call()
-        for fd in range(3):
-            with contextlib.suppress(FileNotFoundError):
-                assert os.readlink(f'/proc/self/fd/{fd}') == '/dev/null', os.readlink(f'/proc/self/fd/{fd}')
+        until(lambda: all(map(is_free, range(3))), 'the library keeps a standard descriptor')
         return result
 
     client = socket.socket()
