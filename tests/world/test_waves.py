@@ -305,3 +305,14 @@ def test_a_promoted_topic_keeps_the_schemas_of_its_records(s):
         old.ask(f'DELETE /registry/subjects/first-value{query}')
     time.sleep(SETTLED_S)
     assert 'cents' in w.other.admin('http').ask('GET /registry/schemas/ids/1')['schema']
+
+
+@scene(users=True)
+def test_the_registry_takes_schemas_after_the_last_wave(s):
+    s.wait(lambda: s.admin('http').register('first-value', record(('cents', 'int', 0))), 'no schema is registered')
+    w = Waves(s)
+    for topics in 'first', '*':
+        w.promote(topics)
+        time.sleep(SETTLED_S)
+
+    assert w.other.admin('http').register('second-value', record(('euros', 'int', 0))) == 2

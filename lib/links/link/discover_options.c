@@ -115,6 +115,20 @@ static bool works_here(const struct copied_option *option, const cnk_meta_topic 
     return strtol(value, NULL, 10) <= (copy ? copy->partitions[0].replica_count : 1);
 }
 
+/* A standby's drill is forced, and must not change what the standby keeps. */
+static bool has_moved_topic(const cnk_link *link) {
+    const cnk_meta_image *image = link->shard->image;
+    for (size_t i = 0; i < image->topic_count; i++)
+        if (cnk_frozen_acls_is_promoted(link, image->by_name[i]) && !cnk_meta_promotion_of(image->by_name[i]).forced)
+            return true;
+    return false;
+}
+
+/* The schemas are one from the first promotion on, so also in the round that marks them. */
+static bool counts_as_archive(const cnk_link *link, const cnk_meta_topic *copy, bool is_schemas) {
+    return cnk_follow_mark_is_archive(copy, &link->settings) || (is_schemas && has_moved_topic(link));
+}
+
 /* Returns the policy that an archive takes, or NULL if it keeps its own. A limit must not begin to delete by that. */
 static const char *laxer_policy(const cnk_meta_topic *archive, const char *source) {
     const cnk_topic_settings *s = &archive->settings;
@@ -134,8 +148,8 @@ static bool is_archives_own(const cnk_meta_topic *archive, const char *name, con
 discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *copy, const char *name,
                                     const char *value) {
     const cnk_link_settings *s = &link->settings;
-    const bool is_archive = cnk_follow_mark_is_archive(copy, s);
     const bool is_schemas = copy && strcmp(copy->name, FOLLOW_SCHEMAS) == 0;
+    const bool is_archive = counts_as_archive(link, copy, is_schemas);
 
     for (size_t i = 0; copy && !is_schemas && i < s->topic_option_count; i++)
         if (strcmp(s->topic_options[i].name, name) == 0) return DISCOVER_CHOSEN;
@@ -238,15 +252,6 @@ static void set_own(discover_options *o) {
     set(o, "retention.bytes", "-1");
 }
 
-/* A standby's drill is forced, and must not change what the standby keeps. */
-static bool has_moved_topic(const cnk_link *link) {
-    const cnk_meta_image *image = link->shard->image;
-    for (size_t i = 0; i < image->topic_count; i++)
-        if (cnk_frozen_acls_is_promoted(link, image->by_name[i]) && !cnk_meta_promotion_of(image->by_name[i]).forced)
-            return true;
-    return false;
-}
-
 /* Archived and promoted records need the schemas that the source deletes (schemas/registry/archive.c). */
 static void keep_schemas(discover_options *o) {
     set(o, CNK_LINK_MARK_ARCHIVE, "true");
@@ -297,8 +302,7 @@ static void drop_unchanged(discover_options *o) {
 
 void cnk_discover_options(discover_options *o, const source_options *source) {
     const bool is_schemas = strcmp(o->topic->name, FOLLOW_SCHEMAS) == 0;
-    const bool is_archive =
-        cnk_follow_mark_is_archive(o->copy, &o->duty->link->settings) || (is_schemas && has_moved_topic(o->duty->link));
+    const bool is_archive = counts_as_archive(o->duty->link, o->copy, is_schemas);
 
     o->settings = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX * sizeof *o->settings);
     o->changes = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX);
