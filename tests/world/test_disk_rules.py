@@ -81,3 +81,18 @@ def test_a_damaged_sole_replica_is_listed_as_damage():
         for seed in range(3):
             s.load(rounds=12, kb=8)
             s.spoil_file(how='flip', seed=seed)
+
+
+@scene()
+def test_power_cuts_between_its_runs_do_not_pause_a_view(s):
+    s.create()
+    s.create_view()
+    s.brokers.disk(1).sync()
+
+    for _ in range(100):
+        time.sleep(0.1)
+        s.brokers.cut_power(1)
+        s.start_nodes()
+
+    s.client.cache_clear()
+    s.produce()

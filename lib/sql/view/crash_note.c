@@ -3,7 +3,8 @@
  *      0  u32  a hash of the view's id and of the run's name
  *      4  u32  how often that run has begun without an end
  *
- * It is overwritten in place and never synced, since it only has to outlive the process. Views also run without it. */
+ * It is overwritten in place, and only has to outlive the process. Views also run without it.
+ * A power cut can keep a run's beginning and lose its end. So the end of a repeated run is synced, and such losses do not add up. */
 #include "sql/view/crash_note.h"
 
 #include "platform/base/assert.h"
@@ -23,7 +24,7 @@ static void load(view_crash_note *note, const chronik_io *io, const char *dir) {
 }
 
 /* The runs under way come first. Those found at the start fill the rest of the file. */
-static void store(view_crash_note *note, const chronik_io *io) {
+static void store(view_crash_note *note, const chronik_io *io, bool sync) {
     uint8_t bytes[2 * CNK_VIEW_THREADS][ENTRY_BYTES] = {{0}};
     for (size_t i = 0, count = 0; i < sizeof bytes / ENTRY_BYTES; i++) {
         const view_crash_entry it = i < CNK_VIEW_THREADS ? note->running[i] : note->found[i - CNK_VIEW_THREADS];
@@ -36,6 +37,7 @@ static void store(view_crash_note *note, const chronik_io *io) {
 
     cnk_small_file file = cnk_small_file_of(io, note->dir, CNK_FILE_VIEW_RUN);
     file.held = &note->file;
+    if (sync) file.flags |= CNK_FILE_SYNC;
     if (note->dir) (void)cnk_small_file_write(file, bytes, note->file_entries * ENTRY_BYTES, NULL);
 }
 
@@ -60,14 +62,14 @@ bool cnk_view_crash_note_set(view_crash_note *note, const chronik_io *io, const 
     CNK_ASSERT(unused->count == 0);
     *unused = (view_crash_entry){run, crashes + 1};
 
-    store(note, io);
+    store(note, io, false);
     pthread_mutex_unlock(&note->mutex);
     return crashes < VIEW_CRASHES_MAX;
 }
 
 void cnk_view_crash_note_clear(view_crash_note *note, const chronik_io *io, uint32_t run) {
     pthread_mutex_lock(&note->mutex);
-    (void)take(note->running, run);
-    store(note, io);
+    const bool was_repeated = take(note->running, run) > 1;
+    store(note, io, was_repeated);
     pthread_mutex_unlock(&note->mutex);
 }
