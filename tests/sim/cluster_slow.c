@@ -103,10 +103,16 @@ static void run_produce(void *arg) {
     if (cnk_broker_produce(shard_of(x->at), &x->op) != CNK_PENDING) on_produced(&x->op);
 }
 
+/* A paused leader gets no batch. So a partition without one is tried as seldom, or it would outweigh the others. */
+static bool is_passed_over(const sim *t, const node *leader, int partition) {
+    const node *n = leader ? leader : &t->nodes[partition % t->count];
+    return !awake(t, n) && (leader || s.machines[n->index].stands > 0);
+}
+
 static void produce(sim *t) {
     const int partition = (int)below(t, (uint64_t)s.partitions);
     node *leader = leader_of(t, partition);
-    if (leader && !awake(t, leader)) return;
+    if (is_passed_over(t, leader, partition)) return;
 
     sending *x = &s.sends[s.sent++ % SENDS_MAX];
     if (x->busy || leader == NULL) return;
