@@ -68,7 +68,22 @@ int ctl_group_commit_with_metadata(const ctl_group *g, ctl_spot *to) {
     return error;
 }
 
+/* After a topic's restore, a client that has read its namesake may commit only once it has asked for these very partitions.
+ * An earlier `consume` counts as the same client. */
+static void fetch_anew(const ctl_group *g, const ctl_spots *to) {
+    cnk_offset_fetch_request q = {.group_id = ctl_string(g->name)};
+    for (int i = 0; i < to->count; i++) {
+        const ctl_spot *s = &to->spots[i];
+        if (i == 0 || strcmp(s->topic, s[-1].topic) != 0) CTL_PUSH(q.topics, .name = ctl_string(s->topic));
+        CTL_PUSH(CTL_LAST(q.topics).partition_indexes, s->partition);
+    }
+
+    ctl_response_free(CTL_ASK(offset_fetch, g->node, &q));
+}
+
 void ctl_group_commit(const ctl_group *g, const ctl_spots *to) {
+    fetch_anew(g, to);
+
     const cnk_offset_commit_response *a = ask_commit(g, to, false);
     CTL_EACH (t, a->topics)
         CTL_EACH (p, t->partitions) {

@@ -202,3 +202,16 @@ def test_a_cursor_tells_of_trimmed_records_of_an_open_transaction(d):
         s.poll()
         s.end_transaction()
         s.poll()
+
+
+def test_the_tool_resets_a_group_with_which_it_read_before_a_restore(d):
+    with Session(d) as s:
+        s.create()
+        s.produce()
+        s.consume(via='ctl')
+        s.delete()
+        s.create()
+        s.produce()
+        s.consume(via='ctl')
+        s.restore(replace=True)
+        s.commit(via='ctl')
