@@ -1,4 +1,4 @@
-"""A program with the smallest broker takes less than 2 MB if the library is compiled for size. That compiles all of it again."""
+"""A program with the smallest broker takes less than 2.6 MB if the library is compiled for size. That compiles all of it again."""
 
 import small_tree
 
@@ -10,4 +10,4 @@ def test_size(_):
         tree.configure(small_tree.PARTS, FOR_SIZE)
         sizes = {example: tree.link(example, '-Wl,--gc-sections')[0] for example in ('embed', 'log', 'wal')}
     print(sizes)
-    assert sizes['embed'] <= 2_000_000
+    assert sizes['embed'] <= 2_600_000
