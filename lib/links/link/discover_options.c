@@ -124,7 +124,7 @@ static bool has_moved_topic(const cnk_link *link) {
     return false;
 }
 
-/* The schemas are one from the first promotion on, so also in the round that marks them. */
+/* The copy of the schemas is an archive from the first promotion on, even before a round has marked it. */
 static bool counts_as_archive(const cnk_link *link, const cnk_meta_topic *copy, bool is_schemas) {
     return cnk_follow_mark_is_archive(copy, &link->settings) || (is_schemas && has_moved_topic(link));
 }
