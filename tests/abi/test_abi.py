@@ -175,5 +175,10 @@ def test_programs_of_b3a3dea3(d):
     run_released(d, 'b3a3dea3', scripts, 'tests', 'bindings/python', 'man', 'lib', folder='tests/library')
 
 
+def test_programs_of_19a98ec1(d):
+    scripts = ['check_examples', 'check_python.py']
+    run_released(d, '19a98ec1', scripts, 'tests', 'bindings/python', 'man', 'lib', folder='tests/library')
+
+
 if __name__ == '__main__':
     sys.exit(describe(f'{ROOT}/include', f'{HERE}/{VERSION}') if sys.argv[1:] == ['--write'] else main(globals()))

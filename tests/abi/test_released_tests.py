@@ -10,7 +10,7 @@ import pytest
 from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, bare, clean_env
 from lib.runner import PYTEST
 
-RELEASE = 'b3a3dea3'
+RELEASE = '19a98ec1'
 LIMIT_S = 4 * PATIENCE_S  # for one script
 NOT_RUN = {
     'lint/': "they check the release's sources",
@@ -18,28 +18,7 @@ NOT_RUN = {
 }
 # These tests must fail, with these words. An entry needs a reason why no released program breaks.
 EXCEPTIONS = {
-    'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.4'", 'it names the version'),
-    'daemon/check_memory_budget.py::test_a_produce_that_can_never_fit_gets_a_final_error_for_each_partition': (
-        '(0, 0) != (0, 18)',
-        'its request fits the budget, and is accepted as by 0.1.3',
-    ),
-    'daemon/check_options.py::test_a_change_gets_kafkas_verdict_and_form': (
-        'assert (0 == 42)',
-        'a harmless value is accepted as by 0.1.3, with a warning',
-    ),
-}
-# These tests are deleted, since some would wait for ever.
-LEFT_OUT = {
-    # They expect that a killed server costs a job's lock or a partition.
-    'bindings/python/tests/test_processes.py': (
-        'test_a_member_goes_on_after_a_kill',
-        'test_a_loop_over_jobs_goes_on_after_a_kill',
-        'test_work_outlives_a_killed_worker_and_a_killed_server',
-    ),
-    # It expects the warning that a new view has a moved key twice. That result is corrected.
-    'tests/sql/check_moved_keys.py': ('test_views_warn',),
-    # It expects that an idle node keeps writing checkpoints, and that backlogs go through the page cache.
-    'tests/storage/check_shared_reads.py': ('test_groups_share_the_page_cache_only_beside_producers',),
+    'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.5'", 'it names the version'),
 }
 
 
@@ -59,9 +38,6 @@ def tree():
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as folder:
         bare.run('sh', '-c', 'git archive "$0" | tar -x -C "$1"', RELEASE, folder, cwd=ROOT)
         shutil.copy(f'{ROOT}/tests/http/route_examples.py', f'{folder}/tests/http')  # New routes need examples too.
-        for path, names in LEFT_OUT.items():
-            with open(f'{folder}/{path}', 'a') as tests:
-                print('del', ', '.join(names), file=tests)
         yield folder
 
 

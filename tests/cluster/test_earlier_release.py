@@ -2,7 +2,7 @@
 two forward to each other, and each answer that needs node 3 names it and the remedy (E4). The search index is made again, and
 replaces the objects of that release only after `cluster upgrade`.
 
-Further tests begin with d4f61e93, 6cf6dbc2 and b3a3dea3."""
+Further tests begin with d4f61e93, 6cf6dbc2, b3a3dea3 and 19a98ec1."""
 
 import contextlib
 import glob

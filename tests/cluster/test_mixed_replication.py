@@ -6,7 +6,7 @@ import shutil
 import signal
 
 import pytest
-from mixed import RELEASED, SAME_LEVEL, Mixed
+from mixed import RELEASED, Mixed
 
 from lib import NODES, until
 from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions, read_all
@@ -14,7 +14,7 @@ from lib.marked import append
 from lib.members import change, whole
 
 
-def test_the_last_release_skips_parent_terms_disk_sizes_and_relayed_leaders(d):
+def test_b3a3dea3_skips_parent_terms_disk_sizes_and_relayed_leaders(d):
     values = []
 
     def write_through(node):
@@ -22,7 +22,7 @@ def test_the_last_release_skips_parent_terms_disk_sizes_and_relayed_leaders(d):
         values.append(b'%d' % len(values))
         append(cluster, values[-1:], first=len(values) - 1)
 
-    with contextlib.closing(Mixed(d, release=SAME_LEVEL[-1])) as cluster:
+    with contextlib.closing(Mixed(d, release='b3a3dea3')) as cluster:
         cluster.start_all()
         until(lambda: create_on(cluster, 't', list(NODES), 30000) in (0, TOPIC_EXISTS))
         write_through(1)

@@ -36,6 +36,7 @@ def test_a_rollback_turns_no_guard_off(d, add_guard):
         run_release('d4f61e93', d)
     run_release('6cf6dbc2', d)
     run_release('b3a3dea3', d)
+    run_release('19a98ec1', d)
 
 
 @pytest.mark.parametrize('is_new_topic', [True, False])
@@ -53,11 +54,13 @@ def test_a_rollback_deletes_no_unfinished_jobs(d, is_new_topic):
     with pytest.raises(RuntimeError, match="'share-groups' at level 2"):
         run_release('6cf6dbc2', d)
     run_release('b3a3dea3', d)
+    run_release('19a98ec1', d)
 
 
-def test_the_last_release_reads_and_continues_aged_logs(d):
+@pytest.mark.parametrize('release', ['b3a3dea3', '19a98ec1'])
+def test_a_release_reads_and_continues_aged_logs(d, release):
     with shapes.built(d) as aged:
-        for program in releases.built('b3a3dea3'), CHRONIKD:
+        for program in releases.built(release), CHRONIKD:
             assert aged.broker.stop() == 0
             aged.broker.command[0] = program
             aged.broker.start()

@@ -23,8 +23,10 @@ from route_host import hosting
 from lib import BUILD, ROOT, releases
 
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
-SINCE_B3A3DEA3 = {
-    r' \| body\S*\.(version|chronik): "0\.1\.[34]" -> "[\d.]+"': 'each release names its own version',
+SINCE_19A98EC1 = {
+    r' \| body\S*\.(version|chronik): "0\.1\.[345]" -> "[\d.]+"': 'each release names its own version',
+}
+SINCE_B3A3DEA3 = SINCE_19A98EC1 | {
     r'audit of (failed|unknown): added| (topic|group|user|cluster) .* \| audit of changed: added': 'the audit log names objects and outcomes',
     r'(admin|program)  topic (Purge|Restore|Delete)Topic.* \| audit of changed: lost': 'these lines also name their client',
     r'\?q=(false|wrong) \| body._chronik.warnings: .*several_fields.* -> absent': 'no record makes this result differ',
@@ -55,7 +57,7 @@ SINCE_6CF6DBC2 = SINCE_B3A3DEA3 | {
     r'^plus .*a b.* -> .*a\+b': 'a plus in a path is a plus',
     r'@metrics (?!GET /(metrics|health|ready|ready/caught-up) ).* \| status: \d+ -> 404': 'it serves metrics and probes',
 }
-ALLOWED = {'6cf6dbc2': SINCE_6CF6DBC2, 'b3a3dea3': SINCE_B3A3DEA3}
+ALLOWED = {'6cf6dbc2': SINCE_6CF6DBC2, 'b3a3dea3': SINCE_B3A3DEA3, '19a98ec1': SINCE_19A98EC1}
 pytestmark = pytest.mark.parametrize('release', ALLOWED)
 
 HEADERS = re.compile('content-type|allow|www-authenticate|retry-after|x-elastic-product|access-control-.*|chronik-.*')
@@ -162,7 +164,7 @@ def daemons(release):
 
 
 def examples_of(release):
-    return routes.RELEASED if release == '6cf6dbc2' else routes.RELEASED_B3A3DEA3
+    return {'6cf6dbc2': routes.RELEASED, 'b3a3dea3': routes.RELEASED_B3A3DEA3, '19a98ec1': routes.RELEASED_19A98EC1}[release]
 
 
 def hosts(release):

@@ -13,7 +13,7 @@ import real_files
 from lib import BUILD, CHRONIKD, PATIENCE_S, Cluster, Failed, clean_env, namespaces, releases, security
 from lib.clock import Clock, FastClock
 
-LAST_RELEASE = 'b3a3dea3'
+LAST_RELEASE = '19a98ec1'
 KEY = 'the-key-of-the-model'
 CHECK_INTERVAL_MS = 100
 TRANSACTION_MS = 900000
