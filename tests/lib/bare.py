@@ -158,15 +158,21 @@ def jars(pom):
     )
 
 
+def codename():
+    with open('/etc/os-release') as f:
+        return re.search(r'(?m)^VERSION_CODENAME="?(\w+)', f.read())[1]
+
+
+def mirror():
+    """The address of a mirror of Debian, or an empty text."""
+    targets = 'apt-get', 'indextargets', '--format', '$(REPO_URI)', f'Release: {codename()}'
+    return os.environ.get('CHRONIK_MIRROR') or run(*targets).split('\n')[0]
+
+
 def system(*packages):
     """The tar file of a system with these packages, of the release that runs here. Made once, and kept for later runs.
     Where it cannot be made, the test is skipped."""
-    with open('/etc/os-release') as f:
-        release = re.search(r'(?m)^VERSION_CODENAME="?(\w+)', f.read())[1]
-    mirror = (
-        os.environ.get('CHRONIK_MIRROR')
-        or run('apt-get', 'indextargets', '--format', '$(REPO_URI)', f'Release: {release}').split('\n')[0]
-    )
+    release = codename()
     name = hashlib.sha256(' '.join(packages).encode()).hexdigest()[:12]
     path = f'{CACHE}/systems/{release}-{name}.tar'
     os.makedirs(os.path.dirname(path), exist_ok=True)
@@ -180,7 +186,7 @@ def system(*packages):
                     f'--include={",".join(packages)}',
                     release,
                     f'{path}.new.tar',
-                    *filter(None, [mirror]),
+                    *filter(None, [mirror()]),
                 )
             except RuntimeError as e:
                 print(e)
