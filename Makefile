@@ -7,7 +7,7 @@
 #   make quick            the linters for the changed files, and the tests in C that link one of them
 #   make coverage         runs the tests, and prints the line and branch coverage of each module of lib/; it takes ONLY=
 #   make hunt             simulations, the model and the world with new seeds, at a low priority, until Ctrl-C or for MINUTES=
-#   make check-release    all tests that .ci/run leaves out; it resumes where it stopped, and takes ONLY=
+#   make check-release    all tests that .ci/run leaves out, or PART=product or PART=packages; it resumes, and takes ONLY=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make update-manual    rewrites the parts of man/ that come from headers and from tables in the code
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
@@ -100,7 +100,7 @@ else
 	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; wait $$model || code=1; wait $$! && exit $$code
 endif
 
-# A new round begins with: rm -r build/round
+# build/round records which commands have passed at this commit.
 check-release: export APT_CONFIG ?= $(CURDIR)/.ci/apt.conf
 check-release: export CNK_TEST_SLOWNESS ?= 2
 check-release: export CNK_TEST_SEED ?= 1
@@ -108,7 +108,7 @@ check-release:
 	@tools/deps install build check clang ci postgresql model
 	@$(MAKE) -s VARIANT=release all test-programs
 	@$(MAKE) -s VARIANT=test tests world
-	+@tests/run --make --suite release --resume build/round --only '$(ONLY)'
+	+@tests/run --make --suite $(or $(PART),release) --resume build/round --only '$(ONLY)'
 
 check-long:
 	@tools/deps install build check

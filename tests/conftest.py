@@ -95,11 +95,19 @@ def pytest_runtest_makereport(item):
             report.sections.append((path.name, found[0]))
 
 
+def assertion_of(report):
+    """One line, with the test's name, the place and the values."""
+    crash = getattr(report.longrepr, 'reprcrash', None)
+    text = f'{os.path.basename(crash.path)}:{crash.lineno}: {crash.message}' if crash else report.longreprtext[-300:]
+    return f'{report.nodeid.split("::")[-1]}: {" ".join(text.split())}'
+
+
 def count(report):
     if report.when == 'call' and (own := dict(report.user_properties).get('output')):
         counted.add(totals.read(*own))
     elif report.failed:
         counted.failed += 1
+        counted.assertions.append(assertion_of(report))
     elif report.skipped:
         reason = getattr(report, 'wasxfail', None) or report.longrepr[2].removeprefix('Skipped: ')
         counted.skips.append(f'{report.nodeid.split("::")[-1]}: {reason.splitlines()[-1]}')
@@ -112,4 +120,5 @@ pytest_collectreport = pytest_runtest_logreport = count
 
 def pytest_unconfigure():
     if counted != totals.Totals():
-        print(*(f'skip {line}' for line in counted.skips), counted, sep='\n')
+        failures = [f'FAIL {line[: totals.ASSERTION_CHARS_MAX]}' for line in counted.assertions]
+        print(*failures, *(f'skip {line}' for line in counted.skips), counted, sep='\n')

@@ -8,7 +8,7 @@ import re
 import shlex
 import subprocess
 
-from . import setups
+from . import rounds, setups
 from .programs import ROOT
 from .runner import PYTEST, has_functions
 
@@ -55,8 +55,13 @@ def seeds():
     return [(name, int(span.split('-')[0]), int(span.split('-')[-1])) for name, span in rows]
 
 
-def seeded(built, short=False):
-    ranges = [(name, first, (first + last) // 2 if short else last) for name, first, last in seeds()]
+def portion_of(first, last, portion):
+    middle = (first + last) // 2
+    return {None: (first, last), 'short': (first, middle), 'rest': (middle + 1, last)}[portion]
+
+
+def seeded(built, portion=None):
+    ranges = [(name, *portion_of(first, last, portion)) for name, first, last in seeds()]
     return [
         compiled(
             built, 'sim', name, '--from', str(start), '--seeds', str(min(SEEDS_AT_ONCE, last - start + 1))
@@ -94,10 +99,24 @@ def listed(name):
         return [p for line in map(str.strip, f) if line and not line.startswith('#') for p in commands(line)]
 
 
-def release():
+def script_of(program):
+    """The script that it runs as a whole, and in the plain set-up. A run under ASan counts as such a run."""
+    return re.sub(r'^\w+=build/asan/\S+ | --all$', '', program.name)
+
+
+def product():
     """A new script needs no line in a list."""
-    taken = {p.name for p in listed('features') + listed('release')}
-    return [p for p in scripts('*/test_*.py') + scripts('*/ci_*') if p.name not in taken] + listed('release')
+    taken = {script_of(p) for name in ('features', 'sanitized', 'release', 'packages') for p in listed(name)}
+    return listed('release') + [p for p in scripts('*/test_*.py') + scripts('*/ci_*') if p.name not in taken]
+
+
+def packages():
+    """A pattern in its list may match a script of the gate."""
+    taken = {p.name for p in listed('features')}
+    return [p for p in listed('packages') if p.name not in taken]
+
+
+RELEASE_PARTS = {'release': (product, packages), 'product': (product,), 'packages': (packages,)}
 
 
 def starts_a_daemon(program):
@@ -149,8 +168,12 @@ def is_slow(program):
     return program.name in SLOW or program.name.startswith(('sim_', 'replay_'))
 
 
-def programs(suite, built, words=(), short=False):
-    """The longest come first, but last in `quick`. words: arguments for each simulation."""
+def programs(suite, built, words=(), portion=None):
+    """The longest come first, but last in `quick`. words: arguments for each simulation.
+
+    portion: 'short' for the part of `unit` or `sim` that the gate runs, and 'rest' for the other part."""
+    if suite in RELEASE_PARTS:
+        return rounds.longest_first([p for part in RELEASE_PARTS[suite] for p in part()])
 
     def in_c():
         """A simulation has one thread, so TSan finds nothing there."""
@@ -162,13 +185,13 @@ def programs(suite, built, words=(), short=False):
     found = {
         'check': lambda: [p for p in checks() if not is_slow(p)],
         'slow': lambda: [p for p in checks() if is_slow(p)],
-        'unit': lambda: [p for p in in_c() if not (short and p.name in SLOW)],
+        'unit': lambda: [p for p in in_c() if portion != ('short' if p.name in SLOW else 'rest')],
         'quick': lambda: quick(built),
         'setup': lambda: [s for s in scripts('*/check_*') if starts_a_daemon(s)] + embedded(built) * setups.IS_CLUSTER,
-        'sim': lambda: simulations(built, words) if words else seeded(built, short),
+        'sim': lambda: simulations(built, words) if words else seeded(built, portion),
         'lint': lambda: scripts('lint/check_*'),
         'features': lambda: listed('features'),
-        'release': release,
+        'sanitized': lambda: listed('sanitized'),
         'coverage': lambda: (
             [p for p in checks() if not p.name.startswith('lint/')]
             + [
