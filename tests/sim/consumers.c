@@ -14,6 +14,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/coord/streams_request.h"
 #include "platform/base/map.h"
@@ -586,6 +587,10 @@ sim_consumers *sim_consumers_new(const sim_consumers_host *host, uint64_t seed) 
     return s;
 }
 
+static int by_name(const void *a, const void *b) {
+    return strcmp(((const cnk_broker_config_row *)a)->name, ((const cnk_broker_config_row *)b)->name);
+}
+
 void sim_consumers_options(sim_consumers *s, cnk_broker_options *o) {
     snprintf(s->session, sizeof s->session, "%d", (int)s->host.session_ms);
     for (size_t i = 0; i < o->config_count; i++) s->configs[i] = o->configs[i];
@@ -596,6 +601,7 @@ void sim_consumers_options(sim_consumers *s, cnk_broker_options *o) {
                                                             .set = true};
     s->configs[o->config_count++] = (cnk_broker_config_row){
         .name = "group.streams.initial.rebalance.delay.ms", .value = "20", .type = CNK_CONFIG_INT, .set = true};
+    qsort(s->configs, o->config_count, sizeof *s->configs, by_name);
     o->configs = s->configs;
     o->offsets_partitions = 1;
     o->groups.session_min_ms = s->host.session_ms;

@@ -202,8 +202,8 @@ static bool run_seed(sim_run *run) {
     sim_node_init(&t.node, run, &t.rng);
     t.standbys = 1 + below(2);
     const cnk_broker_config_row configs[] = {
-        {.name = "group.streams.num.standby.replicas", .value = t.standbys == 1 ? "1" : "2", .set = true},
         {.name = "group.streams.initial.rebalance.delay.ms", .value = "10", .set = true},
+        {.name = "group.streams.num.standby.replicas", .value = t.standbys == 1 ? "1" : "2", .set = true},
         {.name = "group.streams.session.timeout.ms", .value = "3600000", .set = true}};
     cnk_broker_options *o = &t.node.options;
     o->configs = configs;

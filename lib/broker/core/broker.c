@@ -13,6 +13,8 @@
  *  3. Call `stopped`.
  *
  * Threads: the opening thread until the loops run; then each shard's own. */
+#include <string.h>
+
 #include "broker/shard/look.h"
 #include "storage/backup/backup.h"
 #include "broker/admin/internal_topic.h"
@@ -227,6 +229,8 @@ void cnk_broker_stop(cnk_broker *broker, void (*stopped)(void *arg, int code), v
 }
 
 static int check_options(const cnk_broker_options *o, chronik_error *err) {
+    for (size_t i = 1; i < o->config_count; i++) CNK_ASSERT(strcmp(o->configs[i - 1].name, o->configs[i].name) < 0);
+
     if (o->shard_count == 0 || o->shard_count > CNK_BROKER_SHARDS_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "the number of shards must be from 1 to %d", CNK_BROKER_SHARDS_MAX);
     if (o->node_id < 0 || o->num_partitions < 1 || o->num_partitions > CNK_TOPIC_PARTITIONS_MAX)

@@ -214,16 +214,22 @@ static const char *value_from(const cnk_shard *shard, const cnk_meta_image *imag
     }
 }
 
+static int by_name(const void *name, const void *row) {
+    return strcmp(name, ((const cnk_broker_config_row *)row)->name);
+}
+
+const cnk_broker_config_row *cnk_broker_config_find(const cnk_broker *broker, const char *name) {
+    const cnk_broker_options *o = &broker->options;
+    return o->config_count ? bsearch(name, o->configs, o->config_count, sizeof *o->configs, by_name) : NULL;
+}
+
 static const char *started_with(const cnk_shard *shard, const char *name, uint8_t source) {
-    const cnk_broker_options *options = &shard->broker->options;
+    const cnk_broker_config_row *row = cnk_broker_config_find(shard->broker, name);
+    if (source != CNK_SOURCE_DEFAULT) return row && row->set ? row->value : NULL;
+    if (row) return row->fallback;
+
     cnk_broker_option option;
-    for (size_t i = 0; i < options->config_count; i++) {
-        const cnk_broker_config_row *o = &options->configs[i];
-        if (strcmp(o->name, name) == 0) return source == CNK_SOURCE_DEFAULT ? o->fallback : o->set ? o->value : NULL;
-    }
-    return source == CNK_SOURCE_DEFAULT && cnk_broker_option_find(name, strlen(name), &option)
-               ? option.row.default_value
-               : NULL;
+    return cnk_broker_option_find(name, strlen(name), &option) ? option.row.default_value : NULL;
 }
 
 /* Options that say the same in other units, the stronger ones first. */

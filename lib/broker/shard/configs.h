@@ -4,10 +4,14 @@
 #define CNK_SHARD_CONFIGS_H
 
 #include "broker/shard/context.h"
+#include "broker/shard/options.h"
 
 /* Returns the number that has been set for a broker's option while it runs, for this node or else for all; else
  * `otherwise`. */
 int64_t cnk_shard_option(const cnk_shard *shard, const char *name, int64_t otherwise);
+
+/* Returns the option as the broker was started with it, or NULL if it has no such option. Any thread. */
+const cnk_broker_config_row *cnk_broker_config_find(const cnk_broker *broker, const char *name);
 
 /* Returns the metadata's options, which give the values that the broker was started with. Any thread. */
 const cnk_meta_options *cnk_broker_meta_options(const cnk_broker *broker);

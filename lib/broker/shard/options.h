@@ -57,7 +57,7 @@ typedef struct cnk_broker_options {
     bool delete_topics;                   /* delete.topic.enable */
     int64_t undo_founding_ms;             /* the default of undo.ms, if this node founds the metadata */
     int32_t partitions_per_tenant;        /* max.partitions.per.principal; 0: no limit */
-    const cnk_broker_config_row *configs; /* for DescribeConfigs and topic defaults; borrowed for the broker's life */
+    const cnk_broker_config_row *configs; /* sorted by name; borrowed for the broker's life */
     size_t config_count;
     const char *data_dir; /* as DescribeLogDirs names it, NULL: nothing is told; borrowed for the broker's life */
     uint64_t fetch_pinned_bytes_max; /* hot bytes that answers may hold, for each shard; above it reads go to files */

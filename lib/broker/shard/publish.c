@@ -287,10 +287,8 @@ void cnk_publisher_partition_up(chronik_post *post) {
 /* ---- the machine's events --------------------------------------------------------------------------------------- */
 
 static const char *started_with(const cnk_publisher *pub, const char *name) {
-    const cnk_broker_options *o = &pub->broker->options;
-    for (size_t i = 0; i < o->config_count; i++)
-        if (o->configs[i].set && strcmp(o->configs[i].name, name) == 0) return o->configs[i].value;
-    return NULL;
+    const cnk_broker_config_row *row = cnk_broker_config_find(pub->broker, name);
+    return row && row->set ? row->value : NULL;
 }
 
 /* Topics have these options in milliseconds alone. */
