@@ -6,7 +6,7 @@
 #   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
 #   make quick            the linters for the changed files, and the tests in C that link one of them
 #   make coverage         runs the tests, and prints the line and branch coverage of each module of lib/; it takes ONLY=
-#   make hunt             simulations, the model and the world with new seeds, at a low priority, until Ctrl-C or for MINUTES=
+#   make hunt             simulations, the model and the world with new seeds, and the fuzzers; at a low priority, until Ctrl-C or for MINUTES=
 #   make check-release    all tests that .ci/run leaves out, or PART=product or PART=packages; it resumes, and takes ONLY=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make update-manual    rewrites the parts of man/ that come from headers and from tables in the code
@@ -86,18 +86,21 @@ else
 	+@tests/run --make --suite sim --only '$(or $(SIM),$(ONLY))' -- $(SIM_ARGS)
 endif
 
-# The model and the world run copies, so a build meanwhile does not disturb them. SIM= leaves both out.
+# The model and the world run copies, so a build meanwhile does not disturb them. SIM= runs only that simulation.
 hunt: HOW_LONG = $(if $(MINUTES),--minutes $(MINUTES))
 hunt:
-	@tools/deps install build check $(if $(SIM),,model)
+	@tools/deps install build check $(if $(SIM),,model clang)
 	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations $(if $(SIM),,all world)
 ifdef SIM
 	@exec tests/sim/hunt $(HOW_LONG) $(SIM)
 else
+	@nice -n 19 $(MAKE) --no-print-directory VARIANT=fuzz CC=clang WERROR= fuzzers
 	@rm -rf build/hunt && mkdir build/hunt && cp -a build/test/bin build/test/libchronik.so* build/test/world/libworld.so build/hunt
 	@CNK_BUILD=$(CURDIR)/build/hunt CNK_TEST_SLOWNESS=3 nice -n 10 tests/model/hunt --jobs 3 $(HOW_LONG) & model=$$!; \
-	CNK_WORLD=build/hunt/libworld.so nice -n 19 tests/world/hunt $(HOW_LONG) & \
-	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; wait $$model || code=1; wait $$! && exit $$code
+	CNK_WORLD=build/hunt/libworld.so nice -n 19 tests/world/hunt $(HOW_LONG) & world=$$!; \
+	nice -n 19 tests/fuzz/run --hunt build/fuzz/fuzz 20 & fuzzers=$$!; \
+	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; kill $$fuzzers 2>/dev/null; \
+	for hunt in $$model $$world $$fuzzers; do wait $$hunt || code=1; done; exit $$code
 endif
 
 # build/round records which commands have passed at this commit.
