@@ -164,7 +164,9 @@ def daemons(release):
 
 
 def examples_of(release):
-    return {'6cf6dbc2': routes.RELEASED, 'b3a3dea3': routes.RELEASED_B3A3DEA3, '19a98ec1': routes.RELEASED_19A98EC1}[release]
+    return {'6cf6dbc2': routes.RELEASED, 'b3a3dea3': routes.RELEASED_B3A3DEA3, '19a98ec1': routes.RELEASED_19A98EC1}[
+        release
+    ]
 
 
 def hosts(release):

@@ -9,7 +9,7 @@ from urllib.error import HTTPError, URLError
 
 import pytest
 
-from lib import ROOT, exceptions, linked, setups, suites, until
+from lib import ROOT, exceptions, linked, rounds, setups, suites, until
 from lib.waiting import NotYet
 
 
@@ -43,6 +43,48 @@ def test_a_round_resumes_and_retries_nothing(d):
     assert pathlib.Path(d, 'runs').read_text().split() == ['bad', 'good', 'bad']
 
 
+def test_a_stamp_holds_only_for_its_sources(d):
+    def git(*words):
+        subprocess.run(['git', '-c', 'user.name=n', '-c', 'user.email=e', *words], cwd=f'{d}/repo', check=True)
+
+    def outlasts(change):
+        rounds.Round(d).record(p, rounds.Time(1, 1), True)
+        change()
+        return rounds.Round(d).has_passed(p)
+
+    p, source = suites.Program('p', []), pathlib.Path(d, 'repo/source')
+    source.parent.mkdir()
+    git('init', '-q')
+    git('commit', '--allow-empty', '-m', 'first')
+
+    with unittest.mock.patch.object(rounds, 'ROOT', source.parent):
+        assert outlasts(lambda: None)
+        assert not outlasts(lambda: git('commit', '--allow-empty', '-m', 'second'))
+        assert not outlasts(source.touch) and not outlasts(lambda: source.write_text('new'))
+        git('add', 'source')
+        assert not outlasts(lambda: source.write_text('newer'))
+
+        begun = rounds.Round(d)
+        source.write_text('edited during the run')
+        begun.record(p, rounds.Time(1, 1), True)
+        assert not begun.has_passed(p)
+
+
+def test_a_round_records_the_times_and_the_longest_start_first(d):
+    busy = program(
+        f'{d}/busy', "python3 -c 'import time\nwhile time.process_time() < 1: pass'; echo 1 passed, 0 failed"
+    )
+    waits = program(f'{d}/waits', 'sleep 1; echo 1 passed, 0 failed')
+    assert ran(f'{ROOT}/tests/run', '--resume', d, '--script', busy, '--script', waits)[0] == 0
+
+    took = {os.path.basename(name): time for name, time in rounds.times(pathlib.Path(d, 'seconds.txt')).items()}
+    assert took['busy'].cpu_s >= 1 and took['waits'].cpu_s == 0 and took['waits'].wall_s >= 1
+
+    recorded = rounds.times(rounds.RECORDED)
+    order = [recorded[p.name].wall_s for p in suites.programs('release', '') if p.name in recorded and not p.alone]
+    assert order == sorted(order, reverse=True) and order[0] > order[-1]
+
+
 def test_a_round_repeats_a_program_that_lacked_a_tool(d):
     lacking = program(f'{d}/lacking', f'echo lacking >>{d}/runs; echo helm could not be installed; exit 77')
     for _ in range(2):
@@ -51,9 +93,25 @@ def test_a_round_repeats_a_program_that_lacked_a_tool(d):
     assert pathlib.Path(d, 'runs').read_text().split() == ['lacking', 'lacking']
 
 
+@pytest.mark.parametrize(
+    ('says', 'repeated'),
+    [
+        ('a.c:7:F:case:test_a:0: Assertion 1 == 2 failed', 'a.c:7:F:case:test_a:0: Assertion 1 == 2 failed'),
+        ('FAIL: the page lacks a word', 'the page lacks a word'),
+        ('f: invariant does not hold: x', 'f: invariant does not hold: x'),
+    ],
+)
+def test_the_end_repeats_a_failed_assertion(d, says, repeated):
+    code, text = ran(
+        f'{ROOT}/tests/run', '--script', program(f'{d}/bad', f'echo "{says}"; seq 9; echo 0 passed, 1 failed')
+    )
+    assert code == 1 and text.endswith(f'bad: {repeated}\n0 passed, 1 failed\n'), text
+
+
 def test_a_failure_shows_its_values(d):
     code, text = pytest_on(d, 'def test_a(): assert len("abc") == 4\ndef test_b(): return "text"\ndef test_c(d): pass')
     assert code == 1 and 'assert 3 == 4' in text and text.endswith('\n1 passed, 2 failed\n'), text
+    assert re.match(r'FAILED \S+: test_a: test_it.py:3: .*assert 3 == 4', text.splitlines()[-3]), text
 
 
 @pytest.mark.parametrize('error', [AssertionError(), TypeError(), OSError(), HTTPError('', 500, '', {}, None)])
@@ -140,7 +198,8 @@ def test_each_skip_is_named(d):
 
 
 def test_each_file_of_tests_is_in_a_suite():
-    run = {p.name for suite in ('check', 'slow', 'features', 'release', 'long') for p in suites.programs(suite, '')}
+    names = 'check', 'slow', 'features', 'sanitized', 'release', 'long'
+    run = {suites.script_of(p) for suite in names for p in suites.programs(suite, '')}
     files = [path for path in pathlib.Path(ROOT, 'tests').glob('*/*.py') if path.parent.name != 'lib']
     assert {f'{path.parent.name}/{path.name}' for path in files if '\ndef test_' in path.read_text()} <= run
     assert len({path.name for path in files}) == len(files), 'one pytest cannot import two modules of one name'
@@ -148,6 +207,26 @@ def test_each_file_of_tests_is_in_a_suite():
 
 def test_each_measured_time_names_a_program(_):
     assert not set(suites.SECONDS) - {p.name for suite in ('check', 'slow') for p in suites.programs(suite, '', ())}
+    assert not set(rounds.times(rounds.RECORDED)) - {p.name for p in suites.programs('release', '')}
+
+
+def test_the_release_suite_runs_what_the_gate_leaves_out():
+    def inputs(suite, portion=None):
+        found = suites.programs(suite, 'b', portion=portion)
+        spans = [(p.argv[0], *map(int, p.argv[2::2])) if suite == 'sim' else (p.name, 0, 1) for p in found]
+        return sorted((name, n) for name, first, count in spans for n in range(first, first + count))
+
+    for suite in 'unit', 'sim':
+        assert inputs(suite, 'rest') and sorted(inputs(suite, 'short') + inputs(suite, 'rest')) == inputs(suite)
+
+
+def test_the_gates_path_has_only_declared_programs(d):
+    program(f'{d}/undeclared', '')
+    env = 'env', f'PATH={d}:{os.environ["PATH"]}'
+    assert ran(*env, f'{ROOT}/tools/deps', 'link', f'{d}/bin', 'build', 'check')[0] == 0
+
+    found = set(os.listdir(f'{d}/bin'))
+    assert {'cc', 'curl', 'python3'} <= found and not {'undeclared', 'clang', 'pip3'} & found
 
 
 def test_each_simulation_has_a_range_and_all_of_it_runs(_):
@@ -184,6 +263,12 @@ def test_the_hunt_draws_the_scenes_of_listed_ranges(d):
     hunt = f'{ROOT}/tests/sim/hunt', '--minutes', '0.5', '--programs', d, '--keep-in', f'{d}/seeds', 'sim_wal'
     code, text = ran(*hunt)
     assert code == 1 and 'FOUND sim_wal 700' in text, text
+
+
+def test_the_fuzzers_hunt_until_a_find(d):
+    program(f'{d}/fuzz_json', f'echo >>{d}/runs; [ $(wc -l <{d}/runs) -lt 3 ]')
+    code, text = ran('env', '-C', d, f'{ROOT}/tests/fuzz/run', '--hunt', d, '1')
+    assert code == 1 and text.endswith('\n2 passed, 1 failed\n'), text
 
 
 def test_a_known_bug_must_fail_at_its_last_assertion(d):

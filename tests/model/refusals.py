@@ -26,6 +26,13 @@ class Invalid(frozenset):
         return False
 
 
+class Doubtful(str):
+    """The validity of a call that may be refused, by this entry of tolerances.py. It is false."""
+
+    def __bool__(self):
+        return False
+
+
 def unless(**reasons):
     """A call's validity: True, or the reasons that hold."""
     holding = [reason for reason, holds in reasons.items() if holds]
@@ -34,7 +41,7 @@ def unless(**reasons):
 
 def fits(code, valid, allowed):
     """A call that may succeed or not has no list of reasons, but a denial needs an ACL."""
-    if valid is None:
+    if valid is None or isinstance(valid, Doubtful):
         return not allowed or code not in CODES['denied']
 
     reasons = [*(valid if isinstance(valid, Invalid) else ()), *([] if allowed else ['denied'])]

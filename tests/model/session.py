@@ -14,8 +14,9 @@ from brokers import Brokers
 from interfaces import INTERFACES
 from interfaces.kafka import GROUP_CONFIG
 from reference import Model
-from refusals import Invalid, fits
+from refusals import Doubtful, Invalid, fits
 from steps import CHECKS, OPERATIONS, script
+from tolerances import KNOWN, TOLERANCES, excused_by
 from verdicts import Inapplicable, Refused, Unknown, Violation, eventually, given, require, same
 
 from lib import Failed, security
@@ -23,13 +24,14 @@ from lib.waiting import NotYet, check_settled
 
 
 class Session:
-    """Each operation is a method. excused: names in known_bugs.py. The other keywords are those of Brokers."""
+    """Each operation is a method. excused: known bugs of tolerances.py. The other keywords are those of Brokers."""
 
     backend = Brokers
 
     def __init__(self, folder, excused=(), **setup):
         self.brokers, self.model = self.backend(folder, **setup), Model()
-        self.setup, self.excused, self.steps, self.excuses_used = setup, excused, [], collections.Counter()
+        self.setup, self.excused, self.steps = setup, excused, []
+        self.refused, self.tolerated = 0, collections.Counter()  # calls; uses of each entry of tolerances.py
         self.features = set()  # of the steps so far
         self.folder, self.link, self.former = folder, None, None  # former: the source before the last promotion
         self.resources = contextlib.ExitStack()
@@ -72,7 +74,7 @@ class Session:
         return lambda **arguments: self.step(name, arguments)
 
     def script(self):
-        return script(self.setup | ({'excused': sorted(self.excuses_used)} if self.excuses_used else {}), self.steps)
+        return script(self.setup | excused_by(self.tolerated), self.steps)
 
     def play(self, steps):
         """Leaves out the steps that do not apply."""
@@ -130,8 +132,8 @@ class Session:
     def attempt(self, call, valid=True, needs=(), repeatable=False):
         """Returns whether the model must take the call's effect. Its result, if there is one, is in self.result.
 
-        valid: a result of refusals.unless; None allows success and refusal. needs: permissions, as (operation, topic).
-        repeatable: after an unknown outcome, the call is sent again."""
+        valid: a result of refusals.unless, or a Doubtful. With None, the caller judges the outcome.
+        needs: permissions, as (operation, topic). repeatable: after an unknown outcome, the call is sent again."""
         assert valid is not False, 'a refusal needs its reason'
         name, self.result = self.steps[-1][0], None
         allowed = all(self.model.may(self.user, *need) for need in needs)
@@ -141,7 +143,9 @@ class Session:
         except Refused as e:
             require(not (valid and allowed), 11, f'a valid {name} is refused', e)
             require(self.via == 'ctl' or fits(e.args[0], valid, allowed), 3, f'{name} is refused for a false reason', e)
-            self.blames = 2
+            if allowed and isinstance(valid, Doubtful):
+                self.tolerates(str(valid))
+            self.blames, self.refused = 2, self.refused + 1
             return False
         except Unknown as e:
             require(self.kill_ms or not self.brokers.single, 11, f'{name} fails without a fault', e)
@@ -240,7 +244,9 @@ class Session:
     def means(self, kind, identity, meaning):
         same(meaning, self.meanings.setdefault((kind, identity), meaning), 5, f'{kind} is used again')
 
-    def excuses(self, bug):
-        if bug in self.excused:
-            self.excuses_used[bug] += 1
-        return bug in self.excused
+    def tolerates(self, name):
+        """Counts a use of an entry of tolerances.py. Returns false for a known bug that this session does not excuse."""
+        assert name in TOLERANCES, name
+        accepts = name in self.excused or name not in KNOWN
+        self.tolerated[name] += accepts
+        return accepts

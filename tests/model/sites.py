@@ -67,7 +67,7 @@ class Side:
 
 
 class Difference(NamedTuple):
-    """kind: also its name in known_bugs.py. words: patterns that one message must all have, to tell of it.
+    """kind: a failure has it in brackets. words: patterns that one message must all have, to tell of it.
 
     grave: a planned promotion must refuse. at: the first (partition, offset) that it concerns."""
 

@@ -1,8 +1,8 @@
 """The gate's fixed examples. `hunt --from SEED --seeds 1 SLICE` shrinks one that fails."""
 
 import pytest
-from known_bugs import KNOWN
 from session import Session
+from tolerances import KNOWN
 
 from examples import example
 

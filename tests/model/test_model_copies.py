@@ -1,8 +1,8 @@
 """Examples that go on in the copies of chronik_node_backup."""
 
 import pytest
-from known_bugs import KNOWN
 from session import Session
+from tolerances import KNOWN
 
 from examples import example
 

@@ -1,8 +1,8 @@
 """Examples in which the C API's calls go through clients of a shared directory."""
 
 import pytest
-from known_bugs import KNOWN
 from session import Session
+from tolerances import KNOWN
 
 from examples import example
 

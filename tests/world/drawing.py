@@ -22,6 +22,12 @@ SLICES |= {
     'aging-cluster': ({'aging': True, 'nodes': 3}, ('time', 'nodes'), FEATURES),
 }
 SLICES |= disk_slices.SLICES
+
+# The hunt's CPU time. The slices with faults and aging make few operations, but most finds.
+QUICK, CLUSTERS = ('node', 'derived', 'store', 'floods', 'follow', 'forward'), ('cluster', 'members', 'growth')
+FAULTS = tuple(name for name in SLICES if name not in QUICK + CLUSTERS)
+SHARES = {name: share / len(names) for names, share in ((QUICK, 35), (CLUSTERS, 25), (FAULTS, 40)) for name in names}
+
 STORM_STEPS = 60
 OTHER_PROCESSES = 'ctl', 'library'
 

@@ -73,14 +73,15 @@ def spoil_backup(s, kind, how):
     key = random.choice(keys)
     intact = files.read(key)
     damage(s, 1, key, how)
-    is_silent = (kind, how) == ('lists', 'lose')  # the backup before it is the newest then
-    require(verify(s) or is_silent or not rehearse(s), 21, 'a verification misses damage', key)
+    if not verify(s) and rehearse(s):
+        require((kind, how) == ('lists', 'lose'), 21, 'a verification misses damage', key)
+        s.tolerates('newest_backup_is_lost')  # the backup before it is the newest then
 
     make_backup(s)
     failure = rehearse(s)
     require(not failure, 21, 'a successful backup cannot be restored', failure)
 
-    if verify(s):  # a kept backup, whose files the node may no longer have
+    if verify(s) and s.tolerates('kept_backup_is_damaged'):  # the node may no longer have its files
         files.make_directory(key.rpartition('/')[0])
         files.write(key, intact)
 
@@ -96,6 +97,7 @@ def spoil_segment(s, how):
     damage(s, 1, key, how)
     if refusal := s.ledger.refusal():
         require(problems(s), 22, 'a node refuses reads, and lists no problem', refusal)
+        s.tolerates('segment_is_unreadable')
     else:
         s.ledger.audit()
 
@@ -140,6 +142,8 @@ def lose_machine(s, fresh, cut_after, returns):
 
     gone = s.ledger.missing()
     same([place for place in gone if gone[place].written < safe], [], 21, 'a restore lacks records of its backup')
+    if gone:
+        s.tolerates('newer_than_the_backup')
     s.ledger.write_off(gone)
     resume(s)
     s.ledger.trim(range(PARTITIONS))

@@ -217,12 +217,13 @@ def tail(s):
         rows, _, lost, _ = s.wait(lambda: s.admin('http').poll(TOPIC, cursor), 'a cursor stalls')
     except Refused as e:
         require(e.args[0] in (410, 416) and 'mishaps' in s.features, 6, 'a cursor is refused', e)
+        s.tolerates('cursor_is_refused' if e.args[0] == 410 else 'cursor_is_beyond_the_end')
         return
 
     told = {gap['partition'] for gap in lost}
     new = {(p, at) for p, log in enumerate(s.ledger.logs) for at, e in log.entries.items() if e.written > since}
     skipped = sorted(place for place in new - {row[:2] for row in rows} if place[0] not in told)
-    if skipped and not ('start_on_snapshot' in dict(s.steps) and s.excuses('notices_an_older_directory')):
+    if skipped and not ('start_on_snapshot' in dict(s.steps) and s.tolerates('notices_an_older_directory')):
         same(skipped, [], 6, 'a cursor skips records silently')
 
     s.ledger.audit()  # or a record with an unknown outcome would count as new later

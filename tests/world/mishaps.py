@@ -164,7 +164,7 @@ def avoid_snapshot_before_gap(s):
     """For steps that leave a gap behind the snapshot's end."""
     (logs,) = s.ledger.snapshots.values()
     lacks_gap = any(now.end - old.end > GAP_MIN for old, now in zip(logs, s.ledger.logs))
-    given(not (lacks_gap and s.excuses('skips_an_earlier_gap')))
+    given(not (lacks_gap and s.tolerates('skips_an_earlier_gap')))
 
 
 @operation('mishaps', weight=3)

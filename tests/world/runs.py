@@ -19,6 +19,7 @@ import traceback
 
 import kernel
 import standard
+import tolerances
 import turns
 from backend import WorldSession
 from brokers import SPEED
@@ -39,7 +40,7 @@ def report(s, steps, violation=None):
     found = violation and (violation.invariant, violation.symptom, str(violation.detail))
     hashes = f'sent {kernel.traffic_hash(0):016x} written {kernel.traffic_hash(1):016x}'
     note = f'{kernel.now() / kernel.SECOND:.0f} virtual s, {hashes}'
-    pathlib.Path('report').write_bytes(pickle.dumps((steps, found, s.excuses_used, note)))
+    pathlib.Path('report').write_bytes(pickle.dumps((steps, found, s.refused, s.tolerated, note)))
 
 
 def play(steps, excused, seed=0, bug=None, scene=None, **setup):
@@ -118,10 +119,10 @@ def run(setup, steps, excused=(), log_bytes=2000):
         errors = (folder / 'errors').read_text(errors='replace')
         assert (folder / 'report').exists(), errors
 
-        played, found, excuses, note = pickle.loads((folder / 'report').read_bytes())
+        played, found, refused, tolerated, note = pickle.loads((folder / 'report').read_bytes())
         logs = {path.relative_to(folder): path.read_text() for path in sorted(folder.glob('**/node*.log'))}
 
     found = crash(code, errors) if code else found
-    test = script(setup | ({'excused': sorted(excuses)} if excuses else {}), played, 'Sequence', ())
+    test = script(setup | tolerances.excused_by(tolerated), played, 'Sequence', ())
     output = ''.join(f'{path}:\n{text[-log_bytes:]}\n' for path, text in logs.items()) + test
-    return Run(setup, played, found and Violation(*found), output, excuses, note)
+    return Run(setup, played, found and Violation(*found), output, refused, tolerated, note)

@@ -59,7 +59,7 @@ def write_rounds(s, rounds, size, partitions):
         while not s.ledger.takes(c, size, range(partitions)):
             if time.monotonic() > end:
                 check_refusal(s)
-                s.ledger.is_refused = True
+                s.ledger.is_refused = s.tolerates('disk_is_full')
                 return
             time.sleep(pause := min(2 * pause, 10))
 

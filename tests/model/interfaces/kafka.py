@@ -156,8 +156,7 @@ class Kafka:
             asked = [{'Partition': partition, 'FetchOffset': position, 'PartitionMaxBytes': 1 << 20}]
             response = self.call('Fetch', 11, leader, IsolationLevel=1, Topics=[{'Topic': topic, 'Partitions': asked}])
             fetched = response['Responses'][0]['Partitions'][0]
-            if self.brokers.program != 'release':
-                batches.check_shape(fetched, position)
+            batches.check_shape(fetched, position)
 
             more, reached = batches.decode(fetched, position)
             rows += more

@@ -23,7 +23,7 @@ def put_back(s, name, folder):
     counts = {t.id: len(t.partitions) for t in s.model.all_topics()}
     for kind, place in list(s.meanings):
         is_lost = kind == 'an offset' and place[0] in counts and place[1] >= counts[place[0]]
-        if is_lost and s.excuses('added_again_after_a_restore'):
+        if is_lost and s.tolerates('added_again_after_a_restore'):
             del s.meanings[kind, place]
 
     # Producers and workers restart. Readers keep their cursors.

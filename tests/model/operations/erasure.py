@@ -24,15 +24,13 @@ def causes(s):
     topics = s.model.all_topics()
     trimmed, compacted = any(p.start for t in topics for p in t.partitions), [t for t in topics if t.compacted]
     has_gone_back = any(name in ('recover', 'roll_back') for name, _ in s.steps)
-    guesses = s.setup.get('program') == 'release'  # The last release records neither growth nor tombstones.
     holds = {
         'restorable-topic': s.model.deleted,
         'batch': trimmed,
         'segment': s.brokers.store and trimmed,
         'uncompacted': compacted or 'schemas' in s.features,
-        'tombstone': any(r.value is None for t in compacted for r in t.records)
-        or (guesses and 'transactions' in s.features),
-        'moved-keys': any(t.grown or (guesses and len(t.partitions) > 1) for t in compacted),
+        'tombstone': any(r.value is None for t in compacted for r in t.records),
+        'moved-keys': any(t.grown for t in compacted),
         'view': s.model.view,
         'dead-letters': 'queues' in s.features,
         'backup': has_gone_back,
@@ -56,6 +54,8 @@ def erase(s):
     kinds = {remain['kind'] for remain in report['remains']}
     false = kinds - causes(s)
     require(not false and (kinds or report['complete']), 10, 'an erasure is incomplete without a cause', report)
+    if kinds:
+        s.tolerates('erasure_lists_remains')
 
     gone = []
     if kinds <= IN_OTHER_TOPICS:

@@ -52,8 +52,10 @@ def check_arrivals(s, name, found):
     require(set(arrived) <= link.committed, 4, 'the target has uncommitted records', set(arrived) - link.committed)
 
     if link.options['delivery'] == 'exactly-once':
-        twice = {value for value, count in collections.Counter(arrived).items() if count > 1} - link.repeatable
-        require(not twice, 1, 'a record is forwarded twice', twice)
+        twice = {value for value, count in collections.Counter(arrived).items() if count > 1}
+        require(twice <= link.repeatable, 1, 'a record is forwarded twice', twice - link.repeatable)
+        if twice:
+            s.tolerates('forwarded_twice')
 
     places = {value: i for i, value in enumerate(dict.fromkeys(arrived)) if value not in link.repeatable}
     orders = collections.defaultdict(list)

@@ -54,9 +54,11 @@ def produce_on_full_disk(s, topic, key, then):
         deleted.expendable = True
 
     fill(s)
-    with contextlib.suppress(NotYet):  # then the record must never appear
+    try:
         s.result = s.api.produce(topic, key, values)
         append(s, t, key, values)
+    except NotYet:  # then the record must never appear
+        s.tolerates('disk_is_full')
 
     if then:
         s.brokers.stop(then)

@@ -68,11 +68,11 @@ def restart_with(s, link_options):
 
 
 def settle(s, complaints):
-    """A status is some seconds old. Waits until complaints() yields no (bug, symptom, detail) without an excuse."""
+    """A status is some seconds old. Waits until complaints() yields no (bug, symptom, detail)."""
     end = time.monotonic() + STATUS_AGE_S
     while True:
         is_last = time.monotonic() > end
-        found = [c for c in s.wait(lambda: list(complaints()), 'a side cannot be read') if not s.excuses(c[0])]
+        found = s.wait(lambda: list(complaints()), 'a side cannot be read')
         if not found:
             return
         if is_last:
@@ -81,8 +81,8 @@ def settle(s, complaints):
         time.sleep(0.25)
 
 
-def demand(s, holds, invariant, bug, symptom, detail=''):
-    require(holds or s.excuses(bug), invariant, f'{symptom} [{bug}]', detail)
+def demand(holds, invariant, bug, symptom, detail=''):
+    require(holds, invariant, f'{symptom} [{bug}]', detail)
 
 
 def unlisted_problems(link, status):

@@ -1,11 +1,13 @@
 """Consumer groups and their committed offsets."""
 
+from refusals import Doubtful
 from steps import KILLS, ODD_NAMES, TOPICS, USERS, check, operation
 from verdicts import given, require, same
 
 from .reads import by_partition
 
 VIA = 'kafka', 'kafka', 'http', 'http', 'ctl'
+MAY_BE_GONE = Doubtful('group_without_offsets')
 
 
 def is_pending(s, group):
@@ -28,7 +30,7 @@ def commit(s, topic, group, partition, lag):
     given(partition < len(t.partitions))
     offset = max(t.partitions[partition].start, t.partitions[partition].end - lag)
 
-    valid = s.via == 'kafka' or bool(s.model.commits(group)) or None  # tools need not create a group
+    valid = s.via == 'kafka' or bool(s.model.commits(group)) or MAY_BE_GONE  # tools need not create a group
     if s.attempt(lambda: s.api.commit(group, topic, partition, offset), valid, [('READ', topic)], repeatable=True):
         s.model.commit(t, group, partition, offset)
 
@@ -55,14 +57,13 @@ def consume(s, topic, group):
 @operation('groups', weight=1, via=('http', 'library'), group=ODD_NAMES)
 def describe_group(s, group):
     expected = s.model.commits(group)
-    if s.attempt(lambda: s.api.commits(group), bool(expected) or None, repeatable=True):
+    if s.attempt(lambda: s.api.commits(group), bool(expected) or MAY_BE_GONE, repeatable=True):
         same(s.result, expected, 3, f'{s.via} gives other commits')
 
 
 @operation('groups', via=VIA, group=ODD_NAMES)
 def delete_group(s, group):
-    """A group without offsets may exist or not."""
-    if s.attempt(lambda: s.api.delete_group(group), bool(s.model.commits(group)) or None):
+    if s.attempt(lambda: s.api.delete_group(group), bool(s.model.commits(group)) or MAY_BE_GONE):
         s.model.delete_group(group)
 
 

@@ -62,7 +62,7 @@ def order(s, body):
     try:
         return eventually(ask, 'a promotion waits without a cause')
     except Refused as e:
-        demand(s, names_cause(str(e)), 11, 'false-refusal', 'a promotion is refused without a cause', e)
+        demand(names_cause(str(e)), 11, 'false-refusal', 'a promotion is refused without a cause', e)
 
 
 def is_reported(s, d, report):
@@ -100,11 +100,11 @@ def is_accepted(s, d):
 def judge(s, found, report, force):
     for d in found:
         if force:
-            demand(s, is_reported(s, d, report), 12, d.kind, 'a forced promotion conceals a difference', (d, report))
+            demand(is_reported(s, d, report), 12, d.kind, 'a forced promotion conceals a difference', (d, report))
         else:
             may_differ = not d.grave or d.subject in s.link.moved or is_accepted(s, d)
-            demand(s, may_differ, 13, d.kind, 'a planned promotion does not refuse', (d, report))
-            demand(s, d.is_in(report), 12, d.kind, 'a planned promotion conceals a difference', (d, report))
+            demand(may_differ, 13, d.kind, 'a planned promotion does not refuse', (d, report))
+            demand(d.is_in(report), 12, d.kind, 'a planned promotion conceals a difference', (d, report))
 
 
 def tidy(other):

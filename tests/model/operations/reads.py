@@ -1,7 +1,7 @@
 """Whole reads, queries, and cursors that stay open across steps."""
 
 from reference import KEYS
-from refusals import unless
+from refusals import Doubtful, unless
 from steps import TOPICS, USERS, operation
 from verdicts import given, require, same
 
@@ -50,6 +50,7 @@ def latest(s, topic):
 
     # Timestamps decide between partitions, and the model has none. After a warning, the last record of any may win.
     if any(f'Keys of {topic} are in several partitions' in w for w in warnings):
+        s.tolerates('key_in_several_partitions')
         lasts = {(r.partition, r.key): r for r in t.visible()}.values()
         newest |= {r.key: r.value for r in lasts if r.value == dict(seen).get(r.key)}
 
@@ -68,7 +69,7 @@ def poll(s, topic, limit, keep):
 
     t = s.model.topics.get(topic)
     is_current = t and t.id == topic_id
-    if not reads(s, topic, lambda: s.api.poll(topic, cursor, limit), is_current or None):
+    if not reads(s, topic, lambda: s.api.poll(topic, cursor, limit), is_current or Doubtful('cursor_is_refused')):
         if not keep:
             s.cursors.pop(topic, None)
         return

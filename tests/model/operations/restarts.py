@@ -28,7 +28,6 @@ def let_expiry_run():
 
 @operation('restarts', blames=8, how=('kill', 'stop'), options=OPTIONS, program=(None, None, 'chronikd', 'library'))
 def restart(s, how, options, program=None):
-    given(s.brokers.program != 'release' or 'memory.bytes' not in options)
     s.brokers.stop(how)
     s.brokers.changed = options
     if program and s.brokers.program != 'release':
@@ -39,7 +38,6 @@ def restart(s, how, options, program=None):
 @operation('restarts', weight=1, blames=8, options=STRICTER)
 def start_by_mistake(s, options):
     """Stricter options wait for a day: "Grace period" in chronik.toml(5). The operator takes them back before."""
-    given(s.brokers.program != 'release')
     former = s.brokers.changed
     if s.model.view and 'log.cleanup.policy' in options:
         s.model.view.may_pause = True
@@ -65,8 +63,8 @@ def pause(s, seconds, count):
 
 @operation('clock', weight=1, days=(30, 0))
 def set_clock(s, days):
-    """The skipped time counts for no age during the grace period, which the last release lacks."""
-    given(s.brokers.clock and s.brokers.program != 'release')
+    """The skipped time counts for no age during the grace period."""
+    given(s.brokers.clock)
     s.brokers.clock.set(days=days)
     let_expiry_run()
 

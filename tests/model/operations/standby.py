@@ -96,7 +96,7 @@ def compare(s):
         copy = s.link.copies.setdefault(t.id, Copy(not s.link.had_retention, t.compacts))
         rows = copy.rows | t.rows
         gone = (newest(rows) if copy.compacted else rows) - t.rows
-        demand(s, not (copy.archive and gone), 1, 'archive', 'an archive loses records', (name, gone))
+        demand(not (copy.archive and gone), 1, 'archive', 'an archive loses records', (name, gone))
 
         copy.rows = rows
         copy.owed = {p: log.end for p, log in enumerate(t.logs) if log.rows} | copy.owed
@@ -222,7 +222,7 @@ def acl_complaints(s, source, standby, status):
         changed = acls ^ standby.acls_on(topic, '*')
         if not has_one_history(s, topic):  # wildcards follow again once the source has deleted the topic
             changed = {acl for acl in changed if acl[1] != '*'}
-        demand(s, not changed, 10, 'thawed-acl', "the source changes a promoted topic's ACLs", (topic, changed))
+        demand(not changed, 10, 'thawed-acl', "the source changes a promoted topic's ACLs", (topic, changed))
 
     if not (link.works and link.syncs('acls') and link.other.brokers.users):
         return
@@ -243,7 +243,7 @@ def check_archived_schemas(s, source, standby):
         try:
             link.other.admin('http').ask('GET /registry/schemas/ids/{}', number)
         except Refused as e:
-            demand(s, False, 1, 'archived-schema', 'an archive loses a schema', e)
+            demand(False, 1, 'archived-schema', 'an archive loses a schema', e)
 
 
 def complaints(s):
@@ -436,7 +436,7 @@ def view_copy(s, topic, table):
 
     join = f'JOIN latest({table}) b ON a._key = b._key' if table else ''
     query = f'SELECT a._value AS copy FROM {topic} a {join} WHERE a._value IS NOT NULL'
-    if s.attempt(lambda: s.link.other.admin('http').sql(f'CREATE MATERIALIZED VIEW {COPY_VIEW} AS {query}'), None):
+    if s.attempt(lambda: s.link.other.admin('http').sql(f'CREATE MATERIALIZED VIEW {COPY_VIEW} AS {query}')):
         s.link.view = topic, topic_id, table
 
 

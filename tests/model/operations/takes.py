@@ -2,7 +2,7 @@
 
 from interfaces.routes import row
 from reference import DEAD_LETTERS, QUEUE
-from refusals import unless
+from refusals import Doubtful, unless
 from steps import TOPICS, USERS, operation
 from verdicts import given, require
 
@@ -30,7 +30,8 @@ def notice_elections(s):
 def delivered(s, t, job):
     record = next((r for r in t.visible() if r.row == job), None)
     require(record, 7, 'a job is no committed record', job)
-    require(record.job in ('waiting', 'unsure'), 7, f'a {record.job} job comes again', job)
+    is_due = record.job == 'waiting' or (record.job == 'unsure' and s.tolerates('lock_is_lost'))
+    require(is_due, 7, f'a {record.job} job comes again', job)
 
     s.stale_receipts += [held for held in s.receipts if (held[0], row(held[2])) == (t.id, job)]
     s.receipts = [held for held in s.receipts if (held[0], row(held[2])) != (t.id, job)]
@@ -87,7 +88,7 @@ def acknowledge(s, which, outcome):
     s.stale_receipts.append(s.receipts.pop(which))
     record = next(r for r in t.records if r.row == row(job))
     exists = record in t.required()
-    done = s.attempt(ask, None)
+    done = s.attempt(ask, Doubtful('lock_is_lost'))
     notice_elections(s)
     require(done or record.job != 'locked' or not exists, 7, 'a locked job cannot be acknowledged', job)
     record.job = 'finished' if done and outcome != 'release' else 'waiting'

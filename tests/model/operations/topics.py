@@ -3,7 +3,7 @@
 import base64
 
 from reference import UNMODELLED, Partition
-from refusals import unless
+from refusals import Doubtful, unless
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
 from verdicts import Refused, given, require, same
 
@@ -27,16 +27,11 @@ def id_text(topic):
     return base64.urlsafe_b64encode(topic.id).decode().rstrip('=')
 
 
-def spares_last_release(s):
-    """It mishandles an open transaction whose topic is deleted or replaced."""
-    return not (s.brokers.program == 'release' and s.model.transaction)
-
-
 def unless_backlog(s, topic, **reasons):
     """The validity of a call that deletes records. A link's backlog may be any part of a forwarded topic."""
     if not (s.link and s.link.forwards and topic in s.model.topics):
         return unless(**reasons)
-    return unless(**reasons | {'policy': True}) if any(reasons.values()) else None
+    return unless(**reasons | {'policy': True}) if any(reasons.values()) else Doubtful('backlog_stays')
 
 
 def await_partitions(s, topic, count, try_again):
@@ -118,14 +113,16 @@ def compact(s):
             require(not (left and s.brokers.single), 11, 'compaction leaves replaced records', left)
             check_settled(not left, left)
 
-    may_wait = len(s.brokers.processes) < len(s.brokers.founders) or (s.link and s.link.forwards)
-    due = [t for t in s.model.topics.values() if 'compact' in t.policy and not may_wait]
+    due = [t for t in s.model.topics.values() if 'compact' in t.policy]
+    if due and len(s.brokers.processes) < len(s.brokers.founders) and s.tolerates('compaction_waits'):
+        due = []
+    if due and s.link and s.link.forwards and s.tolerates('backlog_stays'):
+        due = []
     s.wait(run, 'compaction leaves replaced records')
 
 
 @operation('undo', weight=3, blames=8, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC)
 def delete(s, topic):
-    given(spares_last_release(s))
     valid = unless_backlog(s, topic, name=topic not in TOPICS, missing=topic not in s.model.topics)
     if s.attempt(lambda: s.api.delete(topic), valid, [('DELETE', topic)]):
         s.model.delete(topic, final=s.brokers.changed.get('undo.ms') == 0)
@@ -143,12 +140,12 @@ def delete(s, topic):
     dry_run=(False,) * 5 + (True,),
 )
 def restore(s, topic, which, replace, dry_run):
-    given(s.model.deletions(topic) and spares_last_release(s))
+    given(s.model.deletions(topic))
     t = s.model.deletions(topic)[which]
 
     valid = unless_backlog(s, topic, taken=topic in s.model.topics and not replace)
     if valid and 'copier' in s.handles and s.handles['copier'].name == topic:
-        valid = None  # a running member may have positions of another topic
+        valid = Doubtful('restore_beside_a_member')  # it may have positions of another topic
     done = s.attempt(lambda: s.api.restore(topic, id_text(t), replace, dry_run), valid)
     if dry_run:
         s.blames = 2
@@ -182,5 +179,6 @@ def check_topics(s):
     if 'undo' in s.features:
         deleted = s.agreed('http', lambda api: api.deleted())
         for t in [t for t in s.model.deleted if t.expendable and (t.name, id_text(t)) not in deleted]:
+            s.tolerates('purged_early')
             s.model.purge_one(t)
         same(deleted, sorted((t.name, id_text(t)) for t in s.model.deleted), 1, 'the deleted topics differ')

@@ -2,7 +2,7 @@
 
 from interfaces.kafka import TRANSACTIONAL_ID, one
 from reference import KEYS, Transaction
-from refusals import unless
+from refusals import Doubtful, unless
 from steps import KILLS, ODD_NAMES, TOPICS, check, operation
 from verdicts import given, require, same
 
@@ -24,7 +24,8 @@ def begun(s):
 
 def goes_on(s, call):
     """After a refusal, the producer starts again."""
-    done = s.attempt(call, None if s.model.transaction.disturbed else True, repeatable=True)
+    valid = not s.model.transaction.disturbed or Doubtful('transaction_loses_a_topic')
+    done = s.attempt(call, valid, repeatable=True)
     if not done:
         new_producer(s)
     return done

@@ -25,8 +25,7 @@ def create_view(s, topic):
     options = "WITH ('retention.ms' = '-1') " if s.setup.get('aging') else ''
     query = f'SELECT _value AS copy FROM {topic} WHERE _value IS NOT NULL'
     statement = f'CREATE MATERIALIZED VIEW {VIEW} {options}AS {query}'
-    valid = not t.compacted or None
-    if s.attempt(lambda: s.api.sql(statement), valid, [('READ', topic), ('CREATE', VIEW), ('WRITE', VIEW)]):
+    if s.attempt(lambda: s.api.sql(statement), needs=[('READ', topic), ('CREATE', VIEW), ('WRITE', VIEW)]):
         s.model.view = View(t, s.user)
 
 
@@ -72,3 +71,4 @@ def check_view(s):
     if missing and has_source(s, view):
         (shown,), _ = s.admin('http').sql('SHOW VIEWS')
         check_settled(view.may_pause and shown['reason'], f'it lacks {missing}: {shown}')
+        s.tolerates('view_pauses')

@@ -42,9 +42,7 @@ def produce(s, topic, key, count, flaw):
     given(s.via != 'rest' or flaw != 'timestamp')
     if not t:
         # Creating and writing are two changes. chronik-ctl sends two requests for them, like any client of Kafka.
-        # The last release creates the topic before it checks the write.
-        is_one_step = s.via != 'ctl' and s.brokers.program != 'release'
-        given(not s.kill_ms and (is_one_step or (not flaw and s.user == 'admin')))
+        given(not s.kill_ms and (s.via != 'ctl' or (not flaw and s.user == 'admin')))
 
     def create():
         return s.model.create(topic, s.brokers.changed.get('num.partitions', 1), {})
@@ -81,8 +79,6 @@ def retry(s):
 
     if s.via == 'kafka':  # a producer chooses a batch's partition once
         write = write | {'partition': partition}
-    elif partition != t.partition_of(write['key']):
-        given(s.setup.get('program') != 'release')  # The last release does not keep a topic's growth.
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     require(s.result == offset, 1, 'a retry is stored again', write)

@@ -1,0 +1,46 @@
+"""The failures and losses that the model accepts. Each cites the manual, and the hunt counts each use of `s.tolerates(name)`.
+
+A tolerance can hide a bug. So add one only if the manual allows that result, and accept no more than the manual does."""
+
+# Bugs that are not fixed yet. Only a session that excuses one accepts or avoids its wrong result.
+# Each has a strict expected failure in tests/known. Its fix deletes the line here, and moves that test.
+KNOWN = {
+    'added_again_after_a_restore': ('chronik-known-issues.7', 'If you add them again, they reuse their offsets.'),
+    'notices_an_older_directory': ('chronik-known-issues.7', 'It reuses offsets, so readers can skip new records'),
+    'skips_an_earlier_gap': ('chronik-known-issues.7', 'Its own gap can end at offsets that were used since'),
+}
+
+# name → a page in man/, and words that stand there
+TOLERANCES = KNOWN | {
+    # Topics, groups and transactions
+    'purged_early': ('chronik-undo.7', 'They are purged early'),
+    'restore_beside_a_member': ('chronik-undo.7', 'The restore then refuses while a group subscribes'),
+    'transaction_loses_a_topic': ('chronik-kafka.7', 'deleting a topic removes its part of an open transaction'),
+    'group_without_offsets': ('chronik-groups.7', 'A group without members and offsets is deleted'),
+    'compaction_waits': ('chronik-failures.7', 'Compaction waits a day for an absent node'),
+    'lock_is_lost': ('chronik-queues.7', "If the partition's leader stops or changes, locked jobs come again"),
+    # Readers and derived data
+    'cursor_is_refused': ('chronik-http.7', '| 410 | The topic is deleted.'),
+    'cursor_is_beyond_the_end': ('chronik-http.7', "| 416 | An offset is beyond its partition's end. | is refused |"),
+    'key_in_several_partitions': ('chronik-sql.7', '`latest()` decides by timestamp, and warns'),
+    'view_pauses': ('chronik-views.7', 'After a lasting error, a view pauses and keeps its position.'),
+    'erasure_lists_remains': ('chronik-erase.7', 'If bytes may remain, it lists each place with a remedy'),
+    # Links
+    'backlog_stays': ('chronik-links.7', 'DeleteRecords spare them, and their topic cannot be deleted.'),
+    'forwarded_twice': (
+        'chronik-links.7',
+        'Records can be duplicated if a receipt is gone, or if you clone or restore',
+    ),
+    # Disks and backups
+    'disk_is_full': ('chronik-problems.7', 'Producers get `KAFKA_STORAGE_ERROR` and retry.'),
+    'newer_than_the_backup': ('chronik-recovery.7', 'A restore from a store loses everything after the backup.'),
+    'kept_backup_is_damaged': ('chronik-recovery.7', 'They do not reread stored data, so run `backup verify`'),
+    'newest_backup_is_lost': ('chronik.toml.5', 'An object store whose newest backup is restored'),
+    'segment_is_unreadable': ('chronik-recovery.7', 'For tiered segments, `verify` checks only that they exist.'),
+}
+
+
+def excused_by(tolerated):
+    """The set-up with which a printed test accepts the same known bugs."""
+    used = sorted(name for name in KNOWN if tolerated[name])
+    return {'excused': used} if used else {}
