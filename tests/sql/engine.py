@@ -2,7 +2,10 @@
 
 import base64
 import json
+import re
+import shutil
 import subprocess
+from pathlib import Path
 
 from lib import BUILD
 from lib.runner import skip
@@ -14,6 +17,18 @@ NO_PUSHDOWN, NO_GROUPING = 1, 2
 def need_sql():
     if subprocess.run([PROGRAM], stdin=subprocess.DEVNULL, check=False).returncode == 77:
         skip('this build has no SQL')
+
+
+def source_ids(path):
+    """The values of SQLITE_SOURCE_ID in a file: a release's date and hash. A patched build changes the last digits."""
+    found = re.findall(rb'(20\d\d-\d\d-\d\d \d\d:\d\d:\d\d [0-9a-f]{60})', Path(path).read_bytes())
+    return {text.decode() for text in found}
+
+
+def sqlite_sources(program):
+    """The source ids of each SQLite that the program contains or loads."""
+    loaded = subprocess.check_output(['ldd', program], text=True) if shutil.which('ldd') else ''
+    return source_ids(program).union(*map(source_ids, re.findall(r'=> (\S*libsqlite3\S*)', loaded)))
 
 
 class Engine:

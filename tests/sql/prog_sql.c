@@ -64,9 +64,9 @@ static void query(char *line) {
     begin = clock();
     if (host_run(&h, request) == 0) {
         put_member("warnings", h.warnings);
-        printf(",\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld,\"work\":%ld}\n", h.answer.data,
-               (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes, (long long)h.scratch_bytes,
-               h.checks - h.pieces + h.given / RECORDS_PER_CHECK);
+        printf(",\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld,\"work\":%ld,\"records\":%ld}\n",
+               h.answer.data, (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes,
+               (long long)h.scratch_bytes, h.checks - h.pieces + h.given / RECORDS_PER_CHECK, h.given);
     } else {
         put_member("error", h.error.text);
         puts("}");

@@ -1,4 +1,4 @@
-/* Hash joins, ROLLUP and volatile calls, also without memory and in views. tests/sql compares them with PostgreSQL. */
+/* Hash joins, stored subqueries, ROLLUP and volatile calls, also without memory and in views. tests/sql compares them with PostgreSQL. */
 #include "unit/sql_rig.h"
 
 static void fill(void) {
@@ -16,6 +16,10 @@ static const char *const answers[][2] = {
      "[null,0,1],[1,0,1],[2,0,1],[null,1,3]"},
     {"SELECT count(*) FROM (SELECT random() r, (SELECT random()) s FROM t WHERE r = r AND s = s) WHERE r = r", "[3]"},
     {"SELECT count(*), random() IS NULL FROM t a LEFT JOIN t b ON random() IS NULL", "[3,0]"},
+    {"SELECT count(*) FROM (SELECT * FROM (SELECT DISTINCT who FROM t) s, generate_series(1, 9) LIMIT 20)", "[20]"},
+    {"SELECT count(DISTINCT r) FROM (SELECT random() r FROM t) s, generate_series(1, 9)", "[3]"},
+    {"SELECT count(DISTINCT r) FROM t CROSS JOIN unnest(ARRAY[random(), random()]) r", "[2]"},
+    {"SELECT (WITH s AS (SELECT random() r, t.id) SELECT b.id FROM s a JOIN s b USING (r)) FROM t", "[1],[2],[null]"},
 };
 
 START_TEST(each_allocation_may_fail) {

@@ -9,6 +9,7 @@
 #include "sql/engine/plan.h"
 #include "sql/engine/spool.h"
 #include "sql/engine/vtab.h"
+#include "sql/engine/walk.h"
 
 /* SQLite's idxNum has a bit for each key of the lookup. Above them it has one for each key whose NULL matches nothing. */
 enum { KEY_BITS = (1 << SQL_HASH_KEYS_MAX) - 1, FILLED = 0, FIRST_KEY = 1 };
@@ -52,6 +53,36 @@ typedef struct cursor {
     cnk_sql_value row[];
 } cursor;
 
+/* ---- the tree ------------------------------------------------------------------------------------------------------- */
+
+sql_hashed *cnk_sql_hashed_add(sql_tree *t, sql_from *item) {
+    sql_hashed *h = cnk_sql_pool_take(t->budget, &t->pool, sizeof *h);
+    if (!h) return NULL;
+
+    *h = (sql_hashed){.number = ++t->numbered, .next = t->hashed};
+    return t->hashed = item->hashed = h;
+}
+
+/* SQLite computes an OFFSET once for each run of its query, but 3.38 first stores the subqueries of FROM. So the call stands in
+ * a query around the owner. A recursive one cannot be enclosed. */
+void cnk_sql_hashed_store(sql_tree *t, sql_from *item, sql_query *owner) {
+    sql_hashed *h = cnk_sql_hashed_add(t, item);
+    if (!h) return;
+
+    cnk_sql_exprs_add(t, &h->keys, cnk_sql_expr(t, EXPR_NULL, item->at, ""));
+    if (item->query && !item->with) { /* inside the argument, it could be too deep for SQLite's parser */
+        item->with = cnk_sql_with_add(t, owner, item->query);
+        if (item->with) item->with->hint = "NOT MATERIALIZED ";
+    }
+    if (!cnk_sql_item_is_correlated(t, item)) return;
+
+    h->emptier = ++t->numbered;
+    sql_expr *call = cnk_sql_expr(t, EXPR_TEMPLATE, item->at, cnk_sql_tree_print(t, "h%u()", h->emptier));
+    sql_expr **sum = owner->is_recursive ? &owner->offset : &owner->outer_offset;
+    *sum = *sum ? cnk_sql_expr_of(t, EXPR_INFIX, "+", *sum, call) : call;
+    cnk_sql_query_keep_apart(t, owner);
+}
+
 /* ---- rows ----------------------------------------------------------------------------------------------------------- */
 
 static void end_row(store *s) {
@@ -77,6 +108,16 @@ static void on_append(sqlite3_context *to, int argc, sqlite3_value **argv) {
         if (cnk_sql_pack(b, &s->row, &v, (sql_columns){&only, 1}) && ++s->row_values == s->width) end_row(s);
     }
     if (!cnk_sql_ok(b)) sqlite3_result_error_code(to, SQLITE_ERROR);
+}
+
+static void on_empty(sqlite3_context *to, int argc, sqlite3_value **argv) {
+    (void)argc, (void)argv;
+    store *s = sqlite3_user_data(to);
+    CNK_ASSERT(!s->indexes);
+
+    s->has_begun = false;
+    s->spool.len = s->ends.len = s->count = 0;
+    sqlite3_result_int(to, 0);
 }
 
 static bool read_row(cursor *c, size_t width) {
@@ -280,7 +321,7 @@ int cnk_sql_hashed_declare(sql_tree *t, sqlite3 *db) {
                                           .xRowid = on_rowid};
     int rc = SQLITE_OK;
     for (const sql_hashed *h = t->hashed; h && rc == SQLITE_OK; h = h->next) {
-        const char *name = cnk_sql_tree_print(t, "h%u", h->number);
+        const char *name = cnk_sql_tree_print(t, "h%u", h->number), *emptier = cnk_sql_tree_print(t, "h%u", h->emptier);
         store *s = cnk_sql_pool_take(t->budget, &t->pool, sizeof *s);
         if (!s || !cnk_sql_ok(t->budget)) return SQLITE_NOMEM;
 
@@ -288,6 +329,8 @@ int cnk_sql_hashed_declare(sql_tree *t, sqlite3 *db) {
         *s = (store){.tree = t, .about = h, .width = h->keys.count + h->columns.count, .spool = {.budget = t->budget}};
         rc = sqlite3_create_module_v2(db, name, &module, s, on_free);
         if (rc == SQLITE_OK) rc = sqlite3_create_function(db, name, -1, SQLITE_UTF8, s, on_append, NULL, NULL);
+        if (rc == SQLITE_OK && h->emptier)
+            rc = sqlite3_create_function(db, emptier, 0, SQLITE_UTF8, s, on_empty, NULL, NULL);
     }
     return rc;
 }

@@ -199,18 +199,20 @@ static bool is_served(const joins *j, const sql_from *f, const keys *k) {
     return begins_with_lookup;
 }
 
-static bool has_few_rows(const sql_from *f) {
+bool cnk_sql_has_rows_at_most(const sql_from *f, size_t rows) {
     while (f->query && !f->query->is_recursive) {
         const sql_expr *limit = f->query->limit;
         const sql_select *s = f->query->first;
-        if (limit && limit->value.type == CNK_SQL_INTEGER && (uint64_t)limit->value.integer <= FEW_ROWS) return true;
+        if (limit && limit->value.type == CNK_SQL_INTEGER && (uint64_t)limit->value.integer <= rows) return true;
         if (s->next) return false;
         if (!s->from || (s->is_grouped && !s->groups.count)) return true;
         if (s->from->next) return false;
         f = s->from;
     }
-    return f->kind == FROM_VALUES && f->args.count <= FEW_ROWS;
+    return f->kind == FROM_VALUES && f->args.count <= rows;
 }
+
+static bool has_few_rows(const sql_from *f) { return cnk_sql_has_rows_at_most(f, FEW_ROWS); }
 
 /* ---- hash joins ----------------------------------------------------------------------------------------------------- */
 
@@ -236,10 +238,8 @@ static void add_key(sql_tree *t, sql_from *f, sql_expr *equality, size_t side) {
 
 static void add_hash(const joins *j, const item *it, const keys *k) {
     sql_tree *t = j->tree;
-    sql_hashed *h = cnk_sql_pool_take(t->budget, &t->pool, sizeof *h);
+    sql_hashed *h = cnk_sql_hashed_add(t, it->from);
     if (!h) return;
-    *h = (sql_hashed){.number = ++t->numbered, .next = t->hashed};
-    t->hashed = it->from->hashed = h;
 
     const bool has_guards = conditions_on(j, it, false).count > 1;
     for (size_t i = 0; i < k->count; i++)

@@ -5,6 +5,15 @@
 
 #include "sql/engine/tree.h"
 
+/* One line of EXPLAIN QUERY PLAN. */
+typedef struct sql_plan_line {
+    const char *text;
+    int id;
+    unsigned depth;
+    unsigned item; /* the number of the item of FROM that this loop reads, or 0 */
+    struct sql_plan_line *parent, *before /* below the same parent */, *next /* in the whole plan */;
+} sql_plan_line;
+
 /* The loop over one item of FROM. */
 typedef struct sql_planned {
     unsigned position;  /* inner loops have higher ones. 0: the item has no loop of its own */
@@ -15,6 +24,8 @@ typedef struct sql_planned {
 bool cnk_sql_plan_is_in_doubt(sql_tree *t, bool topics_have_lookups);
 /* Adds the hash joins that a plan lacks, and returns whether it added any. `loops` has an entry for each number so far. */
 bool cnk_sql_plan_improve(sql_tree *t, const sql_planned *loops);
+/* Returns whether the item's form shows that it has no more rows. */
+bool cnk_sql_has_rows_at_most(const sql_from *f, size_t rows);
 /* Returns the collation that SQLite gives to an expression, or NULL for the default. */
 const char *cnk_sql_collation_of(sql_tree *t, sql_expr *e);
 

@@ -17,6 +17,7 @@
 #include "sql/engine/parser.h"
 #include "sql/engine/plan.h"
 #include "sql/engine/reading.h"
+#include "sql/engine/reruns.h"
 #include "sql/engine/rewrite.h"
 #include "sql/engine/sandbox.h"
 #include "sql/engine/typer.h"
@@ -113,43 +114,73 @@ static bool bind_parameters(sql_program *p) {
 
 /* ---- the plan ------------------------------------------------------------------------------------------------------- */
 
-/* A loop is a line like "SCAN t3 …" or "SEARCH t3 …". The pass for the unmatched rows of a RIGHT JOIN is none. */
-static int list_loops(sql_program *p, sqlite3_stmt *plan, sql_planned *loops) {
-    int rc, unmatched = 0;
-    for (unsigned position = 1; (rc = sqlite3_step(plan)) == SQLITE_ROW; position++) {
-        const char *line = cnk_sql_bytes_from(sqlite3_column_value(plan, 3)).p;
-        if (unmatched && sqlite3_column_int(plan, 1) >= unmatched) continue;
-        unmatched = strstr(line, "RIGHT-JOIN") == line ? sqlite3_column_int(plan, 0) : 0;
-        if (strstr(line, "SCAN t") != line && strstr(line, "SEARCH t") != line) continue;
-
-        const size_t number = strtoul(strchr(line, 't') + 1, NULL, 10);
-        if (number <= p->tree.numbered)
-            loops[number] = (sql_planned){position, cnk_sql_vtabs_lookup(&p->vtabs, &p->tree, line)};
+/* A row of the plan has its id, its parent's id, and its text in the fourth column. A loop is "SCAN t3 …" or "SEARCH t3 …". */
+static void read_line(sql_tree *t, sqlite3_stmt *plan, sql_plan_line *last, sql_plan_line *line) {
+    const char *text = cnk_sql_tree_text(t, cnk_sql_bytes_from(sqlite3_column_value(plan, 3)));
+    *line = (sql_plan_line){.text = text, .id = sqlite3_column_int(plan, 0), .parent = last};
+    while (line->parent && line->parent->id != sqlite3_column_int(plan, 1)) {
+        line->before = line->parent;
+        line->parent = line->parent->parent;
     }
-    return rc;
+    line->depth = line->parent ? line->parent->depth + 1 : 0;
+
+    const bool is_loop = strstr(text, "SCAN t") == text || strstr(text, "SEARCH t") == text;
+    const size_t number = is_loop ? strtoul(strchr(text, 't') + 1, NULL, 10) : 0;
+    if (number <= t->numbered) line->item = (unsigned)number;
 }
 
-static bool improve_plan(sql_program *p) {
+static bool read_plan(sql_program *p, sql_plan_line **ret_first) {
     sql_tree *t = &p->tree;
     sqlite3_stmt *plan = NULL;
-    sql_planned *loops = cnk_sql_pool_take(t->budget, &t->pool, (t->numbered + 1) * sizeof *loops);
-    const bool ok = loops && compile_behind(p, "EXPLAIN QUERY PLAN", &plan) && succeeds(p, list_loops(p, plan, loops));
+    sql_plan_line *first = NULL, *last = NULL;
+    if (!compile_behind(p, "EXPLAIN QUERY PLAN", &plan)) goto out;
+
+    for (int rc; succeeds(p, rc = sqlite3_step(plan)) && rc == SQLITE_ROW;) {
+        sql_plan_line *line = cnk_sql_pool_take(t->budget, &t->pool, sizeof *line);
+        if (!line) break;
+
+        read_line(t, plan, last, line);
+        *(last ? &last->next : &first) = line;
+        last = line;
+    }
+    *ret_first = first;
+out:
     sqlite3_finalize(plan);
-    return ok && cnk_sql_plan_improve(t, loops);
+    return cnk_sql_ok(t->budget);
 }
 
-/* A hash join may change the plan of other items, so the new plan is checked too. */
-static bool replan(sql_program *p, sql_catalog *c, unsigned off) {
+/* The pass for the unmatched rows of a RIGHT JOIN is no loop. */
+static bool add_hash_joins(sql_program *p, const sql_plan_line *plan) {
+    sql_tree *t = &p->tree;
+    sql_planned *loops = cnk_sql_pool_take(t->budget, &t->pool, (t->numbered + 1) * sizeof *loops);
+    const sql_plan_line *unmatched = NULL;
+    unsigned position = 1;
+    for (const sql_plan_line *line = plan; line && loops; line = line->next, position++) {
+        if (unmatched && line->depth > unmatched->depth) continue;
+
+        unmatched = strstr(line->text, "RIGHT-JOIN") == line->text ? line : NULL;
+        if (line->item) loops[line->item] = (sql_planned){position, cnk_sql_vtabs_lookup(&p->vtabs, t, line->text)};
+    }
+    return cnk_sql_ok(t->budget) && cnk_sql_plan_improve(t, loops);
+}
+
+/* A change may alter the plan of other items, so each new plan is checked too. Only the changes for speed are optional. */
+static bool replan(sql_program *p, sql_catalog *c, unsigned off, bool may_improve) {
     sql_tree *t = &p->tree;
     if (t->dialect == CNK_SQL_UNTYPED) return true;
 
-    p->is_replanned = p->written.has_row_in && cnk_sql_rewrite_row_in(t);
+    p->is_replanned = may_improve && p->written.has_row_in && cnk_sql_rewrite_row_in(t);
     if (p->is_replanned && !compile(p, c, off)) return false;
-    if (!cnk_sql_plan_is_in_doubt(t, p->vtabs.joins)) return cnk_sql_ok(t->budget);
 
-    for (int i = 0; i < PLAN_CHECKS_MAX && improve_plan(p); i++) {
-        p->is_replanned = true;
-        if (!compile(p, c, off)) return false;
+    const bool doubts_joins = may_improve && cnk_sql_plan_is_in_doubt(t, p->vtabs.joins);
+    if (!doubts_joins && !cnk_sql_reruns_are_possible(t)) return cnk_sql_ok(t->budget);
+
+    sql_plan_line *plan = NULL;
+    for (int checks = 0; read_plan(p, &plan); checks++) {
+        const bool is_improved = may_improve && checks < PLAN_CHECKS_MAX &&
+                                 ((doubts_joins && add_hash_joins(p, plan)) || cnk_sql_reruns_avoid(t, plan));
+        p->is_replanned |= is_improved;
+        if ((!is_improved && !cnk_sql_reruns_forbid(t, plan)) || !compile(p, c, off)) break;
     }
     return cnk_sql_ok(t->budget);
 }
@@ -200,7 +231,7 @@ static bool describe_results(sql_program *p) {
 bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r, bool may_replan) {
     p->tree = (sql_tree){.budget = c->budget, .catalog = c, .text = r->text, .dialect = r->dialect, .request = r};
     return translate(p, r) && name_columns(p) && describe_results(p) && cnk_sql_volatile_draw_once(&p->tree) &&
-           compile(p, c, r->off) && (!may_replan || replan(p, c, r->off)) &&
+           compile(p, c, r->off) && replan(p, c, r->off, may_replan) &&
            (sqlite3_stmt_isexplain(p->statement) || weigh(p)) && bind_parameters(p);
 }
 
@@ -225,24 +256,16 @@ bool cnk_sql_program_step(sql_program *p) {
     return cnk_sql_ok(p->tree.budget);
 }
 
-/* A row of the plan has its id, its parent's id, and its text in the fourth column. */
-static int put_plan(sql_program *p, sqlite3_stmt *plan, cnk_writer *to) {
-    int parents[PLAN_DEPTH_MAX], depth = 0, rc;
-    while ((rc = sqlite3_step(plan)) == SQLITE_ROW) {
-        while (depth > 0 && parents[depth - 1] != sqlite3_column_int(plan, 1)) depth--;
-        cnk_putf(to, "%*s", 2 * depth, "");
-        cnk_sql_vtabs_explain(&p->vtabs, cnk_sql_bytes_from(sqlite3_column_value(plan, 3)).p, to);
-        cnk_put(to, "\n");
-        if (depth < PLAN_DEPTH_MAX) parents[depth++] = sqlite3_column_int(plan, 0);
-    }
-    return rc;
-}
-
 void cnk_sql_program_explain(sql_program *p, cnk_writer *to) {
-    sqlite3_stmt *plan = NULL;
-    if (compile_behind(p, "EXPLAIN QUERY PLAN", &plan) && succeeds(p, put_plan(p, plan, to)))
-        cnk_sql_accept(p->tree.budget, to->error, NULL);
-    sqlite3_finalize(plan);
+    sql_plan_line *plan = NULL;
+    if (!read_plan(p, &plan)) return;
+
+    for (const sql_plan_line *line = plan; line; line = line->next) {
+        cnk_putf(to, "%*s", 2 * (int)(line->depth < PLAN_DEPTH_MAX ? line->depth : PLAN_DEPTH_MAX), "");
+        cnk_sql_vtabs_explain(&p->vtabs, line->text, to);
+        cnk_put(to, "\n");
+    }
+    cnk_sql_accept(p->tree.budget, to->error, NULL);
 }
 
 void cnk_sql_program_free(sql_program *p) {

@@ -15,6 +15,8 @@ bool cnk_sql_rewrite_row_in(sql_tree *t);
 
 /* Returns whether a bound or typed expression is a call whose result changes each time. */
 bool cnk_sql_is_volatile_call(const sql_expr *e);
+/* Returns whether an item of FROM has such a call. */
+bool cnk_sql_item_is_volatile(sql_tree *t, sql_from *item);
 /* Finds the volatile calls and subqueries of a bound tree that stand for one value. */
 bool cnk_sql_volatile_share(sql_tree *t);
 /* Makes SQLite compute each of them once for a row. The tree is typed. */

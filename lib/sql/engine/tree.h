@@ -171,6 +171,7 @@ struct sql_from {
     bool *is_used; /* of each column */
     /* from other rewrites */
     bool stays_last;           /* its loop lies inside those of all items before it */
+    bool has_filler;           /* a subquery of one row stands before it; see reruns.c */
     struct sql_hashed *hashed; /* may be NULL */
 };
 
@@ -207,6 +208,7 @@ struct sql_query {
     sql_select *first; /* its results name the query's columns */
     sql_exprs column_names, order;
     sql_expr *limit, *offset;
+    sql_expr *outer_offset; /* of a SELECT * that the writer puts around it; see hashed.c. May be NULL */
     /* from the binder */
     bool is_bound, is_recursive, is_star_watched;
     /* from the typer */

@@ -1,11 +1,14 @@
 /* Gives a volatile expression one value for each row, though aliases, the typer and SQLite all copy expressions.
  *
- *     a subquery in FROM            gets an OFFSET, so SQLite neither merges it nor pushes conditions into it
- *     a table of WITH               is computed once. An uncorrelated subquery in an expression becomes such a table
+ *     a subquery in FROM            gets an OFFSET, so SQLite neither merges it nor pushes conditions into it.
+ *                                   reruns.c stores it if the plan would run it again
+ *     a table of WITH               is computed once, or once for each outer row that it reads.
+ *                                   An uncorrelated subquery in an expression becomes such a table
  *     a draw with several copies    becomes the column of a last leaf, once(draw), which has one row for each row before it
  *
  * A draw is a volatile call, or a correlated subquery with one. Its copies have the same place in the statement.
  * A draw without copies stays where it is, and costs nothing more. */
+#include "sql/engine/hashed.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/once.h"
 #include "sql/engine/rewrite.h"
@@ -32,6 +35,12 @@ static sql_exprs calls_in(sql_tree *t, sql_expr *e) {
 }
 
 static bool is_volatile_query(sql_tree *t, sql_query *q) { return calls_in(t, &(sql_expr){.query = q}).count > 0; }
+
+bool cnk_sql_item_is_volatile(sql_tree *t, sql_from *item) {
+    sql_exprs calls = {0};
+    cnk_sql_walk_item(&(sql_walk){t, list_calls, &calls, .enters_queries = true}, item);
+    return calls.count > 0;
+}
 
 /* ---- the bound tree ------------------------------------------------------------------------------------------------- */
 
@@ -84,22 +93,10 @@ static bool store_subquery(sql_walk *w, sql_expr **slot) {
     return true;
 }
 
-/* SQLite stores a table that is read twice. A single reader at the top runs once, and may stop early. */
-static void store_tables(sql_tree *t, const sql_query *q) {
-    for (sql_with *with = q->with; with && cnk_sql_tree_goes_on(t); with = with->next) {
-        if (!with->number || with->hint[0] == 'M' || !is_volatile_query(t, with->query)) continue;
-
-        const sql_from *leaf = t->query->first->leaves;
-        while (leaf && leaf->with != with) leaf = leaf->next_leaf;
-        with->hint = leaf || with->query->is_recursive ? "" : "MATERIALIZED ";
-    }
-}
-
 bool cnk_sql_volatile_share(sql_tree *t) {
     for (sql_query *q = t->has_volatile ? t->queries : NULL; q && cnk_sql_tree_goes_on(t); q = q->next) {
         if (!q->is_bound) continue;
 
-        store_tables(t, q);
         for (sql_select *s = q->first; s; s = s->next) share_terms(t, q, s);
         cnk_sql_walk_query(&(sql_walk){t, store_subquery, .arg = q}, q);
     }
@@ -270,14 +267,65 @@ static void draw_in_select(sql_tree *t, const sql_query *q, sql_select *s) {
     draw_in_items(t, s->from);
 }
 
+/* ---- the typed tree: tables of WITH --------------------------------------------------------------------------------- */
+
+/* Returns the leaves that read the table from outside it, each as one of its columns. */
+static sql_exprs readers_of(sql_tree *t, const sql_with *with) {
+    sql_exprs readers = {0};
+    for (const sql_query *q = t->queries; q; q = q->next)
+        for (const sql_select *s = q->first; s && q->is_bound && q != with->query; s = s->next)
+            for (sql_from *f = s->leaves; f && cnk_sql_tree_goes_on(t); f = f->next_leaf)
+                if (f->with == with) cnk_sql_exprs_add(t, &readers, cnk_sql_expr_column(t, f->at, f, 0));
+    return readers;
+}
+
+/* SQLite computes a correlated table for each reader, even AS MATERIALIZED. So they read a second one, which has its rows. */
+static void store_for_each_run(sql_tree *t, sql_query *owner, sql_with *with, const sql_exprs *readers) {
+    sql_query *copy = cnk_sql_with_read(t, with);
+    sql_with *stored = cnk_sql_with_add(t, owner, copy);
+    if (!cnk_sql_ok(t->budget)) return;
+
+    sql_select *s = copy->first;
+    while (s->results.count < with->query->first->results.count && cnk_sql_ok(t->budget)) { /* the hidden ones */
+        sql_expr *column = cnk_sql_expr_column(t, s->at, s->from, s->results.count);
+        cnk_sql_exprs_add(t, &s->results, cnk_sql_expr_result(t, column, ""));
+    }
+
+    stored->hint = "NOT MATERIALIZED ";
+    cnk_sql_hashed_store(t, s->from, owner);
+    for (size_t i = 0; i < readers->count; i++) readers->at[i]->from->with = stored;
+}
+
+/* A single reader may stop early, at the top or in a recursive table. There reruns.c decides by the plan. */
+static void store_table(sql_tree *t, sql_query *owner, sql_with *with) {
+    const sql_exprs readers = readers_of(t, with);
+    const sql_from *top = t->query->first->leaves;
+    while (top && top->with != with) top = top->next_leaf;
+
+    const bool may_stop_early = readers.count == 1 && (top || with->query->is_recursive);
+    if (with->hint[0] != 'M' && (may_stop_early || cnk_sql_query_is_endless(with->query))) {
+        with->hint = "";
+    } else if (cnk_sql_query_is_correlated(t, with->query)) {
+        with->hint = "";
+        store_for_each_run(t, owner, with, &readers);
+    } else {
+        with->hint = "MATERIALIZED ";
+        cnk_sql_query_keep_apart(t, with->query); /* SQLite 3.38 would merge it */
+    }
+}
+
 bool cnk_sql_volatile_draw_once(sql_tree *t) {
     for (sql_query *q = t->has_volatile ? t->queries : NULL; q && cnk_sql_tree_goes_on(t); q = q->next) {
         sql_exprs draws = {0};
         if (q->is_bound) cnk_sql_walk_query(&(sql_walk){t, list_draws, .arg = &draws}, q);
         if (!draws.count) continue;
 
-        if (q != t->query && !q->offset) q->offset = cnk_sql_expr(t, EXPR_NUMBER, q->first->at, "0");
+        if (q != t->query) cnk_sql_query_keep_apart(t, q);
         for (sql_select *s = q->first; s && cnk_sql_tree_goes_on(t); s = s->next) draw_in_select(t, q, s);
     }
+
+    for (sql_query *q = t->has_volatile ? t->queries : NULL; q; q = q->next)
+        for (sql_with *with = q->with; with && q->is_bound && cnk_sql_tree_goes_on(t); with = with->next)
+            if (with->number && is_volatile_query(t, with->query)) store_table(t, q, with);
     return cnk_sql_ok(t->budget);
 }

@@ -310,7 +310,7 @@ void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to)
 
 const char *cnk_sql_vtabs_lookup(const sql_vtabs *v, sql_tree *t, const char *line) {
     const sql_loop *l = loop_of(v, line);
-    const char *text = l ? "" : cnk_sql_tree_text(t, cnk_text_of(line));
+    const char *text = l ? "" : line;
     for (size_t i = 0; l && i < l->condition_count; i++)
         if (l->conditions[i].accepts == SQL_EQUAL)
             text = cnk_sql_tree_print(t, "%s c%d=?", text, l->conditions[i].column);

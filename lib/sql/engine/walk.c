@@ -99,6 +99,20 @@ bool cnk_sql_query_is_correlated(sql_tree *t, sql_query *q) {
     return cnk_sql_item_is_correlated(t, &(sql_from){.query = q});
 }
 
+bool cnk_sql_query_is_endless(const sql_query *q) {
+    while (q && !q->limit) {
+        const sql_select *last = q->first;
+        while (last->next) last = last->next;
+
+        const sql_from *f = last->from;
+        if (!f || (f->next && !f->next->stays_last)) return false;
+        if (q->is_recursive)
+            return f->query == q && !last->where && cnk_text_is(cnk_text_of("UNION ALL"), last->combiner);
+        q = f->query;
+    }
+    return false;
+}
+
 void cnk_sql_conjuncts_add(sql_tree *t, sql_expr *e, sql_exprs *to) {
     if (!e || !cnk_sql_tree_goes_on(t)) return;
     if (!cnk_sql_expr_is(e, EXPR_INFIX, "AND")) {
@@ -123,6 +137,10 @@ sql_from *cnk_sql_leaf_add(sql_tree *t, sql_select *s, sql_from_kind kind, sql_j
     f->next = *item;
     f->next_leaf = *leaf;
     return *item = *leaf = f;
+}
+
+void cnk_sql_query_keep_apart(sql_tree *t, sql_query *q) {
+    if (!q->offset) q->offset = cnk_sql_expr(t, EXPR_NUMBER, q->first->at, "0");
 }
 
 sql_with *cnk_sql_with_add(sql_tree *t, sql_query *owner, sql_query *q) {

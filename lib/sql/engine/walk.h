@@ -31,11 +31,15 @@ bool cnk_sql_item_has(const sql_from *item, const sql_from *inner);
 bool cnk_sql_item_is_correlated(sql_tree *t, sql_from *item);
 /* Returns whether the query's rows depend on a table outside it. */
 bool cnk_sql_query_is_correlated(sql_tree *t, sql_query *q);
+/* Returns whether the query, which may be NULL, is or reads a recursion without a condition. Only a reader's LIMIT ends that. */
+bool cnk_sql_query_is_endless(const sql_query *q);
 /* Appends the operands of the ANDs at the top of a condition, which may be NULL. */
 void cnk_sql_conjuncts_add(sql_tree *t, sql_expr *e, sql_exprs *to);
 
 /* Appends a new leaf to the FROM of a SELECT, or puts it before the leaf `before`. */
 sql_from *cnk_sql_leaf_add(sql_tree *t, sql_select *s, sql_from_kind kind, sql_join_kind join, const sql_from *before);
+/* Gives a query an OFFSET, so that SQLite neither merges it nor pushes conditions into it. */
+void cnk_sql_query_keep_apart(sql_tree *t, sql_query *q);
 /* Turns a query into a table of the owner's WITH, which SQLite computes once. Returns NULL after an error. */
 sql_with *cnk_sql_with_add(sql_tree *t, sql_query *owner, sql_query *q);
 /* Returns a new bound query that selects all columns of such a table. */

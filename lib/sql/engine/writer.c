@@ -408,6 +408,7 @@ static void write_items(const writer *w, const sql_from *first, bool precedes_ri
     for (const sql_from *f = first; f && cnk_sql_tree_goes_on(w->tree); f = f->next) {
         const bool precedes = precedes_right_join || has_right_join(f->next);
         w->to->has_right_join |= precedes;
+        if (f->has_filler) put(w, f == first ? "(SELECT 1) JOIN " : " JOIN (SELECT 1)");
         if (f != first) put(w, joins[f->join]);
         if (f->hashed) {
             putf(w, "h%u(", f->hashed->number);
@@ -475,6 +476,7 @@ static void write_query(const writer *w, const sql_query *q) {
         write_subquery(w, with->query);
         head = ", ";
     }
+    if (q->outer_offset) put(w, "SELECT * FROM (");
     for (const sql_select *s = q->first; s && cnk_sql_tree_goes_on(w->tree); s = s->next) write_select(w, s);
     w->to->sorts_rows |= q->order.count && (q->first->next || !q->first->groups.count);
     write_terms(w, " ORDER BY ", q->first, &q->order);
@@ -483,6 +485,7 @@ static void write_query(const writer *w, const sql_query *q) {
     /* SQLite 3.40 may lose a WHERE when it merges a UNION ALL that has a RIGHT JOIN into the outer query. OFFSET forbids that. */
     if (q->first->next && w->to->has_right_join && !q->limit && !q->offset && w->tree->dialect != CNK_SQL_UNTYPED)
         put(w, " LIMIT -1 OFFSET 0");
+    write_clause(w, ") LIMIT -1 OFFSET ", q->outer_offset);
 }
 
 /* A leaf with keys and a hash join list the columns that the statement uses. Earlier passes find them. */
