@@ -391,6 +391,16 @@ $(B)/obj/sqlite.o: $(SQLITE_CALLERS) $(SQLITE_ARCHIVE)
 	@$$($(CONFIG_CC) -print-prog-name=objcopy) --wildcard --localize-symbol='sqlite3*' --redefine-sym strtod=cnk_strtod $@
 $(B)/obj/sqlite.o: build/config.mk
 
+# ./configure --with-sqlite=sqlite3.c. These are the options of Debian's build that statements can notice.
+ifdef SQLITE_SOURCE
+SQLITE_OPTIONS := $(addprefix -DSQLITE_,ENABLE_MATH_FUNCTIONS LIKE_DOESNT_MATCH_BLOBS SOUNDEX OMIT_LOAD_EXTENSION)
+build/sqlite3.o: $(SQLITE_SOURCE) build/config.mk
+	$(call say,CC)$(CCACHE) $(CONFIG_CC) -O2 $(CONFIG_CFLAGS) $(SQLITE_OPTIONS) -w -fPIC -fvisibility=hidden -c -o $@ $<
+$(CURDIR)/build/libsqlite3.a: build/sqlite3.o
+	$(call say,AR)$(AR) rcs $@ $<
+$(B)/libchronik.a $(B)/$(SONAME): | $(SQLITE_ARCHIVE)
+endif
+
 $(B)/libchronik.a: $(LIB_OBJECTS) $(GEN_OBJECTS)
 	@rm -f $@
 	$(call say,AR)$(AR) rcs $@ $^

@@ -69,20 +69,34 @@ done
 AC_SUBST([WITHOUT])
 AC_SUBST([ac_configure_args])
 
-dnl SQLite is linked privately, which takes its static library.
+dnl SQLite is linked privately, which takes its static library. The Makefile builds that from a named amalgamation.
+AC_ARG_WITH([sqlite], [AS_HELP_STRING([--with-sqlite=FILE], [use this sqlite3.c or libsqlite3.a, and the sqlite3.h beside it])])
 SQLITE_ARCHIVE=
-AS_IF([test "$with_sql" != no], [
+SQLITE_SOURCE=
+AS_IF([test "$with_sql" = no], [], [test -n "$with_sqlite"], [
+  AS_IF([expr "$with_sqlite" : '.*\.[[ac]]$' >/dev/null && grep -qs sqlite3_vtab_distinct "$with_sqlite"], [],
+    [AC_MSG_ERROR([$with_sqlite is no sqlite3.c or libsqlite3.a of SQLite 3.38 or later.])])
+  folder=`dirname "$with_sqlite"`
+  folder=`cd "$folder" && pwd`
+  test -f "$folder/sqlite3.h" && CFLAGS="$CFLAGS -isystem $folder"
+  SQLITE_ARCHIVE=$folder/`basename "$with_sqlite"`
+  AS_CASE([$with_sqlite], [*.c], [SQLITE_SOURCE=$SQLITE_ARCHIVE SQLITE_ARCHIVE=`pwd -P`/build/libsqlite3.a])], [
   SQLITE_ARCHIVE=`$CC $LDFLAGS -print-file-name=libsqlite3.a`
   for folder in `echo "$LIBRARY_PATH" | tr : ' '`; do   # clang's answer ignores this variable
     test -f "$SQLITE_ARCHIVE" || SQLITE_ARCHIVE=$folder/libsqlite3.a
   done
-  AC_CHECK_DECL([sqlite3_vtab_distinct], [], [SQLITE_ARCHIVE=], [#include <sqlite3.h>])
-  AS_IF([test -f "$SQLITE_ARCHIVE"], [],
-    [MISSING="$MISSING libsqlite3.a (3.38 or later; or configure --without-sql)"])])
+  test -f "$SQLITE_ARCHIVE" || SQLITE_ARCHIVE=])
+AS_IF([test "$with_sql" != no], [
+  AC_CHECK_HEADER([sqlite3.h], [], [MISSING="$MISSING sqlite3.h (or configure --without-sql)"])
+  AC_CHECK_DECL([sqlite3_vtab_distinct], [], [SQLITE_ARCHIVE=], [#include <sqlite3.h>])])
 LIBS_NEEDED="$LIBS_NEEDED -lm"
 AC_SUBST([SQLITE_ARCHIVE])
+AC_SUBST([SQLITE_SOURCE])
 
 AS_IF([test -n "$MISSING"], [AC_MSG_ERROR([missing:$MISSING. Install them with: make deps])])
+AS_IF([test "$with_sql" != no && test -z "$SQLITE_ARCHIVE"], [AC_MSG_ERROR([SQL needs libsqlite3.a and sqlite3.h of SQLite 3.38 or later.
+Download SQLite's amalgamation from sqlite.org, unpack it, and run: ./configure --with-sqlite=FOLDER/sqlite3.c
+That option also takes a libsqlite3.a. To build without SQL, run: ./configure --without-sql])])
 AC_SUBST([LIBS_NEEDED])
 
 dnl Libraries that only tests, benchmarks or later modules use.
