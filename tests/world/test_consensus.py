@@ -8,6 +8,7 @@ import pytest
 from sequence import Sequence, scene
 
 from lib import raw
+from lib.waiting import check_settled
 
 NOT_LEADER = 6
 
@@ -74,3 +75,44 @@ def test_a_sleeping_leader_notices_its_successor_behind_a_cut(s):
         codes = [c.fetch('many', 0, partition=p)[0] for p in moved]
     assert set(codes) == {NOT_LEADER}, codes
     faults.heal()
+
+
+def start_behind_a_cut(s, faults):
+    """Returns a node that cannot reach the metadata's leader, and so does not get ready; and the third node."""
+    controller = s.client('kafka', 1).call('Metadata', 12, Topics=[])['ControllerId']
+    late, third = {1, 2, 3} - {controller}
+
+    faults.stop(late)  # its checkpoint has the topics, so their replicas start
+    s.start_nodes()
+    time.sleep(20)
+
+    faults.cut(late, controller)
+    time.sleep(3)
+    faults.restart(late)
+    return late, third
+
+
+@scene(seeds=2, nodes=3)
+def test_a_node_that_is_not_ready_leaves_its_partitions_to_others(s):
+    """It wins some elections after its restart, and is the preferred leader of a third of the partitions."""
+    faults = consensus.begin(s)
+    s.client('kafka', 1).create('many', 60, {})
+    time.sleep(2)
+    late, third = start_behind_a_cut(s, faults)
+    api = s.client('kafka', third)
+
+    def led_by(node):
+        partitions = api.call('Metadata', 12, Topics=[{'Name': 'many'}])['Topics'][0]['Partitions']
+        return {(p['PartitionIndex'], p['LeaderEpoch']) for p in partitions if p['LeaderId'] == node}
+
+    time.sleep(5)
+    assert not led_by(late)
+    for partition in range(60):
+        api.produce('many', 'k1', ['value'], partition=partition)
+
+    before = led_by(third)
+    time.sleep(20)
+    assert before <= led_by(third) and not s.brokers.ready(late)
+
+    faults.heal()
+    s.wait(lambda: check_settled(len(led_by(late)) == 20), 'a ready node gets no partitions back')

@@ -13,6 +13,7 @@
 #include "broker/controller/doubts.h"
 #include "broker/controller/halt.h"
 #include "broker/controller/observers.h"
+#include "broker/controller/op_readiness.h"
 #include "broker/controller/preferred_leader.h"
 #include "broker/controller/snapshot_receive.h"
 #include "broker/request/forward_events.h"
@@ -313,6 +314,7 @@ void cnk_controller_begin(cnk_broker *broker) {
 void cnk_controller_grown(cnk_broker *broker) {
     broker->nodes->confirmed = true;
     for (size_t i = 0; i < broker->shard_count; i++) broker->shards[i].nodes->controller->caught_up.reached = true;
+    cnk_broker_accepts_clients(broker);
     cnk_controller_preferred_leader_begin(broker->nodes);
     cnk_controller_begin(broker);
 }
@@ -465,6 +467,7 @@ static int controller_new(cnk_shard *shard) {
                                        o->release != 0 ? on_vouches : NULL,
                                        on_lacks},
                              .has_store = o->store != NULL,
+                             .starting = o->release != 0,
                              .doubts = o->release != 0 ? CNK_DOUBT_UNSURE : 0,
                              .secrets = o->secrets,
                              .proofs = o->proofs};

@@ -106,9 +106,10 @@ typedef struct cnk_controller {
         bool reached;
         uint32_t leaderless_rounds;
     } caught_up;
-    struct {             /* forced_reconfig.c */
-        uint64_t member; /* a partner that seems to be dismissed; 0: none does */
-        uint64_t since;  /* the state of cnk_shard_metadata_current */
+    uint32_t late_rounds; /* readiness.c: in which this node was starting, while another could lead */
+    struct {              /* forced_reconfig.c */
+        uint64_t member;  /* a partner that seems to be dismissed; 0: none does */
+        uint64_t since;   /* the state of cnk_shard_metadata_current */
     } pairs;
     struct {
         struct cnk_unclean *driven; /* the recovery that this node drives, or NULL */

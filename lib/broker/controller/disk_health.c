@@ -175,7 +175,7 @@ static bool is_majority_faster(const cnk_nodes *n, const cnk_replica *r) {
 static bool is_unfit(const cnk_nodes *n) {
     const int32_t self = n->broker->options.node_id;
     const uint8_t disk = cnk_cluster_condition(n->cluster, self).disk;
-    if (disk == CNK_DISK_WELL) return !cnk_shard_peers_may_lead(n, self);
+    if (disk == CNK_DISK_WELL) return !cnk_shard_peers_is_fit(n, self);
     return disk == CNK_DISK_FULL || (disk == CNK_DISK_HUNG && BROKER_BUG(SLOW_IS_HUNG));
 }
 

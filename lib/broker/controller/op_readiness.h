@@ -1,10 +1,12 @@
-/* Tells whether this node has caught up, and whether it may stop. For shard 0's thread. */
+/* Tells whether this node has started and caught up, and whether it may stop. For shard 0's thread. */
 #ifndef CNK_CONTROLLER_OP_READINESS_H
 #define CNK_CONTROLLER_OP_READINESS_H
 
 #include "broker/shard/context.h"
 #include "platform/base/map.h"
 
+/* Tells the other nodes that this one accepts clients from now on, so it may lead partitions. */
+void cnk_broker_accepts_clients(cnk_broker *broker);
 /* Returns true from the first moment at which all replicas here were in sync. Always true on a single node. */
 bool cnk_broker_caught_up(const cnk_broker *broker);
 /* Returns whether the metadata has a leader, or each partition of this node has a majority of its replicas up. */

@@ -3,6 +3,10 @@
  * A node cannot catch up with a partition that has no leader. But it may only not have heard of the leader yet, so such a partition
  * is passed over after LEADERLESS_ROUNDS. Deleted topics count for neither question.
  *
+ * A starting node votes and stands for election, since a partition may need its log. But it accepts no clients before it has the
+ * metadata, which a cut can delay for any time. So its beats say that it is starting: no node gives it a partition, and it passes on
+ * those that it wins.
+ *
  * Owner: the shard's thread. */
 #include "broker/controller/readiness.h"
 
@@ -16,9 +20,38 @@
 #include "replication/meta/deleted.h"
 #include "replication/meta/roles.h"
 
-enum { LEADERLESS_ROUNDS = 5 };
+enum {
+    LEADERLESS_ROUNDS = 5,
+    LATE_ROUNDS = 2 /* nodes that start together get ready within this time, and keep their partitions */
+};
 
 typedef enum progress { BEHIND, LEADERLESS, IN_SYNC } progress;
+
+void cnk_broker_accepts_clients(cnk_broker *broker) {
+    if (broker->nodes == NULL) return;
+
+    cnk_condition own = cnk_cluster_condition(broker->nodes->cluster, broker->options.node_id);
+    own.starting = false;
+    cnk_cluster_condition_set(broker->nodes->cluster, own);
+}
+
+static bool may_another_lead(const cnk_nodes *n) {
+    for (size_t i = 0; i < n->known_count; i++)
+        if (cnk_shard_peers_may_lead(n, n->known[i].id)) return true;
+    return false;
+}
+
+void cnk_controller_readiness_step_back(const cnk_nodes *n) {
+    cnk_controller *c = n->controller;
+    const bool is_late = cnk_cluster_condition(n->cluster, n->broker->options.node_id).starting && may_another_lead(n);
+
+    c->late_rounds = is_late ? c->late_rounds + 1 : 0;
+    if (c->late_rounds < LATE_ROUNDS) return;
+
+    const cnk_partition *p;
+    for (size_t it = 0; (p = cnk_map_next(&n->shard->partitions, &it)) != NULL;)
+        if (p->replica && !p->gone) (void)cnk_shard_peers_step_back(n, p->replica, c->late_rounds);
+}
 
 static bool votes(const cnk_nodes *n, const cnk_replica *r) {
     return r && cnk_shard_peers_among(n, &cnk_replica_config_of(r)->new_, n->broker->options.node_id);

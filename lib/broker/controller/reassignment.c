@@ -83,10 +83,11 @@ static bool caught_up(const cnk_replica *r, const cnk_voter *who) {
 static bool hands_over(cnk_shard *shard, cnk_replica *r, const cnk_voters *wanted, const cnk_voter *self) {
     const cnk_voters *now = &cnk_replica_config_of(r)->new_;
     if (has(wanted, self) || cnk_replica_hands_over_in_vain(r)) return false;
-    for (size_t i = 0; i < wanted->count; i++)
-        if (has(now, &wanted->voter[i]) && caught_up(r, &wanted->voter[i]) &&
-            cnk_shard_hand_over(shard, r, cnk_replica_member(&wanted->voter[i])))
-            return true;
+
+    for (const cnk_voter *w = wanted->voter; w < wanted->voter + wanted->count; w++) {
+        if (!has(now, w) || !caught_up(r, w) || cnk_shard_peers_is_too_early(shard->nodes, r, w->node)) continue;
+        if (cnk_shard_hand_over(shard, r, cnk_replica_member(w))) return true;
+    }
     return false;
 }
 
@@ -519,6 +520,7 @@ static void on_due(cnk_deadline *deadline) {
         cnk_shard_deadline_set_reserved(shard, deadline, cnk_shard_now_ns(shard) + TURN_PAUSE_NS);
         return;
     }
+    if (!shard->stopping) cnk_controller_readiness_step_back(n);
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {
         if (cnk_nodes_is_first(n)) tend_metadata(n);
         n->round++;

@@ -127,12 +127,20 @@ static bool serves_store(const cnk_nodes *n, int32_t node) {
     return its.has_store && !its.lacks_store && cnk_shard_peers_well(n, node);
 }
 
-bool cnk_shard_peers_may_lead(const cnk_nodes *n, int32_t node) {
+bool cnk_shard_peers_is_fit(const cnk_nodes *n, int32_t node) {
     if (!cnk_shard_peers_well(n, node)) return false;
     if (!cnk_cluster_condition(n->cluster, node).lacks_store) return true;
     for (size_t i = 0; i < n->known_count; i++)
         if (serves_store(n, n->known[i].id)) return false;
     return !serves_store(n, n->broker->options.node_id);
+}
+
+bool cnk_shard_peers_may_lead(const cnk_nodes *n, int32_t node) {
+    return cnk_shard_peers_is_fit(n, node) && !cnk_cluster_condition(n->cluster, node).starting;
+}
+
+bool cnk_shard_peers_is_too_early(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
+    return cnk_cluster_condition(n->cluster, node).starting && cnk_replica_stream_id(r) != CNK_META_STREAM;
 }
 
 int32_t cnk_shard_query_searcher(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t partition) {
@@ -156,7 +164,7 @@ static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters
         const cnk_voter *v = &voters->voter[i];
         if (!cnk_shard_peers_well(n, v->node)) continue;
         well++;
-        if (!cnk_shard_peers_may_lead(n, v->node)) continue;
+        if (!cnk_shard_peers_is_fit(n, v->node) || cnk_shard_peers_is_too_early(n, r, v->node)) continue;
         if (v->node != n->broker->options.node_id && cnk_replica_match(r, cnk_replica_member(v), &has) == 0 &&
             has >= cnk_replica_commit_index(r))
             heirs[(*count)++] = cnk_replica_member(v);

@@ -147,7 +147,12 @@ uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node);
 bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);
 /* Returns whether the node is well, and has the cluster's object store. If no node that is up has it, none is worse
  * than another. */
+bool cnk_shard_peers_is_fit(const cnk_nodes *nodes, int32_t node);
+/* Returns whether the node is fit, and accepts clients. Only then is it given partitions to lead, readers or searches. */
 bool cnk_shard_peers_may_lead(const cnk_nodes *nodes, int32_t node);
+/* Returns whether the node is starting, and so must not be handed this group. It may lead the metadata, which its start
+ * needs. */
+bool cnk_shard_peers_is_too_early(const cnk_nodes *nodes, const cnk_replica *replica, int32_t node);
 /* Returns whether the node is one of the voters, with its present directory. */
 bool cnk_shard_peers_among(const cnk_nodes *nodes, const cnk_voters *voters, int32_t node);
 /* Fills in this shard's counts of damaged, repaired, unsure and halted replicas, and of refilled bytes. */

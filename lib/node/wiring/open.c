@@ -385,6 +385,7 @@ static void serve(chronik_node *node) {
         return;
     }
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
+    cnk_broker_accepts_clients(node->rt.broker);
     cnk_runtime_damages_log(&node->rt);
     update_derived(node);
     cnk_links_start(node->rt.links);

@@ -16,6 +16,7 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     c->options = *options;
     c->condition.level = CNK_META_CLUSTER_LEVEL;
     c->condition.has_store = options->has_store;
+    c->condition.starting = options->starting;
     c->condition.doubts = options->doubts;
     options->io->entropy(options->io->entropy_self, &c->incarnation, sizeof c->incarnation);
     c->incarnation = options->first ? options->first->incarnation : c->incarnation | 1;
@@ -444,9 +445,9 @@ void cnk_peer_beat(cnk_peer *p) {
     cnk_write_le64(&w, p->synced_once);
     cnk_write_u8(&w, p->cluster->condition.headroom);
     const cnk_condition *own = &p->cluster->condition;
-    const unsigned bits = (own->has_store ? CNK_FRAME_HAS_STORE : 0u) |
-                          (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) |
-                          (own->unwritable ? CNK_FRAME_UNWRITABLE : 0u) | own->doubts;
+    const unsigned bits =
+        (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) |
+        (own->unwritable ? CNK_FRAME_UNWRITABLE : 0u) | (own->starting ? CNK_FRAME_STARTING : 0u) | own->doubts;
     if (own->release != 0 || bits != 0 || h->vouches) {
         cnk_write_le32(&w, own->release);
         cnk_write_le64(&w, (uint64_t)own->free_bytes);
@@ -644,6 +645,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.has_store = bits & CNK_FRAME_HAS_STORE;
         condition.lacks_store = bits & CNK_FRAME_LACKS_STORE;
         condition.unwritable = bits & CNK_FRAME_UNWRITABLE;
+        condition.starting = bits & CNK_FRAME_STARTING;
         condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
         condition.knows_retention_group = bits & CNK_FRAME_KNOWS_RETENTION_GROUP;
         condition.store_id = cnk_read_uuid(&r);

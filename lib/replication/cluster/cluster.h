@@ -84,6 +84,7 @@ typedef struct cnk_condition {
     uint64_t disk_bytes; /* 0: unknown */
     bool has_store;      /* it was started with an object store */
     bool lacks_store;    /* it cannot read the records that are in the cluster's */
+    bool starting;       /* it accepts no clients yet */
     uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
     cnk_delay delay;
@@ -148,7 +149,8 @@ typedef struct cnk_cluster_options {
     cnk_secrets secrets;
     bool proofs; /* nodes without one are refused */
     bool has_store;
-    uint8_t doubts; /* its first beats have them */
+    bool starting;  /* its first beats say so, */
+    uint8_t doubts; /* and have these */
     cnk_cluster_hooks hooks;
     cnk_range range;             /* this shard's */
     cnk_cluster *first;          /* shard 0's, which outlives the others; NULL on shard 0 */

@@ -21,7 +21,7 @@
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
  *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's; 4, 8, 16: CNK_DOUBT_…; 32: its disk is unwritable;
- *              64: its release knows retention.group) · 16 id of its store
+ *              64: its release knows retention.group; 128: it accepts no clients yet) · 16 id of its store
  *            · u64 how far the sender vouches for its log (0: not at all) · u64 the receiver's incarnation, as the sender knows it
  *            · u64 how far the receiver has last vouched in an earlier one · the options that guard the sender (guards.c)
  *            · u32 ms of its fsyncs · u32 ms of its pauses · i64 its Unix time in ms · u64 bytes that it can reclaim
@@ -65,6 +65,7 @@ enum {
 #define CNK_FRAME_HAS_STORE 1u /* in BEAT */
 #define CNK_FRAME_UNWRITABLE 32u
 #define CNK_FRAME_KNOWS_RETENTION_GROUP 64u
+#define CNK_FRAME_STARTING 128u
 #define CNK_FRAME_LACKS_STORE 2u
 #define CNK_FRAME_HEADER_BYTES 16u
 #define CNK_FRAME_MESSAGE_BYTES 52u
