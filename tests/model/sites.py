@@ -109,7 +109,7 @@ def read_side(s):
     """Commits come first: a link copies them after the records."""
     api, web = s.admin('kafka'), s.admin('http')
     commits = {(group, *where): at for group in ODD_NAMES for where, at in api.commits(group).items()}
-    if any(g['GroupId'].decode() == QUEUE for g in api.call('ListGroups', 4)['Groups']):
+    if api.has_group(QUEUE):
         commits |= {(QUEUE, *where): at for where, at in web.commits(QUEUE).items() if at is not None and at >= 0}
 
     subjects, schemas = {}, {}

@@ -179,3 +179,12 @@ def test_acls_change_between_the_waves_of_a_cluster():
         s.standby_node()
         s.revoke()
         s.wave(topic='t2', thaw=True, fence=True)
+
+
+def test_the_queue_of_a_standby_cluster_is_compared():
+    with Sequence(fast=True, seed=7000001) as s:
+        s.create()
+        s.produce()
+        s.take()
+        s.follow_with_cluster(sync='groups')
+        s.standby_status()

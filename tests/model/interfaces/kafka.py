@@ -177,6 +177,11 @@ class Kafka:
 
     # Groups
 
+    def has_group(self, group):
+        """A node lists only the groups that it coordinates."""
+        listed = self.call('ListGroups', 4, self.coordinator(group))['Groups']
+        return any(g['GroupId'].decode() == group for g in listed)
+
     def commit(self, group, topic, partition, offset):
         topics = one(topic, partition, CommittedOffset=offset)
         self.call('OffsetCommit', 7, self.coordinator(group), GroupId=group, Topics=topics)
