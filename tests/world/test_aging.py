@@ -155,3 +155,11 @@ def test_compaction_keeps_up_with_a_trickle_behind_a_long_history(s):
 
         assert len(values(s)) <= 2 * KEYS + 2, hour
         write('0')
+
+
+def test_a_deleted_topic_expires_on_time_after_a_corrected_jump():
+    with Sequence(seeds=1, aging=True) as s:
+        s.create()
+        s.delete()
+        s.idle_until_due()
+        s.jump_and_return(seconds=10, restarts=True)

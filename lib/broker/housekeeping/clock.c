@@ -120,7 +120,10 @@ static void read_clock(cnk_clock *c) {
     advance(c, wall_ms, step_ms);
 
     if (step_ms > JUMP_MS) log_doubt(c, CHRONIK_EINVAL, "the clock has jumped forward");
-    if (step_ms < -JUMP_MS) log_setback(c, step_ms);
+    if (step_ms >= -JUMP_MS) return;
+
+    log_setback(c, step_ms);
+    if (c->on_reading) c->on_reading(c->shard); /* it may sleep for a doubt that has ended now */
 }
 
 /* Returns how far the last reading is ahead of the latest time that most clocks have reached. A node that is down counts with

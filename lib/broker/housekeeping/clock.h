@@ -25,7 +25,7 @@ int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_cloc
 int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms);
 /* Raises the clock's problems. On shard 0. */
 void cnk_housekeeping_clock_survey(cnk_shard *first);
-/* Sets a function that shard 0 calls when it stores a reading, every ten minutes. */
+/* Sets a function that shard 0 calls every ten minutes, and when the clock has jumped back. */
 void cnk_housekeeping_clock_on_reading(cnk_shard *shard, void (*on_reading)(cnk_shard *shard));
 /* Returns the Unix time at which a stop last did overdue work, or else that of the first start. On shard 0. */
 int64_t cnk_housekeeping_clock_caught_up_ms(const cnk_shard *shard);

@@ -5,8 +5,8 @@
  *
  * Each node judges its own disk (purge_room.c). The metadata's leader judges all else.
  *
- * A single node without a store has no tick. New metadata, a sealed WAL file and a refused producer wake it, and so does
- * each stored reading of the clock, since timers miss a clock that is set and a machine that sleeps.
+ * A single node without a store has no tick. New metadata, a sealed WAL file and a refused producer wake it, and so do
+ * the clock's periodic reading and its jump back, since timers miss a clock that is set and a machine that sleeps.
  *
  * Owner: shard 0's thread. A tour measures on the other shards. */
 #include "broker/housekeeping/purger.h"
