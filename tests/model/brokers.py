@@ -1,12 +1,14 @@
 """The processes of one example: their programs, options, object store and clock."""
 
 import json
+import math
 import os
 import pathlib
 import re
 import signal
 import subprocess
 import sys
+import time
 
 import real_files
 
@@ -18,6 +20,8 @@ KEY = 'the-key-of-the-model'
 CHECK_INTERVAL_MS = 100
 TRANSACTION_MS = 900000
 SPEED = 10  # of the clocks of linked brokers: a link compares every few seconds, and a promotion takes ten
+RECOVERY_S = 5  # after a fault: nodes connect again, and elect leaders
+TIMEOUTS = 7, 504, 'ETIMEDOUT'  # of Kafka's protocol, HTTP and the C API
 OPTIONS = {
     'bind.addr': '127.0.0.1',
     'http.port': 0,
@@ -47,6 +51,14 @@ USERS = {
 }
 
 
+def may_follow_an_election(unknown):
+    """A timeout, or the registry's 500 for a write that has failed. An isolated node also closes its connections."""
+    what, *details = unknown.args
+    if what == 500:
+        return bool(re.search(r'"error_code": ?5000\d', details[0]))
+    return what in TIMEOUTS or any(isinstance(a, (OSError, subprocess.TimeoutExpired)) for a in unknown.args)
+
+
 def flags(options):
     return [f'--{name.replace(".", "-")}={value}' for name, value in options.items()]
 
@@ -72,6 +84,7 @@ class Brokers(Cluster):
 
     tool = 'ctl'  # the interface through which the operator orders a backup
     files = real_files
+    shares_machine = True  # with other work, which can cause an election at any time
 
     def __init__(
         self,
@@ -99,6 +112,7 @@ class Brokers(Cluster):
         self.store = store and f'{folder}/store'
         self.changed = {}  # options of the last restart
         self.shared, self.clients = shared, {}  # name → process
+        self.faults, self.last_fault = set(), -math.inf  # those that last; the time at which one has last ended
 
         if shared:
             self.options['shared'] = 'serve'
@@ -174,3 +188,49 @@ class Brokers(Cluster):
         else:
             self.end(first, signal.SIGTERM)
             self.kill(*others)
+
+    # The faults that the model knows of
+
+    def note_fault(self):
+        self.last_fault = time.monotonic()
+
+    def set_fault(self, name, lasts):
+        """For one that has a beginning and an end."""
+        if lasts:
+            self.faults.add(name)
+        elif name in self.faults:
+            self.faults.remove(name)
+            self.note_fault()
+
+    def serves(self, node):
+        return node in self.processes and pathlib.Path(self.path(node, 'ready')).read_text().startswith('ready ')
+
+    def explains(self, unknown, since):
+        """Whether a call that began then may end with this unknown outcome."""
+        if self.shares_machine and not self.single and may_follow_an_election(unknown):
+            return True
+
+        since = min(since, getattr(unknown, 'since', since))
+        return bool(self.faults) or not all(map(self.serves, self.founders)) or self.last_fault > since - RECOVERY_S
+
+    def start(self, node):
+        self.note_fault()
+        super().start(node)
+
+    def end(self, node, sig):
+        self.set_fault(('process', node), True)
+        super().end(node, sig)
+        self.set_fault(('process', node), False)
+
+    def kill(self, *nodes):
+        super().kill(*nodes)
+        self.faults -= {('process', node) for node in nodes}
+        self.note_fault()
+
+    def pause(self, node):
+        self.set_fault(('process', node), True)
+        super().pause(node)
+
+    def resume(self, node):
+        self.set_fault(('process', node), False)
+        super().resume(node)

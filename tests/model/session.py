@@ -6,8 +6,10 @@ import copy
 import functools
 import itertools
 import json
+import math
 import os
 import threading
+import time
 
 import operations  # noqa: F401 (fills the tables)
 from brokers import Brokers
@@ -46,6 +48,7 @@ class Session:
 
     def begin(self):
         self.brokers.start_all()
+        self.brokers.last_fault = -math.inf  # the first start is none
         for resource in ('topic', 'group') * self.brokers.users:
             security.allow(security.connect(self.brokers.address_of(1), 'admin'), 'bob', 'ALL', resource, '*')
 
@@ -138,6 +141,7 @@ class Session:
         name, self.result = self.steps[-1][0], None
         allowed = all(self.model.may(self.user, *need) for need in needs)
 
+        began = time.monotonic()
         try:
             self.result = self.send(call, f'{name} never succeeds', repeatable)
         except Refused as e:
@@ -148,7 +152,8 @@ class Session:
             self.blames, self.refused = 2, self.refused + 1
             return False
         except Unknown as e:
-            require(self.kill_ms or not self.brokers.single, 11, f'{name} fails without a fault', e)
+            has_fault = self.kill_ms or (not repeatable and self.is_explained(e, began))  # else `wait` has found none
+            require(has_fault, 11, f'{name} fails without a fault', e)
             self.wait(self.flush_metadata, 'the metadata takes no change')
             self.alternative = copy.deepcopy(self.model)
             return allowed and not isinstance(valid, Invalid)
@@ -189,17 +194,23 @@ class Session:
             self.start_nodes()
 
     def wait(self, call, symptom):
-        """For a call that may be repeated. Only a cluster may lose its response: it can have an election at any time."""
+        """For a call that may be repeated, also after an unknown outcome that a fault explains."""
 
         def once():
             self.brokers.look()
+            began = time.monotonic()
             try:
                 return call()
             except Unknown as e:
-                check_settled(self.brokers.single and (not self.link or self.link.other.brokers.single), e)
+                check_settled(not self.is_explained(e, began), e)
                 raise
 
         return eventually(once, symptom)
+
+    def is_explained(self, unknown, since):
+        """Only a cluster may lose a response, also the one at a link's other side."""
+        sides = [self, self.link.other] if self.link else [self]
+        return any(not side.brokers.single and side.brokers.explains(unknown, since) for side in sides)
 
     def start_nodes(self):
         self.brokers.start_all()

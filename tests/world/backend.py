@@ -1,5 +1,6 @@
 """The model's brokers and session, in the world."""
 
+import collections
 import ctypes
 import datetime
 import os
@@ -18,7 +19,7 @@ import standard
 import storms  # noqa: F401 (fills the table)
 from aging import Ages
 from brokers import OPTIONS, Brokers, flags
-from disks import CHANGES, Disk
+from disks import CHANGES, ROOMY, Disk
 from ledger import Ledger
 from session import Session
 from steps import OPERATIONS
@@ -82,10 +83,26 @@ class Clock:
             self.brokers.set_clock_error(node, seconds)
 
 
+class NodeDisk(Disk):
+    """It tells the brokers of its faults."""
+
+    def __init__(self, brokers, path):
+        super().__init__(path)
+        self.brokers, self.path = brokers, path
+
+    def set_fault(self, calls, *how, **more):
+        self.brokers.set_fault(('calls', self.path), calls != 0)
+        super().set_fault(calls, *how, **more)
+
+    def resize(self, capacity=ROOMY):
+        self.brokers.set_fault(('space', self.path), capacity < ROOMY)
+        super().resize(capacity)
+
+
 class WorldBrokers(Brokers):
     """With program='library', node 1 has the library's defaults. defaults: the model's options are left out."""
 
-    tool, files = 'http', files
+    tool, files, shares_machine = 'http', files, False
     losses = ('all',)  # of unsynced changes. A kill draws one of these
 
     def __init__(self, folder, clock=False, defaults=False, **setup):
@@ -101,7 +118,8 @@ class WorldBrokers(Brokers):
         self.lists = {} if self.single else dict.fromkeys(self.founders, self.list_of(self.founders))
 
         files.make_directory(folder)
-        self.disks, self.store_disk = {}, self.store and Disk(self.store)
+        self.started, self.kills = {}, collections.Counter()  # by node
+        self.disks, self.store_disk = {}, self.store and NodeDisk(self, self.store)
 
     def list_of(self, nodes):
         return ','.join(f'{n}@127.0.0.1:' + ':'.join(map(str, self.ports[n])) for n in sorted(nodes))
@@ -134,7 +152,7 @@ class WorldBrokers(Brokers):
 
     def disk(self, node):
         if node not in self.disks:
-            self.disks[node] = Disk(self.path(node, 'disk'))
+            self.disks[node] = NodeDisk(self, self.path(node, 'disk'))
         return self.disks[node]
 
     def path(self, node, what):
@@ -143,6 +161,7 @@ class WorldBrokers(Brokers):
 
     def kill(self, *nodes, loss=None):
         super().kill(*nodes)
+        self.kills.update(nodes)
         for node in nodes:
             self.disk(node).crash(loss or random.choice(self.losses))
 
@@ -160,10 +179,18 @@ class WorldBrokers(Brokers):
 
     def start(self, node):
         defaults = {} if (node, self.program) == (1, 'library') else SERVER_OPTIONS
+        self.note_fault()
+        self.started[node] = time.monotonic()
         self.processes[node] = self.spawn(node, 'start', *flags(defaults | self.options_of(node)))
 
     def pause(self, node):
+        self.set_fault(('process', node), True)
         self.processes[node].send_signal(signal.SIGSTOP)
+
+    def delay(self, sender, receiver, ns):
+        """Of the network in one direction. 0 heals it."""
+        self.set_fault(('delay', sender, receiver), ns > 0)
+        kernel.delay(self.hosts[sender], self.hosts[receiver], ns)
 
     def note(self, node, text):
         with open(self.path(node, 'log'), 'a') as log:
@@ -216,8 +243,8 @@ class WorldSession(Session):
     def cut(self, node, others, ns=kernel.NEVER):
         """Delays the network between them in both directions. 0 heals it."""
         for other in others:
-            kernel.delay(self.brokers.hosts[node], self.brokers.hosts[other], ns)
-            kernel.delay(self.brokers.hosts[other], self.brokers.hosts[node], ns)
+            self.brokers.delay(node, other, ns)
+            self.brokers.delay(other, node, ns)
 
     def play_step(self, seed, name, arguments):
         """Each step has its own schedule, so it runs much the same when the shrinker has dropped others.

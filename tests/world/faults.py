@@ -8,8 +8,8 @@ import time
 
 import kernel
 import membership
-from verdicts import Refused, Unknown
-from workload import PARTITIONS, Client
+from verdicts import Unknown
+from workload import PARTITIONS, StormClient
 
 from lib.waiting import NotYet
 
@@ -59,7 +59,7 @@ class Faults:
 
     def delay(self, sender, receiver, ns):
         self.delays[sender, receiver] = ns
-        kernel.delay(self.brokers.hosts[sender], self.brokers.hosts[receiver], ns)
+        self.brokers.delay(sender, receiver, ns)
 
     # The faults
 
@@ -93,6 +93,7 @@ class Faults:
             self.delay(node, other, random.randrange(kernel.SECOND))
 
     def reset(self, node, other, *_):
+        self.brokers.note_fault()
         kernel.reset(self.brokers.hosts[node], self.brokers.hosts[other])
 
     def move(self, node, *others):
@@ -102,8 +103,8 @@ class Faults:
         request = {'TimeoutMs': 1000, 'Topics': [{'Name': self.topic, 'Partitions': partitions}]}
 
         self.has_pair |= len(replicas) == 2
-        with contextlib.suppress(NotYet, Unknown, Refused):
-            Client(self.brokers, node).call('AlterPartitionReassignments', 0, **request)
+        with contextlib.suppress(NotYet, Unknown):
+            StormClient(self.brokers, node).call('AlterPartitionReassignments', 0, **request)
 
     def lose_disk(self, node, *_):
         if not self.lost:

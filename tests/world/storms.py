@@ -1,11 +1,11 @@
 """Clients run side by side while faults strike. Then all heals, and their history is checked against the logs."""
 
-import contextlib
 import random
 import time
 
 from faults import OF_CLUSTERS, OF_NODES, Faults
 from host_clients import Applications
+from refusals import CODES
 from steps import operation
 from turns import Thread
 from verdicts import PATIENCE_S, Refused, given, require, same
@@ -87,8 +87,11 @@ def ensure(s, topic, exists):
     def change():
         api = s.admin('kafka')
         if (topic in s.agreed('kafka', lambda api: api.topics())) != exists:
-            with contextlib.suppress(Refused):  # an earlier try may have had its effect
+            try:
                 api.create(topic, PARTITIONS, {'undo.ms': '0'}) if exists else api.delete(topic)
+            except Refused as e:
+                if e.args[0] not in CODES['taken' if exists else 'missing']:  # an earlier try may have had its effect
+                    raise
             raise NotYet(topic)
 
     s.wait(change, 'the topics of a storm cannot be changed')

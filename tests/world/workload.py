@@ -7,6 +7,7 @@ import time
 
 from interfaces import batches
 from interfaces.kafka import Kafka, one
+from refusals import CODES
 from verdicts import Refused, Unknown, require
 
 from lib import raw, security
@@ -14,7 +15,6 @@ from lib.waiting import NotYet
 
 PARTITIONS = 2
 TIMEOUT_S, PAUSE_S = 3, 0.3
-UNKNOWN_TOPIC = 3
 
 
 class Client(Kafka):
@@ -30,19 +30,6 @@ class Client(Kafka):
         assert not self.user or security.log_in(connection, self.user) == 0
         return connection
 
-    def retried(self, call):
-        """As real clients do, it asks another node for the metadata after a failure."""
-        while True:
-            try:
-                return call()
-            except (NotYet, Unknown):
-                pass
-            except Refused as e:
-                if e.args[0] != UNKNOWN_TOPIC:
-                    raise
-            self.node = random.choice(self.brokers.founders)
-            pause()
-
     def fetch(self, topic, partition, position, node=None):
         """Returns committed rows, and the next position."""
         asked = [{'Partition': partition, 'FetchOffset': position, 'PartitionMaxBytes': 1 << 20}]
@@ -50,6 +37,26 @@ class Client(Kafka):
         topics = [{'Topic': topic, 'Partitions': asked}]
         response = self.call('Fetch', 11, node, IsolationLevel=1, RackId=f'rack{node}', Topics=topics)
         return batches.decode(response['Responses'][0]['Partitions'][0], position)
+
+
+class StormClient(Client):
+    """Each of its unknown outcomes needs a fault."""
+
+    def call(self, *how, **request):
+        began = time.monotonic()
+        try:
+            return super().call(*how, **request)
+        except Unknown as e:
+            require(self.brokers.explains(e, began), 11, "a storm's request fails without a fault", e)
+            raise
+
+    def retried(self, call):
+        """As real clients do, it asks another node for the metadata after a failure."""
+        while True:
+            with contextlib.suppress(NotYet, Unknown):
+                return call()
+            self.node = random.choice(self.brokers.founders)
+            pause()
 
 
 def pause():
@@ -62,10 +69,11 @@ class Workload:
         self.s, self.input, self.output = s, f'_in{number}', f'_out{number}'  # the model leaves such names out
         self.acknowledged, self.read, self.copied_to = [], [], 0
         self.stops = False
+        self.late_starts = 0  # the copier's InitProducerId requests that may still arrive, and fence it
 
     def produce(self, partition):
         """An idempotent producer."""
-        c = Client(self.s.brokers)
+        c = StormClient(self.s.brokers)
         producer = c.retried(c.new_producer)
 
         for sequence in itertools.takewhile(lambda _: not self.stops, itertools.count()):
@@ -75,26 +83,39 @@ class Workload:
             pause()
 
     def consume(self):
-        c, position = Client(self.s.brokers), 0
+        c, position = StormClient(self.s.brokers), 0
         while not self.stops:
             rows, position = c.retried(lambda: c.fetch(self.input, 1, position))
             self.read += rows
             pause()
 
     def copy(self):
-        """Copies partition 0 in transactions. After any failure it starts again, from its committed offset."""
-        c = Client(self.s.brokers)
+        """Copies partition 0 in transactions. After a failure it starts again, from its committed offset.
+
+        It has its transactional id to itself, and no storm outlasts a transaction's timeout."""
+        c = StormClient(self.s.brokers)
         while True:
-            producer = c.retried(lambda: c.new_producer(c.transactional_id))
+            producer = c.retried(lambda: self.start_copier(c))
             position = c.retried(lambda: self.committed(c))
             require(position >= self.copied_to, 4, 'a committed transaction loses its offset', position)
             self.copied_to = position
             if self.stops:
                 return
 
-            with contextlib.suppress(NotYet, Unknown, Refused):
-                self.copy_with(c, producer)
+            try:
+                with contextlib.suppress(NotYet, Unknown):
+                    self.copy_with(c, producer)
+            except Refused as e:
+                require(e.args[0] in CODES['fenced'] and self.late_starts, 4, 'a valid transaction is refused', e)
+                self.late_starts -= 1
             pause()
+
+    def start_copier(self, c):
+        try:
+            return c.new_producer(c.transactional_id)
+        except Unknown as e:
+            self.late_starts += 'InitProducerId' in e.args
+            raise
 
     def committed(self, c):
         asked = {'GroupId': self.input, 'Topics': [{'Name': self.input, 'PartitionIndexes': [0]}]}

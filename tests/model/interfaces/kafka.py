@@ -1,5 +1,6 @@
 """Kafka's protocol. Requests go to the leader or coordinator, and connections stay open across steps."""
 
+import time
 import uuid
 
 from brokers import TRANSACTION_MS
@@ -22,6 +23,15 @@ TRANSACTIONAL_ID_NOT_FOUND = 105
 RETRIABLE = {5, 6, 14, 15, 16, 19, 41, 51, 56, 74, 75, 78, 88}
 TIMED_OUT = {7, 20}
 TIMEOUT_MS = 30000
+IDLE_S = 540  # as in Java's client: the broker closes a connection after ten minutes
+
+
+class Closed(Unknown):
+    """The broker has closed the connection, at some time since its last request."""
+
+    def __init__(self, since, *details):
+        super().__init__(*details)
+        self.since = since
 
 
 def errors(response):
@@ -46,7 +56,7 @@ class Kafka:
 
     def __init__(self, brokers, node, user):
         self.brokers, self.node, self.user = brokers, node, user if brokers.users else None
-        self.connections = {}  # by process
+        self.connections, self.used = {}, {}  # by process
 
     def connect(self, node):
         return security.connect(self.brokers.address_of(node), self.user)
@@ -56,13 +66,19 @@ class Kafka:
         process = self.brokers.processes.get(node)
         check_settled(process, f'{api} is for node {node}, which is down')
 
+        now = time.monotonic()
+        if process in self.connections and now - self.used[process] > IDLE_S:
+            self.connections.pop(process).close()
+        since = self.used[process] if process in self.connections else now
+        self.used[process] = now
+
         try:
             if process not in self.connections:
                 self.connections[process] = self.connect(node)
             response = messages.call(self.connections[process], api, version, **request)
         except OSError as e:
             self.connections.pop(process, None)
-            raise Unknown(api, e) from None
+            raise (Closed(since, api, e) if isinstance(e, ConnectionError) else Unknown(api, e)) from None
 
         for code in errors(response):
             if code in RETRIABLE:
