@@ -13,6 +13,7 @@
 #include "node/telemetry/group_lag.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "broker/core/broker.h"
 #include "broker/service/task.h"
@@ -401,12 +402,20 @@ static void start(cnk_telemetry *telemetry) {
     cnk_service_sleep(&s->task, 0, begin_round);
 }
 
+/* A view's group has no consumers, and clients cannot delete it. */
+static void raise_unread(cnk_problems *problems, const struct cnk_unread_group *group) {
+    const bool is_view = strncmp(group->id, CNK_COORD_VIEW_GROUP, strlen(CNK_COORD_VIEW_GROUP)) == 0;
+    const char *advice = is_view ? ". It belongs to a view, and clients cannot delete it. Resume or drop the view" : "";
+
+    cnk_problem_raise(problems, CNK_PROBLEM_UNREAD_EXPIRED, group->id,
+                      "%llu offsets were deleted before group %s had read them%s", (unsigned long long)group->offsets,
+                      group->id, advice);
+}
+
 void cnk_telemetry_group_lag_survey(cnk_telemetry *telemetry, bool is_asking) {
     const cnk_unread_groups *unread = &telemetry->unread;
     for (const struct cnk_unread_group *group = unread->at; group < unread->at + unread->count; group++)
-        cnk_problem_raise(telemetry->rt->problems, CNK_PROBLEM_UNREAD_EXPIRED, group->id,
-                          "%llu offsets were deleted before group %s had read them", (unsigned long long)group->offsets,
-                          group->id);
+        raise_unread(telemetry->rt->problems, group);
 
     const chronik_loop *loop = telemetry->rt->shards[0].loop;
     const uint64_t now = loop->ops->now_ns(loop->self);
