@@ -12,6 +12,7 @@ from interfaces.kafka import one
 from interfaces.routes import row
 from operations.takes import LAST_ATTEMPT
 from operations.transactions import new_producer
+from operations.view import has_source
 from steps import operation
 from verdicts import given, require, same
 
@@ -74,8 +75,6 @@ class Ages:
                     m.drop()
 
     def sleep_until(self, moment):
-        if moment - time.time() > MINUTE:
-            self.s.client.cache_clear()  # the broker closes idle connections
         time.sleep(max(0, moment - time.time()) + 0.001)
 
     def mortals(self):
@@ -238,20 +237,35 @@ def unlock(s, held):
         r.job = 'waiting' if job['deliveries'] < LAST_ATTEMPT else 'unsure'
 
 
-def check_health(s):
-    """A node that has been left alone lists no problem."""
-    expected = {'view-paused', 'view-waiting'} if s.model.view else set()
-    if any(t.commits for t in s.model.topics.values()):
-        expected.add('unread-expired')
-    if any(name in ('restore', 'configure') or arguments.get('options') for name, arguments in s.steps):
-        expected.add('deletion-pending')
-    if s.ages and s.ages.is_in_grace():
-        expected |= {'clock-jumped', 'deletion-pending'}
+def is_expected(s, node, problem):
+    """Whether the model knows of its cause, which chronik-problems(7) gives."""
+    code, view = problem['code'], s.model.view
+    view_may_stop = view and (view.may_pause or not has_source(s, view))
+    is_in_grace = s.ages and s.ages.is_in_grace()
 
-    for node in s.brokers.processes if len(s.brokers.processes) == len(s.brokers.founders) else ():
+    if code in ('view-paused', 'view-waiting'):
+        return view_may_stop
+    if code == 'unread-expired' and problem['subject'].startswith('__view.'):
+        return view_may_stop
+    if code == 'unread-expired':
+        return any(t.commits for t in s.model.topics.values())
+
+    if code == 'deletion-pending':
+        return is_in_grace or any(name in ('restore', 'configure') or how.get('options') for name, how in s.steps)
+    if code == 'clock-jumped':
+        return is_in_grace
+    if code == 'restart-loop':
+        return s.brokers.kills[node] >= 3 and time.monotonic() - s.brokers.started[node] < 10 * MINUTE + LAG
+    if code in ('node-down', 'under-replicated'):
+        return len(s.brokers.processes) < len(s.brokers.founders)
+    return problem['severity'] == 'unfit'
+
+
+def check_health(s):
+    """A node that has been left alone lists no problem without a cause."""
+    for node in s.brokers.processes:
         problems = s.wait(lambda: s.client('http', node).ask('GET /admin/status'), 'there is no status')['problems']
-        listed = [p for p in problems if p['severity'] != 'unfit' and p['code'] not in expected]
-        same(listed, [], 14, 'a healthy node lists a problem')
+        same([p for p in problems if not is_expected(s, node, p)], [], 14, 'a healthy node lists a problem')
 
 
 @operation('time', weight=5, blames=15, seconds=(DAY, *(10, 5 * MINUTE, HOUR, 8 * HOUR) * 3, DAY, 3 * DAY, 14 * DAY))
@@ -261,7 +275,7 @@ def idle(s, seconds):
         seconds = min(seconds, CLUSTER_WAIT_MAX)
 
     s.ages.pass_time(seconds)
-    if seconds >= HOUR:
+    if seconds >= (HOUR if s.brokers.single else CLUSTER_WAIT_MAX):
         check_health(s)
 
 

@@ -157,6 +157,35 @@ def test_compaction_keeps_up_with_a_trickle_behind_a_long_history(s):
         write('0')
 
 
+@scene(aging=True, nodes=3)
+def test_a_paused_view_gets_its_own_advice_for_expired_records(s):
+    s.create()
+    s.produce()
+    s.create_view()
+    time.sleep(20)  # it commits its position
+    s.admin('http').sql('ALTER MATERIALIZED VIEW v PAUSE')
+    s.model.view.may_pause = True
+
+    s.produce(count=3)
+    for _ in range(6):
+        s.idle()
+
+    problems = [p for node in (1, 2, 3) for p in s.client('http', node).ask('GET /admin/status')['problems']]
+    (cause,) = (p['cause'] for p in problems if p['code'] == 'unread-expired')
+    assert 'Resume or drop the view' in cause, cause
+
+
+@pytest.mark.parametrize('is_down', [False, True])
+def test_an_idle_cluster_lists_only_true_problems(is_down):
+    with with_mortals(nodes=3) as s:
+        for _ in range(3):
+            s.restart()
+        if is_down:
+            s.stop_node()
+        for _ in range(3):
+            s.idle()
+
+
 def test_a_deleted_topic_expires_on_time_after_a_corrected_jump():
     with Sequence(seeds=1, aging=True) as s:
         s.create()
