@@ -2299,7 +2299,7 @@ START_TEST(a_pack_that_was_put_aside_keeps_its_number) {
     ck_assert_int_eq(unlink(w.catalog), 0); /* it would know the number */
     chronik_error err = CHRONIK_ERROR_INIT;
     ck_assert_int_eq(chronik_io_posix_new(NULL, &err, &real), 0);
-    ck_assert_int_eq(check_tier(true), CHRONIK_ECORRUPT);
+    ck_assert_int_eq(check_tier(true), 0);
     ck_assert_ptr_nonnull(strstr(sentences, "nobody knows what it held"));
     chronik_io_posix_free(real);
     ck_assert_int_eq(access(aside, F_OK), 0);

@@ -108,7 +108,6 @@ def replace(s, node):
 
 
 def repair(s, node, cut_after):
-    """Returns whether fsck calls the directory sound."""
     b, anyway = s.brokers, ['anyway'] * (not s.brokers.single)
     code, said = b.fsck(node)
     require(code != 0, 23, 'fsck misses damage that stops a node', said)
@@ -116,8 +115,19 @@ def repair(s, node, cut_after):
     for word in 'cut', 'quarantine':
         if cut_after is not None:
             b.interrupt(node, cut_after, 'fsck', word, *anyway, '--data-dir', b.path(node, 'data'))
-        code, _ = b.fsck(node, word, *anyway)
-    return code == 0
+        code, said = b.fsck(node, word, *anyway)
+    require(code == 0, 11, 'a repair fails', said)
+
+
+def restore_identity(s, node, backup):
+    """No repair makes this file. Only a single node has a spare, and each backup has it: chronikd(1), "Reference"."""
+    b, path = s.brokers, s.brokers.path(node, 'data/identity')
+    advice = '`cp identity.copy identity`' if b.single else 'restore the file from a backup'
+    code, said = b.fsck(node)
+    require(code != 0 and advice in said, 23, 'fsck gives no advice for a damaged identity', said)
+
+    files.remove(path)
+    files.write(path, files.read(f'{path}.copy') if b.single else backup)
 
 
 @operation(
@@ -126,25 +136,25 @@ def repair(s, node, cut_after):
 def spoil_file(s, which, pattern, how, stop, cut_after):
     """cut_after: the power fails at that call of each first repair."""
     b, node = s.brokers, node_of(s, which)
-    data, intact = b.path(node, 'data'), b.path(node, 'intact')
+    data = b.path(node, 'data')
     shut_down(s, node, stop)
-    files.copy(data, intact)
-    logged = len(b.log(node))
+    logged, identity, spoilt = len(b.log(node)), files.read(f'{data}/identity'), None
 
     if paths := [path for path in fnmatch.filter(files.walk(data), f'{data}/{pattern}') if files.size(path) > 0]:
-        damage(s, node, random.choice(paths), how)
+        damage(s, node, spoilt := random.choice(paths), how)
 
     if s.ledger.replicas > 1:
         if not starts(s, node):
             replace(s, node)
     elif not serves(s, node):
-        if not repair(s, node, cut_after):
-            replace_directory(s, node, intact)
+        if spoilt == f'{data}/identity':
+            restore_identity(s, node, identity)
+        else:
+            repair(s, node, cut_after)
         require(serves(s, node), 11, 'a repaired node does not serve')
 
     s.start_nodes()
     write_off_reported(s, b.log(node)[logged:])
-    files.remove(intact)
     s.ledger.await_service()
 
 

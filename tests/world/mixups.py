@@ -93,7 +93,7 @@ def cut(s, first, last=None):
     behind = log.rindex(last) + BLOCK if last else len(log.rstrip(b'\0'))
     begin, end = log.index(first) // BLOCK * BLOCK, behind // BLOCK * BLOCK
     files.write(path, b'?' * (end - begin), begin)
-    assert repair(s, 1, None)
+    repair(s, 1, None)
 
 
 def fork(s):

@@ -234,14 +234,12 @@ static int check_files(const chronik_io *io, const char *dir, unsigned flags, cn
     return rc;
 }
 
-/* A repair reports a pack of unknown content as damage, although it fills the gap. So a silent check decides. */
 int cnk_directory_repair(const chronik_io *io, const char *dir, const cnk_identity *identity,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    teller t = {.line = line, .arg = arg}, silent = {0};
+    teller t = {.line = line, .arg = arg};
 
-    int rc = check_files(io, dir, CHRONIK_FSCK_CUT | CHRONIK_FSCK_QUARANTINE, *identity, &t, 0, &why);
-    if (rc == CHRONIK_ECORRUPT) rc = check_files(io, dir, 0, *identity, &silent, 0, &why);
+    const int rc = check_files(io, dir, CHRONIK_FSCK_CUT | CHRONIK_FSCK_QUARANTINE, *identity, &t, 0, &why);
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 

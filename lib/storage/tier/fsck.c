@@ -208,7 +208,8 @@ static int salvage(checker *k, const char *path, uint64_t seq, chronik_error *er
     return rc;
 }
 
-/* 0: what was whole of it is in use, and it is put aside. ECORRUPT: it is put aside, and nobody knows what it held. */
+/* Puts the pack aside, after its whole entries have gone to a new one. If its content is unknown, the comparison with the WAL
+ * finds the missing ranges, and fills them. */
 static int replace(checker *k, uint64_t seq, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_pack_report report = {0};
@@ -235,10 +236,7 @@ static int replace(checker *k, uint64_t seq, chronik_error *err) {
     }
     rescue_end(k);
     cnk_pack_unref(old);
-    if (rc == 0 || unknown) {
-        int moved = put_pack_aside(k, seq, &why);
-        if (moved) rc = moved;
-    }
+    if (rc == 0 || unknown) rc = put_pack_aside(k, seq, &why);
     if (rc && err) *err = why;
     cnk_pack_list_free(&list);
     cnk_free(path);

@@ -353,7 +353,7 @@ void cnk_tier_stats_get(cnk_tier *tier, cnk_tier_stats *ret_stats); /* any threa
 
 /* For fsck, with no node running: checks every pack in the directory, and the catalog file. `say` gets a sentence for each
  * thing that is wrong, and one for each pack. `quarantine`: damaged packs, and a catalog file in which something is wrong, are renamed to
- * ….damaged. 0: all sound, or a catalog file that ends early (which does no harm); ECORRUPT, EIO.
+ * ….damaged. 0: all sound or repaired, or a catalog file that ends early (which does no harm); ECORRUPT, EIO.
  * `outcomes`: of log/markers.h, by stream; a repair rebuilds the markers of transactions from them. May be NULL. */
 int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcomes, bool quarantine,
                    void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err);
