@@ -17,6 +17,7 @@
 #include "cold_read.h"
 #include "leave_libcheck.h"
 #include "platform/base/crc32c.h"
+#include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/rng.h"
 #include "platform/io/event.h"
@@ -98,6 +99,7 @@ static _Atomic bool full;         /* packs get no space */
 static _Atomic bool no_dir_sync;  /* of theirs */
 static bool one_name;             /* files cannot have two */
 static _Atomic bool catalog_full; /* the catalog file cannot be written */
+static const char *unreadable;    /* the path of a file that cannot be opened, or NULL */
 static _Atomic bool hasty;        /* the clock is seconds ahead whenever it is looked at */
 static _Atomic(chronik_file *) pack_files[4096];
 
@@ -121,6 +123,7 @@ static int f_open(void *d, const char *path, unsigned flags, chronik_error *err,
     if (first) first();
     int rc = fault(ours, err);
     if (catalog_full && strstr(path, "/packs/catalog")) rc = CHRONIK_ENOSPC;
+    if (unreadable && strcmp(path, unreadable) == 0) rc = cnk_error(err, CHRONIK_EIO, 0, "%s: injected", path);
     if (rc == 0) rc = real->disk_ops->open(d, path, flags, err, ret);
     if (rc == 0 && ours) atomic_store(slot_of(*ret), *ret);
     return rc;
@@ -2314,6 +2317,28 @@ START_TEST(a_pack_that_was_put_aside_keeps_its_number) {
 }
 END_TEST
 
+/* The disk reads other files, so the pack is at fault. */
+START_TEST(a_start_reports_a_pack_that_stays_unreadable) {
+    char path[200];
+    (void)world_with_packs();
+    unsigned last = 64;
+    do pack_path(path, --last);
+    while (access(path, F_OK) != 0);
+
+    unreadable = path;
+    w.attach_may_fail = true;
+    world_open();
+    ck_assert_int_gt(w.damaged, 0);
+    world_close();
+
+    unreadable = NULL;
+    w.damaged = 0;
+    world_open();
+    ck_assert_msg(w.damaged == 0, "%s", w.damage.text);
+    world_remove();
+}
+END_TEST
+
 /* Only the catalog file knows what a pack held: its offsets stay empty, and its neighbours' are read. */
 START_TEST(a_pack_that_is_cut_leaves_its_offsets_empty) {
     char path[200];
@@ -2710,6 +2735,7 @@ int main(void) {
     tcase_add_loop_test(t, each_failed_call_is_survived, 0, 2);
     tcase_add_test(t, what_is_missing_to_the_end_is_asked_for_and_told);
     tcase_add_loop_test(t, damage_takes_its_range_and_nothing_else, 0, 4);
+    tcase_add_test(t, a_start_reports_a_pack_that_stays_unreadable);
     tcase_add_test(t, a_pack_that_is_cut_leaves_its_offsets_empty);
     tcase_add_loop_test(t, a_repair_survives_each_failed_call, 0, 2);
     tcase_add_test(t, damage_in_the_wal_keeps_one_stream_there);

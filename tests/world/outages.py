@@ -110,8 +110,9 @@ def power_fails(s, which, of, calls, after, during, everywhere):
 
 @operation('outages', 6, 8, calls=tuple(CALLS), during=DURING, count=(1, 1, 3, 1000), error=('EIO', 'ENOSPC'), **PLACES)
 def calls_fail(s, which, of, calls, after, during, count, error):
-    """The node goes on, or ends with an error."""
+    """The node goes on, or ends with an error. One failed call is no damage."""
     node, disk = prepare(s, which, of, during)
+    logged = len(s.brokers.log(node))
     disk.fail(CALLS[calls], after, count, errno.EIO if calls == 'read' else getattr(errno, error))
     provoke(s, node, disk, during)
 
@@ -123,9 +124,10 @@ def calls_fail(s, which, of, calls, after, during, count, error):
     if has_ended(s, node):
         require(of == 'node' or during == 'start', 11, 'a node ends because of its store')
         s.brokers.disk(node).crash('some' if after % 2 else 'none')
-    elif calls == 'read' and 'data-damaged' in problems(s, node):  # it takes an unreadable pack for a damaged one
-        s.brokers.stop('stop', node)
     resume(s)
+
+    said = s.brokers.log(node)[logged:]
+    require(count > 1 or '[data-damaged]' not in said, 22, 'one failed call is taken for damage', said)
 
 
 @operation('outages', blames=8, calls=tuple(CALLS), seconds=(None, None, 0.05, 4), **PLACES)

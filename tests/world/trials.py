@@ -61,13 +61,6 @@ class Trial:
                 if code := b.processes.popitem()[1].wait(RETRY_S):
                     self.note_death(b, code)
 
-    def restart_if_damaged(self):
-        """A pack that a start could not read counts as damaged until the next start."""
-        problems = [problem['code'] for problem in self.http.ask('GET /admin/status')['problems']]
-        require(self.forks.fault == 'disk' and 'data-damaged' in problems, 22, 'a read is refused', problems)
-        self.stop()
-        self.note_death(self.b, 0)
-
     def command(self, *words, unless=lambda: False):
         while not unless() and (code := self.b.run(1, *words, '--data-dir', self.b.path(1, 'data'))[0]):
             self.note_death(self.b, code)
@@ -86,8 +79,7 @@ class Trial:
             except (Refused, Unknown, NotYet) as e:
                 if isinstance(e, Refused) and tries > 1 and e.args[0] == done:
                     return None
-                if e.args[0] == CORRUPT_MESSAGE:
-                    self.restart_if_damaged()
+                require(e.args[0] != CORRUPT_MESSAGE, 22, 'a read is refused', repr(e))
                 require(time.monotonic() < end, 11, f'{call.__name__} never succeeds', repr(e))
             time.sleep(pause := min(2 * pause, 10))
 
@@ -128,6 +120,9 @@ class Trial:
 
     def finish(self):
         self.compare_rows()
+        listed = [problem['code'] for problem in self.ask('GET /admin/status')['problems']]
+        require('data-damaged' not in listed, 22, 'one failed call is taken for damage')
+
         self.stop()
         for b in self.sites:
             for disk in filter(None, [*b.disks.values(), b.store_disk]):

@@ -49,6 +49,7 @@ int cnk_pack_check(const chronik_io *io, const char *path, void (*say_fn)(void *
     check k = {.say = say_fn, .arg = say_arg, .err = err};
     chronik_error why = CHRONIK_ERROR_INIT;
     int rc = cnk_pack_open(io, path, &why, &k.pack);
+    if (rc == CHRONIK_EIO) rc = cnk_pack_open(io, path, &why, &k.pack);
     if (rc) {
         say(&k, "%s", why.text);
         return cnk_error_because(err, rc, &why);
@@ -104,7 +105,8 @@ static int check_all(check *k) {
 
 static int check_header(check *k) {
     size_t skew;
-    int rc = cnk_pack_read(k->pack, 0, CNK_PACK_ALIGN, k->buf, k->err, &skew);
+    int rc = cnk_pack_read(k->pack, 0, CNK_PACK_ALIGN, k->buf, NULL, &skew);
+    if (rc) rc = cnk_pack_read(k->pack, 0, CNK_PACK_ALIGN, k->buf, k->err, &skew);
     if (rc) return rc;
     const uint8_t *h = k->buf;
     if (cnk_load_le64(h) == PACK_MAGIC && cnk_load_le16(h + 8) == PACK_VERSION && cnk_load_le16(h + 10) == 0 &&

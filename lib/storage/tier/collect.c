@@ -152,13 +152,18 @@ static void catalog_done(cnk_tier *t) {
     cnk_tier_move(t);
 }
 
-/* Says what became of the old packs. 0, or why a new one could not be written. */
+/* Says what became of the old packs. 0, or why the tier has to pause. */
 static int old_done(cnk_tier *t, const tier_job *j) {
     cnk_pack *at = j->old[j->old_at];
     const int rc = j->code;
     const int cause = rc ? j->error.sys_errno : 0;
     const bool no_room = rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM || cause == EFBIG || cnk_lacks_descriptors(cause);
     const bool write_failed = rc == CHRONIK_EIO && j->what == JOB_REWRITE && !j->is_old_unreadable;
+
+    if (rc == CHRONIK_EIO && !no_room && !write_failed && !((tier_pack *)at->owner)->has_failed) {
+        ((tier_pack *)at->owner)->has_failed = true;
+        return rc; /* the job is repeated after a pause */
+    }
 
     if (j->sorts && rc != CHRONIK_EBUSY) ((tier_pack *)at->owner)->sort_tried = true;
     if (rc == 0) {

@@ -1,5 +1,7 @@
 /* Reads entries of every kind by their index: for members of a group that were away for longer than the log reaches back.
  *
+ * Callers take an I/O error for damage, so a read that fails with one is repeated once.
+ *
  * Any thread may read, and blocks. */
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
@@ -142,7 +144,8 @@ static int read_range(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t las
 
 int cnk_tier_entries_left(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t last, uint32_t bytes_max,
                           cnk_tier_entries *ret, uint64_t *ret_next, chronik_error *err) {
-    return read_range(t, stream, index, last, bytes_max, true, ret, ret_next, err);
+    const int rc = read_range(t, stream, index, last, bytes_max, true, ret, ret_next, err);
+    return rc == CHRONIK_EIO ? read_range(t, stream, index, last, bytes_max, true, ret, ret_next, err) : rc;
 }
 
 int cnk_tier_range_check_step(cnk_tier *t, cnk_tier_range_check *r, uint32_t bytes_max, chronik_error *err,
@@ -187,8 +190,8 @@ static int read_block(cnk_tier *t, const place *p, uint64_t *next, uint32_t byte
     return rc ? rc : more < 0 ? more : 0;
 }
 
-int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t bytes_max, cnk_tier_entries *ret,
-                          chronik_error *err) {
+static int read_gapless(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t bytes_max, cnk_tier_entries *ret,
+                        chronik_error *err) {
     window w = {0};
     bool gap = false;
     int rc = 0;
@@ -208,6 +211,12 @@ int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t
     }
     if (w.pages) cnk_pages_free(w.pages, w.capacity);
     return ret->count > 0 ? 0 : rc ? rc : CHRONIK_ENOTFOUND;
+}
+
+int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t bytes_max, cnk_tier_entries *ret,
+                          chronik_error *err) {
+    const int rc = read_gapless(t, stream, index, bytes_max, ret, err);
+    return rc == CHRONIK_EIO ? read_gapless(t, stream, index, bytes_max, ret, err) : rc;
 }
 
 /* Compaction keeps the entry that begins a term. So a removed entry has the term of the row before it. */

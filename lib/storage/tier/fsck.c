@@ -360,7 +360,7 @@ int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcome
     int catalog = 0, rc = cnk_tier_names_list(&k.names, err);
     /* A repair that was killed may have put packs aside, which a power cut would bring back. */
     if (rc == 0 && quarantine) rc = io->disk_ops->sync_dir(io->disk, dir, err);
-    if (rc == 0) rc = cnk_tier_rosters_read(&k.names, err);
+    if (rc == 0) rc = cnk_tier_rosters_read(&k.names, NULL, err);
     if (rc == 0) check_rosters(&k);
     if (rc == 0 && k.names.has_catalog_before) rc = cnk_tier_catalog_before_read(io, dir, &k.before, err);
     if (rc == 0) rc = catalog = check_catalog(&k, err);
@@ -586,7 +586,7 @@ static int repair(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_
                   chronik_error *err) {
     int rc = cnk_tier_dir_make(k->io, k->dir, err);
     if (rc == 0) rc = cnk_tier_names_list(&k->names, err);
-    if (rc == 0) rc = cnk_tier_rosters_read(&k->names, err);
+    if (rc == 0) rc = cnk_tier_rosters_read(&k->names, t->wal, err);
     if (rc == 0) rc = cuts ? cut_back(k, t, streams, count, err) : mend_holes(k, t, streams, count, err);
     cnk_tier_names_free(&k->names);
     return rc;

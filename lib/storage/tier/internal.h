@@ -73,6 +73,7 @@ typedef struct tier_pack {
     bool followed;            /* it has been tried with the packs that hold its streams' earlier entries */
     bool sort_tried;          /* it is scattered, and is not sorted again before the next start */
     bool suspect;             /* it may have bytes of deleted records, and is to be written anew: erase.c */
+    bool has_failed;          /* a job has met an I/O error in it; after a second one it is spoilt */
     bool spoilt;              /* damaged, which has been told: neither thinned out, merged nor deleted */
     bool far;                 /* a segment: in a tier_stored, not in tier->packs */
     bool checked, committed;  /* of a segment: the last look has found it; it is one for good */
@@ -780,7 +781,8 @@ typedef struct tier_roster {
     uint64_t seqs[];
 } tier_roster;
 int cnk_tier_roster_parse(const uint8_t *bytes, size_t len, tier_roster **ret_roster); /* ECORRUPT, ENOMEM */
-int cnk_tier_rosters_read(cnk_tier_names *n, chronik_error *err); /* those that can be read; raises seq_max */
+/* Reads the rosters, and raises seq_max. It passes over one that fails twice, unless `wal` cannot be read either; NULL: no such test. */
+int cnk_tier_rosters_read(cnk_tier_names *n, cnk_wal *wal, chronik_error *err);
 bool cnk_tier_roster_admits(const cnk_tier_names *n, const cnk_pack *pack, const cnk_pack_section *x);
 /* Those that could not be read; or, with `needless`, those that have admitted all. */
 int cnk_tier_rosters_remove(const cnk_tier_names *n, bool needless, chronik_error *err);

@@ -114,11 +114,16 @@ int cnk_tier_rosters_take(cnk_tier *t, cnk_tier_roster_taker *take, void *arg, c
     return rc;
 }
 
-int cnk_tier_rosters_read(cnk_tier_names *n, chronik_error *err) {
+int cnk_tier_rosters_read(cnk_tier_names *n, cnk_wal *wal, chronik_error *err) {
     for (size_t i = 0; i < n->roster_names.count; i++) {
         tier_roster *roster = NULL;
         chronik_error why = CHRONIK_ERROR_INIT;
         int rc = read_one(n, n->roster_names.seqs[i], &why, &roster);
+        if (rc == CHRONIK_EIO) {
+            if (wal && (rc = cnk_wal_probe(wal, err)) != 0) return rc;
+            rc = read_one(n, n->roster_names.seqs[i], &why, &roster);
+        }
+
         if (rc && cnk_lacks_descriptors(why.sys_errno))
             return cnk_error_because(err, rc, &why); /* else it would be removed */
         if (rc == 0 && (rc = cnk_map_put(&n->rosters, roster->stream, roster)) != 0) cnk_free(roster);

@@ -61,6 +61,13 @@ static int take_one(cnk_tier *t, uint64_t seq, cnk_map *told, chronik_error *err
     int rc = 0;
     if (!pack || !t->catalog.whole) t->catalog.due = true;
     if (!pack) rc = open_pack(t, seq, &why, &pack);
+
+    /* The verdict holds until the next start. So it needs a second failure, on a disk that reads other files. */
+    if (rc == CHRONIK_EIO) {
+        if ((rc = cnk_wal_probe(t->wal, err)) != 0) return rc;
+        rc = open_pack(t, seq, &why, &pack);
+    }
+
     if (rc == 0 && (rc = cnk_tier_pack_add(t, pack)) == 0) return 0;
     if (rc == CHRONIK_ENOMEM) cnk_error(&why, rc, 0, "%s: no memory to open its packs", t->dir);
     cnk_pack_unref(pack);
@@ -144,7 +151,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     for (size_t i = 0; rc == 0 && tidies && i < n.temporary.count; i++)
         rc = cnk_tier_name_remove(&n, n.temporary.seqs[i], ".tmp", err);
     if (rc == 0) rc = read_catalog(t, &n, &told, &seq_max, err);
-    if (rc == 0) rc = cnk_tier_rosters_read(&n, err);
+    if (rc == 0) rc = cnk_tier_rosters_read(&n, t->wal, err);
     atomic_store(&t->has_rosters, n.rosters.count > 0);
     if (rc == 0 && tidies)
         rc = cnk_tier_rosters_remove(&n, false, err); /* numbers that they know of may be given out again */

@@ -279,6 +279,18 @@ int64_t cnk_wal_file_read_raw(cnk_wal_file *file, uint64_t pos, size_t len, void
     return got;
 }
 
+int cnk_wal_probe(cnk_wal *wal, chronik_error *err) {
+    CNK_ASSERT(wal->locked.ports_count == 0); /* so no file comes or goes */
+    if (wal->locked.files_count == 0) return 0;
+
+    uint8_t *page = cnk_pages_alloc(CNK_WAL_ALIGN);
+    if (!page) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to read it", wal->dir);
+
+    const int64_t got = cnk_wal_file_read_raw(wal->locked.files[0], 0, CNK_WAL_ALIGN, page, err);
+    cnk_pages_free(page, CNK_WAL_ALIGN);
+    return got < 0 ? (int)got : 0;
+}
+
 int cnk_wal_file_read(cnk_wal_file *file, uint64_t pos, uint32_t len, uint32_t crc, void *buf, chronik_error *err) {
     if (len == 0) return 0;
     uint64_t from = pos & ~(uint64_t)(CNK_WAL_ALIGN - 1);

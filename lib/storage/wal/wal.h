@@ -315,6 +315,9 @@ int cnk_wal_file_read(cnk_wal_file *file, uint64_t pos, uint32_t len, uint32_t c
 /* Reads raw bytes of a file, for a conversion that reads it sequentially in large pieces and checks the entries' CRCs
  * itself. pos, len and buf are multiples of 4096. Returns the bytes read (short only at the file's end) or EIO. Jobs. */
 int64_t cnk_wal_file_read_raw(cnk_wal_file *file, uint64_t pos, size_t len, void *buf, chronik_error *err);
+/* Reads one page of the log, to tell a disk that fails as a whole from an unreadable file on it. Returns 0 or the read's
+ * error. Blocks; only before the first port opens. */
+int cnk_wal_probe(cnk_wal *wal, chronik_error *err);
 
 /* Of a pinned file that is sealed: its size, the bytes of it that were written, the entries that streams have in it. */
 typedef struct cnk_wal_file_fill {
