@@ -36,12 +36,13 @@ def move_ledger(s, which):
     node = node_of(s, which)
     given(not s.brokers.single and s.ledger.replicas == 1 and not s.ledger.snapshots)
     s.ledger.await_service()
+    c = s.ledger.client()
     for _ in range(20):
-        s.wait(lambda: s.ledger.append(s.ledger.client(), 500 * KB, [0]), 'the ledger takes no records')
+        s.wait(lambda: s.ledger.append(c, 500 * KB, [0]), 'the ledger takes no records')
 
-    with copies.connection(s.brokers, node) as c:
-        copies.reassign(c, node, TOPIC)
-    until(lambda: s.ledger.client().leaders(TOPIC)[0] == node, 'a partition does not move')
+    with copies.connection(s.brokers, node) as admin:
+        copies.reassign(admin, node, TOPIC)
+    until(lambda: c.leaders(TOPIC)[0] == node, 'a partition does not move')
     settle(s)
 
 

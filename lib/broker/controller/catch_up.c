@@ -204,16 +204,21 @@ static bool compacted(const refill *f, const cnk_wal_place *row) {
     return cnk_tier_dirt_of(f->nodes->broker->options.tier, f->stream, INT64_MAX).clean_to > row->entry.base_offset;
 }
 
+/* Where the fault is here, the member keeps its replica, and another voter takes over. Without one, a snapshot passes over the damage
+ * or lists it. The metadata's state is whole without its entries. */
+static bool waits_for_repair(const refill *f, const cnk_replica *r) {
+    const bool is_damage = cnk_shard_damage_of_entries(f->nodes->shard, r, f->index + 1, f->code);
+    return is_damage && f->stream != CNK_META_STREAM && cnk_replica_config_of(r)->new_.count > 1;
+}
+
 static void read_done(chronik_job *job) {
     refill *f = CNK_CONTAINER(job, refill, job);
     cnk_shard *shard = cnk_nodes_shard(f->nodes);
     const cnk_replica *r = cnk_controller_replica(f->nodes, f->stream);
     chronik_raft_message m;
     f->reading = false;
-    /* Where the fault is here, the member keeps its replica. But the metadata's state is whole without its entries. */
     if (shard->stopping || f->over || r == NULL || cnk_replica_append_of(r, f->member, &m) != 0 ||
-        (!f->stale && cnk_shard_damage_of_entries(f->nodes->shard, r, f->index + 1, f->code) &&
-         f->stream != CNK_META_STREAM)) {
+        (!f->stale && waits_for_repair(f, r))) {
         refill_free(f);
     } else if (f->stale) {
         read_on(f, r);

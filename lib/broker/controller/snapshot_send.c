@@ -12,6 +12,8 @@
 #include "broker/shard/peers.h"
 #include "broker/shard/query_replica.h"
 #include "broker/shard/tiered.h"
+#include "platform/base/assert.h"
+#include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/frame.h"
 #include "replication/cluster/gather.h"
@@ -91,20 +93,31 @@ typedef struct giving {
     bool packed; /* they are in packs; else in the log, whose places stand in the rows */
     bool is_paced, is_read;
     int code;
+    chronik_error why;
     cnk_tier_entries entries;
 } giving;
 
 /* Reads the payloads from row *at on that lie in the same file of the log. */
 static int read_file(giving *g, cnk_gather *gather, size_t *at) {
     cnk_tier_entries *e = &g->entries;
+    const cnk_wal_place *row = &e->rows[*at];
     int rc = 0;
-    cnk_gather_begin(gather, e->rows[*at].file_seq);
+    cnk_gather_begin(gather, row->file_seq);
     for (; rc == 0 && *at < e->count && e->rows[*at].file_seq == gather->file_seq; ++*at)
         rc = cnk_gather_add(gather, g->stream, &e->rows[*at]);
     if (rc != 0 || gather->len == 0) return rc;
     cnk_gather_run(gather, g->nodes->broker->wal);
-    for (size_t i = 0; rc == 0 && i < gather->count; i++) rc = gather->items[i].code;
-    if (rc != 0) return rc == CHRONIK_ENOTFOUND ? CHRONIK_EAGAIN : rc; /* by now they are in a pack */
+
+    for (size_t i = 0; i < gather->count; i++, row++) {
+        rc = gather->items[i].code;
+        if (rc == 0) continue;
+        if (rc == CHRONIK_ENOTFOUND) return CHRONIK_EAGAIN; /* by now they are in a pack */
+
+        e->unread = (cnk_tier_stretch){.first_offset = row->entry.base_offset};
+        return cnk_error(&g->why, rc, 0, "entry %llu in the write-ahead log is unreadable",
+                         (unsigned long long)row->entry.index);
+    }
+
     cnk_write_bytes(&e->bytes, gather->bytes, gather->len);
     return e->bytes.error;
 }
@@ -118,7 +131,7 @@ static int64_t read_step(chronik_job *job) {
     g->is_read = true;
     if (g->packed)
         g->code = cnk_tier_entries_left(broker->options.tier, g->stream, g->index, g->last, g->bytes_max, &g->entries,
-                                        &g->next, NULL);
+                                        &g->next, &g->why);
     for (size_t at = 0; !g->packed && at < g->entries.count && g->code == 0;) g->code = read_file(g, &gather, &at);
     cnk_gather_free(&gather);
     if (!g->is_paced) cnk_wal_pace_bypass(broker->wal);
@@ -167,6 +180,24 @@ static bool has_gap(const cnk_tier_entries *e) {
     return false;
 }
 
+/* No other replica can supply the damaged entries. The state stands for those without wanted records, so the copy goes on behind
+ * them, as it does after compaction. Other damage stops the copy, and is listed. */
+static void pass_or_list(giving *g, const cnk_partition *p) {
+    const cnk_tier_stretch *x = &g->entries.unread;
+    const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
+    const int64_t first_wanted = x->first_offset > start ? x->first_offset : start;
+
+    if (x->last_index < g->next || x->end_offset > first_wanted) {
+        g->why.code = g->code;
+        (void)cnk_shard_damaged(p->shard, p->stream, first_wanted, &g->why);
+        return;
+    }
+
+    CNK_ASSERT(g->packed);
+    g->next = (x->last_index < g->last ? x->last_index : g->last) + 1;
+    g->code = 0;
+}
+
 static void read_done(chronik_job *job) {
     giving *g = CNK_CONTAINER(job, giving, job);
     cnk_shard *shard = cnk_nodes_shard(g->nodes);
@@ -176,9 +207,12 @@ static void read_done(chronik_job *job) {
         g->code = CHRONIK_ECORRUPT;
         g->next = g->index;
     }
-    if (same) (void)cnk_shard_damage_of_entries(g->nodes->shard, r, g->packed ? g->next : g->index, g->code);
+
+    const bool is_damage = same && cnk_shard_damage_of_entries(shard, r, g->packed ? g->next : g->index, g->code);
     if (g->check == NULL) {
-        if (is_overtaken(cnk_shard_partition(shard, g->stream), g->asked.from)) g->code = CHRONIK_ECANCELED;
+        const cnk_partition *p = cnk_shard_partition(shard, g->stream);
+        if (is_damage && p && cnk_replica_config_of(r)->new_.count == 1) pass_or_list(g, p);
+        if (is_overtaken(p, g->asked.from)) g->code = CHRONIK_ECANCELED;
         send_entries(g);
     } else {
         g->check->reading = false;

@@ -39,6 +39,26 @@ static int find(cnk_tier *t, uint64_t stream, uint64_t index, chronik_error *err
     return rc;
 }
 
+static cnk_tier_stretch hole_at(cnk_tier *t, uint64_t stream, uint64_t index) {
+    cnk_tier_stretch found = {0};
+
+    cnk_tier_lock(t);
+    const tier_stream *s = cnk_tier_found_locked(t, stream);
+    for (uint32_t i = 0; s && i < s->hole_count; i++) {
+        const tier_hole *h = &s->holes[i];
+        if (h->first_index <= index && index <= h->last_index)
+            found = (cnk_tier_stretch){h->last_index, h->first_offset, h->end_offset};
+    }
+    cnk_tier_unlock(t);
+    return found;
+}
+
+static cnk_tier_stretch block_stretch(const place *p, uint32_t block) {
+    const cnk_pack_block_row *b = &p->pack->blocks[block];
+    const bool is_last = block + 1 == p->s->block_first + p->s->block_count;
+    return (cnk_tier_stretch){is_last ? p->s->last_index : b[1].first_index - 1, b->base_offset, b->end_offset};
+}
+
 /* From the row's payload on, as much as the window holds, but not beyond the file that it is in. */
 static int read_window(const cnk_pack *pack, const cnk_pack_row *row, window *w, chronik_error *err) {
     const uint64_t end = row->pos < pack->file_bytes ? pack->file_bytes : cnk_pack_bytes(pack);
@@ -52,27 +72,41 @@ static int read_window(const cnk_pack *pack, const cnk_pack_row *row, window *w,
         w->capacity = w->pages ? span : 0;
         if (!w->pages) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to read it", pack->path);
     }
-    const int rc = cnk_pack_read(pack, row->pos, len, w->pages, err, &w->skew);
+
+    int rc = cnk_pack_read(pack, row->pos, len, w->pages, err, &w->skew);
+    if (rc == CHRONIK_EIO) { /* the bad sector may lie behind this payload */
+        len = row->len;
+        rc = cnk_pack_read(pack, row->pos, len, w->pages, err, &w->skew);
+    }
     if (rc) return rc;
+
     w->pack = pack;
     w->from = row->pos;
     w->len = len;
     return 0;
 }
 
+static int take_payload(const cnk_pack *pack, const cnk_pack_row *row, window *w, cnk_writer *to, chronik_error *err) {
+    const bool there = w->pack == pack && row->pos >= w->from && row->pos + row->len <= w->from + w->len;
+    const int rc = there ? 0 : read_window(pack, row, w, err);
+    if (rc) return rc;
+
+    const uint8_t *bytes = w->pages + w->skew + (row->pos - w->from);
+    if (cnk_crc32c(0, bytes, row->len) != row->crc)
+        return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: the payload of an entry fails its checksum", pack->path);
+    cnk_write_bytes(to, bytes, row->len);
+    return to->error;
+}
+
 static int take_row(const cnk_pack *pack, const cnk_pack_row *row, window *w, cnk_tier_entries *ret,
                     chronik_error *err) {
-    const bool there = w->pack == pack && row->pos >= w->from && row->pos + row->len <= w->from + w->len;
-    int rc = row->len > 0 && !there ? read_window(pack, row, w, err) : 0;
-    if (!rc) rc = cnk_array_reserve((void **)&ret->rows, &ret->capacity, ret->count + 1, sizeof *ret->rows);
-    if (rc) return rc;
-    if (row->len > 0) {
-        const uint8_t *bytes = w->pages + w->skew + (row->pos - w->from);
-        if (cnk_crc32c(0, bytes, row->len) != row->crc)
-            return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: the payload of an entry fails its checksum", pack->path);
-        cnk_write_bytes(&ret->bytes, bytes, row->len);
-        if (ret->bytes.error) return ret->bytes.error;
+    int rc = cnk_array_reserve((void **)&ret->rows, &ret->capacity, ret->count + 1, sizeof *ret->rows);
+    if (rc == 0 && row->len > 0) rc = take_payload(pack, row, w, &ret->bytes, err);
+    if (rc) {
+        ret->unread = (cnk_tier_stretch){row->index, row->base_offset, row->base_offset + row->count};
+        return rc;
     }
+
     cnk_wal_place *to = &ret->rows[ret->count++];
     *to = (cnk_wal_place){.entry = {.index = row->index,
                                     .term = row->term,
@@ -97,6 +131,8 @@ static int read_left(cnk_tier *t, const place *p, uint64_t *next, uint64_t last,
     const uint32_t block = cnk_pack_block_of_index(p->pack, p->s, *next), end = p->s->block_first + p->s->block_count;
     tier_rows *rows = NULL;
     cnk_pack_cursor c;
+    ret->unread = block_stretch(p, block);
+
     int rc = cnk_tier_rows_get(t, p->pack, p->instance, block, end, err, &rows);
     int more = rc ? 0 : cnk_pack_cursor_init(&c, p->pack, p->s, block, rows->bytes);
     if (rc == 0 && more == 0) more = cnk_pack_cursor_next(&c);
@@ -111,7 +147,7 @@ static int read_left(cnk_tier *t, const place *p, uint64_t *next, uint64_t last,
     }
     cnk_tier_rows_unref(rows);
     if (rc != 0 || more < 0) return rc ? rc : more;
-    if (!*ret_full) *next = block + 1 < end ? p->pack->blocks[block + 1].first_index : p->s->last_index + 1;
+    if (!*ret_full) *next = block_stretch(p, block).last_index + 1;
     return 0;
 }
 
@@ -127,10 +163,13 @@ static int read_range(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t las
     while (rc == 0 && !full && *ret_next <= last) {
         place p = {0};
         rc = find(t, stream, *ret_next, err, &p);
+        if (rc) ret->unread = hole_at(t, stream, *ret_next);
         if (rc == CHRONIK_ENOTFOUND)
             rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: no pack has entry %llu", (unsigned long long)stream,
                            (unsigned long long)*ret_next);
         if (rc) break;
+
+        ret->unread = (cnk_tier_stretch){p.s->last_index, p.s->first_offset, p.s->end_offset};
         rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, err);
         const size_t had = ret->bytes.len;
         if (rc == 0) rc = read_left(t, &p, ret_next, last, bytes_max, &w, ret, &full, err);

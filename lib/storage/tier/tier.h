@@ -313,11 +313,18 @@ void cnk_tier_take(cnk_tier_port *port, cnk_tier_taking *taking);
 /* For cnk_log_shard.cold. Valid as long as the tier. */
 const cnk_log_cold *cnk_tier_cold(cnk_tier *tier);
 
+/* The entries that one fault hides: those of a payload, a row block, a section or a hole. */
+typedef struct cnk_tier_stretch {
+    uint64_t last_index; /* 0: its extent is unknown */
+    int64_t first_offset, end_offset;
+} cnk_tier_stretch;
+
 /* Entries of every kind that have left the log, as the log had them. Zeroed: empty. */
 typedef struct cnk_tier_entries {
     cnk_wal_place *rows; /* entry and crc */
     size_t count, capacity;
-    cnk_writer bytes; /* their payloads, one after the other */
+    cnk_writer bytes;        /* their payloads, one after the other */
+    cnk_tier_stretch unread; /* after cnk_tier_entries_left has failed: it follows the rows */
 } cnk_tier_entries;
 /* Those from the index on, without a gap, as far as packs have them and `bytes_max` goes, but one. ENOTFOUND: that one is not there. Blocks;
  * any thread. */
