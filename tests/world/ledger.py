@@ -47,6 +47,7 @@ class Ledger:
         self.s, self.replicas, self.logs = s, replicas, [Log() for _ in range(PARTITIONS)]
         self.unsure, self.trimmed = {}, {}  # number → entry. An unsure one may appear at any time
         self.cursor, self.snapshots = None, {}
+        self.outdated_cursor = None  # the one that existed when a single node started on a snapshot
         self.is_refused = False  # for a minute, and nothing has made room since
 
         s.brokers.losses = LOSSES
@@ -223,7 +224,8 @@ def tail(s):
     told = {gap['partition'] for gap in lost}
     new = {(p, at) for p, log in enumerate(s.ledger.logs) for at, e in log.entries.items() if e.written > since}
     skipped = sorted(place for place in new - {row[:2] for row in rows} if place[0] not in told)
-    if skipped and not ('start_on_snapshot' in dict(s.steps) and s.tolerates('notices_an_older_directory')):
+    is_outdated = (cursor, since) == s.ledger.outdated_cursor
+    if skipped and not (is_outdated and s.tolerates('notices_an_older_directory')):
         same(skipped, [], 6, 'a cursor skips records silently')
 
     s.ledger.audit()  # or a record with an unknown outcome would count as new later

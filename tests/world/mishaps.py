@@ -191,6 +191,6 @@ def start_on_snapshot(s):
     s.start_nodes()
 
     if s.brokers.single:
-        s.ledger.logs = logs
+        s.ledger.logs, s.ledger.outdated_cursor = logs, s.ledger.cursor
     accept_halt(s, node)
     write_off_reported(s, s.brokers.log(node)[logged:])
