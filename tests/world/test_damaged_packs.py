@@ -99,6 +99,31 @@ def test_a_start_blames_no_pack_for_a_failing_disk(s):
 
 
 @scene(options=SMALL_FILES)
+def test_failed_reads_of_the_log_leave_no_partition_offline(s):
+    """A start reads the payloads of the entries that found a partition, unless a checkpoint covers them."""
+    site, c = Site(s), Client(s.brokers)
+    s.wait(lambda: c.commit('g', 't', 0, 1), 'no commit')
+    s.wait(lambda: c.new_producer(c.transactional_id), 'no producer')
+    data, kept = site.b.path(1, 'data'), site.b.path(1, 'kept')
+    site.b.kill(1, loss='none')
+    files.copy(data, kept)
+
+    def start(disk):
+        files.remove(data)
+        files.copy(kept, data)
+        starts(s, 1)
+        has_struck = heal(disk)
+
+        s.start_nodes()
+        assert site.read() == list(range(site.count)) and 'is offline' not in site.b.log(1)
+        site.b.stop('stop')
+        return has_struck
+
+    for count in 1, 2, 3, 1000:
+        fail_each_read(s, count, start)
+
+
+@scene(options=SMALL_FILES)
 def test_a_start_keeps_a_roster_after_a_failed_read(s):
     """The other topic keeps the packs with the compacted records on the disk, so the roster is needed."""
     site, c = Site(s, count=0), Client(s.brokers)

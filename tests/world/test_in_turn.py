@@ -29,6 +29,10 @@ def test_a_file_that_was_sealed_without_memory_is_converted():
     in_turn('tiering', '--within=cnk_tier_enqueue')
 
 
+def test_one_failed_call_of_a_start_is_no_damage():
+    in_turn('start', '--fault=disk')
+
+
 def test_the_advice_of_an_erasure_helps_after_an_io_error():
     in_turn('erase', '--fault=disk', '--depth=0', '--within=cnk_pack_writer_sync')
 

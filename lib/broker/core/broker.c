@@ -53,6 +53,7 @@
 #include "broker/shard/publish.h"
 #include "broker/shard/query_replica.h"
 #include "broker/shard/throttle.h"
+#include "storage/wal/recovered.h"
 
 typedef struct place { /* a partition that the metadata knows, by its stream */
     const cnk_meta_topic *topic;
@@ -372,6 +373,9 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
              ? CHRONIK_ECORRUPT
              : cnk_replica_recover(shard->replicas, stream, &cnk_partition_events, p, &why, &p->replica);
     if (rc == CHRONIK_ENOMEM) return cnk_error_because(err, rc, &why);
+    if (rc == CHRONIK_EIO && cnk_wal_recovered_disk_fails(broker->wal))
+        return cnk_error(err, rc, 0, "the disk fails to read the write-ahead log. %s", why.text);
+
     if (rc != 0) { /* S6: exactly this stream is offline */
         char text[CNK_META_NAMED_BYTES];
         cnk_replica_leave(shard->replicas, stream);

@@ -513,6 +513,7 @@ struct cnk_wal {
         cnk_wal_stream **streams; /* NULL: a port has it */
         size_t count, capacity;
         cnk_wal_near near;
+        bool is_disk_failing;       /* see recovered.h */
         uint64_t checkpoint_number; /* of the one that was used, or 0 */
         uint32_t checkpoint_crc;
     } recovered;

@@ -4,6 +4,8 @@
  * the one before it brings what is behind it too: twice as much each time.
  *
  * Owner: the opening thread. */
+#include "storage/wal/recovered.h"
+
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "storage/wal/internal.h"
@@ -35,6 +37,27 @@ static void bring(cnk_wal_near *n, cnk_wal_file *file, const cnk_wal_place *p) {
     n->len = got > 0 ? (size_t)got : 0;
 }
 
+static bool is_header_readable(cnk_wal_file *file) {
+    uint8_t *page = cnk_pages_alloc(CNK_WAL_ALIGN);
+    const bool is_readable = page && cnk_wal_file_read_raw(file, 0, CNK_WAL_ALIGN, page, NULL) >= 0;
+    cnk_pages_free(page, CNK_WAL_ALIGN);
+    return is_readable;
+}
+
+/* An error takes the stream offline until the next start. So it needs a second failure, in a file that can still be read. */
+static int read_alone(cnk_wal_file *file, const cnk_wal_place *p, void *buf, chronik_error *err) {
+    const int rc = cnk_wal_file_read(file, p->file_pos, p->entry.len, p->crc, buf, err);
+    if (rc != CHRONIK_EIO) return rc;
+
+    file->wal->recovered.is_disk_failing = !is_header_readable(file);
+    if (file->wal->recovered.is_disk_failing) return rc;
+
+    if (err) *err = (chronik_error)CHRONIK_ERROR_INIT;
+    return cnk_wal_file_read(file, p->file_pos, p->entry.len, p->crc, buf, err);
+}
+
+bool cnk_wal_recovered_disk_fails(const cnk_wal *wal) { return wal->recovered.is_disk_failing; }
+
 int cnk_wal_recovered_read(cnk_wal *wal, const cnk_wal_place *p, void *buf, chronik_error *err) {
     cnk_wal_near *n = &wal->recovered.near;
     if (p->data) {
@@ -46,7 +69,7 @@ int cnk_wal_recovered_read(cnk_wal *wal, const cnk_wal_place *p, void *buf, chro
     if (!has(n, p)) bring(n, file, p);
     const int rc = has(n, p) && cnk_crc32c_copy(0, buf, n->pages + (p->file_pos - n->from), p->entry.len) == p->crc
                        ? 0
-                       : cnk_wal_file_read(file, p->file_pos, p->entry.len, p->crc, buf, err);
+                       : read_alone(file, p, buf, err);
     cnk_wal_file_unpin(file);
     return rc;
 }
