@@ -206,12 +206,13 @@ class Brokers(Cluster):
         return node in self.processes and pathlib.Path(self.path(node, 'ready')).read_text().startswith('ready ')
 
     def explains(self, unknown, since):
-        """Whether a call that began then may end with this unknown outcome."""
-        if self.shares_machine and not self.single and may_follow_an_election(unknown):
-            return True
-
+        """Returns the tolerance by which a call that began then may end with this unknown outcome, or None."""
         since = min(since, getattr(unknown, 'since', since))
-        return bool(self.faults) or not all(map(self.serves, self.founders)) or self.last_fault > since - RECOVERY_S
+        if self.faults or not all(map(self.serves, self.founders)) or self.last_fault > since - RECOVERY_S:
+            return 'unknown_after_a_fault'
+        if self.shares_machine and not self.single and may_follow_an_election(unknown):
+            return 'election_under_load'
+        return None
 
     def start(self, node):
         self.note_fault()

@@ -84,5 +84,6 @@ def test_a_tolerance_cites_the_manual(name):
 
 def test_the_table_has_exactly_the_tolerances_that_are_used():
     paths = [path for folder in ('model', 'world') for path in pathlib.Path(ROOT, 'tests', folder).rglob('*.py')]
-    calls = re.findall(r'(?:tolerates|Doubtful)\((.*?)\)', ''.join(path.read_text() for path in paths))
-    assert set(re.findall(r"'(\w+)'", ' '.join(calls))) == set(TOLERANCES)
+    text = ''.join(path.read_text() for path in paths if path.name != 'tolerances.py')
+    assert set(re.findall(r"(?:tolerates|Doubtful)\('(\w+)'", text)) <= set(TOLERANCES)
+    assert [name for name in TOLERANCES if f"'{name}'" not in text] == []

@@ -152,8 +152,10 @@ class Session:
             self.blames, self.refused = 2, self.refused + 1
             return False
         except Unknown as e:
-            has_fault = self.kill_ms or (not repeatable and self.is_explained(e, began))  # else `wait` has found none
-            require(has_fault, 11, f'{name} fails without a fault', e)
+            if self.kill_ms:
+                self.tolerates('unknown_after_a_fault')
+            else:  # for a repeatable call, `wait` has already found no fault
+                require(not repeatable and self.is_explained(e, began), 11, f'{name} fails without a fault', e)
             self.wait(self.flush_metadata, 'the metadata takes no change')
             self.alternative = copy.deepcopy(self.model)
             return allowed and not isinstance(valid, Invalid)
@@ -210,7 +212,8 @@ class Session:
     def is_explained(self, unknown, since):
         """Only a cluster may lose a response, also the one at a link's other side."""
         sides = [self, self.link.other] if self.link else [self]
-        return any(not side.brokers.single and side.brokers.explains(unknown, since) for side in sides)
+        causes = [side.brokers.explains(unknown, since) for side in sides if not side.brokers.single]
+        return any(self.tolerates(cause) for cause in causes if cause)
 
     def start_nodes(self):
         self.brokers.start_all()
@@ -224,7 +227,7 @@ class Session:
         like_this = {'users': self.brokers.users, 'store': bool(self.brokers.store), 'fast': self.brokers.fast}
         other = type(self)(folder, **like_this | setup)
         other.brokers.options |= dict(options)
-        other.compare, other.numbers = lambda: None, self.numbers
+        other.compare, other.numbers, other.tolerated = lambda: None, self.numbers, self.tolerated
         return self.resources.enter_context(other)
 
     def move_to(self, other, model):

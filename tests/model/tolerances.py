@@ -12,10 +12,19 @@ KNOWN = {
 
 # name → a page in man/, and words that stand there
 TOLERANCES = KNOWN | {
+    # Clusters
+    'unknown_after_a_fault': ('chronik-cluster.7', 'the producer gets `REQUEST_TIMED_OUT`, and the record stays'),
+    'election_under_load': ('chronik-failures.7', 'Slow disks, networks or CPUs raise the election timeout'),
+    'start_behind_a_cut': ('chronik-failures.7', 'If one leads the metadata, the other cannot finish a start'),
+    'order_comes_too_early': ('chronik-cluster.7', 'Wait until the status lists it as waiting.'),
+    'pair_needs_both': ('chronik-cluster.7', 'A partition with two replicas always blocks, because it needs both.'),
+    'pair_needs_accept_loss': ('chronik-failures.7', 'A move to or from two replicas needs `--accept-loss`.'),
+    'problem_with_a_cause': ('chronik-problems.7', '| code | severity | cause and action |'),
     # Topics, groups and transactions
     'purged_early': ('chronik-undo.7', 'They are purged early'),
     'restore_beside_a_member': ('chronik-undo.7', 'The restore then refuses while a group subscribes'),
     'transaction_loses_a_topic': ('chronik-kafka.7', 'deleting a topic removes its part of an open transaction'),
+    'fenced_by_a_late_start': ('chronik_producer.h.3', 'Fences earlier producers with this id, on any node'),
     'group_without_offsets': ('chronik-groups.7', 'A group without members and offsets is deleted'),
     'compaction_waits': ('chronik-failures.7', 'Compaction waits a day for an absent node'),
     'lock_is_lost': ('chronik-queues.7', "If the partition's leader stops or changes, locked jobs come again"),
@@ -33,6 +42,19 @@ TOLERANCES = KNOWN | {
     ),
     # Disks and backups
     'disk_is_full': ('chronik-problems.7', 'Producers get `KAFKA_STORAGE_ERROR` and retry.'),
+    'node_ends_with_its_disk': ('chronikd.1', '| 3 | A write or an fsync failed'),
+    'damage_refuses_reads': ('chronik-problems.7', 'If none is intact, consumers get `CORRUPT_MESSAGE`.'),
+    'damaged_node_is_replaced': (
+        'chronik-problems.7',
+        "If damage keeps a cluster's node from starting, replace the node.",
+    ),
+    'identity_has_no_repair': (
+        'chronikd.1',
+        '| `identity` | ids of the directory, node and cluster | all | no start |',
+    ),
+    'loss_is_reported': ('chronikd.1', 'Both repairs report the lost offsets'),
+    'sole_replica_halts': ('chronik-problems.7', 'Partitions whose only replica is here halt'),
+    'older_directory_reuses_offsets': ('chronik-known-issues.7', 'cannot see that its disk went back to a snapshot'),
     'newer_than_the_backup': ('chronik-recovery.7', 'A restore from a store loses everything after the backup.'),
     'kept_backup_is_damaged': ('chronik-recovery.7', 'They do not reread stored data, so run `backup verify`'),
     'newest_backup_is_lost': ('chronik.toml.5', 'An object store whose newest backup is restored'),

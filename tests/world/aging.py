@@ -266,6 +266,8 @@ def check_health(s):
     for node in s.brokers.processes:
         problems = s.wait(lambda: s.client('http', node).ask('GET /admin/status'), 'there is no status')['problems']
         same([p for p in problems if not is_expected(s, node, p)], [], 14, 'a healthy node lists a problem')
+        if any(p['severity'] != 'unfit' for p in problems):
+            s.tolerates('problem_with_a_cause')
 
 
 @operation('time', weight=5, blames=15, seconds=(DAY, *(10, 5 * MINUTE, HOUR, 8 * HOUR) * 3, DAY, 3 * DAY, 14 * DAY))

@@ -53,7 +53,8 @@ class Faults:
                 self.brokers.start(node)
 
         if self.lost:
-            words = {'accept-loss': 'true'} if self.has_pair else {}  # the metadata cannot rule a loss out
+            needs_consent = self.has_pair and self.s.tolerates('pair_needs_accept_loss')
+            words = {'accept-loss': 'true'} if needs_consent else {}  # the metadata cannot rule a loss out
             membership.order(self.s, 'replace', self.lost, **words)
         self.s.start_nodes()
 
@@ -104,7 +105,7 @@ class Faults:
 
         self.has_pair |= len(replicas) == 2
         with contextlib.suppress(NotYet, Unknown):
-            StormClient(self.brokers, node).call('AlterPartitionReassignments', 0, **request)
+            StormClient(self.s, node).call('AlterPartitionReassignments', 0, **request)
 
     def lose_disk(self, node, *_):
         if not self.lost:

@@ -55,7 +55,7 @@ def order(s, change, node, **words):
         try:
             s.client('http', asked).ask('POST /admin/nodes', **{change: node}, **words)
         except Refused as e:
-            if not has_effect():
+            if not has_effect() and s.tolerates('order_comes_too_early'):
                 raise NotYet(e) from None
 
     s.wait(ask, f'the cluster does not {change} a node')

@@ -74,6 +74,7 @@ def is_reported(said, partition, offset):
 def accept_halt(s, node):
     """ "A node runs on outdated data" in chronik-problems(7)."""
     if s.ledger.replicas == 1 and not s.brokers.single and s.ledger.refusal() and 'node-halted' in problems(s, node):
+        s.tolerates('sole_replica_halts')
         s.ledger.snapshots.clear()  # "The right directory must never return afterwards"
         accept = {'accept-loss': 'true'}
         s.wait(lambda: s.client('http', node).ask('POST /admin/recover', **accept), 'a loss cannot be accepted')
@@ -84,6 +85,8 @@ def write_off_reported(s, said):
     gone = s.ledger.missing()
     same([place for place in gone if not is_reported(said, *place)], [], 23, 'records are lost without a report')
     require(not gone or s.ledger.replicas == 1, 1, 'replicated records are lost', sorted(gone))
+    if gone:
+        s.tolerates('loss_is_reported')
     s.ledger.write_off(gone)
 
 
@@ -96,6 +99,7 @@ def serves(s, node):
     if refusal := s.ledger.refusal():
         listed = problems(s, node)
         require('data-damaged' in listed, 22, 'a node refuses reads, and lists no damage', (listed, refusal))
+        s.tolerates('damage_refuses_reads')
         s.brokers.stop('stop', node)
     return not refusal
 
@@ -120,7 +124,7 @@ def repair(s, node, cut_after):
 
 
 def restore_identity(s, node, backup):
-    """No repair makes this file. Only a single node has a spare, and each backup has it: chronikd(1), "Reference"."""
+    """No repair makes this file. Only a single node has a spare, and each backup has it."""
     b, path = s.brokers, s.brokers.path(node, 'data/identity')
     advice = '`cp identity.copy identity`' if b.single else 'restore the file from a backup'
     code, said = b.fsck(node)
@@ -144,10 +148,10 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
         damage(s, node, spoilt := random.choice(paths), how)
 
     if s.ledger.replicas > 1:
-        if not starts(s, node):
+        if not starts(s, node) and s.tolerates('damaged_node_is_replaced'):
             replace(s, node)
     elif not serves(s, node):
-        if spoilt == f'{data}/identity':
+        if spoilt == f'{data}/identity' and s.tolerates('identity_has_no_repair'):
             restore_identity(s, node, identity)
         else:
             repair(s, node, cut_after)
@@ -190,7 +194,7 @@ def start_on_snapshot(s):
     logged = len(s.brokers.log(node))
     s.start_nodes()
 
-    if s.brokers.single:
+    if s.brokers.single and s.tolerates('older_directory_reuses_offsets'):
         s.ledger.logs, s.ledger.outdated_cursor = logs, s.ledger.cursor
     accept_halt(s, node)
     write_off_reported(s, s.brokers.log(node)[logged:])

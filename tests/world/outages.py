@@ -39,6 +39,7 @@ def has_ended(s, node):
     if node in b.processes and b.processes[node].poll() is not None:
         code = b.processes.pop(node).returncode
         require(code in (EXIT_START, EXIT_STORAGE), 11, 'a node ends without an error', code)
+        s.tolerates('node_ends_with_its_disk')
     return node not in b.processes
 
 

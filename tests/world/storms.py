@@ -37,7 +37,7 @@ def replicas(s):
 def check_service(s, work, faults):
     """Two nodes that reach each other take records, and tell clients where."""
     nodes, before = faults.connected(), len(work.acknowledged)
-    if faults.has_pair or not nodes:  # a partition with two replicas needs both
+    if not nodes or (faults.has_pair and s.tolerates('pair_needs_both')):
         return
 
     def takes_records():
@@ -47,7 +47,8 @@ def check_service(s, work, faults):
     s.wait(takes_records, 'a connected majority takes no records')
     for node in nodes:
         if any(node in pair for pair in faults.delays) and not s.brokers.ready(node):
-            continue  # a start must reach the metadata's leader
+            s.tolerates('start_behind_a_cut')
+            continue
         s.wait(lambda: Client(s.brokers, node).read(work.input), 'a node of a connected majority names no leader')
 
 

@@ -57,7 +57,7 @@ def test_a_storms_client_notices_a_silent_node(s):
     kernel.pause(s.brokers.processes[1].handle, True)  # behind the model's back
 
     with pytest.raises(Violation, match='without a fault'):
-        StormClient(s.brokers, 1).topics()
+        StormClient(s, 1).topics()
 
 
 @scene()

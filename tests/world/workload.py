@@ -42,12 +42,17 @@ class Client(Kafka):
 class StormClient(Client):
     """Each of its unknown outcomes needs a fault."""
 
+    def __init__(self, s, node=None):
+        super().__init__(s.brokers, node)
+        self.s = s
+
     def call(self, *how, **request):
         began = time.monotonic()
         try:
             return super().call(*how, **request)
         except Unknown as e:
-            require(self.brokers.explains(e, began), 11, "a storm's request fails without a fault", e)
+            cause = self.brokers.explains(e, began)
+            require(cause and self.s.tolerates(cause), 11, "a storm's request fails without a fault", e)
             raise
 
     def retried(self, call):
@@ -73,7 +78,7 @@ class Workload:
 
     def produce(self, partition):
         """An idempotent producer."""
-        c = StormClient(self.s.brokers)
+        c = StormClient(self.s)
         producer = c.retried(c.new_producer)
 
         for sequence in itertools.takewhile(lambda _: not self.stops, itertools.count()):
@@ -83,7 +88,7 @@ class Workload:
             pause()
 
     def consume(self):
-        c, position = StormClient(self.s.brokers), 0
+        c, position = StormClient(self.s), 0
         while not self.stops:
             rows, position = c.retried(lambda: c.fetch(self.input, 1, position))
             self.read += rows
@@ -93,7 +98,7 @@ class Workload:
         """Copies partition 0 in transactions. After a failure it starts again, from its committed offset.
 
         It has its transactional id to itself, and no storm outlasts a transaction's timeout."""
-        c = StormClient(self.s.brokers)
+        c = StormClient(self.s)
         while True:
             producer = c.retried(lambda: self.start_copier(c))
             position = c.retried(lambda: self.committed(c))
@@ -107,6 +112,7 @@ class Workload:
                     self.copy_with(c, producer)
             except Refused as e:
                 require(e.args[0] in CODES['fenced'] and self.late_starts, 4, 'a valid transaction is refused', e)
+                self.s.tolerates('fenced_by_a_late_start')
                 self.late_starts -= 1
             pause()
 
