@@ -126,7 +126,7 @@ def test_the_manual_page(d):
         s = dial(b.kafka, nameless)
         assert log_in(s, 'change-me') == 0 and b'localhost' in ask(s, raw.METADATA, 1, struct.pack('>i', 0))
         kcat = kcat.replace('localhost:9092', b.kafka.replace('127.0.0.1', 'localhost'))
-        kcat += ' -X broker.address.family=v4'  # `localhost` may also mean ::1, where a test's broker does not listen
+        kcat += ' -E'  # `localhost` may also mean ::1, where a test's broker does not listen. So kcat must try again
         subprocess.run(kcat, shell=True, cwd=d, check=True, timeout=60)
         read = kcat.replace('echo hello | ', '').replace(' -P ', ' -C -e -q ')
         assert subprocess.run(read, shell=True, cwd=d, check=True, timeout=60, capture_output=True).stdout == b'hello\n'

@@ -57,8 +57,6 @@ def consume(address, offset):
             '-e',
             '-f',
             '%o\n',
-            '-X',
-            'broker.address.family=v4',
         ],
         stdin=subprocess.DEVNULL,
         capture_output=True,

@@ -454,7 +454,7 @@ START_TEST(sockets_talk) {
     }
     int fd = -1;
     chronik_address at;
-    ck_assert_int_eq(net->listen(io->net, "not.an.address.invalid.", 0, &error, &fd, &at), CHRONIK_EINVAL);
+    ck_assert_int_eq(net->listen(io->net, "not an address", 0, &error, &fd, &at), CHRONIK_EINVAL);
     ck_assert_int_eq(fd, -1);
 }
 END_TEST

@@ -23,10 +23,10 @@ def replicas(s):
 
     def ask():
         api = s.admin('kafka')
+        moving = api.call('ListPartitionReassignments', 0, Topics=None)['Topics']  # first: a move may end meanwhile
         topics = api.call('Metadata', 12, Topics=None)['Topics']
         found = {(t['Name'].decode(), p['PartitionIndex']): p for t in topics for p in t['Partitions']}
         lagging = {key: p for key, p in found.items() if set(p['IsrNodes']) != set(p['ReplicaNodes'])}
-        moving = api.call('ListPartitionReassignments', 0, Topics=None)['Topics']
 
         check_settled(not lagging and not moving, (lagging, moving))
         return {key: p['ReplicaNodes'] for key, p in found.items()}
