@@ -63,6 +63,36 @@ def test_a_deleted_topic_ages_only_after_its_restore(bug):
     assert 'differ' in found if bug else not found, found
 
 
+@pytest.mark.parametrize('restarts', [False, True])
+def test_a_transaction_commits_in_a_topic_that_was_restored_before_it_came(restarts):
+    with Sequence(seeds=1) as s:
+        s.create()
+        s.delete()
+        s.create()
+        s.create(topic='t3')
+        s.produce_in_transaction(topic='t3')
+        if restarts:
+            s.restart()
+
+        s.restore(replace=True)
+        s.produce_in_transaction()
+        s.end_transaction()
+
+
+def test_a_loaded_transaction_cannot_commit_in_part_after_it_has_grown():
+    with Sequence(seeds=1) as s:
+        for topic in 't1', 't2':
+            s.create(topic=topic)
+        s.delete()
+        s.create()
+        s.produce_in_transaction()
+        s.restore(replace=True)
+        s.restart()
+
+        s.produce_in_transaction(topic='t2')
+        s.end_transaction()
+
+
 def test_storms():
     with Sequence(seeds=1, nodes=3) as s:
         s.storm(first='isolate', second='restart', lasts=True, seed=1)

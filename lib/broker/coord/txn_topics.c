@@ -49,13 +49,32 @@ static uint64_t hash_of(const cnk_txn *t, const cnk_txn_value *v) {
 
 static bool has_same_topics(const cnk_txn *t) { return t->topics_hash != 0 && t->topics_hash == hash_of(t, &t->v); }
 
+static bool has_unseen_floor(const cnk_txn *t, const cnk_meta_topic *topic) {
+    return topic && (topic->name_floor >= t->v.floor_unseen || topic->restore_floor >= t->v.floor_unseen);
+}
+
+/* Returns whether a topic has left one of the transaction's names, so that a restore of another could replace it. Unlike the
+ * hash, the floors outlast a load. */
+static bool has_unseen_floors(const cnk_txn *t) {
+    const cnk_meta_image *image = cnk_coord_image(t->txns->instance);
+
+    for (size_t i = 0; i < t->v.partition_count; i++) {
+        const cnk_meta_topic *topic = topic_of(t, &t->v.partitions[i]);
+        if (has_unseen_floor(t, topic)) return true;
+
+        for (size_t it = 0; (topic = cnk_meta_deleted_next(image, t->v.partitions[i].topic, &it));)
+            if (has_unseen_floor(t, topic)) return true;
+    }
+    return false;
+}
+
 void cnk_txn_topics_note(cnk_txn *t, cnk_txn_value *next) {
     const bool begins = t->v.state != CNK_TXN_ONGOING;
     const uint32_t unseen = cnk_coord_image(t->txns->instance)->epoch_floor + 1;
     t->topics_hash = begins || has_same_topics(t) ? hash_of(t, next) : 0;
 
     /* A name that has changed its topic may still be restored, so the floor stays then. */
-    if (begins || t->topics_hash != 0) next->floor_unseen = unseen;
+    if (begins || t->topics_hash != 0 || !has_unseen_floors(t)) next->floor_unseen = unseen;
 }
 
 const char *cnk_txn_topics_replaced(const cnk_txn *t) {
