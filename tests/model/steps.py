@@ -8,6 +8,8 @@ ODD_NAMES = 'a b', 'a+b', 'x/../y'
 ANY_TOPIC = *TOPICS * 5, 'a b', 'a+b', 'x/../t1'
 USERS = 'admin', 'bob'
 KILLS = *[None] * 12, 0.5, 1.5, 4
+# Whether a step runs although its topic's state makes it fail. So refused calls stay below a quarter of all operations.
+ANYWAY = True, False, False, False
 EVERYWHERE = 'kafka', 'kafka', 'http', 'http', 'library', 'library', 'ctl'
 
 OPERATIONS, CHECKS = {}, []

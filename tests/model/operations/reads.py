@@ -2,7 +2,7 @@
 
 from reference import KEYS
 from refusals import Doubtful, unless
-from steps import TOPICS, USERS, operation
+from steps import ANYWAY, TOPICS, USERS, operation
 from verdicts import given, require, same
 
 
@@ -19,10 +19,10 @@ def reads(s, topic, call, valid=True):
     return s.attempt(call, valid, [('READ', topic)], repeatable=True)
 
 
-@operation(weight=3, via=('http', 'kafka', 'ctl', 'library', 'sql', 'search'), user=USERS, topic=TOPICS)
-def read(s, topic):
+@operation(weight=3, via=('http', 'kafka', 'ctl', 'library', 'sql', 'search'), user=USERS, topic=TOPICS, anyway=ANYWAY)
+def read(s, topic, anyway):
     t = s.model.topics.get(topic)
-    given(t or s.via != 'library')  # its consumer waits for a missing topic
+    given(t or (anyway and s.via != 'library'))  # its consumer waits for a missing topic
 
     if t and s.via == 'ctl' and not s.model.may(s.user, 'READ', topic):
         # Where the offsets show an empty range, it fetches nothing, and so meets no denial.

@@ -4,7 +4,7 @@ import base64
 
 from reference import UNMODELLED, Partition
 from refusals import Doubtful, unless
-from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
+from steps import ANY_TOPIC, ANYWAY, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
 from verdicts import Refused, given, require, same
 
 from lib.waiting import check_settled
@@ -49,9 +49,17 @@ def await_partitions(s, topic, count, try_again):
 
 
 @operation(
-    weight=4, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC, partitions=(1, 2), config=({},) * 4 + CONFIGS
+    weight=4,
+    via=EVERYWHERE,
+    user=USERS,
+    kill_ms=KILLS,
+    topic=ANY_TOPIC,
+    partitions=(1, 2),
+    config=({},) * 4 + CONFIGS,
+    anyway=ANYWAY,
 )
-def create(s, topic, partitions, config):
+def create(s, topic, partitions, config, anyway):
+    given(anyway or topic not in s.model.topics)
     valid = unless(name=topic not in TOPICS, taken=topic in s.model.topics, config=config == INVALID)
     if s.attempt(lambda: s.api.create(topic, partitions, config), valid, [('CREATE', topic)]):
         await_partitions(s, topic, partitions, lambda api: api.create(topic, partitions, config, dry_run=True))
@@ -121,8 +129,9 @@ def compact(s):
     s.wait(run, 'compaction leaves replaced records')
 
 
-@operation('undo', weight=3, blames=8, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC)
-def delete(s, topic):
+@operation('undo', weight=3, blames=8, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC, anyway=ANYWAY)
+def delete(s, topic, anyway):
+    given(anyway or topic in s.model.topics)
     valid = unless_backlog(s, topic, name=topic not in TOPICS, missing=topic not in s.model.topics)
     if s.attempt(lambda: s.api.delete(topic), valid, [('DELETE', topic)]):
         s.model.delete(topic, final=s.brokers.changed.get('undo.ms') == 0)
@@ -153,8 +162,9 @@ def restore(s, topic, which, replace, dry_run):
         s.model.restore(t)
 
 
-@operation('undo', weight=1, via=UNDO, user=USERS, topic=ANY_TOPIC)
-def purge(s, topic):
+@operation('undo', weight=1, via=UNDO, user=USERS, topic=ANY_TOPIC, anyway=ANYWAY)
+def purge(s, topic, anyway):
+    given(anyway or s.model.deletions(topic))
     valid = unless(name=topic not in TOPICS, missing=not s.model.deletions(topic))
     if s.attempt(lambda: s.api.purge(topic), valid, [('DELETE', topic)]):
         s.model.purge(topic)
