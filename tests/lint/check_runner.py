@@ -80,9 +80,10 @@ def test_a_round_records_the_times_and_the_longest_start_first(d):
     took = {os.path.basename(name): time for name, time in rounds.times(pathlib.Path(d, 'seconds.txt')).items()}
     assert took['busy'].cpu_s >= 1 and took['waits'].cpu_s == 0 and took['waits'].wall_s >= 1
 
-    recorded = rounds.times(rounds.RECORDED)
-    order = [recorded[p.name].wall_s for p in suites.programs('release', '') if p.name in recorded and not p.alone]
-    assert order == sorted(order, reverse=True) and order[0] > order[-1]
+    pathlib.Path(d, 'table').write_text('1 1 short\n9 1 long\n99 1 alone\n')
+    programs = [suites.Program(name, [], alone=name == 'alone') for name in ('alone', 'short', 'long', 'new')]
+    with unittest.mock.patch.object(rounds, 'RECORDED', pathlib.Path(d, 'table')):
+        assert [p.name for p in rounds.longest_first(programs)] == ['new', 'long', 'short', 'alone']
 
 
 def test_a_round_repeats_a_program_that_lacked_a_tool(d):
