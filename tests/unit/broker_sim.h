@@ -81,7 +81,8 @@ static inline void boot_begin(unsigned shards) {
     w.sim = sim_world_new(w.disk, &so);
     sim_world_wall_jump(w.sim, w.leap_ms);
     w.leap_ms = 0;
-    for (int n = 0; n < 2 && w.unreadable[0]; n++) sim_world_fail_next(w.sim, SIM_OPEN, w.unreadable, CHRONIK_EIO);
+    /* A start opens a pack for its length, and then tries twice to read it. */
+    for (int n = 0; n < 3 && w.unreadable[0]; n++) sim_world_fail_next(w.sim, SIM_OPEN, w.unreadable, CHRONIK_EIO);
     for (unsigned n = 0; n < shards; n++) loops[n] = sim_world_loop(w.sim, n);
     w.ready = w.drained = w.stopped = false;
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
