@@ -1,5 +1,6 @@
 """Known bugs on the world's disks. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
+import contextlib
 import copy
 import sys
 import time
@@ -11,10 +12,11 @@ from lib.known import known
 
 sys.path += f'{ROOT}/tests/world', f'{ROOT}/tests/model'
 import files
-from outages import starts
+from ledger import TOPIC
+from outages import resume, starts
 from sequence import Sequence
 from test_lost_data import block_of, tear_last_block, write
-from verdicts import require
+from verdicts import Violation, require
 
 
 def violation(scene, **setup):
@@ -93,3 +95,37 @@ def lose_the_end_after_a_power_cut(s):
 @known('the mark of how far the log was synced awaits the write-back')
 def test_a_lost_end_is_noticed_after_a_power_cut():
     assert 'passes for whole' not in violation(lose_the_end_after_a_power_cut, ledger=1)
+
+
+def restart_at_once(s):
+    """The leader of an idle partition comes back with a damaged record."""
+    s.load()
+    time.sleep(30)
+    node = s.ledger.client().leaders(TOPIC)[0]
+    s.brokers.kill(node, loss='none')
+    s.brokers.disk(node).sync()
+
+    record = next(iter(s.ledger.logs[0].entries.values())).value
+    for path in files.walk(s.brokers.path(node, 'data/wal')):
+        if record in files.read(path):
+            files.write(path, b'?', files.read(path).index(record))
+
+    s.start_nodes()
+    time.sleep(60)
+    require(s.ledger.takes(s.ledger.client()), 11, 'a partition stays without a leader')
+
+
+def restart_at_once_and_then_slowly(s):
+    with contextlib.suppress(Violation):
+        restart_at_once(s)
+    (node,) = [n for n in s.brokers.founders if 'replica-damaged' in s.brokers.log(n)]
+
+    s.brokers.stop('stop', node)
+    time.sleep(5)
+    resume(s)
+
+
+@known('the followers of an idle partition wake only if its leader is seen to be gone, or speaks')
+def test_an_idle_partition_replaces_a_damaged_leader():
+    assert not violation(restart_at_once_and_then_slowly, nodes=3, ledger=3), 'the workaround fails'
+    assert 'without a leader' not in violation(restart_at_once, nodes=3, ledger=3)
