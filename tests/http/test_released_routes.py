@@ -151,7 +151,8 @@ def counts(node):
 
 
 def audit_events(path):
-    lines = map(json.loads, Path(path).read_text(errors='replace').splitlines())
+    """The line `end` only counts the events that came twice within a second, which depends on the machine's speed."""
+    lines = [e for e in map(json.loads, Path(path).read_text(errors='replace').splitlines()) if e.get('event') != 'end']
     return {tuple(e.get(m, '') for m in ('event', 'principal', 'client', 'resource', 'action', 'name')) for e in lines}
 
 
@@ -164,9 +165,8 @@ def daemons(release):
 
 
 def examples_of(release):
-    return {'6cf6dbc2': routes.RELEASED, 'b3a3dea3': routes.RELEASED_B3A3DEA3, '19a98ec1': routes.RELEASED_19A98EC1}[
-        release
-    ]
+    examples = {'6cf6dbc2': routes.RELEASED, 'b3a3dea3': routes.RELEASED_B3A3DEA3, '19a98ec1': routes.RELEASED_19A98EC1}
+    return examples[release]
 
 
 def hosts(release):
