@@ -6,8 +6,8 @@
  *     SCAN t4 …            the outer loop
  *     SCAN t1              runs the co-routine for each row of t4. An automatic index would run it once
  *
- * Only the first subquery of a FROM becomes a co-routine. So a filler before it makes SQLite store it, and push conditions
- * into it as before. That only saves time, and nothing depends on it. A volatile item must not run twice: unless the final
+ * Only the first subquery of a FROM becomes a co-routine. So a filler before it makes SQLite store it, and still push
+ * conditions into it. That only saves time, and nothing depends on it. A volatile item must not run twice: unless the final
  * plan shows that it runs once, its rows go into a table of ours (hashed.h), which is filled once whatever the plan.
  *
  * An item that runs once is left alone, so it streams, and a LIMIT ends it early. */
