@@ -9,11 +9,11 @@
 #include "common/text.h"
 #include "client.h"
 #include "daemon.h"
+#include "platform/base/offset_gap.h"
 #include "print.h"
 
 enum { BATCHES_MAX = 100, CAUSE_TIMEOUT_S = 5 };
 enum { BATCH_HEADER_BYTES = 61, MAGIC = 2, CODEC = 7, APPEND_TIME = 8, CONTROL = 32 };
-enum { LEAP = 1 << 30 }; /* the offsets that a recovery skips, with one empty batch */
 
 /* Finds the time of the first record from *offset on. A compressed batch gives the time of its first record. False: the batch has no such record, and *offset moves behind it. */
 static bool read_time(cnk_reader *r, int64_t *offset, int64_t *ret_ms) {
@@ -95,14 +95,15 @@ static void ask_gaps(int32_t node, const ctl_spots *own) {
         s->answer = s->error = 0;
         s->at = s->start;
 
-        for (int i = 0; i < BATCHES_MAX && !s->error && s->at < s->end; i++, s->at += LEAP) {
+        for (int i = 0; i < BATCHES_MAX && !s->error && s->at < s->end; i++, s->at += CNK_OFFSET_GAP) {
             cnk_reader batches;
             const cnk_fetch_response *a = ctl_spot_fetch(node, s, 1, &batches);
             const uint8_t *header = cnk_read_bytes(&batches, BATCH_HEADER_BYTES);
-            const bool is_leap = header && cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == LEAP - 1;
+            const bool is_leap =
+                header && cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == CNK_OFFSET_GAP - 1;
 
             const int64_t first = is_leap ? (int64_t)cnk_load_be64(header) : INT64_MAX;
-            if (first <= s->at) s->answer += first + LEAP - (first > s->start ? first : s->start);
+            if (first <= s->at) s->answer += first + CNK_OFFSET_GAP - (first > s->start ? first : s->start);
             ctl_response_free(a);
         }
     }
@@ -119,7 +120,7 @@ void ctl_lag_note_gaps(const char *group, const ctl_spots *own) {
         if (s.at > s.start) s.start = s.at;
 
         lag += s.lag;
-        if (s.lag > LEAP / 2) ctl_spots_add(&far, s);
+        if (s.lag > CNK_OFFSET_GAP / 2) ctl_spots_add(&far, s);
     }
     if (far.count == 0) return;
 

@@ -8,6 +8,7 @@
 #include <librdkafka/rdkafka.h>
 
 #include "client.h"
+#include "platform/base/offset_gap.h"
 #include "print.h"
 
 enum { FETCH_BYTES = 256 << 10 };
@@ -15,7 +16,7 @@ enum { PREFIX_BYTES = 12, MAGIC = 2, CODEC = 7, CONTROL = 32 };
 
 /* After so many bytes without a gap, the rest is taken to have none, unless a leap fits into it. */
 #define SAMPLE_BYTES (INT64_C(16) << 20)
-#define LEAP_OFFSETS (INT64_C(1) << 29)
+#define LEAP_OFFSETS (CNK_OFFSET_GAP / 2)
 
 typedef struct tail_count {
     int64_t next, end; /* offsets */

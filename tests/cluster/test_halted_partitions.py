@@ -12,6 +12,9 @@ import subprocess
 import time
 import types
 
+import pytest
+from mixed import Mixed
+
 from lib import CHRONIKD, OPTIONS, Cluster, Failed, clean_env, raw, secured, security, until, web
 from lib.embedded import Admin, chronik
 from lib.kept import PARTITIONS, append, check
@@ -83,9 +86,14 @@ def be_heard(cluster):
 
 
 @contextlib.contextmanager
-def outdated(folder, *options, topics=TOPICS, meanwhile=None, at_last=None):
-    """Node 3 is down. Its directory is the older copy, and the right one is aside."""
-    cluster = Cluster(folder, relayed=False, options=[*OPTIONS, *KEY, *options])
+def outdated(folder, *options, topics=TOPICS, meanwhile=None, at_last=None, earlier=()):
+    """Node 3 is down. Its directory is the older copy, and the right one is aside. earlier: the nodes that run 0.1.5."""
+    if earlier:
+        cluster = Mixed(folder, *options, release='19a98ec1')
+        cluster.earlier = set(earlier)
+    else:
+        cluster = Cluster(folder, relayed=False, options=[*OPTIONS, *KEY, *options])
+
     try:
         cluster.start_all()
         create(cluster, 'kept', PARTITIONS, -1)
@@ -203,6 +211,17 @@ def test_the_loss_is_accepted(folder):
 
 def test_the_loss_is_accepted_on_several_shards(folder):
     accepted(folder, '--shards', '3')
+
+
+@pytest.mark.parametrize('earlier', [(1, 2), (3,), (2,)], ids=['controller', 'halted', 'follower'])
+def test_the_loss_is_accepted_beside_the_last_release(folder, earlier):
+    with outdated(folder, earlier=earlier) as cluster:
+        cluster.start_all()
+        are_halted(cluster)
+        assert command(cluster, 3, 'recover', '--accept-loss').returncode == 0
+
+        assert [write(cluster, topic, b'new') for topic in TOPICS] == [len(OLD) + LEAP] * len(TOPICS)
+        be_heard(cluster)  # all nodes have applied the recovery's change of the metadata
 
 
 def test_a_transaction_that_has_lost_a_record_is_not_committed(folder):

@@ -1,11 +1,8 @@
 """Known bugs on the world's disks. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
 import contextlib
-import copy
 import sys
 import time
-
-import pytest
 
 from lib import ROOT
 from lib.known import known
@@ -15,6 +12,7 @@ import files
 from ledger import TOPIC
 from outages import resume, starts
 from sequence import Sequence
+from test_gaps import accept_one_copy_again
 from test_lost_data import block_of, tear_last_block, write
 from verdicts import Violation, require
 
@@ -36,37 +34,13 @@ def test_a_reader_of_the_ledger_notices_an_older_directory():
 
 
 def accept_one_copy_twice(s):
-    s.take_snapshot()
-    kept = copy.deepcopy(s.ledger.snapshots)
-    files.copy(s.brokers.path(1, 'older'), s.brokers.path(1, 'kept'))
-    accept = s.accept_snapshot if s.brokers.single else s.start_on_snapshot
-    s.load()
-    accept()
-    s.load()
-
-    files.remove(s.brokers.path(1, 'older'))
-    files.rename(s.brokers.path(1, 'kept'), s.brokers.path(1, 'older'))
-    s.ledger.snapshots = kept
-    accept()
-    s.load()
+    accept_one_copy_again(s, times=2, counts=False)
 
 
-@known('the gap has one size, and a copy cannot know of a later one')
-@pytest.mark.parametrize('nodes', [1, 3])
-def test_an_older_copy_skips_an_earlier_gap(nodes):
-    assert 'an offset is used again' not in violation(accept_one_copy_twice, nodes=nodes, ledger=1)
-
-
-@known('a restore knows nothing of the partitions that were added after its backup')
-def test_a_partition_is_added_again_after_a_restore():
-    s = Sequence(seeds=1, store=True)
-    s.create()
-    for step in s.back_up, s.recover:
-        step()
-        s.grow()
-        s.produce_in_transaction()
-        s.end_transaction()
-    assert 'an offset is used again' not in s.violation()
+@known('a copy without a store cannot know of a later gap')
+def test_an_older_copy_skips_an_earlier_gap():
+    found = violation(accept_one_copy_twice, ledger=1)
+    assert 'the end offset has gone back' not in found and 'an offset is used again' not in found
 
 
 def serve_beside_a_torn_block(s):

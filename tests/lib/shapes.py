@@ -26,7 +26,7 @@ PLAIN = {'remote.storage.enable': 'false'}
 COMPACT = {'cleanup.policy': 'compact', 'delete.retention.ms': '0'}
 TIERED = {'remote.storage.enable': 'true'}
 LARGE = 600_000  # two such batches exceed the clients' default limit for a partition
-PROMOTION_GAPS = 9  # a forced promotion leaves one gap, and two for each restore of the node
+PROMOTION_GAPS = 9  # a forced promotion leaves one gap, and two for each number that restores have taken
 OPTIONS = [
     '--expiry-grace-ms=0',
     '--object-store-local-bytes=1',
@@ -140,7 +140,7 @@ def trimmed_inside_an_open_transaction(t, aged):
     t.trim(1)
 
 
-@shape('data gap data', after='third_restore')
+@shape('data gap data', after='second_restore')
 def gap_before_an_open_transaction(t, aged):
     t.write('a b')
     yield 'repair'
@@ -234,50 +234,50 @@ def erased_key(t, aged):
 # ---- restores
 
 
-@shape('data gap', after='third_restore')
+@shape('data gap', after='second_restore')
 def gap_at_the_end(t, aged):
     t.write('a b c')
 
 
-@shape('gap', after='third_restore')
+@shape('gap', after='second_restore')
 def trimmed_inside_a_gap(t, aged):
     t.write('a b')
     yield 'restore'
     t.trim(LEAP // 2)
 
 
-@shape('thinned gap', COMPACT, after='third_restore')
+@shape('thinned gap', COMPACT, after='second_restore')
 def thinned_then_gap(t, aged):
     t.write('a b c -c')
 
 
-@shape('data commit data abort gap', after='third_restore')
+@shape('data commit data abort gap', after='second_restore')
 def abort_then_gap(t, aged):
     transact(t, True, False)
 
 
-@shape('data gap data', after='third_restore')
+@shape('data gap data', after='second_restore')
 def gap_then_records(t, aged):
     t.write('a b')
     yield 'restore'
     t.write('c d')
 
 
-@shape('data gap data', after='third_restore')
+@shape('data gap data', after='second_restore')
 def gap_ends_the_packs(t, aged):
     t.write('a b')
     yield 'erase'
     t.write('c d')
 
 
-@shape('data gap data', after='third_restore')
+@shape('data gap data', after='second_restore')
 def gap_between_large_batches(t, aged):
     t.write('a', padding=LARGE)
     yield 'restore'
     t.write('b', padding=LARGE)
 
 
-@shape('data gap gap', TIERED, after='second_restore')
+@shape('data gap gap', TIERED, after='first_restore')
 def gaps_in_the_store(t, aged):
     t.write('a b')
     yield 'erase'
@@ -399,14 +399,18 @@ class Aged:
         for t in self.topics.values():
             t.expect_gap()
 
-    def restore(self):
+    def restore(self, gaps=1):
         """A stop makes a backup, so no record is lost."""
         with self.stopped_for('backup', 'restore', f'file://{self.store}', '--yes'):
             shutil.rmtree(self.data)
         for t in self.topics.values():
-            t.expect_gap()
+            t.expect_gap(gaps)
 
-    first_restore = second_restore = third_restore = restore
+    def first_restore(self):
+        """The cut has used up a number."""
+        self.restore(gaps=2)
+
+    second_restore = restore
 
     def seal(self):
         compact_once(self.broker)
@@ -450,7 +454,7 @@ class Aged:
             t.expect_gap(PROMOTION_GAPS)
 
 
-EVENTS = 'cut first_restore second_restore third_restore restore seal repair erase compact_source promote'
+EVENTS = 'cut first_restore second_restore restore seal repair erase compact_source promote'
 
 
 def life(aged, name, topic_name, headers):

@@ -5,9 +5,8 @@ A tolerance can hide a bug. So add one only if the manual allows that result, an
 # Bugs that are not fixed yet. Only a session that excuses one accepts or avoids its wrong result.
 # Each has a strict expected failure in tests/known. Its fix deletes the line here, and moves that test.
 KNOWN = {
-    'added_again_after_a_restore': ('chronik-known-issues.7', 'If you add them again, they reuse their offsets.'),
     'notices_an_older_directory': ('chronik-known-issues.7', 'It reuses offsets, so readers can skip new records'),
-    'skips_an_earlier_gap': ('chronik-known-issues.7', 'Its own gap can end at offsets that were used since'),
+    'skips_an_earlier_gap': ('chronik-known-issues.7', 'so its own gap can end at offsets that were used since'),
 }
 
 # name → a page in man/, and words that stand there
@@ -56,6 +55,7 @@ TOLERANCES = KNOWN | {
     'sole_replica_halts': ('chronik-problems.7', 'Partitions whose only replica is here halt'),
     'older_directory_reuses_offsets': ('chronik-known-issues.7', 'cannot see that its disk went back to a snapshot'),
     'newer_than_the_backup': ('chronik-recovery.7', 'A restore from a store loses everything after the backup.'),
+    'added_again_after_a_restore': ('chronik-recovery.7', 'If you add them again, they reuse their offsets'),
     'kept_backup_is_damaged': ('chronik-recovery.7', 'They do not reread stored data, so run `backup verify`'),
     'newest_backup_is_lost': ('chronik.toml.5', 'An object store whose newest backup is restored'),
     'segment_is_unreadable': ('chronik-recovery.7', 'For tiered segments, `verify` checks only that they exist.'),

@@ -126,7 +126,7 @@ static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
 static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
 static bool dead(const sim *t) { return sim_node_dead(&t->node); }
 
-static int64_t place_of(int64_t offset) { return offset % CNK_BACKUP_LEAP; }
+static int64_t place_of(int64_t offset) { return offset % CNK_OFFSET_GAP; }
 
 /* ---- producing -------------------------------------------------------------------------------------------------------- */
 

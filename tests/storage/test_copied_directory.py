@@ -17,6 +17,7 @@ from lib.secured import ask
 
 RECORDS = '/_topics/t/records'
 WARNING = 'this data directory is a copy'
+UNKNOWN = 'this copy cannot know whether'
 
 
 def write(broker, letters):
@@ -71,6 +72,36 @@ def test_a_cursor_notices_an_older_directory_whose_loss_is_accepted(d):
             broker.command[0] = program
             broker.start()
             assert raw.Connection(broker.kafka).end_offset('t') == (0, LEAP + 4)
+
+
+@pytest.mark.parametrize(
+    'consent, gaps, warning',
+    [
+        (b'', 1, UNKNOWN),
+        (b'3\n', 3, None),
+        ('\ufeff 2 \r\n'.encode('utf-16-le'), 2, None),
+        (b'yes\n', 1, 'has no number of gaps'),
+        (b'1798000000\n', 1, 'has no number of gaps'),
+    ],
+)
+def test_the_consent_may_give_a_number_of_gaps(d, consent, gaps, warning):
+    copy_and_go_on(d)
+    Path(d, 'older/accept-loss').write_bytes(consent)
+    with Daemon(f'{d}/older') as broker:
+        assert raw.Connection(broker.kafka).end_offset('t') == (0, 1 + gaps * LEAP)
+        assert broker.says('maxOffsetsPerTrigger') and (
+            broker.says(warning) if warning else UNKNOWN not in broker.logged()
+        )
+
+
+def test_a_planned_move_leaves_no_gap(d):
+    Path(d, 'store').mkdir()
+    store = f'--object-store-url=file://{d}/store'
+    copy_and_go_on(d, store)
+
+    subprocess.run(['cp', '-a', f'{d}/data', f'{d}/moved'], check=True)
+    with Daemon(f'{d}/moved', store) as broker:
+        assert walk.write(raw.Connection(broker.kafka), 't', 'new') == 3
 
 
 def test_an_embedded_nodes_backup_skips_offsets(d):

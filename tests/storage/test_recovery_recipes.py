@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 
-from lib import Daemon, manual
+from lib import Daemon, manual, raw
 from lib.ctl import ctl, environment, typed
+from lib.losses import LEAP
 from lib.members import KEY
 
 OTHERS = [f'customer-{n}:kept' for n in range(30)]
@@ -73,7 +74,26 @@ def test_a_node_without_a_store_is_restored(d):
         b.start()
         ctl(b.kafka, 'produce', 't', 'after')
         assert b.stop() == 0
-        shell(*manual.examples(*section))
+        restore, second_consent = manual.examples(*section)
+        shell(restore)
 
         b.start()
         assert ctl(b.kafka, 'consume', 't') == 'before\n'
+
+        assert b.stop() == 0
+        shell(second_consent)
+        b.start()
+        assert raw.Connection(b.kafka).end_offset('t') == (0, 1 + 2 * LEAP)
+
+
+def test_the_remedy_for_faust_puts_a_record_at_each_end(d):
+    topic = 'shop-carts-changelog'
+    with Daemon(d, *KEY) as b:
+        ctl(b.kafka, 'topic', 'create', topic, '-p', '3', '-c', 'cleanup.policy=compact')
+        assert b.stop() == 0
+        pathlib.Path(d, 'accept-loss').touch()
+        b.start()
+
+        remedy = re.search(r'(?s)```sh\n(.*?)```', manual.text('chronik-recovery.7', 'The offset gap'))[1]
+        type_block(b, remedy)
+        assert ctl(b.kafka, 'consume', topic, '--format', '%o %k\n') == f'{LEAP} "unused"\n' * 3

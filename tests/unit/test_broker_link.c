@@ -246,7 +246,7 @@ START_TEST(test_a_promotion_outlives_a_crash) {
     for (int round = 0; round < 2; round++) {
         again(1);
         ck_assert_int_eq(put(0), 0); /* the copied batch has this id and sequence */
-        ck_assert_int_eq(part.base_offset, 102 + (int64_t)(forced + 2 * recoveries) * CNK_BACKUP_LEAP);
+        ck_assert_int_eq(part.base_offset, 102 + (int64_t)(forced + 2 * recoveries) * CNK_OFFSET_GAP);
         ck_assert_int_eq(cnk_log_last_stable(the_log()), part.base_offset + 1);
         ck_assert_uint_eq(cnk_log_aborted_in(the_log(), 0, 102, NULL, 0), 1);
     }

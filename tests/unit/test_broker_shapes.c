@@ -231,7 +231,7 @@ END_TEST
 START_TEST(test_without_a_marker_the_last_batch_takes_the_gap_if_it_can) {
     open_topic(1);
     add_batch(CNK_CODEC_GZIP, 2, 3, 10);
-    for (int i = 0; i < _i; i++) add_gap(CNK_LOG_LEAP);
+    for (int i = 0; i < _i; i++) add_gap(CNK_OFFSET_GAP);
     store(IN_MEMORY);
 
     const response got = read_at(CNK_SHAPE_END_WAIT, 0, NO_LIMIT);
@@ -298,13 +298,13 @@ END_TEST
 /* Their list is limited, which ends the read early. That end must not fall into the leap. */
 START_TEST(test_many_aborted_transactions_behind_a_leap) {
     open_topic(1);
-    add_gap(CNK_LOG_LEAP);
+    add_gap(CNK_OFFSET_GAP);
     for (int64_t producer = 0; producer < CNK_FETCH_ABORTED_MAX + 10; producer++) add_transaction(producer, true);
     store(_i);
 
-    ck_assert_int_eq(read_at(CNK_SHAPE_STORED, 0, 1).next, CNK_LOG_LEAP);
+    ck_assert_int_eq(read_at(CNK_SHAPE_STORED, 0, 1).next, CNK_OFFSET_GAP);
     const response got = read_at(CNK_SHAPE_END_MARKER, 0, NO_LIMIT);
-    ck_assert(got.first == CNK_LOG_LEAP && got.empty == 0 && got.records <= (int)CNK_FETCH_ABORTED_MAX);
+    ck_assert(got.first == CNK_OFFSET_GAP && got.empty == 0 && got.records <= (int)CNK_FETCH_ABORTED_MAX);
     world_free(&w);
 }
 END_TEST

@@ -117,10 +117,20 @@ class Ledger:
         listed = c.call('ListOffsets', 1, node, ReplicaId=-1, Topics=one(TOPIC, p, Timestamp=timestamp))
         return listed['Topics'][0]['Partitions'][0]['Offset']
 
+    def epochs(self):
+        """The leader epoch of each partition."""
+
+        def ask():
+            (topic,) = self.client().call('Metadata', 12, Topics=[{'Name': TOPIC}])['Topics']
+            return [p['LeaderEpoch'] for p in sorted(topic['Partitions'], key=lambda p: p['PartitionIndex'])]
+
+        return self.s.wait(ask, 'the ledger has no leaders')
+
     def read(self, c, p):
         """offset → batch"""
         node, found = c.leaders(TOPIC)[p], {}
         position, end = max(self.logs[p].start, self.bound(c, p, node, -2)), self.bound(c, p, node, -1)
+        require(end >= self.logs[p].end, 5, 'the end offset has gone back', (p, end, self.logs[p].end))
 
         while position < end:
             asked = [{'Partition': p, 'FetchOffset': position, 'PartitionMaxBytes': MB // 2}]

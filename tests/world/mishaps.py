@@ -10,7 +10,6 @@ import re
 import time
 
 import files
-from aging import GAP_MIN
 from ledger import MARK, TOPIC, node_of, problems
 from membership import order, settle
 from outages import AFTER, make_room, starts
@@ -90,6 +89,17 @@ def write_off_reported(s, said):
     s.ledger.write_off(gone)
 
 
+def go_past(s, epochs, node=1):
+    """The sole replicas of a node that has started again have later leader epochs than those that clients knew."""
+    if s.ledger.replicas > 1:
+        return
+
+    s.ledger.await_service()
+    leaders = s.wait(lambda: s.ledger.client().leaders(TOPIC), 'the ledger has no leaders')
+    reused = [p for p, epoch in enumerate(s.ledger.epochs()) if leaders[p] == node and epoch <= epochs[p]]
+    same(reused, [], 5, 'a leader epoch is used again')
+
+
 def serves(s, node):
     """Otherwise the node has refused to start or to read, and is down."""
     if not starts(s, node):
@@ -140,7 +150,7 @@ def restore_identity(s, node, backup):
 def spoil_file(s, which, pattern, how, stop, cut_after):
     """cut_after: the power fails at that call of each first repair."""
     b, node = s.brokers, node_of(s, which)
-    data = b.path(node, 'data')
+    data, epochs = b.path(node, 'data'), s.ledger.epochs()
     shut_down(s, node, stop)
     logged, identity, spoilt = len(b.log(node)), files.read(f'{data}/identity'), None
 
@@ -160,6 +170,7 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
     s.start_nodes()
     write_off_reported(s, b.log(node)[logged:])
     s.ledger.await_service()
+    go_past(s, epochs, node)
 
 
 @operation('mishaps', weight=4, which=(1, 2, 3))
@@ -174,20 +185,12 @@ def take_snapshot(s, which):
     s.ledger.snapshots[node] = copy.deepcopy(s.ledger.logs)
 
 
-def avoid_snapshot_before_gap(s):
-    """For steps that leave a gap behind the snapshot's end."""
-    (logs,) = s.ledger.snapshots.values()
-    lacks_gap = any(now.end - old.end > GAP_MIN for old, now in zip(logs, s.ledger.logs))
-    given(not (lacks_gap and s.tolerates('skips_an_earlier_gap')))
-
-
 @operation('mishaps', weight=3)
 def start_on_snapshot(s):
     """A single node without a store continues from the snapshot's offsets. A cluster notices the loss."""
     given(node_of(s, 1) and s.ledger.snapshots and not s.model.all_topics())
-    if s.ledger.replicas == 1 and not s.brokers.single:
-        avoid_snapshot_before_gap(s)
 
+    epochs = s.ledger.epochs()
     node, logs = s.ledger.snapshots.popitem()
     shut_down(s, node, 'kill')
     replace_directory(s, node, s.brokers.path(node, 'older'))
@@ -198,3 +201,5 @@ def start_on_snapshot(s):
         s.ledger.logs, s.ledger.outdated_cursor = logs, s.ledger.cursor
     accept_halt(s, node)
     write_off_reported(s, s.brokers.log(node)[logged:])
+    if not s.brokers.single:
+        go_past(s, epochs, node)

@@ -4,9 +4,10 @@ import fnmatch
 import time
 
 import files
+from aging import GAP_MIN
 from ledger import KB, TOPIC, node_of
 from membership import settle
-from mishaps import BLOCK, avoid_snapshot_before_gap, repair, replace_directory, shut_down
+from mishaps import BLOCK, go_past, repair, replace_directory, shut_down
 from outages import resume, starts
 from steps import operation
 from verdicts import given, require
@@ -65,27 +66,32 @@ def mislay_packs(s, which):
     resume(s)
 
 
-@operation('mishaps', weight=2)
-def accept_snapshot(s):
-    """With the operator's consent, a single node uses no offset again."""
+@operation('mishaps', weight=2, counts=(False, True))
+def accept_snapshot(s, counts):
+    """With the operator's consent, a single node uses no offset again. counts: the consent has a number of gaps."""
     given(node_of(s, 1) and s.brokers.single and s.ledger.snapshots)
-    avoid_snapshot_before_gap(s)
+    lacking = max(
+        (now.end - old.end + GAP_MIN) // (2 * GAP_MIN) for old, now in zip(s.ledger.snapshots[1], s.ledger.logs)
+    )
+    given(counts or not (lacking and s.tolerates('skips_an_earlier_gap')))
 
+    epochs = s.ledger.epochs()
     _, logs = s.ledger.snapshots.popitem()
     shut_down(s, 1, 'kill')
     replace_directory(s, 1, s.brokers.path(1, 'older'))
     if s.brokers.fsck(1)[0] != 0:  # a start bears some damage that accept-loss refuses
         repair(s, 1, None)
-    files.touch(s.brokers.path(1, 'data/accept-loss'))
+    files.write(s.brokers.path(1, 'data/accept-loss'), b'%d\n' % (lacking + 1) if counts else b'')
 
     for log, lost in zip(logs, s.ledger.logs):
         log.end = lost.end
     s.ledger.logs = logs
     resume(s)
+    go_past(s, epochs)
 
 
-def cut(s, first, last=None):
-    """Node 1 loses the blocks from the bytes `first` to `last`, or all but the final one. Then it is repaired."""
+def spoil_log(s, first, last=None):
+    """Node 1 stops, and loses the blocks from the bytes `first` to `last`, or all but the final one."""
     s.ledger.await_service()
     shut_down(s, 1, 'kill')
     (path,) = (p for p in files.walk(s.brokers.path(1, 'data/wal')) if p.endswith('.wal') and first in files.read(p))
@@ -94,6 +100,10 @@ def cut(s, first, last=None):
     behind = log.rindex(last) + BLOCK if last else len(log.rstrip(b'\0'))
     begin, end = log.index(first) // BLOCK * BLOCK, behind // BLOCK * BLOCK
     files.write(path, b'?' * (end - begin), begin)
+
+
+def cut(s, first, last=None):
+    spoil_log(s, first, last)
     repair(s, 1, None)
 
 

@@ -10,6 +10,7 @@
  *  - A halted replica appends nothing and begins no term. So the right directory can come back, and nothing is lost by that.
  *  - The node stays the partition's leader in Metadata, so that clients come and are told the cause.
  *  - No partition leaps before the transactional producers are fenced, since their open transactions may have lost records.
+ *    The same change of the metadata gives the recovery its number (log/leap.c).
  *  - A replica that was lost as a whole leaps too, even if it is made anew only after the consent.
  *  - The mark (doubts.c) goes only in ENDED, when the batches that leave the lost offsets out are durable.
  *  - The node makes no backup until ENDED, since the last one may have the lost records (housekeeping/backup.c).
@@ -24,7 +25,6 @@
 #include "broker/request/link_events.h"
 #include "platform/base/assert.h"
 #include "replication/meta/machine_topic.h"
-#include "storage/backup/backup.h"
 
 static cnk_halt_state state_of(const cnk_nodes *n) { return atomic_load(&cnk_controller_shared(n)->halt); }
 
@@ -72,14 +72,18 @@ static void halt(cnk_partition *p) {
     cnk_publisher_tell_up(p);
 }
 
-/* Clients may know later terms than this directory does. */
+/* Clients may know later terms than this directory does. A controller of an earlier release gives no number: one gap then. */
 static int leap(cnk_partition *p, const cnk_meta_topic *topic, uint32_t floor) {
     const cnk_wal_state *state = cnk_wal_stream_state(cnk_replica_stream(p->replica));
     const int64_t end = state->next_offset;
-    const int rc = cnk_replica_leap(
-        p->replica, (state->term > floor ? state->term : floor) + CNK_META_TERM_LEAP,
-        cnk_meta_offsets_are_public(topic, p->number) && !cnk_request_link_refetches(p, topic) ? CNK_BACKUP_LEAP : 0);
+    const uint32_t own = (state->term > floor ? state->term : floor) + CNK_LOG_RECOVERY_TERMS;
+    const uint32_t numbered = fence_of(p->shard->nodes)->epoch_floor;
+    const cnk_log_recovery recovery = {own > numbered ? own : numbered, p->shard->broker->options.recoveries};
+
+    const bool leaves_gaps = cnk_meta_offsets_are_public(topic, p->number) && !cnk_request_link_refetches(p, topic);
+    const int rc = cnk_replica_leap(p->replica, recovery, leaves_gaps);
     if (rc != 0) return rc;
+
     p->shard->nodes->controller->halt.leapt_rows = cnk_wal_port_appended(cnk_shard_port(p->shard));
     cnk_shard_notice(p->shard, CHRONIK_ENOTENOUGHREPLICAS,
                      "recovery: partition %d of topic %s gives up any records from offset %lld on", (int)p->number,
@@ -127,6 +131,7 @@ static void tell_or_end(cnk_nodes *n, cnk_halt_state state) {
 
     const bool needs_consent = state == CNK_HALT_HALTED && n->confirmed && cnk_controller_halt_count(n) > 0;
     if (settled) {
+        if (state == CNK_HALT_ACCEPTED) cnk_shard_notice(n->shard, CHRONIK_ENOTENOUGHREPLICAS, CNK_OFFSET_GAP_ADVICE);
         move_to(n, CNK_HALT_ENDED);
     } else if (needs_consent && atomic_load(&n->accepts_loss)) {
         move_to(n, CNK_HALT_ACCEPTED);
@@ -196,6 +201,8 @@ int cnk_broker_accept_loss(cnk_broker *broker) {
     cnk_nodes *n = broker->nodes;
     if (n == NULL || cnk_controller_halt_is_whole(n)) return CHRONIK_ENOTFOUND;
     if (!n->confirmed) return CHRONIK_EAGAIN;
+
+    atomic_store(&n->accepts_loss, true); /* producers retry until the recovery has its number */
     move_to(n, CNK_HALT_ACCEPTED);
     cnk_controller_halt_look(n);
     return 0;

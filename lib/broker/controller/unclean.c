@@ -187,7 +187,7 @@ static cnk_unclean_order order_empty(const recovery *x, const cnk_meta_partition
     const uint32_t floor = cnk_nodes_head(x->nodes)->epoch_floor;
     cnk_unclean_order o = {.stream = mp->stream,
                            .node = any_survivor(x, mp->stream),
-                           .term = (heard > (int32_t)floor ? (uint32_t)heard : floor) + CNK_META_TERM_LEAP};
+                           .term = (heard > (int32_t)floor ? (uint32_t)heard : floor) + CNK_LOG_RECOVERY_TERMS};
     for (unsigned i = mp->replica_count; i-- > 0;)
         if (cnk_broker_node_up(x->nodes->broker, mp->replicas[i])) o.node = mp->replicas[i];
     return o;
@@ -233,7 +233,10 @@ static bool plan_partition(recovery *x, const cnk_meta_topic *topic, const cnk_m
         x->report.unchecked |= strcmp(topic->name, CNK_COORD_TXN_TOPIC) == 0;
         return true;
     }
-    const cnk_unclean_order order = g ? g->order : order_empty(x, mp);
+
+    cnk_unclean_order order = g ? g->order : order_empty(x, mp);
+    const uint32_t numbered = cnk_nodes_head(x->nodes)->epoch_floor; /* the dismissal has raised it */
+    if (order.term < numbered) order.term = numbered;
     cnk_controller_unclean_order_write(orders, &order);
     return true;
 }

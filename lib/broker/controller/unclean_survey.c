@@ -244,7 +244,7 @@ static cnk_surveyed_group judge(const surveyed *first, const surveyed *end, cons
                    : best->flags & BROKEN ? CNK_GROUP_BROKEN
                    : flags & HAS_LOST     ? CNK_GROUP_STRANDED
                                           : CNK_GROUP_DESERTED,
-        .order = {best->stream, survivors->voter[best->survivor].node, term + CNK_META_TERM_LEAP, best->last_index},
+        .order = {best->stream, survivors->voter[best->survivor].node, term + CNK_LOG_RECOVERY_TERMS, best->last_index},
         .end_offset = best->end_offset,
         .newest_ms = best->newest_ms,
         .first = first,

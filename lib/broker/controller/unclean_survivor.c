@@ -15,7 +15,6 @@
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
 #include "replication/meta/machine_topic.h"
-#include "storage/backup/backup.h"
 
 void cnk_controller_unclean_question_write(cnk_writer *w, const cnk_unclean_question *q) {
     cnk_write_u8(w, q->step);
@@ -98,7 +97,7 @@ static int force(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_un
         if (v->node != o->node && cnk_replica_has_member(r, cnk_replica_member(v)) &&
             f.learners.count < CNK_REPLICA_VOTERS_MAX)
             f.learners.voter[f.learners.count++] = *v;
-    f.term = o->term;
+    f.recovery = (cnk_log_recovery){o->term, n->broker->options.recoveries};
     return cnk_replica_force(r, &f);
 }
 
@@ -118,7 +117,8 @@ static int dismiss(const cnk_nodes *n, const cnk_unclean_question *q, cnk_reader
     if (r.error != 0 || (forced && o.stream != CNK_META_STREAM)) return CHRONIK_EPROTO;
     if (forced ? o.node != n->broker->options.node_id : cnk_nodes_head(n)->dismissed.id == q->id) return 0;
     cnk_meta_command_init(&command);
-    cnk_meta_command_dismiss(&command, cnk_nodes_head(n), q->id, &lost);
+    cnk_meta_command_dismiss(&command, cnk_nodes_head(n), q->id, &lost,
+                             cnk_shard_recovery_term(n->broker, cnk_nodes_head(n)));
     const int rc = forced ? force(n, q, &o, (cnk_replica_forced){.command = &command.bytes}) : propose(n, &command);
     cnk_meta_command_free(&command);
     if (rc == 0 && forced)
@@ -169,16 +169,16 @@ static int recover_partition(const cnk_nodes *n, const cnk_unclean_question *q, 
     const cnk_meta_topic *topic = p && !p->gone ? cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id) : NULL;
     if (topic == NULL) return CHRONIK_EAGAIN;
     if (o->last_index == 0) return begin_empty(p, topic, o);
-    const int32_t offsets =
-        !cnk_meta_offsets_are_public(topic, p->number) || cnk_request_link_refetches(p, topic) || BROKER_BUG(NO_GAP)
-            ? 0
-            : CNK_BACKUP_LEAP;
-    const int rc = force(n, q, o, (cnk_replica_forced){.offsets = offsets});
+
+    const int64_t end = p->replica ? cnk_log_end(cnk_replica_log(p->replica)) : 0;
+    const bool leaves_gaps =
+        cnk_meta_offsets_are_public(topic, p->number) && !cnk_request_link_refetches(p, topic) && !BROKER_BUG(NO_GAP);
+    const int rc = force(n, q, o, (cnk_replica_forced){.leaves_gaps = leaves_gaps});
     if (rc == 0)
         cnk_shard_notice(
             p->shard, CHRONIK_ENOTENOUGHREPLICAS,
             "recovery: partition %d of topic %s goes on from this node's replica, which ends at offset %lld",
-            (int)p->number, topic->name, (long long)(cnk_log_end(cnk_replica_log(p->replica)) - offsets));
+            (int)p->number, topic->name, (long long)end);
     return rc;
 }
 

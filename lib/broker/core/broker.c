@@ -325,7 +325,7 @@ static int index_partitions(const cnk_meta_image *image, place *places, cnk_map 
 
 /* After a recovery from the object store. A partition with other members is younger
  * than the recovery, or has leapt already. A read-only node gives out no offsets. */
-static int leap(cnk_partition *p, const cnk_meta_topic *topic, cnk_wal_stream *stream, chronik_error *err) {
+static int leap(cnk_partition *p, const cnk_meta_topic *topic, chronik_error *err) {
     const uint32_t recoveries = p->shard->broker->options.recoveries;
     if (cnk_backup_is_read_only(p->shard->broker->options.store)) return 0;
     if (recoveries == 0 || cnk_request_link_refetches(p, topic) || !cnk_meta_offsets_are_public(topic, p->number) ||
@@ -333,7 +333,7 @@ static int leap(cnk_partition *p, const cnk_meta_topic *topic, cnk_wal_stream *s
         return 0;
     const cnk_replica_config *members = cnk_replica_config_of(p->replica);
     if (members->old.count + members->new_.count + members->learners.count != 1) return 0;
-    const int rc = cnk_backup_leap(stream, cnk_replica_log(p->replica), recoveries);
+    const int rc = BACKUP_BUG(OFFSETS_AGAIN) ? 0 : cnk_replica_leap_restored(p->replica, recoveries);
     if (rc == 0) return 0;
     return cnk_error(err, rc, 0, "partition %d of topic %s cannot skip the offsets that were lost: %s", (int)p->number,
                      topic->name, chronik_strerror(rc));
@@ -392,7 +392,7 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
             cnk_shard_problem(shard, CNK_PROBLEM_DATA_DAMAGED, where->topic->name,
                               "partition %d of topic %s is offline: %s", (int)where->number, where->topic->name, cause);
     }
-    return rc == 0 ? leap(p, where->topic, stream, err) : 0;
+    return rc == 0 ? leap(p, where->topic, err) : 0;
 }
 
 static int complete_partitions(cnk_broker *broker, place *places, size_t count, size_t *ret_starting,

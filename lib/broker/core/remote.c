@@ -328,14 +328,16 @@ typedef struct foreign_wait { /* for a commit */
     cnk_nodes *nodes;
     cnk_asked asked;
     int64_t from;
+    uint32_t epoch_floor;
 } foreign_wait;
 
 static void ids_committed(cnk_wait *wait, int code) {
     foreign_wait *f = CNK_CONTAINER(wait, foreign_wait, wait);
-    uint8_t bytes[8];
+    uint8_t bytes[12];
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_le64(&w, (uint64_t)f->from);
+    if (f->epoch_floor > 0) cnk_write_le32(&w, f->epoch_floor);
     cnk_cluster_answer(f->nodes->cluster, &f->asked, code, &w);
     cnk_free(f);
 }
@@ -344,8 +346,10 @@ static int on_producer_ids(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     foreign_wait *f = cnk_calloc(1, sizeof *f);
     if (f == NULL) return CHRONIK_ENOMEM;
     *f = (foreign_wait){.wait.run = ids_committed, .nodes = n, .asked = *asked};
-    const bool fences = cnk_reader_left(&r) > 0 && cnk_read_u8(&r) == 1;
-    const int rc = cnk_producer_block(n->broker, fences, &f->wait, &f->from);
+
+    const uint8_t byte = cnk_reader_left(&r) > 0 ? cnk_read_u8(&r) : 0;
+    const cnk_block_purpose purpose = byte <= CNK_BLOCK_NUMBERS ? (cnk_block_purpose)byte : CNK_BLOCK_PLAIN;
+    const int rc = cnk_producer_block(n->broker, purpose, &f->wait, &f->from, &f->epoch_floor);
     if (rc != 0) cnk_free(f);
     return rc;
 }

@@ -100,7 +100,7 @@ static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
         const cnk_partition *p = cnk_shard_partition(cnk_shard_owner(broker, stream), stream);
         const cnk_log *log = p && p->replica ? cnk_replica_log(p->replica) : NULL;
         if (!log) continue;
-        leaps |= cnk_log_end(log) - cnk_log_high_watermark(log) >= CNK_BACKUP_LEAP;
+        leaps |= cnk_log_end(log) - cnk_log_high_watermark(log) >= CNK_OFFSET_GAP;
         offsets += cnk_log_high_watermark(log) - cnk_log_start(log);
         const int64_t ms = leaps ? cnk_log_newest_record_ms(log) : -1;
         if (ms > newest_ms) newest_ms = ms;

@@ -10,6 +10,7 @@
  *
  * Each look also asks whether a recovery has taken the store over. The node then fences itself, since its new records would be lost.
  * A recovery marks the directories that it finds in the store. So a cluster's node, which may make no backups, announces its own.
+ * And it tells the store of repairs and of the cluster's own recoveries, since a restore of an earlier backup must pass their gaps.
  *
  * Owner: shard 0's thread; `look` is the job's while one is under way. */
 #include "broker/housekeeping/store_watch.h"
@@ -53,6 +54,8 @@ struct cnk_store_watch {
         chronik_job job;
         cnk_store_target target;
         cnk_uuid found;
+        uint32_t used_up; /* the store is to learn that this number is used up, */
+        uint32_t told;    /* and knows of this one */
         bool chosen;      /* no id is to be found */
         bool announced;   /* the store knows this directory */
         bool probes;      /* it asks whether the store ignores put if absent, */
@@ -192,6 +195,12 @@ static int64_t look_step(chronik_job *job) {
     if (rc == 0 && !w->look.chosen) rc = find(w);
     if (rc == 0 && !t->single && !w->look.announced)
         w->look.announced = cnk_backup_announce(o->store, o->store_self, &o->directory_id, o->recoveries, NULL) == 0;
+
+    const bool is_untold = w->look.used_up > w->look.told && w->look.used_up > o->recoveries;
+    if (rc == 0 && is_untold &&
+        cnk_backup_use_up(o->store, o->store_self, &o->directory_id, w->look.used_up, NULL) == 0)
+        w->look.told = w->look.used_up;
+
     w->look.code = rc;
     return CHRONIK_JOB_DONE;
 }
@@ -232,11 +241,14 @@ static void look(watch *w) {
     if (w->busy || target.unsure) return;
     const bool doubted = atomic_exchange(&w->doubted, false) && !cnk_broker_lacks_store(shard->broker);
     const bool chosen = cnk_housekeeping_store_chosen(shard);
-    const bool changed = chosen != w->look.chosen || !cnk_uuid_equal(&target.store_id, &w->look.target.store_id);
+    const uint32_t used_up = cnk_log_leap_restores_used(shard->image->epoch_floor);
+    const bool changed = chosen != w->look.chosen || used_up != w->look.used_up ||
+                         !cnk_uuid_equal(&target.store_id, &w->look.target.store_id);
     if (!doubted && !changed && cnk_shard_now_ns(shard) < w->look_ns) return;
     w->look.job = (chronik_job){.loop = shard->loop, .step = look_step, .done = look_done};
     w->look.target = target;
     w->look.chosen = chosen;
+    w->look.used_up = used_up;
     w->look.error = (chronik_error)CHRONIK_ERROR_INIT;
     w->busy = true;
     cnk_shard_hold(shard);

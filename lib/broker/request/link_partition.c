@@ -12,6 +12,7 @@
 #include "broker/shard/peers.h"
 #include "broker/shard/problems.h"
 #include "platform/base/assert.h"
+#include "platform/base/offset_gap.h"
 #include "platform/conf/link_backlog.h"
 #include "replication/meta/promotion.h"
 #include "replication/replica/link.h"
@@ -124,7 +125,7 @@ static void promote(cnk_partition *p) {
     while (rc == 0) rc = cnk_link_partition_abort(p);
     if (rc != CHRONIK_ENOTFOUND) return;
     for (; p->link.leaps < leaps_of(p); p->link.leaps++)
-        if (cnk_link_partition_fill(p, cnk_log_end(cnk_link_partition_log(p)) + CNK_BACKUP_LEAP) != 0) return;
+        if (cnk_link_partition_fill(p, cnk_log_end(cnk_link_partition_log(p)) + CNK_OFFSET_GAP) != 0) return;
     (void)propose_state(p, &(cnk_log_link){.promoted = true}, &(uint64_t){0});
 }
 

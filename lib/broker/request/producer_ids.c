@@ -98,19 +98,23 @@ static void ask(cnk_shard *shard) {
     cnk_shard_post(shard, first, &shard->producer_ids.post);
 }
 
-int cnk_producer_block(cnk_broker *broker, bool fences, cnk_wait *wait, int64_t *ret_from) {
+int cnk_producer_block(cnk_broker *broker, cnk_block_purpose purpose, cnk_wait *wait, int64_t *ret_from,
+                       uint32_t *ret_epoch_floor) {
     cnk_publisher *pub = broker->publisher;
     cnk_meta_command command;
     uint64_t index = 0;
-    const int64_t next = cnk_meta_image_head(cnk_publisher_meta(pub))->next_producer_id;
-    *ret_from = cnk_meta_producer_next(next, cnk_shard_producer_floor(broker));
-    if (fences) *ret_from = cnk_meta_producer_leap(*ret_from);
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    *ret_epoch_floor = purpose == CNK_BLOCK_PLAIN ? 0 : cnk_shard_recovery_term(broker, head);
+    *ret_from = cnk_meta_producer_next(head->next_producer_id, cnk_shard_producer_floor(broker));
+    if (purpose == CNK_BLOCK_FENCES) *ret_from = cnk_meta_producer_leap(*ret_from);
     if (*ret_from < 0 || *ret_from > INT64_MAX - CNK_META_PRODUCER_BLOCK) {
         cnk_shard_notice(&broker->shards[0], CHRONIK_EPOLICY,
                          "the producer ids are used up; mirror the topics to a new cluster");
         return CHRONIK_EPOLICY;
     }
+
     cnk_meta_command_init(&command);
+    if (*ret_epoch_floor > 0) cnk_meta_command_epoch_floor(&command, head, *ret_epoch_floor);
     cnk_meta_command_producer_block(&command, *ret_from + CNK_META_PRODUCER_BLOCK);
     const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
     cnk_meta_command_free(&command);
@@ -128,26 +132,31 @@ static void fence_committed(cnk_wait *wait, int code) {
 }
 
 static void fence_answered(cnk_cluster_call *call, int code, cnk_reader answer) {
-    (void)answer;
-    fence_ended(CNK_CONTAINER(call, cnk_producer_fence, call), code);
+    cnk_producer_fence *fence = CNK_CONTAINER(call, cnk_producer_fence, call);
+    (void)cnk_read_le64(&answer);
+    fence->epoch_floor = cnk_reader_left(&answer) > 0 ? cnk_read_le32(&answer) : 0;
+
+    fence_ended(fence, code);
 }
 
-/* The question for a block has one byte then. A leader of an earlier release ignores it. */
+/* The question for a block has one byte then, its purpose. The answer has le64 first id · le32 epoch floor. */
 void cnk_producer_fence_try(cnk_broker *broker, cnk_producer_fence *fence) {
     const int32_t leader = cnk_broker_controller(broker);
     uint8_t byte;
     cnk_writer question;
     int64_t from;
-    if (!cnk_meta_topic_by_name(broker->shards[0].image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1))
-        atomic_store(&fence->done, true);
     if (fence->busy || atomic_load(&fence->done) || leader < 0) return;
+
+    const bool has_transactions =
+        cnk_meta_topic_by_name(broker->shards[0].image, CNK_COORD_TXN_TOPIC, sizeof CNK_COORD_TXN_TOPIC - 1) != NULL;
+    const cnk_block_purpose purpose = has_transactions ? CNK_BLOCK_FENCES : CNK_BLOCK_NUMBERS;
     cnk_writer_fixed(&question, &byte, sizeof byte);
-    cnk_write_u8(&question, 1);
+    cnk_write_u8(&question, (uint8_t)purpose);
     fence->call.done = fence_answered;
     fence->wait.run = fence_committed;
     fence->busy = true;
     const int rc = leader == broker->options.node_id
-                       ? cnk_producer_block(broker, true, &fence->wait, &from)
+                       ? cnk_producer_block(broker, purpose, &fence->wait, &from, &fence->epoch_floor)
                        : cnk_cluster_ask(broker->nodes->cluster, leader, CNK_ASK_PRODUCER_IDS, &question, &fence->call);
     if (rc != 0) fence->busy = false;
 }
@@ -179,7 +188,8 @@ static void run_on_first(chronik_post *post) {
         if (cnk_shard_rpc_producer_ids(shard->broker, &b->call)) return;
         cnk_free(b);
     }
-    const int rc = cnk_producer_block(shard->broker, false, &shard->producer_ids.wait, &shard->producer_ids.from);
+    const int rc = cnk_producer_block(shard->broker, CNK_BLOCK_PLAIN, &shard->producer_ids.wait,
+                                      &shard->producer_ids.from, &(uint32_t){0});
     if (rc != 0) committed(&shard->producer_ids.wait, later(rc));
 }
 

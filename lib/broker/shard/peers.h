@@ -62,7 +62,7 @@ typedef struct cnk_nodes {
     uint64_t refilled;         /* bytes */
     uint64_t halted;           /* partitions of this shard: controller/halt.c */
     _Atomic bool lacks_data;   /* shard 0's: the halt has begun, and has not ended. Other shards read it */
-    _Atomic bool accepts_loss; /* likewise: it follows a repair, and ends without the operator */
+    _Atomic bool accepts_loss; /* likewise: the operator has agreed, so the halt ends by itself */
     uint32_t round;            /* of controller/reassignment.c */
     struct {
         cnk_map by_stream;

@@ -336,7 +336,21 @@ bool cnk_shard_bootstraps(const cnk_partition *p) {
 }
 
 uint32_t cnk_shard_epoch_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_BACKUP_EPOCH_BITS;
+    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_LOG_RESTORE_BITS;
+}
+
+uint32_t cnk_shard_recovery_term(const cnk_broker *broker, const cnk_meta_image *head) {
+    const cnk_meta_image *image = broker->shards[0].image;
+    const uint32_t restored = cnk_shard_epoch_floor(broker);
+    int64_t greatest = head->epoch_floor > restored ? head->epoch_floor : restored;
+
+    for (size_t t = 0; t < image->held_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const int32_t epoch = cnk_leader_of(image->by_id[t]->partitions[i].leader).epoch;
+            if (epoch > greatest) greatest = epoch;
+        }
+
+    return greatest < INT32_MAX - CNK_LOG_RECOVERY_TERMS ? (uint32_t)greatest + CNK_LOG_RECOVERY_TERMS : INT32_MAX;
 }
 
 int64_t cnk_shard_producer_floor(const cnk_broker *broker) {

@@ -61,6 +61,7 @@ typedef struct cnk_partition {
     uint64_t copy_bytes;       /* of the snapshot that it waits for; 0: small, or not known */
     struct cnk_up_message *up; /* tells shard 0 that it leads; NULL: told */
     int64_t counted_to;        /* the offset to which stored messages have been counted */
+    int64_t gap_at_end;        /* an end offset that is known to have no record before it; or 0 (gap_at_end.c) */
     bool fresh;                /* the stream is still to be made */
     bool was_lost;             /* its only replica was missing when the node halted (controller/halt.c) */
     bool gone;                 /* the topic is purged; the stream could not be dropped yet */
@@ -157,6 +158,7 @@ typedef struct cnk_partition {
         int64_t since_ms;  /* when that record came */
         uint8_t warned;    /* as for retention */
         bool has_failed;   /* in its last round */
+        bool is_erasing;   /* an erasure has asked for the round that removes its last tombstone */
     } compaction;
     struct {
         bool busy;         /* a task of it is under way */
@@ -238,6 +240,7 @@ struct cnk_shard {
         size_t running;
     } conversions;
     cnk_rope_pool *read_pool; /* memory of cold reads */
+    cnk_deadline gap_at_end_look;
     struct {
         cnk_deadline trim; /* set while there may be some to give back */
         chronik_job job;
@@ -469,6 +472,8 @@ bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *top
 
 /* Leader epochs and producer ids that a node before the last recovery may have given out lie below. */
 uint32_t cnk_shard_epoch_floor(const cnk_broker *broker);
+/* Returns the epoch floor that gives the cluster's next recovery its number (log/leap.c). For shard 0's thread. */
+uint32_t cnk_shard_recovery_term(const cnk_broker *broker, const cnk_meta_image *head);
 int64_t cnk_shard_producer_floor(const cnk_broker *broker);
 
 #endif

@@ -1,4 +1,4 @@
-/* A leap is one batch of CNK_LOG_LEAP offsets, so reads at that distance meet each leap once. Smaller lags cost no read.
+/* A leap is one batch of CNK_OFFSET_GAP offsets, so reads at that distance meet each leap once. Smaller lags cost no read.
  *
  * The broker reads in its own name, since the user learns only offsets. All reads of a response share one deadline.
  *
@@ -37,7 +37,7 @@ void cnk_console_leaps_find(page_ask *ask, page_offsets *offsets, void (*then)(p
 
 /* A commit from before the recovery may lie a little way into its leap. */
 static bool may_have_leap(const page_offset *o, int64_t distance) {
-    return !o->missing && cnk_console_unread(o) > CNK_LOG_LEAP / 2 && distance < o->end - cnk_console_next(o);
+    return !o->missing && cnk_console_unread(o) > CNK_OFFSET_GAP / 2 && distance < o->end - cnk_console_next(o);
 }
 
 static void read_next(leap_search *s) {
@@ -73,11 +73,11 @@ static void on_read(cnk_service_task *task) {
 
     const int64_t first = task->error ? -1 : cnk_log_leap_first(&s->scan.batches);
     if (first >= 0 && first <= s->scan.offset) {
-        const int64_t skipped = first + CNK_LOG_LEAP - (first > position ? first : position);
+        const int64_t skipped = first + CNK_OFFSET_GAP - (first > position ? first : position);
         o->skipped += skipped < cnk_console_unread(o) ? skipped : cnk_console_unread(o);
     }
 
     cnk_service_scan_end(&s->scan);
-    s->distance += CNK_LOG_LEAP;
+    s->distance += CNK_OFFSET_GAP;
     read_next(s);
 }

@@ -9,6 +9,7 @@
 #include "links/link/frame.h"
 #include "platform/base/assert.h"
 #include "platform/base/backoff.h"
+#include "platform/base/offset_gap.h"
 #include "platform/codec/codec.h"
 #include "storage/backup/backup.h"
 
@@ -288,7 +289,7 @@ static void changed(cnk_link_worker *worker) {
  * so all of it counts as resent. Its range in doubt counts only if this node sends it. The same holds for a copied
  * directory. */
 static void note_recovery(cnk_forward *f, bool has_state) {
-    const uint32_t recoveries = cnk_replica_term(f->worker->partition->replica) >> CNK_BACKUP_EPOCH_BITS;
+    const uint32_t recoveries = cnk_replica_term(f->worker->partition->replica) >> CNK_LOG_RESTORE_BITS;
     const uint64_t directory = f->link->links->options.directory;
     const bool copied = directory && f->state.annex.directory && directory != f->state.annex.directory;
     if (copied || (has_state && recoveries > f->state.recoveries)) {

@@ -147,7 +147,7 @@ static void on_end(cnk_kclient_call *call) {
 
     if (end < tail->end)
         note_short(f);
-    else if (end - tail->end > CNK_LOG_LEAP / 2 || (tail->origin && f->tail_failures < FETCH_FAILURES_MAX))
+    else if (end - tail->end > CNK_OFFSET_GAP / 2 || (tail->origin && f->tail_failures < FETCH_FAILURES_MAX))
         cnk_forward_fetch(f, f->to, tail->partition, tail->end - 1, 1, false, on_tail_fetched);
     else
         pass(f, call,

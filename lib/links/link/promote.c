@@ -12,6 +12,7 @@
 #include "links/link/frozen_acls.h"
 #include "links/link/sync_round.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/offset_gap.h"
 #include "replication/meta/foreign_schemas.h"
 #include "replication/meta/promotion.h"
 
@@ -517,6 +518,7 @@ static void on_described(cnk_sync *s) {
         report(s, "The copy ends where the source does. Groups whose commits are copied: %zu.", groups);
     else
         report_forced_groups(s);
+    if (s->promotion.force) report(s, CNK_OFFSET_GAP_ADVICE ".");
     cnk_sync_release(s);
     mark_topics(s);
 }

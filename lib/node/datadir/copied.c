@@ -1,10 +1,14 @@
 /* An accepted copy is treated like a log that has lost its end (review.c). It does not count as a recovery, since only a
  * store gives out those numbers. So a store that it meets later still compares it with its backups.
  *
+ * The copy cannot know of the gaps that its original has left since. So the operator may write a number of gaps into the file.
+ *
  * Crash rule: the file accept-loss goes last. To accept the loss twice only leaves out more offsets. */
 #include "node/datadir/copied.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <chronik/wal.h>
 
@@ -13,10 +17,12 @@
 #include "node/datadir/review.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "platform/base/text_file.h"
 #include "platform/io/file_system.h"
 #include "platform/io/small_file.h"
 
-enum { PATH_BYTES = 4300 };
+enum { PATH_BYTES = 4300, CONSENT_BYTES_MAX = 256, GAPS_MAX = 60 };
 
 bool cnk_directory_is_copy(const chronik_io *io, const char *dir) {
     char wal[PATH_BYTES];
@@ -34,7 +40,30 @@ static int review(void *arg, cnk_fsck *k, chronik_error *err) {
     return cnk_directory_review(arg, k, err);
 }
 
-static int skip_offsets(cnk_runtime *rt, const char *dir, chronik_error *err) {
+/* Gives 0 if the file has no such number. Other contents are no error, since any file counts as consent. */
+static int read_gaps(cnk_runtime *rt, cnk_small_file consent, chronik_error *err, uint32_t *ret_gaps) {
+    char bytes[CONSENT_BYTES_MAX], *text = NULL, *end = NULL;
+    size_t len;
+    const int64_t got = cnk_small_file_read(consent, bytes, sizeof bytes, err);
+    if (got < 0) return (int)got;
+
+    const int rc =
+        cnk_text_file_decode((cnk_text){bytes, (size_t)got}, CNK_TEXT_LATIN_1, consent.name, NULL, &text, &len);
+    if (rc == CHRONIK_ENOMEM) return cnk_error(err, rc, 0, "out of memory");
+
+    const long number = rc == 0 ? strtol(text, &end, 10) : 0;
+    const bool is_whole = rc == 0 && end[strspn(end, " \t\n")] == '\0';
+    const bool is_empty = is_whole && end == text;
+    cnk_free(text);
+
+    *ret_gaps = is_whole && number >= 1 && number <= GAPS_MAX ? (uint32_t)number : 0;
+    if (*ret_gaps == 0 && !is_empty)
+        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s/%s has no number of gaps from 1 to %d, so it counts as empty",
+                        consent.dir, consent.name, GAPS_MAX);
+    return 0;
+}
+
+static int skip_offsets(cnk_runtime *rt, const char *dir, uint32_t gaps, chronik_error *err) {
     cnk_identity id = {0};
     if (cnk_directory_peek(rt->io, dir, &id) || !id.log_made || id.founding.stage != CNK_FOUND_FRESH)
         return cnk_error(err, CHRONIK_EINVAL, 0, "it needs a single node's directory with data");
@@ -47,7 +76,7 @@ static int skip_offsets(cnk_runtime *rt, const char *dir, chronik_error *err) {
     if (rc) return rc;
 
     char wal[PATH_BYTES];
-    cnk_review r = {.io = rt->io, .identity = &id, .is_older = true, .say = log_line, .arg = rt};
+    cnk_review r = {.io = rt->io, .identity = &id, .copy_gaps = gaps, .repaired_dir = dir, .say = log_line, .arg = rt};
     snprintf(wal, sizeof wal, "%s/wal", dir);
     rc = cnk_wal_fsck_locking(rt->io, wal, CHRONIK_WAL_FSCK_CUT, review, NULL, &r, err);
     cnk_meta_free(r.meta);
@@ -65,7 +94,9 @@ int cnk_directory_accept_copy(cnk_runtime *rt, chronik_error *err) {
 
     const cnk_small_file consent = cnk_small_file_of(io, dir, CNK_FILE_ACCEPT_LOSS);
     chronik_error why = CHRONIK_ERROR_INIT;
-    rc = skip_offsets(rt, dir, &why);
+    uint32_t gaps = 0;
+    rc = read_gaps(rt, consent, &why, &gaps);
+    if (!rc) rc = skip_offsets(rt, dir, gaps > 0 ? gaps : 1, &why);
     if (!rc) rc = cnk_small_file_remove(consent, &why);
     io->disk_ops->close(io->disk, lock);
     if (rc)
@@ -73,7 +104,14 @@ int cnk_directory_accept_copy(cnk_runtime *rt, chronik_error *err) {
                          why.text);
 
     cnk_runtime_log(rt, CHRONIK_LOG_WARN,
-                    "%s/%s: each partition skips 2^30 offsets, and transactional producers are fenced", dir,
-                    consent.name);
+                    "%s/%s: each partition skips a multiple of 2^30 offsets, and transactional producers are fenced",
+                    dir, consent.name);
+    if (gaps == 0)
+        cnk_runtime_log(
+            rt, CHRONIK_LOG_WARN,
+            "this copy cannot know whether its original was repaired or restored after the copy was made. If so, "
+            "offsets are used again. To prevent that, stop this node before any client writes, write the number "
+            "of those recoveries into a new file %s, and start it again",
+            consent.name);
     return 0;
 }

@@ -214,7 +214,7 @@ static int check_files(const chronik_io *io, const char *dir, unsigned flags, cn
                        chronik_error *err) {
     char packs[PATH_BYTES];
     chronik_error why = CHRONIK_ERROR_INIT;
-    t->review = (cnk_review){.io = io, .identity = &id, .say = say, .arg = t};
+    t->review = (cnk_review){.io = io, .identity = &id, .is_restore = t->dir == NULL, .say = say, .arg = t};
     const int log = check_log(io, dir, flags, &id, t, &why);
     take(&rc, err, log, &why);
 

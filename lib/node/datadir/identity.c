@@ -17,6 +17,7 @@
  *         wal=made                                  wal/ has held a log
  *         wal.born=<Unix time, ns>                  of a single node's wal/; a copy has another time (copied.c)
  *         recovered=<how often>                     it was made from a copy in the object store
+ *         epoch.floor=<leader epoch>                of a single node's last repair that left out offsets; it numbers them (log/leap.c)
  *         expiring.since=<Unix time, ms>            the first start of a release in which records expire; 0: it made this
  *         cluster.stage=agreed, or begun            in a cluster, with the next two (cluster/found.h); then the form is 2 or more
  *         cluster.number=<number of the proposal>
@@ -68,6 +69,7 @@
 #define FORM "chronik-directory="
 #define FORM_READ_ONLY FORM "read-only\n"
 #define BORN "wal.born"
+#define FLOOR "epoch.floor"
 #define COPY "identity.copy"
 #define ADVICE "; restore the file"
 
@@ -211,6 +213,7 @@ static int parse_identity(const char *path, const char *text, chronik_error *err
         return corrupt(err, path, "its directory.key is not valid");
     id.expiring_since_ms = field(text, "expiring.since", buf, sizeof buf) ? strtoll(buf, NULL, 10) : -1;
     id.recoveries = field(text, "recovered", buf, sizeof buf) ? (uint32_t)strtoul(buf, NULL, 10) : 0;
+    id.epoch_floor = field(text, FLOOR, buf, sizeof buf) ? (uint32_t)strtoul(buf, NULL, 10) : 0;
     if (parse_founding(text, &id)) return corrupt(err, path, "it does not say which nodes the cluster has");
     *ret = id;
     return 0;
@@ -448,14 +451,25 @@ uint64_t cnk_directory_noted_birth_ns(const chronik_io *io, const char *dir) {
 }
 
 /* Replaces the line among the first `len` bytes, and returns their new number. */
-static size_t set_birth(char *text, size_t len, uint64_t birth_ns) {
+static size_t set_number(char *text, size_t len, const char *name, uint64_t number) {
+    char start[LINES_ADDED_MAX];
+    snprintf(start, sizeof start, "\n%s=", name);
+
     text[len] = '\0';
-    char *old = strstr(text, "\n" BORN "=");
+    char *old = strstr(text, start);
     const char *rest = old ? strchr(old + 1, '\n') : NULL;
     if (rest) memmove(old, rest, strlen(rest) + 1);
 
     len = strlen(text);
-    return len + (size_t)snprintf(text + len, LINES_ADDED_MAX, BORN "=%" PRIu64 "\n", birth_ns);
+    return len + (size_t)snprintf(text + len, LINES_ADDED_MAX, "%s=%" PRIu64 "\n", name, number);
+}
+
+int cnk_directory_epoch_floor_note(const chronik_io *io, const char *dir, uint32_t epoch_floor, chronik_error *err) {
+    char text[IDENTITY_BYTES_MAX + 2 * LINES_ADDED_MAX];
+    size_t len;
+    const int rc = read_whole(io, dir, text, &len, err);
+
+    return rc ? rc : write_identity(io, dir, text, set_number(text, len, FLOOR, epoch_floor), err);
 }
 
 int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *identity, int64_t now_ms,
@@ -468,13 +482,13 @@ int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *
 
         copy_update(io, dir, text);
         if (birth_ns != 0 && birth_ns != birth_of(text))
-            (void)write_identity(io, dir, text, set_birth(text, len, birth_ns), NULL);
+            (void)write_identity(io, dir, text, set_number(text, len, BORN, birth_ns), NULL);
         return 0;
     }
 
     int rc = read_whole(io, dir, text, &len, err);
     if (rc) return rc;
-    if (birth_ns != 0) len = set_birth(text, len, birth_ns);
+    if (birth_ns != 0) len = set_number(text, len, BORN, birth_ns);
     if (!identity->log_made) len += (size_t)snprintf(text + len, LINES_ADDED_MAX, "wal=made\n");
     if (since) len += (size_t)snprintf(text + len, LINES_ADDED_MAX, "expiring.since=%" PRId64 "\n", now_ms);
     rc = write_identity(io, dir, text, len, err);
@@ -514,6 +528,7 @@ static bool is_founding_line(const char *line) {
                                         "cluster.secret=",
                                         "cluster.self=",
                                         "cluster.shards=",
+                                        FLOOR,
                                         BORN};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strncmp(line, names[i], strlen(names[i])) == 0) return true;

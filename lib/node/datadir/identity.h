@@ -25,6 +25,8 @@ int cnk_directory_log_note(const chronik_io *io, const char *path, cnk_identity 
                            uint64_t birth_ns, chronik_error *err);
 /* Returns that birth time, or 0. A recovery and the founding of a cluster drop it. */
 uint64_t cnk_directory_noted_birth_ns(const chronik_io *io, const char *path);
+/* Records durably the epoch floor of a single node's repair. The founding of a cluster drops it. */
+int cnk_directory_epoch_floor_note(const chronik_io *io, const char *path, uint32_t epoch_floor, chronik_error *err);
 /* Raises the identity's form before the first feature of the metadata (meta/features.c): releases that know none refuse
  * the directory from then on. */
 int cnk_directory_features_note(const chronik_io *io, const char *path, chronik_error *err);

@@ -97,7 +97,7 @@ static void make_single(cnk_meta_topic *topic, int32_t node, uint32_t epoch_floo
 static int write_image(const rebuild *b, cnk_meta *meta, cnk_writer *out) {
     cnk_meta_image *image = cnk_meta_image_now(meta);
     const cnk_meta_image was = *image;
-    const uint32_t epoch_floor = b->of->recoveries << CNK_BACKUP_EPOCH_BITS;
+    const uint32_t epoch_floor = b->of->recoveries << CNK_LOG_RESTORE_BITS;
     const int64_t producer_floor = (int64_t)b->of->recoveries << CNK_BACKUP_PRODUCER_BITS;
     cnk_meta_topic *topics = cnk_calloc(image->held_count + 1, sizeof *topics);
     if (!topics) return CHRONIK_ENOMEM;

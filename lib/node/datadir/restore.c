@@ -27,6 +27,7 @@
 #include "platform/base/error.h"
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
+#include "platform/base/offset_gap.h"
 #include "storage/backup/behind.h"
 #include "storage/backup/damage.h"
 #include "storage/backup/kept.h"
@@ -92,6 +93,7 @@ static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk
                      : "If the node that made the backup still runs, it will stop. Keep its directory, which has the "
                        "newer records");
     r->line(r->arg, text);
+    r->line(r->arg, CNK_OFFSET_GAP_ADVICE);
 }
 
 /* Reads all lists, before anything is changed. */
@@ -136,13 +138,6 @@ static uint64_t hash_of(const cnk_backup_copies *copies) {
     uint64_t hash = 0;
     for (size_t i = 0; i < copies->listed; i++) hash += cnk_hash_bytes(copies->at[i].key, strlen(copies->at[i].key));
     return hash;
-}
-
-static uint32_t next_recovery(const cnk_backup_copies *copies) {
-    uint32_t last = 0;
-    for (size_t i = 0; i < copies->count; i++)
-        if (copies->at[i].superseded > last) last = copies->at[i].superseded;
-    return last + 1;
 }
 
 static bool any_deleted(const cnk_recovery *r) {
@@ -194,7 +189,7 @@ static int download(directory *d, chronik_error *err, cnk_backup_result *ret_res
 static int download_unfenced(directory *d, chronik_error *err, cnk_backup_result *ret_result) {
     cnk_recovery *r = &d->r;
     for (int i = 0; i < DOWNLOADS_MAX; i++) {
-        r->recoveries = next_recovery(&r->copies);
+        r->recoveries = cnk_backup_next_number(r->copies.at, r->copies.count);
         int rc = download(d, err, ret_result);
         if (!rc || !any_deleted(r)) return rc;
 
@@ -294,7 +289,7 @@ static int restore_read_only(cnk_recovery *r, chronik_error *err) {
     int rc = has_cluster(r, err, &cluster);
     if (!rc) rc = begin(r, err);
     if (rc) return rc;
-    r->recoveries = next_recovery(&r->copies);
+    r->recoveries = cnk_backup_next_number(r->copies.at, r->copies.count);
     r->moment_ms = r->copies.at->moment_ms;
     rc = cluster ? cnk_datadir_restore_cluster(r, err, &result)
                  : cnk_backup_restore(r->io, r->path, r->store.ops, r->store.self, r->copies.at, err, &result);
@@ -392,6 +387,7 @@ static int accept_loss(cnk_runtime *rt, cnk_recovery *r, chronik_error *err) {
     if (rc) return cnk_error(err, rc, 0, "%s cannot be obeyed: %s. Mend that, or delete the file", path, why.text);
     cnk_runtime_log(rt, CHRONIK_LOG_WARN,
                     "%s: records that this directory lacks are given up, and its newer backups too", path);
+    cnk_runtime_log(rt, CHRONIK_LOG_WARN, CNK_OFFSET_GAP_ADVICE);
     return 0;
 }
 

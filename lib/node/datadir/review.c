@@ -5,7 +5,7 @@
  *     a command of the metadata             later commands that need it are given up, and all expiry gets a grace period
  *     the command that made a partition     its records become the topic `recovered-N`; a start would drop them
  *     a partition's first entries, or all   it gets this node as its only member again
- *     perhaps a partition's last entries    offsets are left out, as after a restore: none may stand for two records
+ *     perhaps a partition's last entries    offsets are left out, as after a restore (review_gaps.c)
  *     that, or any command of the metadata  producer ids are left out, too, which fences the open transactions */
 #include "node/datadir/review.h"
 
@@ -13,17 +13,14 @@
 
 #include "broker/core/broker.h"
 #include "platform/base/error.h"
-#include "replication/meta/machine_topic.h"
+#include "platform/base/offset_gap.h"
 #include "replication/meta/producer_floor.h"
 #include "replication/meta/rules.h"
 #include "replication/replica/fsck.h"
 #include "storage/backup/backup.h"
 #include "storage/log/link.h"
-#include "storage/tier/missing.h"
 
 static bool is_alone(const cnk_review *r) { return r->identity->founding.stage != CNK_FOUND_BEGUN; }
-
-static bool went_back(const cnk_review *r) { return r->newer_packs || r->is_older; }
 
 /* ---- the metadata ---- */
 
@@ -188,45 +185,14 @@ static int restore_all_members(const cnk_review *r, cnk_fsck *k) {
 
 /* ---- offsets ---- */
 
-/* A topic that follows another cluster fetches the same records again. */
-static bool gives_out_offsets(const cnk_review *r, uint64_t stream) {
-    int32_t partition;
-    const cnk_meta_topic *topic =
-        cnk_meta_topic_any_by_stream(cnk_meta_image_now(r->meta), CNK_STREAM_GROUP(stream), &partition);
-    return topic && cnk_meta_offsets_are_public(topic, partition) && topic->settings.link != CNK_TOPIC_FOLLOWING;
-}
+static int leap_offsets(const cnk_review *r, cnk_fsck *k, uint64_t metadata, chronik_error *err) {
+    cnk_meta_command command;
+    cnk_meta_command_init(&command);
 
-static int append_filler(cnk_fsck *k, const cnk_wal_state *state) {
-    uint8_t bytes[CNK_BATCH_HEADER_BYTES];
-    cnk_wal_entry entry;
-    if (state->next_offset > INT64_MAX - CNK_BACKUP_LEAP) return CHRONIK_ETOOLARGE;
+    const int rc = cnk_review_gaps(r, k, &command, err);
+    if (rc == 0 && (command.bytes.len > 0 || command.bytes.error)) return put_command(r, k, metadata, &command);
 
-    cnk_log_filler_entry(state, CNK_BACKUP_LEAP, bytes, &entry);
-    return cnk_fsck_entry_put(k, state->id, &entry, bytes);
-}
-
-static int leap(const cnk_review *r, cnk_fsck *k, cnk_fsck_view v) {
-    const int64_t from = v.state.next_offset;
-    const int64_t packed = r->newer_packs ? cnk_tier_packed_end(r->newer_packs, v.state.id) : 0;
-    char text[200];
-    do {
-        const int rc = append_filler(k, &v.state);
-        if (rc) return rc;
-        (void)cnk_fsck_view_get(k, v.state.id, &v);
-    } while (v.state.next_offset - CNK_BACKUP_LEAP / 2 < packed);
-
-    snprintf(text, sizeof text,
-             "lost: stream %llu, an unknown number of entries, if any, from offset %lld on; it goes on at %lld",
-             (unsigned long long)v.state.id, (long long)from, (long long)v.state.next_offset);
-    if (r->newer_packs) r->say(r->arg, text); /* else the log says so */
-    return 0;
-}
-
-static int leap_all(const cnk_review *r, cnk_fsck *k) {
-    cnk_fsck_view v;
-    int rc = 0;
-    for (size_t it = 0; rc == 0 && cnk_fsck_view_next(k, &it, &v);)
-        if ((v.has_unknown_end || went_back(r)) && gives_out_offsets(r, v.state.id)) rc = leap(r, k, v);
+    cnk_meta_command_free(&command);
     return rc;
 }
 
@@ -246,11 +212,12 @@ static int leap_producers(const cnk_review *r, cnk_fsck *k, uint64_t metadata, b
 
 /* The marks come first: the repaired log shows no loss, neither to this node nor to the others. */
 static int mark_loss(const cnk_review *r, cnk_fsck *k, chronik_error *err) {
-    if (!cnk_fsck_has_lost_blocks(k) && !went_back(r)) return 0;
+    if (!cnk_fsck_has_lost_blocks(k) && !cnk_review_went_back(r)) return 0;
 
     r->say(r->arg,
-           "after a repair, partitions whose only replica is here skip 2^30 offsets at the next start. The others "
+           "after a repair, partitions whose only replica is here get an offset gap at the next start. The others "
            "catch up; if no replica has their lost end, they reuse its offsets, so reset their consumers");
+    r->say(r->arg, CNK_OFFSET_GAP_ADVICE);
     if (!r->repaired_dir) return 0;
 
     const int rc = cnk_fsck_mark_torn(k);
@@ -275,12 +242,12 @@ int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err) {
     if (!is_alone(r)) return rc == CHRONIK_ENOMEM ? rc : 0;
     if (rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECORRUPT) return refuse(r, err);
     if (rc || cnk_uuid_is_zero(&r->identity->directory_id)) return rc;
-    if (!cnk_fsck_has_damage(k) && !went_back(r)) return 0;
+    if (!cnk_fsck_has_damage(k) && !cnk_review_went_back(r)) return 0;
 
     rc = restore_members(r, k, metadata.state.id);
     if (rc == 0 && has_losses) rc = adopt_orphans(r, k, metadata.state.id);
-    if (rc == 0 && (has_losses || went_back(r))) rc = void_rules(r, k, metadata.state.id);
+    if (rc == 0 && (has_losses || cnk_review_went_back(r))) rc = void_rules(r, k, metadata.state.id);
     if (rc == 0) rc = restore_all_members(r, k);
-    if (rc == 0) rc = leap_producers(r, k, metadata.state.id, has_losses || went_back(r));
-    return rc ? rc : leap_all(r, k);
+    if (rc == 0) rc = leap_producers(r, k, metadata.state.id, has_losses || cnk_review_went_back(r));
+    return rc ? rc : leap_offsets(r, k, metadata.state.id, err);
 }

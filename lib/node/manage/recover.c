@@ -13,6 +13,7 @@
 #include "node/runtime/store.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
+#include "platform/base/offset_gap.h"
 #include "platform/base/put.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
@@ -106,7 +107,7 @@ static void put_text(request *q, const cnk_unclean_report *report) {
     if (go_on > 0)
         cnk_putf(w,
                  "Partitions that go on from a surviving replica: %zu. Records past that replica's end are lost, even "
-                 "acknowledged ones.\n",
+                 "acknowledged ones.\n" CNK_OFFSET_GAP_ADVICE ".\n",
                  go_on);
     if (q->of_fate[CNK_UNCLEAN_OFFLINE] > 0)
         cnk_putf(w, "Partitions without a replica: %zu. With --empty they begin again, without their records.\n",
@@ -189,9 +190,10 @@ static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
             r, 409, "no partition is halted on this node; ask the node that 'chronikd cluster status' names");
 
     r->text = false;
-    cnk_json_message(r->body, "status",
-                     "the halted partitions go on without the lost records. If a partition has moved "
-                     "here since the copy, it has no replica left: see 'chronikd cluster recover'");
+    cnk_json_message(
+        r->body, "status",
+        "the halted partitions go on without the lost records. If a partition has moved "
+        "here since the copy, it has no replica left: see 'chronikd cluster recover'. " CNK_OFFSET_GAP_ADVICE);
     return 202;
 }
 

@@ -8,11 +8,11 @@
 
 /* The format of records.c, both ways */
 enum {
-    RECORD_CLUSTER = 1,  /* uuid cluster id */
-    RECORD_COUNTERS = 2, /* snapshots: u64 next stream · i64 next producer id · u32 epoch floor · u32 feature level */
-    RECORD_TOPIC = 3,    /* see records.c */
-    RECORD_ONLINE = 4,   /* uuid topic id */
-    RECORD_DELETE = 5,   /* uuid topic id · u32 epoch floor */
+    RECORD_CLUSTER = 1,        /* uuid cluster id */
+    RECORD_COUNTERS = 2,       /* u64 next stream · i64 next producer id · u32 epoch floor · u32 feature level */
+    RECORD_TOPIC = 3,          /* see records.c */
+    RECORD_ONLINE = 4,         /* uuid topic id */
+    RECORD_DELETE = 5,         /* uuid topic id · u32 epoch floor */
     RECORD_PRODUCER_BLOCK = 6, /* i64 next producer id */
     RECORD_PARTITIONS = 7,     /* these two: see records.c */
     RECORD_CONFIGS = 8,

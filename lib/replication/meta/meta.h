@@ -83,6 +83,7 @@ typedef struct cnk_topic_settings {
     int64_t local_retention_ms, local_retention_bytes; /* of what is here as well; negative: as long as there is room */
     double dirty_ratio;                                /* min.cleanable.dirty.ratio */
     int64_t delete_retention_ms, lag_min_ms, lag_max_ms; /* of compaction */
+    bool has_tombstone_deadline;                         /* somebody has set delete_retention_ms or lag_max_ms */
     int64_t segment_ms, segment_bytes;                   /* then new records are open to compaction */
     int64_t undo_ms; /* how long it can be restored after a deletion; 0: not at all */
 } cnk_topic_settings;
@@ -488,7 +489,6 @@ int cnk_meta_acl_read(cnk_reader *body, cnk_acl *ret_acl, bool *ret_gone); /* bo
 /* An unclean recovery leaves out so many, since the lost nodes may have used them. All are far below the leaps of backup/backup.h. */
 #define CNK_META_STREAM_LEAP (UINT64_C(1) << 24)
 #define CNK_META_PRODUCER_LEAP (INT64_C(1) << 32)
-#define CNK_META_TERM_LEAP (UINT32_C(1) << 14)
 /* An empty partition's old end is unknown, so each recovery begins it 2^40 offsets later. */
 #define CNK_META_EMPTY_OFFSET_BITS 40
 #define CNK_META_DISMISSED_MAX CNK_META_NODES_MAX
@@ -528,7 +528,7 @@ typedef struct cnk_meta_image {
     cnk_meta_quotas *quotas;   /* NULL: nobody has one */
     int64_t next_producer_id;  /* the first id that no block holds */
     uint64_t next_stream;
-    uint32_t epoch_floor;                 /* above every leader epoch that a deleted topic had */
+    uint32_t epoch_floor;                 /* above the epochs of deleted topics; it numbers the recoveries */
     size_t partition_count;               /* of all topics, also deleted ones and those that are being created */
     uint32_t feature_level;               /* 1; what is newer has a feature of its own */
     uint16_t features[CNK_FEATURE_COUNT]; /* levels in force; 0: it is not */
@@ -682,7 +682,9 @@ void cnk_meta_command_partitions(cnk_meta_command *command, const cnk_meta_image
 bool cnk_meta_command_is_node(const cnk_meta_command *command, int32_t node, cnk_meta_node *ret_node);
 /* An unclean recovery: dismisses the directories, lets the counters leap, and upgrades the cluster. */
 void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
-                              const cnk_node_set *lost);
+                              const cnk_node_set *lost, uint32_t epoch_floor);
+/* Raises the epoch floor for a recovery (log/leap.c). It must come first in its command, since it repeats the head's counters. */
+void cnk_meta_command_epoch_floor(cnk_meta_command *command, const cnk_meta_image *head, uint32_t epoch_floor);
 void cnk_meta_command_node_gone(cnk_meta_command *command, int32_t node);
 /* The partition is to be on these nodes. The move goes on from cnk_meta_move_begin. */
 void cnk_meta_command_target(cnk_meta_command *command, const cnk_uuid *topic_id, const cnk_meta_list *replicas,

@@ -436,13 +436,18 @@ void cnk_meta_command_producer_block(cnk_meta_command *command, int64_t next_pro
     record_close(&command->bytes, at);
 }
 
-static void write_counters(cnk_writer *out, const cnk_meta_image *image, bool leap) {
+static void write_counters(cnk_writer *out, const cnk_meta_image *image, bool leap, uint32_t epoch_floor) {
     size_t at = record_open(out, RECORD_COUNTERS);
     cnk_write_le64(out, image->next_stream + (leap ? CNK_META_STREAM_LEAP : 0));
     cnk_write_le64(out, (uint64_t)(leap ? cnk_meta_producer_leap(image->next_producer_id) : image->next_producer_id));
-    cnk_write_le32(out, image->epoch_floor + (leap ? CNK_META_TERM_LEAP : 0));
+    cnk_write_le32(out, epoch_floor);
     cnk_write_le32(out, image->feature_level);
     record_close(out, at);
+}
+
+void cnk_meta_command_epoch_floor(cnk_meta_command *command, const cnk_meta_image *head, uint32_t epoch_floor) {
+    CNK_ASSERT(epoch_floor >= head->epoch_floor && epoch_floor <= INT32_MAX);
+    write_counters(&command->bytes, head, false, epoch_floor);
 }
 
 static void write_dismissed(cnk_writer *out, const cnk_meta_dismissed *dismissed) {
@@ -452,11 +457,11 @@ static void write_dismissed(cnk_writer *out, const cnk_meta_dismissed *dismissed
 }
 
 void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
-                              const cnk_node_set *lost) {
+                              const cnk_node_set *lost, uint32_t epoch_floor) {
     const cnk_meta_dismissed dismissed = cnk_meta_dismissed_with(head, id, lost);
     cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
     cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
-    write_counters(&command->bytes, head, true);
+    write_counters(&command->bytes, head, true, epoch_floor);
     write_dismissed(&command->bytes, &dismissed);
 }
 
@@ -506,7 +511,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
     size_t at = record_open(out, RECORD_CLUSTER);
     cnk_write_uuid(out, &image->cluster_id);
     record_close(out, at);
-    write_counters(out, image, false);
+    write_counters(out, image, false, image->epoch_floor);
     bool featured = false;
     for (int i = 0; i < CNK_FEATURE_COUNT; i++) featured |= image->features[i] > 0;
     if (featured) {

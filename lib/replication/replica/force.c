@@ -28,15 +28,16 @@ static int append_command(cnk_replica *r, uint32_t term, const cnk_writer *comma
 int cnk_replica_force(cnk_replica *r, const cnk_replica_forced *f) {
     const cnk_voter *self = &r->shard->options.self;
     const cnk_replica_config config = {.new_ = {1, {*self}}, .learners = f->learners};
-    if (f->term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
-    if (!r->raft || !r->peers || cnk_replica_leads(r) || f->term <= cnk_wal_stream_state(r->stream)->term)
+    const uint32_t term = f->recovery.term;
+    if (term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
+    if (!r->raft || !r->peers || cnk_replica_leads(r) || term <= cnk_wal_stream_state(r->stream)->term)
         return CHRONIK_EAGAIN;
-    int rc = f->offsets > 0 ? cnk_wal_port_room(r->shard->port, CNK_BATCH_HEADER_BYTES + 3 * CNK_WAL_ENTRY_BYTES) : 0;
-    if (rc == 0) rc = cnk_wal_vote(r->stream, f->term, cnk_replica_member(self));
+    int rc = f->leaves_gaps ? cnk_replica_leap_room(r, f->recovery) : 0;
+    if (rc == 0) rc = cnk_wal_vote(r->stream, term, cnk_replica_member(self));
     if (rc != 0) return rc;
-    if (f->command) rc = append_command(r, f->term, f->command);
-    if (rc == 0 && f->offsets > 0) rc = cnk_log_leap(r->log, f->term, f->offsets);
-    if (rc == 0) rc = cnk_replica_append_config(r, &config, f->term);
+    if (f->command) rc = append_command(r, term, f->command);
+    if (rc == 0 && f->leaves_gaps) rc = cnk_log_leap(r->log, f->recovery, term);
+    if (rc == 0) rc = cnk_replica_append_config(r, &config, term);
     r->heard = r->now; /* it stands for election without a pause */
     cnk_replica_raft_restart(r);
     return rc;

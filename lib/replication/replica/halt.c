@@ -2,9 +2,9 @@
  *
  * Write order, when the entries are given up
  *
- *     a vote in a much later term → the batch that leaves offsets out → Raft's core anew
+ *     a vote in a much later term → the batches that leave offsets out → Raft's core anew
  *
- * Crash rule: the owner remembers the halt until that batch is durable. To leave offsets out twice does no harm.
+ * Crash rule: the owner remembers the halt until those batches are durable. To leave offsets out twice does no harm.
  *
  * Owner: the shard's thread; the opening thread before the loop runs. */
 #include "replication/replica/internal.h"
@@ -23,13 +23,30 @@ bool cnk_replica_halt(cnk_replica *r) {
 
 bool cnk_replica_is_halted(const cnk_replica *r) { return r->halted; }
 
-int cnk_replica_leap(cnk_replica *r, uint32_t term, int32_t offsets) {
-    if (term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
-    int rc = cnk_wal_port_room(r->shard->port, CNK_BATCH_HEADER_BYTES + 3 * CNK_WAL_ENTRY_BYTES);
-    if (rc == 0) rc = cnk_wal_vote(r->stream, term, cnk_replica_member(&r->shard->options.self));
-    if (rc == 0 && offsets > 0) rc = cnk_log_leap(r->log, term, offsets);
+int cnk_replica_leap(cnk_replica *r, cnk_log_recovery recovery, bool leaves_gaps) {
+    if (recovery.term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
+
+    int rc = cnk_replica_leap_room(r, recovery);
+    if (rc == 0) rc = cnk_wal_vote(r->stream, recovery.term, cnk_replica_member(&r->shard->options.self));
+    if (rc == 0 && leaves_gaps) rc = cnk_log_leap(r->log, recovery, recovery.term);
     cnk_replica_raft_restart(r);
     return rc;
+}
+
+int cnk_replica_leap_room(const cnk_replica *r, cnk_log_recovery recovery) {
+    const uint64_t gaps = cnk_log_leap_count(cnk_wal_stream_state(r->stream)->last_term, recovery);
+    return cnk_wal_port_room(r->shard->port, gaps * CNK_BATCH_HEADER_BYTES + (gaps + 2) * CNK_WAL_ENTRY_BYTES);
+}
+
+/* The gaps keep the old term, so a reader of lost records is not told of a truncation. The vote after them shows that they are
+ * there: without it, the next start would write them again. */
+int cnk_replica_leap_restored(cnk_replica *r, uint32_t restores) {
+    const cnk_log_recovery recovery = {.term = restores << CNK_LOG_RESTORE_BITS, .restores = restores};
+    const cnk_wal_state *state = cnk_wal_stream_state(r->stream);
+    if (state->term >= recovery.term) return 0;
+
+    const int rc = cnk_log_leap(r->log, recovery, state->last_term);
+    return rc ? rc : cnk_wal_vote(r->stream, recovery.term, cnk_replica_member(&r->shard->options.self));
 }
 
 int cnk_replica_resume(cnk_replica *r, uint32_t term_floor, bool follows) {

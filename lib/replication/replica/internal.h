@@ -220,6 +220,8 @@ int cnk_replica_new(cnk_replica_shard *shard, const cnk_replica_events *events, 
                     chronik_error *err, cnk_replica **ret_replica);
 int cnk_replica_tier_attach(cnk_replica_shard *shard, cnk_wal_stream *stream, chronik_error *err);
 bool cnk_replica_sole(const cnk_replica *replica); /* this node and directory are the only voter */
+/* Checks that the WAL has room for the recovery's gaps, a vote and a configuration. */
+int cnk_replica_leap_room(const cnk_replica *r, cnk_log_recovery recovery);
 int cnk_replica_append_plain(cnk_replica *replica, uint16_t kind, uint32_t term, const void *payload, size_t len);
 int cnk_replica_append_leader(cnk_replica *replica, uint32_t term);
 int cnk_replica_append_config(cnk_replica *replica, const cnk_replica_config *config, uint32_t term);

@@ -21,6 +21,7 @@
 #include "platform/base/list.h"
 #include "platform/base/uuid.h"
 #include "platform/base/map.h"
+#include "storage/log/leap.h"
 #include "storage/log/log.h"
 #include "storage/record/batch.h"
 #include "storage/tier/tier.h"
@@ -214,8 +215,10 @@ int cnk_replica_append_of(const cnk_replica *replica, uint64_t member, chronik_r
 /* A sole voter stops leading, and does not start, until it is resumed. False: it is no sole voter, and nothing has changed. */
 bool cnk_replica_halt(cnk_replica *replica);
 bool cnk_replica_is_halted(const cnk_replica *replica);
-/* A halted replica goes to that term, and leaves out so many offsets. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
-int cnk_replica_leap(cnk_replica *replica, uint32_t term, int32_t offsets);
+/* Takes a halted replica to the recovery's term, with or without gaps. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
+int cnk_replica_leap(cnk_replica *replica, cnk_log_recovery recovery, bool leaves_gaps);
+/* Leaves out offsets for the restores that a sole voter's term does not show. Call it before the replica's start. */
+int cnk_replica_leap_restored(cnk_replica *replica, uint32_t restores);
 /* Errors as cnk_replica_start; then it stays halted. `follows`: the group has another leader, so it does not elect itself at once. */
 int cnk_replica_resume(cnk_replica *replica, uint32_t term_floor, bool follows);
 
@@ -267,10 +270,10 @@ int cnk_replica_go_alone(cnk_replica *replica);
 bool cnk_replica_excuse_voter(cnk_replica *replica, const cnk_voter *voter);
 
 typedef struct cnk_replica_forced {
-    uint32_t term; /* above every term that the lost members may have reached */
+    cnk_log_recovery recovery; /* its term is above every one that the lost members may have reached */
     cnk_voters learners;
     const cnk_writer *command; /* for the machine, or NULL */
-    int32_t offsets;           /* to leave out */
+    bool leaves_gaps;
 } cnk_replica_forced;
 /* Makes this replica the only voter, though it may lack committed entries (force.c). It leads some ticks later.
  * EAGAIN: not now. ETOOLARGE: the terms have run out. Else the WAL's errors. */

@@ -13,6 +13,7 @@
 #include "broker/shard/bugs.h"
 #include "broker/shard/holder.h"
 #include "broker/shard/rights.h"
+#include "platform/base/offset_gap.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/promotion.h"
 #include "schemas/registry/bugs.h"
@@ -42,11 +43,11 @@ static void set_timer(const cnk_registry_call *c, uint64_t at_ns) {
 static int64_t losses_of(const cnk_registry_call *c) {
     const cnk_meta_topic *topic = cnk_registry_topic(c->registry);
     if (topic == NULL || c->image == NULL) return 0;
-    int64_t losses = (c->image->end - c->image->last_offset) / CNK_BACKUP_LEAP;
+    int64_t losses = (c->image->end - c->image->last_offset) / CNK_OFFSET_GAP;
 
     if (c->image->highest_id ==
         0) { /* The backup may be older than the topic. Epochs and producer ids count its recoveries. */
-        const int64_t by_epoch = c->registry->epoch / (1 << CNK_BACKUP_EPOCH_BITS);
+        const int64_t by_epoch = c->registry->epoch / (1 << CNK_LOG_RESTORE_BITS);
         const int64_t by_producer = cnk_shard_image(c->registry->shard)->next_producer_id >> CNK_BACKUP_PRODUCER_BITS;
         if (losses < by_epoch) losses = by_epoch;
         if (losses < by_producer) losses = by_producer;
@@ -54,7 +55,7 @@ static int64_t losses_of(const cnk_registry_call *c) {
 
     if (losses > 0 || topic->settings.link != CNK_TOPIC_PROMOTED) return losses;
     const cnk_meta_promotion promotion = cnk_meta_promotion_of(topic);
-    return promotion.forced && c->image->last_offset - CNK_BACKUP_LEAP < promotion.ends;
+    return promotion.forced && c->image->last_offset - CNK_OFFSET_GAP < promotion.ends;
 }
 
 /* The lost records may have given out ids. So the next change leaps past them. */

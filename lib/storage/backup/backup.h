@@ -71,10 +71,8 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *store_self, cons
 
 /* ---- recovery ---- */
 
-#define CNK_BACKUP_RECOVERIES_MAX 2000u    /* leader epochs have 31 bits */
-#define CNK_BACKUP_EPOCH_BITS 20           /* of a leader epoch; the number of recoveries stands above them */
-#define CNK_BACKUP_PRODUCER_BITS 40        /* of a producer id; the number of recoveries stands above them */
-#define CNK_BACKUP_LEAP (INT32_C(1) << 30) /* offsets that each recovery leaves out */
+#define CNK_BACKUP_RECOVERIES_MAX 2000u /* leader epochs have 31 bits */
+#define CNK_BACKUP_PRODUCER_BITS 40     /* of a producer id; the number of recoveries stands above them */
 
 /* The kinds of files of which a copy has lost parts. */
 enum {
@@ -90,6 +88,7 @@ typedef struct cnk_backup_copy { /* the newest one of a directory */
     cnk_uuid directory_id;
     uint32_t recoveries; /* of the directory, when it was copied */
     uint32_t superseded; /* the greatest number that a recovery has had */
+    uint32_t used_up;    /* likewise, of those that repairs and a cluster's own recoveries have used up */
     unsigned losses;     /* CNK_BACKUP_LOST_*, once it is verified */
     int64_t made_ms;     /* when its list arrived, by the store's clock */
     int64_t
@@ -114,6 +113,11 @@ int cnk_backup_dismiss(const chronik_store_ops *store, void *store_self, const c
 /* Makes a new directory known before it has a copy, so that the next recovery supersedes it, too. */
 int cnk_backup_announce(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id,
                         uint32_t recoveries, chronik_error *err);
+/* Tells the store that recoveries without it have used up the numbers up to this one (log/leap.c). */
+int cnk_backup_use_up(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id, uint32_t number,
+                      chronik_error *err);
+/* Returns the number that a recovery of these directories will get, unless another comes first. */
+uint32_t cnk_backup_next_number(const cnk_backup_copy *copies, size_t count);
 
 typedef struct cnk_backup_result {
     char identity[1024]; /* the file's text, where that was read */
@@ -135,10 +139,6 @@ int cnk_backup_look(const chronik_store_ops *store, void *store_self, const cnk_
  * ends with ECORRUPT. Copies of earlier releases name no segments. */
 int cnk_backup_segments_check(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy,
                               void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
-
-/* Leaves out offsets, for each recovery that the stream's term does not show yet. For a sole voter, after its log has
- * been recovered and before it begins a term. The errors are the WAL's. */
-int cnk_backup_leap(cnk_wal_stream *stream, cnk_log *log, uint32_t recoveries);
 
 #ifdef CNK_TEST_HOOKS
 /* Bugs that a test can put back, to see that the simulation finds them. */

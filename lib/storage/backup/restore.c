@@ -10,6 +10,7 @@
 #include "platform/io/posix.h"
 
 enum { PATH_BYTES = 4300 };
+#define USED_UP "recovered-locally-" /* earlier releases take this for a mark with the number 0 */
 
 /* ---- finding ---------------------------------------------------------------------------------------------------------- */
 
@@ -38,6 +39,11 @@ static int note_object(void *arg, const chronik_store_object *object) {
     }
     cnk_backup_copy *c = &all->at[all->count - 1];
     if (number > c->superseded) c->superseded = (uint32_t)number;
+
+    const unsigned long used_up =
+        strncmp(rest, USED_UP, strlen(USED_UP)) ? 0 : strtoul(rest + strlen(USED_UP), NULL, 10);
+    if (used_up > c->used_up && used_up < CNK_BACKUP_RECOVERIES_MAX) c->used_up = (uint32_t)used_up;
+
     if (!list || (BACKUP_BUG(BY_TIME) && object->time_ms < c->made_ms)) return 0;
     all->listed += !c->key[0];
     snprintf(c->key, sizeof c->key, "%s", object->key);
@@ -108,15 +114,48 @@ int cnk_backup_dismiss(const chronik_store_ops *store, void *self, const cnk_bac
     return mark(store, self, directory_id, recoveries + 1, 0, err);
 }
 
-/* A node looks for the number behind its own. Somebody who recovers at the same moment takes the next number. */
+int cnk_backup_use_up(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number,
+                      chronik_error *err) {
+    static const char text[] = "its directory has left out offsets\n";
+    char prefix[BACKUP_PREFIX_BYTES], key[BACKUP_KEY_BYTES];
+    cnk_backup_prefix(directory_id, prefix);
+    snprintf(key, sizeof key, "%s" USED_UP "%" PRIu32, prefix, number);
+
+    return cnk_backup_put(store, self, key, text, sizeof text - 1, 0, err, NULL);
+}
+
+uint32_t cnk_backup_next_number(const cnk_backup_copy *copies, size_t count) {
+    uint32_t last = 0;
+    for (const cnk_backup_copy *c = copies; c < copies + count; c++) {
+        if (c->superseded > last) last = c->superseded;
+        if (c->used_up > last) last = c->used_up;
+    }
+    return last + 1;
+}
+
+/* Marks the first free number from *number on. Somebody who recovers at the same moment takes the next one. */
+static int take_number(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t *number,
+                       chronik_error *err) {
+    int rc;
+    while ((rc = mark(store, self, directory_id, *number, 1, err)) == CHRONIK_EEXIST) ++*number;
+    return rc;
+}
+
+/* A node looks for the number behind its own, so that one is marked even if it is used up. */
 int cnk_backup_supersede(const chronik_store_ops *store, void *self, const cnk_backup_copy *copies, size_t count,
                          chronik_error *err, uint32_t *ret_recoveries) {
     const cnk_backup_copy *last = copies;
     for (const cnk_backup_copy *c = copies; c < copies + count; c++)
         if (c->superseded > last->superseded) last = c;
-    uint32_t number = last->superseded;
-    int rc = CHRONIK_EEXIST;
-    while (rc == CHRONIK_EEXIST) rc = mark(store, self, &last->directory_id, ++number, 1, err);
+
+    const uint32_t least = cnk_backup_next_number(copies, count);
+    uint32_t number = last->superseded + 1;
+    int rc = take_number(store, self, &last->directory_id, &number, err);
+    if (!rc && number < least) {
+        number = least;
+        rc = take_number(store, self, &last->directory_id, &number, err);
+    }
+
     for (const cnk_backup_copy *c = copies; !rc && c < copies + count; c++)
         if (c != last) rc = mark(store, self, &c->directory_id, c->superseded + 1, 0, err);
     if (!rc) *ret_recoveries = number;

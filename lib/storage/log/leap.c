@@ -3,6 +3,18 @@
  * A batch without records spans them, as compaction leaves one. Links and internal readers get that batch, and detect the loss by it.
  * Kafka's consumers do not see it (K16).
  *
+ * The lost part of a log may have had gaps too, and a recovery must pass those. So each recovery takes a number from outside the
+ * log, and goes on in a term that has this number. A log gets one gap for each number that its last term does not show.
+ *
+ *     recovery                        its number comes from                          the number stands in the term
+ *     a restore from a store          the store (backup/restore.c)                   from bit 20 on
+ *     a cluster's                     the metadata's epoch floor (shard/shard.c)     from bit 14 on
+ *     a single node's repair          the file `identity` (datadir/review.c)         from bit 14 on
+ *     a copy without a store          likewise, and its operator may add to it       from bit 14 on
+ *
+ * The store also learns of the other recoveries, and the next restore skips a number for each. So a restore's number covers
+ * all gaps before it.
+ *
  * Owner: the thread of the stream's shard. */
 #include "storage/log/leap.h"
 
@@ -40,19 +52,45 @@ void cnk_log_filler_entry(const cnk_wal_state *state, int32_t offsets, uint8_t b
     ret_entry->term = state->last_term;
 }
 
-int cnk_log_leap(cnk_log *log, uint32_t term, int32_t offsets) {
+uint32_t cnk_log_leap_count(uint32_t last_term, cnk_log_recovery recovery) {
+    uint32_t count = 0;
+    if (last_term >> CNK_LOG_RESTORE_BITS < recovery.restores) {
+        count = recovery.restores - (last_term >> CNK_LOG_RESTORE_BITS);
+        last_term = recovery.restores << CNK_LOG_RESTORE_BITS;
+    }
+
+    const uint32_t shown = last_term / CNK_LOG_RECOVERY_TERMS, number = recovery.term / CNK_LOG_RECOVERY_TERMS;
+    return number > shown ? count + (number - shown) : count;
+}
+
+uint32_t cnk_log_leap_restores_used(uint32_t term) {
+    const uint32_t since_restore = term & ((UINT32_C(1) << CNK_LOG_RESTORE_BITS) - 1);
+    return (term >> CNK_LOG_RESTORE_BITS) + since_restore / CNK_LOG_RECOVERY_TERMS;
+}
+
+static int append_gap(cnk_log *log, uint32_t term) {
     uint8_t bytes[CNK_BATCH_HEADER_BYTES];
     cnk_batch batch;
     cnk_log_append append;
     uint64_t index;
     int64_t offset;
-    cnk_log_filler(0, offsets, bytes, &batch);
+    cnk_log_filler(0, CNK_OFFSET_GAP, bytes, &batch);
     int rc = cnk_log_check(log, &batch, term, -1, false, &append, &index, &offset);
     if (rc != 0) return rc;
     append.entry.index = cnk_wal_stream_state(log->stream)->last_index + 1;
     append.entry.term = term;
     rc = cnk_wal_append(log->stream, &append.entry, &append.payload);
     if (rc == 0) cnk_log_appended(log, &append.entry);
+    return rc;
+}
+
+int cnk_log_leap(cnk_log *log, cnk_log_recovery recovery, uint32_t entry_term) {
+    const cnk_wal_state *state = cnk_wal_stream_state(log->stream);
+    const uint32_t count = cnk_log_leap_count(state->last_term, recovery);
+    CNK_ASSERT(entry_term >= state->last_term);
+
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < count; i++) rc = append_gap(log, entry_term);
     return rc;
 }
 
@@ -65,7 +103,7 @@ cnk_log *cnk_log_new_at(cnk_log_shard *shard, uint64_t commit_index, int64_t off
 }
 
 bool cnk_log_is_leap(const uint8_t header[CNK_BATCH_HEADER_BYTES]) {
-    return cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == CNK_LOG_LEAP - 1;
+    return cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == CNK_OFFSET_GAP - 1;
 }
 
 int64_t cnk_log_leap_first(const cnk_log_batch_reader *fetched) {

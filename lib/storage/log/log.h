@@ -180,8 +180,6 @@ int cnk_log_refusal(cnk_log *log, const cnk_batch *batch);
 /* The entry is in the WAL (any kind). Never fails: cnk_log_check, or cnk_log_reserve for other kinds, took memory. */
 void cnk_log_appended(cnk_log *log, const cnk_wal_entry *entry);
 int cnk_log_reserve(cnk_log *log);
-/* Appends to the stream a batch without records that takes so many offsets. Returns the WAL's errors. */
-int cnk_log_leap(cnk_log *log, uint32_t term, int32_t offsets);
 /* An empty log without a stream that ends at the offset, for cnk_log_snapshot alone. NULL: no memory. */
 cnk_log *cnk_log_new_at(cnk_log_shard *shard, uint64_t commit_index, int64_t offset);
 /* Likewise for an entry of any kind that another replica has made: takes memory for it; and it is in the WAL. */

@@ -76,7 +76,11 @@ int cnk_fsck_entry_put(cnk_fsck *k, uint64_t stream, const cnk_wal_entry *entry,
     const bool replaces = e->state == FSCK_LOST;
     CNK_ASSERT(replaces || entry->index == s->now.last_index + 1);
     cnk_wal_row row = {.stream = stream, .frame = CNK_FRAME_ENTRY, .flags = 0x80, .e = *entry};
-    row.e.term = replaces ? e->row.e.term : s->now.last_term;
+    if (replaces)
+        row.e.term = e->row.e.term;
+    else if (entry->term < s->now.last_term)
+        row.e.term = s->now.last_term;
+
     if (!replaces)
         row.e.base_offset = s->now.next_offset;
     else if (entry->count == 0)

@@ -42,8 +42,8 @@ int cnk_fsck_entry_read(cnk_fsck *k, uint64_t stream, uint64_t index, cnk_wal_en
 cnk_fsck_remains cnk_fsck_entry_row(const cnk_fsck *k, uint64_t stream, uint64_t index, cnk_wal_entry *ret_entry);
 /* Counts an entry that could be read as lost. */
 int cnk_fsck_entry_give_up(cnk_fsck *k, uint64_t stream, uint64_t index);
-/* Appends an entry, or puts it in the place of a lost one. Its term is filled in, and so is its base offset, unless it
- * brings lost offsets back. A missing stream is made. */
+/* Appends an entry, or puts it in the place of a lost one. Its term is filled in, unless it begins a later one. So is
+ * its base offset, unless it brings lost offsets back. A missing stream is made. */
 int cnk_fsck_entry_put(cnk_fsck *k, uint64_t stream, const cnk_wal_entry *entry, const void *payload);
 
 #endif
