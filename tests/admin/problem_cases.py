@@ -39,6 +39,7 @@ from lib import (
 from lib.clock import Clock
 from lib.ctl import CTL
 from lib.messages import call
+from lib.modelled_topic import Topic
 from lib.unpacked import unpack
 
 KEY = {'X-API-Key': links.KEY}
@@ -378,6 +379,19 @@ def a_compacted_topic_with_segments(w):
     kafka_ctl(b, 'config', 'set', 't', 'cleanup.policy=compact,delete', '-y')
     yield b
     kafka_ctl(b, 'topic', 'trim', 't', '--to', 'end', '-y')
+
+
+@case('gap-at-end')
+def a_table_whose_last_record_is_erased(w):
+    b = w.node()
+    table = Topic(b, 't')
+    table.create({'cleanup.policy': 'compact', 'delete.retention.ms': '0'})
+    table.write('a b -b')
+    for _ in range(2):
+        done = run('compact', 'now', '--http-port', b.addresses['http'].rpartition(':')[2], *KEY_FLAG)
+    assert 'partition 0 of topic t has no record at its last offset, 2' in done.stdout, done
+    yield b
+    table.write('c')
 
 
 def hung_start(w, *fault, answers=True):

@@ -189,6 +189,8 @@ START_TEST(test_a_file_is_sealed_once_a_second_at_most) {
 }
 END_TEST
 
+static void run_now(void) { cnk_housekeeping_compaction_now(cnk_broker_shard(w.broker, 0)), w.over = true; }
+
 START_TEST(test_tombstones_go_without_new_records) {
     make_compacted();
     put(0, 100, 100);
@@ -198,8 +200,12 @@ START_TEST(test_tombstones_go_without_new_records) {
     down(true);
     boot(1);
     sim_world_run(w.sim, HOURS(5));
-    ck_assert_int_eq(left(), 50);
+    ck_assert_int_eq(left(), 51); /* the last record stays */
     ck_assert_uint_eq(tier_stats().compactions, 1);
+
+    do_it(run_now);
+    sim_world_run(w.sim, 10 * SIM_SECOND);
+    ck_assert_int_eq(left(), 50);
     cnk_writer out; /* the last batch stays, though the start has put a section without records behind it */
     cnk_writer_growing(&out, 0);
     ck_assert_int_eq(cold_read(cnk_tier_cold(w.tier), stream(), 149, INT64_MAX, 1 << 20, true, &out, NULL), 0);
@@ -392,8 +398,6 @@ START_TEST(test_only_topics_that_ask_for_it) {
     ck_assert_int_eq(left(), 200);
 }
 END_TEST
-
-static void run_now(void) { cnk_housekeeping_compaction_now(cnk_broker_shard(w.broker, 0)), w.over = true; }
 
 START_TEST(test_all_at_once) {
     make_compacted();

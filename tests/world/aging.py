@@ -16,6 +16,8 @@ from operations.view import has_source
 from steps import operation
 from verdicts import given, require, same
 
+from lib import record_batches
+
 MINUTE, HOUR, DAY = 60, 3600, 86400
 STEP = 90  # no step with its checks takes longer
 LAG = 15  # an election may delay a timer so long
@@ -36,6 +38,7 @@ LIMITS = {
 }
 CLUSTER_WAIT_MAX = 5 * MINUTE
 GAP_MIN = 1 << 29  # of a recovery
+MADE_UP = 1 << 62  # the producer id of the marker that stands for a gap at a partition's end
 
 
 class Span(NamedTuple):
@@ -58,8 +61,14 @@ class Ages:
     def __init__(self, s):
         self.s, self.noted = s, time.time()
         self.limits = {name: values[not s.brokers.single] for name, values in LIMITS.items()}
+        self.recovered = set()  # the ids of topics
         self.graces, self.cleaned = [], set()  # cleaned: the tombstones that a manual compaction has seen
         s.brokers.options |= {k: v * 1000 if k.endswith('.ms') else v // MINUTE for k, v in self.limits.items()}
+
+        # A last tombstone stays only while nobody has set its deadline.
+        self.spares, self.explained = s.brokers.single, set()  # explained: the ends that may lie in a gap
+        if self.spares:
+            del s.brokers.options['log.cleaner.delete.retention.ms']
 
     def pass_time(self, seconds=0):
         """Waits so long, and then until nothing can end during the next step."""
@@ -122,6 +131,8 @@ class Ages:
         s = self.s
         if name == 'recover':
             self.begin_grace(math.inf)
+        if name in ('recover', 'compact', 'erase'):
+            self.explain_ends(name == 'recover')
 
         if (
             name in ('configure', 'recover')
@@ -132,6 +143,42 @@ class Ages:
         elif name == 'compact':
             compacted = [t for t in s.model.topics.values() if 'compact' in t.policy]
             self.cleaned = {(t.id, r.row) for t in compacted for r in t.visible() if r.value is None}
+
+    def last_batches(self):
+        """Yields each topic and partition with offsets, its end, and the batch that a consumer gets at its last offset."""
+        api = self.s.admin('kafka')
+        for t in self.s.model.topics.values():
+            for p, leader in enumerate(api.leaders(t.name)):
+                start, end, _ = api.log(t.name, p, leader)
+                if start == end:
+                    continue
+
+                asked = [{'Partition': p, 'FetchOffset': end - 1, 'PartitionMaxBytes': 1 << 20}]
+                response = api.call('Fetch', 11, leader, Topics=[{'Topic': t.name, 'Partitions': asked}])
+                yield t, p, end, record_batches.decode(response['Responses'][0]['Partitions'][0]['Records'])[0]
+
+    def explain_ends(self, is_recovery):
+        """A recovery leaves a gap everywhere, also in deleted topics. A request removes only tombstones that are due."""
+        self.recovered |= {t.id for t in self.s.model.all_topics() if is_recovery}
+        self.explained |= {
+            (t.id, r.partition, r.offset + 1) for t in self.s.model.all_topics() for r in t.records if r.may_expire
+        }
+
+    def check_ends(self):
+        """A partition ends with a record or a real marker, unless the model knows why. Then a consumer raises a note."""
+        for t, p, end, batch in self.last_batches():
+            if batch.producer != MADE_UP:
+                continue
+
+            is_due = any(r.may_expire and (r.partition, r.offset + 1) == (p, end) for r in t.records)
+            last = max((r.offset for r in t.records if r.partition == p), default=0)
+            is_gap = t.id in self.recovered and end - last > GAP_MIN
+            is_known = is_gap or (t.id, p, end) in self.explained or (is_due and not self.spares)
+            require(is_known, 15, 'a partition ends without a record', (t.name, p, end))
+
+            notes = self.s.client('http', self.s.admin('kafka').leaders(t.name)[p]).ask('GET /admin/status')['notes']
+            is_noted = any((note['code'], note['subject']) == ('gap-at-end', f'{t.name}-{p}') for note in notes)
+            require(is_noted or 'compact' not in t.policy, 14, 'a gap at the end gets no note', (t.name, p, notes))
 
     def held(self, t, end, slack):
         """A restore stops expiry for the grace period, and so may a start whose policy gains `delete` again.
@@ -162,7 +209,12 @@ class Ages:
 
         lifetime = limits['log.cleaner.delete.retention.ms']
         for topic_id, tombstone in sorted(self.cleaned):
-            if topic_id == t.id and is_overdue(('cleaned', t.id, tombstone), lifetime, lifetime / 8 + MINUTE):
+            if topic_id != t.id:
+                continue
+
+            is_last = self.spares and tombstone[1] + 1 == t.partitions[tombstone[0]].end
+            is_old = is_overdue(('cleaned', t.id, tombstone), lifetime, lifetime / 8 + MINUTE)
+            if not is_last and is_overdue(('followed', t.id, tombstone), 0, MINUTE) and is_old:
                 require(tombstone not in api.read(t.name), 15, 'a tombstone stays', tombstone)
 
     # The kinds
@@ -277,6 +329,7 @@ def idle(s, seconds):
         seconds = min(seconds, CLUSTER_WAIT_MAX)
 
     s.ages.pass_time(seconds)
+    s.wait(s.ages.check_ends, 'a partition has no end')
     if seconds >= (HOUR if s.brokers.single else CLUSTER_WAIT_MAX):
         check_health(s)
 

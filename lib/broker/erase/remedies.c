@@ -11,6 +11,7 @@ enum { MINUTE_MS = 60000, PHRASE_BYTES = 160 };
 
 static const char *obstacle_of(const erase_log *log) {
     if (log->start < 0) return "its leader does not answer";
+    if (log->has_spared) return "compaction has not removed its last tombstone yet";
     if (log->state == LOG_BEHIND) return "this replica is behind its leader, or offline";
     if (log->state == LOG_NEEDS_BORDER) return "its first records cannot be read";
     return "a follower needs its deleted records, or its leader has not dropped their segments";
@@ -53,6 +54,16 @@ static void tell_tombstones(cnk_eraser *e, const erase_log *log) {
                      log->topic->name, date);
 }
 
+static void tell_last_record(cnk_eraser *e, const erase_log *log) {
+    char text[ERASE_TEXT_BYTES + CNK_TOPIC_NAME_MAX];
+    snprintf(
+        text, sizeof text,
+        "The last record of partition %d of %s was an expired tombstone, and is erased. Faust hangs at such an end, "
+        "until you write a tombstone for an unused key there.",
+        (int)log->number, log->topic->name);
+    cnk_erase_warn(e, text);
+}
+
 /* Adds the names of the groups' dead-letter topics. Returns false without memory. */
 static bool find_letter_topics(const cnk_meta_groups *groups, cnk_map *names) {
     for (size_t i = 0; groups && i < groups->count; i++) {
@@ -83,6 +94,7 @@ static void tell_log(cnk_eraser *e, const erase_log *log, const cnk_map *letter_
     if (log->border.splits_batch) tell_batch(e, log);
     if (log->uncompacted) tell_uncompacted(e, log->topic);
     if (log->has_tombstones) tell_tombstones(e, log);
+    if (log->loses_last && !log->has_spared) tell_last_record(e, log);
     if (log->topic->settings.view)
         cnk_erase_remain(e, ERASE_ALL_NODES, "view",
                          "The view %s may have rows or field names from deleted records. "

@@ -2,10 +2,12 @@
  *
  *     collect the replicas ─► ask the leaders for their starts ─► visit the shards ─► find borders in packs ─► … until all are trimmed
  *
- * A follower may not have heard of a trim yet, so the leader's start counts. */
+ * A follower may not have heard of a trim yet, so the leader's start counts. Compaction spares a partition's last tombstone,
+ * which has its key. So a replica with an overdue one first waits for a round that removes it. */
 #include <inttypes.h>
 
 #include "broker/erase/state.h"
+#include "broker/housekeeping/compaction.h"
 #include "broker/service/metadata.h"
 #include "platform/base/mem.h"
 #include "replication/replica/erase.h"
@@ -129,7 +131,7 @@ static void note_compaction(erase_log *log, const cnk_partition *p) {
     if (!s->compact || s->view || log->topic->internal) return;
     log->uncompacted = dirt.clean_to < log->end && log->start < log->end;
     log->has_tombstones = dirt.tombstones_to > log->start;
-    log->tombstones_ms = dirt.tombstones_ms;
+    log->tombstones_ms = dirt.has_spared ? cnk_shard_wall_ms(p->shard) : dirt.tombstones_ms;
 }
 
 static void caught_up(erase_log *log, const cnk_partition *p) {
@@ -155,10 +157,15 @@ static bool check_segments(erase_log *log, const cnk_manifest *m) {
     return !reaches_back || (!cnk_is_page(first) && first->section.end_offset > log->start);
 }
 
-static void trim_log(erase_log *log, const cnk_partition *p) {
+static void trim_log(erase_log *log, cnk_partition *p) {
     if (!p) log->state = LOG_TRIMMED; /* it has been dropped */
     if (log->state == LOG_TRIMMED || log->start < 0 || !p->replica || cnk_replica_is_vacant(p->replica)) return;
     if (cnk_log_start(cnk_replica_log(p->replica)) < log->start) return;
+
+    log->has_spared = log->state == LOG_BEHIND && cnk_housekeeping_compaction_erase_spared(p, log->topic);
+    log->loses_last |= log->has_spared && cnk_replica_dirt(p->replica, 0).tombstones_end == log->end;
+    if (log->has_spared) return;
+
     if (log->state == LOG_BEHIND) caught_up(log, p);
     if (log->state == LOG_HAS_BORDER && cnk_replica_erase_deleted(p->replica, log->border.first_index) &&
         check_segments(log, p->manifest))

@@ -42,6 +42,8 @@ typedef struct erase_log { /* a replica on this node */
     enum { LOG_BEHIND, LOG_NEEDS_BORDER, LOG_HAS_BORDER, LOG_TRIMMED } state;
     cnk_tier_border border;
     bool compacted, uncompacted, has_tombstones;
+    bool has_spared;                   /* it waits for the removal of an overdue tombstone that compaction has spared */
+    bool loses_last;                   /* that is its last record */
     int64_t tombstones_ms;             /* when compaction may remove the oldest tombstones */
     bool splits_segment, has_segments; /* as the store's listing shows */
 } erase_log;

@@ -6,6 +6,8 @@
  *  - As in Kafka, a partition is due when its share of data that is not compacted exceeds min.cleanable.dirty.ratio, or
  *    when that data is older than max.compaction.lag.ms. Partitions with such old data come first.
  *  - A partition without new records is due when its tombstones are.
+ *  - A tombstone at the last offset stays until a record follows, as in Kafka's active segment: loaders of tables wait for the
+ *    record there. It still goes on time where somebody has set its deadline, or asks for a compaction or an erasure.
  *  - Only packs are compacted. So the WAL's open file is sealed where Kafka would roll a segment and then compact it: by
  *    max.compaction.lag.ms, segment.ms or segment.bytes. A shard seals once in log.cleaner.backoff.ms at most.
  *  - Records in the object store, from before the topic was compacted, stay as they are. The log says so.
@@ -37,6 +39,7 @@
 #include "broker/request/link_events.h"
 #include "broker/shard/configs.h"
 #include "broker/shard/damage.h"
+#include "broker/shard/gap_at_end.h"
 #include "broker/shard/publish.h"
 #include "platform/base/ascii.h"
 #include "platform/base/assert.h"
@@ -135,16 +138,20 @@ typedef struct candidate {
     const cnk_meta_topic *topic;
     double ratio;
     int64_t end;
-    cnk_topic_settings settings; /* that all nodes agree to */
     cnk_limit_verdict lag, tombstones;
 } candidate;
 
-/* In the object store older records may have their keys, from before the topic was compacted. The last record of a view
- * has its checkpoint. */
-static int64_t tombstones_end(const cnk_topic_settings *s, const cnk_partition *p) {
-    if (p->manifest && p->manifest->count > 0) return 0;
-    return s->view ? cnk_log_high_watermark(cnk_replica_log(p->replica)) - 1
-                   : cnk_request_coordinator_tombstones_end(p);
+/* In the object store older records may have their keys, from before the topic was compacted. */
+static int64_t tombstones_end(const cnk_partition *p) {
+    return p->manifest && p->manifest->count > 0 ? 0 : cnk_request_coordinator_tombstones_end(p);
+}
+
+/* Returns the partition's end if a tombstone just before it must stay, or 0. The last record of a view has its checkpoint. */
+static int64_t spared_end(const cnk_compactor *c, const cnk_meta_topic *topic, const cnk_partition *p) {
+    const bool is_asked = c->sealed != c->done || p->compaction.is_erasing || topic->settings.has_tombstone_deadline;
+    if (!topic->settings.view && (is_asked || topic->internal)) return 0;
+
+    return cnk_log_high_watermark(cnk_replica_log(p->replica));
 }
 
 /* Records stay as they are until their transaction has ended, and until their link has forwarded them (L13). */
@@ -188,9 +195,11 @@ static bool is_late(const cnk_topic_settings *s, const cnk_tier_dirt *dirt, int6
     return s->lag_max_ms < INT64_MAX && (dirt->clean_ms <= now_ms - s->lag_max_ms || dirt->clean_ms > now_ms);
 }
 
-static bool has_old_tombstones(const cnk_topic_settings *s, const cnk_partition *p, const cnk_tier_dirt *dirt,
-                               int64_t now_ms) {
-    return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(s, p);
+static bool has_old_tombstones(const cnk_compactor *c, const cnk_meta_topic *topic, const cnk_partition *p,
+                               const cnk_tier_dirt *dirt, int64_t now_ms) {
+    if (dirt->has_spared && dirt->tombstones_end == spared_end(c, topic, p)) return false;
+
+    return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(p);
 }
 
 static bool is_led(const cnk_partition *p) {
@@ -249,8 +258,9 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
     const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, end);
     look_at_wal(c, s, p, &dirt, now_ms);
     double ratio = dirt.clean_to < end ? ratio_of(dirt.dirty_bytes, dirt.clean_bytes) : 0;
-    const bool tombstones = dead.limit >= 0 && has_old_tombstones(s, p, &dirt, dead.now_ms);
-    warn(p, topic, CNK_LIMIT_TOMBSTONES, &dead, !tombstones && has_old_tombstones(s, p, &dirt, now_ms));
+    const bool tombstones = dead.limit >= 0 && has_old_tombstones(c, topic, p, &dirt, dead.now_ms);
+    warn(p, topic, CNK_LIMIT_TOMBSTONES, &dead, !tombstones && has_old_tombstones(c, topic, p, &dirt, now_ms));
+    p->compaction.is_erasing &= tombstones;
     if (ratio <= 0 && !tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
     const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
@@ -258,13 +268,16 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
                      (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
     if (p->compaction.round_ms > now_ms)
         p->compaction.round_ms = p->compaction.from_ms = 0; /* the clock was set back */
-    if (all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due) return;
+
+    const bool waits = all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due;
+    if (waits && !p->compaction.is_erasing) return;
     if (cnk_controller_catch_up_check_need(p) && !BROKER_BUG(SPARES_NOTHING)) {
         c->spared = true;
         return;
     }
     if (late) ratio += 1;
-    if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, *s, lag, dead};
+    if (p->compaction.is_erasing) ratio += 2;
+    if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, lag, dead};
 }
 
 static void look_at_topic(cnk_compactor *c, const cnk_meta_topic *topic, int64_t now_ms, candidate *best) {
@@ -344,7 +357,6 @@ static void assert_bounds(const candidate *chosen, const cnk_tier_compaction *ro
 }
 
 static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
-    const cnk_topic_settings *s = &chosen->settings;
     const cnk_limit_verdict *lag = &chosen->lag, *dead = &chosen->tombstones;
     size_t aborted = 0;
     if (cnk_log_spans(cnk_replica_log(chosen->p->replica), chosen->end, &c->aborted, &aborted) != 0) {
@@ -356,7 +368,8 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .young_ms = lag->limit > 0 ? lag->now_ms - lag->limit : INT64_MAX,
                                      .now_ms = dead->now_ms,
                                      .delete_retention_ms = tombstones_keep_ms(dead, now_ms),
-                                     .tombstones_end = dead->limit >= 0 ? tombstones_end(s, chosen->p) : 0,
+                                     .tombstones_end = dead->limit >= 0 ? tombstones_end(chosen->p) : 0,
+                                     .spared_end = spared_end(c, chosen->topic, chosen->p),
                                      .aborted = c->aborted,
                                      .aborted_count = aborted,
                                      .keys_bytes = keys_bytes(c->shard),
@@ -434,7 +447,7 @@ static void on_due(cnk_deadline *deadline) {
                     (uint64_t)(c->dirtiest * 1000) - cnk_counter_get(&shard->stats.dirty_permille));
     const bool allowed = in_hours(option_text(shard, "log.cleaner.hours"), now_ms);
     if (allowed) seal_due_file(c);
-    if (chosen.p && (c->sealed != c->done || allowed)) {
+    if (chosen.p && (c->sealed != c->done || allowed || chosen.p->compaction.is_erasing)) {
         begin(c, &chosen, now_ms);
         return;
     }
@@ -468,7 +481,10 @@ static void on_done(cnk_tier_compaction *round) {
     c->shard->compacting = 0;
     cnk_free(c->aborted);
     c->aborted = NULL;
+    if (p) p->compaction.is_erasing = false;
     if (p && p->replica) cnk_housekeeping_compaction_forget_aborted(p);
+    if (p && p->replica && round->code == 0 && round->removed_to == cnk_log_high_watermark(cnk_replica_log(p->replica)))
+        cnk_shard_gap_at_end_found(p);
     if (topic)
         cnk_housekeeping_expiry_log_gone(shard, CNK_LIMIT_LAG, cnk_text_of(topic->internal ? "" : topic->name),
                                          round->removed_records);
@@ -484,6 +500,17 @@ static void on_done(cnk_tier_compaction *round) {
     if (topic && round->code == CHRONIK_ECORRUPT) cnk_shard_damage_found(shard->broker, p->stream);
     if (topic && round->code != CHRONIK_ESHUTDOWN) report_round(p, topic, round);
     due_in(c, 0);
+}
+
+bool cnk_housekeeping_compaction_erase_spared(cnk_partition *p, const cnk_meta_topic *topic) {
+    const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, 0);
+    const bool has_key = dirt.has_spared && dirt.tombstones_end > cnk_log_start(cnk_replica_log(p->replica));
+    if (!has_key || !topic->settings.compact || topic->settings.view || !p->shard->broker->options.compaction)
+        return false;
+
+    p->compaction.is_erasing = true;
+    due_in(p->shard->compactor, 0);
+    return true;
 }
 
 /* ---- all at once ------------------------------------------------------------------------------------------------ */

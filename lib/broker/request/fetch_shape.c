@@ -11,6 +11,7 @@
  * Owner: the caller's shard; between begin and done, the job. The last section runs on the partition's shard. */
 #include "broker/request/fetch_shape.h"
 
+#include "broker/shard/gap_at_end.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -256,6 +257,9 @@ uint32_t cnk_fetch_shape_ending(cnk_fetch_want *w, const cnk_log *log, uint8_t r
     cnk_log_filler(offset, 1, ret_batch, &(cnk_batch){0});
     w->is_hot_sparse = w->read.end < visible_end_of(w);
     if (g->shape == CNK_SHAPE_STORED || w->is_hot_sparse) return CNK_BATCH_HEADER_BYTES;
+
+    cnk_partition *p = cnk_shard_partition(g->owner, w->read.stream);
+    if (p && w->read.end == w->high_watermark) cnk_shard_gap_at_end_found(p);
     if (g->shape == CNK_SHAPE_END_WAIT) return 0;
 
     uint32_t len = CNK_BATCH_HEADER_BYTES;

@@ -16,6 +16,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"
+#include "platform/problem/list.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/guards.h"
 #include "storage/backup/read_only.h"
@@ -63,6 +64,20 @@ static void put_partitions(const compaction_call *c, cnk_writer *body) {
     }
 }
 
+static void put_gap_at_end(void *body, const cnk_problem *problem) {
+    if (strcmp(problem->code, cnk_problem_of_kind(CNK_PROBLEM_GAP_AT_END).code) == 0)
+        cnk_putf(body, "note: %s\n", problem->cause);
+}
+
+/* A requested compaction removes last tombstones, also in topics that its caller did not think of. */
+static void put_gaps_at_end(cnk_problems *problems, cnk_writer *body) {
+    if (cnk_problem_count(problems, CNK_PROBLEM_GAP_AT_END) == 0) return;
+
+    cnk_put(body, "\n");
+    cnk_problems_each(problems, put_gap_at_end, body);
+    cnk_putf(body, "%s\n", cnk_problem_of_kind(CNK_PROBLEM_GAP_AT_END).remedy);
+}
+
 static int put_answer(const compaction_call *c, cnk_writer *body) {
     const int32_t self = c->call.rt->identity.node_id;
     if (c->start) {
@@ -76,6 +91,7 @@ static int put_answer(const compaction_call *c, cnk_writer *body) {
         put_partitions(c, body);
         if (cnk_broker_cluster(c->call.rt->broker))
             cnk_putf(body, "\nThese are the replicas of node %" PRId32 "\n", self);
+        put_gaps_at_end(c->call.rt->problems, body);
         return 200;
     }
     cnk_json_object(body, NULL);

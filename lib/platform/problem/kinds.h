@@ -69,6 +69,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "Remove the cause. Compaction retries every minute.")                                                            \
     X(COMPACTION_PARTIAL, "compaction-partial", WARNING, TOPIC, CNK_SURVEYED, 0, "compaction skips no segments",       \
       "Copy the records to a new compacted topic, or trim those in the object store.")                                 \
+    X(GAP_AT_END, "gap-at-end", NOTE, DATA, 12, 0, "the partition ends with a record, or is gone",                     \
+      "If a consumer hangs, write a tombstone for an unused key to that partition. See chronik-recovery(7).")          \
     X(DATA_DAMAGED, "data-damaged", ERROR, TOPIC, CNK_UNTIL_CLEARED, CNK_EACH_CAUSE, "the damaged topic is deleted",   \
       "Restore the data, or stop the node and run 'chronikd fsck'. Then restart it.")                                  \
     X(REPLICA_DAMAGED, "replica-damaged", WARNING, NODE, CNK_SURVEYED, 0, "no replica waits for a repair",             \

@@ -298,6 +298,14 @@ static void resolve_retention(cnk_meta_topic *topic, const sources *from) {
     if (!s->retention_asked && (!topic->expires || stores)) s->retention_ms = s->retention_bytes = -1;
 }
 
+/* Returns whether somebody has set the option, for the topic or for the broker. */
+static bool is_set(const sources *from, const char *name, const char *broker_name) {
+    const cnk_meta_image *image = from->image;
+    return config_of(from->configs, from->config_count, name) ||
+           cnk_meta_broker_value(image, from->options, broker_name) ||
+           (image->broker_count > 0 && cnk_meta_broker_config(image, CNK_META_FOUNDED, broker_name));
+}
+
 static uint8_t link_of(const cnk_meta_topic *topic) {
     if (cnk_meta_topic_config(topic, CNK_LINK_MARK_FORWARD)) return CNK_TOPIC_FORWARDED;
     if (!cnk_meta_topic_config(topic, CNK_LINK_MARK_FOLLOW)) return CNK_TOPIC_UNLINKED;
@@ -332,6 +340,8 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     s->delete_retention_ms = strtoll(value_of(&from, "delete.retention.ms"), NULL, 10);
     s->lag_min_ms = strtoll(value_of(&from, "min.compaction.lag.ms"), NULL, 10);
     s->lag_max_ms = strtoll(value_of(&from, "max.compaction.lag.ms"), NULL, 10);
+    s->has_tombstone_deadline = is_set(&from, "delete.retention.ms", "log.cleaner.delete.retention.ms") ||
+                                is_set(&from, "max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
     s->segment_ms = strtoll(value_of(&from, "segment.ms"), NULL, 10);
     s->segment_bytes = strtoll(value_of(&from, "segment.bytes"), NULL, 10);
     s->undo_ms = strtoll(value_of(&from, "undo.ms"), NULL, 10);

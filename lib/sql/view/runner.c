@@ -378,7 +378,7 @@ static int observe(view_runner *r, view_input *in, const cnk_service_bound *b) {
                                 cnk_leader_of(topic->partitions[in->partition].leader).epoch,
                                 cnk_view_task_now_ms(&r->task)};
     in->behind_ms = b->behind_ms;
-    in->has_leapt |= in->cut > b->start && b->end - cnk_view_max(in->end, in->cut) > CNK_LOG_LEAP / 2;
+    in->has_leapt |= in->cut > b->start && b->end - cnk_view_max(in->end, in->cut) > CNK_OFFSET_GAP / 2;
     if (cnk_view_round_observe(&r->state, in, &bounds)) return 0;
     return cnk_error(&r->task.err, CHRONIK_EINVAL, 0,
                      "partition %d of '%s' has lost records that the view has read. ALTER the view with SET "

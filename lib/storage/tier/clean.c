@@ -213,7 +213,14 @@ static bool wanted(void *arg, const cnk_record *record) {
     if (!record->key || cnk_tier_keys_newer(&r->keys, record->key, (size_t)record->key_len, record->offset))
         return false;
     if (record->value) return true;
-    if (record->offset < r->dead_end) return false;
+
+    const bool is_overdue = record->offset < r->dead_end;
+    if (is_overdue && record->offset + 1 != r->asked->spared_end) {
+        r->asked->removed_to = record->offset + 1;
+        return false;
+    }
+
+    r->has_spared |= is_overdue;
     r->tombstones_to = record->offset + 1;
     return true;
 }

@@ -20,6 +20,9 @@
  * is left. If the note is lost with the catalog file, the time starts again, and the next round reads the whole stream.
  * So it is with the marker that ends a transaction, from the round on that has left nothing else of it.
  *
+ * The broker may ask a round to spare the tombstone at the stream's end. That one then gets a horizon of its own, whose time is
+ * SPARED_MS. So the broker sees that no other tombstone is due, and an earlier release takes it for an overdue one.
+ *
  * Owner: the home port's thread. */
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
@@ -27,7 +30,8 @@
 #include "storage/tier/internal.h"
 #include "storage/tier/sweep.h"
 
-#define MARKERS_MS_MIN 600000   /* whoever is reading the transaction now has come past its marker by then */
+#define MARKERS_MS_MIN 600000 /* whoever is reading the transaction now has come past its marker by then */
+#define SPARED_MS 0
 #define HORIZONS_OF_RETENTION 8 /* tombstones may stay longer by so small a part of their time: fewer times are noted */
 
 static void answered(chronik_post *post) {
@@ -64,7 +68,7 @@ void cnk_tier_compact(cnk_tier_port *port, cnk_tier_compaction *c) {
     c->error = (chronik_error)CHRONIK_ERROR_INIT;
     c->more = false;
     c->read_bytes = c->removed_records = c->unreadable_batches = 0;
-    c->freed_bytes = 0;
+    c->freed_bytes = c->removed_to = 0;
     c->post.run = asked;
     home->ops->post(home->self, &c->post);
 }
@@ -112,6 +116,7 @@ cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     if (cleaned && cleaned->horizon_count > 0) {
         dirt.tombstones_end = cleaned->horizons[0].end;
         dirt.tombstones_ms = cleaned->horizons[0].at_ms;
+        dirt.has_spared = dirt.tombstones_ms == SPARED_MS;
         dirt.tombstones_to = cleaned->tombstone_gap == UINT32_MAX ? 0 : to - cleaned->tombstone_gap;
     }
     for (size_t i = 0; s && i < s->count && s->sections[i].s->first_offset < end; i++) {
@@ -221,6 +226,12 @@ static void horizons_set(tier_round *r) {
     while (gone < k->horizon_count && k->horizons[gone].end <= r->dead_end) gone++;
     k->horizon_count -= gone;
     memmove(k->horizons, k->horizons + gone, k->horizon_count * sizeof *k->horizons);
+    if (r->has_spared && k->horizon_count == 0) {
+        k->horizons[0].end = c->spared_end;
+        k->horizons[0].at_ms = SPARED_MS;
+        k->horizon_count = 1;
+    }
+
     k->to = r->mapped;
     k->bytes = r->kept_bytes;
 

@@ -213,6 +213,7 @@ typedef struct tier_round {
     int64_t mapped;        /* before it they are in the map */
     int64_t dead_end;      /* tombstones before it go */
     int64_t tombstones_to; /* behind the last one that stays; 0: none does */
+    bool has_spared;       /* that one is overdue, and stays for asked->spared_end */
     uint64_t kept_bytes;   /* of the batches before `mapped` that stay */
     uint64_t markers;      /* that stay, though nothing of their transactions is left */
     cnk_map unended;       /* producers: CLEAN has kept something of a transaction, and has not come to its marker */

@@ -164,6 +164,7 @@ typedef struct cnk_tier_dirt {
     uint64_t version; /* grows at each moment at which compaction removes records */
     int64_t tombstones_end, tombstones_ms; /* the oldest tombstones or markers end here, and may go then; end 0: none */
     int64_t tombstones_to;                 /* compaction has left no tombstone from this offset on */
+    bool has_spared;                       /* the oldest is an overdue tombstone that a round has spared */
 } cnk_tier_dirt;
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *tier, uint64_t id, int64_t end); /* any thread */
 /* Records before this offset may have replaced older ones, also in a round that has not ended. Any thread. */
@@ -178,6 +179,7 @@ typedef struct cnk_tier_compaction {
     int64_t now_ms;   /* wall clock */
     int64_t delete_retention_ms;
     int64_t tombstones_end;      /* from there on tombstones stay, however old they are */
+    int64_t spared_end;          /* and so does one just before this offset; 0: none does */
     const cnk_log_span *aborted; /* transactions whose records go; borrowed until `done` */
     size_t aborted_count;
     uint64_t keys_bytes;                         /* memory for keys; what does not fit waits for the next round */
@@ -189,6 +191,7 @@ typedef struct cnk_tier_compaction {
     bool more; /* there was no room for all keys */
     uint64_t read_bytes, removed_records, unreadable_batches;
     int64_t freed_bytes;
+    int64_t removed_to; /* behind the last tombstone that has expired in it; 0: none has */
     /* The tier's. */
     chronik_post post;
     cnk_list link;
