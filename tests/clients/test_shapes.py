@@ -18,7 +18,7 @@ import urllib.request
 
 import pytest
 
-from lib import PATIENCE_S, ROOT, Daemon, bare, links, options, raw, shapes, until, web
+from lib import PATIENCE_S, ROOT, Daemon, bare, clean_env, clock, links, options, raw, shapes, until, web
 from lib.modelled_topic import Topic
 from lib.totals import SKIPPED
 
@@ -43,8 +43,8 @@ def python(environment, client):
     return [f'{set_up(environment)}/bin/python', f'{HERE}/shapes/reader.py', client]
 
 
-def with_package(package, script, *words):
-    return ['env', f'PYTHONPATH={bare.pypi(package)}', sys.executable, f'{HERE}/shapes/{script}', *words]
+def with_package(packages, script, *words):
+    return ['env', f'PYTHONPATH={bare.pypi(*packages.split())}', sys.executable, f'{HERE}/shapes/{script}', *words]
 
 
 def go(d, module, *words):
@@ -76,6 +76,10 @@ LEVELS = dict.fromkeys(READERS, ('read_uncommitted', 'read_committed')) | {'kafk
 RESTORERS = {
     'kafka-streams': ('app-{}-changelog', lambda: java(f'{set_up("streams")}/*', f'{HERE}/shapes/Restorer.java')),
     'quix-streams': ('changelog__app--{}--default', lambda: with_package('quixstreams==3.28.0', 'restorer.py')),
+    'faust': (
+        'app-{}-changelog',
+        lambda: with_package('faust-streaming==0.15.3 aiokafka==0.12.0', 'faust_restorer.py'),
+    ),
 }
 
 
@@ -182,12 +186,37 @@ def test_state_is_restored(d, client):
             if changelog.open_from is not None:  # a restore waits for the last owner's transaction
                 changelog.finish(commit=False)
 
+            if client == 'faust' and changelog.end - 1 not in [r.offset for r in changelog.visible(True)]:
+                changelog.write('-unused')  # chronik-recovery(7); after a transaction, Faust needs it on Kafka too
+
             state = {r.key: r.value for r in changelog.visible(read_committed=True)}
             expected[name] = [(key + b' ' + state.get(key, b'null')).decode() for key in keys]
             assert c.create_topic(name) == 0 and c.produce(name, raw.batch(keys, key=b'')) == (0, 0)
 
         with Program(d, *command(), aged.broker.kafka, *aged.topics) as restorer:
             restorer.await_lines(expected)
+
+
+def test_faust_loads_a_table_whose_last_change_was_a_deletion(d):
+    """The topic keeps the default of delete.retention.ms, as Faust's own do."""
+    past = clock.faketime(FAKETIME='-3d', FAKETIME_DONT_FAKE_MONOTONIC='1')
+    timers = '--log-cleaner-backoff-ms=100', '--expiry-grace-ms=0', '--log-message-timestamp-after-max-ms=7d'
+    with links.other_side(f'{d}/data', '--admin-api-key', links.KEY, *timers, env=past) as broker:
+        changelog = Topic(broker, 'app-carts-changelog')
+        changelog.create({'cleanup.policy': 'compact'})
+        kept = changelog.write('b c a')
+        changelog.write('-b -c')
+        shapes.compact_once(broker)
+        assert broker.stop() == 0
+
+        broker.env = clean_env()
+        broker.start()
+        until(lambda: [r.key for batch in changelog.stored() for r in batch.records] == [b'a', b'c'], broker.logged)
+
+        c = raw.Connection(broker.kafka)
+        assert c.create_topic('carts') == 0 and c.produce('carts', raw.batch([b'a', b'c'], key=b'')) == (0, 0)
+        with Program(d, *RESTORERS['faust'][1](), broker.kafka, 'carts') as restorer:
+            restorer.await_lines({'carts': [f'a {kept.value.decode()}', 'c null']})
 
 
 MIRROR_MAKER = """
