@@ -151,6 +151,18 @@ def test_fetches_and_offsets(d):
         assert [r.value for r in event.records()] == c.written[1]
 
 
+def test_a_fetch_goes_from_files_to_memory_without_a_wait(d):
+    with embedded(d, [[1]]) as c:
+        c.write(0)
+        c.stop(1)
+        c.start(1)
+        c.write(0)
+
+        began = time.monotonic()
+        assert c.fetch(0, 0, 2 * PATIENCE_MS, min_bytes=10000) == c.written[0]
+        assert time.monotonic() < began + PATIENCE_S
+
+
 def test_idle_long_polls_leave_memory_for_others(d):
     with embedded(d, ELSEWHERE) as c:
         c.write_all(1)

@@ -399,7 +399,7 @@ static inline fetched fetch(world *w, const char *topic, int32_t partition, int6
     return fetch_from(w, 0, topic, partition, offset, 1u << 20, 0);
 }
 
-/* From an offset to the end, in as many answers as it takes (one answer does not mix files and memory). */
+/* From an offset to the end, in as many answers as it takes. */
 static inline fetched fetch_all(world *w, const char *topic, int32_t partition, int64_t offset) {
     fetched all = fetch(w, topic, partition, offset);
     while (all.error == 0 && all.next >= 0 && all.next < all.high_watermark) {

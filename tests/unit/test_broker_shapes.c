@@ -1,4 +1,4 @@
-/* What Kafka's consumers get from logs with empty and thinned batches (K16). */
+/* What Kafka's consumers get from logs with empty and thinned batches (K16), wherever these lie (K17). */
 #include "broker_world.h"
 
 #include "broker/request/fetch.h"
@@ -9,7 +9,7 @@
 #include "storage/log/link.h"
 
 enum { BATCHES = 24, RECORDS_MAX = 4, OFFSETS_MAX = BATCHES * RECORDS_MAX, NO_LIMIT = 4 << 20, FOR_EVER_MS = 600000 };
-enum { IN_MEMORY, IN_WAL, PLACES };
+enum { IN_MEMORY, IN_WAL, IN_PACKS, EVERYWHERE, PLACES = IN_PACKS }; /* EVERYWHERE: a third in each */
 
 static world w;
 static cnk_writer unstored; /* batches that `store` appends */
@@ -79,6 +79,19 @@ static int append(call *c) {
     return CNK_DONE;
 }
 
+static void reopen_with_packs(void) {
+    world_close(&w);
+    w.with_tier = true;
+    world_open(&w);
+
+    cnk_tier_stats tier = {.files_waiting = 1};
+    while (tier.files_waiting > 0) {
+        (void)list_offset(&w, "t", 0, CNK_OFFSET_LATEST);
+        cnk_tier_stats_get(w.tier, &tier);
+    }
+    w.tier_options.budget_bytes = 1; /* later files stay in the WAL */
+}
+
 static void store(int place) {
     for (size_t at = 0, turn = 0; at < unstored.len; turn++) {
         call c;
@@ -86,9 +99,11 @@ static void store(int place) {
         ck_assert_int_eq(call_wait(&c), 0);
     }
     cnk_writer_free(&unstored);
+    cnk_writer_growing(&unstored, 0);
 
     while (list_offset(&w, "t", 0, CNK_OFFSET_LATEST).offset < log_end) continue;
-    if (place == IN_WAL) world_reopen(&w);
+    if (place == IN_PACKS) reopen_with_packs();
+    if (place != IN_MEMORY) world_reopen(&w);
 }
 
 /* ---- reading ---- */
@@ -102,11 +117,13 @@ typedef struct reading {
 
 typedef struct response {
     int error;
+    uint32_t bytes;
+    size_t aborted;
     int batches, empty, markers, records; /* records: from the asked offset on */
     int64_t first, last, next;            /* of those records and of the markers; behind the last batch */
 } response;
 
-static void begin(reading *r, size_t shard, cnk_fetch_shape shape, int64_t offset, uint32_t bytes, int32_t wait_ms) {
+static void prepare(reading *r, size_t shard, cnk_fetch_shape shape, int64_t offset, uint32_t bytes, int32_t wait_ms) {
     r->shard = shard;
     r->part = (cnk_fetch_part){.route.topic = text("t"), .leader_epoch = -1, .offset = offset, .bytes_max = bytes};
     r->op = (cnk_fetch){.max_wait_ms = wait_ms,
@@ -116,6 +133,10 @@ static void begin(reading *r, size_t shard, cnk_fetch_shape shape, int64_t offse
                         .shape = shape,
                         .parts = &r->part,
                         .part_count = 1};
+}
+
+static void begin(reading *r, size_t shard, cnk_fetch_shape shape, int64_t offset, uint32_t bytes, int32_t wait_ms) {
+    prepare(r, shard, shape, offset, bytes, wait_ms);
     call_begin(&w, shard, &r->call, fetch_start, &r->op);
 }
 
@@ -145,6 +166,8 @@ static response finish(reading *r) {
     if (got.error != 0) return got;
 
     got.error = r->part.error;
+    got.bytes = r->part.bytes;
+    got.aborted = r->part.aborted_count;
     uint8_t *bytes = malloc(r->part.bytes + 1);
     cnk_slices_copy(&(cnk_slices){r->part.slices, 0, r->part.bytes}, bytes, r->part.bytes);
     cnk_batch b;
@@ -163,6 +186,15 @@ static response finish(reading *r) {
 static response read_at(cnk_fetch_shape shape, int64_t offset, uint32_t bytes) {
     reading r;
     begin(&r, (size_t)offset % w.shard_count, shape, offset, bytes, 0);
+    return finish(&r);
+}
+
+/* It hangs unless the fetch has enough. */
+static response read_at_least(size_t shard, int64_t offset, uint32_t min_bytes, uint32_t bytes_max) {
+    reading r;
+    prepare(&r, shard, CNK_SHAPE_END_MARKER, offset, bytes_max, FOR_EVER_MS);
+    r.op.min_bytes = min_bytes;
+    call_begin(&w, shard, &r.call, fetch_start, &r.op);
     return finish(&r);
 }
 
@@ -195,14 +227,18 @@ START_TEST(test_random_logs) {
     static const uint32_t limits[] = {1, 200, NO_LIMIT};
     cnk_rng rng;
     cnk_rng_seed(&rng, (uint64_t)_i);
-    open_topic(_i / PLACES % 2 ? 3 : 1);
+    static const int places[] = {IN_MEMORY, IN_WAL, EVERYWHERE};
+    const int place = places[_i % 3];
+    open_topic(_i / 3 % 2 ? 3 : 1);
 
     for (int i = 0; i < BATCHES; i++) {
         const unsigned codec = (unsigned)cnk_rng_between(&rng, 0, CNK_CODEC_ZSTD);
         const int count = (int)cnk_rng_between(&rng, 1, RECORDS_MAX);
         add_batch(codec, count, cnk_rng_between(&rng, 0, 2) ? (unsigned)cnk_rng_between(&rng, 0, 15) : 0, 10);
+        if (place == EVERYWHERE && i == BATCHES / 3) store(IN_PACKS);
+        if (place == EVERYWHERE && i == BATCHES / 3 * 2) store(IN_WAL);
     }
-    store(_i % PLACES);
+    store(place == EVERYWHERE ? IN_MEMORY : place);
 
     for (int i = 0; i < 300; i++) {
         const int64_t offset = cnk_rng_between(&rng, 0, log_end - 1);
@@ -327,16 +363,98 @@ START_TEST(test_each_allocation_fails) {
 }
 END_TEST
 
+/* Each place gets three batches of one record, the second of them aborted, and that one's marker. */
+static void store_everywhere(void) {
+    for (int place = IN_PACKS; place >= IN_MEMORY; place--) {
+        add_batch(CNK_CODEC_NONE, 1, 1, 10);
+        add_transaction(place, true);
+        add_batch(CNK_CODEC_NONE, 1, 1, 10);
+        store(place);
+    }
+}
+
+START_TEST(test_a_fetch_goes_from_packs_to_memory_without_a_wait) {
+    open_topic(_i ? 3 : 1);
+    store_everywhere();
+    add_transaction(9, false);
+    store(IN_MEMORY);
+
+    for (size_t shard = 0; shard < w.shard_count; shard++) {
+        const response got = read_at_least(shard, 0, NO_LIMIT, NO_LIMIT);
+        ck_assert(got.batches == 12 && got.next == 12 && got.aborted == 3);
+        ck_assert_int_eq(read_at_least(shard, 7, NO_LIMIT, NO_LIMIT).batches, 5);
+    }
+
+    const uint64_t before = stats_after_a_turn().fetch_bytes;
+    const response whole = read_at(CNK_SHAPE_STORED, 0, NO_LIMIT);
+    ck_assert_uint_eq(stats_after_a_turn().fetch_bytes - before, whole.bytes);
+
+    /* Each limit is met exactly. They descend, because a smaller cached extent may shorten a full response. */
+    for (response last = whole; last.batches > 1;) {
+        ck_assert_int_eq(read_at(CNK_SHAPE_STORED, 0, last.bytes).batches, last.batches);
+        const response got = read_at(CNK_SHAPE_STORED, 0, last.bytes - 1);
+        ck_assert_int_eq(got.batches, last.batches - 1);
+        last = got;
+    }
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_a_full_response_is_enough) {
+    open_topic(1);
+    for (int i = 0; i < 3; i++) add_batch(CNK_CODEC_NONE, 1, 1, 600);
+    store(_i);
+
+    ck_assert_int_eq(read_at_least(0, 0, 1000, 1000).batches, 1);
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_a_capped_read_waits_for_nothing) {
+    open_topic(1);
+    for (int i = 0; i < 3 * CNK_FETCH_FILE_PIECES_MAX; i++) add_batch(CNK_CODEC_NONE, 1, 1, 10);
+    store(IN_WAL);
+
+    ck_assert_int_eq(read_at_least(0, 0, 1, NO_LIMIT).batches, CNK_FETCH_FILE_PIECES_MAX);
+    ck_assert_int_eq(read_at_least(0, 0, NO_LIMIT, NO_LIMIT).next, log_end);
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_a_failed_round_leaves_the_data_before_it) {
+    open_topic(1);
+    store_everywhere();
+
+    unsigned seen = 0; /* bit n: a response had n places */
+    for (long n = 0; n < 80; n++) {
+        cnk_mem_fail_at(n);
+        const response got = read_at(CNK_SHAPE_END_MARKER, 0, NO_LIMIT);
+        ck_assert(got.error != 0 || (got.first == 0 && got.next == got.batches));
+        if (got.batches % 4 == 0) seen |= 1u << got.batches / 4;
+    }
+    ck_assert_uint_eq(seen, 15);
+    world_free(&w);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("broker_shapes");
     TCase *t = tcase_create("broker_shapes");
     tcase_set_timeout(t, 0);
-    tcase_add_loop_test(t, test_random_logs, 0, 12);
+    tcase_add_loop_test(t, test_random_logs, 0, 18);
     tcase_add_loop_test(t, test_a_large_thinned_batch_before_an_open_transaction, 0, PLACES);
     tcase_add_loop_test(t, test_without_a_marker_the_last_batch_takes_the_gap_if_it_can, 1, 3);
     tcase_add_loop_test(t, test_a_long_run_holds_up_no_shard_and_is_read_once, 0, PLACES);
     tcase_add_loop_test(t, test_many_aborted_transactions_behind_a_leap, 0, PLACES);
     tcase_add_test(t, test_each_allocation_fails);
+    suite_add_tcase(s, t);
+
+    t = tcase_create("places");
+    tcase_set_timeout(t, 300);
+    tcase_add_loop_test(t, test_a_fetch_goes_from_packs_to_memory_without_a_wait, 0, 2);
+    tcase_add_loop_test(t, test_a_full_response_is_enough, 0, PLACES);
+    tcase_add_test(t, test_a_capped_read_waits_for_nothing);
+    tcase_add_test(t, test_a_failed_round_leaves_the_data_before_it);
     suite_add_tcase(s, t);
 
     SRunner *r = srunner_create(s);

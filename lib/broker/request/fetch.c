@@ -4,6 +4,7 @@
  *                                   │ yes, error, deadline, cancel
  *                                   ▼
  *                      cut to max_bytes ──cold──► READING ──► DONE ──_end──► RELEASING ──► freed
+ *                               the log goes on elsewhere ├──► CONTINUING ──┤
  *                                          sparse batches ├──► SHAPING ─────┤ no record is left: COLLECTING
  *                                              old format └──► CONVERTING ──┘
  *
@@ -13,6 +14,7 @@
  * Owner: the caller's shard. */
 #include "broker/request/fetch.h"
 #include "broker/request/forward.h"
+#include "broker/request/fetch_continue.h"
 #include "broker/request/fetch_forward.h"
 #include "broker/request/fetch_shape.h"
 #include "broker/request/op_fetch.h"
@@ -28,15 +30,18 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
 static void state_free(cnk_fetch_state *state);
 static void free_memory(cnk_fetch_state *state);
 static void end_kept(cnk_fetch_state *state);
+static int start(cnk_fetch_state *state);
 static int assign(cnk_fetch_state *state);
+static void init_lists(cnk_fetch_state *state);
 static int add_want(cnk_subfetch *g, cnk_fetch_part *part);
 static void collect(cnk_fetch_state *state, cnk_subfetch *g);
 static void collect_all(cnk_fetch_state *state);
 static void advance(cnk_fetch_state *state);
-static bool enough(const cnk_fetch_state *state);
+static bool enough(const cnk_fetch_state *state, uint32_t min_bytes);
 static void finish(cnk_fetch_state *state);
 static bool cold_begin(cnk_fetch_state *state);
 static void complete(cnk_fetch_state *state);
+static void shape(cnk_fetch_state *state);
 static void respond(cnk_fetch_state *state);
 static void end(cnk_fetch_state *state);
 static void give_answers(cnk_fetch_state *state);
@@ -69,8 +74,33 @@ int cnk_broker_fetch(cnk_shard *shard, cnk_fetch *op) {
         state_free(state);
         return rc;
     }
-    op->shard = shard;
-    op->state = state;
+    return start(state);
+}
+
+int cnk_fetch_begin_round(const cnk_fetch_state *before, cnk_fetch *op, cnk_fetch_want *const *wants) {
+    cnk_fetch_state *state = NULL;
+    if (state_new(before->home, op, &state) != 0) return CHRONIK_ENOMEM;
+    state->round = before->round + 1;
+    state->expired = true;
+
+    for (size_t i = 0; i < op->part_count; i++) {
+        cnk_fetch_part *part = &op->parts[i];
+        cnk_subfetch *g = &state->subs[part->sub];
+        if (add_want(g, part) != 0) {
+            state_free(state);
+            return CHRONIK_ENOMEM;
+        }
+        g->wants[part->slot].end = wants[i]->end;
+        g->continues = g->barrier.passed = true;
+    }
+
+    init_lists(state);
+    return start(state);
+}
+
+static inline int start(cnk_fetch_state *state) {
+    state->op->shard = state->home;
+    state->op->state = state;
     state->starting = true;
     collect_all(state);
     advance(state);
@@ -103,10 +133,13 @@ void cnk_broker_fetch_end(cnk_fetch *op) {
     CNK_ASSERT(state->done);
     op->state = NULL;
     state->op = NULL;
+
+    cnk_fetch_continuation *continuation = state->continuation;
     if (state->home)
         release(state);
     else
         end_kept(state);
+    if (continuation) cnk_fetch_continue_end(continuation);
 }
 
 /* The broker goes before the data that somebody still reads: that stays, with the fetch alone. */
@@ -259,13 +292,17 @@ static int assign(cnk_fetch_state *state) {
         int rc = add_want(&state->subs[part->sub], part);
         if (rc != 0) return rc;
     }
-    /* Now the arrays of wants stay where they are. */
+    init_lists(state);
+    return 0;
+}
+
+/* Now the arrays of wants stay where they are. */
+static inline void init_lists(cnk_fetch_state *state) {
     for (size_t g = 0; g < state->sub_count; g++)
         for (size_t i = 0; i < state->subs[g].want_count; i++) {
             cnk_list_init(&state->subs[g].wants[i].armed);
             cnk_list_init(&state->subs[g].wants[i].read.node);
         }
-    return 0;
 }
 
 static int add_want(cnk_subfetch *g, cnk_fetch_part *part) {
@@ -353,7 +390,8 @@ static void advance(cnk_fetch_state *state) {
         complete(state);
         return;
     }
-    while (!state->finishing && !state->canceled && !state->expired && !enough(state) && !state->hurried) {
+    while (!state->finishing && !state->canceled && !state->expired && !enough(state, state->op->min_bytes) &&
+           !state->hurried) {
         if (!state->waiting) cnk_counter_add(&state->home->stats.waiting_fetches, 1);
         state->waiting = true;
         if (!collect_woken(state) || state->collecting > 0) return;
@@ -361,15 +399,17 @@ static void advance(cnk_fetch_state *state) {
     finish(state);
 }
 
-static bool enough(const cnk_fetch_state *state) {
+static inline bool enough(const cnk_fetch_state *state, uint32_t min_bytes) {
     uint64_t bytes = 0;
     if (state->part_error || (state->op->part_count == 0 && !state->op->watching)) return true;
     for (size_t i = 0; i < state->sub_count; i++) {
-        if (state->subs[i].any_error || state->subs[i].any_redirect) return true;
+        if (state->subs[i].any_error || state->subs[i].any_redirect || state->subs[i].any_short) return true;
         bytes += state->subs[i].bytes;
     }
-    return bytes >= state->op->min_bytes;
+    return bytes >= min_bytes;
 }
+
+bool cnk_fetch_has_enough(const cnk_fetch *op, uint32_t min_bytes) { return enough(op->state, min_bytes); }
 
 static void finish(cnk_fetch_state *state) {
     if (state->waiting) cnk_counter_sub(&state->home->stats.waiting_fetches, 1);
@@ -465,7 +505,8 @@ static bool cold_begin(cnk_fetch_state *state) {
     uint64_t conversion = conversion_room(state);
     if (!cold && conversion == 0) return true;
     if (has_its_share(state) || !cnk_cold_room(shard, conversion + cold_ask(state))) {
-        if (shard->broker->options.crowded) shard->broker->options.crowded(shard->broker->options.hook_arg, shard);
+        if (shard->broker->options.crowded && state->round == 0)
+            shard->broker->options.crowded(shard->broker->options.hook_arg, shard);
         if (!state->expired) {
             cnk_counter_add(&shard->stats.cold_refused, 1);
             cnk_list_push_back(&shard->fetch.waiting, &state->cold_node);
@@ -490,7 +531,20 @@ static bool pass_over(cnk_fetch_want *w) {
     return true;
 }
 
+/* Drops the data that has replaced the found one. */
+static void unmake(cnk_fetch_state *state) {
+    for (size_t g = 0; g < state->sub_count; g++)
+        for (size_t i = 0; i < state->subs[g].want_count; i++) state->subs[g].wants[i].made = NULL;
+    if (state->continuation == NULL) return;
+
+    state->jobs++; /* its buffers let other fetches complete, and their callers may cancel this one */
+    cnk_fetch_continue_end(state->continuation);
+    state->continuation = NULL;
+    state->jobs--;
+}
+
 static void collect_anew(cnk_fetch_state *state) {
+    unmake(state);
     cold_return(state);
     collect_all(state);
     advance(state);
@@ -530,7 +584,20 @@ static void cold_return(cnk_fetch_state *state) {
 
 static void complete(cnk_fetch_state *state) {
     cnk_list_remove(&state->cold_node);
-    const bool shapes = state->may_be_sparse && state->op->shape != CNK_SHAPE_STORED && !state->canceled;
+    if (!state->may_need_steps || state->canceled)
+        respond(state);
+    else if (!cnk_fetch_continue_begin(state))
+        shape(state);
+}
+
+void cnk_fetch_continue_done(cnk_fetch_state *state) {
+    state->jobs--;
+    CNK_ASSERT(state->jobs == 0 && state->collecting == 0);
+    shape(state);
+}
+
+static void shape(cnk_fetch_state *state) {
+    const bool shapes = state->op->shape != CNK_SHAPE_STORED && !state->canceled;
     if (!shapes || !cnk_fetch_shape_begin(state)) respond(state);
 }
 
@@ -550,6 +617,12 @@ void cnk_fetch_shape_done(cnk_fetch_state *state, bool has_passed) {
 }
 
 static void respond(cnk_fetch_state *state) {
+    if (state->round > 0) { /* the fetch before it takes the data from its wants, and counts it */
+        state->done = true;
+        if (!state->starting) state->op->done(state->op);
+        return;
+    }
+
     cnk_shard_deadline_clear(state->home, &state->deadline);
     give_answers(state);
     if (state->op->format == CNK_FETCH_AS_STORED || !cnk_fetch_convert_begin(state)) end(state);
@@ -592,14 +665,11 @@ static void give_answers(cnk_fetch_state *state) {
             part->slices = w->shaped->slices;
             part->slice_count = w->shaped->slice_count;
             part->bytes = w->shaped->bytes;
-        } else if (w->hot_bytes > 0) {
-            part->slices = &g->slices[w->slice_first];
-            part->slice_count = w->slice_count;
-            part->bytes = w->slice_count ? w->hot_bytes : 0;
-        } else if (w->read.allotted > 0) {
-            part->slices = w->read.slices;
-            part->slice_count = w->read.slice_count;
-            part->bytes = w->read.len;
+        } else {
+            const cnk_fetch_data data = cnk_fetch_data_of(w);
+            part->slices = data.slices;
+            part->slice_count = data.slice_count;
+            part->bytes = data.bytes;
         }
         part->put_off = part->bytes == 0 && w->cold_bytes > 0;
         if (part->bytes > 0 && w->aborted_count > 0) {

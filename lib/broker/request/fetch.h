@@ -28,9 +28,18 @@
 #define CNK_FETCH_ABORTED_MAX                                                                                          \
     4096u /* aborted transactions told for one partition of one answer; it is cut to fewer offsets where there are more */
 #define CNK_FETCH_FILE_PIECES_MAX 1024 /* batches read from WAL files for one partition of one answer */
+#define CNK_FETCH_ROUNDS_MAX 8u        /* reads that follow the first one, for one response */
 
 typedef struct cnk_fetch_state cnk_fetch_state;
 typedef struct cnk_subfetch cnk_subfetch;
+
+/* One partition's whole batches, in order. */
+typedef struct cnk_fetch_data {
+    const struct iovec *slices;
+    size_t slice_count;
+    uint32_t bytes;
+    bool is_sparse; /* a batch has fewer records than offsets */
+} cnk_fetch_data;
 
 typedef struct cnk_fetch_want {
     cnk_cold_want read; /* what is asked, and what is read of it from files */
@@ -42,6 +51,8 @@ typedef struct cnk_fetch_want {
     /* answered by the owner */
     int error;
     int64_t high_watermark, last_stable, log_start;
+    int64_t end;      /* of the offsets that this response may have; read.end may lie before it */
+    int64_t boundary; /* the found data ends here, and the log goes on in another place; 0: it does not */
     cnk_leader leader;
     int32_t read_replica;                /* to which the reader is sent; -1: none */
     bool from_follower;                  /* this node serves it as a follower in the reader's rack */
@@ -50,11 +61,13 @@ typedef struct cnk_fetch_want {
     uint32_t cold_bytes;                 /* of the pieces, or a hint */
     bool from_tier;                      /* cold data is in the cold tier, not in WAL files */
     bool is_hot_sparse;                  /* a hot batch has fewer records than offsets */
+    bool is_full;                        /* the limit has ended the search, or the tier's hint has reached it */
     size_t piece_first;                  /* in the subfetch */
     size_t aborted_first, aborted_count; /* likewise */
     /* the owner's waiter */
     cnk_list armed; /* in the partition's list */
     cnk_subfetch *sub;
+    const cnk_fetch_data *made;            /* home's: replaces the found data; NULL: nothing does */
     const struct cnk_fetch_shaped *shaped; /* home's: replaces the data; NULL: it goes as it is */
     uint32_t given;                        /* bytes that were answered; the owner counts them when it is released */
 } cnk_fetch_want;
@@ -77,13 +90,15 @@ struct cnk_subfetch {
     size_t aborted_count, aborted_capacity;
     uint64_t pinned;          /* bytes that count against the owner's cap */
     uint64_t tenant, counted; /* of the fetch; the bytes in its share of that cap */
-    uint64_t bytes;           /* hot and cold, of all wants */
+    uint64_t bytes;           /* that count toward min_bytes: hot and cold, of all wants */
     bool any_error, any_redirect;
+    bool any_short;   /* a want has more data than one read brings, so waiting would add nothing */
     const char *rack; /* of the fetch */
     cnk_text listener;
     cnk_barrier barrier;
     cnk_fetch_shape shape;
     bool read_committed, any_replica;
+    bool continues;      /* another fetch, which has set the wants' `end` */
     bool woken;          /* the owner's: WAKE is out, nothing more to say */
     uint64_t wakes_sent; /* the owner's */
     /* home's; the owner looks at it at COLLECT, since a WAKE that is still on its way must not be sent again. Home may see one at
@@ -103,18 +118,31 @@ struct cnk_fetch_state {
     uint64_t begun_ns;
     uint64_t rights_version; /* of the metadata at its beginning */
     size_t collecting, jobs, releasing;
-    bool cold;                               /* holds extents, or room */
-    uint64_t reserved;                       /* room for a conversion */
-    uint64_t tenant, counted;                /* of the fetch; the bytes in its share of the memory for cold reads */
-    uint64_t skipped_bytes;                  /* cold ones for which the answer has no room */
-    uint32_t ahead_left;                     /* bytes that may still be read for the fetch after it */
-    struct cnk_fetch_conversion *conversion; /* NULL: none */
-    struct cnk_fetch_shaping *shaping;       /* NULL: none */
-    bool may_be_sparse;                      /* the cut has met cold data, or a sparse batch */
+    bool cold;                                   /* holds extents, or room */
+    uint64_t reserved;                           /* room for a conversion */
+    uint64_t tenant, counted;                    /* of the fetch; the bytes in its share of the memory for cold reads */
+    uint64_t skipped_bytes;                      /* cold ones for which the answer has no room */
+    uint32_t ahead_left;                         /* bytes that may still be read for the fetch after it */
+    struct cnk_fetch_conversion *conversion;     /* NULL: none */
+    struct cnk_fetch_shaping *shaping;           /* NULL: none */
+    struct cnk_fetch_continuation *continuation; /* NULL: none */
+    unsigned round;                              /* 0: the caller's fetch; else it continues that of the round before */
+    bool may_need_steps;                         /* the cut has met data that may not go out as it was found */
     bool starting, waiting, expired, hurried, canceled, finishing, retried, done, part_error;
 };
 
 #define NO_SUBFETCH UINT32_MAX /* of a part that is answered without its owner */
+
+/* Returns the want's batches, after the cut and its reads. */
+static inline cnk_fetch_data cnk_fetch_data_of(const cnk_fetch_want *w) {
+    if (w->made) return *w->made;
+    if (w->hot_bytes > 0)
+        return (cnk_fetch_data){&w->sub->slices[w->slice_first], w->slice_count, w->hot_bytes, w->is_hot_sparse};
+    return (cnk_fetch_data){w->read.slices, w->read.slice_count, w->read.len, w->read.is_sparse};
+}
+
+/* Returns whether a fetch that is done has found so much data that it would not have waited for `min_bytes`. */
+bool cnk_fetch_has_enough(const cnk_fetch *op, uint32_t min_bytes);
 
 /* fetch_cut.c */
 bool cnk_request_fetch_cut(cnk_fetch_state *state); /* true: some of it must be read from files */

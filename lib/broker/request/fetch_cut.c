@@ -8,6 +8,7 @@
 static uint32_t trim_hot(cnk_subfetch *g, cnk_fetch_want *w, uint32_t limit) {
     uint32_t kept = 0;
     if (w->hot_bytes <= limit) return w->hot_bytes;
+    w->boundary = 0;
     for (size_t i = 0; i < w->slice_count; i++) {
         struct iovec *slice = &g->slices[w->slice_first + i];
         size_t at = 0;
@@ -55,7 +56,7 @@ bool cnk_request_fetch_cut(cnk_fetch_state *state) {
     cnk_fetch *op = state->op;
     uint64_t left = op->bytes_max;
     uint32_t cold_left = op->exact_max ? UINT32_MAX : state->home->broker->options.fetch_cold_answer_max;
-    bool must = true, cold = false, skipped = false;
+    bool must = state->round == 0, cold = false, skipped = false;
     op->next = op->first + 1;
     state->skipped_bytes = 0;
     for (size_t n = 0; n < op->part_count; n++) {
@@ -65,7 +66,7 @@ bool cnk_request_fetch_cut(cnk_fetch_state *state) {
         w->read.allotted = 0;
         if (w->error != 0 || w->hot_bytes + w->cold_bytes == 0) continue;
         bool hot = w->hot_bytes > 0;
-        if (!hot || w->is_hot_sparse) state->may_be_sparse = true;
+        if (!hot || w->is_hot_sparse || w->boundary > 0) state->may_need_steps = true;
         uint32_t wanted = hot ? 0 : cold_part(&state->subs[part->sub], w, w->bytes_max);
         bool waits = !hot && cold && wanted > cold_left;
         uint64_t room = hot || left < cold_left ? left : cold_left;

@@ -100,7 +100,7 @@ static void clear(cnk_subfetch *g) {
     cnk_counter_sub(&g->owner->stats.pinned_bytes, g->pinned);
     g->slab_count = g->slice_count = g->piece_count = g->aborted_count = 0;
     g->pinned = g->bytes = 0;
-    g->any_error = g->any_redirect = false;
+    g->any_error = g->any_redirect = g->any_short = false;
     g->woken = g->wakes_sent != atomic_load_explicit(&g->wakes_seen, memory_order_relaxed);
 }
 
@@ -117,7 +117,8 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->slice_count = w->read.piece_count = w->read.behind_count = 0;
     w->aborted_count = 0;
     w->hot_bytes = w->cold_bytes = w->first_bytes = 0;
-    w->from_tier = w->from_follower = w->is_hot_sparse = false;
+    w->from_tier = w->from_follower = w->is_hot_sparse = w->is_full = false;
+    w->boundary = 0;
     w->read_replica = -1;
     w->error = check_want(g, w, &p);
     if (w->error != 0 && w->error != CHRONIK_EOFFSETRANGE) return;
@@ -126,11 +127,13 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->last_stable = cnk_log_last_stable(log);
     w->log_start = cnk_log_start(log);
     if (w->error != 0) return;
-    if (g->rack) w->read_replica = cnk_request_rack_choose(p, g->rack, g->listener, w->read.offset);
+    if (g->rack && !g->continues) w->read_replica = cnk_request_rack_choose(p, g->rack, g->listener, w->read.offset);
     if (w->read_replica >= 0) return;
     if (w->asked_offset < w->read.offset || w->read.offset < p->fetch.gap.end) cnk_fetch_shape_skip_gap(p, w);
     w->read.end = g->read_committed ? w->last_stable : w->high_watermark;
+    if (g->continues && w->end < w->read.end) w->read.end = w->end;
     if (g->read_committed) w->error = list_aborted(g, w, log);
+    w->end = w->read.end;
     if (w->error == 0) w->error = gather(g, w, log);
     if (BROKER_BUG(BY_WATERMARK) && w->read.end < w->high_watermark) return;
     w->read.version = w->from_tier ? cnk_replica_dirt(p->replica, 0).version : 0;
@@ -154,6 +157,7 @@ static int64_t end_with_fewer_aborted(const cnk_log *log, int64_t offset, int64_
 static int list_aborted(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
     size_t count = cnk_log_aborted_in(log, w->read.offset, w->read.end, NULL, 0);
     if (count > CNK_FETCH_ABORTED_MAX) {
+        g->any_short = true;
         w->read.end = end_with_fewer_aborted(log, w->read.offset, w->read.end);
         count = cnk_log_aborted_in(log, w->read.offset, w->read.end, NULL, 0);
     }
@@ -220,6 +224,27 @@ static __attribute__((cold, noinline)) int add_ending(cnk_subfetch *g, cnk_fetch
     return 0;
 }
 
+/* The next batch does not fit. Kafka would send a part of it, so the whole limit counts toward min_bytes. */
+static void stop_full(cnk_subfetch *g, cnk_fetch_want *w, uint32_t taken, uint32_t limit) {
+    w->is_full = true;
+    if (taken < limit) g->bytes += limit - taken;
+}
+
+/* More data follows than this read can bring. `boundary`: where another read may go on, or 0. */
+static int stop_short(cnk_subfetch *g, cnk_fetch_want *w, int64_t boundary) {
+    g->any_short = true;
+    w->boundary = boundary;
+    return 0;
+}
+
+static int add_tier(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piece, uint32_t limit) {
+    w->from_tier = true;
+    w->cold_bytes = piece->bytes ? piece->bytes : 1;
+    w->is_full = w->cold_bytes >= limit;
+    w->read.end = piece->end_offset;
+    return w->read.end < w->end ? stop_short(g, w, w->read.end) : 0;
+}
+
 /* Hot data up to the first batch that is not in memory; or, where the first one is not, what lies in files; or a hint
  * of what the cold tier has. The first batch is taken whatever its size: the caller's shard decides about it. */
 static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
@@ -232,25 +257,22 @@ static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
         cnk_log_find(log, offset, w->read.end, limit, &piece);
         if (piece.where == CNK_LOG_NOWHERE && taken == 0) return add_ending(g, w, log);
         if (piece.where == CNK_LOG_NOWHERE || (taken > 0 && (taken >= limit || piece.bytes > limit - taken))) {
+            if (piece.where != CNK_LOG_NOWHERE) stop_full(g, w, taken, limit);
             if (w->read.piece_count > 0) look_behind(g, w, log, offset, limit);
             return 0;
         }
-        if (piece.where == CNK_LOG_COLD) {
-            if (taken == 0) {
-                w->from_tier = true;
-                w->cold_bytes = piece.bytes ? piece.bytes : 1;
-                w->read.end = piece.end_offset;
-            }
-            return 0;
-        }
+        if (piece.where == CNK_LOG_COLD) return taken == 0 ? add_tier(g, w, &piece, limit) : stop_short(g, w, offset);
+
         bool over = is_over(g, piece.bytes);
         bool hot =
             piece.where == CNK_LOG_HOT && !over && g->slice_count < CNK_FETCH_SLICES_MAX && has_right_length(&piece);
         if (piece.where == CNK_LOG_HOT && over) cnk_counter_add(&g->owner->stats.pinned_refused, 1);
-        if (taken > 0 && hot != (w->hot_bytes > 0)) return 0;
-        if (!hot && w->read.piece_count == CNK_FETCH_FILE_PIECES_MAX) return 0;
+        if (taken > 0 && hot != (w->hot_bytes > 0))
+            return stop_short(g, w, hot || piece.where == CNK_LOG_FILE ? offset : 0); /* a cap is no boundary */
+        if (!hot && w->read.piece_count == CNK_FETCH_FILE_PIECES_MAX) return stop_short(g, w, 0);
+
         int rc = hot ? add_hot(g, w, &piece) : add_file(g, w, &piece);
-        if (rc != 0) return taken > 0 ? 0 : rc;
+        if (rc != 0) return taken > 0 ? stop_short(g, w, 0) : rc;
         if (taken == 0) w->first_bytes = piece.bytes;
         offset = piece.end_offset;
     }

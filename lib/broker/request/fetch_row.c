@@ -4,6 +4,7 @@
  * Owner: the shard that received the call. */
 #include "broker/request/fetch_row.h"
 
+#include "broker/request/fetch.h"
 #include "broker/request/op_fetch.h"
 
 enum { WAIT_MS = 500 };
@@ -36,6 +37,12 @@ static void fetch(cnk_forwarded *call, uint32_t min_bytes) {
     if (rc < 0) cnk_request_forward_answer(call, rc, NULL, 0);
 }
 
+/* The caller waits for more data, as a fetch on this node would. With the greatest minimum it asks for no data. */
+static bool withholds(const served_fetch *s) {
+    const uint32_t bytes = s->part.bytes, min_bytes = s->args.min_bytes;
+    return bytes > 0 && bytes < min_bytes && (min_bytes == UINT32_MAX || !cnk_fetch_has_enough(&s->op, min_bytes));
+}
+
 static void fetched(cnk_fetch *op) {
     cnk_forwarded *call = op->arg;
     served_fetch *s = call->args;
@@ -51,7 +58,7 @@ static void fetched(cnk_fetch *op) {
     s->args.log_start_offset = p->log_start_offset;
     s->args.compaction_reach = cnk_broker_fetch_compaction_reach(op);
     s->args.put_off = p->put_off || beyond;
-    s->args.withheld = p->bytes > 0 && p->bytes < s->args.min_bytes;
+    s->args.withheld = withholds(s);
     s->args.aborted = p->aborted;
     s->args.aborted_count = s->args.withheld || BROKER_BUG(ABORTED_UNTOLD) ? 0 : p->aborted_count;
     cnk_request_forward_answer(call, p->error, p->slices, s->args.withheld ? 0 : p->slice_count);

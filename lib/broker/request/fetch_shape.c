@@ -53,8 +53,8 @@ static cnk_fetch_want *sparse_want(const cnk_fetch_state *state, const cnk_fetch
     if (part->sub == NO_SUBFETCH) return NULL;
 
     cnk_fetch_want *w = &state->subs[part->sub].wants[part->slot];
-    const bool is_sparse = w->hot_bytes > 0 ? w->is_hot_sparse : w->read.len > 0 && w->read.is_sparse;
-    return is_sparse && w->error == 0 ? w : NULL;
+    const cnk_fetch_data data = cnk_fetch_data_of(w);
+    return data.bytes > 0 && data.is_sparse && w->error == 0 ? w : NULL;
 }
 
 bool cnk_fetch_shape_begin(cnk_fetch_state *state) {
@@ -138,9 +138,8 @@ static found_batch take_batch(cnk_slices *at) {
 }
 
 static int shape_part(cnk_fetch_shaped *to) {
-    const cnk_fetch_want *w = to->want;
-    cnk_slices at = {w->read.slices, 0, w->read.len};
-    if (w->hot_bytes > 0) at = (cnk_slices){&w->sub->slices[w->slice_first], 0, w->hot_bytes};
+    const cnk_fetch_data data = cnk_fetch_data_of(to->want);
+    cnk_slices at = {data.slices, 0, data.bytes};
 
     found_batch last = {.len = 0};
     while (at.left > 0) {
