@@ -2,6 +2,7 @@
 
 import gzip
 import struct
+import zlib
 
 from lib import Daemon, raw
 
@@ -62,3 +63,22 @@ def test_an_option_trusts_producers(d):
         c = raw.Connection(b.kafka)
         assert c.create_topic('t', replication=-1) == 0
         assert [c.produce('t', data)[0] for data in faulty(b'a')] == [0] * 4
+
+
+def test_trusted_gzip_has_one_member(d):
+    """librdkafka reads only the first. Bytes that merely look like a second member are stored as they are."""
+    with Daemon(d, '--produce-trust-compressed=true') as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t', replication=-1) == 0
+
+        def served(data):
+            error, offset = c.produce('t', batch(1, data))
+            assert error == 0
+            return c.fetch('t', offset)[2][HEADER_BYTES:]
+
+        for plain in records(b'a' * 20), records(bytes(300000)):
+            members = gzip.compress(plain[:10]) + gzip.compress(plain[10:])
+            assert zlib.decompressobj(31).decompress(served(members)) == plain
+
+            for data in gzip.compress(records(members + plain), 0), members[:-9]:
+                assert served(data) == data

@@ -46,12 +46,21 @@ static void check_rewrite(unsigned codec, const uint8_t *data, size_t size, cons
     cnk_writer_free(&rewritten);
 }
 
+/* The framing tells the same wherever the data is split. */
+static void check_split(unsigned codec, const uint8_t *data, size_t size, size_t at) {
+    uint8_t *bytes = (uint8_t *)(uintptr_t)data;
+    const struct iovec whole = {bytes, size}, halves[] = {{bytes, at}, {bytes + at, size - at}};
+    CNK_ASSERT(cnk_codec_may_need_rewrite(codec, &(cnk_slices){&whole, 0, size}) ==
+               cnk_codec_may_need_rewrite(codec, &(cnk_slices){halves, 0, size}));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 3) return 0;
     unsigned codec = data[0] % 6;
     uint64_t limit = (uint64_t)cnk_load_be16(data + 1) * 8;
     cnk_writer out, packed;
     data += 3, size -= 3;
+    for (size_t at = 0; at <= size; at += 1 + size / 256) check_split(codec, data, size, at);
 
     cnk_writer_growing(&out, 0);
     int rc = cnk_codec_decompress(codec, data, size, limit, &out);

@@ -154,7 +154,7 @@ def test_fetches_and_offsets(d):
 def test_a_fetch_goes_from_files_to_memory_without_a_wait(d):
     with embedded(d, [[1]]) as c:
         c.write(0)
-        c.stop(1)
+        c.kill(1)
         c.start(1)
         c.write(0)
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import codec_forms as forms
 import pytest
 
-from lib import PATIENCE_S, ROOT, Daemon, raw
+from lib import CHRONIKD, PATIENCE_S, ROOT, Daemon, links, queues, raw, releases, until
 from lib.bare import jars
 from lib.embedded import Embedded, chronik
 
@@ -37,24 +37,31 @@ def read_by_librdkafka(address, topic, count):
     return subprocess.run(['timeout', '-sKILL', str(PATIENCE_S), *command], capture_output=True, check=False).stdout
 
 
-def faults_of_forms(address, folder, count, names, configs=(), send=forms.produce, java_only=()):
+def faults_of_forms(address, folder, count, names, configs=(), send=forms.produce):
     """Sends each form to a topic of its own, and returns what is wrong with the stored batches."""
+    send_forms(address, count, names, configs, send)
+    return faults_of_served(address, folder, count, names, configs)
+
+
+def send_forms(address, count, names, configs=(), send=forms.produce):
+    c = raw.Connection(address)
+    for number, name in enumerate(names):
+        assert c.create_topic(f't{number}', replication=-1, configs=configs) == 0
+        assert send(c, f't{number}', forms.batch(name, count)) == (0, 0), name
+
+
+def faults_of_served(address, folder, count, names, configs=()):
     c, faults = raw.Connection(address), []
     values = b''.join(map(forms.value, range(count)))
     os.mkdir(folder)
 
     for number, name in enumerate(names):
         topic, sent = f't{number}', forms.batch(name, count)
-        assert c.create_topic(topic, replication=-1, configs=configs) == 0
-        if (outcome := send(c, topic, sent)) != (0, 0):
-            faults.append(f'{name}: produce gives {outcome}')
-            continue
-
         stored = forms.stored(address, topic)
         Path(folder, name).write_bytes(stored)
         if name in forms.PORTABLE and 'compression.type' not in dict(configs) and stored[16:] != sent[16:]:
             faults.append(f'{name}: it is rewritten')
-        if name not in java_only and read_by_librdkafka(address, topic, count) != values:
+        if read_by_librdkafka(address, topic, count) != values:
             faults.append(f'{name}: librdkafka cannot read it')
         if any(c.end_offset(topic, at=forms.FIRST_MS + i) != (0, i) for i in (1, count // 2, count - 1)):
             faults.append(f'{name}: a time is not found')
@@ -63,6 +70,11 @@ def faults_of_forms(address, folder, count, names, configs=(), send=forms.produc
     assert sorted(by_java) == sorted(os.listdir(folder))
     faults += [f'{name}: Java gives {got}' for name, got in by_java.items() if got != f'{count} {zlib.crc32(values)}']
     return '\n'.join(faults)
+
+
+def shared_records(member):
+    response = member.request('ShareFetch', MaxRecords=1, BatchSize=1, MaxWaitMs=500)
+    return b''.join(p['Records'] for topic in response['Responses'] for p in topic['Partitions'])
 
 
 def accepted(count):
@@ -91,11 +103,37 @@ def test_each_form_is_readable_or_refused(d, count, configs):
 
 
 def test_trusted_forms_are_readable(d):
-    """librdkafka reads one member of gzip. Only decompressing shows a second one, and the option turns that off."""
-    unseen = 'gzip in two members', 'gzip after an empty member'
     with Daemon(f'{d}/data', TRUST) as b:
-        faults = faults_of_forms(b.kafka, f'{d}/stored', BY_JOB, accepted(BY_JOB), java_only=unseen)
+        faults = faults_of_forms(b.kafka, f'{d}/stored', BY_JOB, accepted(BY_JOB))
     assert not faults, faults
+
+
+def test_an_earlier_releases_forms_are_readable(d):
+    """With trust, 0.1.4 stores them all as they are sent. A mirror copies those bytes, and serves them from memory."""
+    mirrored, data = [LINKED, 'gzip in two members', 'lz4'], f'{d}/data'
+    names = list(dict.fromkeys([*mirrored, *forms.REWRITTEN, 'gzip', 'snappy framed', 'zstd']))
+    earlier = [releases.built('b3a3dea3'), 'start', '--data-dir', data, '--bind', '127.0.0.1', '--http-port', '0']
+
+    with Daemon(data, command=[*earlier, TRUST]) as b:
+        send_forms(b.kafka, BY_JOB, names)
+        b.stop()
+        b.command[0] = CHRONIKD
+        b.start()
+
+        faults = faults_of_served(b.kafka, f'{d}/served', BY_JOB, names)
+        assert not faults, faults
+
+        with links.other_side(f'{d}/mirror', *links.flags('old', b.kafka, follow='t0,t1,t2')) as mirror:
+            for number in range(len(mirrored)):
+                links.Link(mirror, 'old').caught_up(f't{number}', {0: BY_JOB})
+
+            faults = faults_of_served(mirror.kafka, f'{d}/mirrored', BY_JOB, mirrored)
+            assert not faults, faults
+            copied = raw.Connection(mirror.kafka, client_id='chronik-link').fetch('t0', 0)[2]
+            assert copied[16:] == forms.batch(LINKED, BY_JOB)[16:]
+
+        member = queues.Member(queues.Queue(b.kafka, 't0', exists=True))
+        assert until(lambda: shared_records(member))[16:] == forms.stored(b.kafka, 't0')[16:]
 
 
 def test_forms_from_the_c_api_are_readable(d):

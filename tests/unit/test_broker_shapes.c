@@ -1,4 +1,7 @@
-/* What Kafka's consumers get from logs with empty and thinned batches (K16), wherever these lie (K17). */
+/* What Kafka's consumers get from logs with empty and thinned batches (K16), wherever these lie (K17), and
+ * from batches in an unportable form of their codec (K18). */
+#include <lz4frame.h>
+
 #include "broker_world.h"
 
 #include "broker/request/fetch.h"
@@ -7,6 +10,7 @@
 #include "replication/replica/link.h"
 #include "storage/log/leap.h"
 #include "storage/log/link.h"
+#include "storage/record/rewrite.h"
 
 enum { BATCHES = 24, RECORDS_MAX = 4, OFFSETS_MAX = BATCHES * RECORDS_MAX, NO_LIMIT = 4 << 20, FOR_EVER_MS = 600000 };
 enum { IN_MEMORY, IN_WAL, IN_PACKS, EVERYWHERE, PLACES = IN_PACKS }; /* EVERYWHERE: a third in each */
@@ -47,6 +51,26 @@ static void add_batch(unsigned codec, int count, unsigned mask, size_t value_len
         if (log_end < OFFSETS_MAX) has_record[log_end] = mask >> i & 1;
 }
 
+/* Adds one record, whose bytes are compressed as two members or frames. */
+static void add_unportable(unsigned codec, size_t value_len) {
+    cnk_writer plain, b;
+    make_batch(&plain, 1, 1700000000000, no_producer, value_len);
+    const uint8_t *records = plain.data + CNK_BATCH_HEADER_BYTES;
+    const size_t len = plain.len - CNK_BATCH_HEADER_BYTES;
+
+    cnk_writer_growing(&b, 0);
+    cnk_write_bytes(&b, plain.data, CNK_BATCH_HEADER_BYTES);
+    ck_assert_int_eq(cnk_codec_compress(codec, CNK_CODEC_LEVEL_DEFAULT, records, len / 2, &b), 0);
+    ck_assert_int_eq(cnk_codec_compress(codec, CNK_CODEC_LEVEL_DEFAULT, records + len / 2, len - len / 2, &b), 0);
+    cnk_store_be16(b.data + 21, (uint16_t)codec);
+    cnk_batch_seal(&b);
+    cnk_batch_place(b.data, log_end++, 0);
+
+    cnk_write_bytes(&unstored, b.data, b.len);
+    cnk_writer_free(&b);
+    cnk_writer_free(&plain);
+}
+
 static void add_gap(int32_t offsets) {
     cnk_log_filler(log_end, offsets, cnk_write_space(&unstored, CNK_BATCH_HEADER_BYTES), &(cnk_batch){0});
     log_end += offsets;
@@ -67,12 +91,21 @@ static void add_transaction(int64_t producer, bool aborts) {
     cnk_batch_place(marker, log_end++, 0);
 }
 
+static void mark_as_copy(const cnk_partition *p) {
+    const cnk_log_link state = {0};
+    cnk_wal_entry entry;
+    ck_assert_int_eq(cnk_log_check_link(cnk_replica_log(p->replica), &state, &entry), 0);
+    ck_assert_int_eq(cnk_replica_propose_link(p->replica, entry, state.bytes, &(uint64_t){0}), 0);
+}
+
 static int append(call *c) {
     size_t *at = c->op;
     const cnk_partition *p = cnk_shard_partition(c->shard, cnk_shard_image(c->shard)->by_id[0]->partitions[0].stream);
 
     for (cnk_batch batch; p && *at < unstored.len; *at += batch.len) {
         ck_assert_int_eq(cnk_batch_parse(unstored.data + *at, unstored.len - *at, &batch), 0);
+        if (!cnk_log_link_newest(cnk_replica_log(p->replica))) mark_as_copy(p);
+
         const int rc = cnk_replica_propose_copy(p->replica, &batch, 0);
         if (rc != 0) return rc == CHRONIK_EAGAIN ? CNK_DONE : rc;
     }
@@ -119,6 +152,8 @@ typedef struct response {
     int error;
     uint32_t bytes;
     size_t aborted;
+    bool put_off;
+    int unportable;                       /* batches */
     int batches, empty, markers, records; /* records: from the asked offset on */
     int64_t first, last, next;            /* of those records and of the markers; behind the last batch */
 } response;
@@ -131,6 +166,7 @@ static void prepare(reading *r, size_t shard, cnk_fetch_shape shape, int64_t off
                         .bytes_max = bytes,
                         .read_committed = true,
                         .shape = shape,
+                        .portable = shape != CNK_SHAPE_STORED,
                         .parts = &r->part,
                         .part_count = 1};
 }
@@ -145,6 +181,7 @@ static void count_batch(const cnk_batch *b, int64_t from, response *to) {
     ck_assert(cnk_batch_crc_valid(b) && b->base_offset >= to->next);
     to->next = b->base_offset + b->last_offset_delta + 1;
     to->batches++;
+    to->unportable += b->count > 0 && cnk_batch_check_form(b, NULL, NO_LIMIT) != 0;
     to->empty += b->count == 0;
     to->markers += cnk_marker_read(b, &(cnk_marker){0});
 
@@ -168,6 +205,7 @@ static response finish(reading *r) {
     got.error = r->part.error;
     got.bytes = r->part.bytes;
     got.aborted = r->part.aborted_count;
+    got.put_off = r->part.put_off;
     uint8_t *bytes = malloc(r->part.bytes + 1);
     cnk_slices_copy(&(cnk_slices){r->part.slices, 0, r->part.bytes}, bytes, r->part.bytes);
     cnk_batch b;
@@ -437,6 +475,93 @@ START_TEST(test_a_failed_round_leaves_the_data_before_it) {
 }
 END_TEST
 
+START_TEST(test_consumers_get_portable_batches_from_each_place) {
+    enum { EACH = CNK_CODEC_ZSTD, ALL = 3 * EACH };
+    open_topic(_i ? 3 : 1);
+    for (int place = IN_PACKS; place >= IN_MEMORY; place--) {
+        for (unsigned codec = CNK_CODEC_GZIP; codec <= CNK_CODEC_ZSTD; codec++) {
+            add_unportable(codec, 1000);
+            add_batch(codec, 2, 1, 10);
+        }
+        store(place);
+    }
+
+    for (int64_t offset = 0; offset < log_end; offset += 3) {
+        const int left = ALL - (int)offset / 3;
+        const response got = read_at(CNK_SHAPE_END_MARKER, offset, NO_LIMIT);
+        ck_assert(got.records == 2 * left && got.unportable == 0);
+        ck_assert_int_eq(read_at(CNK_SHAPE_END_MARKER, offset, 1).records, 1);
+        ck_assert_int_eq(read_at(CNK_SHAPE_STORED, offset, NO_LIMIT).unportable, left);
+    }
+
+    for (long n = 0; n < 150; n++) {
+        cnk_mem_fail_at(n);
+        const response got = read_at(CNK_SHAPE_END_MARKER, 0, NO_LIMIT);
+        ck_assert(got.error != 0 || (got.first == 0 && got.unportable == 0));
+    }
+    world_free(&w);
+}
+END_TEST
+
+/* A small frame is rewritten with small blocks, which compress its value worse than its own. */
+static void add_growing(void) {
+    cnk_writer plain, b;
+    make_batch(&plain, 1, 1700000000000, no_producer, 1 << 20);
+    const size_t len = plain.len - CNK_BATCH_HEADER_BYTES, bound = LZ4F_compressFrameBound(len, NULL);
+    const LZ4F_preferences_t linked = {.frameInfo.blockSizeID = LZ4F_max256KB};
+
+    cnk_writer_growing(&b, 0);
+    cnk_write_bytes(&b, plain.data, CNK_BATCH_HEADER_BYTES);
+    ck_assert_int_eq(cnk_writer_reserve(&b, bound), 0);
+    b.len += LZ4F_compressFrame(b.data + b.len, bound, plain.data + CNK_BATCH_HEADER_BYTES, len, &linked);
+    cnk_store_be16(b.data + 21, CNK_CODEC_LZ4);
+    cnk_batch_seal(&b);
+    cnk_batch_place(b.data, log_end++, 0);
+
+    cnk_write_bytes(&unstored, b.data, b.len);
+    cnk_writer_free(&b);
+    cnk_writer_free(&plain);
+}
+
+START_TEST(test_batches_that_grow_keep_the_limit) {
+    open_topic(1);
+    for (int i = 0; i < 3; i++) add_growing();
+    const uint32_t stored_bytes = (uint32_t)unstored.len;
+    store(_i);
+
+    const response two = read_at(CNK_SHAPE_END_MARKER, 0, stored_bytes);
+    ck_assert(two.batches == 2 && two.unportable == 0 && two.bytes <= stored_bytes);
+    const response one = read_at(CNK_SHAPE_END_MARKER, 0, stored_bytes / 3);
+    ck_assert(one.batches == 1 && one.unportable == 0 && one.bytes > stored_bytes / 3);
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_a_rewrite_waits_for_memory) {
+    reading holder, waiter;
+    open_topic(1);
+    world_close(&w);
+    w.options.fetch_cold_bytes_max = 1 << 20;
+    world_open(&w);
+    add_unportable(CNK_CODEC_LZ4, 1000);
+    store(_i);
+
+    begin(&holder, 0, CNK_SHAPE_END_MARKER, 0, NO_LIMIT, 0);
+    ck_assert_int_eq(call_wait(&holder.call), 0);
+    const response refused = read_at(CNK_SHAPE_END_MARKER, 0, NO_LIMIT);
+    ck_assert(refused.error == 0 && refused.batches == 0 && refused.put_off);
+
+    begin(&waiter, 0, CNK_SHAPE_END_MARKER, 0, NO_LIMIT, FOR_EVER_MS);
+    while (cnk_counter_get(&cnk_broker_shard(w.broker, 0)->stats.cold_refused) == 0) (void)stats_after_a_turn();
+    ck_assert_int_eq(finish(&holder).records, 1);
+
+    const response got = finish(&waiter);
+    ck_assert(got.records == 1 && got.unportable == 0);
+    ck_assert_uint_eq(stats_after_a_turn().cold_bytes, 0);
+    world_free(&w);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("broker_shapes");
     TCase *t = tcase_create("broker_shapes");
@@ -455,6 +580,13 @@ int main(void) {
     tcase_add_loop_test(t, test_a_full_response_is_enough, 0, PLACES);
     tcase_add_test(t, test_a_capped_read_waits_for_nothing);
     tcase_add_test(t, test_a_failed_round_leaves_the_data_before_it);
+    suite_add_tcase(s, t);
+
+    t = tcase_create("codecs");
+    tcase_set_timeout(t, 300);
+    tcase_add_loop_test(t, test_consumers_get_portable_batches_from_each_place, 0, 2);
+    tcase_add_loop_test(t, test_batches_that_grow_keep_the_limit, 0, PLACES);
+    tcase_add_loop_test(t, test_a_rewrite_waits_for_memory, 0, PLACES);
     suite_add_tcase(s, t);
 
     SRunner *r = srunner_create(s);

@@ -63,6 +63,7 @@ int cnk_delivery_block_read(const cnk_partition *p, const cnk_block *asked) {
                            .max_wait_ms = cnk_shard_reads_wait(p->shard) ? ROOM_WAIT_MS : 0, /* joins their line */
                            .bytes_max = b->bytes_max,
                            .read_committed = b->read_committed,
+                           .portable = true,
                            .parts = &b->part,
                            .part_count = 1,
                            .done = fetched};

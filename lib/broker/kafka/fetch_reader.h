@@ -1,4 +1,4 @@
-/* Chooses the form in which a Fetch shows offsets without records (K16). The connection's thread. */
+/* Chooses the form in which a Fetch shows offsets without records (K16), and compressed batches (K18). The connection's thread. */
 #ifndef CNK_KAFKA_FETCH_READER_H
 #define CNK_KAFKA_FETCH_READER_H
 
@@ -22,13 +22,17 @@ static inline bool cnk_kafka_fetch_is_of_earlier_release(const cnk_kafka_request
     return r->version >= FETCH_OF_LINKS_MIN && r->version <= FETCH_OF_LINKS_MAX && !r->conn->software[0];
 }
 
+/* Returns whether the client is one of Chronik's own, which get each batch as it is stored. */
+static inline bool cnk_kafka_fetch_wants_stored(const cnk_kafka_request *r, const cnk_fetch_request *in) {
+    const bool asks_for_stored =
+        in->rack_id.len > 0 && cnk_text_is(cnk_kafka_text_of(in->rack_id), CNK_KAFKA_STORED_FORM_RACK);
+    return asks_for_stored || cnk_kafka_fetch_is_of_earlier_release(r);
+}
+
 /* Below version 11, some clients hand markers to their application. Two of these also fail on an empty batch: kafka-go,
  * which has no sessions, and kafka-python 2.0, which asks for versions only at its bootstrap. The others need that
  * batch to reach the end. So does a hand-written client that polls without a wait: it would spin in a gap. */
 static inline cnk_fetch_shape cnk_kafka_fetch_shape(const cnk_kafka_request *r, const cnk_fetch_request *in) {
-    const bool asks_for_stored =
-        in->rack_id.len > 0 && cnk_text_is(cnk_kafka_text_of(in->rack_id), CNK_KAFKA_STORED_FORM_RACK);
-    if (asks_for_stored || cnk_kafka_fetch_is_of_earlier_release(r)) return CNK_SHAPE_STORED;
     if (r->version >= FETCH_WITH_MARKER) return CNK_SHAPE_END_MARKER;
 
     if (r->version < FETCH_WITH_BATCHES) return CNK_SHAPE_END_WAIT;

@@ -261,8 +261,10 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     s->op.exact_max = r->version < 3;
     s->op.no_zstd = r->version < 4; /* Kafka 4 serves zstd to all that it still serves */
     s->op.format = r->version < 2 ? CNK_FETCH_FORMAT_0 : r->version < 4 ? CNK_FETCH_FORMAT_1 : CNK_FETCH_AS_STORED;
-    s->op.shape = cnk_kafka_fetch_shape(r, &in);
-    if (in.rack_id.len > 0 && (size_t)in.rack_id.len < sizeof s->rack) /* no node has a longer one */
+    const bool wants_stored = cnk_kafka_fetch_wants_stored(r, &in);
+    s->op.shape = wants_stored ? CNK_SHAPE_STORED : cnk_kafka_fetch_shape(r, &in);
+    s->op.portable = !wants_stored && r->version >= FETCH_WITH_BATCHES; /* a conversion compresses again anyway */
+    if (in.rack_id.len > 0 && (size_t)in.rack_id.len < sizeof s->rack)  /* no node has a longer one */
         memcpy(s->rack, cnk_kafka_text_of(in.rack_id).p, (size_t)in.rack_id.len);
     s->op.rack = s->rack[0] ? s->rack : NULL;
     s->op.done = fetched;

@@ -5,6 +5,7 @@
  *                                   ▼
  *                      cut to max_bytes ──cold──► READING ──► DONE ──_end──► RELEASING ──► freed
  *                               the log goes on elsewhere ├──► CONTINUING ──┤
+ *                                     an unportable codec ├──► REWRITING ───┤ no room: COLLECTING
  *                                          sparse batches ├──► SHAPING ─────┤ no record is left: COLLECTING
  *                                              old format └──► CONVERTING ──┘
  *
@@ -16,6 +17,7 @@
 #include "broker/request/forward.h"
 #include "broker/request/fetch_continue.h"
 #include "broker/request/fetch_forward.h"
+#include "broker/request/fetch_rewrite.h"
 #include "broker/request/fetch_shape.h"
 #include "broker/request/op_fetch.h"
 #include "broker/request/rack_reads.h"
@@ -41,6 +43,7 @@ static bool enough(const cnk_fetch_state *state, uint32_t min_bytes);
 static void finish(cnk_fetch_state *state);
 static bool cold_begin(cnk_fetch_state *state);
 static void complete(cnk_fetch_state *state);
+static void rewrite(cnk_fetch_state *state);
 static void shape(cnk_fetch_state *state);
 static void respond(cnk_fetch_state *state);
 static void end(cnk_fetch_state *state);
@@ -233,6 +236,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
         g->read_committed = op->read_committed;
         g->shape = op->shape;
         g->any_replica = op->any_replica;
+        g->portable = op->portable;
         g->rack = op->rack;
         if (op->context) g->listener = op->context->listener;
         cnk_list_init(&g->woken_node);
@@ -253,16 +257,17 @@ static void state_free(cnk_fetch_state *state) {
 
 static void free_memory(cnk_fetch_state *state) {
     if (state->shaping) cnk_fetch_shape_free(state);
+    if (state->rewriting) cnk_fetch_rewrite_free(state);
     for (size_t i = 0; i < state->sub_count; i++) {
         cnk_subfetch *g = &state->subs[i];
         cnk_free(g->wants);
         cnk_free(g->slices);
         cnk_free(g->slabs);
-        cnk_free(g->pieces);
-        cnk_free(g->aborted);
+        if (g->pieces) cnk_free(g->pieces);
+        if (g->aborted) cnk_free(g->aborted);
         if (g->endings) cnk_free(g->endings);
     }
-    cnk_fetch_convert_free(state);
+    if (state->conversion) cnk_fetch_convert_free(state);
     cnk_free(state->subs);
     cnk_free(state);
 }
@@ -473,11 +478,13 @@ static void cold_start(cnk_fetch_state *state) {
     state->ahead_left += left;
 }
 
-/* Room for a conversion of what was found. */
+/* Room for a conversion or a rewrite of the found data. */
 static uint64_t conversion_room(const cnk_fetch_state *state) {
+    if (state->op->format == CNK_FETCH_AS_STORED && !state->waits_to_rewrite) return 0;
+
     uint64_t bytes = 0;
     for (size_t i = 0; i < state->sub_count; i++) bytes += state->subs[i].bytes;
-    return state->op->format != CNK_FETCH_AS_STORED && bytes > 0 ? CNK_FETCH_CONVERTED_BYTES : 0;
+    return bytes > 0 ? CNK_FETCH_CONVERTED_BYTES : 0;
 }
 
 static bool has_its_share(const cnk_fetch_state *state) {
@@ -535,6 +542,7 @@ static bool pass_over(cnk_fetch_want *w) {
 static void unmake(cnk_fetch_state *state) {
     for (size_t g = 0; g < state->sub_count; g++)
         for (size_t i = 0; i < state->subs[g].want_count; i++) state->subs[g].wants[i].made = NULL;
+    if (state->rewriting) cnk_fetch_rewrite_free(state);
     if (state->continuation == NULL) return;
 
     state->jobs++; /* its buffers let other fetches complete, and their callers may cancel this one */
@@ -587,13 +595,52 @@ static void complete(cnk_fetch_state *state) {
     if (!state->may_need_steps || state->canceled)
         respond(state);
     else if (!cnk_fetch_continue_begin(state))
-        shape(state);
+        rewrite(state);
 }
 
 void cnk_fetch_continue_done(cnk_fetch_state *state) {
     state->jobs--;
     CNK_ASSERT(state->jobs == 0 && state->collecting == 0);
-    shape(state);
+    rewrite(state);
+}
+
+/* Sets the room that the fetch holds beside its extents. */
+static void set_reserved(cnk_fetch_state *state, uint64_t bytes) {
+    cnk_cold_unreserve(state->home, state->reserved);
+    cnk_cold_reserve(state->home, bytes);
+    state->reserved = bytes;
+    state->cold = true;
+
+    share_return(state);
+    share_take(state);
+}
+
+static void rewrite(cnk_fetch_state *state) {
+    if (state->canceled || !cnk_fetch_rewrite_is_due(state)) {
+        shape(state);
+        return;
+    }
+
+    if (state->reserved == 0 && !has_its_share(state) && cnk_cold_room(state->home, CNK_FETCH_CONVERTED_BYTES))
+        set_reserved(state, CNK_FETCH_CONVERTED_BYTES);
+    if (!cnk_fetch_rewrite_begin(state)) shape(state);
+}
+
+/* A fetch that waits for memory must hold none. So without room it gives its data back, and joins the line. If its
+ * time is over by then, it gets the batches before the first that needs the room. */
+void cnk_fetch_rewrite_done(cnk_fetch_state *state, uint64_t bytes, bool lacks_room) {
+    cnk_shard *home = state->home;
+    state->jobs--;
+    CNK_ASSERT(state->jobs == 0 && state->collecting == 0);
+
+    if (lacks_room && !state->waits_to_rewrite && !state->canceled) {
+        state->waits_to_rewrite = true;
+        collect_anew(state);
+    } else {
+        set_reserved(state, bytes);
+        shape(state);
+    }
+    cnk_fetch_admit(home);
 }
 
 static void shape(cnk_fetch_state *state) {
@@ -671,7 +718,7 @@ static void give_answers(cnk_fetch_state *state) {
             part->slice_count = data.slice_count;
             part->bytes = data.bytes;
         }
-        part->put_off = part->bytes == 0 && w->cold_bytes > 0;
+        part->put_off = part->bytes == 0 && (w->cold_bytes > 0 || w->made);
         if (part->bytes > 0 && w->aborted_count > 0) {
             part->aborted = g->aborted + w->aborted_first;
             part->aborted_count = w->aborted_count;
@@ -686,7 +733,7 @@ static void give_answers(cnk_fetch_state *state) {
 
 static void release(cnk_fetch_state *state) {
     cnk_shard *shard = state->home;
-    cnk_fetch_convert_free(state);
+    if (state->conversion) cnk_fetch_convert_free(state);
     cold_return(state);
     state->releasing = 1;
     for (size_t i = 0; i < state->sub_count; i++) {

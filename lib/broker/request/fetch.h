@@ -38,7 +38,8 @@ typedef struct cnk_fetch_data {
     const struct iovec *slices;
     size_t slice_count;
     uint32_t bytes;
-    bool is_sparse; /* a batch has fewer records than offsets */
+    bool is_sparse;        /* a batch has fewer records than offsets */
+    bool may_need_rewrite; /* cnk_batch_may_need_rewrite may hold for a batch */
 } cnk_fetch_data;
 
 typedef struct cnk_fetch_want {
@@ -61,6 +62,8 @@ typedef struct cnk_fetch_want {
     uint32_t cold_bytes;                 /* of the pieces, or a hint */
     bool from_tier;                      /* cold data is in the cold tier, not in WAL files */
     bool is_hot_sparse;                  /* a hot batch has fewer records than offsets */
+    bool may_hot_need_rewrite;           /* set only for a `portable` fetch */
+    uint8_t hot_attributes;              /* the low bytes of the hot batches' attributes, ORed */
     bool is_full;                        /* the limit has ended the search, or the tier's hint has reached it */
     size_t piece_first;                  /* in the subfetch */
     size_t aborted_first, aborted_count; /* likewise */
@@ -97,7 +100,7 @@ struct cnk_subfetch {
     cnk_text listener;
     cnk_barrier barrier;
     cnk_fetch_shape shape;
-    bool read_committed, any_replica;
+    bool read_committed, any_replica, portable;
     bool continues;      /* another fetch, which has set the wants' `end` */
     bool woken;          /* the owner's: WAKE is out, nothing more to say */
     uint64_t wakes_sent; /* the owner's */
@@ -119,15 +122,17 @@ struct cnk_fetch_state {
     uint64_t rights_version; /* of the metadata at its beginning */
     size_t collecting, jobs, releasing;
     bool cold;                                   /* holds extents, or room */
-    uint64_t reserved;                           /* room for a conversion */
+    uint64_t reserved;                           /* room for a conversion or a rewrite */
     uint64_t tenant, counted;                    /* of the fetch; the bytes in its share of the memory for cold reads */
     uint64_t skipped_bytes;                      /* cold ones for which the answer has no room */
     uint32_t ahead_left;                         /* bytes that may still be read for the fetch after it */
     struct cnk_fetch_conversion *conversion;     /* NULL: none */
     struct cnk_fetch_shaping *shaping;           /* NULL: none */
     struct cnk_fetch_continuation *continuation; /* NULL: none */
+    struct cnk_fetch_rewriting *rewriting;       /* NULL: none */
     unsigned round;                              /* 0: the caller's fetch; else it continues that of the round before */
     bool may_need_steps;                         /* the cut has met data that may not go out as it was found */
+    bool waits_to_rewrite; /* it has found no room for a rewrite, and asks for that before it reads again */
     bool starting, waiting, expired, hurried, canceled, finishing, retried, done, part_error;
 };
 
@@ -137,8 +142,10 @@ struct cnk_fetch_state {
 static inline cnk_fetch_data cnk_fetch_data_of(const cnk_fetch_want *w) {
     if (w->made) return *w->made;
     if (w->hot_bytes > 0)
-        return (cnk_fetch_data){&w->sub->slices[w->slice_first], w->slice_count, w->hot_bytes, w->is_hot_sparse};
-    return (cnk_fetch_data){w->read.slices, w->read.slice_count, w->read.len, w->read.is_sparse};
+        return (cnk_fetch_data){&w->sub->slices[w->slice_first], w->slice_count, w->hot_bytes, w->is_hot_sparse,
+                                w->may_hot_need_rewrite};
+    return (cnk_fetch_data){w->read.slices, w->read.slice_count, w->read.len, w->read.is_sparse,
+                            w->read.may_need_rewrite};
 }
 
 /* Returns whether a fetch that is done has found so much data that it would not have waited for `min_bytes`. */

@@ -55,6 +55,7 @@ bool cnk_fetch_continue_begin(cnk_fetch_state *state) {
                         .min_bytes = left.min_bytes,
                         .bytes_max = left.bytes_max,
                         .any_replica = state->op->any_replica,
+                        .portable = state->op->portable,
                         .rack = state->op->rack,
                         .parts = cnk_calloc(count, sizeof *c->op.parts),
                         .done = on_round};
@@ -182,7 +183,8 @@ static void join(cnk_fetch_continuation *c) {
         c->joined[i] = (cnk_fetch_data){.slices = to,
                                         .slice_count = first.slice_count + added.slice_count,
                                         .bytes = first.bytes + added.bytes,
-                                        .is_sparse = first.is_sparse || added.is_sparse};
+                                        .is_sparse = first.is_sparse || added.is_sparse,
+                                        .may_need_rewrite = first.may_need_rewrite || added.may_need_rewrite};
         c->wants[i]->made = &c->joined[i];
         to += c->joined[i].slice_count;
     }

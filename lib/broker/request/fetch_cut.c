@@ -66,7 +66,7 @@ bool cnk_request_fetch_cut(cnk_fetch_state *state) {
         w->read.allotted = 0;
         if (w->error != 0 || w->hot_bytes + w->cold_bytes == 0) continue;
         bool hot = w->hot_bytes > 0;
-        if (!hot || w->is_hot_sparse || w->boundary > 0) state->may_need_steps = true;
+        if (!hot || w->is_hot_sparse || w->may_hot_need_rewrite || w->boundary > 0) state->may_need_steps = true;
         uint32_t wanted = hot ? 0 : cold_part(&state->subs[part->sub], w, w->bytes_max);
         bool waits = !hot && cold && wanted > cold_left;
         uint64_t room = hot || left < cold_left ? left : cold_left;

@@ -5,6 +5,7 @@
  *
  * Owner: the partition's shard. */
 #include "broker/request/fetch.h"
+#include "broker/request/fetch_rewrite.h"
 #include "broker/request/fetch_shape.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/read_cache.h"
@@ -117,7 +118,8 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->slice_count = w->read.piece_count = w->read.behind_count = 0;
     w->aborted_count = 0;
     w->hot_bytes = w->cold_bytes = w->first_bytes = 0;
-    w->from_tier = w->from_follower = w->is_hot_sparse = w->is_full = false;
+    w->from_tier = w->from_follower = w->is_hot_sparse = w->may_hot_need_rewrite = w->is_full = false;
+    w->hot_attributes = 0;
     w->boundary = 0;
     w->read_replica = -1;
     w->error = check_want(g, w, &p);
@@ -135,6 +137,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     if (g->read_committed) w->error = list_aborted(g, w, log);
     w->end = w->read.end;
     if (w->error == 0) w->error = gather(g, w, log);
+    if ((w->hot_attributes & CNK_BATCH_CODEC_BITS) && g->portable) cnk_fetch_rewrite_check_hot(p, log, w);
     if (BROKER_BUG(BY_WATERMARK) && w->read.end < w->high_watermark) return;
     w->read.version = w->from_tier ? cnk_replica_dirt(p->replica, 0).version : 0;
     cnk_list_push_back(&p->fetch.waiting, &w->armed);
@@ -296,6 +299,7 @@ static int add_hot(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piec
         g->slabs[g->slab_count++] = piece->slab;
     }
     if (cnk_load_be32(piece->data + 57) != piece->end_offset - piece->base_offset) w->is_hot_sparse = true;
+    w->hot_attributes |= piece->data[22];
     w->hot_bytes += piece->bytes;
     g->pinned += piece->bytes;
     g->owner->fetch.pinned_bytes += piece->bytes;

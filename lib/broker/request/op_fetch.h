@@ -54,6 +54,7 @@ struct cnk_fetch {
         exact_max; /* versions below 3: the batch that is served to make progress is cut to its partition's bytes_max */
     bool watching; /* waits although it asks for nothing: cnk_broker_fetch_hurry may come */
     bool no_zstd;  /* versions below 4: topics whose compression.type is zstd are refused (EUNSUPPORTEDCODEC) */
+    bool portable; /* batches that some consumers cannot decompress are rewritten (K18); not with another `format` */
     cnk_fetch_format format; /* versions below 4: what is answered are message sets (record/message_set.h) */
     cnk_fetch_shape shape;   /* a forwarded fetch gets the stored one */
     size_t first;            /* the part to start with; the next fetch of the same parts starts with `next` */
@@ -72,7 +73,7 @@ struct cnk_fetch {
 };
 
 /* Fetches batches as a long poll (K7). It is done with min_bytes, with any part's error, at max_wait_ms, or on
- * cancel.
+ * cancel. It does not wait if its first read stops short of the log's end (K17).
  *
  * In a cluster, a fetch of one part is forwarded if its context has `anywhere`, unless it sets `any_replica` or `local`
  * (op_forward.h). It waits for a leader until the context's deadline, also beyond max_wait_ms. */

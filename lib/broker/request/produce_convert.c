@@ -18,15 +18,13 @@
 #include "broker/request/produce_guard.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
-#include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "platform/base/parts.h"
 #include "platform/codec/codec.h"
 #include "storage/record/message_set.h"
 #include "storage/record/record.h"
+#include "storage/record/rewrite.h"
 #include "storage/record/scan.h"
-
-#define REWRITE_GROWTH_MAX (16u << 20) /* beyond twice the size that was sent */
 
 typedef struct cnk_conversion {
     cnk_turn turn;
@@ -52,7 +50,6 @@ static int convert_old(cnk_conversion *c);
 static int judge(cnk_conversion *c);
 static int check_records(cnk_records *records);
 static void write_header(const cnk_batch *from, unsigned codec, cnk_writer *out);
-static void seal(cnk_writer *batch);
 
 /* In a cluster the producer may try again, since a full build may lead the partition soon. */
 static int refuse_unguarded(const cnk_shard *owner, cnk_produce_part *part) {
@@ -186,13 +183,7 @@ static int validate(cnk_conversion *c, const void *data, size_t len) {
 }
 
 static int rewrite(cnk_conversion *c) {
-    const cnk_batch *sent = &c->from;
-    const uint64_t bytes_max = 2 * (uint64_t)sent->len + REWRITE_GROWTH_MAX;
-    cnk_writer_growing(&c->rewritten, bytes_max < INT32_MAX ? (size_t)bytes_max : INT32_MAX);
-    cnk_write_bytes(&c->rewritten, sent->data, CNK_BATCH_HEADER_BYTES);
-
-    const int rc = cnk_codec_rewrite(cnk_batch_codec(sent), sent->data + CNK_BATCH_HEADER_BYTES,
-                                     sent->len - CNK_BATCH_HEADER_BYTES, CNK_BATCH_OPENED_MAX, &c->rewritten);
+    const int rc = cnk_batch_rewrite(&c->from, &c->rewritten);
     if (rc == CHRONIK_ECORRUPTMESSAGE) {
         c->fault.text = "The batch's records cannot be decompressed";
         return CHRONIK_EINVALIDRECORD;
@@ -203,7 +194,6 @@ static int rewrite(cnk_conversion *c) {
     }
 
     c->fault.text = NULL;
-    if (rc == 0) seal(&c->rewritten);
     return rc;
 }
 
@@ -239,7 +229,7 @@ static int convert(cnk_conversion *c) {
     }
     if (rc == 0) rc = cnk_codec_compress(c->part->codec, c->part->codec_level, start, len, &c->out);
     if (rc == 0 && c->out.len > INT32_MAX) rc = CHRONIK_EMESSAGETOOLARGE;
-    if (rc == 0) seal(&c->out);
+    if (rc == 0) cnk_batch_seal(&c->out);
     cnk_records_close(&records);
     return rc;
 }
@@ -258,10 +248,4 @@ static void write_header(const cnk_batch *from, unsigned codec, cnk_writer *out)
     memcpy(header, from->data, sizeof header);
     cnk_store_be16(header + 21, (uint16_t)((from->attributes & ~7u) | codec));
     cnk_write_bytes(out, header, sizeof header);
-}
-
-/* Sets the length and the CRC. */
-static void seal(cnk_writer *batch) {
-    cnk_store_be32(batch->data + 8, (uint32_t)(batch->len - 12));
-    cnk_store_be32(batch->data + 17, cnk_crc32c(0, batch->data + CNK_BATCH_CRC_FROM, batch->len - CNK_BATCH_CRC_FROM));
 }

@@ -365,6 +365,7 @@ static bool give(cnk_extent *e, cnk_cold_want *w) {
     w->extent = e;
     w->len = (uint32_t)len;
     w->is_sparse = e->read.is_sparse;
+    w->may_need_rewrite = e->read.may_need_rewrite;
     if (e->ahead) {
         e->home->cold.ahead -= e->bytes;
         e->ahead = false;

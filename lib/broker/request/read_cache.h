@@ -30,8 +30,9 @@ typedef struct cnk_cold_read {
     int code;
     int64_t next; /* the offset from which a reader goes on */
     cnk_rope rope;
-    bool is_sparse;    /* a batch has fewer records than offsets */
-    chronik_error why; /* of a code but ENOTFOUND: what is wrong with the first batch */
+    bool is_sparse;        /* a batch has fewer records than offsets */
+    bool may_need_rewrite; /* cnk_batch_may_need_rewrite holds for a batch */
+    chronik_error why;     /* of a code but ENOTFOUND: what is wrong with the first batch */
     chronik_job job;
 } cnk_cold_read;
 
@@ -66,8 +67,8 @@ struct cnk_cold_want {
     const struct iovec *slices;
     size_t slice_count;
     uint32_t len;
-    bool is_sparse; /* as the extent's read */
-    int64_t next;   /* the offset behind it; without any: where the next one may be */
+    bool is_sparse, may_need_rewrite; /* as the extent's read */
+    int64_t next;                     /* the offset behind it; without any: where the next one may be */
 };
 
 /* Submits the read as a job, on the lane for the disk or for the store. `done` runs on `loop`, for each read of a chain. */

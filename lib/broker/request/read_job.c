@@ -18,6 +18,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "storage/record/rewrite.h"
 #include "storage/wal/pace_read.h"
 
 #define ALIGNMENT 4096u
@@ -71,7 +72,8 @@ static int64_t step(chronik_job *job) {
     return wait_ns > 0 ? (int64_t)wait_ns : CHRONIK_JOB_DONE;
 }
 
-/* Returns whether the lengths in the headers lead exactly to the end. Notes a sparse batch on the way. */
+/* Returns whether the lengths in the headers lead exactly to the end. Notes batches that are sparse, or
+ * that may need a rewrite. */
 static bool check_headers(cnk_cold_read *r) {
     cnk_slices at = {r->rope.slices, 0, r->rope.len};
     while (at.left >= CNK_BATCH_HEADER_BYTES) {
@@ -85,6 +87,7 @@ static bool check_headers(cnk_cold_read *r) {
         const uint64_t len = UINT64_C(12) + cnk_load_be32(header + 8);
         if (len < sizeof copy || len - sizeof copy > at.left) return false;
         r->is_sparse |= cnk_load_be32(header + 57) != cnk_load_be32(header + 23) + 1;
+        if (cnk_batch_may_need_rewrite(header, &at)) r->may_need_rewrite = true;
         cnk_slices_copy(&at, NULL, len - sizeof copy);
     }
     return at.left == 0;

@@ -22,7 +22,7 @@ static int none_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return out->error;
 }
 
-static const cnk_codec_format none = {"none", 1, 0, 0, none_decompress, none_compress, NULL, NULL, NULL};
+static const cnk_codec_format none = {"none", 1, 0, 0, none_decompress, none_compress, NULL, NULL, NULL, NULL};
 
 static const cnk_codec_format *format_of(unsigned codec) {
     static const cnk_codec_format *const formats[CNK_CODEC_COUNT] = {
@@ -142,6 +142,11 @@ int cnk_codec_stream_portable(cnk_codec_contexts *contexts, unsigned codec, cons
 bool cnk_codec_needs_rewrite(unsigned codec, const void *src, size_t len) {
     const cnk_codec_format *format = format_of(codec);
     return format && format->needs_rewrite && format->needs_rewrite(src, len);
+}
+
+bool cnk_codec_may_need_rewrite(unsigned codec, const cnk_slices *data) {
+    const cnk_codec_format *format = format_of(codec);
+    return format && format->may_need_rewrite && format->may_need_rewrite(data);
 }
 
 int cnk_codec_rewrite(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {

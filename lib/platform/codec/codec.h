@@ -18,6 +18,7 @@
 #include <chronik/error.h>
 
 #include "platform/base/bytes.h"
+#include "platform/base/rope.h"
 
 enum {
     CNK_CODEC_NONE = 0,
@@ -67,6 +68,9 @@ void cnk_codec_contexts_free(cnk_codec_contexts *contexts);
 /* Returns whether the framing shows a form that some consumers cannot read. README.md lists the portable forms. It
  * decompresses only a small zstd frame that outgrows its window, and returns false for gzip. */
 bool cnk_codec_needs_rewrite(unsigned codec, const void *src, size_t len);
+/* Returns the same by the framing alone, for data that may lie in several slices. It decompresses nothing. For gzip it
+ * returns whether some bytes look like the start of a second member, which only decompressing can confirm. */
+bool cnk_codec_may_need_rewrite(unsigned codec, const cnk_slices *data);
 /* Works like cnk_codec_decompress. EUNSUPPORTEDFORMAT: it is gzip that needs a rewrite. */
 int cnk_codec_decompress_portable(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 /* Works like cnk_codec_stream, with that error too. It reuses the contexts unless they are NULL. */

@@ -4,6 +4,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "platform/codec/codec.h"
 
@@ -37,12 +38,26 @@ bool cnk_codec_sink_holds(const cnk_codec_sink *sink, uint64_t len); /* may so m
 /* Hands on what lies elsewhere; only where there is `take`. */
 int cnk_codec_sink_give(cnk_codec_sink *sink, const uint8_t *data, size_t len);
 
+/* Copies `len` bytes from a position in the data, which must have them. */
+static inline __attribute__((always_inline)) void cnk_codec_peek(const cnk_slices *data, uint64_t at, uint8_t *to,
+                                                                 size_t len) {
+    if (data->at + at + len <= data->slices->iov_len) {
+        memcpy(to, (const uint8_t *)data->slices->iov_base + data->at + at, len);
+        return;
+    }
+
+    cnk_slices from = *data;
+    cnk_slices_copy(&from, NULL, (size_t)at);
+    cnk_slices_copy(&from, to, len);
+}
+
 typedef struct cnk_codec_format {
     const char *name;
     int level_min, level_max, level_default; /* default: as the library takes it; min > max: no levels */
     int (*decompress)(const uint8_t *src, size_t len, cnk_codec_sink *sink);
     int (*compress)(int level, const uint8_t *src, size_t len, cnk_writer *out); /* level: in range, or the default */
     void (*release)(void *context);                                              /* NULL: the codec has no context */
+    bool (*may_need_rewrite)(const cnk_slices *data);                            /* NULL: never */
     bool (*needs_rewrite)(const uint8_t *src, size_t len);                       /* NULL: the framing does not tell */
     int (*rewrite)(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 } cnk_codec_format;

@@ -5,6 +5,7 @@
 #include "platform/base/mem.h"
 #include "platform/codec/format.h"
 
+#define MAGIC "\x1f\x8b\x08" /* with the only method */
 #define HEADER_BYTES 10
 #define WINDOW_ZLIB 15
 #define WINDOW_GZIP (15 + 16)       /* the largest window, gzip's header and trailer */
@@ -57,7 +58,7 @@ static int prepare(int window, cnk_codec_sink *sink) {
 static int begin_tail(int window, const uint8_t *tail, const uint8_t *end, cnk_codec_sink *sink) {
     if (sink->tail == CNK_CODEC_TAIL_NONE) return CHRONIK_EUNSUPPORTEDFORMAT;
 
-    const bool is_member = end - tail >= HEADER_BYTES && memcmp(tail, "\x1f\x8b\x08", 3) == 0;
+    const bool is_member = end - tail >= HEADER_BYTES && memcmp(tail, MAGIC, 3) == 0;
     return is_member || sink->tail == CNK_CODEC_TAIL_MEMBERS ? prepare(window, sink) : 1;
 }
 
@@ -124,6 +125,30 @@ static int gzip_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return error;
 }
 
+static bool may_begin_member(const cnk_slices *data, size_t at) {
+    enum { RESERVED_FLAGS = 0xE0 };
+    uint8_t head[4];
+    if (at == 0 || data->left - at < HEADER_BYTES) return false;
+
+    cnk_codec_peek(data, at, head, sizeof head);
+    return memcmp(head, MAGIC, 3) == 0 && !(head[3] & RESERVED_FLAGS);
+}
+
+/* A member does not state its length. The next one's header fixes 27 bits, which chance gives once in 128 MiB. */
+static bool gzip_may_need_rewrite(const cnk_slices *data) {
+    for (cnk_slices rest = *data; rest.left > 0;) {
+        const size_t before = data->left - rest.left;
+        const struct iovec run = cnk_slices_next(&rest, rest.left);
+        const uint8_t *start = run.iov_base, *end = start + run.iov_len;
+
+        for (const uint8_t *p = start; (p = memchr(p, MAGIC[0], (size_t)(end - p))) != NULL;) {
+            const bool differs = ++p < end && *p != (uint8_t)MAGIC[1];
+            if (!differs && may_begin_member(data, before + (size_t)(p - 1 - start))) return true;
+        }
+    }
+    return false;
+}
+
 static int encode_piece(void *e, const uint8_t *piece, size_t len) { return encode(e, piece, len, false); }
 
 static int gzip_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
@@ -138,4 +163,5 @@ static int gzip_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_
 }
 
 const cnk_codec_format cnk_codec_gzip = {
-    "gzip", 1, 9, Z_DEFAULT_COMPRESSION, gzip_decompress, gzip_compress, gzip_release, NULL, gzip_rewrite};
+    "gzip", 1,           9, Z_DEFAULT_COMPRESSION, gzip_decompress, gzip_compress, gzip_release, gzip_may_need_rewrite,
+    NULL,   gzip_rewrite};

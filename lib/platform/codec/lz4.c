@@ -93,18 +93,29 @@ static int lz4_compress(int level, const uint8_t *src, size_t len, cnk_writer *o
 
 /* ---- the portable form -------------------------------------------------------------------------------------------- */
 
-static bool lz4_needs_rewrite(const uint8_t *src, size_t len) {
-    if (!begins_frame(src, len)) return false;
-    const unsigned flags = src[MAGIC_BYTES];
-    if (cnk_load_le32(src) != MAGIC || (flags & (IS_INDEPENDENT | HAS_DICTIONARY)) != IS_INDEPENDENT) return true;
+static bool lz4_may_need_rewrite(const cnk_slices *data) {
+    const size_t len = data->left;
+    uint8_t head[HEADER_BYTES_MIN];
+    if (len < sizeof head) return false;
+
+    cnk_codec_peek(data, 0, head, sizeof head);
+    if (!begins_frame(head, sizeof head)) return false;
+    const unsigned flags = head[MAGIC_BYTES];
+    if (cnk_load_le32(head) != MAGIC || (flags & (IS_INDEPENDENT | HAS_DICTIONARY)) != IS_INDEPENDENT) return true;
 
     for (uint64_t at = HEADER_BYTES_MIN + (flags & HAS_SIZE ? 8 : 0); at + 4 <= len;) {
-        const uint32_t block = cnk_load_le32(src + at);
+        cnk_codec_peek(data, at, head, 4);
+        const uint32_t block = cnk_load_le32(head);
         if (block == 0) return at + (flags & HAS_CHECKSUM ? 8 : 4) < len;
         if (block == BLOCK_STORED || block == 1) return true; /* Java takes an empty block for the end */
         at += (block & ~BLOCK_STORED) + (flags & HAS_BLOCK_CHECKSUMS ? 8 : 4);
     }
     return false;
+}
+
+static bool lz4_needs_rewrite(const uint8_t *src, size_t len) {
+    const struct iovec whole = {(void *)(uintptr_t)src, len};
+    return lz4_may_need_rewrite(&(cnk_slices){&whole, 0, len});
 }
 
 typedef struct encoder {
@@ -176,5 +187,13 @@ int cnk_codec_lz4_decompress_unchecked(const uint8_t *src, size_t len, cnk_codec
 
 void cnk_codec_lz4_mistake(uint8_t *frame) { frame[MAGIC_BYTES + 2] = header_checksum(frame, MAGIC_BYTES + 2); }
 
-const cnk_codec_format cnk_codec_lz4 = {
-    "lz4", 1, 17, LEVEL_DEFAULT, lz4_decompress, lz4_compress, lz4_release, lz4_needs_rewrite, lz4_rewrite};
+const cnk_codec_format cnk_codec_lz4 = {"lz4",
+                                        1,
+                                        17,
+                                        LEVEL_DEFAULT,
+                                        lz4_decompress,
+                                        lz4_compress,
+                                        lz4_release,
+                                        lz4_may_need_rewrite,
+                                        lz4_needs_rewrite,
+                                        lz4_rewrite};

@@ -186,17 +186,24 @@ static int xerial_compress(int level, const uint8_t *src, size_t len, cnk_writer
     return error;
 }
 
-static bool snappy_needs_rewrite(const uint8_t *src, size_t len) {
-    cnk_reader r = cnk_reader_of(src, len);
-    if (!at_xerial_header(&r)) return false;
-    if (memcmp(src, xerial_header, sizeof xerial_header) != 0) return true;
+static bool snappy_may_need_rewrite(const cnk_slices *data) {
+    uint8_t head[XERIAL_HEADER_BYTES];
+    if (data->left < sizeof head) return false;
 
-    cnk_read_bytes(&r, XERIAL_HEADER_BYTES);
-    while (!r.error && cnk_reader_left(&r)) {
-        if (at_xerial_header(&r)) return true;
-        cnk_read_bytes(&r, cnk_read_be32(&r));
+    cnk_codec_peek(data, 0, head, sizeof head);
+    if (memcmp(head, xerial_header, XERIAL_MAGIC_BYTES) != 0) return false;
+    if (memcmp(head, xerial_header, sizeof head) != 0) return true;
+
+    for (uint64_t at = sizeof head; at + sizeof head <= data->left; at += UINT64_C(4) + cnk_load_be32(head)) {
+        cnk_codec_peek(data, at, head, XERIAL_MAGIC_BYTES);
+        if (memcmp(head, xerial_header, XERIAL_MAGIC_BYTES) == 0) return true;
     }
     return false;
+}
+
+static bool snappy_needs_rewrite(const uint8_t *src, size_t len) {
+    const struct iovec whole = {(void *)(uintptr_t)src, len};
+    return snappy_may_need_rewrite(&(cnk_slices){&whole, 0, len});
 }
 
 /* The blocks stay as they are, behind one header. */
@@ -215,4 +222,5 @@ static int snappy_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cn
 }
 
 const cnk_codec_format cnk_codec_snappy = {
-    "snappy", 1, 0, 0, snappy_decompress, xerial_compress, NULL, snappy_needs_rewrite, snappy_rewrite};
+    "snappy",      1, 0, 0, snappy_decompress, xerial_compress, NULL, snappy_may_need_rewrite, snappy_needs_rewrite,
+    snappy_rewrite};

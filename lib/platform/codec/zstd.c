@@ -48,14 +48,19 @@ typedef struct frame {
 
 /* Decompressing in one go checks neither the window nor the sizes of blocks, as a stream does (RFC 8878, 3.1.1). This
  * reads the headers of the first frame. Returns false if it is no frame of that section. */
-static bool measure_frame(const uint8_t *src, size_t len, frame *ret_frame) {
-    enum { HEADER_BYTES_MIN = 6, SINGLE_SEGMENT = 0x20, HAS_CHECKSUM = 4, BLOCK_RLE = 1 };
-    if (len < HEADER_BYTES_MIN || cnk_load_le32(src) != ZSTD_MAGICNUMBER) return false;
+static bool measure_slices(const cnk_slices *data, frame *ret_frame) {
+    enum { HEADER_BYTES_MIN = 6, HEADER_BYTES_MAX = 18, SINGLE_SEGMENT = 0x20, HAS_CHECKSUM = 4, BLOCK_RLE = 1 };
+    uint8_t src[HEADER_BYTES_MAX];
+    const size_t len = data->left, head_len = len < sizeof src ? len : sizeof src;
+    if (len < HEADER_BYTES_MIN) return false;
+
+    cnk_codec_peek(data, 0, src, head_len);
+    if (cnk_load_le32(src) != ZSTD_MAGICNUMBER) return false;
 
     const unsigned flags = src[4], size_bytes = 1u << (flags >> 6), dictionary_bytes = 1u << (flags & 3) >> 1;
     frame f = {.len = 5 + dictionary_bytes + size_bytes};
     if (flags & SINGLE_SEGMENT) {
-        f.window = ZSTD_getFrameContentSize(src, len);
+        f.window = ZSTD_getFrameContentSize(src, head_len);
     } else {
         f.window = (uint64_t)(8 + (src[5] & 7)) << (7 + (src[5] >> 3));
         f.len += size_bytes > 1; /* the window's byte; it replaces a size of one byte */
@@ -64,7 +69,8 @@ static bool measure_frame(const uint8_t *src, size_t len, frame *ret_frame) {
 
     uint32_t header = 0;
     while (!(header & 1) && f.len + 3 <= len) {
-        header = cnk_load_le32(src + f.len - 1) >> 8;
+        cnk_codec_peek(data, f.len - 1, src, 4);
+        header = cnk_load_le32(src) >> 8;
         f.breaks_limits |= header >> 3 > f.window || header >> 3 > ZSTD_BLOCKSIZE_MAX;
         f.len += 3 + ((header >> 1 & 3) == BLOCK_RLE ? 1 : header >> 3);
     }
@@ -73,6 +79,11 @@ static bool measure_frame(const uint8_t *src, size_t len, frame *ret_frame) {
     if (!(header & 1)) f.len = UINT64_MAX;
     *ret_frame = f;
     return true;
+}
+
+static bool measure_frame(const uint8_t *src, size_t len, frame *ret_frame) {
+    const struct iovec whole = {(void *)(uintptr_t)src, len};
+    return measure_slices(&(cnk_slices){&whole, 0, len}, ret_frame);
 }
 
 /* Piece by piece, a frame that does not say its size: in one go, if that is enough; EAGAIN: it is not. */
@@ -139,6 +150,11 @@ static bool fails_as_stream(const uint8_t *src, size_t len) {
     return hint != 0;
 }
 
+static bool zstd_may_need_rewrite(const cnk_slices *data) {
+    frame f;
+    return !measure_slices(data, &f) || f.len < data->left || f.breaks_limits;
+}
+
 /* libzstd also knows skippable frames, and perhaps those from before its version 0.8. */
 static bool zstd_needs_rewrite(const uint8_t *src, size_t len) {
     frame f;
@@ -181,5 +197,13 @@ static int zstd_rewrite(const uint8_t *src, size_t len, uint64_t bytes_max, cnk_
     return error;
 }
 
-const cnk_codec_format cnk_codec_zstd = {
-    "zstd", -131072, 22, 3, zstd_decompress, zstd_compress, zstd_release, zstd_needs_rewrite, zstd_rewrite};
+const cnk_codec_format cnk_codec_zstd = {"zstd",
+                                         -131072,
+                                         22,
+                                         3,
+                                         zstd_decompress,
+                                         zstd_compress,
+                                         zstd_release,
+                                         zstd_may_need_rewrite,
+                                         zstd_needs_rewrite,
+                                         zstd_rewrite};

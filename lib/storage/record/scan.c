@@ -6,6 +6,7 @@
 #include "storage/record/scan.h"
 
 #include "platform/base/assert.h"
+#include "storage/record/rewrite.h"
 #include "storage/record/walk.h"
 
 enum { USUAL_RATIO = 4, ATTRIBUTES_BYTES = 1 };
@@ -144,11 +145,20 @@ static bool is_in_future(const cnk_batch_rules *rules, int64_t timestamp) {
     return !__builtin_add_overflow(rules->now_ms, rules->timestamp_after_max_ms, &allowed) && timestamp > allowed;
 }
 
+/* The framing of the other codecs has been checked. */
+static int scan_trusted(cnk_batch *batch, const cnk_batch_rules *rules, cnk_codec_contexts *contexts,
+                        cnk_batch_fault *ret_fault) {
+    const bool is_gzip = cnk_batch_codec(batch) == CNK_CODEC_GZIP;
+    const int rc = is_gzip ? cnk_batch_check_form(batch, contexts, rules->look_bytes_max) : 0;
+    if (rc == CHRONIK_EBOMB) return CHRONIK_EAGAIN;
+    return rc ? rc : cnk_batch_validate(batch->data, batch->len, rules, batch, ret_fault);
+}
+
 int cnk_batch_scan(cnk_batch *batch, const cnk_batch_rules *rules, const cnk_scan_options *options,
                    cnk_batch_fault *ret_fault) {
     cnk_batch_rules again = *rules;
     again.scan_later = false;
-    if (options->trusts) return cnk_batch_validate(batch->data, batch->len, &again, batch, ret_fault);
+    if (options->trusts) return scan_trusted(batch, &again, options->contexts, ret_fault);
     if (batch->len > rules->look_bytes_max / USUAL_RATIO && rules->look_bytes_max < CNK_BATCH_OPENED_MAX)
         return CHRONIK_EAGAIN;
 

@@ -7,7 +7,7 @@
 
 typedef struct cnk_scan_options {
     uint32_t record_bytes_max;    /* max.decompressed.message.bytes */
-    bool trusts;                  /* produce.trust.compressed: only an old maxTimestamp is checked */
+    bool trusts;                  /* produce.trust.compressed: only the form and an old maxTimestamp are checked */
     cnk_codec_contexts *contexts; /* may be NULL */
 } cnk_scan_options;
 
