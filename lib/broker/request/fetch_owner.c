@@ -212,6 +212,7 @@ static bool has_right_length(const cnk_log_piece *piece) {
 
 /* No record is left between the reader and the end. A made-up batch takes it there; else it would wait before the end. */
 static __attribute__((cold, noinline)) int add_ending(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
+    if (g->continues) return 0; /* the response has batches already */
     if (!g->endings) g->endings = cnk_calloc(g->want_count, sizeof *g->endings);
     if (!g->endings ||
         cnk_array_reserve((void **)&g->slices, &g->slice_capacity, g->slice_count + 1, sizeof *g->slices) != 0)
