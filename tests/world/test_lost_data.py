@@ -119,6 +119,37 @@ def test_they_do_not_wait_for_ever(s):
     s.ledger.audit()
 
 
+# The leader of an idle partition restarts at once, and its replica is damaged
+
+
+def restart_at_once(s):
+    s.load()
+    time.sleep(30)
+    node = s.ledger.client().leaders(TOPIC)[0]
+    kill(s, node)
+    s.brokers.disk(node).sync()
+
+    record = next(iter(s.ledger.logs[0].entries.values())).value
+    for path in files.walk(s.brokers.path(node, 'data/wal')):
+        if record in files.read(path):
+            files.write(path, b'?', files.read(path).index(record))
+
+    s.start_nodes()
+    time.sleep(10)
+    assert s.ledger.takes(s.ledger.client())
+    s.brokers.said(node, 'replica-damaged')
+
+
+@scene(nodes=3, ledger=3, options={'shards': 1})
+def test_an_idle_partition_replaces_a_damaged_leader(s):
+    restart_at_once(s)
+
+
+@scene(seeds=3, nodes=3, ledger=3, options={'shards': 4})
+def test_it_does_so_on_any_shard(s):
+    restart_at_once(s)
+
+
 # Node 3 loses the end of its log, and starts with node 2, which never had it
 
 

@@ -675,6 +675,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
         condition.headroom != p->condition.headroom || condition.unwritable != p->condition.unwritable)
         cnk_cluster_changed(p->cluster);
+    const bool has_restarted = cnk_peer_has_restarted(p, incarnation);
     lives_heard(p, incarnation, synced, own_once);
     vouch_heard(p, vouched, compared, vouched_once);
     p->condition = condition;
@@ -684,6 +685,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     p->gone = false;
     cnk_peer_check(p);
     cnk_pairs_update(p);
+    if (has_restarted) h->gone(h->arg, p->member);
     h->beat(h->arg, p->who.node, version);
     return 0;
 }

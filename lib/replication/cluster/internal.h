@@ -207,6 +207,12 @@ void cnk_probe_answered(cnk_peer *peer, uint32_t id);
 /* A process with the node's directory greets: does the known one run beside it? PERHAPS: ask again at its next greeting. */
 cnk_twin cnk_probe_twin(cnk_peer *node, uint64_t incarnation);
 
+/* A quick restart shows neither as silence nor as a refused connection. The old process is gone all the same, and the new one may
+ * never speak for a group that the old one led. */
+static inline bool cnk_peer_has_restarted(const cnk_peer *node, uint64_t incarnation) {
+    return node->incarnation != 0 && incarnation != node->incarnation;
+}
+
 /* cluster.c */
 static inline bool cnk_cluster_is_dismissed(const cnk_cluster *c, const cnk_voter *who) {
     const cnk_cluster_hooks *h = &c->options.hooks;

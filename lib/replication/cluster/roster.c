@@ -30,7 +30,7 @@ bool cnk_roster_has(const cnk_roster *roster, int32_t node) {
 static void take_row(cnk_peer *p, const cnk_roster_row *row) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const uint32_t was_silent = p->missed / CNK_CLUSTER_SILENT_BEATS, silent = row->missed / CNK_CLUSTER_SILENT_BEATS;
-    const bool was_up = p->up, was_gone = p->gone;
+    const bool was_up = p->up, was_gone = p->gone, has_restarted = cnk_peer_has_restarted(p, row->incarnation);
     p->condition = row->condition;
     p->guards = row->guards;
     p->incarnation = row->incarnation;
@@ -42,6 +42,7 @@ static void take_row(cnk_peer *p, const cnk_roster_row *row) {
     p->gone = row->gone;
     cnk_pairs_update(p);
     if (p->up != was_up) h->up(h->arg, p->who.node, p->up);
+    if (has_restarted) h->gone(h->arg, p->member);
     if (p->gone && !was_gone)
         h->gone(h->arg, p->member);
     else if (silent > was_silent)
