@@ -9,11 +9,10 @@ from lib.known import known
 
 sys.path += f'{ROOT}/tests/world', f'{ROOT}/tests/model'
 import files
-from ledger import TOPIC
-from outages import resume, starts
+from outages import starts
 from sequence import Sequence
 from test_gaps import accept_one_copy_again
-from test_lost_data import block_of, tear_last_block, write
+from test_lost_data import block_of, write
 from verdicts import Violation, require
 
 
@@ -43,17 +42,6 @@ def test_an_older_copy_skips_an_earlier_gap():
     assert 'the end offset has gone back' not in found and 'an offset is used again' not in found
 
 
-def serve_beside_a_torn_block(s):
-    tear_last_block(s)
-    time.sleep(90)
-    require(s.ledger.takes(s.ledger.client()), 11, 'two nodes still wait')
-
-
-@known('a stream that is newer than the checkpoint begins its wait when the metadata has a leader')
-def test_a_new_topic_waits_only_a_minute():
-    assert 'still wait' not in violation(serve_beside_a_torn_block, nodes=3, ledger=3)
-
-
 def lose_the_end_after_a_power_cut(s):
     write(s)
     time.sleep(60)
@@ -69,37 +57,3 @@ def lose_the_end_after_a_power_cut(s):
 @known('the mark of how far the log was synced awaits the write-back')
 def test_a_lost_end_is_noticed_after_a_power_cut():
     assert 'passes for whole' not in violation(lose_the_end_after_a_power_cut, ledger=1)
-
-
-def restart_at_once(s):
-    """The leader of an idle partition comes back with a damaged record."""
-    s.load()
-    time.sleep(30)
-    node = s.ledger.client().leaders(TOPIC)[0]
-    s.brokers.kill(node, loss='none')
-    s.brokers.disk(node).sync()
-
-    record = next(iter(s.ledger.logs[0].entries.values())).value
-    for path in files.walk(s.brokers.path(node, 'data/wal')):
-        if record in files.read(path):
-            files.write(path, b'?', files.read(path).index(record))
-
-    s.start_nodes()
-    time.sleep(60)
-    require(s.ledger.takes(s.ledger.client()), 11, 'a partition stays without a leader')
-
-
-def restart_at_once_and_then_slowly(s):
-    with contextlib.suppress(Violation):
-        restart_at_once(s)
-    (node,) = [n for n in s.brokers.founders if 'replica-damaged' in s.brokers.log(n)]
-
-    s.brokers.stop('stop', node)
-    time.sleep(5)
-    resume(s)
-
-
-@known('the followers of an idle partition wake only if its leader is seen to be gone, or speaks')
-def test_an_idle_partition_replaces_a_damaged_leader():
-    assert not violation(restart_at_once_and_then_slowly, nodes=3, ledger=3), 'the workaround fails'
-    assert 'without a leader' not in violation(restart_at_once, nodes=3, ledger=3)

@@ -107,9 +107,22 @@ def test_the_others_wait_for_the_node_with_a_torn_block(s):
 
 
 @cluster
+def test_the_wait_begins_with_the_second_node(s):
+    tear_last_block(s)
+    s.brokers.kill(1, 3, loss='all')
+    start_unsure(s, 1)
+    time.sleep(2 * 60)
+
+    s.brokers.start(3)
+    time.sleep(50)
+    catch_up(s, 1)
+
+
+@cluster
 def test_they_do_not_wait_for_ever(s):
     last = tear_last_block(s)
-    time.sleep(2 * 60)  # see waits_only_a_minute in chronik-known-issues(7)
+    time.sleep(70)  # the ledger is newer than the checkpoint, so its replicas start only when the metadata has a leader
+    assert s.ledger.client().leaders(TOPIC).count(-1) == 0
     s.brokers.said(1, 'some nodes are still down')
     assert list(s.ledger.missing().values()) == [last]
 

@@ -37,6 +37,7 @@
 #include "platform/base/mem.h"
 #include "replication/meta/addresses.h"
 #include "replication/meta/roles.h"
+#include "replication/replica/unsure.h"
 
 typedef struct parked {   /* a stream that was recovered, and that the metadata does not know, or not yet */
     cnk_replica *replica; /* NULL: it is damaged */
@@ -74,6 +75,7 @@ static void on_pair_unreachable(void *arg, uint64_t member, cnk_range range) {
 static void on_pair_silent(void *arg, uint64_t member, cnk_range range, bool since_now) {
     cnk_replica_range_silent(first(arg)->replicas, member, range, since_now);
 }
+static uint64_t on_down_ns(const void *arg, int32_t node) { return cnk_shard_peers_down_ns(arg, node); }
 static void on_changed(void *arg) { cnk_shard_peers_changed(arg); }
 static void on_back(void *arg, uint64_t member) { cnk_replica_shard_back(first(arg)->replicas, member); }
 
@@ -478,6 +480,7 @@ static int controller_new(cnk_shard *shard) {
         return rc;
     }
     cnk_request_forward_offer(first(n), n->cluster);
+    cnk_replica_shard_watch_nodes(shard->replicas, on_down_ns, n);
     shard->nodes = n;
     return shard->index > 0 ? cnk_controller_bulletin_new(n) : 0;
 }

@@ -185,10 +185,7 @@ void cnk_controller_removal_round(const cnk_nodes *n) {
 /* ---- the way back ---- */
 
 static bool is_long_down(const cnk_nodes *n, int32_t node) {
-    for (size_t i = 0; i < n->known_count; i++)
-        if (n->known[i].id == node)
-            return n->known[i].down_ns != 0 && cnk_shard_run_ns(n->shard) - n->known[i].down_ns >= FINAL_AFTER_NS;
-    return false;
+    return cnk_shard_peers_down_ns(n, node) >= FINAL_AFTER_NS;
 }
 
 /* A group has two voters for a while during a repair, too. The metadata does not show that, but the group has no leader then. */

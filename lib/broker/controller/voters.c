@@ -53,10 +53,7 @@ cnk_voters cnk_controller_voters_choose(const cnk_candidate *all, size_t count) 
 static bool is_away(const cnk_nodes *n, int32_t node) {
     const uint64_t timeout_ns = (uint64_t)n->broker->options.voter_timeout_ms * 1000000;
     if (timeout_ns == 0 || BROKER_BUG(VOTER_STAYS)) return false;
-    for (size_t i = 0; i < n->known_count; i++)
-        if (n->known[i].id == node && n->known[i].down_ns != 0)
-            return cnk_shard_run_ns(n->shard) - n->known[i].down_ns >= timeout_ns;
-    return false;
+    return cnk_shard_peers_down_ns(n, node) >= timeout_ns;
 }
 
 static cnk_standing standing_of(const cnk_nodes *n, const cnk_replica_config *now, int32_t node) {

@@ -155,6 +155,12 @@ void cnk_shard_peers_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t 
     cnk_shard_deadline_set_reserved(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
 }
 
+uint64_t cnk_shard_peers_down_ns(const cnk_nodes *n, int32_t node) {
+    for (size_t i = 0; i < n->known_count; i++)
+        if (n->known[i].id == node && n->known[i].down_ns != 0) return cnk_shard_run_ns(n->shard) - n->known[i].down_ns;
+    return 0;
+}
+
 /* Adds those of the voters that are well and have all that is committed. False: no majority of them is well. */
 static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters *voters, uint64_t *heirs,
                       size_t *count) {

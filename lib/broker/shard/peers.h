@@ -160,6 +160,9 @@ void cnk_shard_peers_count(const cnk_nodes *nodes, cnk_members_stats *ret_stats)
 /* Sets a deadline so many of Raft's ticks from now. A failure to set it is not reported. */
 void cnk_shard_peers_after(const cnk_nodes *nodes, cnk_deadline *deadline, uint32_t ticks);
 
+/* Returns how long the node has been down, by the run clock. 0: it is up, or unknown. */
+uint64_t cnk_shard_peers_down_ns(const cnk_nodes *nodes, int32_t node);
+
 /* Hands the lead to a node that is well and has all that is committed; `turn` chooses among several. False: none can have it. */
 bool cnk_shard_peers_step_back(const cnk_nodes *nodes, cnk_replica *replica, uint32_t turn);
 

@@ -14,6 +14,7 @@
 #include "replication/replica/stages.h"
 #include "replication/replica/tags.h"
 #include "replication/replica/timeouts.h"
+#include "replication/replica/unsure.h"
 
 /* A configuration that is the same for many replicas, which is what most are: a node has one for all its partitions. */
 typedef struct cnk_replica_shared {
@@ -107,6 +108,8 @@ struct cnk_replica_shard {
     bool ticking;                 /* somebody is awake */
     uint32_t hope;                /* the tick when a node was heard again: elections may succeed */
     size_t unsure;                /* replicas that are */
+    cnk_replica_down_ns *down_ns; /* NULL: no node is known to be down */
+    const void *down_arg;
     bool fenced;
     const cnk_replica_config *wanted; /* of the cnk_replica_configure at hand */
     cnk_list notices;                 /* the queues of notices.c */
