@@ -1,4 +1,4 @@
-"""`fsck cut anyway` cuts off the end of a partition whose only replica is on node 1."""
+"""`fsck cut anyway` on node 1 cuts off the end of a partition whose only replica is there, or an entry of the metadata."""
 
 import contextlib
 import pathlib
@@ -6,8 +6,9 @@ import pathlib
 import pytest
 from mixed import Mixed
 
-from lib import NODES, raw, run, until
-from lib.leaders import at_leader, create_on
+from lib import NODES, Cluster, messages, raw, run, until
+from lib.ctl import ctl
+from lib.leaders import at_leader, create, create_on
 from lib.marked import holders
 from lib.members import command
 from lib.waiting import check_code
@@ -77,3 +78,22 @@ def test_a_repaired_node_waits_for_the_operator(d, cause):
         assert command(cluster, 1, 'recover', '--accept-loss').returncode == 0
         until(lambda: not marks(cluster))
         assert produce(cluster, b'new') > lost
+
+
+def test_a_repaired_node_gets_its_metadata_back(d):
+    with contextlib.closing(Cluster(d, relayed=False)) as cluster:
+        cluster.start_all()
+        create(cluster, 't', 1, 3)
+        ctl(cluster.address_of(1), 'config', 'set', 't', 'retention.ms=987654321')
+        create(cluster, 'later', 1, 3)
+        cluster.kill(*NODES)
+
+        (path,) = holders(cluster.path(1, 'data'), 'wal/*.wal', b'987654321')
+        path.write_bytes(path.read_bytes().replace(b'987654321', b'?????????'))
+        done = run('fsck', 'cut', 'anyway', '-d', cluster.path(1, 'data'))
+        assert done.returncode == 0 and 'copy their metadata' in done.stdout
+
+        cluster.start_all()
+        asked = [{'ResourceType': 2, 'ResourceName': 't', 'ConfigurationKeys': ['retention.ms']}]
+        c = raw.Connection(cluster.address_of(1))
+        assert '987654321' in str(messages.call(c, 'DescribeConfigs', 1, Resources=asked))

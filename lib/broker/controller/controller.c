@@ -62,7 +62,10 @@ static uint64_t now_ns(const cnk_nodes *n) { return cnk_shard_now_ns(first(n)); 
 
 /* ---- hooks ---------------------------------------------------------------------------------------------------------- */
 
-static cnk_replica *on_replica(void *arg, uint64_t stream) { return cnk_controller_replica(arg, stream); }
+static cnk_replica *on_replica(void *arg, uint64_t stream) {
+    const cnk_nodes *n = arg;
+    return stream == CNK_META_STREAM && n->renewal.gaps == CNK_GAPS_WAITING ? NULL : cnk_controller_replica(n, stream);
+}
 
 static void on_unreachable(void *arg, uint64_t member) { cnk_replica_shard_unreachable(first(arg)->replicas, member); }
 static void on_gone(void *arg, uint64_t member) { cnk_replica_shard_gone(first(arg)->replicas, member); }
@@ -680,7 +683,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
     if ((!caught_up && !BROKER_BUG(DROPS_EARLY)) || cnk_controller_halt_await_peers(n)) return;
-    if (cnk_controller_doubts_are_unmarked(n)) return;
+    if (cnk_controller_doubts_are_unmarked(n) || n->renewal.gaps != CNK_GAPS_NONE) return;
     n->confirmed = true;
     meet_all(n);
     allow_shards(n);

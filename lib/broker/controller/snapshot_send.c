@@ -44,6 +44,7 @@ int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk
     cnk_writer w, state;
     if (r == NULL) return CHRONIK_ENOTLEADER;
     if (cnk_nodes_shard(n)->compacting == stream) return CHRONIK_EAGAIN;
+    if (stream == CNK_META_STREAM && n->renewal.gaps != CNK_GAPS_NONE) return CHRONIK_EAGAIN;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     if (p && p->replica && cnk_shard_tiered_pass_gap(p) != 0) return CHRONIK_EAGAIN;
     /* A copy ends a replica's doubts about its lost entries, so it must have those that were acknowledged. */

@@ -275,6 +275,7 @@ static int recover_metadata(cnk_broker *broker, chronik_error *err) {
         return cnk_error(err, rc, 0, "%s", cnk_meta_name_streams(NULL, 0, why.text, text));
     }
     if (rc != 0) cnk_controller_meta_repair_begin(broker, found);
+    if (rc == 0 && broker->nodes) cnk_controller_meta_repair_find_gaps(broker);
     cnk_meta_image *image = cnk_meta_image_now(cnk_publisher_meta(broker->publisher));
     for (size_t i = 0; i < broker->shard_count; i++) broker->shards[i].image = cnk_meta_image_ref(image);
     return 0;

@@ -10,6 +10,9 @@
 /* The longest time for which the answer to a change of the metadata waits for a lagging node. */
 #define CNK_NODES_LAG_MS 500u
 
+/* What a node does about entries of the metadata that fsck has left empty. controller/metadata_repair.c has the drawing. */
+typedef enum cnk_metadata_gaps { CNK_GAPS_NONE, CNK_GAPS_WAITING, CNK_GAPS_VOTING } cnk_metadata_gaps;
+
 /* How far the metadata has come on shard 0. Each fact holds on another shard once its image has the version beside it. */
 typedef struct cnk_meta_progress {
     uint64_t confirmed_version;          /* 0: not confirmed */
@@ -83,6 +86,9 @@ typedef struct cnk_nodes {
         bool asks;               /* `call` is under way */
         int told;                /* the failure that was logged last */
         bool damaged, copied;    /* copied: and not started yet */
+        cnk_metadata_gaps gaps;
+        uint64_t gaps_ns;     /* since when it has waited for a leader in that state, by the run clock */
+        bool has_seen_leader; /* since then */
     } renewal;
 } cnk_nodes;
 

@@ -237,8 +237,9 @@ int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err) {
 
     rc = read_metadata(r, k, &metadata, &has_losses);
     if (!is_alone(r) && has_losses)
-        r->say(r->arg, "warning: after a repair, this node's metadata may differ from the others', and it deletes the "
-                       "partitions of topics that it lacks. If they run, move its partitions to them, and replace it");
+        r->say(r->arg,
+               "warning: after a repair, start the other nodes too, so that this one can copy their metadata. If "
+               "none has the lost entries, it deletes the partitions of topics that it lacks");
     if (!is_alone(r)) return rc == CHRONIK_ENOMEM ? rc : 0;
     if (rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECORRUPT) return refuse(r, err);
     if (rc || cnk_uuid_is_zero(&r->identity->directory_id)) return rc;
