@@ -3,14 +3,15 @@
  *
  * Of the elements these are read, by their own name and that of the one around them:
  *     Error: Code, Message, Region
- *     ListBucketResult: IsTruncated, Contents: Key, Size, LastModified
- *     EnumerationResults: NextMarker, Blob: Name, Properties: Content-Length, Last-Modified
+ *     ListBucketResult: IsTruncated, Contents: Key, Size, LastModified, StorageClass
+ *     EnumerationResults: NextMarker, Blob: Name, Properties: Content-Length, Last-Modified, AccessTier
  *     Credentials: AccessKeyId, SecretAccessKey, SessionToken, Expiration */
 #include <stdio.h>
 #include <string.h>
 
 #include "platform/base/error.h"
 #include "platform/io/library.h"
+#include "storage/store/archived.h"
 #include "storage/store/internal.h"
 
 enum { NAME_MAX_BYTES = 32, DEPTH_MAX = 8, TEXT_MAX = 1 << 16 };
@@ -143,9 +144,13 @@ typedef struct list {
     void *arg;
     char key[2048];
     int64_t length, time_ms; /* -1: not said yet */
-    bool is_list;
+    bool is_list, is_archived;
     cnk_list_end end;
 } list;
+
+static _Thread_local bool lists_archived; /* during a callback */
+
+bool cnk_store_may_be_archived(void) { return lists_archived; }
 
 static int of_object(list *l, const char *name, const char *text) {
     if (strcmp(name, "Key") == 0) {
@@ -155,6 +160,8 @@ static int of_object(list *l, const char *name, const char *text) {
         l->length = cnk_store_number(text);
     } else if (strcmp(name, "LastModified") == 0) {
         l->time_ms = cnk_store_time_iso(text);
+    } else if (strcmp(name, "StorageClass") == 0) {
+        l->is_archived = strcmp(text, "GLACIER") == 0 || strcmp(text, "DEEP_ARCHIVE") == 0;
     }
     return 0;
 }
@@ -163,7 +170,9 @@ static int object_ends(list *l) {
     if (!l->key[0] || l->length < 0 || l->time_ms < 0) return CHRONIK_ECORRUPT;
     const chronik_store_object object = {
         .size = sizeof object, .key = l->key, .length = (uint64_t)l->length, .time_ms = l->time_ms};
+    lists_archived = l->is_archived;
     const int rc = l->each(l->arg, &object);
+    lists_archived = l->is_archived = false;
     l->key[0] = '\0', l->length = l->time_ms = -1;
     return rc;
 }
@@ -196,6 +205,7 @@ static int of_blobs(void *arg, const char *around, const char *name, const char 
     if (strcmp(around, "Properties") == 0) {
         if (strcmp(name, "Content-Length") == 0) l->length = cnk_store_number(text);
         if (strcmp(name, "Last-Modified") == 0) l->time_ms = cnk_store_time_http(text);
+        if (strcmp(name, "AccessTier") == 0) l->is_archived = strcmp(text, "Archive") == 0;
     } else if (strcmp(around, "EnumerationResults") == 0 && strcmp(name, "NextMarker") == 0) {
         if (strlen(text) >= sizeof l->end.token) return CHRONIK_ECORRUPT;
         copy(l->end.token, sizeof l->end.token, text);

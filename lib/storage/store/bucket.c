@@ -1,7 +1,8 @@
 /* Put, get, list and remove as HTTP requests in a service's dialect, tried again as its verdict says.
  *
  * An operation has options.timeout_ms, and each try a fifth of it; both grow with the bytes to be moved. An operation of a minute
- * waits longer for keys, because Azure's metadata service may be away for 70 s. */
+ * waits longer for keys, because Azure's metadata service may be away for 70 s. It also waits longer for a page of a list, because a versioned
+ * bucket may search its delete markers for minutes. */
 #include "storage/store/bucket.h"
 
 #include <stdarg.h>
@@ -14,9 +15,10 @@
 #include "platform/base/mem.h"
 #include "platform/base/rng.h"
 #include "platform/io/posix.h"
+#include "storage/store/archived.h"
 
 enum { REST_STEP_NS = 20000000, REST_MS = 10000, TRIES = 5, MB_MS = 1000, SKEW_TOLD_MS = 60000 };
-enum { PATIENT_MS = 60000, KEYS_LATE_MS = 30000 };
+enum { PATIENT_MS = 60000, KEYS_LATE_MS = 30000, SLOW_MS = 9000, SLOW_LIST_MS = 180000 };
 
 /* ---- a request's lines ------------------------------------------------------------------------------------------ */
 
@@ -83,7 +85,8 @@ static int try_once(cnk_bucket *b, cnk_bucket_call *c, uint32_t timeout_ms, chro
                                              .body = c->before.len ? &framed : c->body,
                                              .into = c->into,
                                              .into_len = c->into_len,
-                                             .timeout_ms = timeout_ms,
+                                             .timeout_ms = c->is_slow ? SLOW_LIST_MS : timeout_ms,
+                                             .may_pause = c->is_slow,
                                              .given_up = b->options.given_up},
                               ret_answer);
     free_lines(&l);
@@ -173,6 +176,23 @@ static void rest(const cnk_bucket *b, uint32_t ms) {
     while (!given_up(b) && cnk_posix_now_ns() < until_ns) nanosleep(&(struct timespec){0, REST_STEP_NS}, NULL);
 }
 
+/* Takes the result of a try that began at `began_ns`. */
+static void note_slow_list(cnk_bucket *b, cnk_bucket_call *c, int rc, uint64_t began_ns) {
+    const uint64_t took_ms = (cnk_posix_now_ns() - began_ns) / 1000000;
+    if (c->verb != CNK_BUCKET_LIST || b->options.timeout_ms < PATIENT_MS || took_ms < SLOW_MS) return;
+
+    const bool has_waited = c->is_slow && rc == 0;
+    c->is_slow |= rc == CHRONIK_EAGAIN;
+    if (!has_waited || !b->options.tell || atomic_exchange(&b->slowness_told, true)) return;
+
+    char text[200];
+    snprintf(text, sizeof text,
+             "a listing took %llu s. If the bucket has versioning, let a lifecycle rule remove expired delete markers; "
+             "see chronik-store(7)",
+             (unsigned long long)took_ms / 1000);
+    b->options.tell(b->options.tell_arg, text);
+}
+
 /* Until it is done, refused, or out of time. An answer of 416 counts as done. The answer is to be freed if this returns 0. */
 static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_answer *ret_answer) {
     const uint64_t bytes = (c->body ? c->body->length : 0) + c->into_len;
@@ -187,7 +207,9 @@ static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_an
     for (uint32_t pauses = 0, at_once = 0;;) {
         cnk_then then = CNK_THEN_END;
         *ret_answer = (cnk_answer){0};
+        const uint64_t began_ns = cnk_posix_now_ns();
         int rc = try_once(b, c, try_ms, &why, ret_answer);
+        note_slow_list(b, c, rc, began_ns);
         if (rc == CHRONIK_EAGAIN) then = CNK_THEN_AGAIN;
         if (!rc) rc = judge(b, c, ret_answer, &why, &then);
         if (!rc || rc == CHRONIK_ENOTFOUND || rc == CHRONIK_EEXIST) set_rest(b, NULL);
@@ -195,6 +217,7 @@ static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_an
         c->doubtful = then == CNK_THEN_LIST;
         cnk_answer_free(ret_answer);
         if (then == CNK_THEN_REST) set_rest(b, &why);
+        if (then == CNK_THEN_THAW) why.sys_errno = CNK_STORE_ARCHIVED;
         uint32_t pause_ms = 0;
         if (then == CNK_THEN_AGAIN)
             pause_ms =

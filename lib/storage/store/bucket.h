@@ -19,7 +19,7 @@ typedef struct cnk_bucket {
     char name[CNK_BUCKET_NAME_MAX + 1];
     char prefix[CNK_STORE_PREFIX_MAX + 2]; /* ends with a slash, or is empty */
     _Atomic int64_t skew_ms;               /* the store's clock is so much ahead */
-    atomic_bool skew_told;
+    atomic_bool skew_told, slowness_told;
     atomic_bool unconditional; /* the service refuses the condition of put if absent */
     pthread_mutex_t mutex;
     uint64_t rest_until_ns; /* under the mutex, as the next: until then requests are refused without asking */
@@ -51,6 +51,7 @@ typedef struct cnk_bucket_call {
     int64_t time_ms;           /* of this try, by the store's clock */
     bool keyless;              /* this try has got no keys */
     bool doubtful;             /* it ended with CNK_THEN_LIST */
+    bool is_slow;              /* LIST: a try has timed out, so the next one gets longer */
     /* The dialect's part */
     const char *method;
     cnk_writer path, query;    /* encoded; bucket.c ends them with NUL */

@@ -50,6 +50,7 @@ typedef struct cnk_request {
     size_t into_len;
     uint32_t timeout_ms;
     uint32_t connect_ms;         /* the part of it for connecting; 0: the default */
+    bool may_pause;              /* the server may be silent for all of `timeout_ms` */
     const char *cert_file;       /* the client's certificate in PEM; NULL: none */
     const char *key_file;        /* NULL: `cert_file` has the key too */
     bool trusts_system;          /* its folder of authorities counts beside the transfer's ca_file */
@@ -201,6 +202,7 @@ typedef enum cnk_then {
     CNK_THEN_CLOCK, /* with the store's time */
     CNK_THEN_KEYS,  /* with new keys */
     CNK_THEN_LIST,  /* the object is missing only if the list lacks it too */
+    CNK_THEN_THAW,  /* the object is archived; this ends the operation, too */
     CNK_THEN_REST   /* it stays so until somebody acts */
 } cnk_then;
 

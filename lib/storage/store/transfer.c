@@ -247,7 +247,7 @@ static void set_up(const cnk_transfer *t, void *handle, run *r, void *headers, c
     curl.easy_setopt(handle, CNK_CURL_TIMEOUT_MS, timeout);
     curl.easy_setopt(handle, CNK_CURL_CONNECTTIMEOUT_MS, timeout < connect_ms ? timeout : connect_ms);
     curl.easy_setopt(handle, CNK_CURL_LOW_SPEED_LIMIT, 1L);
-    curl.easy_setopt(handle, CNK_CURL_LOW_SPEED_TIME, (long)STALL_S);
+    curl.easy_setopt(handle, CNK_CURL_LOW_SPEED_TIME, q->may_pause ? 0L : (long)STALL_S);
     curl.easy_setopt(handle, CNK_CURL_OPENSOCKETFUNCTION, open_socket);
     curl.easy_setopt(handle, CNK_CURL_HEADERFUNCTION, on_header);
     curl.easy_setopt(handle, CNK_CURL_HEADERDATA, r);

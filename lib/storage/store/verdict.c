@@ -4,6 +4,8 @@
 #include "platform/base/backoff.h"
 #include "storage/store/internal.h"
 
+#define ARCHIVED "an object is archived: restore it, and remove the bucket's rule that moves objects"
+
 /* clang-format off */
 static const struct known {
     const char *code;
@@ -24,7 +26,7 @@ static const struct known {
     {"SignatureDoesNotMatch", {CHRONIK_EACCES, CNK_THEN_REST, "the secret key is not that of the access key: check S3_SECRET_KEY"}},
     {"AccessDenied", {CHRONIK_EACCES, CNK_THEN_END,
                       "the access key may not do that: it needs s3:GetObject, PutObject, DeleteObject and ListBucket"}},
-    {"InvalidObjectState", {CHRONIK_EACCES, CNK_THEN_END, "an object is archived: restore it, and remove the bucket's rule that moves objects"}},
+    {"InvalidObjectState", {CHRONIK_EACCES, CNK_THEN_THAW, ARCHIVED}},
     {"NoSuchBucket", {CHRONIK_EACCES, CNK_THEN_REST, "there is no such bucket: make it, or correct its name"}},
     {"NoSuchKey", {CHRONIK_ENOTFOUND, CNK_THEN_END, "there is no such object"}},
     {"BadDigest", {CHRONIK_ECORRUPT, CNK_THEN_END, "the bytes do not fit their checksum"}},
@@ -41,6 +43,8 @@ static const struct known {
     {"AuthorizationPermissionMismatch", {CHRONIK_EACCES, CNK_THEN_END,
                                          "access is denied: an identity needs the role Storage Blob Data Contributor, a SAS the permissions rwdl"}},
     {"ContainerNotFound", {CHRONIK_EACCES, CNK_THEN_REST, "there is no such container: make it, or correct its name"}},
+    {"BlobArchived", {CHRONIK_EACCES, CNK_THEN_THAW, ARCHIVED}},
+    {"BlobBeingRehydrated", {CHRONIK_EACCES, CNK_THEN_THAW, ARCHIVED}},
     {"BlobNotFound", {CHRONIK_ENOTFOUND, CNK_THEN_END, "there is no such object"}},
     {"BlobAlreadyExists", {CHRONIK_EEXIST, CNK_THEN_END, "there is such an object already"}},
     {"Md5Mismatch", {CHRONIK_ECORRUPT, CNK_THEN_END, "the bytes do not fit their checksum"}},
