@@ -7,6 +7,7 @@ import re
 import time
 
 from brokers import KEY
+from disks import WRITE
 from sequence import scene
 from verdicts import Unknown
 
@@ -192,6 +193,25 @@ def test_a_slow_backup_gives_way_and_ends_later(s):
     assert t.write(2) and 'it starts again' in s.brokers.log(1) and 'backup-failing' not in s.brokers.log(1)
     time.sleep(600)
     assert t.metric('backup_timestamp_seconds') > emptied_s - 60
+    code, said = s.brokers.run(1, 'verify', f'file://{s.brokers.store}')
+    assert code == 0, said
+
+
+@scene(store=True, options=OPTIONS)
+def test_a_backup_that_hangs_lets_go_of_deleted_files(s):
+    t = Topics(s, 10, 60, {'remote.storage.enable': 'false'})
+    t.fill()
+    s.brokers.store_disk.hang(WRITE)
+    begin_backup(t)
+    with t.frees(6):
+        for _ in range(6):
+            t.purge()
+    assert t.write(2)
+
+    s.brokers.store_disk.heal()
+    healed_s = time.time()
+    time.sleep(120)
+    assert t.metric('backup_timestamp_seconds') >= healed_s - 1 and 'it starts again' in s.brokers.log(1)
     code, said = s.brokers.run(1, 'verify', f'file://{s.brokers.store}')
     assert code == 0, said
 

@@ -67,6 +67,7 @@ int cnk_housekeeping_backup_new(cnk_broker *broker) {
         return CHRONIK_ENOMEM;
     }
     c->shard = &broker->shards[0];
+    c->yield.backup = c->backup;
     c->deadline.fire = on_due;
     c->peers_waits = PEERS_WAITS;
     c->ended_ns = c->timely_ns = cnk_shard_now_ns(c->shard);
@@ -214,8 +215,8 @@ static void tell_health(cnk_backups *c) {
                          now.damage, held);
     if (now.repairs > c->health.repairs)
         cnk_shard_problem(c->shard, CNK_PROBLEM_BACKUP_REPAIRED, "",
-                          "the object store had lost or damaged objects of the backup. The node has replaced %llu, "
-                          "such as %s",
+                          "the object store had lost, damaged or archived objects of the backup. The node has replaced "
+                          "%llu, such as %s",
                           (unsigned long long)(now.repairs - c->health.repairs), now.repaired);
     c->health = now;
 }

@@ -3,10 +3,14 @@
 #define CNK_HOUSEKEEPING_BACKUP_YIELD_H
 
 #include "broker/shard/shard.h"
+#include "storage/backup/backup.h"
 
-typedef struct cnk_backup_yield { /* zeroed at first */
+typedef struct cnk_backup_yield { /* zeroed at first, but for `backup` */
     cnk_shard *shard;
+    cnk_backup *backup;
     cnk_deadline deadline;
+    chronik_job release; /* of the files of a backup that waits for its store */
+    bool is_releasing;
     atomic_bool is_cancelled; /* the backup's job reads it */
     uint64_t yielded_ns;      /* the last interruption; 0: a backup has succeeded since */
 } cnk_backup_yield;

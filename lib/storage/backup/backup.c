@@ -6,8 +6,11 @@
  * Kept copies (kept.c) are spared until they expire, and held ones while there is damage (damage.c).
  *
  * A step's failure ends the copy, and the next one builds on its parts. Its requests may still arrive, at any time.
- * So a key never gets other bytes: see README.md. */
+ * So a key never gets other bytes: see README.md.
+ *
+ * One thread at a time makes steps. While a step waits for the store, another thread may release the moment's files (release.h). */
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,6 +21,8 @@
 #include "storage/backup/behind.h"
 #include "storage/backup/internal.h"
 #include "storage/backup/kept.h"
+#include "storage/backup/release.h"
+#include "storage/store/archived.h"
 
 enum { LISTS_KEPT = 2, PAGES_BYTES = BACKUP_PIECE_BYTES + 2 * 4096, GONE_MAX = 64, SERIAL_BITS = 24 };
 
@@ -28,6 +33,10 @@ typedef struct retired { /* a part whose bytes a longer one has */
     char key[BACKUP_KEY_BYTES];
     uint32_t list; /* the last one that names it */
 } retired;
+
+/*     IN_USE ── lend_files ─► LENT ── cnk_backup_release_files ─► RELEASED
+ *        ▲──── reclaim_files ──┴─────────────────────────────────────┘ (the copy ends) */
+typedef enum files_state { FILES_IN_USE, FILES_LENT, FILES_RELEASED } files_state;
 
 struct cnk_backup {
     cnk_backup_options of;
@@ -45,6 +54,8 @@ struct cnk_backup {
     bool changed;                             /* this copy is not what the last one was */
     bool copies;                              /* one is under way */
     backup_moment moment; /* its files that are not stored yet. The last ones go first: the log needs them back */
+    pthread_mutex_t mutex;
+    files_state files; /* of the moment; under the mutex */
     uint8_t *pages;
     cnk_backup_plan plan;
     backup_kept kept;
@@ -74,6 +85,49 @@ static bool spares_part(const cnk_backup *b, const char *key) {
 
 static int superseded(const cnk_backup *b, chronik_error *err) {
     return cnk_backup_superseded(b->of.store, b->of.store_self, &b->of.directory_id, b->of.recoveries, err);
+}
+
+/* ---- waiting for the store with files ----------------------------------------------------------------------------------- */
+
+static bool is_cancelled(const cnk_backup *b) { return b->of.is_cancelled && atomic_load(b->of.is_cancelled); }
+
+/* Comes before calls of the store. Until reclaim_files, the step must not read the moment's files. */
+static int lend_files(cnk_backup *b) {
+    pthread_mutex_lock(&b->mutex);
+    CNK_ASSERT(b->files == FILES_IN_USE);
+    b->files = FILES_LENT;
+    pthread_mutex_unlock(&b->mutex);
+
+    return is_cancelled(b) ? CHRONIK_ECANCELED : 0;
+}
+
+/* Returns the result `rc` of those calls, or ECANCELED if the files are gone. */
+static int reclaim_files(cnk_backup *b, int rc) {
+    pthread_mutex_lock(&b->mutex);
+    CNK_ASSERT(b->files != FILES_IN_USE);
+    const bool are_gone = b->files == FILES_RELEASED;
+    b->files = FILES_IN_USE;
+    pthread_mutex_unlock(&b->mutex);
+
+    return are_gone ? CHRONIK_ECANCELED : rc;
+}
+
+void cnk_backup_release_files(cnk_backup *b) {
+    pthread_mutex_lock(&b->mutex);
+    if (b->files == FILES_LENT && is_cancelled(b)) {
+        cnk_backup_moment_release(&b->moment);
+        b->files = FILES_RELEASED;
+    }
+    pthread_mutex_unlock(&b->mutex);
+}
+
+/* Then removes the part's mark, unless that is NULL. */
+static int upload(cnk_backup *b, const char *key, const char *mark, const uint8_t *bytes, size_t len,
+                  chronik_error *err, uint32_t *ret_crc) {
+    int rc = lend_files(b);
+    if (!rc) rc = cnk_backup_put_part(&b->of, key, bytes, len, err, ret_crc);
+    if (!rc && mark) rc = b->of.store->remove(b->of.store_self, mark, err);
+    return reclaim_files(b, rc);
 }
 
 /* ---- what is stored --------------------------------------------------------------------------------------------------- */
@@ -208,7 +262,10 @@ static int begin(cnk_backup *b, chronik_error *err) {
     b->copies = true;
     b->judged = false;
     b->changed = !b->swept || b->keeps || b->expired; /* only a new list is followed by a sweep */
-    return b->store_full ? make_room(b, err) : 0;
+    if (!b->store_full) return 0;
+
+    rc = lend_files(b);
+    return reclaim_files(b, rc ? rc : make_room(b, err));
 }
 
 static bool has_pages(cnk_backup *b) {
@@ -244,14 +301,17 @@ static int retire(cnk_backup *b, backup_stored *s, size_t from) {
     return 0;
 }
 
+static bool is_intact_from(cnk_backup *b, const backup_stored *s, const backup_file *f, size_t from) {
+    for (size_t i = from; i < s->count; i++)
+        if (!read_intact(b, f, &s->parts[i])) return false;
+    return true;
+}
+
 /* A file that grows slowly gets a short part with each copy. Thousands of them would make the list long, and a recovery slow. */
 static int retire_short_parts(cnk_backup *b, backup_stored *s, const backup_file *f) {
     size_t from = s->count;
     while (from > 0 && f->len - s->parts[from - 1].pos <= BACKUP_PIECE_BYTES) from--;
-    if (s->count - from < SHORT_PARTS) return 0;
-    for (size_t i = from; i < s->count; i++)
-        if (!read_intact(b, f, &s->parts[i])) return 0;
-    return retire(b, s, from);
+    return s->count - from >= SHORT_PARTS && is_intact_from(b, s, f, from) ? retire(b, s, from) : 0;
 }
 
 static void note_repair(cnk_backup *b, const char *key) {
@@ -259,7 +319,8 @@ static void note_repair(cnk_backup *b, const char *key) {
     snprintf(b->repaired, sizeof b->repaired, "%s", key);
 }
 
-/* The part keeps its key, so older copies are repaired too. A pack whose bytes have changed is checked and stored anew. */
+/* The part keeps its key, so older copies are repaired too. A pack whose bytes have changed is checked and stored anew.
+ * Azure refuses to replace an archived object, so the file gets new parts from there on. */
 static int put_again(cnk_backup *b, backup_stored *s, const backup_file *f, backup_part *part, chronik_error *err) {
     char key[BACKUP_KEY_BYTES], mark[BACKUP_KEY_BYTES + sizeof BACKUP_SUSPECT];
     cnk_backup_part_key(b->prefix, f->name, part, key);
@@ -273,11 +334,15 @@ static int put_again(cnk_backup *b, backup_stored *s, const backup_file *f, back
                          "%s is lost in the store, and damaged on the disk. Stop the node, and run 'chronikd fsck'",
                          f->name);
 
-    int rc = cnk_backup_put_part(&b->of, key, bytes, (size_t)part->len, err, &(uint32_t){0});
-    if (!rc && part->state == BACKUP_PART_SUSPECT) rc = b->of.store->remove(b->of.store_self, mark, err);
-    if (rc) return rc;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const size_t from = (size_t)(part - s->parts);
+    const bool is_marked = part->state == BACKUP_PART_SUSPECT;
+    int rc = upload(b, key, is_marked ? mark : NULL, bytes, (size_t)part->len, &why, &(uint32_t){0});
+    if (!rc) part->state = BACKUP_PART_STORED;
+    if (rc == CHRONIK_EACCES && why.sys_errno == CNK_STORE_ARCHIVED && is_intact_from(b, s, f, from))
+        rc = retire(b, s, from);
+    if (rc) return cnk_error_because(err, rc, &why);
 
-    part->state = BACKUP_PART_STORED;
     note_repair(b, key);
     return 0;
 }
@@ -302,7 +367,7 @@ static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     int rc = read_part(b, f, &part, err, &bytes);
     if (rc == CHRONIK_ECORRUPT && f->damaged) return 0; /* the rest of it is gone */
     cnk_backup_part_key(b->prefix, f->name, &part, key);
-    if (!rc) rc = cnk_backup_put_part(&b->of, key, bytes, (size_t)part.len, err, &part.crc);
+    if (!rc) rc = upload(b, key, NULL, bytes, (size_t)part.len, err, &part.crc);
     if (!rc) rc = cnk_backup_stock_add(&b->stock, f->name, &part, b->number);
     b->changed = true;
     return rc ? rc : part.pos + part.len < f->len;
@@ -556,6 +621,10 @@ void cnk_backup_abandon(cnk_backup *b) {
 int cnk_backup_new(const cnk_backup_options *options, cnk_backup **ret_backup) {
     cnk_backup *b = cnk_calloc(1, sizeof *b);
     if (!b) return CHRONIK_ENOMEM;
+    if (pthread_mutex_init(&b->mutex, NULL) != 0) {
+        cnk_free(b);
+        return CHRONIK_ENOMEM;
+    }
     b->of = *options;
     b->moment.of = &b->of;
     cnk_backup_prefix(&options->directory_id, b->prefix);
@@ -574,5 +643,6 @@ void cnk_backup_free(cnk_backup *b) {
     cnk_writer_free(&b->damage.note);
     cnk_free(b->opened.files);
     cnk_free(b->retired);
+    pthread_mutex_destroy(&b->mutex);
     cnk_free(b);
 }

@@ -46,6 +46,8 @@ int cnk_backup_moment_add(backup_moment *m, const char *name, uint64_t uid, cons
 int cnk_backup_moment_add_file(backup_moment *m, const char *path, const char *name, chronik_error *err);
 void cnk_backup_moment_drop(backup_moment *m); /* gives back the last file */
 void cnk_backup_moment_give(backup_moment *m);
+/* Gives back all that the moment holds on the disk. Names, lengths and bytes in memory stay, but no file can be read afterwards. */
+void cnk_backup_moment_release(backup_moment *m);
 /* `pages` has room for BACKUP_PIECE_BYTES and two pages. *ret_bytes: in there, or elsewhere. */
 int cnk_backup_file_read(const backup_moment *m, const backup_file *f, uint64_t pos, size_t len, uint8_t *pages,
                          chronik_error *err, const uint8_t **ret_bytes);
@@ -66,7 +68,8 @@ typedef enum backup_part_state {
     BACKUP_PART_STORED,
     BACKUP_PART_UNSEEN,  /* by an audit, which has not proved a loss */
     BACKUP_PART_MISSING, /* or of another size */
-    BACKUP_PART_SUSPECT  /* it has failed its checksum */
+    BACKUP_PART_SUSPECT, /* it has failed its checksum */
+    BACKUP_PART_ARCHIVED /* it is there, but cannot be read until somebody restores it */
 } backup_part_state;
 
 typedef struct backup_part {
@@ -126,7 +129,7 @@ int cnk_backup_part_error(const char *key, backup_part_state state, chronik_erro
 int cnk_backup_audit(const chronik_store_ops *store, void *self, const char *prefix, backup_stock *stock, uint32_t list,
                      chronik_error *err);
 backup_part *cnk_backup_lost_part(const backup_stored *f); /* the first, or NULL */
-/* Reads a stored list, and audits it. Returns 1, 0 or the store's error. */
+/* Reads a stored list, and audits it. An archived part counts as there. Returns 1, 0 or the store's error. */
 int cnk_backup_is_whole(const chronik_store_ops *store, void *self, const char *prefix, const char *list_key,
                         chronik_error *err);
 

@@ -34,12 +34,24 @@ int cnk_backup_moment_add(backup_moment *m, const char *name, uint64_t uid, cons
     return f ? 0 : CHRONIK_ENOMEM;
 }
 
-void cnk_backup_moment_drop(backup_moment *m) {
-    const backup_file *f = &m->files[--m->count];
+static void release(const backup_moment *m, backup_file *f) {
     if (f->log) cnk_wal_file_unpin(f->log);
     if (f->pack && !f->borrowed) cnk_tier_pack_give(m->of->tier, f->pack);
-    cnk_free(f->bytes);
     m->of->io->disk_ops->close(m->of->io->disk, f->handle);
+
+    f->log = NULL;
+    f->pack = NULL;
+    f->handle = NULL;
+}
+
+void cnk_backup_moment_release(backup_moment *m) {
+    for (size_t i = 0; i < m->count; i++) release(m, &m->files[i]);
+}
+
+void cnk_backup_moment_drop(backup_moment *m) {
+    backup_file *f = &m->files[--m->count];
+    release(m, f);
+    cnk_free(f->bytes);
 }
 
 void cnk_backup_moment_give(backup_moment *m) {
