@@ -311,6 +311,14 @@ def test_the_manual_undoes_a_partial_trim_from_the_backup_before_the_newest(d: s
                 done = ask_chronikd(past, verb, 'now')
                 assert done.returncode == 1 and 'read-only' in done.stderr, done
 
+    # Another directory's backups may be those of a replaced node.
+    shutil.copytree(f'{d}/copy/store', f'{d}/two')
+    (own,) = pathlib.Path(d, 'two/backup').iterdir()
+    shutil.copytree(own, own.with_name('A' * 22))
+    listed = run('backup', 'list', f'{d}/two').stdout
+    assert listed.count('only a newer backup of that directory deletes it') == 2
+    assert 'Those of a replaced or removed node stay' in listed
+
     # A list that has arrived late names deleted parts.
     earlier = pathlib.Path(min(glob.glob(f'{d}/copy/store/backup/*/lists/*')))
     name = earlier.read_text().splitlines()[1].split()[0]

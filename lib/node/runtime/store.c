@@ -123,7 +123,7 @@ static int show_kept(const cnk_store *store, const cnk_backup_copies *newest, cn
         cnk_uuid_format(&c->directory_id, id);
         snprintf(text, sizeof text, "%s backup is as of %s, of directory %s%s",
                  i < kept.listed ? "a kept" : "an earlier", cnk_runtime_time_text(c->moment_ms, when), id,
-                 i < kept.listed ? "" : "; the next backup deletes it");
+                 i < kept.listed ? "" : "; only a newer backup of that directory deletes it");
         line(arg, text);
         if (verifier) rc = cnk_backup_verify(verifier, c, err);
         if (!rc && verifier) rc = cnk_backup_damage_tell(store->ops, store->self, c, line, arg, err);
@@ -132,6 +132,10 @@ static int show_kept(const cnk_store *store, const cnk_backup_copies *newest, cn
             rc = cnk_backup_segments_check(store->ops, store->self, c, line, arg, err);
         if (rc && cnk_backup_is_deleted(store->ops, store->self, c)) rc = 0; /* while it was read */
     }
+    if (!rc && !verifier && newest->listed > 1)
+        line(arg,
+             "each node deletes only its own backups. Those of a replaced or removed node stay until you delete them: "
+             "see RECOVERING A CLUSTER in chronik-recovery(7)");
     cnk_free(kept.at);
     return rc;
 }
