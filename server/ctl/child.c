@@ -26,16 +26,40 @@ static bool fork_and_wait(int *ret_status) {
     return child == 0;
 }
 
-const void *ctl_child_try(bool (*work)(const void *arg, void *result), const void *arg, size_t size,
-                          unsigned timeout_s) {
-    int status = 0;
+static void *map_shared(size_t size) {
     void *shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED) ctl_die(CTL_FAILED, "out of memory");
+    return shared;
+}
+
+static ctl_child_failure *failure; /* shared with the child */
+
+static void keep_failure(int error, const char *text) {
+    (void)error;
+    snprintf(failure->text, sizeof failure->text, "%s", text ? text : "");
+    failure->is_of_tls = ctl_client_handshake_failed();
+}
+
+const void *ctl_child_try_why(bool (*work)(const void *arg, void *result), const void *arg, size_t size,
+                              unsigned timeout_s, ctl_child_failure *ret_failure) {
+    int status = 0;
+    void *result = map_shared(size);
+    ctl_child_failure *why = map_shared(sizeof *why);
     if (fork_and_wait(&status)) {
         alarm(timeout_s);
-        _exit(freopen("/dev/null", "w", stderr) && work(arg, shared) ? CTL_OK : CTL_FAILED);
+        failure = why;
+        if (ret_failure) ctl_on_failure = keep_failure;
+        _exit(freopen("/dev/null", "w", stderr) && work(arg, result) ? CTL_OK : CTL_FAILED);
     }
-    return status == 0 ? shared : NULL;
+
+    if (ret_failure) *ret_failure = *why;
+    munmap(why, sizeof *why);
+    return status == 0 ? result : NULL;
+}
+
+const void *ctl_child_try(bool (*work)(const void *arg, void *result), const void *arg, size_t size,
+                          unsigned timeout_s) {
+    return ctl_child_try_why(work, arg, size, timeout_s, NULL);
 }
 
 void ctl_child_watch(void) {

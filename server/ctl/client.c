@@ -299,6 +299,10 @@ void ctl_client_wait(int ms) {
     waits = true;
 }
 
+bool ctl_client_handshake_failed(void) {
+    return failure.cause == CNK_KCLIENT_TLS_FAILED || failure.cause == CNK_KCLIENT_UNTRUSTED;
+}
+
 void ctl_client_forget(void) {
     client = NULL;
     hanging = (cnk_map){0};

@@ -11,7 +11,8 @@
 void ctl_client_init(const ctl *c); /* connects with the first request */
 /* Sets the timeout. Until it has passed, the first request waits for a broker that is not up yet. */
 void ctl_client_wait(int ms);
-void ctl_client_forget(void); /* after a fork: the connections stay the parent's */
+void ctl_client_forget(void);           /* after a fork: the connections stay the parent's */
+bool ctl_client_handshake_failed(void); /* whether the last failure was one of TLS */
 int64_t ctl_now_ms(void);
 const char *ctl_error(int code,
                       const char *message); /* the broker's own sentence, if it has one, or the code's meaning */

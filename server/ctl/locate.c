@@ -2,7 +2,7 @@
  * after /health has shown the same id there.
  *
  * The Kafka port may not answer although HTTP does: the node waits for a majority, or wants a login from somebody who has only the key. Then
- * http.port is used unchecked. */
+ * http.port is used unchecked. A failed TLS handshake is always printed, since an error at the guessed port would mislead. */
 #include "locate.h"
 
 #include <stdio.h>
@@ -98,15 +98,19 @@ static bool describe(const void *unused, void *result) {
 }
 
 /* The two default ports belong together. Any other Kafka port has at least to be open. */
-static void go_unchecked(const char *brokers, const http_address *at) {
+static void go_unchecked(const char *brokers, const http_address *at, const ctl_child_failure *why) {
     const http_address first = split(brokers, DEFAULT_KAFKA_PORT);
+    if (why->is_of_tls) ctl_note("%s", why->text);
     if (is_given("http.port") || strcmp(first.port, DEFAULT_KAFKA_PORT) == 0) return;
     const int fd = http_connect(first.host, first.port);
     if (fd < 0)
         ctl_die(CTL_FAILED, "no broker answers at %s; name another with -b, or its HTTP port with --http-port",
                 brokers);
     close(fd);
-    ctl_note("%s does not tell its HTTP port, so port %s is asked; --http-port names another", brokers, at->port);
+
+    if (!why->is_of_tls && why->text[0]) ctl_note("%s", why->text);
+    ctl_note("%s %s its HTTP port, so port %s is asked; --http-port names another", brokers,
+             why->text[0] ? "cannot be asked for" : "does not tell", at->port);
 }
 
 /* ---- the HTTP port ------------------------------------------------------------------------------------------------ */
@@ -144,11 +148,13 @@ static http_address follow_url(const char *brokers, const description *d) {
 static void locate(http_address *at) {
     const char *brokers = ctl_value(command, CTL_BROKERS);
     const unsigned timeout_s = (unsigned)ctl_number(command, CTL_TIMEOUT, ASK_TIMEOUT_S, 1, 86400);
-    const description *d = ctl_child_try(describe, NULL, sizeof *d, timeout_s);
+    ctl_child_failure failure;
+    const description *d = ctl_child_try_why(describe, NULL, sizeof *d, timeout_s, &failure);
     if (!d || !d->tagged) {
+        if (ctl_locate_checks_always && failure.text[0]) ctl_die(CTL_FAILED, "%s", failure.text);
         if (ctl_locate_checks_always) ctl_die(CTL_FAILED, "%s does not tell its HTTP port", brokers);
         if (d && ctl_locate_refusal) ctl_die(CTL_FAILED, "%s", ctl_locate_refusal);
-        go_unchecked(brokers, at);
+        go_unchecked(brokers, at, &failure);
     } else if (!is_given("http.port")) {
         *at = follow_url(brokers, d);
     } else {
