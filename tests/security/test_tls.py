@@ -3,6 +3,7 @@ another authority, is not spoken to."""
 
 import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -10,10 +11,13 @@ import subprocess
 
 import pytest
 
-from lib import NODES, Cluster, Failed, until
+from lib import NODES, Cluster, Daemon, Failed, until, web
+from lib.clock import Clock
+from lib.ctl import ctl
 from lib.kept import PARTITIONS, append, check
 from lib.leaders import create
-from lib.members import change, whole
+from lib.members import KEY, change, http_port, whole
+from lib.relay import reserve
 from lib.unpacked import SMALL
 
 TLS = ['--security-inter-broker-protocol', 'SSL']
@@ -145,3 +149,48 @@ test_changed_with_mbedtls = with_provider(changed, 'mbedtls')
 def prepared():
     if not shutil.which('openssl'):
         pytest.skip('openssl is missing')
+
+
+def issue(d, host='localhost', usage='serverAuth,clientAuth', ca='ca', days_ahead=0):
+    """Replaces node.pem by a new key and certificate."""
+    clock = Clock(d)
+    clock.set(days=days_ahead)
+    words = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90'
+    if not os.path.exists(f'{d}/{ca}.pem'):
+        authority = f'{words} -subj /CN={ca} -keyout {ca}.key -out {ca}.pem'
+        subprocess.run(authority.split(), cwd=d, check=True, capture_output=True)
+
+    words += f' -subj /CN={host} -CA {ca}.pem -CAkey {ca}.key -keyout - -addext subjectAltName=DNS:{host}'
+    words += f' -addext basicConstraints=CA:FALSE -addext extendedKeyUsage={usage}'
+    pem = subprocess.run(words.split(), cwd=d, env=clock.env, check=True, capture_output=True).stdout
+    pathlib.Path(d, 'new.pem').write_bytes(pem)
+    os.rename(f'{d}/new.pem', f'{d}/node.pem')
+
+
+@pytest.mark.parametrize('name', ['auto', 'mbedtls'])
+def test_a_renewal_that_other_nodes_would_refuse_is_reported(d, name):
+    global provider
+    provider = name
+    issue(d)
+    options = with_certificate(f'{d}/node.pem', f'{d}/ca.pem', *TLS, '--tls-reload-ms=100', *KEY)
+    flaws = {'usage': 'serverAuth'}, {'usage': 'clientAuth'}, {'host': 'elsewhere'}, {'ca': 'other'}, {'days_ahead': 1}
+
+    def causes():
+        _, report = web.ask(f'127.0.0.1:{http_port(cluster, 1)}', 'GET /admin/check', {'X-API-Key': KEY[1]})
+        return [p['cause'] for p in report['problems'] if p['code'] == 'certificate-unusable']
+
+    with contextlib.closing(Cluster(d, False, options, host='localhost')) as cluster:
+        cluster.start_all()
+        for flaw in flaws:
+            issue(d, **flaw)
+            assert 'restart no node' in until(causes, f'{flaw} is not reported')[0]
+            issue(d)
+            until(lambda: not causes(), 'the problem stays')
+
+
+def test_check_prints_the_error_of_the_handshake(d):
+    issue(d, days_ahead=1)
+    with Daemon(f'{d}/data', '--ssl-keystore-location', f'{d}/node.pem') as b, reserve() as closed:
+        address = b.kafka.replace('127.0.0.1', 'localhost')
+        words = 'check', '-X', f'ssl.ca.location={d}/ca.pem', '--http-port', str(closed.getsockname()[1])
+        ctl(address, *words, code=1, words=['not yet valid'])

@@ -750,7 +750,8 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc) rc = cnk_node_tokens_open(node, err);
     if (!rc && (rc = cnk_runtime_disk_watch(&node->rt)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_node_survey_open(node)) != 0) cnk_error(err, rc, 0, "out of memory");
-    if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0])) != 0)
+    if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0],
+                                                cnk_broker_settings(node->rt.broker)->self.link.host)) != 0)
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && cnk_registry_open(node->rt.shards[0].broker, node->rt.io, &node->rt.calls_open, &node->rt.registry))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");

@@ -5,6 +5,7 @@
  *                                                                └─► which fails: the old ones stay, and the log says why
  *
  * Each keystore is renewed by itself, so one bad file holds back no other listener.
+ * Connections between nodes outlast a renewal, so a bad one would show only at the next restart. So the node tries each on itself.
  * A context lives until its last connection has ended. `tls` changes under `mutex`; cnk_net_tls_has needs no lock. */
 #include "platform/net/certificates.h"
 
@@ -22,6 +23,7 @@
 #include "platform/conf/listener_options.h"
 #include "platform/io/system.h"
 #include "platform/net/keystore.h"
+#include "platform/net/tls_trial.h"
 #include "platform/problem/list.h"
 #include "platform/tls/expiry.h"
 
@@ -52,6 +54,10 @@ struct cnk_net_certificates {
     bool busy, stops; /* the loop's */
     renewal renewals[CNK_NET_TLS_USES];
     expiries ends[CNK_NET_TLS_USES]; /* of the certificates in use; under `mutex` */
+    struct {                         /* of the certificate for other nodes; the job's */
+        char host[CNK_TLS_HOST_BYTES];
+        uint64_t passed, failed; /* the last generations with these results; 0: none */
+    } trial;
 };
 
 CHRONIK_PRINTF(3, 4) static void log_line(const cnk_net_certificates *certs, int level, const char *format, ...) {
@@ -278,6 +284,38 @@ static void refuse(cnk_net_certificates *certs, int use, uint64_t hash, const ch
     r->refused = hash;
 }
 
+/* Returns EPROTO if this node refuses its own certificate. */
+static int try_as_peer(cnk_net_certificates *certs, chronik_error *err) {
+    const uint64_t generation = cnk_net_certificates_generation(certs);
+    if (!cnk_net_tls_has(certs, CNK_NET_TLS_DIALS) || !certs->trial.host[0] || certs->trial.passed == generation)
+        return 0;
+
+    cnk_net_tls *client = cnk_net_tls_take(certs, CNK_NET_TLS_DIALS),
+                *server = cnk_net_tls_take(certs, CNK_NET_TLS_NODES);
+    const int rc = cnk_net_tls_try(client, server, certs->trial.host, err);
+    cnk_net_tls_drop(client);
+    cnk_net_tls_drop(server);
+
+    if (rc == 0) certs->trial.passed = generation;
+    if (rc == CHRONIK_EPROTO) certs->trial.failed = generation;
+    return rc;
+}
+
+/* The new files stay in use, since they may withdraw a CA. A node whose truststore has only the others' certificates never passes,
+ * so a failure counts only after a success. Each look tries again, since the certificate may become valid. */
+static bool check_as_peer(cnk_net_certificates *certs) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (certs->trial.passed == 0 && certs->trial.failed == cnk_net_certificates_generation(certs)) return true;
+    if (try_as_peer(certs, &why) != CHRONIK_EPROTO || certs->trial.passed == 0) return true;
+
+    cnk_problem_raise(
+        certs->options.problems, CNK_PROBLEM_CERT_UNUSABLE, path_of(certs, CNK_NET_TLS_NODES),
+        "restart no node: the others would refuse the new certificate (%s). It must be valid now, name %s, "
+        "allow server and client authentication, and come from a trusted CA",
+        why.text, certs->trial.host);
+    return false;
+}
+
 static int64_t look(chronik_job *job) {
     cnk_net_certificates *certs = CNK_CONTAINER(job, cnk_net_certificates, job);
     bool are_usable = true;
@@ -294,6 +332,7 @@ static int64_t look(chronik_job *job) {
             log_line(certs, CHRONIK_LOG_INFO, "the certificates have changed: new connections get the new ones");
     }
 
+    are_usable = are_usable && check_as_peer(certs);
     for (int use = 0; are_usable && use < CNK_NET_TLS_USES; use++) /* uses with other CAs may share a path */
         if (certs->options.of_use[use])
             cnk_problem_clear(certs->options.problems, CNK_PROBLEM_CERT_UNUSABLE, path_of(certs, use));
@@ -354,8 +393,12 @@ int cnk_net_certificates_open(const cnk_net_certificates_options *options, chron
     return rc;
 }
 
-int cnk_net_certificates_watch(cnk_net_certificates *certs, const chronik_io *io, const chronik_loop *loop) {
+int cnk_net_certificates_watch(cnk_net_certificates *certs, const chronik_io *io, const chronik_loop *loop,
+                               const char *host) {
     if (!certs) return 0;
+    snprintf(certs->trial.host, sizeof certs->trial.host, "%s", host);
+    (void)try_as_peer(certs, NULL); /* renewals are compared with this result */
+
     certs->options.io = io;
     certs->loop = loop;
     const int rc = loop->ops->timer_new(loop->self, on_time, certs, &certs->timer);

@@ -33,8 +33,9 @@ int cnk_net_certificates_open(const cnk_net_certificates_options *options, chron
                               cnk_net_certificates **ret_certificates);
 
 /* These four take NULL for "no TLS". They run on the loop's thread, or while the loop does not run. */
-/* Begins to reload, with jobs of `io`. ENOMEM. */
-int cnk_net_certificates_watch(cnk_net_certificates *certificates, const chronik_io *io, const chronik_loop *loop);
+/* Begins to reload, with jobs of `io`. `host` is the name at which other nodes dial this one, or ""; it is copied. ENOMEM. */
+int cnk_net_certificates_watch(cnk_net_certificates *certificates, const chronik_io *io, const chronik_loop *loop,
+                               const char *host);
 /* Stops further reloads. Returns true if none is under way. */
 bool cnk_net_certificates_settle(cnk_net_certificates *certificates);
 /* Frees the timer that starts reloads. */
