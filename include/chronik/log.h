@@ -52,7 +52,8 @@ typedef struct chronik_log_source {
  * EAGAIN with CHRONIK_WAL_NO_WAIT; chronik_wal_room then announces room. EFULL: only a trim or chronik_log_archive can make room,
  * and the host has no other thread that could call them, or has set CHRONIK_WAL_SAY_FULL.
  * source: NULL, or who sends them: records that the log has from this source already are left out. The log remembers the
- * 20,000 sources that were heard last; a new one may begin with any number. EOUTOFORDER: numbers are missing.
+ * 20,000 sources that were heard last; a new one may begin with any number. EOUTOFORDER: numbers are missing, or lie further back
+ * than both 2^30 and the log's length. A source that begins a new series of numbers needs a new id.
  * *ret_offset (may be NULL): the first appended record's; the log's end where all are left out.
  * EMESSAGETOOLARGE: over 64 MiB, or over a quarter of the WAL's budget. ENOSPC. */
 CHRONIK_API int chronik_log_append(chronik_log *log, const chronik_record *records, size_t record_count,

@@ -325,7 +325,7 @@ START_TEST(sources_are_apart) {
 }
 END_TEST
 
-/* The log keeps 31 bits of a number. */
+/* A batch keeps 31 bits of a number. */
 START_TEST(numbers_may_be_large) {
     chronik_log *log = log_open(1);
     int64_t offset = -1, expected = 0;
@@ -904,6 +904,36 @@ static void turn_over(chronik_log *log) {
     }
 }
 
+/* Numbers such as epoch << 32 | n have the same lower bits as earlier ones. The log knows the upper bits from its memory, from its
+ * entries, and from a checkpoint after the entries are trimmed. */
+START_TEST(a_jump_of_the_numbers_is_no_repeat) {
+    static const int64_t firsts[] = {0, INT32_MAX - 15, INT64_C(1) << 32, (INT64_C(7) << 32) - 15};
+    const int64_t first = firsts[_i],
+                  jumps[] = {INT64_C(1) << 31, INT64_C(1) << 32, INT64_C(1) << 62, -(INT64_C(1) << 32)};
+    chronik_log *log = log_open(1);
+    int64_t offset = -1;
+
+    for (int64_t end = 10; end <= 50; end += 10) {
+        ck_assert_int_eq(append_from(log, 8, first + end - 10, 10, &offset), 0);
+        sync_wal();
+        if (end >= 40) {
+            chronik_log *other = log_open(2);
+            ck_assert_int_eq(chronik_log_trim(log, end, &err), 0);
+            turn_over(other);
+            chronik_log_close(other);
+        }
+        if (end >= 20) reopen(&log, 1);
+
+        for (size_t i = 0; i < sizeof jumps / sizeof *jumps; i++)
+            for (int64_t n = 0; n <= end && first + jumps[i] >= 0; n += 5)
+                ck_assert_int_eq(append_from(log, 8, first + jumps[i] + n, 10, &offset), CHRONIK_EOUTOFORDER);
+        ck_assert_int_eq(append_from(log, 8, first, 10, &offset), 0);
+        ck_assert_int_eq(offset, end);
+    }
+    chronik_log_close(log);
+}
+END_TEST
+
 /* Batches are damaged: those before are read, and it is told. A repair leaves them out, and the log goes on. */
 START_TEST(damage_is_told) {
     chronik_log *log = log_open(1);
@@ -1253,6 +1283,7 @@ int main(void) {
     tcase_add_test(c, offsets_are_found);
     tcase_add_test(c, what_comes_again_is_left_out);
     tcase_add_test(c, sources_are_apart);
+    tcase_add_loop_test(c, a_jump_of_the_numbers_is_no_repeat, 0, 4);
     tcase_add_test(c, numbers_may_be_large);
     tcase_add_test(c, opening_costs_less_than_appending);
     tcase_add_test(c, sources_are_remembered_up_to_a_limit);

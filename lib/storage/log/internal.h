@@ -46,6 +46,7 @@ typedef struct producer {
     cnk_list open; /* in log->open, where committed.open is an offset */
     producer_window committed;
     producer_window *head; /* with everything appended; NULL: as committed, or `expiring` */
+    uint64_t next_number;  /* of a chronik_log's source, with everything appended; 0: only its lower bits are known */
     uint32_t pending;      /* entries above the commit index */
     bool expiring;         /* without a head: nothing will be known of it once a pending entry commits */
 } producer;
@@ -196,6 +197,21 @@ struct chronik_log {
     pthread_mutex_t archiving;
     cnk_log_store *_Atomic store; /* NULL: none. Set under `archiving`, and stays until the log is closed */
 };
+
+/* sources.c: the producers of such a log */
+#define LOG_SEQUENCES_BEHIND_MAX (UINT64_C(1) << 30) /* sequences wrap at 2^31: half of them are behind, half ahead */
+/* Finds the number of a source's next record. Unknown upper bits are taken from `asked`. Returns false for a new source. */
+bool cnk_log_source_next(const cnk_log *log, int64_t id, uint64_t asked, uint64_t *ret_next);
+/* Notes in a batch's row that its source's next number has no upper bits, if that is so. */
+void cnk_log_source_stamp(uint64_t next, cnk_wal_entry *entry);
+/* Updates the number of an entry's source, after cnk_log_appended. */
+void cnk_log_source_appended(cnk_log *log, const cnk_wal_entry *entry);
+/* Stores a source's next number behind its batch, unless the log knows the number. */
+void cnk_log_source_record(cnk_log *log, int64_t id, uint64_t next);
+/* Returns the timestamp that stands for a known number in the log's state. */
+int64_t cnk_log_source_mark(const producer *p);
+/* Takes the number of a restored source from that timestamp. */
+void cnk_log_source_restore(cnk_log *log, int64_t id);
 
 /* snapshot.c */
 int cnk_log_restore(cnk_log *log, const void *blob, size_t len, uint64_t applied_index, uint64_t commit_index,

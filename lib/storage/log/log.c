@@ -344,7 +344,7 @@ void cnk_log_epoch_add(cnk_log *log, uint32_t epoch, int64_t start_offset, uint6
 /* The row's aux, le: 0 i64 producer id · 8 i16 producer epoch · 10 u16 attributes · 12 i32 base sequence; of a marker: u32 epoch of
  * the coordinator, with bit 31 for abort.
  * A batch with an idempotency key has no producer. Its row has the key as an id below -1, at 8 the key's u16 tag, and at 12 the
- * leader's clock: u32 seconds. */
+ * leader's clock: u32 seconds. In a chronik_log, sources.c uses a bit of the attributes. */
 static INLINED void fill_row(const cnk_batch *batch, int64_t base_offset, int64_t append_time_ms, cnk_log_append *out) {
     out->entry = (cnk_wal_entry){.kind = CNK_ENTRY_DATA,
                                  .count = (uint32_t)batch->last_offset_delta + 1,

@@ -12,10 +12,7 @@
 #include "storage/log/internal.h"
 #include "storage/record/given.h"
 
-enum {
-    SOURCES_MAX = 20000,                       /* of each log */
-    SEQUENCES_BEHIND_MAX = INT32_MAX / 2 + 1u, /* sequences wrap at 2^31: half of them are behind, half ahead */
-};
+enum { SOURCES_MAX = 20000 }; /* of each log */
 
 /* ---- the owner of a stream ------------------------------------------------------------------------------------------ */
 
@@ -159,20 +156,27 @@ typedef struct appending {
     int64_t offset;
 } appending;
 
-static int32_t sequence_of(const appending *a) {
-    return (int32_t)(((uint64_t)a->source->sequence + a->from) & INT32_MAX);
-}
+static uint64_t number_of(const appending *a) { return (uint64_t)a->source->sequence + a->from; }
 
-/* Which records the log has from this source. */
+static int32_t sequence_of(const appending *a) { return (int32_t)(number_of(a) & INT32_MAX); }
+
+/* Finds the records that the log has from this source. A number that is further back than the log is long is no repeat, unless it
+ * is near: a source may have begun here in the middle of its records. */
 static int compare(appending *a) {
-    const int32_t next = cnk_log_sequence_next(a->log->log, a->source->id);
-    const uint32_t ahead = next < 0 ? 0 : ((uint32_t)sequence_of(a) - (uint32_t)next) & INT32_MAX;
-    a->known = ahead < SEQUENCES_BEHIND_MAX ? 0 : (size_t)INT32_MAX + 1 - ahead;
-    if (ahead == 0 || a->known) return 0;
-    const uint64_t sequence = (uint64_t)a->source->sequence + a->from;
+    const cnk_log *log = a->log->log;
+    const uint64_t number = number_of(a);
+    uint64_t next = 0;
+    if (!cnk_log_source_next(log, a->source->id, number, &next)) return 0;
+
+    const uint64_t behind = next - number;
+    if (behind <= LOG_SEQUENCES_BEHIND_MAX || behind <= (uint64_t)cnk_log_end(log)) {
+        a->known = behind < SIZE_MAX ? (size_t)behind : SIZE_MAX;
+        return 0;
+    }
     return cnk_error(a->err, CHRONIK_EOUTOFORDER, 0,
-                     "source %lld sends record %llu, and the log has its records up to %lld", (long long)a->source->id,
-                     (unsigned long long)sequence, (long long)(sequence - ahead - 1));
+                     "source %lld sends record %llu, and the log has its records up to %lld. Go on from there, or "
+                     "give the source a new id",
+                     (long long)a->source->id, (unsigned long long)number, (long long)(next - 1));
 }
 
 static int run_append(void *arg) {
@@ -189,10 +193,17 @@ static int run_append(void *arg) {
     rc = cnk_log_check(log, &batch, CNK_WAL_TERM_OWNED, -1, false, &append, &index, &a->offset);
     append.entry.index = cnk_wal_stream_state(a->log->stream)->last_index + 1;
     append.entry.term = CNK_WAL_TERM_OWNED;
+    const uint64_t next = a->source ? number_of(a) + (uint64_t)batch.last_offset_delta + 1 : 0;
+    if (rc == 0 && a->source) cnk_log_source_stamp(next, &append.entry);
     if (rc == 0) rc = cnk_wal_append(a->log->stream, &append.entry, &append.payload);
-    if (rc == 0) cnk_log_appended(log, &append.entry);
-    if (rc == 0 || rc == CHRONIK_EAGAIN) return rc;
-    return cnk_wal_explain(a->log->wal, cnk_log_stream_id(log), rc, a->err);
+    if (rc) return rc == CHRONIK_EAGAIN ? rc : cnk_wal_explain(a->log->wal, cnk_log_stream_id(log), rc, a->err);
+
+    cnk_log_appended(log, &append.entry);
+    if (a->source) {
+        cnk_log_source_appended(log, &append.entry);
+        cnk_log_source_record(log, a->source->id, next);
+    }
+    return 0;
 }
 
 static int64_t wall_ms(void) {

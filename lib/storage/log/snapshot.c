@@ -8,6 +8,7 @@
  *           i64 id · i16 epoch · u8 batches (up to 5) · u8 flags (0) · i64 first offset of its open transaction (-1: none)
  *           from version 2 on: i32 epoch of the coordinator (-1: no marker) · i64 offset, i64 timestamp of the newest batch or marker
  *           then each batch, the oldest first: i32 first sequence · i32 last sequence · i64 base offset · i64 timestamp
+ *           In a chronik_log, the newest batch's timestamp may hold the upper bits of its numbers (sources.c)
  *       u32 count of aborted transactions, then each: i64 producer id · i64 first offset · i64 last offset
  *           · i64 last stable offset at its end
  *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`, which earlier releases refuse anyway
@@ -93,10 +94,11 @@ int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
             cnk_write_le64(out, (uint64_t)p->committed.timestamp);
         }
         for (size_t i = 0; i < p->committed.count; i++) {
+            const bool is_marked = p->next_number && i + 1 == p->committed.count;
             cnk_write_le32(out, (uint32_t)p->committed.batch[i].first_sequence);
             cnk_write_le32(out, (uint32_t)p->committed.batch[i].last_sequence);
             cnk_write_le64(out, (uint64_t)p->committed.batch[i].base_offset);
-            cnk_write_le64(out, (uint64_t)p->committed.batch[i].timestamp);
+            cnk_write_le64(out, (uint64_t)(is_marked ? cnk_log_source_mark(p) : p->committed.batch[i].timestamp));
         }
     }
     const size_t gone = aborted_gone(log);
@@ -186,6 +188,7 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
                              (unsigned long long)index);
         /* Not `appended`: the state may be of a moment when an epoch that is gone had taken the place of this one's. */
         cnk_log_received(log, &place.entry);
+        if (log->segments) cnk_log_source_appended(log, &place.entry);
         if (index <= commit_index) cnk_log_committed(log, index);
     }
     return 0;
@@ -274,7 +277,9 @@ static int read_producer(cnk_log *log, cnk_reader *r, uint16_t version) {
         w.offset = w.batch[w.count - 1].base_offset;
         w.timestamp = w.batch[w.count - 1].timestamp;
     }
-    return r->error != 0 ? CHRONIK_ECORRUPT : cnk_log_producer_restore(log, id, &w);
+    const int rc = r->error != 0 ? CHRONIK_ECORRUPT : cnk_log_producer_restore(log, id, &w);
+    if (rc == 0 && log->segments) cnk_log_source_restore(log, id);
+    return rc;
 }
 
 static int read_aborted(cnk_log *log, cnk_reader *r) {
