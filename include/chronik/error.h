@@ -2,7 +2,8 @@
  *
  * Every function that can fail returns 0 (or a count) on success and a negative CHRONIK_E* on failure. Where a
  * caller may want more, the function takes an optional `chronik_error *` (NULL: not wanted), owned by the caller and
- * filled on failure only. Output parameters come last, are named `ret_…` and stay untouched on failure.
+ * filled on failure only. Output parameters come last, are named `ret_…` and stay untouched on failure. A NULL
+ * output is ignored, or refused with EINVAL.
  *
  * Threads: everything here may be called from any thread. */
 #ifndef CHRONIK_ERROR_H

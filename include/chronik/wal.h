@@ -77,8 +77,8 @@ CHRONIK_API int chronik_wal_stream_range(chronik_wal *wal, uint64_t stream, chro
 CHRONIK_API int chronik_wal_stream_next(chronik_wal *wal, uint64_t after, chronik_error *err, uint64_t *ret_stream);
 
 /* Appends an entry of len bytes (copied; at most 256 MiB, and a quarter of the budget) and gives its index, dense from 1.
- * It is not durable yet. Waits while the log is over its budget, or answers EAGAIN with CHRONIK_WAL_NO_WAIT.
- * EFULL: only a trim can make room; see CHRONIK_WAL_SAY_FULL.
+ * ret_index may be NULL. The entry is not durable yet. Waits while the log is over its budget, or answers EAGAIN with
+ * CHRONIK_WAL_NO_WAIT. EFULL: only a trim can make room; see CHRONIK_WAL_SAY_FULL.
  * ENOTFOUND, ETOOLARGE, ENOSPC, EFENCED, ENOMEM. EIO: the next file cannot be made now, though the disk has room. */
 CHRONIK_API int chronik_wal_append(chronik_wal *wal, uint64_t stream, const void *data, size_t len, chronik_error *err,
                                    uint64_t *ret_index);

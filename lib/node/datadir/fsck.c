@@ -255,7 +255,6 @@ int chronik_fsck(const char *data_dir, unsigned flags, void (*line)(void *arg, c
     int rc = chronik_io_posix_new(NULL, err, &io);
     if (rc) return rc;
     rc = check(io, data_dir, flags, &t, &own);
-    if (rc && err) *err = own;
     chronik_io_posix_free(io);
-    return rc;
+    return cnk_error_if_failed(err, rc, &own);
 }

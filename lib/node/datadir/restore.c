@@ -417,13 +417,15 @@ static int restore_configured(const chronik_config *config, const char *url, int
     directory d = {.r = {.conf = cnk_config_conf(config), .line = line, .arg = arg, .at_ms = at_ms}};
     if (!url && (!cnk_store_wanted(d.r.conf) || cnk_store_url_of(d.r.conf, configured, sizeof configured)))
         return cnk_error(err, CHRONIK_EINVAL, 0, "name the object store that has the backup");
-    int rc = chronik_io_posix_new(NULL, err, &io);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int rc = chronik_io_posix_new(NULL, &why, &io);
     d.r.io = io;
-    if (!rc) rc = recover_if_empty(&d, url ? url : configured, err);
+    if (!rc) rc = recover_if_empty(&d, url ? url : configured, &why);
     if (!rc && has_data(&d))
-        rc = cnk_error(err, CHRONIK_EEXIST, 0, "%s has data: restore into an empty data.dir", d.r.path);
+        rc = cnk_error(&why, CHRONIK_EEXIST, 0, "%s has data: restore into an empty data.dir", d.r.path);
     chronik_io_posix_free(io);
-    return rc;
+    return cnk_error_if_failed(err, rc, &why);
 }
 
 int chronik_store_restore(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),

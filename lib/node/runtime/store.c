@@ -42,7 +42,10 @@ const char *cnk_runtime_time_text(int64_t ms, char ret_text[CNK_TIME_TEXT]) {
 int chronik_store_open(const chronik_config *config, const char *url, chronik_error *err, chronik_store **ret_store) {
     CNK_DEFER_CANCEL();
     if (!ret_store) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_store must not be NULL");
-    return cnk_store_handle_open(config ? cnk_config_conf(config) : NULL, url, err, ret_store);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_store_handle_open(config ? cnk_config_conf(config) : NULL, url, &why, ret_store);
+    return cnk_error_if_failed(err, rc, &why);
 }
 
 static int open_to_look(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
@@ -63,19 +66,21 @@ static int open_to_look(const chronik_config *config, const char *url, void (*li
 int chronik_store_check(const chronik_config *config, const char *url, void (*line)(void *arg, const char *text),
                         void *arg, chronik_error *err) {
     CNK_DEFER_CANCEL();
+
+    chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store store = {0};
     uint64_t nonce;
-    int rc = open_to_look(config, url, line, arg, err, &store);
-    if (rc) return rc;
+    int rc = open_to_look(config, url, line, arg, &why, &store);
+    if (rc) return cnk_error_if_failed(err, rc, &why);
     chronik_io *io = NULL;
-    rc = chronik_io_posix_new(NULL, err, &io);
+    rc = chronik_io_posix_new(NULL, &why, &io);
     if (!rc) {
         io->entropy(io->entropy_self, &nonce, sizeof nonce);
-        rc = cnk_store_check(&store, nonce, line, arg, err);
+        rc = cnk_store_check(&store, nonce, line, arg, &why);
     }
     chronik_io_posix_free(io);
     cnk_store_close(&store);
-    return rc;
+    return cnk_error_if_failed(err, rc, &why);
 }
 
 /* `newest`: no other directory has a later one. `verifier` may be NULL. Returns 1 if it is the copy of a damaged directory. */
@@ -169,27 +174,29 @@ static int show_newest(const cnk_store *store, const cnk_backup_copies *copies, 
 int chronik_store_backup(const chronik_config *config, const char *url, int verify,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     CNK_DEFER_CANCEL();
+
+    chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store store = {0};
     cnk_backup_copies copies = {0};
-    int rc = open_to_look(config, url, line, arg, err, &store);
-    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, err);
+    int rc = open_to_look(config, url, line, arg, &why, &store);
+    if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &why);
 
     cnk_backup_verifier verifier = {
         .store = store.ops, .store_self = store.self, .line = line, .arg = arg, .marks = true};
     bool damaged = false;
-    if (!rc) rc = show_newest(&store, &copies, verify ? &verifier : NULL, line, arg, err, &damaged);
+    if (!rc) rc = show_newest(&store, &copies, verify ? &verifier : NULL, line, arg, &why, &damaged);
     for (size_t i = 0; !rc && verify && i < copies.listed; i++) {
         const cnk_backup_copy *c = &copies.at[i];
-        if (is_current(&copies, c)) rc = cnk_backup_segments_check(store.ops, store.self, c, line, arg, err);
+        if (is_current(&copies, c)) rc = cnk_backup_segments_check(store.ops, store.self, c, line, arg, &why);
     }
-    if (!rc) rc = show_kept(&store, &copies, verify ? &verifier : NULL, line, arg, err);
+    if (!rc) rc = show_kept(&store, &copies, verify ? &verifier : NULL, line, arg, &why);
     if (!rc && verify && damaged)
-        rc = cnk_error(err, CHRONIK_ECORRUPT, 0,
+        rc = cnk_error(&why, CHRONIK_ECORRUPT, 0,
                        "the backup was made of a damaged data directory. " CNK_BACKUP_SEE_DAMAGE);
     cnk_backup_verifier_free(&verifier);
     cnk_free(copies.at);
     cnk_store_close(&store);
-    return rc;
+    return cnk_error_if_failed(err, rc, &why);
 }
 
 /* ---- the node's ------------------------------------------------------------------------------------------------------ */

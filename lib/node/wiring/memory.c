@@ -174,6 +174,7 @@ static int node_new(const chronik_config *config, size_t loop_count, chronik_que
                     chronik_node **ret_node) {
     CNK_DEFER_CANCEL();
     if (!config) return cnk_error(err, CHRONIK_EINVAL, 0, "a node needs a config");
+    if (!ret_node) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_node must not be NULL");
     if (cnk_queue_forked(queue)) return cnk_runtime_forked(err);
     chronik_node *node = cnk_calloc(1, sizeof *node);
     if (!node) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
@@ -202,12 +203,11 @@ int chronik_node_new(const chronik_config *config, chronik_queue *queue, chronik
 int chronik_node_new_on(const chronik_config *config, const chronik_io *io, const chronik_loop *const *loops,
                         size_t loop_count, chronik_queue *queue, chronik_error *err, chronik_node **ret_node) {
     if (!loops || !loop_count) return cnk_error(err, CHRONIK_EINVAL, 0, "at least one loop is needed");
-    chronik_node *node;
-    int rc = node_new(config, loop_count, queue, err, &node);
+    const int rc = node_new(config, loop_count, queue, err, ret_node);
     if (rc) return rc;
+    chronik_node *node = *ret_node;
     node->rt.io = io;
     for (size_t i = 0; i < loop_count; i++)
         node->rt.shards[i].loop = node->threads[i].host_loop = node->loops[i] = loops[i];
-    *ret_node = node;
     return 0;
 }

@@ -80,6 +80,12 @@ int cnk_error_because(chronik_error *err, int code, const chronik_error *why) {
     return code;
 }
 
+int cnk_error_if_failed(chronik_error *err, int result, const chronik_error *why) {
+    if (result >= 0) return result;
+    return why->text[0] ? cnk_error_because(err, result, why)
+                        : cnk_error(err, result, 0, "%s", chronik_strerror(result));
+}
+
 int cnk_error_from_errno(int sys_errno) {
     switch (sys_errno) {
     case ENOSPC:

@@ -241,6 +241,7 @@ void cnk_event_loop_free(cnk_event_loop *loop) {
 
 int chronik_io_event_new(struct event_base *base, chronik_error *err, chronik_io_event **ret_event) {
     if (!base) return cnk_error(err, CHRONIK_EINVAL, 0, "chronik_io_event_new needs an event_base");
+    if (!ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_event must not be NULL");
     cnk_event_loop *loop = NULL;
     int rc = cnk_event_loop_new(base, err, &loop);
     if (rc == 0) *ret_event = (chronik_io_event *)(void *)loop;

@@ -46,6 +46,8 @@ int chronik_raft_init(void *memory, size_t bytes, const chronik_raft_options *o,
     chronik_raft *g = memory;
     if (memory == NULL || capacity_of(bytes) == 0)
         return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a raft group");
+    if (o == NULL || ret_group == NULL)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "options and ret_group must not be NULL");
     if (!options_valid(o))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the options of a raft group contradict each other");
     memset(g, 0, bytes);

@@ -76,10 +76,12 @@ int chronik_log_store_set(chronik_log *log, chronik_store *store, const char *pr
     if (!log) return cnk_error(err, CHRONIK_EINVAL, 0, "no log is given");
     int rc = cnk_wal_forked(log->wal, err);
     if (rc) return rc;
+
+    chronik_error why = CHRONIK_ERROR_INIT;
     pthread_mutex_lock(&log->archiving);
-    rc = set_store(log, store, prefix ? prefix : "", err);
+    rc = set_store(log, store, prefix ? prefix : "", &why);
     pthread_mutex_unlock(&log->archiving);
-    return rc;
+    return cnk_error_if_failed(err, rc, &why);
 }
 
 /* ---- making a segment ----------------------------------------------------------------------------------------------- */
@@ -289,8 +291,10 @@ int chronik_log_archive(chronik_log *log, int64_t offset, chronik_error *err) {
     int64_t end = 0;
     int rc = chronik_log_find(log, offset, err, &end);
     if (rc) return rc;
+
+    chronik_error why = CHRONIK_ERROR_INIT;
     pthread_mutex_lock(&log->archiving);
-    rc = archive(log, end, err);
+    rc = archive(log, end, &why);
     pthread_mutex_unlock(&log->archiving);
-    return rc;
+    return cnk_error_if_failed(err, rc, &why);
 }

@@ -493,9 +493,11 @@ int chronik_wal_fsck(const char *dir, unsigned flags, void (*line)(void *arg, co
     chronik_file *lock = NULL;
     int code = chronik_io_posix_new(NULL, err, &io);
     if (code) return code;
-    code = cnk_wal_lock_node(io, dir, err, &lock);
-    if (code >= 0) code = cnk_wal_fsck_locking(io, dir, flags, NULL, line, arg, err);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    code = cnk_wal_lock_node(io, dir, &why, &lock);
+    if (code >= 0) code = cnk_wal_fsck_locking(io, dir, flags, NULL, line, arg, &why);
     io->disk_ops->close(io->disk, lock);
     chronik_io_posix_free(io);
-    return code;
+    return cnk_error_if_failed(err, code, &why);
 }

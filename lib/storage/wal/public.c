@@ -581,7 +581,7 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     if (code == 0) code = start_thread(w);
     if (code == 0) merge_small_files(w);
     if (code) {
-        if (err && !err->code) (void)cnk_error(err, code, 0, "%s: %s", dir, chronik_strerror(code));
+        if (err && err->code != code) (void)cnk_error(err, code, 0, "%s: %s", dir, chronik_strerror(code));
         chronik_wal_close(w);
         return code;
     }
@@ -591,7 +591,9 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
 
 int chronik_wal_open(const char *dir, const chronik_wal_options *options, chronik_error *err, chronik_wal **ret_wal) {
     if (!dir || !ret_wal) return cnk_error(err, CHRONIK_EINVAL, 0, "no directory is given, or no place for the log");
-    return open_wal(dir, options, false, err, ret_wal);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    return cnk_error_if_failed(err, open_wal(dir, options, false, &why, ret_wal), &why);
 }
 
 int cnk_wal_open_lossy(const char *dir, const chronik_wal_options *options, chronik_error *err, chronik_wal **ret_wal) {
@@ -753,7 +755,7 @@ int chronik_wal_append(chronik_wal *wal, uint64_t stream, const void *data, size
                          (unsigned long long)wal->entry_bytes_max);
     call c = {.stream = stream, .data = data, .len = len, .crc = cnk_crc32c(0, data, len), .err = err};
     int code = call_append(wal, &c, run_append);
-    if (code == 0) *ret_index = c.index;
+    if (code == 0 && ret_index) *ret_index = c.index;
     return code;
 }
 
@@ -778,14 +780,17 @@ int chronik_wal_sync(chronik_wal *wal, chronik_error *err) {
 int chronik_wal_read(chronik_wal *wal, uint64_t stream, uint64_t index, void *buf, size_t size, chronik_error *err,
                      size_t *ret_len) {
     if (!wal || (size && !buf)) return cnk_error(err, CHRONIK_EINVAL, 0, "no log is given, or no buffer");
+    if (!ret_len) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_len must not be NULL");
     if (cnk_forked(wal->process)) return refuse(wal, err);
     call c = {.stream = stream, .index = index, .buf = buf, .len = size, .err = err};
     int code = call_wait(wal, &c, run_find);
     if (code == 0 && c.file) {
         CNK_DEFER_CANCEL();
         uint8_t *whole = size >= c.last ? buf : cnk_malloc((size_t)c.last);
-        code = whole ? cnk_wal_file_read(c.file, c.file_pos, (uint32_t)c.last, c.crc, whole, err) : CHRONIK_ENOMEM;
-        if (code == 0 && whole != buf) memcpy(buf, whole, size);
+        chronik_error why = CHRONIK_ERROR_INIT;
+        code = whole ? cnk_wal_file_read(c.file, c.file_pos, (uint32_t)c.last, c.crc, whole, &why) : CHRONIK_ENOMEM;
+        code = cnk_error_if_failed(err, code, &why);
+        if (code == 0 && whole != buf && size > 0) memcpy(buf, whole, size);
         if (whole != buf) cnk_free(whole);
         cnk_wal_file_unpin(c.file);
     }
