@@ -226,7 +226,10 @@ typedef struct chronik_node chronik_node;
 /* Opens a data directory, made where it is missing, and returns when the node is ready: chronik_node_new, _start and _wait_ready
  * in one call. It opens no port, unless the settings say `kafka.enable`, `true` or `http.enable`, `true`.
  * settings: NULL, or name, value, name, value, …, NULL: options of chronik.toml(5). queue: as below. EBUSY: another node has the
- * directory; with `shared`, `true` in each, several processes can open it. EINVAL, ECORRUPT, EIO, ENOSPC, ENOMEM. */
+ * directory; with `shared`, `true` in each, several processes can open it. EINVAL, ECORRUPT, EIO, ENOSPC, ENOMEM.
+ *
+ * A node of a cluster waits for the other nodes. The setting `open.timeout.ms` limits the wait for readiness; its default, 0, is
+ * no limit. Only this function takes it. ETIMEDOUT: the node is stopped again, and the text says why it was not ready. */
 CHRONIK_API int chronik_node_open(const char *data_dir, const char *const *settings, chronik_queue *queue,
                                   chronik_error *err, chronik_node **ret_node);
 
@@ -241,7 +244,8 @@ CHRONIK_API int chronik_node_new(const chronik_config *config, chronik_queue *qu
 CHRONIK_API int chronik_node_start(chronik_node *node, chronik_error *err);
 
 /* Waits until the node is ready: 0; or why it will never be: as FAILED says, ESHUTDOWN; or ETIMEDOUT. timeout_ms -1: for
- * ever. Takes no event from the queue. Not on a thread that runs a loop of the node's. */
+ * ever. After a timeout, the text says what the node waits for. Takes no event from the queue. Not on a thread that runs
+ * a loop of the node's. */
 CHRONIK_API int chronik_node_wait_ready(chronik_node *node, int timeout_ms, chronik_error *err);
 
 /* Starts to stop: new connections and calls are refused, requests under way may end within deadline_ms (-1: the option

@@ -46,6 +46,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/conf/paths.h"
+#include "platform/conf/setting.h"
 #include "platform/io/event.h"
 #include "platform/io/gate.h"
 #include "platform/io/lossy.h"
@@ -295,13 +296,7 @@ static int start_on_host(chronik_node *node, chronik_error *err) {
     return rc;
 }
 
-int chronik_node_start(chronik_node *node, chronik_error *err) {
-    CNK_DEFER_CANCEL();
-    if (!node) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
-    if (cnk_forked(node->rt.process)) return cnk_runtime_forked(err);
-    if (atomic_load(&node->rt.state) != CNK_RUNTIME_NEW)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "the node has been started already");
-    if (node->rt.proxy) return cnk_shared_client_start(&node->rt, err);
+static int start_here(chronik_node *node, chronik_error *err) {
     const chronik_io *host_io = node->rt.io;
     int rc = take_world(node, err);
     if (!rc) rc = node->host_loops ? start_on_host(node, err) : start_own(node, err);
@@ -310,6 +305,18 @@ int chronik_node_start(chronik_node *node, chronik_error *err) {
     if (node->rt.io) close_world(node);
     node->rt.io = host_io;
     return rc;
+}
+
+int chronik_node_start(chronik_node *node, chronik_error *err) {
+    CNK_DEFER_CANCEL();
+    if (!node) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    if (cnk_forked(node->rt.process)) return cnk_runtime_forked(err);
+    if (atomic_load(&node->rt.state) != CNK_RUNTIME_NEW)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the node has been started already");
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = node->rt.proxy ? cnk_shared_client_start(&node->rt, &why) : start_here(node, &why);
+    return cnk_error_if_failed(err, rc, &why);
 }
 
 /* ---- waiting, freeing -------------------------------------------------------------------------------------------- */
@@ -338,13 +345,10 @@ int chronik_node_wait_ready(chronik_node *node, int timeout_ms, chronik_error *e
     pthread_mutex_lock(&node->rt.mutex);
     while (!node->rt.ready_known && wait_changed(node, timeout_ms < 0 ? NULL : &until)) {
     }
-    int rc = node->rt.ready_known ? node->rt.ready_code : CHRONIK_ETIMEDOUT;
-    if (rc && node->rt.ready_known && node->rt.ready_error.code && err)
-        *err = node->rt.ready_error;
-    else if (rc)
-        cnk_error(err, rc, 0, "%s", chronik_strerror(rc));
+    const bool is_known = node->rt.ready_known;
+    const int rc = is_known ? cnk_error_if_failed(err, node->rt.ready_code, &node->rt.ready_error) : 0;
     pthread_mutex_unlock(&node->rt.mutex);
-    return rc;
+    return is_known ? rc : cnk_node_explain_wait(node, err);
 }
 
 int chronik_node_wait_stopped(chronik_node *node, int timeout_ms) {
@@ -428,11 +432,19 @@ static int turn_off(chronik_config *config, cnk_conf_id listener, chronik_error 
     return chronik_config_set(config, cnk_conf_option_at(listener)->name, "false", err);
 }
 
-static int configure(chronik_config *config, const char *data_dir, const char *const *settings, chronik_error *err) {
+/* It is no option of the node, because all other ways to start one can limit their own wait. */
+static const cnk_conf_option open_timeout = {
+    .name = "open.timeout.ms", .type = CNK_CONF_MS, .fallback = "0", .max = INT32_MAX, .unit = "", .others = ""};
+
+static int configure(chronik_config *config, const char *data_dir, const char *const *settings, chronik_error *err,
+                     int64_t *ret_timeout_ms) {
     int rc = chronik_config_set(config, "data.dir", data_dir, err);
     for (; settings && settings[0] && !rc; settings += 2) {
         if (!settings[1]) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", settings[0]);
-        rc = chronik_config_set(config, settings[0], settings[1], err);
+        if (cnk_conf_setting_is(&open_timeout, settings[0]))
+            rc = cnk_conf_setting_parse(&open_timeout, settings[1], err, ret_timeout_ms);
+        else
+            rc = chronik_config_set(config, settings[0], settings[1], err);
     }
     if (!rc) rc = turn_off(config, CNK_CONF_KAFKA_ENABLE, err);
     return rc ? rc : turn_off(config, CNK_CONF_HTTP_ENABLE, err);
@@ -443,14 +455,15 @@ int chronik_node_open(const char *data_dir, const char *const *settings, chronik
     if (!data_dir || !ret_node) return cnk_error(err, CHRONIK_EINVAL, 0, "a node needs a data directory");
     chronik_config *config = NULL;
     chronik_node *node = NULL;
+    int64_t timeout_ms = 0;
     int rc = chronik_config_new(&config);
     if (rc) return cnk_error(err, rc, 0, "out of memory");
-    rc = configure(config, data_dir, settings, err);
+    rc = configure(config, data_dir, settings, err, &timeout_ms);
     if (!rc) rc = chronik_node_new(config, queue, err, &node);
     chronik_config_free(config);
     if (!rc) node->no_space.gives_up = true; /* the caller has no node yet that it could stop */
     if (!rc) rc = chronik_node_start(node, err);
-    if (!rc) rc = chronik_node_wait_ready(node, -1, err);
+    if (!rc) rc = chronik_node_wait_ready(node, timeout_ms > 0 ? (int)timeout_ms : -1, err);
     if (rc)
         chronik_node_free(node);
     else

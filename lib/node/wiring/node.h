@@ -120,7 +120,8 @@ struct chronik_node {
 
     /* under `rt.mutex` */
     bool opening_failed;
-    bool orphaned; /* freed by its owner, while a host's loop runs it */
+    chronik_error bootstrap_wait; /* waiting.c: why the node waits for its cluster to begin; code 0: it does not */
+    bool orphaned;                /* freed by its owner, while a host's loop runs it */
     chronik_post orphan_post;
     node_stopper stopper;
 };

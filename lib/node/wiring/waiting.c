@@ -3,8 +3,10 @@
  *
  * /health lacks the header with the cluster's id, so chronik-ctl sends this node no key.
  *
- * Owner: shard 0's thread; for a stalled start, the thread of start_watch.c. */
+ * Owner: shard 0's thread; for a stalled start, the thread of start_watch.c. Any thread may ask for the reason of a wait. */
 #include "node/wiring/waiting.h"
+
+#include <string.h>
 
 #include "node/api/dispatch.h"
 #include "node/runtime/state.h"
@@ -12,6 +14,7 @@
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
+#include "platform/problem/list.h"
 
 enum { TURN_NS = 10000000, LAST_TURNS = 10 /* for requests that are under way at the end */ };
 
@@ -73,9 +76,18 @@ static void run_loop(const waiting *w) {
     cnk_event_loop_run(w->loop);
 }
 
+/* A NULL reason: the bootstrap has ended. */
+static void publish_reason(chronik_node *node, const char *reason) {
+    pthread_mutex_lock(&node->rt.mutex);
+    cnk_error(&node->bootstrap_wait, reason ? CHRONIK_ETIMEDOUT : 0, 0, "timed out: %s", reason ? reason : "");
+    pthread_mutex_unlock(&node->rt.mutex);
+}
+
 static void turn(cnk_bootstrap_wait *wait) {
     waiting *w = CNK_CONTAINER(wait, waiting, wait);
     const cnk_transport *transport = &w->node->transport;
+    if (!w->is_stalled) publish_reason(w->node, wait->reason);
+
     for (const transport_listener *l = transport->listeners; l < transport->listeners + transport->listener_count; l++)
         for (int i = 0; l->kind == LISTENER_HTTP && i < TRANSPORT_ACCEPTS_MAX; i++) {
             int fd;
@@ -131,7 +143,9 @@ int cnk_node_bootstrap(chronik_node *node, chronik_error *err) {
     if (node->rt.peer_count == 0 || node->rt.identity.founding.stage == CNK_FOUND_BEGUN)
         return cnk_transport_bootstrap(&node->transport, NULL, err);
     waiting w = {.wait = {.turn = turn, .reason = "the node looks for its cluster"}, .node = node};
-    return serve_on_own_loop(&w, err);
+    const int rc = serve_on_own_loop(&w, err);
+    publish_reason(node, NULL);
+    return rc;
 }
 
 void cnk_node_answer_stalled(chronik_node *node, bool (*is_stalled)(void *arg), void *arg) {
@@ -140,4 +154,28 @@ void cnk_node_answer_stalled(chronik_node *node, bool (*is_stalled)(void *arg), 
                  .is_stalled = is_stalled,
                  .arg = arg};
     (void)serve_on_own_loop(&w, NULL);
+}
+
+static void take_first_obstacle(void *arg, const cnk_problem *p) {
+    chronik_error *why = arg;
+    const bool is_stall = strcmp(p->code, cnk_problem_of_kind(CNK_PROBLEM_START_STALLED).code) == 0;
+    if (!why->code && (p->severity == CNK_SEVERITY_ERROR || is_stall))
+        cnk_error(why, CHRONIK_ETIMEDOUT, 0, "timed out: %s. %s", p->cause, p->remedy);
+}
+
+int cnk_node_explain_wait(chronik_node *node, chronik_error *err) {
+    pthread_mutex_lock(&node->rt.mutex);
+    chronik_error why = node->bootstrap_wait;
+    pthread_mutex_unlock(&node->rt.mutex);
+
+    if (!why.code) cnk_problems_each(node->rt.problems, take_first_obstacle, &why);
+    if (why.code) return cnk_error_because(err, CHRONIK_ETIMEDOUT, &why);
+
+    const char *reason = "the node is still starting";
+    if (atomic_load(&node->rt.state) == CNK_RUNTIME_NEW)
+        reason = "the node has not been started";
+    else if (atomic_load(&node->client.running) && node->rt.peer_count > 0)
+        reason = "the node needs a majority of its cluster to catch up. Start the other nodes. If they run, ask one "
+                 "for 'chronikd cluster status'";
+    return cnk_error(err, CHRONIK_ETIMEDOUT, 0, "timed out: %s", reason);
 }
