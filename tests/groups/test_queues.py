@@ -252,6 +252,7 @@ def test_dead_letters_wait_for_their_topic(d):
         )
         for (_, value, headers), reason in ((deleted, b'deleted'), (large, b'max.message.bytes')):
             assert value is None and reason in headers['__dlq.errors.copy.failure']
+        assert q.leader() != b.kafka or b.says('the dead letter of offset 2 has no copy of its record')
         until(lambda: q.progress() == (3, 0))
         q.configure(errors_deadletterqueue_topic_name='dlq.closed')
         assert q.c.create_topic('dlq.closed', replication=-1) == 0

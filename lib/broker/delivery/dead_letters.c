@@ -1,6 +1,8 @@
 /* See dead_letters.h, and the rule J6 in README.md. A queue has one batch of letters under way.
  *
  *   choose the records ─► their ARCHIVING is committed ─► check the topic ─► read ─► build ─► produce ─► archive
+ *                                                              ▲                     │ a queue's job does not fit
+ *                                                              └── raise its limit ◄─┘
  *
  * After any failure the records stay ARCHIVING, and all steps begin again after a pause. The group may be deleted or
  * reset during that pause, so the next try first checks the state's opener. */
@@ -9,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/admin/op_configs.h"
 #include "broker/delivery/bugs.h"
 #include "broker/delivery/letter_batch.h"
 #include "broker/delivery/letter_rights.h"
@@ -19,10 +22,12 @@
 #include "broker/shard/rights.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/retention_group.h"
 
 #define TEXT(s) s, sizeof(s) - 1
 enum { TIMEOUT_MS = 10000, READ_BYTES = 1 << 20 };
 enum { HEADERS_BYTES_MAX = 64 << 10 }; /* that a letter adds to its record */
+enum { LIMIT_SETTING = CNK_LETTER_TOPIC_SETTINGS - 1 };
 
 static const cnk_context as_broker = {.anywhere = CNK_ANYWHERE_BROKER};
 
@@ -32,6 +37,7 @@ typedef struct cnk_letters {
     uint64_t verify;        /* the queue's call that must find its opener; 0: none */
     bool started;
     char target[CNK_TOPIC_NAME_MAX + 1];
+    uint32_t topic_bytes_max; /* its limit, for which the batch is built */
     cnk_letter_batch batch;
     cnk_turn turn;
     int error; /* the job's */
@@ -41,7 +47,9 @@ typedef struct cnk_letters {
     cnk_context creator;
     cnk_create_topics create;
     cnk_create_topic created;
-    cnk_letter_topic options; /* of `created` */
+    cnk_alter_configs alter;
+    cnk_alter_topic altered;
+    cnk_letter_topic options; /* of `created` or `altered` */
 } letters;
 
 /* ---- the end of a batch ----------------------------------------------------------------------------------------- */
@@ -132,6 +140,8 @@ static int64_t build_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
+static void raise_limit_or_produce(letters *l);
+
 static void built(chronik_job *job) {
     letters *l = CNK_CONTAINER(job, letters, turn.job);
     cnk_turn_end(l->queue->shard);
@@ -141,6 +151,8 @@ static void built(chronik_job *job) {
         letters_free(l);
     else if (l->error != 0)
         fail(l, l->error, l->error == CHRONIK_ETOOLARGE ? "raise its max.message.bytes" : NULL);
+    else if (l->batch.uncopied_bytes > 0)
+        raise_limit_or_produce(l);
     else
         produce(l);
 }
@@ -184,7 +196,7 @@ size_t cnk_delivery_letter_topic(const cnk_shard *shard, uint32_t job_bytes_max,
     snprintf(ret->bytes_max, sizeof ret->bytes_max, "%d", needed < INT32_MAX ? (int)needed : INT32_MAX);
     ret->settings[0] = (cnk_topic_setting){{TEXT(CNK_TOPIC_TAKES_LETTERS)}, {TEXT("true")}};
     ret->settings[1] = (cnk_topic_setting){{TEXT("cleanup.policy")}, {TEXT("delete")}};
-    ret->settings[2] = (cnk_topic_setting){{TEXT("max.message.bytes")}, cnk_text_of(ret->bytes_max)};
+    ret->settings[LIMIT_SETTING] = (cnk_topic_setting){{TEXT("max.message.bytes")}, cnk_text_of(ret->bytes_max)};
     if (!usual) usual = cnk_topic_option_find("max.message.bytes", strlen("max.message.bytes"))->default_value;
     return CNK_LETTER_TOPIC_SETTINGS - (strtoll(usual, NULL, 10) >= needed);
 }
@@ -219,8 +231,68 @@ static void create_topic(letters *l) {
     if (rc != CNK_PENDING) created(&l->create);
 }
 
+bool cnk_delivery_letter_limit_follows(const cnk_meta_topic *jobs, cnk_text group) {
+    const char *keeper = cnk_meta_retention_group(jobs);
+    return keeper && cnk_text_is(group, keeper);
+}
+
+static void raised(cnk_alter_configs *op) {
+    letters *l = CNK_CONTAINER(op, letters, alter);
+    char text[CNK_DELIVERY_WHY_BYTES];
+    if (l->altered.error != 0) {
+        snprintf(text, sizeof text, "raise its max.message.bytes to %s. The broker could not: %.140s",
+                 l->options.bytes_max,
+                 l->altered.error_text[0] ? l->altered.error_text : chronik_strerror(l->altered.error));
+        fail(l, l->altered.error, text);
+        return;
+    }
+
+    snprintf(text, sizeof text, "max.message.bytes of topic %s is raised to %s, so that dead letters keep their jobs",
+             l->target, l->options.bytes_max);
+    if (l->queue->p) cnk_delivery_notice(l->queue, 0, text);
+    try_later(l);
+}
+
+/* Fills l->options, and returns whether the topic's limit is below that of the queue. The job may be older than a lower
+ * limit of its own topic. */
+static bool is_limit_behind(letters *l) {
+    const cnk_share_queue *q = l->queue;
+    const cnk_meta_topic *jobs = cnk_meta_topic_any_by_id(q->shard->image, &q->p->topic_id);
+    if (!jobs || !cnk_delivery_letter_limit_follows(jobs, q->group)) return false;
+
+    const uint32_t most = jobs->settings.max_message_bytes;
+    (void)cnk_delivery_letter_topic(q->shard, most > l->batch.uncopied_bytes ? most : l->batch.uncopied_bytes,
+                                    &l->options);
+    return strtoll(l->options.bytes_max, NULL, 10) > l->topic_bytes_max;
+}
+
+/* The first letter was built without its record. */
+static void raise_limit_or_produce(letters *l) {
+    static const uint8_t set = CNK_CHANGE_SET;
+    if (!is_limit_behind(l)) {
+        char text[CNK_DELIVERY_WHY_BYTES];
+        snprintf(text, sizeof text,
+                 "the dead letter of offset %lld has no copy of its record. Raise max.message.bytes of topic %s",
+                 (long long)l->batch.letters[0].offset, l->target);
+        cnk_delivery_notice(l->queue, CHRONIK_EMESSAGETOOLARGE, text);
+        produce(l);
+        return;
+    }
+
+    l->altered = (cnk_alter_topic){.name = cnk_text_of(l->target),
+                                   .settings = &l->options.settings[LIMIT_SETTING],
+                                   .changes = &set,
+                                   .setting_count = 1};
+    l->alter = (cnk_alter_configs){
+        .context = &as_broker, .timeout_ms = TIMEOUT_MS, .topics = &l->altered, .topic_count = 1, .done = raised};
+    const int rc = cnk_broker_alter_configs(l->queue->shard, &l->alter);
+    if (rc < 0) l->altered.error = rc;
+    if (rc != CNK_PENDING) raised(&l->alter);
+}
+
 static void send_to(letters *l, const cnk_meta_topic *topic, bool copy) {
     const uint32_t most = topic->settings.max_message_bytes;
+    l->topic_bytes_max = most;
     l->part.route = (cnk_route){.topic_id = topic->id, .partition = l->batch.partition % topic->partition_count};
     /* A codec makes random data a little larger. */
     l->batch.bytes_max = topic->settings.codec == CNK_TOPIC_CODEC_PRODUCER ? most : most - most / 16;

@@ -109,11 +109,14 @@ static int add(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_
     return rc;
 }
 
-static int add_copy(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_letter *letter, source *s) {
+static int add_copy(cnk_batch_builder *builder, cnk_letter_batch *b, const cnk_letter *letter, source *s) {
     const char *failure = source_seek(s, letter->offset);
     if (s->status == CHRONIK_ENOMEM) return s->status;
     const int rc = add(builder, b, letter, failure ? NULL : &s->record, failure);
-    return rc == CHRONIK_ETOOLARGE && builder->count == 0 ? add(builder, b, letter, NULL, too_large) : rc;
+    if (rc != CHRONIK_ETOOLARGE || builder->count > 0) return rc;
+
+    if (!failure) b->uncopied_bytes = s->open->bytes;
+    return add(builder, b, letter, NULL, too_large);
 }
 
 int cnk_delivery_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out) {

@@ -22,6 +22,7 @@ typedef struct cnk_letter_batch {
     cnk_block *block; /* read from the first letter's offset, perhaps with an error; NULL: records are not copied */
     cnk_letter letters[CNK_LETTERS_MAX]; /* by offset */
     size_t count;
+    uint32_t uncopied_bytes; /* answered: the stored batch of the first letter's record, if that is too large; else 0 */
 } cnk_letter_batch;
 
 /* Appends a batch of the first letters, one at least, and cuts `count` to these. Returns 0, ENOMEM, or ETOOLARGE if not

@@ -3,6 +3,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/delivery/letter_rights.h"
+#include "broker/delivery/letter_topic.h"
 #include "platform/base/put.h"
 #include "replication/meta/group_config.h"
 
@@ -15,8 +16,9 @@ static bool expires_sooner(const cnk_topic_settings *letters, const cnk_topic_se
 }
 
 /* Each sentence begins with a space. */
-static void put_warnings(cnk_writer *out, const cnk_meta_image *image, const cnk_group_settings *group,
+static void put_warnings(cnk_writer *out, const cnk_queue_survey *s, const cnk_group_settings *group,
                          const cnk_queue_row *row) {
+    const cnk_meta_image *image = cnk_shard_image(s->shard);
     const char *name = group->dead_letter_topic, *why = NULL;
     const cnk_meta_topic *letters = cnk_meta_topic_by_name(image, name, strlen(name));
     const cnk_meta_topic *jobs = cnk_meta_topic_by_name(image, row->topic.p, row->topic.len);
@@ -25,7 +27,8 @@ static void put_warnings(cnk_writer *out, const cnk_meta_image *image, const cnk
     if (row->counts.archiving > 0 && !row->counts.loaded)
         cnk_put(out, " Dead letters wait for the group's next fetch.");
     if (!letters || !jobs) return;
-    if (group->dead_letter_copy && letters->settings.max_message_bytes < jobs->settings.max_message_bytes)
+    if (group->dead_letter_copy && letters->settings.max_message_bytes < jobs->settings.max_message_bytes &&
+        !cnk_delivery_letter_limit_follows(jobs, s->group))
         cnk_putf(out, " The dead letters of large records get no copy: raise max.message.bytes of topic %s.", name);
     if (expires_sooner(&letters->settings, &jobs->settings))
         cnk_putf(out, " Dead letters expire sooner than their records would: raise the retention of topic %s.", name);
@@ -44,7 +47,7 @@ static int add_to_row(cnk_queue_survey *s, const cnk_group_settings *group, cnk_
     cnk_writer out;
     cnk_writer_growing(&out, 0);
     if (trouble->p) cnk_putf(&out, " %s", trouble->p);
-    put_warnings(&out, cnk_shard_image(s->shard), group, row);
+    put_warnings(&out, s, group, row);
     put_missing_right(&out, s, row);
     int rc = out.error;
     if (rc == 0 && out.len > 0) {
