@@ -17,7 +17,7 @@
  *
  * A job is a record. It runs at least once, and may take any time. It gets ten attempts, with delays from 10 seconds
  * to an hour. Then it stays in the topic dlq.NAME for ever. Retention deletes only finished jobs. A job that is
- * running at a crash runs again.
+ * running at a crash runs again. The limit of dlq.NAME follows the queue's max.message.bytes.
  *
  * A queue is a topic and a share group of one name, so Kafka and HTTP clients can use it too. See chronik-queues(7).
  *
@@ -39,6 +39,9 @@ typedef struct chronik_jobqueue chronik_jobqueue;
  *
  * `settings` is NULL, or names and values that end with NULL. They are those of chronik/jobs.h, and are copied. A new
  * queue stores its attempts, delays and dead-letter topic for all workers. Opening an existing queue stores nothing.
+ *
+ * If a consumer group has the queue's name, no worker can join. The open succeeds, logs a warning, and the counts have it as
+ * `trouble`.
  *
  * EINVAL: a setting is unknown, or an existing topic could lose jobs. The text names the remedy. */
 CHRONIK_API int chronik_jobqueue_open(chronik_node *node, const char *name, const char *const *settings,

@@ -10,7 +10,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from shared_directory import SMALL, end_server, refusal, shared
+from shared_directory import SMALL, end_server, refusal, shared, values
 
 from lib import PATIENCE_S, ROOT, bare, clean_env, releases, until
 from lib.embedded import chronik
@@ -63,6 +63,34 @@ def test_a_plain_worker_gets_the_policy(node):
         next(iter(worker)).reject()
         worker.commit()
     until(lambda: q.counts()[:4] == (0, 0, 1, 1), q.counts)
+
+
+@pytest.mark.parametrize('limit', [5_000_000, 1_000_000], ids=['raised', 'lowered again'])
+def test_a_large_dead_job_keeps_its_payload(node, limit):
+    q, job = node.queue('q'), os.urandom(3_000_000)
+    node.alter_topic('q', max_message_bytes=5_000_000)
+    q.enqueue(job)
+    node.alter_topic('q', max_message_bytes=limit)
+
+    with node.worker('q', 'q') as worker:
+        taken = next(iter(worker))
+        assert q.counts().trouble == ''
+        taken.reject()
+        worker.commit()
+    until(lambda: q.counts()[:4] == (0, 0, 0, 1), q.counts)
+    assert values(node, 'dlq.q') == [job] and int(node.settings('dlq.q')['max.message.bytes']) > limit
+
+
+def test_a_queue_says_that_its_group_is_no_share_group(node, caplog):
+    node.queue('q').enqueue(b'job')
+    assert 'no worker can join' not in caplog.text
+    with node.consumer('q', group='q') as consumer:
+        assert len(list(consumer.records(chronik.UNTIL_END))) == 1
+        consumer.commit()
+
+    counts = node.queue('q').counts()
+    assert counts.waiting == 1 and 'the group q is not a share group' in counts.trouble
+    until(lambda: f'queue q: {counts.trouble}' in caplog.text, 'the log is silent')
 
 
 def test_only_a_worker_replaces_a_stored_option(node):

@@ -32,3 +32,7 @@ const char *cnk_jobqueue_stored(const chronik_event *topic, const char *option) 
     snprintf(name, sizeof name, CNK_RETENTION_GROUP ".%s", option);
     return cnk_jobqueue_value(topic, name);
 }
+
+bool cnk_jobqueue_group_is_taken(const chronik_event *group) {
+    return group && !group->error && strcmp(cnk_jobqueue_value(group, "type"), "share") != 0;
+}

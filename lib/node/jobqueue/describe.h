@@ -14,4 +14,12 @@ const char *cnk_jobqueue_value(const chronik_event *description, const char *nam
 /* Returns an option of the group from the description of a queue's topic, as cnk_jobqueue_value does. */
 const char *cnk_jobqueue_stored(const chronik_event *topic, const char *option);
 
+/* The trouble of a queue whose group is no share group. Its argument is the queue's name. */
+#define CNK_JOBQUEUE_GROUP_IS_TAKEN                                                                                    \
+    "no worker can join, because the group %s is not a share group. Give the queue another name, or delete that "      \
+    "group if it is unused: chronik-ctl group delete GROUP"
+
+/* Returns whether a description is that of a group that workers cannot join. NULL-safe. */
+bool cnk_jobqueue_group_is_taken(const chronik_event *group);
+
 #endif

@@ -19,7 +19,7 @@
 #include "replication/meta/retention_group.h"
 
 #define ATTEMPTS "share.delivery.count.limit"
-enum { GIVEN_MAX = 32, LETTER_HEADERS_BYTES = 128 << 10 };
+enum { GIVEN_MAX = 32, LETTER_HEADERS_BYTES = 128 << 10, GROUP_PATIENCE_MS = 2000 };
 
 /* clang-format off */
 /* These replace no stored option. */
@@ -257,6 +257,22 @@ static void warn_of_start(const chronik_jobqueue *q) {
             q->name);
 }
 
+/* Adding jobs needs no coordinator, so the open waits only briefly for one. The counts report the same trouble. */
+static void warn_of_group(const chronik_jobqueue *q) {
+    chronik_queue *events = NULL;
+    chronik_event *group = NULL;
+    if (chronik_queue_new(NULL, &events)) return;
+
+    const bool has_answer = chronik_group_describe(q->node, q->name, events, NULL) == 0 &&
+                            chronik_queue_poll(events, GROUP_PATIENCE_MS, &group) == 1;
+    if (has_answer && cnk_jobqueue_group_is_taken(group))
+        cnk_runtime_log(cnk_runtime_of(cnk_proxy_here(q->node)), CHRONIK_LOG_WARN,
+                        "queue %s: " CNK_JOBQUEUE_GROUP_IS_TAKEN, q->name, q->name);
+
+    chronik_event_free(group);
+    chronik_queue_free(events);
+}
+
 int chronik_jobqueue_open(chronik_node *node, const char *name, const char *const *settings, chronik_error *err,
                           chronik_jobqueue **ret_jobqueue) {
     CNK_DEFER_CANCEL();
@@ -281,6 +297,7 @@ int chronik_jobqueue_open(chronik_node *node, const char *name, const char *cons
         return cnk_error_because(err, rc, &why);
     }
     warn_of_start(q);
+    warn_of_group(q);
     *ret_jobqueue = q;
     return 0;
 }
