@@ -5,6 +5,7 @@ import struct
 import pytest
 
 from lib import Daemon, options, queues, raw, setups, until
+from lib.clock import Clock
 from lib.queues import ACCEPT, REJECT, expires_up_to
 from lib.registry import KEY, WITH_KEY
 from lib.secured import ask
@@ -54,6 +55,21 @@ def test_only_finished_jobs_expire(d, limit):
         until(lambda: queues.log_start(c) == 6, 'the jobs stay without the option')
 
 
+def test_the_limit_of_the_dead_letters_follows_that_of_the_jobs(d):
+    with Daemon(d, *QUICK) as b:
+        c, job = raw.Connection(b.kafka), b'x' * 5000
+        small = [('errors.deadletterqueue.group.enable', 'true'), ('max.message.bytes', '2000')]
+        create_jobs(c)
+        assert c.create_topic('dlq.jobs', replication=-1, configs=small) == 0
+        assert c.produce('jobs', raw.batch([job])) == (0, 0)
+
+        copies = {'errors_deadletterqueue_topic_name': 'dlq.jobs', 'errors_deadletterqueue_copy_record_enable': 'true'}
+        q = queues.Queue(b.kafka, exists=True, **copies)
+        worker = queues.Member(q)
+        assert worker.take(1) and worker.ack((0, 0, REJECT)) == 0
+        assert q.letters(1)[0][1] == job
+
+
 def test_a_preview_leaves_out_unfinished_jobs(d):
     def expiring():
         return ask(b, 'GET /admin/topics/jobs/expiry?retention.bytes=0', KEY).body['messages']
@@ -68,6 +84,30 @@ def test_a_preview_leaves_out_unfinished_jobs(d):
         worker.take(5)
         assert worker.ack((0, 1, ACCEPT), (3, 3, ACCEPT)) == 0
         until(lambda: expiring() == 2, 'the preview does not end at the first unfinished job')
+
+
+def test_a_warning_counts_only_finished_jobs(d):
+    def warnings():
+        return [line for line in b.logged().splitlines() if 'will delete' in line and 'offsets of topic jobs' in line]
+
+    clock, week = Clock(d), ('retention.ms', '604800000')
+    with Daemon(f'{d}/data', *QUICK, *LONG_LOCKS, env=clock.env) as b:
+        c = raw.Connection(b.kafka)
+        create_jobs(c, week)
+        assert c.create_topic('plain', replication=-1, configs=[week]) == 0
+        assert c.produce('jobs', raw.batch([b'job'] * 6)) == c.produce('plain', raw.batch([b'x'])) == (0, 0)
+        assert b.stop() == 0
+
+        clock.set(days=8)
+        b.start()
+        until(lambda: 'chronik-ctl topic trim plain' in b.logged(), 'the clock has not jumped')
+        worker = queues.Member(queues.Queue(b.kafka, exists=True))
+        worker.take(5)
+        assert warnings() == []
+
+        assert worker.ack((0, 1, ACCEPT), (3, 3, ACCEPT)) == 0
+        assert 'will delete 2 offsets' in until(warnings, 'finished jobs get no warning')[0]
+        assert 'topic trim jobs' not in b.logged()
 
 
 def test_compaction_is_refused(d):

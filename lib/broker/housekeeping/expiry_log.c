@@ -49,6 +49,7 @@ typedef struct expiry_note {
     uint64_t count;
     cnk_limit_verdict verdict; /* its cause is NONE for expired data */
     uint8_t policy;            /* the topic's, before its hold */
+    bool has_jobs;             /* the topic has a retention.group */
     bool is_rest;              /* it stands for all further subjects */
     char subject[CNK_TOPIC_NAME_MAX + 1];
 } expiry_note;
@@ -132,7 +133,9 @@ static void advise_on_topic(const expiry_note *n, char ret[ADVICE_BYTES]) {
 static void advise_on_clock(const expiry_note *n, char ret[ADVICE_BYTES]) {
     static const char keep[] = "If the clock is wrong, correct it to keep them";
 
-    if (n->which == CNK_LIMIT_AGE && !n->is_rest)
+    if (n->which == CNK_LIMIT_AGE && !n->is_rest && n->has_jobs) /* a trim would also delete unfinished jobs */
+        snprintf(ret, ADVICE_BYTES, "%s, or else: chronik-ctl config set %s retention.ms=-1", keep, n->subject);
+    else if (n->which == CNK_LIMIT_AGE && !n->is_rest)
         snprintf(ret, ADVICE_BYTES,
                  "%s, or else: chronik-ctl config set %s retention.ms=-1 ; to delete them now: chronik-ctl topic trim "
                  "%s --to %llds",
@@ -172,7 +175,10 @@ static void log_held(cnk_shard *shard, const expiry_note *n, const char *of) {
 static expiry_note wait_of(const cnk_shard *shard, cnk_limit which, const cnk_meta_topic *topic,
                            const cnk_limit_verdict *verdict) {
     const cnk_hold *hold = cnk_rules_hold(shard->image, topic, which);
-    return (expiry_note){.which = which, .verdict = *verdict, .policy = hold ? hold->policy : CNK_KEEP_DELETES};
+    return (expiry_note){.which = which,
+                         .verdict = *verdict,
+                         .policy = hold ? hold->policy : CNK_KEEP_DELETES,
+                         .has_jobs = topic && cnk_meta_retention_group(topic)};
 }
 
 static void log_note(cnk_expiry_log *log, const expiry_note *n) {

@@ -15,7 +15,7 @@
  *  - When its options change: at once, without the other partitions.
  *
  * While a limit waits, a search first counts the records that it would delete, for the log. Later searches delete what the
- * verdict allows.
+ * verdict allows. Unfinished jobs do not count, so each round counts a queue again until it has warned.
  *
  * A broker-wide retention of 0 deletes only while a disk is short of space. Each step then takes the oldest sixteenth of
  * the time that such topics' records span.
@@ -84,6 +84,7 @@ struct cnk_retention {
     uint64_t next_step_ns;
 
     cnk_unfinished unfinished;
+    cnk_unfinished counts[CNK_LIMIT_BYTES + 1]; /* likewise for the count of each limit */
     cnk_exact_trim exact_trim;
 
     /* the search under way */
@@ -103,6 +104,8 @@ static int64_t step(chronik_job *job);
 static void done(chronik_job *job);
 static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k);
 static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
+static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
+static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
 
 int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention = cnk_calloc(1, sizeof *shard->retention);
@@ -110,14 +113,20 @@ int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention->shard = shard;
     shard->retention->deadline.fire = on_due;
     shard->retention->unfinished.allowed = trim_finished;
+    shard->retention->counts[CNK_LIMIT_AGE].allowed = warn_of_age;
+    shard->retention->counts[CNK_LIMIT_BYTES].allowed = warn_of_bytes;
     shard->retention->shortest_ms = INT64_MAX;
     return 0;
 }
 
 void cnk_housekeeping_retention_free(cnk_shard *shard) {
-    if (shard->retention) cnk_map_free(&shard->retention->unfinished.calls);
-    if (shard->retention) cnk_housekeeping_exact_trim_free(&shard->retention->exact_trim);
-    cnk_free(shard->retention);
+    cnk_retention *r = shard->retention;
+    if (r == NULL) return;
+
+    cnk_map_free(&r->unfinished.calls);
+    for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++) cnk_map_free(&r->counts[which].calls);
+    cnk_housekeeping_exact_trim_free(&r->exact_trim);
+    cnk_free(r);
     shard->retention = NULL;
 }
 
@@ -400,7 +409,10 @@ static bool look(cnk_retention *r, cnk_partition *p) {
 
     const int64_t bytes = plan.of[CNK_LIMIT_BYTES].rule;
     const bool is_large = bytes >= 0 && cnk_log_bytes(log) > (uint64_t)bytes;
-    const bool is_old = plan.of[CNK_LIMIT_AGE].rule >= 0 && cnk_shard_wall_ms(r->shard) >= p->retention.due_ms;
+    const bool counts_again = plan.of[CNK_LIMIT_AGE].cause != CNK_HOLD_NONE && cnk_meta_retention_group(topic) &&
+                              !(p->retention.warned & 1u << CNK_LIMIT_AGE);
+    const bool is_due = counts_again || cnk_shard_wall_ms(r->shard) >= p->retention.due_ms;
+    const bool is_old = plan.of[CNK_LIMIT_AGE].rule >= 0 && is_due;
     return (is_large || is_old || plan.frees_space) && examine(r, p, topic, &plan, CNK_LIMIT_AGE);
 }
 
@@ -517,6 +529,34 @@ static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const c
     if (is_still_allowed(r, &plan, k) && k->start <= cnk_request_link_held(p)) trim(r, p, topic, &plan, k);
 }
 
+/* Announces that a limit will delete the records before k->start, once its wait is over. */
+static void warn(cnk_partition *p, const cnk_meta_topic *topic, cnk_limit which, const cnk_log_keeper *k) {
+    cnk_retention *r = p->shard->retention;
+    const retention_plan plan = plan_of(r, p, topic);
+    const int64_t records = k->start - cnk_log_start(cnk_replica_log(p->replica));
+    if (records <= 0 || (p->retention.warned & 1u << which)) return;
+
+    cnk_housekeeping_expiry_log_held(r->shard, which, topic, (uint64_t)records, &plan.of[which]);
+    p->retention.warned |= (uint8_t)(1u << which);
+    r->watches = true;
+}
+
+/* The round may have ended before the coordinator's response. */
+static void warn_of_finished(cnk_partition *p, const cnk_meta_topic *topic, cnk_limit which, const cnk_log_keeper *k) {
+    warn(p, topic, which, k);
+    if (p->retention.warned) due_in(p->shard->retention, DISK_LOOK_MS * UINT64_C(1000000));
+}
+
+static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked) {
+    (void)is_blocked;
+    warn_of_finished(p, topic, CNK_LIMIT_AGE, k);
+}
+
+static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked) {
+    (void)is_blocked;
+    warn_of_finished(p, topic, CNK_LIMIT_BYTES, k);
+}
+
 /* Returns true if a job searches again. */
 static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k) {
     const bool takes_backlog = k.start > cnk_request_link_held(p);
@@ -526,13 +566,13 @@ static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
 
     const retention_plan plan = plan_of(r, p, topic);
     const int64_t records = k.start - cnk_log_start(cnk_replica_log(p->replica));
+    const char *group = cnk_meta_retention_group(topic);
 
     if (r->purpose == SEARCH_COUNT) {
-        if (records > 0) {
-            cnk_housekeeping_expiry_log_held(r->shard, r->counted, topic, (uint64_t)records, &plan.of[r->counted]);
-            p->retention.warned |= (uint8_t)(1u << r->counted);
-            r->watches = true;
-        }
+        if (group && records > 0)
+            cnk_housekeeping_unfinished_check(&r->counts[r->counted], p, group, &k);
+        else
+            warn(p, topic, r->counted, &k);
         return examine(r, p, topic, &plan, r->counted + 1);
     }
 
@@ -541,7 +581,6 @@ static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
     if (plan.frees_space && k.oldest_ms > 0 && (r->oldest_ms == 0 || k.oldest_ms < r->oldest_ms))
         r->oldest_ms = k.oldest_ms;
 
-    const char *group = cnk_meta_retention_group(topic);
     if (group && records > 0) {
         schedule(p, &plan.of[CNK_LIMIT_AGE], -1); /* expired records may stay */
         cnk_housekeeping_unfinished_check(&r->unfinished, p, group, &k);
