@@ -1,5 +1,6 @@
 """What handles of a shared directory do when its server, or another client, ends."""
 
+import contextlib
 import itertools
 import os
 import signal
@@ -119,6 +120,57 @@ def test_a_stop_waits_for_running_jobs_and_begins_none(guest):
         job.accept()
     worker.commit()
     assert rest == [(b'fetched', 1), (b'new', 1)]
+
+
+def in_a_transaction(node):
+    with node.producer('p') as producer:
+        producer.start()
+        with producer.transaction():
+            producer.send('out', b'a')
+            yield
+            producer.send('out', b'b')
+    assert values(node, 'out') == [b'a', b'b']
+
+
+def with_a_cursor(node):
+    parts = node.sql_parts('SELECT * FROM generate_series(1, 100000)')
+    next(parts)
+    yield
+    assert list(parts)
+
+
+def with_another_node(_):
+    with shared() as second:
+        yield from in_a_transaction(second)
+
+
+@pytest.mark.parametrize('handler', [in_a_transaction, with_a_cursor, with_another_node])
+def test_a_stop_waits_for_a_job_with_a_producer_or_a_statement(node, handler):
+    node.produce('t', b'a')
+    worker = node.worker('w', 't', lock_renew_ms=-1)
+    job = next(worker.jobs(PATIENCE_MS))
+
+    pid = server()
+    with contextlib.contextmanager(handler)(node):
+        begin_stop()
+    job.accept()
+    worker.commit()
+
+    until(lambda: holder() != pid, 'the server goes on')
+    assert list(worker.jobs(chronik.UNTIL_END)) == []
+
+
+def test_a_stop_that_has_waited_in_vain_hands_the_job_over(d, monkeypatch):
+    monkeypatch.chdir(d)
+    with shared(shutdown_timeout_ms=200, **SMALL) as node, node.producer('idle'):
+        node.produce('t', b'a')
+        worker = node.worker('w', 't', lock_renew_ms=-1)
+        job = next(worker.jobs(PATIENCE_MS))
+
+        restart(node, signal.SIGTERM)
+        job.accept()
+        worker.commit()
+        assert list(worker.jobs(chronik.UNTIL_END)) == []
 
 
 def test_a_stop_waits_no_longer_than_its_timeout(d, monkeypatch):

@@ -1,4 +1,4 @@
-/* Defers a server's stop while its clients run jobs that they cannot reclaim (X9). Shard 0's thread. */
+/* Defers a server's stop while its clients run jobs that would not survive it (X9). Shard 0's thread. */
 #include "node/runtime/state.h"
 #include "node/shared/session_calls.h"
 
@@ -23,7 +23,17 @@ static bool successor_takes_claims(cnk_shared_server *server) {
     return cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND);
 }
 
-/* With `confirms`, the other sessions are handed over. */
+/* A job's handler may use any node that its program has opened. Equal pids of two containers only make the stop wait. */
+static bool program_needs_this_server(cnk_shared_server *server, long pid) {
+    CNK_LIST_EACH (l, &server->sessions) {
+        const shared_session *s = CNK_CONTAINER(l, shared_session, link);
+        if (s->state == SESSION_OPEN && s->pid == pid && cnk_shared_session_needs_this_server(s)) return true;
+    }
+    return false;
+}
+
+/* Counts the workers that the stop waits for. With `confirms` the wait is over: each session that can reclaim its jobs is handed
+ * over, and only the others count. */
 static size_t busy_workers(cnk_shared_server *server, bool confirms) {
     const bool hands_over = successor_takes_claims(server);
     size_t count = 0;
@@ -37,6 +47,8 @@ static size_t busy_workers(cnk_shared_server *server, bool confirms) {
             count += busy_count;
         else if (confirms)
             cnk_shared_session_hand_over(s);
+        else if (busy_count > 0 && program_needs_this_server(server, s->pid))
+            count += busy_count;
     }
     return count;
 }

@@ -65,12 +65,12 @@ typedef struct shared_session {
     int login_ticks;
     unsigned version; /* the client's CHRONIK_VERSION_NUMBER */
     bool lacks_room, has_goodbye;
-    bool can_start;      /* the next server */
-    bool has_mark;       /* so it gets its claims */
-    bool may_reclaim;    /* until FRAME_RECLAIMED */
-    bool is_handed_over; /* its claims hold after this server's stop */
-    size_t call_count;
-    cnk_list unanswered; /* events of these calls */
+    bool can_start;                     /* the next server */
+    bool has_mark;                      /* so it gets its claims */
+    bool may_reclaim;                   /* until FRAME_RECLAIMED */
+    bool is_handed_over;                /* its claims hold after this server's stop */
+    size_t call_count, statement_count; /* under way; of these, chronik_sql */
+    cnk_list unanswered;                /* events of these calls */
     uint64_t sent_at_tick;
     int stalled_ticks, silent_ticks;
     long pid; /* as the client sees it */

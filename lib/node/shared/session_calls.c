@@ -96,6 +96,14 @@ size_t cnk_shared_session_settle(shared_session *s, bool confirms) {
     return busy_count;
 }
 
+bool cnk_shared_session_needs_this_server(const shared_session *s) {
+    size_t it = 0;
+
+    for (const served_handle *h; (h = cnk_map_next(&s->handles, &it));)
+        if (h->kind == TARGET_PRODUCER || h->kind == TARGET_CURSOR) return true;
+    return s->statement_count > 0;
+}
+
 void cnk_shared_session_hand_over(shared_session *s) {
     size_t it = 0;
 
@@ -215,6 +223,7 @@ static void end_call(shared_session *s, chronik_event *event) {
     if (is_room) s->lacks_room = false;
     if (is_room || s->state != SESSION_OPEN || !reply(s, call, event)) chronik_event_free(event);
     s->call_count--;
+    s->statement_count -= !is_room && call->op == CNK_PROXY_SQL;
     cnk_free(call);
 }
 
@@ -341,6 +350,7 @@ static int run_call(shared_session *s, shared_frame *frame) {
     if (s->lacks_room) rc = chronik_node_room(cnk_runtime_node(server->rt), cnk_shared_room_of(op), v.queue, call);
     if (v.has_event && rc == 0) {
         s->call_count++;
+        s->statement_count += !s->lacks_room && op == CNK_PROXY_SQL;
         return 0;
     }
 

@@ -12,6 +12,8 @@ shared_session *cnk_shared_session_answer(chronik_event *event);
 void cnk_shared_session_reply(shared_session *s);
 /* Returns the number of the session's busy workers. With `confirms`, the client learns which ones are settled. */
 size_t cnk_shared_session_settle(shared_session *s, bool confirms);
+/* Returns whether the session has a producer or a statement, which the next server cannot continue (X6). */
+bool cnk_shared_session_needs_this_server(const shared_session *s);
 /* Leaves the session's running jobs and its members to the next server. */
 void cnk_shared_session_hand_over(shared_session *s);
 /* Returns true while the session has claims to send, or undecided ones. */
