@@ -99,6 +99,20 @@ def test_http(d, principal):
         assert all(e['event'] == 'failed' and e['error'] for e in entries(b) if 'absent' in e.get('name', ''))
 
 
+@pytest.mark.parametrize('principal', ['Key:admin', 'User:alice'])
+def test_a_take_names_its_author(d, principal):
+    with node(d) as b:
+        assert connect(b, 'alice').create_topic('t', replication=-1) == 0
+        login = KEY if principal == 'Key:admin' else basic('alice')
+        until(lambda: ask(b, 'POST /_queues/q/take?topic=t&dead.letters=dlq.q', login).status == 200)
+
+        def changes():
+            found = [e for e in entries(b) if e['event'] == 'changed' and e.get('name') in ('q', 'dlq.q')]
+            return {'CreateTopics', 'IncrementalAlterConfigs'} <= {e['action'] for e in found} and found
+
+        assert {(e.get('principal'), e.get('host')) for e in until(changes)} == {(principal, '127.0.0.1')}
+
+
 def test_kafka(d):
     with node(d) as b:
         c = connect(b, 'alice')

@@ -270,6 +270,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *request) {
         cnk_api_refuse(call, 400, "%s", fault);
         return;
     }
+    cnk_api_sign(call); /* a take may create topics, and change the group's options */
     t->owner = (cnk_gateway_owner){cnk_text_of(call->name), cnk_text_of(call->author)};
     t->jobs.owner = &t->owner;
     t->metadata_until_ns = loop->ops->now_ns(loop->self) + CNK_CLIENT_TAKE_PATIENCE_MS * UINT64_C(1000000);
