@@ -1,4 +1,4 @@
-"""A media type or a coding with the weight 0 is one that the client refuses."""
+"""A media type or a coding with the weight 0 is one that the client refuses. Each text type names its charset."""
 
 import urllib.request
 
@@ -27,3 +27,5 @@ def test_a_weight_of_zero(d):
                 request = urllib.request.Request(url(broker, path), body, headers)
                 with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
                     assert (name in response.headers.get(result, '')) == is_accepted, (path, value)
+                    if response.headers.get_content_maintype() == 'text':
+                        assert response.headers.get_content_charset() == 'utf-8', path

@@ -16,6 +16,7 @@
 
 #define MS_NS UINT64_C(1000000)
 #define MEDIA_TYPE "text/event-stream"
+#define CONTENT_TYPE MEDIA_TYPE "; charset=utf-8" /* without it, general HTTP clients assume Latin-1 */
 #define RETRY "retry: 1000\n"
 #define NOT_BUFFERED "X-Accel-Buffering: no\r\n" /* for nginx */
 
@@ -104,7 +105,7 @@ static void on_drained(void *arg) {
 
 static void send_events(cnk_gateway_read *read) {
     cnk_api_call *call = &read->reader.call;
-    if (!read->stream.begun) cnk_http_stream_begin(call->waiter, 200, MEDIA_TYPE, NOT_BUFFERED, on_drained, read);
+    if (!read->stream.begun) cnk_http_stream_begin(call->waiter, 200, CONTENT_TYPE, NOT_BUFFERED, on_drained, read);
     read->stream.begun = true;
     read->stream.full = !cnk_http_stream_write(call->waiter, read->out.data, read->out.len);
     read->stream.sent_ns = cnk_gateway_now_ns(call->task.shard);
@@ -215,7 +216,7 @@ bool cnk_gateway_events_are_wanted(const cnk_http_request *r) {
 
 int cnk_gateway_events_put_off(cnk_http_request *r, int status) {
     if (status != 503 || !cnk_gateway_events_are_wanted(r)) return status;
-    r->type = MEDIA_TYPE;
+    r->type = CONTENT_TYPE;
     r->body->len = 0;
     put_error(r->body, status, "the node is not ready, it stops, or it is busy; try again, or ask another node");
     return 200;
