@@ -58,7 +58,7 @@ typedef struct producing {
     const char *refusal;              /* why `line` ends the run; NULL: it does not */
     batch *batch;                     /* NULL: nothing is encoded */
     int64_t empty;                    /* lines that wait */
-    int64_t tombstones;               /* of `sent` */
+    int64_t tombstones, empty_values; /* of `sent` */
     bool yes;
     ctl_key_type key_type;
 } producing;
@@ -133,6 +133,7 @@ static void send_record(producing *p, const record *r) {
         ctl_note("record %" PRId64 ": %s", p->sent + 1, ctl_error(error, NULL));
     p->sent += !error;
     p->tombstones += !error && r->key && !r->value;
+    p->empty_values += !error && r->value && r->value_len == 0;
 }
 
 /* ---- encoding ----------------------------------------------------------------------------------------------------- */
@@ -388,6 +389,14 @@ static void warn_of_tombstones(const producing *p) {
              "wrote the key, or partitions were added, find it with 'chronik-ctl search', and repeat this with -p");
 }
 
+/* With --json or --key-separator, a blank line is no record, and an empty value is meant. */
+static void warn_of_blank_lines(const producing *p) {
+    if (ctl_json || p->separator || p->empty_values == 0) return;
+
+    ctl_note("%s became %s; to leave blank lines out, filter the input with: grep -v '^[[:space:]]*$'",
+             ctl_counted(p->empty_values, "blank line"), p->empty_values == 1 ? "an empty record" : "empty records");
+}
+
 int ctl_produce(const ctl *c) {
     producing p = begin(c);
     bool is_partitioned;
@@ -421,6 +430,7 @@ int ctl_produce(const ctl *c) {
                  p.batch ? "stored" : "sent");
     if (!p.refusal && !p.failed && !ctl_interrupted)
         ctl_done("stored %s in topic %s", ctl_counted(p.sent, "record"), p.topic);
+    if (c->count == 1 && !p.failed) warn_of_blank_lines(&p);
     if (is_partitioned) warn_of_tombstones(&p);
     if (p.headers) rd_kafka_headers_destroy(p.headers);
     rd_kafka_destroy(p.rk);

@@ -88,6 +88,18 @@ def test_reading_needs_no_right_on_a_group(d):
         assert ctl(b.kafka, 'consume', 't') == 'hello\n'
 
 
+def test_blank_lines_are_counted(d):
+    def notes(given, *options):
+        command = CTL, 'produce', 't', *options
+        return subprocess.run(command, input=given, env=environment(b.kafka), capture_output=True, check=True).stderr
+
+    with Daemon(f'{d}/data', '--num-partitions', '1') as b:
+        assert b'2 blank lines became empty records' in notes(b'a\n\nb\r\n\r\n')
+        assert ctl(b.kafka, 'consume', 't') == 'a\n\nb\n\n'
+        for arguments in [b'a\n'], [b'', ''], [b'k:\n', '-K', ':'], [b'\n{"value":""}\n', '--json']:
+            assert b'blank' not in notes(*arguments)
+
+
 def test_records_come_back_as_they_were(d):
     lines = [
         {
