@@ -1,6 +1,7 @@
 /* See decoder.h. */
 #include "schemas/decode/decoder.h"
 
+#include "schemas/decode/renames.h"
 #include "schemas/schema/proto.h"
 #include "search/match/hidden.h"
 #include "search/match/search.h"
@@ -100,7 +101,10 @@ static int decode_part(cnk_decoder *d, unsigned i, bool all) {
         data = (cnk_text){(const char *)payload.p, cnk_reader_left(&payload)};
     }
 
-    int rc = !all && write_selected(d, e, data, to) ? 0 : write_json(d, schema, message, data, &d->parts[i]);
+    const bool renames = e->renames && i == CNK_DECODE_VALUE;
+    const bool is_selected = !all && !renames && write_selected(d, e, data, to);
+    int rc = is_selected ? 0 : write_json(d, schema, message, data, &d->parts[i]);
+    if (!rc && renames) rc = cnk_decode_renames_apply(e, schema, cnk_decoder_message(d, i), to);
     if (!rc && !d->is_strict && to->data[0] == '"' && to->data[to->len - 1] == '"') rc = unquote(to);
     if (!rc) rc = cnk_writer_reserve(to, CNK_QUERY_PADDING_BYTES);
     if (!rc) memset(to->data + to->len, 0, CNK_QUERY_PADDING_BYTES);

@@ -45,7 +45,8 @@ static bool may_add_needle(const cnk_query *q, cnk_decode_entry *e) {
 static inline bool may_hide_needle(const cnk_query *q, const cnk_decoder *d, unsigned part) {
     cnk_decode_entry *e = d->parts[part].entry;
     if (!(d->known >> part & 1)) return false;
-    if (!e->needles) e->needles = e->resolved || may_add_needle(q, e) ? CNK_NEEDLES_ADDED : CNK_NEEDLES_STORED;
+    if (!e->needles)
+        e->needles = e->resolved || e->renames || may_add_needle(q, e) ? CNK_NEEDLES_ADDED : CNK_NEEDLES_STORED;
     return e->needles == CNK_NEEDLES_ADDED ||
            (e->symbols.count > 0 && !cnk_schema_lacks_symbols(e->schema, &e->symbols, d->frames[part].data));
 }

@@ -6,6 +6,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "schemas/decode/evolution.h"
+#include "schemas/decode/renames.h"
 
 static void on_answer(cnk_decode_lookup *lookup) {
     cnk_decode_schemas *s = CNK_CONTAINER(lookup, cnk_decode_schemas, lookup);
@@ -32,6 +33,7 @@ static void forget_from(cnk_decode_schemas *s, size_t number) {
         cnk_registry_image_unref(e->latest_image);
         cnk_registry_image_unref(e->image);
         cnk_free(e->selection);
+        cnk_free(e->renames);
         cnk_free(e);
     }
 }
@@ -127,7 +129,8 @@ int cnk_decode_schemas_get(cnk_decode_schemas *s, const cnk_decode_name *name, c
         if (s->answered && take_answer(s)) return CHRONIK_ENOMEM;
         cnk_decode_entry *known = cnk_map_get_bytes(&s->by_name, name, sizeof *name);
         if (known) {
-            const int rc = s->evolution && !known->is_compared ? cnk_decode_evolution_compare(s, known) : 0;
+            int rc = s->evolution && !known->is_compared ? cnk_decode_evolution_compare(s, known) : 0;
+            if (rc == 0 && s->followed_path && !known->is_compared) rc = cnk_decode_renames_find(s, known);
             known->is_compared = rc == 0;
             if (rc == 0) *ret = known;
             return rc;

@@ -34,6 +34,9 @@ typedef struct cnk_decode_entry {
     cnk_schema *resolved;     /* unless NULL, it decodes in the place of `schema` */
     const char *message;      /* the Protobuf type of an outdated entry's first record */
     bool has_other_messages;
+    /* These belong to renames.h. */
+    struct cnk_decode_rename *renames; /* NULL: the JSON keeps the schema's names */
+    size_t rename_count, rename_capacity;
 } cnk_decode_entry;
 
 /* What a decoder does about the other versions of a subject. Each includes those before it. */
@@ -56,6 +59,9 @@ typedef struct cnk_decode_schemas {           /* zeroed at first */
     uint64_t undecoded;               /* keys and values */
     cnk_decode_entry *recent[CNK_DECODE_PARTS], *of_keys, *of_option; /* the decoder's last ones; NULL after a trim */
     unsigned part; /* that the decoder looks up, since a GUID does not tell */
+    /* May be set after the begin. Returns the nth field that keeps its name across versions, or NULL (U15). */
+    const char *(*followed_path)(const void *arg, size_t n);
+    const void *followed_arg;
     /* private */
     cnk_decode_entry **at;
     size_t count, capacity;

@@ -26,7 +26,7 @@ static int check(cnk_decode_schemas *s, const cnk_decode_name *name, uint64_t fi
     if (rc) return rc;
     const bool may_exist = e->problem == CNK_DECODE_NOT_ASKED || e->problem == CNK_DECODE_REFUSED;
     if (e->problem == CNK_DECODE_UNAVAILABLE || (may_exist && fingerprint)) return CHRONIK_ETIMEDOUT;
-    if (e->resolved) return CHRONIK_ETIMEDOUT; /* the split has the writer's names and values */
+    if (e->resolved || e->renames) return CHRONIK_ETIMEDOUT; /* the split has the writer's names and values */
     const cnk_decode_session *session = s->lookup.session;
     if (e->fingerprint != fingerprint) /* a split need not suit a view that keeps the plain style */
         return session->is_for_view && session->is_plain ? CHRONIK_ETIMEDOUT : CHRONIK_ECONFLICT;

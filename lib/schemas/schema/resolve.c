@@ -107,3 +107,79 @@ cnk_schema *cnk_schema_resolve(const cnk_schema *reader, const cnk_schema *write
     cnk_schema_unref(resolved);
     return NULL;
 }
+
+/* ---- renamed fields ------------------------------------------------------------------------------------------------- */
+
+/* Takes the path's first name. The rest is NULL behind the last one. */
+static cnk_text take_name(const char **path) {
+    const cnk_text name = {*path, strcspn(*path, ".")};
+    *path = name.p[name.len] ? name.p + name.len + 1 : NULL;
+    return name;
+}
+
+/* Returns the record that the type is, or that its union has first; or NULL. */
+static const cnk_avro_type *record_in(const cnk_avro_type *type) {
+    for (size_t i = 0; type->kind == CNK_AVRO_UNION && i < type->names.count; i++)
+        if (type->members[i].type->kind == CNK_AVRO_RECORD) return type->members[i].type;
+    return type->kind == CNK_AVRO_RECORD ? type : NULL;
+}
+
+/* A name beats an alias. */
+static const cnk_avro_member *avro_field_of(const cnk_avro_type *record, cnk_text name) {
+    const cnk_schema_name *named = cnk_schema_names_find(&record->names, name);
+    if (named) return named->item;
+
+    for (const cnk_avro_member *field = record->members; field < record->members + record->names.count; field++)
+        for (size_t i = 0; i < field->aliases.count; i++)
+            if (cnk_text_equal(field->aliases.entries[i].name, name)) return field;
+    return NULL;
+}
+
+static size_t follow_avro(const cnk_avro_type *record, const char *path, cnk_text *ret_names) {
+    size_t count = 0;
+    while (record && path && count < CNK_SCHEMA_PATH_NAMES_MAX) {
+        const cnk_avro_member *field = avro_field_of(record, take_name(&path));
+        if (!field) return 0;
+
+        ret_names[count++] = field->name;
+        record = record_in(field->type);
+    }
+    return count;
+}
+
+static const cnk_proto_node *message_in(const cnk_proto_node *field) {
+    return field && field->type == CNK_PROTO_MESSAGE && field->label != PROTO_REPEATED ? field->target.node : NULL;
+}
+
+/* A number with another type is another field. */
+static const cnk_proto_node *successor_in(const cnk_proto_node *message, const cnk_proto_node *old) {
+    const cnk_proto_node *field = cnk_proto_by_number(message, old->number);
+    if (!field || (field->label == PROTO_REPEATED) != (old->label == PROTO_REPEATED)) return NULL;
+    return changes_of_type(field->wire_type, old->wire_type) == 0 ? field : NULL;
+}
+
+static size_t follow_proto(const cnk_proto_node *message, const cnk_proto_node *earlier, const char *path,
+                           cnk_text *ret_names) {
+    size_t count = 0;
+    while (message && path && count < CNK_SCHEMA_PATH_NAMES_MAX) {
+        const cnk_text name = take_name(&path);
+        const cnk_proto_node *old = earlier ? cnk_proto_by_name(earlier, name) : NULL;
+        const cnk_proto_node *field = cnk_proto_by_name(message, name);
+        if (!field && old) field = successor_in(message, old);
+        if (!field) return 0;
+
+        ret_names[count++] = cnk_text_of(field->name);
+        message = message_in(field);
+        earlier = message_in(old);
+    }
+    return count;
+}
+
+size_t cnk_schema_follow(const cnk_schema *schema, const cnk_schema *earlier, const char *message, const char *path,
+                         cnk_text ret_names[CNK_SCHEMA_PATH_NAMES_MAX]) {
+    if (schema->type == CNK_SCHEMA_AVRO) return follow_avro(record_in(schema->avro), path, ret_names);
+    if (schema->type != CNK_SCHEMA_PROTOBUF) return 0;
+
+    return follow_proto(cnk_proto_message_named(schema, message),
+                        earlier ? cnk_proto_message_named(earlier, message) : NULL, path, ret_names);
+}

@@ -18,6 +18,13 @@ int cnk_schema_changes(const cnk_schema *reader, const cnk_schema *writer, const
  * else. It borrows both schemas. Avro values that do not fit stay as they were written. Returns NULL without memory. */
 cnk_schema *cnk_schema_resolve(const cnk_schema *reader, const cnk_schema *writer);
 
+enum { CNK_SCHEMA_PATH_NAMES_MAX = 16 };
+
+/* Finds the fields on a path such as "after.id", also if they have been renamed: Avro's by their aliases, and Protobuf's
+ * by their numbers in `earlier`, which may be NULL. Returns how many names it has written, or 0 if a field is missing. */
+size_t cnk_schema_follow(const cnk_schema *schema, const cnk_schema *earlier, const char *message, const char *path,
+                         cnk_text ret_names[CNK_SCHEMA_PATH_NAMES_MAX]);
+
 /* ---- between the formats ------------------------------------------------------------------------------------------ */
 
 typedef struct cnk_schema_resolver {

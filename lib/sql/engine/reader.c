@@ -7,6 +7,7 @@
 #include "sql/engine/key_formats.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/times.h"
+#include "sql/engine/usage.h"
 #include "sql/engine/ways.h"
 #include "sql/engine/zeros.h"
 
@@ -294,6 +295,12 @@ const char *cnk_sql_reader_path(const cnk_sql_reader *r, bool of_key, size_t n) 
     return is_whole && n == 0 ? "" : NULL;
 }
 
+const char *cnk_sql_reader_named_path(const void *reader, size_t n) {
+    const cnk_sql_reader *r = reader;
+    const char *path = r->wants[SQL_DECODED_VALUE] ? NULL : cnk_sql_reader_path(r, false, n);
+    return path && path[0] ? path : NULL;
+}
+
 bool cnk_sql_reader_compares_keys(const cnk_sql_reader *r) { return r->scan->table->compares_keys; }
 
 size_t cnk_sql_reader_bytes(const cnk_sql_reader *r) { return r->piece.rows.len; }
@@ -373,6 +380,8 @@ int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record
 }
 
 unsigned cnk_sql_probe_decodes(const cnk_sql_probe *probe) { return cnk_sql_reader_decodes(probe->reader); }
+
+const cnk_sql_reader *cnk_sql_probe_reader(const cnk_sql_probe *probe) { return probe->reader; }
 
 void cnk_sql_probe_free(cnk_sql_probe *probe) {
     if (!probe) return;

@@ -14,6 +14,11 @@ uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
 /* Returns the number of rows whose value was not JSON. */
 uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table);
 
+/* Returns the nth field that a cnk_sql_reader reads by its name, or NULL. A reader of whole values has none. */
+const char *cnk_sql_reader_named_path(const void *reader, size_t n);
+/* Returns the probe's own reader. */
+const cnk_sql_reader *cnk_sql_probe_reader(const cnk_sql_probe *probe);
+
 /* Writes the warning about a key that latest() has met in several partitions. Returns false if there is none. */
 bool cnk_sql_table_moved_keys_warning(const cnk_sql_table *table, char *ret_text, size_t size);
 

@@ -5,6 +5,7 @@
 #include "platform/base/mem.h"
 #include "schemas/decode/evolution.h"
 #include "schemas/decode/scan.h"
+#include "sql/engine/usage.h"
 #include "sql/executor/decoding.h"
 #include "sql/executor/field_types.h"
 #include "sql/executor/plan.h"
@@ -145,6 +146,8 @@ static void decoding_begin(executor_cursor *c) {
         c->plan.decoder.schemas.evolution = CNK_DECODE_RESOLVES;
     else if (!c->plan.scan->sample)
         c->plan.decoder.schemas.evolution = CNK_DECODE_COMPARES;
+    if (x->for_view) c->plan.decoder.schemas.followed_path = cnk_sql_reader_named_path;
+    c->plan.decoder.schemas.followed_arg = c->reader;
     c->plan.decoder.wants = wants_field;
     c->plan.decoder.wants_arg = c;
 }

@@ -240,6 +240,8 @@ static int decoding_begin(view_runner *r, uint32_t table) {
                       cnk_sql_probe_decodes(r->probes[table]));
     if (source->resolves) r->task.decoder.schemas.evolution = CNK_DECODE_RESOLVES;
     r->task.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);
+    r->task.decoder.schemas.followed_path = cnk_sql_reader_named_path;
+    r->task.decoder.schemas.followed_arg = cnk_sql_probe_reader(r->probes[table]);
     return 0;
 }
 
