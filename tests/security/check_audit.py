@@ -96,6 +96,7 @@ def test_http(d, principal):
             expect(b, principal, line)
 
         assert 'hush' not in str(entries(b))
+        assert {e['event'] for e in entries(b) if e.get('name') == 'v'} == {'changed'}, 'the first view logs a retry'
         assert all(e['event'] == 'failed' and e['error'] for e in entries(b) if 'absent' in e.get('name', ''))
 
 

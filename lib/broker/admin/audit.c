@@ -177,7 +177,13 @@ static void audit_purge(audit_line *l) {
     write_with_id(l, "PurgeTopic", &l->item->id, cnk_admin_purge_reason(l->admin));
 }
 
-/* Of the broker's own changes, only purges are logged. A missing permission has its line "refused" already. */
+/* A missing permission has its line "refused" already. A view's statement asks again until its feature is in force, and
+ * logs its own outcome. */
+static bool is_logged(const cnk_admin *admin, const cnk_admin_item *item) {
+    return item->error != CHRONIK_ETOPICAUTH && !(admin->view && item->error == CHRONIK_EAGAIN);
+}
+
+/* Of the broker's own changes, only purges are logged. */
 void cnk_admin_audit(const cnk_admin *admin) {
     static void (*const writers[])(audit_line *) = {[CNK_ADMIN_CREATE] = audit_creation,
                                                     [CNK_ADMIN_DELETE] = audit_deletion,
@@ -196,7 +202,7 @@ void cnk_admin_audit(const cnk_admin *admin) {
     for (l.item = admin->items; l.item < admin->items + admin->item_count; l.item++) {
         l.entry = admin->has_author ? admin->author : (cnk_audit){.principal = admin->undo.principal};
         cnk_shard_audit_outcome(l.item->error, &l.entry);
-        if (l.item->error != CHRONIK_ETOPICAUTH) writers[admin->kind](&l);
+        if (is_logged(admin, l.item)) writers[admin->kind](&l);
     }
     cnk_writer_free(&l.change);
 }
