@@ -167,6 +167,56 @@ def proto(fields, before=''):
     return f'syntax = "proto3"; {before} message M {{ {fields} }}'
 
 
+def renamed_avro(*fields):
+    sale = record(*((name, kind) for name, kind in zip(fields, ('int', 'string'))), name='Sale')
+    schema = record((fields[2], 'long'), (fields[3], ['null', sale]))
+    for field, old in zip(sale['fields'] + schema['fields'], OLD_NAMES):
+        field['aliases'] = [old] * (field['name'] != old)
+    return schema
+
+
+def renamed_proto(*fields):
+    return proto('sint64 {2} = 1; Sale {3} = 2; message Sale {{ sint32 {0} = 1; string {1} = 2; }}'.format(*fields))
+
+
+OLD_NAMES, NEW_NAMES = ('amount', 'state', 'at', 'sale'), ('sum', 'status_now', 'ms', 'deal')
+SALE = b'\x08\x14\x12\4open'
+RENAMED = {
+    'avro': (renamed_avro, lambda ms: raw.varint(ms) + b'\2\x14' + string('open')),
+    'proto': (renamed_proto, lambda ms: b'\0\x08' + raw.varint(ms) + bytes([0x12, len(SALE)]) + SALE),
+}
+
+
+@pytest.mark.parametrize('reader', ['writer', 'latest'])
+@pytest.mark.parametrize('kind', RENAMED)
+def test_a_view_follows_renamed_fields(b, kind, reader):
+    t, (schema, value), start = f'{kind}_{reader}', RENAMED[kind], views.now_ms() // 1000 * 1000 - 60000
+    selects = {
+        'sums': f"SELECT sum(sale.amount) AS n FROM tumble({t}, at, '1s') GROUP BY window_end",
+        'rows': f"SELECT sale.amount AS n FROM {t} WHERE sale.state = 'open'",
+        'both': f'SELECT coalesce(sale.amount, 0) + coalesce(deal.sum, 0) AS n FROM {t}',
+        'whole': f'SELECT * FROM {t} WHERE at > 0',
+    }
+    old = add(b, f'{t}-value', schema(*OLD_NAMES))
+    send(b, t, [framed(old, value(start))], (OPTION, reader))
+    for view, query in selects.items():
+        views.create(b, f'{t}_{view}', query)
+        until(lambda view=view: views.rows(b, f'{t}_{view}'))
+
+    new = add(b, f'{t}-value', schema(*NEW_NAMES))
+    send(b, t, [framed(new, value(start + ms)) for ms in (1000, 2000, 3000)])
+    for view in 'sums', 'rows', 'both':
+        views.expect(b, f'{t}_{view}', [{'n': 10}] * 4)
+    assert select(b, f'SELECT count(*) FROM {t}_sums, {t}_rows') == ([(16,)], '')
+    until(lambda: 'newest records lack' in select(b, f'SELECT count(*) FROM {t}_whole')[1])
+
+    send(b, t, [framed(old, value(start + 4000))])
+    for view in 'sums', 'rows', 'both':
+        views.expect(b, f'{t}_{view}', [{'n': 10}] * 5)
+    for view in selects:
+        views.sql(b, f'DROP MATERIALIZED VIEW {t}_{view}')
+
+
 PAIR, MESSAGE = record(('a', 'int'), ('b', 'int')), proto('int32 a = 1; int32 b = 2;')
 VERSIONS = {
     'swapped': (PAIR, record(('b', 'int'), ('a', 'int')), True),

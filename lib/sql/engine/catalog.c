@@ -57,6 +57,8 @@ static void begin_run(sql_table *t) {
     for (size_t i = 0; i < SQL_FIRST_FIELD; i++)
         t->columns[i] = (sql_column){.name = i < SQL_WINDOW_START || cnk_sql_has_windows(t) ? parts[i] : NULL};
     t->watch_count = 0;
+    t->rows = 0;
+    t->has_filters = false;
     t->not_json = t->timeless = t->unreadable = 0;
     t->watches_star = t->watches_traits = t->is_refuted = false;
     t->refuter = NULL;

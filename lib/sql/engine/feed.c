@@ -13,6 +13,10 @@ bool cnk_sql_feed_open(sql_feed *f) {
         sql_column *column = &t->columns[f->scan.columns.at[i]];
         column->was_read = t->columns[column->source].was_read = true;
     }
+    for (size_t i = 0; i < f->scan.filter_count; i++) {
+        sql_column *column = &t->columns[f->scan.filters[i].column];
+        t->has_filters = column->is_filtered = t->columns[column->source].is_filtered = true;
+    }
     f->is_open = cnk_sql_ok(b) && cnk_sql_accept(b, b->host->open(b->arg, &f->scan.about, &why, &f->cursor), &why);
     return f->is_open;
 }
@@ -34,6 +38,7 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     f->next = piece->rows.p;
     f->rows_left = piece->row_count;
     f->budget->rows.read += piece->row_count;
+    t->rows += piece->row_count;
     f->not_json += piece->not_json;
     t->has_odd_times |= piece->has_odd_times;
     for (size_t i = 0; i < 2; i++) cnk_sql_key_formats_merge(&t->key_formats[i], piece->key_formats[i]);

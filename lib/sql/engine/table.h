@@ -112,6 +112,7 @@ typedef struct sql_column {
     const char *label; /* its name in `*`, if that is not its path */
     bool is_known;     /* a fact says that some record has it */
     bool was_read;
+    bool is_filtered;  /* a scan has dropped records by its value */
     uint16_t seen;     /* traits */
     uint16_t refuting; /* the traits that the statement assumes it lacks */
     uint16_t doubted;  /* the traits that show that its lists are not read as they should be */
@@ -159,6 +160,8 @@ typedef struct sql_table {
     sql_watch *watches;
     size_t watch_count;
     bool watches_star, watches_traits;
+    bool has_filters; /* in some scan */
+    uint64_t rows;    /* that its scans have passed */
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
     bool has_odd_times;                      /* the number in some record's time column seems to have another unit */

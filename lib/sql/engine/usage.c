@@ -40,6 +40,20 @@ uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it) {
     return c->seen | (fact ? fact->traits : 0);
 }
 
+bool cnk_sql_table_has_met(const cnk_sql_table *table, size_t it) {
+    return ((const sql_table *)table)->columns[it - 1].seen != 0;
+}
+
+uint64_t cnk_sql_table_may_lack(const cnk_sql_table *table, size_t it) {
+    const sql_table *t = (const sql_table *)table;
+    const bool may_hide = !t->has_filters || t->columns[it - 1].is_filtered || it - 1 == t->time;
+    return t->rows == 0 && may_hide ? UINT64_MAX : t->rows;
+}
+
+bool cnk_sql_table_is_read_whole(const cnk_sql_table *table) {
+    return ((const sql_table *)table)->columns[SQL_DECODED_VALUE].was_read;
+}
+
 /* If the time is a field, such a record has no time, and so it is no row. */
 uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table) {
     const sql_table *t = (const sql_table *)table;

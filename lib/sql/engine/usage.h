@@ -11,6 +11,12 @@ void cnk_sql_table_put_shape(const cnk_sql_table *table, cnk_writer *to);
 const char *cnk_sql_table_next_field(const cnk_sql_table *table, size_t *it, bool *ret_seen);
 /* Returns what is known of the values of such a field, as the bits of cnk_sql_traits. `it` is as the last call has left it. */
 uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
+/* Returns whether a record that the statement has read has such a field. */
+bool cnk_sql_table_has_met(const cnk_sql_table *table, size_t it);
+/* Returns for how many rows a field that was not met may have mattered. UINT64_MAX: its absence may have hidden them all. */
+uint64_t cnk_sql_table_may_lack(const cnk_sql_table *table, size_t it);
+/* Returns whether the statement has read _decoded_value. */
+bool cnk_sql_table_is_read_whole(const cnk_sql_table *table);
 /* Returns the number of rows whose value was not JSON. */
 uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table);
 

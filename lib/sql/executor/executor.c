@@ -95,8 +95,7 @@ static void run_free(executor_run *run) {
         cnk_free(run->topics[i].version_note);
         cnk_free(run->topics[i].expired_note);
         cnk_free(run->topics[i].held_note);
-        cnk_free(run->topics[i].paused_note);
-        cnk_free(run->topics[i].late_note);
+        for (size_t n = 0; n < run->topics[i].view_note_count; n++) cnk_free(run->topics[i].view_notes[n]);
         cnk_decode_session_end(&run->topics[i].session);
     }
     cnk_free(run->topics);

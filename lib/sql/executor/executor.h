@@ -31,6 +31,7 @@ struct cnk_execution {                /* borrowed until `done` */
     bool may_yield;                   /* it may be canceled if it turns out slow, and holds up quick views */
     bool is_budgeted;                 /* it has a query's memory, although it is a view's */
     bool exceeds_budget;              /* answered, on the query thread: it has taken more than a query could */
+    bool has_met_holes;               /* likewise: compaction has removed records among those that it has read */
     bool decodes_plainly;             /* records have the JSON of the earlier releases */
     bool describes_topics;            /* its statements have a session, as sql/engine/session.h has it */
     int64_t timeout_ms;               /* a view's counts neither the wait for its turn nor rests */
@@ -71,17 +72,21 @@ typedef struct cnk_executor_queue {
     size_t waiting_count, running_count;
 } cnk_executor_queue;
 
-/* Asks whether a view has dropped late records. `done` may be called at once. */
-typedef struct cnk_executor_lateness {
+enum { CNK_EXECUTOR_VIEW_NOTES_MAX = 12 };
+
+/* Asks why a view may differ from its query. `done` may be called at once. */
+typedef struct cnk_executor_view_notes {
     const cnk_meta_topic *view;
-    void (*done)(struct cnk_executor_lateness *question, int found); /* 1, 0 or an error */
-} cnk_executor_lateness;
+    void (*done)(struct cnk_executor_view_notes *question);
+    const char *texts[CNK_EXECUTOR_VIEW_NOTES_MAX]; /* answered: constants that go on from "The view NAME " */
+    size_t count;
+} cnk_executor_view_notes;
 
 typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     cnk_runtime *rt;
     const struct cnk_query_service *searches; /* has the indexer */
     struct cnk_views *view_service;
-    void (*find_lateness)(struct cnk_views *views, cnk_executor_lateness *question);
+    void (*find_view_notes)(struct cnk_views *views, cnk_executor_view_notes *question);
     cnk_executor_queue queries, views;
     cnk_list streams;
     size_t stream_count, stream_files;

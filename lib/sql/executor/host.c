@@ -78,8 +78,8 @@ const char *cnk_executor_schema_warning(const cnk_execution *x) {
 const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
     for (const executor_topic *t = x->run->topics; t < x->run->topics + x->run->topic_count; t++) {
         if (t->expired_note && n-- == 0) return t->expired_note;
-        if (t->paused_note && n-- == 0) return t->paused_note;
-        if (t->late_note && n-- == 0) return t->late_note;
+        if (n < t->view_note_count) return t->view_notes[n];
+        n -= t->view_note_count;
         if (t->held_note && n-- == 0) return t->held_note;
         if (t->note && n-- == 0) return t->note;
         if (t->version_note && n-- == 0) return t->version_note;

@@ -5,50 +5,40 @@
 
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
-#include "replication/meta/view_topic.h"
 #include "sql/executor/read.h"
 
 enum { SAMPLE_PARTITIONS_MIN = 4 };
 
-typedef struct lateness_call {
+typedef struct notes_call {
     executor_call call;
-    cnk_executor_lateness question;
-    int found;
-} lateness_call;
+    cnk_executor_view_notes question;
+} notes_call;
 
 /* These two run on shard 0's thread. */
-static void on_lateness(cnk_executor_lateness *question, int found) {
-    lateness_call *c = CNK_CONTAINER(question, lateness_call, question);
-    c->found = found;
-    cnk_executor_call_done(&c->call);
+static void on_notes(cnk_executor_view_notes *question) {
+    cnk_executor_call_done(&CNK_CONTAINER(question, notes_call, question)->call);
 }
 
-static void find_lateness(executor_call *call) {
+static void find_notes(executor_call *call) {
     const cnk_executor *e = call->run->executor;
-    e->find_lateness(e->view_service, &CNK_CONTAINER(call, lateness_call, call)->question);
+    e->find_view_notes(e->view_service, &CNK_CONTAINER(call, notes_call, call)->question);
 }
 
-static int note(const executor_topic *topic, const char *predicate, chronik_error *err, char **ret_note) {
-    char text[CNK_TOPIC_NAME_MAX + 160];
-    snprintf(text, sizeof text, "The view %s %s.", topic->meta->name, predicate);
-    *ret_note = cnk_strdup(text);
-    return *ret_note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-}
-
-/* The reason and the counts tell of the view's sources, which the caller may not know. */
 static int note_view(executor_run *run, executor_topic *topic, chronik_error *err) {
-    lateness_call c = {.question = {topic->meta, on_lateness}};
+    notes_call c = {.question = {.view = topic->meta, .done = on_notes}};
     if (!topic->meta->settings.view || topic->has_view_notes) return 0;
 
     topic->has_view_notes = true;
-    cnk_executor_call_send(run, &c.call, find_lateness, NULL);
-    int rc = cnk_executor_call_wait(&c.call, err);
+    cnk_executor_call_send(run, &c.call, find_notes, NULL);
+    const int rc = cnk_executor_call_wait(&c.call, err);
 
-    const char *late = c.found > 0 ? "has dropped late records, so its rows may be incomplete. SHOW VIEWS counts them"
-                                   : "may be incomplete, since its count of late records cannot be read now";
-    if (rc == 0 && c.found != 0) rc = note(topic, late, err, &topic->late_note);
-    if (rc == 0 && cnk_meta_topic_config(topic->meta, CNK_VIEW_PAUSED))
-        rc = note(topic, "is paused, so it may lack rows. SHOW VIEWS gives the reason", err, &topic->paused_note);
+    for (size_t i = 0; rc == 0 && i < c.question.count; i++) {
+        char text[CNK_TOPIC_NAME_MAX + 160];
+        snprintf(text, sizeof text, "The view %s %s.", topic->meta->name, c.question.texts[i]);
+        topic->view_notes[i] = cnk_strdup(text);
+        if (!topic->view_notes[i]) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+        topic->view_note_count++;
+    }
     return rc;
 }
 

@@ -8,6 +8,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/warnings.h"
+#include "storage/log/leap.h"
 
 typedef struct bounds_call {
     executor_call call;
@@ -216,6 +217,22 @@ void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes,
     cnk_executor_call_send(run, &r->call, fetch_begin, cancel);
 }
 
+/* Markers and aborted records have their batches here, so only compaction leaves an offset without a record. */
+static bool has_holes(const executor_read *r) {
+    int64_t next = r->offsets.from;
+    cnk_batch b;
+
+    for (size_t at = 0; next < r->offsets.to && at < r->bytes.len; at += b.len) {
+        if (cnk_batch_parse(r->bytes.data + at, r->bytes.len - at, &b) != 0) break;
+
+        const int64_t end = b.base_offset + b.last_offset_delta + 1;
+        if (end <= next) continue;
+        if (b.base_offset > next || (b.count <= b.last_offset_delta && !cnk_log_is_leap(b.data))) return true;
+        next = end;
+    }
+    return false;
+}
+
 int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     int rc = cnk_executor_call_wait(&r->call, err);
     if (rc) return rc;
@@ -224,6 +241,7 @@ int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
     if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
     if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;
+    if (r->call.run->x->for_view && has_holes(r)) r->call.run->x->has_met_holes = true;
     r->slice = (struct iovec){r->bytes.data, r->bytes.len};
     cnk_log_batch_reader_set(&r->batches, &r->slice, 1, r->offsets.from, INT64_MAX);
     cnk_log_batch_reader_set_aborted(&r->batches, (const void *)r->aborted.data,

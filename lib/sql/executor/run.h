@@ -15,9 +15,9 @@ typedef struct executor_topic {
     char *version_note;         /* about other versions of their schemas; NULL: none */
     char *held_note;            /* about records behind an open transaction, or not yet copied; NULL: none */
     char *expired_note;         /* about records that a scan came too late for; NULL: none */
-    char *paused_note;          /* about a view that is paused; NULL: none */
-    char *late_note;            /* about a view that has dropped late records; NULL: none */
-    bool has_view_notes;        /* these two are final */
+    char *view_notes[CNK_EXECUTOR_VIEW_NOTES_MAX]; /* why a view may differ from its query */
+    size_t view_note_count;
+    bool has_view_notes; /* these are final */
 } executor_topic;
 
 typedef struct executor_run {

@@ -94,7 +94,7 @@ static void keep_slots(view_command *c) {
         if (!is_new) continue;
         snprintf(sentence, sizeof sentence,
                  "'%s' was %s, and the view reads it from its beginning. Unread records of the deleted topic are "
-                 "lost, and so are the windows that were open. SHOW VIEWS counts these as left out.",
+                 "lost, and so are the windows that were open. SHOW VIEWS and each SELECT warn of that.",
                  t->topic, is_restored(c, t) ? "restored" : "made anew");
         cnk_view_command_warn(c, sentence);
         has_new_source = true;

@@ -6,19 +6,21 @@
  *         the definition's number · from_ms · the oldest open window's end · late · untimed · unreadable · left_out ·
  *         sufficient grace_ms · sufficient idle_ms · knows_fields · text unseen · for each input:
  *             max_ms - time_ms · ahead_ms + VIEW_NEVER · was_ahead
- *         text warnings, only if there are any
+ *         text of gaps.c, only if there are gaps or warnings
  *     le32 CRC-32C of all before it
+ *
+ * A view without windows has caught_up_ms in the place of spoiled_ms, and least_tombstones_ms in that of the oldest open
+ * window's end. Earlier releases read and ignore both.
  *
  * The crash rule: a checkpoint is good only as long as no batch follows `output_end`. A runner that lost its lead may
  * still commit one to the group. That one either continues the last batch, or is ignored. */
 #include "sql/view/checkpoint.h"
 
-#include <stdio.h>
-
 #include "platform/base/base64.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
 #include "sql/view/bugs.h"
+#include "sql/view/gaps.h"
 #include "sql/view/round.h"
 
 enum { CRC_BYTES = 4 };
@@ -39,9 +41,10 @@ static void write_input(const view_input *in, cnk_writer *w) {
 
 static void write_version_2(view_state *s, cnk_writer *w) {
     const view_counts *c = &s->counts;
+    char warnings[VIEW_WARNINGS_BYTES];
     const int64_t numbers[] = {s->number,
                                s->from_ms,
-                               cnk_view_round_next_end(s),
+                               s->rules.kind == VIEW_PLAIN ? s->least_tombstones_ms : cnk_view_round_next_end(s),
                                (int64_t)c->late,
                                (int64_t)c->untimed,
                                (int64_t)c->unreadable,
@@ -57,7 +60,9 @@ static void write_version_2(view_state *s, cnk_writer *w) {
         cnk_write_varint(w, in->ahead_ms + VIEW_NEVER);
         cnk_write_varint(w, in->was_ahead);
     }
-    if (c->warnings[0]) cnk_write_text(w, cnk_text_of(c->warnings));
+
+    cnk_view_gaps_write(c, warnings);
+    if (warnings[0]) cnk_write_text(w, cnk_text_of(warnings));
 }
 
 void cnk_view_checkpoint_write(view_state *s, cnk_writer *to) {
@@ -67,7 +72,7 @@ void cnk_view_checkpoint_write(view_state *s, cnk_writer *to) {
     cnk_write_u8(&w, s->version == 2 ? 2 : 1);
     cnk_write_varint(&w, s->output_end);
     cnk_write_varint(&w, s->closed_ms);
-    cnk_write_varint(&w, s->spoiled_ms);
+    cnk_write_varint(&w, s->rules.kind == VIEW_PLAIN ? s->caught_up_ms : s->spoiled_ms);
     cnk_write_varint(&w, (int64_t)s->input_count);
     for (size_t i = 0; i < s->input_count; i++) write_input(&s->inputs[i], &w);
     if (s->version == 2) write_version_2(s, &w);
@@ -129,7 +134,7 @@ static void read_counts(view_counts *c, cnk_reader *r) {
 static void read_version_2(view_state *s, cnk_reader *r) {
     s->number = read_within(r, 0, VIEW_NEVER);
     s->from_ms = read_within(r, -VIEW_NEVER, VIEW_NEVER);
-    s->next_end_ms = read_within(r, -VIEW_NEVER, VIEW_NEVER);
+    s->least_tombstones_ms = s->next_end_ms = read_within(r, -VIEW_NEVER, VIEW_NEVER);
     read_counts(&s->counts, r);
     for (size_t i = 0; i < s->input_count; i++) {
         view_input *in = &s->inputs[i];
@@ -143,7 +148,7 @@ static void read_version_2(view_state *s, cnk_reader *r) {
         lines.p[lines.len - 1] != '\n')
         cnk_reader_fail(r);
     else
-        snprintf(s->counts.warnings, VIEW_WARNINGS_BYTES, "%.*s", (int)lines.len, lines.p);
+        cnk_view_gaps_read(&s->counts, lines);
 }
 
 static int read_body(view_state *s, cnk_reader r) {
@@ -153,7 +158,7 @@ static int read_body(view_state *s, cnk_reader r) {
     s->next_end_ms = VIEW_NEVER;
     s->output_end = read_within(&r, 0, INT64_MAX);
     s->closed_ms = read_within(&r, -VIEW_NEVER, VIEW_NEVER);
-    s->spoiled_ms = read_within(&r, -VIEW_NEVER, VIEW_NEVER);
+    s->caught_up_ms = s->spoiled_ms = read_within(&r, -VIEW_NEVER, VIEW_NEVER);
     for (int64_t left = read_within(&r, 0, VIEW_PARTITIONS_MAX); left > 0 && rc == 0; left--) rc = read_input(s, &r);
     if (rc == 0 && s->version == 2) read_version_2(s, &r);
     return rc == 0 && (r.error != 0 || cnk_reader_left(&r) > 0) ? CHRONIK_ECORRUPT : rc;

@@ -5,7 +5,7 @@
 #include "broker/service/bounds.h"
 #include "sql/view/definition.h"
 
-#define VIEW_AWAITS_COPY_FORMAT "The view %s waits for '%s', a copy that lags. 'chronik-ctl link status' has its state."
+#define VIEW_AWAITS_COPY_FORMAT "waits for '%s', a copy that lags. 'chronik-ctl link status' has its state."
 
 typedef struct view_copies {
     cnk_service_bounds bounds;

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "platform/base/crc32c.h"
 #include "sql/engine/usage.h"
+#include "sql/view/gaps.h"
 
 typedef struct teller {
     void (*tell)(void *arg, const char *sentence);
@@ -52,19 +52,42 @@ void cnk_view_counts_note_fields(view_counts *c, const cnk_sql *sql) {
     c->knows_fields = true;
 }
 
-void cnk_view_counts_note_warning(view_counts *c, const char *query, const char *run, const char *sentence) {
-    static const char more[] = "then of more. Run its SELECT as a query to see all warnings.\n";
-    char head[16], line[VIEW_SENTENCE_BYTES];
-    if (!sentence && !c->warnings[0]) return;
-    snprintf(head, sizeof head, "%08" PRIx32 "\n", cnk_crc32c(0, query, strlen(query)));
-    if (strncmp(c->warnings, head, strlen(head)) != 0) snprintf(c->warnings, sizeof head, "%s", sentence ? head : "");
-    if (!sentence || strstr(c->warnings, more)) return;
+bool cnk_view_counts_never_met(const view_counts *c, const char *topic, const char *path) {
+    return find(c, topic, path) < c->unseen_len;
+}
+
+void cnk_view_counts_note_warning(view_counts *c, const char *run, const char *sentence) {
+    char line[VIEW_SENTENCE_BYTES];
+    if (!sentence || strstr(c->warnings, VIEW_MORE_WARNINGS)) return;
+
     snprintf(line, sizeof line, "%s", sentence);
     for (char *at = line; (at = strchr(at, '\n')) != NULL;) *at = ' ';
     if (strstr(c->warnings, line)) return;
+
     const size_t len = strlen(c->warnings), room = sizeof c->warnings - len;
-    if ((size_t)snprintf(c->warnings + len, room, "%s: %s\n", run, line) + sizeof more > room)
-        snprintf(c->warnings + len, room, "%s", more);
+    if (room < sizeof VIEW_MORE_WARNINGS) return;
+    if ((size_t)snprintf(c->warnings + len, room, "%s: %s\n", run, line) + sizeof VIEW_MORE_WARNINGS > room)
+        snprintf(c->warnings + len, room, "%s", VIEW_MORE_WARNINGS);
+}
+
+size_t cnk_view_counts_summarize(const view_counts *c, const char *ret_texts[VIEW_SUMMARY_MAX]) {
+    const struct {
+        bool applies;
+        const char *text;
+    } counted[VIEW_SUMMARY_MAX - VIEW_GAPS] = {
+        {c->late > 0, "has dropped late records, so its rows may be incomplete. SHOW VIEWS counts them"},
+        {c->untimed > 0,
+         "has dropped records without a valid time, so its rows may be incomplete. SHOW VIEWS counts them"},
+        {c->unreadable > 0,
+         "has taken unreadable values as NULL, so its rows may be incomplete. SHOW VIEWS counts them"},
+        {c->left_out > 0, "has left out windows or records, so its rows may be incomplete. SHOW VIEWS counts them"}};
+    size_t count = 0;
+
+    for (size_t i = 0; i < sizeof counted / sizeof counted[0]; i++)
+        if (counted[i].applies) ret_texts[count++] = counted[i].text;
+    for (view_gap gap = 0; gap < VIEW_GAPS; gap++)
+        if (c->gaps[gap][0]) ret_texts[count++] = cnk_view_gap_summary(gap);
+    return count;
 }
 
 CHRONIK_PRINTF(2, 3) static void say(teller to, const char *format, ...) {
@@ -130,8 +153,10 @@ void cnk_view_counts_tell(const view_counts *c, const char *name, const view_rul
             "No record that the view %s has read from %s has the field \"%s\". If that is a mistake, use CREATE OR "
             "REPLACE.",
             name, at, behind(at));
-    for (const char *at = strchr(c->warnings, '\n'); at && at[1]; at = strchr(at + 1, '\n'))
-        say(to, "The view %s warns since %.*s", name, (int)strcspn(at + 1, "\n"), at + 1);
+    for (view_gap gap = 0; gap < VIEW_GAPS; gap++)
+        if (c->gaps[gap][0]) say(to, "The view %s %s", name, c->gaps[gap]);
+    for (const char *at = c->warnings; *at; at += strcspn(at, "\n") + 1)
+        say(to, "The view %s warns since %.*s", name, (int)strcspn(at, "\n"), at);
 }
 
 const char *cnk_view_time_text(int64_t ms, char text[VIEW_TIME_TEXT_BYTES]) {

@@ -1,4 +1,4 @@
-/* Notes the fields that a view never meets, and puts its counts into words (V15). No I/O; one thread at a time. */
+/* Notes the fields that a view never meets, and puts its counts and gaps into words (V15, V30). No I/O; one thread at a time. */
 #ifndef CNK_VIEW_COUNTS_H
 #define CNK_VIEW_COUNTS_H
 
@@ -8,13 +8,16 @@
     "runs as in an earlier release, so its rows may differ from those of the same SELECT. It has SQLite's "            \
     "arithmetic, casts and functions, compares times as texts, writes objects as texts, and passes no deletions."
 
-enum { VIEW_TIME_TEXT_BYTES = 40, VIEW_SENTENCE_BYTES = 1024 };
+enum { VIEW_TIME_TEXT_BYTES = 40, VIEW_SENTENCE_BYTES = 1024, VIEW_SUMMARY_MAX = VIEW_GAPS + 4 };
 
 /* Takes the fields that the statement's run has met or missed. */
 void cnk_view_counts_note_fields(view_counts *counts, const cnk_sql *sql);
-/* Keeps a warning of the query's run with this name, unless an earlier run had it. The sentence may be NULL.
- * Each call forgets the warnings of another query. */
-void cnk_view_counts_note_warning(view_counts *counts, const char *query, const char *run, const char *sentence);
+bool cnk_view_counts_never_met(const view_counts *counts, const char *topic, const char *path);
+/* Keeps a warning of the run with this name, unless an earlier run had it. The sentence may be NULL. */
+void cnk_view_counts_note_warning(view_counts *counts, const char *run, const char *sentence);
+/* Lists constant texts for a SELECT, which go on from "The view NAME ". They tell nothing of the view's sources, which the
+ * caller may not know. Returns their number. */
+size_t cnk_view_counts_summarize(const view_counts *counts, const char *ret_texts[VIEW_SUMMARY_MAX]);
 /* Calls `tell` with each warning about the view of that name. */
 void cnk_view_counts_tell(const view_counts *counts, const char *name, const view_rules *rules,
                           void (*tell)(void *arg, const char *sentence), void *arg);

@@ -248,6 +248,7 @@ static int read_table(view_definition *d, const cnk_json_value *from) {
     t->shape = shape ? shape->text.p : NULL;
     t->topic = topic->text.p;
     t->followed = member(from, "followed", CNK_JSON_TRUE) != NULL;
+    if (t->followed) d->lineage.topics[t->slot] = t->topic;
     t->resolves = member(from, "resolves", CNK_JSON_TRUE) != NULL;
     t->fields = cnk_arena_alloc(&d->arena, (fields->count + 1) * sizeof *t->fields);
     if (!t->fields) return CHRONIK_ENOMEM;
@@ -333,6 +334,15 @@ bool cnk_view_definition_has_sources(const view_definition *d, const cnk_meta_im
     for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
         if (!cnk_meta_topic_by_id(image, &t->id)) return false;
     return true;
+}
+
+int64_t cnk_view_definition_tombstones_ms(const view_definition *d, const cnk_meta_image *image) {
+    int64_t ms = VIEW_NEVER;
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++) {
+        const cnk_meta_topic *topic = t->followed ? cnk_meta_topic_by_id(image, &t->id) : NULL;
+        if (topic && topic->settings.compact) ms = cnk_view_min(ms, topic->settings.delete_retention_ms);
+    }
+    return ms;
 }
 
 bool cnk_view_awaits_restore(const cnk_meta_topic *view) {

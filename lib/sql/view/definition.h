@@ -91,6 +91,9 @@ void cnk_view_owner_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char
 /* Returns true if clients see all topics that the view reads. */
 bool cnk_view_definition_has_sources(const view_definition *d, const cnk_meta_image *image);
 
+/* Returns the least delete.retention.ms of the compacted topics that the view follows, or VIEW_NEVER. */
+int64_t cnk_view_definition_tombstones_ms(const view_definition *d, const cnk_meta_image *image);
+
 /* Part of the stored reason of a pause, by which the view's runner knows that it may end that pause (V20). */
 #define VIEW_AWAITS_RESTORE "The view goes on if that topic is restored."
 bool cnk_view_awaits_restore(const cnk_meta_topic *view);

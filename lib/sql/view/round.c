@@ -11,7 +11,13 @@ static const view_windows *windows_of(const view_state *s) {
 }
 
 void cnk_view_state_init(view_state *s, const view_rules *rules) {
-    *s = (view_state){.rules = *rules, .closed_ms = -VIEW_NEVER, .spoiled_ms = -VIEW_NEVER, .from_ms = -VIEW_NEVER};
+    *s = (view_state){.rules = *rules,
+                      .closed_ms = -VIEW_NEVER,
+                      .spoiled_ms = -VIEW_NEVER,
+                      .from_ms = -VIEW_NEVER,
+                      .caught_up_ms = -VIEW_NEVER,
+                      .tombstones_ms = VIEW_NEVER,
+                      .least_tombstones_ms = VIEW_NEVER};
     cnk_list_init(&s->sessions);
 }
 
@@ -31,6 +37,7 @@ void cnk_view_state_free(view_state *s) {
 
 bool cnk_view_round_observe(view_state *s, view_input *in, const view_bounds *b) {
     if (b->end < in->cut) return false;
+    if (s->output_end == 0 || s->caught_up_ms > s->wall_ms) s->caught_up_ms = s->wall_ms; /* no row can be stale yet */
     if (b->end != in->end && b->answered_ms - in->quiet_since_ms >= s->rules.idle_ms)
         in->silence_ms = b->answered_ms - in->quiet_since_ms;
     /* A checkpoint of version 1 has only the greatest time, which may be ahead. */
@@ -221,6 +228,7 @@ void cnk_view_round_close(view_state *s, int64_t end_ms) {
     }
     for (size_t i = 0; i < s->input_count; i++)
         if (s->inputs[i].chosen.count > 0) cnk_view_round_advance(s, &s->inputs[i], s->inputs[i].chosen.at[0].to);
+    cnk_view_round_catch_up(s);
 }
 
 static double length_of(view_range r) { return r.to > r.from ? (double)(r.to - r.from) : 0; }
@@ -250,6 +258,30 @@ bool cnk_view_round_share(view_state *s, int64_t min_saved_offsets, size_t *wind
     const int64_t readings = rules->size_ms / rules->step_ms + 2;
     return alone > shared * (double)readings + (double)min_saved_offsets;
 }
+
+/* ---- tombstones (V32) ----------------------------------------------------------------------------------------------- */
+
+bool cnk_view_round_limit_tombstones(view_state *s, int64_t ms) {
+    const bool is_least = ms < s->least_tombstones_ms;
+    s->tombstones_ms = cnk_view_min(ms, VIEW_NEVER);
+    if (is_least) s->least_tombstones_ms = ms;
+    return is_least;
+}
+
+void cnk_view_round_catch_up(view_state *s) {
+    if (cnk_view_round_unread(s)) return;
+
+    s->caught_up_ms = s->wall_ms;
+    s->least_tombstones_ms = s->tombstones_ms;
+}
+
+/* An unread tombstone became stable after the view had caught up, and its time begins no earlier. */
+bool cnk_view_round_outlasts_tombstones(const view_state *s, int64_t now_ms) {
+    const int64_t wall_ms = s->wall_ms + now_ms - s->now_ms;
+    return s->least_tombstones_ms < VIEW_NEVER && wall_ms - s->caught_up_ms >= s->least_tombstones_ms;
+}
+
+/* ---- checkpoints ---------------------------------------------------------------------------------------------------- */
 
 void cnk_view_firsts_find(view_state *s) {
     for (size_t i = 0; i < s->input_count; i++) s->inputs[i].first = s->inputs[i].position;

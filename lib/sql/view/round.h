@@ -1,4 +1,4 @@
-/* Decides when windows close, and which records they get (V3, V4, V8, V10, V15, V16, V19). No I/O; one thread at a time.
+/* Decides when windows close, and which records they get (V3, V4, V8, V10, V15, V16, V19, V32). No I/O; one thread at a time.
  *
  *     set the clocks → observe each input → read while cnk_view_round_unread names one → choose, run, close while it is due
  *
@@ -39,6 +39,12 @@ void cnk_view_round_close(view_state *state, int64_t end_ms);
 /* Looks at up to `*windows` tumbling or hopping windows that are due, and sets their number and the last one's end.
  * Returns true if they should share a pass, and then fills each input's `unspooled`. The next window must be due. */
 bool cnk_view_round_share(view_state *state, int64_t min_saved_offsets, size_t *windows, int64_t *ret_end_ms);
+
+/* Takes the time for which the source keeps a tombstone. Returns true if it is the least since the view caught up. */
+bool cnk_view_round_limit_tombstones(view_state *state, int64_t ms);
+void cnk_view_round_catch_up(view_state *state); /* notes the round's time, if no record is unread */
+/* Returns whether compaction may have removed a tombstone that the view has not read. `now_ms` is monotonic. */
+bool cnk_view_round_outlasts_tombstones(const view_state *state, int64_t now_ms);
 
 void cnk_view_firsts_find(view_state *state);
 

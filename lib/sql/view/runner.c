@@ -18,19 +18,24 @@
 #include "platform/base/error.h"
 #include "platform/problem/list.h"
 #include "sql/view/counts.h"
+#include "sql/view/gaps.h"
 #include "sql/view/pass.h"
 #include "sql/view/round.h"
 #include "sql/view/sources.h"
 #include "sql/view/statement.h"
 #include "storage/log/leap.h"
 
+#define THROTTLED_TEXT "waits, because its owner has exceeded producer_byte_rate or consumer_byte_rate."
+
 enum {
     ROUND_MIN_MS = 100,
     COMMIT_MS = 10000,
-    NEWS_MS = 60000,        /* between two reports of losses in the log */
-    CLOCK_CHECK_MS = 60000, /* the wall clock may be set while a window waits for it */
-    QUOTA_CHECK_MS = 1000,  /* a quota may be removed while the view waits for it */
-    COPY_CHECK_MS = 250,    /* no event tells that a link has caught up */
+    NEWS_MS = 60000,             /* between two reports of losses in the log */
+    CLOCK_CHECK_MS = 60000,      /* the wall clock may be set while a window waits for it */
+    QUOTA_CHECK_MS = 1000,       /* a quota may be removed while the view waits for it */
+    COPY_CHECK_MS = 250,         /* no event tells that a link has caught up */
+    CATCH_UPS_PER_RETENTION = 8, /* so often an idle view stores that it has all tombstones, */
+    CATCH_UP_MIN_MS = 60000,     /* but no more often than this */
     RETRY_MAX_MS = 2000,
     LIMIT_TRIES = 5, /* other queries may have taken the memory or the scratch space */
     QUIET_TRIES = 7,
@@ -51,6 +56,7 @@ static bool is_altered(const view_runner *r, const cnk_meta_topic *topic) {
 
 static void forget(view_runner *r) {
     cnk_view_moved_keys_clear(&r->moved_keys);
+    r->absences.count = 0;
     for (size_t i = 0; i < CNK_SQL_TABLES_MAX; i++) {
         cnk_sql_probe_free(r->probes[i]);
         r->probes[i] = NULL;
@@ -113,8 +119,10 @@ static void fail(view_runner *r) {
         return;
     }
     r->waiting = r->failures >= QUIET_TRIES;
-    if (r->waiting)
+    if (r->waiting) {
+        snprintf(r->failure, sizeof r->failure, "%.*s", (int)sizeof r->failure - 1, reason);
         cnk_problem_raise(t->rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name, "view %s waits: %s", r->name, reason);
+    }
     back_off(t);
 }
 
@@ -129,10 +137,15 @@ static bool reload_on_error(view_runner *r, int error) {
     return retry_on_error(r, error);
 }
 
-static void succeed(view_runner *r) {
-    cnk_problem_clear(r->task.rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name);
+static void forget_failures(view_runner *r) {
     r->waiting = r->told = false;
     r->failures = 0;
+    r->failure[0] = 0;
+}
+
+static void succeed(view_runner *r) {
+    cnk_problem_clear(r->task.rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name);
+    forget_failures(r);
 }
 
 /* ---- the owner (V22) ------------------------------------------------------------------------------------------------ */
@@ -153,7 +166,7 @@ static void charge(view_runner *r, size_t read_bytes, size_t written_bytes) {
 }
 
 /* Later debts do not prolong the wait, or the owner's busy clients would starve the view. */
-int64_t cnk_view_runner_throttle_ms(const view_runner *r) {
+static int64_t throttle_ms_of(const view_runner *r) {
     const int64_t left_ms = r->throttled_until_ms - cnk_view_task_now_ms(&r->task);
     return left_ms > 0 ? cnk_view_min(left_ms, charge_ms(r, 0, 0)) : 0;
 }
@@ -161,7 +174,7 @@ int64_t cnk_view_runner_throttle_ms(const view_runner *r) {
 static void await_quota(view_runner *r, int64_t ms) {
     const int64_t now_ms = cnk_view_task_now_ms(&r->task);
     if (now_ms >= r->throttle_told_ms + NEWS_MS) {
-        cnk_runtime_log(r->task.rt, CHRONIK_LOG_WARN, VIEW_THROTTLED_FORMAT, r->name);
+        cnk_runtime_log(r->task.rt, CHRONIK_LOG_WARN, "The view %s " THROTTLED_TEXT, r->name);
         r->throttle_told_ms = now_ms;
     }
 
@@ -188,8 +201,8 @@ static void on_copies(view_task *t) {
     if (topic && c->asked_ms - c->needed_ms >= CNK_SERVICE_STALE_MS) {
         r->waiting = true;
         snprintf(c->awaited, sizeof c->awaited, "%s", topic->name);
-        cnk_problem_raise(t->rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name, VIEW_AWAITS_COPY_FORMAT, r->name,
-                          c->awaited);
+        cnk_problem_raise(t->rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name, "The view %s " VIEW_AWAITS_COPY_FORMAT,
+                          r->name, c->awaited);
     }
     cnk_view_task_sleep(t, COPY_CHECK_MS, proceed);
 }
@@ -207,13 +220,50 @@ static void await_copies(view_runner *r) {
         cnk_view_task_continue(t, 0, on_copies);
 }
 
+/* ---- waits (V33) ---------------------------------------------------------------------------------------------------- */
+
+void cnk_view_runner_note_wait(const view_runner *r, view_counts *counts) {
+    cnk_view_gap_end(counts, VIEW_GAP_WAIT);
+    if (r->copies.awaited[0]) cnk_view_gap_note(counts, VIEW_GAP_WAIT, VIEW_AWAITS_COPY_FORMAT, r->copies.awaited);
+    if (r->failure[0]) cnk_view_gap_note(counts, VIEW_GAP_WAIT, "waits, and retries by itself: %s", r->failure);
+    if (throttle_ms_of(r) > 0) cnk_view_gap_note(counts, VIEW_GAP_WAIT, THROTTLED_TEXT);
+}
+
+/* The rows do not depend on the group, so a failure here only means another try. */
+static void take_commit(view_runner *r) {
+    r->uncommitted = r->task.err.code != 0;
+    r->commit_ms = cnk_view_task_now_ms(&r->task);
+
+    /* A commit that has failed may still arrive. */
+    r->has_stored_wait = r->state.counts.gaps[VIEW_GAP_WAIT][0] || (r->has_stored_wait && r->uncommitted);
+    cnk_view_gap_end(&r->state.counts, VIEW_GAP_WAIT);
+}
+
+/* A round that waits does not reach its commit. Returns true if it has begun one, whose next step must call take_commit. */
+static bool store_wait(view_runner *r, view_step *next) {
+    if (cnk_view_task_now_ms(&r->task) < r->commit_ms + COMMIT_MS) return false;
+
+    cnk_view_runner_note_wait(r, &r->state.counts);
+    cnk_view_progress_commit(&r->progress, next);
+    return true;
+}
+
 /* ---- the end of a round --------------------------------------------------------------------------------------------- */
+
+/* V32. Otherwise a short pause after a long silence would seem to have outlasted the tombstones. */
+static int64_t next_commit_ms(const view_runner *r) {
+    if (r->uncommitted) return r->commit_ms + COMMIT_MS;
+    if (!r->passes_deletions || r->state.tombstones_ms == VIEW_NEVER) return VIEW_NEVER;
+
+    const int64_t retention_ms = cnk_view_min(r->state.tombstones_ms, VIEW_LENGTH_MAX_MS);
+    return r->commit_ms + cnk_view_max(retention_ms / CATCH_UPS_PER_RETENTION, CATCH_UP_MIN_MS);
+}
 
 static void rest(view_runner *r) {
     view_task *t = &r->task;
     const int64_t now_ms = cnk_view_task_now_ms(t), wait_ms = cnk_view_round_wait_ms(&r->state);
     int64_t at_ms = wait_ms == VIEW_NEVER ? VIEW_NEVER : r->round_ms + cnk_view_min(wait_ms, CLOCK_CHECK_MS);
-    if (r->uncommitted) at_ms = cnk_view_min(at_ms, r->commit_ms + COMMIT_MS);
+    at_ms = cnk_view_min(at_ms, next_commit_ms(r));
     if (r->has_news) at_ms = cnk_view_min(at_ms, r->news_ms + NEWS_MS);
     if (!cnk_view_watches_arm(&r->watches, &t->bounds) || r->changed) at_ms = 0;
     at_ms = cnk_view_max(at_ms, r->round_ms + ROUND_MIN_MS);
@@ -221,18 +271,18 @@ static void rest(view_runner *r) {
     cnk_view_task_sleep(t, at_ms == VIEW_NEVER ? -1 : cnk_view_max(at_ms - now_ms, 0), begin_round);
 }
 
-/* The rows do not depend on the group, so a failure here only means another try. */
 static void on_committed(view_task *t) {
-    view_runner *r = cnk_view_runner_of(t);
-    r->uncommitted = t->err.code != 0;
-    r->commit_ms = cnk_view_task_now_ms(t);
-    rest(r);
+    take_commit(cnk_view_runner_of(t));
+    rest(cnk_view_runner_of(t));
 }
 
 static void end_round(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     if (cnk_view_pass_end(r, end_round)) return;
-    if (r->uncommitted && cnk_view_task_now_ms(t) >= r->commit_ms + COMMIT_MS)
+
+    cnk_view_round_catch_up(&r->state);
+    r->uncommitted |= r->has_stored_wait;
+    if (cnk_view_task_now_ms(t) >= next_commit_ms(r))
         cnk_view_progress_commit(&r->progress, on_committed);
     else
         rest(r);
@@ -327,9 +377,22 @@ static void log_sentence(void *runner, const char *sentence) {
     cnk_runtime_log(((view_runner *)runner)->task.rt, CHRONIK_LOG_WARN, "%s", sentence);
 }
 
+static bool has_same_summary(const view_counts *a, const view_counts *b) {
+    const char *of_a[VIEW_SUMMARY_MAX], *of_b[VIEW_SUMMARY_MAX];
+    const size_t count = cnk_view_counts_summarize(a, of_a);
+    bool same = count == cnk_view_counts_summarize(b, of_b);
+
+    for (size_t i = 0; same && i < count; i++) same = of_a[i] == of_b[i];
+    return same;
+}
+
 static void take_counts(view_runner *r) {
     const view_counts *now = &r->state.counts;
-    if (now->late > 0 && r->shown.late == 0) r->commit_ms = -COMMIT_MS; /* so that other nodes warn at once */
+    if (!has_same_summary(now, &r->shown)) {
+        r->uncommitted = r->has_news = true;
+        r->commit_ms = -COMMIT_MS; /* so that other nodes warn at once */
+    }
+
     count(r, &r->counts.late, r->shown.late, now->late);
     count(r, &r->counts.untimed, r->shown.untimed, now->untimed);
     count(r, &r->counts.unreadable, r->shown.unreadable, now->unreadable);
@@ -344,12 +407,30 @@ static void take_counts(view_runner *r) {
     r->has_news = false;
 }
 
+/* V32. A later option that keeps more does not bring tombstones back. */
+static void take_retention(view_runner *r) {
+    if (!r->loaded || !r->passes_deletions) return;
+
+    const int64_t ms = cnk_view_definition_tombstones_ms(&r->definition, cnk_shard_image(r->task.shard));
+    if (cnk_view_round_limit_tombstones(&r->state, ms)) r->uncommitted = true;
+}
+
+static void on_wait_stored(view_task *t) {
+    take_commit(cnk_view_runner_of(t));
+    proceed(t);
+}
+
 static void proceed(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     const cnk_meta_topic *topic = topic_of(r);
-    const int64_t throttle_ms = cnk_view_runner_throttle_ms(r);
+    const int64_t throttle_ms = throttle_ms_of(r);
     CNK_ASSERT(r->loaded);
     take_counts(r);
+    take_retention(r);
+
+    const bool waits = r->copies.awaited[0] || throttle_ms >= QUOTA_CHECK_MS;
+    if ((waits || r->has_stored_wait) && store_wait(r, on_wait_stored)) return;
+
     if (is_paused(topic) || is_altered(r, topic)) {
         cnk_view_task_continue(t, 0, begin_round);
     } else if (throttle_ms > 0 && (r->pass.filling || cnk_view_round_is_due(&r->state))) {
@@ -396,12 +477,10 @@ static void on_leap_fetched(view_task *t) {
     if (retry_on_error(r, t->err.code)) return;
 
     if (first >= 0) {
-        char text[VIEW_SENTENCE_BYTES];
-        snprintf(text, sizeof text,
-                 "It may have rows of lost records, from offset %" PRId64
-                 " of partition %d of %s. To remove them, create the view anew.",
-                 first, (int)in->partition, cnk_view_definition_table(&r->definition, in->table)->topic);
-        cnk_view_counts_note_warning(&r->state.counts, r->definition.query, "a recovery", text);
+        cnk_view_gap_note(&r->state.counts, VIEW_GAP_RECOVERY,
+                          "may have rows of lost records, from offset %" PRId64
+                          " of partition %d of %s. To remove them, create the view anew.",
+                          first, (int)in->partition, cnk_view_definition_table(&r->definition, in->table)->topic);
         r->uncommitted = true;
     }
 
@@ -432,9 +511,18 @@ static void on_bounds(view_task *t) {
     if (!retry_on_error(r, rc)) check_leaps(r);
 }
 
+static void ask_bounds(view_task *t);
+
+static void on_failure_stored(view_task *t) {
+    take_commit(cnk_view_runner_of(t));
+    ask_bounds(t);
+}
+
 static void ask_bounds(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     r->state.version = cnk_shard_image(t->shard)->features[CNK_FEATURE_VIEWS] >= 2 ? 2 : 1;
+    if (r->failure[0] && store_wait(r, on_failure_stored)) return;
+
     r->state.now_ms = r->round_ms = cnk_view_task_now_ms(t);
     r->state.wall_ms = t->loop->ops->wall_ms(t->loop->self);
     t->bounds.context = &r->owner.context;
@@ -448,10 +536,14 @@ static void on_loaded(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     if (reload_on_error(r, t->err.code)) return;
     if (r->state.version == 1) r->state.counts = r->shown;
+    r->has_stored_wait = r->state.counts.gaps[VIEW_GAP_WAIT][0] != 0;
+    cnk_view_gap_end(&r->state.counts, VIEW_GAP_WAIT);
     r->shown = r->state.counts;
     const int rc = cnk_view_succeed(&r->state, &r->definition.lineage);
     if (rc == CHRONIK_EAGAIN) cnk_error(&t->err, rc, 0, "this node does not know its newest definition yet");
     if (reload_on_error(r, rc)) return;
+
+    cnk_view_gaps_take_query(&r->state.counts, r->definition.query);
     r->loaded = true;
     charge(r, 0, 0);
     take_counts(r);
@@ -464,7 +556,7 @@ static void on_inspected(view_task *t) {
     CNK_ASSERT(!r->loaded && r->state.input_count == 0);
     cnk_view_state_init(&r->state, &r->definition.rules);
     r->uncommitted = true;
-    r->commit_ms = -COMMIT_MS; /* a statement that has changed the view waits for this commit */
+    if (!r->failure[0]) r->commit_ms = -COMMIT_MS;
     r->span = FIRST_SPAN;
     cnk_view_progress_load(&r->progress, on_loaded);
 }
@@ -498,14 +590,16 @@ static void on_resumed(view_task *t) {
 
 static void go_on(view_runner *r) {
     const cnk_meta_topic *topic = topic_of(r);
-    if (is_altered(r, topic)) forget(r);
+    if (is_altered(r, topic)) {
+        forget(r);
+        r->commit_ms = -COMMIT_MS; /* a statement that has changed the view waits for this commit */
+    }
     if (topic && has_sources_again(r, topic)) {
         cnk_view_task_mark(&r->task, topic, NULL, NULL, NULL, on_resumed);
         return;
     }
     if (is_paused(topic)) {
-        r->waiting = r->told = false;
-        r->failures = 0;
+        forget_failures(r);
         cnk_view_round_interrupt(&r->state);
         cnk_view_task_sleep(&r->task, r->changed ? ROUND_MIN_MS : -1, begin_round);
         return;
@@ -521,6 +615,7 @@ static void go_on(view_runner *r) {
 static void on_saved(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     r->uncommitted = t->err.code != 0;
+    r->has_stored_wait &= r->uncommitted;
     go_on(r);
 }
 
@@ -533,8 +628,9 @@ static void begin_round(view_task *t) {
     r->changed = r->missed_source = false;
     r->copies.awaited[0] = 0;
     r->run[0] = 0;
+    take_retention(r);
     if (r->loaded && topic && (is_paused(topic) || is_altered(r, topic)) &&
-        (r->uncommitted || cnk_view_progress_is_lost(&r->progress)))
+        (r->uncommitted || r->has_stored_wait || cnk_view_progress_is_lost(&r->progress)))
         cnk_view_progress_commit(&r->progress, on_saved);
     else
         go_on(r);

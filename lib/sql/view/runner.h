@@ -2,15 +2,13 @@
 #ifndef CNK_VIEW_RUNNER_H
 #define CNK_VIEW_RUNNER_H
 
+#include "sql/view/absences.h"
 #include "sql/view/copies.h"
 #include "sql/view/moved_keys.h"
 #include "sql/view/progress.h"
 #include "sql/view/spool.h"
 #include "sql/view/views.h"
 #include "sql/view/watches.h"
-
-#define VIEW_THROTTLED_FORMAT                                                                                          \
-    "The view %s waits, because its owner has exceeded producer_byte_rate or consumer_byte_rate."
 
 enum { VIEW_RUN_NAME_BYTES = 96 };
 
@@ -41,12 +39,14 @@ typedef struct view_runner {
     view_counts counts;            /* these three are for the metrics */
     uint64_t rows;
     int64_t closed_ms;
-    int64_t number;             /* of the definition that it runs, or has tried to load; -1: none */
-    view_counts shown;          /* a copy of the state's, for SHOW VIEWS */
-    bool has_shown, has_news;   /* has_news: the log lacks some of these counts */
-    int64_t news_ms;            /* monotonic: when the log last got them */
-    int64_t throttled_until_ms; /* monotonic: when the owner's debt after the view's last work is paid (V22) */
-    int64_t throttle_told_ms;   /* monotonic: when the log last told of such a wait */
+    int64_t number;               /* of the definition that it runs, or has tried to load; -1: none */
+    view_counts shown;            /* a copy of the state's, for SHOW VIEWS */
+    bool has_shown, has_news;     /* has_news: the log lacks some of these counts */
+    int64_t news_ms;              /* monotonic: when the log last got them */
+    int64_t throttled_until_ms;   /* monotonic: when the owner's debt after the view's last work is paid (V22) */
+    int64_t throttle_told_ms;     /* monotonic: when the log last told of such a wait */
+    char failure[VIEW_GAP_BYTES]; /* for which it is waiting; "": none */
+    bool has_stored_wait;         /* the group's checkpoint tells of a wait (V33) */
     view_progress progress;
     view_copies copies;
 
@@ -54,7 +54,10 @@ typedef struct view_runner {
     view_definition definition;
     view_state state;
     view_pass pass;
-    view_moved_keys moved_keys;                /* since the view last had no unread records */
+    view_moved_keys moved_keys; /* since the view last had no unread records */
+    view_absences absences;
+    unsigned absence_queries;                  /* in this turn */
+    bool passes_deletions;                     /* V14 */
     cnk_sql_probe *probes[CNK_SQL_TABLES_MAX]; /* by their slots */
     view_input *reading;
     cnk_decode_session session; /* of the probes in this round */
@@ -76,8 +79,8 @@ static inline view_runner *cnk_view_runner_of(view_task *task) { return CNK_CONT
 
 /* Returns the runner of this view, or NULL if another node runs it. */
 const view_runner *cnk_view_runner_find(const cnk_views *views, const cnk_uuid *id);
-/* Returns how long the view has to wait for its owner's quotas, or 0. */
-int64_t cnk_view_runner_throttle_ms(const view_runner *runner);
+/* Replaces the wait in the counts by the runner's present one, if it has one (V33). */
+void cnk_view_runner_note_wait(const view_runner *runner, view_counts *counts);
 int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic); /* ENOMEM */
 void cnk_view_runner_wake(view_runner *runner);
 void cnk_view_runner_metadata_changed(view_runner *runner); /* wakes it, too */

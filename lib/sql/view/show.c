@@ -5,6 +5,7 @@
 
 #include "platform/base/error.h"
 #include "sql/view/counts.h"
+#include "sql/view/gaps.h"
 #include "sql/view/round.h"
 #include "sql/view/runner.h"
 #include "storage/backup/read_only.h"
@@ -15,8 +16,8 @@ typedef struct view_show {
     view_task task;
     cnk_views *views;
     cnk_executor_command *asked;
-    cnk_executor_lateness *question; /* in place of `asked` */
-    cnk_view topics;                 /* holds its image */
+    cnk_executor_view_notes *question; /* in place of `asked` */
+    cnk_view topics;                   /* holds its image */
     size_t it;
     int64_t until_ms;
     /* of the view at hand */
@@ -51,23 +52,20 @@ static void warn_of_dialect(const view_show *s) {
     warn(s->asked->answer, sentence);
 }
 
-static void warn_of_wait(const view_show *s) {
-    const view_runner *r = cnk_view_runner_find(s->views, &s->topic->id);
-    char sentence[VIEW_SENTENCE_BYTES];
-    if (r && r->copies.awaited[0])
-        snprintf(sentence, sizeof sentence, VIEW_AWAITS_COPY_FORMAT, r->name, r->copies.awaited);
-    else if (r && cnk_view_runner_throttle_ms(r) > 0)
-        snprintf(sentence, sizeof sentence, VIEW_THROTTLED_FORMAT, r->name);
-    else
-        return;
+/* A runner on this node knows its wait better than the group. A paused view does not wait. `known` may be NULL. */
+static view_counts present_counts(const cnk_views *v, const cnk_meta_topic *view, const view_counts *known) {
+    const view_runner *r = cnk_view_runner_find(v, &view->id);
+    view_counts counts = {0};
 
-    warn(s->asked->answer, sentence);
+    if (known) counts = *known;
+    if (r) cnk_view_runner_note_wait(r, &counts);
+    if (cnk_meta_topic_config(view, CNK_VIEW_PAUSED)) cnk_view_gap_end(&counts, VIEW_GAP_WAIT);
+    return counts;
 }
 
 /* `counts` is NULL if they are unknown. */
 static void put_row(view_show *s, int64_t closed_ms, const view_counts *counts) {
-    static const view_counts none;
-    const view_counts *c = counts ? counts : &none;
+    const view_counts present = present_counts(s->views, s->topic, counts), *c = &present;
     const int32_t node = cnk_leader_of(s->topic->partitions[0].leader).id;
     const bool runs = node >= 0 && !cnk_backup_is_read_only(s->views->rt->store.ops);
     chronik_error room = CHRONIK_ERROR_INIT;
@@ -89,7 +87,6 @@ static void put_row(view_show *s, int64_t closed_ms, const view_counts *counts) 
     if (cnk_executor_answer_row(s->asked->answer, row) && s->is_open) {
         cnk_view_counts_tell(c, s->topic->name, &s->definition.rules, warn, s->asked->answer);
         if (!cnk_meta_topic_config(s->topic, VIEW_DIALECT)) warn_of_dialect(s);
-        if (!reason) warn_of_wait(s);
     }
     cnk_view_task_continue(&s->task, 0, show_next);
 }
@@ -175,36 +172,44 @@ void cnk_view_show(cnk_views *v, cnk_executor_command *asked) {
     show_next(&s->task);
 }
 
-static void on_lateness(view_task *t) {
+/* ---- the notes of a SELECT ------------------------------------------------------------------------------------------ */
+
+/* `known` is NULL if the counts cannot be read. */
+static void answer_notes(const cnk_views *v, cnk_executor_view_notes *question, const view_counts *known) {
+    _Static_assert(VIEW_SUMMARY_MAX + 2 <= CNK_EXECUTOR_VIEW_NOTES_MAX, "all notes fit");
+    const view_counts counts = present_counts(v, question->view, known);
+
+    if (cnk_meta_topic_config(question->view, CNK_VIEW_PAUSED))
+        question->texts[question->count++] = "is paused, so it may lack rows. SHOW VIEWS gives the reason";
+    if (!known) question->texts[question->count++] = "may be incomplete, since its counts cannot be read now";
+    question->count += cnk_view_counts_summarize(&counts, question->texts + question->count);
+    question->done(question);
+}
+
+static void on_notes_peeked(view_task *t) {
     view_show *s = CNK_CONTAINER(t, view_show, task);
     const int rc = t->err.code ? t->err.code : cnk_view_succeed(&s->state, &s->definition.lineage);
-    s->question->done(s->question, rc == 0 || rc == CHRONIK_ENOTFOUND ? s->state.counts.late > 0 : rc);
+    answer_notes(s->views, s->question, rc == 0 || rc == CHRONIK_ENOTFOUND ? &s->state.counts : NULL);
 
     forget_view(s);
     cnk_view_task_close(t);
     cnk_free(s);
 }
 
-static bool may_have_windows(const view_definition *d) {
-    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
-        if (t->followed && (!t->shape || t->shape[0])) return true;
-    return false;
-}
-
-void cnk_view_find_lateness(cnk_views *v, cnk_executor_lateness *question) {
+void cnk_view_find_notes(cnk_views *v, cnk_executor_view_notes *question) {
     const view_runner *r = cnk_view_runner_find(v, &question->view->id);
     const bool is_known = r && r->has_shown;
     view_show *s = is_known ? NULL : show_new(v);
     if (!s) {
-        question->done(question, is_known ? r->shown.late > 0 : CHRONIK_ENOMEM);
+        answer_notes(v, question, is_known ? &r->shown : NULL);
         return;
     }
 
     s->question = question;
     cnk_view_progress_init(&s->progress, &s->task, &question->view->id, &s->definition, &s->state);
     const int rc = cnk_view_definition_of_topic(&s->definition, question->view, &s->task.err);
-    if (rc == 0 && may_have_windows(&s->definition))
-        cnk_view_progress_peek(&s->progress, on_lateness);
+    if (rc == 0)
+        cnk_view_progress_peek(&s->progress, on_notes_peeked);
     else
-        cnk_view_task_continue(&s->task, rc ? rc : CHRONIK_ENOTFOUND, on_lateness);
+        cnk_view_task_continue(&s->task, rc, on_notes_peeked);
 }

@@ -1,4 +1,4 @@
-/* Reports the counts of views, to SHOW VIEWS and to a SELECT. Shard 0's thread. */
+/* Reports the counts and gaps of views, to SHOW VIEWS and to a SELECT. Shard 0's thread. */
 #ifndef CNK_VIEW_SHOW_H
 #define CNK_VIEW_SHOW_H
 
@@ -6,6 +6,6 @@
 
 /* Fills the answer, and calls `done`. */
 void cnk_view_show(cnk_views *views, cnk_executor_command *asked);
-void cnk_view_find_lateness(cnk_views *views, cnk_executor_lateness *question);
+void cnk_view_find_notes(cnk_views *views, cnk_executor_view_notes *question);
 
 #endif

@@ -15,6 +15,7 @@ enum {
     VIEW_AHEAD_MAX_MS = 3600000,
     VIEW_UNSEEN_BYTES = 512,
     VIEW_WARNINGS_BYTES = 1024,
+    VIEW_GAP_BYTES = 400,
     VIEW_HIDDEN_MAX = 1000, /* ranges, in one partition */
     /* From half of either on, a backfill closes windows before it has read to the end. */
     VIEW_PANES_MAX = 131072, /* of one partition */
@@ -76,15 +77,26 @@ typedef struct view_input {
     int64_t behind_ms;      /* a link copies it, and had all of its source so long ago; else 0 */
 } view_input;
 
-/* What the view has lost or has not found, since it began with its present sources (V15). */
+typedef enum view_gap {
+    VIEW_GAP_RECOVERY,   /* it has read records that a recovery has lost (V27) */
+    VIEW_GAP_TOMBSTONES, /* compaction has overtaken it (V32) */
+    VIEW_GAP_SOURCE,     /* another topic has taken the place of a source */
+    VIEW_GAP_FIELDS,     /* its newest records lack a field (V31) */
+    VIEW_GAP_KEYS,       /* a key that it passes on had unread records in several partitions (V26) */
+    VIEW_GAP_WAIT,       /* only the group's checkpoint has this one (V33) */
+    VIEW_GAPS
+} view_gap;
+
+/* All causes for which the view may differ from its query (V15, V30). The counts begin with its present sources. */
 typedef struct view_counts {
     uint64_t late, untimed, unreadable, left_out;
     int64_t grace_ms, idle_ms; /* with these options no record would have been late */
     bool knows_fields;         /* a run has filled `unseen` */
     size_t unseen_len;
-    char unseen[VIEW_UNSEEN_BYTES]; /* fields that no run has met: the topic and the path, each with a NUL */
-    /* A line with the hash of the query, and one for each warning that its runs have raised. It is empty without any. */
-    char warnings[VIEW_WARNINGS_BYTES];
+    char unseen[VIEW_UNSEEN_BYTES];       /* fields that no run has met: the topic and the path, each with a NUL */
+    char gaps[VIEW_GAPS][VIEW_GAP_BYTES]; /* "": it has none of this kind */
+    uint32_t query_crc;
+    char warnings[VIEW_WARNINGS_BYTES]; /* a line for each warning that the runs of that query have raised */
 } view_counts;
 
 typedef struct view_state { /* must not move */
@@ -104,6 +116,10 @@ typedef struct view_state { /* must not move */
     size_t open_bytes;
     bool knows_next; /* finding the next end visits all sessions, so it is remembered */
     int64_t next_end_ms, next_arrived_ms;
+    /* only without windows (V32) */
+    int64_t caught_up_ms;        /* the wall clock when it last had read all records; -VIEW_NEVER: unknown */
+    int64_t tombstones_ms;       /* so long its source keeps a tombstone; VIEW_NEVER: it is not compacted */
+    int64_t least_tombstones_ms; /* since it caught up */
     view_counts counts;
 } view_state;
 

@@ -10,10 +10,12 @@
 #include "sql/view/checkpoint.h"
 #include "sql/view/counts.h"
 #include "sql/view/deletions.h"
+#include "sql/view/gaps.h"
 #include "sql/view/pass.h"
 #include "sql/view/round.h"
 
 enum { TURN_MS = 200, TURN_BYTES = 512 << 10 }; /* then the rows are written, and the next view has its turn */
+enum { ABSENCE_QUERIES_MAX = 8 };               /* in one turn, so that an optional field hardly slows a backfill */
 
 static view_runner *runner_of(cnk_execution *x) { return CNK_CONTAINER(x, view_runner, task.execution); }
 
@@ -29,8 +31,8 @@ static bool exceeds_share(const view_runner *r, size_t bytes) {
     return r->task.rt->budget.bytes > 0 && bytes > r->task.rt->budget.sql.limit;
 }
 
-static void warn_of_memory(const view_runner *r, const char *since, view_counts *counts) {
-    cnk_view_counts_note_warning(counts, r->definition.query, since,
+static void warn_of_memory(const char *since, view_counts *counts) {
+    cnk_view_counts_note_warning(counts, since,
                                  "It took more than SQL's share of memory.bytes, so the node may run out of memory.");
 }
 
@@ -157,6 +159,7 @@ static int inspect(cnk_execution *x, chronik_error *err) {
     if (rc == 0) rc = prepare(r, cnk_view_request_of(d), err, &sql);
     if (rc == 0) rc = cnk_view_definition_read_windows(d, sql, err);
     if (rc == 0) rc = match_tables(r, sql, err);
+    r->passes_deletions = rc == 0 && cnk_sql_view_of(sql)->key;
     for (size_t i = 0; i < d->table_count && rc == 0 && d->rules.kind != VIEW_PLAIN; i++)
         if (d->tables[i].followed) rc = cnk_sql_probe_new(r->followed[i], &r->probes[d->tables[i].slot]);
     cnk_sql_free(sql);
@@ -202,7 +205,7 @@ static int probe(view_task *t) {
     if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ETOOLARGE) return rc;
 
     const bool exceeds = exceeds_share(r, r->state.open_bytes);
-    if (exceeds && !is_budgeted(r)) warn_of_memory(r, "its open windows grew", &r->state.counts);
+    if (exceeds && !is_budgeted(r)) warn_of_memory("its open windows grew", &r->state.counts);
     if (rc != CHRONIK_ETOOLARGE && !(exceeds && is_budgeted(r))) return 0;
 
     snprintf(r->run, sizeof r->run, "the open windows after row %lld", (long long)r->state.output_end);
@@ -265,6 +268,8 @@ typedef struct view_run {
     const char *warning;      /* about a row */
     bool exceeds_budget;      /* with its rows */
     int64_t timestamp;
+    cnk_writer
+        absence_queries; /* each behind a byte: its table's place in the definition, or their number if it is read whole */
 } view_run;
 
 static void take_back(view_run *run) {
@@ -319,12 +324,12 @@ static int take_rows(view_runner *r, view_run *run, cnk_sql *sql, chronik_error 
 }
 
 static void take_warnings(const view_runner *r, cnk_sql *sql, view_run *run) {
-    const char *query = r->definition.query, *warning;
-    cnk_view_counts_note_warning(&run->counts, query, r->run, cnk_sql_view_of(sql)->warning);
-    cnk_view_counts_note_warning(&run->counts, query, r->run, run->warning);
-    cnk_view_counts_note_warning(&run->counts, query, r->run, cnk_executor_schema_warning(&r->task.execution));
+    const char *warning;
+    cnk_view_counts_note_warning(&run->counts, r->run, cnk_sql_view_of(sql)->warning);
+    cnk_view_counts_note_warning(&run->counts, r->run, run->warning);
+    cnk_view_counts_note_warning(&run->counts, r->run, cnk_executor_schema_warning(&r->task.execution));
     for (size_t n = 0; (warning = cnk_sql_warning(sql, n)); n++)
-        cnk_view_counts_note_warning(&run->counts, query, r->run, warning);
+        cnk_view_counts_note_warning(&run->counts, r->run, warning);
 }
 
 /* V26. A view without a dialect gets this warning too. */
@@ -334,7 +339,7 @@ static void note_repeated_keys(const view_runner *r, const cnk_sql *sql, view_co
 
     for (size_t n = 0; (table = cnk_sql_table_at(sql, n)); n++)
         if (cnk_sql_table_moved_keys_warning(table, text, sizeof text))
-            cnk_view_counts_note_warning(counts, r->definition.query, r->run, text);
+            cnk_view_counts_note_warning(counts, r->run, text);
 }
 
 static int take_notes(view_runner *r, const cnk_sql *sql, view_counts *counts) {
@@ -346,6 +351,62 @@ static int take_notes(view_runner *r, const cnk_sql *sql, view_counts *counts) {
     return cnk_view_definition_learn(&r->definition, sql);
 }
 
+/* ---- fields that are gone (V31) ------------------------------------------------------------------------------------- */
+
+static void suspect_fields(view_runner *r, view_run *run, const cnk_sql *sql) {
+    cnk_writer *queries = &run->absence_queries;
+    const cnk_sql_table *table;
+
+    for (size_t n = 0; (table = cnk_sql_table_at(sql, n)); n++) {
+        const view_table *source = followed_as(r, table);
+        const size_t len = queries->len;
+        cnk_write_u8(queries, (uint8_t)(source ? (size_t)(source - r->definition.tables) : r->definition.table_count));
+        if (!cnk_view_absences_suspect(&r->absences, &run->counts, table, queries)) queries->len = len;
+    }
+}
+
+/* The rows do not depend on this query. So its failure fails nothing, and a later run asks again. */
+static void confirm_absences(view_runner *r, size_t source, const char *text) {
+    const cnk_sql_request request = {.text = cnk_text_of(text), .dialect = CNK_SQL_UNTYPED, .may_restart = true};
+    chronik_error ignored = CHRONIK_ERROR_INIT;
+    cnk_sql *sql = NULL;
+    uint64_t rows = 0;
+
+    int rc = prepare(r, request, &ignored, &sql);
+    if (rc == 0 && source < r->definition.table_count) r->followed[source] = cnk_sql_table_at(sql, 0);
+    while (rc >= 0 && (rc = cnk_sql_step(sql, &ignored)) > 0) rows = rc == CNK_SQL_AGAIN ? 0 : rows + 1;
+
+    if (rc == 0) cnk_view_absences_confirm(&r->absences, cnk_sql_table_at(sql, 0), rows);
+    cnk_sql_free(sql);
+}
+
+/* The view's own statement is freed by now. */
+static void note_gone_fields(view_runner *r, view_run *run) {
+    const cnk_writer *queries = &run->absence_queries;
+
+    for (size_t at = 0; !queries->error && at < queries->len && r->absence_queries < ABSENCE_QUERIES_MAX;) {
+        const char *text = (const char *)queries->data + at + 1;
+        confirm_absences(r, queries->data[at], text);
+        r->absence_queries++;
+        at += strlen(text) + 2;
+    }
+    cnk_view_absences_conclude(&r->absences, &run->counts);
+}
+
+/* ---- tombstones ----------------------------------------------------------------------------------------------------- */
+
+/* V32. It follows the reading, so compaction cannot come in between. */
+static void note_missed_tombstones(const view_runner *r, view_run *run, const char *topic) {
+    const bool has_rows = r->state.output_end + run->before.count > 0;
+    if (!has_rows || !r->task.execution.has_met_holes) return;
+    if (!cnk_view_round_outlasts_tombstones(&r->state, cnk_view_task_now_ms(&r->task))) return;
+
+    cnk_view_gap_note(&run->counts, VIEW_GAP_TOMBSTONES,
+                      "may keep deleted keys: %.60s was compacted while the view was behind for longer than its "
+                      "delete.retention.ms. To remove them, create the view anew.",
+                      topic);
+}
+
 /* V14. Frees the view's own statement first, since the two would share the memory. */
 static int pass_deletions(view_runner *r, view_run *run, cnk_sql **sql, chronik_error *err) {
     char text[VIEW_DELETIONS_QUERY_BYTES];
@@ -354,6 +415,7 @@ static int pass_deletions(view_runner *r, view_run *run, cnk_sql **sql, chronik_
     cnk_view_deletions_query(&run->deletions, *sql, r->definition.tables[source].topic, r->is_compacted, text);
     cnk_sql_free(*sql);
     *sql = NULL;
+    r->task.execution.has_met_holes = false;
     int rc = prepare(r, (cnk_sql_request){.text = cnk_text_of(text), .dialect = CNK_SQL_UNTYPED}, err, sql);
     if (rc == 0) r->followed[source] = cnk_sql_table_at(*sql, 0);
     while (rc == 0 && (rc = cnk_sql_step(*sql, err)) > 0) {
@@ -362,12 +424,15 @@ static int pass_deletions(view_runner *r, view_run *run, cnk_sql **sql, chronik_
         if (rc == 0) rc = check_size(r, run, 0, err);
     }
 
+    note_missed_tombstones(r, run, r->definition.tables[source].topic);
     if (r->moved_keys.is_found)
-        cnk_view_counts_note_warning(&run->counts, r->definition.query, r->run,
-                                     "Keys of its source are in several partitions, so a key's last row may not be its "
-                                     "newest. Write the newest records of these keys again.");
+        cnk_view_gap_note(&run->counts, VIEW_GAP_KEYS,
+                          "may have rows out of order. Keys of its source are in several partitions, so a key's last "
+                          "row may not be its newest. Write the newest records of these keys again.");
     return rc ? rc : cnk_view_deletions_merge(&run->deletions, NULL, 0, run->rows);
 }
+
+/* ---- one run after the other ---------------------------------------------------------------------------------------- */
 
 static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_error *err) {
     view_state *s = &r->state;
@@ -380,21 +445,27 @@ static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_
     request.cut = s->rules.kind == VIEW_WINDOWS;
     r->end_ms = request.window_end_min = request.window_end_max = end_ms;
     cnk_view_deletions_init(&run.deletions);
+    cnk_writer_growing(&run.absence_queries, 0);
+
     int rc = note_begin(r, err);
     if (rc == 0) rc = prepare(r, request, err, &sql);
     if (rc == 0) rc = match_tables(r, sql, err);
     if (rc == 0) rc = take_rows(r, &run, sql, err);
     if (rc == 0 && request.for_view) take_warnings(r, sql, &run);
     if (rc == 0) rc = take_notes(r, sql, &run.counts);
+    if (rc == 0) suspect_fields(r, &run, sql);
     if (rc == 0 && cnk_sql_view_of(sql)->key) rc = pass_deletions(r, &run, &sql, err);
     cnk_sql_free(sql);
+    if (rc == 0) note_gone_fields(r, &run);
     note_end(r);
-    if (run.exceeds_budget || r->task.execution.exceeds_budget) warn_of_memory(r, r->run, &run.counts);
+
+    if (run.exceeds_budget || r->task.execution.exceeds_budget) warn_of_memory(r->run, &run.counts);
     if (rc == 0)
         s->counts = run.counts;
     else
         take_back(&run);
     cnk_view_deletions_free(&run.deletions);
+    cnk_writer_free(&run.absence_queries);
     return rc;
 }
 
@@ -471,5 +542,6 @@ static int run_due(cnk_execution *x, chronik_error *err) {
 void cnk_view_statement_run(view_runner *r, view_step *next) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &r->id);
     r->is_compacted = topic && topic->settings.compact;
+    r->absence_queries = 0;
     execute(r, run_due, true, next);
 }

@@ -12,7 +12,7 @@ void cnk_views_init(cnk_views *v, cnk_runtime *rt, cnk_executor *executor) {
     *v = (cnk_views){.rt = rt, .executor = executor, .note.mutex = PTHREAD_MUTEX_INITIALIZER};
     cnk_list_init(&v->runners);
     executor->view_service = v;
-    executor->find_lateness = cnk_view_find_lateness;
+    executor->find_view_notes = cnk_view_find_notes;
 }
 
 static bool is_ours(const cnk_views *v, const cnk_uuid *id) {
