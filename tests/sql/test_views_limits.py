@@ -12,6 +12,7 @@ from lib.views import KEY, WITH_KEY
 
 OPTIONS = *WITH_KEY, '--offsets-topic-num-partitions', '1'
 SMALL = *OPTIONS, '--memory-bytes', '64MiB'
+NEEDS_PROC = pytest.mark.skipif(not Path('/proc/self/status').exists(), reason='needs /proc')
 SLOW = f'SELECT n FROM a WHERE EXISTS ({ENDLESS} SELECT 1 FROM c WHERE i + a.n < 0)'
 HUNGRY = {  # These keep 100, 25 and 25 kB for each record.
     'statement': "SELECT mode() WITHIN GROUP (ORDER BY repeat(word, 100000)) AS x FROM tumble(t, ms, '1s')",
@@ -93,16 +94,28 @@ def feed_hungry(b, words, *names):
         assert c.produce('visits', batch(visits, packed=True))[0] == 0
 
 
-@pytest.mark.skipif(not Path('/proc/self/status').exists(), reason='needs /proc')
+def peak_kib(b):
+    return int(re.search(r'VmHWM:\s*(\d+)', Path(f'/proc/{b.process.pid}/status').read_text('utf-8'))[1])
+
+
+@NEEDS_PROC
 @pytest.mark.parametrize('view', HUNGRY)
 def test_a_view_stays_within_the_memory_budget(d, view):
     with Daemon(d, *SMALL) as b:
         create_hungry(b, view)
         feed_hungry(b, 1000, view)
         assert 'memory.bytes' in views.reason(b, view)
+        assert peak_kib(b) <= 64 * 1024 or '/asan/' in CHRONIKD  # ASan keeps freed memory
 
-        peak_kib = int(re.search(r'VmHWM:\s*(\d+)', Path(f'/proc/{b.process.pid}/status').read_text('utf-8'))[1])
-        assert peak_kib <= 64 * 1024 or '/asan/' in CHRONIKD  # ASan keeps freed memory
+
+@NEEDS_PROC
+def test_a_windows_rows_borrow_idle_memory(d):
+    with Daemon(d, *OPTIONS, '--memory-bytes', '128MiB') as b:
+        create_hungry(b, 'output')
+        feed_hungry(b, 1300, 'output')  # 31 MiB
+        until(lambda: (row := views.shown(b, 'output'))['window_end'] or row['reason'])
+        assert views.sql(b, 'SELECT count(*) AS n FROM output') == [{'n': 1300}], views.shown(b, 'output')
+        assert peak_kib(b) <= 128 * 1024 or '/asan/' in CHRONIKD
 
 
 def test_stored_views_keep_their_rows_and_limits(d):

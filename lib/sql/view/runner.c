@@ -65,6 +65,7 @@ static void forget(view_runner *r) {
     cnk_view_statement_decoding_end(r);
     cnk_view_state_free(&r->state);
     cnk_writer_free(&r->batch);
+    cnk_reservation_end(&r->loan);
     cnk_arena_free(&r->definition.arena);
     cnk_view_definition_init(&r->definition);
     cnk_view_state_init(&r->state, &r->definition.rules);
@@ -300,6 +301,7 @@ static void on_written(view_task *t) {
     }
     charge(r, 0, r->batch.len);
     cnk_writer_free(&r->batch);
+    cnk_reservation_end(&r->loan);
     if (r->is_slow && r->run_error.code == CHRONIK_ECANCELED) { /* it has yielded its slot */
         cnk_view_task_continue(t, 0, begin_round);
         return;
@@ -667,6 +669,7 @@ int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic) {
     r->views = views;
     r->id = topic->id;
     r->number = -1;
+    r->loan = (cnk_reservation){.pool = &views->rt->budget.requests, .holder = CNK_HOLDER_ANYBODY};
     r->news_ms = r->throttle_told_ms = -NEWS_MS;
     snprintf(r->name, sizeof r->name, "%s", topic->name);
     cnk_view_progress_init(&r->progress, &r->task, &r->id, &r->definition, &r->state);

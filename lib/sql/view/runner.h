@@ -69,6 +69,7 @@ typedef struct view_runner {
     bool is_compacted;                                 /* the view's own topic */
     int64_t span;                                      /* of cnk_view_round_choose */
     cnk_writer batch;
+    cnk_reservation loan; /* for its rows (V29) */
     int64_t batch_offset;
     chronik_error run_error;        /* of the run after those of the batch */
     char run[VIEW_RUN_NAME_BYTES];  /* names the run under way, or the one that failed; "": none */

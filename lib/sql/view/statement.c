@@ -19,6 +19,8 @@ enum { ABSENCE_QUERIES_MAX = 8 };               /* in one turn, so that an optio
 
 static view_runner *runner_of(cnk_execution *x) { return CNK_CONTAINER(x, view_runner, task.execution); }
 
+static bool is_divisible(const view_runner *r) { return r->state.rules.kind == VIEW_PLAIN && r->span > 0; }
+
 /* ---- the memory budget (V29) ------------------------------------------------------------------------------------------ */
 
 #define EXCEED_SHARE "exceed SQL's share of memory.bytes. Raise that option, or set sql.memory.bytes"
@@ -29,6 +31,18 @@ static bool is_budgeted(const view_runner *r) {
 
 static bool exceeds_share(const view_runner *r, size_t bytes) {
     return r->task.rt->budget.bytes > 0 && bytes > r->task.rt->budget.sql.limit;
+}
+
+/* Rows beyond SQL's share borrow the idle memory of requests, for themselves and for their batch. The loan ends with the
+ * write. A run that can be halved borrows nothing. EINVAL: they can never fit. EBUSY. */
+static int borrow(view_runner *r, size_t bytes, chronik_error *err) {
+    const uint64_t loan_bytes = 2 * (bytes - r->task.rt->budget.sql.limit);
+    if (is_divisible(r) || loan_bytes > cnk_reservation_max(&r->loan))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "its rows " EXCEED_SHARE);
+
+    if (cnk_reservation_grow(&r->loan, loan_bytes, false) == 0) return 0;
+    return cnk_error(err, CHRONIK_EBUSY, 0,
+                     "its rows need memory that requests hold. If that lasts, raise memory.bytes");
 }
 
 static void warn_of_memory(const char *since, view_counts *counts) {
@@ -279,13 +293,16 @@ static void take_back(view_run *run) {
     cnk_view_deletions_free(&run->deletions);
 }
 
-static int check_size(const view_runner *r, view_run *run, size_t held_bytes, chronik_error *err) {
+static int check_size(view_runner *r, view_run *run, size_t held_bytes, chronik_error *err) {
     const size_t bytes = run->rows->bytes.len - run->before.bytes.len + held_bytes;
     if (bytes > VIEW_ROWS_BYTES_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
 
-    run->exceeds_budget |= exceeds_share(r, bytes);
-    return run->exceeds_budget && is_budgeted(r) ? cnk_error(err, CHRONIK_EINVAL, 0, "its rows " EXCEED_SHARE) : 0;
+    if (!exceeds_share(r, bytes)) return 0;
+    if (is_budgeted(r)) return borrow(r, bytes, err);
+
+    run->exceeds_budget = true;
+    return 0;
 }
 
 static int check_key(const cnk_sql *sql, chronik_error *err) {
@@ -488,7 +505,7 @@ static int64_t longest_chosen(const view_state *s) {
 
 /* Without windows, a run that fails is halved until one record is left. Small runs grow again. */
 static int run_next(view_runner *r, view_rows *rows, chronik_error *err) {
-    const bool plain = r->state.rules.kind == VIEW_PLAIN, divisible = plain && r->span > 0;
+    const bool plain = r->state.rules.kind == VIEW_PLAIN, divisible = is_divisible(r);
     const int64_t begun_ms = cnk_view_task_now_ms(&r->task);
     const size_t bytes_before = rows->bytes.len;
     int64_t end_ms;
