@@ -25,7 +25,7 @@ LINKED = *SHARED, 'backups'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),
-    'derived': ({}, (), (*CORE, *DERIVED, 'late')),
+    'derived': ({}, (), (*CORE, *DERIVED, 'late', 'overtaking')),
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
     'copies': ({'program': 'library'}, ('copies',), CORE + DERIVED),
     'shared': ({'shared': True}, ('sharing', 'restarts'), SHARED),
