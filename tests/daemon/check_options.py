@@ -97,6 +97,38 @@ def test_advertised_listeners_count_without_listeners(d):
         assert result.returncode == 0 and 'advertised.listeners is not used' in result.stderr
 
 
+def test_an_option_that_another_overrides_warns(d):
+    both = 'PLAINTEXT://127.0.0.1:9092,SASL_PLAINTEXT://127.0.0.1:9093'
+    (file := pathlib.Path(d, 'server.properties')).write_text(f'listeners={both}\n')
+    with Daemon(f'{d}/data', '-c', str(file), '--kafka-port=0') as b:
+        assert b.says('server.properties:1: listeners has no effect, since --kafka-port overrides it: leave that out')
+
+    def warnings(*flags, **variables):
+        result = run('config', '-d', d, *flags, env=clean_env(**variables))
+        assert result.returncode == 0, result.stderr
+        return [line for line in result.stderr.splitlines() if 'has no effect' in line]
+
+    for loser, winner, *more in (
+        ('--kafka-port=9094', f'--listeners={both}', '--sasl-users=a:b'),
+        ('--kafka-protocol=SASL_PLAINTEXT', '--listeners=PLAINTEXT://:9092'),
+        ('--log-retention-hours=1', '--log-retention-ms=5'),
+        ('--log-retention-minutes=1', '--log-retention-ms=5'),
+        ('--log-roll-hours=1', '--log-roll-ms=5'),
+        ('--s3-prefix=a', '--object-store-url=s3://bucket/b', '--recover-from=s3://bucket/c'),
+        ('--local-storage-path=/srv', '--object-store-backend=s3'),
+        ('--cluster-peers=a,b,c', '--cluster-enabled=false'),
+        ('--azure-sas-token=secret', '--azure-storage-key=secret'),
+    ):
+        (line,) = warnings(loser, winner, *more)
+        assert f'{loser.split("=")[0]} has no effect, since {winner.split("=")[0]} overrides it: ' in line
+
+    assert not warnings('-c', str(file), '--sasl-users=a:b')
+    assert not warnings('--kafka-port=9092', '--listeners=PLAINTEXT://:9092')
+    assert not warnings('--object-store-url=s3://bucket/b', S3_BUCKET='of-another-program')
+    file.write_text('listeners=PLAINTEXT://127.0.0.1:9092\n')
+    assert not warnings('-c', str(file), '--kafka-port=9094')
+
+
 def test_search_and_sql_point_to_the_tool_that_takes_brokers(d):
     assert 'chronik-ctl takes it' in run('search', 'word', '-b', 'broker.invalid', cwd=d).stderr
 

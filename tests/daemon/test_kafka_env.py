@@ -250,7 +250,9 @@ def test_an_earlier_directory_keeps_its_records(d):
         'KAFKA_OFFSETS_RETENTION_MINUTES': '1',
         'KAFKA_NODE_ID': '2',
     }
-    assert warnings(f'{d}/new', **harmful) == [] and len(options(f'{d}/new', **harmful)) == len(harmful)
+    hours, minutes = warnings(f'{d}/new', **harmful)
+    assert 'HOURS has no effect' in hours and 'MINUTES has no effect' in minutes
+    assert len(options(f'{d}/new', **harmful)) == len(harmful)
     make_earlier(f'{d}/old')
     harmful['KAFKA_CONTROLLER_QUORUM_VOTERS'] = VOTERS
     assert options(f'{d}/old', **harmful) == {}

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "platform/base/error.h"
+#include "platform/conf/precedence.h"
 #include "platform/conf/value.h"
 
 enum { MIB = 1 << 20, MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, AS_RETENTION = -2, WARNING_BYTES = 600 };
@@ -145,19 +146,6 @@ int cnk_conf_rules_check(const cnk_conf_values *values, chronik_error *err) {
     return 0;
 }
 
-/* Without `listeners`, only the entry for the listener of kafka.port counts. */
-static bool ignores_advertised(const cnk_conf *conf, char text[WARNING_BYTES]) {
-    cnk_conf_listener all[CNK_CONF_LISTENERS_MAX];
-    if (!cnk_conf_text(conf, CNK_CONF_ADVERTISED_LISTENERS)[0] || cnk_conf_text(conf, CNK_CONF_LISTENERS)[0] ||
-        cnk_conf_text(conf, CNK_CONF_LISTENER_NAME)[0])
-        return false;
-    if (cnk_conf_listeners(conf, all, &(size_t){0}, NULL) != 0 || all->told_host[0] || all->told_port) return false;
-
-    snprintf(text, WARNING_BYTES,
-             "advertised.listeners is not used: give it as %s://host:port, and leave advertised.addr out", all->name);
-    return true;
-}
-
 void cnk_conf_rules_warn(const cnk_conf *conf, bool stores, void (*warn)(void *arg, const char *text), void *arg) {
     const source s = {.conf = conf, .stores = stores && cnk_conf_bool(conf, CNK_CONF_STORE_TIERING)};
     char text[WARNING_BYTES];
@@ -168,5 +156,5 @@ void cnk_conf_rules_warn(const cnk_conf *conf, bool stores, void (*warn)(void *a
         warn(arg, text);
     }
 
-    if (ignores_advertised(conf, text)) warn(arg, text);
+    cnk_conf_precedence_warn(conf, warn, arg);
 }

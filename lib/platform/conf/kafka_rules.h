@@ -19,7 +19,7 @@ typedef struct cnk_conf_values {
 /* Checks the rules about the changed options. Returns 0, or EINVALIDREQUEST for a value that loses data or locks clients out. */
 int cnk_conf_rules_check(const cnk_conf_values *values, chronik_error *err);
 
-/* Gives `warn` a sentence for each rule that a configuration breaks, and for an advertised address that is not used. */
+/* Gives `warn` a sentence for each rule that a configuration breaks, and for each option that another overrides. */
 void cnk_conf_rules_warn(const cnk_conf *conf, bool stores, void (*warn)(void *arg, const char *text), void *arg);
 
 #endif
