@@ -3,7 +3,7 @@
 import contextlib
 import struct
 
-from lib import Cluster, Daemon, clean_env, properties, raw, run, until
+from lib import Cluster, Daemon, clean_env, options, properties, raw, run, until
 
 NOT_ENOUGH_REPLICAS, INVALID_REPLICATION_FACTOR, CORRUPT_MESSAGE, INVALID_RECORD = 19, 38, 2, 87
 
@@ -123,6 +123,31 @@ def test_topics_are_made_before_the_node_is_ready(d):
                 and "'bad:x:1' is not made" in b.logged()
                 and b.logged().count('is not made') == 2
             )
+
+
+def test_an_entry_of_create_topics_applies_wholly_or_not_at_all(d):
+    topics = (
+        'a:1:1:delete --config=retention.ms=-1 --config segment.ms=60000,b:1:1 --config=cleanup.policy=compact,delete,'
+        'unknown:1:1:delete --config=no.such=1,flag:1:1:delete --partitions 3,last'
+    )
+    with broker(d, '--auto-create-topics-enable=false', KAFKA_CREATE_TOPICS=topics) as (b, c):
+        assert options.values(c, options.TOPIC, 'a').items() >= {'retention.ms': '-1', 'segment.ms': '60000'}.items()
+        assert options.values(c, options.TOPIC, 'b')['cleanup.policy'] == 'compact,delete'
+        assert [c.produce(topic, raw.batch([b'x']))[0] for topic in ('unknown', 'flag', '3', 'last')] == [3, 3, 3, 0]
+        assert "'flag:1:1:delete --partitions 3' is not made" in b.logged() and b.logged().count('is not made') == 2
+
+
+def test_variables_that_are_meant_for_other_programs_stop_no_start(d):
+    variables = {
+        'KAFKA_SCHEMA_REGISTRY_URL': 'user:secret@registry:8081',
+        'KAFKA_SCHEMA_REGISTRY': 'registry:8081',
+        'KAFKA_LOG_LEVEL': 'NOTICE',
+        'STORAGE_BACKEND': 'filesystem',
+        'COMPRESSION_TYPE': 'brotli',
+    }
+    with broker(d, **variables) as (b, c):
+        serves(c)
+        assert all(name in b.logged() for name in variables) and 'secret' not in b.logged()
 
 
 def test_each_node_of_a_cluster_may_name_the_topics(d):

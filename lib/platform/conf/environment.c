@@ -215,7 +215,7 @@ int cnk_conf_load_env(cnk_conf *conf, char *const *environment, chronik_error *e
     return all ? set_role(conf, all, err) : 0;
 }
 
-int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_error *err) {
+int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment) {
     int rc = 0;
     for (size_t i = 0; environment && !rc && i < sizeof foreign / sizeof *foreign; i++) {
         const char *name = foreign[i].name, *value = value_in(environment, name, strlen(name));
@@ -224,8 +224,12 @@ int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_erro
         if (!value[0] || cnk_conf_is_of_service(name, value) ||
             cnk_conf_source_of(conf, o->id) != CNK_CONF_FROM_DEFAULT)
             continue;
+
+        chronik_error why = CHRONIK_ERROR_INIT;
         cnk_conf_note_retract(conf, name);
-        rc = cnk_conf_set(conf, o->name, in_our_words(o, value), CNK_CONF_FROM_AMBIENT, name, err);
+        rc = cnk_conf_set(conf, o->name, in_our_words(o, value), CNK_CONF_FROM_AMBIENT, name, &why);
+        if (rc == CHRONIK_EINVAL) /* a shared file of variables may have it for another program */
+            rc = cnk_conf_note(conf, false, "%s. The variable is not applied", why.text);
     }
     return rc;
 }

@@ -51,6 +51,10 @@ static const uint8_t ways[CNK_CONF_COUNT] = {
     /* The leader serves consumers if the selector is unknown, and a keystore's contents decide its type. */
     [CNK_CONF_REPLICA_SELECTOR] = DROP,
     [CNK_CONF_SSL_KEYSTORE_TYPE] = DROP,
+    /* Kafka has no such options, so variables with these names may be meant for other programs. */
+    [CNK_CONF_LOG_FORMAT] = DROP,
+    [CNK_CONF_LOG_LEVEL] = DROP,
+    [CNK_CONF_REGISTRY] = DROP,
 /* Earlier releases left these out, so no value of them may stop the start. */
 #define CNK_X(id, ...) [CNK_CONF_##id] = DROP | LEAVE,
     CNK_CONF_TOPIC_OPTIONS(CNK_X)

@@ -184,7 +184,7 @@ int cnk_conf_load_image(cnk_conf *conf, char *const *environment, const cnk_conf
     cnk_conf_variables list = {.read_file = directory->read_file};
     int rc = cnk_conf_variables_read(&list, environment);
     if (!rc) rc = cnk_conf_variables_note(conf, environment, wanted);
-    if (!rc && wanted) rc = cnk_conf_load_foreign(conf, environment, err);
+    if (!rc && wanted) rc = cnk_conf_load_foreign(conf, environment);
     if (!rc && wanted) rc = name_impossible(conf, environment);
     if (!rc) rc = wanted ? take(conf, &list, directory, err) : name_unread(conf, &list);
     if (!rc && wanted) rc = cnk_conf_mounted_jaas(&list, conf, environment, err);

@@ -18,8 +18,9 @@ void cnk_conf_note_retract(cnk_conf *conf, const char *variable);
 
 /* environment.c: whether Kubernetes has set this variable for a service. */
 bool cnk_conf_is_of_service(const char *name, const char *value);
-/* Takes the variables of Chronik Stream's image, such as ADMIN_PORT, which cnk_conf_load_env only names. */
-int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment, chronik_error *err);
+/* Takes the variables of Chronik Stream's image, such as ADMIN_PORT, which cnk_conf_load_env only names. A value that
+ * does not fit becomes a note. ENOMEM. */
+int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment);
 
 /* A file names a directory with Kafka's data: cnk_conf_check wants data.dir then. ENOMEM. */
 int cnk_conf_set_foreign_dir(cnk_conf *conf, const char *where);

@@ -420,6 +420,19 @@ static bool old_address(const properties *f, char ret[LISTENERS_BYTES]) {
            cnk_conf_address(ret, "", unused, sizeof unused, &(uint16_t){0}, NULL) == 0;
 }
 
+static bool has_http_scheme(const char *url) {
+    return strncmp(url, "http://", strlen("http://")) == 0 || strncmp(url, "https://", strlen("https://")) == 0;
+}
+
+/* Kafka ignores the option. To assume http would send a password in the clear, and the note must not show one either. */
+static int note_bare_registry(cnk_conf *conf, const char *where, chronik_error *err) {
+    const int rc = cnk_conf_note(conf, false,
+                                 "%s is not applied: to decode records with that registry, begin its address with "
+                                 "http:// or https://",
+                                 where);
+    return rc ? cnk_error(err, rc, 0, "%s: out of memory", where) : 0;
+}
+
 /* 1: it has no counterpart. */
 static int take_property(cnk_conf *conf, const properties *f, const property *p, chronik_error *err) {
     static const char *const dirs[] = {"log.dirs", "log.dir", NULL};
@@ -447,6 +460,8 @@ static int take_property(cnk_conf *conf, const properties *f, const property *p,
                                                      : 0;
     if (!o || o->id == CNK_CONF_CONFIG) return 1;
     if (o->id == CNK_CONF_NODE_ID && strcmp(p->value, "-1") == 0) return 0; /* Kafka's word for "choose one" */
+    if (o->id == CNK_CONF_REGISTRY_URL && p->value[0] && !has_http_scheme(p->value))
+        return note_bare_registry(conf, where, err);
     return set_fitted(conf, key, p->value, f->source, where, err);
 }
 
