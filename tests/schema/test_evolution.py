@@ -81,6 +81,29 @@ def test_defaults_and_aliases_apply_or_warn(b, strict):
     assert 'No record' in select(b, f'SELECT shop FROM {t}', strict=strict)[1]
 
 
+def notes_of(b, topic, **search):
+    return ' '.join(ask(b, f'POST /{topic}/_search', KEY, {'size': 0, **search}).body['_chronik'].get('notes', []))
+
+
+def test_a_search_warns_of_a_changed_field_that_it_names(b):
+    payments(b, 'searched', LATEST)
+    assert 'changes the field "currency"' in notes_of(b, 'searched', query={'term': {'currency.keyword': 'EUR'}})
+    assert 'changes the field "store"' in notes_of(b, 'searched', aggs={'s': {'terms': {'field': 'store'}}})
+    assert notes_of(b, 'searched', query={'plain': 'north'}, aggs={'s': {'sum': {'field': 'cents'}}}) == ''
+
+
+def test_an_alias_beats_a_reused_name(b):
+    second = record(('cents', 'int', 0), ('price', 'int', 0))
+    second['fields'][0]['aliases'] = ['price']
+    third = {**second, 'fields': [*second['fields'], {'name': 'shop', 'type': 'string', 'default': ''}]}
+    ids = [add(b, 'reused-value', schema) for schema in (record(('price', 'int')), second, third)]
+    send(b, 'reused', [framed(ids[0], raw.varint(100)), framed(ids[1], raw.varint(200) + raw.varint(2))])
+    assert 'changes the field "price"' in select(b, 'SELECT price FROM reused')[1]
+
+    set_option(b, 'reused', 'latest')
+    assert select(b, 'SELECT cents, price FROM reused') == ([(100, 0), (200, 2)], '')
+
+
 def test_only_changed_nested_fields_warn(b):
     old, _ = (
         add(b, 'cdc-value', record(('before', ['null', row]), ('after', ['null', 'Order']), name='Envelope'))
@@ -106,6 +129,8 @@ def test_an_index_hides_neither_a_default_nor_the_warning(b):
 
     query = "SELECT count(*) FROM indexed WHERE currency = 'EUR' AND _offset < 900"
     assert OPTION in select(b, query)[1]
+    early = {'bool': {'filter': [{'term': {'currency': 'EUR'}}, {'range': {'offset': {'lt': 900}}}]}}
+    assert OPTION in notes_of(b, 'indexed', query=early)
     set_option(b, 'indexed', 'latest')
     assert select(b, query) == ([(900,)], '')
 

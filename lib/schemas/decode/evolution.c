@@ -117,6 +117,12 @@ static void write_note(cnk_decode_schemas *s, const cnk_decode_entry *e, const c
                  "Records of %.249s with the schema %s do not fit a latest version, so %s may be missing or wrong. "
                  "Register a version that reads them, or unset " CNK_DECODE_READER_OPTION ".",
                  s->topic, id, field);
+    else if (s->is_for_search)
+        snprintf(s->version_note, sizeof s->version_note,
+                 "Records of %.249s were read with the older schema %s, and the latest version changes %s. A search "
+                 "applies no new names or defaults. SQL does, with the topic option " CNK_DECODE_READER_OPTION
+                 "=latest.",
+                 s->topic, id, field);
     else
         snprintf(s->version_note, sizeof s->version_note,
                  "Records of %.249s were read with the older schema %s, and the latest version changes %s. For its "

@@ -53,6 +53,7 @@ typedef struct cnk_decode_schemas {           /* zeroed at first */
     bool has_all_types;                       /* may be set after the begin: see cnk_decode_has_all_types */
     bool has_foreign_ids;                     /* may be set after the begin: see cnk_decode_has_foreign_ids */
     cnk_decode_evolution evolution;           /* may be set after the begin */
+    bool is_for_search;                       /* likewise. It chooses the remedy in the next note */
     char version_note[CNK_DECODE_NOTE_BYTES]; /* a sentence about the versions of a subject, or "" */
     char note[CNK_DECODE_NOTE_BYTES]; /* a sentence about foreign ids, or the first record that stayed bytes; or "" */
     bool unavailable;                 /* one did because the registry is unavailable; the note is about that one */

@@ -31,17 +31,43 @@ static bool fill_in(cnk_schema_walk *w, const cnk_avro_member *field, cnk_avro_m
     return is_valid;
 }
 
-/* Returns the writer's field for a reader's, or NULL. A name beats an alias. */
-static const cnk_avro_member *source_of(const pair *p, const cnk_avro_member *field) {
-    const cnk_avro_type *reader = p->types[0], *writer = p->types[1];
-    const cnk_avro_member *written = member_of(writer, field->name);
+/* Which of the writer's fields each of the reader's takes. */
+typedef struct pairing {
+    const cnk_avro_type *writer;
+    const cnk_avro_member **sources; /* by the reader's fields; NULL: none */
+    bool *is_taken;                  /* by the writer's */
+} pairing;
 
-    for (size_t i = 0; !written && i < field->aliases.count; i++) {
-        const cnk_avro_member *old = member_of(writer, field->aliases.entries[i].name);
-        if (old && !member_of(reader, old->name) && p->resolved.members[old - writer->members].is_dropped)
-            written = old;
+static void take(pairing *p, size_t field, cnk_text name) {
+    const cnk_avro_member *written = p->sources[field] ? NULL : member_of(p->writer, name);
+    if (!written || p->is_taken[written - p->writer->members]) return;
+
+    p->is_taken[written - p->writer->members] = true;
+    p->sources[field] = written;
+}
+
+static void take_alias(pairing *p, size_t field, const cnk_schema_names *aliases) {
+    for (size_t i = 0; i < aliases->count; i++) take(p, field, aliases->entries[i].name);
+}
+
+/* Returns the sources, or NULL after an error. By Avro's specification an alias renames the writer's field, which frees
+ * its name for a new one. A writer that has the new name already is younger than the renaming, so its names count. */
+static const cnk_avro_member **find_sources(cnk_schema_walk *w, const cnk_avro_type *reader,
+                                            const cnk_avro_type *writer) {
+    const cnk_avro_member *fields = reader->members;
+    const size_t count = reader->names.count;
+    pairing p = {writer, cnk_schema_alloc(w, count + 1, sizeof(cnk_avro_member *)),
+                 cnk_schema_alloc(w, writer->names.count + 1, sizeof(bool))};
+    if (!p.sources || !p.is_taken) return NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!cnk_schema_step(w, fields[i].aliases.count)) return NULL;
+        if (!member_of(writer, fields[i].name)) take_alias(&p, i, &fields[i].aliases);
     }
-    return written;
+
+    for (size_t i = 0; i < count; i++) take(&p, i, fields[i].name);
+    for (size_t i = 0; i < count; i++) take_alias(&p, i, &fields[i].aliases);
+    return p.sources;
 }
 
 /* Returns the number of resolved fields. */
@@ -49,13 +75,16 @@ static size_t resolve_fields(cnk_schema_resolver *r, const pair *p, const char *
     const cnk_avro_type *reader = p->types[0], *writer = p->types[1];
     cnk_avro_member *fields = p->resolved.members;
     size_t count = writer->names.count;
+    const cnk_avro_member **sources = find_sources(&r->c.walk, reader, writer);
+    if (!sources) return count;
+
     for (size_t i = 0; i < count; i++) fields[i].is_dropped = true;
     if (count != reader->names.count) r->changes |= CNK_SCHEMA_MISREAD;
 
     for (size_t i = 0; i < reader->names.count; i++) {
-        const cnk_avro_member *read = &reader->members[i], *written = source_of(p, read);
+        const cnk_avro_member *read = &reader->members[i], *written = sources[i];
         const char *rest = cnk_schema_path_below(path, read->name.p);
-        if (!rest || !cnk_schema_step(&r->c.walk, read->aliases.count)) continue;
+        if (!rest || r->c.walk.rc) continue;
 
         if (!written || (size_t)(written - writer->members) != i) r->changes |= CNK_SCHEMA_MISREAD;
         if (written) {

@@ -1,7 +1,10 @@
 /* See decoding.h. */
 #include "search/query/decoding.h"
 
+#include "schemas/decode/evolution.h"
 #include "schemas/decode/scan.h"
+
+enum { PATH_BYTES = 256 };
 
 typedef struct offered_field {
     cnk_text name;
@@ -18,6 +21,48 @@ static bool is_never_decoded(void *arg, const search_field *field, const search_
     (void)arg;
     (void)leaf;
     return !(SEARCH_DECODED_PARTS >> field->part & 1);
+}
+
+typedef struct path_search {
+    search_part part;
+    size_t skipped; /* paths to pass over */
+    char path[PATH_BYTES];
+} path_search;
+
+static bool lacks_path(void *arg, const search_field *field, const search_leaf *leaf) {
+    path_search *it = arg;
+    (void)leaf;
+    if (field->part != it->part || field->path.len == 0 || field->path.len >= sizeof it->path) return true;
+    if (it->skipped-- > 0) return true;
+
+    memcpy(it->path, field->path.p, field->path.len);
+    it->path[field->path.len] = '\0';
+    return false;
+}
+
+typedef struct named_paths {
+    const query_search *search;
+    path_search last;
+} named_paths;
+
+/* As cnk_decode_paths. A search without a field depends on no name. */
+static const char *path_at(void *arg, unsigned part, size_t n) {
+    named_paths *paths = arg;
+    const cnk_query *q = paths->search->query;
+    path_search *it = &paths->last;
+    it->part = part == CNK_DECODE_KEY ? PART_KEY : PART_VALUE;
+    it->skipped = n;
+
+    for (uint32_t i = 0; i < q->leaf_count; i++)
+        if (!lacks_path(it, &q->leaves[i]->field, NULL)) return it->path;
+    it->path[0] = '\0';
+    (void)visit_fields(paths->search, lacks_path, it);
+    return it->path[0] ? it->path : NULL;
+}
+
+static bool names_fields(const query_search *s) {
+    named_paths paths = {.search = s};
+    return s->query && (path_at(&paths, CNK_DECODE_VALUE, 0) || path_at(&paths, CNK_DECODE_KEY, 0));
 }
 
 static void take_permit(query_search *s) {
@@ -41,6 +86,7 @@ int cnk_query_decoding_begin(query_search *s) {
         d->wanted = d->for_matches || s->page.wanted > 0 || s->query->parts & SEARCH_DECODED_PARTS;
     if (d->wanted) cnk_decode_session_begin(&d->session, s->rt->decode, false);
     if (d->session.decode) take_permit(s);
+    d->compares = d->session.decode && names_fields(s);
     for (search_target *t = s->targets; d->session.decode && t < s->targets + s->target_count; t++) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &t->topic_id);
         const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
@@ -67,11 +113,17 @@ static bool wants(const void *search, cnk_text name, bool nested) {
            !visit_fields(s, does_without, &(offered_field){name, nested});
 }
 
+int cnk_query_decoder_compare(const query_search *s, cnk_decoder *decoder) {
+    if (decoder->schemas.evolution != CNK_DECODE_COMPARES) return 0;
+    return cnk_decode_evolution_note(&decoder->schemas, path_at, &(named_paths){.search = s});
+}
+
 void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decoder *decoder) {
     cnk_decoder_begin(decoder, &s->decoding.session, t->topic.p, t->value_schema.p, CNK_DECODE_ALL);
     decoder->schemas.has_all_types = t->has_all_types;
     decoder->schemas.has_foreign_ids = t->has_foreign_ids;
-    decoder->schemas.evolution = CNK_DECODE_CHECKS_OPTION;
+    decoder->schemas.evolution = s->decoding.compares ? CNK_DECODE_COMPARES : CNK_DECODE_CHECKS_OPTION;
+    decoder->schemas.is_for_search = true;
     decoder->is_for_search = true;
     decoder->wants = s->scorer ? NULL : wants; /* a score depends on the whole record's length */
     decoder->wants_arg = s;
@@ -79,9 +131,13 @@ void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decode
 
 void cnk_query_decoding_note(query_search *s, search_target *t, const cnk_decoder *decoder) {
     const cnk_decode_schemas *schemas = &decoder->schemas;
-    if (schemas->unavailable || (schemas->note[0] && !s->decoding.note[0]))
-        memcpy(s->decoding.note, schemas->note, sizeof schemas->note);
-    if (!s->decoding.note[0] && schemas->version_note[0])
-        memcpy(s->decoding.note, schemas->version_note, sizeof schemas->version_note);
+    search_decoding *d = &s->decoding;
+    if (schemas->unavailable || (schemas->note[0] && (!d->note[0] || d->is_version_note))) {
+        memcpy(d->note, schemas->note, sizeof schemas->note);
+        d->is_version_note = false;
+    } else if (!d->note[0] && schemas->version_note[0]) {
+        memcpy(d->note, schemas->version_note, sizeof schemas->version_note);
+        d->is_version_note = true;
+    }
     if (schemas->unavailable) t->lacks_schemas = true;
 }

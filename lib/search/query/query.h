@@ -194,6 +194,7 @@ typedef struct search_bare { /* fetch_hits.c */
 
 typedef struct search_decoding { /* decoding.c */
     bool wanted;                 /* the answer depends on schemas */
+    bool compares;               /* it names fields, which a later schema may change */
     bool for_matches;            /* each match is decoded: for aggregations, the order or its score */
     struct {                     /* of a subquery: the confined user at the asking node. principal.p NULL: none */
         cnk_text principal, host;
@@ -202,6 +203,7 @@ typedef struct search_decoding { /* decoding.c */
     cnk_decode_session session;
     cnk_decoder decoder; /* of the sample, and of bare hits */
     char note[CNK_DECODE_NOTE_BYTES];
+    bool is_version_note; /* so a note about undecoded records replaces it */
 } search_decoding;
 
 typedef struct search_bars { /* hits over time */

@@ -110,6 +110,7 @@ static int64_t ask_index(chronik_job *job) {
     cnk_indexer_lookup_step(task->lookup, question);
     if (task->lookup->waits && !c->error) task->job.waits = &c->decoder;
     c->counts.unreadable += task->lookup->unreadable;
+    if (!c->error) c->error = cnk_query_decoder_compare(task->search, &c->decoder);
     task->job.error = c->error;
     return CHRONIK_JOB_DONE;
 }
@@ -188,6 +189,7 @@ static int64_t scan(chronik_job *job) {
         if (cnk_query_now_ns(s) >= until) return 0;
     }
     if (task->scanning) close_batch(task);
+    if (!c->error) c->error = cnk_query_decoder_compare(s, &c->decoder);
     task->job.error = c->error;
     return CHRONIK_JOB_DONE;
 }
