@@ -62,6 +62,13 @@ class Engine:
         assert line, f'crashed in {query}'
         return json.loads(line)
 
+    def changed_by_skipping(self, query, answer):
+        """Asks again with a host that gives every record, as without an index. Returns that answer if it differs."""
+        self.tell('skips', 0)
+        other = self.ask(query)
+        self.tell('skips', 1)
+        return other if any(other.get(key) != answer.get(key) for key in ('rows', 'warnings', 'error')) else None
+
     def rows(self, query, off=0):
         answer = self.ask(query, off)
         assert 'rows' in answer, (query, answer)

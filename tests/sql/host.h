@@ -25,7 +25,8 @@ typedef struct host_topic {
 typedef struct host {
     host_topic topics[80];
     size_t topic_count;
-    size_t repeats; /* a scan gives the records so many more times */
+    size_t repeats;     /* a scan gives the records so many more times */
+    bool skips_nothing; /* it gives all records, whatever a scan's bounds and query are */
     bool never_searches;
     cnk_sql_dialect dialect;
     long failing_call; /* counts down; the call that reaches 0 fails with EIO */
@@ -114,6 +115,7 @@ static inline int host_open(void *arg, const cnk_sql_scan *scan, chronik_error *
 static inline int host_give(host *h, host_cursor *c, host_record r) {
     const cnk_sql_scan *s = c->scan;
     r.record.offset += (int64_t)(c->round * c->topic->count);
+    if (h->skips_nothing) return cnk_sql_reader_add(c->reader, r.partition, &r.record, &r.record);
     if (r.partition < s->partition_min || r.partition > s->partition_max || r.record.offset < s->offset_min ||
         r.record.offset > s->offset_max || r.record.timestamp < s->timestamp_min ||
         r.record.timestamp > s->timestamp_max)

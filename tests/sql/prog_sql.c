@@ -3,6 +3,7 @@
  *     topic NAME
  *     record TOPIC PARTITION MS KEY VALUE     key and value in base64, or - for null
  *     repeat COUNT                            scans give their records so many more times, and without a search
+ *     skips 0|1                               whether scans use their bounds and searches
  *     query OFF MEMORY_BYTES TEXT             prints a line of JSON
  *     dialect released|postgres|untyped       of the further queries, also behind `clear`
  *     seconds COUNT                           of the processor, after which a query fails. This too outlasts `clear`
@@ -86,6 +87,7 @@ int main(void) {
         if (strcmp(verb, "record") == 0) record(rest);
         if (strcmp(verb, "query") == 0) query(rest);
         if (strcmp(verb, "streams") == 0) streams = number(&rest);
+        if (strcmp(verb, "skips") == 0) h.skips_nothing = !number(&rest);
         if (strcmp(verb, "clear") == 0) host_clear(&h);
         if (strcmp(verb, "seconds") == 0) ticks_max = (clock_t)number(&rest) * CLOCKS_PER_SEC;
         if (strcmp(verb, "dialect") == 0)

@@ -3,6 +3,7 @@
 import itertools
 import json
 import random
+import re
 import sqlite3
 import statistics
 import subprocess
@@ -219,6 +220,8 @@ def test_speed_changes_no_typed_answer(_):
                     query = query.replace(f'<{name}>', call)
                 fast, plain = engine.ask(query), engine.ask(query, NO_PUSHDOWN | NO_GROUPING)
                 answered += 'rows' in fast and 'rows' in plain
+                if engine.changed_by_skipping(query, fast):
+                    wrong.append(f'skipping changes {query}')
                 if (
                     'rows' in fast
                     and 'rows' in plain
@@ -227,6 +230,38 @@ def test_speed_changes_no_typed_answer(_):
                     wrong.append(query)
     assert not wrong, '\n'.join([f'{len(wrong)} differ', *sorted(wrong, key=len)[:20]])
     assert answered > 500, answered
+
+
+@pytest.mark.parametrize('dialect', ['released', 'postgres', 'untyped'])
+def test_pushdown_changes_no_warning(_, dialect):
+    """Without pushdown, a statement also warns of other fields' values in the records that it drops. So only the counts,
+    and the warnings about the compared field, must be the same. Skipping in the host changes nothing at all."""
+    rng, warned = random.Random(SEED), 0
+    with Engine() as engine:
+        engine.tell('dialect', dialect)
+        for turn in range(20):
+            World(rng, engine)
+            is_old = turn % 2 == 1  # The sample then lacks the random records.
+            for _ in range(200 if is_old else 0):
+                engine.add('t', '{"a":"new","value":1,"u":{"v":"new"}}', 'k', 0, 39)
+
+            for text, field, shown in itertools.product(['a', 'a b', 'é', 'none'], FIELDS, ['*', 'value / 2', 'u.v']):
+                query = f"SELECT {shown} FROM t WHERE {field} = '{text}'"
+                fast, plain = engine.ask(query), engine.ask(query, NO_PUSHDOWN)
+                assert not engine.changed_by_skipping(query, fast), query
+                if 'error' in fast or 'error' in plain:
+                    continue
+
+                wanted = 'not JSON: [0-9]+|No record [^.]*'
+                if not is_old and shown == '*':
+                    wanted += f'|The field "{field.strip(chr(34))}" [^.]*'
+                assert re.findall(wanted, fast['warnings']) == re.findall(wanted, plain['warnings']), query
+                warned += 'not JSON' in fast['warnings']
+
+            for condition in "_key = 'a'", "_value MATCH 'a'", "_value MATCH 'b' AND a = 'a'", '_offset > 5':
+                query = f'SELECT *, value / 2, u.v FROM t WHERE {condition}'
+                assert not engine.changed_by_skipping(query, engine.ask(query)), query
+    assert warned > 100, warned
 
 
 def test_replaced_functions_agree_with_sqlite(_):

@@ -190,6 +190,9 @@ class Judge:
         for engine, off in (plain, 0), (varied, NO_PUSHDOWN | NO_GROUPING if self.seed % 3 else 0):
             engine.tell('dialect', case.dialect)
             ours = engine.ask(case.ours, off)
+            if engine is plain and 'rows' in ours and 'random(' not in case.ours:
+                other = engine.changed_by_skipping(case.ours, ours)
+                assert not other or 'time' in other.get('error', ''), f'{case.ours}\n{ours}\n{other}'
             if isinstance(theirs, Refused):
                 return UNANSWERED, ours, theirs
             if 'error' in ours:

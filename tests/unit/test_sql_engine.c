@@ -129,7 +129,7 @@ static const struct {
     {"web_logs WHERE _timestamp > ago('59m')", 2},
     {"tumble(web_logs, _timestamp, '1m') WHERE window_end = 60000", 3},
     {"latest(web_logs) WHERE _key = 'b'", 2},
-    {"web_logs WHERE level = 'info'", 2},
+    {"web_logs WHERE level = 'info'", 3}, /* with the value that is not JSON */
     {"web_logs WHERE _value MATCH 'DISK warn'", 2},
     {"web_logs WHERE level = 'INFO' COLLATE NOCASE", 6},
     {"web_logs WHERE ms = '200'", 6},
@@ -278,7 +278,7 @@ START_TEST(parameters) {
     request.params = params;
     request.param_count = COUNT(params);
     ck_assert_str_eq(rows_for(request), "[2.5,1]");
-    ck_assert_int_eq(h.given, 1);
+    ck_assert_int_eq(h.given, 2); /* the match, and the value that is not JSON */
 }
 END_TEST
 

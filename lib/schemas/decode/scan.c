@@ -85,6 +85,7 @@ void cnk_decode_scan_attach(cnk_scan *scan, cnk_decoder *d) {
 bool cnk_decode_field_wants(const search_field *field, const search_leaf *leaf, cnk_text name, bool nested) {
     const cnk_text path = field->path;
     if (leaf && (leaf->kind == LEAF_EMPTY || leaf->kind == LEAF_CONTAINS || leaf->kind == LEAF_NAME)) return true;
+    if (field->reach == REACH_ROOT) return false;
     if (field->reach != REACH_PATH) return nested || !leaf || cnk_search_looks_at(leaf, PART_VALUE, name);
     if (field->part != PART_VALUE) return field->part == PART_ANY;
     const char *point = path.len > 0 ? memchr(path.p, '.', path.len) : NULL;

@@ -109,7 +109,8 @@ search_node *cnk_search_leaf(search_builder *b, search_kind kind, const search_f
     node->boost = field && field->boost > 0 ? field->boost : 1;
     node->leaf = b->query->leaf_count;
     b->query->leaves[b->query->leaf_count++] = leaf;
-    b->query->parts |= 1u << (leaf->field.reach == REACH_PATH ? leaf->field.part : PART_ANY);
+    const bool has_one_part = leaf->field.reach == REACH_PATH || leaf->field.reach == REACH_ROOT;
+    b->query->parts |= 1u << (has_one_part ? leaf->field.part : PART_ANY);
     *ret = leaf;
     return node;
 }

@@ -7,7 +7,7 @@
 typedef struct cnk_condition {
     enum {
         CNK_KEY_IS,       /* the whole key is the text */
-        CNK_FIELD_IS,     /* a whole value at `path` in the record's value is the text */
+        CNK_FIELD_MAY_BE, /* a whole value at `path` in the record's value is the text, or the record's value is not JSON */
         CNK_VALUE_MATCHES /* as `match` on the field `value` */
     } kind;
     cnk_text path, text;

@@ -304,6 +304,7 @@ bool cnk_search_looks_at(const search_leaf *leaf, search_part part, cnk_text pat
     const bool stored = part == PART_KEY || part == PART_VALUE || part == PART_HEADER;
     if (leaf->kind == LEAF_NAME) return path.len > 0 && words_in(leaf, path, 1);
     if (f->part == PART_ANY) return stored;
+    if (f->reach == REACH_ROOT) return f->part == part && path.len == 0;
     if (f->path.len == 0)
         return f->part == part && (part != PART_KEY || path.len == 0 || cnk_text_is(path, CNK_SEARCH_HIDDEN_PATH));
     if (f->reach == REACH_SUFFIX) {

@@ -85,9 +85,17 @@ int cnk_query_of_key(cnk_text key, cnk_query **ret) {
 static search_node *node_of(search_builder *b, const cnk_condition *c) {
     search_field field = {.part = c->kind == CNK_KEY_IS ? PART_KEY : PART_VALUE, .path = {"", 0}};
     if (c->kind == CNK_VALUE_MATCHES) return cnk_search_text(b, &field, c->text, &(search_words){0});
-    if (c->kind == CNK_FIELD_IS) field.path = cnk_search_keep(b, c->path, false);
+    if (c->kind == CNK_FIELD_MAY_BE) field.path = cnk_search_keep(b, c->path, false);
     field.whole = true;
-    return cnk_search_exact(b, LEAF_EXACT, &field, &c->text, 1, false);
+    search_node *equal = cnk_search_exact(b, LEAF_EXACT, &field, &c->text, 1, false);
+    if (c->kind == CNK_KEY_IS) return equal;
+
+    /* A value that is not JSON has no path. */
+    search_node *either = cnk_search_some(b, 1);
+    cnk_search_add(either, equal);
+    cnk_search_add(either,
+                   cnk_search_exists(b, &(search_field){.part = PART_VALUE, .path = {"", 0}, .reach = REACH_ROOT}));
+    return either;
 }
 
 int cnk_query_of_conditions(const cnk_condition *conditions, size_t count, chronik_error *err, cnk_query **ret) {

@@ -25,9 +25,10 @@ enum { SEARCH_DECODED_PARTS = 1 << PART_ANY | 1 << PART_KEY | 1 << PART_VALUE };
 
 typedef enum search_reach { /* the fields that a condition looks at, beside the one that part and path name */
                             REACH_PATH,
-                            REACH_SUFFIX,   /* all in key, headers and value whose path ends in this one */
-                            REACH_ALSO_KEY, /* the path is key.REST: also REST in the key */
-                            REACH_ALSO_ROOT /* also a value that has no path */
+                            REACH_SUFFIX,    /* all in key, headers and value whose path ends in this one */
+                            REACH_ALSO_KEY,  /* the path is key.REST: also REST in the key */
+                            REACH_ALSO_ROOT, /* also a value that has no path */
+                            REACH_ROOT       /* only such a value */
 } search_reach;
 
 typedef struct search_field {

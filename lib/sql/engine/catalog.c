@@ -8,9 +8,9 @@
 #include "sql/engine/lexer.h"
 #include "sql/engine/sample.h"
 
-static const char *const parts[SQL_FIRST_FIELD] = {"_topic",         "_partition",   "_offset",   "_timestamp",
-                                                   "_key",           "_value",       "_headers",  "_decoded_key",
-                                                   "_decoded_value", "window_start", "window_end"};
+static const char *const parts[SQL_FIRST_FIELD] = {"_topic",         "_partition", "_offset",      "_timestamp",
+                                                   "_key",           "_value",     "_headers",     "_decoded_key",
+                                                   "_decoded_value", "_value",     "window_start", "window_end"};
 
 static bool fits(cnk_text name, const char *topic) {
     if (strlen(topic) != name.len) return false;
@@ -61,6 +61,7 @@ static void begin_run(sql_table *t) {
     t->has_filters = false;
     t->not_json = t->timeless = t->unreadable = 0;
     t->watches_star = t->watches_traits = t->is_refuted = false;
+    t->reads_value_as_text = t->has_encoded_values = false;
     t->refuter = NULL;
 }
 
@@ -115,7 +116,7 @@ int cnk_sql_table_field(sql_budget *b, sql_table *t, const char *path) {
 const char *cnk_sql_table_type(const sql_table *t, size_t column) {
     if (column == SQL_HEADERS) return "json";
     if (column < SQL_FIRST_FIELD)
-        return column == SQL_TOPIC || (column >= SQL_KEY && column <= SQL_DECODED_VALUE) ? "text" : "integer";
+        return column == SQL_TOPIC || (column >= SQL_KEY && column <= SQL_SEARCHED) ? "text" : "integer";
     const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(t->columns[column].path));
     switch (fact ? fact->sampled & ~(1 << CNK_SQL_NULL) : 0) {
     case 1 << CNK_SQL_INTEGER: return "integer";

@@ -41,6 +41,7 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     t->rows += piece->row_count;
     f->not_json += piece->not_json;
     t->has_odd_times |= piece->has_odd_times;
+    t->has_encoded_values |= piece->has_encoded_values;
     for (size_t i = 0; i < 2; i++) cnk_sql_key_formats_merge(&t->key_formats[i], piece->key_formats[i]);
     f->timeless += piece->timeless;
     f->unreadable += piece->unreadable;

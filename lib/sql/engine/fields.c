@@ -251,9 +251,17 @@ static const uint8_t *read_object(sql_fields *f, const uint8_t *p, const sql_fie
 static void clear(sql_fields *f) {
     f->unescaped.len = f->names = 0;
     for (sql_field *field = f->first; field; field = field->next) {
-        field->found = false;
+        field->found = field->was_rounded = field->lost_digits = false;
         if (field->value) field->value->type = CNK_SQL_NULL;
     }
+}
+
+/* A guessed name is not noted again. */
+void cnk_sql_fields_forget(sql_fields *f, size_t news_len) {
+    if (f->news.len <= news_len) return;
+
+    f->news.len = news_len;
+    memset(f->guesses, 0, sizeof f->guesses);
 }
 
 int cnk_sql_fields_read(sql_fields *f, cnk_text bytes) {
@@ -265,10 +273,7 @@ int cnk_sql_fields_read(sql_fields *f, cnk_text bytes) {
     const size_t news_len = f->news.len;
     const bool is_json = read_value(f, (const uint8_t *)bytes.p, f->end, NULL, 0) == f->end;
     if (!is_json) clear(f);
-    if (!is_json && f->news.len > news_len) {
-        f->news.len = news_len;
-        memset(f->guesses, 0, sizeof f->guesses);
-    }
+    if (!is_json) cnk_sql_fields_forget(f, news_len);
     return f->no_memory ? CHRONIK_ENOMEM : is_json;
 }
 

@@ -13,7 +13,7 @@ typedef struct sql_field {
     bool has_members;     /* that are wanted */
     bool is_known;        /* so it is no news */
     bool found;           /* in the last value, also as null */
-    bool was_rounded;     /* some number had more digits than any double needs */
+    bool was_rounded;     /* its number in the last value has more digits than any double needs */
     bool lost_digits;     /* likewise, or zeros at its end */
     bool is_computed;     /* for the caller: it uses the double, and not only `fraction` */
     cnk_text fraction;    /* as the last value spells it, if `value` is a real */
@@ -48,6 +48,8 @@ typedef struct sql_fields { /* zeroed at first */
 sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value);
 /* 1; 0: it is not JSON, and all values are NULL; ENOMEM. Texts live as long as the bytes, and until the next read. */
 int cnk_sql_fields_read(sql_fields *f, cnk_text bytes);
+/* Takes back the names that came after `news` had this length. */
+void cnk_sql_fields_forget(sql_fields *f, size_t news_len);
 /* Returns false if no member in the bytes can have this name. It is far faster than reading them. */
 bool cnk_sql_fields_may_name(cnk_text bytes, cnk_text name);
 void cnk_sql_fields_free(sql_fields *f);

@@ -137,11 +137,16 @@ static void check_overs(sql_tree *t, const sql_query *q) {
     for (size_t i = 0; i < q->order.count; i++) check_over(t, q->order.at[i]);
 }
 
+static bool is_followed(const sql_tree *t, const sql_table *table) {
+    for (const sql_table_call *call = t->calls; call; call = call->next)
+        if (call->kind >= CNK_SQL_TUMBLE) return cnk_sql_has_windows(table);
+    return table->about.kind == CNK_SQL_TOPIC;
+}
+
 /* A pass over a topic decides such a name. It would see only some records of a topic that the view follows. */
 static void check_names(sql_tree *t, const sql_table *table) {
-    const bool is_followed = t->passes_records ? table->about.kind == CNK_SQL_TOPIC : cnk_sql_has_windows(table);
     for (size_t i = 0; i < table->watch_count; i++)
-        if (table->watches[i].must_decide && (is_followed || !table->watches[i].yields))
+        if (table->watches[i].must_decide && (!table->watches[i].yields || is_followed(t, table)))
             cnk_sql_refuse(t, NULL,
                            "the newest records do not tell which field %.60s means. Write its table before it, and "
                            "spell it as the records do",
@@ -159,6 +164,8 @@ static void recall_traits(sql_tree *t, sql_table *table) {
 bool cnk_sql_view_end(sql_tree *t) {
     t->view.shown_count = t->query->first->results.count;
     t->view.has_types = t->request->for_view;
+    for (size_t i = 0; t->budget->host->field && i < t->catalog->count; i++)
+        t->catalog->tables[i]->is_followed = is_followed(t, t->catalog->tables[i]);
     if (!t->request->for_view) return true;
     t->view.fixes_star = !t->passes_records && has_star_of_topic(t, t->query);
     for (const sql_query *q = t->queries; q && !t->passes_records; q = q->next)

@@ -9,6 +9,7 @@
 #include "search/match/date.h"
 #include "search/match/text.h"
 #include "sql/engine/convert.h"
+#include "sql/engine/encoded.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/percentile.h"
 #include "sql/engine/strings.h"
@@ -114,9 +115,8 @@ static void match(const call *c) {
     if (!cnk_sql_work(c->budget, work)) return;
     const int parsed = kept ? 0 : cnk_query_of_conditions(&words, 1, &why, &query);
     if (!cnk_sql_accept(c->budget, parsed, cnk_sql_system_hides_values() ? &unquoted : &why)) return;
-    const cnk_record record = {.key_len = -1, .value = (const uint8_t *)value.p, .value_len = (int32_t)value.len};
     cnk_matcher matcher = {0};
-    const int rc = cnk_query_match(query, &matcher, &(cnk_search_place){{"", 0}, 0}, &record);
+    const int rc = cnk_sql_searched_match(query, &matcher, value);
     cnk_matcher_free(&matcher);
     if (cnk_sql_accept(c->budget, rc, NULL)) sqlite3_result_int(c->to, rc);
     if (!kept && words.text.len <= SQL_NAME_BYTES_MAX)

@@ -10,6 +10,7 @@
 #include "sql/engine/convert.h"
 #include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/encoded.h"
 #include "sql/engine/for_view.h"
 #include "sql/engine/hashed.h"
 #include "sql/engine/once.h"
@@ -42,9 +43,9 @@ static bool succeeds(sql_program *p, int rc) {
 static bool translate(sql_program *p, const cnk_sql_request *r) {
     sql_tree *t = &p->tree;
     if (r->off & CNK_SQL_NO_PARSER) return cnk_sql_buffer_add(t->budget, &p->written.text, r->text.p, r->text.len + 1);
-    return cnk_sql_parse(t) && cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_view_end(t) &&
-           cnk_sql_own_fields_add(t) && cnk_sql_volatile_share(t) && cnk_sql_rewrite_rollups(t) &&
-           cnk_sql_rewrite_qualify(t) &&
+    return cnk_sql_parse(t) && cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_encoded_rewrite(t) &&
+           cnk_sql_view_end(t) && cnk_sql_own_fields_add(t) && cnk_sql_volatile_share(t) &&
+           cnk_sql_rewrite_rollups(t) && cnk_sql_rewrite_qualify(t) &&
            (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t)));
 }
 

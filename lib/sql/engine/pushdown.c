@@ -3,6 +3,7 @@
 
 #include "search/match/conditions.h"
 #include "search/match/text.h"
+#include "sql/engine/feed.h"
 #include "sql/engine/guess.h"
 
 enum { SEARCHED_BYTES_MAX = 255, ZONE_SLACK_MS = 2 * 86400000 /* by which a zone may lengthen a window */ };
@@ -61,26 +62,52 @@ static bool search_for(sql_table *t, const sql_condition *c, cnk_condition *ret)
     const cnk_text text = c->value.text, path = cnk_text_of(t->columns[c->column].path);
     const sql_fact *fact = column->source && column->how.doubts_times && path.p ? cnk_sql_fact_of(t, path) : NULL;
     if (fact && fact->traits & (SQL_SEEN_TIME | SQL_SEEN_DATE)) return false; /* a search would hide the refusal */
-    *ret = (cnk_condition){c->accepts == SQL_MATCH ? CNK_VALUE_MATCHES
-                           : path.p                ? CNK_FIELD_IS
-                                                   : CNK_KEY_IS,
-                           path, text};
+    *ret = (cnk_condition){path.p ? CNK_FIELD_MAY_BE : CNK_KEY_IS, path, text};
+    if (c->accepts == SQL_MATCH) ret->kind = CNK_VALUE_MATCHES;
     if (c->accepts != SQL_EQUAL) return c->accepts == SQL_MATCH;
     if (c->column == SQL_KEY || c->column == SQL_DECODED_KEY) return c->is_literal || !cnk_sql_reads_as_number(text);
     return is_searchable(path) && !cnk_sql_reads_as_number(text) && text.p[0] != '{' && text.p[0] != '[' &&
            cnk_sql_allow_search(t, path);
 }
 
+/* Returns whether the skipped records could cause or spare a warning about a field. */
+static bool needs_sample(const sql_scan *scan) {
+    for (size_t i = 0; i < scan->search_count; i++)
+        if (scan->searches[i].column >= SQL_FIRST_FIELD) return true;
+
+    for (size_t i = 0; i < scan->columns.count; i++) {
+        const sql_column *c = &scan->table->columns[scan->columns.at[i]];
+        if (c->path && !c->is_known) return true;
+    }
+    return false;
+}
+
+/* The newest records stand in for the skipped ones. They show which fields exist, and the searched fields' types. */
+static bool examine_sample(sql_budget *b, const sql_scan *scan) {
+    sql_feed feed = {.budget = b, .scan = *scan};
+    feed.scan.about.sample = feed.scan.examines_skipped = true;
+
+    if (cnk_sql_feed_open(&feed)) (void)cnk_sql_feed_refill(&feed); /* it has no rows, so this reads all of it */
+    cnk_sql_feed_close(&feed);
+    return cnk_sql_ok(b);
+}
+
 bool cnk_sql_push(sql_budget *b, sql_scan *scan, const sql_condition *conditions, size_t count) {
     cnk_condition searched[SQL_CONDITIONS_MAX];
-    size_t searched_count = 0;
     for (size_t i = 0; i < count; i++) {
         const sql_condition *c = &conditions[i];
         if (!cnk_sql_may_push(scan->table, c->column)) continue;
         if (c->accepts != SQL_MATCH) push_comparison(scan, c);
-        searched_count += search_for(scan->table, c, &searched[searched_count]);
+        if (search_for(scan->table, c, &searched[scan->search_count])) scan->searches[scan->search_count++] = *c;
     }
-    const int rc = searched_count ? cnk_query_of_conditions(searched, searched_count, NULL, &scan->query) : 0;
+    if (scan->search_count == 0) return true;
+
+    /* A view's run has no sample. It counts the unreadable records that it follows, so the host must skip none. */
+    scan->examines_skipped = b->host->field != NULL;
+    if (scan->table->is_followed) return true;
+    if (!scan->examines_skipped && needs_sample(scan) && !examine_sample(b, scan)) return false;
+
+    const int rc = cnk_query_of_conditions(searched, scan->search_count, NULL, &scan->query);
     scan->about.query = scan->query;
     return rc == CHRONIK_EINVAL || cnk_sql_accept(b, rc, NULL); /* a search that is too large skips nothing */
 }

@@ -1,6 +1,8 @@
 /* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
+#include "search/match/conditions.h"
 #include "sql/engine/decimal.h"
 #include "sql/engine/doubts.h"
+#include "sql/engine/encoded.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/guess.h"
@@ -18,6 +20,14 @@ typedef struct way {
     const sql_field *field; /* NULL: its source is none */
 } way;
 
+/* One of the scan's searches. It has a field, words, or else concerns a key. */
+typedef struct search {
+    const sql_condition *condition;
+    const sql_field *field;
+    way *way; /* NULL: the condition reads the field itself */
+    cnk_query *words;
+} search;
+
 struct cnk_sql_reader {
     const sql_scan *scan;
     bool wants[SQL_FIRST_FIELD];
@@ -27,6 +37,10 @@ struct cnk_sql_reader {
     cnk_writer headers;
     way *ways;
     size_t way_count;
+    search searches[SQL_CONDITIONS_MAX];
+    size_t search_count;
+    cnk_matcher matcher;
+    sql_buffer searched; /* room for SQL_SEARCHED */
     uint8_t nulls[SQL_COLUMNS_MAX / 8];
     cnk_sql_piece piece;
     cnk_sql_value row[];
@@ -75,6 +89,24 @@ static bool watch(cnk_sql_reader *r, const sql_table *t) {
     return true;
 }
 
+/* A MATCH with too many words is left to SQLite. */
+static bool add_search(cnk_sql_reader *r, const sql_condition *c) {
+    search it = {.condition = c};
+    if (c->accepts == SQL_MATCH) {
+        const cnk_condition words = {.kind = CNK_VALUE_MATCHES, .text = c->value.text};
+        const int rc = cnk_query_of_conditions(&words, 1, NULL, &it.words);
+        if (rc) return rc == CHRONIK_EINVAL;
+    }
+
+    for (size_t i = 0; i < r->way_count; i++)
+        if (r->ways[i].column == c->column) it.way = &r->ways[i];
+    for (const sql_field *f = r->fields.first; f; f = f->next)
+        if (f->value == &r->row[it.way ? it.way->source : c->column]) it.field = f;
+
+    r->searches[r->search_count++] = it;
+    return true;
+}
+
 int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
     const sql_scan *scan = (const sql_scan *)about;
     const sql_table *t = scan->table;
@@ -88,6 +120,7 @@ int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
     r->ways = cnk_calloc(scan->columns.count + 1, sizeof *r->ways);
     bool ok = r->ways && want(r, t->time);
     for (size_t i = 0; ok && i < scan->columns.count; i++) ok = want(r, scan->columns.at[i]);
+    for (size_t i = 0; ok && i < scan->search_count; i++) ok = add_search(r, &scan->searches[i]);
     if (ok && (t->watch_count || t->watches_star)) ok = watch(r, t);
     r->reads_json = r->has_fields || r->fields.is_news;
     if (!ok) {
@@ -97,6 +130,8 @@ int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
     *ret_reader = r;
     return 0;
 }
+
+static bool doubts_value(const cnk_sql_reader *r) { return r->wants[SQL_VALUE] && r->scan->table->reads_value_as_text; }
 
 static int read_headers(cnk_sql_reader *r, const cnk_record *record) {
     cnk_writer *to = &r->headers;
@@ -133,24 +168,32 @@ static void examine(cnk_sql_reader *r, const sql_field *f, unsigned traits) {
     if (places > r->piece.places[column]) r->piece.places[column] = places;
 }
 
+/* Returns 1 if the statement reads fields and the value is not JSON; else 0, or ENOMEM. */
 static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
-    if (!r->has_fields && !may_have_news(r->scan->table, record)) return 0;
-    const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
-    r->piece.not_json += rc == 0 && record->value && r->has_fields;
-    for (const sql_field *f = r->fields.first; f; f = f->next) {
-        if (f->found) {
-            const ptrdiff_t column = f->value - r->row;
-            const uint16_t traits = cnk_sql_traits_of(f->value);
-            r->piece.seen[column] |= traits;
-            if (r->examines) examine(r, f, traits);
-        }
+    if (!r->reads_json || (!r->has_fields && !may_have_news(r->scan->table, record))) return 0;
 
-        _Static_assert(SQL_LOST_DIGITS > 1 << SQL_NO_MEMORY, "no outcome has this bit");
-        if (!f->lost_digits) continue;
-        r->piece.outcomes[f->value - r->row] |= SQL_LOST_DIGITS;
-        if (f->was_rounded && f->is_computed) r->piece.outcomes[f->value - r->row] |= 1 << SQL_ROUNDED;
-    }
-    return rc;
+    const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
+    return rc < 0 ? rc : rc == 0 && record->value && r->has_fields;
+}
+
+static inline void note_field(cnk_sql_reader *r, const sql_field *f) {
+    if (!f->found) return;
+
+    const ptrdiff_t column = f->value - r->row;
+    const uint16_t traits = cnk_sql_traits_of(f->value);
+    r->piece.seen[column] |= traits;
+    if (r->examines) examine(r, f, traits);
+
+    _Static_assert(SQL_LOST_DIGITS > 1 << SQL_NO_MEMORY, "no outcome has this bit");
+    if (f->lost_digits) r->piece.outcomes[column] |= SQL_LOST_DIGITS;
+    if (f->was_rounded && f->is_computed) r->piece.outcomes[column] |= 1 << SQL_ROUNDED;
+}
+
+static void note_keys(cnk_sql_reader *r) {
+    if (!r->scan->table->compares_keys) return;
+
+    cnk_sql_key_formats_add(&r->piece.key_formats[0], &r->row[SQL_KEY]);
+    cnk_sql_key_formats_add(&r->piece.key_formats[1], &r->row[SQL_DECODED_KEY]);
 }
 
 static void list_nulls(cnk_sql_reader *r) {
@@ -166,15 +209,23 @@ static void list_nulls(cnk_sql_reader *r) {
         (cnk_sql_value){.type = len ? CNK_SQL_BLOB : CNK_SQL_NULL, .text = {(const char *)r->nulls, len}};
 }
 
+/* Returns the way's outcomes, or ENOMEM. */
+static inline int fill_way(cnk_sql_reader *r, way *it) {
+    if (it->keeps >> r->row[it->source].type & 1) {
+        cnk_sql_value_copy(&r->row[it->column], &r->row[it->source]);
+        return 0;
+    }
+
+    const cnk_text fraction = it->field ? it->field->fraction : (cnk_text){"", 0};
+    return cnk_sql_way_fill(r->scan->table, it->column, r->row, fraction, &it->room);
+}
+
 static int fill_ways(cnk_sql_reader *r) {
     for (way *it = r->ways; it < r->ways + r->way_count; it++) {
-        if (it->keeps >> r->row[it->source].type & 1) {
-            cnk_sql_value_copy(&r->row[it->column], &r->row[it->source]);
-            continue;
-        }
-        const cnk_text fraction = it->field ? it->field->fraction : (cnk_text){"", 0};
-        const int outcomes = cnk_sql_way_fill(r->scan->table, it->column, r->row, fraction, &it->room);
+        const int outcomes = fill_way(r, it);
         if (outcomes < 0) return outcomes;
+        if (outcomes == 0) continue;
+
         r->piece.outcomes[it->column] |= (uint8_t)outcomes;
         const sql_column *about = &r->scan->table->columns[it->column];
         /* The text "0.5" has a fraction too. */
@@ -183,6 +234,58 @@ static int fill_ways(cnk_sql_reader *r) {
             r->piece.seen[about->source] |= 1 << CNK_SQL_REAL;
     }
     return 0;
+}
+
+/* Tests either the searches for fields, or the others. Returns 1 if the row meets them all, 0 or ENOMEM. */
+static int meets_searches(cnk_sql_reader *r, bool of_fields) {
+    for (const search *it = r->searches; it < r->searches + r->search_count; it++) {
+        if ((it->field != NULL) != of_fields) continue;
+        if (it->way && fill_way(r, it->way) < 0) return CHRONIK_ENOMEM;
+
+        const cnk_sql_value *v = &r->row[it->condition->column];
+        if (v->type < CNK_SQL_TEXT) return 0;
+
+        const int rc = it->words ? cnk_sql_searched_match(it->words, &r->matcher, v->text)
+                                 : v->type == CNK_SQL_TEXT && cnk_text_equal(v->text, it->condition->value.text);
+        if (rc <= 0) return rc;
+    }
+    return 1;
+}
+
+/* Of the other fields, only the presence counts. The trait of NULL says that, and refutes no guess. */
+static int examine_skipped(cnk_sql_reader *r) {
+    note_keys(r);
+    for (const sql_field *f = r->fields.first; f; f = f->next)
+        if (f->found) r->piece.seen[f->value - r->row] |= 1 << CNK_SQL_NULL;
+
+    for (const search *it = r->searches; it < r->searches + r->search_count; it++) {
+        const int outcomes = it->way ? fill_way(r, it->way) : 0;
+        if (outcomes < 0) return outcomes;
+
+        r->piece.outcomes[it->condition->column] |= (uint8_t)outcomes;
+        if (it->field) note_field(r, it->field);
+    }
+    return 0;
+}
+
+/* Reads the fields, unless a search rules the record out before. A value that is not JSON passes the searches for fields,
+ * so that it is counted. Returns 1 if the record passes, 0 or ENOMEM. */
+static int read_and_search(cnk_sql_reader *r, const cnk_record *decoded) {
+    const sql_scan *scan = r->scan;
+    const bool is_sample = scan->about.sample && scan->examines_skipped;
+    int passes = is_sample ? 0 : meets_searches(r, false);
+    if (passes < 0 || (!passes && !scan->examines_skipped)) return passes;
+
+    const size_t news_len = r->fields.news.len;
+    const int not_json = read_fields(r, decoded);
+    if (not_json < 0) return not_json;
+
+    r->piece.not_json += not_json && !is_sample;
+    if (passes && !not_json) passes = meets_searches(r, true);
+    if (passes) return passes;
+
+    cnk_sql_fields_forget(&r->fields, news_len);
+    return scan->examines_skipped ? examine_skipped(r) : 0;
 }
 
 static bool read_time(cnk_sql_reader *r, int64_t *ret_ms) {
@@ -213,12 +316,17 @@ static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *reco
         row[SQL_DECODED_KEY] = cnk_sql_value_of_bytes(decoded->key, (size_t)decoded->key_len);
     if (r->wants[SQL_DECODED_VALUE])
         row[SQL_DECODED_VALUE] = cnk_sql_value_of_bytes(decoded->value, (size_t)decoded->value_len);
-    if (t->compares_keys) {
-        cnk_sql_key_formats_add(&r->piece.key_formats[0], &row[SQL_KEY]);
-        cnk_sql_key_formats_add(&r->piece.key_formats[1], &row[SQL_DECODED_KEY]);
-    }
+    if (r->wants[SQL_SEARCHED] && !cnk_sql_searched_make(record, decoded, &r->searched, &row[SQL_SEARCHED]))
+        return CHRONIK_ENOMEM;
+
+    const int passes = read_and_search(r, decoded);
+    if (passes <= 0) return passes;
+
+    note_keys(r);
+    for (const sql_field *f = r->fields.first; f; f = f->next) note_field(r, f);
+    r->piece.has_encoded_values |= doubts_value(r) && cnk_sql_is_encoded(record, decoded);
+
     if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
-    if (r->reads_json && read_fields(r, decoded) < 0) return CHRONIK_ENOMEM;
     if (r->wants[SQL_NULLS]) list_nulls(r);
     if (t->about.kind == CNK_SQL_TOPIC) return 1;
     if (t->about.kind == CNK_SQL_LATEST) {
@@ -258,9 +366,15 @@ static void null_marks(cnk_sql_reader *r) {
     r->piece.unreadable += has_marks && is_in_cut(r->scan->table, r->row[SQL_MARK].integer);
 }
 
+static bool is_in_bounds(const cnk_sql_scan *s, int32_t partition, const cnk_record *record) {
+    return partition >= s->partition_min && partition <= s->partition_max && record->offset >= s->offset_min &&
+           record->offset <= s->offset_max && record->timestamp >= s->timestamp_min &&
+           record->timestamp <= s->timestamp_max;
+}
+
 int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *record, const cnk_record *decoded) {
     const sql_scan *scan = r->scan;
-    if (record->timestamp < scan->about.timestamp_min || record->timestamp > scan->about.timestamp_max) return 0;
+    if (!is_in_bounds(&scan->about, partition, record)) return 0;
     const int rc = read_row(r, partition, record, decoded);
     if (rc <= 0) return rc;
     if (fill_ways(r) < 0) return CHRONIK_ENOMEM;
@@ -276,14 +390,19 @@ int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *r
     return 0;
 }
 
+static bool wants_whole_value(const cnk_sql_reader *r) { return r->wants[SQL_DECODED_VALUE] || r->wants[SQL_SEARCHED]; }
+
 unsigned cnk_sql_reader_decodes(const cnk_sql_reader *r) {
-    return (r->wants[SQL_DECODED_KEY] ? 1u : 0) | (r->wants[SQL_DECODED_VALUE] || r->reads_json ? 2u : 0);
+    const bool decodes_value = wants_whole_value(r) || r->reads_json || doubts_value(r);
+    return (r->wants[SQL_DECODED_KEY] ? 1u : 0) | (decodes_value ? 2u : 0);
 }
+
+bool cnk_sql_reader_searches(const cnk_sql_reader *r) { return r->wants[SQL_SEARCHED]; }
 
 bool cnk_sql_reader_wants(const cnk_sql_reader *r, cnk_text name) {
     for (const sql_field *f = r->fields.first; f; f = f->next)
         if (cnk_text_equal(f->path, name)) return true;
-    return r->wants[SQL_DECODED_VALUE] || cnk_sql_is_watched(r->scan->table, name, false);
+    return wants_whole_value(r) || cnk_sql_is_watched(r->scan->table, name, false);
 }
 
 const char *cnk_sql_reader_path(const cnk_sql_reader *r, bool of_key, size_t n) {
@@ -291,7 +410,7 @@ const char *cnk_sql_reader_path(const cnk_sql_reader *r, bool of_key, size_t n) 
     for (const sql_field *f = r->fields.first; f && !of_key; f = f->next)
         if (f->value && n-- == 0) return t->columns[f->value - r->row].path;
 
-    const bool is_whole = of_key ? r->wants[SQL_DECODED_KEY] : r->wants[SQL_DECODED_VALUE] || t->watches_star;
+    const bool is_whole = of_key ? r->wants[SQL_DECODED_KEY] : wants_whole_value(r) || t->watches_star;
     return is_whole && n == 0 ? "" : NULL;
 }
 
@@ -321,6 +440,9 @@ void cnk_sql_reader_free(cnk_sql_reader *r) {
     cnk_writer_free(&r->headers);
     for (size_t i = 0; i < r->way_count; i++) cnk_sql_buffer_free(NULL, &r->ways[i].room);
     cnk_free(r->ways);
+    for (size_t i = 0; i < r->search_count; i++) cnk_query_free(r->searches[i].words);
+    cnk_matcher_free(&r->matcher);
+    cnk_sql_buffer_free(NULL, &r->searched);
     cnk_sql_buffer_free(NULL, &r->piece.rows);
     cnk_free(r);
 }

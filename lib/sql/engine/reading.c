@@ -468,8 +468,9 @@ void cnk_sql_reading_explain(sql_reading how, const cnk_sql_value *value, char r
         snprintf(ret_text, size, "%s is a list. Write x ->> 0 for an element, or json_remove(x, '$[0]') to drop it",
                  quoted);
     else if (is_number && wants_time)
-        snprintf(ret_text, size, "%s as milliseconds is %s. Write to_timestamp(x) for seconds, or divide x to get them",
-                 quoted, is_early(&r.value) ? "before 1973" : "no valid time");
+        snprintf(ret_text, size, "%s as milliseconds is %s. Write to_timestamp(x) for seconds, or divide x%s", quoted,
+                 is_early(&r.value) ? "before 1973" : "no valid time",
+                 how.from == SQL_TYPE_ANY ? ". " SQL_DEBEZIUM_REMEDY : " to get them");
     else if (is_number && how.to == SQL_TYPE_DECIMAL && how.has_scale)
         snprintf(
             ret_text, size,

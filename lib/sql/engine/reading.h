@@ -18,9 +18,10 @@ static inline const char *cnk_sql_cut_warning(sql_reading how) {
 
 #define SQL_NO_ISO_TIME "is compared with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'"
 
+#define SQL_DEBEZIUM_REMEDY "For Debezium's Avro, set schema.logical.types=all"
 #define SQL_ODD_TIMES_WARNING                                                                                          \
     "is read as milliseconds, and has times before 1973 or after 9999. For seconds, write to_timestamp(x). For "       \
-    "microseconds, write x / 1000."
+    "microseconds, write x / 1000. " SQL_DEBEZIUM_REMEDY "."
 
 #define SQL_SUBSCRIPT_WARNING                                                                                          \
     "A subscript on a field counts from 1, as in an array. To count from 0, as in JSON, write x -> 0 or "              \

@@ -2,6 +2,7 @@
 #include "sql/engine/sample.h"
 
 #include "sql/engine/declared.h"
+#include "sql/engine/envelope.h"
 #include "sql/engine/feed.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/guess.h"
@@ -87,6 +88,7 @@ static void read_sample(sql_budget *b, sql_table *t) {
         const int rc = row[value].type == CNK_SQL_NULL ? 0 : cnk_sql_fields_read(&none, row[value].text);
         if (!cnk_sql_accept(b, rc, NULL) || rc != 1) continue;
         show_members(b, t, cnk_sql_behind_schema(row[value].text));
+        cnk_sql_envelope_sample(b, t, row[value].text);
         if (needs_values) cnk_sql_declared_sample(b, t, cnk_sql_behind_schema(row[value].text));
     }
     cnk_sql_fields_free(&none);

@@ -64,7 +64,8 @@ typedef struct cnk_sql_table {
     const char *zone_name;
 } cnk_sql_table;
 
-/* One pass over a topic. The bounds and the query only save work: the host may give more records. Bounds are inclusive. */
+/* One pass over a topic. The bounds and the query only save work: the host may give more records, and that changes no
+ * row and no warning. Bounds are inclusive. */
 typedef struct cnk_sql_scan {
     const cnk_sql_table *table;
     bool sample; /* only the newest CNK_SQL_SAMPLE_RECORDS of the topic are wanted */
@@ -87,6 +88,8 @@ int cnk_sql_reader_new(const cnk_sql_scan *scan, cnk_sql_reader **ret_reader);
 int cnk_sql_reader_add(cnk_sql_reader *reader, int32_t partition, const cnk_record *record, const cnk_record *decoded);
 /* Returns the parts of `decoded` that the reader uses, as bits: 1 for the key, 2 for the value. */
 unsigned cnk_sql_reader_decodes(const cnk_sql_reader *reader);
+/* Returns whether `decoded` should also have the bytes that its JSON hides, as for a search (search/match/hidden.h). */
+bool cnk_sql_reader_searches(const cnk_sql_reader *reader);
 /* Returns whether the reader needs this top-level field of the decoded value. */
 bool cnk_sql_reader_wants(const cnk_sql_reader *reader, cnk_text name);
 /* Returns the nth path that the reader uses of the decoded key or value. "": all of it. NULL: there are no more. */

@@ -16,6 +16,7 @@ enum { /* places in a row */
        SQL_HEADERS,
        SQL_DECODED_KEY,
        SQL_DECODED_VALUE,
+       SQL_SEARCHED,     /* stands in for _value in MATCH; see encoded.h */
        SQL_WINDOW_START, /* in a table without windows, these two have no name */
        SQL_WINDOW_END,
        SQL_MARK,  /* has no name. For windows: the time in ms. For latest(): 1 in a tombstone */
@@ -145,15 +146,17 @@ typedef struct sql_table {
     bool in_seconds;       /* its time column stands in to_timestamp() */
     int64_t window_end_min, window_end_max;
     bool compares_keys;
+    bool is_followed;               /* the statement is a view's run, which reads the new records of this table */
     sql_key_formats key_formats[2]; /* of _key and _decoded_key */
     sql_pool pool;
     sql_fact *facts;
     size_t fact_count, shown_count;
     bool lacks_fields;
-    bool has_nested_lists;         /* in the sample, which gives no facts about nested fields */
-    struct sql_declared *declared; /* NULL: the statement has no types */
-    bool fixes_star;               /* as in a session */
-    size_t patience;               /* pieces that are still read behind one that refutes a guess */
+    bool has_nested_lists;                          /* in the sample, which gives no facts about nested fields */
+    struct sql_declared *declared;                  /* NULL: the statement has no types */
+    struct sql_envelope_decimal *envelope_decimals; /* see envelope.h */
+    bool fixes_star;                                /* as in a session */
+    size_t patience;                                /* pieces that are still read behind one that refutes a guess */
     /* These belong to one run. */
     sql_column *columns;
     size_t column_count;
@@ -162,6 +165,7 @@ typedef struct sql_table {
     bool watches_star, watches_traits;
     bool has_filters; /* in some scan */
     uint64_t rows;    /* that its scans have passed */
+    bool reads_value_as_text, has_encoded_values; /* see encoded.h; readers look for the second only with the first */
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
     bool has_odd_times;                      /* the number in some record's time column seems to have another unit */
@@ -188,6 +192,10 @@ typedef struct sql_scan {
     sql_columns columns;                       /* of its pieces */
     sql_condition filters[SQL_CONDITIONS_MAX]; /* readers drop the rows that fail one for sure */
     size_t filter_count;
+    /* The host may skip a record that fails one of these. So readers note nothing of it, unless `examines_skipped`. */
+    sql_condition searches[SQL_CONDITIONS_MAX];
+    size_t search_count;
+    bool examines_skipped; /* they note its key's format, the fields that it has, and the searched fields' values */
     cnk_query *query;
 } sql_scan;
 
@@ -201,7 +209,7 @@ struct cnk_sql_piece {
     sql_buffer rows; /* packed */
     sql_buffer news; /* fields that the table watches for, as sql_fields has them */
     uint64_t row_count, not_json, timeless, unreadable;
-    bool has_odd_times;
+    bool has_odd_times, has_encoded_values;
     sql_key_formats key_formats[2];
     uint16_t seen[SQL_COLUMNS_MAX];
     uint8_t outcomes[SQL_COLUMNS_MAX], places[SQL_COLUMNS_MAX];

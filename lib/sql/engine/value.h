@@ -12,7 +12,7 @@
 #include "platform/base/port.h"
 #include "sql/engine/budget.h"
 
-enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 640, SQL_DOUBLE_DIGITS = 17 };
+enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 648, SQL_DOUBLE_DIGITS = 17 };
 #define SQL_TIME_MAX (INT64_C(1) << 53) /* ms, before and after 1970 */
 
 /* A row is an array with a value for each column of its table. This selects some of them. */

@@ -98,7 +98,7 @@ static uint8_t accepted_by(int op, uint16_t column) {
     case SQLITE_INDEX_CONSTRAINT_LE: return SQL_LESS | SQL_EQUAL;
     case SQLITE_INDEX_CONSTRAINT_GT: return SQL_GREATER;
     case SQLITE_INDEX_CONSTRAINT_GE: return SQL_GREATER | SQL_EQUAL;
-    case SQLITE_INDEX_CONSTRAINT_MATCH: return column == SQL_VALUE || column == SQL_DECODED_VALUE ? SQL_MATCH : 0;
+    case SQLITE_INDEX_CONSTRAINT_MATCH: return column == SQL_SEARCHED || column == SQL_DECODED_VALUE ? SQL_MATCH : 0;
     default: return 0;
     }
 }
@@ -137,7 +137,8 @@ static bool should_group(const vtab *v, sqlite3_index_info *info) {
             return false;
     for (size_t i = 0; i < v->table->column_count; i++) {
         const size_t source = v->table->columns[i].source ? v->table->columns[i].source : i;
-        const bool is_long = source == SQL_VALUE || source == SQL_DECODED_VALUE || source == SQL_HEADERS;
+        const bool is_long =
+            source == SQL_VALUE || source == SQL_DECODED_VALUE || source == SQL_SEARCHED || source == SQL_HEADERS;
         if (is_long && info->colUsed >> (i < LAST_BIT ? i : LAST_BIT) & 1) return false;
     }
     return true;

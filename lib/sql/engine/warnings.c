@@ -8,6 +8,7 @@
 #include "platform/base/edit_distance.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/doubts.h"
+#include "sql/engine/envelope.h"
 #include "sql/engine/equalities.h"
 #include "sql/engine/field_uses.h"
 #include "sql/engine/reading.h"
@@ -51,6 +52,12 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
              "The field \"%s\" of %s has both numbers and text, and text sorts above all numbers. Use CAST to compare "
              "them.",
              c->path, topic);
+    if (c->seen & TEXT && cnk_sql_envelope_has_decimal(t, c->path))
+        warn(
+            w,
+            "The field \"%s\" of %s is a decimal that Kafka Connect wrote in base64, so it does not compare or sort as "
+            "a number. Set the JsonConverter's decimal.format=NUMERIC, or Debezium's decimal.handling.mode=string.",
+            c->path, topic);
     if (c->seen || c->is_known) return;
     const char *nearest = w->count == w->wanted ? nearest_name(t, c->path) : NULL;
     if (strcmp(c->path, topic) == 0)
@@ -114,6 +121,11 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
             warn_of_way(&w, t, &t->columns[k]);
             if (cnk_sql_use_warning(c, t, k, text, sizeof text)) warn(&w, "%s", text);
         }
+        if (t->has_encoded_values)
+            warn(&w,
+                 "Values of %s are Avro or Protobuf, so a pattern or a JSON function on _value saw their stored bytes. "
+                 "Write _decoded_value.",
+                 t->about.topic);
         if (t->has_odd_times)
             warn(&w, "The windows of %s have times before 1973 or after 9999, since \"%s\" is read as %s.",
                  t->about.topic, t->about.time,

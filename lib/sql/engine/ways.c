@@ -19,7 +19,7 @@ static bool is_same(sql_reading a, sql_reading b) {
 }
 
 int cnk_sql_way_add(sql_budget *b, sql_table *t, size_t source, sql_reading how, bool defers) {
-    const bool is_bytes = source >= SQL_KEY && source <= SQL_DECODED_VALUE; /* which may look like a mark */
+    const bool is_bytes = source >= SQL_KEY && source <= SQL_SEARCHED; /* which may look like a mark */
     if ((is_bytes ? how.to == SQL_TYPE_TEXT : source < SQL_FIRST_FIELD) || t->columns[source].source ||
         how.to == SQL_TYPE_BYTES)
         return -1;

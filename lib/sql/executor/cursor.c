@@ -148,6 +148,7 @@ static void decoding_begin(executor_cursor *c) {
         c->plan.decoder.schemas.evolution = CNK_DECODE_COMPARES;
     if (x->for_view) c->plan.decoder.schemas.followed_path = cnk_sql_reader_named_path;
     c->plan.decoder.schemas.followed_arg = c->reader;
+    c->plan.decoder.is_for_search = cnk_sql_reader_searches(c->reader);
     c->plan.decoder.wants = wants_field;
     c->plan.decoder.wants_arg = c;
 }
@@ -162,7 +163,9 @@ static int batch_open(executor_cursor *c) {
     if (c->seen >= FILTER_PERIOD) c->seen = c->passed = 0;
     /* The run of a view has no sample, so its first batch shows the format of the keys. */
     const bool shows_keys = c->seen == 0 && c->plan.run->x->for_view && cnk_sql_reader_compares_keys(c->reader);
-    const bool filters = !shows_keys && (c->seen < FILTER_TRIAL || c->passed * FILTER_SHARE <= c->seen);
+    /* Without needles, the query would parse each record, and the reader does that faster. */
+    const bool has_needles = c->plan.scan->query && c->plan.scan->query->needle_count > 0;
+    const bool filters = has_needles && !shows_keys && (c->seen < FILTER_TRIAL || c->passed * FILTER_SHARE <= c->seen);
     const cnk_search_place place = {{r->topic->meta->name, r->topic->meta->name_len}, r->partition};
     rc = cnk_scan_open(&c->batch, filters ? c->plan.scan->query : NULL, &c->matcher, &place, b, r->offsets.from,
                        r->offsets.to, c->plan.run->batches_max);
