@@ -209,6 +209,7 @@ def test_faust_loads_a_table_whose_last_change_was_a_deletion(d):
         shapes.compact_once(broker)
         assert broker.stop() == 0
 
+        os.remove(f'{d}/data/clock')  # or expiry would wait for an hour after this jump
         broker.env = clean_env()
         broker.start()
         until(lambda: [r.key for batch in changelog.stored() for r in batch.records] == [b'a', b'c'], broker.logged)

@@ -31,13 +31,15 @@ def test_a_spared_tombstone_expires_after_a_rollback(d):
         table.create({'cleanup.policy': 'compact'})
         table.write('a -b -c')
         shapes.compact_once(b)
+        assert b.stop() == 0
+        os.remove(f'{d}/clock')  # or expiry would wait for an hour after this jump
         b.env = clean_env()
 
         for program, keys in (CHRONIKD, (b'a', b'c')), (releases.built(RELEASE), (b'a',)):
-            assert b.stop() == 0
             b.command[0] = program
             b.start()
             await_keys(*keys)
+            assert b.stop() == 0
 
 
 def test_a_repaired_directory_and_its_store_go_back(d):

@@ -19,7 +19,7 @@ def main(address, *names):
     app = faust.App('app', broker=f'kafka://{address}', store='memory://', web_enabled=False, topic_partitions=1, **raw)
     for name in names:
         add_table(app, name)
-    faust.Worker(app, loglevel='warning', quiet=True).execute_from_commandline()
+    faust.Worker(app, loglevel='warning', quiet=True, stdout=sys.stderr).execute_from_commandline()
 
 
 main(*sys.argv[1:])
