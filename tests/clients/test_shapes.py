@@ -186,10 +186,11 @@ def test_state_is_restored(d, client):
             if changelog.open_from is not None:  # a restore waits for the last owner's transaction
                 changelog.finish(commit=False)
 
-            if client == 'faust' and changelog.end - 1 not in [r.offset for r in changelog.visible(True)]:
+            read_committed = client != 'faust'  # the defaults
+            if client == 'faust' and changelog.end - 1 not in [r.offset for r in changelog.visible(read_committed)]:
                 changelog.write('-unused')  # chronik-recovery(7); after a transaction, Faust needs it on Kafka too
 
-            state = {r.key: r.value for r in changelog.visible(read_committed=True)}
+            state = {r.key: r.value for r in changelog.visible(read_committed)}
             expected[name] = [(key + b' ' + state.get(key, b'null')).decode() for key in keys]
             assert c.create_topic(name) == 0 and c.produce(name, raw.batch(keys, key=b'')) == (0, 0)
 
