@@ -83,8 +83,9 @@ static void add_to(tally *t, const cnk_acl *acl) {
     if (t->len >= LIST_BYTES) memcpy(t->list + LIST_BYTES - sizeof "...", "...", sizeof "...");
 }
 
-/* Names the gravest difference that opens a topic or, for NULL, the cluster. Returns whether that is more than a fence. */
-static bool compare_access(const both_sides *b, const char *topic) {
+/* Names the gravest difference that opens a mirror or, for NULL, the cluster. Returns whether that is more than a fence. */
+static bool compare_access(const both_sides *b, const cnk_sync_topic *mirror) {
+    const char *topic = mirror ? mirror->meta->name : NULL;
     const char *name = topic ? topic : CNK_CLUSTER_NAME;
     const cnk_sync_acl *found = NULL;
     tally t = {0};
@@ -92,7 +93,8 @@ static bool compare_access(const both_sides *b, const char *topic) {
     for (const cnk_sync_acl *a = b->different; a < b->different + b->count && (!found || is_fence(found)); a++) {
         const bool covers = topic ? cnk_sync_acl_covers(&a->acl, topic) : a->acl.resource == CNK_RESOURCE_CLUSTER;
         const bool is_own_fence = a->is_frozen && is_fence(a) && !cnk_sync_acl_is_pattern(&a->acl);
-        if (covers && !is_own_fence && opens(b, a, name)) found = a;
+        const bool is_kept = mirror && mirror->source_partitions == 0 && a->is_here;
+        if (covers && !is_own_fence && !is_kept && opens(b, a, name)) found = a;
     }
     if (found == NULL) return false;
 
@@ -112,10 +114,11 @@ static void compare_topics(const both_sides *b) {
         const char *name = t->meta->name;
         const cnk_acl request = {
             .resource = CNK_RESOURCE_TOPIC, .name = cnk_text_of(name), .principal = {"", 0}, .host = {"", 0}};
-        if (!t->follows || t->is_opened || compare_access(b, name)) continue;
+        if (!t->follows || t->is_opened || compare_access(b, t)) continue;
 
         if (b->is_open && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_NONE)
-            cnk_compare_add(s, CNK_DIFFERENCE_ACCEPTED, "open", name, name,
+            cnk_compare_add(s, t->source_partitions > 0 ? CNK_DIFFERENCE_ACCEPTED : CNK_DIFFERENCE_NOTED, "open", name,
+                            name,
                             "The topic %s has no ACL, so allow.everyone.if.no.acl.found opens it to all users here. "
                             "The source's option is not compared.",
                             name);
@@ -129,6 +132,14 @@ static bool covers_any(const cnk_sync_round *r, const cnk_acl *acl, bool follows
     return false;
 }
 
+/* Returns whether the ACL names a mirror whose source topic is gone. */
+static bool names_orphan(const cnk_sync_round *r, const cnk_acl *acl) {
+    if (acl->resource != CNK_RESOURCE_TOPIC || cnk_sync_acl_is_pattern(acl)) return false;
+
+    const cnk_sync_topic *t = cnk_map_get_bytes(&r->by_name, acl->name.p, acl->name.len);
+    return t && t->follows && t->source_partitions == 0;
+}
+
 static void add_changes(cnk_sync *s, cnk_difference_severity severity, const char *subject, const char *lead,
                         const tally *missing, const tally *deleted) {
     if (missing->count + deleted->count == 0) return;
@@ -140,11 +151,13 @@ static void add_changes(cnk_sync *s, cnk_difference_severity severity, const cha
 
 static void list_differences(const both_sides *b) {
     cnk_sync *s = b->sync;
-    tally following[2] = {0}, promoted[2] = {0}, local = {0};
+    tally following[2] = {0}, promoted[2] = {0}, local = {0}, kept = {0};
 
     for (const cnk_sync_acl *a = b->different; a < b->different + b->count; a++) {
         const bool follows = a->acl.resource != CNK_RESOURCE_TOPIC || covers_any(&s->round, &a->acl, true);
-        if (follows && a->is_changed)
+        if (a->is_changed && a->is_here && names_orphan(&s->round, &a->acl))
+            add_to(&kept, &a->acl);
+        else if (follows && a->is_changed)
             add_to(&following[a->is_here], &a->acl);
         else if (follows && a->acl.permission == CNK_PERMISSION_ALLOW)
             add_to(&local, &a->acl);
@@ -154,6 +167,10 @@ static void list_differences(const both_sides *b) {
 
     add_changes(s, CNK_DIFFERENCE_LISTED, "different", "ACLs", &following[false], &following[true]);
     add_changes(s, CNK_DIFFERENCE_NOTED, "promoted", "ACLs of promoted topics", &promoted[false], &promoted[true]);
+    if (kept.count > 0)
+        cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "acls", "kept", "",
+                        "ACLs of copies whose topic is gone at the source: %zu. They stay with the copies: %s.",
+                        kept.count, kept.list);
     if (local.count > 0)
         cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "acls", "local", "",
                         "Grants that were made here, and that the source lacks: %zu. They stay: %s.", local.count,

@@ -52,6 +52,12 @@ bool cnk_frozen_acls_is_promoted(const cnk_link *link, const cnk_meta_topic *top
     return cnk_meta_topic_config(topic, CNK_LINK_MARK_PROMOTED) && cnk_follow_mark_is_cluster(topic, link->client);
 }
 
+/* Returns whether the link has promoted the topic, whichever cluster responds now. */
+static bool is_promoted_by(const cnk_link *link, const cnk_meta_topic *topic) {
+    const char *name = cnk_meta_topic_config(topic, CNK_LINK_MARK_FOLLOW);
+    return name && strcmp(name, link->name) == 0 && cnk_meta_topic_config(topic, CNK_LINK_MARK_PROMOTED);
+}
+
 static const cnk_link_source_topic *source_of(const cnk_link *link, const cnk_meta_topic *topic) {
     const cnk_link_source_topic *source = link->source_topics;
     while (source && strcmp(source->name, topic->name) != 0) source = source->next;
@@ -61,7 +67,8 @@ static const cnk_link_source_topic *source_of(const cnk_link *link, const cnk_me
 /* A standby's drill leaves a deleted topic, and its rescue of a `gone` copy leaves one that the source lacks. Once
  * `promoting` is emptied, these freeze no ACL that they share with other topics. */
 static bool freezes(const cnk_link *link, const cnk_meta_topic *topic, bool is_shared) {
-    if (!cnk_frozen_acls_is_promoted(link, topic)) return !topic->deleted && is_named(link, topic);
+    if (!cnk_frozen_acls_is_promoted(link, topic))
+        return !topic->deleted && (is_named(link, topic) || (!is_shared && is_promoted_by(link, topic)));
 
     const bool is_resumed = is_shared && !link->settings.promoting[0];
     if (!topic->deleted)

@@ -7,12 +7,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/shard/rights.h"
 #include "links/link/follow_mark.h"
 #include "links/link/frame.h"
 #include "links/link/frozen_acls.h"
 #include "links/link/sync_round.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/offset_gap.h"
+#include "replication/meta/acl_text.h"
 #include "replication/meta/foreign_schemas.h"
 #include "replication/meta/promotion.h"
 
@@ -252,6 +254,51 @@ void cnk_promote_judge(cnk_sync *s) { cnk_sync_measure(s, on_measured); }
 
 /* ---- the promotion ---------------------------------------------------------------------------------------------- */
 
+/* Returns an enforced denial of writes to the topic, or NULL. It also tells whether any grant lets a user write. */
+static const cnk_acl *find_fence(const cnk_sync *s, const char *topic, bool *ret_has_writer) {
+    const cnk_authorizer *authorizer = s->link->shard->broker->options.authorizer;
+    const cnk_meta_acls *acls = authorizer && authorizer->enforced ? s->link->shard->image->acls : NULL;
+    const cnk_acl *fence = NULL;
+    *ret_has_writer = false;
+
+    for (size_t i = 0; acls && i < acls->count; i++) {
+        const cnk_acl *acl = &acls->at[i]->acl;
+        if (acl->right != CNK_RIGHT_WRITE && acl->right != CNK_RIGHT_ALL) continue;
+        if (!cnk_sync_acl_is_for_user(acl) || !cnk_sync_acl_covers(acl, topic)) continue;
+
+        cnk_acl request = *acl;
+        request.name = cnk_text_of(topic);
+        request.pattern = CNK_PATTERN_LITERAL;
+        request.right = CNK_RIGHT_WRITE;
+        if (acl->permission == CNK_PERMISSION_ALLOW)
+            *ret_has_writer = *ret_has_writer || cnk_meta_acls_ask(acls, &request) == CNK_VERDICT_ALLOWED;
+        else if (!fence || cnk_text_is(acl->principal, "User:*"))
+            fence = acl;
+    }
+    return fence;
+}
+
+/* A fence that the source has got before the promotion began is copied like any ACL. */
+static void report_promoted(cnk_sync *s, const cnk_meta_topic *topic) {
+    const char *how = cnk_meta_promotion_of(topic).forced ? " by force" : "";
+    char buffer[CNK_ACL_TEXT_BYTES];
+    bool has_writer = false;
+
+    const cnk_acl *fence = find_fence(s, topic->name, &has_writer);
+    if (fence == NULL) {
+        report(s, "Topic %s is promoted%s, and takes records.", topic->name, how);
+        return;
+    }
+
+    const cnk_text text = cnk_meta_acl_text(fence, buffer);
+    report(s,
+           "Topic %s is promoted%s, %s The ACL '%.*s' on %s %.*s applies here. If it was meant for the source's "
+           "producers, delete it here with 'chronik-ctl acl remove'.",
+           topic->name, how, has_writer ? "and takes records." : "but only super users may write to it.", (int)text.len,
+           text.p, fence->pattern == CNK_PATTERN_PREFIXED ? "the prefix" : "topic", (int)fence->name.len,
+           fence->name.p);
+}
+
 static void on_leaders(cnk_sync *s) {
     const cnk_sync_round *r = &s->round;
     for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
@@ -269,8 +316,7 @@ static void on_leaders(cnk_sync *s) {
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
         const cnk_meta_topic *now = t->ordered ? cnk_meta_topic_by_id(s->link->shard->image, &t->meta->id) : NULL;
         if (now)
-            report(s, "Topic %s is promoted%s, and takes records.", now->name,
-                   cnk_meta_promotion_of(now).forced ? " by force" : "");
+            report_promoted(s, now);
         else if (t->follows && strcmp(t->meta->name, FOLLOW_SCHEMAS) == 0)
             report(s, FOLLOW_SCHEMAS " still follows, so register schemas at the source, and delete no subject there. "
                                      "Promote it when the source's "

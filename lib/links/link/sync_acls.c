@@ -1,4 +1,5 @@
-/* Copies the source's ACLs, except those that a promotion has frozen.
+/* Copies the source's ACLs, except those that a promotion has frozen. It takes them only from the cluster that
+ * the oldest mirror came from (L26).
  *
  * The link removes only the ACLs that it has added. Its option `copied.acls` lists them, by a hash of eight characters each.
  *
@@ -11,17 +12,18 @@
 #include <stdlib.h>
 
 #include "broker/shard/rights.h"
+#include "links/link/follow_mark.h"
 #include "links/link/frozen_acls.h"
+#include "links/link/kept_acls.h"
 #include "links/link/sync_round.h"
 #include "platform/base/assert.h"
 #include "platform/base/siphash.h"
 
-enum { TAG_BYTES = CNK_SYNC_TAG_BYTES, COPIED_MAX = 4000, TEXT_BYTES_MAX = 1024 };
+enum { TAG_BYTES = CNK_SYNC_TAG_BYTES, COPIED_MAX = CNK_SYNC_COPIED_MAX, TEXT_BYTES_MAX = 1024 };
 
-static int by_tag(const void *a, const void *b) { return memcmp(a, b, TAG_BYTES); }
+int cnk_sync_acl_by_tag(const void *a, const void *b) { return memcmp(a, b, TAG_BYTES); }
 
-/* Returns false for an ACL that cannot be stored here. */
-static bool make_tag(const cnk_acl *acl, char ret_tag[TAG_BYTES]) {
+bool cnk_sync_acl_tag(const cnk_acl *acl, char ret_tag[TAG_BYTES]) {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     uint8_t bytes[4 * TEXT_BYTES_MAX];
     cnk_writer w;
@@ -81,19 +83,6 @@ bool cnk_sync_acls_overlap(const cnk_acl *a, const cnk_acl *b) {
            cnk_text_is(b->principal, "User:*");
 }
 
-/* The source's cleanup of a deleted topic must not open its copy. Such a denial leaves the list, and stays as a local ACL. */
-static bool guards_last_copy(const cnk_sync *s, const cnk_acl *acl) {
-    if (acl->permission != CNK_PERMISSION_DENY || cnk_text_is(acl->name, "*")) return false;
-
-    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
-        if (t->source_partitions > 0 || !cnk_sync_acl_covers(acl, t->meta->name)) continue;
-
-        cnk_link_log(s->link, true, "a denial on %s stays here, though the source has deleted both", t->meta->name);
-        return true;
-    }
-    return false;
-}
-
 /* If the list has no room for the new ACLs, this round only removes. */
 static void reconcile(cnk_sync *s, const cnk_sync_acl *all, size_t count) {
     char *list = cnk_sync_array(s, count + 1, TAG_BYTES);
@@ -105,7 +94,7 @@ static void reconcile(cnk_sync *s, const cnk_sync_acl *all, size_t count) {
     for (const cnk_sync_acl *a = all; a < all + count; a++) {
         const bool is_due = a->is_changed && !a->is_frozen;
         lacking += is_due && !a->is_here;
-        if (!a->is_copied || (is_due && guards_last_copy(s, &a->acl))) continue;
+        if (!a->is_copied) continue;
 
         memcpy(list + TAG_BYTES * listed++, a->tag, TAG_BYTES);
         if (!is_due) continue;
@@ -123,7 +112,7 @@ static void reconcile(cnk_sync *s, const cnk_sync_acl *all, size_t count) {
         acls[changes++] = all[i].acl;
     }
 
-    qsort(list, listed, TAG_BYTES, by_tag);
+    qsort(list, listed, TAG_BYTES, cnk_sync_acl_by_tag);
     s->round.acls = (cnk_alter_acls){.timeout_ms = CNK_SYNC_CALL_MS, .acls = acls, .gone = gone, .count = changes};
     if (strcmp(list, s->link->settings.copied_acls) == 0)
         on_listed(s);
@@ -152,7 +141,7 @@ static size_t read_acls(const cnk_describe_acls_response *response, cnk_sync_acl
                                                    .principal = cnk_sync_text(a->principal),
                                                    .host = cnk_sync_text(a->host)},
                                            .is_at_source = true};
-            if (make_tag(&theirs[count].acl, theirs[count].tag)) count++;
+            if (cnk_sync_acl_tag(&theirs[count].acl, theirs[count].tag)) count++;
         }
     }
     return count;
@@ -169,17 +158,17 @@ cnk_sync_acl *cnk_sync_acls_list(const cnk_link *link, const cnk_describe_acls_r
     size_t count = read_acls(response, all), distinct = 0;
     for (size_t i = 0; ours && i < ours->count; i++) {
         all[count] = (cnk_sync_acl){.acl = ours->at[i]->acl, .is_here = true};
-        if (make_tag(&all[count].acl, all[count].tag)) count++;
+        if (cnk_sync_acl_tag(&all[count].acl, all[count].tag)) count++;
     }
-    qsort(all, count, sizeof *all, by_tag);
+    qsort(all, count, sizeof *all, cnk_sync_acl_by_tag);
 
     for (size_t i = 0; i < count; i++) {
-        if (distinct == 0 || by_tag(&all[i], &all[distinct - 1]) != 0) all[distinct++] = all[i];
+        if (distinct == 0 || cnk_sync_acl_by_tag(&all[i], &all[distinct - 1]) != 0) all[distinct++] = all[i];
 
         cnk_sync_acl *a = &all[distinct - 1];
         a->is_here |= all[i].is_here;
         a->is_at_source |= all[i].is_at_source;
-        a->is_copied = a->is_here && bsearch(a->tag, copied, copied_count, TAG_BYTES, by_tag);
+        a->is_copied = a->is_here && bsearch(a->tag, copied, copied_count, TAG_BYTES, cnk_sync_acl_by_tag);
         a->is_changed = !a->is_here || (a->is_copied && !a->is_at_source);
     }
 
@@ -190,7 +179,8 @@ cnk_sync_acl *cnk_sync_acls_list(const cnk_link *link, const cnk_describe_acls_r
 
 static void take_acls(cnk_sync *s, const cnk_describe_acls_response *response) {
     size_t count, left_out = count_acls(response);
-    const cnk_sync_acl *all = cnk_sync_acls_list(s->link, response, &s->arena, &count);
+    cnk_sync_acl *all = cnk_sync_acls_list(s->link, response, &s->arena, &count);
+    if (all) all = cnk_kept_acls_hold_back(s, all, &count);
     if (all == NULL) {
         fail(s, "memory is short.");
         return;
@@ -209,16 +199,16 @@ static bool is_outdated(const cnk_sync *s) {
            cnk_sync_now_ms(s) < s->acls_paused_until_ms;
 }
 
-static bool may_remove_denial(cnk_sync *s) {
+static bool may_remove(cnk_sync *s) {
     size_t count = 0;
     const cnk_sync_acl *all = cnk_sync_acls_list(s->link, s->round.source_acls, &s->arena, &count);
 
     for (size_t i = 0; i < count; i++)
-        if (all[i].is_changed && all[i].is_here && all[i].acl.permission == CNK_PERMISSION_DENY) return true;
+        if (all[i].is_changed && all[i].is_here && !all[i].is_frozen) return true;
     return all == NULL;
 }
 
-/* guards_last_copy needs a list of topics that is newer than the list of ACLs. */
+/* kept_acls.c needs a list of topics that is newer than the list of ACLs. */
 static void keep_acls(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
     CNK_ASSERT(r->kept_acls == NULL);
@@ -227,15 +217,31 @@ static void keep_acls(cnk_sync *s) {
     r->kept_acls = s->kept;
     s->response = s->kept = NULL;
 
-    if (may_remove_denial(s))
+    if (may_remove(s))
         cnk_sync_read_topics(s);
     else
         cnk_sync_continue(s);
 }
 
+/* Returns whether another cluster responds than the one that the oldest mirror came from, and reports that. Later mirrors
+ * do not count, since the link also mirrors the new topics of a wrong cluster. */
+static bool note_other_cluster(cnk_sync *s) {
+    const cnk_meta_topic *oldest = NULL;
+    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++)
+        if (t->follows && (!oldest || t->meta->partitions[0].stream < oldest->partitions[0].stream)) oldest = t->meta;
+    if (oldest == NULL || cnk_follow_mark_is_cluster(oldest, s->link->client)) return false;
+
+    cnk_link_duty_note(
+        s->duty, "acls",
+        "The ACLs are not copied: %s was copied from another cluster than the one that responds. Correct "
+        "bootstrap.servers, or promote the earlier cluster's copies by force, or delete them.",
+        oldest->name);
+    return true;
+}
+
 static void on_described(cnk_sync *s) {
     const cnk_describe_acls_response *response = s->response;
-    if (is_outdated(s))
+    if (is_outdated(s) || note_other_cluster(s))
         cnk_sync_continue(s);
     else if (response == NULL)
         fail(s, s->why);
@@ -271,7 +277,8 @@ static void note_foreign_principals(cnk_sync *s) {
     for (size_t i = 0; ours && i < ours->count; i++) {
         const cnk_acl *acl = &ours->at[i]->acl;
         if (cnk_sync_acl_is_for_user(acl)) continue;
-        if (!make_tag(acl, tag) || !bsearch(tag, copied, copied_count, TAG_BYTES, by_tag)) continue;
+        if (!cnk_sync_acl_tag(acl, tag) || !bsearch(tag, copied, copied_count, TAG_BYTES, cnk_sync_acl_by_tag))
+            continue;
 
         count++;
         if (!named || acl->permission == CNK_PERMISSION_DENY) named = acl;
@@ -305,7 +312,7 @@ void cnk_sync_read_acls(cnk_sync *s) {
     note_foreign_principals(s);
     if (s->link->settings.sync_acls) note_unfinished_promotion(s);
 
-    if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls))
+    if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls) || note_other_cluster(s))
         cnk_sync_continue(s);
     else if (!is_source)
         fail(s, "the cluster that answers has none of the followed topics.");

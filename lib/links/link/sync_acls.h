@@ -4,7 +4,7 @@
 
 #include "links/link/worker.h"
 
-enum { CNK_SYNC_TAG_BYTES = 8 };
+enum { CNK_SYNC_TAG_BYTES = 8, CNK_SYNC_COPIED_MAX = 4000 };
 
 typedef struct cnk_sync_acl {
     char tag[CNK_SYNC_TAG_BYTES]; /* first, for sorting */
@@ -25,6 +25,10 @@ static inline bool cnk_sync_acl_is_pattern(const cnk_acl *acl) {
     return acl->pattern == CNK_PATTERN_PREFIXED || cnk_text_is(acl->name, "*");
 }
 
+/* Writes the hash by which the option `copied.acls` lists an ACL. Returns false for an ACL that cannot be stored here. */
+bool cnk_sync_acl_tag(const cnk_acl *acl, char ret_tag[CNK_SYNC_TAG_BYTES]);
+/* Compares two tags, or two cnk_sync_acl by their tags. */
+int cnk_sync_acl_by_tag(const void *a, const void *b);
 /* Returns the request for all ACLs. It needs version 1 or later. */
 cnk_describe_acls_request cnk_sync_acls_request(void);
 /* Returns whether the ACL's principal has the type that all logins here have. */

@@ -296,7 +296,7 @@ void cnk_sync_write_commits(cnk_sync *s);
 void cnk_sync_compare_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
 /* Writes the due commits of a list as copies, likewise. */
 void cnk_sync_write_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
-/* Reads the source's ACLs. If a denial is deleted, it then reads the topics again. */
+/* Reads the source's ACLs. If one is deleted, it then reads the topics again. */
 void cnk_sync_read_acls(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);
