@@ -65,6 +65,8 @@ void cnk_compare_records(struct cnk_sync *s);
 void cnk_compare_commits(struct cnk_sync *s);
 /* Compares the options of topics and groups. */
 void cnk_compare_options(struct cnk_sync *s);
+/* Compares the brokers' retention and guards. */
+void cnk_compare_brokers(struct cnk_sync *s);
 /* Compares the ACLs. */
 void cnk_compare_acls(struct cnk_sync *s);
 

@@ -1,5 +1,6 @@
-/* Compares the options of topics and groups, as DescribeConfigs gives them on both sides. An option counts if either side
- * sets it. It blocks a promotion if it is a guard that the source's topic or group has, and that is weaker here.
+/* Compares the options of topics, groups and brokers, as DescribeConfigs gives them on both sides. An option counts if
+ * either side sets it. It blocks a promotion if it is a guard that the source's topic or group has, and that is weaker here.
+ * A broker's option counts only if it is weaker here.
  *
  * Owner: shard 0. */
 #include <stdio.h>
@@ -17,7 +18,7 @@ typedef cnk_describe_configs_request_describe_configs_resource resource;
 typedef cnk_describe_configs_response_describe_configs_result resource_options;
 typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32, BATCH = 128, TEXT_BYTES = 256 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32, BATCH = 128, TEXT_BYTES = 256 };
 
 typedef struct subject {
     cnk_sync *sync;
@@ -295,4 +296,112 @@ void cnk_compare_options(cnk_sync *s) {
         ask(s, resources, count, on_topics);
     else
         ask_for_groups(s);
+}
+
+/* ---- brokers ---------------------------------------------------------------------------------------------------- */
+
+enum { OFFSETS_MINUTES, RETENTION_MS, RETENTION_MINUTES, RETENTION_HOURS };
+
+/* Only the first concerns data that the link has copied: mirrors have options of their own. */
+static const struct {
+    const char *name;
+    bool (*is_weaker)(const char *here, const char *there); /* NULL: it is another unit of log.retention.ms */
+    const char *effect;
+} broker_guards[] = {
+    [OFFSETS_MINUTES] = {"offsets.retention.minutes", is_shorter,
+                         "An idle group would lose its commits earlier. Raise the option on each node here."},
+    [RETENTION_MS] = {"log.retention.ms", is_shorter, "New topics keep fewer records here."},
+    [RETENTION_MINUTES] = {"log.retention.minutes", NULL, NULL},
+    [RETENTION_HOURS] = {"log.retention.hours", NULL, NULL},
+    {"log.retention.bytes", is_shorter, "New topics keep fewer records here."},
+    {"log.cleanup.policy", cleans_more, "New topics keep fewer records here."},
+    {"log.cleaner.delete.retention.ms", is_less, "New topics lose their tombstones earlier here."},
+    {"log.cleaner.min.compaction.lag.ms", is_less, "New topics are compacted earlier here."},
+    {"producer.id.expiration.ms", is_less, "An idle producer is forgotten earlier here."},
+    {"transactional.id.expiration.ms", is_less, "An idle transactional id is forgotten earlier here."},
+    {"delete.topic.enable", is_on, "Clients can delete topics here."},
+    {"auto.create.topics.enable", is_on, "Clients can create topics here by using them."}};
+
+enum { BROKER_GUARDS = sizeof broker_guards / sizeof *broker_guards };
+
+typedef struct broker_values {
+    char of[BROKER_GUARDS][TEXT_BYTES]; /* "": unknown, or not set */
+} broker_values;
+
+static int take_broker_row(void *arg, const cnk_config_row *row) {
+    broker_values *values = arg;
+    for (size_t i = 0; row->value && i < BROKER_GUARDS; i++)
+        if (strcmp(broker_guards[i].name, row->name) == 0) snprintf(values->of[i], TEXT_BYTES, "%s", row->value);
+    return 0;
+}
+
+static void convert_retention(broker_values *values) {
+    const bool has_minutes = values->of[RETENTION_MINUTES][0] != '\0';
+    const char *text = values->of[has_minutes ? RETENTION_MINUTES : RETENTION_HOURS];
+    if (values->of[RETENTION_MS][0] || !text[0]) return;
+
+    const long long count = strtoll(text, NULL, 10), unit_ms = has_minutes ? 60000 : 3600000;
+    snprintf(values->of[RETENTION_MS], TEXT_BYTES, "%lld", count < 0 || count > INT32_MAX ? -1 : count * unit_ms);
+}
+
+static void compare_broker(cnk_sync *s, const resource_options *source) {
+    broker_values here = {0}, there = {0};
+    (void)cnk_broker_node_configs(s->link->shard, take_broker_row, &here); /* the callback never fails */
+    for (size_t i = 0; i < BROKER_GUARDS; i++) {
+        const source_option *theirs = cnk_discover_find(source, broker_guards[i].name);
+        if (theirs) string_of(theirs->value, there.of[i]);
+    }
+    convert_retention(&here);
+    convert_retention(&there);
+
+    for (size_t i = 0; i < BROKER_GUARDS; i++) {
+        if (!broker_guards[i].is_weaker || !here.of[i][0] || !there.of[i][0]) continue;
+        if (strcasecmp(here.of[i], there.of[i]) == 0 || !broker_guards[i].is_weaker(here.of[i], there.of[i])) continue;
+
+        const char *name = broker_guards[i].name;
+        cnk_compare_add(s, i == OFFSETS_MINUTES ? CNK_DIFFERENCE_BLOCKS : CNK_DIFFERENCE_NOTED, "broker", name, "",
+                        "The brokers have %s=%s at the source, and %s here. %s", name, there.of[i], here.of[i],
+                        broker_guards[i].effect);
+    }
+}
+
+/* Managed services hide these options, so a failure holds up nothing. Each round of a promotion asks again. */
+static void on_broker(cnk_sync *s) {
+    const cnk_describe_configs_response *response = s->response;
+    const resource_options *source = response && response->results.count == 1 ? response->results.items : NULL;
+    const char *why = NULL;
+
+    if (source == NULL)
+        why = "the source does not respond to DescribeConfigs";
+    else if (source->error_code == CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        why = "the link's login needs DescribeConfigs on the source's cluster";
+    else if (source->error_code != 0)
+        why = cnk_kafka_error_name(source->error_code);
+    else if (!cnk_discover_find(source, broker_guards[OFFSETS_MINUTES].name))
+        why = "the source does not tell all of them";
+
+    if (source && source->error_code == 0) compare_broker(s, source);
+    if (why)
+        cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "broker", "unknown", "",
+                        "The brokers' options are not compared: %s. Check at least offsets.retention.minutes.", why);
+    cnk_sync_continue(s);
+}
+
+/* Only a broker itself tells its options. The leader of any followed partition stands for all. */
+void cnk_compare_brokers(cnk_sync *s) {
+    int32_t node = -1;
+    for (size_t i = 0; i < s->round.partition_count && node < 0; i++) node = s->round.partitions[i].leader;
+    if (node < 0) {
+        cnk_sync_continue(s);
+        return;
+    }
+
+    char name[TEXT_BYTES];
+    cnk_kafka_string keys[BROKER_GUARDS];
+    snprintf(name, sizeof name, "%d", (int)node);
+    for (size_t i = 0; i < BROKER_GUARDS; i++) keys[i] = cnk_kafka_string_of(broker_guards[i].name);
+
+    resource broker = {RESOURCE_BROKER, cnk_kafka_string_of(name), {keys, BROKER_GUARDS}};
+    const cnk_describe_configs_request request = {.resources = {&broker, 1}};
+    cnk_sync_ask(s, (cnk_kclient_call){.node = node}, &cnk_describe_configs_request_message, &request, on_broker);
 }
