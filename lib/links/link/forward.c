@@ -47,7 +47,7 @@ static void end_epoch(cnk_forward *f) {
     f->abandoned |= f->round.open && f->exactly_once;
     f->round = (cnk_forward_round){0};
     f->found_until_ns = f->rest_until_ns = 0;
-    f->failed = f->line_failed = f->probed = false;
+    f->failed = f->line_failed = f->probed = f->has_sought_lost = false;
     f->repeats = 0;
     f->check = CNK_FORWARD_CHECK_END;
     f->search = (cnk_forward_search){0};
@@ -77,7 +77,7 @@ static void start_over(cnk_forward *f) {
     memset(&f->age, 0, sizeof f->age);
     f->target_count = 0;
     f->refused_count = 0;
-    f->failures = 0;
+    f->failures = f->tail_failures = f->doubt_searches = 0;
     f->next_round_ns = 0;
     f->stuck_end = f->narrow_from = 0;
     f->batch_bytes = CNK_FORWARD_CHUNK_BYTES;
@@ -233,7 +233,7 @@ static void step_between_rounds(cnk_forward *f) {
         /* With a stored id, the next leader can abort this one's transaction. */
         if (cnk_forward_is_stored(f)) cnk_forward_begin_epoch(f);
     } else if (f->state.annex.diverged_end) {
-        cnk_forward_locate_loss(f);
+        cnk_forward_examine_loss(f);
     } else if (f->check == CNK_FORWARD_CHECK_END) {
         cnk_forward_tail_check_end(f);
     } else if (f->check != CNK_FORWARD_CHECKED) {
@@ -377,6 +377,7 @@ static void describe(const cnk_link_worker *worker, cnk_link_row *row) {
     row->position = stored && stored->confirmed < f->state.confirmed ? stored->confirmed : f->state.confirmed;
     row->end = cnk_log_end(cnk_forward_log(f));
     if (row->state == CNK_LINK_FORWARDING && (f->failed || awaits_check(f))) row->state = CNK_LINK_STARTING;
+    if (row->state == CNK_LINK_DIVERGED) cnk_forward_tail_watch_lost(f);
     if (!row->reason[0] && row->state != CNK_LINK_STARTING) row->reason = cnk_forward_warnings(f);
     if (!worker->reason[0] && row->position == cnk_log_last_stable(cnk_forward_log(f)) &&
         row->position < cnk_log_high_watermark(cnk_forward_log(f)))
@@ -386,13 +387,18 @@ static void describe(const cnk_link_worker *worker, cnk_link_row *row) {
     row->counts[CNK_LINK_RESENT] = (uint64_t)f->state.resent;
 }
 
-/* A range in doubt stays. The new cluster has no receipt for it, so it is sent again and counted. */
+/* A range in doubt stays. The new cluster has no receipt for it, so its records there settle it. */
 static int accept_cluster(cnk_forward *f, char *text) {
     start_over(f);
     cnk_forward_tail_forget(f);
     f->state.cluster = 0;
-    snprintf(text, CNK_LINK_REASON_BYTES, "the other cluster gets the records from offset %" PRId64 " on",
-             f->state.confirmed);
+
+    const int len = snprintf(text, CNK_LINK_REASON_BYTES,
+                             "the other cluster gets the records from offset %" PRId64 " on", f->state.confirmed);
+    if (f->state.doubt.end)
+        snprintf(text + len, CNK_LINK_REASON_BYTES - (size_t)len,
+                 ", or from %" PRId64 " if it has those before. The status counts any that may arrive twice as resent",
+                 f->state.doubt.end);
     return 0;
 }
 

@@ -19,6 +19,9 @@
 #include "links/link/forward_state.h"
 #include "links/link/worker.h"
 
+#define CNK_FORWARD_FOUND_NS                                                                                           \
+    UINT64_C(60000000000) /* then the topics are looked up again, and added partitions get records */
+
 enum {
     CNK_FORWARD_RETENTION_MS = 604800000, /* Kafka's default */
     CNK_FORWARD_TARGETS_MAX = 10000,      /* partitions of the target topic */
@@ -57,12 +60,14 @@ typedef enum cnk_forward_check {
     CNK_FORWARD_CHECKED
 } cnk_forward_check;
 
-/* The search for the last records that a diverged target has. It reads windows of each partition, from the end back. */
+/* The search for the last records that the target has. It reads windows of each partition, from the end back. */
 typedef struct cnk_forward_search {
     int32_t partition;
     int64_t start, from, next, to;     /* the target's offsets: its log start, and the window */
     int64_t width;                     /* 0: the partition's end is unknown */
     int64_t has_below, all_have_below; /* local offsets: of this partition, and of the earlier ones. 0: none is found */
+    bool seeks_doubt;                  /* false: it locates a loss */
+    int64_t doubt_committed, doubt_written; /* records of the range in doubt; the second counts aborted ones too */
     uint64_t bytes;
     const char *obstacle; /* it has ended without a result */
 } cnk_forward_search;
@@ -110,12 +115,14 @@ typedef struct cnk_forward {
         uint32_t lane;
         uint64_t number;
     } witness;                  /* the connection that has last shown the tail */
+    bool has_sought_lost;       /* in this epoch, that connection has shown that a lost tail is still missing */
     bool lacks_ids, lacks_ends; /* the checks that the target does not allow */
     const char *tail_unchecked; /* why the tail's record was not compared; NULL: it was */
     uint32_t tail_failures;     /* fetches of this tail, in a row */
 
-    /* forward_diverged.c */
+    /* forward_search.c */
     cnk_forward_search search;
+    uint32_t doubt_searches; /* that have begun for this range in doubt */
 
     /* forward_warning.c */
     char warning[CNK_LINK_REASON_BYTES];
@@ -257,17 +264,30 @@ void cnk_forward_tail_check_topic(cnk_forward *f);
 void cnk_forward_tail_check_end(cnk_forward *f);
 /* Returns whether the connection has ended on which the tail was last seen. */
 bool cnk_forward_tail_is_stale(const cnk_forward *f);
+/* Returns whether a diverged target may have been repaired since its lost tail was last sought. */
+bool cnk_forward_tail_may_be_back(const cnk_forward *f);
+/* Fetches the lost tail's record, and revokes the loss if the target has it. */
+void cnk_forward_tail_seek_lost(cnk_forward *f);
+/* Wakes a diverged worker when it is due to look for its lost tail. */
+void cnk_forward_tail_watch_lost(cnk_forward *f);
 
 /* ---- forward_diverged.c ---- */
 
 /* Ends the epoch, and stores that the target has lost records. The evidence goes to the log. */
 void cnk_forward_diverge(cnk_forward *f, const char *evidence);
-/* Takes the next step of the search, if it has one. */
-void cnk_forward_locate_loss(cnk_forward *f);
+/* Takes the next step to disprove or locate the loss, if there is one. */
+void cnk_forward_examine_loss(cnk_forward *f);
+/* Ends the stop and the epoch, since the target has the lost tail again. */
+void cnk_forward_revoke_loss(cnk_forward *f);
 /* Reports the stop, with the offset for a reset. */
 void cnk_forward_say_diverged(cnk_forward *f);
 /* Ends the stop. */
 void cnk_forward_converge(cnk_forward *f);
+
+/* ---- forward_search.c ---- */
+
+/* Takes the next step of `search`. Returns true once that has ended, with a result or an obstacle. */
+bool cnk_forward_search_step(cnk_forward *f);
 
 /* ---- forward_ask.c ---- */
 
@@ -319,7 +339,7 @@ const cnk_produce_response_partition_produce_response *cnk_forward_produced(cons
 
 /* ---- forward_settle.c ---- */
 
-/* Fetches the receipt of the range in doubt, and acts on it (L11). Without such a range it only checks that it may. */
+/* Fetches the receipt of the range in doubt, or else its records, and acts on them (L11). Without such a range it only checks that it may. */
 void cnk_forward_settle(cnk_forward *f);
 /* Fetches the last confirmed receipt, and diverges if the target has lost it (L18). */
 void cnk_forward_check_receipt(cnk_forward *f);

@@ -1,4 +1,5 @@
 /* Settles a range in doubt by its receipt (L11). A new epoch has ended the range's transaction before.
+ * Without a receipt, as at a promoted mirror of the earlier target, the range's own records decide.
  * The same steps check that the target still has the last confirmed receipt (L18).
  *
  * A log that seems too short may be that of a deposed leader, or of a new one that is catching up. So only a probe's
@@ -9,6 +10,7 @@
 #include "links/link/forward.h"
 
 enum { PRODUCE_VERSION_MAX = 11 }; /* it names its topics */
+enum { SEARCHES_MAX = 8 };         /* a bad network may never carry the records back */
 
 static bool checks_last(const cnk_forward *f) { return f->check != CNK_FORWARD_CHECKED; }
 static const cnk_link_receipt *wanted(const cnk_forward *f) {
@@ -30,18 +32,48 @@ static void send_again(cnk_forward *f) {
     cnk_forward_wake(f);
 }
 
-static void receipt_missing(cnk_forward *f) {
+static void send_again_unsettled(cnk_forward *f, const char *why) {
     const cnk_forward_range range = f->state.doubt;
-    if (LINK_BUG(MISSING_IS_SENT)) {
-        cnk_forward_confirm(f, range);
-        return;
-    }
     cnk_link_log(f->link, true,
                  "partition %d of topic %s: the target has no receipt for offsets %" PRId64 " to %" PRId64
-                 ". They are sent again, so it may have them twice",
-                 (int)f->worker->partition->number, f->worker->topic, f->state.confirmed, range.end - 1);
+                 ", and they are not all found there%s%s. They are sent again, so it may have them twice",
+                 (int)f->worker->partition->number, f->worker->topic, f->state.confirmed, range.end - 1,
+                 why ? ": " : "", why ? why : "");
     cnk_forward_count_resent(f, range.records);
     send_again(f);
+}
+
+/* A forced promotion may have split the transaction, so the range counts as sent only if each of its records is found. */
+static void settle_by_records(cnk_forward *f) {
+    cnk_forward_range range = f->state.doubt;
+    const bool has_all = f->search.doubt_committed == range.records;
+    if (!has_all && !cnk_forward_search_step(f)) return;
+
+    const cnk_forward_search found = f->search;
+    f->search = (cnk_forward_search){0};
+    f->doubt_searches = 0;
+    range.receipt.nonce = 0; /* the target lacks the receipt, so no later check may miss it */
+
+    if (has_all)
+        cnk_forward_confirm(f, range);
+    else if (!found.obstacle && found.doubt_committed == 0 && found.doubt_written > 0)
+        send_again(f);
+    else
+        send_again_unsettled(f, found.obstacle);
+}
+
+/* After a recovery, the state does not say how many records the range has. */
+static void receipt_missing(cnk_forward *f) {
+    if (LINK_BUG(MISSING_IS_SENT)) {
+        cnk_forward_confirm(f, f->state.doubt);
+    } else if (f->state.doubt.records == 0 || LINK_BUG(EMPTY_DECIDES)) {
+        send_again_unsettled(f, NULL);
+    } else {
+        f->search = (cnk_forward_search){.seeks_doubt = true};
+        if (++f->doubt_searches > SEARCHES_MAX) f->search.obstacle = "the target's records cannot be fetched";
+        f->repeats = 0;
+        cnk_forward_wake(f);
+    }
 }
 
 static void on_probed(cnk_kclient_call *call) {
@@ -136,6 +168,8 @@ static void fetch(cnk_forward *f) {
 void cnk_forward_settle(cnk_forward *f) {
     if (LINK_BUG(DOUBT_RESENT) && f->state.doubt.end)
         send_again(f);
+    else if (f->search.seeks_doubt)
+        settle_by_records(f);
     else if (f->state.doubt.end && wanted(f)->partition >= f->receipt_partitions)
         receipt_missing(f);
     else

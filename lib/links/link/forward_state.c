@@ -8,7 +8,7 @@
 #define ANNEX_SIGN ".~"
 
 enum {
-    ANNEX_BYTES = 62,
+    ANNEX_BYTES = 70,
     SIGN_LEN = sizeof ANNEX_SIGN - 1,
     ID_LEN_MAX = CNK_FORWARD_ID_MAX - 1 - SIGN_LEN - (ANNEX_BYTES + 2) / 3 * 4
 };
@@ -41,6 +41,7 @@ static size_t write_annex(const cnk_forward_state *state, char *ret_text) {
     cnk_write_le64(&w, annex->directory);
     cnk_write_le64(&w, (uint64_t)state->recovered_end);
     if (annex->tail.origin) cnk_write_le32(&w, annex->tail.origin);
+    if (annex->tail.origin && annex->tail.lost_end) cnk_write_le64(&w, (uint64_t)annex->tail.lost_end);
     CNK_ASSERT(!w.error);
 
     memcpy(ret_text, ANNEX_SIGN, SIGN_LEN);
@@ -112,6 +113,8 @@ static bool read_annex(cnk_forward_state *state) {
     const int64_t copied_end = read_count(&r);
     if (!state->recoveries) state->recovered_end = copied_end;
     if (cnk_reader_left(&r) >= sizeof annex->tail.origin) annex->tail.origin = cnk_read_le32(&r);
+    if (annex->diverged_end && cnk_reader_left(&r) >= sizeof annex->tail.lost_end)
+        annex->tail.lost_end = read_count(&r);
     return !r.error && annex->tail.partition >= 0;
 }
 

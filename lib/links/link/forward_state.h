@@ -11,7 +11,8 @@
  * anywhere else. It takes the whole text for an id of another edge: it settles a range in doubt, and draws a new id.
  *     u32 name · u32 topic · u32 receipts · i32 partition · i64 end · u64 written
  *     · i64 diverged end · u8 located · u8 schema ids · u64 directory · i64 end of the copied backlog
- *     · only if it is known: u32 origin · bytes of later releases, which are skipped
+ *     · only if it is known: u32 origin · only for a lost tail, whose end above is 0: i64 its end
+ *     · bytes of later releases, which are skipped
  *
  * Crash rule: EndTxn leaves only after the entry with its range in doubt is committed. So the target has committed no
  * record beyond that range, and the receipt tells whether it has committed the range. */
@@ -34,7 +35,8 @@ typedef struct cnk_forward_tail {
     uint32_t receipts;    /* the same of the id of the topic with the last receipt */
     uint32_t origin;      /* the hash of the last record's origin; 0: unknown */
     int32_t partition;
-    int64_t end; /* 0: there is no tail */
+    int64_t end;      /* 0: there is no tail */
+    int64_t lost_end; /* takes the place of `end` while the target has diverged for want of this tail */
 } cnk_forward_tail;
 
 /* Whether forwarded records have ids of this cluster's registry (L19). */

@@ -2,7 +2,10 @@
  *
  * A topic loses records only in a restart or an election, which ends a connection or fails a request. So the questions
  * come only then, and a steady round only compares the offsets in its acknowledgements. The topic's id is compared once a
- * minute (forward_topics.c). Owner: the partition's shard. */
+ * minute (forward_topics.c).
+ *
+ * A tail that is found missing stays in the state. If the target has it again, as after `topic restore`, the loss is
+ * revoked. Owner: the partition's shard. */
 #include "links/link/forward.h"
 #include "platform/base/crc32c.h"
 #include "storage/log/leap.h"
@@ -27,9 +30,25 @@ static void take_witness(cnk_forward *f, const cnk_kclient_call *call) {
     f->witness.number = call->connection;
 }
 
-bool cnk_forward_tail_is_stale(const cnk_forward *f) {
-    return f->state.annex.tail.end &&
-           cnk_kclient_connection(f->link->client, f->witness.node, f->witness.lane) != f->witness.number;
+static bool has_lost_witness(const cnk_forward *f) {
+    return cnk_kclient_connection(f->link->client, f->witness.node, f->witness.lane) != f->witness.number;
+}
+
+bool cnk_forward_tail_is_stale(const cnk_forward *f) { return f->state.annex.tail.end && has_lost_witness(f); }
+
+/* Diverges because the tail itself is missing. Only its origin can prove later that it is back. */
+static void lose_tail(cnk_forward *f, const char *evidence) {
+    cnk_forward_annex *annex = &f->state.annex;
+    const cnk_forward_tail tail = annex->tail;
+    const uint64_t nonce = f->state.last.nonce;
+    cnk_forward_diverge(f, evidence);
+    if (!annex->diverged_end || !tail.end || !tail.origin) return;
+
+    annex->tail = tail;
+    annex->tail.lost_end = tail.end;
+    annex->tail.end = 0;
+    f->state.last.nonce = nonce;
+    f->tail_failures = 0;
 }
 
 void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const cnk_forward_batch *batch,
@@ -71,7 +90,7 @@ void cnk_forward_tail_check_topic(cnk_forward *f) {
     if (tail->name != name_hash(f))
         cnk_forward_tail_forget(f);
     else if ((topic && tail->topic && topic != tail->topic) || tail->partition >= f->target_count)
-        cnk_forward_diverge(f, "its topic is another one with the same name");
+        lose_tail(f, "its topic is another one with the same name");
 }
 
 static void pass(cnk_forward *f, const cnk_kclient_call *call, const char *unchecked) {
@@ -90,20 +109,19 @@ static bool has_origin(const cnk_record *r, uint32_t hash) {
     return false;
 }
 
-/* Returns 0 if the tail's record is at its offset, ECONFLICT if something else is, and otherwise ENOTFOUND. */
-static int compare_record(const cnk_forward_tail *tail, cnk_kafka_bytes fetched) {
+/* Returns 0 if the record with this origin is at the offset before `end`, ECONFLICT if something else is, and otherwise ENOTFOUND. */
+static int compare_record(int64_t end, uint32_t origin, cnk_kafka_bytes fetched) {
     cnk_batch batch;
     if (fetched.len <= 0 || cnk_batch_parse(fetched.data, (size_t)fetched.len, &batch) != 0) return CHRONIK_ENOTFOUND;
-    if (!cnk_batch_crc_valid(&batch) || batch.base_offset < 0 || batch.base_offset >= tail->end)
-        return CHRONIK_ENOTFOUND;
+    if (!cnk_batch_crc_valid(&batch) || batch.base_offset < 0 || batch.base_offset >= end) return CHRONIK_ENOTFOUND;
     if (cnk_log_is_leap(batch.data)) return CHRONIK_ECONFLICT;
 
     cnk_records records;
-    if (!tail->origin || cnk_records_open(&batch, OPENED_BYTES_MAX, &records) != 0) return CHRONIK_ENOTFOUND;
+    if (!origin || cnk_records_open(&batch, OPENED_BYTES_MAX, &records) != 0) return CHRONIK_ENOTFOUND;
 
     int rc = CHRONIK_ENOTFOUND;
     for (cnk_record r; cnk_records_next(&records, &r) == 1;)
-        if (r.offset == tail->end - 1) rc = has_origin(&r, tail->origin) ? 0 : CHRONIK_ECONFLICT;
+        if (r.offset == end - 1) rc = has_origin(&r, origin) ? 0 : CHRONIK_ECONFLICT;
     cnk_records_close(&records);
     return rc;
 }
@@ -112,7 +130,7 @@ static void on_tail_fetched(cnk_kclient_call *call) {
     cnk_forward *f = call->arg;
     const cnk_forward_tail *tail = &f->state.annex.tail;
     const cnk_fetch_response_partition_data *a = cnk_forward_take_fetched(call, f->to, tail->partition);
-    const int rc = a ? compare_record(tail, a->records) : CHRONIK_ENOTFOUND;
+    const int rc = a ? compare_record(tail->end, tail->origin, a->records) : CHRONIK_ENOTFOUND;
     const int code = a ? a->error_code : 0;
 
     if (code == CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED)
@@ -120,7 +138,7 @@ static void on_tail_fetched(cnk_kclient_call *call) {
     else if (code && code != CNK_KAFKA_OFFSET_OUT_OF_RANGE)
         cnk_forward_fail_code(f, "Fetch", f->to, a->error_code);
     else if (rc == CHRONIK_ECONFLICT)
-        cnk_forward_diverge(f, "a gap or another record has replaced the last acknowledged one");
+        lose_tail(f, "a gap or another record has replaced the last acknowledged one");
     else if (a && (code || a->records.len > 0 || !cnk_forward_repeat(f)))
         pass(f, call, rc == 0 ? NULL : "the last record is deleted, compacted or unreadable there");
 
@@ -133,7 +151,7 @@ static void note_short(cnk_forward *f) {
     if (cnk_forward_now_ns(f) - f->short_since_ns < SHORT_NS)
         cnk_forward_fail(f, CNK_LINK_STARTING, "the target seems to lack records, and is asked again");
     else
-        cnk_forward_diverge(f, "its partition ends before the last acknowledged record");
+        lose_tail(f, "its partition ends before the last acknowledged record");
 }
 
 /* Other producers may have refilled the lost offsets, and a recovered Chronik leaps over them. So the end proves nothing.
@@ -155,3 +173,49 @@ static void on_end(cnk_kclient_call *call) {
 }
 
 void cnk_forward_tail_check_end(cnk_forward *f) { cnk_forward_ask_end(f, f->state.annex.tail.partition, on_end); }
+
+/* ---- a lost tail ---------------------------------------------------------------------------------------------------- */
+
+/* A repair brings the topic's id back, or restarts the target. */
+bool cnk_forward_tail_may_be_back(const cnk_forward *f) {
+    const cnk_forward_tail *tail = &f->state.annex.tail;
+    const cnk_kclient_topic *t = cnk_kclient_topic_find(f->link->client, f->to);
+    if (!tail->lost_end || tail->name != name_hash(f) || f->tail_failures >= FETCH_FAILURES_MAX) return false;
+    if (!t || t->error || id_hash(t) != tail->topic || tail->partition >= t->partition_count) return false;
+
+    return !f->has_sought_lost || has_lost_witness(f);
+}
+
+static void on_lost_fetched(cnk_kclient_call *call) {
+    cnk_forward *f = call->arg;
+    const cnk_forward_tail *tail = &f->state.annex.tail;
+    const cnk_fetch_response_partition_data *a = cnk_forward_take_fetched(call, f->to, tail->partition);
+    const int code = a ? a->error_code : 0;
+
+    if (code && code != CNK_KAFKA_OFFSET_OUT_OF_RANGE && code != CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        cnk_forward_fail_code(f, "Fetch", f->to, a->error_code);
+    f->tail_failures += f->failed;
+    if (!a || f->failed) return;
+
+    f->has_sought_lost = true;
+    take_witness(f, call);
+    if (compare_record(tail->lost_end, tail->origin, a->records) == 0) cnk_forward_revoke_loss(f);
+}
+
+void cnk_forward_tail_seek_lost(cnk_forward *f) {
+    const cnk_forward_tail *tail = &f->state.annex.tail;
+    cnk_forward_fetch(f, f->to, tail->partition, tail->lost_end - 1, 1, false, on_lost_fetched);
+}
+
+/* One worker refreshes the topic for all on its shard. */
+void cnk_forward_tail_watch_lost(cnk_forward *f) {
+    if (!f->state.annex.tail.lost_end || !f->found_until_ns || cnk_kclient_busy(&f->call)) return;
+
+    if (cnk_forward_now_ns(f) > f->found_until_ns) {
+        const bool refreshes = !cnk_kclient_topic_find(f->link->client, f->to) ||
+                               cnk_kclient_claim_refresh(f->link->client, f->to, CNK_FORWARD_FOUND_NS);
+        f->found_until_ns = refreshes ? 0 : cnk_forward_now_ns(f) + CNK_FORWARD_FOUND_NS;
+        f->tail_failures = 0;
+    }
+    if (!f->found_until_ns || cnk_forward_tail_may_be_back(f)) cnk_forward_wake(f);
+}

@@ -5,7 +5,6 @@
 
 #include "links/link/forward.h"
 
-#define FOUND_NS UINT64_C(60000000000) /* then added partitions get records */
 enum { CREATE_TIMEOUT_MS = 20000, MESSAGE_BYTES_MAX = 200 };
 enum { BATCH_BYTES = 1048588, ORIGIN_ROOM = 1024 }; /* Kafka's max.message.bytes; a record's growth on its way */
 enum { INHERITED_MAX = 3, NUMBER_BYTES = 24 };
@@ -155,7 +154,7 @@ static void on_metadata(cnk_kclient_call *call) {
     if (count != f->target_count) resize(f, count);
     if (!f->failed) cnk_forward_tail_check_topic(f);
     f->repeats = 0;
-    f->found_until_ns = cnk_forward_now_ns(f) + FOUND_NS;
+    f->found_until_ns = cnk_forward_now_ns(f) + CNK_FORWARD_FOUND_NS;
 }
 
 void cnk_forward_find_topics(cnk_forward *f) {
@@ -169,7 +168,8 @@ void cnk_forward_find_topics(cnk_forward *f) {
 void cnk_forward_watch_topic(cnk_forward *f) {
     const uint32_t topic = f->state.annex.tail.topic;
     if (!topic || !f->found_until_ns || cnk_forward_now_ns(f) <= f->found_until_ns) return;
-    if (topic == cnk_forward_topic_hash(f, f->to) && !cnk_kclient_claim_refresh(f->link->client, f->to, FOUND_NS))
+    if (topic == cnk_forward_topic_hash(f, f->to) &&
+        !cnk_kclient_claim_refresh(f->link->client, f->to, CNK_FORWARD_FOUND_NS))
         return;
 
     f->found_until_ns = 0;
