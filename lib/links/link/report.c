@@ -1,6 +1,6 @@
 /* A node's part of a survey: a tour of its shards, or an order to the duty of promotion.
  *
- *     question  u8 verb · u8 flags (1 one partition, 2 force) · le32 partition · le64 offset · link · topics
+ *     question  u8 verb · u8 flags (1 one partition, 2 force, 4 no groups) · le32 partition · le64 offset · link · topics
  *     report    entries: u8 kind · le32 length · body
  *     ROW       link · topic · reason · outcome · 16 topic id · le32 partition · le32 error · u8 state ·
  *               le64 position, end, lag, backlog, unreported, records, bytes, lost, resent
@@ -8,6 +8,8 @@
  *     ERROR     le32 error · text
  *
  * A string is a text that ends with its NUL. Readers skip unknown kinds, and bytes behind the known ones.
+ *
+ * A status begins its tour once the looks at the sources have ended (sync_look.h).
  *
  * A skip or a reset first gets a row that calls it unconfirmed. Further tours look for its commit, and add the row with its outcome.
  * A partition's last row counts.
@@ -21,11 +23,12 @@
 #include "broker/shard/op_peers.h"
 #include "links/link/commands.h"
 #include "links/link/frame.h"
+#include "links/link/sync_look.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/cluster.h"
 
-enum { ONE_PARTITION = 1, FORCE = 2, SMALL_REPORT_BYTES = 64 << 10 };
+enum { ONE_PARTITION = 1, FORCE = 2, OMITS_GROUPS = 4, SMALL_REPORT_BYTES = 64 << 10 };
 
 #define LOOK_NS UINT64_C(10000000)
 #define UNCONFIRMED                                                                                                    \
@@ -42,6 +45,8 @@ typedef struct collection {
     cnk_link_command command; /* borrows `question` */
     cnk_tour tour;
     cnk_link_order order;
+    cnk_sync_look *looks[CNK_LINKS_MAX]; /* by link; each may be NULL */
+    size_t looks_open;
     proposal *proposals; /* the commands whose entries are not committed yet */
     size_t proposal_count, proposal_capacity;
     chronik_timer *timer;
@@ -67,7 +72,8 @@ static const char *read_string(cnk_reader *r, const char *absent) {
 
 void cnk_link_command_write(const cnk_link_command *command, cnk_writer *w) {
     cnk_write_u8(w, (uint8_t)command->verb);
-    cnk_write_u8(w, (uint8_t)((command->one_partition ? ONE_PARTITION : 0) | (command->force ? FORCE : 0)));
+    cnk_write_u8(w, (uint8_t)((command->one_partition ? ONE_PARTITION : 0) | (command->force ? FORCE : 0) |
+                              (command->omits_groups ? OMITS_GROUPS : 0)));
     cnk_write_le32(w, (uint32_t)command->partition);
     cnk_write_le64(w, (uint64_t)command->offset);
     write_string(w, command->link);
@@ -76,8 +82,10 @@ void cnk_link_command_write(const cnk_link_command *command, cnk_writer *w) {
 
 static int read_command(cnk_reader r, cnk_link_command *ret) {
     const uint8_t verb = cnk_read_u8(&r), flags = cnk_read_u8(&r);
-    *ret =
-        (cnk_link_command){.verb = (cnk_link_verb)verb, .one_partition = flags & ONE_PARTITION, .force = flags & FORCE};
+    *ret = (cnk_link_command){.verb = (cnk_link_verb)verb,
+                              .one_partition = flags & ONE_PARTITION,
+                              .force = flags & FORCE,
+                              .omits_groups = flags & OMITS_GROUPS};
     ret->partition = (int32_t)cnk_read_le32(&r);
     ret->offset = (int64_t)cnk_read_le64(&r);
     ret->link = read_string(&r, NULL);
@@ -217,9 +225,13 @@ static void add_warning(void *c, const link_local *local, const char *text) {
     add_fact(c, CNK_LINK_FACT_WARNING, local->link.name, "", text);
 }
 
-static void describe_link(collection *c, const link_local *local) {
+static bool describes(const collection *c, const link_local *local) {
+    return c->command.verb == CNK_LINK_STATUS && (!c->command.link || strcmp(c->command.link, local->link.name) == 0);
+}
+
+static void describe_link(collection *c, const link_local *local, const cnk_sync_look *look) {
     const char *name = local->link.name;
-    if (c->command.verb != CNK_LINK_STATUS || (c->command.link && strcmp(c->command.link, name) != 0)) return;
+    if (!describes(c, local)) return;
     cnk_link_settings_put(local, &c->json);
     if (c->command.topics && !strpbrk(c->command.topics, "*!, "))
         cnk_json_bool(&c->json, "follows_topic", cnk_link_matches(local->link.settings.follow, c->command.topics));
@@ -229,6 +241,7 @@ static void describe_link(collection *c, const link_local *local) {
     const char *obstacle = cnk_links_obstacle(c->links);
     if (obstacle) add_warning(c, local, obstacle);
     cnk_link_settings_warn(local, add_warning, c);
+    if (local->shared->duties[LINK_PROMOTION].ops) cnk_sync_look_put(look, &c->json);
     for (const link_duty *d = local->shared->duties; d < local->shared->duties + LINK_DUTIES; d++) {
         if (!d->ops) continue;
         if (d->ops->describe) d->ops->describe(&d->duty, &c->json);
@@ -244,7 +257,7 @@ static void visit(cnk_tour *tour, cnk_shard *shard) {
     collection *c = CNK_CONTAINER(tour, collection, tour);
     for (size_t i = 0; i <= c->links->count; i++) {
         link_local *local = &c->links->shards[shard->index].locals[i];
-        if (shard->index == 0 && local->shared) describe_link(c, local);
+        if (shard->index == 0 && local->shared) describe_link(c, local, c->looks[i]);
         CNK_LIST_EACH (node, &local->workers) visit_worker(c, CNK_CONTAINER(node, link_worker, node));
     }
 }
@@ -254,6 +267,7 @@ static void finish(collection *c) {
     cnk_writer_free(&c->report);
     cnk_writer_free(&c->body);
     cnk_writer_free(&c->json);
+    for (size_t i = 0; i < CNK_LINKS_MAX; i++) cnk_sync_look_free(c->looks[i]);
     cnk_free(c->proposals);
     cnk_free(c);
 }
@@ -298,6 +312,36 @@ static void on_toured(cnk_tour *tour) {
     }
     cnk_shard_hold(home);
     loop->ops->timer_set(loop->self, c->timer, now_ns + LOOK_NS);
+}
+
+/* ---- looks at the sources ------------------------------------------------------------------------------------------- */
+
+static void on_looked(void *arg) {
+    collection *c = arg;
+    cnk_shard *home = c->links->shards[0].shard;
+    if (--c->looks_open > 0) return;
+
+    if (c->links->shards[0].stopped || home->stopping)
+        finish(c);
+    else
+        cnk_shard_tour(home, &c->tour, 0, c->links->shard_count);
+    cnk_shard_release(home);
+}
+
+static void look_at_sources(collection *c) {
+    cnk_shard_hold(c->links->shards[0].shard);
+    c->looks_open = 1;
+
+    for (size_t i = 0; i < c->links->count && !c->command.omits_groups; i++) {
+        const link_local *local = &c->links->shards[0].locals[i];
+        const link_duty *d = &local->shared->duties[LINK_PROMOTION];
+        if (!d->ops || !describes(c, local)) continue;
+
+        const int rc = cnk_sync_look_begin(&d->duty, on_looked, c, &c->looks[i]);
+        if (rc < 0) c->report.error = rc;
+        c->looks_open += rc == CNK_PENDING;
+    }
+    on_looked(c);
 }
 
 /* ---- promotion ------------------------------------------------------------------------------------------------------ */
@@ -361,7 +405,7 @@ int cnk_link_report_collect(cnk_links *links, cnk_reader question, void (*done)(
     if (c->command.verb == CNK_LINK_PROMOTE)
         promote(c);
     else
-        cnk_shard_tour(home, &c->tour, 0, links->shard_count);
+        look_at_sources(c);
     return 0;
 }
 

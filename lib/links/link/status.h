@@ -54,8 +54,9 @@ typedef struct cnk_link_command {
     const char *topics; /* patterns; NULL: all */
     bool one_partition;
     int32_t partition;
-    int64_t offset; /* of RESET: an offset, CNK_LINK_EARLIEST or CNK_LINK_LATEST */
-    bool force;     /* of PROMOTE */
+    int64_t offset;    /* of RESET: an offset, CNK_LINK_EARLIEST or CNK_LINK_LATEST */
+    bool force;        /* of PROMOTE */
+    bool omits_groups; /* of STATUS: it lists none, and so does not wait for the source */
 } cnk_link_command;
 
 /* One partition. An unknown offset or lag is -1. No text is NULL. */

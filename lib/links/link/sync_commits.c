@@ -14,10 +14,10 @@
 #include "broker/coord/copied.h"
 #include "links/link/sync_covered.h"
 #include "links/link/sync_hold.h"
+#include "links/link/sync_look.h"
 #include "links/link/sync_trim.h"
-#include "platform/base/json_writer.h"
 
-enum { LOOK_MS = 500, ID_SHOWN_BYTES = 1024, CALL_VERSION = 9 };
+enum { LOOK_MS = 500, CALL_VERSION = 9 };
 
 static void compare_from(cnk_sync *s, cnk_sync_group *g);
 static void write_from(cnk_sync *s, cnk_sync_group *g);
@@ -35,16 +35,10 @@ static bool is_copied(const cnk_sync_topic *t) { return t->matched && t->source_
 /* ---- the status ------------------------------------------------------------------------------------------------- */
 
 static void put_group(cnk_sync *s, const cnk_sync_group *g, const char *state, const char *reason) {
-    cnk_writer *json = &s->groups;
     char absent[CNK_LINK_REASON_BYTES], text[CNK_DIFFERENCE_BYTES + sizeof absent];
     (void)cnk_sync_tell_absent(s, g, absent);
     snprintf(text, sizeof text, "%s%s", reason, absent);
-
-    cnk_json_object(json, NULL);
-    cnk_json_text(json, "group", (cnk_text){g->id.p, g->id.len < ID_SHOWN_BYTES ? g->id.len : ID_SHOWN_BYTES});
-    cnk_json_string(json, "state", state);
-    cnk_json_string(json, "reason", text);
-    cnk_json_object_end(json);
+    cnk_sync_look_add(&s->groups, g, state, text);
 }
 
 static void put_moved(cnk_sync *s, const cnk_sync_group *g) {
@@ -140,7 +134,7 @@ static void show_group(cnk_sync *s, const cnk_sync_group *g) {
     else if (g->activity == CNK_SYNC_NEW)
         put_group(s, g, "waiting", "The link watches for some seconds whether it still commits at the source.");
     else
-        put_group(s, g, "ready", "Its last commits are here, so it may move.");
+        put_group(s, g, CNK_SYNC_READY, "Its last commits are here, so it may move.");
 }
 
 static void show_groups(cnk_sync *s) {

@@ -6,14 +6,9 @@
 #include <stdio.h>
 
 #include "links/link/sync_activity.h"
+#include "links/link/sync_look.h"
 
-typedef cnk_describe_share_group_offsets_request_describe_share_group_offsets_request_group share_question;
-typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_group share_group;
-typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_topic share_topic;
-typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_partition share_partition;
-
-/* The first versions with the fields that a round prefers. */
-enum { METADATA_RIGHTS = 8, LIST_GROUPS_STATES = 4, OFFSET_FETCH_STABLE = 7 };
+enum { METADATA_RIGHTS = 8 }; /* the first version that tells them */
 
 static void list_next_broker(cnk_sync *s);
 static void fetch_commits(cnk_sync *s, bool stable);
@@ -81,15 +76,15 @@ static bool take_commits(cnk_sync *s, const cnk_offset_fetch_response *response)
 }
 
 static bool take_starts(cnk_sync *s, const cnk_describe_share_group_offsets_response *response) {
-    const share_group *answer = response->groups.items;
+    const cnk_sync_share_group *answer = response->groups.items;
     size_t count = 0;
     if (response->groups.count != 1) return note_error(s, CNK_KAFKA_UNKNOWN_SERVER_ERROR);
     for (int32_t i = 0; i < answer->topics.count; i++) count += (size_t)answer->topics.items[i].partitions.count;
     if ((s->round.group->commits = cnk_sync_array(s, count, sizeof(cnk_sync_commit))) == NULL) return false;
     for (int32_t i = 0; answer->error_code == 0 && i < answer->topics.count; i++) {
-        const share_topic *t = &answer->topics.items[i];
+        const cnk_sync_share_topic *t = &answer->topics.items[i];
         for (int32_t j = 0; j < t->partitions.count; j++) {
-            const share_partition *p = &t->partitions.items[j];
+            const cnk_sync_share_partition *p = &t->partitions.items[j];
             const cnk_sync_commit c = {.offset = p->start_offset, .leader_epoch = -1};
             if (!add_commit(s, t->topic_name, p->partition_index, p->error_code, c)) return false;
         }
@@ -99,7 +94,7 @@ static bool take_starts(cnk_sync *s, const cnk_describe_share_group_offsets_resp
 
 static void on_commits(cnk_sync *s) {
     cnk_sync_group *g = s->round.group;
-    if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION && s->call.version_min == OFFSET_FETCH_STABLE) {
+    if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION && s->call.version_min == CNK_SYNC_OFFSET_FETCH_STABLE) {
         fetch_commits(s, false);
     } else if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {
         g->obstacle = "The source's version cannot tell its offsets. Delete the group there.";
@@ -107,6 +102,8 @@ static void on_commits(cnk_sync *s) {
     } else if (s->response == NULL) {
         cnk_sync_give_up(s, "The source cannot be asked: %s", s->why);
     } else if (g->share ? take_starts(s, s->response) : take_commits(s, s->response)) {
+        g->digest = cnk_sync_look_digest(g->share, s->response);
+        g->fetch_version = s->call.version;
         read_group(s, g->next);
     }
 }
@@ -116,8 +113,9 @@ static void fetch_commits(cnk_sync *s, bool stable) {
     const cnk_sync_group *g = s->round.group;
     const cnk_offset_fetch_request request = {
         .group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1, .require_stable = stable};
-    const cnk_kclient_call how = {
-        .node = g->node, .version_min = stable ? OFFSET_FETCH_STABLE : 2, .version_max = OFFSET_FETCH_STABLE};
+    const cnk_kclient_call how = {.node = g->node,
+                                  .version_min = stable ? CNK_SYNC_OFFSET_FETCH_STABLE : 2,
+                                  .version_max = CNK_SYNC_OFFSET_FETCH_STABLE};
     cnk_sync_ask(s, how, &cnk_offset_fetch_request_message, &request, on_commits);
 }
 
@@ -134,7 +132,7 @@ static void read_group(cnk_sync *s, cnk_sync_group *g) {
     if (g == NULL) {
         cnk_sync_continue(s);
     } else if (g->share) {
-        share_question all = {.group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1};
+        cnk_sync_share_question all = {.group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1};
         const cnk_describe_share_group_offsets_request request = {.groups = {&all, 1}};
         cnk_sync_ask(s, (cnk_kclient_call){.node = g->node}, &cnk_describe_share_group_offsets_request_message,
                      &request, on_commits);
@@ -157,7 +155,7 @@ static bool add_group(cnk_sync *s, const cnk_list_groups_response_listed_group *
     *g = (cnk_sync_group){.next = s->round.groups,
                           .id = {cnk_sync_copy(s, id), id.len},
                           .node = s->call.node,
-                          .lacks_state = s->call.version < LIST_GROUPS_STATES,
+                          .lacks_state = s->call.version < CNK_SYNC_LIST_GROUPS_STATES,
                           .share = cnk_text_is(cnk_sync_text(listed->protocol_type), "share"),
                           .active = !cnk_text_is(state, "Empty") && !BROKER_BUG(LINK_MOVES_EARLY)};
     s->round.groups = g;

@@ -173,7 +173,7 @@ static void on_surveyed(cnk_sync *s) {
 
 void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next) {
     s->round.measured = next;
-    s->op.survey = (cnk_link_survey){.command = {.verb = CNK_LINK_STATUS, .link = s->link->name}};
+    s->op.survey = (cnk_link_survey){.command = {.verb = CNK_LINK_STATUS, .link = s->link->name, .omits_groups = true}};
     s->release = release_survey;
     cnk_link_survey_run(&s->task, s->link->links, &s->op.survey, cnk_sync_then(s, on_surveyed));
 }

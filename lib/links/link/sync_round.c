@@ -327,13 +327,7 @@ static void put_array(cnk_writer *json, const char *name, const cnk_writer *elem
     cnk_json_array_end(json);
 }
 
-/* A call to a silent source fails only at its timeout, and its groups may run meanwhile. */
-static void describe(const cnk_link_duty *duty, cnk_writer *json) {
-    const cnk_sync *s = duty->own;
-    const bool is_silent = cnk_kclient_busy(&s->call) && cnk_sync_now_ms(s) - s->called_ms >= CNK_SYNC_QUIET_MS;
-    put_array(json, "groups", is_silent ? &(cnk_writer){0} : &s->groups);
-    cnk_compare_put(s, json);
-}
+static void describe(const cnk_link_duty *duty, cnk_writer *json) { cnk_compare_put(duty->own, json); }
 
 static void answer(cnk_sync *s, cnk_link_order *order) {
     cnk_sync_promotion *p = &s->promotion;

@@ -20,6 +20,15 @@ enum {
     CNK_SYNC_CALL_MS = 15000
 };
 
+/* The first versions with the fields that a round prefers. */
+enum { CNK_SYNC_LIST_GROUPS_STATES = 4, CNK_SYNC_OFFSET_FETCH_STABLE = 7 };
+
+typedef cnk_describe_share_group_offsets_request_describe_share_group_offsets_request_group cnk_sync_share_question;
+typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_group cnk_sync_share_group;
+typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_topic cnk_sync_share_topic;
+typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_partition
+    cnk_sync_share_partition;
+
 typedef struct cnk_sync cnk_sync;
 typedef void cnk_sync_step(cnk_sync *s);
 
@@ -84,6 +93,8 @@ typedef struct cnk_sync_group {
     struct cnk_sync_group *reserved;   /* has its covered commits, in the same order; may be NULL */
     const cnk_sync_partition *awaited; /* by its due commits */
     bool lacks_state;                  /* the source's ListGroups does not tell it */
+    uint64_t digest;                   /* of the response with its commits, which has this version */
+    int fetch_version;
 
     const struct cnk_sync_uncopied *absent; /* topics in which it has a commit, and the round lacks the partition */
     const char *awaited_copy;               /* an uncopied topic for which its due commits wait */
@@ -165,7 +176,7 @@ struct cnk_sync {
     cnk_sync_round round;
     cnk_sync_promotion promotion;
     cnk_comparison comparison;
-    cnk_writer groups; /* for the status: objects in JSON */
+    cnk_writer groups; /* for the status: the verdicts of sync_look.h */
     cnk_writer moved;  /* for a forced promotion: a topic, a moved group and their difference, as texts, and so on */
 
     struct cnk_sync_snapshot *history[CNK_SYNC_SNAPSHOTS]; /* each may be NULL */

@@ -69,7 +69,7 @@ static void limit_next(flush *f) {
 
 static void survey(flush *f, cnk_link_verb verb, cnk_service_step *next) {
     cnk_link_survey_end(&f->survey);
-    f->survey = (cnk_link_survey){.command = {.verb = verb, .link = f->call->topic}};
+    f->survey = (cnk_link_survey){.command = {.verb = verb, .link = f->call->topic, .omits_groups = true}};
     limit_next(f);
     cnk_link_survey_run(&f->task, f->call->rt->links, &f->survey, next);
 }

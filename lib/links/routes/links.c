@@ -63,6 +63,7 @@ static link_request *prepare(cnk_api_call *call) {
     link_request *q = (link_request *)call;
     q->links = call->rt->links;
     q->survey.command.link = call->name[0] ? call->name : NULL;
+    q->survey.command.omits_groups = true;
     q->brokers = (cnk_alter_topic){.broker = true, .settings = q->settings, .changes = q->changes};
     q->topics = cnk_http_arg_string(&call->arguments, "topics");
     return q;
@@ -120,6 +121,7 @@ static void put_status(cnk_service_task *task) {
 
 static int status_begin(link_request *q) {
     if (q->topics[0]) q->survey.command.topics = q->topics;
+    q->survey.command.omits_groups = false;
     return survey(q, put_status);
 }
 
