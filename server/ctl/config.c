@@ -7,6 +7,7 @@
 #include "admin.h"
 #include "child.h"
 #include "client.h"
+#include "link.h"
 #include "options.h"
 #include "print.h"
 #include "retention.h"
@@ -129,6 +130,7 @@ static int change(const ctl *c, bool set) {
 
     const char *letters = replaced_letter_topic(&s);
     ctl_settings_change(s.resource, s.name, s.words, s.count, set);
+    if (s.resource == CTL_RESOURCE_TOPIC) ctl_link_warn_of_undo(c, s.name, s.words, s.count);
     if (*letters)
         ctl_note("any letters in %s are not counted or retried until the group names that topic again", letters);
 

@@ -263,6 +263,35 @@ void ctl_link_warn_of_return(const ctl *c, const chronik_config *node, const cha
     cnk_arena_free(&arena);
 }
 
+static bool is_managed(const cnk_json_value *link, cnk_text option) {
+    for (const cnk_json_value *managed = first_of(link, "managed_options"); managed; managed = managed->next)
+        if (cnk_text_is(option, element_text(managed))) return true;
+    return false;
+}
+
+void ctl_link_warn_of_undo(const ctl *c, const char *topic, char *const *words, int count) {
+    const char *body = try_status(c, NULL, topic);
+    const cnk_json_value *json = NULL, *link = NULL;
+    cnk_arena arena;
+    cnk_arena_init(&arena, ARENA_CHUNK_BYTES, 0);
+
+    if (body && cnk_json_tree(body, strlen(body), &arena, NULL, &json) == 0) link = first_of(json, "links");
+    while (link && !first_of(link, "managed_options")) link = link->next;
+
+    for (int i = 0; link && i < count; i++) {
+        const cnk_text option = {words[i], strcspn(words[i], "=")};
+        if (!is_managed(link, option)) continue;
+
+        const char *name = text_of(link, "link");
+        const char *remedy = ctl_text(", or for all its mirrors: chronik-ctl link set %s " TOPIC_PREFIX "%s%s", name,
+                                      words[i], words[i][option.len] ? "" : "=VALUE");
+        ctl_note(
+            "%s is a mirror, and the link %s can undo this change of %.*s within seconds. Change it at the source%s",
+            topic, name, (int)option.len, option.p, strcmp(topic, "_schemas") == 0 ? "" : remedy);
+    }
+    cnk_arena_free(&arena);
+}
+
 /* ---- changes -------------------------------------------------------------------------------------------------------- */
 
 /* Returns a topic option's value without its unit. It asks if the option may delete copied records. */

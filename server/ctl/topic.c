@@ -283,6 +283,7 @@ int ctl_topic_alter(const ctl *c) {
     if (replicas) return ctl_partition_replicate(c, &found.topics[0], replicas);
     ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
+    if (count) ctl_link_warn_of_undo(c, found.topics[0].name, options, count);
     if (partitions) add_partitions(&found.topics[0], partitions);
     ctl_done("changed topic %s%s", found.topics[0].name,
              partitions ? ". Keys move, and their new records and tombstones do not replace the old ones." : "");

@@ -14,6 +14,7 @@
 #include "links/link/bugs.h"
 #include "links/link/frozen_acls.h"
 #include "platform/base/ascii.h"
+#include "platform/base/json_writer.h"
 #include "platform/base/parts.h"
 #include "replication/meta/promotion.h"
 #include "replication/meta/view_topic.h"
@@ -145,14 +146,19 @@ static bool is_archives_own(const cnk_meta_topic *archive, const char *name, con
     return strncmp(name, "retention.", strlen("retention.")) == 0;
 }
 
+static bool is_set_by_link(const cnk_link_settings *s, const char *name) {
+    for (size_t i = 0; i < s->topic_option_count; i++)
+        if (strcmp(s->topic_options[i].name, name) == 0) return true;
+    return false;
+}
+
 discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *copy, const char *name,
                                     const char *value) {
     const cnk_link_settings *s = &link->settings;
     const bool is_schemas = copy && strcmp(copy->name, FOLLOW_SCHEMAS) == 0;
     const bool is_archive = counts_as_archive(link, copy, is_schemas);
 
-    for (size_t i = 0; copy && !is_schemas && i < s->topic_option_count; i++)
-        if (strcmp(s->topic_options[i].name, name) == 0) return DISCOVER_CHOSEN;
+    if (copy && !is_schemas && is_set_by_link(s, name)) return DISCOVER_CHOSEN;
     if (copy && is_archive && is_archives_own(copy, name, value)) return DISCOVER_CHOSEN;
 
     const struct copied_option *option = copied;
@@ -164,6 +170,34 @@ discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *
 
     const bool is_set_here = copy && cnk_meta_topic_config(copy, name);
     return is_set_here || (is_archive && (option->flags & STORAGE)) ? DISCOVER_LOCAL : DISCOVER_IF_SET;
+}
+
+/* An archive chooses its own retention, unless the link does, and takes the source's policy only to stop compacting. */
+static bool is_managed(const cnk_link *link, const cnk_meta_topic *copy, const struct copied_option *option,
+                       bool is_archive) {
+    if (option->flags & IF_SET) return was_copied(copy, option->name);
+    if (is_archive && strcmp(option->name, POLICY) == 0) return copy->settings.compact;
+    if (!is_archive || strncmp(option->name, "retention.", strlen("retention.")) != 0) return true;
+
+    return strcmp(copy->name, FOLLOW_SCHEMAS) == 0 || cnk_follow_mark_has_retention(&link->settings);
+}
+
+void cnk_discover_put_managed(const cnk_link *link, const char *topic, cnk_writer *json) {
+    const cnk_link_settings *s = &link->settings;
+    const cnk_meta_topic *copy = cnk_meta_topic_by_name(link->shard->image, topic, strlen(topic));
+    if (!copy || copy->settings.link != CNK_TOPIC_FOLLOWING || strcmp(cnk_meta_link_of(copy), link->name) != 0) return;
+    if (!cnk_follow_mark_is_matched(topic, s)) return;
+
+    const bool is_schemas = strcmp(topic, FOLLOW_SCHEMAS) == 0;
+    const bool is_archive = counts_as_archive(link, copy, is_schemas);
+
+    cnk_json_array(json, "managed_options");
+    for (size_t i = 0; !is_schemas && i < s->topic_option_count; i++)
+        cnk_json_string(json, NULL, s->topic_options[i].name);
+    for (const struct copied_option *option = copied; option < copied + COPIED; option++)
+        if ((is_schemas || !is_set_by_link(s, option->name)) && is_managed(link, copy, option, is_archive))
+            cnk_json_string(json, NULL, option->name);
+    cnk_json_array_end(json);
 }
 
 /* ---- settings ------------------------------------------------------------------------------------------------------- */

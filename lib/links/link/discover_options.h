@@ -49,6 +49,8 @@ discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *
 bool cnk_discover_is_copy(const cnk_link *link, const cnk_meta_topic *topic, const cnk_uuid *id);
 /* Lists the options and marks of a new copy, or those that an existing one has to change. */
 void cnk_discover_options(discover_options *o, const cnk_describe_configs_response_describe_configs_result *source);
+/* Writes the member "managed_options" if the link follows into this topic: the options whose changes here it undoes. */
+void cnk_discover_put_managed(const cnk_link *link, const char *topic, cnk_writer *json);
 /* Returns a copy of the text with a NUL, or NULL without memory. */
 const char *cnk_discover_keep(cnk_arena *arena, cnk_text text);
 

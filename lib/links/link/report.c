@@ -22,6 +22,7 @@
 #include "broker/shard/messages.h"
 #include "broker/shard/op_peers.h"
 #include "links/link/commands.h"
+#include "links/link/discover_options.h"
 #include "links/link/frame.h"
 #include "links/link/sync_look.h"
 #include "platform/base/json_writer.h"
@@ -231,16 +232,17 @@ static bool describes(const collection *c, const link_local *local) {
 
 static void describe_link(collection *c, const link_local *local, const cnk_sync_look *look) {
     const char *name = local->link.name;
+    const char *topic = c->command.topics && !strpbrk(c->command.topics, "*!, ") ? c->command.topics : NULL;
     if (!describes(c, local)) return;
     cnk_link_settings_put(local, &c->json);
-    if (c->command.topics && !strpbrk(c->command.topics, "*!, "))
-        cnk_json_bool(&c->json, "follows_topic", cnk_link_matches(local->link.settings.follow, c->command.topics));
+    if (topic) cnk_json_bool(&c->json, "follows_topic", cnk_link_matches(local->link.settings.follow, topic));
     char digest[9];
     snprintf(digest, sizeof digest, "%08x", (unsigned)cnk_link_settings_digest(local));
     add_json(c, CNK_LINK_FACT_NODE, name, digest);
     const char *obstacle = cnk_links_obstacle(c->links);
     if (obstacle) add_warning(c, local, obstacle);
     cnk_link_settings_warn(local, add_warning, c);
+    if (topic && local->shared->duties[LINK_DISCOVERY].ops) cnk_discover_put_managed(&local->link, topic, &c->json);
     if (local->shared->duties[LINK_PROMOTION].ops) cnk_sync_look_put(look, &c->json);
     for (const link_duty *d = local->shared->duties; d < local->shared->duties + LINK_DUTIES; d++) {
         if (!d->ops) continue;

@@ -137,9 +137,10 @@ static const type answers[] = {
     {"LinkNote", "subject:string reason:string repeats?:boolean"},
     {"LinkGroup", "group:string state:string reason:string"},
     {"LinkDifference", "name:string blocks:boolean accepted:boolean reason:string cause_id?:string"},
-    {"Link", "link:string direction:string|null paused?:boolean options:string{} warnings:string[] notes:LinkNote[] "
-             "follows_topic?:boolean compared_ms_ago?:integer|null differences?:LinkDifference[] "
-             "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null state:string"},
+    {"Link",
+     "link:string direction:string|null paused?:boolean options:string{} warnings:string[] notes:LinkNote[] "
+     "follows_topic?:boolean managed_options?:string[] compared_ms_ago?:integer|null differences?:LinkDifference[] "
+     "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null state:string"},
     {"Links", "links:Link[] silent_nodes:integer[]"},
     {"LinkRemoval", "released:string[] unsent:integer|null read_only:string[]"},
     {"LinkOutcome", "topic:string partition:integer changed:boolean outcome:string"},
