@@ -96,7 +96,7 @@ static void apply_request(cnk_registry_image *draft, cnk_registry_request *q, ch
     const uint64_t skipped = draft->skipped;
     cnk_log_batch_reader reader = {0};
     cnk_log_batch_reader_set(&reader, &batch, 1, 0, INT64_MAX);
-    CNK_ASSERT(cnk_registry_records_apply(draft, &reader, 0) > 0 && draft->skipped == skipped && !draft->foreign);
+    CNK_ASSERT(cnk_registry_records_apply(draft, &reader, NULL) > 0 && draft->skipped == skipped && !draft->foreign);
     cnk_log_batch_reader_free(&reader);
 }
 

@@ -18,7 +18,7 @@
 #include "replication/meta/foreign_schemas.h"
 #include "replication/meta/promotion.h"
 
-enum { LOOK_MS = 100, LEADERS_MS = 3000 };
+enum { LOOK_MS = 100, LEADERS_MS = 3000, MARKS_MAX = 3 };
 
 static void await_leaders(cnk_sync *s);
 
@@ -357,28 +357,43 @@ static const char *mark_of(cnk_sync *s, const cnk_sync_topic *t) {
     return text;
 }
 
+/* Returns the value of CNK_LINK_MARK_SCHEMAS_END, or "" if the topics get none. After NULL, the round is given up. */
+static const char *schemas_end_of(cnk_sync *s) {
+    const cnk_sync_partition *p = cnk_sync_partition_of(s, cnk_text_of(FOLLOW_SCHEMAS), 0);
+    char text[sizeof "-9223372036854775808"];
+    if (p == NULL || !p->topic->follows || p->topic->ordered || p->error != 0) return "";
+
+    snprintf(text, sizeof text, "%lld", (long long)p->end);
+    return cnk_sync_copy(s, cnk_text_of(text));
+}
+
 static void mark_topics(cnk_sync *s) {
-    static const uint8_t set[] = {CNK_CHANGE_SET, CNK_CHANGE_SET};
+    static const uint8_t set[MARKS_MAX] = {CNK_CHANGE_SET, CNK_CHANGE_SET, CNK_CHANGE_SET};
     const cnk_sync_round *r = &s->round;
     cnk_alter_topic *items = cnk_sync_array(s, r->topic_count, sizeof *items);
-    cnk_topic_setting *marks = items ? cnk_sync_array(s, 2 * r->topic_count, sizeof *marks) : NULL;
+    cnk_topic_setting *marks = items ? cnk_sync_array(s, MARKS_MAX * r->topic_count, sizeof *marks) : NULL;
+    const char *schemas_end = marks ? schemas_end_of(s) : NULL;
     size_t n = 0;
-    if (marks == NULL) return;
+    if (schemas_end == NULL) return;
 
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
         if (!is_due(t)) continue;
         const char *mark = mark_of(s, t);
         if (mark == NULL) return;
 
-        const bool is_foreign = r->has_foreign_schemas || cnk_meta_has_foreign_schemas(r->image, t->meta);
-        marks[2 * n] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(mark)};
-        marks[2 * n + 1] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_FOREIGN_SCHEMAS), cnk_text_of("true")};
-        items[n] = (cnk_alter_topic){.name = cnk_text_of(t->meta->name),
-                                     .view_id = t->meta->id,
-                                     .settings = &marks[2 * n],
-                                     .changes = set,
-                                     .setting_count = is_foreign ? 2 : 1};
-        n++;
+        cnk_topic_setting *own = &marks[MARKS_MAX * n];
+        size_t count = 0;
+        own[count++] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(mark)};
+        if (r->has_foreign_schemas || cnk_meta_has_foreign_schemas(r->image, t->meta))
+            own[count++] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_FOREIGN_SCHEMAS), cnk_text_of("true")};
+        if (schemas_end[0])
+            own[count++] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_SCHEMAS_END), cnk_text_of(schemas_end)};
+
+        items[n++] = (cnk_alter_topic){.name = cnk_text_of(t->meta->name),
+                                       .view_id = t->meta->id,
+                                       .settings = own,
+                                       .changes = set,
+                                       .setting_count = count};
     }
     s->op.alter =
         (cnk_alter_configs){.context = &s->context, .timeout_ms = CNK_SYNC_CALL_MS, .topics = items, .topic_count = n};

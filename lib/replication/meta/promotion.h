@@ -5,6 +5,9 @@
 
 #include "replication/meta/link_topic.h"
 
+/* The end of _schemas at the topic's promotion, if the link still followed that afterwards. */
+#define CNK_LINK_MARK_SCHEMAS_END "link.schemas.end"
+
 typedef struct cnk_meta_promotion {
     bool forced;
     int64_t time_ms;     /* Unix time */

@@ -5,6 +5,7 @@
  *
  * A round goes on from the last image. It reads the whole topic instead
  *   - under a new leader, whose log may differ after an unclean recovery;
+ *   - after a promotion or a topic's deletion has changed what an archive keeps;
  *   - if offsets are missing, because compaction may have dropped a tombstone that this node never saw.
  * Compaction may also drop a record behind that pass and its tombstone ahead of it. So a round that outlasts the tombstones
  * repeats the pass until it meets no new gap.
@@ -70,6 +71,7 @@ static void finish(cnk_registry *r, int error) {
     if (r->round.leader_error) error = r->round.leader_error;
     if (error) r->load_failures++;
     cnk_registry_image_unref(r->round.draft);
+    cnk_meta_image_unref(r->round.metadata);
     for (cnk_list *link; (link = cnk_list_pop_front(&r->served));) {
         cnk_registry_sync *sync = CNK_CONTAINER(link, cnk_registry_sync, link);
         sync->error = r->stopping ? CHRONIK_ESHUTDOWN : error;
@@ -112,7 +114,11 @@ static void on_listed(cnk_service_task *t) {
     } else if (round->end.route.topic.p) { /* this node has just heard of the topic */
         list(r);
     } else {
-        const bool same_log = r->image && r->epoch == round->end.offset_epoch && r->image->end <= round->end.offset;
+        round->metadata = cnk_meta_image_ref(cnk_shard_image(r->shard));
+        round->archive = cnk_registry_archive_of(round->metadata);
+
+        const bool same_log = r->image && r->epoch == round->end.offset_epoch && r->image->end <= round->end.offset &&
+                              r->archive_digest == round->archive.digest;
         round->base = same_log ? r->image : NULL;
         round->offset = same_log ? r->image->end : 0;
         if (same_log && round->offset == round->end.offset)
@@ -146,10 +152,10 @@ static void list(cnk_registry *r) {
     }
 }
 
-static int64_t read_part(cnk_registry_image *draft, cnk_service_scan *fetch, int64_t archive_end) {
+static int64_t read_part(cnk_registry_image *draft, cnk_service_scan *fetch, const cnk_registry_archive *archive) {
     if (fetch->deleted) draft->end = fetch->next;
     if (fetch->part.error || fetch->part.slice_count == 0) return fetch->error;
-    return cnk_registry_records_apply(draft, &fetch->batches, archive_end);
+    return cnk_registry_records_apply(draft, &fetch->batches, archive);
 }
 
 static int read_anew(registry_round *round) {
@@ -164,7 +170,7 @@ static int read_anew(registry_round *round) {
 static int apply(cnk_service_task *t) {
     registry_round *round = &registry_of(t)->round;
     if (!round->draft && cnk_registry_draft_new(round->base, &round->draft)) return CHRONIK_ENOMEM;
-    const int64_t count = read_part(round->draft, &round->fetch, round->archive_end), end = round->draft->end;
+    const int64_t count = read_part(round->draft, &round->fetch, &round->archive), end = round->draft->end;
     if (count < 0) return (int)count;
 
     round->missing += end - round->offset - count;
@@ -191,6 +197,7 @@ static void on_applied(cnk_service_task *t) {
     if (!t->error) {
         round->draft->topic_id = round->end.route.topic_id;
         r->epoch = round->leader_error ? NO_EPOCH : round->end.offset_epoch;
+        r->archive_digest = round->archive.digest;
         publish(r, cnk_registry_image_ref(round->draft));
     }
     finish(r, t->error);
@@ -200,7 +207,6 @@ static void on_fetched(cnk_service_task *t) {
     cnk_registry *r = registry_of(t);
     const cnk_meta_topic *topic = cnk_registry_topic(r);
     const int64_t taken_ms = (int64_t)(cnk_registry_time_ns(r, 0) - r->round.asked_ns) / 1000000;
-    r->round.archive_end = cnk_registry_archive_end(topic);
     r->round.outlasts_tombstones |= topic && taken_ms >= topic->settings.delete_retention_ms;
 
     if (t->refused)

@@ -83,6 +83,7 @@ typedef struct entry {
     int64_t offset, time_ms;
     cnk_arena *scratch;
     bool archives; /* it comes from the source of an archive */
+    bool keeps;    /* and it is about the subject of a promoted topic */
 } entry;
 
 static void note_id(cnk_registry_image *draft, int32_t id) {
@@ -92,6 +93,18 @@ static void note_id(cnk_registry_image *draft, int32_t id) {
 static void note_purge(cnk_registry_image *draft, const char *subject, int64_t time_ms) {
     int64_t *purged_ms = &draft->purged_ms[cnk_registry_purge_slot(subject)];
     if (time_ms > *purged_ms) *purged_ms = time_ms;
+}
+
+/* The source begins a subject anew after its permanent deletion. Then the kept versions from that number on must yield. */
+static int archive_replaced(cnk_registry_image *draft, const cnk_registry_version *v) {
+    const cnk_registry_version *old = cnk_registry_by_subject(draft, v->subject, v->version);
+    if (!old || old->id == v->id) return 0;
+
+    for (;;) {
+        const cnk_registry_range all = cnk_registry_versions(draft, v->subject);
+        if (all.count == 0 || all.at[all.count - 1]->version < v->version) return 0;
+        if (cnk_registry_archive_version(draft, all.at[all.count - 1]) != 0) return CHRONIK_ENOMEM;
+    }
 }
 
 static int apply_schema(cnk_registry_image *draft, const entry *e) {
@@ -116,6 +129,7 @@ static int apply_schema(cnk_registry_image *draft, const entry *e) {
     v.moved = !e->own || e->own->value_len > 0;
     v.version = number;
     v.offset = e->offset;
+    if (e->keeps && archive_replaced(draft, &v) != 0) return CHRONIK_ENOMEM;
     return cnk_registry_draft_put(draft, &v);
 }
 
@@ -236,7 +250,21 @@ static int note_key(cnk_registry_image *draft, const chronik_record *r, const en
     return rc;
 }
 
-static int apply(cnk_registry_image *draft, const chronik_record *r, bool archives, cnk_arena *scratch) {
+/* Returns whether the record deletes a live version of its subject, or the subject's configuration. */
+static bool is_deletion(const cnk_registry_image *draft, const entry *e, const char *type) {
+    if (strcmp(type, "DELETE_SUBJECT") == 0) return e->value != NULL;
+    if (strcmp(type, "CONFIG") == 0) return e->value == NULL;
+
+    const int32_t number = cnk_registry_member_number(e->key, "version");
+    const cnk_registry_version *old = number > 0 ? cnk_registry_by_subject(draft, e->subject, number) : NULL;
+    if (strcmp(type, "SCHEMA") != 0 || !old || old->deleted) return false;
+
+    const cnk_json_value *deleted = cnk_json_member(e->value, "deleted");
+    return !e->value || (deleted && deleted->type == CNK_JSON_TRUE);
+}
+
+static int apply(cnk_registry_image *draft, const chronik_record *r, const cnk_registry_archive *archive,
+                 cnk_arena *scratch) {
     static const struct {
         const char *name;
         int (*apply)(cnk_registry_image *draft, const entry *e);
@@ -248,26 +276,31 @@ static int apply(cnk_registry_image *draft, const chronik_record *r, bool archiv
                  {"CLEAR_SUBJECT", apply_clearing, false},
                  {"CONTEXT", apply_context, false},
                  {"NOOP", apply_noop, false}};
-    entry e = {.offset = r->offset, .time_ms = r->timestamp_ms, .scratch = scratch, .archives = archives};
+    entry e = {.offset = r->offset, .time_ms = r->timestamp_ms, .scratch = scratch};
     if (!r->key || r->key_len + r->value_len > CNK_REGISTRY_BATCH_BYTES_MAX) return CHRONIK_EINVAL;
     int rc = cnk_json_tree(r->key, r->key_len, scratch, NULL, &e.key);
     /* Karapace's tombstones may be empty instead of null. */
     if (rc == 0 && r->value_len > 0) rc = cnk_json_tree(r->value, r->value_len, scratch, NULL, &e.value);
     if (rc) return rc;
     e.subject = cnk_registry_plain(cnk_registry_member_text(e.key, "subject"));
+    e.archives = archive && r->offset < archive->end;
+    e.keeps = archive && cnk_registry_archive_keeps(archive, e.subject, r->offset);
     for (size_t i = 0; i < r->header_count; i++)
         if (cnk_text_is((cnk_text){r->headers[i].name, r->headers[i].name_len}, OWN_HEADER)) e.own = &r->headers[i];
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
         if (strcmp(cnk_registry_member_text(e.key, "keytype"), types[i].name) != 0) continue;
         draft->foreign = !e.own;
+        if (e.keeps && is_deletion(draft, &e, types[i].name)) return 0;
+
         rc = types[i].apply(draft, &e);
         return rc || !types[i].has_tombstones ? rc : note_key(draft, r, &e, types[i].name);
     }
     return CHRONIK_EINVAL;
 }
 
-static int apply_or_skip(cnk_registry_image *draft, const chronik_record *record, bool archives, cnk_arena *scratch) {
-    const int rc = apply(draft, record, archives, scratch);
+static int apply_or_skip(cnk_registry_image *draft, const chronik_record *record, const cnk_registry_archive *archive,
+                         cnk_arena *scratch) {
+    const int rc = apply(draft, record, archive, scratch);
     cnk_arena_reset(scratch);
     if (rc == CHRONIK_ENOMEM) return rc;
     draft->skipped += rc != 0;
@@ -276,17 +309,18 @@ static int apply_or_skip(cnk_registry_image *draft, const chronik_record *record
 }
 
 int cnk_registry_record_apply(cnk_registry_image *draft, const chronik_record *record, cnk_arena *scratch) {
-    return apply_or_skip(draft, record, false, scratch);
+    return apply_or_skip(draft, record, NULL, scratch);
 }
 
-int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader, int64_t archive_end) {
+int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader,
+                                   const cnk_registry_archive *archive) {
     chronik_record record = CHRONIK_RECORD_INIT;
     cnk_arena scratch;
     int64_t count = 0;
     int rc;
     cnk_arena_init(&scratch, CNK_REGISTRY_ARENA_CHUNK_BYTES, 0);
     while ((rc = cnk_log_batch_reader_record(reader, &record, &draft->end)) == 1 &&
-           (rc = apply_or_skip(draft, &record, record.offset < archive_end, &scratch)) == 0)
+           (rc = apply_or_skip(draft, &record, archive, &scratch)) == 0)
         count++;
     cnk_arena_free(&scratch);
     return rc ? rc : count;

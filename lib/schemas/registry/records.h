@@ -7,6 +7,8 @@
 
 #define CNK_REGISTRY_BATCH_BYTES_MAX 8388608
 
+struct cnk_registry_archive;
+
 /* The constant with this name, in any case; NULL: there is none. */
 const char *cnk_registry_level_named(const char *name);
 const char *cnk_registry_mode_named(const char *name);
@@ -14,9 +16,10 @@ const char *cnk_registry_member_flag(const cnk_json_value *object, const char *n
 
 /* Applies a record, or counts it as skipped. `scratch` is reset. 0 or ENOMEM. */
 int cnk_registry_record_apply(cnk_registry_image *draft, const chronik_record *record, cnk_arena *scratch);
-/* Applies all records of the reader, and moves the draft's end. Returns their number, or an error.
- * `archive_end` is cnk_registry_archive_end's. */
-int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader, int64_t archive_end);
+/* Applies all records of the reader, and moves the draft's end. Returns their number, or an error. `archive` may be
+ * NULL. */
+int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader,
+                                   const struct cnk_registry_archive *archive);
 
 /* The records of one change. They form one batch, so they are committed together. */
 typedef struct cnk_registry_change {

@@ -7,6 +7,7 @@
 #include "broker/service/task.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/op_shard.h"
+#include "schemas/registry/archive.h"
 #include "schemas/registry/registry.h"
 
 typedef struct registry_round { /* load.c's */
@@ -20,7 +21,9 @@ typedef struct registry_round { /* load.c's */
     cnk_service_scan fetch;
     const cnk_registry_image *base; /* NULL: the round reads the whole topic */
     cnk_registry_image *draft;
-    int64_t offset, archive_end;
+    cnk_meta_image *metadata; /* a reference, for `archive` */
+    cnk_registry_archive archive;
+    int64_t offset;
     int64_t missing, missing_before; /* offsets without a record in this pass over the topic, and in the last */
     bool outlasts_tombstones;        /* the round has taken longer than delete.retention.ms */
     int idle;                        /* fetches in a row that brought nothing */
@@ -37,7 +40,8 @@ struct cnk_registry {
 
     pthread_mutex_t mutex; /* the shard takes it to change `image`, and other threads to read it */
     cnk_registry_image *image;
-    int32_t epoch; /* of the leader that the image was read from */
+    int32_t epoch;           /* of the leader that the image was read from */
+    uint64_t archive_digest; /* under which it was read */
     registry_round round;
     cnk_list served, waiting; /* the syncs of this round, and of the next */
 
