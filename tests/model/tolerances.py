@@ -37,7 +37,7 @@ TOLERANCES = KNOWN | {
     'backlog_stays': ('chronik-links.7', 'DeleteRecords spare them, and their topic cannot be deleted.'),
     'forwarded_twice': (
         'chronik-links.7',
-        'Records can be duplicated if a receipt is gone, or if you clone or restore',
+        'Records can be duplicated if that fails too, or if you clone or restore',
     ),
     # Disks and backups
     'disk_is_full': ('chronik-problems.7', 'Producers get `KAFKA_STORAGE_ERROR` and retry.'),
