@@ -335,19 +335,21 @@ def fit_the_topic(d, hq):
             assert not warns or (warning in reason and edge.says(warning)), reason
 
 
+def delete_receipts(hq):
+    until(lambda: is_stable(hq.address, RECEIPTS), 'the receipt is not committed')
+    with contextlib.closing(raw.Connection(hq.address, PATIENCE_S)) as c:
+        assert call(c, 'DeleteTopics', 1, TopicNames=[RECEIPTS], TimeoutMs=60000)['Responses'][0]['ErrorCode'] == 0
+        until(lambda: RECEIPTS not in c.metadata(create=False)[1], 'the receipts stay')
+
+
 def lose_the_receipts(d, hq):
     with Cutter(hq.address) as line, Edge(d, line.address, 'receiptless') as edge:
-        for times in (1, 2):  # the second receipt is at offset 0 or near it, as in the next new log
+        for _ in range(2):  # the second receipt is at offset 0 or near it, as in the next new log
             leave_in_doubt(edge, line, committed=True)
-            until(lambda: is_stable(hq.address, RECEIPTS), 'the receipt is not committed')
-            with contextlib.closing(raw.Connection(hq.address, PATIENCE_S)) as c:
-                assert (
-                    call(c, 'DeleteTopics', 1, TopicNames=[RECEIPTS], TimeoutMs=60000)['Responses'][0]['ErrorCode'] == 0
-                )
-                until(lambda: RECEIPTS not in c.metadata(create=False)[1], 'the receipts stay')
+            delete_receipts(hq)
             line.up = True
-            check(hq, edge, doubles=5 * times)
-            assert edge.total('resent') == 5 * times
+            check(hq, edge)
+            assert edge.total('resent') == 0
 
 
 def clone(d, hq):

@@ -1,6 +1,7 @@
 """The comparison of both sides, and what a copy keeps: options, schemas and ACLs."""
 
 import contextlib
+import re
 import threading
 
 import pytest
@@ -110,6 +111,19 @@ def test_guards_are_copied_or_block(d, source):
         assert Side(b.kafka).produce('t', b'junk')[0] == INVALID_RECORD
 
 
+def test_a_change_that_the_link_undoes_gets_a_warning(d, source):
+    run(source, 'topic create t -p 1 -c search.order=score')
+    with follower(d, source, topic_flush_ms=5) as (b, link):
+        link.reaches('following', 't')
+        said = run(b, 'config set t segment.ms=2h search.order=newest flush.ms=6 retention.ms=30d undo.ms=1h -y')
+        assert re.findall(r'link set old topic\.([\w.]+)=', said) == ['segment.ms', 'search.order', 'flush.ms']
+        assert 'topic.segment.ms=VALUE' in run(b, 'config unset t segment.ms -y')
+        assert 'can undo' in run(b, 'topic alter t -c max.message.bytes=5000')
+
+        promote(link, 't', 'is promoted', force=True)
+        assert 'can undo' not in run(b, 'config set t segment.ms=2h -y')
+
+
 def test_an_archive_stops_compacting_with_its_source(d, source):
     run(source, 'topic create t -p 1 -c cleanup.policy=compact')
     with follower(d, source) as (b, link):
@@ -149,6 +163,20 @@ def test_an_archive_keeps_deleted_schemas(d, source):
 
         registry(b, 'DELETE /registry/subjects/_archived.t-value?permanent=true')
         assert ask(b, f'GET /registry/schemas/ids/{used}', ADMIN)[0] == 404
+
+
+def test_a_topic_that_is_promoted_by_force_keeps_its_subject(d, source):
+    register(source, 'first-value', 'cents')
+    links.fill(source, 'first', 1)
+    with follower(d, source, follow='first') as (b, link):
+        link.reaches('following', 'first')
+        link.caught_up('_schemas', {0: 1})
+        promote(link, 'first,!_schemas', 'is promoted', force=True)
+
+        registry(source, 'DELETE /registry/subjects/first-value')
+        register(source, 'later', 'euros')
+        until(lambda: 'later' in registry(b, 'GET /registry/subjects'))
+        assert 'first-value' in registry(b, 'GET /registry/subjects')
 
 
 def test_a_new_topic_under_a_promoted_name(d, source):

@@ -231,6 +231,22 @@ def test_the_last_release_goes_on_from_this_state(d, committed):
         assert edge.total('lost') == edge.total('resent') == 0
 
 
+@single
+def test_0_1_5_reads_a_state_with_a_lost_tail(d):
+    with Target(d) as hq, Edge(d, hq.address) as edge:
+        put_five(edge)
+        ctl(hq.address, 'topic', 'delete', 't', '-y')
+        edge.put([b'later'])
+        edge.reaches('diverged', 'no record from here')
+
+        edge.stop()
+        edge.command[0] = releases.built('19a98ec1')
+        edge.start()
+        edge.reaches('diverged', 'no record from here')
+        edge.link.command('reset', 't', offset=0)
+        check(hq, edge)
+
+
 def test_the_offset_suits_all_partitions_of_the_target(d):
     with Target(d) as hq, Cutter(hq.address) as line:
         hq.create('t', 3)

@@ -3,6 +3,7 @@
 The reference model does not predict a copy, which may lag by any amount. So both sides are read, and compared."""
 
 import json
+import math
 import re
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -15,6 +16,7 @@ from verdicts import Refused
 from lib.waiting import NotYet
 
 GUARDS = {'confluent.value.schema.validation': 'true', 'max.message.bytes': '2000'}
+BROKER_CONFIG, OFFSETS_RETENTION = 4, 'offsets.retention.minutes'
 # Kinds of differences
 SETTINGS = (
     'topic-option',
@@ -22,6 +24,7 @@ SETTINGS = (
     'compaction',
     'retention',
     'group-option',
+    'broker-option',
     'acl',
     'revoked',
     'authorizer',
@@ -60,6 +63,7 @@ class Side:
     schemas: dict
     views: set
     grants: set  # the topics, or '*', that carol may read
+    commit_minutes: float  # so long an idle group keeps its commits
 
     def acls_on(self, *names):
         """Each as (the right that is denied or 'grant', name)."""
@@ -120,7 +124,9 @@ def read_side(s):
     denials, grants = (api.denials(), api.grants()) if s.brokers.users else (None, set())
     views = {view['name'] for view in web.sql('SHOW VIEWS')[0]}
     queue_options = api.options([QUEUE], GROUP_CONFIG)[QUEUE]
-    return Side(read_topics(s), commits, queue_options, denials, subjects, schemas, views, grants)
+    minutes = int(api.options([str(api.node)], BROKER_CONFIG)[str(api.node)][OFFSETS_RETENTION][0])
+    minutes = math.inf if minutes < 0 else minutes
+    return Side(read_topics(s), commits, queue_options, denials, subjects, schemas, views, grants, minutes)
 
 
 def firsts(rows):
@@ -217,6 +223,10 @@ def differences(source, standby, model, local_grants):
             yield Difference(
                 'group-option', QUEUE, (named(QUEUE), named(option)), option == 'share.isolation.level', topic
             )
+
+    if standby.commit_minutes < source.commit_minutes:
+        for topic in sorted(source.topics.keys() & standby.topics.keys()):
+            yield Difference('broker-option', OFFSETS_RETENTION, (re.escape(OFFSETS_RETENTION),), True, topic)
 
     if source.denials is not None and standby.denials is None:
         yield from (Difference('authorizer', 'ACL', ('enforce|authorizer',), True, topic) for topic in standby.topics)

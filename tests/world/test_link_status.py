@@ -2,8 +2,12 @@
 
 import time
 
+import pytest
 from operations.linking import Link, connect, restart_with
+from operations.topics import id_text
+from reference import KEYS, Topic
 from sequence import Sequence, scene
+from verdicts import Refused
 
 from lib import until
 
@@ -63,6 +67,19 @@ def test_a_group_without_members_is_active_while_it_commits(s):
     until(lambda: commit(s, next(s.numbers), 't2') or promote(link)[0])
     assert link.owner.admin('kafka').commits('g')['t1', 0] == 15
     until(lambda: line(link).startswith('ready'))
+
+
+@scene()
+def test_ready_rests_on_a_look_after_the_question(s):
+    link = followed(s)
+    for offset in 2, 3, 4:
+        until(lambda: line(link).startswith('ready'))
+        commit(s, offset)
+        assert not line(link).startswith('ready')
+
+    until(lambda: line(link).startswith('ready'))
+    s.brokers.pause(1)
+    assert line(link).startswith('waiting. The source has not confirmed')
 
 
 def check_late_commit(s, link):
@@ -135,6 +152,61 @@ def test_housekeeping_and_a_clusters_defaults_are_no_problem(s):
     assert causes['min.insync.replicas:t1'] == causes['min.insync.replicas:t2'] != causes['commits:g']
 
 
+@scene()
+def test_broker_options_that_keep_less_are_differences(s):
+    keeps_more = {'offsets.retention.minutes': 525600, 'log.retention.hours': -1, 'delete.topic.enable': 'false'}
+    s.restart(options=keeps_more | {'producer.id.expiration.ms': 60000})
+    link = followed(s)
+    time.sleep(30)
+
+    assert {d['name']: d['blocks'] for d in link.status()['differences'] if not d['accepted']} == {
+        'broker:offsets.retention.minutes': True,
+        'broker:log.retention.ms': False,
+        'broker:delete.topic.enable': False,
+    }
+    with pytest.raises(Refused, match='525600 at the source, and 10080 here'):
+        until(lambda: promote(link)[0])
+
+    link.set({'accept': 'broker:offsets.retention.minutes'})
+    time.sleep(30)
+    assert problems(link) == []
+    until(lambda: 'Difference broker:delete.topic.enable' in promote(link)[1])
+
+
+@scene()
+def test_an_edge_resumes_once_its_targets_topic_is_restored(s):
+    def row():
+        return link.status()['partitions'][0]
+
+    def produce(*keys):
+        for key in keys:
+            s.admin('kafka').produce('t1', key, ['x'])
+        until(lambda: row()['lag'] == 0)
+
+    s.create()
+    centre = s.open_other()
+    centre.admin('kafka').create('t1', 3, {'compression.type': 'uncompressed'})
+    link = linked(s, s, centre, {'forward': 't1'})
+    produce(*KEYS, *KEYS)
+
+    for restarts in False, True:
+        topic_id = centre.admin('kafka').topics()['t1'][0]
+        centre.admin('kafka').delete('t1')
+        time.sleep(130)
+        assert row()['state'] == 'diverged'
+        if restarts:
+            s.brokers.stop('kill')
+
+        centre.admin('http').restore('t1', id_text(Topic('t1', [], {}, topic_id)), True, False)
+        if restarts:
+            s.start_nodes()
+        time.sleep(130)
+        assert (row()['state'], row()['lost'], row()['resent']) == ('forwarding', 0, 0)
+        produce('k1')
+
+    assert len(centre.admin('kafka').read('t1')) == 2 * len(KEYS) + 2
+
+
 def fill_backlog(s, full):
     def produce(size):
         s.admin('kafka').produce('t1', 'k1', ['x' * size])
@@ -187,4 +259,14 @@ def test_the_queue_of_a_standby_cluster_is_compared():
         s.produce()
         s.take()
         s.follow_with_cluster(sync='groups')
+        s.standby_status()
+
+
+def test_a_standby_keeps_its_acls_while_its_source_is_empty():
+    with Sequence(seeds=1, fast=True, users=True) as s:
+        s.create()
+        s.grant()
+        s.follow()
+        s.come_back_empty()
+        s.revoke()
         s.standby_status()

@@ -13,6 +13,7 @@ from lib.registry import record
 
 SETTLED_S = 30  # several rounds, and a comparison
 FENCE = 'deny shop WRITE topic first'
+OPEN = {'allow.everyone.if.no.acl.found': 'true'}
 
 
 def fields(text):
@@ -239,11 +240,47 @@ def test_a_denial_of_all_hosts_meets_a_grant_for_one(s):
 
 @scene(users=True)
 def test_a_topic_that_is_open_by_default_is_named(s):
-    w = Waves(s, 'allow eve READ topic second', options={'allow.everyone.if.no.acl.found': 'true'})
+    w = Waves(s, 'allow eve READ topic second', options=OPEN)
     for side in w.old, w.new:
         side.remove('allow bob ALL topic *')
     report = w.promote('*')
     assert 'open:first' in report and 'open:second' not in report
+
+
+@scene(users=True)
+def test_a_mirror_keeps_its_acls_when_its_topic_is_retired(s):
+    named, retired = 'allow ann READ topic named', 'allow ann READ topic pre*'
+    shared, revoked = 'allow eve READ topic s*', 'allow eve READ topic second'
+    topics = 'named', 'prefixed', 'shared', 'sealed', 'second'
+    w = Waves(s, named, retired, shared, revoked, 'allow ann READ topic sealed', topics=topics, options=OPEN)
+    for topic in topics[:-1]:
+        w.old.kafka.delete(topic)
+    w.old.remove('allow bob ALL topic *')
+    w.new.remove('allow bob ALL topic *')
+    w.old.remove(named, retired, shared, revoked)
+
+    kept = [named, 'allow ann READ topic prefixed', 'allow eve READ topic shared']
+    assert w.settled(*kept, retired, shared, revoked, 'allow eve READ topic sealed') == kept
+    assert 'acls:kept' in w.differences() and not w.blockers()
+
+    w.new.kafka.delete('named')
+    assert not w.settled(named), 'a later topic of that name would inherit the grant'
+
+
+@scene(users=True)
+def test_a_promotion_names_a_fence_that_came_too_early(s):
+    grants = [f'allow shop WRITE topic {topic}' for topic in ('first', 'second', 'third')]
+    w = Waves(s, *grants, topics=('first', 'second', 'third'))
+    assert 'first is promoted, and takes records.' in w.promote('first')
+
+    w.old.add('deny * WRITE topic second', 'deny shop WRITE topic third')
+    time.sleep(SETTLED_S)
+    report = w.promote('second')
+    assert 'only super users may write' in report and 'DENY WRITE to User:*' in report
+    assert 'takes records' not in report
+
+    report = w.promote('third')
+    assert 'takes records' in report and 'DENY WRITE to User:shop' in report
 
 
 @scene(users=True)
@@ -305,6 +342,43 @@ def test_a_promoted_topic_keeps_the_schemas_of_its_records(s):
         old.ask(f'DELETE /registry/subjects/first-value{query}')
     time.sleep(SETTLED_S)
     assert 'cents' in w.other.admin('http').ask('GET /registry/schemas/ids/1')['schema']
+
+
+@scene(users=True)
+def test_a_promoted_topic_keeps_its_subject(s):
+    def register(subject, field):
+        return s.wait(lambda: old.register(subject, record((field, 'int', 0))), 'no schema is registered')
+
+    def delete(subject, *queries):
+        for query in queries:
+            old.ask(f'DELETE /registry/subjects/{subject}{query}')
+
+    def live():
+        time.sleep(SETTLED_S)
+        return {(v['subject'], v['id']) for v in w.other.admin('http').ask('GET /registry/schemas')}
+
+    old = s.admin('http')
+    for subject in 'first-key', 'first-value', 'first-value', 'first-eu-value', 'second-value':
+        register(subject, f'field{next(s.numbers)}')
+    delete('first-key', '')
+    w = Waves(s)
+    w.promote('first')
+
+    delete('first-value', '/versions/2', '', '?permanent=true')
+    for subject in 'first-eu-value', 'second-value':
+        delete(subject, '')
+    assert live() == {('first-value', 2), ('first-value', 3)}
+    w.other.step('restart', {})
+    assert live() == {('first-value', 2), ('first-value', 3)}
+
+    anew = register('first-value', 'euros')
+    assert live() == {('first-value', anew)} and w.other.admin('http').ask('GET /registry/schemas/ids/2')
+
+    delete('first-value', '')
+    w.promote('*')
+    assert live() == {('first-value', anew)}
+    w.other.admin('http').ask('DELETE /registry/subjects/first-value')
+    assert not live()
 
 
 @scene(users=True)

@@ -23,7 +23,7 @@ enum cnk_link_bug {
     CNK_LINK_BUG_ENDS_EARLY,       /* EndTxn leaves before LINK is committed */
     CNK_LINK_BUG_EPOCH_AFTER_END,  /* EndTxn is repeated when its response is missing, and the epoch goes on */
     CNK_LINK_BUG_EPOCH_AFTER_LOSS, /* the producer and its epoch go on after an abort or a lost connection */
-    CNK_LINK_BUG_EMPTY_DECIDES,    /* an empty response means that the receipt is missing */
+    CNK_LINK_BUG_EMPTY_DECIDES,    /* an empty response means that the receipt and its records are missing */
     CNK_LINK_BUG_ANY_ABORT,        /* the aborted list is matched by producer alone */
     CNK_LINK_BUG_MISSING_IS_SENT,  /* a range counts as sent although its receipt is gone, or is another's batch */
     CNK_LINK_BUG_POSITION_BY_NAME, /* a topic that is made again starts at the position of the earlier one */

@@ -7,6 +7,7 @@ import re
 import time
 from dataclasses import dataclass, field
 
+from interfaces.kafka import ALLOW
 from reference import CLEANED, GUARDED, KEYS, Topic
 from refusals import unless
 from sites import GUARDS, LOSS, SETTINGS, Difference, committed, differences, firsts, messages, named, newest, read_side
@@ -386,6 +387,51 @@ def overtake(s, topic, key):
     s.attempt(lambda: api.trim(topic, kept.partition, kept.offset))
     t.partitions[kept.partition].start = kept.offset
     reconnect(s)
+
+
+def has_noticed(status, topic):
+    notes = {note['subject'] for note in status['notes']}
+    return 'new topics' in notes or any(row['topic'] == topic for row in status['partitions'])
+
+
+@operation('following', weight=2, blames=8)
+def come_back_empty(s):
+    """The source starts without its volume, as another cluster, and gets a topic. Then the operator mounts the volume."""
+
+    def acls():
+        api = link.other.admin('kafka')
+        return s.wait(lambda: (api.acls(None, ALLOW), api.denials()), 'no ACLs are listed') if has_acls else None
+
+    def await_status(condition):
+        s.wait(lambda: check_settled(condition(link.status())), 'a link does not notice another cluster')
+
+    link, files, data = standby_of(s), s.brokers.files, s.brokers.path(1, 'data')
+    given(s.brokers.single and not s.brokers.store and link.works)
+    standby_status(s)
+    given(any(row['state'] == 'following' for row in link.status()['partitions']))
+    has_acls, stray = link.other.brokers.users, f'stray{next(s.numbers)}'
+
+    s.brokers.stop('kill')
+    files.rename(data, s.brokers.path(1, 'volume'))
+    s.start_nodes()
+    await_status(lambda status: any(row['state'] == 'gone' for row in status['partitions']))
+
+    before = acls()
+    s.admin('kafka').create(stray, 1, {})
+    if s.brokers.users:
+        s.admin('kafka').set_grant(stray, True)
+    await_status(lambda status: has_noticed(status, stray))
+    time.sleep(1.5 * SLOWNESS)  # nothing shows a round that changes no ACL
+    demand(acls() == before, 10, 'foreign-acl', "another cluster changes the standby's ACLs", (before, acls()))
+
+    s.brokers.stop('kill')
+    files.remove(data)
+    files.rename(s.brokers.path(1, 'volume'), data)
+    s.start_nodes()
+
+    standby = link.other
+    if stray in s.wait(standby.admin('kafka').topics, 'the standby lists no topics'):
+        s.wait(lambda: standby.admin('kafka').delete(stray), 'a topic is not deleted')
 
 
 @operation('following', weight=3)
