@@ -1,4 +1,4 @@
-"""Known bugs of HTTP. Each test asserts the right behaviour; see chronik-known-issues(7)."""
+"""A known bug of snapshots. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
 import shutil
 from pathlib import Path
