@@ -66,7 +66,8 @@ def groups(text: str) -> Iterator[Group]:
             if group.declarations:
                 yield group
                 group = Group()
-            yield Group(f'{group.comment}\n\n{beside[1].strip()}', [declaration])
+            aligned = re.sub(r'\n +(?![ *])', '\n', beside[1].strip())  # an indent without a star only aligns the lines
+            yield Group(f'{group.comment}\n\n{aligned}', [declaration])
             group, text = Group(), text[beside.end() :]
         else:
             group.declarations.append(declaration)
