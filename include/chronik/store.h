@@ -6,9 +6,8 @@
  * Objects are written whole, never changed, and read in parts. Their keys are valid UTF-8 of 1 to 900 bytes without control
  * characters, and a path: neither "", "." nor ".." stands between their slashes.
  *
- * Threads: each function may be called from any thread, and by several at
- * once. All block, for seconds where a store is far away or has trouble: they belong into jobs. Pointers are borrowed for
- * the call. */
+ * Threads: each function may be called from any thread, and by several at once. All of them block, for seconds if a store
+ * is far away or has trouble, so call them from worker threads. Pointers are borrowed for the call. */
 #ifndef CHRONIK_STORE_H
 #define CHRONIK_STORE_H
 

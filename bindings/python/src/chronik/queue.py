@@ -89,7 +89,8 @@ class QueueCounts(NamedTuple):
 class Queue:
     """A topic and a share group with one `name`, and the topic `dead_letters`. `Node.queue` makes one. It needs no closing.
 
-    A new queue stores its attempts, delays and dead-letter topic for all workers. Later, only `work` stores the given ones.
+    A new queue stores its attempts, delays and dead-letter topic for all workers. An existing queue takes new
+    settings only when `work` starts.
     An unknown setting raises EINVAL. An existing topic whose options could lose jobs raises EINVAL, which names the options to set."""
 
     def __init__(self, node: Node, name: str, **settings: object) -> None:

@@ -66,7 +66,8 @@ pub struct QueueCounts {
 
 impl Node {
     /// Opens a job queue, and creates its topics if they are missing. The options are those of its [workers](Self::worker).
-    /// A new queue stores its attempts, delays and dead-letter topic for all workers. Later, only `work` stores the given ones.
+    /// A new queue stores its attempts, delays and dead-letter topic for all workers. An existing queue takes new
+    /// options only when `work` starts.
     ///
     /// `InvalidArgument`: an option is unknown, or an existing topic could lose jobs. The text names the settings that it needs.
     pub fn queue(&self, name: &str, options: &[(&str, &str)]) -> Result<Queue<'_>> {
