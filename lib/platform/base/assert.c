@@ -12,6 +12,10 @@ typedef void (*assert_handler)(const char *expression, const char *file, int lin
 
 static _Atomic(assert_handler) current_handler;
 
+#ifdef CNK_TEST_HOOKS
+int cnk_invariants_are_off;
+#endif
+
 /* Without a handler the line goes to stderr, as assert(3)'s does: a process that dies without a word helps nobody. */
 static void tell_stderr(const char *expression, const char *file, int line, const char *function) {
     char text[512];

@@ -13,4 +13,13 @@ _Noreturn void cnk_assert_fail(const char *expression, const char *file, int lin
  * thread and may leave by longjmp, for tests; when it returns, the process aborts. */
 CHRONIK_API void chronik_assert_handler_set(void (*handler)(const char *expression, const char *file, int line));
 
+/* CNK_INVARIANTS(call) runs a function that checks a whole structure. Only test builds do so, and a simulation can switch
+ * that off to show that its own model finds a planted bug. */
+#ifdef CNK_TEST_HOOKS
+extern int cnk_invariants_are_off;
+#define CNK_INVARIANTS(call) (cnk_invariants_are_off ? (void)0 : (call))
+#else
+#define CNK_INVARIANTS(call) ((void)sizeof((call), 0))
+#endif
+
 #endif
