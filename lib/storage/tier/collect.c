@@ -111,7 +111,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     if (t->dead_rosters.count > 0 || t->lone_sources.count > 0 || t->space.is_look_due) {
         j->what = t->space.is_look_due ? JOB_LOOK : JOB_ROSTERS;
         t->space.is_look_due = false;
-        t->phase = TIER_COLLECTING;
+        cnk_tier_phase_set(t, TIER_COLLECTING);
         cnk_tier_job_submit(t);
         return true;
     }
@@ -133,7 +133,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     if (j->what == JOB_REWRITE) atomic_store(&t->space.copy_bytes, copy_bytes_of(t, j));
     j->cuts =
         !t->cutting.busy && t->retries == 0 && !cnk_tier_space_is_short(t) && !atomic_load(&t->space.is_reclaiming);
-    t->phase = TIER_COLLECTING;
+    cnk_tier_phase_set(t, TIER_COLLECTING);
     t->aside = j->what != JOB_DELETE;
     cnk_tier_job_submit(t);
     return true;
@@ -148,7 +148,7 @@ static void catalog_done(cnk_tier *t) {
     }
     cnk_tier_job_clear(&t->job);
     t->catalog.due = false;
-    t->phase = TIER_IDLE;
+    cnk_tier_phase_set(t, TIER_IDLE);
     cnk_tier_move(t);
 }
 
@@ -216,6 +216,6 @@ void cnk_tier_collect_done(cnk_tier *t) {
         cnk_tier_pause(t, &why);
         return;
     }
-    t->phase = TIER_IDLE;
+    cnk_tier_phase_set(t, TIER_IDLE);
     cnk_tier_move(t);
 }

@@ -275,7 +275,7 @@ static int submit(cnk_tier *t, enum tier_job_kind what) {
     tier_job *j = &t->job;
     j->what = what;
     if (what != JOB_MAP) j->seq = t->next_seq++;
-    t->phase = TIER_COMPACTING;
+    cnk_tier_phase_set(t, TIER_COMPACTING);
     t->aside = true;
     cnk_tier_job_submit(t);
     return 0;
@@ -353,7 +353,7 @@ void cnk_tier_compact_done(cnk_tier *t) {
     j->made = NULL;
     while (j->old_count > 0) cnk_tier_pack_unuse(t, j->old[--j->old_count]);
     cnk_tier_job_clear(j);
-    t->phase = TIER_IDLE;
+    cnk_tier_phase_set(t, TIER_IDLE);
     if (rc) round_over(t, rc, &why);
     cnk_tier_move(t);
 }

@@ -1,12 +1,6 @@
 /* Converts sealed WAL files into packs, one file at a time, the oldest first. Also decides what the tier does next.
  *
- * States, on the home port's thread:
- *
- *   IDLE ─► WALKING ─► WRITING ─► RELEASING ─► REWRITING ─► IDLE
- *     │       │  └ nothing to write ──────────────►│
- *     │       ▲                       │ entries were left over: walk again
- *     │       └───────────────────────┘
- *     └► COLLECTING, COMPACTING, TAKING ─► IDLE  any failure ─► PAUSED ─ timer ─► IDLE (the file is walked afresh)
+ * A conversion has these phases, on the home port's thread. phase.c has their order.
  *
  *   WALKING    each port lists its streams' committed entries in the file
  *   WRITING    a job writes the pack, until it is durable under its name
@@ -153,7 +147,7 @@ void cnk_tier_enqueue(cnk_tier *t, uint32_t file_seq) {
         note_missed(t, file_seq);
         return;
     }
-    bool busy = t->phase > TIER_IDLE && t->phase < TIER_COLLECTING;
+    bool busy = cnk_tier_converts(t);
     size_t at = t->sealed_count++;
     for (; at > busy && t->sealed[at - 1] > file_seq; at--) t->sealed[at] = t->sealed[at - 1];
     t->sealed[at] = file_seq;
@@ -171,7 +165,7 @@ void cnk_tier_wake(cnk_tier *t, uint64_t delay_ms) {
 void cnk_tier_timer(void *arg) {
     cnk_tier *t = arg;
     t->wake_at_ns = 0;
-    if (t->phase == TIER_PAUSED) t->phase = TIER_IDLE;
+    if (t->phase == TIER_PAUSED) cnk_tier_phase_set(t, TIER_IDLE);
     enqueue_missed(t);
     cnk_tier_move(t);
 }
@@ -180,11 +174,11 @@ void cnk_tier_pause(cnk_tier *t, const chronik_error *why) {
     for (size_t i = 0; i < t->port_count; i++) cnk_pack_list_free(&t->ports[i]->list);
     cnk_tier_streams_forget_dropped(t);
     if (why->code == CHRONIK_ESHUTDOWN) {
-        t->phase = TIER_IDLE;
+        cnk_tier_phase_set(t, TIER_IDLE);
         cnk_tier_move(t);
         return;
     }
-    t->phase = TIER_PAUSED;
+    cnk_tier_phase_set(t, TIER_PAUSED);
     rest(t); /* it may last */
     cnk_tier_lock(t);
     t->stats.paused = true;
@@ -218,7 +212,7 @@ static void ask(cnk_tier *t, cnk_tier_port *p, tier_asked what) {
 }
 
 static void ask_all(cnk_tier *t, tier_phase phase, tier_asked what) {
-    t->phase = phase;
+    cnk_tier_phase_set(t, phase);
     for (size_t i = 0; i < t->port_count; i++) ask(t, t->ports[i], what);
 }
 
@@ -282,7 +276,7 @@ void cnk_tier_port_reply(chronik_post *reply) {
 /* One port after the other; then the file is done with. */
 static void rewrite_next(cnk_tier *t) {
     if (t->phase != TIER_REWRITING) t->rewriting = 0;
-    t->phase = TIER_REWRITING;
+    cnk_tier_phase_set(t, TIER_REWRITING);
     if (t->rewriting > 0) t->left_over |= t->ports[t->rewriting - 1]->left_over;
     if (t->rewriting < t->port_count)
         ask(t, t->ports[t->rewriting++], ASK_REWRITE);
@@ -306,7 +300,7 @@ static void file_done(cnk_tier *t) {
     t->stats.files_converted++;
     cnk_tier_unlock(t);
     cnk_tier_streams_forget_dropped(t);
-    t->phase = TIER_IDLE;
+    cnk_tier_phase_set(t, TIER_IDLE);
     went_well(t);
     cnk_tier_move(t);
 }
@@ -333,7 +327,7 @@ static int sources_join(cnk_tier *t, tier_job *j) {
 
 static void write_pack(cnk_tier *t) {
     tier_job *j = &t->job;
-    t->phase = TIER_WRITING;
+    cnk_tier_phase_set(t, TIER_WRITING);
     j->what = JOB_CONVERT;
     j->may_stay = t->may_stay;
     j->seq = t->next_seq++;
@@ -403,7 +397,7 @@ static void converted(cnk_tier *t) {
 void cnk_tier_job_done(chronik_job *job) {
     cnk_tier *t = CNK_CONTAINER(job, tier_job, job)->tier;
     if (job == &t->side.job.job) {
-        t->side.state = SIDE_WAITS;
+        cnk_tier_side_ended(t);
         cnk_tier_move(t);
         return;
     }

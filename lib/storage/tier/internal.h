@@ -303,6 +303,8 @@ typedef enum tier_phase {
     TIER_PAUSED /* the timer says when to go on */
 } tier_phase;
 
+typedef enum tier_side_state { SIDE_NONE, SIDE_RUNS, SIDE_WAITS } tier_side_state; /* side.c */
+
 /* One pack being written, by a job: from WAL files, or from older packs. */
 typedef struct tier_job {
     chronik_job job;
@@ -461,7 +463,7 @@ struct cnk_tier {
     bool drained_posted;
     tier_job job;
     struct {
-        enum { SIDE_NONE, SIDE_RUNS, SIDE_WAITS } state;
+        tier_side_state state;
         tier_phase phase;
         tier_job job;
     } side;
@@ -651,6 +653,11 @@ extern const cnk_log_cold cnk_tier_cold_ops;
 bool cnk_tier_take_next(cnk_tier *t); /* home: as cnk_tier_compact_next */
 void cnk_tier_take_done(cnk_tier *t);
 void cnk_tier_take_stop(cnk_tier *t);
+
+/* phase.c: home */
+void cnk_tier_phase_set(cnk_tier *t, tier_phase next);
+/* Returns whether the first sealed file is being converted. */
+static inline bool cnk_tier_converts(const cnk_tier *t) { return t->phase > TIER_IDLE && t->phase < TIER_COLLECTING; }
 
 /* convert.c */
 void cnk_tier_move(cnk_tier *t); /* home: starts what is to be done next, where nothing is under way */

@@ -12,6 +12,13 @@
 
 #include "platform/io/posix.h"
 
+static void side_set(cnk_tier *t, tier_side_state next) {
+    static const tier_side_state after[] = {
+        [SIDE_NONE] = SIDE_RUNS, [SIDE_RUNS] = SIDE_WAITS, [SIDE_WAITS] = SIDE_NONE};
+    CNK_ASSERT(next == after[t->side.state]);
+    t->side.state = next;
+}
+
 /* No pointer into the job is used again: it has not begun, or its pack is written. */
 static void job_move(tier_job *to, tier_job *from) {
     *to = *from;
@@ -27,18 +34,20 @@ tier_job *cnk_tier_side_place(cnk_tier *t) {
     if (!t->options.has_lane || !is_long || makes_room || t->side.state != SIDE_NONE) return &t->job;
     job_move(&t->side.job, &t->job);
     t->side.job.beside = true;
-    t->side.state = SIDE_RUNS;
+    side_set(t, SIDE_RUNS);
     t->side.phase = t->phase;
-    t->phase = TIER_IDLE;
+    cnk_tier_phase_set(t, TIER_IDLE);
     return &t->side.job;
 }
+
+void cnk_tier_side_ended(cnk_tier *t) { side_set(t, SIDE_WAITS); }
 
 bool cnk_tier_side_finish(cnk_tier *t) {
     if (t->side.state != SIDE_WAITS || (t->phase != TIER_IDLE && t->phase != TIER_PAUSED)) return false;
     job_move(&t->job, &t->side.job);
     t->job.beside = false;
-    t->side.state = SIDE_NONE;
-    t->phase = t->side.phase;
+    side_set(t, SIDE_NONE);
+    cnk_tier_phase_set(t, t->side.phase);
     t->worked = true;
     t->io->jobs_ops->submit(t->io->jobs, CNK_LANE_PACKS, &t->job.job);
     return true;

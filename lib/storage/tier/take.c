@@ -67,7 +67,7 @@ bool cnk_tier_take_next(cnk_tier *t) {
         answer_first(t, CHRONIK_ENOMEM, NULL);
     }
     j->what = j->taking ? JOB_TAKE : JOB_DISCARD;
-    t->phase = TIER_TAKING;
+    cnk_tier_phase_set(t, TIER_TAKING);
     t->aside = true;
     cnk_tier_job_submit(t);
     return true;
@@ -83,7 +83,7 @@ void cnk_tier_take_done(cnk_tier *t) {
     cnk_tier_intake_end(t, j);
     if (j->taking) answer_first(t, j->code, &j->error);
     cnk_tier_job_clear(j);
-    t->phase = TIER_IDLE;
+    cnk_tier_phase_set(t, TIER_IDLE);
     cnk_tier_move(t);
 }
 
