@@ -19,7 +19,6 @@
 #include "storage/tier/internal.h"
 #include "storage/tier/pressure.h"
 
-#define ROWS_OVERHEAD 64u
 #define FORGET_MAX 1000
 
 /* ---- streams ---- */
@@ -117,7 +116,7 @@ static uint64_t wanted_from(const tier_stream *s, const cnk_pack_section *x) {
 }
 
 /* What the section counts for in its pack's live bytes: less, where its first entries have been trimmed. */
-static uint64_t wanted_bytes(const tier_stream *s, const cnk_pack_section *x) {
+uint64_t cnk_tier_wanted_bytes(const tier_stream *s, const cnk_pack_section *x) {
     const uint64_t from = wanted_from(s, x), bytes = x->control_bytes + x->data_bytes;
     if (from == x->first_index) return bytes;
     return (uint64_t)((double)bytes * (double)(x->last_index - from + 1) /
@@ -132,13 +131,14 @@ bool cnk_tier_trim_counts_locked(const tier_stream *s, uint64_t first_index) {
 }
 
 static void section_count(cnk_tier *t, tier_stream *s, const tier_section *x, bool in) {
-    const uint64_t bytes = in ? wanted_bytes(s, x->s) : 0 - wanted_bytes(s, x->s);
+    const uint64_t bytes = in ? cnk_tier_wanted_bytes(s, x->s) : 0 - cnk_tier_wanted_bytes(s, x->s);
     x->in->live_bytes += bytes;
     s->bytes += bytes;
     t->stats.live_bytes += bytes;
 }
 
 static void section_dead(cnk_tier *t, tier_stream *s, const tier_section *x) {
+    CNK_ASSERT(x->in->live_sections > 0);
     section_count(t, s, x, false);
     x->in->live_sections--;
 }
@@ -178,6 +178,7 @@ bool cnk_tier_deaths_settle(cnk_tier *t) {
         }
     }
     t->death_count = left;
+    CNK_INVARIANTS(cnk_tier_catalog_check_locked(t));
     cnk_tier_unlock(t);
     return left == 0;
 }
@@ -236,12 +237,15 @@ uint64_t cnk_tier_section_wanted_locked(cnk_tier *t, const cnk_pack *pack, const
 
 static uint64_t open_bytes(const cnk_pack *pack) { return (uint64_t)pack->block_count * sizeof *pack->blocks; }
 #define OBJECT_FILES 8u /* an open object takes memory instead of descriptors: it counts for so many */
-static uint32_t open_files(const tier_pack *p) { return p->far ? OBJECT_FILES : p->pack->source_bytes > 0 ? 2 : 1; }
+uint32_t cnk_tier_open_files(const tier_pack *p) {
+    if (p->far) return OBJECT_FILES;
+    return p->pack->source_bytes > 0 ? 2 : 1;
+}
 
 static void opened_locked(cnk_tier *t, tier_pack *p) {
     cnk_list_push_front(&t->open, &p->open_link);
     t->open_bytes += open_bytes(p->pack);
-    t->open_files += open_files(p);
+    t->open_files += cnk_tier_open_files(p);
     t->stats.packs_open++;
 }
 
@@ -249,7 +253,7 @@ void cnk_tier_pack_left_locked(cnk_tier *t, tier_pack *p) {
     if (!cnk_list_linked(&p->open_link)) return;
     cnk_list_remove(&p->open_link);
     t->open_bytes -= open_bytes(p->pack);
-    t->open_files -= open_files(p);
+    t->open_files -= cnk_tier_open_files(p);
     t->stats.packs_open--;
 }
 
@@ -363,6 +367,7 @@ int cnk_tier_pack_add(cnk_tier *t, cnk_pack *pack) {
         t->stats.packs_scattered += pack->scattered;
         t->stats.pack_bytes += cnk_pack_bytes(pack);
     }
+    CNK_INVARIANTS(cnk_tier_catalog_check_locked(t));
     cnk_tier_unlock(t);
     if (rc) cnk_free(p);
     close_idle(t);
@@ -380,6 +385,7 @@ void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p) {
     t->stats.packs--;
     t->stats.packs_scattered -= p->pack->scattered;
     t->stats.pack_bytes -= cnk_pack_bytes(p->pack);
+    CNK_INVARIANTS(cnk_tier_catalog_check_locked(t));
     cnk_tier_unlock(t);
     cnk_pack_unref(p->pack);
     cnk_free(p);
@@ -464,7 +470,7 @@ static uint64_t rows_key(uint32_t instance, uint32_t block) { return (uint64_t)i
 static void rows_evict_locked(cnk_tier *t, tier_rows *rows) {
     cnk_list_remove(&rows->link);
     cnk_map_remove(&t->rows_of, rows->key);
-    t->rows_bytes -= rows->len + ROWS_OVERHEAD;
+    t->rows_bytes -= rows->len + TIER_ROWS_OVERHEAD;
     cnk_tier_rows_unref(rows);
 }
 
@@ -498,7 +504,7 @@ static void rows_keep(cnk_tier *t, tier_rows *rows) {
     if (!cnk_map_get(&t->rows_of, rows->key) && cnk_map_put(&t->rows_of, rows->key, rows) == 0) {
         atomic_fetch_add_explicit(&rows->refs, 1, memory_order_relaxed);
         cnk_list_push_front(&t->rows, &rows->link);
-        t->rows_bytes += rows->len + ROWS_OVERHEAD;
+        t->rows_bytes += rows->len + TIER_ROWS_OVERHEAD;
     }
     while (t->rows_bytes > t->options.row_cache_bytes && !cnk_list_empty(&t->rows))
         rows_evict_locked(t, CNK_CONTAINER(t->rows.prev, tier_rows, link));

@@ -59,6 +59,7 @@ static void asked(chronik_post *post) {
     cnk_tier_unlock(t);
     cnk_list_push_back(&t->compactions, &c->link);
     cnk_tier_move(t);
+    CNK_INVARIANTS(cnk_tier_home_check(t));
 }
 
 void cnk_tier_compact(cnk_tier_port *port, cnk_tier_compaction *c) {

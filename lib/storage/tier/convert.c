@@ -168,6 +168,7 @@ void cnk_tier_timer(void *arg) {
     if (t->phase == TIER_PAUSED) cnk_tier_phase_set(t, TIER_IDLE);
     enqueue_missed(t);
     cnk_tier_move(t);
+    CNK_INVARIANTS(cnk_tier_home_check(t));
 }
 
 void cnk_tier_pause(cnk_tier *t, const chronik_error *why) {
@@ -253,6 +254,7 @@ static void walked(cnk_tier *t) {
 
 void cnk_tier_port_reply(chronik_post *reply) {
     cnk_tier *t = CNK_CONTAINER(reply, cnk_tier_port, reply)->tier;
+    CNK_ASSERT(t->asked_count > 0);
     if (--t->asked_count > 0) return;
     const chronik_error *why = ports_error(t);
     chronik_error stop = {.code = CHRONIK_ESHUTDOWN};
@@ -271,6 +273,7 @@ void cnk_tier_port_reply(chronik_post *reply) {
     } else {
         rewrite_next(t);
     }
+    CNK_INVARIANTS(cnk_tier_home_check(t));
 }
 
 /* One port after the other; then the file is done with. */
@@ -399,16 +402,17 @@ void cnk_tier_job_done(chronik_job *job) {
     if (job == &t->side.job.job) {
         cnk_tier_side_ended(t);
         cnk_tier_move(t);
-        return;
-    }
-    if (t->phase == TIER_COLLECTING)
+    } else if (t->phase == TIER_COLLECTING) {
         cnk_tier_collect_done(t);
-    else if (t->phase == TIER_COMPACTING)
+    } else if (t->phase == TIER_COMPACTING) {
         cnk_tier_compact_done(t);
-    else if (t->phase == TIER_TAKING)
+    } else if (t->phase == TIER_TAKING) {
         cnk_tier_take_done(t);
-    else
+    } else {
+        CNK_ASSERT(t->phase == TIER_WRITING);
         converted(t);
+    }
+    CNK_INVARIANTS(cnk_tier_home_check(t));
 }
 
 /* ---- on a port ---- */

@@ -90,8 +90,10 @@ static int64_t cut_step(chronik_job *job) {
 
 static void cut_done(chronik_job *job) {
     tier_cutting *c = CNK_CONTAINER(job, tier_cutting, job);
+    cnk_tier *t = CNK_CONTAINER(c, cnk_tier, cutting);
     c->busy = false;
-    c->then(CNK_CONTAINER(c, cnk_tier, cutting));
+    c->then(t);
+    CNK_INVARIANTS(cnk_tier_home_check(t));
 }
 
 void cnk_tier_cut(cnk_tier *t, void (*then)(cnk_tier *tier)) {

@@ -168,6 +168,8 @@ typedef struct tier_name_list {
     size_t count, capacity;
 } tier_name_list;
 
+#define TIER_ROWS_OVERHEAD 64u /* the bytes that a cached row block counts for, beside its own */
+
 typedef struct tier_rows { /* a cached row block */
     cnk_list link;         /* tier->rows, the newest first */
     atomic_uint refs;
@@ -431,7 +433,8 @@ struct cnk_tier {
     bool home_listens;         /* readers may nudge it */
     uint64_t crowded_until_ns; /* a stream has been read at places that are far apart */
     cnk_tier_stats stats;
-    bool converting; /* between the walk and the release: dropped streams are remembered */
+    uint64_t recount_debt; /* invariants.c */
+    bool converting;       /* between the walk and the release: dropped streams are remembered */
 
     /* home's */
     cnk_tier_port **ports;
@@ -535,6 +538,8 @@ tier_stream *cnk_tier_group_locked(cnk_tier *t, tier_stream *s); /* found by bot
 int cnk_tier_pack_add(cnk_tier *t, cnk_pack *pack);
 /* The first of its entries that is wanted; 0: none. */
 uint64_t cnk_tier_section_wanted_locked(cnk_tier *t, const cnk_pack *pack, const cnk_pack_section *x);
+uint64_t cnk_tier_wanted_bytes(const tier_stream *s, const cnk_pack_section *x);
+uint32_t cnk_tier_open_files(const tier_pack *p); /* that it counts for while it is open */
 /* The stream's first section that begins at the index or after it. */
 size_t cnk_tier_section_from(const tier_stream *s, uint64_t first_index);
 void cnk_tier_pack_remove(cnk_tier *t, tier_pack *p);
@@ -653,6 +658,10 @@ extern const cnk_log_cold cnk_tier_cold_ops;
 bool cnk_tier_take_next(cnk_tier *t); /* home: as cnk_tier_compact_next */
 void cnk_tier_take_done(cnk_tier *t);
 void cnk_tier_take_stop(cnk_tier *t);
+
+/* invariants.c: for CNK_INVARIANTS */
+void cnk_tier_home_check(const cnk_tier *t); /* home, at the end of a callback of its loop */
+void cnk_tier_catalog_check_locked(cnk_tier *t);
 
 /* phase.c: home */
 void cnk_tier_phase_set(cnk_tier *t, tier_phase next);

@@ -220,6 +220,7 @@ int cnk_tier_segment_add(cnk_tier *t, uint64_t group, const cnk_segment *row, co
     }
     if (rc == 0) stored->count++;
     t->evicts = true;
+    CNK_INVARIANTS(cnk_tier_catalog_check_locked(t));
     cnk_tier_unlock(t);
     return rc;
 }
@@ -256,6 +257,7 @@ void cnk_tier_segments_swap(cnk_tier *t, uint64_t group, const cnk_segment *rows
         swap_locked(t, stored, made, count);
     else
         while (n > 0) segment_free_locked(t, &made[--n]);
+    CNK_INVARIANTS(cnk_tier_catalog_check_locked(t));
     cnk_tier_unlock(t);
     cnk_free(made);
 }
@@ -287,6 +289,7 @@ void cnk_tier_segments_cut(cnk_tier *t, uint64_t group, uint64_t first_index, ui
         cnk_free(stored->segments);
         cnk_free(stored);
     }
+    CNK_INVARIANTS(cnk_tier_catalog_check_locked(t));
     cnk_tier_unlock(t);
 }
 

@@ -37,6 +37,7 @@ static void asked(chronik_post *post) {
     cnk_list_push_back(&t->takings, &x->link);
     takings_told(t);
     cnk_tier_move(t);
+    CNK_INVARIANTS(cnk_tier_home_check(t));
 }
 
 void cnk_tier_take(cnk_tier_port *port, cnk_tier_taking *x) {

@@ -252,6 +252,7 @@ static void nudge_run(chronik_post *post) {
     if (p->tier->phase == TIER_PAUSED && cnk_tier_space_is_short(p->tier) && !atomic_load(&p->tier->stopping))
         cnk_tier_wake(p->tier, p->tier->options.retry_ms);
     cnk_tier_move(p->tier);
+    CNK_INVARIANTS(cnk_tier_home_check(p->tier));
 }
 
 int cnk_tier_port_open(cnk_tier *t, const chronik_loop *loop, cnk_wal_port *wal_port, cnk_tier_port **ret_port) {
