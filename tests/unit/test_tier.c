@@ -172,7 +172,10 @@ static void name_given(const char *path) {
 
 static _Atomic int packs_named, packs_gone, named_before_the_third; /* that went */
 
+static _Atomic int unlink_code, rename_code; /* of packs; 0: they work */
+
 static int f_rename(void *d, const char *from, const char *to, chronik_error *err) {
+    if (rename_code && strstr(to, ".pack")) return cnk_error(err, rename_code, 0, "%s cannot be renamed", from);
     name_given(to);
     int rc = fault(strstr(from, "/packs/") != NULL, err);
     packs_named += rc == 0 && strstr(to, "/packs/0") != NULL;
@@ -194,6 +197,7 @@ static void deed(char what) {
 }
 
 static int f_unlink(void *d, const char *path, chronik_error *err) {
+    if (unlink_code && strstr(path, ".pack")) return cnk_error(err, unlink_code, 0, "%s cannot be unlinked", path);
     int rc = fault(strstr(path, "/packs/") != NULL, err);
     if (rc == 0 && strstr(path, "/packs/0")) deed(strstr(path, ".wal") ? 'w' : 'p');
     if (rc == 0 && strstr(path, "/packs/0") && strstr(path, ".pack") && ++packs_gone == 3)
@@ -253,7 +257,7 @@ static void faulty_make(void) {
     faulty_jobs_ops.now_ns = f_now;
     faulty_jobs_ops.submit = f_submit;
     faulty.jobs_ops = &faulty_jobs_ops;
-    calls = 0;
+    calls = unlink_code = rename_code = 0;
     fail_at = -1;
     full = catalog_full = no_dir_sync = false;
 }
@@ -1779,6 +1783,47 @@ static void delete_all_at_once(void) {
     wait_rest();
 }
 
+/* Such a pack is no damaged one, and holds up no conversion. */
+START_TEST(a_pack_that_cannot_be_unlinked_is_deleted_later) {
+    world_at_rest();
+    w.tier->options.retry_ms = 1;
+    unlink_code = CHRONIK_EIO;
+    drop(1, 3);
+    stream_new(4);
+    const uint64_t converted = stats().files_converted;
+    for (uint32_t i = 0; i < 60000 && (w.paused == 0 || stats().files_converted < converted + 2); i++) {
+        append(4);
+        kick();
+        turn(1);
+    }
+    ck_assert_uint_gt(w.paused, 0);
+    ck_assert_uint_ge(stats().files_converted, converted + 2);
+    ck_assert_int_eq((int)w.damaged, 0);
+
+    unlink_code = 0;
+    settle();
+    drop(4, 4);
+    wait_collected(0);
+    world_remove();
+}
+END_TEST
+
+/* Somebody removes the temporary file, or the new pack reads back wrong. Neither says anything about the old pack. */
+START_TEST(a_failed_rewrite_blames_no_old_pack) {
+    world_at_rest();
+    const uint64_t rewritten = stats().packs_rewritten;
+    rename_code = _i == 0 ? CHRONIK_ENOTFOUND : CHRONIK_ECORRUPT;
+    drop(1, 2);
+    for (int i = 0; i < 60000 && w.paused == 0 && w.damaged == 0; i++) turn(1);
+    ck_assert_int_eq((int)w.damaged, 0);
+
+    rename_code = 0;
+    for (int i = 0; i < 60000 && stats().packs_rewritten == rewritten; i++) turn(1);
+    ck_assert_uint_gt(stats().packs_rewritten, rewritten);
+    ends_whole();
+}
+END_TEST
+
 /* A large pack is cut in steps, after its deletion is durable. Its source goes after it, and is never cut. */
 START_TEST(the_space_of_deleted_packs_is_freed_in_steps) {
     long_entries = _i == 1;
@@ -2746,6 +2791,8 @@ int main(void) {
     tcase_add_loop_test(t, the_space_of_deleted_packs_is_freed_in_steps, 0, 2);
     tcase_add_loop_test(t, a_file_with_another_name_is_not_cut, 0, 2);
     tcase_add_loop_test(t, what_may_be_missed_is_not_cut, 0, 2);
+    tcase_add_test(t, a_pack_that_cannot_be_unlinked_is_deleted_later);
+    tcase_add_loop_test(t, a_failed_rewrite_blames_no_old_pack, 0, 2);
     tcase_add_test(t, a_pack_deleted_under_its_first_reader_is_read);
     tcase_add_loop_test(t, a_stale_catalog_does_no_harm, 0, 2);
     tcase_add_test(t, names_that_a_catalog_tells_of_are_not_used_again);

@@ -45,7 +45,7 @@ static int walk_begin(tier_job *j) {
     for (uint32_t i = 0; rc == 0 && i < j->old_count; i++)
         rc = cnk_tier_pack_load(j->tier, j->old[j->old_at = i], &j->error);
     g->walked = rc == 0;
-    return rc;
+    return cnk_tier_job_source(j, rc);
 }
 
 /* 1: the cursor is at the next row; 0: there is none. */
@@ -66,11 +66,11 @@ static int walk_next(tier_job *j) {
             const uint8_t *bytes = NULL;
             int rc = cnk_pack_block_read(pack, g->block, g->rows, &j->error, &bytes);
             if (rc == 0) rc = cnk_pack_cursor_init(&g->cursor, pack, s, g->block, bytes);
-            if (rc) return rc;
+            if (rc) return cnk_tier_job_source(j, rc);
             g->in_block = true;
         }
         int more = cnk_pack_cursor_next(&g->cursor);
-        if (more < 0) return more;
+        if (more < 0) return cnk_tier_job_source(j, more);
         if (more == 0) {
             g->in_block = false;
             g->block++;
@@ -116,7 +116,7 @@ static int payload(tier_job *j, const uint8_t **ret_bytes, uint64_t *ret_read) {
         g->window_len = 0;
         if (!g->window) return cnk_error(&j->error, CHRONIK_ENOMEM, 0, "no memory to compact");
         int rc = cnk_pack_read(j->old[g->at], row->pos, (size_t)len, g->window, &j->error, &skew);
-        if (rc) return rc;
+        if (rc) return cnk_tier_job_source(j, rc);
         g->window_from = row->pos / CNK_PACK_ALIGN * CNK_PACK_ALIGN;
         g->window_len = skew + len;
         g->window_of = g->at;
@@ -129,8 +129,9 @@ static int payload(tier_job *j, const uint8_t **ret_bytes, uint64_t *ret_read) {
     }
     uint64_t pos = row->pos;
     const char *path = cnk_pack_where(j->old[g->at], &pos);
-    return cnk_error(&j->error, CHRONIK_ECORRUPT, 0, "%s: the payload at %llu fails its checksum", path,
-                     (unsigned long long)pos);
+    cnk_error(&j->error, CHRONIK_ECORRUPT, 0, "%s: the payload at %llu fails its checksum", path,
+              (unsigned long long)pos);
+    return cnk_tier_job_source(j, CHRONIK_ECORRUPT);
 }
 
 /* The batch, with the offsets that its row says. False: it is none. */
@@ -293,7 +294,7 @@ static int keep_row(tier_job *j, const cnk_pack_row *row, uint64_t src) {
         rc = cnk_pack_list_section(&j->list, g->sections[0]->stream);
         if (rc == 0 && row->index > g->first_index) rc = stand_in(j, g->first_index, g->next_offset);
     }
-    return rc ? rc : cnk_pack_list_row(&j->list, row, src);
+    return cnk_tier_job_source(j, rc ? rc : cnk_pack_list_row(&j->list, row, src));
 }
 
 static int keep_data(tier_job *j, cnk_pack_row row, const uint8_t *bytes) {
@@ -396,7 +397,8 @@ static int clean_end(tier_job *j) {
         rc = stand_in(j, last_index, j->list.next_offset);
     }
     if (rc == 0) rc = cnk_pack_list_end(&j->list);
-    if (rc) return cnk_error(&j->error, rc, 0, "%s: what is left of it cannot be listed", j->old[0]->path);
+    if (cnk_tier_job_source(j, rc))
+        return cnk_error(&j->error, rc, 0, "%s: what is left of it cannot be listed", j->old[0]->path);
     rc = source_end(j);
     if (rc) return rc;
     j->lists[0] = &j->list;

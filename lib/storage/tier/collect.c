@@ -14,15 +14,15 @@
  * name. Drops and trims are rows of the WAL, and a crash undoes them until they are durable. So the section counts as
  * dead only once the port reports the row as durable. A pack is deleted when all its sections are dead, and for no
  * other reason. */
-#include <errno.h>
-
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
-#include "platform/io/file_limits.h"
 #include "storage/tier/internal.h"
 #include "storage/tier/side.h"
 
 #define DEATH_WAIT_MS 50u
+#define DELETION_RETRIES 600u /* a deletion that keeps failing waits so many times retry_ms */
+
+static uint64_t now_ns(const cnk_tier *t) { return t->io->jobs_ops->now_ns(t->io->jobs); }
 
 static bool is_half_dead(const tier_pack *p) {
     return p->live_bytes < (p->pack->scattered ? cnk_pack_bytes(p->pack) : p->payload_bytes) / 2;
@@ -37,6 +37,14 @@ static bool wanting(const tier_pack *p, bool is_short) {
 /* The space of one pack is freed at a time, unless it is wanted at once. */
 static bool deletion_waits(const cnk_tier *t) { return t->cutting.busy && t->retries == 0; }
 
+/* Returns the time until the pack may be deleted or thinned out. */
+static uint64_t wait_ms_locked(cnk_tier *t, tier_pack *p) {
+    if (p->delete_at_ns == 0) return cnk_tier_slack_wait_ms_locked(t, p);
+
+    const uint64_t now = now_ns(t);
+    return now < p->delete_at_ns ? (p->delete_at_ns - now) / UINT64_C(1000000) + 1 : 0;
+}
+
 /* The pack to delete or to thin out next, or NULL. */
 static tier_pack *choose(cnk_tier *t, tier_collecting what) {
     tier_pack *chosen = NULL;
@@ -49,7 +57,7 @@ static tier_pack *choose(cnk_tier *t, tier_collecting what) {
         if (p->live_sections == 0 && cnk_tier_side_uses(t, p->pack)) continue;
         if (!wanting(p, is_short)) continue;
 
-        const uint64_t wait_ms = cnk_tier_slack_wait_ms_locked(t, p);
+        const uint64_t wait_ms = wait_ms_locked(t, p);
         if (wait_ms > 0 && wait_ms < wake_ms) wake_ms = wait_ms;
         if (wait_ms == 0 && (!chosen || p->live_bytes < chosen->live_bytes)) chosen = p;
     }
@@ -142,7 +150,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
 /* Without the file everything works; the next start takes longer. It is tried again after the next pack that comes or
  * goes. */
 static void catalog_done(cnk_tier *t) {
-    if (t->job.code && t->job.code != CHRONIK_ESHUTDOWN) {
+    if (t->job.result != RESULT_DONE && t->job.result != RESULT_STOPPED) {
         t->catalog.whole = false; /* else its garbage would make it due again at once */
         cnk_tier_catalog_failed(t);
     }
@@ -152,43 +160,65 @@ static void catalog_done(cnk_tier *t) {
     cnk_tier_move(t);
 }
 
-/* Says what became of the old packs. 0, or why the tier has to pause. */
-static int old_done(cnk_tier *t, const tier_job *j) {
-    cnk_pack *at = j->old[j->old_at];
-    const int rc = j->code;
-    const int cause = rc ? j->error.sys_errno : 0;
-    const bool no_room = rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM || cause == EFBIG || cnk_lacks_descriptors(cause);
-    const bool write_failed = rc == CHRONIK_EIO && j->what == JOB_REWRITE && !j->is_old_unreadable;
+static void count_done(cnk_tier *t, const tier_job *j) {
+    cnk_tier_lock(t);
+    t->stats.packs_deleted += j->what == JOB_DELETE;
+    t->stats.packs_rewritten += j->what == JOB_REWRITE && j->old_count == 1;
+    t->stats.packs_merged += j->old_count > 1 && !j->spreads ? j->old_count : 0;
+    t->stats.packs_spread += j->spreads && j->stream_next == 0 ? j->old_count : 0;
+    cnk_tier_unlock(t);
+}
 
-    if (rc == CHRONIK_EIO && !no_room && !write_failed && !((tier_pack *)at->owner)->has_failed) {
-        ((tier_pack *)at->owner)->has_failed = true;
-        return rc; /* the job is repeated after a pause */
+/* Deletions come before conversions. So a pack that cannot be unlinked has to wait, or the WAL would fill. */
+static void deletion_failed(cnk_tier *t, tier_pack *p) {
+    const uint64_t wait_ns = (uint64_t)t->options.retry_ms * DELETION_RETRIES * UINT64_C(1000000);
+    cnk_tier_lock(t);
+    if (p->has_failed_deletion) p->delete_at_ns = now_ns(t) + wait_ns;
+    p->has_failed_deletion = true;
+    cnk_tier_unlock(t);
+}
+
+/* Nothing depends on merging or spreading, so those packs are not tried together again. */
+static void keep_apart(const tier_job *j) {
+    if (j->old_count > 1) ((tier_pack *)j->old[j->old_count - 1]->owner)->apart = true;
+}
+
+/* Returns whether the tier has to pause. Sorting and merging have time; sealed files do not. */
+static bool lacked_room(cnk_tier *t, const tier_job *j, const tier_pack *p) {
+    keep_apart(j);
+    if (j->sorts || j->old_count > 1) return false;
+    if (!j->reclaims || p->live_bytes == 0) return true;
+
+    atomic_store(&t->space.refused_bytes, p->live_bytes); /* a smaller pack may fit */
+    return false;
+}
+
+/* Notes what became of the old packs. Returns whether the tier has to pause. */
+static bool old_done(cnk_tier *t, const tier_job *j) {
+    tier_pack *p = j->old[j->old_at]->owner;
+    if (j->result == RESULT_READ_FAILED && !p->has_failed) { /* one I/O error is no evidence of damage */
+        p->has_failed = true;
+        return true;
     }
 
-    if (j->sorts && rc != CHRONIK_EBUSY) ((tier_pack *)at->owner)->sort_tried = true;
-    if (rc == 0) {
-        cnk_tier_lock(t);
-        t->stats.packs_deleted += j->what == JOB_DELETE;
-        t->stats.packs_rewritten += j->what == JOB_REWRITE && j->old_count == 1;
-        t->stats.packs_merged += j->old_count > 1 && !j->spreads ? j->old_count : 0;
-        t->stats.packs_spread += j->spreads && j->stream_next == 0 ? j->old_count : 0;
-        cnk_tier_unlock(t);
-    } else if (rc == CHRONIK_EBUSY || (no_room && j->sorts)) { /* merging and sorting have time; sealed files do not */
-        return 0;
-    } else if (rc == CHRONIK_ECANCELED) {
-        ((tier_pack *)at->owner)->apart = true;
-    } else if ((no_room || write_failed) && j->old_count > 1) { /* nothing depends on it */
-        ((tier_pack *)j->old[j->old_count - 1]->owner)->apart = true;
-        return no_room ? 0 : rc;
-    } else if (no_room && j->reclaims && ((tier_pack *)at->owner)->live_bytes > 0) { /* a smaller pack may fit */
-        atomic_store(&t->space.refused_bytes, ((tier_pack *)at->owner)->live_bytes);
-    } else if (no_room || write_failed || rc == CHRONIK_ESHUTDOWN) {
-        return rc;
-    } else {
+    if (j->sorts && j->result != RESULT_PUT_OFF) p->sort_tried = true;
+    switch (j->result) {
+    case RESULT_DONE: count_done(t, j); break;
+    case RESULT_STOPPED: return true;
+    case RESULT_PUT_OFF: break;
+    case RESULT_CANCELLED: p->apart = true; break;
+    case RESULT_NO_ROOM: return lacked_room(t, j, p);
+    case RESULT_WRITE_FAILED:
+        if (j->what == JOB_DELETE) deletion_failed(t, p);
+        keep_apart(j);
+        return true;
+    case RESULT_READ_FAILED:
+    case RESULT_SOURCE_DAMAGED:
         if (j->bad_stream) cnk_tier_damage_note(t, j->bad_stream);
-        cnk_tier_pack_spoilt(t, at, &j->error); /* until the next start */
+        cnk_tier_pack_spoilt(t, p->pack, &j->error); /* until the next start */
+        break;
     }
-    return 0;
+    return false;
 }
 
 void cnk_tier_collect_done(cnk_tier *t) {
@@ -198,7 +228,7 @@ void cnk_tier_collect_done(cnk_tier *t) {
         catalog_done(t);
         return;
     }
-    int rc = j->old_count == 0 ? 0 : old_done(t, j);
+    int rc = j->old_count > 0 && old_done(t, j) ? j->code : 0;
     if (j->spreads) cnk_tier_spread_done(t, j);
     if (j->made && (rc = cnk_tier_pack_add(t, j->made)) != 0) { /* the next start finds it */
         cnk_error(&why, rc, 0, "%s: no memory to use it", j->made->path);
@@ -207,7 +237,7 @@ void cnk_tier_collect_done(cnk_tier *t) {
     j->made = NULL;
     if (j->what == JOB_REWRITE) atomic_store(&t->space.copy_bytes, 0);
 
-    tier_pack *deleted = j->code == 0 && j->what == JOB_DELETE ? j->old[0]->owner : NULL;
+    tier_pack *deleted = j->result == RESULT_DONE && j->what == JOB_DELETE ? j->old[0]->owner : NULL;
     while (j->old_count > 0) cnk_tier_pack_unuse(t, j->old[--j->old_count]);
     if (deleted) cnk_tier_pack_remove(t, deleted);
     cnk_tier_job_clear(j);

@@ -350,7 +350,7 @@ void cnk_tier_compact_done(cnk_tier *t) {
             cnk_pack_unref(j->made);
         }
     }
-    if (rc == CHRONIK_ECORRUPT && j->old_count > 0) cnk_tier_pack_spoilt(t, j->old[j->old_at], &why);
+    if (j->result == RESULT_SOURCE_DAMAGED) cnk_tier_pack_spoilt(t, j->old[j->old_at], &why);
     j->made = NULL;
     while (j->old_count > 0) cnk_tier_pack_unuse(t, j->old[--j->old_count]);
     cnk_tier_job_clear(j);

@@ -361,7 +361,7 @@ static void converted(cnk_tier *t) {
     chronik_error why = j->error;
     uint64_t bad_stream = j->bad_stream;
     int rc = j->code;
-    const bool outdated = j->outdated;
+    const tier_result result = j->result;
     cnk_pack *made = j->made;
     j->made = NULL;
     cnk_tier_job_clear(j);
@@ -369,12 +369,12 @@ static void converted(cnk_tier *t) {
         rc = cnk_tier_pack_add(t, made);
         if (rc) cnk_error(&why, rc, 0, "%s: no memory to use it", made->path);
     }
-    if (rc == CHRONIK_EBUSY && t->may_stay && t->sealed_count > 1) { /* pressure has come early in the copy */
+    if (result == RESULT_PUT_OFF && t->may_stay && t->sealed_count > 1) { /* pressure has come early in the copy */
         begin_file(t);
         return;
     }
     t->may_stay = false;
-    if (outdated) {
+    if (result == RESULT_CANCELLED) { /* the WAL has freed a file since the walk */
         walk_again(t);
         return;
     }

@@ -9,11 +9,13 @@
  *
  * A failure before the rename leaves at most a temporary file and a source without a pack. They are removed here or at
  * the next start. After a later failure the pack may keep its name, so its source stays until the next start. */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/file_limits.h"
 #include "platform/io/posix.h"
 #include "storage/segment/pack_written.h"
 #include "storage/tier/ballast.h"
@@ -100,7 +102,24 @@ static int step_run(tier_job *j) {
     }
 }
 
+static tier_result result_of(const tier_job *j) {
+    switch (j->code) {
+    case 0: return RESULT_DONE;
+    case CHRONIK_ESHUTDOWN: return RESULT_STOPPED;
+    case CHRONIK_EBUSY: return RESULT_PUT_OFF;
+    case CHRONIK_ECANCELED: return RESULT_CANCELLED;
+    case CHRONIK_ENOSPC:
+    case CHRONIK_ENOMEM: return RESULT_NO_ROOM;
+    default: break;
+    }
+
+    if (j->error.sys_errno == EFBIG || cnk_lacks_descriptors(j->error.sys_errno)) return RESULT_NO_ROOM;
+    if (!j->has_failed_read) return RESULT_WRITE_FAILED;
+    return j->code == CHRONIK_EIO ? RESULT_READ_FAILED : RESULT_SOURCE_DAMAGED;
+}
+
 static int64_t job_end(tier_job *j) {
+    j->result = result_of(j);
     if (j->code && !j->error.code) j->error.code = j->code;
     if (j->code ? j->what != JOB_DELETE && !j->made : j->same) remove_temporary(j);
     if (j->code && j->intake) cnk_tier_intake_remove(j);
@@ -139,8 +158,7 @@ static int64_t job_step(chronik_job *job) {
 static int pin_sources(tier_job *j) {
     for (size_t i = 0; i < j->source_count; i++) {
         j->files[i] = cnk_wal_file_pin(j->tier->wal, j->sources[i]);
-        j->outdated = !j->files[i];
-        if (j->outdated) return CHRONIK_ECANCELED;
+        if (!j->files[i]) return CHRONIK_ECANCELED;
     }
     return 0;
 }
@@ -275,8 +293,7 @@ static int list_old(tier_job *j) {
     cnk_free(all);
     j->lists[0] = &j->list;
     j->list_count = 1;
-    j->is_old_unreadable = rc != 0;
-    return rc;
+    return cnk_tier_job_source(j, rc);
 }
 
 static int writer_new(tier_job *j) {
@@ -332,7 +349,6 @@ static int64_t source_read(tier_job *j, uint64_t source, uint64_t pos, size_t le
     size_t skew, n = left < len ? (size_t)left : len;
     j->old_at = (uint32_t)source;
     int rc = cnk_pack_read(pack, pos, n, j->buf, &j->error, &skew);
-    j->is_old_unreadable = rc != 0;
     return rc ? rc : (int64_t)n;
 }
 
@@ -377,7 +393,10 @@ static int put_copies(tier_job *j, uint64_t source, uint64_t from, uint64_t end)
             j->moved_bytes += (uint64_t)flushed;
             continue;
         }
-        if (rc == CHRONIK_ECORRUPT) j->bad_stream = cnk_pack_writer_stream_at(j->writer, c->dst);
+        if (rc == CHRONIK_ECORRUPT) { /* the payload fails its checksum */
+            j->bad_stream = cnk_pack_writer_stream_at(j->writer, c->dst);
+            return cnk_tier_job_source(j, rc);
+        }
         if (rc) return rc;
         j->copy_done += n;
         if (j->copy_done < c->len) break;
@@ -389,10 +408,11 @@ static int put_copies(tier_job *j, uint64_t source, uint64_t from, uint64_t end)
 
 /* `n` is the result of the read. */
 static int put_read(tier_job *j, uint64_t source, uint64_t from, int64_t n) {
-    if (n < 0) return (int)n;
-    if (from + (uint64_t)n <= source_pos(&j->copies[j->copy_next]) + j->copy_done)
-        return cnk_error(&j->error, CHRONIK_ECORRUPT, 0, "the source of a pack ends at %llu, before its entries do",
-                         (unsigned long long)(from + (uint64_t)n));
+    if (n >= 0 && from + (uint64_t)n <= source_pos(&j->copies[j->copy_next]) + j->copy_done)
+        n = cnk_error(&j->error, CHRONIK_ECORRUPT, 0, "the source of a pack ends at %llu, before its entries do",
+                      (unsigned long long)(from + (uint64_t)n));
+    if (n < 0) return cnk_tier_job_source(j, (int)n);
+
     if (j->what != JOB_TAKE) j->moved_bytes += (uint64_t)n;
     const int rc = put_copies(j, source, from, from + (uint64_t)n);
     return rc ? rc : CHRONIK_EAGAIN;

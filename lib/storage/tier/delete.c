@@ -57,7 +57,7 @@ int cnk_tier_delete_step(tier_job *j) {
     const chronik_disk_ops *ops = t->io->disk_ops;
     void *disk = t->io->disk;
     cnk_pack *pack = j->old[0];
-    int rc = cnk_tier_pack_load(t, pack, &j->error);
+    int rc = cnk_tier_job_source(j, cnk_tier_pack_load(t, pack, &j->error));
     if (rc) return rc;
 
     chronik_file *file = open_to_cut(j, pack);

@@ -95,7 +95,9 @@ void cnk_tier_erase_mark(cnk_tier *t) {
     t->marked_below = t->next_seq;
 }
 
-static bool has_failed(const tier_pack *p) { return p->spoilt || (p->sort_tried && p->live_sections > 0); }
+static bool has_failed(const tier_pack *p) {
+    return cnk_tier_pack_is_stuck(p) || (p->sort_tried && p->live_sections > 0);
+}
 
 /* The pack with the fewest live bytes comes first: it needs the least room. */
 void cnk_tier_erase_choose(cnk_tier *t, tier_job *j) {

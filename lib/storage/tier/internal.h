@@ -68,20 +68,25 @@ typedef struct tier_pack {
     uint64_t compacted_bytes; /* that compaction has read from a scattered pack */
     uint64_t seen_ns;         /* when slack.c first counted it */
     uint64_t thin_at_ns;      /* it is not thinned out before; 0: not decided yet */
+    uint64_t delete_at_ns;    /* its deletion has failed twice, and waits until then; else 0 */
     tier_sort sort;           /* whether a scattered pack is to be sorted */
     bool spreading;           /* its streams go to new packs, a part of them after the other */
     bool followed;            /* it has been tried with the packs that hold its streams' earlier entries */
     bool sort_tried;          /* it is scattered, and is not sorted again before the next start */
     bool suspect;             /* it may have bytes of deleted records, and is to be written anew: erase.c */
-    bool has_failed;          /* a job has met an I/O error in it; after a second one it is spoilt */
-    bool spoilt;              /* damaged, which has been told: neither thinned out, merged nor deleted */
-    bool far;                 /* a segment: in a tier_stored, not in tier->packs */
-    bool checked, committed;  /* of a segment: the last look has found it; it is one for good */
+    bool has_failed;          /* a job has met an I/O error in reading it; after a second one it is spoilt */
+    bool has_failed_deletion;
+    bool spoilt;             /* damaged, which has been told: neither thinned out, merged nor deleted */
+    bool far;                /* a segment: in a tier_stored, not in tier->packs */
+    bool checked, committed; /* of a segment: the last look has found it; it is one for good */
     /* Neither merged nor spread with the pack before it: what lies between them is elsewhere or missing, there was no room, or nothing
      * would be won. */
     bool apart;
     tier_page *page; /* the row is a page: its pack is never opened, and its section sums up its segments */
 } tier_pack;
+
+/* Returns whether no job can be counted on to free the pack's space. */
+static inline bool cnk_tier_pack_is_stuck(const tier_pack *p) { return p->spoilt || p->delete_at_ns != 0; }
 
 typedef struct tier_section {
     tier_pack *in;
@@ -307,6 +312,18 @@ typedef enum tier_phase {
 
 typedef enum tier_side_state { SIDE_NONE, SIDE_RUNS, SIDE_WAITS } tier_side_state; /* side.c */
 
+/* How a job has ended. Only the last two say anything about the files that it has read. */
+typedef enum tier_result {
+    RESULT_DONE,
+    RESULT_STOPPED,       /* the tier drains */
+    RESULT_PUT_OFF,       /* it gave way to sealed files, or another job's failed sync left its names in doubt */
+    RESULT_CANCELLED,     /* its sources do not suit it, or not any more */
+    RESULT_NO_ROOM,       /* it lacked disk space, memory or descriptors */
+    RESULT_WRITE_FAILED,  /* any other failure but a read of its sources */
+    RESULT_READ_FAILED,   /* an I/O error in a source, which may pass */
+    RESULT_SOURCE_DAMAGED /* a source is missing, or has wrong bytes */
+} tier_result;
+
 /* One pack being written, by a job: from WAL files, or from older packs. */
 typedef struct tier_job {
     chronik_job job;
@@ -344,7 +361,6 @@ typedef struct tier_job {
     tier_group *group;                 /* MAP, CLEAN */
     bool same;                         /* CLEAN: nothing would change, and no pack is made */
     bool cuts;                         /* DELETE: the space may be freed a piece at a time */
-    bool outdated;                     /* CONVERT: a WAL file has been freed since the walk */
     bool sorts;                        /* REWRITE: of a scattered pack */
     bool reclaims;                     /* REWRITE: space.c has chosen the pack */
     bool is_gentle;                    /* REWRITE: it reclaims little, and that is not urgent */
@@ -376,8 +392,9 @@ typedef struct tier_job {
     uint64_t catalog_bytes;
     cnk_list *catalog_next; /* the pack that comes next; packs neither come nor go meanwhile */
     uint64_t bad_stream;
-    bool is_old_unreadable; /* the failure is that of old[old_at] */
-    int code;
+    bool has_failed_read; /* the failure is that of a source, such as old[old_at] */
+    tier_result result;
+    int code; /* and `error`: for messages and callers */
     chronik_error error;
 } tier_job;
 
@@ -680,6 +697,11 @@ void cnk_tier_port_reply(chronik_post *reply);
 /* copy.c */
 void cnk_tier_job_submit(cnk_tier *t); /* tier->job is filled; ends in cnk_tier_job_done */
 void cnk_tier_job_clear(tier_job *j);
+/* Passes on the result of reading a source, or of listing its rows. Only a failure that comes through here is blamed on it. */
+static inline int cnk_tier_job_source(tier_job *j, int rc) {
+    j->has_failed_read |= rc < 0;
+    return rc;
+}
 static inline bool cnk_tier_job_thins(const tier_job *j) {
     return j->what == JOB_REWRITE && j->old_count == 1 && !j->sorts;
 }

@@ -23,7 +23,7 @@ static bool worth_it(const cnk_tier *t, const pack_set set, uint64_t bytes_max) 
     uint64_t bytes = 0, entries = 0, largest = 0;
     for (uint32_t i = 0; i < t->options.merge_packs; i++) {
         const tier_pack *p = set[i];
-        if (p->spoilt || cnk_tier_slack_spares_locked(t, p)) return false;
+        if (cnk_tier_pack_is_stuck(p) || cnk_tier_slack_spares_locked(t, p)) return false;
 
         bytes += cnk_pack_bytes(p->pack);
         entries += p->entries;

@@ -58,7 +58,7 @@ static bool stays_unsorted(const tier_pack *p) { return p->pack->scattered && p-
 static bool waits(const cnk_tier *t, const tier_pack *p) { return p->thin_at_ns > t->slack.counted_ns; }
 
 static uint64_t slack_of(const cnk_tier *t, const tier_pack *p) {
-    if (p->spoilt) return 0;
+    if (cnk_tier_pack_is_stuck(p)) return 0;
 
     const uint64_t padding = is_padded(p) ? p->pack->source_bytes - p->payload_bytes : 0;
     return padding + (waits(t, p) ? p->payload_bytes - p->live_bytes : 0);

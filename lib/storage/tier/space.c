@@ -85,7 +85,7 @@ bool cnk_tier_space_is_being_made(const cnk_tier *t) {
 /* Returns the bytes that deleting or rewriting the pack would free. Files are whole pages. */
 static uint64_t gain_of(const tier_pack *p) {
     const uint64_t source = p->pack->source_bytes;
-    if (p->spoilt) return 0;
+    if (cnk_tier_pack_is_stuck(p)) return 0;
     if (p->live_sections == 0) return cnk_pack_bytes(p->pack);
 
     CNK_ASSERT(p->live_bytes <= p->payload_bytes);

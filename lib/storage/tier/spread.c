@@ -29,7 +29,8 @@ static bool worth_it(const cnk_tier *t, const pack_set set) {
     const uint32_t count = t->options.merge_packs;
     uint64_t bytes = 0, sections = 0, most = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (set[i]->spoilt || section_bytes(set[i]) > section_bytes(set[0]) * (count / 2 + 1)) return false;
+        if (cnk_tier_pack_is_stuck(set[i]) || section_bytes(set[i]) > section_bytes(set[0]) * (count / 2 + 1))
+            return false;
         bytes += set[i]->live_bytes;
         sections += set[i]->live_sections;
         if (set[i]->live_sections > most) most = set[i]->live_sections;
@@ -109,11 +110,11 @@ void cnk_tier_spread_choose(cnk_tier *t, tier_job *j) {
  * Sections that have moved are dead in them, so a later attempt begins with the rest. */
 void cnk_tier_spread_done(cnk_tier *t, const tier_job *j) {
     t->spread_from = j->stream_next;
-    if (j->code == 0 && j->stream_next > 0) return;
+    if (j->result == RESULT_DONE && j->stream_next > 0) return;
     for (uint32_t i = 0; i < j->old_count; i++) {
         tier_pack *p = j->old[i]->owner;
         p->spreading = false;
-        if (j->code == CHRONIK_EBUSY) p->followed = false; /* sealed files came first */
+        if (j->result == RESULT_PUT_OFF) p->followed = false; /* sealed files came first */
     }
 }
 
