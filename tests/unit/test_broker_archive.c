@@ -317,6 +317,7 @@ START_TEST(an_upload_of_an_earlier_term_is_deleted) {
     for (int n = 0; n < 20; n++) put(n, 5000);
     ck_assert(sim_world_run_until(w.sim, has_object, NULL, 200 * SIM_SECOND));
     cnk_backup_bug = _i ? CNK_BACKUP_BUG_OLD_TERM : CNK_BACKUP_BUG_NONE;
+    cnk_invariants_are_off = 1; /* the term is forged, so Raft's core does not know it */
     do_it(run_next_term);
     sim_world_run(w.sim, 200 * SIM_SECOND);
     cnk_backup_bug = CNK_BACKUP_BUG_NONE;
@@ -324,6 +325,7 @@ START_TEST(an_upload_of_an_earlier_term_is_deleted) {
     ck_assert_int_eq(old, _i);
     ck_assert_uint_eq(objects(), stats().segments);
     read_all(0, 20);
+    cnk_invariants_are_off = 0;
 }
 END_TEST
 

@@ -163,6 +163,9 @@ int cnk_members_read(const cnk_replica_entry *entry, cnk_replica_config *ret_con
 /* The core wants to know what a received configuration says, and takes one in a message. *ret_copy: to be freed. */
 int cnk_members_open(chronik_raft_message *message, chronik_raft_config *config, chronik_raft_entry **ret_copy);
 
+/* invariants.c: for CNK_INVARIANTS, when an event has been carried out */
+void cnk_replica_check(const cnk_replica *replica);
+
 /* state.c */
 int cnk_replica_state_write(const cnk_replica *replica, cnk_writer *out);
 bool cnk_replica_is_unfinished(const cnk_wal_stream *stream); /* a copy whose state no checkpoint has */
@@ -208,6 +211,7 @@ void cnk_peers_wrote(cnk_peers *peers, uint64_t lsn,
 uint64_t cnk_peers_durable(cnk_peers *peers,
                            uint64_t rows); /* the newest effect that now is; 0: no other than before */
 void cnk_peers_send(cnk_replica *replica, const chronik_raft_message *message, uint64_t lsn);
+void cnk_peers_check(const cnk_peers *peers);                       /* its part of cnk_replica_check */
 void cnk_peers_release(cnk_replica *replica);                       /* messages that need not wait any more */
 void cnk_peers_ask(cnk_peers *peers, cnk_replica_confirm *confirm); /* whose round comes next */
 void cnk_peers_asked(cnk_peers *peers, uint32_t round);

@@ -91,6 +91,15 @@ uint64_t cnk_peers_durable(cnk_peers *p, uint64_t rows) {
     return p->durable_lsn;
 }
 
+/* A message that waits has a sync that will release it. */
+void cnk_peers_check(const cnk_peers *p) {
+    CNK_ASSERT(cnk_list_linked(&p->node) == (p->mark_count > 0));
+    CNK_ASSERT(p->lsn == (p->mark_count > 0 ? p->marks[p->mark_count - 1].lsn : p->durable_lsn));
+    CNK_ASSERT(p->mark_count > 0 || cnk_list_empty(&p->held));
+    for (unsigned i = 1; i < p->mark_count; i++)
+        CNK_ASSERT(p->marks[i - 1].row <= p->marks[i].row && p->marks[i - 1].lsn < p->marks[i].lsn);
+}
+
 /* Of all messages but appends the newest says all that the ones before it did. */
 static bool replaces(const chronik_raft_message *a, const chronik_raft_message *b) {
     return a->type == b->type && a->to == b->to && a->type != CHRONIK_RAFT_APPEND;

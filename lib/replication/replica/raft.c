@@ -113,9 +113,11 @@ void cnk_replica_raft_proposed(cnk_replica *r) {
 
 void cnk_replica_raft_flush(cnk_replica *r) {
     propose(r);
-    if (!r->flush_wanted) return;
-    r->flush_wanted = false;
-    (void)step(r, &(chronik_raft_event){.type = CHRONIK_RAFT_FLUSH});
+    if (r->flush_wanted) {
+        r->flush_wanted = false;
+        (void)step(r, &(chronik_raft_event){.type = CHRONIK_RAFT_FLUSH});
+    }
+    CNK_INVARIANTS(cnk_replica_check(r));
 }
 
 /* They are written, and `refuse` let them be: only a failed disk is in the way now. */
@@ -134,6 +136,7 @@ void cnk_replica_raft_durable(cnk_replica *r, uint64_t durable_index) {
     if (r->peers || durable_index < r->lsn_from || durable_index <= r->commit_index) return;
     int rc = step(r, &(chronik_raft_event){.type = CHRONIK_RAFT_DURABLE, .lsn = durable_index + r->lsn_ahead});
     CNK_ASSERT(rc == 0 || rc == CHRONIK_EFENCED);
+    CNK_INVARIANTS(cnk_replica_check(r));
 }
 
 /* ---- groups of several ------------------------------------------------------------------------------------------- */
@@ -207,6 +210,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
     }
     const cnk_replica_shard_options *o = &r->shard->options;
     if (r->hands_over && end_failed_hand_over(r) && o->writable) o->writable(o->arg);
+    CNK_INVARIANTS(cnk_replica_check(r));
 }
 
 void cnk_replica_raft_synced(cnk_replica *r, uint64_t rows) {
@@ -215,6 +219,7 @@ void cnk_replica_raft_synced(cnk_replica *r, uint64_t rows) {
     if (r->raft == NULL) return;
     if (lsn > 0) cnk_peers_release(r);
     commit_durable(r);
+    CNK_INVARIANTS(cnk_replica_check(r));
 }
 
 /* The core cannot tell two terms of the same number apart, so it is made anew after such a truncation. */
@@ -256,6 +261,7 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     rc = cnk_members_open(&opened, &config, &entries);
     const int told = rc ? rc : tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_MESSAGE, .message = &opened});
     cnk_free(entries);
+    CNK_INVARIANTS(cnk_replica_check(r));
     if (rc == 0 && told == CHRONIK_ECORRUPT && r->raft) { /* the core has refused it */
         cnk_diverge_found(r, message);
         return CHRONIK_ENOTLEADER;

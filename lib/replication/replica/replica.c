@@ -465,6 +465,7 @@ int cnk_replica_sent(const cnk_replica *r, const chronik_raft_message *append, u
 
 void cnk_replica_committed(cnk_replica *r, uint64_t commit_index) {
     uint64_t before = r->commit_index;
+    CNK_ASSERT(commit_index >= before);
     r->commit_index = commit_index;
     cnk_members_committed(r);
     cnk_wal_stream_commit_set(r->stream, commit_index);
