@@ -10,11 +10,13 @@
 #include "broker/controller/disk_health.h"
 #include "broker/controller/doubts.h"
 #include "broker/controller/halt.h"
+#include "broker/controller/invariants.h"
 #include "broker/request/delete_records.h"
 #include "broker/request/markers.h"
 #include "broker/request/produce.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
+#include "platform/base/assert.h"
 #include "storage/tier/space.h"
 #include "storage/wal/hang.h"
 #include "storage/wal/refusal.h"
@@ -252,6 +254,7 @@ static void on_due(cnk_deadline *deadline) {
     n->controller->disk.unwritable = unwritable ? n->controller->disk.unwritable + 1 : 0;
     if (should_step_back(n)) step_back(n);
     cnk_shard_peers_after(n, deadline, LOOK_TICKS);
+    CNK_INVARIANTS(cnk_controller_check(n));
 }
 
 void cnk_controller_disk_watch(cnk_nodes *n) {
