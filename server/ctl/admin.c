@@ -347,13 +347,42 @@ bool ctl_spots_warn_of_held(const ctl_spots *all) {
     return any;
 }
 
+static int64_t ends_asked_ms;
+
+static void take_readable_end(int32_t node, ctl_spot *s) {
+    ctl_spot first = {.topic = s->topic, .partition = s->partition, .at = s->start};
+    cnk_reader batches;
+    const cnk_fetch_response *a = ctl_spot_fetch(node, &first, 1, &batches);
+    CTL_EACH (t, a->responses)
+        CTL_EACH (p, t->partitions) first.end = p->high_watermark;
+    ctl_response_free(a);
+    if (first.error) return;
+
+    s->error = 0;
+    s->answer = first.end;
+    ctl_note("%s/%" PRId32 " may have records from offset %" PRId64 " on, which its new leader has not confirmed yet",
+             s->topic, s->partition, first.end);
+}
+
+/* A leader that has committed nothing in its term withholds the end. On full disks that lasts until a trim, which needs the end.
+ * Its response to a fetch tells how far it can be read. */
+static void list_ends(int32_t node, const ctl_spots *own) {
+    enum { ELECTION_MS = 2000 };
+    list_offsets(node, own);
+    if (ctl_now_ms() - ends_asked_ms < ELECTION_MS) return;
+
+    for (ctl_spot *s = own->spots; s < own->spots + own->count; s++)
+        if (s->error == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE) take_readable_end(node, s);
+}
+
 /* The offsets of a time in all spots. A spot keeps its first error. */
 static int64_t *ask_offsets(ctl_spot *spots, int count, int64_t time, int rounds) {
     int64_t *offsets = ctl_alloc((size_t)count, sizeof *offsets);
     ctl_spot *asked = ctl_alloc((size_t)count, sizeof *asked);
     for (int i = 0; i < count; i++)
-        asked[i] = (ctl_spot){.topic = spots[i].topic, .partition = spots[i].partition, .at = time};
-    ctl_ask_leaders(list_offsets, asked, count, rounds);
+        asked[i] =
+            (ctl_spot){.topic = spots[i].topic, .partition = spots[i].partition, .start = spots[i].start, .at = time};
+    ctl_ask_leaders(time == ASK_END ? list_ends : list_offsets, asked, count, rounds);
     for (int i = 0; i < count; i++) {
         offsets[i] = asked[i].answer;
         if (!spots[i].error) spots[i].error = asked[i].error;
@@ -369,11 +398,13 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
     const int rounds = position ? INT_MAX : CTL_LOOKS;
     for (int i = 0; i < count; i++) spots[i].error = 0;
     const int64_t *starts = ask_offsets(spots, count, ASK_START, rounds);
+    for (int i = 0; i < count; i++) spots[i].start = starts[i];
+
+    ends_asked_ms = ctl_now_ms();
     const int64_t *ends = ask_offsets(spots, count, ASK_END, rounds), *times = NULL;
     if (position && position->kind == CTL_TIME) times = ask_offsets(spots, count, position->number, rounds);
     for (int i = 0; i < count; i++) {
         ctl_spot *s = &spots[i];
-        s->start = starts[i];
         s->end = ends[i];
         if (!position) continue;
         s->at = position->kind == CTL_START    ? s->start

@@ -56,6 +56,15 @@ static int64_t preview(const ctl_spots *all) {
     return sum;
 }
 
+static const char *hint_of(int error) {
+    if (error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
+        return "; the node is read-only, the topic's cleanup.policy lacks delete, or its link has not forwarded these "
+               "records";
+    if (error == RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT)
+        return "; the trim may still take effect. If a node is down and another one is full, free more space there";
+    return "";
+}
+
 static int trim(ctl_spot *spots, int all) {
     int count = 0, failed = 0;
     int64_t deleted = 0;
@@ -63,13 +72,9 @@ static int trim(ctl_spot *spots, int all) {
         if (spots[i].at > spots[i].start) spots[count++] = spots[i];
     ctl_ask_leaders(delete_records, spots, count, INT_MAX);
     for (const ctl_spot *s = spots; s < spots + count; s++) {
-        const char *hint = s->error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION
-                               ? "; the node is read-only, the topic's cleanup.policy lacks delete, or its link has "
-                                 "not forwarded these records"
-                               : "";
         failed += s->error != 0;
         if (s->error)
-            ctl_note("%s/%" PRId32 ": %s%s", s->topic, s->partition, ctl_error(s->error, NULL), hint);
+            ctl_note("%s/%" PRId32 ": %s%s", s->topic, s->partition, ctl_error(s->error, NULL), hint_of(s->error));
         else
             deleted += s->answer - s->start;
     }

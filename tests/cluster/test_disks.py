@@ -142,6 +142,24 @@ def test_records_are_deleted_while_two_disks_are_full(folder):
         )
 
 
+def test_a_trim_finds_the_end_that_a_new_leader_withholds(folder):
+    """The new leader commits nothing, since the other survivor has no room for its records."""
+
+    def grow():
+        at_leader(cluster, 't', 0, lambda c: check_code(c.produce('t', raw.batch([bytes(500000)]))[0]))
+
+    with filled(folder, 10, ['--wal-rotation-size', '8MB', *KEY]) as (cluster, (first, heir, short)):
+        with cluster.disk(short, 'filled'):
+            until(lambda: grow() or status(cluster, first)['nodes'][short - 1]['state'] == 'full', 'it has room')
+            grow()
+            cluster.kill(first)
+
+            trim = cluster.address_of(heir), 'topic', 'trim', 't', '--to', '5', '-y'
+            until(lambda: partitions(cluster, heir, 't')[0][0] == heir, 'the partition has no leader')
+            ctl(*trim, code=1, words=['has not confirmed yet', 'free more space there'])
+        until(lambda: at_leader(cluster, 't', 0, lambda c: c.fetch('t', 4))[0] == 1, 'the trim takes no effect')
+
+
 def test_records_stay_readable_while_two_disks_take_no_write(folder):
     def post(node, topic, headers):
         return ask(

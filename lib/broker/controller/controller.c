@@ -37,6 +37,7 @@
 #include "platform/base/mem.h"
 #include "replication/meta/addresses.h"
 #include "replication/meta/roles.h"
+#include "replication/replica/blocked.h"
 #include "replication/replica/unsure.h"
 
 typedef struct parked {   /* a stream that was recovered, and that the metadata does not know, or not yet */
@@ -129,7 +130,7 @@ static void on_met(void *arg, int32_t node) {
     const cnk_nodes *n = arg;
     const cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
-        if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
+        if (p->replica && (cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER || cnk_replica_is_blocked(p->replica)))
             cnk_shard_isr_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
         else if (cnk_shard_peers_halted(p) && cnk_leader_of(p->leader).id == n->broker->options.node_id)
             cnk_shard_isr_tell(n, node, p->stream, cnk_leader_of(p->leader).epoch);

@@ -4,7 +4,8 @@
  *  - while a majority of a group is full, its leader takes no data;
  *  - one that has taken too much already steps down (lib/replication/raft), until somebody is elected whose log ends where a majority's does;
  *  - a full node is sent no data, which would hold up its connection (lib/replication/cluster);
- *  - a full member is told where the log begins, and deletes up to there without the entry.
+ *  - a full member is told where the log begins, and deletes up to there without the entry;
+ *  - with a voter down, there may be no such log. Then the leader is blocked (replica/blocked.c), and tells where the log is to begin.
  *
  * A disk that copies on write may refuse even votes and deletions, and a hung one stores none. If every majority needs such a disk, the leader
  * stays, since no other could be elected.
@@ -20,8 +21,10 @@
 #include "broker/request/delete_records.h"
 #include "broker/request/produce.h"
 #include "broker/shard/publish.h"
+#include "replication/replica/blocked.h"
 
 #define TELL_LOOKS 25u
+#define BLOCKED_TELL_LOOKS 5u
 #define START_BYTES 16u
 #define STARTS_MAX 4096u /* in one message */
 
@@ -66,6 +69,31 @@ static bool is_majority_full(const cnk_nodes *n, const cnk_replica *r, cnk_headr
     return voters->count > 1 && full * 2 >= voters->count;
 }
 
+/* For a leader: returns whether no voter could both win an election and commit. The shortest log that can win has the best chance,
+ * since the longer ones are truncated to it. Members that have not answered count as empty. */
+static bool needs_full_member(const cnk_nodes *n, const cnk_replica *r, const cnk_voters *voters) {
+    uint64_t has[CNK_REPLICA_VOTERS_MAX], shortest = UINT64_MAX;
+    bool is_full[CNK_REPLICA_VOTERS_MAX];
+    const size_t needed = voters->count / 2u + 1;
+    size_t up = 0, able = 0;
+    for (const cnk_voter *v = voters->voter; v < voters->voter + voters->count; v++) {
+        if (!cnk_cluster_up(n->cluster, v->node) || !cnk_shard_peers_among(n, &(cnk_voters){1, {*v}}, v->node))
+            continue;
+
+        if (cnk_replica_match(r, cnk_replica_member(v), &has[up]) != 0) has[up] = 0;
+        is_full[up++] = cnk_cluster_full(n->cluster, v->node);
+    }
+
+    for (size_t i = 0; i < up; i++) {
+        size_t votes = 0;
+        for (size_t k = 0; k < up; k++) votes += has[k] <= has[i];
+        if (votes >= needed && has[i] < shortest) shortest = has[i];
+    }
+
+    for (size_t i = 0; i < up; i++) able += has[i] >= shortest || !is_full[i];
+    return up >= needed && able < needed;
+}
+
 /* ---- where logs begin ---- */
 
 static void send_starts(const cnk_nodes *n, int32_t node, cnk_writer *w) {
@@ -83,8 +111,9 @@ static void tell_starts(const cnk_nodes *n, int32_t node) {
     cnk_writer_growing(&w, 0);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL || p->gone || cnk_replica_match(p->replica, member, &has) != 0) continue;
-        const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
-        if (start == 0 || has >= cnk_replica_commit_index(p->replica)) continue;
+        const int64_t start = cnk_replica_start_for_full(p->replica);
+        if (start == 0 || (has >= cnk_replica_commit_index(p->replica) && !cnk_replica_is_blocked(p->replica)))
+            continue;
         const unsigned shard = cnk_pair_shard_of(n->cluster, node, p->stream);
         if (shard != to || w.len >= STARTS_MAX * START_BYTES) send_starts(n, node, &w);
         to = shard;
@@ -115,10 +144,22 @@ static void tell_majority(const cnk_nodes *n, cnk_replica *r) {
     cnk_replica_majority_set(r, next > old ? next : old);
 }
 
-/* Followers are told, too, since they may lead at any moment. */
-static void tell_replicas(const cnk_nodes *n) {
+/* Returns whether the partition's leader is here, and blocked. A log without records holds no member up. */
+static bool look_if_blocked(const cnk_nodes *n, cnk_partition *p) {
+    cnk_replica *r = p->replica;
+    const cnk_replica_config *config = cnk_replica_config_of(r);
+    const bool may_be = cnk_replica_leads(r) && !cnk_replica_is_unwritable(r) && cnk_log_end(cnk_replica_log(r)) > 0;
+    cnk_replica_blocked_look(r, may_be &&
+                                    (needs_full_member(n, r, &config->new_) || needs_full_member(n, r, &config->old)));
+
+    if (cnk_replica_trim_is_overdue(r)) cnk_delete_records_gone(p, CHRONIK_ETIMEDOUT);
+    return cnk_replica_is_blocked(r);
+}
+
+/* Followers are told, too, since they may lead at any moment. Returns whether a leader is blocked. */
+static bool tell_replicas(const cnk_nodes *n) {
     cnk_partition *p;
-    bool writable = false;
+    bool writable = false, is_any_blocked = false;
     if (cnk_nodes_is_first(n)) tell_majority(n, cnk_publisher_replica(n->broker->publisher));
 
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
@@ -131,20 +172,26 @@ static void tell_replicas(const cnk_nodes *n) {
             cnk_delete_records_gone(p, CHRONIK_ESTORAGE);
         }
 
+        const bool blocked = look_if_blocked(n, p);
+        is_any_blocked |= blocked;
+
         const bool priority = cnk_wal_stream_has_priority(cnk_replica_stream(p->replica));
-        const bool full =
-            (unwritable || is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE)) &&
-            !BROKER_BUG(TAKES_DATA);
+        const bool full = (unwritable || blocked ||
+                           is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE)) &&
+                          !BROKER_BUG(TAKES_DATA);
         if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, CNK_HEADROOM_LOW));
         writable |= cnk_replica_full_set(p->replica, full) && !full;
     }
     if (writable) cnk_replica_shard_writable(cnk_nodes_shard(n)->replicas);
+    return is_any_blocked;
 }
 
 void cnk_controller_disk_full_look(cnk_nodes *n) {
     const bool was = n->controller->full_looks > 0;
     n->controller->full_looks = is_any_full_or_hung(n) ? n->controller->full_looks + 1 : 0;
-    if (was || n->controller->full_looks > 0) tell_replicas(n);
-    for (size_t i = 0; n->controller->full_looks % TELL_LOOKS == 1 && i < n->known_count; i++)
+    const bool is_any_blocked = (was || n->controller->full_looks > 0) && tell_replicas(n);
+
+    const uint32_t interval = is_any_blocked ? BLOCKED_TELL_LOOKS : TELL_LOOKS;
+    for (size_t i = 0; n->controller->full_looks % interval == 1 && i < n->known_count; i++)
         if (cnk_cluster_full(n->cluster, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);
 }

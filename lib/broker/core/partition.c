@@ -45,6 +45,7 @@
 static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index);
 static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_kept);
 static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint32_t term);
+static void on_blocked(void *arg, cnk_replica *replica);
 static void topic_added(cnk_shard *shard, const cnk_meta_topic *topic);
 static void topic_removed(cnk_shard *shard, const cnk_meta_topic *topic);
 static void topic_deleted(cnk_shard *shard, const cnk_meta_topic *topic);
@@ -74,7 +75,8 @@ const cnk_replica_events cnk_partition_events = {.committed = on_committed,
                                                  .taken_back = cnk_housekeeping_archive_taken_back,
                                                  .snapshot = on_snapshot,
                                                  .restore = on_restore,
-                                                 .has_readers = cnk_request_follower_has_readers};
+                                                 .has_readers = cnk_request_follower_has_readers,
+                                                 .blocked = on_blocked};
 
 void cnk_partition_leadership_answered(cnk_partition *p) {
     cnk_delivery_moved(p);
@@ -501,4 +503,16 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     cnk_request_forward_wake(p->shard);
     cnk_shard_peers_lead(p->shard, p->stream, (int32_t)term);
     cnk_publisher_tell_up(p);
+}
+
+/* A new leader is announced with its first commit. This one gets there only after a trim, so clients must find it before. */
+static void on_blocked(void *arg, cnk_replica *replica) {
+    cnk_partition *p = arg;
+    if (cnk_replica_role_of(replica) != CNK_ROLE_ELECTED || p->gone) return;
+
+    const int32_t term = (int32_t)cnk_replica_term(replica);
+    cnk_housekeeping_retention_led(p);
+    cnk_leader_set(p->leader, (cnk_leader){cnk_replica_leader(replica), term});
+    cnk_request_forward_wake(p->shard);
+    cnk_shard_peers_lead(p->shard, p->stream, term);
 }

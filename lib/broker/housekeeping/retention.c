@@ -45,6 +45,7 @@
 #include "platform/base/mem.h"
 #include "replication/meta/retention_group.h"
 #include "replication/meta/rules.h"
+#include "replication/replica/blocked.h"
 #include "storage/tier/space.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
@@ -386,7 +387,7 @@ static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
 
 /* True: a job searches. */
 static bool look(cnk_retention *r, cnk_partition *p) {
-    if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
+    if (p->replica == NULL || p->gone || !cnk_replica_may_trim(p->replica)) return false;
     if (r->changed_only && !p->retention.changed && !p->retention.warned) return false;
     const cnk_meta_topic *topic = topic_of(p);
     if (topic == NULL) return false;
@@ -400,7 +401,10 @@ static bool look(cnk_retention *r, cnk_partition *p) {
 
     const cnk_log *log = cnk_replica_log(p->replica);
     note_pace(r, &topic->settings);
-    if (p->retention.index > cnk_log_commit_index(log)) return false; /* the last one is under way */
+
+    /* While the leader is blocked, the last trim may wait for a larger one. */
+    const bool is_under_way = p->retention.index > cnk_log_commit_index(log);
+    if (is_under_way && !(changed && cnk_replica_is_blocked(p->replica))) return false;
 
     if (must_drop(p)) {
         r->purpose = SEARCH_DROP;
@@ -458,7 +462,7 @@ static void done(chronik_job *job) {
     r->searching = false;
     cnk_shard_release(shard);
     if (shard->stopping || shard->fenced) return;
-    if (topic && p->replica && !p->gone && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) {
+    if (topic && p->replica && !p->gone && cnk_replica_may_trim(p->replica)) {
         const cnk_log *log = cnk_replica_log(p->replica);
         if (r->keeper.oldest_ms < 0) cnk_log_find_kept(log, cnk_log_high_watermark(log), &r->keeper);
         if (found(r, p, topic, r->keeper)) return;
@@ -483,7 +487,7 @@ static void assert_bounds(const cnk_partition *p, const cnk_meta_topic *topic, c
         keep_of(cnk_rules_topic_limit(topic, &topic->settings, CNK_LIMIT_AGE), plan->of[CNK_LIMIT_AGE].now_ms,
                 cnk_rules_topic_limit(topic, &topic->settings, CNK_LIMIT_BYTES));
 
-    CNK_ASSERT(cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER);
+    CNK_ASSERT(cnk_replica_may_trim(p->replica));
     CNK_ASSERT(!topic->deleted || BROKER_BUG(EXPIRES_DELETED));
     CNK_ASSERT(k->keep.since_ms <= least.since_ms || topic->settings.frees_space);
     CNK_ASSERT(k->keep.bytes >= least.bytes);

@@ -19,6 +19,7 @@
 #include "broker/shard/features.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
+#include "replication/replica/blocked.h"
 #include "storage/backup/read_only.h"
 
 static void run_at_owner(chronik_post *post);
@@ -73,13 +74,23 @@ void cnk_delete_records_fail(cnk_shard *shard, int code) {
         answer(shard, CNK_CONTAINER(node, cnk_delete_records_part, node), code);
 }
 
+/* A blocked leader may have committed nothing in its term. Its high watermark may then lag (R7), unless that is the log's end. */
+static bool can_judge(const cnk_replica *r, int64_t offset) {
+    if (!cnk_replica_may_trim(r)) return false;
+    if (cnk_replica_role_of(r) == CNK_ROLE_LEADER) return true;
+
+    const int64_t high_watermark = cnk_log_high_watermark(cnk_replica_log(r));
+    if (offset == CNK_DELETE_TO_HIGH_WATERMARK) return high_watermark == cnk_log_end(cnk_replica_log(r));
+    return offset <= high_watermark;
+}
+
 static void run_at_owner(chronik_post *post) {
     cnk_delete_records_part *part = CNK_CONTAINER(post, cnk_delete_records_part, post);
     cnk_shard *shard = part->route.owner;
     cnk_partition *p;
     int error = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (error == 0 && (shard->fenced || cnk_replica_is_unwritable(p->replica))) error = CHRONIK_ESTORAGE;
-    if (error == 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) error = CHRONIK_ENOTLEADER;
+    if (error == 0 && !can_judge(p->replica, part->offset)) error = CHRONIK_ENOTLEADER;
     if (error == 0 && cnk_shard_early_ack_hold(p, &part->barrier, post)) return;
     if (error == 0 && (cnk_shard_early_ack_overdue(p) || (shard->stopping && cnk_shard_early_ack_any(shard))))
         error = CHRONIK_ENOTLEADER; /* the high watermark may lack acknowledged batches */

@@ -87,6 +87,11 @@ struct cnk_replica {
     uint8_t vain_hand_overs;  /* begun since one has succeeded */
     bool has_deleted_entries; /* a trim may have left some */
     uint8_t majority;         /* a cnk_majority */
+    struct {                  /* blocked.c */
+        uint8_t looks;        /* since the last commit or change of role */
+        uint32_t trim_tick;   /* when the last trim was proposed */
+        int64_t trim_to;      /* the highest start that was proposed here, since the last truncation */
+    } blocked;
 };
 
 struct cnk_replica_shard {

@@ -44,6 +44,7 @@ static void check_wake_ups(const cnk_replica *r, const chronik_raft_status *core
 
 void cnk_replica_check(const cnk_replica *r) {
     CNK_ASSERT(r->refuse != 0 || cnk_replica_leads(r));
+    CNK_ASSERT(r->blocked.looks == 0 || cnk_replica_leads(r));
     CNK_ASSERT(!r->unsure || r->shard->unsure > 0);
     CNK_ASSERT(r->raft ? !r->halted : !cnk_replica_leads(r) && r->proposed == 0);
     if (r->raft == NULL || r->shard->fenced) return;

@@ -15,6 +15,7 @@
 #include "platform/base/error.h"
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
+#include "replication/replica/blocked.h"
 #include "replication/replica/internal.h"
 #include "replication/replica/ranges.h"
 #include "replication/raft/pair.h"
@@ -203,8 +204,8 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         r->ticked = now;
         cnk_progress_tick(r);
         cnk_timeouts_slow_down(r);
-        if (led && r->raft && r->majority != CNK_MAJORITY_WRITES && !CNK_REPLICA_BUG(RESIGNS_IN_VAIN))
-            cnk_raft_excuse_stall(r->raft);
+        const bool has_no_heir = r->majority != CNK_MAJORITY_WRITES || cnk_replica_is_blocked(r);
+        if (led && r->raft && has_no_heir && !CNK_REPLICA_BUG(RESIGNS_IN_VAIN)) cnk_raft_excuse_stall(r->raft);
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
         cnk_timeouts_ticked(r, led);
     }

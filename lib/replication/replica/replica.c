@@ -369,8 +369,12 @@ int cnk_replica_propose_trim(cnk_replica *r, int64_t start_offset, uint64_t *ret
     cnk_log_trim_aux(start_offset, entry.aux);
     int rc = append_entry(r, &entry, NULL);
     if (rc == 0 && CNK_REPLICA_BUG(TRIMS_EARLY)) (void)trim_here(r, start_offset);
-    if (rc == 0) *ret_index = proposed(r);
-    return rc;
+    if (rc != 0) return rc;
+
+    if (start_offset > r->blocked.trim_to) r->blocked.trim_to = start_offset;
+    r->blocked.trim_tick = r->now;
+    *ret_index = proposed(r);
+    return 0;
 }
 
 int cnk_replica_trim_again(cnk_replica *r) { return trim_here(r, cnk_log_trim_to(r->log)); }
@@ -418,6 +422,7 @@ int cnk_replica_truncate(cnk_replica *r, uint64_t last_index_kept) {
     const int rc = cnk_wal_truncate(r->stream, last_index_kept);
     if (rc != 0) return rc;
 
+    r->blocked.trim_to = 0;
     cnk_members_truncated(r, last_index_kept);
     cnk_tags_truncated(&r->tags, last_index_kept);
     cnk_log_truncated(r->log, last_index_kept);
@@ -467,6 +472,7 @@ void cnk_replica_committed(cnk_replica *r, uint64_t commit_index) {
     uint64_t before = r->commit_index;
     CNK_ASSERT(commit_index >= before);
     r->commit_index = commit_index;
+    r->blocked.looks = 0;
     cnk_members_committed(r);
     cnk_wal_stream_commit_set(r->stream, commit_index);
     cnk_log_committed(r->log, commit_index);
@@ -565,6 +571,7 @@ static int append_entry(cnk_replica *r, cnk_wal_entry *entry, const void *payloa
 
 static void set_role(cnk_replica *r, cnk_replica_role role) {
     r->role = role;
+    r->blocked.looks = 0;
     if (r->events->role) r->events->role(r->arg, r, role, r->term);
 }
 

@@ -138,6 +138,7 @@ typedef struct cnk_replica_events {
     void (*taken_back)(void *arg, cnk_replica *replica, uint64_t last_index_kept);
     /* Does anything on this follower wait for commits? If not, the leader may tell of them later. NULL: yes. */
     bool (*has_readers)(void *arg);
+    void (*blocked)(void *arg, cnk_replica *replica); /* it has become so (blocked.h); may be NULL */
 } cnk_replica_events;
 
 /* Takes a recovered stream. Blocks (it may read a configuration or commands). No event but restore and apply is
