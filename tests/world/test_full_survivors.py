@@ -2,6 +2,7 @@
 
 import time
 
+from membership import start_empty
 from sequence import scene
 from test_reclaiming import MB, OPTIONS, VALUE, Topics
 
@@ -84,3 +85,16 @@ def test_a_shorter_retention_frees_the_disks(s):
     t.api = s.client('kafka', 1)
     t.empty(3)
     assert_freed(t)
+
+
+@cluster
+def test_the_lost_node_is_replaced(s):
+    t = fill_and_fail(s)
+    start_empty(s, DOWN)
+    time.sleep(10)
+    s.client('http', 1).ask('POST /admin/nodes', replace=DOWN)
+
+    for disk in t.disks[:2]:
+        disk.resize()
+    time.sleep(60)
+    assert t.write(1) and all(map(t.has_records, t.names))

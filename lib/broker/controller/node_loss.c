@@ -1,7 +1,7 @@
 /* A disk that seems lost may only be unmounted. Once its node is replaced or removed, the disk is refused for ever. So it is not
  * given up while a partition could still need it, unless an operator accepts the loss.
  *
- * A partition is safe if a majority of the nodes that have its records is well, and one of its members leads. Each test alone could
+ * A partition is safe if a majority of the nodes that have its records can read them, and one of its members leads. Each test alone could
  * mislead: the metadata does not know the voters during a move, and news of a leader may be old.
  *
  * A node that doubts its own replicas (doubts.c) is no proof of a copy. Earlier releases tell no doubts. */
@@ -15,6 +15,11 @@ static const char coming_pair[] = "has no leader, and is moving to two replicas,
 static const char moving_single[] = "is moving, and may have its only replica on";
 static const char only_whole[] = "may have its only whole copy on";
 
+/* A full disk takes no records, but it keeps those that it has, and its node votes. */
+static bool keeps_records(const cnk_nodes *n, int32_t node) {
+    return cnk_shard_peers_well(n, node) || cnk_cluster_full(n->cluster, node);
+}
+
 /* Returns a holder whose doubts leave no proof of a copy, or -1. An unsure node may have forgotten what it has acknowledged, so the sure ones
  * must be enough. A damaged one still votes rightly, so one sound holder that is in sync will do. */
 static int32_t doubted_holder(const cnk_nodes *n, const cnk_meta_partition *p, const cnk_meta_list *holders,
@@ -23,7 +28,7 @@ static int32_t doubted_holder(const cnk_nodes *n, const cnk_meta_partition *p, c
     unsigned sure = 0;
     bool has_copy = false;
     for (const int32_t *node = holders->node; node < holders->node + holders->count; node++) {
-        if (!cnk_shard_peers_well(n, *node)) continue;
+        if (!keeps_records(n, *node)) continue;
         const uint8_t doubts = cnk_cluster_condition(n->cluster, *node).doubts;
         if (doubts & CNK_DOUBT_UNSURE) {
             unsure = *node;
@@ -52,7 +57,7 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
         return move.previous.count > 0 && (move.back || !cnk_meta_list_has(holders, lost) || holders->count > 1)
                    ? moving_single
                    : only_replica;
-    for (unsigned i = 0; i < holders->count; i++) well += cnk_shard_peers_well(n, holders->node[i]);
+    for (unsigned i = 0; i < holders->count; i++) well += keeps_records(n, holders->node[i]);
     /* Each of two voters has all that is committed. They get a leader only after the replacement: forced_reconfig.c. */
     const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
     if (move.previous.count == 2 && well == 1 && cnk_meta_list_has(holders, lost)) return moving_pair;
