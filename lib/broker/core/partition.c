@@ -53,6 +53,32 @@ static void topic_restored(cnk_shard *shard, const cnk_meta_topic *topic);
 static void partition_gone(cnk_partition *p, int code);
 static bool partition_drop(cnk_partition *p);
 
+/* Nothing may wait for a partition that is freed, or that has no replica to end the wait. */
+static void check_no_waiters(const cnk_partition *p) {
+    CNK_ASSERT(cnk_list_empty(&p->produce.fifo) && cnk_list_empty(&p->produce.waiting) &&
+               cnk_list_empty(&p->produce.cut));
+    CNK_ASSERT(cnk_list_empty(&p->markers.waiting) && cnk_list_empty(&p->delete_records.waiting));
+    CNK_ASSERT(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed));
+    CNK_ASSERT(cnk_list_empty(&p->confirm.offsets) && p->queues.count == 0);
+}
+
+/* Test builds check this after each try to start a partition, and when its readers hear of a commit. */
+void cnk_partition_check(const cnk_partition *p) {
+    CNK_ASSERT(cnk_map_get(&p->shard->partitions, p->stream) == p);
+    CNK_ASSERT(cnk_shard_owner(p->shard->broker, p->stream) == p->shard);
+    if (p->replica == NULL) {
+        check_no_waiters(p);
+        return;
+    }
+
+    CNK_ASSERT(cnk_replica_stream_id(p->replica) == p->stream);
+    CNK_ASSERT(!p->fresh);
+
+    /* Work that waits has a retry or a response that will do it. */
+    CNK_ASSERT(!p->renew.so || p->gone || cnk_list_linked(&p->starting_node));
+    CNK_ASSERT(cnk_list_empty(&p->produce.fifo) || cnk_list_linked(&p->produce.blocked_node));
+}
+
 /* A coordinator's partition has nothing in the object store. */
 static int on_snapshot(void *arg, cnk_writer *out) {
     const cnk_partition *p = arg;
@@ -231,6 +257,7 @@ void cnk_partition_begin(cnk_partition *p) {
         begin_later(p);
     else if (rc != 0 && rc != CHRONIK_ESHUTDOWN) /* the next start goes on where this one stopped */
         cnk_shard_notice(p->shard, rc, "%s", err.text[0] ? err.text : chronik_strerror(rc));
+    CNK_INVARIANTS(cnk_partition_check(p));
 }
 
 bool cnk_partitions_retry(cnk_shard *shard) {
@@ -257,6 +284,7 @@ bool cnk_partitions_retry(cnk_shard *shard) {
 void cnk_partitions_moved(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->moved) {
         cnk_partition *p = CNK_CONTAINER(node, cnk_partition, moved_node);
+        CNK_INVARIANTS(cnk_partition_check(p));
         cnk_list_remove(&p->moved_node);
         p->moved = false;
         cnk_housekeeping_watchdog_moved(p);
@@ -438,6 +466,7 @@ static bool partition_drop(cnk_partition *p) {
         cnk_replica_retire(p->replica);
     else if (cnk_controller_snapshot_forget(p) != 0 || (p->replica && cnk_replica_drop(p->replica) != 0))
         return false;
+    CNK_INVARIANTS(check_no_waiters(p));
     if (shard->broker->options.dropped) shard->broker->options.dropped(shard->broker->options.hook_arg, p->stream);
     cnk_map_remove(&shard->partitions, p->stream);
     cnk_counter_sub(&shard->stats.partitions, 1);

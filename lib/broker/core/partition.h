@@ -17,6 +17,9 @@ void cnk_partition_leave(cnk_partition *p);
 void cnk_partitions_moved(cnk_shard *shard); /* whoever reads partitions whose end has moved is told */
 void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image); /* takes the reference */
 
+/* Asserts what must hold in the partition. Call it through CNK_INVARIANTS. */
+void cnk_partition_check(const cnk_partition *p);
+
 /* The others have been asked whether this node still leads it: reads and writes go on. */
 void cnk_partition_leadership_answered(cnk_partition *p);
 
