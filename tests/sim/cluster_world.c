@@ -277,7 +277,7 @@ static void note_copies(node *n) {
     size_t count = 0;
     memset(n->copies, 0, sizeof n->copies);
     for (partition_walk it = {0}; count < LANES && (p = partition_next(n, &it)) != NULL;)
-        if (p->replica && !p->gone && (p->replica->raft || is_successor(p)) &&
+        if (cnk_partition_has_replica(p) && (p->replica->raft || is_successor(p)) &&
             cnk_wal_stream_state(p->replica->stream)->id != p->stream)
             n->copies[count++] = p->stream;
 }

@@ -179,7 +179,7 @@ cnk_partition *link_leader(const sim *t, const char *topic, int32_t partition) {
             alive(n) && n->ready ? cnk_meta_topic_by_name(shard_of(n)->image, topic, strlen(topic)) : NULL;
         cnk_partition *p =
             meta && partition < meta->partition_count ? partition_on(n, meta->partitions[partition].stream) : NULL;
-        if (p && p->replica && !p->gone && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
+        if (cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
             (best == NULL || term_of(p) > term_of(best)))
             best = p;
     }

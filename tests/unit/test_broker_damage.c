@@ -360,6 +360,7 @@ static int write_offline(call *c) {
     cnk_write_marker *op = c->op;
     taken = partition_of(c)->replica;
     partition_of(c)->replica = NULL;
+    partition_of(c)->life = CNK_LIFE_OFFLINE;
     op->done = marker_done;
     op->arg = c;
     return cnk_broker_write_marker(c->shard, op);
@@ -367,6 +368,7 @@ static int write_offline(call *c) {
 
 static int back_online(call *c) {
     partition_of(c)->replica = taken;
+    partition_of(c)->life = CNK_LIFE_RUNNING;
     return CNK_DONE;
 }
 

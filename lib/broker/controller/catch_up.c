@@ -68,7 +68,7 @@ cnk_replica *cnk_controller_replica(const cnk_nodes *n, uint64_t stream) {
         return cnk_replica_is_vacant(metadata) ? NULL : metadata;
     }
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
-    return p && !p->gone ? p->replica : NULL;
+    return cnk_partition_has_replica(p) ? p->replica : NULL;
 }
 
 static void refill_free(refill *f) {

@@ -110,7 +110,7 @@ static void tell_starts(const cnk_nodes *n, int32_t node) {
     unsigned to = 0;
     cnk_writer_growing(&w, 0);
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
-        if (p->replica == NULL || p->gone || cnk_replica_match(p->replica, member, &has) != 0) continue;
+        if (!cnk_partition_has_replica(p) || cnk_replica_match(p->replica, member, &has) != 0) continue;
         const int64_t start = cnk_replica_start_for_full(p->replica);
         if (start == 0 || (has >= cnk_replica_commit_index(p->replica) && !cnk_replica_is_blocked(p->replica)))
             continue;
@@ -130,7 +130,7 @@ int cnk_controller_disk_full_cut_asked(cnk_nodes *n, const cnk_asked *asked, cnk
     while (cnk_reader_left(&question) > 0) {
         const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&question));
         const int64_t start = (int64_t)cnk_read_le64(&question);
-        if (p && p->replica && !p->gone) (void)cnk_replica_trim_ahead(p->replica, start);
+        if (cnk_partition_has_replica(p)) (void)cnk_replica_trim_ahead(p->replica, start);
     }
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;

@@ -191,7 +191,7 @@ static void step_back(cnk_nodes *n) {
     n->controller->disk.turn++;
     if (cnk_nodes_is_first(n)) offer_lead(n, cnk_publisher_replica(n->broker->publisher));
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
-        if (p->replica == NULL || p->gone) continue;
+        if (!cnk_partition_has_replica(p)) continue;
         offer_lead(n, p->replica);
         if (n->controller->disk.stalled >= ABANDONED_LOOKS) abandon(p);
     }

@@ -49,7 +49,7 @@ static bool is_stranded(const cnk_nodes *n, const cnk_replica_config *config) {
 /* Returns true if the replica now goes on without pairs.member. Another lost voter becomes *next, for a later round.
  * While a partner responds, the two have a leader, and that takes it out. */
 static bool leave_lost_voter(const cnk_nodes *n, const cnk_partition *p, uint64_t *next) {
-    if (p->gone || p->damaged || p->replica == NULL || !cnk_replica_is_deserted(p->replica)) return false;
+    if (!cnk_partition_has_replica(p) || p->damaged || !cnk_replica_is_deserted(p->replica)) return false;
 
     const cnk_replica_config *config = cnk_replica_config_of(p->replica);
     const cnk_voter *partner = cnk_replica_partner(p->replica), *confirmed = NULL;
@@ -70,7 +70,7 @@ static bool leave_lost_voter(const cnk_nodes *n, const cnk_partition *p, uint64_
 
 /* Only an operator may decide to go on then. */
 static bool has_lost_majority(const cnk_nodes *n, const cnk_partition *p) {
-    return !p->gone && p->replica && cnk_replica_is_deserted(p->replica) && cnk_leader_of(p->leader).id < 0 &&
+    return cnk_partition_has_replica(p) && cnk_replica_is_deserted(p->replica) && cnk_leader_of(p->leader).id < 0 &&
            is_stranded(n, cnk_replica_config_of(p->replica));
 }
 

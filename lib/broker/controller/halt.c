@@ -101,14 +101,15 @@ static void resume(cnk_partition *p, const cnk_meta_topic *topic, bool leaps) {
 }
 
 bool cnk_controller_halt_covers_missing(const cnk_nodes *n, const cnk_partition *p) {
-    if (p->replica || p->gone || state_of(n) != CNK_HALT_HALTED) return false;
+    if (p->replica || p->life == CNK_LIFE_DROPPING || state_of(n) != CNK_HALT_HALTED) return false;
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(n->shard->image, &p->topic_id);
     return topic && is_only_here(n, &topic->partitions[p->number]);
 }
 
 /* Returns true if the partition waits for the operator, or for its leap. */
 static bool tend(cnk_nodes *n, cnk_partition *p, cnk_halt_state state) {
-    const cnk_meta_topic *topic = p->gone ? NULL : cnk_meta_topic_any_by_id(n->shard->image, &p->topic_id);
+    const cnk_meta_topic *topic =
+        p->life == CNK_LIFE_DROPPING ? NULL : cnk_meta_topic_any_by_id(n->shard->image, &p->topic_id);
     if (topic == NULL) return false;
 
     const bool halts = state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && !n->controller->halt.swept);

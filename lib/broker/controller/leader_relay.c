@@ -36,7 +36,7 @@ static void take_leaders(const cnk_nodes *n, int32_t node, cnk_reader rows) {
         if (leader.epoch > cnk_leader_of(known).epoch) cnk_leader_set(known, leader);
 
         const cnk_partition *p = cnk_shard_partition(n->shard, stream);
-        if (p && !p->gone && p->replica) cnk_replica_lead_confirm(p->replica);
+        if (cnk_partition_has_replica(p)) cnk_replica_lead_confirm(p->replica);
     }
 }
 

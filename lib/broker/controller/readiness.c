@@ -50,7 +50,7 @@ void cnk_controller_readiness_step_back(const cnk_nodes *n) {
 
     const cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&n->shard->partitions, &it)) != NULL;)
-        if (p->replica && !p->gone) (void)cnk_shard_peers_step_back(n, p->replica, c->late_rounds);
+        if (cnk_partition_has_replica(p)) (void)cnk_shard_peers_step_back(n, p->replica, c->late_rounds);
 }
 
 static bool votes(const cnk_nodes *n, const cnk_replica *r) {

@@ -226,7 +226,7 @@ static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, i
 /* Producers whose batches are committed may still wait for min.insync.replicas. */
 static void answer_producers(cnk_nodes *n, uint64_t stream) {
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
-    if (p && !p->gone && p->replica) cnk_produce_committed(p, cnk_replica_commit_index(p->replica));
+    if (cnk_partition_has_replica(p)) cnk_produce_committed(p, cnk_replica_commit_index(p->replica));
 }
 
 /* Other nodes name the last leader until they hear of the next. That may be this node, even from before its start. So while it knows no
@@ -246,7 +246,7 @@ static cnk_voters without_dismissed(const cnk_nodes *n, const cnk_voters *wanted
 }
 
 static bool is_led_elsewhere(const cnk_partition *p) {
-    return !p->gone && p->replica && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER;
+    return cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER;
 }
 
 static bool is_stale(const cnk_partition *p) {
@@ -290,13 +290,13 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     if (!cnk_nodes_owns(n, mp->stream)) return CNK_PARTITION_QUIET;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
     if (p) p->unwanted = !is_wanted_here(p, mp);
-    if (p && p->unwanted && !p->gone && BROKER_BUG(BY_TARGET)) {
+    if (p && p->unwanted && p->life != CNK_LIFE_DROPPING && BROKER_BUG(BY_TARGET)) {
         p->shard->broker->hooks->partition_leave(p);
         return CNK_PARTITION_ACTIVE;
     }
-    const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+    const bool leads = cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     const bool lags = cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
-    if (p == NULL || p->gone) return CNK_PARTITION_QUIET;
+    if (p == NULL || p->life == CNK_LIFE_DROPPING) return CNK_PARTITION_QUIET;
     if (p->replica) cnk_replica_release_deleted(p->replica);
     const bool query_lags = cnk_shard_query_look(p);
     answer_producers(n, mp->stream);
@@ -427,7 +427,7 @@ int cnk_controller_reassign_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_re
     cnk_reader head = question;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&head));
     const cnk_meta_topic *topic =
-        p && !p->gone ? cnk_meta_topic_any_by_id(cnk_nodes_shard(n)->image, &p->topic_id) : NULL;
+        p && p->life != CNK_LIFE_DROPPING ? cnk_meta_topic_any_by_id(cnk_nodes_shard(n)->image, &p->topic_id) : NULL;
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, asked->from);
     cnk_replica *r = topic && node ? p->replica : NULL;
     if (r == NULL || cnk_replica_role_of(r) != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
@@ -452,8 +452,8 @@ static void on_stale(cnk_cluster_call *call, int code, cnk_reader answer) {
     const uint8_t member = cnk_read_u8(&answer);
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), n->controller->stale);
     n->controller->asks_stale = false;
-    if (code == 0 && answer.error == 0 && member == 0 && p && !p->gone && !cnk_nodes_shard(n)->stopping &&
-        !cnk_shard_bootstraps(p))
+    if (code == 0 && answer.error == 0 && member == 0 && p && p->life != CNK_LIFE_DROPPING &&
+        !cnk_nodes_shard(n)->stopping && !cnk_shard_bootstraps(p))
         p->shard->broker->hooks->partition_leave(p);
 }
 

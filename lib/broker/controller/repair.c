@@ -41,8 +41,8 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
         cnk_list_remove(&d->node);
         cnk_list_push_back(&d->nodes->damage.all, &d->node);
     }
-    if (code != 0 || answer.error != 0 || member != 0 || p == NULL || p->gone || !p->damaged || shard->stopping ||
-        cnk_shard_bootstraps(p) || !drop_offline(d))
+    if (code != 0 || answer.error != 0 || member != 0 || p == NULL || p->life == CNK_LIFE_DROPPING || !p->damaged ||
+        shard->stopping || cnk_shard_bootstraps(p) || !drop_offline(d))
         return;
     p->shard->broker->hooks->partition_leave(p);
 }
@@ -96,7 +96,7 @@ static void ask_tier(cnk_nodes *n) {
 static void note_offline(cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
     p->damaged = true;
-    if (topic == NULL || p->gone) return;
+    if (topic == NULL || p->life == CNK_LIFE_DROPPING) return;
 
     const cnk_meta_partition *placed = &topic->partitions[p->number];
     if (placed->replica_count == 1 && cnk_shard_has(p->shard, placed))
@@ -118,7 +118,7 @@ static void on_due(cnk_deadline *deadline) {
         if (p && d->offline && !p->damaged) note_offline(p);
         if (try_finish(n, d, p))
             cnk_shard_damage_free(n, d);
-        else if (p == NULL || p->gone || !p->damaged)
+        else if (p == NULL || p->life == CNK_LIFE_DROPPING || !p->damaged)
             continue;
         else if (leads(p))
             hand_over(n, d, p->replica);

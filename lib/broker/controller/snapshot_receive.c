@@ -190,7 +190,7 @@ static void create(copy *c) {
     const int rc =
         cnk_replica_create_copy(cnk_nodes_shard(c->nodes)->replicas, c->name, &c->origin, c->state, c->state_len,
                                 p->shard->broker->hooks->partition_events, p, &why, &p->replica);
-    if (rc == 0) p->fresh = false;
+    if (rc == 0) p->shard->broker->hooks->partition_made(p);
     if (rc != 0 && rc != CHRONIK_EAGAIN && rc != CHRONIK_ENOSPC && rc != CHRONIK_ESHUTDOWN)
         cnk_shard_notice(p->shard, rc, "a snapshot of stream %llu cannot be used: %s", (unsigned long long)p->stream,
                          why.text[0] ? why.text : chronik_strerror(rc));
@@ -489,13 +489,8 @@ int cnk_controller_snapshot_renew_asked(cnk_nodes *n, const cnk_asked *asked, cn
     if (question.error != 0) return CHRONIK_EPROTO;
     if (stream == CNK_META_STREAM && cnk_nodes_is_first(n)) cnk_controller_meta_repair_asked(n, asked->from, has);
     const bool full = cnk_cluster_full(n->cluster, n->broker->options.node_id);
-    if (p && !p->gone && p->replica && !full && !cnk_list_linked(&p->starting_node) &&
-        cnk_replica_commit_index(p->replica) <= has) {
-        p->renew.so = true;
-        p->renew.from = asked->from;
-        cnk_list_push_back(&shard->starting, &p->starting_node);
-        cnk_shard_retry_later(shard);
-    }
+    if (cnk_partition_has_replica(p) && !full && cnk_replica_commit_index(p->replica) <= has)
+        n->broker->hooks->partition_renew(p, asked->from);
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;
 }
@@ -517,11 +512,11 @@ static int retire(copy *c) {
 int cnk_controller_snapshot_renew(cnk_partition *p) {
     copy *c = find(p->shard->nodes, p->stream);
     if (c && c->stage == WHOLE) return retire(c);
-    if (c == NULL && p->renew.from < 0) return CHRONIK_ECANCELED;
+    if (c == NULL && p->renew_from < 0) return CHRONIK_ECANCELED;
     if (c) {
         look_at(c);
-    } else if ((c = copy_new(p, p->renew.from)) != NULL) {
-        p->renew.from = -1;
+    } else if ((c = copy_new(p, p->renew_from)) != NULL) {
+        p->renew_from = -1;
         ask_state(c);
     }
     return CHRONIK_EAGAIN;

@@ -12,7 +12,7 @@ int cnk_controller_snapshot_install(cnk_partition *p);
  * ENOMEM. */
 int cnk_controller_snapshot_forget(const cnk_partition *p);
 
-/* Advances the copy that is to replace a running replica, while p->renew.so is set. 0: the copy is whole, and the
+/* Advances the copy that is to replace a running replica, while `p` is RENEWING. 0: the copy is whole, and the
  * replica must retire at once; EAGAIN: it goes on; ECANCELED: nothing has come of it. */
 int cnk_controller_snapshot_renew(cnk_partition *p);
 /* Returns whether a replica has retired for a copy, and its stream is not dropped yet. */

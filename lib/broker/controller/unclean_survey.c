@@ -159,9 +159,9 @@ void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question 
     }
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
         const bool renews = cnk_map_get(&n->controller->retired, p->stream) != NULL;
-        const bool unmade = p->fresh && !renews;
+        const bool unmade = p->life == CNK_LIFE_CREATING && !renews;
         if (unmade && cnk_controller_halt_covers_missing(n, p)) write_halted(n, q, p->stream, lost, w);
-        if (p->replica || p->gone || unmade) continue;
+        if (p->replica || p->life == CNK_LIFE_DROPPING || unmade) continue;
         write_replica(
             w, q->survivors.count,
             &(surveyed){

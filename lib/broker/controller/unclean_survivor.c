@@ -151,13 +151,13 @@ static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_
     const int64_t offset = cnk_request_link_refetches(p, topic)
                                ? 0
                                : (int64_t)p->shard->image->dismissed.recoveries << CNK_META_EMPTY_OFFSET_BITS;
-    if (p->replica || !p->fresh || cnk_shard_bootstraps(p)) return CHRONIK_EAGAIN;
+    if (p->life != CNK_LIFE_CREATING || cnk_shard_bootstraps(p)) return CHRONIK_EAGAIN;
     int rc = cnk_controller_snapshot_forget(p);
     if (rc == 0)
         rc = cnk_replica_create_empty(p->shard->replicas, p->stream, o->term, offset,
                                       p->shard->broker->hooks->partition_events, p, &p->replica);
     if (rc != 0) return rc;
-    p->fresh = false;
+    p->shard->broker->hooks->partition_made(p);
     cnk_shard_notice(p->shard, CHRONIK_ENOTENOUGHREPLICAS,
                      "recovery: partition %d of topic %s begins empty, at offset %lld", (int)p->number, topic->name,
                      (long long)offset);
@@ -166,7 +166,8 @@ static int begin_empty(cnk_partition *p, const cnk_meta_topic *topic, const cnk_
 
 static int recover_partition(const cnk_nodes *n, const cnk_unclean_question *q, const cnk_unclean_order *o) {
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), o->stream);
-    const cnk_meta_topic *topic = p && !p->gone ? cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id) : NULL;
+    const cnk_meta_topic *topic =
+        p && p->life != CNK_LIFE_DROPPING ? cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id) : NULL;
     if (topic == NULL) return CHRONIK_EAGAIN;
     if (o->last_index == 0) return begin_empty(p, topic, o);
 

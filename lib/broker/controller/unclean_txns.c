@@ -54,7 +54,7 @@ static bool read_row(cnk_reader *r, row *ret) {
 
 /* NULL: this node does not lead the partition, or no transaction is open in it. */
 static const cnk_log *held_log(const cnk_partition *p) {
-    if (!p || p->gone || !p->replica || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return NULL;
+    if (!cnk_partition_has_replica(p) || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return NULL;
     if (cnk_request_link_is_copy(p)) return NULL; /* its source ends its transactions */
     const cnk_log *log = cnk_replica_log(p->replica);
     return cnk_log_last_stable(log) < cnk_log_high_watermark(log) ? log : NULL;

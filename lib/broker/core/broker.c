@@ -73,6 +73,8 @@ static int complete_partitions(cnk_broker *broker, place *places, size_t count, 
 
 static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .partition_leave = cnk_partition_leave,
+                                      .partition_made = cnk_partition_made,
+                                      .partition_renew = cnk_partition_renew,
                                       .leadership_answered = cnk_partition_leadership_answered,
                                       .image_apply = cnk_shard_image_apply,
                                       .signalled = cnk_controller_signalled,
@@ -373,6 +375,7 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
     rc = cnk_wal_stream_state(stream)->damaged
              ? CHRONIK_ECORRUPT
              : cnk_replica_recover(shard->replicas, stream, &cnk_partition_events, p, &why, &p->replica);
+    if (rc == 0) cnk_partition_made(p);
     if (rc == CHRONIK_ENOMEM) return cnk_error_because(err, rc, &why);
     if (rc == CHRONIK_EIO && cnk_wal_recovered_disk_fails(broker->wal))
         return cnk_error(err, rc, 0, "the disk fails to read the write-ahead log. %s", why.text);
@@ -418,9 +421,10 @@ static int complete_partitions(cnk_broker *broker, place *places, size_t count, 
             if (broker->options.tier) cnk_tier_stream_keep(broker->options.tier, p->stream);
             continue;
         }
-        p->fresh = !places[i].found;
-        if (p->replica == NULL && !p->fresh) continue; /* offline */
-        cnk_partition_begin(p);
+        if (!places[i].found)
+            cnk_partition_create(p);
+        else if (p->life == CNK_LIFE_STARTING)
+            cnk_partition_begin(p);
         /* No replica: the log has failed since it was opened, and nothing can be made in it. */
         bool will_lead = (cnk_list_linked(&p->starting_node) && broker->nodes == NULL) ||
                          (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_ELECTED);

@@ -1,6 +1,13 @@
 /* The partitions of a shard. They are made and dropped as the metadata says. Each connects its replica with the
  * operations that wait for it.
  *
+ *     new ─► OFFLINE ─► CREATING ─► STARTING ◄─► RUNNING ◄─► RENEWING          each of them ─► DROPPING ─► freed
+ *               └──── recovered ───────▲
+ *
+ * A partition that stays OFFLINE has a lost or damaged replica. A RUNNING one starts again if its term has to rise. The copy that
+ * ends RENEWING gets a new partition. CREATING, STARTING, RENEWING and DROPPING wait in shard->starting for their next try.
+ * `deleted` and `damaged` are independent of all this.
+ *
  * Invariants
  *  - The map holds every partition of the shard's image whose stream belongs to the shard. If memory is short, some are
  *    missing for a time (`image_incomplete`).
@@ -51,7 +58,25 @@ static void topic_removed(cnk_shard *shard, const cnk_meta_topic *topic);
 static void topic_deleted(cnk_shard *shard, const cnk_meta_topic *topic);
 static void topic_restored(cnk_shard *shard, const cnk_meta_topic *topic);
 static void partition_gone(cnk_partition *p, int code);
+static void end_waits(cnk_partition *p, int code);
 static bool partition_drop(cnk_partition *p);
+static void partition_remove(cnk_partition *p);
+
+#define TO(life) (1u << CNK_LIFE_##life)
+
+static void move_to(cnk_partition *p, cnk_life next) {
+    static const uint8_t allowed[] = {
+        [CNK_LIFE_OFFLINE] = TO(CREATING) | TO(STARTING) | TO(DROPPING),
+        [CNK_LIFE_CREATING] = TO(STARTING) | TO(DROPPING),
+        [CNK_LIFE_STARTING] = TO(RUNNING) | TO(RENEWING) | TO(DROPPING),
+        [CNK_LIFE_RUNNING] = TO(STARTING) | TO(RENEWING) | TO(DROPPING),
+        [CNK_LIFE_RENEWING] = TO(RUNNING) | TO(DROPPING),
+        [CNK_LIFE_DROPPING] = TO(DROPPING),
+    };
+    CNK_ASSERT(allowed[p->life] & 1u << next);
+    p->life = next;
+    CNK_ASSERT(next == CNK_LIFE_DROPPING || cnk_partition_has_replica(p) == (p->replica != NULL));
+}
 
 /* Nothing may wait for a partition that is freed, or that has no replica to end the wait. */
 static void check_no_waiters(const cnk_partition *p) {
@@ -72,10 +97,11 @@ void cnk_partition_check(const cnk_partition *p) {
     }
 
     CNK_ASSERT(cnk_replica_stream_id(p->replica) == p->stream);
-    CNK_ASSERT(!p->fresh);
+    CNK_ASSERT(p->life >= CNK_LIFE_STARTING);
 
     /* Work that waits has a retry or a response that will do it. */
-    CNK_ASSERT(!p->renew.so || p->gone || cnk_list_linked(&p->starting_node));
+    CNK_ASSERT(p->life != CNK_LIFE_RENEWING || cnk_list_linked(&p->starting_node));
+    CNK_ASSERT(p->life != CNK_LIFE_RUNNING || !cnk_list_linked(&p->starting_node));
     CNK_ASSERT(cnk_list_empty(&p->produce.fifo) || cnk_list_linked(&p->produce.blocked_node));
 }
 
@@ -197,13 +223,45 @@ static void begin_later(cnk_partition *p) {
     cnk_shard_retry_later(p->shard);
 }
 
+/* A copy may end while its partition waits to be dropped. */
+void cnk_partition_made(cnk_partition *p) {
+    if (p->life != CNK_LIFE_DROPPING && p->life != CNK_LIFE_STARTING) move_to(p, CNK_LIFE_STARTING);
+}
+
+/* A replica whose start has failed for good is replaced, too. */
+void cnk_partition_renew(cnk_partition *p, int32_t from) {
+    if (cnk_list_linked(&p->starting_node)) return;
+
+    move_to(p, CNK_LIFE_RENEWING);
+    p->renew_from = from;
+    begin_later(p);
+}
+
+static void add_again(cnk_shard *shard, cnk_uuid topic_id) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(shard->image, &topic_id);
+    if (topic) topic_added(shard, topic);
+}
+
 /* Nothing that waited for the old replica may see the copy, whose entries at the same indexes may be others. So it gets a new partition. */
+static void retire(cnk_partition *p) {
+    cnk_shard *shard = p->shard;
+    const cnk_uuid topic_id = p->topic_id;
+    end_waits(p, CHRONIK_ENOTLEADER);
+    cnk_replica_retire(p->replica);
+    partition_remove(p);
+
+    if (!cnk_list_empty(&shard->starting)) cnk_shard_retry_later(shard);
+    add_again(shard, topic_id);
+}
+
 static void renew(cnk_partition *p) {
     const int rc = cnk_controller_snapshot_renew(p);
-    p->renew.so = rc == CHRONIK_EAGAIN;
-    p->renew.retires = rc == 0;
-    if (p->renew.so) begin_later(p);
-    if (p->renew.retires) cnk_partition_leave(p);
+    if (rc == 0)
+        retire(p);
+    else if (rc == CHRONIK_EAGAIN)
+        begin_later(p);
+    else
+        move_to(p, CNK_LIFE_RUNNING);
 }
 
 /* Clients ignore a leader whose epoch is below one that they have seen under the topic's name. */
@@ -213,13 +271,18 @@ static int pass_name_floor(const cnk_partition *p) {
     return floor > 0 ? cnk_replica_raise_term(p->replica, floor + 1) : 0;
 }
 
+void cnk_partition_create(cnk_partition *p) {
+    move_to(p, CNK_LIFE_CREATING);
+    cnk_partition_begin(p);
+}
+
 void cnk_partition_begin(cnk_partition *p) {
     chronik_error err = CHRONIK_ERROR_INIT;
     int rc = 0;
     cnk_controller_rounds_watch(p);
-    if (p->fresh && cnk_controller_snapshot_renews(p->shard->broker, p->stream)) {
+    if (p->life == CNK_LIFE_CREATING && cnk_controller_snapshot_renews(p->shard->broker, p->stream)) {
         rc = cnk_controller_snapshot_install(p);
-    } else if (p->fresh) {
+    } else if (p->life == CNK_LIFE_CREATING) {
         const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
         rc = cnk_controller_unpark(p);
         if (rc == CHRONIK_ENOTFOUND && !cnk_shard_peers_confirmed(p->shard))
@@ -235,7 +298,7 @@ void cnk_partition_begin(cnk_partition *p) {
             return; /* damaged: it has been told */
     }
     if (rc == 0) {
-        p->fresh = false;
+        cnk_partition_made(p);
         rc = cnk_request_coordinator_begin(p);
     }
     if (rc == 0) rc = cnk_controller_snapshot_succeed(p);
@@ -249,6 +312,7 @@ void cnk_partition_begin(cnk_partition *p) {
     }
     if (rc == 0) rc = pass_name_floor(p);
     if (rc == 0) {
+        move_to(p, CNK_LIFE_RUNNING);
         p->counted_to = cnk_log_high_watermark(cnk_replica_log(p->replica));
         cnk_housekeeping_compaction_forget_aborted(p);
     }
@@ -266,9 +330,9 @@ bool cnk_partitions_retry(cnk_shard *shard) {
     while (!cnk_list_empty(&shard->starting)) cnk_list_push_back(&due, cnk_list_pop_front(&shard->starting));
     while (!cnk_list_empty(&due)) {
         cnk_partition *p = CNK_CONTAINER(cnk_list_pop_front(&due), cnk_partition, starting_node);
-        if (!p->gone && p->renew.so)
+        if (p->life == CNK_LIFE_RENEWING)
             renew(p);
-        else if (!p->gone)
+        else if (p->life != CNK_LIFE_DROPPING)
             cnk_partition_begin(p);
         else if (!partition_drop(p))
             cnk_list_push_back(&shard->starting, &p->starting_node);
@@ -286,7 +350,6 @@ void cnk_partitions_moved(cnk_shard *shard) {
         cnk_partition *p = CNK_CONTAINER(node, cnk_partition, moved_node);
         CNK_INVARIANTS(cnk_partition_check(p));
         cnk_list_remove(&p->moved_node);
-        p->moved = false;
         cnk_housekeeping_watchdog_moved(p);
         cnk_fetch_moved(p);
         if (p->queues.count > 0) cnk_delivery_moved(p);
@@ -385,8 +448,7 @@ static void topic_added(cnk_shard *shard, const cnk_meta_topic *topic) {
             cnk_shard_retry_later(shard);
             return;
         }
-        p->fresh = true;
-        cnk_partition_begin(p);
+        cnk_partition_create(p);
     }
 }
 
@@ -410,7 +472,7 @@ static void topic_deleted(cnk_shard *shard, const cnk_meta_topic *topic) {
     cnk_request_coordinators_topic_removed(shard, topic);
     for (int32_t i = 0; i < topic->partition_total; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p == NULL || p->gone) continue;
+        if (p == NULL || p->life == CNK_LIFE_DROPPING) continue;
         p->deleted = true;
         cnk_delivery_resign(p);
         cnk_request_verify_gone(p, CHRONIK_EUNKNOWNTOPIC);
@@ -424,18 +486,20 @@ static void topic_deleted(cnk_shard *shard, const cnk_meta_topic *topic) {
 static void topic_restored(cnk_shard *shard, const cnk_meta_topic *topic) {
     for (int32_t i = 0; i < topic->partition_total; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p == NULL || p->gone) continue;
+        if (p == NULL || p->life == CNK_LIFE_DROPPING) continue;
         p->deleted = false;
         const bool started =
             p->replica && cnk_replica_role_of(p->replica) != CNK_ROLE_OFFLINE && !cnk_list_linked(&p->starting_node);
-        if (started && pass_name_floor(p) != 0) begin_later(p);
+        if (!started || pass_name_floor(p) == 0) continue;
+
+        if (p->life == CNK_LIFE_RUNNING) move_to(p, CNK_LIFE_STARTING);
+        begin_later(p);
     }
 }
 
 /* Whoever waits for it is told the code. */
-static void partition_gone(cnk_partition *p, int code) {
-    cnk_shard *shard = p->shard;
-    p->gone = true;
+static void end_waits(cnk_partition *p, int code) {
+    move_to(p, CNK_LIFE_DROPPING);
     cnk_request_link_update(p);
     cnk_delivery_resign(p);
     cnk_request_coordinator_free(p);
@@ -445,7 +509,12 @@ static void partition_gone(cnk_partition *p, int code) {
     cnk_delete_records_gone(p, code);
     cnk_fetch_moved(p);
     cnk_list_offsets_retry(p);
-    cnk_shard_flush(shard);
+    cnk_shard_flush(p->shard);
+}
+
+static void partition_gone(cnk_partition *p, int code) {
+    cnk_shard *shard = p->shard;
+    end_waits(p, code);
     if (!partition_drop(p) && !cnk_list_linked(&p->starting_node))
         cnk_list_push_back(&shard->starting, &p->starting_node);
     if (!cnk_list_empty(&shard->starting)) cnk_shard_retry_later(shard);
@@ -455,23 +524,24 @@ void cnk_partition_leave(cnk_partition *p) {
     cnk_shard *shard = p->shard;
     const cnk_uuid id = p->topic_id;
     partition_gone(p, CHRONIK_ENOTLEADER);
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(shard->image, &id);
-    if (topic) topic_added(shard, topic);
+    add_again(shard, id);
 }
 
 /* A fenced WAL takes no DROP: the next start finds a stream without metadata and drops it. */
 static bool partition_drop(cnk_partition *p) {
+    if (cnk_controller_snapshot_forget(p) != 0 || (p->replica && cnk_replica_drop(p->replica) != 0)) return false;
+
+    partition_remove(p);
+    return true;
+}
+
+static void partition_remove(cnk_partition *p) {
     cnk_shard *shard = p->shard;
-    if (p->renew.retires)
-        cnk_replica_retire(p->replica);
-    else if (cnk_controller_snapshot_forget(p) != 0 || (p->replica && cnk_replica_drop(p->replica) != 0))
-        return false;
     CNK_INVARIANTS(check_no_waiters(p));
     if (shard->broker->options.dropped) shard->broker->options.dropped(shard->broker->options.hook_arg, p->stream);
     cnk_map_remove(&shard->partitions, p->stream);
     cnk_counter_sub(&shard->stats.partitions, 1);
     cnk_partition_free(p);
-    return true;
 }
 
 static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index) {
@@ -484,10 +554,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     cnk_request_coordinator_committed(p, commit_index);
     cnk_request_markers_committed(p, commit_index);
     cnk_delete_records_committed(p, commit_index);
-    if (!p->moved) {
-        p->moved = true;
-        cnk_list_push_back(&p->shard->moved, &p->moved_node);
-    }
+    if (!cnk_list_linked(&p->moved_node)) cnk_list_push_back(&p->shard->moved, &p->moved_node);
     if (p->shard->broker->nodes && !(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed) &&
                                      p->queues.count == 0 && p->link.mark == CNK_TOPIC_UNLINKED))
         cnk_shard_flush(p->shard);
@@ -522,7 +589,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     cnk_request_link_update(p);
     if (role != CNK_ROLE_LEADER) cnk_fetch_moved(p);
     if (role == CNK_ROLE_FOLLOWER) deposed(p);
-    if (role != CNK_ROLE_LEADER || p->gone) return;
+    if (role != CNK_ROLE_LEADER || p->life == CNK_LIFE_DROPPING) return;
     if (cnk_replica_config_of(replica)->new_.count > 1) atomic_fetch_add(&p->shard->broker->elections, 1);
     cnk_expiry_led(p);
     cnk_housekeeping_retention_led(p);
@@ -537,7 +604,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
 /* A new leader is announced with its first commit. This one gets there only after a trim, so clients must find it before. */
 static void on_blocked(void *arg, cnk_replica *replica) {
     cnk_partition *p = arg;
-    if (cnk_replica_role_of(replica) != CNK_ROLE_ELECTED || p->gone) return;
+    if (cnk_replica_role_of(replica) != CNK_ROLE_ELECTED || p->life == CNK_LIFE_DROPPING) return;
 
     const int32_t term = (int32_t)cnk_replica_term(replica);
     cnk_housekeeping_retention_led(p);

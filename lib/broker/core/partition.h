@@ -8,7 +8,13 @@ extern const cnk_replica_events cnk_partition_events;
 int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t number, cnk_partition **ret_partition);
 void cnk_partition_free(cnk_partition *p);
 
-/* Creates the stream where it is fresh, and starts its term; tries again later. */
+/* Makes the replica of a new partition, or has it copied, and starts it. */
+void cnk_partition_create(cnk_partition *p);
+/* Notes that the partition has got its replica. */
+void cnk_partition_made(cnk_partition *p);
+/* Has a copy from that node replace the replica, unless the partition waits for something else. */
+void cnk_partition_renew(cnk_partition *p, int32_t from);
+/* Takes a CREATING or STARTING partition as far as it gets, and tries the rest later. */
 void cnk_partition_begin(cnk_partition *p);
 bool cnk_partitions_retry(cnk_shard *shard); /* true: some have to be tried again */
 

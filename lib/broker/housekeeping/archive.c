@@ -310,7 +310,7 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
 static const char *reason(const task *k) { return k->error.text[0] ? k->error.text : chronik_strerror(k->code); }
 
 static void recorded(task *k, cnk_partition *p) {
-    const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
+    const bool leads = cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
                        (cnk_replica_term(p->replica) == k->upload.term || BACKUP_BUG(OLD_TERM));
     if (!leads)
         k->code = CHRONIK_ENOTLEADER;
@@ -385,7 +385,7 @@ static void done(chronik_job *job) {
         succeeded(p);
     else if (p && !shard->stopping)
         failed(k, p);
-    if (p && k->code == 0 && !p->gone) look_again(a, p);
+    if (p && k->code == 0 && p->life != CNK_LIFE_DROPPING) look_again(a, p);
     if (k->replaced)
         cnk_shard_notice(shard, CHRONIK_EIO, "the object store had lost an object, which has been uploaded again: %s",
                          k->error.text);
@@ -630,7 +630,7 @@ static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) 
 /* After a failure the check comes last: a segment that stays lost must not keep newer records out of the store. */
 static void look(cnk_archive *a, cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(a->shard->image, &p->topic_id);
-    if (p->replica == NULL || p->gone || p->archive.busy || topic == NULL || !topic->online || topic->internal) return;
+    if (!cnk_partition_has_replica(p) || p->archive.busy || topic == NULL || !topic->online || topic->internal) return;
     if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
     (void)cnk_shard_tiered_pass_gap(p); /* else with the next round */
     let_go(a, p, &topic->settings);

@@ -203,7 +203,7 @@ static bool has_old_tombstones(const cnk_compactor *c, const cnk_meta_topic *top
 }
 
 static bool is_led(const cnk_partition *p) {
-    if (p == NULL || p->replica == NULL || p->gone) return false;
+    if (!cnk_partition_has_replica(p)) return false;
     return cnk_replica_leader(p->replica) >= 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_ELECTED;
 }
 
@@ -230,7 +230,7 @@ void cnk_housekeeping_compaction_warn(cnk_shard *shard, const cnk_meta_topic *to
 
     for (int32_t i = 0; i < topic->partition_count && !topic->deleted; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p == NULL || p->replica == NULL || p->gone) continue;
+        if (!cnk_partition_has_replica(p)) continue;
 
         const cnk_limit_verdict lag = cnk_housekeeping_grace_of_partition(p, topic, &s, CNK_LIMIT_LAG);
         p->compaction.warned = 0;

@@ -12,7 +12,7 @@ static void go_on(cnk_exact_trim *t);
 
 /* Returns NULL if the partition has no log to trim here. */
 static const cnk_wal_state *state_of(const cnk_partition *p) {
-    if (p == NULL || p->gone || p->damaged || p->replica == NULL || cnk_replica_is_vacant(p->replica)) return NULL;
+    if (!cnk_partition_has_replica(p) || p->damaged || cnk_replica_is_vacant(p->replica)) return NULL;
     return cnk_wal_stream_state(cnk_replica_stream(p->replica));
 }
 

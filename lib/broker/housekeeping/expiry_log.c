@@ -254,7 +254,7 @@ static void raise_blocked(cnk_shard *shard, const cnk_meta_topic *topic) {
 static bool watch_partition(const cnk_partition *p) {
     const unsigned warned = cnk_housekeeping_retention_waits(p) | cnk_housekeeping_compaction_waits(p);
     const bool is_blocked = cnk_housekeeping_retention_is_blocked(p);
-    if ((warned == 0 && !is_blocked) || p->replica == NULL || p->gone) return false;
+    if ((warned == 0 && !is_blocked) || !cnk_partition_has_replica(p)) return false;
 
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
     const cnk_log *log = cnk_replica_log(p->replica);

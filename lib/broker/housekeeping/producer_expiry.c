@@ -96,7 +96,7 @@ static bool go_on(cnk_shard *shard) {
 
 /* A failure (no room in the WAL, no memory) leaves it to the next round. */
 static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
-    if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
+    if (!cnk_partition_has_replica(p) || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
     const cnk_log *log = cnk_replica_log(p->replica);
     int64_t before = p->expiry.bound;
     p->expiry.bound = cnk_log_end(log);

@@ -34,7 +34,7 @@ void cnk_housekeeping_purge_room_measure(const cnk_purge_room *room, cnk_shard *
                                          cnk_deleted_use *use) {
     for (int32_t i = 0; i < topic->partition_total; i++) {
         const cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p == NULL || p->gone || p->replica == NULL) continue;
+        if (!cnk_partition_has_replica(p)) continue;
         const cnk_replica_bytes bytes = cnk_shard_sizes_of(p);
         const cnk_log *log = cnk_replica_log(p->replica);
         use->replicas++;

@@ -387,7 +387,7 @@ static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
 
 /* True: a job searches. */
 static bool look(cnk_retention *r, cnk_partition *p) {
-    if (p->replica == NULL || p->gone || !cnk_replica_may_trim(p->replica)) return false;
+    if (!cnk_partition_has_replica(p) || !cnk_replica_may_trim(p->replica)) return false;
     if (r->changed_only && !p->retention.changed && !p->retention.warned) return false;
     const cnk_meta_topic *topic = topic_of(p);
     if (topic == NULL) return false;
@@ -462,7 +462,7 @@ static void done(chronik_job *job) {
     r->searching = false;
     cnk_shard_release(shard);
     if (shard->stopping || shard->fenced) return;
-    if (topic && p->replica && !p->gone && cnk_replica_may_trim(p->replica)) {
+    if (topic && cnk_partition_has_replica(p) && cnk_replica_may_trim(p->replica)) {
         const cnk_log *log = cnk_replica_log(p->replica);
         if (r->keeper.oldest_ms < 0) cnk_log_find_kept(log, cnk_log_high_watermark(log), &r->keeper);
         if (found(r, p, topic, r->keeper)) return;

@@ -48,7 +48,7 @@ static void on_read(cnk_share_state_call *op) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(c->shard->image, &op->call.topic_id);
 
     const bool runs = !c->shard->stopping && !c->shard->fenced;
-    const bool leads = p && p->replica && !p->gone && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
+    const bool leads = cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     if (runs && leads && topic && cnk_meta_retention_group_is(topic, c->group)) limit_deletion(c, p, topic);
 
     cnk_broker_share_state_end(op);

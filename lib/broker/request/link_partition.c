@@ -30,7 +30,7 @@ static bool is_past_following(const cnk_log_link *state) { return state && (stat
 
 static bool leads(const cnk_partition *p) {
     const cnk_shard *shard = p->shard;
-    return p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !p->gone && !p->deleted &&
+    return cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !p->deleted &&
            !shard->stopping && !shard->fenced && !cnk_backup_is_read_only(shard->broker->options.store);
 }
 
@@ -256,7 +256,7 @@ static uint8_t mark_of(const cnk_partition *p, const cnk_meta_topic *topic) {
 
 void cnk_request_link_update(cnk_partition *p) {
     if (p->shard->image == NULL || p->shard->image->features[CNK_FEATURE_LINKS] == 0) return;
-    const cnk_meta_topic *topic = p->gone ? NULL : topic_of(p);
+    const cnk_meta_topic *topic = p->life == CNK_LIFE_DROPPING ? NULL : topic_of(p);
     const uint8_t mark = topic ? mark_of(p, topic) : CNK_TOPIC_UNLINKED;
     const bool stays = BROKER_BUG(LINK_LEADS_ON) && !p->deleted;
     if (mark != p->link.mark || !(leads(p) || stays)) {

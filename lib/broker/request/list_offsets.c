@@ -281,7 +281,8 @@ static void job_done(chronik_job *job) {
     if (l->slab_held) cnk_wal_slab_unref(l->piece.slab);
     part->offset = l->offset;
     part->record_timestamp = l->record_timestamp;
-    if (p == NULL || p->gone) l->error = CHRONIK_EUNKNOWNTOPIC; /* with its packs, maybe before they were looked at */
+    if (p == NULL || p->life == CNK_LIFE_DROPPING)
+        l->error = CHRONIK_EUNKNOWNTOPIC; /* with its packs, maybe before they were looked at */
     if (l->error == 0 && l->offset >= 0 && p && p->replica)
         part->offset_epoch = cnk_log_epoch_at(cnk_replica_log(p->replica), l->offset);
     if (l->error == 0 && l->moved && ++part->looks >= LOOKS_MAX) l->error = CHRONIK_ESTORAGE;

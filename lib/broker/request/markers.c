@@ -354,7 +354,7 @@ static void write_marker(mark *m) {
     }
     if (m->topic.p && send_afar(m)) return;
     cnk_partition *p = cnk_shard_partition(shard, m->stream);
-    if (p == NULL || p->gone) {
+    if (p == NULL || p->life == CNK_LIFE_DROPPING) {
         go_home(m, shard->broker->nodes ? CHRONIK_ENOTLEADER : CHRONIK_EUNKNOWNTOPIC);
         return;
     }

@@ -88,7 +88,7 @@ static void answer(cnk_measure_part *part, int error) {
 
 static int find_leader(cnk_measure_part *part, cnk_partition **ret_partition) {
     cnk_partition *p = *ret_partition = cnk_shard_partition(part->route.owner, part->route.stream);
-    if (p == NULL || p->gone) return CHRONIK_EUNKNOWNTOPIC;
+    if (p == NULL || p->life == CNK_LIFE_DROPPING) return CHRONIK_EUNKNOWNTOPIC;
     if (p->replica == NULL || cnk_shard_peers_halted(p)) return CHRONIK_ESTORAGE;
     if (p->shard->broker->nodes && cnk_replica_role_of(p->replica) == CNK_ROLE_ELECTED) /* R7 */
         return CHRONIK_EOFFSETUNAVAILABLE;

@@ -89,7 +89,7 @@ static bool may_serve(const cnk_partition *p) {
     if (BROKER_BUG(STALE_SERVES)) return true;
     const int32_t leader = cnk_replica_leader(p->replica);
     return leader >= 0 && leader == cnk_shard_route_leader(p).id && !cnk_replica_is_deserted(p->replica) &&
-           !p->damaged && !p->renew.so && is_in_sync(p, mp, p->shard->broker->options.node_id);
+           !p->damaged && p->life != CNK_LIFE_RENEWING && is_in_sync(p, mp, p->shard->broker->options.node_id);
 }
 
 int cnk_request_rack_admit(cnk_partition *p, const char *rack, int32_t leader_epoch, int64_t offset) {

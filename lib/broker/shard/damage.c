@@ -134,7 +134,7 @@ void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream) {
         return;
     }
     cnk_partition *p = broker->nodes ? cnk_shard_partition(cnk_shard_owner(broker, stream), stream) : NULL;
-    if (p && !p->gone && p->replica && has_other_voter(p)) p->damaged = note_replica(p->shard->nodes, stream) != NULL;
+    if (cnk_partition_has_replica(p) && has_other_voter(p)) p->damaged = note_replica(p->shard->nodes, stream) != NULL;
 }
 
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {

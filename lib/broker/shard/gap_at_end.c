@@ -15,7 +15,8 @@
 static void look_later(cnk_shard *shard);
 
 static const cnk_meta_topic *compacted_topic_of(const cnk_partition *p) {
-    const cnk_meta_topic *topic = p->replica && !p->gone ? cnk_meta_topic_by_id(p->shard->image, &p->topic_id) : NULL;
+    const cnk_meta_topic *topic =
+        cnk_partition_has_replica(p) ? cnk_meta_topic_by_id(p->shard->image, &p->topic_id) : NULL;
     return topic && topic->settings.compact && !topic->internal ? topic : NULL;
 }
 

@@ -201,7 +201,7 @@ bool cnk_shard_isr_needs_self(cnk_nodes *n) {
     CNK_LIST_EACH (node, &n->behind.all) {
         const behind *l = CNK_CONTAINER(node, behind, node);
         const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), l->stream);
-        const cnk_replica *r = p && !p->gone ? p->replica : NULL;
+        const cnk_replica *r = cnk_partition_has_replica(p) ? p->replica : NULL;
         if (r && !cnk_meta_list_has(&l->out, n->broker->options.node_id) &&
             cnk_shard_isr_without_self(n, r) == CNK_QUORUM_LAGS)
             return true;

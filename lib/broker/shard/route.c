@@ -60,7 +60,7 @@ bool cnk_shard_route_is_denied(const cnk_shard *home, const cnk_context *context
 int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition) {
     cnk_partition *p = cnk_shard_partition(owner, stream);
     *ret_partition = p;
-    if (p == NULL || p->gone || p->deleted) return CHRONIK_EUNKNOWNTOPIC;
+    if (p == NULL || p->life == CNK_LIFE_DROPPING || p->deleted) return CHRONIK_EUNKNOWNTOPIC;
     return p->replica && !cnk_shard_peers_halted(p) ? 0 : CHRONIK_ESTORAGE;
 }
 

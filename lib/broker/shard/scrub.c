@@ -156,7 +156,7 @@ static void end_pass(scrubber *s) {
 
 /* Returns the first entry from `index` on that only a pack has, or 0. */
 static uint64_t packed_from(const cnk_partition *p, uint64_t index) {
-    if (p == NULL || p->gone || p->damaged || p->replica == NULL) return 0;
+    if (!cnk_partition_has_replica(p) || p->damaged) return 0;
     if (index < cnk_replica_first_index(p->replica)) index = cnk_replica_first_index(p->replica);
     if (index > cnk_replica_released_index(p->replica)) return 0;
 
@@ -234,7 +234,7 @@ static int64_t read_step(chronik_job *job) {
 static void report(scrubber *s) {
     const cnk_partition *p = cnk_shard_partition(s->shard, s->range.stream);
     const bool is_damage =
-        p && !p->gone && p->replica && cnk_shard_damage_of_entries(s->shard, p->replica, s->range.next_index, s->code);
+        cnk_partition_has_replica(p) && cnk_shard_damage_of_entries(s->shard, p->replica, s->range.next_index, s->code);
 
     s->error.code = s->code;
     if (is_damage && !p->damaged) (void)cnk_shard_damaged(s->shard, p->stream, s->range.next_offset, &s->error);

@@ -47,11 +47,21 @@ typedef struct cnk_known_gap {
     int32_t leader_epoch;
 } cnk_known_gap;
 
+/* A partition's lifecycle. core/partition.c has the drawing, and alone changes it. */
+typedef enum cnk_life {
+    CNK_LIFE_OFFLINE,  /* it has no replica: that is lost, or damaged */
+    CNK_LIFE_CREATING, /* its replica is still to be made, or copied */
+    CNK_LIFE_STARTING, /* it has a replica, whose start has not succeeded yet */
+    CNK_LIFE_RUNNING,
+    CNK_LIFE_RENEWING, /* its replica runs, and a copy is to replace it */
+    CNK_LIFE_DROPPING  /* it is purged or has left this node, and its stream could not be dropped yet */
+} cnk_life;
+
 /* A partition on the shard that owns its stream. Each nested struct is its part's alone (tests/lint/check_layers). */
 typedef struct cnk_partition {
     cnk_shard *shard;
     uint64_t stream;
-    cnk_replica *replica;      /* NULL: lost, or damaged */
+    cnk_replica *replica;      /* NULL while it is OFFLINE or CREATING, and perhaps while it is DROPPING */
     cnk_meta_leaders *leaders; /* a reference: the image that made the partition may go */
     cnk_meta_leader *leader;
     cnk_uuid topic_id;
@@ -62,18 +72,16 @@ typedef struct cnk_partition {
     struct cnk_up_message *up; /* tells shard 0 that it leads; NULL: told */
     int64_t counted_to;        /* the offset to which stored messages have been counted */
     int64_t gap_at_end;        /* an end offset that is known to have no record before it; or 0 (gap_at_end.c) */
-    bool fresh;                /* the stream is still to be made */
-    bool was_lost;             /* its only replica was missing when the node halted (controller/halt.c) */
-    bool gone;                 /* the topic is purged; the stream could not be dropped yet */
-    bool deleted;              /* the topic can be restored: the replica goes on, and serves no client */
-    bool damaged;              /* in a cluster: its replica is to be replaced */
-    bool unwanted;             /* the metadata gives it to other nodes; controller/reassignment.c's */
-    bool moved;                /* the high watermark has moved since readers were woken */
-    uint64_t backup_due;       /* on the leader: the try of a backup that a former member waits for; 0: none */
-    cnk_list moved_node;       /* in shard->moved */
-    struct {                   /* on the leader, of the query replica */
-        uint64_t committed;    /* a round ago; 0: another node led then */
-        uint64_t overtaken;    /* the member whose copy compaction has not waited for; 0: none */
+    cnk_life life;
+    bool was_lost;          /* its only replica was missing when the node halted (controller/halt.c) */
+    bool deleted;           /* the topic can be restored: the replica goes on, and serves no client */
+    bool damaged;           /* in a cluster: its replica is to be replaced */
+    bool unwanted;          /* the metadata gives it to other nodes; controller/reassignment.c's */
+    uint64_t backup_due;    /* on the leader: the try of a backup that a former member waits for; 0: none */
+    cnk_list moved_node;    /* in shard->moved, if the high watermark has moved since readers were woken */
+    struct {                /* on the leader, of the query replica */
+        uint64_t committed; /* a round ago; 0: another node led then */
+        uint64_t overtaken; /* the member whose copy compaction has not waited for; 0: none */
         uint8_t late_rounds;
     } query;
     struct {
@@ -92,10 +100,7 @@ typedef struct cnk_partition {
     struct {
         int64_t first; /* where the transaction began that readers wait for; -1: they wait for none */
     } held;
-    struct { /* a copy is to replace the replica */
-        bool so, retires;
-        int32_t from; /* the node that has asked for it; -1: the copy has begun */
-    } renew;
+    int32_t renew_from; /* while it is RENEWING: the node that has asked for the copy; -1: the copy has begun */
     struct {
         uint64_t shared; /* the leader has said that all members have the entries up to here */
         uint32_t round;  /* when it was asked last */
@@ -194,6 +199,11 @@ typedef struct cnk_partition {
     cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
     cnk_coordinator *coordinator; /* NULL: the topic has none */
 } cnk_partition;
+
+/* Returns whether the partition has a replica that it is going to keep. `p` may be NULL. */
+static inline bool cnk_partition_has_replica(const cnk_partition *p) {
+    return p && p->life >= CNK_LIFE_STARTING && p->life <= CNK_LIFE_RENEWING;
+}
 
 /* When a share group's lack of memory was logged last; delivery/trouble.c. */
 enum { CNK_QUEUE_NOTICES = 64 };
@@ -376,8 +386,10 @@ struct cnk_nodes;
 /* The calls from the broker's lower modules to its higher ones. broker/core/broker.c fills them in; none is NULL. */
 typedef struct cnk_shard_hooks {
     /* On the partition's shard. */
-    const cnk_replica_events *partition_events;    /* for every partition's replica */
-    void (*partition_leave)(cnk_partition *p);     /* this node is no member: frees the partition */
+    const cnk_replica_events *partition_events;              /* for every partition's replica */
+    void (*partition_leave)(cnk_partition *p);               /* this node is no member: frees the partition */
+    void (*partition_made)(cnk_partition *p);                /* the controller has given it a replica */
+    void (*partition_renew)(cnk_partition *p, int32_t from); /* a copy from that node is to replace its replica */
     void (*leadership_answered)(cnk_partition *p); /* the question of cnk_shard_route_raise_doubt has its answer */
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);

@@ -71,7 +71,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
 cnk_replica_bytes cnk_shard_sizes_of(const cnk_partition *p) {
     cnk_tier *tier = p->shard->broker->options.tier;
     cnk_replica_bytes bytes = {0};
-    if (p->gone || p->replica == NULL) return bytes;
+    if (!cnk_partition_has_replica(p)) return bytes;
     bytes.in_wal = cnk_wal_stream_data_bytes(cnk_replica_stream(p->replica));
     bytes.in_packs = bytes.unstored = tier ? cnk_tier_kept_of(tier, p->stream).bytes : 0;
     if (tier && p->manifest)
