@@ -17,7 +17,7 @@ void sim_filler_options(cnk_rng *rng, cnk_wal_options *wal) {
     wal->first_file_bytes = cnk_rng_chance(rng, 1, 3) ? 192 << 10 : CNK_WAL_SMALL_FILE_BYTES;
     wal->file_ms = cnk_rng_chance(rng, 1, 2) ? 6000 : 0;
     wal->never_fills = wal->file_ms > 0 && cnk_rng_chance(rng, 1, 2);
-    wal->keeps_headroom = wal->is_emptied = wal->paces = true;
+    wal->keeps_headroom = wal->is_emptied = true;
 }
 
 static void leave_free(sim_disk *disk, uint64_t bytes) {

@@ -12,7 +12,7 @@ bool sim_seed_is_paced(uint64_t seed) {
 static void sleep_ns(const chronik_io *io, uint64_t ns) { sim_pass(io->jobs, ns); }
 
 void sim_paced_options(cnk_wal_options *wal, cnk_tier_options *tier) {
-    wal->is_emptied = wal->paces = true;
+    wal->is_emptied = true;
     if (!tier) return;
     tier->has_lane = true;
     tier->sleep = sleep_ns;

@@ -26,13 +26,15 @@
 #include "sim/paced.h"
 #include "sim/program.h"
 #include "sim/real_loop.h"
+#include "storage/wal/hang.h"
 #include "storage/wal/internal.h"
 #include "storage/wal/twin.h"
 #include "storage/wal/used.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 24, OPS_MAX = 6000, PAYLOAD_MAX = 120000, CALLS_MIN = 500, WORLDS_MAX = 60 };
 
-enum { MARKED_SEEDS_FROM = 7000000, MARKED_SEEDS_END = 7100000 }; /* even ones keep `N.used`, odd ones `synced` */
+enum { MARKED_SEEDS_FROM = 7000000, MARKED_SEEDS_END = 7100000 };   /* even ones keep `N.used`, odd ones `synced` */
+enum { PROFILE_SEEDS_FROM = 6000000, PROFILE_SEEDS_END = 6100000 }; /* the logs of the three products, in turn */
 
 typedef struct op {
     uint64_t seq; /* within its port */
@@ -101,6 +103,15 @@ static void violation(sim *t, const char *format, ...) {
 
 static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
 static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
+
+static bool has_profile(const sim *t) { return t->seed >= PROFILE_SEEDS_FROM && t->seed < PROFILE_SEEDS_END; }
+static cnk_wal_profile profile_of(const sim *t) { return (cnk_wal_profile)(t->seed % 3); }
+static bool is_library(const sim *t) { return has_profile(t) && profile_of(t) == CNK_WAL_OF_LIBRARY; }
+
+/* A node gives priority to the streams of consumer groups. It has no effect on a log without headroom. */
+static void prioritize_some(cnk_wal_stream *s) {
+    if (s->now.id % 4 == 0) cnk_wal_stream_prioritize(s);
+}
 
 /* ---- the model -------------------------------------------------------------------------------------------------- */
 
@@ -247,6 +258,7 @@ static uint64_t largest_file(const sim *t) {
     uint64_t entry =
         cnk_wal_align_up(2 * PAYLOAD_MAX + CNK_WAL_ROW_BYTES + t->wal->block_bytes_max + 8 * CNK_WAL_ALIGN) +
         t->wal->reserve_bytes;
+    if (t->options.keeps_headroom) entry = cnk_wal_align_up(entry + entry / (CNK_WAL_HEADROOM_SHARE - 1));
     uint64_t file = cnk_wal_align_up(t->options.file_bytes);
     return entry > file ? entry : file;
 }
@@ -258,6 +270,9 @@ static void on_fenced(void *arg, const chronik_error *why) {
     the_sim->fenced = true;
 }
 static void on_writable(void *arg) { (void)arg; }
+static void on_hang(void *arg, bool is_hung) {
+    if (is_hung && !sim_world_dead(the_sim->world)) violation(arg, "a disk that responds is reported as hung");
+}
 static void on_sealed(void *arg, uint32_t file_seq) {
     (void)arg;
     sim *t = the_sim;
@@ -335,6 +350,7 @@ static void do_new(sim *t, unsigned port) {
         cnk_wal_stream *s;
         uint64_t id = t->next_id;
         if (cnk_wal_stream_new(t->ports[port], id, NULL, &s)) return;
+        prioritize_some(s);
         t->next_id++;
         m->id = id;
         m->port = port;
@@ -499,7 +515,7 @@ static void print_trace(void *arg, const char *line) {
 static void boot(sim *t, unsigned *ret_loops) {
     sim_world_options o = SIM_WORLD_OPTIONS_INIT;
     const bool runs_inline = sim_seed_is_inline(t->seed) && chance(t, 3, 4);
-    o.loops = runs_inline ? 1 : 1 + (unsigned)below(t, PORTS_MAX);
+    o.loops = runs_inline || is_library(t) ? 1 : 1 + (unsigned)below(t, PORTS_MAX);
     o.seed = below(t, UINT64_MAX);
     o.coverage = coverage;
     if (t->trace) o.trace = print_trace;
@@ -528,7 +544,9 @@ static void shut(sim *t) {
     t->world = NULL;
 }
 
-static bool has_marks(const sim *t) { return t->seed >= MARKED_SEEDS_FROM && t->seed < MARKED_SEEDS_END; }
+static bool has_marks(const sim *t) {
+    return has_profile(t) || (t->seed >= MARKED_SEEDS_FROM && t->seed < MARKED_SEEDS_END);
+}
 
 /* No crash leaves a mark that says more than is true. false: the log has noticed its lost end. */
 static bool marks_open(sim *t) {
@@ -563,6 +581,7 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
     }
     totals.recoveries++;
     t->bytes_at_open = t->wal->locked.disk_bytes;
+    if (has_profile(t) && !is_library(t)) cnk_wal_hang_watch(t->wal, on_hang, t);
     if (has_marks(t) && !marks_open(t)) return false;
     if (sim_world_dead(t->world)) return false;
     for (unsigned n = 0; n < loops; n++) {
@@ -596,6 +615,7 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
         m->handle = s;
         for (size_t n = 0; n < m->ops_count; n++) m->ops[n].seq = 0;
         cnk_wal_stream_attach(t->ports[m->port], s, NULL);
+        prioritize_some(s);
         if (m->commit > s->now.last_index && !t->lied)
             violation(t, "stream %llu lost a committed entry", (unsigned long long)m->id);
         cnk_wal_stream_commit_set(s, m->commit);
@@ -707,7 +727,8 @@ static void life(sim *t, bool last) {
         sim_world_fail_in(t->world, 1 + below(t, 150), codes[below(t, 3)]);
     }
     if (!last && chance(t, 5, 6)) sim_world_crash_in(t->world, 1 + below(t, chance(t, 1, 4) ? 20 : 250));
-    if (!fault && chance(t, 1, 10)) sim_disk_space_set(t->disk, (UINT64_C(400) << 10) + below(t, 800) * 1024);
+    if (!fault && chance(t, 1, has_profile(t) ? 2 : 10))
+        sim_disk_space_set(t->disk, (UINT64_C(400) << 10) + below(t, 800) * 1024);
     if (start(t, loops, fault)) {
         const uint64_t draw = (t->seed + t->worlds) * UINT64_C(0x9e3779b97f4a7c15) >> 32;
         const bool refuses = !fault && draw % 6 == 0;
@@ -810,6 +831,18 @@ static void marked_life(sim *t) {
     if (!t->failed) repair(t, opens);
 }
 
+/* The sizes are scaled down. A library's log may begin with a large file, and a node with an object store has no `file_ms`. */
+static void profile_options(sim *t) {
+    static const uint32_t file_ms[] = {0, 2, 20, 6000};
+    cnk_wal_options *o = &t->options;
+
+    o->file_bytes *= 2;
+    o->budget_bytes *= 2;
+    if (!is_library(t) || chance(t, 2, 3)) o->first_file_bytes = chance(t, 1, 3) ? 48 << 10 : 64 << 10;
+    if (!is_library(t)) o->file_ms = file_ms[below(t, 4)];
+    cnk_wal_profile_apply(o, profile_of(t));
+}
+
 static bool run_seed(sim_run *run) {
     sim *t = calloc(1, sizeof *t);
     the_sim = t;
@@ -834,6 +867,7 @@ static bool run_seed(sim_run *run) {
     if (sim_seed_is_paced(run->seed)) sim_paced_options(&t->options, NULL);
     sim_sized_options(run->seed, &t->options);
     t->options.marks_torn = has_marks(t) && t->seed % 2;
+    if (has_profile(t)) profile_options(t);
     while (!t->failed && t->worlds < WORLDS_MAX && (t->calls < CALLS_MIN || t->crashes == 0 || t->worlds < 4))
         life(t, false);
     if (!t->failed) life(t, true);

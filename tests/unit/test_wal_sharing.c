@@ -107,7 +107,7 @@ static outcome run(load l, bool paces) {
     options.dir = "wal";
     options.file_bytes = options.cache_bytes = 4 << 20;
     options.never_fills = true;
-    options.paces = paces;
+    options.is_emptied = paces;
     ck_assert_int_eq(cnk_wal_open(&io, &options, NULL, NULL, NULL, &wal), 0);
     wal->writer.job.step = count_delays;
     ck_assert_int_eq(cnk_wal_port_open(wal, sim_world_loop(t.world, 0), &events, &t, &t.port), 0);

@@ -211,21 +211,18 @@ static cnk_wal_options wal_options(chronik_node *node) {
     const bool copied = node->rt.store.ops && cnk_conf_int(c, CNK_CONF_STORE_BACKUP) > 0;
     if (copied && cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
         o.budget_bytes += 2 * o.file_bytes; /* a copy holds some while it is stored */
-    if (node->rt.peer_count > 0) {
-        if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
-        o.marks_torn = true;
-    }
+    if (node->rt.peer_count > 0 && cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT)
+        o.budget_bytes *= 4;
     o.cache_bytes = wal_cache_bytes(node);
     o.unsynced_bytes_max =
         shard_budget(node, CNK_BUDGET_WAL_UNSYNCED, (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_UNSYNCED));
     o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
-    o.keeps_headroom = o.is_emptied = o.paces = true;
     o.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
     /* With a store, each file costs an object for each partition. So its files grow large, and are not recycled soon. */
     o.file_ms = node->rt.store.ops ? 0 : WAL_FILE_MS;
-    o.never_fills = node->rt.peer_count > 0 && o.file_ms > 0;
+    cnk_wal_profile_apply(&o, node->rt.peer_count > 0 ? CNK_WAL_OF_CLUSTER_NODE : CNK_WAL_OF_SINGLE_NODE);
     node->in_force.wal_file_bytes = o.file_bytes;
     node->in_force.wal_budget_bytes = o.budget_bytes;
     return o;

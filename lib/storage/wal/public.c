@@ -553,8 +553,7 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     /* An append that may not wait for the next file needs its room beforehand. Files of 1 MiB are small enough. */
     if (!(o.flags & CHRONIK_WAL_NO_WAIT) && inner.file_bytes > 1 << 20)
         inner.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
-    inner.seal_after_ms =
-        0; /* nothing is converted: files that are sealed before they are full would only take up the budget */
+    cnk_wal_profile_apply(&inner, CNK_WAL_OF_LIBRARY);
     chronik_wal *w = cnk_calloc(1, sizeof *w);
     if (!w) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open %s", dir);
     w->holders = 1;

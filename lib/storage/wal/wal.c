@@ -7,6 +7,16 @@
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
+void cnk_wal_profile_apply(cnk_wal_options *o, cnk_wal_profile profile) {
+    const bool is_node = profile != CNK_WAL_OF_LIBRARY;
+    o->keeps_headroom = o->is_emptied = is_node;
+    o->marks_torn = profile == CNK_WAL_OF_CLUSTER_NODE;
+    o->never_fills = profile == CNK_WAL_OF_CLUSTER_NODE && o->file_ms > 0;
+
+    /* Nothing converts a library's files, so one that is sealed before it is full would only take up the budget. */
+    if (!is_node) o->seal_after_ms = 0;
+}
+
 static int check_options(const cnk_wal_options *o, chronik_error *err) {
     if (o->file_bytes < 100000 || o->file_bytes > UINT64_C(1) << 30)
         return cnk_error(err, CHRONIK_EINVAL, 0, "wal file size %llu: must be between 100 KB and 1 GiB",

@@ -71,8 +71,7 @@ typedef struct cnk_wal_options {
     bool linger_always;          /* profiles low/medium/high/ultra: wait linger_us before each sync */
     bool marks_torn;             /* a torn end is remembered on disk: see cnk_wal_was_torn */
     bool keeps_headroom;         /* see cnk_wal_stream_prioritize */
-    bool is_emptied;             /* the owner empties sealed files soon, so fewer new ones are made and filled */
-    bool paces;                  /* commits set the pace of background work: wal/pace.h */
+    bool is_emptied;             /* the owner empties sealed files soon, at the pace of wal/pace.h */
     bool never_fills;            /* with `is_emptied`: no file is filled with zeros */
     uint32_t first_file_bytes;   /* a new log begins so small, and prepares few files; 0: with room for a burst */
     uint32_t file_ms; /* with both of `is_emptied` and `first_file_bytes`: files last so long; 0: they only grow */
@@ -84,8 +83,13 @@ enum { CNK_WAL_SMALL_FILE_BYTES = 768 << 10 };
 #define CNK_WAL_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
         NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false,     \
-            false, false, false, false, false, 0, 0                                                                    \
+            false, false, false, false, 0, 0                                                                           \
     }
+
+/* The three kinds of log that products open. */
+typedef enum cnk_wal_profile { CNK_WAL_OF_LIBRARY, CNK_WAL_OF_SINGLE_NODE, CNK_WAL_OF_CLUSTER_NODE } cnk_wal_profile;
+/* Sets the options that follow from the kind of log. Set `file_ms` first. */
+void cnk_wal_profile_apply(cnk_wal_options *options, cnk_wal_profile profile);
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */
 

@@ -366,7 +366,7 @@ static int64_t sync_commit(cnk_wal *wal) {
     if (code) return fence_commit(wal, &why);
     const uint64_t end = now_ns(wal);
     cnk_latency_add(&wal->sync_latency, end - start);
-    if (wal->options.paces) {
+    if (wal->options.is_emptied) {
         cnk_wal_pace_commit_end(wal, wal->writer.commit_bytes, end);
         note_producers(wal, end);
     }
