@@ -54,6 +54,7 @@ int64_t cnk_wal_background_step(chronik_job *job) {
         if (wanted && !prepare) retry_later(wal);
         if (atomic_load(&wal->shutdown) || atomic_load(&wal->fenced)) cnk_wal_ports_wake(wal);
     }
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     if (rest) return CHRONIK_JOB_DONE;
     if (mark_due)

@@ -249,6 +249,7 @@ void cnk_wal_checkpoint_durable(cnk_wal *wal) {
     wal->locked.checkpoint_again = false;
     cnk_wal_background_wake(wal);
     cnk_wal_port_post_wake(wal->locked.ports[0]);
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     if (again) cnk_wal_checkpoint(wal->locked.ports[0]);
 }

@@ -80,6 +80,7 @@ static void tell_drained(cnk_wal_port *port) {
            wal->locked.background_scheduled || has_mail(port);
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
     port->is_drained = !busy;
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     if (busy) return;
     port->draining = false;
@@ -168,6 +169,8 @@ static void block_complete(cnk_wal_port *port, cnk_wal_block *b, cnk_wal_stream 
     for (size_t n = 0; n < b->releases_count && !b->failed; n++)
         cnk_wal_file_leave(b->releases[n].file, b->releases[n].entries);
     pthread_mutex_lock(&port->mutex);
+    CNK_ASSERT(port->locked.blocks_in_flight > 0 && port->locked.first_lsn_in_flight <= b->lsn);
+    CNK_ASSERT(port->locked.unsynced_bytes >= b->payload_bytes && port->locked.cuts_pending >= done);
     port->locked.unsynced_bytes -= b->payload_bytes;
     port->locked.blocks_in_flight--;
     port->locked.cuts_pending -= done;
@@ -237,6 +240,7 @@ static void timer_arm(cnk_wal_port *port) {
         wal->locked.timer_at_ns = at;
     }
     wal->locked.watch_sleeps = wal->hang.changed && at > now + CNK_WAL_HANG_LOOK_NS;
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     if (sooner) timer_set(port, at);
 }

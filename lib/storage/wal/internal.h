@@ -519,6 +519,9 @@ struct cnk_wal {
     } recovered;
 };
 
+/* invariants.c */
+void cnk_wal_check(const cnk_wal *wal); /* [mutex] */
+
 /* recovered.c */
 void cnk_wal_recovered_done(cnk_wal *wal);
 

@@ -217,6 +217,7 @@ static void want_room(cnk_wal_port *port, uint64_t bytes) {
     if (need > wal->locked.need_bytes) wal->locked.need_bytes = need;
     cnk_wal_room_update(wal); /* the refused bytes were counted for a moment */
     cnk_wal_background_wake(wal);
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
 }
 

@@ -259,6 +259,7 @@ static int64_t gather(cnk_wal *wal) {
     else
         wal->writer.state = WRITER_WRITE;
 out:
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     return wait;
 }
@@ -291,6 +292,7 @@ static int64_t hold_commit(cnk_wal *wal) {
     int64_t wait = (int64_t)ms * 1000000;
     wal->locked.commit_given_up = atomic_load(&wal->shutdown) && wal->writer.write_tries >= CNK_WAL_WRITE_TRIES;
     if (wal->locked.commit_given_up) wait = rest(wal);
+    CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     return wait;
 }

@@ -1,0 +1,83 @@
+/* What must hold whenever the log's mutex is released. Test builds check it at the end of each step of the writer, the
+ * background job and a port.
+ *
+ * The checks read only what the mutexes guard. They leave out `room`, which appends change at any time, and values that
+ * recovery took from the disk. */
+#include "storage/wal/internal.h"
+
+static void check_files(const cnk_wal *wal) {
+    const cnk_wal_file *open = wal->writer.open;
+    uint64_t bytes = 0, number = 0;
+
+    for (size_t n = 0; n < wal->locked.files_count; n++) {
+        const cnk_wal_file *f = wal->locked.files[n];
+        CNK_ASSERT(f->number > number);
+        CNK_ASSERT((f->state == FILE_OPEN) == (f == open));
+        CNK_ASSERT(f->state != FILE_SPARE || f->number > (open ? open->number : wal->writer.prev_number));
+        CNK_ASSERT(f->lent_bytes == 0 || f == open);
+        CNK_ASSERT(atomic_load(&f->pins) >= 0);
+        number = f->number;
+        bytes += f->bytes;
+    }
+
+    CNK_ASSERT(bytes == wal->locked.disk_bytes);
+    CNK_ASSERT(open || !wal->locked.seal_wanted);
+}
+
+/* Recovery takes a last file without room for its footer for one that was cut short. */
+static void check_open_file(const cnk_wal *wal) {
+    const cnk_wal_file *f = wal->writer.open;
+    if (!f) return;
+
+    CNK_ASSERT(f->used % CNK_WAL_ALIGN == 0);
+    CNK_ASSERT(f->used + wal->writer.commit_bytes + cnk_wal_file_room_needed(f, 0, 0) <= f->bytes - f->lent_bytes);
+    CNK_ASSERT(f->rows_count <= CNK_WAL_FILE_ROWS_MAX);
+}
+
+static void check_port(cnk_wal_port *port) {
+    pthread_mutex_lock(&port->mutex);
+    uint64_t pending = port->locked.open ? port->locked.open->payload_bytes : 0;
+    for (const cnk_wal_block *b = port->locked.sealed.first; b; b = b->next) pending += b->payload_bytes;
+
+    CNK_ASSERT(pending == port->locked.pending_bytes);
+    CNK_ASSERT(pending <= port->locked.unsynced_bytes);
+    CNK_ASSERT(port->locked.blocks_in_flight > 0 || pending == port->locked.unsynced_bytes);
+    CNK_ASSERT(port->locked.blocks_in_flight > 0 || !port->locked.done.first);
+    CNK_ASSERT(port->locked.done_posted || !port->locked.done.first);
+    pthread_mutex_unlock(&port->mutex);
+}
+
+/* The writer has come to rest, so nothing that it could do may be left. */
+static void check_writer_rests(const cnk_wal *wal) {
+    CNK_ASSERT(!wal->locked.seal_wanted || cnk_wal_files_spare_count(wal) == 0);
+    CNK_ASSERT(!wal->locked.waiting_for_spare || cnk_wal_writer_waits(wal));
+    CNK_ASSERT(!wal->locked.witness_wanted || wal->locked.waiting_for_spare);
+    CNK_ASSERT(!wal->locked.commit_held);
+}
+
+/* The same for the background job. What recovery has left to do waits for the first port, or the first commit. */
+static void check_background_rests(const cnk_wal *wal) {
+    for (size_t n = 0; n < wal->locked.files_count; n++) {
+        const cnk_wal_file *f = wal->locked.files[n];
+        const bool is_free = f->state == FILE_FREE && atomic_load(&f->pins) == 0;
+        CNK_ASSERT(!is_free || (f->found && f->uid == 0));
+        CNK_ASSERT(!f->footer_wanted || f->found);
+    }
+
+    CNK_ASSERT(!wal->locked.checkpoint_write);
+    CNK_ASSERT(!wal->locked.mark_due && !wal->locked.used_due && wal->locked.note.len == 0);
+
+    /* The first port's timer tries again for a spare that could not be made. */
+    CNK_ASSERT(!cnk_wal_writer_waits(wal) || cnk_wal_is_full(wal) || wal->locked.spare_retry);
+}
+
+void cnk_wal_check(const cnk_wal *wal) {
+    check_files(wal);
+    check_open_file(wal);
+    for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
+
+    /* Pending work has a wake-up, unless the log has stopped working. */
+    if (atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
+    if (!wal->locked.writer_scheduled) check_writer_rests(wal);
+    if (!wal->locked.background_scheduled) check_background_rests(wal);
+}
