@@ -717,6 +717,18 @@ static void repair(sim *t, bool opens) {
     sim_disk_free(disk);
 }
 
+/* The disk fills, and the log is left alone, as that of a full cluster node is. Then somebody frees space. */
+static void resume_check(sim *t) {
+    sim_disk_space_set(t->disk, sim_disk_space(t->disk) - sim_disk_space_free(t->disk));
+    work(t, below(t, 40));
+    sim_world_run(t->world, below(t, 3000) * SIM_MILLISECOND);
+
+    sim_disk_space_set(t->disk, UINT64_C(256) << 20);
+    sim_world_run(t->world, 5 * SIM_SECOND);
+    if (!sim_world_dead(t->world) && cnk_wal_is_full(t->wal))
+        violation(t, "the log is still full five seconds after space was freed");
+}
+
 static void life(sim *t, bool last) {
     unsigned loops;
     if (t->worlds > 0 && chance(t, 1, 4)) check(t);
@@ -735,6 +747,7 @@ static void life(sim *t, bool last) {
         if (refuses) sim_world_refuse_writes(t->world, 1 + (uint32_t)(draw / 6 % 40));
         work(t, 40 + below(t, 160));
         if (refuses && t->fenced && !sim_world_dead(t->world)) violation(t, "a write without space fences the log");
+        if (has_profile(t) && !fault && !refuses && !sim_world_dead(t->world) && chance(t, 1, 2)) resume_check(t);
         if (!sim_world_dead(t->world) && chance(t, 1, 3)) orderly_stop(t);
     }
     if (!t->failed && !last && t->world && !sim_world_dead(t->world) && chance(t, 1, 2)) sim_world_kill(t->world);

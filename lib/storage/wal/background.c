@@ -30,6 +30,7 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     cnk_wal *wal = CNK_CONTAINER(job, cnk_wal, background.job);
     const int64_t cut_pause = cnk_wal_cut_step(wal);
     cnk_wal_space_step(wal);
+    cnk_wal_space_recheck(wal);
     cnk_wal_lend_step(wal);
     pthread_mutex_lock(&wal->mutex);
     bool filling = wal->background.spare.state == SPARE_FILL;

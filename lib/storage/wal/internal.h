@@ -479,6 +479,7 @@ struct cnk_wal {
             bool is_relief;  /* it lets the open file be sealed */
             uint8_t *zeros;  /* CNK_WAL_ZEROS_BYTES, while a file is being filled */
         } spare;
+        uint64_t recheck_at_ns;     /* of a full disk */
         cnk_cut cut;                /* files that were let go of, whose space is being freed */
         uint64_t checkpoint_number; /* of the newest durable one */
         uint64_t checkpoint_lsn;
@@ -653,6 +654,7 @@ bool cnk_wal_spare_due(const cnk_wal *wal);
 void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */
 void cnk_wal_spare_step(cnk_wal *wal);
 void cnk_wal_space_step(cnk_wal *wal);      /* finds the disk full while data waits for the budget */
+void cnk_wal_space_recheck(cnk_wal *wal);   /* finds free space while no file is wanted */
 void cnk_wal_oversize_forget(cnk_wal *wal); /* once the entry has been refused */
 int64_t cnk_wal_spare_pause(cnk_wal *wal);  /* nanoseconds before the next step */
 cnk_wal_file *cnk_wal_free_next(cnk_wal *wal);

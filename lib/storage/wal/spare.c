@@ -209,6 +209,51 @@ void cnk_wal_space_step(cnk_wal *wal) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
+/* The free space that ends a full state without a new file. It is more than cnk_wal_space_step asks for, so that the state cannot
+ * flip back and forth. */
+static uint64_t space_to_resume(const cnk_wal *wal) {
+    const uint64_t bytes = cnk_wal_spare_space(wal);
+    if (cnk_wal_files_spare_count(wal) > 0) return bytes;
+
+    const uint64_t next_bytes = spare_bytes(wal), file_bytes = cnk_wal_align_up(wal->options.file_bytes);
+    const uint64_t largest = next_bytes > file_bytes ? next_bytes : file_bytes;
+    return largest > bytes ? largest : bytes;
+}
+
+/* wal->mutex held. */
+static bool tries_no_file(const cnk_wal *wal) {
+    return atomic_load(&wal->full) && !wal->locked.commit_held && atomic_load(&wal->oversize) == 0 &&
+           wal->background.spare.state == SPARE_IDLE && !cnk_wal_spare_due(wal);
+}
+
+/* A full log notices free space when its next file succeeds. But it tries none if it has a spare, or its budget is spent. Then it asks
+ * the disk instead. If the answer is wrong or missing, the next file that fails makes the log full again. */
+void cnk_wal_space_recheck(cnk_wal *wal) {
+    if (!atomic_load(&wal->full) || atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
+
+    const uint64_t now_ns = wal->io->jobs_ops->now_ns(wal->io->jobs);
+    if (now_ns < wal->background.spare.retry_at_ns || now_ns < wal->background.recheck_at_ns) return;
+
+    pthread_mutex_lock(&wal->mutex);
+    const bool asks = tries_no_file(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    if (!asks) return;
+
+    chronik_disk_space space;
+    const bool is_known = wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) == 0 && space.total_bytes > 0;
+    wal->background.recheck_at_ns = now_ns + CNK_WAL_FULL_RETRY_MS / 2 * UINT64_C(1000000);
+
+    pthread_mutex_lock(&wal->mutex);
+    if (tries_no_file(wal) && (!is_known || space.usable_bytes >= space_to_resume(wal))) {
+        wal->locked.tight = false;
+        wal->locked.spare_failure.code = 0;
+        atomic_store(&wal->full, false);
+        cnk_wal_room_update(wal);
+        cnk_wal_ports_wake(wal);
+    }
+    pthread_mutex_unlock(&wal->mutex);
+}
+
 /* Readers name a file by 32 bits. So the log takes no more writes when it needs a higher number. */
 static int fence_after_last_number(cnk_wal *wal, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
