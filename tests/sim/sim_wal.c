@@ -32,6 +32,7 @@
 #include "storage/wal/used.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 24, OPS_MAX = 6000, PAYLOAD_MAX = 120000, CALLS_MIN = 500, WORLDS_MAX = 60 };
+enum { SNAPSHOT_FILES_MAX = 100 };
 
 enum { MARKED_SEEDS_FROM = 7000000, MARKED_SEEDS_END = 7100000 };   /* even ones keep `N.used`, odd ones `synced` */
 enum { PROFILE_SEEDS_FROM = 6000000, PROFILE_SEEDS_END = 6100000 }; /* the logs of the three products, in turn */
@@ -56,6 +57,15 @@ typedef struct model_stream {
     uint64_t released;
 } model_stream;
 
+/* What `cp -al` makes of the log's directory. */
+typedef struct snapshot {
+    struct {
+        char path[80];
+        uint32_t crc;
+    } files[SNAPSHOT_FILES_MAX];
+    size_t count;
+} snapshot;
+
 typedef struct sim {
     uint64_t seed;
     cnk_rng rng;
@@ -66,6 +76,7 @@ typedef struct sim {
     unsigned ports_count;
     cnk_wal_options options;
     model_stream streams[STREAMS_MAX];
+    snapshot snapshot;
     uint64_t next_id;
     uint64_t port_seq[PORTS_MAX], port_acked_seq[PORTS_MAX];
     uint64_t bytes_at_open; /* each start that is killed may leave a file more */
@@ -717,6 +728,51 @@ static void repair(sim *t, bool opens) {
     sim_disk_free(disk);
 }
 
+static uint32_t file_crc(const sim *t, const char *path) {
+    const uint64_t size = (uint64_t)sim_disk_size(t->disk, path);
+    uint32_t crc = 0;
+
+    for (uint64_t pos = 0; pos < size; pos += PAYLOAD_MAX) {
+        const size_t len = size - pos < PAYLOAD_MAX ? (size_t)(size - pos) : PAYLOAD_MAX;
+        if (sim_disk_peek(t->disk, path, pos, t->check, len)) crc = cnk_crc32c(crc, t->check, len);
+    }
+    return crc;
+}
+
+static void snapshot_list(void *arg, const char *path, uint64_t size) {
+    snapshot *s = arg;
+    if (size > 0 && s->count < SNAPSHOT_FILES_MAX && strncmp(path, "wal/", 4) == 0)
+        snprintf(s->files[s->count++].path, sizeof s->files[0].path, "old/%s", path + 4);
+}
+
+/* Call it after a power cut, when no cache can change what the files show. */
+static void snapshot_take(sim *t) {
+    snapshot *s = &t->snapshot;
+    (void)sim_disk_mkdir(t->disk, "old");
+    sim_disk_each(t->disk, snapshot_list, s);
+
+    for (size_t n = 0; n < s->count; n++) {
+        char from[sizeof s->files[n].path];
+        snprintf(from, sizeof from, "wal/%s", s->files[n].path + 4);
+        if (sim_disk_link(t->disk, from, s->files[n].path)) violation(t, "%s cannot be linked", from);
+        s->files[n].crc = file_crc(t, s->files[n].path);
+    }
+}
+
+static void snapshot_check_and_delete(sim *t) {
+    snapshot *s = &t->snapshot;
+    if (s->count == 0) return;
+
+    for (size_t n = 0; n < s->count; n++) {
+        const char *path = s->files[n].path;
+        if (file_crc(t, path) != s->files[n].crc) violation(t, "a write has reached the snapshot's %s", path);
+        (void)sim_disk_unlink(t->disk, path);
+    }
+
+    (void)sim_disk_sync_dir(t->disk, "old");
+    s->count = 0;
+}
+
 /* The disk fills, and the log is left alone, as that of a full cluster node is. Then somebody frees space. */
 static void resume_check(sim *t) {
     sim_disk_space_set(t->disk, sim_disk_space(t->disk) - sim_disk_space_free(t->disk));
@@ -753,11 +809,13 @@ static void life(sim *t, bool last) {
     if (!t->failed && !last && t->world && !sim_world_dead(t->world) && chance(t, 1, 2)) sim_world_kill(t->world);
     bool dead = sim_world_dead(t->world);
     shut(t);
+    snapshot_check_and_delete(t);
     t->ended = dead ? "a kill" : "an exit";
     sim_disk_crash(t->disk, SIM_CRASH_PROCESS); /* in any case the next one is another process */
     if (chance(t, 1, 2)) {
         t->ended = "a power cut";
         sim_disk_crash(t->disk, SIM_CRASH_POWER);
+        if (has_profile(t) && !last && chance(t, 1, 3)) snapshot_take(t);
     }
     sim_disk_space_set(t->disk, UINT64_C(256) << 20);
 }

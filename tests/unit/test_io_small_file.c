@@ -116,12 +116,34 @@ START_TEST(names_find_their_kinds) {
 }
 END_TEST
 
+/* Whether the file was open before it got its second name (1). */
+START_TEST(a_write_in_place_spares_a_hard_link) {
+    chronik_file *held = NULL;
+    char linked[sizeof OLD] = "";
+    begin(1);
+    cnk_small_file file = file_of(CNK_FILE_CLOCK);
+    file.held = _i ? &held : NULL;
+
+    ck_assert_int_eq(cnk_small_file_write(file, OLD, strlen(OLD), NULL), 0);
+    ck_assert_int_eq(sim_disk_link(disk, "clock", "snapshot"), 0);
+    ck_assert_int_eq(cnk_small_file_write(file, NEW, strlen(NEW), NULL), 0);
+    ck_assert(sim_disk_peek(disk, "snapshot", 0, linked, strlen(OLD)));
+    ck_assert_str_eq(linked, OLD);
+
+    ck_assert_ptr_null(held);
+    cut_power();
+    ck_assert(has(CNK_FILE_CLOCK, NEW));
+    end();
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("io_small_file");
     TCase *c = tcase_create("all");
     tcase_add_loop_test(c, a_power_cut_leaves_the_old_or_the_new_text, 1, CALLS_MAX + 1);
     tcase_add_loop_test(c, a_failure_is_returned_and_leaves_no_temporary_file, 1, CALLS_MAX);
     tcase_add_test(c, a_mark_and_its_removal_are_durable);
+    tcase_add_loop_test(c, a_write_in_place_spares_a_hard_link, 0, 2);
     tcase_add_test(c, a_load_keeps_its_limit);
     tcase_add_test(c, names_find_their_kinds);
     suite_add_tcase(suite, c);

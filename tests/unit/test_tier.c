@@ -1985,6 +1985,27 @@ START_TEST(a_pack_deleted_under_its_first_reader_is_read) {
 END_TEST
 
 /* A file of an earlier time comes back: packs that it tells of are gone, others have come, and names are not used again. */
+START_TEST(a_catalog_with_a_hard_link_is_replaced) {
+    char linked[100];
+    struct stat st;
+    const uint64_t packs = world_with_packs();
+    const long len = catalog_len();
+    snprintf(linked, sizeof linked, "%s/linked", w.dir);
+    ck_assert_int_eq(link(w.catalog, linked), 0);
+
+    world_open();
+    fill(3, 1500);
+    settle();
+    wait_catalog();
+    ck_assert_uint_gt(stats().packs, packs);
+    ck_assert_uint_eq(stats().catalog_failures, 0);
+
+    ck_assert_int_eq(stat(linked, &st), 0);
+    ck_assert_int_eq(st.st_size, len);
+    world_remove();
+}
+END_TEST
+
 START_TEST(a_stale_catalog_does_no_harm) {
     char command[300];
     uint64_t packs = world_with_packs();
@@ -2794,6 +2815,7 @@ int main(void) {
     tcase_add_test(t, a_pack_that_cannot_be_unlinked_is_deleted_later);
     tcase_add_loop_test(t, a_failed_rewrite_blames_no_old_pack, 0, 2);
     tcase_add_test(t, a_pack_deleted_under_its_first_reader_is_read);
+    tcase_add_test(t, a_catalog_with_a_hard_link_is_replaced);
     tcase_add_loop_test(t, a_stale_catalog_does_no_harm, 0, 2);
     tcase_add_test(t, names_that_a_catalog_tells_of_are_not_used_again);
     tcase_add_test(t, a_torn_catalog_costs_time_alone);

@@ -6,6 +6,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/posix.h"
 
 enum { PATH_BYTES = 4200 };
 
@@ -85,15 +86,6 @@ static int sync_name(const cnk_small_file *f, chronik_error *err) {
     return f->flags & CNK_FILE_SYNC_DIR ? f->io->disk_ops->sync_dir(f->io->disk, f->dir, err) : 0;
 }
 
-static int overwrite(const cnk_small_file *f, const struct iovec *all, chronik_error *err) {
-    chronik_file *own = NULL, **file = f->held ? f->held : &own;
-    int rc = *file ? 0 : open_file(f, create_flags(f), err, file);
-    if (!rc) rc = fill(f, *file, all, err);
-
-    f->io->disk_ops->close(f->io->disk, own);
-    return rc;
-}
-
 /* A file that a crash has left is not reused, since others may be able to read it. */
 static int create_anew(const cnk_small_file *f, const char *path, chronik_error *err, chronik_file **ret_file) {
     const unsigned flags = create_flags(f) | CHRONIK_OPEN_EXCL;
@@ -121,6 +113,30 @@ static int replace(const cnk_small_file *f, const struct iovec *all, chronik_err
     if (!rc) rc = f->io->disk_ops->rename(f->io->disk, temporary, path, err);
     if (rc) (void)f->io->disk_ops->unlink(f->io->disk, temporary, NULL);
     return rc;
+}
+
+/* A file with a second name is shared with a snapshot, such as that of `cp -al`, so it is replaced instead. That is made durable
+ * for every kind: a power cut could otherwise leave an empty file, or bring the old one back. */
+static int overwrite(const cnk_small_file *f, const struct iovec *all, chronik_error *err) {
+    const chronik_io *io = f->io;
+    chronik_file *own = NULL, **file = f->held ? f->held : &own;
+
+    int rc = *file ? 0 : open_file(f, create_flags(f), err, file);
+    const bool is_shared = !rc && all->iov_len > 0 && cnk_disk_names(io->disk_ops, io->disk, *file) > 1;
+    if (!is_shared) {
+        if (!rc) rc = fill(f, *file, all, err);
+        io->disk_ops->close(io->disk, own);
+        return rc;
+    }
+
+    io->disk_ops->close(io->disk, *file);
+    *file = NULL;
+
+    cnk_small_file durable = *f;
+    durable.held = NULL;
+    durable.flags |= CNK_FILE_SYNC | CNK_FILE_SYNC_DIR;
+    rc = replace(&durable, all, err);
+    return rc ? rc : sync_name(&durable, err);
 }
 
 int cnk_small_file_write(cnk_small_file f, const void *bytes, size_t len, chronik_error *err) {

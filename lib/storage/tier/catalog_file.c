@@ -39,6 +39,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/posix.h"
 #include "storage/tier/internal.h"
 
 #define MAGIC UINT64_C(0x415441434e524843) /* "CHRNCATA" */
@@ -317,21 +318,22 @@ void cnk_tier_catalog_failed(cnk_tier *t) {
     cnk_tier_unlock(t);
 }
 
-/* Appends what the writer has, which is then given back. */
+/* Appends what the writer has, which is then given back. A file that a hard-linked snapshot shares is written anew instead. */
 static void append(cnk_tier *t, cnk_writer *w, int rc) {
     tier_catalog *c = &t->catalog;
     const chronik_io *io = t->io;
     chronik_file *file = NULL;
     char *path = cnk_tier_catalog_path(t->dir, "");
     if (rc == 0) rc = path ? io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE, NULL, &file) : CHRONIK_ENOMEM;
-    if (rc == 0) rc = write_all(io, file, w, c->bytes, NULL);
+    const bool is_shared = rc == 0 && cnk_disk_names(io->disk_ops, io->disk, file) > 1;
+    if (rc == 0 && !is_shared) rc = write_all(io, file, w, c->bytes, NULL);
     io->disk_ops->close(io->disk, file);
     c->bytes += w->len;
-    if (rc) {
+    if (rc || is_shared) {
         c->whole = false;
         c->due = true;
-        cnk_tier_catalog_failed(t);
     }
+    if (rc) cnk_tier_catalog_failed(t);
     room_free(w);
     cnk_free(path);
 }

@@ -75,6 +75,10 @@ void cnk_wal_file_return(const cnk_wal_file *f, chronik_file *handle) {
     if (handle != f->handle) f->wal->io->disk_ops->close(f->wal->io->disk, handle);
 }
 
+bool cnk_wal_has_second_name(const cnk_wal *wal, chronik_file *handle) {
+    return cnk_disk_names(wal->io->disk_ops, wal->io->disk, handle) > 1;
+}
+
 int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f) {
     if (cnk_array_reserve((void **)&wal->locked.files, &wal->locked.files_capacity, wal->locked.files_count + 1,
                           sizeof *wal->locked.files))

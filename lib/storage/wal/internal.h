@@ -609,6 +609,8 @@ void cnk_wal_file_destroy(cnk_wal_file *f);
 /* Gives the file's handle, or opens one for this use alone. ENOMEM also stands for a lack of descriptors. Blocks. */
 int cnk_wal_file_borrow(const cnk_wal_file *f, chronik_error *err, chronik_file **ret_handle);
 void cnk_wal_file_return(const cnk_wal_file *f, chronik_file *handle);
+/* Returns true if a pack or a hard-linked snapshot shares the file, so that a write would reach them too. Blocks. */
+bool cnk_wal_has_second_name(const cnk_wal *wal, chronik_file *handle);
 int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f);     /* wal->mutex held */
 void cnk_wal_files_remove(cnk_wal *wal, cnk_wal_file *f); /* wal->mutex held */
 void cnk_wal_file_leave(cnk_wal_file *file,

@@ -2,7 +2,7 @@
  *
  * A bad block in the last file is the torn end of the log, unless something proves that the block was synced. Then it
  * is corruption, and nothing on disk is changed. No block is ever appended to a file that recovery read; such a file
- * may only be cut to its content, and get its missing footer. */
+ * may only be cut to its content, and get its missing footer. A file with a second name is not changed at all. */
 #include <stdio.h>
 
 #include "platform/base/crc32c.h"
@@ -17,6 +17,7 @@ typedef struct found_file {
     cnk_wal_file *file;
     cnk_wal_file_header header;
     bool valid;
+    bool is_shared;   /* it has a second name, so nothing may be written to it */
     uint64_t end_lsn; /* from the next file's header */
     uint32_t end_crc;
     bool end_known;
@@ -83,6 +84,7 @@ static int open_files(recovery *rc) {
         code = ops->open(rc->wal->io->disk, x->file->path, flags, rc->err, &x->file->handle);
         if (code == 0) code = ops->size_get(rc->wal->io->disk, x->file->handle, rc->err, &x->file->bytes);
         if (code) return code;
+        x->is_shared = cnk_wal_has_second_name(rc->wal, x->file->handle);
         /* What a failed sync left in the page cache looks written and is not: read what the device has . */
         ops->forget(rc->wal->io->disk, x->file->handle, 0, x->file->bytes);
         const uint8_t *page;
@@ -438,9 +440,10 @@ static int used_check(recovery *rc) {
 }
 
 /* A file that was scanned is to get the footer that it lacks, in the background. */
-static bool wants_footer(cnk_wal_file *f) {
+static bool wants_footer(const found_file *x) {
+    cnk_wal_file *f = x->file;
     bool fits = f->bytes % CNK_WAL_ALIGN == 0 && f->used + cnk_wal_file_room_needed(f, 0, 0) <= f->bytes;
-    bool wants = f->blocks_count > 0 && !f->no_footer && fits;
+    bool wants = f->blocks_count > 0 && !f->no_footer && fits && !x->is_shared;
     if (!wants) cnk_wal_file_forget_rows(f);
     return wants;
 }
@@ -474,9 +477,9 @@ static int finish_files(recovery *rc) {
         if (rc->files[n].valid) last_valid = rc->files[n].file->number;
     for (size_t n = 0; code == 0 && n < rc->files_count; n++) {
         found_file *x = &rc->files[n];
-        bool spare = !x->valid && x->file->number > last_valid && x->file->bytes >= 16 * CNK_WAL_ALIGN;
+        bool spare = !x->valid && !x->is_shared && x->file->number > last_valid && x->file->bytes >= 16 * CNK_WAL_ALIGN;
         x->file->state = x->valid ? FILE_SEALED : spare ? FILE_SPARE : FILE_FREE;
-        x->file->footer_wanted = x->valid && wants_footer(x->file);
+        x->file->footer_wanted = x->valid && wants_footer(x);
         if (x->valid && !wal->inspect) code = cut_and_sync(rc, x->file);
         if (x->valid) {
             wal->writer.prev_uid = x->file->uid;

@@ -567,6 +567,8 @@ static bool size_suits(const cnk_wal *wal, const cnk_wal_file *f) {
 
 void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
+    const bool is_shared = f->handle && cnk_wal_has_second_name(wal, f->handle) && !CNK_WAL_BUG(KEPT_USED_AGAIN) &&
+                           !CNK_WAL_BUG(FOUND_USED_AGAIN);
     pthread_mutex_lock(&wal->mutex);
     cnk_wal_files_remove(wal, f);
     f->footer_wanted = false;
@@ -575,7 +577,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
     const size_t spares_max = wal->options.is_emptied ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
     bool again = fits && cnk_wal_files_spare_count(wal) < spares_max && size_suits(wal, f) &&
-                 f->number >= wal->locked.retired_below && !atomic_load(&wal->fenced) && !f->kept &&
+                 f->number >= wal->locked.retired_below && !atomic_load(&wal->fenced) && !f->kept && !is_shared &&
                  (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) && !(f->unwritten && zeros_pay(wal)) &&
                  !wal->locked.tight && wal->locked.next_number <= UINT32_MAX;
     const bool may_be_linked = f->kept || f->found;
