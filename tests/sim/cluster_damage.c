@@ -87,7 +87,7 @@ void cluster_false_tear(sim *t) {
         t->quiet_until = 0;
     }
     if (t->failed) return;
-    const cnk_wal_file *open = first->wal->writer.open;
+    const cnk_wal_file *open = cnk_wal_files_open(first->wal);
     const uint64_t end = open ? open->used : 0;
     if (open) snprintf(path, sizeof path, "%s", open->path);
     for (int i = 0; i < t->count; i++) power_off(t, &t->nodes[i]);

@@ -79,7 +79,7 @@ static void check_footer_room(sim_filler *filler, const cnk_wal_file *open) {
 
 static bool watch(void *arg) {
     sim_filler *filler = arg;
-    const cnk_wal_file *open = filler->wal->writer.open;
+    const cnk_wal_file *open = cnk_wal_files_open(filler->wal);
     if (sim_world_dead(filler->world)) return true;
     if (filler->is_greedy) leave_free(filler->disk, 0);
     if (!open) return false;

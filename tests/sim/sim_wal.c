@@ -320,8 +320,10 @@ static bool room_for_ops(const model_stream *m) { return m->ops_count + 16 < OPS
 /* A payload that may hold a valid block of this very file, where a block could begin. */
 static void payload_make(sim *t, uint32_t len) {
     cnk_rng_fill(&t->rng, t->buf, len);
-    if (len < 3 * CNK_WAL_ALIGN || t->wal->locked.files_count == 0) return;
-    const cnk_wal_file *f = t->wal->locked.files[below(t, t->wal->locked.files_count)];
+    size_t count = 0;
+    CNK_WAL_FILES_EACH (each, t->wal) count++;
+    if (len < 3 * CNK_WAL_ALIGN || count == 0) return;
+    const cnk_wal_file *f = cnk_wal_files_all(t->wal)[below(t, count)];
     uint64_t pos = CNK_WAL_ALIGN * (1 + below(t, f->bytes / CNK_WAL_ALIGN));
     for (uint32_t at = CNK_WAL_ALIGN - CNK_WAL_BLOCK_HEADER; at + CNK_WAL_ALIGN <= len; at += CNK_WAL_ALIGN)
         if (chance(t, 2, 3) && sim_disk_peek(t->disk, f->path, pos, t->buf + at, CNK_WAL_ALIGN)) pos += CNK_WAL_ALIGN;
@@ -591,7 +593,7 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
         return false;
     }
     totals.recoveries++;
-    t->bytes_at_open = t->wal->locked.disk_bytes;
+    t->bytes_at_open = cnk_wal_files_bytes(t->wal);
     if (has_profile(t) && !is_library(t)) cnk_wal_hang_watch(t->wal, on_hang, t);
     if (has_marks(t) && !marks_open(t)) return false;
     if (sim_world_dead(t->world)) return false;
@@ -638,8 +640,8 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
 static void budget_check(sim *t) {
     uint64_t from = t->bytes_at_open > t->options.budget_bytes ? t->bytes_at_open : t->options.budget_bytes;
     uint64_t most = from + CNK_WAL_OVER_FILES * largest_file(t);
-    if (!sim_world_dead(t->world) && t->wal->locked.disk_bytes > most)
-        violation(t, "the files take %llu bytes, and may take %llu", (unsigned long long)t->wal->locked.disk_bytes,
+    if (!sim_world_dead(t->world) && cnk_wal_files_bytes(t->wal) > most)
+        violation(t, "the files take %llu bytes, and may take %llu", (unsigned long long)cnk_wal_files_bytes(t->wal),
                   (unsigned long long)most);
 }
 
@@ -882,9 +884,9 @@ static void marked_life(sim *t) {
     sim_world_run(t->world, 3 * CNK_WAL_NOTE_MS * SIM_MILLISECOND);
     snprintf(checkpoint, sizeof checkpoint, "wal/%020llu.checkpoint",
              (unsigned long long)t->wal->background.checkpoint_number);
-    if (t->wal->writer.open) {
-        snprintf(newest, sizeof newest, "%s", t->wal->writer.open->path);
-        blocks = t->wal->writer.open->used / CNK_WAL_ALIGN;
+    if (cnk_wal_files_open(t->wal)) {
+        snprintf(newest, sizeof newest, "%s", cnk_wal_files_open(t->wal)->path);
+        blocks = cnk_wal_files_open(t->wal)->used / CNK_WAL_ALIGN;
     }
     shut(t);
     sim_disk_crash(t->disk, SIM_CRASH_PROCESS);

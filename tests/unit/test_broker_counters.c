@@ -83,7 +83,7 @@ static int fill_files(uint64_t first) {
     world_reopen(&w);
     ck_assert_int_eq(create(&w, "t", 1), 0);
     pthread_mutex_lock(&w.wal->mutex);
-    w.wal->locked.next_number = first;
+    cnk_wal_files_skip_number(w.wal, first - 1);
     pthread_mutex_unlock(&w.wal->mutex);
     make_batch(&batch, 1, 1700000000000, no_producer, BATCH_BYTES);
     for (; count < BATCHES; count++) {

@@ -262,7 +262,7 @@ static void check_stream(world *w, uint64_t id) {
 static bool walk_next(world *w, cnk_wal_walk *it, uint64_t *ret_stream, uint64_t *ret_index) {
     cnk_wal_stream *s;
     cnk_wal_place place;
-    if (!cnk_wal_walk_file(w->port, (uint32_t)w->wal->writer.open->number, it, &s, &place)) return false;
+    if (!cnk_wal_walk_file(w->port, (uint32_t)cnk_wal_files_open(w->wal)->number, it, &s, &place)) return false;
     *ret_stream = cnk_wal_stream_state(s)->id;
     *ret_index = place.entry.index;
     return true;
@@ -593,7 +593,7 @@ static void spin(world *w, bool (*until)(world *w)) {
 
 static bool no_seal_wanted(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    const bool wanted = w->wal->locked.seal_wanted;
+    const bool wanted = cnk_wal_files_early_seal(w->wal) != SEAL_UNWANTED;
     pthread_mutex_unlock(&w->wal->mutex);
     return !wanted;
 }
@@ -926,7 +926,7 @@ START_TEST(test_the_end_of_a_file_stays_proven) {
     const cnk_wal_place p = replace_four(&w);
     world_reopen(&w);
     append_one(&w, 2);
-    const uint32_t next = (uint32_t)w.wal->writer.open->number;
+    const uint32_t next = (uint32_t)cnk_wal_files_open(w.wal)->number;
     ck_assert_uint_gt(next, p.file_seq);
     seal(&w);
     append_one(&w, 2);
@@ -1141,7 +1141,7 @@ static bool commit_held(world *w) {
 
 static bool spare_there(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    bool there = cnk_wal_files_spare_count(w->wal) > 0;
+    bool there = cnk_wal_files_count(w->wal, FILE_SPARE) > 0;
     pthread_mutex_unlock(&w->wal->mutex);
     return there;
 }
@@ -1235,7 +1235,7 @@ START_TEST(test_a_file_is_prepared_after_a_full_disk) {
     wrap = NULL;
     stream_new(&w, 1);
     append_one(&w, 1);
-    const uint32_t first = (uint32_t)w.wal->writer.open->number;
+    const uint32_t first = (uint32_t)cnk_wal_files_open(w.wal)->number;
     seal(&w);
     append_one(&w, 1);
     atomic_store(&poor.no_room, true);
@@ -1363,9 +1363,11 @@ static int rewrite(world *w, uint32_t file_seq) {
 static bool sealed_next(world *w, uint32_t *seq) {
     bool found = false;
     pthread_mutex_lock(&w->wal->mutex);
-    for (size_t f = 0; f < w->wal->locked.files_count && !found; f++) {
-        found = w->wal->locked.files[f]->state == FILE_SEALED && w->wal->locked.files[f]->number > *seq;
-        if (found) *seq = (uint32_t)w->wal->locked.files[f]->number;
+    CNK_WAL_FILES_EACH (f, w->wal) {
+        found = f->state == FILE_SEALED && f->number > *seq;
+        if (!found) continue;
+        *seq = (uint32_t)f->number;
+        break;
     }
     pthread_mutex_unlock(&w->wal->mutex);
     return found;
@@ -1380,7 +1382,8 @@ static uint64_t bytes_on_disk(world *w) {
 /* A witness may have opened the next file, which does not age. */
 static bool all_sealed(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    const bool none = w->wal->locked.aging_since_ns == 0;
+    const cnk_wal_file *open = cnk_wal_files_open(w->wal);
+    const bool none = !open || open->aging_since_ns == 0;
     pthread_mutex_unlock(&w->wal->mutex);
     return none;
 }
@@ -1447,7 +1450,7 @@ START_TEST(test_an_idle_log_keeps_its_reserve) {
     spin(&w, _i == 0 ? all_sealed : is_full_or_sealed);
     if (_i == 0) seal(&w);
     pthread_mutex_lock(&w.wal->mutex);
-    const uint64_t disk_bytes = w.wal->locked.disk_bytes;
+    const uint64_t disk_bytes = cnk_wal_files_bytes(w.wal);
     pthread_mutex_unlock(&w.wal->mutex);
     ck_assert_uint_le(disk_bytes, 3 * CNK_WAL_USUAL_FILE_BYTES);
     atomic_store(&poor.no_room, true);
@@ -1701,8 +1704,8 @@ START_TEST(test_recovery_tells_its_progress) {
     ck_assert_int_eq(cnk_wal_open(&io, &w.options, on_progress, &progress, &err, &w.wal), 0);
     ck_assert_uint_eq(progress.calls, 0);
     uint64_t bytes = 0; /* as the files are now that what lies behind their ends has been given back */
-    for (size_t n = 0; n < w.wal->locked.files_count; n++)
-        if (w.wal->locked.files[n]->state != FILE_SPARE) bytes += w.wal->locked.files[n]->bytes;
+    CNK_WAL_FILES_EACH (f, w.wal)
+        if (f->state != FILE_SPARE) bytes += f->bytes;
     ck_assert_uint_gt(bytes, 45000000);
     cnk_wal_free(w.wal);
 

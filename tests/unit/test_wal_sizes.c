@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
 #include "storage/wal/internal.h"
@@ -16,36 +17,55 @@ enum { MIB = 1 << 20, FILE_BYTES = 250000000 };
 
 /* ---- the rule --------------------------------------------------------------------------------------------------- */
 
-static cnk_wal node_log;
-static cnk_wal_file open_file, sealed_file, *files[] = {&sealed_file, &open_file};
+static chronik_io *io;
+static cnk_wal *node_log;
+static cnk_wal_file *sealed_file, *open_file;
 static uint64_t now_ns;
 
+/* The file exists only in the table. */
+static cnk_wal_file *file_add(cnk_wal_file_event event, uint64_t bytes) {
+    cnk_wal_file *f;
+    OK(cnk_wal_file_new(node_log, cnk_wal_files_take_number(node_log), &f));
+    f->bytes = bytes;
+    OK(cnk_wal_files_add(f, event));
+    return f;
+}
+
 static void node_up(void) {
-    node_log = (cnk_wal){.options = CNK_WAL_OPTIONS_INIT, .usual_bytes = CNK_WAL_USUAL_FILE_BYTES};
-    node_log.options.is_emptied = true;
-    node_log.options.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
-    node_log.options.file_ms = 6000;
-    sealed_file = (cnk_wal_file){.state = FILE_SEALED};
-    open_file = (cnk_wal_file){.state = FILE_OPEN, .bytes = CNK_WAL_USUAL_FILE_BYTES};
-    node_log.writer.open = &open_file;
-    node_log.locked.files = files;
-    node_log.locked.files_count = 2;
+    cnk_wal_options options = CNK_WAL_OPTIONS_INIT;
+    options.dir = "unused";
+    options.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
+    options.file_ms = 6000;
+    cnk_wal_profile_apply(&options, CNK_WAL_OF_SINGLE_NODE);
+
+    OK(chronik_io_posix_new(NULL, NULL, &io));
+    node_log = cnk_wal_new(io, &options);
+    ck_assert_ptr_nonnull(node_log);
+
+    sealed_file = file_add(FILE_RECOVERED, 0);
+    open_file = file_add(FILE_PREPARED, CNK_WAL_USUAL_FILE_BYTES);
+    cnk_wal_file_turn(open_file, FILE_OPENED);
     now_ns = 0;
+}
+
+static void node_down(void) {
+    cnk_wal_free(node_log);
+    chronik_io_posix_free(io);
 }
 
 static void commit(unsigned count, uint64_t bytes, uint64_t every_ms) {
     for (unsigned n = 0; n < count; n++) {
-        atomic_fetch_add(&node_log.next_lsn, 1);
-        cnk_wal_load_note(&node_log, bytes, now_ns += every_ms * MILLISECOND);
+        atomic_fetch_add(&node_log->next_lsn, 1);
+        cnk_wal_load_note(node_log, bytes, now_ns += every_ms * MILLISECOND);
     }
 }
 
 START_TEST(only_a_young_log_has_small_files) {
     commit(10, 4096, 1000);
-    ck_assert_uint_eq(cnk_wal_size_least(&node_log), CNK_WAL_SMALL_FILE_BYTES);
+    ck_assert_uint_eq(cnk_wal_size_least(node_log), CNK_WAL_SMALL_FILE_BYTES);
     commit(1000, 4096, 1000);
-    ck_assert_uint_eq(cnk_wal_size_least(&node_log), CNK_WAL_USUAL_FILE_BYTES);
-    ck_assert_uint_eq(cnk_wal_size_next(&node_log), CNK_WAL_USUAL_FILE_BYTES);
+    ck_assert_uint_eq(cnk_wal_size_least(node_log), CNK_WAL_USUAL_FILE_BYTES);
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), CNK_WAL_USUAL_FILE_BYTES);
 }
 END_TEST
 
@@ -53,8 +73,8 @@ START_TEST(a_light_load_keeps_one_size_and_one_spare) {
     commit(1000, 4096, 1);
     for (int second = 0; second < 300; second++) {
         commit(1000, 4096, 1);
-        ck_assert_uint_eq(cnk_wal_size_next(&node_log), 32 * MIB);
-        ck_assert(!cnk_wal_load_needs_more(&node_log, 32 * MIB));
+        ck_assert_uint_eq(cnk_wal_size_next(node_log), 32 * MIB);
+        ck_assert(!cnk_wal_load_needs_more(node_log, 32 * MIB));
     }
 }
 END_TEST
@@ -62,56 +82,55 @@ END_TEST
 START_TEST(a_burst_gets_whole_files_that_outlast_a_pause) {
     commit(2000, 4096, 1000);
     commit(12, MIB, 1);
-    ck_assert_uint_eq(cnk_wal_size_next(&node_log), FILE_BYTES);
-    ck_assert(cnk_wal_load_outgrows(&node_log, open_file.bytes));
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), FILE_BYTES);
+    ck_assert(cnk_wal_load_outgrows(node_log, open_file->bytes));
     commit(1000, MIB, 2);
-    ck_assert(cnk_wal_load_needs_more(&node_log, FILE_BYTES));
+    ck_assert(cnk_wal_load_needs_more(node_log, FILE_BYTES));
     commit(1, 4096, 60000);
-    ck_assert_uint_eq(cnk_wal_size_next(&node_log), FILE_BYTES);
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), FILE_BYTES);
     commit(120, 4096, 1000);
-    ck_assert_uint_eq(cnk_wal_size_next(&node_log), CNK_WAL_USUAL_FILE_BYTES);
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), CNK_WAL_USUAL_FILE_BYTES);
 }
 END_TEST
 
 /* Whether the large file is the open one (0) or a spare (1). */
 START_TEST(the_large_files_of_a_burst_go_after_a_minute) {
-    cnk_wal_file *large = _i == 0 ? &open_file : &sealed_file;
+    cnk_wal_file *large = _i == 0 ? open_file : file_add(FILE_PREPARED, MIB);
     commit(2000, 4096, 1000);
-    node_log.locked.open_since_ns = now_ns;
-    sealed_file.state = FILE_SPARE;
-    ck_assert_uint_eq(cnk_wal_shrink_due_ns(&node_log), UINT64_MAX);
+    open_file->opened_ns = now_ns;
+    ck_assert_uint_eq(cnk_wal_shrink_due_ns(node_log), UINT64_MAX);
     commit(30, MIB, 1);
-    large->bytes = FILE_BYTES;
-    ck_assert(!cnk_wal_shrinks(&node_log, now_ns += 50000 * MILLISECOND));
-    ck_assert(cnk_wal_shrinks(&node_log, now_ns += 20000 * MILLISECOND));
-    atomic_store(&node_log.full, true);
-    ck_assert(!cnk_wal_shrinks(&node_log, now_ns));
-    atomic_store(&node_log.full, false);
+    cnk_wal_file_resize(large, FILE_BYTES);
+    ck_assert(!cnk_wal_shrinks(node_log, now_ns += 50000 * MILLISECOND));
+    ck_assert(cnk_wal_shrinks(node_log, now_ns += 20000 * MILLISECOND));
+    atomic_store(&node_log->full, true);
+    ck_assert(!cnk_wal_shrinks(node_log, now_ns));
+    atomic_store(&node_log->full, false);
     commit(30, MIB, 1);
-    ck_assert(!cnk_wal_shrinks(&node_log, now_ns += 10000 * MILLISECOND));
+    ck_assert(!cnk_wal_shrinks(node_log, now_ns += 10000 * MILLISECOND));
 }
 END_TEST
 
 static void commit_large_entry(uint64_t after_ms) {
     now_ns += after_ms * MILLISECOND;
-    commit(1, cnk_wal_load_of_block(&node_log, 50000000, now_ns), 0);
+    commit(1, cnk_wal_load_of_block(node_log, 50000000, now_ns), 0);
 }
 
 START_TEST(one_large_entry_is_no_rate) {
     commit(2000, 4096, 1000);
     for (int n = 0; n < 3; n++) {
         commit_large_entry(60000);
-        ck_assert_uint_eq(cnk_wal_size_next(&node_log), CNK_WAL_USUAL_FILE_BYTES);
+        ck_assert_uint_eq(cnk_wal_size_next(node_log), CNK_WAL_USUAL_FILE_BYTES);
     }
     commit_large_entry(1000);
-    ck_assert_uint_eq(cnk_wal_size_next(&node_log), FILE_BYTES);
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), FILE_BYTES);
 }
 END_TEST
 
 START_TEST(a_backlog_gets_larger_files) {
     commit(2000, 4096, 1000);
-    sealed_file.used = UINT64_C(200) * MIB;
-    ck_assert_uint_eq(cnk_wal_size_next(&node_log), 128 * MIB);
+    sealed_file->used = UINT64_C(200) * MIB;
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), 128 * MIB);
 }
 END_TEST
 
@@ -199,7 +218,7 @@ END_TEST
 int main(void) {
     Suite *s = suite_create("wal_sizes");
     TCase *rule = tcase_create("rule"), *program = tcase_create("program");
-    tcase_add_checked_fixture(rule, node_up, NULL);
+    tcase_add_checked_fixture(rule, node_up, node_down);
     tcase_set_timeout(rule, 120);
     tcase_add_test(rule, only_a_young_log_has_small_files);
     tcase_add_test(rule, a_light_load_keeps_one_size_and_one_spare);

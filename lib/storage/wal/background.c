@@ -35,9 +35,9 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     pthread_mutex_lock(&wal->mutex);
     bool filling = wal->background.spare.state == SPARE_FILL;
     cnk_wal_spares_yield(wal);
-    cnk_wal_file *free_file = cnk_wal_free_next(wal), *footer = cnk_wal_footer_next(wal);
+    cnk_wal_file *free_file = cnk_wal_files_next_free(wal), *footer = cnk_wal_footer_next(wal);
     bool checkpoint = wal->locked.checkpoint_write;
-    bool wait = wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->background.spare.retry_at_ns;
+    bool wait = cnk_wal_now_ns(wal) < wal->background.spare.retry_at_ns;
     if (!wait) cnk_wal_oversize_forget(wal);
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
     bool mark = wal->locked.mark, mark_due = wal->locked.mark_due;

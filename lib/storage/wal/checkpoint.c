@@ -34,9 +34,10 @@ static bool live(const cnk_wal_file *f) { return atomic_load_explicit(&f->live, 
 /* Nothing in it is live, nor is its header all that proves where the file before it ends: that one has its footer, or nothing
  * in it is live either. */
 static bool released(const cnk_wal *wal, size_t n) {
-    if (wal->locked.files[n]->state != FILE_SEALED || live(wal->locked.files[n])) return false;
-    while (n > 0 && wal->locked.files[n - 1]->state != FILE_SEALED) n--;
-    return n == 0 || wal->locked.files[n - 1]->footer_there || !live(wal->locked.files[n - 1]);
+    cnk_wal_file *const *files = cnk_wal_files_all(wal);
+    if (files[n]->state != FILE_SEALED || live(files[n])) return false;
+    while (n > 0 && files[n - 1]->state != FILE_SEALED) n--;
+    return n == 0 || files[n - 1]->footer_there || !live(files[n - 1]);
 }
 
 /* A recovered stream that no port has yet would be missing. */
@@ -50,13 +51,13 @@ static void begin(cnk_wal *wal) {
     if (cuts) untold = 0; /* entries they took out may be in any file, and not be counted */
     wal->locked.checkpoint_candidates_count = 0;
     if (cnk_array_reserve((void **)&wal->locked.checkpoint_candidates, &wal->locked.checkpoint_candidates_capacity,
-                          wal->locked.files_count, sizeof *wal->locked.checkpoint_candidates))
+                          cnk_wal_files_count(wal, FILE_SEALED), sizeof *wal->locked.checkpoint_candidates))
         return;
-    for (size_t n = 0; n < wal->locked.files_count; n++) {
-        cnk_wal_file *f = wal->locked.files[n];
+    for (size_t n = 0; cnk_wal_files_all(wal)[n]; n++) {
+        cnk_wal_file *f = cnk_wal_files_all(wal)[n];
         if (f->last_lsn >= untold || !released(wal, n)) continue;
         wal->locked.checkpoint_candidates[wal->locked.checkpoint_candidates_count++] = f;
-        if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) f->state = FILE_FREE;
+        if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) cnk_wal_file_turn(f, FILE_CHECKPOINTED);
     }
     if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) {
         cnk_wal_background_wake(wal);
@@ -77,14 +78,14 @@ void cnk_wal_checkpoint(cnk_wal_port *port) {
 }
 
 static void put_off(cnk_wal *wal, uint64_t ms) {
-    wal->locked.checkpoint_not_before_ns = wal->io->jobs_ops->now_ns(wal->io->jobs) + ms * UINT64_C(1000000);
+    wal->locked.checkpoint_not_before_ns = cnk_wal_now_ns(wal) + ms * UINT64_C(1000000);
 }
 
 void cnk_wal_checkpoint_put_off(cnk_wal *wal) { put_off(wal, CNK_WAL_FULL_RETRY_MS); }
 
 uint64_t cnk_wal_checkpoint_due_ns(cnk_wal *wal) {
     bool any = false;
-    for (size_t n = 0; n < wal->locked.files_count && !any; n++) any = released(wal, n);
+    for (size_t n = 0; cnk_wal_files_all(wal)[n] && !any; n++) any = released(wal, n);
     return any && !wal->locked.checkpoint_running && may_begin(wal) ? wal->locked.checkpoint_not_before_ns : UINT64_MAX;
 }
 
@@ -97,7 +98,7 @@ bool cnk_wal_is_freeing(cnk_wal *wal) {
 
 void cnk_wal_checkpoint_if_due(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
-    if (cnk_wal_checkpoint_due_ns(wal) <= wal->io->jobs_ops->now_ns(wal->io->jobs)) {
+    if (cnk_wal_checkpoint_due_ns(wal) <= cnk_wal_now_ns(wal)) {
         put_off(wal, CNK_WAL_FREE_MS);
         begin(wal);
     }
@@ -240,7 +241,7 @@ void cnk_wal_checkpoint_durable(cnk_wal *wal) {
     for (size_t n = 0; n < wal->locked.checkpoint_candidates_count; n++) {
         cnk_wal_file *f = wal->locked.checkpoint_candidates[n];
         if (f->state != FILE_SEALED || f->last_lsn >= wal->background.checkpoint_lsn) continue;
-        f->state = FILE_FREE;
+        cnk_wal_file_turn(f, FILE_CHECKPOINTED);
     }
     wal->locked.checkpoint_candidates_count = 0;
     wal->locked.checkpoint_running = false;

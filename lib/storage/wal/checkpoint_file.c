@@ -46,8 +46,7 @@ static int head_put(cnk_wal *wal) {
         wal->background.copy.streams += p->checkpoint.streams;
         if (p->checkpoint.as_of < lsn) lsn = p->checkpoint.as_of;
     }
-    for (size_t n = 0; n < wal->locked.files_count; n++) {
-        const cnk_wal_file *f = wal->locked.files[n];
+    CNK_WAL_FILES_EACH (f, wal) {
         bool candidate = false;
         for (size_t m = 0; m < wal->locked.checkpoint_candidates_count; m++)
             candidate |= wal->locked.checkpoint_candidates[m] == f;

@@ -87,34 +87,6 @@ static void tell_drained(cnk_wal_port *port) {
     port->drained(port->drained_arg, code);
 }
 
-static cnk_wal_file *sealed_untold(const cnk_wal *wal) {
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_SEALED && !wal->locked.files[n]->sealed_told)
-            return wal->locked.files[n];
-    return NULL;
-}
-
-/* The next file to tell of: who walks it finds all that is in it, since every port knows of that. 0: none, for now. */
-static uint32_t sealed_next(cnk_wal *wal) {
-    cnk_wal_file *f = sealed_untold(wal);
-    atomic_store(&wal->sealed_waits, f != NULL); /* before it is looked at what ports know: see port_complete */
-    bool cuts;
-    if (!f || (f->last_lsn >= cnk_wal_first_untold(wal, &cuts) && !CNK_WAL_BUG(TELL_EARLY))) return 0;
-    f->sealed_told = true;
-    return (uint32_t)f->number;
-}
-
-static void tell_sealed(cnk_wal_port *port) {
-    for (;;) {
-        pthread_mutex_lock(&port->wal->mutex);
-        uint32_t number = sealed_next(port->wal);
-        port->wal->locked.telling_sealed = number != 0;
-        pthread_mutex_unlock(&port->wal->mutex);
-        if (number == 0) return;
-        port->events.sealed(port->arg, number);
-    }
-}
-
 /* ---- blocks come back ------------------------------------------------------------------------------------------- */
 
 /* An entry is durable: its place becomes known, unless a truncation took it out of the index meanwhile. */
@@ -193,11 +165,7 @@ static void port_complete(chronik_post *post) {
         b = next;
     }
     cnk_wal_slabs_evict(port);
-    if (atomic_load(&port->wal->sealed_waits)) {
-        pthread_mutex_lock(&port->wal->mutex);
-        cnk_wal_port_post_wake(port->wal->locked.ports[0]);
-        pthread_mutex_unlock(&port->wal->mutex);
-    }
+    cnk_wal_files_blocks_known(port->wal);
     tell_durable(port, touched);
     tell_writable(port);
     tell_drained(port);
@@ -216,13 +184,12 @@ static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
 static void timer_arm(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     if (!port->timer) return;
-    uint64_t now = port->loop->ops->now_ns(port->loop->self), at = UINT64_MAX;
+    uint64_t now = port->loop->ops->now_ns(port->loop->self);
     uint64_t retry = now + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
     pthread_mutex_lock(&wal->mutex);
-    if (wal->locked.aging_since_ns && wal->options.seal_after_ms)
-        at = wal->locked.aging_since_ns + wal->options.seal_after_ms * UINT64_C(1000000);
+    uint64_t at = cnk_wal_files_old_ns(wal);
     if (at < now) at = retry; /* old, and there is no room for another */
-    if (atomic_load(&wal->full) || wal->locked.spare_retry || (wal->writer.open && atomic_load(&wal->starved)))
+    if (atomic_load(&wal->full) || wal->locked.spare_retry || (cnk_wal_files_open(wal) && atomic_load(&wal->starved)))
         at = least(at, retry);
     const uint64_t shrink_at = cnk_wal_shrink_due_ns(wal);
     at = least(at, shrink_at > now ? shrink_at : now + CNK_WAL_SHRINK_RETRY_MS * UINT64_C(1000000));
@@ -245,21 +212,6 @@ static void timer_arm(cnk_wal_port *port) {
     if (sooner) timer_set(port, at);
 }
 
-/* The writer seals once there is a spare. wal->mutex held. */
-static void seal_early(cnk_wal *wal) {
-    if (!cnk_wal_files_may_seal(wal)) return;
-    wal->locked.seal_wanted = true;
-    if (cnk_wal_files_spare_count(wal) > 0)
-        cnk_wal_writer_wake(wal);
-    else
-        cnk_wal_background_wake(wal);
-}
-
-bool cnk_wal_open_file_is_used_up(const cnk_wal *wal) {
-    const cnk_wal_file *f = wal->writer.open;
-    return f && (f->used + cnk_wal_headroom_of(wal, f->bytes)) * 4 >= f->bytes * 3;
-}
-
 static void timer_fire(void *arg) {
     cnk_wal_port *port = arg;
     cnk_wal *wal = port->wal;
@@ -268,11 +220,10 @@ static void timer_fire(void *arg) {
     wal->locked.timer_armed = false;
     bool quiet = now - wal->locked.last_activity_ns >= CNK_WAL_WITNESS_MS * UINT64_C(1000000);
     if (quiet && wal->writer.witnessed_lsn < wal->writer.rows_lsn) wal->locked.witness_wanted = true;
-    uint64_t age_max = wal->options.seal_after_ms * UINT64_C(1000000);
-    bool old = wal->locked.aging_since_ns && age_max && now - wal->locked.aging_since_ns >= age_max;
+    bool old = now >= cnk_wal_files_old_ns(wal);
     /* Data has waited for room for a while, and what is in the open file may be what could make some. */
     bool last = atomic_load(&wal->starved) && cnk_wal_open_file_is_used_up(wal);
-    if (old || last || cnk_wal_shrinks(wal, now)) seal_early(wal);
+    if (old || last || cnk_wal_shrinks(wal, now)) cnk_wal_files_seal_early(wal);
     if (wal->locked.witness_wanted) cnk_wal_writer_wake(wal);
     const bool may_be_full = wal->options.keeps_headroom && atomic_load(&wal->starved);
     if (atomic_load(&wal->full) || wal->locked.spare_retry || may_be_full) cnk_wal_background_wake(wal);
@@ -309,7 +260,7 @@ static void port_wake(chronik_post *post) {
         port->events.fenced(port->arg, &why);
     }
     if (first && !atomic_load(&wal->shutdown)) {
-        tell_sealed(port);
+        cnk_wal_files_announce(port);
         cnk_wal_checkpoint_if_due(wal);
         timer_arm(port);
     }
@@ -352,30 +303,6 @@ int cnk_wal_port_open(cnk_wal *wal, const chronik_loop *loop, const cnk_wal_port
     }
     *ret_port = port;
     return 0;
-}
-
-void cnk_wal_seal(cnk_wal_port *port) {
-    cnk_wal *wal = port->wal;
-    pthread_mutex_lock(&wal->mutex);
-    if (wal->writer.open && wal->locked.open_since_ns) seal_early(wal);
-    pthread_mutex_unlock(&wal->mutex);
-}
-
-bool cnk_wal_seal_file(cnk_wal *wal, uint32_t file_seq, uint32_t age_min_ms) {
-    pthread_mutex_lock(&wal->mutex);
-    const bool open = wal->writer.open && (uint32_t)wal->writer.open->number == file_seq;
-    const bool young =
-        wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->locked.open_since_ns + age_min_ms * UINT64_C(1000000);
-    if (open && !young) seal_early(wal);
-    pthread_mutex_unlock(&wal->mutex);
-    return !(open && young);
-}
-
-bool cnk_wal_sealing(cnk_wal *wal) {
-    pthread_mutex_lock(&wal->mutex);
-    const bool so = wal->locked.seal_wanted || wal->locked.telling_sealed || sealed_untold(wal) != NULL;
-    pthread_mutex_unlock(&wal->mutex);
-    return so;
 }
 
 void cnk_wal_drain(cnk_wal_port *port, void (*drained)(void *arg, int code), void *arg) {

@@ -42,8 +42,8 @@ void cnk_wal_file_forget_rows(cnk_wal_file *f) {
 }
 
 cnk_wal_file *cnk_wal_footer_next(cnk_wal *wal) {
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->footer_wanted) return wal->locked.files[n];
+    CNK_WAL_FILES_EACH (f, wal)
+        if (f->footer_wanted) return f;
     return NULL;
 }
 

@@ -375,17 +375,12 @@ static void say_remedy(cnk_fsck *k) {
 
 /* A cnk_wal that is good for recovery's reading alone. */
 static int wal_make(const chronik_io *io, const char *dir, cnk_wal **ret_wal) {
-    cnk_wal *wal = cnk_calloc(1, sizeof *wal);
+    cnk_wal_options options = CNK_WAL_OPTIONS_INIT;
+    options.dir = dir;
+    cnk_wal *wal = cnk_wal_new(io, &options);
     if (!wal) return CHRONIK_ENOMEM;
-    pthread_mutex_init(&wal->mutex, NULL);
-    wal->io = io;
-    wal->options = (cnk_wal_options)CNK_WAL_OPTIONS_INIT;
+
     wal->inspect = true;
-    wal->dir = cnk_strdup(dir);
-    if (!wal->dir) {
-        cnk_wal_free(wal);
-        return CHRONIK_ENOMEM;
-    }
     *ret_wal = wal;
     return 0;
 }

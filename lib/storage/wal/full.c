@@ -5,10 +5,10 @@
 
 /* The log's mutex is held. */
 static bool may_free_a_file(cnk_wal *wal) {
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_FREE) return true;
+    if (cnk_wal_files_count(wal, FILE_FREE) > 0) return true;
     if (wal->locked.checkpoint_running || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX) return true;
-    return wal->locked.seal_wanted || (cnk_wal_open_file_is_used_up(wal) && cnk_wal_files_may_seal(wal));
+    return cnk_wal_files_early_seal(wal) != SEAL_UNWANTED ||
+           (cnk_wal_open_file_is_used_up(wal) && cnk_wal_spare_may_follow(wal));
 }
 
 bool cnk_wal_is_at_rest(cnk_wal_port *port) {
@@ -27,7 +27,7 @@ bool cnk_wal_fullness_begin(cnk_wal_fullness *f, cnk_wal_port *port, bool dense)
     f->resting_need = 0;
     if (!rests && f->state == CNK_WAL_NOT_FULL) return true;
     pthread_mutex_lock(&wal->mutex);
-    if (f->rows != cnk_wal_port_appended(port) || f->next_number != wal->locked.next_number)
+    if (f->rows != cnk_wal_port_appended(port) || f->next_number != cnk_wal_files_next_number(wal))
         f->state = CNK_WAL_NOT_FULL;
     if (f->state == CNK_WAL_YIELDING && !wal->locked.background_scheduled) f->state = CNK_WAL_YIELDED;
     if (rests) f->resting_need = wal->locked.need_bytes;
@@ -46,7 +46,7 @@ bool cnk_wal_fullness_refused(cnk_wal_fullness *f, cnk_wal_port *port) {
         f->state = f->state == CNK_WAL_NOT_FULL ? CNK_WAL_YIELDING : CNK_WAL_FULL;
         f->need = need;
         f->rows = cnk_wal_port_appended(port);
-        f->next_number = wal->locked.next_number;
+        f->next_number = cnk_wal_files_next_number(wal);
     }
     if (is_stuck || is_known) {
         wal->locked.need_bytes = 0;

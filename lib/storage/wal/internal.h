@@ -14,8 +14,9 @@
 #include "platform/base/map.h"
 #include "platform/base/metric.h"
 #include "platform/io/cut.h"
-#include "storage/wal/format.h"
 #include "storage/wal/cap.h"
+#include "storage/wal/files.h"
+#include "storage/wal/format.h"
 #include "storage/wal/pace.h"
 #include "storage/wal/sharing.h"
 #include "storage/wal/wal.h"
@@ -55,6 +56,9 @@ enum {
     CNK_WAL_CHECKPOINT_STEP_BYTES = 1 << 20 /* of a checkpoint, written in one step of the background job */
 };
 
+/* In a table of transitions, the entry of an event that cannot happen in a state. So states begin at 1. */
+#define CNK_WAL_NEVER 0
+
 /* Bugs that a test can put back, to see that the simulation finds them. */
 #ifdef CNK_TEST_HOOKS
 enum cnk_wal_bug {
@@ -89,34 +93,6 @@ extern void (*cnk_wal_moved)(struct cnk_wal_stream *stream); /* a REWRITE row of
 #else
 #define CNK_WAL_BUG(b) 0
 #endif
-
-struct cnk_wal_file {
-    cnk_wal *wal;
-    chronik_file *handle; /* NULL: it is opened for each use; see cnk_wal_file_borrow */
-    char *path;
-    uint64_t number, uid, bytes;                                  /* bytes: its size on disk */
-    enum { FILE_SPARE, FILE_OPEN, FILE_SEALED, FILE_FREE } state; /* [mutex] */
-    uint64_t first_lsn, last_lsn;                                 /* last_lsn: [writer] while open */
-    uint32_t last_crc;
-    uint64_t used;                  /* [writer] bytes, from the front */
-    uint64_t used_before_full;      /* [mutex] bytes accepted when the disk became full; 0: it has room */
-    uint64_t lent_bytes;            /* [mutex] cut off the open file's end; `bytes` counts them until it is sealed */
-    uint64_t charged_bytes;         /* [mutex] the charges of its rows */
-    _Atomic uint64_t deleted_bytes; /* of these, the ones of entries that were dropped or trimmed */
-    uint8_t *rows;                  /* [writer], then [background]: rows for the footer, 72 bytes each */
-    size_t rows_count, rows_capacity;
-    uint32_t *block_rows;
-    size_t blocks_count, blocks_capacity;
-    bool footer_wanted, footer_there, sealed_told; /* [mutex] */
-    atomic_bool unreadable;                        /* an entry could not be read to be moved */
-    uint64_t wanted;                               /* bytes of entries; cnk_wal_compact's, the port's thread */
-    bool found;                                    /* it was there when the log was opened: somebody may have kept it */
-    bool kept;                                     /* [mutex] it has another name */
-    bool unwritten;                                /* its space was taken, and not filled */
-    bool no_footer;       /* [writer] there was no memory for its rows, or something in it is damaged */
-    _Atomic int64_t live; /* entries that streams have in it */
-    _Atomic int64_t pins;
-};
 
 /* One entry in a stream's index. */
 typedef struct cnk_wal_extent {
@@ -355,10 +331,12 @@ struct cnk_wal {
     bool dropped_end; /* see cnk_wal_end_was_dropped */
     uint64_t reserve_bytes, block_bytes_max, usual_bytes;
 
+    /* The state machines. Only the source file of each defines its struct. */
+    cnk_wal_files *files;
+
     /* any thread */
     _Atomic bool full, fenced, shutdown, hung;
     _Atomic bool has_deleted;      /* a drop or a trim became durable since the last checkpoint or loan: lend.c */
-    _Atomic bool sealed_waits;     /* a port may have to be told of blocks before a sealed file is told of */
     _Atomic int64_t room;          /* bytes of data that may still be accepted; the reserves are taken off */
     _Atomic int64_t moves_room;    /* what may be moved beyond that */
     _Atomic int64_t priority_room; /* what streams with priority may append beyond `room` */
@@ -377,15 +355,9 @@ struct cnk_wal {
     struct { /* whoever holds the mutex */
         cnk_wal_port *ports[CNK_WAL_PORTS_MAX];
         size_t ports_count;
-        cnk_wal_file **files; /* ascending by number */
-        size_t files_count, files_capacity;
-        uint64_t next_number;
-        uint64_t retired_below;  /* files with lower numbers are not recycled: retire.c */
-        uint64_t disk_bytes;     /* of all files */
         uint64_t data_bytes_max; /* the budget; or, as long as it is exceeded since the start, what there was then */
         bool moves_wanted;       /* something could not be moved for lack of room */
         uint64_t need_bytes;     /* the size of file that refused data needs; 0: none was refused */
-        bool files_kept;         /* the last file to go was kept under another name */
         chronik_error why;       /* of the fencing */
         /* Why the last spare could not be made. Its code is 0 if it was made, or lacked only space or memory. */
         chronik_error spare_failure;
@@ -394,15 +366,12 @@ struct cnk_wal {
         cnk_map used_ids;
         size_t recovered_left; /* no port has them yet */
 
-        bool writer_scheduled, waiting_for_spare, witness_wanted, seal_wanted;
-        bool telling_sealed;    /* the first port's owner is being told of a file */
+        bool writer_scheduled, waiting_for_spare, witness_wanted;
         uint64_t waiting_bytes; /* the size of file that the writer waits for */
         bool commit_held;       /* the file system had no space for it: it is written again */
         bool commit_given_up;   /* the log is being closed, and there still is none: nobody writes any more */
         bool tight;             /* that has happened, and no file could be prepared since: no data is accepted */
         uint64_t last_activity_ns;
-        uint64_t open_since_ns;        /* when the open file got its first block; 0: none */
-        uint64_t aging_since_ns;       /* and its first row of a stream */
         uint64_t commit_bytes_average; /* of the last ones */
         bool filled_asked;             /* the background job has been woken for a file that is filled */
         bool ahead;                    /* a quarter of the open file is used, and the background job knows */
@@ -447,7 +416,6 @@ struct cnk_wal {
     struct { /* the writer job; what others read with the mutex it changes with the mutex */
         chronik_job job;
         enum { WRITER_GATHER, WRITER_WRITE, WRITER_SYNC, WRITER_DONE } state;
-        cnk_wal_file *open;
         uint64_t witnessed_lsn;                        /* the newest lsn that a durable watermark names */
         uint64_t rows_lsn;                             /* the newest block that has rows */
         uint64_t prev_uid, prev_number, prev_last_lsn; /* of the file before the open one */
@@ -519,6 +487,11 @@ struct cnk_wal {
         uint32_t checkpoint_crc;
     } recovered;
 };
+
+static inline uint64_t cnk_wal_now_ns(const cnk_wal *wal) { return wal->io->jobs_ops->now_ns(wal->io->jobs); }
+
+/* wal.c: returns a log without files, which has not touched the disk; NULL without memory. */
+cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options);
 
 /* invariants.c */
 void cnk_wal_check(const cnk_wal *wal); /* [mutex] */
@@ -601,7 +574,7 @@ void cnk_wal_stream_destroy(cnk_wal_stream *s);
 int64_t cnk_wal_writer_step(chronik_job *job);
 void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows, uint64_t *ret_bytes); /* wal->mutex held: not taken yet */
 
-/* files.c */
+/* file.c */
 char *cnk_wal_path(const cnk_wal *wal, uint64_t number, const char *suffix);
 int cnk_wal_sync_dir(cnk_wal *wal, chronik_error *err); /* fences on failure */
 int cnk_wal_file_new(cnk_wal *wal, uint64_t number, cnk_wal_file **ret_file);
@@ -611,14 +584,13 @@ int cnk_wal_file_borrow(const cnk_wal_file *f, chronik_error *err, chronik_file 
 void cnk_wal_file_return(const cnk_wal_file *f, chronik_file *handle);
 /* Returns true if a pack or a hard-linked snapshot shares the file, so that a write would reach them too. Blocks. */
 bool cnk_wal_has_second_name(const cnk_wal *wal, chronik_file *handle);
-int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f);     /* wal->mutex held */
-void cnk_wal_files_remove(cnk_wal *wal, cnk_wal_file *f); /* wal->mutex held */
 void cnk_wal_file_leave(cnk_wal_file *file,
                         uint32_t entries);             /* entries of streams have left it; any thread, no mutex */
-void cnk_wal_room_update(cnk_wal *wal);                /* wal->mutex held */
 bool cnk_wal_file_quarter_full(const cnk_wal_file *f); /* time to prepare the next one */
+
+/* room.c */
+void cnk_wal_room_update(cnk_wal *wal); /* [mutex] */
 uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes);
-bool cnk_wal_something_leaves(const cnk_wal *wal); /* wal->mutex held */
 
 /* sizes.c: wal->mutex held */
 void cnk_wal_load_note(cnk_wal *wal, uint64_t commit_bytes, uint64_t now_ns);
@@ -640,18 +612,14 @@ uint64_t cnk_wal_shrink_due_ns(const cnk_wal *wal);
 bool cnk_wal_shrinks(cnk_wal *wal, uint64_t now_ns);
 
 /* spare.c: wal->mutex held, but for the steps, cnk_wal_first_file and cnk_wal_spent */
-size_t cnk_wal_files_spare_count(const cnk_wal *wal);
-cnk_wal_file *cnk_wal_files_spare(cnk_wal *wal, uint64_t bytes, bool filled); /* the lowest one, or NULL */
-bool cnk_wal_filled_wanted(const cnk_wal *wal);  /* the open file was not filled, and commits are short */
-bool cnk_wal_files_may_seal(const cnk_wal *wal); /* the open file, before it is used up */
-/* Returns true if the open file is sealed early once data waits. wal->mutex held. */
-bool cnk_wal_open_file_is_used_up(const cnk_wal *wal);
+bool cnk_wal_filled_wanted(const cnk_wal *wal); /* the open file was not filled, and commits are short */
 /* Returns the room that an entry of this length needs. */
 uint64_t cnk_wal_entry_charge(const cnk_wal *wal, uint64_t len);
 bool cnk_wal_spent(cnk_wal *wal); /* data waits for room, and the budget has none for another file */
 int cnk_wal_first_file(cnk_wal *wal, chronik_error *err);
-uint64_t cnk_wal_spare_space(const cnk_wal *wal); /* the free space that the next file for data needs */
-bool cnk_wal_writer_waits(const cnk_wal *wal);    /* what has been accepted has no file to go to */
+uint64_t cnk_wal_spare_space(const cnk_wal *wal);  /* the free space that the next file for data needs */
+bool cnk_wal_writer_waits(const cnk_wal *wal);     /* what has been accepted has no file to go to */
+bool cnk_wal_spare_may_follow(const cnk_wal *wal); /* there is one, or one may be made */
 bool cnk_wal_spare_due(const cnk_wal *wal);
 void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */
 void cnk_wal_spare_step(cnk_wal *wal);
@@ -659,7 +627,6 @@ void cnk_wal_space_step(cnk_wal *wal);      /* finds the disk full while data wa
 void cnk_wal_space_recheck(cnk_wal *wal);   /* finds free space while no file is wanted */
 void cnk_wal_oversize_forget(cnk_wal *wal); /* once the entry has been refused */
 int64_t cnk_wal_spare_pause(cnk_wal *wal);  /* nanoseconds before the next step */
-cnk_wal_file *cnk_wal_free_next(cnk_wal *wal);
 void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f);
 /* The space of files that were let go of is freed piece by piece, beside all else; where room is short, at once. Returns the
  * nanoseconds until the next piece is due, or CHRONIK_JOB_DONE. */

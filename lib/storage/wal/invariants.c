@@ -5,28 +5,9 @@
  * recovery took from the disk. */
 #include "storage/wal/internal.h"
 
-static void check_files(const cnk_wal *wal) {
-    const cnk_wal_file *open = wal->writer.open;
-    uint64_t bytes = 0, number = 0;
-
-    for (size_t n = 0; n < wal->locked.files_count; n++) {
-        const cnk_wal_file *f = wal->locked.files[n];
-        CNK_ASSERT(f->number > number);
-        CNK_ASSERT((f->state == FILE_OPEN) == (f == open));
-        CNK_ASSERT(f->state != FILE_SPARE || f->number > (open ? open->number : wal->writer.prev_number));
-        CNK_ASSERT(f->lent_bytes == 0 || f == open);
-        CNK_ASSERT(atomic_load(&f->pins) >= 0);
-        number = f->number;
-        bytes += f->bytes;
-    }
-
-    CNK_ASSERT(bytes == wal->locked.disk_bytes);
-    CNK_ASSERT(open || !wal->locked.seal_wanted);
-}
-
 /* Recovery takes a last file without room for its footer for one that was cut short. */
 static void check_open_file(const cnk_wal *wal) {
-    const cnk_wal_file *f = wal->writer.open;
+    const cnk_wal_file *f = cnk_wal_files_open(wal);
     if (!f) return;
 
     CNK_ASSERT(f->used % CNK_WAL_ALIGN == 0);
@@ -49,7 +30,7 @@ static void check_port(cnk_wal_port *port) {
 
 /* The writer has come to rest, so nothing that it could do may be left. */
 static void check_writer_rests(const cnk_wal *wal) {
-    CNK_ASSERT(!wal->locked.seal_wanted || cnk_wal_files_spare_count(wal) == 0);
+    CNK_ASSERT(cnk_wal_files_early_seal(wal) != SEAL_DUE);
     CNK_ASSERT(!wal->locked.waiting_for_spare || cnk_wal_writer_waits(wal));
     CNK_ASSERT(!wal->locked.witness_wanted || wal->locked.waiting_for_spare);
     CNK_ASSERT(!wal->locked.commit_held);
@@ -57,8 +38,7 @@ static void check_writer_rests(const cnk_wal *wal) {
 
 /* The same for the background job. What recovery has left to do waits for the first port, or the first commit. */
 static void check_background_rests(const cnk_wal *wal) {
-    for (size_t n = 0; n < wal->locked.files_count; n++) {
-        const cnk_wal_file *f = wal->locked.files[n];
+    CNK_WAL_FILES_EACH (f, wal) {
         const bool is_free = f->state == FILE_FREE && atomic_load(&f->pins) == 0;
         CNK_ASSERT(!is_free || (f->found && f->uid == 0));
         CNK_ASSERT(!f->footer_wanted || f->found);
@@ -72,7 +52,7 @@ static void check_background_rests(const cnk_wal *wal) {
 }
 
 void cnk_wal_check(const cnk_wal *wal) {
-    check_files(wal);
+    cnk_wal_files_check(wal);
     check_open_file(wal);
     for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
 

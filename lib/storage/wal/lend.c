@@ -33,10 +33,7 @@ static uint64_t loan_of(const cnk_wal *wal, const cnk_wal_file *f) {
 /* The writer may have sealed the file meanwhile, and taken the loan off its size. */
 static void take_back(cnk_wal *wal, cnk_wal_file *f, uint64_t bytes) {
     pthread_mutex_lock(&wal->mutex);
-    if (f->lent_bytes == 0) {
-        f->bytes += bytes;
-        wal->locked.disk_bytes += bytes;
-    }
+    if (f->lent_bytes == 0) cnk_wal_file_resize(f, f->bytes + bytes);
     f->lent_bytes = 0;
     cnk_wal_room_update(wal);
     pthread_mutex_unlock(&wal->mutex);
@@ -49,7 +46,7 @@ void cnk_wal_lend_step(cnk_wal *wal) {
     if (io->disk_ops->space(io->disk, wal->dir, NULL, &space) != 0 || space.total_bytes == 0) return;
     if (space.usable_bytes >= wal->reserve_bytes) return;
     pthread_mutex_lock(&wal->mutex);
-    cnk_wal_file *f = wal->writer.open;
+    cnk_wal_file *f = cnk_wal_files_open(wal);
     const uint64_t bytes = f && !wal->locked.tight && !atomic_load(&wal->fenced) ? loan_of(wal, f) : 0;
     const uint64_t end = bytes > 0 ? f->bytes - bytes : 0;
     if (bytes > 0) {

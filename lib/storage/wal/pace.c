@@ -65,7 +65,7 @@ static void window_end(cnk_wal_pace *p, uint64_t now) {
 /* Takes the mutex, and returns the time. */
 static uint64_t enter(cnk_wal *wal) {
     pthread_mutex_lock(&wal->pace.mutex);
-    const uint64_t now = wal->io->jobs_ops->now_ns(wal->io->jobs);
+    const uint64_t now = cnk_wal_now_ns(wal);
     if (now >= wal->pace.window.begun_ns + WINDOW_NS) window_end(&wal->pace, now);
     return now;
 }

@@ -478,7 +478,7 @@ static int finish_files(recovery *rc) {
     for (size_t n = 0; code == 0 && n < rc->files_count; n++) {
         found_file *x = &rc->files[n];
         bool spare = !x->valid && !x->is_shared && x->file->number > last_valid && x->file->bytes >= 16 * CNK_WAL_ALIGN;
-        x->file->state = x->valid ? FILE_SEALED : spare ? FILE_SPARE : FILE_FREE;
+        const cnk_wal_file_event unused = spare ? FILE_PREPARED : FILE_DISCARDED;
         x->file->footer_wanted = x->valid && wants_footer(x);
         if (x->valid && !wal->inspect) code = cut_and_sync(rc, x->file);
         if (x->valid) {
@@ -487,9 +487,9 @@ static int finish_files(recovery *rc) {
             wal->writer.prev_last_lsn = x->file->last_lsn;
             wal->locked.scanned |= x->file->footer_wanted;
         }
-        x->file->found = x->file->state != FILE_SPARE;
-        if (x->file->number >= wal->locked.next_number) wal->locked.next_number = x->file->number + 1;
-        if (code == 0) code = cnk_wal_files_add(wal, x->file);
+        x->file->found = !spare;
+        cnk_wal_files_skip_number(wal, x->file->number);
+        if (code == 0) code = cnk_wal_files_add(x->file, x->valid ? FILE_RECOVERED : unused);
         if (code == 0) x->file = NULL;
     }
     if (code == 0 && rc->files_count > 0 && !wal->inspect && !CNK_WAL_BUG(TAIL_NOT_SYNCED))
@@ -529,7 +529,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
                     chronik_error *err) {
     recovery rc = {
         .wal = wal, .err = err, .replay = {.wal = wal, .err = err}, .progress = progress, .progress_arg = progress_arg};
-    rc.told_ns = wal->io->jobs_ops->now_ns(wal->io->jobs);
+    rc.told_ns = cnk_wal_now_ns(wal);
     rc.reader.read = read_file;
     rc.reader.arg = &rc;
     rc.reader.err = err;

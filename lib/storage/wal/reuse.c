@@ -19,7 +19,7 @@
 
 enum { FRONT_BYTES = 2 * CNK_WAL_ALIGN, OPEN_FLAGS = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_DIRECT };
 
-static uint64_t now_ns(const cnk_wal *wal) { return wal->io->jobs_ops->now_ns(wal->io->jobs); }
+static uint64_t now_ns(const cnk_wal *wal) { return cnk_wal_now_ns(wal); }
 
 /* Returns NULL unless the file is the log's alone. */
 static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
@@ -35,7 +35,7 @@ static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
 /* ---- the list; wal->mutex held ---- */
 
 static bool is_retired(const cnk_wal *wal, const cnk_wal_old_file *old) {
-    return old->number < wal->locked.retired_below && !CNK_WAL_BUG(ERASED_REUSED);
+    return cnk_wal_files_is_retired(wal, old->number) && !CNK_WAL_BUG(ERASED_REUSED);
 }
 
 static uint64_t bytes_max(const cnk_wal *wal) {
@@ -102,7 +102,8 @@ bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path, char *to) {
     pthread_mutex_lock(&wal->mutex);
     CNK_ASSERT(!r->is_arriving);
     const bool fits = r->count < CNK_WAL_OLD_FILES_MAX && r->bytes + old.bytes <= bytes_max(wal);
-    const bool is_wanted = r->is_arriving = fits && old.number < wal->locked.next_number && !is_retired(wal, &old);
+    const bool is_wanted = r->is_arriving =
+        fits && old.number < cnk_wal_files_next_number(wal) && !is_retired(wal, &old);
     pthread_mutex_unlock(&wal->mutex);
     if (!is_wanted) return false;
 

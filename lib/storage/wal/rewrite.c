@@ -8,7 +8,7 @@
  * to READ_BYTES at a time. It checks their CRCs, and then they are appended.
  *
  * An entry's old place counts until the new one is durable. Moved entries count against the budget like data, but may
- * use some room that data may not (files.c), since moving them frees a file in the end. If more than half of a file
+ * use some room that data may not (room.c), since moving them frees a file in the end. If more than half of a file
  * would have to be moved, only cnk_wal_merge does it. The others refuse: little would be gained, and entries that are
  * moved again and again would fill the log.
  *
@@ -210,7 +210,7 @@ void cnk_wal_rewrite(cnk_wal_port *port, uint32_t file_seq, void (*done)(void *a
 /* The bytes that streams want, for each file. */
 static void wanted_count(cnk_wal_port *port) {
     pthread_mutex_lock(&port->wal->mutex);
-    for (size_t n = 0; n < port->wal->locked.files_count; n++) port->wal->locked.files[n]->wanted = 0;
+    CNK_WAL_FILES_EACH (f, port->wal) f->wanted = 0;
     pthread_mutex_unlock(&port->wal->mutex);
     CNK_LIST_EACH (node, &port->streams) {
         const cnk_wal_extents *x = &CNK_CONTAINER(node, cnk_wal_stream, link)->extents;
@@ -230,8 +230,7 @@ static uint32_t sparsest(cnk_wal_port *port) {
     const cnk_wal_file *found = NULL;
     wanted_count(port);
     pthread_mutex_lock(&port->wal->mutex);
-    for (size_t n = 0; n < port->wal->locked.files_count; n++) {
-        const cnk_wal_file *f = port->wal->locked.files[n];
+    CNK_WAL_FILES_EACH (f, port->wal) {
         if (!may_be_emptied(f) || f->wanted * 2 > f->bytes) continue;
         if (!found || f->bytes - f->wanted > found->bytes - found->wanted) found = f;
     }
@@ -246,8 +245,7 @@ static uint32_t smallest(cnk_wal_port *port, unsigned max) {
     unsigned count = 0;
     wanted_count(port);
     pthread_mutex_lock(&port->wal->mutex);
-    for (size_t n = 0; n < port->wal->locked.files_count; n++) {
-        const cnk_wal_file *f = port->wal->locked.files[n];
+    CNK_WAL_FILES_EACH (f, port->wal) {
         if (!may_be_emptied(f) || f->bytes > port->wal->options.file_bytes / 4) continue;
         count++;
         if (!found || f->bytes < found->bytes) found = f;

@@ -62,9 +62,8 @@ uint64_t cnk_wal_load_of_block(cnk_wal *wal, uint64_t block_bytes, uint64_t now_
 uint64_t cnk_wal_size_least(const cnk_wal *wal) {
     uint64_t bytes = wal->options.first_file_bytes, used = 0;
     if (bytes == 0) return wal->usual_bytes;
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_OPEN || wal->locked.files[n]->state == FILE_SEALED)
-            used += wal->locked.files[n]->used;
+    CNK_WAL_FILES_EACH (f, wal)
+        if (f->state == FILE_OPEN || f->state == FILE_SEALED) used += f->used;
     const uint64_t written = most(used, atomic_load(&wal->next_lsn) * CNK_WAL_ALIGN);
     while (bytes < wal->usual_bytes && bytes / GROWTH <= written) bytes *= GROWTH;
     return least(bytes, wal->usual_bytes);
@@ -74,8 +73,8 @@ uint64_t cnk_wal_size_least(const cnk_wal *wal) {
  * as load: else a long backlog would take many descriptors. */
 static uint64_t size_for_load(const cnk_wal *wal) {
     uint64_t bytes = wal->usual_bytes, sealed = 0;
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_SEALED) sealed += wal->locked.files[n]->used;
+    CNK_WAL_FILES_EACH (f, wal)
+        if (f->state == FILE_SEALED) sealed += f->used;
     const uint64_t wanted = most(wal->locked.load.peak_bytes * WINDOWS_PER_FILE, sealed / 2);
     if (wanted <= bytes) return 0;
     while (bytes < wanted) bytes *= 2;
@@ -85,15 +84,15 @@ static uint64_t size_for_load(const cnk_wal *wal) {
 /* The small files of a log that nobody empties would leave a part of the budget unused. A last, shorter file takes it. */
 static uint64_t within_budget(const cnk_wal *wal, uint64_t bytes) {
     const uint64_t budget = wal->options.budget_bytes;
-    const uint64_t left = (budget - least(wal->locked.disk_bytes, budget)) / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
+    const uint64_t left = (budget - least(cnk_wal_files_bytes(wal), budget)) / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
     if (wal->options.is_emptied || left < most(2 * wal->reserve_bytes, wal->locked.need_bytes)) return bytes;
     return least(bytes, left);
 }
 
 uint64_t cnk_wal_size_next(const cnk_wal *wal) {
     uint64_t last = 0;
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state != FILE_FREE) last = wal->locked.files[n]->bytes;
+    CNK_WAL_FILES_EACH (f, wal)
+        if (f->state != FILE_FREE) last = f->bytes;
     uint64_t bytes = last ? least(last * GROWTH, wal->options.file_bytes) : wal->options.file_bytes;
     if (wal->options.file_ms) {
         const uint64_t for_load = size_for_load(wal);
@@ -102,7 +101,7 @@ uint64_t cnk_wal_size_next(const cnk_wal *wal) {
         else
             bytes = atomic_load(&wal->full) ? least(bytes, for_load) : for_load;
     }
-    if (wal->locked.seal_wanted && !cnk_wal_file_quarter_full(wal->writer.open))
+    if (cnk_wal_files_early_seal(wal) != SEAL_UNWANTED && !cnk_wal_file_quarter_full(cnk_wal_files_open(wal)))
         bytes = least(bytes, cnk_wal_size_least(wal)); /* an idle log keeps it for long */
     if (wal->options.first_file_bytes == 0) return bytes;
     if (wal->locked.need_bytes && !atomic_load(&wal->full)) bytes = most(bytes, wal->usual_bytes);
@@ -112,7 +111,7 @@ uint64_t cnk_wal_size_next(const cnk_wal *wal) {
 /* The headroom is a share of the newest file, so a log that has its whole reserve does not trade it for a smaller file. Data gets
  * at least half of a small file, less its header and footer. */
 uint64_t cnk_wal_size_floor(const cnk_wal *wal) {
-    const cnk_wal_file *open = wal->writer.open;
+    const cnk_wal_file *open = cnk_wal_files_open(wal);
     uint64_t bytes = wal->options.first_file_bytes;
     if (bytes == 0) return UINT64_MAX;
     if (!wal->options.keeps_headroom)
@@ -142,17 +141,16 @@ bool cnk_wal_load_needs_more(const cnk_wal *wal, uint64_t spare_bytes) {
 
 static uint64_t largest_writable(const cnk_wal *wal) {
     uint64_t bytes = 0;
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_OPEN || wal->locked.files[n]->state == FILE_SPARE)
-            bytes = most(bytes, wal->locked.files[n]->bytes);
+    CNK_WAL_FILES_EACH (f, wal)
+        if (f->state == FILE_OPEN || f->state == FILE_SPARE) bytes = most(bytes, f->bytes);
     return bytes;
 }
 
 /* On a full disk, the room in these files is all that data has. */
 uint64_t cnk_wal_shrink_due_ns(const cnk_wal *wal) {
-    if (!wal->options.file_ms || !wal->locked.open_since_ns || atomic_load(&wal->full)) return UINT64_MAX;
+    if (!wal->options.file_ms || !cnk_wal_files_open(wal) || atomic_load(&wal->full)) return UINT64_MAX;
     if (largest_writable(wal) <= 2 * most(CNK_WAL_USUAL_FILE_BYTES, wal->usual_bytes)) return UINT64_MAX;
-    return wal->locked.open_since_ns + wal->options.file_ms * UINT64_C(1000000) * OVERDUE;
+    return cnk_wal_files_open(wal)->opened_ns + wal->options.file_ms * UINT64_C(1000000) * OVERDUE;
 }
 
 bool cnk_wal_shrinks(cnk_wal *wal, uint64_t now_ns) {

@@ -22,56 +22,23 @@ enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
 
 /* ---- which there are, and which are wanted ---------------------------------------------------------------------- */
 
-size_t cnk_wal_files_spare_count(const cnk_wal *wal) {
-    size_t count = 0;
-    for (size_t n = 0; n < wal->locked.files_count; n++) count += wal->locked.files[n]->state == FILE_SPARE;
-    return count;
-}
-
-/* Files are used in the order of their numbers, so every spare has a higher one. */
-static uint64_t last_used(const cnk_wal *wal) {
-    return wal->writer.open ? wal->writer.open->number : wal->writer.prev_number;
-}
-
-static bool spare_there(const cnk_wal *wal, uint64_t bytes) {
-    const uint64_t used = last_used(wal);
-    for (size_t n = 0; n < wal->locked.files_count; n++) {
-        const cnk_wal_file *f = wal->locked.files[n];
-        if (f->state == FILE_SPARE && f->bytes >= bytes && f->number > used) return true;
-    }
-    return false;
-}
+static bool spare_there(const cnk_wal *wal, uint64_t bytes) { return cnk_wal_files_spare(wal, bytes, false) != NULL; }
 
 /* Space that was never written makes each sync dearer: the file system writes down what has been, too. That is nothing beside a
  * long commit, and half of a short one; so short ones ask for a file that was filled. A recycled file is filled only once. While files are
  * kept, each would need its zeros, and only the shortest commits are worth that. */
 static bool zeros_pay(const cnk_wal *wal) {
     if (wal->options.never_fills) return false;
-    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? KEPT_WEIGHT : 1;
+    const uint64_t weight = wal->options.is_emptied && cnk_wal_files_are_kept(wal) ? KEPT_WEIGHT : 1;
     return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
 }
 
 bool cnk_wal_filled_wanted(const cnk_wal *wal) {
-    return wal->writer.open && wal->writer.open->unwritten && zeros_pay(wal);
+    return cnk_wal_files_open(wal) && cnk_wal_files_open(wal)->unwritten && zeros_pay(wal);
 }
 
 static bool filled_missing(const cnk_wal *wal) {
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_SPARE && !wal->locked.files[n]->unwritten) return false;
-    return cnk_wal_filled_wanted(wal);
-}
-
-cnk_wal_file *cnk_wal_files_spare(cnk_wal *wal, uint64_t bytes, bool filled) {
-    cnk_wal_file *found = NULL;
-    const uint64_t used = last_used(wal);
-    for (size_t n = 0; n < wal->locked.files_count && !found; n++) {
-        cnk_wal_file *f = wal->locked.files[n];
-        if (f->state == FILE_SPARE && f->bytes >= bytes && f->number > used && !(filled && f->unwritten)) found = f;
-    }
-    /* Spares that stay behind get a new number. */
-    for (size_t n = 0; found && n < wal->locked.files_count && wal->locked.files[n] != found; n++)
-        if (wal->locked.files[n]->state == FILE_SPARE) wal->locked.files[n]->state = FILE_FREE;
-    return found;
+    return cnk_wal_filled_wanted(wal) && !cnk_wal_files_spare(wal, 0, true);
 }
 
 bool cnk_wal_writer_waits(const cnk_wal *wal) {
@@ -83,7 +50,7 @@ static uint64_t spare_bytes(const cnk_wal *wal) {
     const uint64_t bytes = cnk_wal_size_next(wal);
     uint64_t need = bytes < wal->locked.need_bytes ? wal->locked.need_bytes : bytes;
     if (cnk_wal_writer_waits(wal) &&
-        (need < wal->locked.waiting_bytes || wal->locked.disk_bytes + need > wal->options.budget_bytes))
+        (need < wal->locked.waiting_bytes || cnk_wal_files_bytes(wal) + need > wal->options.budget_bytes))
         need = bytes < wal->locked.waiting_bytes ? wal->locked.waiting_bytes : bytes;
     return cnk_wal_align_up(need);
 }
@@ -96,16 +63,16 @@ uint64_t cnk_wal_spare_space(const cnk_wal *wal) {
 
 /* For entries that are moved, or before an early seal. It may be one beyond the budget. */
 static bool extra_wanted(const cnk_wal *wal) {
-    return wal->locked.moves_wanted || (wal->locked.seal_wanted && cnk_wal_files_spare_count(wal) == 0);
+    return wal->locked.moves_wanted || cnk_wal_files_early_seal(wal) == SEAL_NEEDS_SPARE;
 }
 
 /* The next file is prepared long before it is needed. A second one follows only if the first would not last. */
 static bool ahead_wanted(const cnk_wal *wal) {
-    const cnk_wal_file *open = wal->writer.open;
+    const cnk_wal_file *open = cnk_wal_files_open(wal);
     uint64_t bytes = 0, newest = open ? open->bytes : 0;
-    for (size_t n = 0; n < wal->locked.files_count; n++) {
-        if (wal->locked.files[n]->state != FILE_SPARE) continue;
-        newest = wal->locked.files[n]->bytes;
+    CNK_WAL_FILES_EACH (f, wal) {
+        if (f->state != FILE_SPARE) continue;
+        newest = f->bytes;
         bytes += newest;
     }
     if (!open) return false;
@@ -118,22 +85,22 @@ static bool spare_wanted(const cnk_wal *wal) {
     if (atomic_load(&wal->fenced) || wal->locked.commit_held) return false;
     if (atomic_load(&wal->shutdown) && !wal->locked.waiting_for_spare) return false;
     if (cnk_wal_writer_waits(wal)) return true;
-    if (atomic_load(&wal->full) && cnk_wal_files_spare_count(wal) == 0) return true; /* whether it is over */
+    if (atomic_load(&wal->full) && cnk_wal_files_count(wal, FILE_SPARE) == 0) return true; /* whether it is over */
     if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
-    if (extra_wanted(wal) && cnk_wal_files_spare_count(wal) == 0) return true;
-    if (cnk_wal_files_spare_count(wal) >= CNK_WAL_SPARES) return false;
+    if (extra_wanted(wal) && cnk_wal_files_count(wal, FILE_SPARE) == 0) return true;
+    if (cnk_wal_files_count(wal, FILE_SPARE) >= CNK_WAL_SPARES) return false;
     return filled_missing(wal) || ahead_wanted(wal);
 }
 
 /* What has been accepted must get through, or the checkpoints that free space could not: then the budget yields. */
 static bool spare_affordable(const cnk_wal *wal) {
-    if (cnk_wal_writer_waits(wal) || wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes)
+    if (cnk_wal_writer_waits(wal) || cnk_wal_files_bytes(wal) + spare_bytes(wal) <= wal->options.budget_bytes)
         return true;
     if (extra_wanted(wal) &&
-        wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes)
+        cnk_wal_files_bytes(wal) + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes)
         return true;
     /* Data was refused, and nothing will make room for it. */
-    return wal->locked.need_bytes > 0 && !cnk_wal_something_leaves(wal) && cnk_wal_files_spare_count(wal) == 0;
+    return wal->locked.need_bytes > 0 && !cnk_wal_something_leaves(wal) && cnk_wal_files_count(wal, FILE_SPARE) == 0;
 }
 
 bool cnk_wal_spare_due(const cnk_wal *wal) { return spare_wanted(wal) && spare_affordable(wal); }
@@ -143,37 +110,34 @@ static void refused_yields(cnk_wal *wal) {
     if (wal->locked.need_bytes == 0 || spare_there(wal, wal->locked.need_bytes) || spare_affordable(wal) ||
         cnk_wal_something_leaves(wal))
         return;
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_SPARE) wal->locked.files[n]->state = FILE_FREE;
+    cnk_wal_files_discard_spares(wal);
 }
 
 /* Where a filled one is wanted, and there are as many as there may be, the last goes. */
 static void unwritten_yields(cnk_wal *wal) {
-    if (wal->locked.waiting_for_spare || cnk_wal_files_spare_count(wal) < CNK_WAL_SPARES || !filled_missing(wal))
+    if (wal->locked.waiting_for_spare || cnk_wal_files_count(wal, FILE_SPARE) < CNK_WAL_SPARES || !filled_missing(wal))
         return;
-    size_t n = wal->locked.files_count - 1;
-    while (wal->locked.files[n]->state != FILE_SPARE) n--;
-    wal->locked.files[n]->state = FILE_FREE;
+    cnk_wal_file_turn(cnk_wal_files_newest(wal), FILE_DISCARDED);
 }
 
 void cnk_wal_spares_yield(cnk_wal *wal) {
-    if (!cnk_wal_files_may_seal(wal)) wal->locked.seal_wanted = false;
+    cnk_wal_files_review_seal(wal);
     refused_yields(wal);
     unwritten_yields(wal);
 }
 
 bool cnk_wal_spent(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
-    bool spent = atomic_load(&wal->starved) && wal->locked.disk_bytes + spare_bytes(wal) > wal->options.budget_bytes;
+    bool spent = atomic_load(&wal->starved) && cnk_wal_files_bytes(wal) + spare_bytes(wal) > wal->options.budget_bytes;
     pthread_mutex_unlock(&wal->mutex);
     return spent;
 }
 
 /* The reserve is in the open file, and lost with it unless another one can follow. */
-bool cnk_wal_files_may_seal(const cnk_wal *wal) {
-    if (cnk_wal_files_spare_count(wal) > 0) return true;
+bool cnk_wal_spare_may_follow(const cnk_wal *wal) {
+    if (cnk_wal_files_count(wal, FILE_SPARE) > 0) return true;
     return !atomic_load(&wal->full) &&
-           wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes;
+           cnk_wal_files_bytes(wal) + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes;
 }
 
 /* ---- preparing -------------------------------------------------------------------------------------------------- */
@@ -200,8 +164,8 @@ void cnk_wal_space_step(cnk_wal *wal) {
     if (!wal->options.keeps_headroom || !atomic_load(&wal->starved) || atomic_load(&wal->full)) return;
     if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0 || space.total_bytes == 0) return;
     pthread_mutex_lock(&wal->mutex);
-    if (cnk_wal_files_spare_count(wal) == 0 && wal->background.spare.state == SPARE_IDLE && !spare_affordable(wal) &&
-        space.usable_bytes < spare_bytes(wal)) {
+    if (cnk_wal_files_count(wal, FILE_SPARE) == 0 && wal->background.spare.state == SPARE_IDLE &&
+        !spare_affordable(wal) && space.usable_bytes < spare_bytes(wal)) {
         atomic_store(&wal->full, true);
         cnk_wal_room_update(wal);
         cnk_wal_ports_wake(wal);
@@ -213,7 +177,7 @@ void cnk_wal_space_step(cnk_wal *wal) {
  * flip back and forth. */
 static uint64_t space_to_resume(const cnk_wal *wal) {
     const uint64_t bytes = cnk_wal_spare_space(wal);
-    if (cnk_wal_files_spare_count(wal) > 0) return bytes;
+    if (cnk_wal_files_count(wal, FILE_SPARE) > 0) return bytes;
 
     const uint64_t next_bytes = spare_bytes(wal), file_bytes = cnk_wal_align_up(wal->options.file_bytes);
     const uint64_t largest = next_bytes > file_bytes ? next_bytes : file_bytes;
@@ -231,7 +195,7 @@ static bool tries_no_file(const cnk_wal *wal) {
 void cnk_wal_space_recheck(cnk_wal *wal) {
     if (!atomic_load(&wal->full) || atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
 
-    const uint64_t now_ns = wal->io->jobs_ops->now_ns(wal->io->jobs);
+    const uint64_t now_ns = cnk_wal_now_ns(wal);
     if (now_ns < wal->background.spare.retry_at_ns || now_ns < wal->background.recheck_at_ns) return;
 
     pthread_mutex_lock(&wal->mutex);
@@ -283,7 +247,6 @@ static int prep_start(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_err
     if (code == 0) code = cnk_wal_file_new(wal, number, &f);
     if (code) return code;
     f->bytes = bytes;
-    f->state = FILE_SPARE;
     wal->background.spare.file = f;
     wal->background.spare.filled = 0;
 
@@ -352,21 +315,21 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
     wal->background.spare.state = SPARE_IDLE;
     if (code) {
         prep_abandon(wal);
-        wal->background.spare.retry_at_ns =
-            wal->io->jobs_ops->now_ns(wal->io->jobs) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
+        wal->background.spare.retry_at_ns = cnk_wal_now_ns(wal) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
     }
     pthread_mutex_lock(&wal->mutex);
     wal->locked.reuse.is_leaving = false;
     wal->locked.spare_failure = explained ? *why : (chronik_error)CHRONIK_ERROR_INIT;
     oversize_note(wal, explained && why->sys_errno == EFBIG);
+
+    /* Meanwhile a write may have found no space, or a recycled file may have overtaken this one. */
+    const bool is_late = code == 0 && (wal->locked.commit_held || cnk_wal_files_is_overtaken(f));
     if (code == 0) {
         wal->background.spare.file = NULL;
-        code = cnk_wal_files_add(wal, f);
+        code = cnk_wal_files_add(f, is_late ? FILE_DISCARDED : FILE_PREPARED);
         if (code) cnk_wal_file_destroy(f);
     }
-    if (code == 0 && (wal->locked.commit_held || f->number < last_used(wal))) {
-        f->state = FILE_FREE; /* meanwhile a write has found no space, or a recycled file has overtaken it */
-    } else if (code == 0) {
+    if (code == 0 && !is_late) {
         const bool is_reduced = wal->background.spare.is_reduced;
         const bool is_for_data = !is_reduced || f->bytes >= cnk_wal_size_floor(wal);
         if (f->bytes >= wal->locked.need_bytes || (is_reduced && is_for_data)) wal->locked.need_bytes = 0;
@@ -375,9 +338,9 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
         wal->locked.tight = false;
         atomic_store(&wal->full, !is_for_data);
         if (!is_for_data) cnk_wal_ports_wake(wal);
-        if (is_reduced && wal->background.spare.is_relief && wal->writer.open) wal->locked.seal_wanted = true;
-        if (wal->locked.waiting_for_spare || wal->locked.seal_wanted) cnk_wal_writer_wake(wal);
-    } else {
+        if (is_reduced && wal->background.spare.is_relief && cnk_wal_files_open(wal)) cnk_wal_files_seal_early(wal);
+        if (wal->locked.waiting_for_spare || cnk_wal_files_early_seal(wal) != SEAL_UNWANTED) cnk_wal_writer_wake(wal);
+    } else if (code) {
         /* Memory that is short says nothing of the disk: whoever waits for room waits on. */
         wal->locked.spare_retry = code == CHRONIK_ENOMEM;
         if (!wal->locked.spare_retry) atomic_store(&wal->full, true);
@@ -390,7 +353,7 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
 /* Commits share the disk: while nothing presses, the zeros of a spare leave them most of it. */
 int64_t cnk_wal_spare_pause(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
-    const cnk_wal_file *f = wal->writer.open;
+    const cnk_wal_file *f = cnk_wal_files_open(wal);
     const bool fills = wal->background.spare.state == SPARE_FILL;
     const bool has_time = fills && !wal->locked.waiting_for_spare && wal->locked.need_bytes == 0 &&
                           !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f && f->used < f->bytes / 4 * 3 &&
@@ -406,9 +369,9 @@ int64_t cnk_wal_spare_pause(cnk_wal *wal) {
 /* Returns the size of a small file that lets a mostly deleted open file be sealed and freed, or 0. The other half of the free space is
  * for the pack of the live entries, and for the checkpoint. wal->mutex held. */
 static uint64_t relief_bytes(const cnk_wal *wal, uint64_t free_bytes) {
-    const cnk_wal_file *f = wal->writer.open;
+    const cnk_wal_file *f = cnk_wal_files_open(wal);
     if (!wal->options.is_emptied || !f || !atomic_load(&wal->starved)) return 0;
-    if (cnk_wal_something_leaves(wal) || cnk_wal_files_spare_count(wal) > 0) return 0;
+    if (cnk_wal_something_leaves(wal) || cnk_wal_files_count(wal, FILE_SPARE) > 0) return 0;
     const uint64_t deleted = atomic_load(&f->deleted_bytes);
     const uint64_t live = f->charged_bytes > deleted ? f->charged_bytes - deleted : 0;
     uint64_t bytes = free_bytes / 2 / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
@@ -450,8 +413,8 @@ static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chr
 
 static int prep_begin(cnk_wal *wal, chronik_error *err) {
     pthread_mutex_lock(&wal->mutex);
-    const uint64_t number = wal->locked.next_number++, bytes = spare_bytes(wal);
-    const bool fill = zeros_pay(wal) || (!wal->options.is_emptied && !wal->locked.files_kept);
+    const uint64_t number = cnk_wal_files_take_number(wal), bytes = spare_bytes(wal);
+    const bool fill = zeros_pay(wal) || (!wal->options.is_emptied && !cnk_wal_files_are_kept(wal));
     const bool tight = wal->locked.tight && !cnk_wal_writer_waits(wal);
     pthread_mutex_unlock(&wal->mutex);
     int code = tight ? prep_check_space(wal, bytes) : 0;
@@ -509,10 +472,10 @@ void cnk_wal_spare_step(cnk_wal *wal) {
 }
 
 static int first_file(cnk_wal *wal, uint64_t bytes, chronik_error *err) {
-    int code =
-        prep_start(wal, wal->locked.next_number++, cnk_wal_align_up(bytes), err); /* allocated, but not filled: fast */
+    int code = prep_start(wal, cnk_wal_files_take_number(wal), cnk_wal_align_up(bytes),
+                          err); /* allocated, but not filled: fast */
     if (code == 0) code = prep_finish(wal, err);
-    if (code == 0) code = cnk_wal_files_add(wal, wal->background.spare.file);
+    if (code == 0) code = cnk_wal_files_add(wal->background.spare.file, FILE_PREPARED);
     if (code)
         prep_abandon(wal);
     else
@@ -535,13 +498,6 @@ int cnk_wal_first_file(cnk_wal *wal, chronik_error *err) {
 }
 
 /* ---- freeing ---------------------------------------------------------------------------------------------------- */
-
-cnk_wal_file *cnk_wal_free_next(cnk_wal *wal) {
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_FREE && atomic_load(&wal->locked.files[n]->pins) == 0)
-            return wal->locked.files[n];
-    return NULL;
-}
 
 /* Gives a free file its next number, so that its blocks can be overwritten. Rename, sync the directory, only then use. */
 static int recycle(cnk_wal *wal, cnk_wal_file *f, uint64_t number) {
@@ -570,34 +526,33 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     const bool is_shared = f->handle && cnk_wal_has_second_name(wal, f->handle) && !CNK_WAL_BUG(KEPT_USED_AGAIN) &&
                            !CNK_WAL_BUG(FOUND_USED_AGAIN);
     pthread_mutex_lock(&wal->mutex);
-    cnk_wal_files_remove(wal, f);
-    f->footer_wanted = false;
-    if (!f->found && f->first_lsn > 0) wal->locked.files_kept = f->kept;
-    bool fits = wal->locked.disk_bytes + f->bytes <= wal->options.budget_bytes || cnk_wal_writer_waits(wal);
+    cnk_wal_file_turn(f, FILE_REMOVED);
+    bool fits = cnk_wal_files_bytes(wal) + f->bytes <= wal->options.budget_bytes || cnk_wal_writer_waits(wal);
     if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
     const size_t spares_max = wal->options.is_emptied ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
-    bool again = fits && cnk_wal_files_spare_count(wal) < spares_max && size_suits(wal, f) &&
-                 f->number >= wal->locked.retired_below && !atomic_load(&wal->fenced) && !f->kept && !is_shared &&
+    bool again = fits && cnk_wal_files_count(wal, FILE_SPARE) < spares_max && size_suits(wal, f) &&
+                 !cnk_wal_files_is_retired(wal, f->number) && !atomic_load(&wal->fenced) && !f->kept && !is_shared &&
                  (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) && !(f->unwritten && zeros_pay(wal)) &&
-                 !wal->locked.tight && wal->locked.next_number <= UINT32_MAX;
+                 !wal->locked.tight && cnk_wal_files_next_number(wal) <= UINT32_MAX;
     const bool may_be_linked = f->kept || f->found;
-    uint64_t number = again ? wal->locked.next_number++ : 0;
+    uint64_t number = again ? cnk_wal_files_take_number(wal) : 0;
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_file_forget_rows(f);
-    f->no_footer = f->footer_there = f->sealed_told = false;
+    f->no_footer = f->footer_there = f->is_announced = false;
     atomic_store(&f->unreadable, false);
     atomic_store(&f->deleted_bytes, 0);
-    f->used = f->used_before_full = f->charged_bytes = f->uid = f->first_lsn = f->last_lsn = 0;
+    f->used = f->used_before_full = f->charged_bytes = f->uid = f->first_lsn = f->last_lsn = f->aging_since_ns = 0;
     if (again && recycle(wal, f, number) == 0) {
         f->number = number;
         pthread_mutex_lock(&wal->mutex);
-        f->state = wal->locked.tight ? FILE_FREE : FILE_SPARE; /* a write has found no space meanwhile */
-        bool added = cnk_wal_files_add(wal, f) == 0;
+        /* A write may have found no space meanwhile. */
+        bool added = cnk_wal_files_add(f, wal->locked.tight ? FILE_DISCARDED : FILE_PREPARED) == 0;
         wal->locked.spare_retry = false;
         wal->locked.spare_failure.code = 0;
         atomic_store(&wal->oversize, 0);
         if (!wal->locked.tight) atomic_store(&wal->full, false);
-        if (added && (wal->locked.waiting_for_spare || wal->locked.seal_wanted)) cnk_wal_writer_wake(wal);
+        if (added && (wal->locked.waiting_for_spare || cnk_wal_files_early_seal(wal) != SEAL_UNWANTED))
+            cnk_wal_writer_wake(wal);
         cnk_wal_room_update(wal);
         pthread_mutex_unlock(&wal->mutex);
         if (added) return;

@@ -42,33 +42,52 @@ static int make_dir(cnk_wal *wal, chronik_error *err) {
     return code;
 }
 
+static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
+    cnk_wal *wal = cnk_calloc(1, sizeof *wal);
+    if (!wal) return NULL;
+
+    pthread_mutex_init(&wal->mutex, NULL);
+    cnk_wal_pace_init(wal);
+    wal->io = io;
+    wal->options = *options;
+    wal->reserve_bytes = least(options->file_bytes / 4, CNK_WAL_RESERVE_BYTES);
+    wal->usual_bytes = least(options->file_bytes, CNK_WAL_USUAL_FILE_BYTES);
+    wal->block_bytes_max = least(cnk_wal_align_up(options->file_bytes / 8), CNK_WAL_SLAB_BYTES);
+    atomic_store(&wal->next_lsn, 1);
+    wal->writer.job.step = cnk_wal_writer_step;
+    wal->background.job.step = cnk_wal_background_step;
+
+    wal->dir = cnk_strdup(options->dir);
+    wal->files = cnk_wal_files_new();
+    wal->writer.witness_block = cnk_pages_alloc(CNK_WAL_ALIGN);
+    wal->writer.header_block = cnk_pages_alloc(CNK_WAL_ALIGN);
+    if (wal->dir && wal->files && wal->writer.witness_block && wal->writer.header_block) return wal;
+
+    cnk_wal_free(wal);
+    return NULL;
+}
+
+/* Some file systems report no link count, or 0 for every file. */
+static bool counts_names(const cnk_wal *wal) {
+    const cnk_wal_file *last = NULL;
+    CNK_WAL_FILES_EACH (f, wal) last = f;
+    return !last || !last->handle || cnk_disk_names(wal->io->disk_ops, wal->io->disk, last->handle) > 0;
+}
+
 int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
                  void (*progress)(void *arg, uint64_t bytes_done, uint64_t bytes_all), void *progress_arg,
                  chronik_error *err, cnk_wal **ret_wal) {
     int code = check_options(options, err);
     if (code) return code;
-    cnk_wal *wal = cnk_calloc(1, sizeof *wal);
+
+    cnk_wal *wal = cnk_wal_new(io, options);
     if (!wal) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open the write-ahead log");
-    pthread_mutex_init(&wal->mutex, NULL);
-    cnk_wal_pace_init(wal);
-    wal->io = io;
-    wal->options = *options;
-    wal->locked.next_number = 1;
-    atomic_store(&wal->next_lsn, 1);
-    wal->writer.job.step = cnk_wal_writer_step;
-    wal->background.job.step = cnk_wal_background_step;
-    wal->reserve_bytes =
-        options->file_bytes / 4 < CNK_WAL_RESERVE_BYTES ? options->file_bytes / 4 : CNK_WAL_RESERVE_BYTES;
-    wal->usual_bytes = options->file_bytes < CNK_WAL_USUAL_FILE_BYTES ? options->file_bytes : CNK_WAL_USUAL_FILE_BYTES;
-    uint64_t block = options->file_bytes / 8;
-    wal->block_bytes_max = block < CNK_WAL_SLAB_BYTES ? (uint64_t)cnk_wal_align_up(block) : CNK_WAL_SLAB_BYTES;
-    wal->dir = cnk_strdup(options->dir);
-    wal->writer.witness_block = cnk_pages_alloc(CNK_WAL_ALIGN);
-    wal->writer.header_block = cnk_pages_alloc(CNK_WAL_ALIGN);
-    code = wal->dir && wal->writer.witness_block && wal->writer.header_block ? 0 : CHRONIK_ENOMEM;
-    if (code == 0) code = make_dir(wal, err);
+
+    code = make_dir(wal, err);
     if (code == 0) code = cnk_wal_recover(wal, progress, progress_arg, err);
-    if (code == 0 && cnk_wal_files_spare_count(wal) == 0) {
+    if (code == 0 && cnk_wal_files_count(wal, FILE_SPARE) == 0) {
         code = cnk_wal_first_file(wal, err);
         if (code == CHRONIK_ENOSPC) { /* reads go on; a spare is prepared when there is room */
             atomic_store(&wal->full, true);
@@ -80,10 +99,10 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
         cnk_wal_free(wal);
         return code;
     }
-    const cnk_wal_file *last = wal->locked.files_count > 0 ? wal->locked.files[wal->locked.files_count - 1] : NULL;
-    wal->writer.counts_names = !last || !last->handle || cnk_disk_names(io->disk_ops, io->disk, last->handle) > 0;
+
+    wal->writer.counts_names = counts_names(wal);
     wal->locked.data_bytes_max =
-        wal->locked.disk_bytes; /* the file of this start is for use, whatever earlier ones have left */
+        cnk_wal_files_bytes(wal); /* the file of this start is for use, whatever earlier ones have left */
     if (wal->locked.data_bytes_max < options->budget_bytes) wal->locked.data_bytes_max = options->budget_bytes;
     cnk_wal_room_update(wal);
     *ret_wal = wal;
@@ -96,14 +115,13 @@ void cnk_wal_free(cnk_wal *wal) {
         cnk_wal_stream_destroy(wal->recovered.streams[n]); /* those that no port took */
     cnk_free(wal->recovered.streams);
     cnk_wal_recovered_done(wal);
-    for (size_t n = 0; n < wal->locked.files_count; n++) cnk_wal_file_destroy(wal->locked.files[n]);
+    cnk_wal_files_free(wal->files);
     if (wal->background.spare.file) cnk_wal_file_destroy(wal->background.spare.file);
     cnk_cut_end(&wal->background.cut, wal->io);
     cnk_wal_checkpoint_abandon(wal);
     cnk_pages_free(wal->background.spare.zeros, CNK_WAL_ZEROS_BYTES);
     cnk_free(wal->background.spare.tmp_path);
     for (size_t n = 0; n < wal->locked.reuse.count; n++) cnk_free(wal->locked.reuse.files[n].path);
-    cnk_free(wal->locked.files);
     cnk_writer_free(&wal->locked.note);
     cnk_writer_free(&wal->locked.draft);
     cnk_free(wal->locked.checkpoint_candidates);
@@ -146,9 +164,10 @@ void cnk_wal_stats_get(cnk_wal *wal, cnk_wal_stats *ret_stats) {
     s.full = atomic_load(&wal->full);
     s.fenced = atomic_load(&wal->fenced);
     pthread_mutex_lock(&wal->mutex);
-    s.bytes_on_disk = wal->locked.disk_bytes;
-    s.files_spare = cnk_wal_files_spare_count(wal);
-    s.files_live = wal->locked.files_count - s.files_spare;
+    s.bytes_on_disk = cnk_wal_files_bytes(wal);
+    s.files_spare = cnk_wal_files_count(wal, FILE_SPARE);
+    s.files_live = cnk_wal_files_count(wal, FILE_OPEN) + cnk_wal_files_count(wal, FILE_SEALED) +
+                   cnk_wal_files_count(wal, FILE_FREE);
     size_t queued_rows;
     cnk_wal_pending(wal, &queued_rows, &s.queued_bytes);
     s.queued_rows = queued_rows;

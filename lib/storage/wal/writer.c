@@ -30,7 +30,7 @@ enum {
     MANY_ROWS = 32 /* in this commit and the last one: fewer lose more by waiting than the syncs are worth (README) */
 };
 
-static uint64_t now_ns(const cnk_wal *wal) { return wal->io->jobs_ops->now_ns(wal->io->jobs); }
+static uint64_t now_ns(const cnk_wal *wal) { return cnk_wal_now_ns(wal); }
 
 bool cnk_wal_busy(const cnk_wal *wal) {
     return now_ns(wal) < atomic_load_explicit(&wal->busy_until_ns, memory_order_relaxed);
@@ -87,20 +87,13 @@ static int64_t fence_commit(cnk_wal *wal, const chronik_error *why) {
 
 /* The open file is full, or old: its footer follows in the background. wal->mutex held. */
 static void seal_open(cnk_wal *wal) {
-    cnk_wal_file *f = wal->writer.open;
+    cnk_wal_file *f = cnk_wal_files_open(wal);
     f->last_lsn = atomic_load(&wal->next_lsn) - 1;
     f->last_crc = wal->writer.prev_crc;
     wal->writer.prev_uid = f->uid;
     wal->writer.prev_number = f->number;
     wal->writer.prev_last_lsn = f->last_lsn;
-    f->bytes -= f->lent_bytes;
-    wal->locked.disk_bytes -= f->lent_bytes;
-    f->lent_bytes = 0;
-    f->state = FILE_SEALED;
-    f->footer_wanted = true;
-    wal->writer.open = NULL;
-    wal->locked.open_since_ns = wal->locked.aging_since_ns = 0;
-    wal->locked.seal_wanted = false;
+    cnk_wal_file_turn(f, FILE_ENDED);
     if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
     cnk_wal_background_wake(wal);
 }
@@ -114,7 +107,7 @@ static bool fits(const cnk_wal *wal, const cnk_wal_file *f, size_t len, size_t r
 
 /* A file with room for this much more; NULL: wait for a spare. wal->mutex held. */
 static cnk_wal_file *room_for(cnk_wal *wal, size_t len, size_t rows) {
-    cnk_wal_file *f = wal->writer.open;
+    cnk_wal_file *f = cnk_wal_files_open(wal);
     const bool room = f && fits(wal, f, len, rows);
     if (room && (wal->writer.commit_count > 0 || !cnk_wal_filled_wanted(wal))) return f;
     if (wal->writer.commit_count > 0) return NULL; /* this commit ends here; the next one goes to the next file */
@@ -129,7 +122,9 @@ static cnk_wal_file *room_for(cnk_wal *wal, size_t len, size_t rows) {
     }
     wal->locked.waiting_for_spare = false;
     if (f) seal_open(wal);
-    spare->state = FILE_OPEN;
+    CNK_WAL_FILES_EACH (passed, wal)
+        if (passed->state == FILE_SPARE && passed->number < spare->number) cnk_wal_file_turn(passed, FILE_DISCARDED);
+    cnk_wal_file_turn(spare, FILE_OPENED);
     do wal->io->entropy(wal->io->entropy_self, &spare->uid, sizeof spare->uid);
     while (spare->uid == 0);
     if (CNK_WAL_BUG(RECYCLED_BLOCKS_LIVE)) spare->uid = 42;
@@ -137,16 +132,15 @@ static cnk_wal_file *room_for(cnk_wal *wal, size_t len, size_t rows) {
     spare->used = CNK_WAL_ALIGN;
     wal->writer.header_prev_crc = wal->writer.prev_crc;
     wal->writer.commit_header = true;
-    wal->writer.open = spare;
     wal->locked.ahead = wal->locked.filled_asked = false;
-    wal->locked.open_since_ns = now_ns(wal);
+    spare->opened_ns = now_ns(wal);
     cnk_wal_background_wake(wal);
     return spare;
 }
 
 /* Stamps a block's header: from here on it has its place in the order of everything. */
 static void stamp(cnk_wal *wal, uint8_t *data, uint64_t lsn, size_t len, size_t rows, size_t table, uint64_t pos) {
-    cnk_wal_file *f = wal->writer.open;
+    cnk_wal_file *f = cnk_wal_files_open(wal);
     cnk_wal_block_header h = {.uid = f->uid, .lsn = lsn, .prev_crc = wal->writer.prev_crc};
     h.watermark = atomic_load_explicit(&wal->durable_lsn, memory_order_relaxed);
     h.block_number = (uint32_t)(pos / CNK_WAL_ALIGN);
@@ -159,8 +153,8 @@ static void stamp(cnk_wal *wal, uint8_t *data, uint64_t lsn, size_t len, size_t 
 }
 
 static void commit_add(cnk_wal *wal, cnk_wal_block *b) {
-    uint64_t pos = wal->writer.open->used + wal->writer.commit_bytes;
-    b->file = wal->writer.open;
+    uint64_t pos = cnk_wal_files_open(wal)->used + wal->writer.commit_bytes;
+    b->file = cnk_wal_files_open(wal);
     b->file_pos = pos;
     stamp(wal, b->data, b->lsn, b->len, b->rows_count, (b->used + 7) & ~(size_t)7, pos);
     wal->writer.commit[wal->writer.commit_count++] = b;
@@ -217,7 +211,7 @@ static void gather_witness(cnk_wal *wal) {
     memset(wal->writer.witness_block, 0, CNK_WAL_ALIGN);
     wal->writer.commit_witness = true;
     uint64_t lsn = atomic_fetch_add(&wal->next_lsn, 1);
-    stamp(wal, wal->writer.witness_block, lsn, CNK_WAL_ALIGN, 0, CNK_WAL_BLOCK_HEADER, wal->writer.open->used);
+    stamp(wal, wal->writer.witness_block, lsn, CNK_WAL_ALIGN, 0, CNK_WAL_BLOCK_HEADER, cnk_wal_files_open(wal)->used);
     wal->writer.commit_bytes = CNK_WAL_ALIGN;
 }
 
@@ -241,7 +235,7 @@ static int64_t gather(cnk_wal *wal) {
     size_t rows;
     uint64_t bytes;
     cnk_wal_pending(wal, &rows, &bytes);
-    if (wal->locked.seal_wanted && cnk_wal_files_spare_count(wal) > 0) seal_open(wal);
+    if (cnk_wal_files_early_seal(wal) == SEAL_DUE) seal_open(wal);
     if (rows > 0) {
         wait = linger(wal, rows, bytes);
         if (wait > 0) goto out;
@@ -267,7 +261,7 @@ out:
 /* ---- writing ---------------------------------------------------------------------------------------------------- */
 
 static void header_put(cnk_wal *wal) {
-    const cnk_wal_file *f = wal->writer.open;
+    const cnk_wal_file *f = cnk_wal_files_open(wal);
     cnk_wal_file_header h = {.uid = f->uid, .number = f->number, .first_lsn = f->first_lsn};
     h.prev_uid = wal->writer.prev_uid;
     h.prev_number = wal->writer.prev_number;
@@ -284,8 +278,7 @@ static int64_t hold_commit(cnk_wal *wal) {
     wal->writer.write_tries++;
     wal->locked.commit_held = wal->locked.tight = true;
     atomic_store(&wal->full, true);
-    for (size_t n = 0; n < wal->locked.files_count; n++)
-        if (wal->locked.files[n]->state == FILE_SPARE) wal->locked.files[n]->state = FILE_FREE;
+    cnk_wal_files_discard_spares(wal);
     cnk_wal_room_update(wal);
     cnk_wal_background_wake(wal);
     cnk_wal_ports_wake(wal);
@@ -312,7 +305,7 @@ static int64_t write_commit(cnk_wal *wal) {
     }
     struct iovec iov[CNK_WAL_COMMIT_BLOCKS_MAX + 2];
     int count = 0;
-    cnk_wal_file *f = wal->writer.open;
+    cnk_wal_file *f = cnk_wal_files_open(wal);
     uint64_t pos = f->used;
     if (wal->writer.commit_header) {
         header_put(wal);
@@ -336,7 +329,7 @@ static int64_t write_commit(cnk_wal *wal) {
 
 /* A deleted file takes writes and syncs, and no start would find them. */
 static int check_named(const cnk_wal *wal, chronik_error *err) {
-    const cnk_wal_file *f = wal->writer.open;
+    const cnk_wal_file *f = cnk_wal_files_open(wal);
     if (!wal->writer.counts_names || !cnk_disk_is_deleted(wal->io->disk_ops, wal->io->disk, f->handle, f->path))
         return 0;
     return cnk_error(err, CHRONIK_EIO, 0, "%s was deleted, or moved to another disk, while the log was open", f->path);
@@ -363,7 +356,7 @@ static int64_t sync_commit(cnk_wal *wal) {
     chronik_error why = CHRONIK_ERROR_INIT;
     uint64_t start = now_ns(wal);
     wal->writer.last_sync_ns = start;
-    int code = wal->io->disk_ops->sync(wal->io->disk, wal->writer.open->handle, &why);
+    int code = wal->io->disk_ops->sync(wal->io->disk, cnk_wal_files_open(wal)->handle, &why);
     if (code == 0) code = check_named(wal, &why);
     if (code) return fence_commit(wal, &why);
     const uint64_t end = now_ns(wal);
@@ -417,23 +410,24 @@ static void finish_commit(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     wal->writer.witnessed_lsn = atomic_load(&wal->durable_lsn); /* the watermark of the blocks just synced */
     if (wal->writer.commit_count > 0) wal->writer.rows_lsn = last;
-    wal->writer.open->used += wal->writer.commit_bytes;
-    wal->writer.open->charged_bytes += payload;
+    cnk_wal_files_open(wal)->used += wal->writer.commit_bytes;
+    cnk_wal_files_open(wal)->charged_bytes += payload;
     wal->locked.commit_bytes_average = average_with(wal, wal->writer.commit_bytes);
     wal->locked.last_activity_ns = now_ns(wal);
-    if (wal->locked.aging_since_ns == 0 && commit_has_stream_rows(wal))
-        wal->locked.aging_since_ns = wal->locked.last_activity_ns;
+    if (cnk_wal_files_open(wal)->aging_since_ns == 0 && commit_has_stream_rows(wal))
+        cnk_wal_files_open(wal)->aging_since_ns = wal->locked.last_activity_ns;
     note_load(wal, wal->locked.last_activity_ns);
     wal->writer.commit_bytes = 0;
     if (!wal->locked.filled_asked && cnk_wal_filled_wanted(wal)) {
         wal->locked.filled_asked = true;
         cnk_wal_background_wake(wal);
     }
-    if (!wal->locked.ahead && cnk_wal_file_quarter_full(wal->writer.open)) {
+    if (!wal->locked.ahead && cnk_wal_file_quarter_full(cnk_wal_files_open(wal))) {
         wal->locked.ahead = true;
         cnk_wal_background_wake(wal);
     }
-    if (wal->locked.used_lsn < wal->writer.open->first_lsn) cnk_wal_used_note(wal, wal->writer.open->first_lsn);
+    if (wal->locked.used_lsn < cnk_wal_files_open(wal)->first_lsn)
+        cnk_wal_used_note(wal, cnk_wal_files_open(wal)->first_lsn);
     atomic_store_explicit(&wal->durable_lsn, last, memory_order_release);
     if (commit_has_entries(wal))
         atomic_store_explicit(&wal->busy_until_ns, wal->locked.last_activity_ns + CNK_WAL_BUSY_MS * UINT64_C(1000000),
