@@ -650,7 +650,7 @@ static void wake_check(sim *t) {
     if (sim_world_dead(t->world) || !sim_real_loop_sleeps()) return;
     if (t->ports[0]->locked.done_posted || t->ports[0]->wake_posted)
         violation(t, "the loop sleeps although a message waits for the port");
-    if (t->wal->locked.writer_scheduled && sim_world_jobs_waiting(t->world) == 0)
+    if (!cnk_wal_writer_is_idle(t->wal) && sim_world_jobs_waiting(t->world) == 0)
         violation(t, "the writer is scheduled, but neither the loop nor the lane has its job");
 }
 
@@ -677,11 +677,11 @@ static void orderly_stop(sim *t) {
             violation(t,
                       "draining a port does not end: fenced %d, waiting for a spare %d, writer %d, background %d, "
                       "checkpoint %d, rows lsn "
-                      "%llu, witnessed %llu, full %d",
-                      atomic_load(&t->wal->fenced), t->wal->locked.waiting_for_spare, t->wal->locked.writer_scheduled,
-                      t->wal->locked.background_scheduled, t->wal->locked.checkpoint_running,
-                      (unsigned long long)t->wal->writer.rows_lsn, (unsigned long long)t->wal->writer.witnessed_lsn,
-                      atomic_load(&t->wal->full));
+                      "%llu, needs a witness %d, full %d",
+                      atomic_load(&t->wal->fenced), cnk_wal_writer_wanted_bytes(t->wal) > 0,
+                      !cnk_wal_writer_is_idle(t->wal), t->wal->locked.background_scheduled,
+                      t->wal->locked.checkpoint_running, (unsigned long long)cnk_wal_writer_rows_lsn(t->wal),
+                      cnk_wal_writer_needs_witness(t->wal), atomic_load(&t->wal->full));
     }
 }
 

@@ -213,7 +213,7 @@ static void writer_shut(void) {
     gate_shut(CHRONIK_LANE_WAL);
     for (bool runs = true; runs && gate_held(CHRONIK_LANE_WAL) == 0; sched_yield()) {
         pthread_mutex_lock(&w.wal->mutex);
-        runs = w.wal->locked.writer_scheduled;
+        runs = !cnk_wal_writer_is_idle(w.wal);
         pthread_mutex_unlock(&w.wal->mutex);
     }
 }

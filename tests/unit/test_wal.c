@@ -611,7 +611,7 @@ START_TEST(test_no_job_starts_after_the_drain) {
     pthread_mutex_lock(&w.wal->mutex);
     cnk_wal_background_wake(w.wal);
     cnk_wal_writer_wake(w.wal);
-    const bool started = w.wal->locked.background_scheduled || w.wal->locked.writer_scheduled;
+    const bool started = w.wal->locked.background_scheduled || !cnk_wal_writer_is_idle(w.wal);
     pthread_mutex_unlock(&w.wal->mutex);
     ck_assert(!started);
     world_remove(&w);
@@ -1010,7 +1010,7 @@ static bool no_checkpoint(world *w) {
 
 static bool witnessed(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    bool done = w->wal->writer.witnessed_lsn >= w->wal->writer.rows_lsn;
+    bool done = !cnk_wal_writer_needs_witness(w->wal);
     pthread_mutex_unlock(&w->wal->mutex);
     return done;
 }
@@ -1392,7 +1392,7 @@ static bool is_full_or_sealed(world *w) { return atomic_load(&w->wal->full) || a
 
 static bool is_durable_or_waits(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    const bool waits = w->wal->locked.waiting_for_spare;
+    const bool waits = cnk_wal_writer_wanted_bytes(w->wal) > 0;
     pthread_mutex_unlock(&w->wal->mutex);
     return waits || cnk_wal_port_durable(w->port) == cnk_wal_port_appended(w->port);
 }
@@ -1749,18 +1749,17 @@ static const chronik_io *by_hand_wrap(const chronik_io *io) {
     by_hand.ops.now_ns = by_hand_now;
     by_hand.io.jobs_ops = &by_hand.ops;
     by_hand.off = false;
-    by_hand.now_ns = io->jobs_ops->now_ns(io->jobs); /* near that of the loop, which looks after ages */
+    /* The timer goes by the real clock. It asks for no witness of a commit that lies an hour ahead. */
+    by_hand.now_ns = io->jobs_ops->now_ns(io->jobs) + UINT64_C(3600000000000);
     return &by_hand.io;
 }
 
 /* Until the writer wants to wait, and how long, or is done: CHRONIK_JOB_DONE. */
 static int64_t writer_run(world *w) {
     int64_t wait = 0;
-    pthread_mutex_lock(&w->wal->mutex);
-    w->wal->locked.witness_wanted = false; /* The loop's timer goes by the real clock, so it may have asked for one. */
-    pthread_mutex_unlock(&w->wal->mutex);
+    chronik_job *job = cnk_wal_writer_job(w->wal);
     cnk_wal_kick(w->port);
-    while (wait == 0) wait = w->wal->writer.job.step(&w->wal->writer.job);
+    while (wait == 0) wait = job->step(job);
     return wait;
 }
 
@@ -1780,14 +1779,15 @@ static bool written(world *w) {
 static void thirty_rows(world *w) {
     append_many(w, 30, 100);
     spin(w, written);
-    ck_assert_uint_ge(w->wal->writer.commit_rows_before, 30);
-    ck_assert_uint_le(w->wal->writer.commit_rows_before, 31);
+    ck_assert_uint_ge(w->wal->last_commit.rows, 30);
+    ck_assert_uint_le(w->wal->last_commit.rows, 31);
 }
 
 static void by_hand_end(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
     by_hand.off = true;
-    if (w->wal->locked.writer_scheduled) w->io->jobs_ops->submit(w->io->jobs, CHRONIK_LANE_WAL, &w->wal->writer.job);
+    if (!cnk_wal_writer_is_idle(w->wal))
+        w->io->jobs_ops->submit(w->io->jobs, CHRONIK_LANE_WAL, cnk_wal_writer_job(w->wal));
     pthread_mutex_unlock(&w->wal->mutex);
 }
 
@@ -1799,7 +1799,7 @@ START_TEST(test_small_writers_share_a_sync) {
     stream_new(&w, 1);
 
     thirty_rows(&w);
-    by_hand.now_ns = w.wal->writer.last_sync_ns + 10000;
+    by_hand.now_ns = w.wal->last_commit.sync_begun_ns + 10000;
     append_many(&w, 2, 100);
     ck_assert_int_eq(writer_run(&w), 490000);
     append_many(&w, 20, 100); /* many, and small all the same */
@@ -1807,26 +1807,26 @@ START_TEST(test_small_writers_share_a_sync) {
     ck_assert_int_eq(writer_run(&w), CHRONIK_JOB_DONE);
 
     thirty_rows(&w);
-    by_hand.now_ns = w.wal->writer.last_sync_ns + 10000;
+    by_hand.now_ns = w.wal->last_commit.sync_begun_ns + 10000;
     append_many(&w, 300, 200); /* many that are not little together */
     ck_assert_int_eq(writer_run(&w), CHRONIK_JOB_DONE);
 
     thirty_rows(&w);
-    by_hand.now_ns = w.wal->writer.last_sync_ns + 10000;
+    by_hand.now_ns = w.wal->last_commit.sync_begun_ns + 10000;
     append_many(&w, 2, 4000); /* not small */
     ck_assert_int_eq(writer_run(&w), CHRONIK_JOB_DONE);
-    ck_assert_uint_eq(w.wal->writer.commit_rows_before, 2);
+    ck_assert_uint_eq(w.wal->last_commit.rows, 2);
 
     thirty_rows(&w);
-    by_hand.now_ns = w.wal->writer.last_sync_ns + 10000;
+    by_hand.now_ns = w.wal->last_commit.sync_begun_ns + 10000;
     append_many(&w, 1, 100); /* not many, nor what follows */
     ck_assert_int_eq(writer_run(&w), CHRONIK_JOB_DONE);
     append_many(&w, 30, 100);
     ck_assert_int_eq(writer_run(&w), CHRONIK_JOB_DONE);
 
-    w.wal->writer.commit_rows_before = 1;
+    w.wal->last_commit.rows = 1;
     append_many(&w, 1, 100); /* a lone request */
-    by_hand.now_ns = w.wal->writer.last_sync_ns + 10000;
+    by_hand.now_ns = w.wal->last_commit.sync_begun_ns + 10000;
     ck_assert_int_eq(writer_run(&w), CHRONIK_JOB_DONE);
 
     by_hand_end(&w);

@@ -54,8 +54,10 @@ static int sync_quickly(void *self, chronik_file *file, chronik_error *err) {
     return 0;
 }
 
+static int64_t (*writer_step)(chronik_job *job);
+
 static int64_t count_delays(chronik_job *job) {
-    const int64_t delay_ns = cnk_wal_writer_step(job);
+    const int64_t delay_ns = writer_step(job);
     t.sums.delays += delay_ns > 0;
     return delay_ns;
 }
@@ -109,7 +111,8 @@ static outcome run(load l, bool paces) {
     options.never_fills = true;
     options.is_emptied = paces;
     ck_assert_int_eq(cnk_wal_open(&io, &options, NULL, NULL, NULL, &wal), 0);
-    wal->writer.job.step = count_delays;
+    writer_step = cnk_wal_writer_job(wal)->step;
+    cnk_wal_writer_job(wal)->step = count_delays;
     ck_assert_int_eq(cnk_wal_port_open(wal, sim_world_loop(t.world, 0), &events, &t, &t.port), 0);
     ck_assert_int_eq(cnk_wal_stream_new(t.port, 1, NULL, &t.stream), 0);
 

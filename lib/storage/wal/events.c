@@ -69,14 +69,10 @@ static void tell_drained(cnk_wal_port *port) {
     bool busy = cnk_wal_port_peek(port, &len, &rows) || port->locked.blocks_in_flight > 0;
     pthread_mutex_unlock(&port->mutex);
     pthread_mutex_lock(&wal->mutex);
-    bool stuck = atomic_load(&wal->fenced) || wal->locked.waiting_for_spare || wal->locked.commit_given_up;
-    if (!wal->locked.writer_scheduled && !stuck && (busy || wal->writer.witnessed_lsn < wal->writer.rows_lsn)) {
-        wal->locked.witness_wanted = true;
-        cnk_wal_writer_wake(wal);
-        busy = true;
-    }
+    bool stuck = atomic_load(&wal->fenced) || cnk_wal_writer_wanted_bytes(wal) > 0 || wal->locked.commit_given_up;
+    if (!stuck) cnk_wal_writer_drain(wal, busy);
     cnk_wal_used_advance(wal, 0);
-    busy = (!stuck && (busy || wal->locked.checkpoint_running)) || wal->locked.writer_scheduled ||
+    busy = (!stuck && (busy || wal->locked.checkpoint_running)) || !cnk_wal_writer_is_idle(wal) ||
            wal->locked.background_scheduled || has_mail(port);
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
     port->is_drained = !busy;
@@ -193,7 +189,7 @@ static void timer_arm(cnk_wal_port *port) {
         at = least(at, retry);
     const uint64_t shrink_at = cnk_wal_shrink_due_ns(wal);
     at = least(at, shrink_at > now ? shrink_at : now + CNK_WAL_SHRINK_RETRY_MS * UINT64_C(1000000));
-    if (wal->writer.rows_lsn > wal->writer.witnessed_lsn) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
+    if (cnk_wal_writer_needs_witness(wal)) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
     uint64_t free_at = cnk_wal_checkpoint_due_ns(wal);
     if (free_at != UINT64_MAX) at = least(at, free_at > now ? free_at : now + 1);
     const uint64_t note_at = least(cnk_wal_synced_due_ns(port), cnk_wal_used_due_ns(wal));
@@ -218,13 +214,11 @@ static void timer_fire(void *arg) {
     uint64_t now = port->loop->ops->now_ns(port->loop->self);
     pthread_mutex_lock(&wal->mutex);
     wal->locked.timer_armed = false;
-    bool quiet = now - wal->locked.last_activity_ns >= CNK_WAL_WITNESS_MS * UINT64_C(1000000);
-    if (quiet && wal->writer.witnessed_lsn < wal->writer.rows_lsn) wal->locked.witness_wanted = true;
     bool old = now >= cnk_wal_files_old_ns(wal);
     /* Data has waited for room for a while, and what is in the open file may be what could make some. */
     bool last = atomic_load(&wal->starved) && cnk_wal_open_file_is_used_up(wal);
     if (old || last || cnk_wal_shrinks(wal, now)) cnk_wal_files_seal_early(wal);
-    if (wal->locked.witness_wanted) cnk_wal_writer_wake(wal);
+    cnk_wal_writer_witness_if_quiet(wal, now);
     const bool may_be_full = wal->options.keeps_headroom && atomic_load(&wal->starved);
     if (atomic_load(&wal->full) || wal->locked.spare_retry || may_be_full) cnk_wal_background_wake(wal);
     if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
@@ -336,11 +330,7 @@ void cnk_wal_port_close(cnk_wal_port *port) {
                     (wal->locked.ports_count - n - 1) * sizeof wal->locked.ports[0]);
             wal->locked.ports_count--;
         }
-    for (size_t n = 0; wal->locked.commit_held && n < wal->writer.commit_count; n++) {
-        if (!wal->writer.commit[n] || wal->writer.commit[n]->port != port) continue;
-        cnk_wal_block_free(wal->writer.commit[n]); /* it was never written in full, nor reported */
-        wal->writer.commit[n] = NULL;
-    }
+    cnk_wal_writer_forget(port);
     pthread_mutex_unlock(&wal->mutex);
     if (port->timer) port->loop->ops->timer_free(port->loop->self, port->timer);
     CNK_LIST_EACH (node, &port->streams) cnk_wal_stream_destroy(CNK_CONTAINER(node, cnk_wal_stream, link));

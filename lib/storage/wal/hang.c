@@ -16,8 +16,8 @@ bool cnk_wal_is_hung(const cnk_wal *wal) { return atomic_load(&wal->hung) && !at
 
 /* A disk that refuses a write or a file has answered. */
 static bool waits_for_disk(const cnk_wal *wal) {
-    if (wal->locked.writer_scheduled) return !wal->locked.commit_held;
-    return wal->locked.waiting_for_spare && !wal->locked.spare_retry && !atomic_load(&wal->full);
+    if (!cnk_wal_writer_is_idle(wal)) return !wal->locked.commit_held;
+    return cnk_wal_writer_wanted_bytes(wal) > 0 && !wal->locked.spare_retry && !atomic_load(&wal->full);
 }
 
 bool cnk_wal_waits_for_disk(cnk_wal *wal) {

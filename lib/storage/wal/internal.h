@@ -20,6 +20,7 @@
 #include "storage/wal/pace.h"
 #include "storage/wal/sharing.h"
 #include "storage/wal/wal.h"
+#include "storage/wal/writer.h"
 
 enum {
     CNK_WAL_SLAB_BYTES = 2 << 20,
@@ -333,6 +334,14 @@ struct cnk_wal {
 
     /* The state machines. Only the source file of each defines its struct. */
     cnk_wal_files *files;
+    cnk_wal_writer *writer;
+
+    /* [writer] what decides whether the next commit lingers */
+    cnk_wal_sharing sharing;
+    struct {
+        size_t rows;
+        uint64_t sync_begun_ns;
+    } last_commit;
 
     /* any thread */
     _Atomic bool full, fenced, shutdown, hung;
@@ -346,7 +355,6 @@ struct cnk_wal {
     _Atomic uint64_t oversize; /* `full` only means that an entry needs a file of this size, which is too large; or 0 */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
     cnk_wal_pace pace;
-    cnk_wal_sharing sharing; /* [writer] */
     cnk_latency sync_latency;
     cnk_sizes sync_rows, sync_bytes;
     cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints;
@@ -366,15 +374,10 @@ struct cnk_wal {
         cnk_map used_ids;
         size_t recovered_left; /* no port has them yet */
 
-        bool writer_scheduled, waiting_for_spare, witness_wanted;
-        uint64_t waiting_bytes; /* the size of file that the writer waits for */
-        bool commit_held;       /* the file system had no space for it: it is written again */
-        bool commit_given_up;   /* the log is being closed, and there still is none: nobody writes any more */
-        bool tight;             /* that has happened, and no file could be prepared since: no data is accepted */
-        uint64_t last_activity_ns;
+        bool commit_held;              /* the file system had no space for it: it is written again */
+        bool commit_given_up;          /* the log is being closed, and there still is none: nobody writes any more */
+        bool tight;                    /* that has happened, and no file could be prepared since: no data is accepted */
         uint64_t commit_bytes_average; /* of the last ones */
-        bool filled_asked;             /* the background job has been woken for a file that is filled */
-        bool ahead;                    /* a quarter of the open file is used, and the background job knows */
         bool timer_armed;
         uint64_t timer_at_ns; /* when it fires, while it is armed */
         bool watch_sleeps;    /* hang.c has no look ahead, so the next kick sets the timer */
@@ -412,26 +415,6 @@ struct cnk_wal {
         uint64_t slow_looks, slow_ended_ns; /* the length of the last hang, and its end */
         bool is_reported;
     } hang;
-
-    struct { /* the writer job; what others read with the mutex it changes with the mutex */
-        chronik_job job;
-        enum { WRITER_GATHER, WRITER_WRITE, WRITER_SYNC, WRITER_DONE } state;
-        uint64_t witnessed_lsn;                        /* the newest lsn that a durable watermark names */
-        uint64_t rows_lsn;                             /* the newest block that has rows */
-        uint64_t prev_uid, prev_number, prev_last_lsn; /* of the file before the open one */
-        uint32_t prev_crc;                             /* of the last block */
-        uint32_t header_prev_crc;                      /* what the open file's header repeats */
-        size_t first_port;                             /* whose blocks go first, in turn */
-        cnk_wal_block *commit[CNK_WAL_COMMIT_BLOCKS_MAX];
-        size_t commit_count;
-        size_t commit_rows, commit_rows_before;
-        uint64_t commit_bytes;
-        bool commit_witness, commit_header;
-        bool counts_names; /* the disk tells a deleted file from one that has a name */
-        unsigned write_tries;
-        uint64_t last_sync_ns;
-        uint8_t *witness_block, *header_block; /* one aligned page each */
-    } writer;
 
     struct { /* the background job; the first port reads of the checkpoint what it is to append */
         chronik_job job;
@@ -502,8 +485,9 @@ void cnk_wal_recovered_done(cnk_wal *wal);
 /* wake.c: any thread, wal->mutex held */
 void cnk_wal_port_post_wake(cnk_wal_port *port);
 void cnk_wal_ports_wake(cnk_wal *wal);
-void cnk_wal_writer_wake(cnk_wal *wal);
 void cnk_wal_background_wake(cnk_wal *wal);
+void cnk_wal_watch_wake(cnk_wal_port *port); /* a commit begins, and may hang */
+bool cnk_wal_is_drained(const cnk_wal *wal);
 
 /* pace.c */
 void cnk_wal_pace_init(cnk_wal *wal);
@@ -546,6 +530,8 @@ bool cnk_wal_port_peek(const cnk_wal_port *port, size_t *ret_len, size_t *ret_ro
 int cnk_wal_port_append_row(cnk_wal_port *port, cnk_wal_stream *stream, cnk_wal_row *row,
                             const cnk_wal_payload *payload, const cnk_wal_release *releases, size_t releases_count,
                             uint32_t *ret_slab_seq, uint32_t *ret_slab_pos);
+void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows,
+                     uint64_t *ret_bytes); /* [mutex] not taken by the writer yet */
 /* The first block that a port has not been told of yet: entries from there on are not counted as live in their file. With
  * wal->mutex held. cuts: a port has cut entries off, and not been told that this is durable. */
 uint64_t cnk_wal_first_untold(const cnk_wal *wal, bool *ret_cuts);
@@ -569,10 +555,6 @@ void cnk_wal_walk_leave(cnk_wal_port *port, const cnk_wal_stream *s);   /* the s
 /* stream.c */
 cnk_wal_stream *cnk_wal_stream_make(cnk_wal *wal, uint64_t id);
 void cnk_wal_stream_destroy(cnk_wal_stream *s);
-
-/* writer.c */
-int64_t cnk_wal_writer_step(chronik_job *job);
-void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows, uint64_t *ret_bytes); /* wal->mutex held: not taken yet */
 
 /* file.c */
 char *cnk_wal_path(const cnk_wal *wal, uint64_t number, const char *suffix);
@@ -618,7 +600,6 @@ uint64_t cnk_wal_entry_charge(const cnk_wal *wal, uint64_t len);
 bool cnk_wal_spent(cnk_wal *wal); /* data waits for room, and the budget has none for another file */
 int cnk_wal_first_file(cnk_wal *wal, chronik_error *err);
 uint64_t cnk_wal_spare_space(const cnk_wal *wal);  /* the free space that the next file for data needs */
-bool cnk_wal_writer_waits(const cnk_wal *wal);     /* what has been accepted has no file to go to */
 bool cnk_wal_spare_may_follow(const cnk_wal *wal); /* there is one, or one may be made */
 bool cnk_wal_spare_due(const cnk_wal *wal);
 void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */

@@ -5,16 +5,6 @@
  * recovery took from the disk. */
 #include "storage/wal/internal.h"
 
-/* Recovery takes a last file without room for its footer for one that was cut short. */
-static void check_open_file(const cnk_wal *wal) {
-    const cnk_wal_file *f = cnk_wal_files_open(wal);
-    if (!f) return;
-
-    CNK_ASSERT(f->used % CNK_WAL_ALIGN == 0);
-    CNK_ASSERT(f->used + wal->writer.commit_bytes + cnk_wal_file_room_needed(f, 0, 0) <= f->bytes - f->lent_bytes);
-    CNK_ASSERT(f->rows_count <= CNK_WAL_FILE_ROWS_MAX);
-}
-
 static void check_port(cnk_wal_port *port) {
     pthread_mutex_lock(&port->mutex);
     uint64_t pending = port->locked.open ? port->locked.open->payload_bytes : 0;
@@ -26,14 +16,6 @@ static void check_port(cnk_wal_port *port) {
     CNK_ASSERT(port->locked.blocks_in_flight > 0 || !port->locked.done.first);
     CNK_ASSERT(port->locked.done_posted || !port->locked.done.first);
     pthread_mutex_unlock(&port->mutex);
-}
-
-/* The writer has come to rest, so nothing that it could do may be left. */
-static void check_writer_rests(const cnk_wal *wal) {
-    CNK_ASSERT(cnk_wal_files_early_seal(wal) != SEAL_DUE);
-    CNK_ASSERT(!wal->locked.waiting_for_spare || cnk_wal_writer_waits(wal));
-    CNK_ASSERT(!wal->locked.witness_wanted || wal->locked.waiting_for_spare);
-    CNK_ASSERT(!wal->locked.commit_held);
 }
 
 /* The same for the background job. What recovery has left to do waits for the first port, or the first commit. */
@@ -53,11 +35,10 @@ static void check_background_rests(const cnk_wal *wal) {
 
 void cnk_wal_check(const cnk_wal *wal) {
     cnk_wal_files_check(wal);
-    check_open_file(wal);
+    cnk_wal_writer_check(wal);
     for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
 
     /* Pending work has a wake-up, unless the log has stopped working. */
     if (atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
-    if (!wal->locked.writer_scheduled) check_writer_rests(wal);
     if (!wal->locked.background_scheduled) check_background_rests(wal);
 }

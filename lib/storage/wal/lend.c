@@ -23,8 +23,8 @@ static uint64_t loan_of(const cnk_wal *wal, const cnk_wal_file *f) {
     size_t rows;
     uint64_t taken;
     cnk_wal_pending(wal, &rows, &taken);
-    taken += f->used + wal->writer.commit_bytes +
-             cnk_wal_file_room_needed(f, wal->writer.commit_count + rows, wal->writer.commit_rows + rows);
+    const cnk_wal_commit_size commit = cnk_wal_writer_commit_size(wal);
+    taken += f->used + commit.bytes + cnk_wal_file_room_needed(f, commit.blocks + rows, commit.rows + rows);
     if (f->lent_bytes > 0 || taken >= f->bytes) return 0;
     const uint64_t share = (f->bytes - taken) / (f->bytes < 2 * wal->reserve_bytes ? 4 : 2);
     return least(share, wal->reserve_bytes / 2) / CNK_WAL_ALIGN * CNK_WAL_ALIGN;

@@ -104,6 +104,19 @@ cnk_wal_block *cnk_wal_port_take(cnk_wal_port *port) {
     return b;
 }
 
+void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows, uint64_t *ret_bytes) {
+    *ret_rows = 0;
+    *ret_bytes = 0;
+    for (size_t n = 0; n < wal->locked.ports_count; n++) {
+        cnk_wal_port *port = wal->locked.ports[n];
+        pthread_mutex_lock(&port->mutex);
+        for (const cnk_wal_block *b = port->locked.sealed.first; b; b = b->next) *ret_rows += b->rows_count;
+        if (port->locked.open) *ret_rows += port->locked.open->rows_count;
+        *ret_bytes += port->locked.pending_bytes;
+        pthread_mutex_unlock(&port->mutex);
+    }
+}
+
 uint64_t cnk_wal_first_untold(const cnk_wal *wal, bool *ret_cuts) {
     uint64_t lsn = UINT64_MAX;
     *ret_cuts = false;

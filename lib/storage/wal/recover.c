@@ -471,6 +471,7 @@ static int cut_and_sync(recovery *rc, cnk_wal_file *f) {
 static int finish_files(recovery *rc) {
     cnk_wal *wal = rc->wal;
     const chronik_disk_ops *ops = wal->io->disk_ops;
+    cnk_wal_log_end end = {.crc = rc->crc, .rows_lsn = rc->rows_lsn, .witnessed_lsn = rc->proof_lsn};
     uint64_t last_valid = 0;
     int code = 0;
     for (size_t n = 0; n < rc->files_count; n++)
@@ -482,9 +483,9 @@ static int finish_files(recovery *rc) {
         x->file->footer_wanted = x->valid && wants_footer(x);
         if (x->valid && !wal->inspect) code = cut_and_sync(rc, x->file);
         if (x->valid) {
-            wal->writer.prev_uid = x->file->uid;
-            wal->writer.prev_number = x->file->number;
-            wal->writer.prev_last_lsn = x->file->last_lsn;
+            end.file_uid = x->file->uid;
+            end.file_number = x->file->number;
+            end.file_last_lsn = x->file->last_lsn;
             wal->locked.scanned |= x->file->footer_wanted;
         }
         x->file->found = !spare;
@@ -494,13 +495,9 @@ static int finish_files(recovery *rc) {
     }
     if (code == 0 && rc->files_count > 0 && !wal->inspect && !CNK_WAL_BUG(TAIL_NOT_SYNCED))
         code = ops->sync_dir(wal->io->disk, wal->dir, rc->err);
-    wal->writer.prev_crc = rc->crc;
     /* A checkpoint may name LSNs that were given to blocks which the crash took; they are not given again. */
-    uint64_t next = rc->lsn + 1 > rc->lsn_min ? rc->lsn + 1 : rc->lsn_min;
-    atomic_store(&wal->next_lsn, next);
-    atomic_store(&wal->durable_lsn, next - 1);
-    wal->writer.rows_lsn = rc->rows_lsn; /* what nothing proves yet gets a witness, in a new file */
-    wal->writer.witnessed_lsn = rc->proof_lsn;
+    end.next_lsn = rc->lsn + 1 > rc->lsn_min ? rc->lsn + 1 : rc->lsn_min;
+    cnk_wal_writer_resume(wal, &end);
     wal->background.checkpoint_number =
         rc->checkpoint_newest > rc->checkpoint_number ? rc->checkpoint_newest : rc->checkpoint_number;
     return code;

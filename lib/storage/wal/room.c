@@ -21,6 +21,7 @@ static bool shares_are_scaled(const cnk_wal *wal, const cnk_wal_file *last) {
 /* The room in the open file and the spares. A block that does not fit leaves the end of a file unused. Nothing follows the last
  * file, so if that is small, `last_waste` only covers the padding of blocks. The last file's loan is a part of the reserve. */
 static int64_t room_in_files(const cnk_wal *wal, const cnk_wal_file *last, int64_t last_waste) {
+    const cnk_wal_commit_size commit = cnk_wal_writer_commit_size(wal);
     int64_t room = 0;
     CNK_WAL_FILES_EACH (f, wal) {
         if (f != cnk_wal_files_open(wal) && f->state != FILE_SPARE) continue;
@@ -29,8 +30,7 @@ static int64_t room_in_files(const cnk_wal *wal, const cnk_wal_file *last, int64
             continue;
         int64_t left = (int64_t)f->bytes - (f == last ? last_waste : (int64_t)(wal->block_bytes_max + f->lent_bytes));
         if (f == cnk_wal_files_open(wal))
-            left -= (int64_t)(f->used + wal->writer.commit_bytes +
-                              cnk_wal_file_room_needed(f, wal->writer.commit_count, wal->writer.commit_rows));
+            left -= (int64_t)(f->used + commit.bytes + cnk_wal_file_room_needed(f, commit.blocks, commit.rows));
         else
             left -= 4 * CNK_WAL_ALIGN;
         room += left > 0 ? left : 0;
@@ -45,7 +45,7 @@ static void headroom_update(cnk_wal *wal, const cnk_wal_file *last, int64_t room
     if (all > 0 && last->bytes < 2 * wal->reserve_bytes && !shares_are_scaled(wal, last)) {
         const int64_t before = (int64_t)last->used_before_full;
         all = ((int64_t)last->bytes - before) / 2;
-        const int64_t of_half = all + before - (int64_t)(last->used + wal->writer.commit_bytes) - pending;
+        const int64_t of_half = all + before - (int64_t)(last->used + cnk_wal_writer_commit_size(wal).bytes) - pending;
         if (of_half > left) left = of_half;
     }
     if (room > 0 && !atomic_load(&wal->full)) atomic_store(&wal->headroom_short, false);
@@ -57,7 +57,7 @@ static void headroom_update(cnk_wal *wal, const cnk_wal_file *last, int64_t room
 /* Data that was accepted before the disk was full takes nothing of the headroom, even if it is written afterwards. */
 static void note_used_before_full(cnk_wal *wal, bool scaled, uint64_t pending) {
     cnk_wal_file *open = cnk_wal_files_open(wal);
-    const uint64_t accepted = open->used + wal->writer.commit_bytes + pending;
+    const uint64_t accepted = open->used + cnk_wal_writer_commit_size(wal).bytes + pending;
     if (scaled)
         open->used_before_full = 0;
     else if (open->used_before_full == 0 && atomic_load(&wal->full))

@@ -41,17 +41,13 @@ static bool filled_missing(const cnk_wal *wal) {
     return cnk_wal_filled_wanted(wal) && !cnk_wal_files_spare(wal, 0, true);
 }
 
-bool cnk_wal_writer_waits(const cnk_wal *wal) {
-    return wal->locked.waiting_for_spare && !spare_there(wal, wal->locked.waiting_bytes);
-}
-
 /* The size of the next spare. It holds the block that the writer waits for. Beyond the budget, refused data does not count. */
 static uint64_t spare_bytes(const cnk_wal *wal) {
     const uint64_t bytes = cnk_wal_size_next(wal);
     uint64_t need = bytes < wal->locked.need_bytes ? wal->locked.need_bytes : bytes;
     if (cnk_wal_writer_waits(wal) &&
-        (need < wal->locked.waiting_bytes || cnk_wal_files_bytes(wal) + need > wal->options.budget_bytes))
-        need = bytes < wal->locked.waiting_bytes ? wal->locked.waiting_bytes : bytes;
+        (need < cnk_wal_writer_wanted_bytes(wal) || cnk_wal_files_bytes(wal) + need > wal->options.budget_bytes))
+        need = bytes < cnk_wal_writer_wanted_bytes(wal) ? cnk_wal_writer_wanted_bytes(wal) : bytes;
     return cnk_wal_align_up(need);
 }
 
@@ -83,7 +79,7 @@ static bool ahead_wanted(const cnk_wal *wal) {
 
 static bool spare_wanted(const cnk_wal *wal) {
     if (atomic_load(&wal->fenced) || wal->locked.commit_held) return false;
-    if (atomic_load(&wal->shutdown) && !wal->locked.waiting_for_spare) return false;
+    if (atomic_load(&wal->shutdown) && cnk_wal_writer_wanted_bytes(wal) == 0) return false;
     if (cnk_wal_writer_waits(wal)) return true;
     if (atomic_load(&wal->full) && cnk_wal_files_count(wal, FILE_SPARE) == 0) return true; /* whether it is over */
     if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
@@ -115,7 +111,8 @@ static void refused_yields(cnk_wal *wal) {
 
 /* Where a filled one is wanted, and there are as many as there may be, the last goes. */
 static void unwritten_yields(cnk_wal *wal) {
-    if (wal->locked.waiting_for_spare || cnk_wal_files_count(wal, FILE_SPARE) < CNK_WAL_SPARES || !filled_missing(wal))
+    if (cnk_wal_writer_wanted_bytes(wal) > 0 || cnk_wal_files_count(wal, FILE_SPARE) < CNK_WAL_SPARES ||
+        !filled_missing(wal))
         return;
     cnk_wal_file_turn(cnk_wal_files_newest(wal), FILE_DISCARDED);
 }
@@ -339,7 +336,7 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
         atomic_store(&wal->full, !is_for_data);
         if (!is_for_data) cnk_wal_ports_wake(wal);
         if (is_reduced && wal->background.spare.is_relief && cnk_wal_files_open(wal)) cnk_wal_files_seal_early(wal);
-        if (wal->locked.waiting_for_spare || cnk_wal_files_early_seal(wal) != SEAL_UNWANTED) cnk_wal_writer_wake(wal);
+        cnk_wal_writer_spare_ready(wal);
     } else if (code) {
         /* Memory that is short says nothing of the disk: whoever waits for room waits on. */
         wal->locked.spare_retry = code == CHRONIK_ENOMEM;
@@ -355,7 +352,7 @@ int64_t cnk_wal_spare_pause(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     const cnk_wal_file *f = cnk_wal_files_open(wal);
     const bool fills = wal->background.spare.state == SPARE_FILL;
-    const bool has_time = fills && !wal->locked.waiting_for_spare && wal->locked.need_bytes == 0 &&
+    const bool has_time = fills && cnk_wal_writer_wanted_bytes(wal) == 0 && wal->locked.need_bytes == 0 &&
                           !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f && f->used < f->bytes / 4 * 3 &&
                           f->rows_count < CNK_WAL_FILE_ROWS_MAX / 4 * 3;
     const bool calm = has_time && f->used * 2 < f->bytes && f->rows_count * 2 < CNK_WAL_FILE_ROWS_MAX;
@@ -386,7 +383,7 @@ static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_byt
     prep_abandon(wal);
     if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0) return CHRONIK_ENOSPC;
     pthread_mutex_lock(&wal->mutex);
-    uint64_t floor = cnk_wal_writer_waits(wal) ? wal->locked.waiting_bytes : cnk_wal_size_floor(wal);
+    uint64_t floor = cnk_wal_writer_waits(wal) ? cnk_wal_writer_wanted_bytes(wal) : cnk_wal_size_floor(wal);
     if (floor < CNK_WAL_LEAST_FILE_BYTES) floor = CNK_WAL_LEAST_FILE_BYTES;
     uint64_t bytes = cnk_wal_size_reduced(wal, wanted_bytes, space.usable_bytes, floor);
     wal->background.spare.is_relief = bytes == 0;
@@ -398,7 +395,7 @@ static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_byt
 /* The limit on the size of files may have been lowered since the start, or be the file system's. */
 static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
     pthread_mutex_lock(&wal->mutex);
-    uint64_t floor = cnk_wal_writer_waits(wal) ? wal->locked.waiting_bytes : wal->locked.need_bytes;
+    uint64_t floor = cnk_wal_writer_waits(wal) ? cnk_wal_writer_wanted_bytes(wal) : wal->locked.need_bytes;
     pthread_mutex_unlock(&wal->mutex);
     floor = cnk_wal_align_up(floor > CNK_WAL_LAST_RESORT_BYTES ? floor : CNK_WAL_LAST_RESORT_BYTES);
 
@@ -551,8 +548,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
         wal->locked.spare_failure.code = 0;
         atomic_store(&wal->oversize, 0);
         if (!wal->locked.tight) atomic_store(&wal->full, false);
-        if (added && (wal->locked.waiting_for_spare || cnk_wal_files_early_seal(wal) != SEAL_UNWANTED))
-            cnk_wal_writer_wake(wal);
+        if (added) cnk_wal_writer_spare_ready(wal);
         cnk_wal_room_update(wal);
         pthread_mutex_unlock(&wal->mutex);
         if (added) return;

@@ -23,7 +23,7 @@ static cnk_small_file file_of(const cnk_wal *wal) { return cnk_small_file_of(wal
 
 uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port) {
     const cnk_wal *wal = port->wal;
-    const bool news = wal->writer.rows_lsn > port->synced.lsn || wal->locked.commits_moved;
+    const bool news = cnk_wal_writer_rows_lsn(wal) > port->synced.lsn || wal->locked.commits_moved;
     return wal->options.marks_torn && news && wal->locked.draft_ports == 0 ? port->synced.not_before_ns : UINT64_MAX;
 }
 
@@ -58,7 +58,7 @@ static void finish(cnk_wal *wal) {
         return;
     }
     cnk_store_le32(w.data + 4, (uint32_t)((w.len - HEAD_BYTES) / STREAM_BYTES));
-    cnk_store_le64(w.data + 8, wal->writer.rows_lsn);
+    cnk_store_le64(w.data + 8, cnk_wal_writer_rows_lsn(wal));
     cnk_writer_free(&wal->locked.note);
     wal->locked.note = w;
     cnk_wal_background_wake(wal);
@@ -88,7 +88,7 @@ void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns) {
     const bool due = cnk_wal_synced_due_ns(port) <= now_ns && !atomic_load(&wal->shutdown);
     if (due) {
         port->synced.not_before_ns = now_ns + CNK_WAL_NOTE_MS * UINT64_C(1000000);
-        port->synced.lsn = wal->writer.rows_lsn;
+        port->synced.lsn = cnk_wal_writer_rows_lsn(wal);
         wal->locked.commits_moved = false;
         wal->locked.draft_ports = wal->locked.ports_count;
         cnk_writer_growing(&wal->locked.draft, NOTE_BYTES_MAX);

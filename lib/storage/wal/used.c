@@ -16,7 +16,7 @@ void cnk_wal_used_note(cnk_wal *wal, uint64_t lsn) {
 }
 
 uint64_t cnk_wal_used_due_ns(const cnk_wal *wal) {
-    const bool is_behind = wal->marks_used && wal->locked.used_lsn < wal->writer.rows_lsn;
+    const bool is_behind = wal->marks_used && wal->locked.used_lsn < cnk_wal_writer_rows_lsn(wal);
     return is_behind && !atomic_load(&wal->fenced) ? wal->locked.used_not_before_ns : UINT64_MAX;
 }
 
@@ -25,7 +25,7 @@ void cnk_wal_used_advance(cnk_wal *wal, uint64_t now_ns) {
     if (due_ns == UINT64_MAX || (due_ns > now_ns && !atomic_load(&wal->shutdown))) return;
 
     wal->locked.used_not_before_ns = now_ns + CNK_WAL_NOTE_MS * UINT64_C(1000000);
-    cnk_wal_used_note(wal, wal->writer.rows_lsn);
+    cnk_wal_used_note(wal, cnk_wal_writer_rows_lsn(wal));
 }
 
 /* Returns the number of another process's mark, or 0. A mark that is only gone has been deleted, which does no harm. */

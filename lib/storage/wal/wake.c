@@ -1,6 +1,5 @@
 /* Wakes the writer, the background job and the ports. Fences the log, and wakes the ports and the writer to learn of
  * it. */
-#include "platform/io/event.h"
 #include "storage/wal/internal.h"
 
 void cnk_wal_port_post_wake(cnk_wal_port *port) {
@@ -15,28 +14,19 @@ void cnk_wal_ports_wake(cnk_wal *wal) {
 
 /* Once every port has drained, the owner may free the log at any moment. So no job may start, although a reader may still give
  * a pinned file back. The next start frees that file. */
-static bool is_drained(const cnk_wal *wal) {
+bool cnk_wal_is_drained(const cnk_wal *wal) {
     if (!atomic_load(&wal->shutdown)) return false;
     for (size_t n = 0; n < wal->locked.ports_count; n++)
         if (!wal->locked.ports[n]->is_drained) return false;
     return true;
 }
 
-/* Returns true if the caller has to submit the writer's job. */
-static bool schedule_writer(cnk_wal *wal) {
-    if (wal->locked.writer_scheduled || is_drained(wal)) return false;
-    wal->locked.writer_scheduled = true;
-    return true;
-}
-
-void cnk_wal_writer_wake(cnk_wal *wal) {
-    if (schedule_writer(wal)) wal->io->jobs_ops->submit(wal->io->jobs, CHRONIK_LANE_WAL, &wal->writer.job);
-}
-
 /* The first commit after a rest may hang, so the timer has to run. The first port sets it without a message, because a message
  * would keep its loop from running the commit. wal->mutex held. */
-static void wake_watch(cnk_wal_port *port) {
+void cnk_wal_watch_wake(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
+    if (!wal->locked.watch_sleeps) return;
+
     wal->locked.watch_sleeps = false;
     if (!port->timer) {
         if (!atomic_load(&wal->shutdown)) cnk_wal_port_post_wake(wal->locked.ports[0]);
@@ -49,18 +39,8 @@ static void wake_watch(cnk_wal_port *port) {
     port->loop->ops->timer_set(port->loop->self, port->timer, at_ns);
 }
 
-/* The writer's first step takes the mutex, so it is submitted after the unlock. No port drains while it is scheduled. */
-void cnk_wal_kick(cnk_wal_port *port) {
-    cnk_wal *wal = port->wal;
-    pthread_mutex_lock(&wal->mutex);
-    const bool scheduled = schedule_writer(wal);
-    if (wal->locked.watch_sleeps) wake_watch(port);
-    pthread_mutex_unlock(&wal->mutex);
-    if (scheduled) cnk_event_loop_submit(port->loop, wal->io, &wal->writer.job);
-}
-
 void cnk_wal_background_wake(cnk_wal *wal) {
-    if (wal->locked.background_scheduled || atomic_load(&wal->fenced) || is_drained(wal)) return;
+    if (wal->locked.background_scheduled || atomic_load(&wal->fenced) || cnk_wal_is_drained(wal)) return;
     wal->locked.background_scheduled = true;
     wal->io->jobs_ops->submit(wal->io->jobs, CHRONIK_LANE_BACKGROUND, &wal->background.job);
 }

@@ -1,7 +1,6 @@
 /* Opens and closes the log; statistics. */
 #include <stdio.h>
 
-#include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
@@ -56,24 +55,15 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
     wal->usual_bytes = least(options->file_bytes, CNK_WAL_USUAL_FILE_BYTES);
     wal->block_bytes_max = least(cnk_wal_align_up(options->file_bytes / 8), CNK_WAL_SLAB_BYTES);
     atomic_store(&wal->next_lsn, 1);
-    wal->writer.job.step = cnk_wal_writer_step;
     wal->background.job.step = cnk_wal_background_step;
 
     wal->dir = cnk_strdup(options->dir);
     wal->files = cnk_wal_files_new();
-    wal->writer.witness_block = cnk_pages_alloc(CNK_WAL_ALIGN);
-    wal->writer.header_block = cnk_pages_alloc(CNK_WAL_ALIGN);
-    if (wal->dir && wal->files && wal->writer.witness_block && wal->writer.header_block) return wal;
+    wal->writer = cnk_wal_writer_new(wal);
+    if (wal->dir && wal->files && wal->writer) return wal;
 
     cnk_wal_free(wal);
     return NULL;
-}
-
-/* Some file systems report no link count, or 0 for every file. */
-static bool counts_names(const cnk_wal *wal) {
-    const cnk_wal_file *last = NULL;
-    CNK_WAL_FILES_EACH (f, wal) last = f;
-    return !last || !last->handle || cnk_disk_names(wal->io->disk_ops, wal->io->disk, last->handle) > 0;
 }
 
 int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
@@ -100,7 +90,7 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
         return code;
     }
 
-    wal->writer.counts_names = counts_names(wal);
+    cnk_wal_writer_probe_names(wal);
     wal->locked.data_bytes_max =
         cnk_wal_files_bytes(wal); /* the file of this start is for use, whatever earlier ones have left */
     if (wal->locked.data_bytes_max < options->budget_bytes) wal->locked.data_bytes_max = options->budget_bytes;
@@ -126,8 +116,7 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_writer_free(&wal->locked.draft);
     cnk_free(wal->locked.checkpoint_candidates);
     cnk_map_free(&wal->locked.used_ids);
-    cnk_pages_free(wal->writer.witness_block, CNK_WAL_ALIGN);
-    cnk_pages_free(wal->writer.header_block, CNK_WAL_ALIGN);
+    cnk_wal_writer_free(wal->writer);
     cnk_free(wal->dir);
     pthread_mutex_destroy(&wal->pace.mutex);
     pthread_mutex_destroy(&wal->mutex);
