@@ -58,11 +58,9 @@ static void watch_cut(sim_filler *filler, const cnk_wal_file *open) {
 }
 
 static void watch_relief(sim_filler *filler, const cnk_wal_file *open) {
-    const cnk_wal *wal = filler->wal;
-    const cnk_wal_file *made = wal->background.spare.file;
-    const bool is_relief = wal->background.spare.state == SPARE_FILL && wal->background.spare.is_reduced &&
-                           wal->background.spare.is_relief;
-    if (made && is_relief && made->number != filler->relief_number) {
+    cnk_wal_spare_kind kind;
+    const cnk_wal_file *made = cnk_wal_spare_under_way(filler->wal, &kind);
+    if (made && kind == SPARE_RELIEF && made->number != filler->relief_number) {
         filler->relief_number = made->number;
         aim_crash(filler);
     }

@@ -60,7 +60,7 @@ static void check(bool holds, const char *what) {
 
 static void on_call(void *arg, const char *line) {
     (void)arg;
-    check(!t.wal || !t.wal->background.spare.zeros, "a file is filled with zeros although commits are long");
+    check(!t.wal || !cnk_wal_spare_writes_zeros(t.wal), "a file is filled with zeros although commits are long");
     check(!strstr(line, "create wal/prepare") || t.appended < 10 * FILE_BYTES / ENTRY_BYTES,
           "a freed file is not used again");
 }

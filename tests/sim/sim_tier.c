@@ -702,7 +702,9 @@ static void work_on_full_disk(sim *t) {
     if (sim_seed_has_ballast(t->seed)) work_until_ballast(t);
     sim_filler_fill(&t->filler);
     if (chance(t, 1, 10)) sim_world_fail_next(t->world, SIM_TRUNCATE, ".wal", CHRONIK_EIO);
-    for (int n = 0; n < 30 && is_running(t) && !(cnk_wal_is_full(t->wal) && t->wal->starved); n++) work(t, 10);
+    for (int n = 0; n < 30 && is_running(t) && !(cnk_wal_is_full(t->wal) && cnk_wal_space_waiting_bytes(t->wal) > 0);
+         n++)
+        work(t, 10);
     for (uint64_t rounds = 1 + below(t, 2); rounds > 0 && is_running(t); rounds--) {
         if (chance(t, 1, 2)) commit_all(t);
         if (chance(t, 1, 2)) sim_filler_fill(&t->filler);

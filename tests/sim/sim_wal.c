@@ -264,7 +264,7 @@ static void on_durable(void *arg, cnk_wal_stream *s, uint64_t index) {
         cnk_wal_stream_commit_set(s, m->commit);
     }
 }
-/* One that an entry of PAYLOAD_MAX bytes asks for (port.c: want_room), or one as configured. */
+/* One that an entry of PAYLOAD_MAX bytes asks for (space.c: file_needed), or one as configured. */
 static uint64_t largest_file(const sim *t) {
     uint64_t entry =
         cnk_wal_align_up(2 * PAYLOAD_MAX + CNK_WAL_ROW_BYTES + t->wal->block_bytes_max + 8 * CNK_WAL_ALIGN) +
@@ -681,7 +681,7 @@ static void orderly_stop(sim *t) {
                       atomic_load(&t->wal->fenced), cnk_wal_writer_wanted_bytes(t->wal) > 0,
                       !cnk_wal_writer_is_idle(t->wal), t->wal->locked.background_scheduled,
                       t->wal->locked.checkpoint_running, (unsigned long long)cnk_wal_writer_rows_lsn(t->wal),
-                      cnk_wal_writer_needs_witness(t->wal), atomic_load(&t->wal->full));
+                      cnk_wal_writer_needs_witness(t->wal), cnk_wal_is_full(t->wal));
     }
 }
 

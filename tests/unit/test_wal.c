@@ -1134,7 +1134,7 @@ static unsigned checkpoint(world *w) {
 static bool commit_held(world *w) {
     cnk_wal_kick(w->port);
     pthread_mutex_lock(&w->wal->mutex);
-    bool held = w->wal->locked.commit_held;
+    bool held = cnk_wal_space_state_of(w->wal) >= SPACE_HELD;
     pthread_mutex_unlock(&w->wal->mutex);
     return held;
 }
@@ -1146,7 +1146,7 @@ static bool spare_there(world *w) {
     return there;
 }
 
-static bool not_full(world *w) { return !atomic_load(&w->wal->full); }
+static bool not_full(world *w) { return !cnk_wal_is_full(w->wal); }
 
 /* A world in which a commit waits for space: entries 6 to 8 of stream 1. It goes into the open file (0), or is the first of
  * the next (1). */
@@ -1239,12 +1239,12 @@ START_TEST(test_a_file_is_prepared_after_a_full_disk) {
     seal(&w);
     append_one(&w, 1);
     atomic_store(&poor.no_room, true);
-    while (!atomic_load(&w.wal->full)) {
+    while (!cnk_wal_is_full(w.wal)) {
         if (append_sized(&w, 1, 1000) == 0) wait_durable(&w, 1, cnk_wal_stream_state(w.streams[1])->last_index);
         usleep(100);
     }
     cnk_wal_stream_release(w.streams[1], 1);
-    while (is_there(&w, first) || atomic_load(&w.wal->full)) {
+    while (is_there(&w, first) || cnk_wal_is_full(w.wal)) {
         (void)checkpoint(&w);
         usleep(100);
     }
@@ -1388,7 +1388,7 @@ static bool all_sealed(world *w) {
     return none;
 }
 
-static bool is_full_or_sealed(world *w) { return atomic_load(&w->wal->full) || all_sealed(w); }
+static bool is_full_or_sealed(world *w) { return cnk_wal_is_full(w->wal) || all_sealed(w); }
 
 static bool is_durable_or_waits(world *w) {
     pthread_mutex_lock(&w->wal->mutex);

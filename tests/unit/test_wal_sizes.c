@@ -103,9 +103,9 @@ START_TEST(the_large_files_of_a_burst_go_after_a_minute) {
     cnk_wal_file_resize(large, FILE_BYTES);
     ck_assert(!cnk_wal_shrinks(node_log, now_ns += 50000 * MILLISECOND));
     ck_assert(cnk_wal_shrinks(node_log, now_ns += 20000 * MILLISECOND));
-    atomic_store(&node_log->full, true);
+    cnk_wal_space_turn(node_log, SPACE_FILE_REFUSED);
     ck_assert(!cnk_wal_shrinks(node_log, now_ns));
-    atomic_store(&node_log->full, false);
+    cnk_wal_space_turn(node_log, SPACE_FOUND);
     commit(30, MIB, 1);
     ck_assert(!cnk_wal_shrinks(node_log, now_ns += 10000 * MILLISECOND));
 }

@@ -43,7 +43,7 @@ void cnk_tier_ballast_enable(cnk_tier *t) {
     close_file(t, open_file(t, CHRONIK_OPEN_READ));
 }
 
-/* If one stream has nearly all of a pack, the WAL lends the room for the rest (wal/lend.c). */
+/* If one stream has nearly all of a pack, the WAL lends the room for the rest (wal/space.c). */
 static bool is_shared(const tier_pack *p) {
     for (uint32_t i = 0; i < p->pack->section_count; i++)
         if (p->pack->sections[i].data_bytes > p->payload_bytes / 32 * 31) return false;

@@ -19,32 +19,23 @@ static void checkpoint_step(cnk_wal *wal) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
-/* A file is wanted sooner after a failure than it is tried again: the first port's timer sees to it. wal->mutex held. */
-static void retry_later(cnk_wal *wal) {
-    if (wal->locked.spare_retry || atomic_load(&wal->full) || wal->locked.ports_count == 0) return;
-    wal->locked.spare_retry = true;
-    cnk_wal_port_post_wake(wal->locked.ports[0]);
-}
-
 int64_t cnk_wal_background_step(chronik_job *job) {
     cnk_wal *wal = CNK_CONTAINER(job, cnk_wal, background.job);
     const int64_t cut_pause = cnk_wal_cut_step(wal);
     cnk_wal_space_step(wal);
-    cnk_wal_space_recheck(wal);
-    cnk_wal_lend_step(wal);
     pthread_mutex_lock(&wal->mutex);
-    bool filling = wal->background.spare.state == SPARE_FILL;
+    bool filling = cnk_wal_spare_under_way(wal, NULL) != NULL;
     cnk_wal_spares_yield(wal);
     cnk_wal_file *free_file = cnk_wal_files_next_free(wal), *footer = cnk_wal_footer_next(wal);
     bool checkpoint = wal->locked.checkpoint_write;
-    bool wait = cnk_wal_now_ns(wal) < wal->background.spare.retry_at_ns;
-    if (!wait) cnk_wal_oversize_forget(wal);
+    bool wait = cnk_wal_now_ns(wal) < cnk_wal_spare_not_before_ns(wal);
+    if (!wait) cnk_wal_space_forget_oversize(wal);
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
     bool mark = wal->locked.mark, mark_due = wal->locked.mark_due;
     wal->locked.mark_due = false;
     const bool note = wal->locked.note.len > 0, used = wal->locked.used_due, drop = cnk_wal_reuse_drop_is_due(wal);
     bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark_due && !note && !used && !drop;
-    if (rest && wal->background.cut.count > 0) {
+    if (rest && cnk_wal_cut_is_pending(wal)) {
         pthread_mutex_unlock(&wal->mutex);
         return cut_pause;
     }
@@ -52,7 +43,7 @@ int64_t cnk_wal_background_step(chronik_job *job) {
         rest = true;
         wal->locked.background_scheduled = false;
         wal->locked.checkpoint_running &= !atomic_load(&wal->fenced);
-        if (wanted && !prepare) retry_later(wal);
+        if (wanted && !prepare) cnk_wal_spare_retry_later(wal);
         if (atomic_load(&wal->shutdown) || atomic_load(&wal->fenced)) cnk_wal_ports_wake(wal);
     }
     CNK_INVARIANTS(cnk_wal_check(wal));

@@ -93,7 +93,7 @@ bool cnk_wal_is_freeing(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     const bool is_freeing = wal->locked.checkpoint_running || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX;
     pthread_mutex_unlock(&wal->mutex);
-    return is_freeing && !atomic_load(&wal->full) && !atomic_load(&wal->fenced);
+    return is_freeing && !cnk_wal_is_full(wal) && !atomic_load(&wal->fenced);
 }
 
 void cnk_wal_checkpoint_if_due(cnk_wal *wal) {
@@ -245,7 +245,7 @@ void cnk_wal_checkpoint_durable(cnk_wal *wal) {
     }
     wal->locked.checkpoint_candidates_count = 0;
     wal->locked.checkpoint_running = false;
-    if (!atomic_load(&wal->full)) atomic_store(&wal->has_deleted, false);
+    cnk_wal_space_checkpoint_durable(wal);
     bool again = wal->locked.checkpoint_again && wal->locked.ports_count > 0;
     wal->locked.checkpoint_again = false;
     cnk_wal_background_wake(wal);

@@ -35,16 +35,10 @@ static void tell_writable(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     if (atomic_load(&wal->fenced)) return;
     if (!port->blocked) {
-        if (atomic_load(&wal->full))
-            port->events.writable(port->arg); /* a commit may wait for space, and nobody else */
+        if (cnk_wal_is_full(wal)) port->events.writable(port->arg); /* a commit may wait for space, and nobody else */
         return;
     }
-    pthread_mutex_lock(&wal->mutex);
-    bool room = atomic_load(&wal->room) > 0;
-    if (!room && atomic_load(&wal->starved) == 0) atomic_store(&wal->starved, 1); /* gone again: tell when it is back */
-    bool full = atomic_load(&wal->full); /* then whoever waits asks again, and hears ENOSPC instead of waiting on */
-    pthread_mutex_unlock(&wal->mutex);
-    if (!room && !full) return;
+    if (!cnk_wal_space_retry_pays(wal)) return;
     pthread_mutex_lock(&port->mutex);
     bool below = port->locked.unsynced_bytes * 2 <= wal->options.unsynced_bytes_max;
     pthread_mutex_unlock(&port->mutex);
@@ -69,7 +63,8 @@ static void tell_drained(cnk_wal_port *port) {
     bool busy = cnk_wal_port_peek(port, &len, &rows) || port->locked.blocks_in_flight > 0;
     pthread_mutex_unlock(&port->mutex);
     pthread_mutex_lock(&wal->mutex);
-    bool stuck = atomic_load(&wal->fenced) || cnk_wal_writer_wanted_bytes(wal) > 0 || wal->locked.commit_given_up;
+    bool stuck = atomic_load(&wal->fenced) || cnk_wal_writer_wanted_bytes(wal) > 0 ||
+                 cnk_wal_space_state_of(wal) == SPACE_ABANDONED;
     if (!stuck) cnk_wal_writer_drain(wal, busy);
     cnk_wal_used_advance(wal, 0);
     busy = (!stuck && (busy || wal->locked.checkpoint_running)) || !cnk_wal_writer_is_idle(wal) ||
@@ -114,7 +109,7 @@ static void row_durable(const cnk_wal_block *b, const cnk_wal_block_row *r, cnk_
     if (r->row.frame == CNK_FRAME_INIT) s->exists = true;
     if (r->row.frame == CNK_FRAME_TRUNCATE || r->row.frame == CNK_FRAME_RESET) s->cuts_in_flight--;
     if (r->row.frame == CNK_FRAME_ENTRY || r->row.frame == CNK_FRAME_REWRITE) entry_durable(b, r);
-    if (r->row.frame == CNK_FRAME_TRIM || r->row.frame == CNK_FRAME_DROP) atomic_store(&s->wal->has_deleted, true);
+    if (r->row.frame == CNK_FRAME_TRIM || r->row.frame == CNK_FRAME_DROP) cnk_wal_space_deletion_durable(s->wal);
     if (r->row.frame == CNK_FRAME_TRIM && s->durable.first_index > 0) {
         cnk_wal_deleted_note(s, s->durable.first_index - 1);
         cnk_wal_stream_release(s, s->durable.first_index - 1);
@@ -185,7 +180,7 @@ static void timer_arm(cnk_wal_port *port) {
     pthread_mutex_lock(&wal->mutex);
     uint64_t at = cnk_wal_files_old_ns(wal);
     if (at < now) at = retry; /* old, and there is no room for another */
-    if (atomic_load(&wal->full) || wal->locked.spare_retry || (cnk_wal_files_open(wal) && atomic_load(&wal->starved)))
+    if (cnk_wal_spare_awaits_timer(wal) || (cnk_wal_files_open(wal) && cnk_wal_space_waiting_bytes(wal) > 0))
         at = least(at, retry);
     const uint64_t shrink_at = cnk_wal_shrink_due_ns(wal);
     at = least(at, shrink_at > now ? shrink_at : now + CNK_WAL_SHRINK_RETRY_MS * UINT64_C(1000000));
@@ -216,12 +211,12 @@ static void timer_fire(void *arg) {
     wal->locked.timer_armed = false;
     bool old = now >= cnk_wal_files_old_ns(wal);
     /* Data has waited for room for a while, and what is in the open file may be what could make some. */
-    bool last = atomic_load(&wal->starved) && cnk_wal_open_file_is_used_up(wal);
+    bool last = cnk_wal_space_waiting_bytes(wal) > 0 && cnk_wal_open_file_is_used_up(wal);
     if (old || last || cnk_wal_shrinks(wal, now)) cnk_wal_files_seal_early(wal);
     cnk_wal_writer_witness_if_quiet(wal, now);
-    const bool may_be_full = wal->options.keeps_headroom && atomic_load(&wal->starved);
-    if (atomic_load(&wal->full) || wal->locked.spare_retry || may_be_full) cnk_wal_background_wake(wal);
-    if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
+    const bool may_be_full = wal->options.keeps_headroom && cnk_wal_space_waiting_bytes(wal) > 0;
+    if (cnk_wal_spare_awaits_timer(wal) || may_be_full) cnk_wal_background_wake(wal);
+    if (cnk_wal_space_waiting_bytes(wal) > 0) cnk_wal_room_update(wal);
     cnk_wal_used_advance(wal, now);
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_checkpoint_if_due(wal);

@@ -195,7 +195,7 @@ cnk_wal_usage cnk_wal_usage_of(cnk_wal *wal) {
     CNK_WAL_FILES_EACH (f, wal) {
         *(f->state == FILE_FREE && atomic_load(&f->pins) > 0 ? &usage.held_bytes : &usage.live_bytes) += f->bytes;
     }
-    usage.reusable_bytes = wal->locked.reuse.bytes;
+    usage.reusable_bytes = cnk_wal_reuse_bytes(wal);
     pthread_mutex_unlock(&wal->mutex);
     return usage;
 }

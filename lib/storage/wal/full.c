@@ -13,7 +13,7 @@ static bool may_free_a_file(cnk_wal *wal) {
 
 bool cnk_wal_is_at_rest(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
-    if (!atomic_load(&wal->starved) || port->rewrite.done || !cnk_wal_spent(wal)) return false;
+    if (cnk_wal_space_waiting_bytes(wal) == 0 || port->rewrite.done || !cnk_wal_spent(wal)) return false;
     if (cnk_wal_port_durable(port) < cnk_wal_port_appended(port)) return false;
     pthread_mutex_lock(&wal->mutex);
     const bool busy = wal->locked.background_scheduled || cnk_wal_spare_due(wal) || may_free_a_file(wal);
@@ -30,7 +30,7 @@ bool cnk_wal_fullness_begin(cnk_wal_fullness *f, cnk_wal_port *port, bool dense)
     if (f->rows != cnk_wal_port_appended(port) || f->next_number != cnk_wal_files_next_number(wal))
         f->state = CNK_WAL_NOT_FULL;
     if (f->state == CNK_WAL_YIELDING && !wal->locked.background_scheduled) f->state = CNK_WAL_YIELDED;
-    if (rests) f->resting_need = wal->locked.need_bytes;
+    if (rests) f->resting_need = cnk_wal_space_file_bytes(wal);
     pthread_mutex_unlock(&wal->mutex);
     return f->state != CNK_WAL_YIELDING;
 }
@@ -39,7 +39,7 @@ bool cnk_wal_fullness_begin(cnk_wal_fullness *f, cnk_wal_port *port, bool dense)
 bool cnk_wal_fullness_refused(cnk_wal_fullness *f, cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     pthread_mutex_lock(&wal->mutex);
-    const uint64_t need = wal->locked.need_bytes;
+    const uint64_t need = cnk_wal_space_file_bytes(wal);
     const bool is_known = f->state == CNK_WAL_FULL && need >= f->need;
     const bool is_stuck = need > 0 && need == f->resting_need;
     if (is_stuck && !is_known) {
@@ -49,7 +49,7 @@ bool cnk_wal_fullness_refused(cnk_wal_fullness *f, cnk_wal_port *port) {
         f->next_number = cnk_wal_files_next_number(wal);
     }
     if (is_stuck || is_known) {
-        wal->locked.need_bytes = 0;
+        cnk_wal_space_forget_file(wal);
         cnk_wal_background_wake(wal);
     }
     pthread_mutex_unlock(&wal->mutex);

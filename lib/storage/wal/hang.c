@@ -16,8 +16,8 @@ bool cnk_wal_is_hung(const cnk_wal *wal) { return atomic_load(&wal->hung) && !at
 
 /* A disk that refuses a write or a file has answered. */
 static bool waits_for_disk(const cnk_wal *wal) {
-    if (!cnk_wal_writer_is_idle(wal)) return !wal->locked.commit_held;
-    return cnk_wal_writer_wanted_bytes(wal) > 0 && !wal->locked.spare_retry && !atomic_load(&wal->full);
+    if (!cnk_wal_writer_is_idle(wal)) return cnk_wal_space_state_of(wal) < SPACE_HELD;
+    return cnk_wal_writer_wanted_bytes(wal) > 0 && !cnk_wal_spare_awaits_timer(wal);
 }
 
 bool cnk_wal_waits_for_disk(cnk_wal *wal) {

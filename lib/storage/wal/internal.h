@@ -13,12 +13,12 @@
 #include "platform/base/assert.h"
 #include "platform/base/map.h"
 #include "platform/base/metric.h"
-#include "platform/io/cut.h"
 #include "storage/wal/cap.h"
 #include "storage/wal/files.h"
 #include "storage/wal/format.h"
 #include "storage/wal/pace.h"
 #include "storage/wal/sharing.h"
+#include "storage/wal/space.h"
 #include "storage/wal/wal.h"
 #include "storage/wal/writer.h"
 
@@ -308,18 +308,8 @@ typedef struct cnk_wal_load { /* the bytes of commits, in windows of time: sizes
     uint64_t large_until_ns;         /* until then, an entry that is larger than a slab is not the only one */
 } cnk_wal_load;
 
-typedef struct cnk_wal_old_file {
-    char *path;
-    uint64_t number; /* of its last use */
-    uint64_t bytes, until_ns;
-} cnk_wal_old_file;
-
-typedef struct cnk_wal_reuse {                     /* reuse.c */
-    cnk_wal_old_file files[CNK_WAL_OLD_FILES_MAX]; /* the oldest first */
-    size_t count;
-    uint64_t bytes, bytes_max;
-    bool is_arriving, is_leaving; /* a file is between its pack and this list; between this list and the log's table */
-} cnk_wal_reuse;
+typedef struct cnk_wal_spares cnk_wal_spares; /* spare.c */
+typedef struct cnk_wal_reuse cnk_wal_reuse;   /* reuse.c */
 
 struct cnk_wal {
     /* as it was opened */
@@ -334,7 +324,12 @@ struct cnk_wal {
 
     /* The state machines. Only the source file of each defines its struct. */
     cnk_wal_files *files;
+    cnk_wal_space *space;
     cnk_wal_writer *writer;
+
+    /* What works for them, with private state too. */
+    cnk_wal_spares *spares;
+    cnk_wal_reuse *reuse;
 
     /* [writer] what decides whether the next commit lingers */
     cnk_wal_sharing sharing;
@@ -344,15 +339,10 @@ struct cnk_wal {
     } last_commit;
 
     /* any thread */
-    _Atomic bool full, fenced, shutdown, hung;
-    _Atomic bool has_deleted;      /* a drop or a trim became durable since the last checkpoint or loan: lend.c */
+    _Atomic bool fenced, shutdown, hung;
     _Atomic int64_t room;          /* bytes of data that may still be accepted; the reserves are taken off */
     _Atomic int64_t moves_room;    /* what may be moved beyond that */
     _Atomic int64_t priority_room; /* what streams with priority may append beyond `room` */
-    _Atomic int headroom;          /* a cnk_headroom */
-    _Atomic bool headroom_short;   /* it was too small for a leader's entries; until there is room again */
-    _Atomic int64_t starved;       /* the smallest amount of data that was refused for lack of room; 0: none */
-    _Atomic uint64_t oversize; /* `full` only means that an entry needs a file of this size, which is too large; or 0 */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
     cnk_wal_pace pace;
     cnk_latency sync_latency;
@@ -363,20 +353,11 @@ struct cnk_wal {
     struct { /* whoever holds the mutex */
         cnk_wal_port *ports[CNK_WAL_PORTS_MAX];
         size_t ports_count;
-        uint64_t data_bytes_max; /* the budget; or, as long as it is exceeded since the start, what there was then */
-        bool moves_wanted;       /* something could not be moved for lack of room */
-        uint64_t need_bytes;     /* the size of file that refused data needs; 0: none was refused */
-        chronik_error why;       /* of the fencing */
-        /* Why the last spare could not be made. Its code is 0 if it was made, or lacked only space or memory. */
-        chronik_error spare_failure;
+        chronik_error why; /* of the fencing */
         cnk_wal_load load;
-        cnk_wal_reuse reuse;
         cnk_map used_ids;
         size_t recovered_left; /* no port has them yet */
 
-        bool commit_held;              /* the file system had no space for it: it is written again */
-        bool commit_given_up;          /* the log is being closed, and there still is none: nobody writes any more */
-        bool tight;                    /* that has happened, and no file could be prepared since: no data is accepted */
         uint64_t commit_bytes_average; /* of the last ones */
         bool timer_armed;
         uint64_t timer_at_ns; /* when it fires, while it is armed */
@@ -392,7 +373,6 @@ struct cnk_wal {
         cnk_writer draft;   /* of the next note: synced.c */
         size_t draft_ports; /* that it waits for */
         bool commits_moved; /* on some port, since the last draft began */
-        bool spare_retry;   /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
 
         cnk_writer note; /* for the background job to write into `synced`; empty: none */
 
@@ -418,20 +398,8 @@ struct cnk_wal {
 
     struct { /* the background job; the first port reads of the checkpoint what it is to append */
         chronik_job job;
-        bool note_named;  /* the name `synced` is durable */
-        bool mark_unsure; /* the last move of the mark of used.h failed, and may have happened all the same */
-        struct {
-            enum { SPARE_IDLE, SPARE_FILL } state;
-            cnk_wal_file *file; /* being prepared */
-            char *tmp_path;
-            uint64_t filled;
-            uint64_t retry_at_ns;
-            bool is_reduced; /* the disk had no space for the wanted size */
-            bool is_relief;  /* it lets the open file be sealed */
-            uint8_t *zeros;  /* CNK_WAL_ZEROS_BYTES, while a file is being filled */
-        } spare;
-        uint64_t recheck_at_ns;     /* of a full disk */
-        cnk_cut cut;                /* files that were let go of, whose space is being freed */
+        bool note_named;            /* the name `synced` is durable */
+        bool mark_unsure;           /* the last move of the mark of used.h failed, and may have happened all the same */
         uint64_t checkpoint_number; /* of the newest durable one */
         uint64_t checkpoint_lsn;
         uint32_t checkpoint_crc, checkpoint_base_crc;
@@ -530,6 +498,8 @@ bool cnk_wal_port_peek(const cnk_wal_port *port, size_t *ret_len, size_t *ret_ro
 int cnk_wal_port_append_row(cnk_wal_port *port, cnk_wal_stream *stream, cnk_wal_row *row,
                             const cnk_wal_payload *payload, const cnk_wal_release *releases, size_t releases_count,
                             uint32_t *ret_slab_seq, uint32_t *ret_slab_pos);
+/* Returns the room that an entry of this length needs. */
+uint64_t cnk_wal_entry_charge(const cnk_wal *wal, uint64_t len);
 void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows,
                      uint64_t *ret_bytes); /* [mutex] not taken by the writer yet */
 /* The first block that a port has not been told of yet: entries from there on are not counted as live in their file. With
@@ -571,7 +541,13 @@ void cnk_wal_file_leave(cnk_wal_file *file,
 bool cnk_wal_file_quarter_full(const cnk_wal_file *f); /* time to prepare the next one */
 
 /* room.c */
-void cnk_wal_room_update(cnk_wal *wal); /* [mutex] */
+typedef struct cnk_wal_room {
+    int64_t data;            /* may be negative, since others may take more */
+    int64_t priority, moves; /* beyond that */
+    cnk_headroom headroom;
+} cnk_wal_room;
+/* `excess`: the bytes of files that data may not use. Also notes how much of the open file was used when the disk filled. [mutex] */
+cnk_wal_room cnk_wal_room_compute(cnk_wal *wal, int64_t excess);
 uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes);
 
 /* sizes.c: wal->mutex held */
@@ -593,38 +569,50 @@ uint64_t cnk_wal_shrink_due_ns(const cnk_wal *wal);
 /* Lets the load age. Returns true if the open file should be sealed, so that the large files of an earlier load go. */
 bool cnk_wal_shrinks(cnk_wal *wal, uint64_t now_ns);
 
-/* spare.c: wal->mutex held, but for the steps, cnk_wal_first_file and cnk_wal_spent */
-bool cnk_wal_filled_wanted(const cnk_wal *wal); /* the open file was not filled, and commits are short */
-/* Returns the room that an entry of this length needs. */
-uint64_t cnk_wal_entry_charge(const cnk_wal *wal, uint64_t len);
+/* spare.c: [mutex] */
+cnk_wal_spares *cnk_wal_spares_new(void);
+void cnk_wal_spares_free(cnk_wal *wal);
+bool cnk_wal_filled_wanted(const cnk_wal *wal);       /* the open file was not filled, and commits are short */
+uint64_t cnk_wal_spare_bytes(const cnk_wal *wal);     /* of the next one */
+bool cnk_wal_spare_is_affordable(const cnk_wal *wal); /* the budget allows it */
+bool cnk_wal_spare_due(const cnk_wal *wal);           /* it is wanted and affordable */
+bool cnk_wal_spare_may_follow(const cnk_wal *wal);    /* there is one, or one may be made */
+void cnk_wal_spares_yield(cnk_wal *wal);              /* where others are wanted, those that are there go */
+/* Returns true if the timer has to wake the background job for another attempt. */
+bool cnk_wal_spare_awaits_timer(const cnk_wal *wal);
+void cnk_wal_spare_retry_later(cnk_wal *wal); /* one is due, and the last attempt has failed a moment ago */
+
+/* spare.c: without the mutex. All but the first two are for the background job. */
 bool cnk_wal_spent(cnk_wal *wal); /* data waits for room, and the budget has none for another file */
 int cnk_wal_first_file(cnk_wal *wal, chronik_error *err);
-uint64_t cnk_wal_spare_space(const cnk_wal *wal);  /* the free space that the next file for data needs */
-bool cnk_wal_spare_may_follow(const cnk_wal *wal); /* there is one, or one may be made */
-bool cnk_wal_spare_due(const cnk_wal *wal);
-void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */
+typedef enum cnk_wal_spare_kind {
+    SPARE_NONE,
+    SPARE_WHOLE,
+    SPARE_REDUCED, /* the disk had no space for the wanted size */
+    SPARE_RELIEF   /* smaller still; it lets a mostly deleted open file be sealed */
+} cnk_wal_spare_kind;
+/* Returns the file that has its space and is being filled, or NULL. `ret_kind` may be NULL. */
+const cnk_wal_file *cnk_wal_spare_under_way(const cnk_wal *wal, cnk_wal_spare_kind *ret_kind);
+bool cnk_wal_spare_writes_zeros(const cnk_wal *wal);
+uint64_t cnk_wal_spare_not_before_ns(const cnk_wal *wal); /* for the next attempt */
 void cnk_wal_spare_step(cnk_wal *wal);
-void cnk_wal_space_step(cnk_wal *wal);      /* finds the disk full while data waits for the budget */
-void cnk_wal_space_recheck(cnk_wal *wal);   /* finds free space while no file is wanted */
-void cnk_wal_oversize_forget(cnk_wal *wal); /* once the entry has been refused */
-int64_t cnk_wal_spare_pause(cnk_wal *wal);  /* nanoseconds before the next step */
+int64_t cnk_wal_spare_pause(cnk_wal *wal); /* nanoseconds before the next step */
 void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f);
+bool cnk_wal_cut_is_pending(const cnk_wal *wal);
 /* The space of files that were let go of is freed piece by piece, beside all else; where room is short, at once. Returns the
  * nanoseconds until the next piece is due, or CHRONIK_JOB_DONE. */
 int64_t cnk_wal_cut_step(cnk_wal *wal);
 
 /* reuse.c */
+cnk_wal_reuse *cnk_wal_reuse_new(void);
+void cnk_wal_reuse_free(cnk_wal_reuse *r);
+uint64_t cnk_wal_reuse_bytes(const cnk_wal *wal);   /* [mutex] of the files that wait */
+void cnk_wal_reuse_settled(cnk_wal *wal);           /* [mutex] the file that was taken is in the table, or gone */
 uint64_t cnk_wal_reuse_retired(const cnk_wal *wal); /* [mutex] the files for which an erasure waits */
 bool cnk_wal_reuse_drop_is_due(const cnk_wal *wal); /* [mutex] */
 void cnk_wal_reuse_drop_step(cnk_wal *wal);         /* [background] deletes the oldest file */
 /* Moves the oldest file to `to`, with at most `wanted_bytes`. After NULL, `to` may be another's file, and must be unlinked. [background] */
 chronik_file *cnk_wal_reuse_take(cnk_wal *wal, const char *to, uint64_t wanted_bytes, uint64_t *ret_bytes);
-
-/* lend.c */
-/* Counts the stream's entries up to this index as deleted in their files. The port's thread. */
-void cnk_wal_deleted_note(const cnk_wal_stream *s, uint64_t last_index);
-/* Gives the disk a part of the reserve, if a deletion needs that to free space. [background] */
-void cnk_wal_lend_step(cnk_wal *wal);
 
 /* footer.c */
 uint64_t cnk_wal_file_room_needed(const cnk_wal_file *f, size_t more_blocks, size_t more_rows);

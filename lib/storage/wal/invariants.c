@@ -30,11 +30,12 @@ static void check_background_rests(const cnk_wal *wal) {
     CNK_ASSERT(!wal->locked.mark_due && !wal->locked.used_due && wal->locked.note.len == 0);
 
     /* The first port's timer tries again for a spare that could not be made. */
-    CNK_ASSERT(!cnk_wal_writer_waits(wal) || cnk_wal_is_full(wal) || wal->locked.spare_retry);
+    CNK_ASSERT(!cnk_wal_writer_waits(wal) || cnk_wal_spare_awaits_timer(wal));
 }
 
 void cnk_wal_check(const cnk_wal *wal) {
     cnk_wal_files_check(wal);
+    cnk_wal_space_check(wal);
     cnk_wal_writer_check(wal);
     for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
 

@@ -179,18 +179,6 @@ static int payload_copy(const cnk_wal_block *b, const cnk_wal_payload *payload, 
     return len > 0 && crc != payload->crc ? CHRONIK_ECORRUPTMESSAGE : 0;
 }
 
-/* Data that was refused for lack of room wants a file in which it fits, by the account of cnk_wal_room_update: the file's
- * end, which a block may leave unused, does not count. A smaller one would satisfy nobody, and nobody would ask again. */
-static uint64_t file_needed(const cnk_wal *wal, uint64_t bytes) {
-    const uint64_t need = cnk_wal_align_up(bytes + wal->block_bytes_max + 8 * CNK_WAL_ALIGN) + wal->reserve_bytes;
-    return wal->options.keeps_headroom ? need + need / (CNK_WAL_HEADROOM_SHARE - 1) : need;
-}
-
-static __attribute__((cold, noinline)) int refusal_of(const cnk_wal *wal, uint64_t bytes) {
-    const bool is_short = file_needed(wal, bytes) < atomic_load(&wal->oversize);
-    return !is_short && atomic_load(&wal->full) ? CHRONIK_ENOSPC : CHRONIK_EAGAIN;
-}
-
 /* Whether data of this size may come in now; moved entries and streams with priority have more room. */
 static int admit(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t bytes, bool move) {
     cnk_wal *wal = port->wal;
@@ -202,36 +190,11 @@ static int admit(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t byte
         port->locked.refused_memory += !move;
     } else if (atomic_fetch_sub_explicit(&wal->room, (int64_t)bytes, memory_order_relaxed) < (int64_t)bytes - more) {
         atomic_fetch_add_explicit(&wal->room, (int64_t)bytes, memory_order_relaxed);
-        code = refusal_of(wal, bytes);
+        code = cnk_wal_space_refusal(wal, bytes);
         port->locked.refused_room += !move;
     }
     if (code && !move) port->blocked = true;
     return code;
-}
-
-/* What could not be moved is tried again by whoever wants it. */
-static void want_moves(cnk_wal_port *port, uint64_t bytes) {
-    cnk_wal *wal = port->wal;
-    pthread_mutex_lock(&wal->mutex);
-    cnk_wal_room_update(wal);
-    wal->locked.moves_wanted = atomic_load(&wal->room) + atomic_load(&wal->moves_room) < (int64_t)bytes;
-    cnk_wal_background_wake(wal);
-    pthread_mutex_unlock(&wal->mutex);
-}
-
-static void want_room(cnk_wal_port *port, uint64_t bytes) {
-    cnk_wal *wal = port->wal;
-    const uint64_t need = file_needed(wal, bytes), oversize = atomic_load(&wal->oversize);
-    if (oversize > 0 && need >= oversize) return;
-
-    pthread_mutex_lock(&wal->mutex);
-    int64_t starved = atomic_load(&wal->starved);
-    if (starved == 0 || (int64_t)bytes < starved) atomic_store(&wal->starved, (int64_t)bytes);
-    if (need > wal->locked.need_bytes) wal->locked.need_bytes = need;
-    cnk_wal_room_update(wal); /* the refused bytes were counted for a moment */
-    cnk_wal_background_wake(wal);
-    CNK_INVARIANTS(cnk_wal_check(wal));
-    pthread_mutex_unlock(&wal->mutex);
 }
 
 void cnk_wal_stream_prioritize(cnk_wal_stream *stream) { stream->priority = stream->wal->options.keeps_headroom; }
@@ -241,11 +204,10 @@ static int ask_room(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t b
     pthread_mutex_lock(&port->mutex);
     const uint64_t refused = port->locked.refused_room;
     const int code = admit(port, stream, bytes, false);
-    if (stream && stream->priority && port->locked.refused_room > refused)
-        atomic_store(&port->wal->headroom_short, true);
+    if (stream && stream->priority && port->locked.refused_room > refused) cnk_wal_space_want_headroom(port->wal);
     if (code == 0) atomic_fetch_add_explicit(&port->wal->room, (int64_t)bytes, memory_order_relaxed);
     pthread_mutex_unlock(&port->mutex);
-    if (code) want_room(port, bytes);
+    if (code) cnk_wal_space_want_room(port->wal, bytes);
     return code;
 }
 
@@ -254,7 +216,7 @@ int cnk_wal_stream_room(cnk_wal_stream *stream, uint64_t bytes) { return ask_roo
 
 /* Then the log must make room, or find the disk full, although it has refused nothing yet. */
 static bool takes_headroom(const cnk_wal_stream *s) {
-    return s->priority && atomic_load(&s->wal->room) < 0 && !atomic_load(&s->wal->full);
+    return s->priority && atomic_load(&s->wal->room) < 0 && !cnk_wal_is_full(s->wal);
 }
 
 /* An entry with a block of its own may leave the rest of a file unused: it pays for that, too. */
@@ -302,9 +264,9 @@ out:
     pthread_mutex_unlock(&port->mutex);
     bool refused = data && (code == CHRONIK_EAGAIN || code == CHRONIK_ENOSPC);
     if (refused && move)
-        want_moves(port, charge);
+        cnk_wal_space_want_move(port->wal, charge);
     else if (refused || (data && stream && takes_headroom(stream)))
-        want_room(port, charge);
+        cnk_wal_space_want_room(port->wal, charge);
     else if (code == 0 && *ret_slab_pos >= CNK_WAL_SLAB_AHEAD_BYTES && !port->pool && !port->ahead.slab)
         cnk_wal_slab_ahead(port);
     return code;

@@ -19,7 +19,25 @@
 
 enum { FRONT_BYTES = 2 * CNK_WAL_ALIGN, OPEN_FLAGS = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_DIRECT };
 
-static uint64_t now_ns(const cnk_wal *wal) { return cnk_wal_now_ns(wal); }
+typedef struct cnk_wal_old_file {
+    char *path;
+    uint64_t number; /* of its last use */
+    uint64_t bytes, until_ns;
+} cnk_wal_old_file;
+
+struct cnk_wal_reuse {                             /* [mutex] */
+    cnk_wal_old_file files[CNK_WAL_OLD_FILES_MAX]; /* the oldest first */
+    size_t count;
+    uint64_t bytes, bytes_max;
+    bool is_arriving, is_leaving; /* a file is between its pack and this list; between this list and the log's table */
+};
+
+cnk_wal_reuse *cnk_wal_reuse_new(void) { return cnk_calloc(1, sizeof(cnk_wal_reuse)); }
+
+void cnk_wal_reuse_free(cnk_wal_reuse *r) {
+    for (size_t n = 0; r && n < r->count; n++) cnk_free(r->files[n].path);
+    cnk_free(r);
+}
 
 /* Returns NULL unless the file is the log's alone. */
 static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
@@ -39,8 +57,8 @@ static bool is_retired(const cnk_wal *wal, const cnk_wal_old_file *old) {
 }
 
 static uint64_t bytes_max(const cnk_wal *wal) {
-    const bool is_short = atomic_load(&wal->full) || wal->locked.tight;
-    return is_short || atomic_load(&wal->shutdown) || atomic_load(&wal->fenced) ? 0 : wal->locked.reuse.bytes_max;
+    const bool takes_none = cnk_wal_is_full(wal) || atomic_load(&wal->shutdown) || atomic_load(&wal->fenced);
+    return takes_none ? 0 : wal->reuse->bytes_max;
 }
 
 static cnk_wal_old_file pop(cnk_wal_reuse *r) {
@@ -52,8 +70,11 @@ static cnk_wal_old_file pop(cnk_wal_reuse *r) {
     return old;
 }
 
+uint64_t cnk_wal_reuse_bytes(const cnk_wal *wal) { return wal->reuse->bytes; }
+void cnk_wal_reuse_settled(cnk_wal *wal) { wal->reuse->is_leaving = false; }
+
 uint64_t cnk_wal_reuse_retired(const cnk_wal *wal) {
-    const cnk_wal_reuse *r = &wal->locked.reuse;
+    const cnk_wal_reuse *r = wal->reuse;
     uint64_t count = (uint64_t)r->is_arriving + r->is_leaving;
 
     for (size_t i = 0; i < r->count; i++) count += is_retired(wal, &r->files[i]);
@@ -62,17 +83,17 @@ uint64_t cnk_wal_reuse_retired(const cnk_wal *wal) {
 
 /* An erasure retires all files that wait, so the retired ones come first. */
 bool cnk_wal_reuse_drop_is_due(const cnk_wal *wal) {
-    const cnk_wal_reuse *r = &wal->locked.reuse;
+    const cnk_wal_reuse *r = wal->reuse;
     if (r->count == 0) return false;
 
-    return r->bytes > bytes_max(wal) || is_retired(wal, r->files) || now_ns(wal) >= r->files[0].until_ns;
+    return r->bytes > bytes_max(wal) || is_retired(wal, r->files) || cnk_wal_now_ns(wal) >= r->files[0].until_ns;
 }
 
 /* ---- arriving ---- */
 
 void cnk_wal_reuse_limit(cnk_wal *wal, uint64_t bytes) {
     pthread_mutex_lock(&wal->mutex);
-    wal->locked.reuse.bytes_max = bytes;
+    wal->reuse->bytes_max = bytes;
     if (cnk_wal_reuse_drop_is_due(wal)) cnk_wal_background_wake(wal);
     pthread_mutex_unlock(&wal->mutex);
 }
@@ -87,7 +108,7 @@ static bool describe(const cnk_wal *wal, const char *path, cnk_wal_old_file *ret
                           io->disk_ops->read(io->disk, file, page, CNK_WAL_ALIGN, 0, NULL) == CNK_WAL_ALIGN &&
                           cnk_wal_file_header_get(page, &header) == 0;
     ret_old->number = header.number;
-    ret_old->until_ns = now_ns(wal) + WAIT_NS_MAX;
+    ret_old->until_ns = cnk_wal_now_ns(wal) + WAIT_NS_MAX;
 
     cnk_pages_free(page, CNK_WAL_ALIGN);
     io->disk_ops->close(io->disk, file);
@@ -95,7 +116,7 @@ static bool describe(const cnk_wal *wal, const char *path, cnk_wal_old_file *ret
 }
 
 bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path, char *to) {
-    cnk_wal_reuse *r = &wal->locked.reuse;
+    cnk_wal_reuse *r = wal->reuse;
     cnk_wal_old_file old = {.path = to};
     if (wal->io->disk_ops != &cnk_posix_disk_ops || !describe(wal, path, &old)) return false;
 
@@ -124,13 +145,13 @@ bool cnk_wal_reuse_offer(cnk_wal *wal, const char *path, char *to) {
 
 void cnk_wal_reuse_drop_step(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
-    const char *path = wal->locked.reuse.files[0].path;
+    const char *path = wal->reuse->files[0].path;
     pthread_mutex_unlock(&wal->mutex);
 
     (void)wal->io->disk_ops->unlink(wal->io->disk, path, NULL); /* an erasure fsyncs the directory itself */
 
     pthread_mutex_lock(&wal->mutex);
-    cnk_free(pop(&wal->locked.reuse).path);
+    cnk_free(pop(wal->reuse).path);
     pthread_mutex_unlock(&wal->mutex);
 }
 
@@ -146,7 +167,7 @@ static bool clear(const cnk_wal *wal, chronik_file *file, uint64_t bytes) {
 
 chronik_file *cnk_wal_reuse_take(cnk_wal *wal, const char *to, uint64_t wanted_bytes, uint64_t *ret_bytes) {
     const chronik_io *io = wal->io;
-    cnk_wal_reuse *r = &wal->locked.reuse;
+    cnk_wal_reuse *r = wal->reuse;
 
     pthread_mutex_lock(&wal->mutex);
     const bool takes = r->is_leaving = r->count > 0 && !is_retired(wal, r->files);

@@ -193,7 +193,7 @@ static void rewrite(cnk_wal_port *port, uint32_t file_seq, int what, void (*done
     port->rewrite.index = UINT64_MAX;
     pthread_mutex_lock(&wal->mutex);
     uint64_t worth = port->rewrite.file ? port->rewrite.file->bytes / (2 * wal->locked.ports_count) : 0;
-    wal->locked.moves_wanted = false;
+    cnk_wal_space_forget_move(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (port->rewrite.file && what != ALL_OF_IT && volume(port) > worth) port->rewrite.code = CHRONIK_EAGAIN;
     if (atomic_load(&wal->fenced)) port->rewrite.code = CHRONIK_EFENCED;

@@ -85,7 +85,7 @@ static uint64_t size_for_load(const cnk_wal *wal) {
 static uint64_t within_budget(const cnk_wal *wal, uint64_t bytes) {
     const uint64_t budget = wal->options.budget_bytes;
     const uint64_t left = (budget - least(cnk_wal_files_bytes(wal), budget)) / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
-    if (wal->options.is_emptied || left < most(2 * wal->reserve_bytes, wal->locked.need_bytes)) return bytes;
+    if (wal->options.is_emptied || left < most(2 * wal->reserve_bytes, cnk_wal_space_file_bytes(wal))) return bytes;
     return least(bytes, left);
 }
 
@@ -99,12 +99,12 @@ uint64_t cnk_wal_size_next(const cnk_wal *wal) {
         if (for_load == 0)
             bytes = least(bytes, cnk_wal_size_least(wal));
         else
-            bytes = atomic_load(&wal->full) ? least(bytes, for_load) : for_load;
+            bytes = cnk_wal_is_full(wal) ? least(bytes, for_load) : for_load;
     }
     if (cnk_wal_files_early_seal(wal) != SEAL_UNWANTED && !cnk_wal_file_quarter_full(cnk_wal_files_open(wal)))
         bytes = least(bytes, cnk_wal_size_least(wal)); /* an idle log keeps it for long */
     if (wal->options.first_file_bytes == 0) return bytes;
-    if (wal->locked.need_bytes && !atomic_load(&wal->full)) bytes = most(bytes, wal->usual_bytes);
+    if (cnk_wal_space_file_bytes(wal) && !cnk_wal_is_full(wal)) bytes = most(bytes, wal->usual_bytes);
     return within_budget(wal, bytes);
 }
 
@@ -118,7 +118,7 @@ uint64_t cnk_wal_size_floor(const cnk_wal *wal) {
         bytes = least(bytes, CNK_WAL_LAST_RESORT_BYTES / 4);
     else if (open && open->bytes >= 2 * wal->reserve_bytes)
         bytes = open->bytes;
-    return cnk_wal_align_up(most(bytes, 2 * (uint64_t)atomic_load(&wal->starved) + CNK_WAL_LEAST_FILE_BYTES));
+    return cnk_wal_align_up(most(bytes, 2 * cnk_wal_space_waiting_bytes(wal) + CNK_WAL_LEAST_FILE_BYTES));
 }
 
 /* Half of the free space stays for checkpoints and packs, without which no file is freed. A file that is just large enough for the
@@ -126,7 +126,7 @@ uint64_t cnk_wal_size_floor(const cnk_wal *wal) {
 uint64_t cnk_wal_size_reduced(const cnk_wal *wal, uint64_t wanted_bytes, uint64_t free_bytes, uint64_t floor_bytes) {
     uint64_t bytes = least(most(wanted_bytes / 2, floor_bytes), free_bytes / 2);
     if (bytes >= wanted_bytes) return 0;
-    if (bytes < wal->locked.need_bytes) bytes = least(bytes, 2 * wal->reserve_bytes - 1);
+    if (bytes < cnk_wal_space_file_bytes(wal)) bytes = least(bytes, 2 * wal->reserve_bytes - 1);
     bytes = bytes / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
     return bytes >= floor_bytes ? bytes : 0;
 }
@@ -148,7 +148,7 @@ static uint64_t largest_writable(const cnk_wal *wal) {
 
 /* On a full disk, the room in these files is all that data has. */
 uint64_t cnk_wal_shrink_due_ns(const cnk_wal *wal) {
-    if (!wal->options.file_ms || !cnk_wal_files_open(wal) || atomic_load(&wal->full)) return UINT64_MAX;
+    if (!wal->options.file_ms || !cnk_wal_files_open(wal) || cnk_wal_is_full(wal)) return UINT64_MAX;
     if (largest_writable(wal) <= 2 * most(CNK_WAL_USUAL_FILE_BYTES, wal->usual_bytes)) return UINT64_MAX;
     return cnk_wal_files_open(wal)->opened_ns + wal->options.file_ms * UINT64_C(1000000) * OVERDUE;
 }

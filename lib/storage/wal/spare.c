@@ -15,12 +15,42 @@
 
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/cut.h"
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
 enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
 
+/* The background job's; before that, the opening thread's. */
+struct cnk_wal_spares {
+    cnk_wal_file *file;      /* being prepared, as `tmp_path` */
+    cnk_wal_spare_kind kind; /* SPARE_NONE until it has its space */
+    char *tmp_path;
+    uint64_t filled;
+    uint8_t *zeros; /* CNK_WAL_ZEROS_BYTES, while a file is being filled */
+
+    uint64_t retry_at_ns;
+    bool awaits_timer; /* [mutex] memory was short for the last attempt, or it is too early for the next */
+
+    cnk_cut cut; /* files that were deleted, whose space is being freed */
+};
+
+cnk_wal_spares *cnk_wal_spares_new(void) { return cnk_calloc(1, sizeof(cnk_wal_spares)); }
+
+void cnk_wal_spares_free(cnk_wal *wal) {
+    cnk_wal_spares *s = wal->spares;
+    if (!s) return;
+
+    cnk_wal_file_destroy(s->file);
+    cnk_cut_end(&s->cut, wal->io);
+    cnk_pages_free(s->zeros, CNK_WAL_ZEROS_BYTES);
+    cnk_free(s->tmp_path);
+    cnk_free(s);
+}
+
 /* ---- which there are, and which are wanted ---------------------------------------------------------------------- */
+
+static uint64_t most(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
 static bool spare_there(const cnk_wal *wal, uint64_t bytes) { return cnk_wal_files_spare(wal, bytes, false) != NULL; }
 
@@ -41,25 +71,19 @@ static bool filled_missing(const cnk_wal *wal) {
     return cnk_wal_filled_wanted(wal) && !cnk_wal_files_spare(wal, 0, true);
 }
 
-/* The size of the next spare. It holds the block that the writer waits for. Beyond the budget, refused data does not count. */
-static uint64_t spare_bytes(const cnk_wal *wal) {
-    const uint64_t bytes = cnk_wal_size_next(wal);
-    uint64_t need = bytes < wal->locked.need_bytes ? wal->locked.need_bytes : bytes;
-    if (cnk_wal_writer_waits(wal) &&
-        (need < cnk_wal_writer_wanted_bytes(wal) || cnk_wal_files_bytes(wal) + need > wal->options.budget_bytes))
-        need = bytes < cnk_wal_writer_wanted_bytes(wal) ? cnk_wal_writer_wanted_bytes(wal) : bytes;
-    return cnk_wal_align_up(need);
-}
+/* It holds the block that the writer waits for. Beyond the budget, refused data does not count. */
+uint64_t cnk_wal_spare_bytes(const cnk_wal *wal) {
+    const uint64_t usual = cnk_wal_size_next(wal), for_data = most(usual, cnk_wal_space_file_bytes(wal));
+    if (!cnk_wal_writer_waits(wal)) return cnk_wal_align_up(for_data);
 
-uint64_t cnk_wal_spare_space(const cnk_wal *wal) {
-    const uint64_t bytes = spare_bytes(wal), floor = cnk_wal_size_floor(wal);
-    if (wal->locked.tight) return 2 * bytes;
-    return floor < bytes / 2 ? 2 * floor : bytes;
+    const uint64_t for_writer = cnk_wal_writer_wanted_bytes(wal);
+    const bool serves_both = for_data >= for_writer && cnk_wal_files_bytes(wal) + for_data <= wal->options.budget_bytes;
+    return cnk_wal_align_up(serves_both ? for_data : most(usual, for_writer));
 }
 
 /* For entries that are moved, or before an early seal. It may be one beyond the budget. */
 static bool extra_wanted(const cnk_wal *wal) {
-    return wal->locked.moves_wanted || cnk_wal_files_early_seal(wal) == SEAL_NEEDS_SPARE;
+    return cnk_wal_space_move_bytes(wal) > 0 || cnk_wal_files_early_seal(wal) == SEAL_NEEDS_SPARE;
 }
 
 /* The next file is prepared long before it is needed. A second one follows only if the first would not last. */
@@ -78,33 +102,34 @@ static bool ahead_wanted(const cnk_wal *wal) {
 }
 
 static bool spare_wanted(const cnk_wal *wal) {
-    if (atomic_load(&wal->fenced) || wal->locked.commit_held) return false;
+    if (atomic_load(&wal->fenced) || cnk_wal_space_state_of(wal) >= SPACE_HELD) return false;
     if (atomic_load(&wal->shutdown) && cnk_wal_writer_wanted_bytes(wal) == 0) return false;
     if (cnk_wal_writer_waits(wal)) return true;
-    if (atomic_load(&wal->full) && cnk_wal_files_count(wal, FILE_SPARE) == 0) return true; /* whether it is over */
-    if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
+    if (cnk_wal_is_full(wal) && cnk_wal_files_count(wal, FILE_SPARE) == 0) return true; /* whether it is over */
+    if (cnk_wal_space_file_bytes(wal) && !spare_there(wal, cnk_wal_space_file_bytes(wal))) return true;
     if (extra_wanted(wal) && cnk_wal_files_count(wal, FILE_SPARE) == 0) return true;
     if (cnk_wal_files_count(wal, FILE_SPARE) >= CNK_WAL_SPARES) return false;
     return filled_missing(wal) || ahead_wanted(wal);
 }
 
 /* What has been accepted must get through, or the checkpoints that free space could not: then the budget yields. */
-static bool spare_affordable(const cnk_wal *wal) {
-    if (cnk_wal_writer_waits(wal) || cnk_wal_files_bytes(wal) + spare_bytes(wal) <= wal->options.budget_bytes)
+bool cnk_wal_spare_is_affordable(const cnk_wal *wal) {
+    if (cnk_wal_writer_waits(wal) || cnk_wal_files_bytes(wal) + cnk_wal_spare_bytes(wal) <= wal->options.budget_bytes)
         return true;
     if (extra_wanted(wal) &&
-        cnk_wal_files_bytes(wal) + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes)
+        cnk_wal_files_bytes(wal) + cnk_wal_spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes)
         return true;
     /* Data was refused, and nothing will make room for it. */
-    return wal->locked.need_bytes > 0 && !cnk_wal_something_leaves(wal) && cnk_wal_files_count(wal, FILE_SPARE) == 0;
+    return cnk_wal_space_file_bytes(wal) > 0 && !cnk_wal_something_leaves(wal) &&
+           cnk_wal_files_count(wal, FILE_SPARE) == 0;
 }
 
-bool cnk_wal_spare_due(const cnk_wal *wal) { return spare_wanted(wal) && spare_affordable(wal); }
+bool cnk_wal_spare_due(const cnk_wal *wal) { return spare_wanted(wal) && cnk_wal_spare_is_affordable(wal); }
 
 /* Data was refused that no spare can hold: where nothing else would make room for it, the spares go. */
 static void refused_yields(cnk_wal *wal) {
-    if (wal->locked.need_bytes == 0 || spare_there(wal, wal->locked.need_bytes) || spare_affordable(wal) ||
-        cnk_wal_something_leaves(wal))
+    if (cnk_wal_space_file_bytes(wal) == 0 || spare_there(wal, cnk_wal_space_file_bytes(wal)) ||
+        cnk_wal_spare_is_affordable(wal) || cnk_wal_something_leaves(wal))
         return;
     cnk_wal_files_discard_spares(wal);
 }
@@ -125,7 +150,8 @@ void cnk_wal_spares_yield(cnk_wal *wal) {
 
 bool cnk_wal_spent(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
-    bool spent = atomic_load(&wal->starved) && cnk_wal_files_bytes(wal) + spare_bytes(wal) > wal->options.budget_bytes;
+    bool spent = cnk_wal_space_waiting_bytes(wal) > 0 &&
+                 cnk_wal_files_bytes(wal) + cnk_wal_spare_bytes(wal) > wal->options.budget_bytes;
     pthread_mutex_unlock(&wal->mutex);
     return spent;
 }
@@ -133,18 +159,35 @@ bool cnk_wal_spent(cnk_wal *wal) {
 /* The reserve is in the open file, and lost with it unless another one can follow. */
 bool cnk_wal_spare_may_follow(const cnk_wal *wal) {
     if (cnk_wal_files_count(wal, FILE_SPARE) > 0) return true;
-    return !atomic_load(&wal->full) &&
-           cnk_wal_files_bytes(wal) + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes;
+    return !cnk_wal_is_full(wal) &&
+           cnk_wal_files_bytes(wal) + cnk_wal_spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes;
 }
+
+bool cnk_wal_spare_awaits_timer(const cnk_wal *wal) { return cnk_wal_is_full(wal) || wal->spares->awaits_timer; }
+uint64_t cnk_wal_spare_not_before_ns(const cnk_wal *wal) { return wal->spares->retry_at_ns; }
+
+void cnk_wal_spare_retry_later(cnk_wal *wal) {
+    if (cnk_wal_spare_awaits_timer(wal) || wal->locked.ports_count == 0) return;
+
+    wal->spares->awaits_timer = true;
+    cnk_wal_port_post_wake(wal->locked.ports[0]); /* it sets the timer */
+}
+
+const cnk_wal_file *cnk_wal_spare_under_way(const cnk_wal *wal, cnk_wal_spare_kind *ret_kind) {
+    if (ret_kind) *ret_kind = wal->spares->kind;
+    return wal->spares->kind == SPARE_NONE ? NULL : wal->spares->file;
+}
+
+bool cnk_wal_spare_writes_zeros(const cnk_wal *wal) { return wal->spares->zeros != NULL; }
 
 /* ---- preparing -------------------------------------------------------------------------------------------------- */
 
 static int prep_path(cnk_wal *wal) {
-    if (wal->background.spare.tmp_path) return 0;
+    if (wal->spares->tmp_path) return 0;
     size_t size = strlen(wal->dir) + 16;
-    wal->background.spare.tmp_path = cnk_malloc(size);
-    if (!wal->background.spare.tmp_path) return CHRONIK_ENOMEM;
-    snprintf(wal->background.spare.tmp_path, size, "%s/prepare.tmp", wal->dir);
+    wal->spares->tmp_path = cnk_malloc(size);
+    if (!wal->spares->tmp_path) return CHRONIK_ENOMEM;
+    snprintf(wal->spares->tmp_path, size, "%s/prepare.tmp", wal->dir);
     return 0;
 }
 
@@ -153,66 +196,6 @@ static int prep_check_space(cnk_wal *wal, uint64_t bytes) {
     chronik_disk_space space;
     int code = wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space);
     return code == 0 && space.usable_bytes / 2 < bytes ? CHRONIK_ENOSPC : 0;
-}
-
-/* A log at its budget prepares no file, so it would not notice a full disk. Data would wait, and so would the streams with priority. */
-void cnk_wal_space_step(cnk_wal *wal) {
-    chronik_disk_space space;
-    if (!wal->options.keeps_headroom || !atomic_load(&wal->starved) || atomic_load(&wal->full)) return;
-    if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0 || space.total_bytes == 0) return;
-    pthread_mutex_lock(&wal->mutex);
-    if (cnk_wal_files_count(wal, FILE_SPARE) == 0 && wal->background.spare.state == SPARE_IDLE &&
-        !spare_affordable(wal) && space.usable_bytes < spare_bytes(wal)) {
-        atomic_store(&wal->full, true);
-        cnk_wal_room_update(wal);
-        cnk_wal_ports_wake(wal);
-    }
-    pthread_mutex_unlock(&wal->mutex);
-}
-
-/* The free space that ends a full state without a new file. It is more than cnk_wal_space_step asks for, so that the state cannot
- * flip back and forth. */
-static uint64_t space_to_resume(const cnk_wal *wal) {
-    const uint64_t bytes = cnk_wal_spare_space(wal);
-    if (cnk_wal_files_count(wal, FILE_SPARE) > 0) return bytes;
-
-    const uint64_t next_bytes = spare_bytes(wal), file_bytes = cnk_wal_align_up(wal->options.file_bytes);
-    const uint64_t largest = next_bytes > file_bytes ? next_bytes : file_bytes;
-    return largest > bytes ? largest : bytes;
-}
-
-/* wal->mutex held. */
-static bool tries_no_file(const cnk_wal *wal) {
-    return atomic_load(&wal->full) && !wal->locked.commit_held && atomic_load(&wal->oversize) == 0 &&
-           wal->background.spare.state == SPARE_IDLE && !cnk_wal_spare_due(wal);
-}
-
-/* A full log notices free space when its next file succeeds. But it tries none if it has a spare, or its budget is spent. Then it asks
- * the disk instead. If the answer is wrong or missing, the next file that fails makes the log full again. */
-void cnk_wal_space_recheck(cnk_wal *wal) {
-    if (!atomic_load(&wal->full) || atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
-
-    const uint64_t now_ns = cnk_wal_now_ns(wal);
-    if (now_ns < wal->background.spare.retry_at_ns || now_ns < wal->background.recheck_at_ns) return;
-
-    pthread_mutex_lock(&wal->mutex);
-    const bool asks = tries_no_file(wal);
-    pthread_mutex_unlock(&wal->mutex);
-    if (!asks) return;
-
-    chronik_disk_space space;
-    const bool is_known = wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) == 0 && space.total_bytes > 0;
-    wal->background.recheck_at_ns = now_ns + CNK_WAL_FULL_RETRY_MS / 2 * UINT64_C(1000000);
-
-    pthread_mutex_lock(&wal->mutex);
-    if (tries_no_file(wal) && (!is_known || space.usable_bytes >= space_to_resume(wal))) {
-        wal->locked.tight = false;
-        wal->locked.spare_failure.code = 0;
-        atomic_store(&wal->full, false);
-        cnk_wal_room_update(wal);
-        cnk_wal_ports_wake(wal);
-    }
-    pthread_mutex_unlock(&wal->mutex);
 }
 
 /* Readers name a file by 32 bits. So the log takes no more writes when it needs a higher number. */
@@ -226,7 +209,7 @@ static int fence_after_last_number(cnk_wal *wal, chronik_error *err) {
 /* A file that has survived the unlink may be one that reuse.c has refused, so it is never opened. */
 static int prep_create(cnk_wal *wal, chronik_error *err, chronik_file **ret_handle) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
-    const char *path = wal->background.spare.tmp_path;
+    const char *path = wal->spares->tmp_path;
     const unsigned flags =
         CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_EXCL | CHRONIK_OPEN_DIRECT;
 
@@ -244,38 +227,36 @@ static int prep_start(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_err
     if (code == 0) code = cnk_wal_file_new(wal, number, &f);
     if (code) return code;
     f->bytes = bytes;
-    wal->background.spare.file = f;
-    wal->background.spare.filled = 0;
+    wal->spares->file = f;
+    wal->spares->filled = 0;
 
-    f->handle = cnk_wal_reuse_take(wal, wal->background.spare.tmp_path, bytes, &wal->background.spare.filled);
+    f->handle = cnk_wal_reuse_take(wal, wal->spares->tmp_path, bytes, &wal->spares->filled);
     if (!f->handle) code = prep_create(wal, err, &f->handle);
     if (code == 0) code = ops->allocate(wal->io->disk, f->handle, bytes, err);
     return code;
 }
 
 static void prep_abandon(cnk_wal *wal) {
-    cnk_wal_file_destroy(wal->background.spare.file);
-    wal->background.spare.file = NULL;
-    if (wal->background.spare.tmp_path)
-        (void)wal->io->disk_ops->unlink(wal->io->disk, wal->background.spare.tmp_path, NULL);
+    cnk_wal_file_destroy(wal->spares->file);
+    wal->spares->file = NULL;
+    if (wal->spares->tmp_path) (void)wal->io->disk_ops->unlink(wal->io->disk, wal->spares->tmp_path, NULL);
 }
 
 static int prep_finish(cnk_wal *wal, chronik_error *err) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
-    cnk_wal_file *f = wal->background.spare.file;
+    cnk_wal_file *f = wal->spares->file;
     int code = ops->sync(wal->io->disk, f->handle, err);
-    if (code == 0) code = ops->rename(wal->io->disk, wal->background.spare.tmp_path, f->path, err);
+    if (code == 0) code = ops->rename(wal->io->disk, wal->spares->tmp_path, f->path, err);
     if (code == 0 && !CNK_WAL_BUG(RENAME_NOT_SYNCED)) code = cnk_wal_sync_dir(wal, err);
     return code;
 }
 
 static int prep_fill(cnk_wal *wal, chronik_error *err) {
-    uint64_t left = wal->background.spare.file->bytes - wal->background.spare.filled;
+    uint64_t left = wal->spares->file->bytes - wal->spares->filled;
     size_t n = left < FILL_BYTES ? (size_t)left : FILL_BYTES;
-    struct iovec iov = {wal->background.spare.zeros, n};
-    int code = wal->io->disk_ops->write(wal->io->disk, wal->background.spare.file->handle, &iov, 1,
-                                        wal->background.spare.filled, err);
-    wal->background.spare.filled += n;
+    struct iovec iov = {wal->spares->zeros, n};
+    int code = wal->io->disk_ops->write(wal->io->disk, wal->spares->file->handle, &iov, 1, wal->spares->filled, err);
+    wal->spares->filled += n;
     return code;
 }
 
@@ -285,62 +266,45 @@ static void fence_without_directory(cnk_wal *wal) {
     cnk_wal_fence(wal, &why);
 }
 
-/* Shorter entries must neither wait for a file that is too large, nor be refused because of it. wal->mutex held. */
-static void oversize_note(cnk_wal *wal, bool is_too_large) {
-    atomic_store(&wal->oversize, is_too_large && !cnk_wal_writer_waits(wal) ? wal->locked.need_bytes : 0);
-    if (!is_too_large) return;
+/* Returns 0 or ENOMEM. wal->mutex held. */
+static int prep_deliver(cnk_wal *wal, cnk_wal_file *f, cnk_wal_spare_kind kind) {
+    /* Meanwhile a write may have found no space, or a recycled file may have overtaken this one. */
+    const bool is_late = cnk_wal_space_state_of(wal) >= SPACE_HELD || cnk_wal_files_is_overtaken(f);
+    const int code = cnk_wal_files_add(f, is_late ? FILE_DISCARDED : FILE_PREPARED);
+    if (code) cnk_wal_file_destroy(f);
+    if (code || is_late) return code;
 
-    wal->locked.need_bytes = 0;
-    if (atomic_load(&wal->starved)) atomic_store(&wal->starved, 1);
-}
-
-void cnk_wal_oversize_forget(cnk_wal *wal) {
-    if (atomic_load(&wal->oversize) == 0) return;
-
-    if (!wal->locked.tight) atomic_store(&wal->full, false);
-    atomic_store(&wal->oversize, 0);
-    cnk_wal_room_update(wal);
+    wal->spares->awaits_timer = false;
+    cnk_wal_space_spare_made(wal, f->bytes, kind != SPARE_WHOLE);
+    if (kind == SPARE_RELIEF && cnk_wal_files_open(wal)) cnk_wal_files_seal_early(wal);
+    cnk_wal_writer_spare_ready(wal);
+    return 0;
 }
 
 /* The spare is there, or it cannot be made. `why` is the disk's error, if it gave one. */
 static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
-    cnk_wal_file *f = wal->background.spare.file;
-    const bool explained = code && code != CHRONIK_ENOSPC && code != CHRONIK_ENOMEM;
+    cnk_wal_spares *s = wal->spares;
+    cnk_wal_file *f = s->file;
+    const cnk_wal_spare_kind kind = s->kind;
     if (code == CHRONIK_ENOTFOUND && f && !f->handle) fence_without_directory(wal);
-    cnk_pages_free(wal->background.spare.zeros, CNK_WAL_ZEROS_BYTES);
-    wal->background.spare.zeros = NULL;
-    wal->background.spare.state = SPARE_IDLE;
+
+    cnk_pages_free(s->zeros, CNK_WAL_ZEROS_BYTES);
+    s->zeros = NULL;
+    s->kind = SPARE_NONE;
     if (code) {
         prep_abandon(wal);
-        wal->background.spare.retry_at_ns = cnk_wal_now_ns(wal) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
+        s->retry_at_ns = cnk_wal_now_ns(wal) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
     }
-    pthread_mutex_lock(&wal->mutex);
-    wal->locked.reuse.is_leaving = false;
-    wal->locked.spare_failure = explained ? *why : (chronik_error)CHRONIK_ERROR_INIT;
-    oversize_note(wal, explained && why->sys_errno == EFBIG);
+    s->file = NULL;
 
-    /* Meanwhile a write may have found no space, or a recycled file may have overtaken this one. */
-    const bool is_late = code == 0 && (wal->locked.commit_held || cnk_wal_files_is_overtaken(f));
-    if (code == 0) {
-        wal->background.spare.file = NULL;
-        code = cnk_wal_files_add(f, is_late ? FILE_DISCARDED : FILE_PREPARED);
-        if (code) cnk_wal_file_destroy(f);
-    }
-    if (code == 0 && !is_late) {
-        const bool is_reduced = wal->background.spare.is_reduced;
-        const bool is_for_data = !is_reduced || f->bytes >= cnk_wal_size_floor(wal);
-        if (f->bytes >= wal->locked.need_bytes || (is_reduced && is_for_data)) wal->locked.need_bytes = 0;
-        wal->locked.spare_retry = false;
-        wal->locked.moves_wanted = false;
-        wal->locked.tight = false;
-        atomic_store(&wal->full, !is_for_data);
-        if (!is_for_data) cnk_wal_ports_wake(wal);
-        if (is_reduced && wal->background.spare.is_relief && cnk_wal_files_open(wal)) cnk_wal_files_seal_early(wal);
-        cnk_wal_writer_spare_ready(wal);
-    } else if (code) {
-        /* Memory that is short says nothing of the disk: whoever waits for room waits on. */
-        wal->locked.spare_retry = code == CHRONIK_ENOMEM;
-        if (!wal->locked.spare_retry) atomic_store(&wal->full, true);
+    pthread_mutex_lock(&wal->mutex);
+    cnk_wal_reuse_settled(wal);
+    cnk_wal_space_attempt_ended(wal, code, why);
+    if (code == 0) code = prep_deliver(wal, f, kind);
+    if (code) {
+        /* A lack of memory says nothing about the disk, so refused data waits on. */
+        s->awaits_timer = code == CHRONIK_ENOMEM;
+        if (code != CHRONIK_ENOMEM) cnk_wal_space_turn(wal, SPACE_FILE_REFUSED);
         cnk_wal_ports_wake(wal);
     }
     cnk_wal_room_update(wal);
@@ -351,14 +315,14 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
 int64_t cnk_wal_spare_pause(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     const cnk_wal_file *f = cnk_wal_files_open(wal);
-    const bool fills = wal->background.spare.state == SPARE_FILL;
-    const bool has_time = fills && cnk_wal_writer_wanted_bytes(wal) == 0 && wal->locked.need_bytes == 0 &&
+    const bool fills = wal->spares->kind != SPARE_NONE;
+    const bool has_time = fills && cnk_wal_writer_wanted_bytes(wal) == 0 && cnk_wal_space_file_bytes(wal) == 0 &&
                           !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f && f->used < f->bytes / 4 * 3 &&
                           f->rows_count < CNK_WAL_FILE_ROWS_MAX / 4 * 3;
     const bool calm = has_time && f->used * 2 < f->bytes && f->rows_count * 2 < CNK_WAL_FILE_ROWS_MAX;
     pthread_mutex_unlock(&wal->mutex);
 
-    const uint64_t paced_ns = fills && wal->background.spare.filled > 0 ? cnk_wal_pace_pay_zeros(wal, FILL_BYTES) : 0;
+    const uint64_t paced_ns = fills && wal->spares->filled > 0 ? cnk_wal_pace_pay_zeros(wal, FILL_BYTES) : 0;
     if (has_time && paced_ns > FILL_CALM_NS) return (int64_t)paced_ns;
     return calm ? FILL_CALM_NS : 0;
 }
@@ -367,7 +331,7 @@ int64_t cnk_wal_spare_pause(cnk_wal *wal) {
  * for the pack of the live entries, and for the checkpoint. wal->mutex held. */
 static uint64_t relief_bytes(const cnk_wal *wal, uint64_t free_bytes) {
     const cnk_wal_file *f = cnk_wal_files_open(wal);
-    if (!wal->options.is_emptied || !f || !atomic_load(&wal->starved)) return 0;
+    if (!wal->options.is_emptied || !f || cnk_wal_space_waiting_bytes(wal) == 0) return 0;
     if (cnk_wal_something_leaves(wal) || cnk_wal_files_count(wal, FILE_SPARE) > 0) return 0;
     const uint64_t deleted = atomic_load(&f->deleted_bytes);
     const uint64_t live = f->charged_bytes > deleted ? f->charged_bytes - deleted : 0;
@@ -378,7 +342,8 @@ static uint64_t relief_bytes(const cnk_wal *wal, uint64_t free_bytes) {
 }
 
 /* The wanted size has found no space. What the writer waits for may go into a file that is too small for data. */
-static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_bytes, chronik_error *err) {
+static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_bytes, chronik_error *err,
+                              cnk_wal_spare_kind *ret_kind) {
     chronik_disk_space space;
     prep_abandon(wal);
     if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0) return CHRONIK_ENOSPC;
@@ -386,7 +351,7 @@ static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_byt
     uint64_t floor = cnk_wal_writer_waits(wal) ? cnk_wal_writer_wanted_bytes(wal) : cnk_wal_size_floor(wal);
     if (floor < CNK_WAL_LEAST_FILE_BYTES) floor = CNK_WAL_LEAST_FILE_BYTES;
     uint64_t bytes = cnk_wal_size_reduced(wal, wanted_bytes, space.usable_bytes, floor);
-    wal->background.spare.is_relief = bytes == 0;
+    *ret_kind = bytes > 0 ? SPARE_REDUCED : SPARE_RELIEF;
     if (bytes == 0) bytes = relief_bytes(wal, space.usable_bytes);
     pthread_mutex_unlock(&wal->mutex);
     return bytes ? prep_start(wal, number, bytes, err) : CHRONIK_ENOSPC;
@@ -395,7 +360,7 @@ static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_byt
 /* The limit on the size of files may have been lowered since the start, or be the file system's. */
 static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
     pthread_mutex_lock(&wal->mutex);
-    uint64_t floor = cnk_wal_writer_waits(wal) ? cnk_wal_writer_wanted_bytes(wal) : wal->locked.need_bytes;
+    uint64_t floor = cnk_wal_writer_waits(wal) ? cnk_wal_writer_wanted_bytes(wal) : cnk_wal_space_file_bytes(wal);
     pthread_mutex_unlock(&wal->mutex);
     floor = cnk_wal_align_up(floor > CNK_WAL_LAST_RESORT_BYTES ? floor : CNK_WAL_LAST_RESORT_BYTES);
 
@@ -410,58 +375,60 @@ static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chr
 
 static int prep_begin(cnk_wal *wal, chronik_error *err) {
     pthread_mutex_lock(&wal->mutex);
-    const uint64_t number = cnk_wal_files_take_number(wal), bytes = spare_bytes(wal);
+    const uint64_t number = cnk_wal_files_take_number(wal), bytes = cnk_wal_spare_bytes(wal);
     const bool fill = zeros_pay(wal) || (!wal->options.is_emptied && !cnk_wal_files_are_kept(wal));
-    const bool tight = wal->locked.tight && !cnk_wal_writer_waits(wal);
+    const bool tight = cnk_wal_space_state_of(wal) >= SPACE_TIGHT && !cnk_wal_writer_waits(wal);
     pthread_mutex_unlock(&wal->mutex);
     int code = tight ? prep_check_space(wal, bytes) : 0;
     if (code) return code;
     if (fill) {
-        wal->background.spare.zeros = cnk_pages_alloc(CNK_WAL_ZEROS_BYTES);
-        if (!wal->background.spare.zeros) return CHRONIK_ENOMEM;
+        wal->spares->zeros = cnk_pages_alloc(CNK_WAL_ZEROS_BYTES);
+        if (!wal->spares->zeros) return CHRONIK_ENOMEM;
         /* Memory that was never written is no huge page, and dear to pin. */
-        *(volatile uint8_t *)wal->background.spare.zeros = 0;
+        *(volatile uint8_t *)wal->spares->zeros = 0;
     }
     code = prep_start(wal, number, bytes, err);
-    if (code == CHRONIK_ENOSPC && wal->background.cut.count > 0) { /* what is still being freed may be enough */
-        cnk_cut_end(&wal->background.cut, wal->io);
+    if (code == CHRONIK_ENOSPC && wal->spares->cut.count > 0) { /* what is still being freed may be enough */
+        cnk_cut_end(&wal->spares->cut, wal->io);
         prep_abandon(wal);
         code = prep_start(wal, number, bytes, err);
     }
     if (code && err->sys_errno == EFBIG) code = prep_start_smaller(wal, number, bytes, err);
-    wal->background.spare.is_reduced = code == CHRONIK_ENOSPC && wal->options.first_file_bytes;
-    if (wal->background.spare.is_reduced) code = prep_start_reduced(wal, number, bytes, err);
-    if (!fill && code == 0 && wal->background.spare.filled < wal->background.spare.file->bytes) {
-        wal->background.spare.filled = wal->background.spare.file->bytes;
-        wal->background.spare.file->unwritten = true;
+
+    cnk_wal_spare_kind kind = SPARE_WHOLE;
+    if (code == CHRONIK_ENOSPC && wal->options.first_file_bytes)
+        code = prep_start_reduced(wal, number, bytes, err, &kind);
+    if (!fill && code == 0 && wal->spares->filled < wal->spares->file->bytes) {
+        wal->spares->filled = wal->spares->file->bytes;
+        wal->spares->file->unwritten = true;
     }
-    wal->background.spare.state = SPARE_FILL;
+    wal->spares->kind = kind;
     return code;
 }
 
 /* A log with small files has little room in hand, so its commits must not wait for zeros, nor long ones share the disk with them. */
 static bool zeros_yield(const cnk_wal *wal) {
     return wal->options.first_file_bytes &&
-           (cnk_wal_writer_waits(wal) || atomic_load(&wal->starved) > 0 || !zeros_pay(wal));
+           (cnk_wal_writer_waits(wal) || cnk_wal_space_waiting_bytes(wal) > 0 || !zeros_pay(wal));
 }
 
 void cnk_wal_spare_step(cnk_wal *wal) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_wal_file *f = wal->background.spare.file;
+    cnk_wal_file *f = wal->spares->file;
     int code = 0;
     pthread_mutex_lock(&wal->mutex);
-    const bool held = wal->locked.commit_held, yield = zeros_yield(wal);
+    const bool held = cnk_wal_space_state_of(wal) >= SPACE_HELD, yield = zeros_yield(wal);
     const bool needs_no_zeros = wal->options.is_emptied && !zeros_pay(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (held) {
         code = CHRONIK_ENOSPC; /* the commit needs it more */
-    } else if (wal->background.spare.state == SPARE_IDLE) {
+    } else if (wal->spares->kind == SPARE_NONE) {
         code = prep_begin(wal, &why);
-    } else if (wal->background.spare.filled < f->bytes && !needs_no_zeros && !yield) {
+    } else if (wal->spares->filled < f->bytes && !needs_no_zeros && !yield) {
         code = prep_fill(wal, &why);
     } else {
         /* A file whose zeros only yielded counts as filled. Else it would be sealed nearly empty, and waste the budget. */
-        if (wal->background.spare.filled < f->bytes && needs_no_zeros) f->unwritten = true;
+        if (wal->spares->filled < f->bytes && needs_no_zeros) f->unwritten = true;
         prep_end(wal, prep_finish(wal, &why), &why);
         return;
     }
@@ -472,11 +439,11 @@ static int first_file(cnk_wal *wal, uint64_t bytes, chronik_error *err) {
     int code = prep_start(wal, cnk_wal_files_take_number(wal), cnk_wal_align_up(bytes),
                           err); /* allocated, but not filled: fast */
     if (code == 0) code = prep_finish(wal, err);
-    if (code == 0) code = cnk_wal_files_add(wal->background.spare.file, FILE_PREPARED);
+    if (code == 0) code = cnk_wal_files_add(wal->spares->file, FILE_PREPARED);
     if (code)
         prep_abandon(wal);
     else
-        wal->background.spare.file = NULL;
+        wal->spares->file = NULL;
     return code;
 }
 
@@ -488,7 +455,7 @@ int cnk_wal_first_file(cnk_wal *wal, chronik_error *err) {
         cnk_wal_size_least(wal), CNK_WAL_LAST_RESORT_BYTES, 4 * least, 3 * least, 2 * least, least};
     int code = CHRONIK_ENOSPC;
     for (size_t n = 0; n < sizeof sizes / sizeof sizes[0] && code == CHRONIK_ENOSPC; n++) {
-        if (n > 0) atomic_store(&wal->full, true);
+        if (n > 0) cnk_wal_space_turn(wal, SPACE_FILE_REFUSED);
         code = first_file(wal, sizes[0] < sizes[n] ? sizes[0] : sizes[n], err);
     }
     return code;
@@ -512,42 +479,56 @@ static int recycle(cnk_wal *wal, cnk_wal_file *f, uint64_t number) {
  * `file_ms` the next size does not grow by itself, so the rule is not needed, and it would keep large files for ever.
  * On a full disk a small file is better than none. A log that is emptied leaves that space to its packs. */
 static bool size_suits(const cnk_wal *wal, const cnk_wal_file *f) {
-    if (atomic_load(&wal->full) && !wal->options.is_emptied && f->bytes >= cnk_wal_size_floor(wal)) return true;
-    if (f->bytes >= spare_bytes(wal) && f->bytes <= 2 * spare_bytes(wal)) return true;
+    if (cnk_wal_is_full(wal) && !wal->options.is_emptied && f->bytes >= cnk_wal_size_floor(wal)) return true;
+    if (f->bytes >= cnk_wal_spare_bytes(wal) && f->bytes <= 2 * cnk_wal_spare_bytes(wal)) return true;
     return !wal->options.file_ms && f->used > 0 && f->used * 4 < f->bytes && f->bytes >= CNK_WAL_USUAL_FILE_BYTES &&
-           f->bytes >= wal->locked.need_bytes && f->bytes <= cnk_wal_align_up(wal->options.file_bytes);
+           f->bytes >= cnk_wal_space_file_bytes(wal) && f->bytes <= cnk_wal_align_up(wal->options.file_bytes);
 }
 
-void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
-    const chronik_disk_ops *ops = wal->io->disk_ops;
-    const bool is_shared = f->handle && cnk_wal_has_second_name(wal, f->handle) && !CNK_WAL_BUG(KEPT_USED_AGAIN) &&
-                           !CNK_WAL_BUG(FOUND_USED_AGAIN);
-    pthread_mutex_lock(&wal->mutex);
-    cnk_wal_file_turn(f, FILE_REMOVED);
-    bool fits = cnk_wal_files_bytes(wal) + f->bytes <= wal->options.budget_bytes || cnk_wal_writer_waits(wal);
-    if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
+/* A file that something else may share is never written again: a pack, a snapshot, or a pack of an earlier process. */
+static bool may_be_shared(const cnk_wal_file *f, bool has_second_name) {
+    if (f->kept || (f->found && !CNK_WAL_BUG(FOUND_USED_AGAIN))) return true;
+    return has_second_name && !CNK_WAL_BUG(KEPT_USED_AGAIN) && !CNK_WAL_BUG(FOUND_USED_AGAIN);
+}
+
+/* The file has left the table. wal->mutex held. */
+static bool recycling_pays(const cnk_wal *wal, const cnk_wal_file *f) {
     const size_t spares_max = wal->options.is_emptied ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
-    bool again = fits && cnk_wal_files_count(wal, FILE_SPARE) < spares_max && size_suits(wal, f) &&
-                 !cnk_wal_files_is_retired(wal, f->number) && !atomic_load(&wal->fenced) && !f->kept && !is_shared &&
-                 (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) && !(f->unwritten && zeros_pay(wal)) &&
-                 !wal->locked.tight && cnk_wal_files_next_number(wal) <= UINT32_MAX;
-    const bool may_be_linked = f->kept || f->found;
-    uint64_t number = again ? cnk_wal_files_take_number(wal) : 0;
-    pthread_mutex_unlock(&wal->mutex);
+    if (atomic_load(&wal->fenced) || cnk_wal_space_state_of(wal) >= SPACE_TIGHT) return false;
+    if (cnk_wal_files_is_retired(wal, f->number) || cnk_wal_files_next_number(wal) > UINT32_MAX) return false;
+    if (cnk_wal_files_bytes(wal) + f->bytes > wal->options.budget_bytes && !cnk_wal_writer_waits(wal)) return false;
+    return cnk_wal_files_count(wal, FILE_SPARE) < spares_max && size_suits(wal, f) && !(f->unwritten && zeros_pay(wal));
+}
+
+static void forget_last_use(cnk_wal_file *f) {
     cnk_wal_file_forget_rows(f);
     f->no_footer = f->footer_there = f->is_announced = false;
     atomic_store(&f->unreadable, false);
     atomic_store(&f->deleted_bytes, 0);
     f->used = f->used_before_full = f->charged_bytes = f->uid = f->first_lsn = f->last_lsn = f->aging_since_ns = 0;
+}
+
+void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
+    const chronik_disk_ops *ops = wal->io->disk_ops;
+    const bool has_second_name = f->handle && cnk_wal_has_second_name(wal, f->handle);
+
+    pthread_mutex_lock(&wal->mutex);
+    cnk_wal_file_turn(f, FILE_REMOVED);
+    if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
+    const bool again = !may_be_shared(f, has_second_name) && recycling_pays(wal, f);
+    const bool may_be_linked = f->kept || f->found;
+    const uint64_t number = again ? cnk_wal_files_take_number(wal) : 0;
+    pthread_mutex_unlock(&wal->mutex);
+
+    forget_last_use(f);
     if (again && recycle(wal, f, number) == 0) {
         f->number = number;
         pthread_mutex_lock(&wal->mutex);
         /* A write may have found no space meanwhile. */
-        bool added = cnk_wal_files_add(f, wal->locked.tight ? FILE_DISCARDED : FILE_PREPARED) == 0;
-        wal->locked.spare_retry = false;
-        wal->locked.spare_failure.code = 0;
-        atomic_store(&wal->oversize, 0);
-        if (!wal->locked.tight) atomic_store(&wal->full, false);
+        bool added =
+            cnk_wal_files_add(f, cnk_wal_space_state_of(wal) >= SPACE_TIGHT ? FILE_DISCARDED : FILE_PREPARED) == 0;
+        wal->spares->awaits_timer = false;
+        cnk_wal_space_file_recycled(wal);
         if (added) cnk_wal_writer_spare_ready(wal);
         cnk_wal_room_update(wal);
         pthread_mutex_unlock(&wal->mutex);
@@ -556,7 +537,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
 
     const bool is_unlinked = ops->unlink(wal->io->disk, f->path, NULL) == 0;
     if (cnk_wal_sync_dir(wal, NULL) == 0 && is_unlinked && !may_be_linked) {
-        cnk_cut_add(&wal->background.cut, wal->io, f->handle);
+        cnk_cut_add(&wal->spares->cut, wal->io, f->handle);
         f->handle = NULL;
     }
     cnk_wal_file_destroy(f);
@@ -565,13 +546,15 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
+bool cnk_wal_cut_is_pending(const cnk_wal *wal) { return wal->spares->cut.count > 0; }
+
 int64_t cnk_wal_cut_step(cnk_wal *wal) {
-    if (wal->background.cut.count == 0) return CHRONIK_JOB_DONE;
+    if (wal->spares->cut.count == 0) return CHRONIK_JOB_DONE;
     pthread_mutex_lock(&wal->mutex);
-    const bool at_once = atomic_load(&wal->shutdown) || atomic_load(&wal->fenced) || atomic_load(&wal->full) ||
-                         wal->locked.tight || (spare_wanted(wal) && !spare_affordable(wal));
+    const bool at_once = atomic_load(&wal->shutdown) || atomic_load(&wal->fenced) || cnk_wal_is_full(wal) ||
+                         (spare_wanted(wal) && !cnk_wal_spare_is_affordable(wal));
     pthread_mutex_unlock(&wal->mutex);
-    if (!at_once) return cnk_cut_step(&wal->background.cut, wal->io);
-    cnk_cut_end(&wal->background.cut, wal->io);
+    if (!at_once) return cnk_cut_step(&wal->spares->cut, wal->io);
+    cnk_cut_end(&wal->spares->cut, wal->io);
     return CHRONIK_JOB_DONE;
 }

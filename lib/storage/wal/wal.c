@@ -59,8 +59,11 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
 
     wal->dir = cnk_strdup(options->dir);
     wal->files = cnk_wal_files_new();
+    wal->space = cnk_wal_space_new();
+    wal->spares = cnk_wal_spares_new();
+    wal->reuse = cnk_wal_reuse_new();
     wal->writer = cnk_wal_writer_new(wal);
-    if (wal->dir && wal->files && wal->writer) return wal;
+    if (wal->dir && wal->files && wal->space && wal->spares && wal->reuse && wal->writer) return wal;
 
     cnk_wal_free(wal);
     return NULL;
@@ -80,7 +83,7 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
     if (code == 0 && cnk_wal_files_count(wal, FILE_SPARE) == 0) {
         code = cnk_wal_first_file(wal, err);
         if (code == CHRONIK_ENOSPC) { /* reads go on; a spare is prepared when there is room */
-            atomic_store(&wal->full, true);
+            cnk_wal_space_turn(wal, SPACE_FILE_REFUSED);
             code = 0;
         }
     }
@@ -91,10 +94,7 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
     }
 
     cnk_wal_writer_probe_names(wal);
-    wal->locked.data_bytes_max =
-        cnk_wal_files_bytes(wal); /* the file of this start is for use, whatever earlier ones have left */
-    if (wal->locked.data_bytes_max < options->budget_bytes) wal->locked.data_bytes_max = options->budget_bytes;
-    cnk_wal_room_update(wal);
+    cnk_wal_space_start(wal);
     *ret_wal = wal;
     return 0;
 }
@@ -106,12 +106,10 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_free(wal->recovered.streams);
     cnk_wal_recovered_done(wal);
     cnk_wal_files_free(wal->files);
-    if (wal->background.spare.file) cnk_wal_file_destroy(wal->background.spare.file);
-    cnk_cut_end(&wal->background.cut, wal->io);
+    cnk_wal_spares_free(wal);
     cnk_wal_checkpoint_abandon(wal);
-    cnk_pages_free(wal->background.spare.zeros, CNK_WAL_ZEROS_BYTES);
-    cnk_free(wal->background.spare.tmp_path);
-    for (size_t n = 0; n < wal->locked.reuse.count; n++) cnk_free(wal->locked.reuse.files[n].path);
+    cnk_wal_reuse_free(wal->reuse);
+    cnk_free(wal->space);
     cnk_writer_free(&wal->locked.note);
     cnk_writer_free(&wal->locked.draft);
     cnk_free(wal->locked.checkpoint_candidates);
@@ -150,7 +148,7 @@ void cnk_wal_stats_get(cnk_wal *wal, cnk_wal_stats *ret_stats) {
     room += atomic_load(&wal->priority_room);
     s.headroom_bytes = room > 0 ? (uint64_t)room : 0;
     s.file_bytes = wal->options.file_bytes;
-    s.full = atomic_load(&wal->full);
+    s.full = cnk_wal_is_full(wal);
     s.fenced = atomic_load(&wal->fenced);
     pthread_mutex_lock(&wal->mutex);
     s.bytes_on_disk = cnk_wal_files_bytes(wal);

@@ -298,7 +298,8 @@ static int64_t linger(const cnk_wal *wal, size_t rows, uint64_t bytes) {
 
 static int64_t gather_commit(cnk_wal_writer *w) {
     cnk_wal *wal = w->wal;
-    if (wal->locked.commit_given_up) return rest(w, NO_WORK); /* no block may follow one that was never written */
+    if (cnk_wal_space_state_of(wal) == SPACE_ABANDONED)
+        return rest(w, NO_WORK); /* no block may follow one that was never written */
 
     w->commit = (cnk_wal_commit_size){0};
     if (atomic_load(&wal->fenced)) {
@@ -344,22 +345,17 @@ static void header_put(cnk_wal_writer *w, const cnk_wal_file *f) {
     cnk_wal_file_header_put(w->header_block, &h);
 }
 
-/* The file system copies on write, and is full. The spares give their space, and no data is accepted. */
+/* The file system copies on write, and is full. The commit keeps its LSNs, so the chain of CRCs stays whole. */
 static int64_t hold_commit(cnk_wal_writer *w) {
     cnk_wal *wal = w->wal;
     int64_t wait_ns = (int64_t)cnk_backoff(CNK_WAL_WRITE_RETRY_MS, w->write_tries, CNK_WAL_FULL_RETRY_MS) * 1000000;
 
     pthread_mutex_lock(&wal->mutex);
     w->write_tries++;
-    wal->locked.commit_held = wal->locked.tight = true;
-    atomic_store(&wal->full, true);
-    cnk_wal_files_discard_spares(wal);
-    cnk_wal_room_update(wal);
-    cnk_wal_background_wake(wal);
-    cnk_wal_ports_wake(wal);
+    cnk_wal_space_write_refused(wal);
 
     if (atomic_load(&wal->shutdown) && w->write_tries >= CNK_WAL_WRITE_TRIES) {
-        wal->locked.commit_given_up = true;
+        cnk_wal_space_turn(wal, SPACE_GIVEN_UP);
         wait_ns = rest(w, ABANDONED);
     }
     CNK_INVARIANTS(cnk_wal_check(wal));
@@ -372,7 +368,7 @@ static void release_commit(cnk_wal_writer *w) {
 
     pthread_mutex_lock(&wal->mutex);
     w->write_tries = 0;
-    wal->locked.commit_held = false;
+    cnk_wal_space_turn(wal, SPACE_WRITE_ENDED);
     cnk_wal_background_wake(wal); /* it prepares no files meanwhile */
     pthread_mutex_unlock(&wal->mutex);
 }
@@ -713,7 +709,7 @@ void cnk_wal_writer_check(const cnk_wal *wal) {
     const writer_state state = state_of(w);
 
     if (open) check_open_file(w, open);
-    CNK_ASSERT((w->write_tries > 0) == wal->locked.commit_held);
+    CNK_ASSERT((w->write_tries > 0) == (cnk_wal_space_state_of(wal) >= SPACE_HELD));
     if (state == WRITE || state == SYNC) CNK_ASSERT(open && w->commit.bytes > 0);
     if (atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
 
