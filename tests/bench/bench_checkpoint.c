@@ -106,7 +106,7 @@ static uint64_t checkpoints(void) {
 
 static bool running(void) {
     pthread_mutex_lock(&b.wal->mutex);
-    bool is = b.wal->locked.checkpoint_running;
+    bool is = cnk_wal_checkpoint_state_of(b.wal) != CHECKPOINT_IDLE;
     pthread_mutex_unlock(&b.wal->mutex);
     return is;
 }
@@ -220,7 +220,8 @@ int main(int argc, char **argv) {
     getrusage(RUSAGE_THREAD, &own[1]);
     char path[400];
     struct stat st = {0};
-    snprintf(path, sizeof path, "%s/%020llu.checkpoint", dir, (unsigned long long)b.wal->background.checkpoint_number);
+    snprintf(path, sizeof path, "%s/%020llu.checkpoint", dir,
+             (unsigned long long)cnk_wal_checkpoint_file_number(b.wal));
     if (stat(path, &st) != 0) die("no checkpoint");
     stop();
     start(dir);

@@ -680,8 +680,9 @@ static void orderly_stop(sim *t) {
                       "%llu, needs a witness %d, full %d",
                       atomic_load(&t->wal->fenced), cnk_wal_writer_wanted_bytes(t->wal) > 0,
                       !cnk_wal_writer_is_idle(t->wal), t->wal->locked.background_scheduled,
-                      t->wal->locked.checkpoint_running, (unsigned long long)cnk_wal_writer_rows_lsn(t->wal),
-                      cnk_wal_writer_needs_witness(t->wal), cnk_wal_is_full(t->wal));
+                      cnk_wal_checkpoint_state_of(t->wal) != CHECKPOINT_IDLE,
+                      (unsigned long long)cnk_wal_writer_rows_lsn(t->wal), cnk_wal_writer_needs_witness(t->wal),
+                      cnk_wal_is_full(t->wal));
     }
 }
 
@@ -883,7 +884,7 @@ static void marked_life(sim *t) {
     work(t, 40 + below(t, 160));
     sim_world_run(t->world, 3 * CNK_WAL_NOTE_MS * SIM_MILLISECOND);
     snprintf(checkpoint, sizeof checkpoint, "wal/%020llu.checkpoint",
-             (unsigned long long)t->wal->background.checkpoint_number);
+             (unsigned long long)cnk_wal_checkpoint_file_number(t->wal));
     if (cnk_wal_files_open(t->wal)) {
         snprintf(newest, sizeof newest, "%s", cnk_wal_files_open(t->wal)->path);
         blocks = cnk_wal_files_open(t->wal)->used / CNK_WAL_ALIGN;

@@ -470,7 +470,7 @@ static void world_close(void) {
         cnk_wal_port_close(w.wal_ports[i]);
     }
     cnk_tier_free(w.tier);
-    w.wal_checkpoint = w.wal->background.checkpoint_number;
+    w.wal_checkpoint = cnk_wal_checkpoint_file_number(w.wal);
     cnk_wal_free(w.wal);
     const chronik_loop *l = cnk_event_loop_get(w.loop);
     l->ops->timer_free(l->self, w.tick);
@@ -776,7 +776,7 @@ START_TEST(packs_make_up_for_a_lost_checkpoint) {
     world_reopen(); /* begins a file, in which each stream has something: what is only in packs, fsck cannot know of */
     for (uint64_t id = 1; id <= 4; id++) append(id);
     settle();
-    uint64_t newest = w.wal->background.checkpoint_number;
+    uint64_t newest = cnk_wal_checkpoint_file_number(w.wal);
     world_close();
     newest = newest > w.wal_checkpoint ? newest : w.wal_checkpoint;
     checkpoint_spoil(newest, _i % 2);

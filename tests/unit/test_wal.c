@@ -338,9 +338,9 @@ START_TEST(test_the_next_slab_is_made_ahead) {
     wait_durable(&w, 1, 6);
     ck_assert(!w.port->ahead.slab && !w.port->pool);
     ck_assert_int_eq(drain(&w), 0);
-    cnk_wal_row row = {.frame = CNK_FRAME_CHECKPOINT};
+    cnk_wal_row row = {.stream = 1, .frame = CNK_FRAME_VOTE, .flags = 0x80, .e.term = 2};
     uint32_t seq, pos;
-    ck_assert_int_eq(cnk_wal_port_append_row(w.port, NULL, &row, NULL, NULL, 0, &seq, &pos), 0);
+    ck_assert_int_eq(cnk_wal_port_append_row(w.port, w.streams[1], &row, NULL, NULL, 0, &seq, &pos), 0);
     ck_assert_uint_ge(pos, CNK_WAL_SLAB_AHEAD_BYTES);
     ck_assert(!w.port->ahead.slab && !w.port->pool);
     world_remove(&w);
@@ -1003,7 +1003,7 @@ END_TEST
 
 static bool no_checkpoint(world *w) {
     pthread_mutex_lock(&w->wal->mutex);
-    bool none = !w->wal->locked.checkpoint_running;
+    bool none = cnk_wal_checkpoint_state_of(w->wal) == CHECKPOINT_IDLE;
     pthread_mutex_unlock(&w->wal->mutex);
     return none;
 }
@@ -1328,7 +1328,7 @@ START_TEST(test_checkpoints_copy_nothing_damaged) {
         }
         ck_assert_uint_eq(checkpoint(&w), 10);
         snprintf(path, sizeof path, "%s/%020llu.checkpoint", w.wal_dir,
-                 (unsigned long long)w.wal->background.checkpoint_number);
+                 (unsigned long long)cnk_wal_checkpoint_file_number(w.wal));
         FILE *f = fopen(path, "r+b");
         ck_assert_ptr_nonnull(f);
         ck_assert_int_eq(fseek(f, at[n], at[n] < 0 ? SEEK_END : SEEK_SET), 0);

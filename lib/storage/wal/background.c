@@ -2,23 +2,6 @@
  * are short, so that other work of the BACKGROUND lane gets its turn. */
 #include "storage/wal/internal.h"
 
-static void checkpoint_step(cnk_wal *wal) {
-    chronik_error err = CHRONIK_ERROR_INIT;
-    int code = cnk_wal_checkpoint_step(wal, &err);
-    if (code == CHRONIK_EAGAIN) return;
-    pthread_mutex_lock(&wal->mutex);
-    wal->locked.checkpoint_write = false;
-    if (code == 0) {
-        wal->locked.checkpoint_row_wanted = true;
-        if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
-    } else {
-        wal->locked.checkpoint_running = false; /* the older one still stands; nothing is freed */
-        cnk_wal_checkpoint_put_off(wal);
-        if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
-    }
-    pthread_mutex_unlock(&wal->mutex);
-}
-
 int64_t cnk_wal_background_step(chronik_job *job) {
     cnk_wal *wal = CNK_CONTAINER(job, cnk_wal, background.job);
     const int64_t cut_pause = cnk_wal_cut_step(wal);
@@ -27,7 +10,7 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     bool filling = cnk_wal_spare_under_way(wal, NULL) != NULL;
     cnk_wal_spares_yield(wal);
     cnk_wal_file *free_file = cnk_wal_files_next_free(wal), *footer = cnk_wal_footer_next(wal);
-    bool checkpoint = wal->locked.checkpoint_write;
+    bool checkpoint = cnk_wal_checkpoint_state_of(wal) == CHECKPOINT_WRITING;
     bool wait = cnk_wal_now_ns(wal) < cnk_wal_spare_not_before_ns(wal);
     if (!wait) cnk_wal_space_forget_oversize(wal);
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
@@ -42,7 +25,6 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     if (rest || (atomic_load(&wal->fenced) && !filling)) {
         rest = true;
         wal->locked.background_scheduled = false;
-        wal->locked.checkpoint_running &= !atomic_load(&wal->fenced);
         if (wanted && !prepare) cnk_wal_spare_retry_later(wal);
         if (atomic_load(&wal->shutdown) || atomic_load(&wal->fenced)) cnk_wal_ports_wake(wal);
     }
@@ -58,7 +40,7 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     else if (free_file)
         cnk_wal_free_step(wal, free_file);
     else if (checkpoint)
-        checkpoint_step(wal);
+        cnk_wal_checkpoint_step(wal);
     else if (filling || (prepare && !footer))
         cnk_wal_spare_step(wal);
     else if (footer)

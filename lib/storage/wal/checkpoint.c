@@ -1,13 +1,18 @@
 /* Checkpoints: the durable state of every stream, so that older files can be freed.
  *
- *   1. Note the sealed files without live entries.
- *   2. Each port writes down its changed streams, in slices, and an LSN: no row from there on is included.
- *   3. The background job writes the file (checkpoint_file.c): these streams, and all others from the last
- *      checkpoint.
- *   4. The first port appends a CHECKPOINT row. Once it is durable, the noted files that end before the smallest of
- *      those LSNs are free.
+ *             begun                collected             file durable            row appended
+ *       IDLE ───────► COLLECTING ─────────────► WRITING ──────────────► ROW_DUE ──────────────► ROW_PENDING
+ *        ▲ ▲                                       │                       │                         │
+ *        │ └────────────── failed ─────────────────┴───────────────────────┘                         │
+ *        └──────────────── row durable ──────────────────────────────────────────────────────────────┘
  *
- * Two facts make this safe, and both are needed. A noted file has no live entry at the start, so every entry that the
+ *   begun         the sealed files without live entries become candidates
+ *   COLLECTING    each port writes down its changed streams, in slices, and an LSN: no row from there on is included
+ *   WRITING       the file gets these streams, and all others from the last checkpoint (checkpoint_file.c)
+ *   row durable   the candidates that end before the smallest of those LSNs are free
+ *   failed        the last checkpoint still stands, and nothing is freed
+ *
+ * Two facts make this safe, and both are needed. A candidate has no live entry at the start, so every entry that the
  * state written down later requires is in another file. And the checkpoint includes every row of the file that
  * changes a stream's state.
  *
@@ -21,79 +26,143 @@
 #include "platform/base/mem.h"
 #include "storage/wal/internal.h"
 
-static void ports_start(cnk_wal *wal) {
-    wal->locked.checkpoint_ports_left = wal->locked.ports_count;
+typedef enum checkpoint_event {
+    BEGUN,
+    COLLECTED,
+    FILE_DURABLE,
+    ROW_APPENDED,
+    ROW_DURABLE,
+    FAILED,
+    EVENTS
+} checkpoint_event;
+
+static const uint8_t transitions[EVENTS][CHECKPOINT_STATES] = {
+    [BEGUN] = {[CHECKPOINT_IDLE] = CHECKPOINT_COLLECTING},
+    [COLLECTED] = {[CHECKPOINT_COLLECTING] = CHECKPOINT_WRITING},
+    [FILE_DURABLE] = {[CHECKPOINT_WRITING] = CHECKPOINT_ROW_DUE},
+    [ROW_APPENDED] = {[CHECKPOINT_ROW_DUE] = CHECKPOINT_ROW_PENDING},
+    [ROW_DURABLE] = {[CHECKPOINT_ROW_PENDING] = CHECKPOINT_IDLE},
+    [FAILED] = {[CHECKPOINT_WRITING] = CHECKPOINT_IDLE, [CHECKPOINT_ROW_DUE] = CHECKPOINT_IDLE},
+};
+
+struct cnk_wal_checkpoints { /* [mutex] */
+    cnk_wal_checkpoint_state state;
+    size_t ports_left;             /* COLLECTING */
+    cnk_wal_checkpoint_id written; /* by the last attempt; number 0: it has not come to a durable file */
+    uint64_t not_before_ns;        /* for those that the log takes by itself */
+    bool is_wanted_again;          /* somebody asked for one while this one was under way */
+};
+
+cnk_wal_checkpoints *cnk_wal_checkpoints_new(void) {
+    cnk_wal_checkpoints *c = cnk_calloc(1, sizeof *c);
+    if (c) c->state = CHECKPOINT_IDLE;
+    return c;
+}
+
+cnk_wal_checkpoint_state cnk_wal_checkpoint_state_of(const cnk_wal *wal) { return wal->checkpoints->state; }
+
+static void put_off(cnk_wal *wal, uint64_t ms) {
+    wal->checkpoints->not_before_ns = cnk_wal_now_ns(wal) + ms * UINT64_C(1000000);
+}
+
+static void turn(cnk_wal *wal, checkpoint_event event) {
+    cnk_wal_checkpoints *c = wal->checkpoints;
+    const cnk_wal_checkpoint_state to = transitions[event][c->state];
+    CNK_ASSERT(to != CNK_WAL_NEVER);
+    CNK_ASSERT(c->ports_left == 0); /* a port would change its rows while the file is written */
+
+    c->state = to;
+    if (event == BEGUN) c->ports_left = wal->locked.ports_count;
+    if (event == FAILED) put_off(wal, CNK_WAL_FULL_RETRY_MS);
+}
+
+/* ---- beginning; wal->mutex held --------------------------------------------------------------------------------- */
+
+static bool is_live(const cnk_wal_file *f) { return atomic_load_explicit(&f->live, memory_order_acquire) > 0; }
+
+/* Returns true if nothing needs this file but the last checkpoint. `before` is the sealed file before it, or NULL. While that one has
+ * live entries and no footer, only this file's header proves where it ends. */
+static bool is_released(const cnk_wal_file *f, const cnk_wal_file *before) {
+    return !is_live(f) && (!before || before->footer_there || !is_live(before));
+}
+
+static bool would_free_a_file(const cnk_wal *wal) {
+    const cnk_wal_file *before = NULL;
+
+    CNK_WAL_FILES_EACH (f, wal) {
+        if (f->state != FILE_SEALED) continue;
+        if (is_released(f, before)) return true;
+        before = f;
+    }
+    return false;
+}
+
+/* Entries count as live only once their port knows that they are durable. Entries that a pending cut has taken out may be in any
+ * file, and not be counted. */
+static void choose_candidates(cnk_wal *wal) {
+    const cnk_wal_file *before = NULL;
+    bool cuts;
+    const uint64_t untold_lsn = cnk_wal_first_untold(wal, &cuts);
+
+    CNK_WAL_FILES_EACH (f, wal) {
+        if (f->state != FILE_SEALED) continue;
+        f->is_candidate = !cuts && f->last_lsn < untold_lsn && is_released(f, before);
+        before = f;
+    }
+}
+
+static void check_freeing(const cnk_wal *wal, const cnk_wal_file *f) {
+    CNK_ASSERT(!is_live(f));
+    CNK_ASSERT(wal->checkpoints->state == CHECKPOINT_ROW_PENDING && f->last_lsn < wal->checkpoints->written.lsn);
+}
+
+/* The only place where a file with blocks becomes free. A candidate stays if the checkpoint may lack one of its rows. */
+static void free_candidates(cnk_wal *wal, uint64_t before_lsn) {
+    CNK_WAL_FILES_EACH (f, wal) {
+        const bool frees = f->is_candidate && f->last_lsn < before_lsn;
+        f->is_candidate = false;
+        if (!frees) continue;
+
+        CNK_INVARIANTS(check_freeing(wal, f));
+        cnk_wal_file_turn(f, FILE_CHECKPOINTED);
+    }
+    cnk_wal_background_wake(wal);
+}
+
+/* A recovered stream that no port has yet would be missing. */
+static bool may_begin(const cnk_wal *wal) {
+    return wal->checkpoints->state == CHECKPOINT_IDLE && wal->locked.recovered_left == 0 &&
+           !atomic_load(&wal->fenced) && !atomic_load(&wal->shutdown);
+}
+
+static void begin(cnk_wal *wal) {
+    CNK_ASSERT(wal->locked.ports_count > 0 && wal->locked.recovered_left == 0);
+    choose_candidates(wal);
+    if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) {
+        free_candidates(wal, UINT64_MAX);
+        return;
+    }
+
+    turn(wal, BEGUN);
     for (size_t n = 0; n < wal->locked.ports_count; n++) {
         cnk_wal_port *p = wal->locked.ports[n];
         p->loop->ops->post(p->loop->self, &p->checkpoint_post);
     }
 }
 
-static bool live(const cnk_wal_file *f) { return atomic_load_explicit(&f->live, memory_order_acquire) > 0; }
-
-/* Nothing in it is live, nor is its header all that proves where the file before it ends: that one has its footer, or nothing
- * in it is live either. */
-static bool released(const cnk_wal *wal, size_t n) {
-    cnk_wal_file *const *files = cnk_wal_files_all(wal);
-    if (files[n]->state != FILE_SEALED || live(files[n])) return false;
-    while (n > 0 && files[n - 1]->state != FILE_SEALED) n--;
-    return n == 0 || files[n - 1]->footer_there || !live(files[n - 1]);
+uint64_t cnk_wal_checkpoint_due_ns(const cnk_wal *wal) {
+    return may_begin(wal) && would_free_a_file(wal) ? wal->checkpoints->not_before_ns : UINT64_MAX;
 }
 
-/* A recovered stream that no port has yet would be missing. */
-static bool may_begin(const cnk_wal *wal) {
-    return wal->locked.recovered_left == 0 && !atomic_load(&wal->fenced) && !atomic_load(&wal->shutdown);
-}
-
-static void begin(cnk_wal *wal) {
-    bool cuts;
-    uint64_t untold = cnk_wal_first_untold(wal, &cuts);
-    if (cuts) untold = 0; /* entries they took out may be in any file, and not be counted */
-    wal->locked.checkpoint_candidates_count = 0;
-    if (cnk_array_reserve((void **)&wal->locked.checkpoint_candidates, &wal->locked.checkpoint_candidates_capacity,
-                          cnk_wal_files_count(wal, FILE_SEALED), sizeof *wal->locked.checkpoint_candidates))
-        return;
-    for (size_t n = 0; cnk_wal_files_all(wal)[n]; n++) {
-        cnk_wal_file *f = cnk_wal_files_all(wal)[n];
-        if (f->last_lsn >= untold || !released(wal, n)) continue;
-        wal->locked.checkpoint_candidates[wal->locked.checkpoint_candidates_count++] = f;
-        if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) cnk_wal_file_turn(f, FILE_CHECKPOINTED);
-    }
-    if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) {
-        cnk_wal_background_wake(wal);
-    } else {
-        wal->locked.checkpoint_running = true;
-        ports_start(wal);
-    }
-}
+/* ---- asking for one --------------------------------------------------------------------------------------------- */
 
 void cnk_wal_checkpoint(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
+
     pthread_mutex_lock(&wal->mutex);
-    if (wal->locked.checkpoint_running)
-        wal->locked.checkpoint_again = true;
-    else if (may_begin(wal))
-        begin(wal);
+    if (wal->checkpoints->state != CHECKPOINT_IDLE) wal->checkpoints->is_wanted_again = true;
+    if (may_begin(wal)) begin(wal);
     pthread_mutex_unlock(&wal->mutex);
-}
-
-static void put_off(cnk_wal *wal, uint64_t ms) {
-    wal->locked.checkpoint_not_before_ns = cnk_wal_now_ns(wal) + ms * UINT64_C(1000000);
-}
-
-void cnk_wal_checkpoint_put_off(cnk_wal *wal) { put_off(wal, CNK_WAL_FULL_RETRY_MS); }
-
-uint64_t cnk_wal_checkpoint_due_ns(cnk_wal *wal) {
-    bool any = false;
-    for (size_t n = 0; cnk_wal_files_all(wal)[n] && !any; n++) any = released(wal, n);
-    return any && !wal->locked.checkpoint_running && may_begin(wal) ? wal->locked.checkpoint_not_before_ns : UINT64_MAX;
-}
-
-bool cnk_wal_is_freeing(cnk_wal *wal) {
-    pthread_mutex_lock(&wal->mutex);
-    const bool is_freeing = wal->locked.checkpoint_running || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX;
-    pthread_mutex_unlock(&wal->mutex);
-    return is_freeing && !cnk_wal_is_full(wal) && !atomic_load(&wal->fenced);
 }
 
 void cnk_wal_checkpoint_if_due(cnk_wal *wal) {
@@ -105,7 +174,14 @@ void cnk_wal_checkpoint_if_due(cnk_wal *wal) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
-/* Whoever is being written down now is written down as it is then. */
+bool cnk_wal_is_freeing(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool is_freeing = wal->checkpoints->state != CHECKPOINT_IDLE || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX;
+    pthread_mutex_unlock(&wal->mutex);
+    return is_freeing && !cnk_wal_is_full(wal) && !atomic_load(&wal->fenced);
+}
+
+/* A stream that still waits for its slice is written down as it is then. */
 void cnk_wal_stream_changed(cnk_wal_stream *s) {
     if (!s->port || s->noted == STREAM_CHANGED || s->noted == STREAM_WRITING) return;
     cnk_list_remove(&s->noted_link);
@@ -113,7 +189,7 @@ void cnk_wal_stream_changed(cnk_wal_stream *s) {
     s->noted = STREAM_CHANGED;
 }
 
-/* ---- what each port writes down --------------------------------------------------------------------------------- */
+/* ---- COLLECTING ------------------------------------------------------------------------------------------------- */
 
 /* The LSN from which on nothing of this port's streams is in their durable state. */
 static uint64_t port_as_of(cnk_wal_port *port) {
@@ -152,8 +228,10 @@ static void stream_put(cnk_wal_port *port, cnk_wal_stream *s, uint64_t as_of) {
 static void port_begin(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     pthread_mutex_lock(&wal->mutex);
-    bool ok = wal->locked.checkpoint_ok, all = wal->locked.checkpoint_base == 0;
+    CNK_ASSERT(wal->checkpoints->state == CHECKPOINT_COLLECTING);
+    const bool ok = wal->checkpoints->written.number > 0, all = !cnk_wal_checkpoint_file_has_base(wal);
     pthread_mutex_unlock(&wal->mutex);
+
     for (cnk_list *l; (l = cnk_list_pop_front(&port->written));) {
         cnk_wal_stream *s = CNK_CONTAINER(l, cnk_wal_stream, noted_link);
         s->noted = ok ? STREAM_CLEAN : STREAM_CHANGED;
@@ -164,12 +242,14 @@ static void port_begin(cnk_wal_port *port) {
         memmove(port->gone, port->gone + port->gone_written, port->gone_count * sizeof *port->gone);
     }
     port->gone_written = 0;
+
     if (all)
         CNK_LIST_EACH (node, &port->streams) cnk_wal_stream_changed(CNK_CONTAINER(node, cnk_wal_stream, link));
     for (cnk_list *l; (l = cnk_list_pop_front(&port->changed));) {
         CNK_CONTAINER(l, cnk_wal_stream, noted_link)->noted = STREAM_WRITING;
         cnk_list_push_back(&port->writing, l);
     }
+
     port->checkpoint_begun = true;
     port->checkpoint.streams = 0;
     port->checkpoint.error = 0;
@@ -185,11 +265,14 @@ static void port_end(cnk_wal_port *port) {
     if (CNK_WAL_BUG(COPY_DROPPED)) port->checkpoint.gone_count = 0;
     if (port->gone_count > 0) port->checkpoint.gone = cnk_memdup(port->gone, port->gone_count * sizeof *port->gone);
     if (port->gone_count > 0 && !port->checkpoint.gone) port->checkpoint.error = CHRONIK_ENOMEM;
+
     /* A block that failed may be on the disk all the same: what was written down without it must not stand. */
     if (atomic_load(&wal->fenced)) port->checkpoint.error = CHRONIK_EFENCED;
+
     pthread_mutex_lock(&wal->mutex);
-    if (--wal->locked.checkpoint_ports_left == 0) {
-        wal->locked.checkpoint_write = true;
+    CNK_ASSERT(wal->checkpoints->ports_left > 0);
+    if (--wal->checkpoints->ports_left == 0) {
+        turn(wal, COLLECTED);
         cnk_wal_background_wake(wal);
     }
     pthread_mutex_unlock(&wal->mutex);
@@ -216,41 +299,65 @@ void cnk_wal_checkpoint_port(chronik_post *post) {
         port->loop->ops->post(port->loop->self, &port->checkpoint_post);
 }
 
-/* ---- afterwards ------------------------------------------------------------------------------------------------- */
+/* ---- WRITING, and the row --------------------------------------------------------------------------------------- */
 
+void cnk_wal_checkpoint_step(cnk_wal *wal) {
+    cnk_wal_checkpoint_id id = {0};
+    const int code = cnk_wal_checkpoint_file_step(wal, &id);
+    if (code == CHRONIK_EAGAIN) return;
+
+    pthread_mutex_lock(&wal->mutex);
+    wal->checkpoints->written = id;
+    turn(wal, code == 0 ? FILE_DURABLE : FAILED);
+    if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+/* Only this thread can end the state ROW_DUE, so it reads `written` without the mutex. */
 void cnk_wal_checkpoint_append(cnk_wal *wal) {
     cnk_wal_port *port = wal->locked.ports[0];
-    cnk_wal_row row = {.frame = CNK_FRAME_CHECKPOINT, .crc = wal->background.checkpoint_crc};
-    row.e.index = wal->background.checkpoint_number;
-    row.e.base_offset = (int64_t)wal->background.checkpoint_lsn;
+    const cnk_wal_checkpoint_id *id = &wal->checkpoints->written;
+    cnk_wal_row row = {.frame = CNK_FRAME_CHECKPOINT, .crc = id->crc};
+    row.e.index = id->number;
+    row.e.base_offset = (int64_t)id->lsn;
     row.e.max_timestamp = -1;
+
     uint32_t seq, pos;
-    int code = cnk_wal_port_append_row(port, NULL, &row, NULL, NULL, 0, &seq, &pos);
+    const int code = cnk_wal_port_append_row(port, NULL, &row, NULL, NULL, 0, &seq, &pos);
+
     pthread_mutex_lock(&wal->mutex);
-    wal->locked.checkpoint_row_wanted = false;
-    if (code) {
-        wal->locked.checkpoint_running = false;
-        cnk_wal_checkpoint_put_off(wal);
-    }
+    turn(wal, code == 0 ? ROW_APPENDED : FAILED);
     pthread_mutex_unlock(&wal->mutex);
     if (code == 0) cnk_wal_kick(port);
 }
 
 void cnk_wal_checkpoint_durable(cnk_wal *wal) {
+    cnk_wal_checkpoints *c = wal->checkpoints;
+
     pthread_mutex_lock(&wal->mutex);
-    for (size_t n = 0; n < wal->locked.checkpoint_candidates_count; n++) {
-        cnk_wal_file *f = wal->locked.checkpoint_candidates[n];
-        if (f->state != FILE_SEALED || f->last_lsn >= wal->background.checkpoint_lsn) continue;
-        cnk_wal_file_turn(f, FILE_CHECKPOINTED);
-    }
-    wal->locked.checkpoint_candidates_count = 0;
-    wal->locked.checkpoint_running = false;
+    free_candidates(wal, c->written.lsn);
+    turn(wal, ROW_DURABLE);
     cnk_wal_space_checkpoint_durable(wal);
-    bool again = wal->locked.checkpoint_again && wal->locked.ports_count > 0;
-    wal->locked.checkpoint_again = false;
-    cnk_wal_background_wake(wal);
+
+    const bool again = c->is_wanted_again;
+    c->is_wanted_again = false;
     cnk_wal_port_post_wake(wal->locked.ports[0]);
     CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
+
     if (again) cnk_wal_checkpoint(wal->locked.ports[0]);
+}
+
+/* ---- invariants ------------------------------------------------------------------------------------------------- */
+
+void cnk_wal_checkpoints_check(const cnk_wal *wal) {
+    const cnk_wal_checkpoints *c = wal->checkpoints;
+
+    CNK_ASSERT((c->state == CHECKPOINT_COLLECTING) == (c->ports_left > 0));
+    CNK_ASSERT(c->state == CHECKPOINT_IDLE || wal->locked.recovered_left == 0);
+    CNK_ASSERT(c->state < CHECKPOINT_ROW_DUE || c->written.number > 0);
+    CNK_ASSERT(c->written.lsn <= atomic_load(&wal->next_lsn));
+
+    /* The checkpoint does not list its candidates, so none may get a live entry. */
+    CNK_WAL_FILES_EACH (f, wal) CNK_ASSERT(!f->is_candidate || (f->state == FILE_SEALED && !is_live(f)));
 }

@@ -67,7 +67,7 @@ static void tell_drained(cnk_wal_port *port) {
                  cnk_wal_space_state_of(wal) == SPACE_ABANDONED;
     if (!stuck) cnk_wal_writer_drain(wal, busy);
     cnk_wal_used_advance(wal, 0);
-    busy = (!stuck && (busy || wal->locked.checkpoint_running)) || !cnk_wal_writer_is_idle(wal) ||
+    busy = (!stuck && (busy || cnk_wal_checkpoint_state_of(wal) != CHECKPOINT_IDLE)) || !cnk_wal_writer_is_idle(wal) ||
            wal->locked.background_scheduled || has_mail(port);
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
     port->is_drained = !busy;
@@ -233,7 +233,7 @@ static void port_wake(chronik_post *post) {
     pthread_mutex_lock(&wal->mutex);
     port->wake_posted = false;
     bool first = wal->locked.ports_count > 0 && wal->locked.ports[0] == port;
-    bool row = first && wal->locked.checkpoint_row_wanted;
+    bool row = first && cnk_wal_checkpoint_state_of(wal) == CHECKPOINT_ROW_DUE;
     if (first &&
         wal->locked.scanned) { /* no job runs before the first loop does: an opening that fails need not wait for any */
         wal->locked.scanned = false;

@@ -405,7 +405,7 @@ uint64_t cnk_wal_retire_advance(cnk_wal_port *port) {
     while (left < files->count && files->all[left]->number < files->retired_below) left++;
     const uint64_t number = files->open ? files->open->number : 0;
     const bool seals = files->open && number < files->retired_below;
-    const bool opens = !files->open && left > 0 && !wal->locked.checkpoint_running;
+    const bool opens = !files->open && left > 0 && cnk_wal_checkpoint_state_of(wal) == CHECKPOINT_IDLE;
 
     left += cnk_wal_reuse_retired(wal);
     if (cnk_wal_reuse_drop_is_due(wal)) cnk_wal_background_wake(wal);

@@ -65,6 +65,7 @@ struct cnk_wal_file {
     uint64_t wanted;        /* bytes of entries; cnk_wal_compact's, the port's thread */
     atomic_bool unreadable; /* an entry could not be read to be moved */
     bool is_announced;      /* [mutex] the first port's owner knows that it is sealed */
+    bool is_candidate;      /* [mutex] the checkpoint under way leaves it out, and may free it */
     bool found;             /* it was there when the log was opened: somebody may have kept it */
     bool kept;              /* [mutex] it has another name */
 };
@@ -84,7 +85,7 @@ cnk_wal_file *const *cnk_wal_files_all(const cnk_wal *wal);
 
 size_t cnk_wal_files_count(const cnk_wal *wal, cnk_wal_file_state state);
 uint64_t cnk_wal_files_bytes(const cnk_wal *wal);
-/* Returns NULL if there is none. Only the writer changes this, so it needs no mutex. */
+/* Returns NULL if there is none. Only the writer changes this, so the writer needs no mutex. */
 cnk_wal_file *cnk_wal_files_open(const cnk_wal *wal);
 /* Returns the last file that can still be written, or NULL. */
 cnk_wal_file *cnk_wal_files_newest(const cnk_wal *wal);

@@ -6,7 +6,8 @@
 /* The log's mutex is held. */
 static bool may_free_a_file(cnk_wal *wal) {
     if (cnk_wal_files_count(wal, FILE_FREE) > 0) return true;
-    if (wal->locked.checkpoint_running || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX) return true;
+    if (cnk_wal_checkpoint_state_of(wal) != CHECKPOINT_IDLE || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX)
+        return true;
     return cnk_wal_files_early_seal(wal) != SEAL_UNWANTED ||
            (cnk_wal_open_file_is_used_up(wal) && cnk_wal_spare_may_follow(wal));
 }

@@ -14,6 +14,7 @@
 #include "platform/base/map.h"
 #include "platform/base/metric.h"
 #include "storage/wal/cap.h"
+#include "storage/wal/checkpoint.h"
 #include "storage/wal/files.h"
 #include "storage/wal/format.h"
 #include "storage/wal/pace.h"
@@ -325,11 +326,13 @@ struct cnk_wal {
     /* The state machines. Only the source file of each defines its struct. */
     cnk_wal_files *files;
     cnk_wal_space *space;
+    cnk_wal_checkpoints *checkpoints;
     cnk_wal_writer *writer;
 
     /* What works for them, with private state too. */
     cnk_wal_spares *spares;
     cnk_wal_reuse *reuse;
+    cnk_wal_checkpoint_file *checkpoint_file;
 
     /* [writer] what decides whether the next commit lingers */
     cnk_wal_sharing sharing;
@@ -347,7 +350,7 @@ struct cnk_wal {
     cnk_wal_pace pace;
     cnk_latency sync_latency;
     cnk_sizes sync_rows, sync_bytes;
-    cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints;
+    cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints_written;
 
     pthread_mutex_t mutex;
     struct { /* whoever holds the mutex */
@@ -375,16 +378,6 @@ struct cnk_wal {
         bool commits_moved; /* on some port, since the last draft began */
 
         cnk_writer note; /* for the background job to write into `synced`; empty: none */
-
-        bool checkpoint_running, checkpoint_again;
-        uint64_t checkpoint_not_before_ns; /* for those that the WAL takes by itself */
-        size_t checkpoint_ports_left;
-        bool checkpoint_ok;         /* the last attempt came to a durable file */
-        uint64_t checkpoint_base;   /* from which clean streams are copied; 0: none, write down all */
-        bool checkpoint_write;      /* all ports have written down theirs: the background job's turn */
-        bool checkpoint_row_wanted; /* its file is durable: the first port appends the row */
-        cnk_wal_file **checkpoint_candidates;
-        size_t checkpoint_candidates_count, checkpoint_candidates_capacity;
     } locked;
 
     struct {                                      /* hang.c; the first port's thread */
@@ -396,36 +389,11 @@ struct cnk_wal {
         bool is_reported;
     } hang;
 
-    struct { /* the background job; the first port reads of the checkpoint what it is to append */
+    struct { /* the background job */
         chronik_job job;
-        bool note_named;            /* the name `synced` is durable */
-        bool mark_unsure;           /* the last move of the mark of used.h failed, and may have happened all the same */
-        uint64_t checkpoint_number; /* of the newest durable one */
-        uint64_t checkpoint_lsn;
-        uint32_t checkpoint_crc, checkpoint_base_crc;
-        struct {
-            enum { COPY_IDLE, COPY_ROWS, COPY_BASE, COPY_FINISH, COPY_TWIN } state;
-            chronik_file *file, *base;
-            char *path, *tmp;
-            cnk_writer head; /* header and live files; written at the end */
-            cnk_map skip;    /* streams that are not copied: written down anew, or gone */
-            uint64_t pos;    /* bytes written, and those left for the head */
-            uint64_t streams;
-            uint32_t crc; /* of what follows the head */
-            size_t port, port_pos;
-            uint64_t base_pos, base_len, row_left; /* row_left: of the row that is under way */
-            uint32_t base_crc;
-            bool keep; /* the row under way is copied */
-            uint8_t *buf;
-        } copy;
+        bool note_named;     /* the name `synced` is durable */
+        bool mark_unsure;    /* the last move of the mark of used.h failed, and may have happened all the same */
         uint64_t marked_lsn; /* the number of the mark of used.h on the disk, or 0 */
-        struct {             /* twin.c */
-            bool is_enabled;
-            bool was_needed;         /* recovery has read it in place of its checkpoint */
-            uint64_t number;         /* of the one on the disk, or 0 */
-            chronik_file *from, *to; /* while one is written */
-            uint64_t pos;
-        } twin;
     } background;
 
     struct {                      /* recovery, and after it whoever takes the streams to their ports */
@@ -433,9 +401,7 @@ struct cnk_wal {
         cnk_wal_stream **streams; /* NULL: a port has it */
         size_t count, capacity;
         cnk_wal_near near;
-        bool is_disk_failing;       /* see recovered.h */
-        uint64_t checkpoint_number; /* of the one that was used, or 0 */
-        uint32_t checkpoint_crc;
+        bool is_disk_failing; /* see recovered.h */
     } recovered;
 };
 
@@ -647,27 +613,9 @@ void cnk_wal_used_step(cnk_wal *wal);                     /* [background] */
 uint64_t cnk_wal_used_due_ns(const cnk_wal *wal);         /* [mutex] UINT64_MAX: the mark covers all rows */
 void cnk_wal_used_advance(cnk_wal *wal, uint64_t now_ns); /* [mutex] moves it if that is due, or the log closes */
 
-/* twin.c: [background] */
-#define CNK_WAL_TWIN_SUFFIX ".checkpoint.copy"
-bool cnk_wal_twin_step(cnk_wal *wal); /* copies a piece of the newest checkpoint; true: there is more */
-void cnk_wal_twin_remove(cnk_wal *wal);
-void cnk_wal_twin_close(cnk_wal *wal); /* also when no job runs any more */
-
 /* torn.c */
 int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err); /* recovery, before it changes a file */
 void cnk_wal_torn_step(cnk_wal *wal, bool mark);         /* [background] */
-
-/* checkpoint.c */
-void cnk_wal_checkpoint_port(chronik_post *post);
-void cnk_wal_checkpoint_append(cnk_wal *wal);     /* the first port's thread */
-uint64_t cnk_wal_checkpoint_due_ns(cnk_wal *wal); /* [mutex] UINT64_MAX: there is nothing to free */
-void cnk_wal_checkpoint_if_due(cnk_wal *wal);     /* the first port's thread */
-void cnk_wal_checkpoint_put_off(cnk_wal *wal);    /* [mutex] the last one failed */
-void cnk_wal_checkpoint_durable(cnk_wal *wal);    /* the first port's thread: the row is durable */
-
-/* checkpoint_file.c */
-int cnk_wal_checkpoint_step(cnk_wal *wal, chronik_error *err); /* [background] EAGAIN: there is more; 0: durable */
-void cnk_wal_checkpoint_abandon(cnk_wal *wal);                 /* [background], or when no job runs any more */
 
 /* rewrite.c */
 void cnk_wal_rewrite_forget(cnk_wal_port *port, const cnk_wal_stream *s); /* the stream is gone */

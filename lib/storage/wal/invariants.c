@@ -26,7 +26,7 @@ static void check_background_rests(const cnk_wal *wal) {
         CNK_ASSERT(!f->footer_wanted || f->found);
     }
 
-    CNK_ASSERT(!wal->locked.checkpoint_write);
+    CNK_ASSERT(cnk_wal_checkpoint_state_of(wal) != CHECKPOINT_WRITING);
     CNK_ASSERT(!wal->locked.mark_due && !wal->locked.used_due && wal->locked.note.len == 0);
 
     /* The first port's timer tries again for a spare that could not be made. */
@@ -36,6 +36,7 @@ static void check_background_rests(const cnk_wal *wal) {
 void cnk_wal_check(const cnk_wal *wal) {
     cnk_wal_files_check(wal);
     cnk_wal_space_check(wal);
+    cnk_wal_checkpoints_check(wal);
     cnk_wal_writer_check(wal);
     for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
 

@@ -30,7 +30,7 @@ typedef struct recovery {
     size_t files_count;
     cnk_wal_names names;
     cnk_wal_replay replay;
-    uint64_t checkpoint_number, checkpoint_newest;
+    cnk_wal_checkpoints_found checkpoints;
     uint8_t *checkpoint;
     cnk_wal_checkpoint_header checkpoint_header;
     cnk_wal_reader reader;
@@ -143,7 +143,7 @@ static int checkpoint_read(recovery *rc, uint64_t number) {
     if (code == CHRONIK_ECORRUPT || code == CHRONIK_EIO) {
         const int twin =
             cnk_wal_checkpoint_read(wal, number, CNK_WAL_TWIN_SUFFIX, &why, &rc->checkpoint, &rc->checkpoint_header);
-        wal->background.twin.was_needed = twin == 0;
+        rc->checkpoints.twin_was_needed = twin == 0;
         if (twin != CHRONIK_ECORRUPT) code = twin;
     }
     return code && code != CHRONIK_ECORRUPT && why.code ? cnk_error_because(rc->err, code, &why) : code;
@@ -153,23 +153,22 @@ static int checkpoint_read(recovery *rc, uint64_t number) {
 static int blame_checkpoint(recovery *rc) {
     return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
                      "%s/%020llu.checkpoint is damaged, and has no sound copy; restore the file, or see chronikd fsck",
-                     rc->wal->dir, (unsigned long long)rc->checkpoint_newest);
+                     rc->wal->dir, (unsigned long long)rc->checkpoints.newest);
 }
 
 static int checkpoint_load(recovery *rc) {
     for (size_t n = 0; n < rc->names.checkpoints_count && !rc->checkpoint; n++) {
         int code = checkpoint_read(rc, rc->names.checkpoints[n]);
         if (code == 0)
-            rc->checkpoint_number = rc->names.checkpoints[n];
+            rc->checkpoints.used = rc->names.checkpoints[n];
         else if (code != CHRONIK_ECORRUPT)
             return code;
     }
-    if (rc->names.checkpoints_count) rc->checkpoint_newest = rc->names.checkpoints[0];
-    rc->wal->background.twin.number = rc->names.twin;
+    if (rc->names.checkpoints_count) rc->checkpoints.newest = rc->names.checkpoints[0];
+    rc->checkpoints.twin = rc->names.twin;
     if (!rc->checkpoint) return 0;
 
-    rc->wal->recovered.checkpoint_number = rc->checkpoint_number;
-    rc->wal->recovered.checkpoint_crc = cnk_wal_checkpoint_crc(rc->checkpoint);
+    rc->checkpoints.used_crc = cnk_wal_checkpoint_crc(rc->checkpoint);
     rc->replay.checkpoint_lsn = rc->lsn_min = rc->checkpoint_header.lsn;
     uint64_t streams = rc->checkpoint_header.streams, files = rc->checkpoint_header.files;
     cnk_reader r = cnk_reader_of(rc->checkpoint, (size_t)rc->checkpoint_header.len);
@@ -188,13 +187,13 @@ static int checkpoint_load(recovery *rc) {
                 rc->err, CHRONIK_ECORRUPT, 0,
                 "%s/%020llu.wal is missing or its header is damaged, and checkpoint %llu needs it; restore "
                 "the file, or see chronikd fsck",
-                rc->wal->dir, (unsigned long long)number, (unsigned long long)rc->checkpoint_number);
+                rc->wal->dir, (unsigned long long)number, (unsigned long long)rc->checkpoints.used);
     }
     for (uint64_t n = 0; n < streams; n++) {
         int code = r.error ? CHRONIK_ECORRUPT : checkpoint_stream(rc, &r);
         if (code)
             return cnk_error(rc->err, code, 0, "%s: checkpoint %llu is malformed", rc->wal->dir,
-                             (unsigned long long)rc->checkpoint_number);
+                             (unsigned long long)rc->checkpoints.used);
     }
     return 0;
 }
@@ -498,8 +497,7 @@ static int finish_files(recovery *rc) {
     /* A checkpoint may name LSNs that were given to blocks which the crash took; they are not given again. */
     end.next_lsn = rc->lsn + 1 > rc->lsn_min ? rc->lsn + 1 : rc->lsn_min;
     cnk_wal_writer_resume(wal, &end);
-    wal->background.checkpoint_number =
-        rc->checkpoint_newest > rc->checkpoint_number ? rc->checkpoint_newest : rc->checkpoint_number;
+    cnk_wal_checkpoint_file_resume(wal, &rc->checkpoints);
     return code;
 }
 
@@ -507,7 +505,7 @@ static void remove_stale(recovery *rc) {
     /* A power cut may have undone their deletion, which no later checkpoint repeats. */
     for (size_t n = 2; n < rc->names.checkpoints_count; n++) {
         const uint64_t number = rc->names.checkpoints[n];
-        char *path = number < rc->checkpoint_number ? cnk_wal_path(rc->wal, number, ".checkpoint") : NULL;
+        char *path = number < rc->checkpoints.used ? cnk_wal_path(rc->wal, number, ".checkpoint") : NULL;
         if (path) (void)rc->wal->io->disk_ops->unlink(rc->wal->io->disk, path, NULL);
         cnk_free(path);
     }
@@ -534,7 +532,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = open_files(&rc);
     if (code == 0) code = checkpoint_load(&rc);
     if (code == 0) code = chain_check(&rc);
-    if (code == CHRONIK_ECORRUPT && rc.checkpoint_newest > rc.checkpoint_number) code = blame_checkpoint(&rc);
+    if (code == CHRONIK_ECORRUPT && rc.checkpoints.newest > rc.checkpoints.used) code = blame_checkpoint(&rc);
     if (code == 0) code = replay_files(&rc);
     if (code == 0) code = used_check(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);

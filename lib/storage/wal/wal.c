@@ -62,8 +62,12 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
     wal->space = cnk_wal_space_new();
     wal->spares = cnk_wal_spares_new();
     wal->reuse = cnk_wal_reuse_new();
+    wal->checkpoints = cnk_wal_checkpoints_new();
+    wal->checkpoint_file = cnk_wal_checkpoint_file_new();
     wal->writer = cnk_wal_writer_new(wal);
-    if (wal->dir && wal->files && wal->space && wal->spares && wal->reuse && wal->writer) return wal;
+    if (wal->dir && wal->files && wal->space && wal->spares && wal->reuse && wal->checkpoints && wal->checkpoint_file &&
+        wal->writer)
+        return wal;
 
     cnk_wal_free(wal);
     return NULL;
@@ -107,12 +111,12 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_wal_recovered_done(wal);
     cnk_wal_files_free(wal->files);
     cnk_wal_spares_free(wal);
-    cnk_wal_checkpoint_abandon(wal);
+    cnk_wal_checkpoint_file_free(wal);
     cnk_wal_reuse_free(wal->reuse);
     cnk_free(wal->space);
     cnk_writer_free(&wal->locked.note);
     cnk_writer_free(&wal->locked.draft);
-    cnk_free(wal->locked.checkpoint_candidates);
+    cnk_free(wal->checkpoints);
     cnk_map_free(&wal->locked.used_ids);
     cnk_wal_writer_free(wal->writer);
     cnk_free(wal->dir);
@@ -138,7 +142,7 @@ void cnk_wal_stats_get(cnk_wal *wal, cnk_wal_stats *ret_stats) {
     s.bytes_written = cnk_counter_get(&wal->bytes_written);
     s.payload_bytes = cnk_counter_get(&wal->payload_bytes);
     s.rows = cnk_counter_get(&wal->rows);
-    s.checkpoints = cnk_counter_get(&wal->checkpoints);
+    s.checkpoints = cnk_counter_get(&wal->checkpoints_written);
     cnk_latency_read(&wal->sync_latency, &s.sync_latency);
     cnk_sizes_read(&wal->sync_rows, &s.sync_rows);
     cnk_sizes_read(&wal->sync_bytes, &s.sync_bytes);
