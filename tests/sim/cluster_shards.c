@@ -202,7 +202,8 @@ void cluster_shards_step(sim *t) {
             else if (!t->calm && draw(t, 6000) == 0)
                 *until = t->step + draw(t, 800);
             if (*until > t->step) sim_world_stall(n->world, i, 5 * SIM_MILLISECOND);
-            if (cnk_replica_shard_unsure_count(n->broker->shards[i].replicas) > 0 && !n->wal->locked.mark)
+            if (cnk_replica_shard_unsure_count(n->broker->shards[i].replicas) > 0 &&
+                !cnk_wal_next_start_is_torn(n->wal))
                 violation(t, "node %d has unsure replicas, and would not know that after a crash", n->index + 1);
         }
 }

@@ -4,7 +4,7 @@
  * After a restart the others compare this node with its last life, which was doubtful already. So two files in the data directory
  * keep the doubts. A job syncs each with its directory, and a node that starts waits for that. Earlier releases ignore them.
  *
- *     older    the node has lost synced data, and has not caught up yet. The log's own mark (wal/torn.c) keeps its replicas unsure
+ *     older    the node has lost synced data, and has not caught up yet. The log's own mark (wal/marks.c) keeps its replicas unsure
  *     halted   the partitions that are only here are halted (halt.c)
  *
  * They are empty, but fsck writes "accepted" into `halted`. That consent goes with the mark, so it never covers a later loss.

@@ -14,10 +14,8 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     bool wait = cnk_wal_now_ns(wal) < cnk_wal_spare_not_before_ns(wal);
     if (!wait) cnk_wal_space_forget_oversize(wal);
     bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
-    bool mark = wal->locked.mark, mark_due = wal->locked.mark_due;
-    wal->locked.mark_due = false;
-    const bool note = wal->locked.note.len > 0, used = wal->locked.used_due, drop = cnk_wal_reuse_drop_is_due(wal);
-    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark_due && !note && !used && !drop;
+    const bool mark = cnk_wal_marks_have_work(wal), drop = cnk_wal_reuse_drop_is_due(wal);
+    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark && !drop;
     if (rest && cnk_wal_cut_is_pending(wal)) {
         pthread_mutex_unlock(&wal->mutex);
         return cut_pause;
@@ -31,12 +29,8 @@ int64_t cnk_wal_background_step(chronik_job *job) {
     CNK_INVARIANTS(cnk_wal_check(wal));
     pthread_mutex_unlock(&wal->mutex);
     if (rest) return CHRONIK_JOB_DONE;
-    if (mark_due)
-        cnk_wal_torn_step(wal, mark);
-    else if (used)
-        cnk_wal_used_step(wal);
-    else if (note)
-        cnk_wal_synced_step(wal);
+    if (mark)
+        cnk_wal_marks_step(wal);
     else if (free_file)
         cnk_wal_free_step(wal, free_file);
     else if (checkpoint)

@@ -187,7 +187,7 @@ static void timer_arm(cnk_wal_port *port) {
     if (cnk_wal_writer_needs_witness(wal)) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
     uint64_t free_at = cnk_wal_checkpoint_due_ns(wal);
     if (free_at != UINT64_MAX) at = least(at, free_at > now ? free_at : now + 1);
-    const uint64_t note_at = least(cnk_wal_synced_due_ns(port), cnk_wal_used_due_ns(wal));
+    const uint64_t note_at = cnk_wal_marks_due_ns(wal);
     const uint64_t soon = now + CNK_WAL_WITNESS_MS * UINT64_C(1000000);
     if (!atomic_load(&wal->shutdown)) at = least(at, note_at > soon ? note_at : soon);
     at = least(at, cnk_wal_hang_due_ns(wal, now));

@@ -17,6 +17,7 @@
 #include "storage/wal/checkpoint.h"
 #include "storage/wal/files.h"
 #include "storage/wal/format.h"
+#include "storage/wal/marks.h"
 #include "storage/wal/pace.h"
 #include "storage/wal/sharing.h"
 #include "storage/wal/space.h"
@@ -127,7 +128,7 @@ struct cnk_wal_stream {
     cnk_wal_extents extents;
     uint64_t data_bytes; /* payloads of DATA entries in extents; once it is attached */
     uint64_t commit_index;
-    uint64_t committed_once;             /* the commit index that an earlier process noted: synced.c */
+    uint64_t committed_once;             /* the commit index that an earlier process noted: marks.c */
     uint64_t walked_commit, walked_last; /* the commit index and the last index when a walk was done with it */
     uint8_t *blob;
     size_t blob_len;
@@ -203,10 +204,9 @@ struct cnk_wal_port {
     cnk_wal_port_events events;
     void *arg;
 
-    struct {                         /* the port's thread: synced.c */
-        uint64_t lsn, not_before_ns; /* of the last note; of the next one */
-        bool commits_moved;          /* since the last note */
-        bool asked;                  /* [wal->mutex] the draft of the next note waits for this port's streams */
+    struct {                /* the port's thread: marks.c */
+        bool commits_moved; /* since the last note */
+        bool asked;         /* [wal->mutex] the draft of the next note waits for this port's streams */
     } synced;
 
     pthread_mutex_t mutex;
@@ -317,10 +317,7 @@ struct cnk_wal {
     const chronik_io *io;
     cnk_wal_options options;
     char *dir;
-    bool inspect;     /* nothing on disk is changed or synced: fsck */
-    bool torn;        /* see cnk_wal_was_torn */
-    bool marks_used;  /* it keeps the mark of used.h */
-    bool dropped_end; /* see cnk_wal_end_was_dropped */
+    bool inspect; /* nothing on disk is changed or synced: fsck */
     uint64_t reserve_bytes, block_bytes_max, usual_bytes;
 
     /* The state machines. Only the source file of each defines its struct. */
@@ -328,6 +325,7 @@ struct cnk_wal {
     cnk_wal_space *space;
     cnk_wal_checkpoints *checkpoints;
     cnk_wal_writer *writer;
+    cnk_wal_marks *marks;
 
     /* What works for them, with private state too. */
     cnk_wal_spares *spares;
@@ -367,17 +365,8 @@ struct cnk_wal {
         bool watch_sleeps;    /* hang.c has no look ahead, so the next kick sets the timer */
 
         bool background_scheduled;
-        bool scanned;                /* recovery has scanned files, which are to get their footers */
-        bool mark, mark_due;         /* the mark of a torn end is to be there; that has changed */
-        bool used_due;               /* the mark of used.h is to be moved to used_lsn */
-        uint64_t used_lsn;           /* a synced block */
-        uint64_t used_not_before_ns; /* for its next move within a file */
-        size_t mark_holds;
-        cnk_writer draft;   /* of the next note: synced.c */
-        size_t draft_ports; /* that it waits for */
-        bool commits_moved; /* on some port, since the last draft began */
+        bool scanned; /* recovery has scanned files, which are to get their footers */
 
-        cnk_writer note; /* for the background job to write into `synced`; empty: none */
     } locked;
 
     struct {                                      /* hang.c; the first port's thread */
@@ -391,9 +380,6 @@ struct cnk_wal {
 
     struct { /* the background job */
         chronik_job job;
-        bool note_named;     /* the name `synced` is durable */
-        bool mark_unsure;    /* the last move of the mark of used.h failed, and may have happened all the same */
-        uint64_t marked_lsn; /* the number of the mark of used.h on the disk, or 0 */
     } background;
 
     struct {                      /* recovery, and after it whoever takes the streams to their ports */
@@ -591,31 +577,10 @@ void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f);
 /* background.c */
 int64_t cnk_wal_background_step(chronik_job *job);
 
-/* synced.c */
-#define CNK_WAL_NOTE_MS 1000
-uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port); /* [mutex] UINT64_MAX: there is nothing new to note */
-void cnk_wal_synced_commit_moved(cnk_wal_port *port);
-void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns); /* the first port: makes a note if one is due */
-void cnk_wal_synced_add(cnk_wal_port *port);                   /* adds the port's streams, once it is asked */
-void cnk_wal_synced_step(cnk_wal *wal);                        /* [background] writes it */
-/* Recovery, after the last block. *ret_short: later blocks had been synced. Else the streams learn their commit indexes. 0, ENOMEM */
-int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short);
-
 /* hang.c; the first port's thread */
 #define CNK_WAL_HANG_LOOK_NS UINT64_C(250000000)
 uint64_t cnk_wal_hang_due_ns(const cnk_wal *wal, uint64_t now_ns); /* [mutex] UINT64_MAX: no look is needed */
 void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns);
-
-/* used.c */
-#define CNK_WAL_USED_SUFFIX ".used"
-void cnk_wal_used_note(cnk_wal *wal, uint64_t lsn);       /* [mutex] */
-void cnk_wal_used_step(cnk_wal *wal);                     /* [background] */
-uint64_t cnk_wal_used_due_ns(const cnk_wal *wal);         /* [mutex] UINT64_MAX: the mark covers all rows */
-void cnk_wal_used_advance(cnk_wal *wal, uint64_t now_ns); /* [mutex] moves it if that is due, or the log closes */
-
-/* torn.c */
-int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err); /* recovery, before it changes a file */
-void cnk_wal_torn_step(cnk_wal *wal, bool mark);         /* [background] */
 
 /* rewrite.c */
 void cnk_wal_rewrite_forget(cnk_wal_port *port, const cnk_wal_stream *s); /* the stream is gone */

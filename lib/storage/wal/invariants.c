@@ -27,7 +27,7 @@ static void check_background_rests(const cnk_wal *wal) {
     }
 
     CNK_ASSERT(cnk_wal_checkpoint_state_of(wal) != CHECKPOINT_WRITING);
-    CNK_ASSERT(!wal->locked.mark_due && !wal->locked.used_due && wal->locked.note.len == 0);
+    CNK_ASSERT(!cnk_wal_marks_have_work(wal));
 
     /* The first port's timer tries again for a spare that could not be made. */
     CNK_ASSERT(!cnk_wal_writer_waits(wal) || cnk_wal_spare_awaits_timer(wal));
@@ -38,6 +38,7 @@ void cnk_wal_check(const cnk_wal *wal) {
     cnk_wal_space_check(wal);
     cnk_wal_checkpoints_check(wal);
     cnk_wal_writer_check(wal);
+    cnk_wal_marks_check(wal);
     for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
 
     /* Pending work has a wake-up, unless the log has stopped working. */

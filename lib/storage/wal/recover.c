@@ -418,7 +418,7 @@ static int replay_files(recovery *rc) {
 
 /* The marked block must be there, unless a checkpoint has let its file go. */
 static int used_check(recovery *rc) {
-    const uint64_t lsn = rc->wal->locked.used_lsn = rc->wal->background.marked_lsn = rc->names.used_lsn;
+    const uint64_t lsn = rc->names.used_lsn;
     if (lsn <= rc->lsn || lsn < rc->replay.checkpoint_lsn) return 0;
 
     const cnk_wal_file *last = NULL;
@@ -536,13 +536,11 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = replay_files(&rc);
     if (code == 0) code = used_check(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
-    wal->dropped_end = rc.has_partial_write;
     bool is_short = false;
     if (code == 0 && wal->options.marks_torn) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
     rc.torn |= is_short && !CNK_WAL_BUG(END_UNNOTED);
-    wal->torn = wal->options.marks_torn && !wal->inspect && (rc.torn || rc.names.torn);
-    wal->locked.mark = wal->torn;
-    if (code == 0 && wal->torn) code = cnk_wal_torn_mark(wal, err);
+    const cnk_wal_marks_found marks = {rc.names.used_lsn, rc.torn || rc.names.torn, rc.has_partial_write};
+    if (code == 0) code = cnk_wal_marks_resume(wal, &marks, err);
     if (code == 0) code = finish_files(&rc);
     if (code == 0 && !wal->inspect) remove_stale(&rc);
     for (size_t n = 0; n < rc.files_count; n++)

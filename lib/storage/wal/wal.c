@@ -64,9 +64,10 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
     wal->reuse = cnk_wal_reuse_new();
     wal->checkpoints = cnk_wal_checkpoints_new();
     wal->checkpoint_file = cnk_wal_checkpoint_file_new();
+    wal->marks = cnk_wal_marks_new();
     wal->writer = cnk_wal_writer_new(wal);
     if (wal->dir && wal->files && wal->space && wal->spares && wal->reuse && wal->checkpoints && wal->checkpoint_file &&
-        wal->writer)
+        wal->marks && wal->writer)
         return wal;
 
     cnk_wal_free(wal);
@@ -114,8 +115,7 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_wal_checkpoint_file_free(wal);
     cnk_wal_reuse_free(wal->reuse);
     cnk_free(wal->space);
-    cnk_writer_free(&wal->locked.note);
-    cnk_writer_free(&wal->locked.draft);
+    cnk_wal_marks_free(wal->marks);
     cnk_free(wal->checkpoints);
     cnk_map_free(&wal->locked.used_ids);
     cnk_wal_writer_free(wal->writer);

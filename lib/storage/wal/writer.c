@@ -515,7 +515,7 @@ static void make_durable(cnk_wal_writer *w, uint64_t payload_bytes) {
     if (f->aging_since_ns == 0 && commit_has_stream_rows(w)) f->aging_since_ns = now_ns;
 
     ask_for_files(w, f);
-    if (wal->locked.used_lsn < f->first_lsn) cnk_wal_used_note(wal, f->first_lsn);
+    cnk_wal_marks_file_used(wal, f->first_lsn);
     atomic_store_explicit(&wal->durable_lsn, last_lsn, memory_order_release);
     if (commit_has_entries(w))
         atomic_store_explicit(&wal->busy_until_ns, now_ns + CNK_WAL_BUSY_MS * UINT64_C(1000000), memory_order_relaxed);
