@@ -679,7 +679,7 @@ static void orderly_stop(sim *t) {
                       "checkpoint %d, rows lsn "
                       "%llu, needs a witness %d, full %d",
                       atomic_load(&t->wal->fenced), cnk_wal_writer_wanted_bytes(t->wal) > 0,
-                      !cnk_wal_writer_is_idle(t->wal), t->wal->locked.background_scheduled,
+                      !cnk_wal_writer_is_idle(t->wal), !cnk_wal_background_is_idle(t->wal),
                       cnk_wal_checkpoint_state_of(t->wal) != CHECKPOINT_IDLE,
                       (unsigned long long)cnk_wal_writer_rows_lsn(t->wal), cnk_wal_writer_needs_witness(t->wal),
                       cnk_wal_is_full(t->wal));

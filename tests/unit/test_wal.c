@@ -611,7 +611,7 @@ START_TEST(test_no_job_starts_after_the_drain) {
     pthread_mutex_lock(&w.wal->mutex);
     cnk_wal_background_wake(w.wal);
     cnk_wal_writer_wake(w.wal);
-    const bool started = w.wal->locked.background_scheduled || !cnk_wal_writer_is_idle(w.wal);
+    const bool started = !cnk_wal_background_is_idle(w.wal) || !cnk_wal_writer_is_idle(w.wal);
     pthread_mutex_unlock(&w.wal->mutex);
     ck_assert(!started);
     world_remove(&w);

@@ -1,5 +1,5 @@
-/* The events of a port: its blocks are durable or have failed, the writer or the background job has woken it, or its
- * timer has fired. Calls the port's owner. Also opens and closes ports. */
+/* The events of a port: its blocks are durable or have failed, or the writer or the background job has woken it.
+ * Calls the port's owner. Also opens and closes ports. */
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -68,7 +68,7 @@ static void tell_drained(cnk_wal_port *port) {
     if (!stuck) cnk_wal_writer_drain(wal, busy);
     cnk_wal_used_advance(wal, 0);
     busy = (!stuck && (busy || cnk_wal_checkpoint_state_of(wal) != CHECKPOINT_IDLE)) || !cnk_wal_writer_is_idle(wal) ||
-           wal->locked.background_scheduled || has_mail(port);
+           !cnk_wal_background_is_idle(wal) || has_mail(port);
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
     port->is_drained = !busy;
     CNK_INVARIANTS(cnk_wal_check(wal));
@@ -162,69 +162,6 @@ static void port_complete(chronik_post *post) {
     tell_drained(port);
 }
 
-/* ---- time ------------------------------------------------------------------------------------------------------- */
-
-static void timer_set(cnk_wal_port *port, uint64_t at_ns) {
-    port->loop->ops->timer_set(port->loop->self, port->timer, at_ns);
-}
-
-static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
-
-/* The first port's timer looks after the witness, the age of the open file, files to be freed, the marks, and a full or hung disk; it
- * is off while there is nothing to look after. */
-static void timer_arm(cnk_wal_port *port) {
-    cnk_wal *wal = port->wal;
-    if (!port->timer) return;
-    uint64_t now = port->loop->ops->now_ns(port->loop->self);
-    uint64_t retry = now + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
-    pthread_mutex_lock(&wal->mutex);
-    uint64_t at = cnk_wal_files_old_ns(wal);
-    if (at < now) at = retry; /* old, and there is no room for another */
-    if (cnk_wal_spare_awaits_timer(wal) || (cnk_wal_files_open(wal) && cnk_wal_space_waiting_bytes(wal) > 0))
-        at = least(at, retry);
-    const uint64_t shrink_at = cnk_wal_shrink_due_ns(wal);
-    at = least(at, shrink_at > now ? shrink_at : now + CNK_WAL_SHRINK_RETRY_MS * UINT64_C(1000000));
-    if (cnk_wal_writer_needs_witness(wal)) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
-    uint64_t free_at = cnk_wal_checkpoint_due_ns(wal);
-    if (free_at != UINT64_MAX) at = least(at, free_at > now ? free_at : now + 1);
-    const uint64_t note_at = cnk_wal_marks_due_ns(wal);
-    const uint64_t soon = now + CNK_WAL_WITNESS_MS * UINT64_C(1000000);
-    if (!atomic_load(&wal->shutdown)) at = least(at, note_at > soon ? note_at : soon);
-    at = least(at, cnk_wal_hang_due_ns(wal, now));
-    if (atomic_load(&wal->fenced)) at = UINT64_MAX;
-    bool sooner = at != UINT64_MAX && (!wal->locked.timer_armed || at < wal->locked.timer_at_ns);
-    if (sooner) {
-        wal->locked.timer_armed = true;
-        wal->locked.timer_at_ns = at;
-    }
-    wal->locked.watch_sleeps = wal->hang.changed && at > now + CNK_WAL_HANG_LOOK_NS;
-    CNK_INVARIANTS(cnk_wal_check(wal));
-    pthread_mutex_unlock(&wal->mutex);
-    if (sooner) timer_set(port, at);
-}
-
-static void timer_fire(void *arg) {
-    cnk_wal_port *port = arg;
-    cnk_wal *wal = port->wal;
-    uint64_t now = port->loop->ops->now_ns(port->loop->self);
-    pthread_mutex_lock(&wal->mutex);
-    wal->locked.timer_armed = false;
-    bool old = now >= cnk_wal_files_old_ns(wal);
-    /* Data has waited for room for a while, and what is in the open file may be what could make some. */
-    bool last = cnk_wal_space_waiting_bytes(wal) > 0 && cnk_wal_open_file_is_used_up(wal);
-    if (old || last || cnk_wal_shrinks(wal, now)) cnk_wal_files_seal_early(wal);
-    cnk_wal_writer_witness_if_quiet(wal, now);
-    const bool may_be_full = wal->options.keeps_headroom && cnk_wal_space_waiting_bytes(wal) > 0;
-    if (cnk_wal_spare_awaits_timer(wal) || may_be_full) cnk_wal_background_wake(wal);
-    if (cnk_wal_space_waiting_bytes(wal) > 0) cnk_wal_room_update(wal);
-    cnk_wal_used_advance(wal, now);
-    pthread_mutex_unlock(&wal->mutex);
-    cnk_wal_checkpoint_if_due(wal);
-    cnk_wal_synced_note(port, now);
-    cnk_wal_hang_look(wal, now);
-    timer_arm(port);
-}
-
 /* ---- wake-ups from the writer and the background job ------------------------------------------------------------ */
 
 static void port_wake(chronik_post *post) {
@@ -234,11 +171,7 @@ static void port_wake(chronik_post *post) {
     port->wake_posted = false;
     bool first = wal->locked.ports_count > 0 && wal->locked.ports[0] == port;
     bool row = first && cnk_wal_checkpoint_state_of(wal) == CHECKPOINT_ROW_DUE;
-    if (first &&
-        wal->locked.scanned) { /* no job runs before the first loop does: an opening that fails need not wait for any */
-        wal->locked.scanned = false;
-        cnk_wal_background_wake(wal);
-    }
+    if (first) cnk_wal_background_start(wal);
     const bool asked = port->synced.asked;
     chronik_error why = wal->locked.why;
     pthread_mutex_unlock(&wal->mutex);
@@ -251,7 +184,7 @@ static void port_wake(chronik_post *post) {
     if (first && !atomic_load(&wal->shutdown)) {
         cnk_wal_files_announce(port);
         cnk_wal_checkpoint_if_due(wal);
-        timer_arm(port);
+        cnk_wal_timer_arm(port);
     }
     tell_writable(port);
     tell_drained(port);
@@ -279,7 +212,7 @@ int cnk_wal_port_open(cnk_wal *wal, const chronik_loop *loop, const cnk_wal_port
     pthread_mutex_lock(&wal->mutex);
     int code = wal->locked.ports_count == CNK_WAL_PORTS_MAX ? CHRONIK_EAGAIN : 0;
     if (code == 0 && wal->locked.ports_count == 0)
-        code = loop->ops->timer_new(loop->self, timer_fire, port, &port->timer);
+        code = loop->ops->timer_new(loop->self, cnk_wal_timer_fire, port, &port->timer);
     if (code == 0) {
         wal->locked.ports[wal->locked.ports_count++] = port;
         cnk_wal_port_post_wake(port); /* files that recovery found want to be converted */

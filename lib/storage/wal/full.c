@@ -17,7 +17,7 @@ bool cnk_wal_is_at_rest(cnk_wal_port *port) {
     if (cnk_wal_space_waiting_bytes(wal) == 0 || port->rewrite.done || !cnk_wal_spent(wal)) return false;
     if (cnk_wal_port_durable(port) < cnk_wal_port_appended(port)) return false;
     pthread_mutex_lock(&wal->mutex);
-    const bool busy = wal->locked.background_scheduled || cnk_wal_spare_due(wal) || may_free_a_file(wal);
+    const bool busy = !cnk_wal_background_is_idle(wal) || cnk_wal_spare_due(wal) || may_free_a_file(wal);
     pthread_mutex_unlock(&wal->mutex);
     return !busy;
 }
@@ -30,7 +30,7 @@ bool cnk_wal_fullness_begin(cnk_wal_fullness *f, cnk_wal_port *port, bool dense)
     pthread_mutex_lock(&wal->mutex);
     if (f->rows != cnk_wal_port_appended(port) || f->next_number != cnk_wal_files_next_number(wal))
         f->state = CNK_WAL_NOT_FULL;
-    if (f->state == CNK_WAL_YIELDING && !wal->locked.background_scheduled) f->state = CNK_WAL_YIELDED;
+    if (f->state == CNK_WAL_YIELDING && cnk_wal_background_is_idle(wal)) f->state = CNK_WAL_YIELDED;
     if (rests) f->resting_need = cnk_wal_space_file_bytes(wal);
     pthread_mutex_unlock(&wal->mutex);
     return f->state != CNK_WAL_YIELDING;

@@ -9,10 +9,12 @@ enum { SLOW_RATIO = 3, UNREPORTED_LOOKS_MAX = 120, RECENT_LOOKS = 240 };
 void cnk_wal_hang_watch(cnk_wal *wal, void (*changed)(void *arg, bool is_hung), void *arg) {
     wal->hang.changed = changed;
     wal->hang.arg = arg;
-    wal->locked.watch_sleeps = true;
+    cnk_wal_watch_enable(wal);
 }
 
-bool cnk_wal_is_hung(const cnk_wal *wal) { return atomic_load(&wal->hung) && !atomic_load(&wal->fenced); }
+bool cnk_wal_is_hung(const cnk_wal *wal) {
+    return atomic_load(&wal->hang.state) != HANG_NONE && !atomic_load(&wal->fenced);
+}
 
 /* A disk that refuses a write or a file has answered. */
 static bool waits_for_disk(const cnk_wal *wal) {
@@ -54,10 +56,9 @@ void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns) {
     }
 
     wal->hang.stalled_looks = is_stalled ? wal->hang.stalled_looks + 1 : 0;
-    const bool is_hung = wal->hang.stalled_looks >= HUNG_LOOKS;
-    atomic_store(&wal->hung, is_hung);
+    cnk_wal_hang_state state = HANG_NONE;
+    if (wal->hang.stalled_looks >= HUNG_LOOKS) state = is_usual(wal, now_ns) ? HANG_USUAL : HANG_REPORTED;
 
-    const bool reports = is_hung && !is_usual(wal, now_ns);
-    if (reports != wal->hang.is_reported) wal->hang.changed(wal->hang.arg, reports);
-    wal->hang.is_reported = reports;
+    const bool was_reported = atomic_exchange(&wal->hang.state, state) == HANG_REPORTED;
+    if (was_reported != (state == HANG_REPORTED)) wal->hang.changed(wal->hang.arg, !was_reported);
 }

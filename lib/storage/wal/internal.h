@@ -19,6 +19,7 @@
 #include "storage/wal/format.h"
 #include "storage/wal/marks.h"
 #include "storage/wal/pace.h"
+#include "storage/wal/schedule.h"
 #include "storage/wal/sharing.h"
 #include "storage/wal/space.h"
 #include "storage/wal/wal.h"
@@ -312,82 +313,77 @@ typedef struct cnk_wal_load { /* the bytes of commits, in windows of time: sizes
 typedef struct cnk_wal_spares cnk_wal_spares; /* spare.c */
 typedef struct cnk_wal_reuse cnk_wal_reuse;   /* reuse.c */
 
+/* HANG_USUAL: the disk hangs, but no longer than it did a moment ago. */
+typedef enum cnk_wal_hang_state { HANG_NONE, HANG_USUAL, HANG_REPORTED } cnk_wal_hang_state;
+
 struct cnk_wal {
-    /* as it was opened */
+    /* As it was opened. */
     const chronik_io *io;
     cnk_wal_options options;
     char *dir;
     bool inspect; /* nothing on disk is changed or synced: fsck */
-    uint64_t reserve_bytes, block_bytes_max, usual_bytes;
+    uint64_t reserve_bytes, block_bytes_max;
 
     /* The state machines. Only the source file of each defines its struct. */
     cnk_wal_files *files;
     cnk_wal_space *space;
-    cnk_wal_checkpoints *checkpoints;
     cnk_wal_writer *writer;
+    cnk_wal_checkpoints *checkpoints;
     cnk_wal_marks *marks;
 
     /* What works for them, with private state too. */
+    cnk_wal_schedule *schedule;
     cnk_wal_spares *spares;
     cnk_wal_reuse *reuse;
     cnk_wal_checkpoint_file *checkpoint_file;
 
-    /* [writer] what decides whether the next commit lingers */
+    /* Any thread. Appends read these directly, since a call would cost each record. */
+    _Atomic bool fenced, shutdown; /* neither is ever cleared */
+    _Atomic int64_t room;          /* bytes of data that may still be accepted; the reserves are taken off */
+    _Atomic int64_t moves_room;    /* what may be moved beyond that */
+    _Atomic int64_t priority_room; /* what streams with priority may append beyond `room` */
+    _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
+
+    /* Measurements. */
+    cnk_wal_pace pace;
+    cnk_latency sync_latency;
+    cnk_sizes sync_rows, sync_bytes;
+    cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints_written;
+
+    /* [writer] What decides whether the next commit lingers. */
     cnk_wal_sharing sharing;
     struct {
         size_t rows;
         uint64_t sync_begun_ns;
     } last_commit;
 
-    /* any thread */
-    _Atomic bool fenced, shutdown, hung;
-    _Atomic int64_t room;          /* bytes of data that may still be accepted; the reserves are taken off */
-    _Atomic int64_t moves_room;    /* what may be moved beyond that */
-    _Atomic int64_t priority_room; /* what streams with priority may append beyond `room` */
-    _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
-    cnk_wal_pace pace;
-    cnk_latency sync_latency;
-    cnk_sizes sync_rows, sync_bytes;
-    cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints_written;
-
     pthread_mutex_t mutex;
-    struct { /* whoever holds the mutex */
+    uint64_t usual_bytes; /* [mutex] see usual.h */
+    struct {              /* whoever holds the mutex */
         cnk_wal_port *ports[CNK_WAL_PORTS_MAX];
         size_t ports_count;
         chronik_error why; /* of the fencing */
         cnk_wal_load load;
-        cnk_map used_ids;
-        size_t recovered_left; /* no port has them yet */
-
         uint64_t commit_bytes_average; /* of the last ones */
-        bool timer_armed;
-        uint64_t timer_at_ns; /* when it fires, while it is armed */
-        bool watch_sleeps;    /* hang.c has no look ahead, so the next kick sets the timer */
-
-        bool background_scheduled;
-        bool scanned; /* recovery has scanned files, which are to get their footers */
-
+        cnk_map used_ids;
+        size_t recovered_left; /* streams that no port has yet */
     } locked;
 
     struct {                                      /* hang.c; the first port's thread */
+        _Atomic cnk_wal_hang_state state;         /* any thread reads it */
         void (*changed)(void *arg, bool is_hung); /* NULL: the log is not watched */
         void *arg;
         uint64_t lsn, looked_ns; /* the durable LSN at the last look, and its time */
         uint64_t stalled_looks;
         uint64_t slow_looks, slow_ended_ns; /* the length of the last hang, and its end */
-        bool is_reported;
     } hang;
-
-    struct { /* the background job */
-        chronik_job job;
-    } background;
 
     struct {                      /* recovery, and after it whoever takes the streams to their ports */
         cnk_map by_id;            /* until they are all known; later: none */
         cnk_wal_stream **streams; /* NULL: a port has it */
         size_t count, capacity;
         cnk_wal_near near;
-        bool is_disk_failing; /* see recovered.h */
+        int header_code; /* of reading a file's header after a payload in it could not be read; see recovered.h */
     } recovered;
 };
 
@@ -401,13 +397,6 @@ void cnk_wal_check(const cnk_wal *wal); /* [mutex] */
 
 /* recovered.c */
 void cnk_wal_recovered_done(cnk_wal *wal);
-
-/* wake.c: any thread, wal->mutex held */
-void cnk_wal_port_post_wake(cnk_wal_port *port);
-void cnk_wal_ports_wake(cnk_wal *wal);
-void cnk_wal_background_wake(cnk_wal *wal);
-void cnk_wal_watch_wake(cnk_wal_port *port); /* a commit begins, and may hang */
-bool cnk_wal_is_drained(const cnk_wal *wal);
 
 /* pace.c */
 void cnk_wal_pace_init(cnk_wal *wal);
@@ -573,9 +562,6 @@ void cnk_wal_file_note(cnk_wal_file *f, const uint8_t *block, size_t table, size
 void cnk_wal_file_forget_rows(cnk_wal_file *f);
 cnk_wal_file *cnk_wal_footer_next(cnk_wal *wal); /* wal->mutex held */
 void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f);
-
-/* background.c */
-int64_t cnk_wal_background_step(chronik_job *job);
 
 /* hang.c; the first port's thread */
 #define CNK_WAL_HANG_LOOK_NS UINT64_C(250000000)

@@ -1,7 +1,7 @@
 /* What must hold whenever the log's mutex is released. Test builds check it at the end of each step of the writer, the
  * background job and a port.
  *
- * The checks read only what the mutexes guard. They leave out `room`, which appends change at any time, and values that
+ * Each machine checks its own state. The checks read only what the mutexes guard. They leave out `room`, which appends change at any time, and values that
  * recovery took from the disk. */
 #include "storage/wal/internal.h"
 
@@ -18,30 +18,12 @@ static void check_port(cnk_wal_port *port) {
     pthread_mutex_unlock(&port->mutex);
 }
 
-/* The same for the background job. What recovery has left to do waits for the first port, or the first commit. */
-static void check_background_rests(const cnk_wal *wal) {
-    CNK_WAL_FILES_EACH (f, wal) {
-        const bool is_free = f->state == FILE_FREE && atomic_load(&f->pins) == 0;
-        CNK_ASSERT(!is_free || (f->found && f->uid == 0));
-        CNK_ASSERT(!f->footer_wanted || f->found);
-    }
-
-    CNK_ASSERT(cnk_wal_checkpoint_state_of(wal) != CHECKPOINT_WRITING);
-    CNK_ASSERT(!cnk_wal_marks_have_work(wal));
-
-    /* The first port's timer tries again for a spare that could not be made. */
-    CNK_ASSERT(!cnk_wal_writer_waits(wal) || cnk_wal_spare_awaits_timer(wal));
-}
-
 void cnk_wal_check(const cnk_wal *wal) {
     cnk_wal_files_check(wal);
     cnk_wal_space_check(wal);
     cnk_wal_checkpoints_check(wal);
     cnk_wal_writer_check(wal);
     cnk_wal_marks_check(wal);
+    cnk_wal_schedule_check(wal);
     for (size_t n = 0; n < wal->locked.ports_count; n++) check_port(wal->locked.ports[n]);
-
-    /* Pending work has a wake-up, unless the log has stopped working. */
-    if (atomic_load(&wal->fenced) || atomic_load(&wal->shutdown)) return;
-    if (!wal->locked.background_scheduled) check_background_rests(wal);
 }

@@ -485,7 +485,7 @@ static int finish_files(recovery *rc) {
             end.file_uid = x->file->uid;
             end.file_number = x->file->number;
             end.file_last_lsn = x->file->last_lsn;
-            wal->locked.scanned |= x->file->footer_wanted;
+            if (x->file->footer_wanted) cnk_wal_background_defer(wal);
         }
         x->file->found = !spare;
         cnk_wal_files_skip_number(wal, x->file->number);

@@ -37,11 +37,11 @@ static void bring(cnk_wal_near *n, cnk_wal_file *file, const cnk_wal_place *p) {
     n->len = got > 0 ? (size_t)got : 0;
 }
 
-static bool is_header_readable(cnk_wal_file *file) {
+static int read_header(cnk_wal_file *file) {
     uint8_t *page = cnk_pages_alloc(CNK_WAL_ALIGN);
-    const bool is_readable = page && cnk_wal_file_read_raw(file, 0, CNK_WAL_ALIGN, page, NULL) >= 0;
+    const int64_t got = page ? cnk_wal_file_read_raw(file, 0, CNK_WAL_ALIGN, page, NULL) : CHRONIK_ENOMEM;
     cnk_pages_free(page, CNK_WAL_ALIGN);
-    return is_readable;
+    return got < 0 ? (int)got : 0;
 }
 
 /* An error takes the stream offline until the next start. So it needs a second failure, in a file that can still be read. */
@@ -49,14 +49,14 @@ static int read_alone(cnk_wal_file *file, const cnk_wal_place *p, void *buf, chr
     const int rc = cnk_wal_file_read(file, p->file_pos, p->entry.len, p->crc, buf, err);
     if (rc != CHRONIK_EIO) return rc;
 
-    file->wal->recovered.is_disk_failing = !is_header_readable(file);
-    if (file->wal->recovered.is_disk_failing) return rc;
+    file->wal->recovered.header_code = read_header(file);
+    if (file->wal->recovered.header_code != 0) return rc;
 
     if (err) *err = (chronik_error)CHRONIK_ERROR_INIT;
     return cnk_wal_file_read(file, p->file_pos, p->entry.len, p->crc, buf, err);
 }
 
-bool cnk_wal_recovered_disk_fails(const cnk_wal *wal) { return wal->recovered.is_disk_failing; }
+bool cnk_wal_recovered_disk_fails(const cnk_wal *wal) { return wal->recovered.header_code != 0; }
 
 int cnk_wal_recovered_read(cnk_wal *wal, const cnk_wal_place *p, void *buf, chronik_error *err) {
     cnk_wal_near *n = &wal->recovered.near;

@@ -55,7 +55,6 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
     wal->usual_bytes = least(options->file_bytes, CNK_WAL_USUAL_FILE_BYTES);
     wal->block_bytes_max = least(cnk_wal_align_up(options->file_bytes / 8), CNK_WAL_SLAB_BYTES);
     atomic_store(&wal->next_lsn, 1);
-    wal->background.job.step = cnk_wal_background_step;
 
     wal->dir = cnk_strdup(options->dir);
     wal->files = cnk_wal_files_new();
@@ -65,10 +64,11 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options) {
     wal->checkpoints = cnk_wal_checkpoints_new();
     wal->checkpoint_file = cnk_wal_checkpoint_file_new();
     wal->marks = cnk_wal_marks_new();
+    wal->schedule = cnk_wal_schedule_new(wal);
     wal->writer = cnk_wal_writer_new(wal);
-    if (wal->dir && wal->files && wal->space && wal->spares && wal->reuse && wal->checkpoints && wal->checkpoint_file &&
-        wal->marks && wal->writer)
-        return wal;
+
+    const bool has_machines = wal->files && wal->space && wal->checkpoints && wal->writer && wal->marks;
+    if (has_machines && wal->dir && wal->spares && wal->reuse && wal->checkpoint_file && wal->schedule) return wal;
 
     cnk_wal_free(wal);
     return NULL;
@@ -115,6 +115,7 @@ void cnk_wal_free(cnk_wal *wal) {
     cnk_wal_checkpoint_file_free(wal);
     cnk_wal_reuse_free(wal->reuse);
     cnk_free(wal->space);
+    cnk_free(wal->schedule);
     cnk_wal_marks_free(wal->marks);
     cnk_free(wal->checkpoints);
     cnk_map_free(&wal->locked.used_ids);

@@ -521,9 +521,7 @@ static void make_durable(cnk_wal_writer *w, uint64_t payload_bytes) {
         atomic_store_explicit(&wal->busy_until_ns, now_ns + CNK_WAL_BUSY_MS * UINT64_C(1000000), memory_order_relaxed);
 
     /* The witness is due sooner than what the timer may be set for. */
-    const bool late =
-        !wal->locked.timer_armed || wal->locked.timer_at_ns > now_ns + CNK_WAL_WITNESS_MS * UINT64_C(2000000);
-    if (late && wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
+    cnk_wal_timer_need(wal, now_ns + CNK_WAL_WITNESS_MS * UINT64_C(2000000));
 }
 
 static void report(cnk_wal_writer *w) {
