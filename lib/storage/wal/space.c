@@ -1,12 +1,12 @@
 /* Whether the disk has space for the log, and who waits for room.
  *
- *            file refused                 write refused, in any state before HELD
- *            small spare          ┌──────────────────────────────────────────┐
- *       OK ───────────────► FULL ─┘                       write ended        ▼      given up
- *       ▲ ▲                 │  ▲                   TIGHT ◄──────────────── HELD ────────────► ABANDONED
- *       │ └─────────────────┘  └─── small spare ────┤
- *       │   spare made, file recycled, found        │
- *       └────────── spare made, found ──────────────┘
+ *        ┌───────────────────────┬───────────────────────┬─── write refused ───┐
+ *        │    file refused,      │                       │                     ▼     given up
+ *        OK ── small spare ───► FULL ◄── small spare ── TIGHT ◄─ write ended ─ HELD ──────────► ABANDONED
+ *        ▲ ▲                     │                       │
+ *        │ └─ spare made, found, ┘                       │
+ *        │    file recycled                              │
+ *        └─── spare made, found ─────────────────────────┘
  *
  * Space is taken when a file is prepared, so a log usually gets no further than FULL. Only a file system that copies on write
  * can refuse a write into a file that exists.
