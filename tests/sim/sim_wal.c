@@ -748,11 +748,9 @@ static void snapshot_list(void *arg, const char *path, uint64_t size) {
         snprintf(s->files[s->count++].path, sizeof s->files[0].path, "old/%s", path + 4);
 }
 
-/* Call it after a power cut, when no cache can change what the files show. */
-static void snapshot_take(sim *t) {
+static void snapshot_link(sim *t) {
     snapshot *s = &t->snapshot;
     (void)sim_disk_mkdir(t->disk, "old");
-    sim_disk_each(t->disk, snapshot_list, s);
 
     for (size_t n = 0; n < s->count; n++) {
         char from[sizeof s->files[n].path];
@@ -760,6 +758,20 @@ static void snapshot_take(sim *t) {
         if (sim_disk_link(t->disk, from, s->files[n].path)) violation(t, "%s cannot be linked", from);
         s->files[n].crc = file_crc(t, s->files[n].path);
     }
+}
+
+/* Call it after a power cut, when no cache can change what the files show. */
+static void snapshot_take(sim *t) {
+    sim_disk_each(t->disk, snapshot_list, &t->snapshot);
+    snapshot_link(t);
+}
+
+/* Of a running log, only the finished files are safe. They must not be recycled. */
+static void snapshot_take_running(sim *t) {
+    CNK_WAL_FILES_EACH (f, t->wal)
+        if (f->state == FILE_SEALED && f->footer_there) snapshot_list(&t->snapshot, f->path, f->bytes);
+    snapshot_link(t);
+    work(t, 40 + below(t, 160));
 }
 
 static void snapshot_check_and_delete(sim *t) {
@@ -806,6 +818,8 @@ static void life(sim *t, bool last) {
         if (refuses) sim_world_refuse_writes(t->world, 1 + (uint32_t)(draw / 6 % 40));
         work(t, 40 + below(t, 160));
         if (refuses && t->fenced && !sim_world_dead(t->world)) violation(t, "a write without space fences the log");
+        if (has_profile(t) && t->snapshot.count == 0 && !sim_world_dead(t->world) && chance(t, 1, 3))
+            snapshot_take_running(t);
         if (has_profile(t) && !fault && !refuses && !sim_world_dead(t->world) && chance(t, 1, 2)) resume_check(t);
         if (!sim_world_dead(t->world) && chance(t, 1, 3)) orderly_stop(t);
     }
