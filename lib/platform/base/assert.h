@@ -19,7 +19,7 @@ CHRONIK_API void chronik_assert_handler_set(void (*handler)(const char *expressi
 extern int cnk_invariants_are_off;
 #define CNK_INVARIANTS(call) (cnk_invariants_are_off ? (void)0 : (call))
 #else
-#define CNK_INVARIANTS(call) ((void)sizeof((call), 0))
+#define CNK_INVARIANTS(call) (0 ? (call) : (void)0)
 #endif
 
 #endif
