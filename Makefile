@@ -278,6 +278,8 @@ LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*/*.c)) $(ABS
 # The files that include SQLite's header become one object with it.
 SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3.h>' lib/sql/engine/*.c))
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS),$(LIB_SOURCES:%.c=$(B)/obj/%.o)) $(if $(filter sql,$(WITHOUT)),,$(SQLITE_OBJECTS))
+MUTATIONS       := $(if $(findstring CNK_TEST_HOOKS,$(FLAGS_$(VARIANT))),$(wildcard tests/mutations/*.txt))
+LIB_OBJECTS     += $(if $(MUTATIONS),$(B)/obj/tests/mutations/switches.o)
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
 DAEMON_OBJECTS  := $(call server_objects,chronikd common) $(if $(filter coverage,$(VARIANT)),$(B)/obj/tests/coverage/dump.o)
@@ -370,6 +372,15 @@ $(B)/host/%: lib/%.c $(B)/flags
 $(B)/obj/lib/%.o: lib/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(COMPILE) -DCNK_VERSION='"$(VERSION)"' -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
+# A build with test hooks compiles a copy of each source that has planted bugs: see tests/mutations/README.md.
+MUTATED := $(if $(MUTATIONS),$(shell grep -h '^lib/' $(MUTATIONS)))
+$(MUTATED:%=$(B)/mutated/%): $(B)/mutated/%: % $(MUTATIONS) tests/mutations/apply
+	@mkdir -p $(@D)
+	$(call say,GEN)tests/mutations/apply $< $@
+$(MUTATED:%.c=$(B)/obj/%.o): $(B)/obj/%.o: $(B)/mutated/%.c $(B)/flags | $(GEN_HEADERS)
+	@mkdir -p $(@D)
+	$(call say,CC)$(CCACHE) $(COMPILE) -Itests -DCNK_VERSION='"$(VERSION)"' -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<
+$(B)/obj/tests/mutations/switches.o: OWN_FLAGS = -fPIC -fvisibility=hidden
 $(B)/obj/gen/%.o: $(B)/gen/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(COMPILE) -fPIC -fvisibility=hidden -MMD -MP -c -o $@ $<

@@ -4,6 +4,7 @@
 #include "chronikd/main.c" /* NOLINT(bugprone-suspicious-include): the same program */
 
 #ifdef CNK_TEST_HOOKS
+#include "mutations/switches.h"
 #include "storage/wal/internal.h"
 #endif
 

@@ -3,6 +3,7 @@
  * Columns of these values answer as the scan does. With the changes in them and no check of CRCs, they answer or are corrupt. Changed partial results are
  * refused, or give JSON. Input that begins with TZif is a time zone: each time lies in its bucket. */
 #include "../unit/column_rig.h"
+#include "mutations/switches.h"
 #include "search/match/aggs_step.h"
 
 enum { ROWS = 70, ROWS_MAX = 300, VALUE_BYTES = 200 };

@@ -1,7 +1,7 @@
 /* examples/kv.c with a mistake put back, which test_machine_cluster.py must find: reads ask the local replica, and not the leader. */
 #include "../../examples/kv.c" /* NOLINT(bugprone-suspicious-include): the same program */
 
-#include "broker/shard/bugs.h"
+#include "mutations/switches.h"
 
 __attribute__((constructor)) static void put_mistake_back(void) {
 #ifdef CNK_TEST_HOOKS

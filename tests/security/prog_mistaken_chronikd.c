@@ -1,7 +1,7 @@
 /* chronikd with the bug of auth/bugs.h that CNK_TEST_AUTH_BUG names. Only the test variants of the library have such switches. */
 #include "chronikd/main.c" /* NOLINT(bugprone-suspicious-include): the same program */
 
-#include "broker/auth/bugs.h"
+#include "mutations/switches.h"
 
 __attribute__((constructor)) static void bug_put_back(void) {
 #ifdef CNK_TEST_HOOKS

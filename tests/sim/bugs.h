@@ -4,7 +4,7 @@
 
 #include "broker/coord/machine.h"
 #include "broker/core/broker.h"
-#include "broker/delivery/bugs.h"
+#include "mutations/switches.h"
 #include "replication/replica/replica.h"
 #include "sim/program.h"
 #include "storage/tier/tier.h"

@@ -22,6 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "mutations/switches.h"
 #include "replication/raft/internal.h"
 
 enum { NODES = 3, LOG = 8, HELD = 12, NET = 250, MESSAGES = 60000, DEPTH = 4000, BATCH = 6 };

@@ -1,4 +1,5 @@
 /* The frame of a simulation program; program.h says what it does. */
+#include "platform/base/assert.h"
 #include "sim/program.h"
 
 #include <signal.h>
@@ -86,6 +87,7 @@ int sim_main(const sim_program *program, int argc, char **argv) {
     options o = {.seeds = (program->seeds + SHARE - 1) / SHARE, .from = sim_first_seed()};
     if (!parse(program, argc, argv, &o)) return 2;
     program->bug_set(o.bug);
+    cnk_invariants_are_off = o.bug != 0; /* or they could hide a blind model */
     if (o.bug) (void)signal(SIGABRT, on_abort);
     sim_coverage *coverage = sim_coverage_new();
     uint64_t done = 0, failed = 0, first = 0, worlds = 0, crashes = 0, calls = 0;

@@ -1,5 +1,6 @@
 /* What is done to the nodes. All of it is drawn in advance, so that actions can be left out one by one when a failing
  * run is made smaller. Then all faults end, and the cluster must live again within a bounded time. */
+#include "mutations/switches.h"
 #include "sim/raft_world.h"
 
 #include <stdio.h>

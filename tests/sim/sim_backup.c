@@ -30,6 +30,7 @@
 #include "platform/base/mem.h"
 #include "broker/shard/shard.h"
 #include "broker/housekeeping/backup.h"
+#include "mutations/switches.h"
 #include "node/datadir/rebuild.h"
 #include "platform/codec/codec.h"
 #include "storage/record/record.h"

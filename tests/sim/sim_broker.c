@@ -30,6 +30,7 @@
 #include "platform/base/rng.h"
 #include "broker/shard/shard.h"
 #include "broker/shard/features.h"
+#include "mutations/switches.h"
 #include "platform/codec/codec.h"
 #include "storage/record/record.h"
 #include "sim/node_sim.h"

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "cold_read.h"
+#include "mutations/switches.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/rng.h"
 #include "platform/codec/codec.h"

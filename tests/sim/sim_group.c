@@ -22,6 +22,7 @@
 
 #include "broker/coord/machine.h"
 #include "broker/core/broker.h"
+#include "mutations/switches.h"
 #include "platform/base/rng.h"
 #include "sim/consumers.h"
 #include "sim/node_sim.h"

@@ -27,6 +27,7 @@
 #include "storage/wal/internal.h"
 
 #include "../unit/kafka_client.h"
+#include "mutations/switches.h"
 
 enum {
     TOPICS = 2,

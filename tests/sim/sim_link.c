@@ -6,7 +6,7 @@
  * ones three. link_source.c and link_edge.c list the checks.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
-#include "links/link/bugs.h"
+#include "mutations/switches.h"
 #include "sim/link.h"
 
 enum { SCENES_MAX = 64 };

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "mutations/switches.h"
 #include "node/machine/state.h"
 #include "sim/node_sim.h"
 

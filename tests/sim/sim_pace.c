@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "mutations/switches.h"
 #include "platform/base/crc32c.h"
 #include "sim/paced.h"
 #include "sim/program.h"

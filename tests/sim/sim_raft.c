@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "mutations/switches.h"
 #include "replication/raft/internal.h"
 #include "sim/program.h"
 #include "sim/raft_world.h"

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "mutations/switches.h"
 #include "platform/base/put.h"
-#include "schemas/registry/bugs.h"
 #include "schemas/registry/call.h"
 #include "sim/node_sim.h"
 

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "mutations/switches.h"
 #include "node/runtime/runtime.h"
 #include "platform/codec/codec.h"
 #include "search/indexer/indexer.h"

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "cold_read.h"
+#include "mutations/switches.h"
 #include "platform/base/crc32c.h"
 #include "sim/paced.h"
 #include "sim/program.h"

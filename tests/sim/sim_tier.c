@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "cold_read.h"
+#include "mutations/switches.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/rng.h"
 #include "sim/filler.h"

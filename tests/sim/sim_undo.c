@@ -12,7 +12,6 @@
  * Every other six seeds have an object store. From seed 10,000,000 on, nodes have several shards.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
-#include "replication/meta/bugs.h"
 #include "sim/bugs.h"
 #include "sim/undo.h"
 

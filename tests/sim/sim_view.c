@@ -17,10 +17,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "mutations/switches.h"
 #include "platform/base/mem.h"
 #include "platform/base/rng.h"
 #include "sim/program.h"
-#include "sql/view/bugs.h"
 #include "sql/view/checkpoint.h"
 #include "sql/view/round.h"
 #include "sql/view/spool.h"

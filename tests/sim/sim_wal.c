@@ -19,9 +19,9 @@
 
 #include <chronik/wal.h>
 
+#include "mutations/switches.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/rng.h"
-#include "platform/io/bugs.h"
 #include "sim/fsck.h"
 #include "sim/paced.h"
 #include "sim/program.h"

@@ -4,6 +4,7 @@
 #include "broker/shard/shard.h"
 #include "broker_sim.h"
 #include "broker/housekeeping/op_backup.h"
+#include "mutations/switches.h"
 #include "replication/replica/internal.h"
 #include "storage/tier/internal.h"
 

@@ -3,6 +3,7 @@
 #include "broker/shard/shard.h"
 #include "broker_sim.h"
 #include "cold_read.h"
+#include "mutations/switches.h"
 #include "storage/tier/internal.h"
 
 #define DAYS(n) HOURS(24 * (n))

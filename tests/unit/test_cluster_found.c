@@ -5,6 +5,7 @@
  * other one comes into force. */
 #include <check.h>
 
+#include "mutations/switches.h"
 #include "platform/base/rng.h"
 #include "replication/cluster/found.h"
 

@@ -2,6 +2,7 @@
 #include <chronik/jobs.h>
 #include <chronik/producer.h>
 
+#include "mutations/switches.h"
 #include "node/client/worker_lease.h"
 #include "node_host.h"
 

@@ -1,6 +1,7 @@
 /* Planted bugs, which show that the world finds bugs. All processes have them. */
 #include <string.h>
 
+#include "platform/base/assert.h"
 #include "sim/bugs.h"
 #include "world/world.h"
 
@@ -20,6 +21,7 @@ void world_plant(const char *name) {
     for (size_t i = 0; i < sizeof bugs / sizeof *bugs; i++) {
         if (strcmp(bugs[i].name, name) != 0) continue;
 
+        cnk_invariants_are_off = true; /* or they could hide a blind model */
         cnk_wal_bug = bugs[i].wal;
         cnk_tier_bug = bugs[i].tier;
         cnk_broker_bug = bugs[i].broker;

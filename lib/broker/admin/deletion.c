@@ -127,16 +127,6 @@ static void tell_deletion(const cnk_admin *admin, const cnk_admin_item *item) {
                          cnk_meta_final_text(item->final));
 }
 
-#ifdef CNK_TEST_HOOKS
-/* The record that says that nothing is left, without its flag, says that something is. */
-static void add_remains(const cnk_meta_topic *topic, int64_t now_ms, cnk_meta_command *command) {
-    cnk_meta_remain remain = {.id = topic->id, .deleted_ms = now_ms};
-    memcpy(remain.name, topic->name, topic->name_len);
-    cnk_meta_command_remains_gone(command, &remain);
-    if (command->bytes.error == 0) command->bytes.data[command->bytes.len - topic->name_len - 11] = 0;
-}
-#endif
-
 int64_t cnk_admin_add_hide(const cnk_admin *admin, const cnk_meta_topic *topic, int64_t now_ms, int64_t undo_ms,
                            cnk_meta_command *command) {
     const cnk_broker *broker = admin->home->broker;
@@ -144,9 +134,6 @@ int64_t cnk_admin_add_hide(const cnk_admin *admin, const cnk_meta_topic *topic, 
     if (cnk_meta_image_head(cnk_publisher_meta(broker->publisher))->features[CNK_FEATURE_UNDO] == 0)
         cnk_meta_command_feature(command, CNK_FEATURE_UNDO, 1);
     cnk_meta_command_hide(command, &topic->id, topic_epoch(broker, topic), now_ms, until_ms, admin->undo.principal);
-#ifdef CNK_TEST_HOOKS
-    if (BROKER_BUG(REMAINS_EARLY)) add_remains(topic, now_ms, command);
-#endif
     return until_ms;
 }
 

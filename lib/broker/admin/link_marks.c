@@ -61,7 +61,7 @@ void cnk_admin_link_marks_add(const cnk_admin *admin, const cnk_meta_config *con
     if (head->features[CNK_FEATURE_LINKS] == 0 &&
         (value_of(configs, count, CNK_LINK_MARK_FOLLOW) || value_of(configs, count, CNK_LINK_MARK_FORWARD)))
         cnk_meta_command_feature(command, CNK_FEATURE_LINKS, 1);
-    if (promoted == NULL || BROKER_BUG(LINK_KEEPS_PRODUCERS)) return;
+    if (promoted == NULL) return;
     if (*next_producer == 0)
         *next_producer = cnk_meta_producer_next(head->next_producer_id, cnk_shard_producer_floor(admin->home->broker));
     const int64_t next =

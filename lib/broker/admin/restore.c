@@ -120,7 +120,7 @@ static int find_deleted(const cnk_admin *admin, cnk_admin_item *item) {
                                                               : cnk_meta_deleted_by_id(head_of(admin), &item->id);
     if (topic == NULL || !cnk_text_equal(name_of(topic), item->name)) return refuse_unknown(item);
     const bool is_deleter = topic->deleted->user[0] && cnk_text_is(admin->undo.principal, topic->deleted->user);
-    if (!admin->undo.of_anybody && !is_deleter && !BROKER_BUG(ANYONE_RESTORES)) return refuse_stranger(item);
+    if (!admin->undo.of_anybody && !is_deleter) return refuse_stranger(item);
     item->topic = topic;
     item->id = topic->id;
     item->partitions_made = topic->partition_count;
@@ -287,11 +287,9 @@ void cnk_broker_purge_topics_cancel(cnk_purge_topics *op) {
 /* Returns NULL if the deletion that the item means has been undone or purged. */
 static const cnk_meta_topic *to_purge(const cnk_admin *admin, const cnk_admin_item *item) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(head_of(admin), &item->id);
-    if (topic == NULL || BROKER_BUG(PURGES_RESTORED)) return topic;
+    if (topic == NULL) return topic;
     if (!topic->deleted || (item->deleted_ms != 0 && item->deleted_ms != topic->deleted->deleted_ms)) return NULL;
-    const cnk_meta_topic *newer =
-        BROKER_BUG(PURGES_BY_NAME) ? cnk_meta_topic_any(head_of(admin), topic->name, topic->name_len) : NULL;
-    return newer ? newer : topic;
+    return topic;
 }
 
 static bool is_repeated(const cnk_admin *admin, const cnk_admin_item *item) {

@@ -8,14 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/auth/bugs.h"
 #include "broker/auth/hash.h"
 #include "broker/auth/users.h"
 #include "platform/base/port.h"
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_auth_bug cnk_auth_bug;
-#endif
 
 static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"};
 

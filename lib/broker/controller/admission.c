@@ -100,7 +100,7 @@ void cnk_controller_admission_round(cnk_nodes *n) {
     if (!n->broker->options.admits) return;
     const cnk_voter who = choose(n);
     const uint64_t heard_ns = cnk_cluster_stranger_heard_ns(n->cluster, who.node);
-    const bool asks = heard_ns != c->admission.heard_ns || BROKER_BUG(REPLACES_GONE);
+    const bool asks = heard_ns != c->admission.heard_ns;
     if (!is_candidate(c, &who)) c->admission.rounds = 0;
     if (c->admission.rounds == 0) c->admission.since_ns = c->admission.round_ns[0];
     if (asks)

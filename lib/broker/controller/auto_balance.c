@@ -70,7 +70,7 @@ static bool has_replica(const cnk_meta_partition *mp, int32_t node) {
 static bool may_move(const plan *p, const cnk_meta_topic *topic, const cnk_meta_move *move) {
     const cnk_meta_partition *mp = &topic->partitions[move->partition];
     if (mp->state != CNK_PARTITION_ONLINE || cnk_meta_is_machine(topic) || !has_replica(mp, p->giver->id)) return false;
-    if (move->pinned && !BROKER_BUG(MOVES_PINNED)) return false;
+    if (move->pinned) return false;
     for (unsigned r = 0; r < mp->replica_count; r++)
         if (mp->replicas[r] != p->giver->id && !cnk_broker_in_sync(p->nodes->broker, mp, mp->replicas[r])) return false;
     return cnk_broker_node_up(p->nodes->broker, cnk_leader_of(mp->leader).id);
@@ -110,7 +110,7 @@ static cnk_placer_node *taker_of(plan *p, const cnk_meta_topic *topic, int32_t n
         if (for_racks && after == 0 && fill_with(to, (double)bytes) <= CNK_PLACE_FILL_MAX &&
             (apart == NULL || to->replicas < apart->replicas))
             apart = to;
-        if (for_size && (after <= before || BROKER_BUG(SIZE_OVER_RACKS)) && evens_out(p->giver, to, (double)bytes) &&
+        if (for_size && after <= before && evens_out(p->giver, to, (double)bytes) &&
             (emptiest == NULL || to->disk.fill < emptiest->disk.fill))
             emptiest = to;
     }

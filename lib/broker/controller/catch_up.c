@@ -362,7 +362,7 @@ static uint64_t shared_index(const cnk_nodes *n, const cnk_replica *r) {
         if (since != 0 && cnk_shard_run_ns(n->shard) - since > CNK_NODES_AWAY_MS * UINT64_C(1000000)) continue;
         const uint64_t member = cnk_shard_peers_member(n, n->known[i].id);
         if (cnk_replica_match(r, member, &has) != 0 || has >= shared) continue;
-        if (!is_query_replica(n, r, member) || BROKER_BUG(QUERY_SPARED)) shared = has;
+        if (!is_query_replica(n, r, member)) shared = has;
     }
     return shared;
 }

@@ -243,7 +243,7 @@ static void explain(const facts *f, const cnk_loss *loss, char *text, size_t siz
 static bool loses_records(const facts *f) {
     cnk_loss loss;
     char more[128] = "";
-    if (cnk_cluster_up(f->nodes->cluster, f->id) || BROKER_BUG(REPLACES_ANY) ||
+    if (cnk_cluster_up(f->nodes->cluster, f->id) ||
         !cnk_controller_loss_risks_data(f->nodes, f->image, f->known, &loss))
         return false;
     explain(f, &loss, more, sizeof more);

@@ -366,7 +366,7 @@ static bool on_is_dismissed(void *arg, const cnk_voter *who) {
     const cnk_meta_image *image = cnk_nodes_is_first(arg) ? cnk_nodes_head(arg) : first(arg)->image;
     const cnk_meta_node *node = first(arg)->image ? cnk_meta_node_find(first(arg)->image, who->node) : NULL;
     if (node && !cnk_uuid_is_zero(&node->former) && cnk_uuid_equal(&node->former, &who->directory)) return true;
-    return image && cnk_meta_is_dismissed(image, who) && !BROKER_BUG(LOST_RETURN);
+    return image && cnk_meta_is_dismissed(image, who);
 }
 
 static void on_dismissed(void *arg, int32_t node) {
@@ -677,13 +677,11 @@ static void allow_shards(const cnk_nodes *n) {
 void cnk_controller_confirm(cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self;
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
-    const bool unasked = BROKER_BUG(OBSERVER_SURE) && first(n)->image->nodes &&
-                         !cnk_broker_node_votes(n->broker, n->broker->options.node_id);
-    if (n->confirmed || (n->current.answered == 0 && !unasked)) return;
+    if (n->confirmed || n->current.answered == 0) return;
     /* A log that has diverged may be long enough, but it has no entry of the leader's term. */
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
-    if ((!caught_up && !BROKER_BUG(DROPS_EARLY)) || cnk_controller_halt_await_peers(n)) return;
+    if (!caught_up || cnk_controller_halt_await_peers(n)) return;
     if (cnk_controller_doubts_are_unmarked(n) || n->renewal.gaps != CNK_GAPS_NONE) return;
     n->confirmed = true;
     meet_all(n);
@@ -707,7 +705,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
 static void confirm_further(cnk_nodes *n) {
     const uint64_t version = n->progress.confirmed_version;
     if (n->confirmed || version == 0 || n->shard->stopping) return;
-    if (n->shard->image->version < version && !BROKER_BUG(CONFIRMS_OLD)) return;
+    if (n->shard->image->version < version) return;
     n->confirmed = true;
     drop_parked(n);
     cnk_controller_preferred_leader_begin(n);

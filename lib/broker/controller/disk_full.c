@@ -177,8 +177,7 @@ static bool tell_replicas(const cnk_nodes *n) {
 
         const bool priority = cnk_wal_stream_has_priority(cnk_replica_stream(p->replica));
         const bool full = (unwritable || blocked ||
-                           is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE)) &&
-                          !BROKER_BUG(TAKES_DATA);
+                           is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE));
         if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, CNK_HEADROOM_LOW));
         writable |= cnk_replica_full_set(p->replica, full) && !full;
     }
@@ -193,5 +192,5 @@ void cnk_controller_disk_full_look(cnk_nodes *n) {
 
     const uint32_t interval = is_any_blocked ? BLOCKED_TELL_LOOKS : TELL_LOOKS;
     for (size_t i = 0; n->controller->full_looks % interval == 1 && i < n->known_count; i++)
-        if (cnk_cluster_full(n->cluster, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);
+        if (cnk_cluster_full(n->cluster, n->known[i].id)) tell_starts(n, n->known[i].id);
 }

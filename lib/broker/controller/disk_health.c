@@ -53,7 +53,7 @@ static uint32_t look_ms(const cnk_nodes *n) {
 
 static uint32_t longest_stall(const cnk_nodes *n) {
     uint32_t looks = n->controller->disk.stalled;
-    for (size_t i = 1; i < n->broker->shard_count && !BROKER_BUG(FIRST_PORT); i++)
+    for (size_t i = 1; i < n->broker->shard_count; i++)
         if (n->broker->shards[i].nodes->report.stalled > looks) looks = n->broker->shards[i].nodes->report.stalled;
 
     const uint32_t since_fsync = n->controller->disk.fsyncs.idle; /* a report may be older than that */
@@ -87,7 +87,6 @@ static void time_fsyncs(const cnk_nodes *n, uint64_t count) {
 
     if (ended > 0) fsyncs_ended(c, ended, looks_waited(c));
     c->disk.fsyncs.open = cnk_wal_waits_for_disk(n->broker->wal) ? c->disk.fsyncs.open + 1 : 0;
-    if (BROKER_BUG(FIRST_PORT) && c->disk.stalled == 0) c->disk.fsyncs.open = 0;
     if (++c->disk.fsyncs.idle >= IDLE_LOOKS) {
         c->disk.fsyncs.usual = 0;
         memset(c->disk.fsyncs.recent, 0, sizeof c->disk.fsyncs.recent);
@@ -101,7 +100,6 @@ static void time_fsyncs(const cnk_nodes *n, uint64_t count) {
 static bool is_hung(const cnk_nodes *n) {
     const uint32_t looks = longest_stall(n), usual = n->controller->disk.fsyncs.usual;
     if (looks < HUNG_LOOKS) return false;
-    if (BROKER_BUG(SLOW_IS_HUNG)) return true;
     if (looks < CNK_DELAY_RATIO * (usual < ALL_HUNG_LOOKS ? usual : ALL_HUNG_LOOKS)) return false;
 
     for (size_t i = 0; i < n->known_count; i++)
@@ -178,7 +176,7 @@ static bool is_unfit(const cnk_nodes *n) {
     const int32_t self = n->broker->options.node_id;
     const uint8_t disk = cnk_cluster_condition(n->cluster, self).disk;
     if (disk == CNK_DISK_WELL) return !cnk_shard_peers_is_fit(n, self);
-    return disk == CNK_DISK_FULL || (disk == CNK_DISK_HUNG && BROKER_BUG(SLOW_IS_HUNG));
+    return disk == CNK_DISK_FULL;
 }
 
 static void offer_lead(const cnk_nodes *n, cnk_replica *r) {
@@ -233,7 +231,7 @@ static bool should_step_back(const cnk_nodes *n) {
     const cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
     if (own.unwritable && n->controller->disk.unwritable < UNWRITABLE_LOOKS) return false;
 
-    return own.disk != CNK_DISK_FAILED && (is_unfit(n) || is_slow(n, own)) && !BROKER_BUG(HANGS_ON);
+    return own.disk != CNK_DISK_FAILED && (is_unfit(n) || is_slow(n, own));
 }
 
 static void on_due(cnk_deadline *deadline) {

@@ -20,7 +20,6 @@
 
 static bool is_dismissed(const cnk_nodes *n, const cnk_voter *who) {
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, who->node);
-    if (BROKER_BUG(ALONE_EARLY) && node && (node->flags & CNK_NODE_LEAVES)) return true;
     return node == NULL || !cnk_uuid_equal(&node->who.directory, &who->directory) ||
            (node->flags & (CNK_NODE_LEAVES | CNK_NODE_MAY_STAY)) == CNK_NODE_LEAVES;
 }
@@ -53,8 +52,7 @@ static bool leave_lost_voter(const cnk_nodes *n, const cnk_partition *p, uint64_
 
     const cnk_replica_config *config = cnk_replica_config_of(p->replica);
     const cnk_voter *partner = cnk_replica_partner(p->replica), *confirmed = NULL;
-    const cnk_voter *lost[] = {lost_of_pair(n, &config->old),
-                               BROKER_BUG(GOES_ALONE) ? partner : lost_of_pair(n, &config->new_)};
+    const cnk_voter *lost[] = {lost_of_pair(n, &config->old), lost_of_pair(n, &config->new_)};
     for (size_t i = 0; i < 2; i++) {
         if (lost[i] == NULL) continue;
 

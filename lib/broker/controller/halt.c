@@ -161,7 +161,7 @@ void cnk_controller_halt_look(cnk_nodes *n) {
 }
 
 void cnk_controller_halt_begin(cnk_nodes *n) {
-    if (n->broker->options.release == 0 || state_of(n) != CNK_HALT_NONE || BROKER_BUG(NEVER_HALTS)) return;
+    if (n->broker->options.release == 0 || state_of(n) != CNK_HALT_NONE) return;
     move_to(n, CNK_HALT_HALTED);
     cnk_controller_halt_look(n);
 }

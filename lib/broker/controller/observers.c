@@ -51,9 +51,7 @@ typedef struct cnk_feed {
 static cnk_replica *replica_of(const cnk_nodes *n) { return cnk_publisher_replica(n->broker->publisher); }
 static const cnk_wal_state *state_of(const cnk_replica *r) { return cnk_wal_stream_state(cnk_replica_stream(r)); }
 
-static uint64_t end_of(const cnk_replica *r) {
-    return BROKER_BUG(FEEDS_EARLY) ? state_of(r)->last_index : cnk_replica_commit_index(r);
-}
+static uint64_t end_of(const cnk_replica *r) { return cnk_replica_commit_index(r); }
 
 /* NULL: this node does not lead in the feed's term. */
 static feed *feed_of(const cnk_nodes *n) {
@@ -232,5 +230,5 @@ bool cnk_controller_observers_outdated(const cnk_nodes *n) {
     if (n->controller->observers.leaderless_rounds < OUTDATED_ROUNDS) return false;
     for (size_t i = 0; i < n->known_count; i++)
         ahead += n->known[i].down_ns == 0 && n->known[i].version > cnk_replica_commit_index(replica_of(n));
-    return ahead > 0 && ahead * 2 >= n->known_count && !BROKER_BUG(REFUSES_NEW);
+    return ahead > 0 && ahead * 2 >= n->known_count;
 }

@@ -27,7 +27,7 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     for (size_t i = 0; i < n->known_count; i++) steady |= n->known[i].id == mp->replicas[0] && n->known[i].rounds > 1;
     const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
     if (!cnk_partition_has_replica(p) || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
-    if (cnk_controller_disks_are_slow(n, p->replica, mp->replicas[0]) && !BROKER_BUG(RETURNS_TO_SLOW)) return false;
+    if (cnk_controller_disks_are_slow(n, p->replica, mp->replicas[0])) return false;
     if (would_lose_lead(n, p->replica, mp->replicas[0])) return false;
     if (cnk_shard_damage_is_shunned(p, mp->replicas[0])) return false; /* its repair needs another leader */
 

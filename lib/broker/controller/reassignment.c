@@ -128,9 +128,8 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, const c
         const cnk_voter *w = &wanted->voter[i];
         if (has(&next.new_, w)) continue;
         const bool learns = has(&now->learners, w);
-        if (learns || new_ones)
-            add(BROKER_BUG(TWO_VOTERS) && learns && caught_up(r, w) ? &next.new_ : &next.learners, w);
-        ready = ready && ((learns && caught_up(r, w)) || BROKER_BUG(VOTES_AT_ONCE));
+        if (learns || new_ones) add(&next.learners, w);
+        ready = ready && learns && caught_up(r, w);
     }
     if (ready && !same(&now->new_, wanted) && waits_for_majority(n, wanted)) ready = false;
     if (ready) next = (cnk_replica_config){.new_ = *wanted};
@@ -142,7 +141,6 @@ static void tend(cnk_nodes *n, cnk_replica *r, const cnk_voters *wanted, const c
 static bool has_its_voters(const cnk_nodes *n) {
     const cnk_replica *r = cnk_publisher_replica(n->broker->publisher);
     const cnk_voters all = cnk_controller_voters_wanted(n);
-    if (BROKER_BUG(ALL_MUST_VOTE) && all.count < cnk_nodes_head(n)->nodes->count) return false;
     return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
 }
 
@@ -271,8 +269,6 @@ static void tend_members(cnk_nodes *n, const cnk_meta_topic *topic, const cnk_pa
     const cnk_replica_config *now = cnk_replica_config_of(p->replica);
     const cnk_meta_move move = cnk_meta_move_begin(topic, p->number);
     if (cnk_nodes_shard(n)->image->dismissed.count > 0) wanted = without_dismissed(n, &wanted, &now->new_);
-    const cnk_voter *voting = BROKER_BUG(QUERY_VOTES) ? cnk_meta_query_node(n->shard->image, topic, p->number) : NULL;
-    if (voting) add(&wanted, voting);
     const bool there = same(&now->new_, &wanted) && !has_newcomers(p);
     if (!there) tend(n, p->replica, &wanted, cnk_shard_query_learner(p), false);
     if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, p->number, -1);
@@ -290,10 +286,6 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     if (!cnk_nodes_owns(n, mp->stream)) return CNK_PARTITION_QUIET;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
     if (p) p->unwanted = !is_wanted_here(p, mp);
-    if (p && p->unwanted && p->life != CNK_LIFE_DROPPING && BROKER_BUG(BY_TARGET)) {
-        p->shard->broker->hooks->partition_leave(p);
-        return CNK_PARTITION_ACTIVE;
-    }
     const bool leads = cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     const bool lags = cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
     if (p == NULL || p->life == CNK_LIFE_DROPPING) return CNK_PARTITION_QUIET;

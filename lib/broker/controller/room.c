@@ -90,7 +90,7 @@ int cnk_controller_room_sizes_asked(cnk_nodes *n, const cnk_asked *asked, cnk_re
 bool cnk_controller_room_fits(const cnk_nodes *n, int32_t node, uint64_t stream) {
     cnk_room *room = &n->controller->room;
     const uint64_t bytes = cnk_shard_sizes_get(&room->sizes, stream);
-    if (bytes == 0 || BROKER_BUG(IGNORES_ROOM)) return true;
+    if (bytes == 0) return true;
     const struct cnk_room_charge *charge = charge_of(room, node);
     if (charge == NULL && room->count == CNK_META_NODES_MAX) return false; /* until the next survey */
     return bytes + (charge ? charge->bytes : 0) <= cnk_controller_room_of(n, &room->sizes, node);

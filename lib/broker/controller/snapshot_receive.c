@@ -280,7 +280,7 @@ static int add_entries(copy *c) {
     c->moved_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
     c->thinned |= c->got.count - i != c->next - from;
     for (; i < c->got.count; at += c->got.rows[i++].entry.len) note_entry(c, &c->got.rows[i], at);
-    return c->resumed && c->thinned && !BROKER_BUG(RESUMES_COMPACTED) ? CHRONIK_ECANCELED : 0;
+    return c->resumed && c->thinned ? CHRONIK_ECANCELED : 0;
 }
 
 /* Committed entries are the same everywhere, except after a recovery without a majority. Errors as of add_entries. */
@@ -294,7 +294,7 @@ static int compare_last(copy *c) {
                       (c->last.entry.len == 0 || e.rows[0].crc == c->last.crc);
     cnk_tier_entries_free(&e);
     if (rc != 0) return rc;
-    if (!same && !BROKER_BUG(RESUMES_COMPACTED)) return CHRONIK_ECANCELED;
+    if (!same) return CHRONIK_ECANCELED;
     move_to(c, FETCHING);
     c->resumed = true;
     c->leaderless_looks = 0;
@@ -338,12 +338,7 @@ static int pass_stored(const copy *c, uint64_t *index, int64_t *offset) {
 }
 
 static int read_state(copy *c, cnk_reader r) {
-    const int64_t old_start = c->origin.start_offset;
     if (cnk_controller_snapshot_origin_read(&r, &c->source.term, &c->origin) != 0) return CHRONIK_EPROTO;
-    if (c->state && BROKER_BUG(RESUMES_OLD_STATE)) {
-        c->origin.start_offset = old_start;
-        return 0;
-    }
     cnk_free(c->state);
     c->state_len = cnk_reader_left(&r);
     c->state = cnk_memdup(r.p, c->state_len);

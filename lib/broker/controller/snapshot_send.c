@@ -28,7 +28,7 @@ enum { GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
 
 void cnk_controller_snapshot_overtake(cnk_partition *p) {
     const cnk_voter *query = cnk_shard_query_learner(p);
-    if (query && !BROKER_BUG(QUERY_OVERTAKEN)) p->query.overtaken = cnk_replica_member(query);
+    if (query) p->query.overtaken = cnk_replica_member(query);
 }
 
 static bool is_overtaken(const cnk_partition *p, int32_t node) {
@@ -249,8 +249,7 @@ static int read_begin(const cnk_replica *r, const giving *wanted) {
     chronik_raft_message m;
     if (r == NULL || cnk_replica_term(r) != wanted->term || cnk_replica_append_of(r, 0, &m) != 0)
         return CHRONIK_ENOTLEADER;
-    if (wanted->index == 0 || wanted->last < wanted->index ||
-        (wanted->last > cnk_replica_commit_index(r) && !CNK_REPLICA_BUG(GIVES_UNDECIDED)))
+    if (wanted->index == 0 || wanted->last < wanted->index || wanted->last > cnk_replica_commit_index(r))
         return CHRONIK_EPROTO;
     giving *g = cnk_memdup(wanted, sizeof *g);
     if (g == NULL) return CHRONIK_ENOMEM;

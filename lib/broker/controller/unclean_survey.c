@@ -202,7 +202,7 @@ static bool is_newer(const surveyed *a, const surveyed *b) {
 
 static bool is_better(const surveyed *a, const surveyed *b) {
     const int harm_a = a->flags & (DAMAGED | BROKEN), harm_b = b->flags & (DAMAGED | BROKEN);
-    return harm_a != harm_b ? harm_a < harm_b : is_newer(a, b) && !BROKER_BUG(ANY_WINS);
+    return harm_a != harm_b ? harm_a < harm_b : is_newer(a, b);
 }
 
 static bool has_majority(const surveyed *s, const places *votes) {

@@ -172,8 +172,7 @@ static int recover_partition(const cnk_nodes *n, const cnk_unclean_question *q, 
     if (o->last_index == 0) return begin_empty(p, topic, o);
 
     const int64_t end = p->replica ? cnk_log_end(cnk_replica_log(p->replica)) : 0;
-    const bool leaves_gaps =
-        cnk_meta_offsets_are_public(topic, p->number) && !cnk_request_link_refetches(p, topic) && !BROKER_BUG(NO_GAP);
+    const bool leaves_gaps = cnk_meta_offsets_are_public(topic, p->number) && !cnk_request_link_refetches(p, topic);
     const int rc = force(n, q, o, (cnk_replica_forced){.leaves_gaps = leaves_gaps});
     if (rc == 0)
         cnk_shard_notice(

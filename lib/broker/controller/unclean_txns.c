@@ -62,7 +62,7 @@ static const cnk_log *held_log(const cnk_partition *p) {
 
 int cnk_controller_hanging_write_open(const cnk_nodes *n, cnk_writer *w) {
     const cnk_partition *p;
-    for (size_t it = 0; !BROKER_BUG(LEAVES_OPEN) && (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         const cnk_log *log = held_log(p);
         cnk_log_producer *all = NULL;
         size_t count = 0;

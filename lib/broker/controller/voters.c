@@ -52,7 +52,7 @@ cnk_voters cnk_controller_voters_choose(const cnk_candidate *all, size_t count) 
 
 static bool is_away(const cnk_nodes *n, int32_t node) {
     const uint64_t timeout_ns = (uint64_t)n->broker->options.voter_timeout_ms * 1000000;
-    if (timeout_ns == 0 || BROKER_BUG(VOTER_STAYS)) return false;
+    if (timeout_ns == 0) return false;
     return cnk_shard_peers_down_ns(n, node) >= timeout_ns;
 }
 

@@ -222,7 +222,7 @@ static int load(cnk_group *g, cnk_reader *r, int version, const cnk_coord_group_
     if (rc != 0) return rc;
     cnk_member *leader = cnk_group_member(g, v->leader);
     if (leader) g->leader = leader;
-    g->leaderless = v->leader.p == NULL && v->member_count > 0 && !CNK_COORD_BUG(DOWNGRADE_STAYS);
+    g->leaderless = v->leader.p == NULL && v->member_count > 0;
     g->part = NULL;
     g->generation = v->generation;
     g->state_ms = v->state_ms;

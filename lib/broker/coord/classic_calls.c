@@ -255,7 +255,7 @@ static int check_sync(const cnk_group *g, const cnk_group_request *call) {
     if (g == NULL || g->state == CNK_COORD_EMPTY) return CHRONIK_EUNKNOWNMEMBER;
     int rc = cnk_group_check_member(g, call->member_id, call->instance_id);
     if (rc != 0) return rc;
-    if (call->generation != g->generation && !CNK_COORD_BUG(SYNC_OLD_GENERATION)) return CHRONIK_EGENERATION;
+    if (call->generation != g->generation) return CHRONIK_EGENERATION;
     if (differs(call->protocol_type, g->protocol_type) || differs(call->protocol_name, g->protocol))
         return CHRONIK_EGROUPPROTOCOL;
     return g->state == CNK_COORD_PREPARING_REBALANCE ? CHRONIK_EREBALANCE : 0;
@@ -269,8 +269,7 @@ static int sync_refused(cnk_group_request *call, int error, cnk_coord_out *out) 
 
 /* The leader's assignment: written, and, since it is applied at once, on its way to all who have asked. */
 static int settle(cnk_group *g, const cnk_group_request *call, cnk_coord_out *out) {
-    int rc = CNK_COORD_BUG(ASSIGN_UNWRITTEN) ? 0 : cnk_classic_write(g, call, out);
-    if (CNK_COORD_BUG(ASSIGN_UNWRITTEN)) cnk_classic_move(g, CNK_COORD_STABLE, out->now_ms);
+    int rc = cnk_classic_write(g, call, out);
     CNK_LIST_EACH (node, &g->members) {
         cnk_member *m = CNK_CONTAINER(node, cnk_member, node);
         cnk_text assignment = {"", 0};

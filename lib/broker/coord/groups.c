@@ -72,7 +72,6 @@ void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
 }
 
 void cnk_groups_tidy(cnk_group *g) {
-    if (CNK_COORD_BUG(TOMBSTONE_OFFSETS)) offsets_free(g);
     if (g->record || g->topics.count > 0) return;
     for (size_t type = 0; type < CNK_GROUP_TYPES; type++)
         if (g->parts[type]) return;

@@ -65,7 +65,7 @@ static int save(void *machine, cnk_coord_saver *saver) {
         if (rc != 0 || saver->out.error) break;
     }
     cnk_writer_free(&key);
-    if (rc == 0 && !CNK_COORD_BUG(PENDING_LOST)) cnk_pending_save(m, saver);
+    if (rc == 0) cnk_pending_save(m, saver);
     return rc;
 }
 

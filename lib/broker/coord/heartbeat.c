@@ -53,7 +53,7 @@ static int store(const cnk_part *part, const cnk_part_member *member, cnk_group_
 }
 
 static bool may_own(const cnk_assignment *owned, cnk_assignment set) {
-    return owned ? cnk_assignment_common(*owned, set) > 0 : set.count > 0 && !CNK_COORD_BUG(NULL_IS_EMPTY);
+    return owned ? cnk_assignment_common(*owned, set) > 0 : set.count > 0;
 }
 
 static void give_up(const cnk_part_member *member, cnk_member_current *next) {

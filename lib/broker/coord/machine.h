@@ -6,51 +6,12 @@
 #include "platform/base/metric.h"
 #include "storage/record/record.h"
 
-/* Known mistakes, which a simulation puts back to see that it finds them. */
 #ifdef CNK_TEST_HOOKS
-enum cnk_coord_bug {
-    CNK_COORD_BUG_NONE,
-    CNK_COORD_BUG_ANSWER_BEFORE_COMMIT, /* nobody waits for a commit */
-    CNK_COORD_BUG_OLD_GENERATION,       /* who was in an older generation may commit offsets */
-    CNK_COORD_BUG_ASSIGN_UNWRITTEN,     /* assignments are answered, and not written down */
-    CNK_COORD_BUG_LOAD_STOPS_EARLY,     /* the last batch is not loaded */
-    CNK_COORD_BUG_SYNC_OLD_GENERATION,  /* who was in an older generation is told what it has in this one */
-    CNK_COORD_BUG_SNAPSHOT_SKIPS,       /* a snapshot says that it holds one record more than it does */
-    CNK_COORD_BUG_LATE_INIT,            /* an old INIT replaces a share-partition's newer state */
-    CNK_COORD_BUG_LATE_DELETE,          /* an old DELETE removes it */
-    CNK_COORD_BUG_LATE_WRITE,           /* a delayed WRITE replaces a later one */
-    CNK_COORD_BUG_OPEN_UNFENCED,        /* an earlier opener may write */
-    CNK_COORD_BUG_END_OLD_EPOCH,        /* who has lost a transactional id may end its transaction */
-    CNK_COORD_BUG_MARKER_EARLY,         /* markers leave before the decision is committed */
-    CNK_COORD_BUG_ANSWERS_DEPOSED,      /* a coordinator does not ask whether it still leads */
-    CNK_COORD_BUG_UNFENCES,   /* a fenced producer is told the epoch in which an older client has ended a transaction */
-    CNK_COORD_BUG_BUMP_TWICE, /* an abort for InitProducerId takes two epochs */
-    CNK_COORD_BUG_LAST_EPOCH, /* a producer whose transaction was aborted in its last epoch goes on with INT16_MAX */
-    CNK_COORD_BUG_TOMBSTONE_OFFSETS,     /* a group that changes its type loses its offsets */
-    CNK_COORD_BUG_FREES_EARLY,           /* a partition is free as soon as its owner is told to give it up */
-    CNK_COORD_BUG_NULL_IS_EMPTY,         /* a heartbeat without a list of partitions owns none */
-    CNK_COORD_BUG_UPGRADE_FORGETS_OWNED, /* a converted classic member owns only its last assignment */
-    CNK_COORD_BUG_COMMIT_OLD_OWNER,      /* an older epoch may commit any partition */
-    CNK_COORD_BUG_DEPOSED_FENCES,        /* a coordinator refuses a heartbeat without asking whether it still leads */
-    CNK_COORD_BUG_OLD_IMAGE,             /* a topic that this node has not heard of counts as deleted */
-    CNK_COORD_BUG_JOB_STARVES,           /* a target for an older epoch is dropped */
-    CNK_COORD_BUG_DOWNGRADE_STAYS,       /* no rebalance follows when a group becomes classic */
-    CNK_COORD_BUG_TASK_TWICE,            /* a process gets a task that it still has in another role */
-    CNK_COORD_BUG_PURGES_NAMESAKE,       /* a purge takes the offsets of another topic of that name */
-    CNK_COORD_BUG_WITHOUT_TOPIC_ID,      /* an offset with an expiry is stored without its topic's id */
-    CNK_COORD_BUG_EXPIRES_HIDDEN,        /* offsets expire while their topic is deleted */
-    CNK_COORD_BUG_NOT_PARKED,            /* a commit on a newer topic of the name destroys a deleted topic's offset */
-    CNK_COORD_BUG_EXPIRE_PENDING,        /* an old offset expires, and takes that of an open transaction with it */
-    CNK_COORD_BUG_PENDING_LOST           /* a snapshot leaves out the offsets of open transactions */
-};
-extern enum cnk_coord_bug cnk_coord_bug;
-#define CNK_COORD_BUG(b) (cnk_coord_bug == CNK_COORD_BUG_##b)
 extern int16_t cnk_coord_first_epoch; /* of a new transactional id, so that tests reach the last one */
 #define CNK_COORD_FIRST_EPOCH cnk_coord_first_epoch
 extern int32_t cnk_coord_first_generation; /* of a new group, likewise */
 #define CNK_COORD_FIRST_GENERATION cnk_coord_first_generation
 #else
-#define CNK_COORD_BUG(b) false
 #define CNK_COORD_FIRST_EPOCH 0
 #define CNK_COORD_FIRST_GENERATION 0
 #endif

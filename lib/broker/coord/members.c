@@ -21,7 +21,6 @@ int cnk_members_refuse(cnk_group_request *call, cnk_coord_out *out, int error, c
     if (text) vsnprintf(text, MESSAGE_BYTES, format, args);
     va_end(args);
     call->ret_message = cnk_text_of(text);
-    if (CNK_COORD_BUG(DEPOSED_FENCES)) call->head.current = false;
     out->clean = true;
     cnk_coord_out_answer(out, &call->head, error);
     return 0;
@@ -320,7 +319,7 @@ static bool owns_all_since(const cnk_part_member *member, const cnk_group_reques
     for (size_t t = 0; t < call->topic_count; t++)
         for (size_t i = 0; i < call->topics[t].offset_count; i++) {
             const cnk_assigned *p = owned(member, &call->topics[t], call->topics[t].offsets[i].partition);
-            if (p == NULL || p->epoch > call->generation) return CNK_COORD_BUG(COMMIT_OLD_OWNER);
+            if (p == NULL || p->epoch > call->generation) return false;
         }
     return true;
 }

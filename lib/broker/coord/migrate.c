@@ -28,7 +28,7 @@ static void put_member(cnk_part_writer *w, cnk_classic_codec *codec, const cnk_m
     cnk_member_current current = {.epoch = epoch, .previous_epoch = epoch, .revoking.at = subscription.owned.at};
     current.assigned = cnk_classic_assignment_read(codec, (cnk_text){(const char *)m->assignment, m->assignment_len});
     for (size_t i = 0; i < current.assigned.count; i++) current.assigned.at[i].epoch = epoch;
-    for (size_t i = 0; i < subscription.owned.count && !CNK_COORD_BUG(UPGRADE_FORGETS_OWNED); i++) {
+    for (size_t i = 0; i < subscription.owned.count; i++) {
         if (cnk_assignment_find(current.assigned, &subscription.owned.at[i])) continue;
         subscription.owned.at[i].epoch = epoch;
         current.revoking.at[current.revoking.count++] = subscription.owned.at[i];

@@ -113,7 +113,7 @@ static bool is_outdated(const cnk_group *g, const cnk_group_topic *t, const cnk_
 static bool may_return(const cnk_groups *m, cnk_text group, const cnk_uuid *id) {
     const cnk_meta_image *image = cnk_coord_image(m->instance);
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(image, id);
-    if (cnk_coord_group_is_reserved(group) || CNK_COORD_BUG(NOT_PARKED)) return false;
+    if (cnk_coord_group_is_reserved(group)) return false;
     if (topic) return topic->deleted || topic->settings.undo_ms > 0;
     return image->features[CNK_FEATURE_UNDO] > 0 && !cnk_coord_image_current(m->instance);
 }
@@ -334,7 +334,7 @@ static int check_commit(const cnk_group *g, const cnk_group_request *call) {
     if (call->generation >= 0 || call->member_id.len > 0 || call->instance_id.p) {
         int rc = cnk_group_check_member(g, call->member_id, call->instance_id);
         if (rc != 0) return rc;
-        if (call->generation != g->generation && !CNK_COORD_BUG(OLD_GENERATION)) return CHRONIK_EGENERATION;
+        if (call->generation != g->generation) return CHRONIK_EGENERATION;
     } else if (g->state != CNK_COORD_EMPTY && !call->transactional) {
         return CHRONIK_EUNKNOWNMEMBER;
     }
@@ -353,8 +353,7 @@ static int64_t expiry_of(int64_t retention_ms, int64_t now_ms) {
 static bool keeps_id(const cnk_groups *m, const cnk_group_request *call) {
     if (call->retention_ms < 0 || call->retention_ms == CNK_COORD_COPIED) return true;
 
-    return cnk_meta_feature_allowed(cnk_coord_image(m->instance)->features, CNK_FEATURE_UNDO, 1) &&
-           !CNK_COORD_BUG(WITHOUT_TOPIC_ID);
+    return cnk_meta_feature_allowed(cnk_coord_image(m->instance)->features, CNK_FEATURE_UNDO, 1);
 }
 
 typedef struct parking { /* one batch of parked offsets */
@@ -723,7 +722,7 @@ static int forget(const cnk_groups *m, cnk_coord_key key, const cnk_uuid *id, cn
         image->features[CNK_FEATURE_UNDO] > 0 && cnk_meta_topic_by_name(image, key.topic.p, key.topic.len);
     const bool others = (o && (cnk_uuid_is_zero(&o->topic_id) ? succeeded : is_other(m, id, &o->topic_id))) ||
                         cnk_pending_has_such(m, &key, is_other, id);
-    return others && !CNK_COORD_BUG(PURGES_NAMESAKE) ? 0 : write_record(key, NULL, out);
+    return others ? 0 : write_record(key, NULL, out);
 }
 
 static int hide_or_forget(cnk_groups *m, cnk_text name, const cnk_uuid *id, cnk_coord_out *out) {
@@ -757,7 +756,7 @@ int cnk_offsets_topic_deleted(cnk_groups *m, cnk_text name, const cnk_uuid *id, 
 static bool spare(const cnk_groups *m, cnk_group_offset *o) {
     const bool was_hidden = o->spared;
     o->spared = is_hidden(m, &o->topic_id);
-    return (was_hidden || o->spared) && !CNK_COORD_BUG(EXPIRES_HIDDEN);
+    return was_hidden || o->spared;
 }
 
 /* A parked offset is needed as soon as a transaction replaces the plain one. */
@@ -833,7 +832,7 @@ static int expire_group(cnk_groups *m, cnk_group *g, const cnk_limit_verdict *ve
             const bool is_expired = !has_notes(t) && !spare(m, o) && !subscribed && !is_retry_position(g, t, o) &&
                                     expired(m, g, o, verdict, out->now_ms);
             const bool is_useless = has_notes(t) ? is_note_over(g, o) : is_outdated(g, t, o);
-            if ((!is_expired && !is_useless) || (is_undecided(g, t, o) && !CNK_COORD_BUG(EXPIRE_PENDING))) {
+            if ((!is_expired && !is_useless) || is_undecided(g, t, o)) {
                 left++;
                 continue;
             }

@@ -163,7 +163,7 @@ static int info_set(cnk_part_member *member, const cnk_member_info *info) {
 static int owners_count(const cnk_part_member *member, int change) {
     if (member->part->kind->type == CNK_GROUP_SHARE) return 0;
     const int rc = cnk_part_own(member->part, member->current.assigned, change);
-    return rc || CNK_COORD_BUG(FREES_EARLY) ? rc : cnk_part_own(member->part, member->current.revoking, change);
+    return rc ? rc : cnk_part_own(member->part, member->current.revoking, change);
 }
 
 static int current_set(cnk_part_member *member, const cnk_member_current *current) {

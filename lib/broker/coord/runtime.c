@@ -26,7 +26,6 @@
 #define DECOMPRESSED_MAX (UINT64_C(64) << 20) /* of one stored batch; ours are not compressed */
 
 #ifdef CNK_TEST_HOOKS
-enum cnk_coord_bug cnk_coord_bug;
 int16_t cnk_coord_first_epoch;
 #endif
 
@@ -222,7 +221,7 @@ struct cnk_meta_image *cnk_coord_image(const void *instance) {
 bool cnk_coord_image_current(void *instance) {
     cnk_coord *c = instance;
     if (!c->image_current) c->image_current = c->host.image_current(c->host.arg, &c->image_since);
-    return c->image_current || CNK_COORD_BUG(OLD_IMAGE);
+    return c->image_current;
 }
 
 void cnk_coord_job_start(void *instance, cnk_coord_job *job) {
@@ -406,7 +405,7 @@ static void settle(cnk_coord *c, int rc, bool drop, cnk_list *answered, cnk_list
 static void run_orders(cnk_coord *c, uint64_t commit_index) {
     while (!cnk_list_empty(&c->orders)) {
         cnk_coord_order *order = CNK_CONTAINER(c->orders.next, cnk_coord_order, node);
-        if (order->index > commit_index && !CNK_COORD_BUG(MARKER_EARLY)) break;
+        if (order->index > commit_index) break;
         cnk_list_remove(&order->node);
         order->run(order);
     }
@@ -458,7 +457,7 @@ static int apply_batch(cnk_coord *c, const cnk_batch *batch, int64_t from) {
 /* When the instance's appends up to now are committed. */
 static void answer_committed(cnk_coord *c, cnk_coord_call *call) {
     call->index = c->last_index;
-    if (c->last_index > cnk_replica_commit_index(c->replica) && !CNK_COORD_BUG(ANSWER_BEFORE_COMMIT))
+    if (c->last_index > cnk_replica_commit_index(c->replica))
         cnk_list_push_back(&c->waiting, &call->node);
     else
         call_over(call, call->error);
@@ -482,7 +481,7 @@ static cnk_coord_call *give_answers(cnk_coord *c, cnk_list *answered, int error)
             call_over(call, error);
         } else if (call->continues) {
             continues = call;
-        } else if (!call->current || call->index != c->last_index || CNK_COORD_BUG(ANSWERS_DEPOSED)) {
+        } else if (!call->current || call->index != c->last_index) {
             answer_committed(c, call);
         } else {
             call->confirm.run = on_confirmed;
@@ -530,7 +529,7 @@ static int step_loaded(void *machine, void *arg, cnk_coord_out *out) {
 
 static void load_go_on(cnk_coord *c) {
     CNK_ASSERT(c->state == LOADING && !c->reading);
-    if (c->load_at >= c->load_end || (CNK_COORD_BUG(LOAD_STOPS_EARLY) && c->load_at == c->load_end - 1)) {
+    if (c->load_at >= c->load_end) {
         char text[96];
         c->state = ACTIVE;
         if (c->passed_over > 0) {
@@ -582,7 +581,6 @@ static int load_batches(cnk_coord *c, const uint8_t *p, size_t len) {
         int rc = cnk_batch_parse(p + at, len - at, &batch);
         if (rc != 0) return rc;
         if (batch.base_offset + batch.last_offset_delta < c->load_at) continue;
-        if (CNK_COORD_BUG(LOAD_STOPS_EARLY) && batch.base_offset + 1 >= c->load_end) return 0;
         rc = apply_batch(c, &batch, c->load_at);
         if (rc != 0) return rc;
         c->load_at = batch.base_offset + batch.last_offset_delta + 1;

@@ -53,7 +53,7 @@ void cnk_share_orders_wake(cnk_share_group *g) {
 
 static bool is_deleted(const cnk_share_group *g, const cnk_uuid *id) {
     return cnk_meta_position_is_purged(cnk_part_image(&g->part), id) &&
-           (cnk_coord_image_current(machine_of(g)->instance) || CNK_COORD_BUG(OLD_IMAGE));
+           cnk_coord_image_current(machine_of(g)->instance);
 }
 
 bool cnk_share_draft_begin(const cnk_share_group *g, size_t more, const cnk_coord_out *out, cnk_share_draft *d) {

@@ -142,7 +142,7 @@ static int step_sweep(void *machine, void *arg, cnk_coord_out *out) {
         const cnk_uuid topic = cnk_share_name_topic(s->name);
         if (knows(m, &topic)) continue;
         bytes += s->name.len;
-        if (!cnk_coord_image_current(m->instance) && !CNK_COORD_BUG(OLD_IMAGE)) break;
+        if (!cnk_coord_image_current(m->instance)) break;
         rc = write_tombstones(out, s->name);
     }
     if (m->by_name.count > 0) sweep_in(m, out, bytes > 0 ? CNK_COORD_RETRY_MS : SWEEP_MS);
@@ -195,7 +195,7 @@ static int describe(const state *s, cnk_share_state_request *call, int64_t now_m
 
 /* The leader epoch stays, so that a deposed leader cannot open the new state. */
 static int step_init(const state *s, cnk_text name, const cnk_share_state_request *call, cnk_coord_out *out) {
-    if (s && call->stamp <= s->snapshot.stamp && !CNK_COORD_BUG(LATE_INIT)) return 0;
+    if (s && call->stamp <= s->snapshot.stamp) return 0;
     return write_snapshot(out, name,
                           (cnk_share_value){.snapshot_epoch = s ? s->snapshot.snapshot_epoch : -1,
                                             .state_epoch = s ? next_epoch(s->snapshot.state_epoch) : 1,
@@ -220,7 +220,7 @@ static int step_open(const state *s, cnk_share_state_request *call, cnk_coord_ou
 
 static int step_write(const state *s, const cnk_share_state_request *call, cnk_coord_out *out) {
     cnk_share_value v = s->snapshot;
-    if (call->number <= s->update.number && !CNK_COORD_BUG(LATE_WRITE) && !CNK_COORD_BUG(OPEN_UNFENCED)) return 0;
+    if (call->number <= s->update.number) return 0;
     v.number = call->number;
     v.start = call->start;
     v.ranges = call->ranges;
@@ -239,7 +239,6 @@ static int refusal(const states *m, const state *s, const cnk_share_state_reques
     case CNK_SHARE_STATE_WRITE:
         if (call->range_count > CNK_SHARE_RANGES_MAX || !cnk_share_ranges_are_sound(call->ranges, call->range_count))
             return CHRONIK_EINVAL;
-        if (s && CNK_COORD_BUG(OPEN_UNFENCED)) return 0;
         if (s == NULL || call->opener == 0 || call->opener != s->snapshot.opener) return CHRONIK_EFENCED;
         /* A late OPEN has made this opener the stored one again, and the writer knows nothing of the state between. */
         return call->number + NUMBER_LEAP / 2 < s->update.number ? CHRONIK_EFENCED : 0;
@@ -255,7 +254,7 @@ static int carry_out(const state *s, cnk_text name, cnk_share_state_request *cal
     case CNK_SHARE_STATE_OPEN: return step_open(s, call, out);
     case CNK_SHARE_STATE_WRITE: return step_write(s, call, out);
     case CNK_SHARE_STATE_READ: return describe(s, call, out->now_ms);
-    default: return s->snapshot.stamp <= call->stamp || CNK_COORD_BUG(LATE_DELETE) ? write_tombstones(out, name) : 0;
+    default: return s->snapshot.stamp <= call->stamp ? write_tombstones(out, name) : 0;
     }
 }
 

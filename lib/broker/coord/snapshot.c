@@ -47,7 +47,7 @@ void cnk_coord_snapshot_take(cnk_coord *c) {
     cnk_write_le32(w, SNAPSHOT_MAGIC);
     cnk_write_le16(w, saver.version);
     cnk_write_le16(w, 0);
-    cnk_write_le64(w, (uint64_t)(cnk_log_end(cnk_replica_log(c->replica)) + CNK_COORD_BUG(SNAPSHOT_SKIPS)));
+    cnk_write_le64(w, (uint64_t)cnk_log_end(cnk_replica_log(c->replica)));
     int rc = c->ops->save(c->machine, &saver);
     if (rc == 0 && w->error == 0) {
         cnk_free(c->snapshot);
@@ -66,7 +66,7 @@ static bool snapshot_sound(const cnk_coord *c, uint16_t *ret_version) {
     *ret_version = cnk_read_le16(&r);
     const bool head = magic && *ret_version >= 1 && *ret_version <= 2 && cnk_read_le16(&r) == 0;
     int64_t offset = (int64_t)cnk_read_le64(&r);
-    int64_t end = cnk_log_end(log) + CNK_COORD_BUG(SNAPSHOT_SKIPS);
+    int64_t end = cnk_log_end(log);
     return head && r.error == 0 && offset >= cnk_log_start(log) && offset <= end;
 }
 

@@ -84,7 +84,7 @@ static bool is_free(const cnk_streams_member *member, size_t role, const cnk_ass
     const size_t own = cnk_streams_tasks_have(member->current.assigned, task) ||
                        cnk_streams_tasks_have(member->current.revoking, task);
     const size_t just_freed = cnk_assignment_find(member->head.current.revoking, task) != NULL;
-    if (holders(part, *task, member->process_hash) > own && !CNK_COORD_BUG(TASK_TWICE)) return false;
+    if (holders(part, *task, member->process_hash) > own) return false;
     return role != CNK_TASK_ACTIVE || cnk_part_owners(part, task) <= just_freed;
 }
 

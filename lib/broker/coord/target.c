@@ -138,7 +138,7 @@ static int finish(cnk_part_job *head, cnk_coord_out *out) {
     const assign_job *job = CNK_CONTAINER(head, assign_job, head);
     const cnk_part *part = head->part;
     cnk_part_writer w = cnk_part_writer_of(part, out);
-    if (job->error || (CNK_COORD_BUG(JOB_STARVES) && job->epoch != part->epoch)) return job->error;
+    if (job->error) return job->error;
     for (uint32_t i = 0; i < job->assign.member_count; i++) {
         const cnk_assign_member *result = &job->assign.members[i];
         const cnk_part_member *member = cnk_part_member_of(part, result->id);

@@ -290,7 +290,7 @@ static void marked(void *arg, int code) {
 
 bool cnk_txn_bumps(const cnk_txn *t) {
     /* INT16_MAX cannot be raised, and no later transaction has it: a partition must not take its marker for a late one. */
-    const bool last = t->v.epoch == INT16_MAX && !CNK_COORD_BUG(LAST_EPOCH);
+    const bool last = t->v.epoch == INT16_MAX;
     return t->v.client_version >= CNK_TXN_VERSION_2 && !last;
 }
 

@@ -78,7 +78,7 @@ static bool is_rotated(const cnk_txn_value *v, const cnk_txn_request *call) {
 }
 
 /* The epoch is one that only fences, so no producer may go on with it. */
-static bool is_used_up(const cnk_txn_value *v) { return v->epoch > CNK_TXN_EPOCH_LAST && !CNK_COORD_BUG(LAST_EPOCH); }
+static bool is_used_up(const cnk_txn_value *v) { return v->epoch > CNK_TXN_EPOCH_LAST; }
 
 /* Is the producer that asks the one that had the id last, or nobody yet? */
 static int check_producer(const cnk_txn *t, const cnk_txn_request *call) {
@@ -123,7 +123,6 @@ static int init(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
         const bool own = call->producer_id >= 0;
         rc = hold(t, call, out);
         if (rc != 0) return rc;
-        if (CNK_COORD_BUG(BUMP_TWICE)) t->v.epoch++;
         if (!own) cnk_counter_add(&m->shard->txns_fenced, 1);
         return cnk_txn_prepare(t, false, own ? CNK_TXN_NEXT_EPOCH : CNK_TXN_FENCE, t->v.client_version, -1, out);
     }
@@ -213,7 +212,7 @@ static int ended_as(const cnk_txn *t, bool commit) {
 }
 
 static int end_plain(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
-    int rc = CNK_COORD_BUG(END_OLD_EPOCH) && t ? 0 : check_epoch(t, call);
+    int rc = check_epoch(t, call);
     if (rc != 0) return refuse(call, rc, out);
     if (t->v.state == CNK_TXN_ONGOING) {
         out->clean = true;
@@ -245,7 +244,7 @@ static int end_bumping(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     const bool raised = v->producer_id == call->producer_id &&
                         (v->epoch == call->producer_epoch + 1 || (v->next_id >= 0 && v->epoch == call->producer_epoch));
     /* An older client's transaction ends in its own epoch. Who has the one before is fenced, and must not be told the new one. */
-    const bool repeated = (rotated || raised) && (v->client_version >= CNK_TXN_VERSION_2 || CNK_COORD_BUG(UNFENCES));
+    const bool repeated = (rotated || raised) && v->client_version >= CNK_TXN_VERSION_2;
     /* Its next transaction, while the last one's markers are written. Kafka fences a producer that is so fast. */
     const bool next = v->next_id >= 0 ? v->next_id == call->producer_id
                                       : v->producer_id == call->producer_id && v->epoch == call->producer_epoch;

@@ -320,7 +320,6 @@ static int index_partitions(const cnk_meta_image *image, place *places, cnk_map 
     for (size_t t = 0; t < image->held_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++, n++) {
             places[n] = (place){image->by_id[t], i, false};
-            if (BROKER_BUG(DROPS_DELETED) && image->by_id[t]->deleted) continue;
             if (cnk_map_put(map, image->by_id[t]->partitions[i].stream, &places[n]) != 0) return CHRONIK_ENOMEM;
         }
     return 0;
@@ -336,7 +335,7 @@ static int leap(cnk_partition *p, const cnk_meta_topic *topic, chronik_error *er
         return 0;
     const cnk_replica_config *members = cnk_replica_config_of(p->replica);
     if (members->old.count + members->new_.count + members->learners.count != 1) return 0;
-    const int rc = BACKUP_BUG(OFFSETS_AGAIN) ? 0 : cnk_replica_leap_restored(p->replica, recoveries);
+    const int rc = cnk_replica_leap_restored(p->replica, recoveries);
     if (rc == 0) return 0;
     return cnk_error(err, rc, 0, "partition %d of topic %s cannot skip the offsets that were lost: %s", (int)p->number,
                      topic->name, chronik_strerror(rc));

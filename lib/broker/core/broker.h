@@ -49,7 +49,6 @@
 #include "broker/request/op_producer_ids.h"
 #include "broker/request/op_share_offsets.h"
 #include "broker/request/op_txns.h"
-#include "broker/shard/bugs.h"
 #include "broker/shard/configs.h"
 #include "broker/shard/context.h"
 #include "broker/shard/holder.h"

@@ -267,7 +267,7 @@ static void renew(cnk_partition *p) {
 /* Clients ignore a leader whose epoch is below one that they have seen under the topic's name. */
 static int pass_name_floor(const cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
-    const uint32_t floor = topic && !BROKER_BUG(RESTORES_EPOCH) ? topic->name_floor : 0;
+    const uint32_t floor = topic ? topic->name_floor : 0;
     return floor > 0 ? cnk_replica_raise_term(p->replica, floor + 1) : 0;
 }
 

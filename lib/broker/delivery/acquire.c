@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "broker/delivery/bugs.h"
 #include "platform/base/mem.h"
 
 enum {
@@ -233,7 +232,7 @@ static int take_span(cnk_delivery_part *part, cnk_window_span *s, const cnk_bloc
     if (count <= 0 || (!is_lent && c->bytes > 0 && c->bytes + batch->bytes > c->op->bytes_max)) return 0;
     s->last = s->first + count - 1;
     uint8_t counted = c->op->remote ? CNK_COUNTED_REMOTE : CNK_COUNTED;
-    if (!c->op->count_first || DELIVERY_BUG(COUNT_UNWRITTEN)) counted = CNK_UNCOUNTED;
+    if (!c->op->count_first) counted = CNK_UNCOUNTED;
     if (make_room(part, q->read.block) != 0 ||
         cnk_delivery_window_lock(&q->window, s->first, s->last, c->op->holder, counted) != 0)
         return CHRONIK_ENOMEM;

@@ -1,7 +1,6 @@
 /* See block.h. */
 #include "broker/delivery/block.h"
 
-#include "broker/delivery/bugs.h"
 #include "broker/request/fetch.h"
 #include "broker/shard/route.h"
 #include "platform/base/mem.h"
@@ -30,7 +29,7 @@ static int index_batches(cnk_block *b) {
 /* An empty answer proves a gap as far as the fetch has looked. Too many aborted transactions make it stop early. */
 static int index_gap(cnk_block *b) {
     cnk_partition *p;
-    if (b->part.put_off && !DELIVERY_BUG(PUT_OFF_IS_GAP)) return CHRONIK_EAGAIN;
+    if (b->part.put_off) return CHRONIK_EAGAIN;
     const int rc = cnk_shard_route_partition(b->shard, b->part.route.stream, &p);
     if (rc != 0) return rc;
     b->end = b->read_committed ? b->part.last_stable_offset : b->part.high_watermark;

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "broker/admin/op_configs.h"
-#include "broker/delivery/bugs.h"
 #include "broker/delivery/letter_batch.h"
 #include "broker/delivery/letter_rights.h"
 #include "broker/delivery/letter_topic.h"
@@ -100,10 +99,7 @@ static void fail(letters *l, int code, const char *reason) {
         cnk_free(q->letters.why);
         q->letters.why = cnk_strdup(why);
     }
-    if (DELIVERY_BUG(LETTER_DROPPED))
-        archive(l, true);
-    else
-        try_later(l);
+    try_later(l);
 }
 
 /* ---- read, build, produce --------------------------------------------------------------------------------------- */

@@ -8,7 +8,6 @@
  * it of a reset or a deletion, so a queue that has unfinished records and nothing to write asks with a READ. */
 #include "broker/delivery/persist.h"
 
-#include "broker/delivery/bugs.h"
 #include "broker/request/op_offsets.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -35,10 +34,7 @@ static void step_ended(cnk_share_queue *q, int error) {
 static void set_start(cnk_share_queue *q, int64_t start) {
     (void)cnk_delivery_window_load(&q->window, start, NULL, 0, 0); /* needs no memory */
     q->loaded = true;
-    if (DELIVERY_BUG(LATEST_UNWRITTEN))
-        q->ready = true;
-    else
-        q->window.version++;
+    q->window.version++;
     step_ended(q, 0);
 }
 
@@ -173,8 +169,7 @@ static void write_state(cnk_share_queue *q) {
         step_ended(q, CHRONIK_ENOMEM);
         return;
     }
-    const bool snapshot =
-        (q->state.unknown && !DELIVERY_BUG(UPDATE_AFTER_UNKNOWN)) || w->totals.changed > CNK_SHARE_UPDATE_RANGES_MAX;
+    const bool snapshot = q->state.unknown || w->totals.changed > CNK_SHARE_UPDATE_RANGES_MAX;
     const size_t count = cnk_delivery_window_store(w, snapshot, cnk_shard_wall_ms(q->shard), ranges);
     q->state.unknown = true;
     q->state.sent = w->version;

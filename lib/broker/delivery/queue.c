@@ -4,17 +4,12 @@
 #include <stdio.h>
 
 #include "broker/shard/hand_over.h"
-#include "broker/delivery/bugs.h"
 #include "platform/base/backoff.h"
 #include "platform/base/mem.h"
 #include "platform/base/siphash.h"
 #include "replication/meta/group_settings.h"
 
 enum { PAUSE_MIN_MS = 5, PAUSE_MAX_MS = 500, GROUP_SHOWN_MAX = 100 };
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_delivery_bug cnk_delivery_bug;
-#endif
 
 int64_t cnk_delivery_end(const cnk_share_queue *q) {
     return q->read_committed ? cnk_log_last_stable(cnk_delivery_log(q)) : cnk_log_high_watermark(cnk_delivery_log(q));

@@ -1,5 +1,4 @@
 /* The broker's side of share sessions: their number, the names of their locks, and their end. See op_share.h. */
-#include "broker/delivery/bugs.h"
 #include "broker/delivery/queue.h"
 #include "broker/shard/holder.h"
 #include "platform/base/mem.h"
@@ -15,7 +14,7 @@ typedef struct release {
 
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection) {
     const cnk_text names[] = {group, member, principal};
-    cnk_siphash hash = {{DELIVERY_BUG(CLOSE_FREES_SUCCESSOR) ? 0 : connection, 0}};
+    cnk_siphash hash = {{connection, 0}};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         hash = cnk_siphash_of(hash.part, names[i].p ? names[i].p : "", names[i].len);
     return hash.part[0];

@@ -2,7 +2,6 @@
 #include "broker/delivery/visit.h"
 
 #include "broker/delivery/acquire.h"
-#include "broker/delivery/bugs.h"
 #include "broker/delivery/queues.h"
 #include "broker/delivery/trouble.h"
 #include "broker/shard/route.h"
@@ -85,14 +84,14 @@ static bool cannot_exist(const cnk_share_queue *q, int64_t offset) {
 static void acknowledge(cnk_delivery_part *part) {
     cnk_share_part *asked = part->asked;
     cnk_delivery_window *w = &part->queue->window;
-    const uint64_t holder = part->call->op->holder, before = w->version;
+    const uint64_t holder = part->call->op->holder;
     cnk_delivery_refresh(part->queue);
     asked->ack_error = cnk_delivery_window_acknowledge(w, holder, asked->acks, asked->ack_count);
     if (asked->ack_error != 0 && cannot_exist(part->queue, asked->acks[asked->ack_count - 1].last))
         asked->ack_error = CHRONIK_EINVALIDREQUEST;
     if (asked->release) cnk_delivery_window_release(w, holder);
     cnk_delivery_changed(part->queue);
-    if (asked->ack_error != 0 || (DELIVERY_BUG(REPEAT_ACK_EARLY) && w->version == before)) return;
+    if (asked->ack_error != 0) return;
     part->ack_version = part->waiter.version = w->version;
 }
 
@@ -114,9 +113,7 @@ static void begin(cnk_delivery_part *part) {
 
 /* ---- TAKE ------------------------------------------------------------------------------------------------------- */
 
-static bool raise_doubt(cnk_delivery_part *part) {
-    return !DELIVERY_BUG(DEPOSED_DELIVERS) && cnk_shard_route_raise_doubt(part->queue->p, &part->doubt);
-}
+static bool raise_doubt(cnk_delivery_part *part) { return cnk_shard_route_raise_doubt(part->queue->p, &part->doubt); }
 
 /* Starts all that the part needs before its turn, so that the parts wait side by side. */
 static void prepare(cnk_delivery_part *part) {
@@ -128,7 +125,7 @@ static void prepare(cnk_delivery_part *part) {
     if (q == NULL) return;
     cnk_delivery_refresh(q);
     q->used_ms = q->window.now_ms;
-    if (q->state.verified >= part->verify || DELIVERY_BUG(RESET_UNSEEN)) part->asked->fresh = false;
+    if (q->state.verified >= part->verify) part->asked->fresh = false;
     if (part->asked->fresh && q->state.wanted < part->verify) {
         q->state.wanted = part->verify;
         cnk_delivery_work_soon(q);
@@ -207,7 +204,7 @@ static void settle(cnk_delivery_part *part) {
     cnk_share_queue *q = part->queue;
     if (q == NULL) return;
     stop_waiting(part);
-    if (q->p && !DELIVERY_BUG(WAKE_LOST)) cnk_delivery_wake_next(q);
+    if (q->p) cnk_delivery_wake_next(q);
     const int error = q->p ? c->tour.give_up : CHRONIK_ENOTLEADER;
     const bool committed = q->state.committed >= part->waiter.version;
     if (!committed && error == 0) {

@@ -183,7 +183,7 @@ static int note_key(void *arg, const chronik_store_object *object) {
     char id[2 * sizeof k->remain.id.bytes + 3];
     cnk_segment_key_id(&k->remain.id, id);
     const char *name = strrchr(object->key, '/');
-    if (!name || !(strstr(name, id) || BROKER_BUG(BY_NAME))) return 0;
+    if (!name || !strstr(name, id)) return 0;
     cnk_write_bytes(&k->listed, object->key, strlen(object->key) + 1);
     return k->listed.error ? k->listed.error : ++k->count == CNK_SWEEP_KEYS;
 }
@@ -244,7 +244,6 @@ static int64_t step(chronik_job *job) {
         k->in_vain = k->kind == UPLOAD && k->code == CHRONIK_ENOTFOUND && k->upload.segment.bytes == 0;
     }
     if (k->code != 0 && k->kind == FOLD) cnk_tier_upload_failed(tier);
-    if (BROKER_BUG(UNSEEN) && k->kind == UPLOAD && k->upload.segment.bytes > 0) k->code = 0;
     return CHRONIK_JOB_DONE;
 }
 
@@ -311,7 +310,7 @@ static const char *reason(const task *k) { return k->error.text[0] ? k->error.te
 
 static void recorded(task *k, cnk_partition *p) {
     const bool leads = cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
-                       (cnk_replica_term(p->replica) == k->upload.term || BACKUP_BUG(OLD_TERM));
+                       cnk_replica_term(p->replica) == k->upload.term;
     if (!leads)
         k->code = CHRONIK_ENOTLEADER;
     else if (k->kind == FOLD)
@@ -416,8 +415,7 @@ static void swept(chronik_job *job) {
 
 /* Objects that were dropped by then are needed by no reader and no kept backup. */
 static int64_t deletable_until_ms(cnk_shard *shard, size_t dropped_count) {
-    const int64_t keep_ms =
-        dropped_count > DROPPED_KEPT_MAX || BACKUP_BUG(KEPT_UNHEEDED) ? 0 : cnk_housekeeping_backup_keep_ms(shard);
+    const int64_t keep_ms = dropped_count > DROPPED_KEPT_MAX ? 0 : cnk_housekeeping_backup_keep_ms(shard);
     const cnk_limit_verdict delay = cnk_housekeeping_grace_waived(shard, shard->broker->options.store_delete_ms);
 
     CNK_ASSERT(delay.limit >= 0 && keep_ms >= 0);
@@ -519,7 +517,7 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     a->seen += pending.bytes > 0;
     const bool is_rest = topic->deleted && pending.bytes >= SEGMENT_MIN; /* no more records will come */
     if (pending.bytes == 0 || (pending.bytes < enough && !pending.presses && !is_rest)) return;
-    const int64_t end = BACKUP_BUG(NOT_STABLE) ? INT64_MAX : cnk_log_last_stable(cnk_replica_log(p->replica));
+    const int64_t end = cnk_log_last_stable(cnk_replica_log(p->replica));
     if (p->archive.in_vain.first_index == next && p->archive.in_vain.bytes == pending.bytes &&
         p->archive.in_vain.end == end)
         return;
@@ -564,15 +562,12 @@ static bool page_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *
 }
 
 /* Segments of which no entry is wanted any more. */
-static bool drop_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+static bool drop_if_due(cnk_archive *a, cnk_partition *p) {
     cnk_manifest *m = p->manifest;
     const uint64_t first = cnk_replica_first_index(p->replica);
     size_t n = 0;
     while (m && n < m->count && m->segments[n].entry == 0 && m->segments[n].segment.section.last_index < first) n++;
     if (n == 0) return false;
-    task *k = BACKUP_BUG(DELETES_EARLY) ? begin(a, p, topic, DELETE) : NULL;
-    if (k) cnk_segment_key(&m->name, &m->segments[0].segment, k->keys[k->count++]);
-    if (k) submit(k);
     (void)cnk_replica_manifest_drop(m, p->replica, m->segments[n - 1].segment.section.last_index + 1,
                                     cnk_shard_wall_ms(a->shard)); /* else with the next round */
     return true;
@@ -620,7 +615,7 @@ static bool check_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic 
 
 static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_replica_manifest_busy(p->manifest)) return;
-    if (drop_if_due(a, p, topic)) return;
+    if (drop_if_due(a, p)) return;
     const bool uploads_first = p->archive.uploads_next;
     if (topic->settings.stored && uploads_first) upload(a, p, topic);
     if (p->archive.busy || page_if_due(a, p, topic) || delete_if_due(a, p, topic)) return;

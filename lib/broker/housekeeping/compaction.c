@@ -271,7 +271,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
 
     const bool waits = all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due;
     if (waits && !p->compaction.is_erasing) return;
-    if (cnk_controller_catch_up_check_need(p) && !BROKER_BUG(SPARES_NOTHING)) {
+    if (cnk_controller_catch_up_check_need(p)) {
         c->spared = true;
         return;
     }

@@ -115,7 +115,7 @@ static int is_orphan(cnk_orphans *o, const cnk_segment *object, chronik_error *e
     if (row != o->page) {
         cnk_segment *segments = NULL;
         const int rc = cnk_tier_page_get(o->tier, o->group, &o->name, row, err, &segments);
-        if (rc != 0) return BACKUP_BUG(PAGE_AS_EMPTY) ? 1 : rc;
+        if (rc != 0) return rc;
         cnk_free(o->segments);
         o->segments = segments;
         o->page = row;

@@ -145,7 +145,7 @@ void cnk_housekeeping_purger_wake(cnk_shard *shard) {
 static void choose_expired(cnk_purger *g, cnk_purge_choice *c) {
     const cnk_limit_verdict v = cnk_housekeeping_grace_of_node(g->shard, CNK_LIMIT_DELETED, 0);
     const int64_t wall_ms = cnk_shard_wall_ms(g->shard);
-    const int64_t cutoff_ms = BROKER_BUG(PURGES_ON_JUMP) ? wall_ms : cnk_limit_cutoff_ms(v.limit, v.now_ms);
+    const int64_t cutoff_ms = cnk_limit_cutoff_ms(v.limit, v.now_ms);
     uint64_t held = 0;
 
     for (size_t i = 0; i < g->image->deleted_count; i++) {
@@ -155,8 +155,7 @@ static void choose_expired(cnk_purger *g, cnk_purge_choice *c) {
         else
             held += topic->deleted->until_ms <= wall_ms;
     }
-    for (size_t i = 0; i < c->count; i++)
-        CNK_ASSERT(c->topics[i]->deleted->until_ms <= v.now_ms || BROKER_BUG(PURGES_ON_JUMP));
+    for (size_t i = 0; i < c->count; i++) CNK_ASSERT(c->topics[i]->deleted->until_ms <= v.now_ms);
     cnk_housekeeping_expiry_log_held(g->shard, CNK_LIMIT_DELETED, NULL, held, &v);
 
     c->reason = CNK_PURGE_EXPIRED;

@@ -295,7 +295,6 @@ static bool go_on(cnk_retention *r) {
 
 /* Returns NULL for a deleted topic, which keeps all its records for a restore. */
 static const cnk_meta_topic *topic_of(const cnk_partition *p) {
-    if (BROKER_BUG(EXPIRES_DELETED)) return cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
     return cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
 }
 
@@ -488,7 +487,7 @@ static void assert_bounds(const cnk_partition *p, const cnk_meta_topic *topic, c
                 cnk_rules_topic_limit(topic, &topic->settings, CNK_LIMIT_BYTES));
 
     CNK_ASSERT(cnk_replica_may_trim(p->replica));
-    CNK_ASSERT(!topic->deleted || BROKER_BUG(EXPIRES_DELETED));
+    CNK_ASSERT(!topic->deleted);
     CNK_ASSERT(k->keep.since_ms <= least.since_ms || topic->settings.frees_space);
     CNK_ASSERT(k->keep.bytes >= least.bytes);
     CNK_ASSERT(k->start > cnk_log_start(cnk_replica_log(p->replica)));

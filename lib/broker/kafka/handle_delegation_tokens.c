@@ -3,7 +3,6 @@
  * Only a known user may ask, and not after a login with such a token: a stolen token would never end. */
 #include <stdio.h>
 
-#include "broker/auth/bugs.h"
 #include "broker/kafka/login.h"
 
 #define USER CNK_KAFKA_STRING("User")
@@ -32,8 +31,7 @@ static cnk_text hmac_of(const token_secrets *s) { return (cnk_text){(const char 
 static int16_t admit(const cnk_kafka_request *r) {
     const cnk_text caller = caller_of(r);
     const bool known = caller.len < cnk_kafka_conn_principal(r->conn).len && !cnk_text_is(caller, "ANONYMOUS");
-    if (!known || (r->conn->delegated && !AUTH_BUG(TOKEN_BREEDS)))
-        return CNK_KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+    if (!known || r->conn->delegated) return CNK_KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     return options_of(r)->delegation.secret.len > 0 ? CNK_KAFKA_NONE : CNK_KAFKA_DELEGATION_TOKEN_AUTH_DISABLED;
 }
 

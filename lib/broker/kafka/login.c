@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/auth/bugs.h"
 #include "broker/auth/users.h"
 
 /* Kafka's words, the same whatever was wrong. */
@@ -40,7 +39,7 @@ static int64_t valid_ms(const cnk_kafka_conn *c, const cnk_sasl *s) {
     if (s->mechanism == CNK_OAUTHBEARER || s->delegated) {
         const int64_t left_ms = c->login->expiry_ms - cnk_kafka_wall_ms(c->kafka);
         if (ms == 0 || left_ms < ms) ms = left_ms;
-        if (ms <= 0) ms = AUTH_BUG(ZERO_IS_FOREVER) ? 0 : 1;
+        if (ms <= 0) ms = 1;
     }
     return ms < VALID_MS_MAX ? ms : VALID_MS_MAX;
 }

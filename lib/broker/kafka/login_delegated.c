@@ -2,7 +2,6 @@
  *
  * The password follows from the id, so the proof is checked without the metadata. Only a client with a right proof can make this node ask
  * the metadata's leader for a token that is new, or newly renewed. */
-#include "broker/auth/bugs.h"
 #include "broker/kafka/login.h"
 
 #define WAIT_NS_MAX UINT64_C(5000000000)
@@ -34,7 +33,7 @@ static cnk_login_step refuse(cnk_kafka_login *login, const char *why) {
 static cnk_login_step judge_missing(cnk_kafka_login *login) {
     const cnk_kafka *k = login->request->conn->kafka;
     const uint64_t now_ns = k->loop->ops->now_ns(k->loop->self);
-    if (AUTH_BUG(YOUNG_TOKEN) || cnk_broker_tokens_current(k->shard, &login->delegated.since))
+    if (cnk_broker_tokens_current(k->shard, &login->delegated.since))
         return refuse(login, "the delegation token has expired");
     if (!login->delegated.until_ns) login->delegated.until_ns = now_ns + WAIT_NS_MAX;
     if (now_ns < login->delegated.until_ns) return CNK_LOGIN_WAIT;

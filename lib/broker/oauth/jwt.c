@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/auth/bugs.h"
 #include "platform/base/base64.h"
 #include "platform/base/json.h"
 #include "platform/base/utf8.h"
@@ -143,7 +142,6 @@ static int check(const parts *p, const cnk_jwt_rules *rules, cnk_jwks *keys, int
     result->refused = check_subject(p->claims, rules, result);
     if (!result->refused) result->refused = check_times(p->claims, now_ms, rules->skew_ms, result);
     if (!result->refused) result->refused = check_parties(p->claims, rules);
-    if (AUTH_BUG(ALG_TRUSTED) && !result->refused && cnk_text_is(p->signature.algorithm, "none")) return 0;
     if (!result->refused) result->refused = check_header(p);
     if (result->refused) return CHRONIK_EINVAL;
     const int rc = cnk_jwks_verify(keys, &p->signature, &result->key);

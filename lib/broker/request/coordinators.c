@@ -279,7 +279,7 @@ void cnk_request_coordinators_writable(cnk_shard *shard) {
 
 void cnk_request_coordinators_topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
     cnk_text name = {topic->name, topic->name_len};
-    if (shard->stopping || shard->fenced || (BROKER_BUG(INHERITS) && topic->deleted)) return;
+    if (shard->stopping || shard->fenced) return;
     CNK_LIST_EACH (node, &shard->coordinators.begun)
         cnk_coord_topic_deleted(CNK_CONTAINER(node, cnk_coordinator, node)->coord, name, &topic->id);
 }
@@ -301,7 +301,7 @@ int64_t cnk_request_coordinator_tombstones_end(const cnk_partition *p) {
     const cnk_coordinator *c = p->coordinator;
     cnk_wal_stats wal;
     int64_t end = 0;
-    if (c == NULL || BROKER_BUG(TOMBSTONE)) return INT64_MAX;
+    if (c == NULL) return INT64_MAX;
     cnk_wal_stats_get(c->shard->broker->wal, &wal);
     for (uint32_t i = 0; i < c->saved_count; i++) {
         const bool old = c->saved[i].checkpoints + 2 <= wal.checkpoints;

@@ -361,7 +361,7 @@ static bool has_lost_rights(const cnk_fetch_state *state) {
 void cnk_fetch_wake(chronik_post *post) {
     cnk_subfetch *g = CNK_CONTAINER(post, cnk_subfetch, wake_post);
     atomic_fetch_add_explicit(&g->wakes_seen, 1, memory_order_relaxed);
-    g->again = g->busy || !BROKER_BUG(LOSE_WAKE);
+    g->again = true;
     if (!g->state->waiting || g->state->done || g->busy) return;
     if (has_lost_rights(g->state))
         on_deadline(&g->state->deadline); /* it is answered without the new records, and the next fetch is refused */

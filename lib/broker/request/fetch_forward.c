@@ -161,7 +161,7 @@ static void on_watch(cnk_leader_watch *watch) {
 
 static void watch(cnk_forwarded_fetch *f) {
     f->stage = WATCHING;
-    if (!BROKER_BUG(WATCH_RESERVES)) reserve(f, 0);
+    reserve(f, 0);
     const int rc = cnk_broker_watch(f->shard, &f->watch, f->op->parts);
     if (rc != 0) finish(f, rc);
 }

@@ -138,7 +138,6 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->end = w->read.end;
     if (w->error == 0) w->error = gather(g, w, log);
     if ((w->hot_attributes & CNK_BATCH_CODEC_BITS) && g->portable) cnk_fetch_rewrite_check_hot(p, log, w);
-    if (BROKER_BUG(BY_WATERMARK) && w->read.end < w->high_watermark) return;
     w->read.version = w->from_tier ? cnk_replica_dirt(p->replica, 0).version : 0;
     cnk_list_push_back(&p->fetch.waiting, &w->armed);
 }

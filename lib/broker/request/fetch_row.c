@@ -60,7 +60,7 @@ static void fetched(cnk_fetch *op) {
     s->args.put_off = p->put_off || beyond;
     s->args.withheld = withholds(s);
     s->args.aborted = p->aborted;
-    s->args.aborted_count = s->args.withheld || BROKER_BUG(ABORTED_UNTOLD) ? 0 : p->aborted_count;
+    s->args.aborted_count = s->args.withheld ? 0 : p->aborted_count;
     cnk_request_forward_answer(call, p->error, p->slices, s->args.withheld ? 0 : p->slice_count);
 }
 

@@ -133,7 +133,7 @@ static void failed(state *s, int cause) {
 static void judge(state *s, int error) {
     if (error == CHRONIK_EUNSUPPORTED && !s->call->answered) /* E4 */
         give_up(s, s->call->row->coordinator ? CHRONIK_ENOTCOORDINATOR : CHRONIK_ENOTLEADER);
-    else if (cnk_request_forward_retriable(error) && !(BROKER_BUG(STOP_IS_FINAL) && error == CHRONIK_ESHUTDOWN))
+    else if (cnk_request_forward_retriable(error))
         failed(s, error);
     else
         finish(s, error);
@@ -264,7 +264,7 @@ static void attempt(state *s) {
     const cnk_meta_topic *topic = NULL;
     const int rc = cnk_request_forward_admit(s->shard, call->context, call->row, call->question, call->route, &topic);
     const bool unknown = rc == CHRONIK_EUNKNOWNTOPIC || rc == CHRONIK_EUNKNOWNTOPICID;
-    if (unknown && !BROKER_BUG(UNKNOWN_EARLY) && !cnk_shard_metadata_current(s->shard, &s->missing))
+    if (unknown && !cnk_shard_metadata_current(s->shard, &s->missing))
         try_later(s);
     else if (rc != 0)
         finish(s, rc);

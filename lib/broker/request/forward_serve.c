@@ -44,7 +44,7 @@ static int set_context(cnk_forward_service *s, const cnk_forward_envelope *e) {
     c->machine = e->asker == CNK_ANYWHERE_MACHINE;
     if (e->left_ms != 0) c->deadline_ns = cnk_shard_now_ns(shard) + e->left_ms * UINT64_C(1000000);
     if (e->asker != CNK_ANYWHERE_USER) return 0;
-    if (authorizer && authorizer->enforced && !BROKER_BUG(TRUSTS_CALLER)) {
+    if (authorizer && authorizer->enforced) {
         c->asker = cnk_arena_alloc(&s->arena, sizeof *c->asker);
         if (c->asker == NULL) return CHRONIK_ENOMEM;
         cnk_shard_asker_init(c->asker, authorizer, shard, e->principal, e->host);
@@ -58,13 +58,13 @@ static int admit(cnk_forward_service *s, const cnk_forward_envelope *e) {
     const cnk_broker *broker = call->shard->broker;
     const cnk_meta_topic *topic;
     if (!cnk_shard_peers_confirmed(call->shard)) return CHRONIK_ENOTLEADER;
-    if (!cnk_shard_metadata_has(call->shard, e->image_version) && !BROKER_BUG(ANY_IMAGE)) return CHRONIK_ENOTLEADER;
+    if (!cnk_shard_metadata_has(call->shard, e->image_version)) return CHRONIK_ENOTLEADER;
     call->route = (cnk_route){.topic_id = e->topic_id, .partition = e->partition};
     const int rc = cnk_request_forward_admit(call->shard, &call->context, s->row, s->args, &call->route, &topic);
     if (rc != 0) return rc;
     call->leader_epoch = call->route.leader.epoch;
     if (call->route.stream != e->stream || call->route.leader.id != broker->options.node_id) return CHRONIK_ENOTLEADER;
-    return call->leader_epoch == e->leader_epoch || BROKER_BUG(ANY_EPOCH) ? 0 : CHRONIK_ENOTLEADER;
+    return call->leader_epoch == e->leader_epoch ? 0 : CHRONIK_ENOTLEADER;
 }
 
 int cnk_request_service_new(cnk_shard *shard, const cnk_forward_row *row, cnk_calls_message *question,

@@ -120,8 +120,6 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
         else
             ids_fill(shard, &op->call);
     }
-    if (BROKER_BUG(RESUME) && head->kind == CNK_GROUP_OFFSET_COMMIT)
-        for (size_t i = 0; i < op->call.topic_count; i++) op->call.topics[i].id = (cnk_uuid){0};
     if (head->kind == CNK_GROUP_MEMBER_HEARTBEAT && op->context) asker_fill(op->context->asker, &op->call.heartbeat);
     cnk_request_coordinator_ask(&op->trip);
     return CNK_PENDING;

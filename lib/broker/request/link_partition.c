@@ -51,7 +51,6 @@ static int propose_state(cnk_partition *p, const cnk_log_link *state, uint64_t *
     cnk_wal_entry entry;
     const int rc =
         cnk_shard_peers_withholds(p) ? CHRONIK_EAGAIN : cnk_log_check_link(cnk_link_partition_log(p), state, &entry);
-    if (BROKER_BUG(LINK_KEEPS_PRODUCERS)) entry.aux[3] = 0;
     return appended(p, rc != 0 ? rc : cnk_replica_propose_link(p->replica, entry, state->bytes, ret_index));
 }
 
@@ -75,7 +74,6 @@ int cnk_link_partition_copy(cnk_partition *p, const cnk_batch *batch) {
     CNK_ASSERT(cnk_request_link_is_copy(p));
     cnk_batch b = *batch;
     int rc = cnk_shard_peers_withholds(p) ? CHRONIK_EAGAIN : 0;
-    if (BROKER_BUG(LINK_EMPTY_OPENS) && b.count == 0 && b.producer_id >= 0 && !cnk_batch_control(&b)) b.count = 1;
     if (rc == 0 && cnk_log_link_newest(cnk_link_partition_log(p)) == NULL)
         rc = propose_state(p, &(cnk_log_link){0}, &(uint64_t){0});
     if (rc == 0) rc = cnk_replica_propose_copy(p->replica, &b, b.latest < 0 ? cnk_shard_wall_ms(p->shard) : 0);
@@ -116,7 +114,7 @@ int cnk_link_partition_trim(cnk_partition *p, int64_t start) {
 static uint32_t leaps_of(const cnk_partition *p) {
     const cnk_meta_promotion promotion = cnk_meta_promotion_of(topic_of(p));
     const uint32_t recoveries = p->shard->broker->options.recoveries + p->shard->image->dismissed.recoveries;
-    return p->number >= promotion.partitions || BROKER_BUG(LINK_NO_LEAP) ? 0 : 2 * recoveries + promotion.forced;
+    return p->number >= promotion.partitions ? 0 : 2 * recoveries + promotion.forced;
 }
 
 /* L7, L8. A refused append brings another turn. */
@@ -191,7 +189,7 @@ bool cnk_request_link_is_copy(const cnk_partition *p) {
 
 /* A recovery may pair a promoted log with metadata from before the promotion. */
 bool cnk_request_link_refetches(const cnk_partition *p, const cnk_meta_topic *topic) {
-    if (topic->settings.link != CNK_TOPIC_FOLLOWING || BROKER_BUG(LINK_LEAPS)) return false;
+    if (topic->settings.link != CNK_TOPIC_FOLLOWING) return false;
     const cnk_log *log = p->replica ? cnk_link_partition_log(p) : NULL;
     return log == NULL || !is_past_following(cnk_log_link_newest(log));
 }
@@ -200,7 +198,6 @@ int cnk_request_link_admit(cnk_partition *p, uint32_t bytes, const char **ret_wh
     if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
     if (cnk_request_link_is_copy(p)) {
         if (p->link.mark == CNK_TOPIC_PROMOTED) return CHRONIK_EAGAIN;
-        if (BROKER_BUG(LINK_TAKES_PRODUCE) && !cnk_log_link_newest(cnk_link_partition_log(p))) return 0;
         *ret_why = "The topic follows another cluster. Produce there, or run 'chronik-ctl link promote'";
         return CHRONIK_EPOLICY;
     }
@@ -215,7 +212,7 @@ int cnk_request_link_admit(cnk_partition *p, uint32_t bytes, const char **ret_wh
 }
 
 int64_t cnk_request_link_held(const cnk_partition *p) {
-    if (p->link.mark != CNK_TOPIC_FORWARDED || BROKER_BUG(LINK_NO_HOLD)) return INT64_MAX;
+    if (p->link.mark != CNK_TOPIC_FORWARDED) return INT64_MAX;
     return first_unconfirmed(cnk_link_partition_log(p));
 }
 
@@ -258,8 +255,7 @@ void cnk_request_link_update(cnk_partition *p) {
     if (p->shard->image == NULL || p->shard->image->features[CNK_FEATURE_LINKS] == 0) return;
     const cnk_meta_topic *topic = p->life == CNK_LIFE_DROPPING ? NULL : topic_of(p);
     const uint8_t mark = topic ? mark_of(p, topic) : CNK_TOPIC_UNLINKED;
-    const bool stays = BROKER_BUG(LINK_LEADS_ON) && !p->deleted;
-    if (mark != p->link.mark || !(leads(p) || stays)) {
+    if (mark != p->link.mark || !leads(p)) {
         resign(p);
         p->link.leaps = 0;
         p->link.room = 0;

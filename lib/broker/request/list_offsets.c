@@ -117,8 +117,7 @@ static void answer(cnk_shard *owner, cnk_list_offsets_part *part, int error) {
 /* Another leader may have acknowledged more. */
 static bool raise_doubt(cnk_partition *p, cnk_list_offsets_part *part) {
     return part->op->current && !part->op->any_replica && part->timestamp != CNK_OFFSET_EARLIEST &&
-           cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !BROKER_BUG(ENDS_UNASKED) &&
-           cnk_shard_route_raise_doubt(p, &part->doubt);
+           cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && cnk_shard_route_raise_doubt(p, &part->doubt);
 }
 
 static void run_at_owner(chronik_post *post) {

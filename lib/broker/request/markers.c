@@ -87,7 +87,7 @@ static const cnk_meta_partition *next_deleted(const cnk_shard *shard, const cnk_
     const cnk_meta_partition *found = NULL;
     const cnk_meta_topic *topic;
     if (p->only_live) return NULL;
-    while (!found && !BROKER_BUG(MARKS_BY_NAME) && (topic = cnk_meta_deleted_next(shard->image, p->topic, it)) != NULL)
+    while (!found && (topic = cnk_meta_deleted_next(shard->image, p->topic, it)) != NULL)
         found = partition_of(topic, p->partition);
     return found;
 }
@@ -230,10 +230,8 @@ static void wait_for_commit(cnk_partition *p, mark *m) {
 }
 
 int cnk_request_marker_propose(cnk_partition *p, const cnk_marker *marker, cnk_replica_place *place) {
-    if (!BROKER_BUG(CLAIM_STALE)) {
-        cnk_request_verify_void(p, marker->producer_id);
-        cnk_produce_unclaim(p, marker->producer_id);
-    }
+    cnk_request_verify_void(p, marker->producer_id);
+    cnk_produce_unclaim(p, marker->producer_id);
     if (p->coordinator) return cnk_request_coordinator_marker(p, marker, place);
     return cnk_replica_propose_marker(p->replica, marker, cnk_shard_wall_ms(p->shard), place);
 }
@@ -286,10 +284,7 @@ static bool send_afar(mark *m) {
     if (role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED) return false;
     const int32_t leader = cnk_leader_of(found->leader).id;
     m->call.done = afar_written;
-    if (leader < 0 && BROKER_BUG(MARKER_DROPPED))
-        go_home(m, CHRONIK_EUNKNOWNTOPIC);
-    else if (!cnk_shard_rpc_marker(m->owner, m->stream, &m->all->marker, leader, &m->call))
-        later(m);
+    if (!cnk_shard_rpc_marker(m->owner, m->stream, &m->all->marker, leader, &m->call)) later(m);
     return true;
 }
 
@@ -375,7 +370,7 @@ static void write_marker(mark *m) {
         go_home(m, rc);
     } else if (rc != 0 && rc != CHRONIK_EDUPLICATE) {
         later(m);
-    } else if (m->index <= cnk_replica_commit_index(p->replica) || (rc != 0 && BROKER_BUG(REPEAT_EARLY))) {
+    } else if (m->index <= cnk_replica_commit_index(p->replica)) {
         go_home(m, 0);
     } else {
         wait_for_commit(p, m);

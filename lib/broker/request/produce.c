@@ -552,7 +552,7 @@ static int check_conditions(cnk_partition *p, cnk_produce_part *part) {
     const uint32_t term = cnk_replica_term(p->replica);
     cnk_log *log = cnk_replica_log(p->replica);
     if (part->pinned && (int32_t)term != part->leader_epoch) return CHRONIK_ENOTLEADER;
-    if (part->op->sequenced && part->batch.base_sequence != 0 && !BROKER_BUG(ANY_FIRST) &&
+    if (part->op->sequenced && part->batch.base_sequence != 0 &&
         cnk_log_sequence_next(log, part->batch.producer_id) < 0)
         return CHRONIK_EUNKNOWNPRODUCER; /* E10 */
     if (!part->compares || cnk_log_end(log) == part->expected_end) return 0;
@@ -562,9 +562,8 @@ static int check_conditions(cnk_partition *p, cnk_produce_part *part) {
     uint64_t index;
     int64_t offset;
     const int rc = cnk_log_check(log, &part->batch, term, -1, true, &append, &index, &offset);
-    if (rc != 0 && !BROKER_BUG(CONFLICTS_ITSELF)) return rc == CHRONIK_EDUPLICATE ? 0 : rc;
+    if (rc != 0) return rc == CHRONIK_EDUPLICATE ? 0 : rc;
     part->end_offset = cnk_log_end(log);
-    if (BROKER_BUG(CONFLICTS_EARLY)) return CHRONIK_ECONFLICT;
     const bool doubtful = cnk_shard_route_raise_doubt(p, &part->doubt);
     return doubtful || cnk_log_high_watermark(log) < part->end_offset ? CHRONIK_EAGAIN : CHRONIK_ECONFLICT;
 }
@@ -592,8 +591,7 @@ static __attribute__((noinline)) int propose_resumed(cnk_partition *p, cnk_produ
                                                      int64_t stamp, cnk_replica_place *ret_place) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
     const bool from_zero = cnk_batch_transactional(&part->batch) && part->op->version >= ADDS_VERSION;
-    if (topic == NULL || topic->restored_ms == 0 || part->op->key != 0 || part->op->sequenced || from_zero ||
-        BROKER_BUG(KEEPS_PRODUCERS))
+    if (topic == NULL || topic->restored_ms == 0 || part->op->key != 0 || part->op->sequenced || from_zero)
         return verdict;
     cnk_log_restore_point restore = {.time_ms = topic->restored_ms, .append_time = part->append_time};
     const int32_t floor = (int32_t)topic->name_floor; /* the epochs after the restore are above it */
@@ -704,7 +702,7 @@ static void refuse(cnk_partition *p, cnk_produce_part *part, int rc) {
 }
 
 int cnk_produce_open_outcome(const cnk_produce_part *part) {
-    return part->op->certain && !BROKER_BUG(CERTAIN_TIMES_OUT) ? CHRONIK_ESTORAGE : CHRONIK_ETIMEDOUT;
+    return part->op->certain ? CHRONIK_ESTORAGE : CHRONIK_ETIMEDOUT;
 }
 
 /* 0: the entry is not in the WAL. */

@@ -154,7 +154,6 @@ static queue *queue_of(cnk_shard *shard, const cnk_route *route, bool keyed) {
     char key[KEY_BYTES_MAX];
     memcpy(key, &route->partition, sizeof route->partition);
     key[name_at - 1] = (char)((route->topic.p ? BY_NAME : 0) | (keyed ? KEYED : 0));
-    if (BROKER_BUG(TWO_QUEUES) && !keyed && cnk_shard_now_ns(shard) % 2) key[name_at - 1] = 2;
     memcpy(key + name_at, name.p, name.len);
     const size_t len = name_at + name.len;
     queue *q = cnk_map_get_bytes(&all->by_key, key, len);
@@ -277,7 +276,7 @@ void cnk_produce_queue_give_up(cnk_produce_part *part) {
 /* ---- this node leads (E9) --------------------------------------------------------------------------------------- */
 
 static bool may_append_here(const queue *q, cnk_leader leader) {
-    if (q->flight_count > 0 && !BROKER_BUG(LOCAL_OVERTAKES)) return false;
+    if (q->flight_count > 0) return false;
     return q->local_returned == 0 && (q->local_open == 0 || leader.epoch == q->route.leader.epoch);
 }
 
@@ -371,7 +370,6 @@ static bool begin_epoch(queue *q) {
     }
     if (all->producer_id < 0) return false;
     q->producer_id = all->producer_id;
-    if (BROKER_BUG(TWO_QUEUES) && q->key[sizeof(int32_t)] == 2) q->producer_id += INT32_MAX;
     q->epoch = all->next_epoch++;
     q->sequence = 0;
     if (all->next_epoch == INT16_MAX) all->producer_id = -1;
@@ -381,10 +379,10 @@ static bool begin_epoch(queue *q) {
 /* The link keeps the order of one tenant's calls only. */
 static bool may_fly(const queue *q, const cnk_produce_part *part) {
     const cnk_flight *first = oldest(q);
-    if (!cnk_list_empty(&q->local) && !BROKER_BUG(FORWARD_OVERTAKES)) return false;
+    if (!cnk_list_empty(&q->local)) return false;
     if (first == NULL) return true;
     if (q->keyed) return q->flight_count < KEYED_FLIGHTS_MAX;
-    if (q->flight_count >= CNK_LOG_PRODUCER_BATCHES && !BROKER_BUG(WIDE_WINDOW)) return false;
+    if (q->flight_count >= CNK_LOG_PRODUCER_BATCHES) return false;
     return first->args.sequenced && part->batch.producer_id < 0 && q->producer_id >= 0 &&
            cnk_produce_first(&first->parts)->op->context->tenant == part->op->context->tenant;
 }
@@ -496,7 +494,7 @@ static void recover(queue *q, cnk_flight *flight) {
         q->cause = flight->cause;
         q->resends = true;
         pause_begin(q);
-    } else if (flight->uncertain && !BROKER_BUG(REFUSES_OPEN)) {
+    } else if (flight->uncertain) {
         abandon(q);
     } else if (flight->args.sequenced && is_of_sequence(flight->error)) {
         end_epoch(q);

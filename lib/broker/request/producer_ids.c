@@ -63,7 +63,6 @@ void cnk_producers_stop(cnk_shard *shard) {
 }
 
 void cnk_producer_ids_discard(cnk_shard *shard) {
-    if (BROKER_BUG(LINK_KEEPS_PRODUCERS)) return;
     shard->producer_ids.next = shard->producer_ids.end;
     shard->producer_ids.spare_end = 0;
 }

@@ -64,7 +64,7 @@ int32_t cnk_request_rack_choose(cnk_partition *p, const char *rack, cnk_text lis
     const cnk_shard *shard = p->shard;
     const cnk_broker_options *o = &shard->broker->options;
     if (!o->rack_reads || shard->nodes == NULL || strcmp(rack, o->self.rack) == 0) return -1;
-    if (shard->image->features[CNK_FEATURE_CLUSTER] < CLUSTER_LEVEL && !BROKER_BUG(NAMES_EARLIER)) return -1;
+    if (shard->image->features[CNK_FEATURE_CLUSTER] < CLUSTER_LEVEL) return -1;
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER ||
         offset > cnk_log_high_watermark(cnk_replica_log(p->replica)))
         return -1;
@@ -86,7 +86,6 @@ static bool may_serve(const cnk_partition *p) {
     const cnk_meta_partition *mp = meta_of(p);
     if (mp == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER || !cnk_shard_has(p->shard, mp))
         return false;
-    if (BROKER_BUG(STALE_SERVES)) return true;
     const int32_t leader = cnk_replica_leader(p->replica);
     return leader >= 0 && leader == cnk_shard_route_leader(p).id && !cnk_replica_is_deserted(p->replica) &&
            !p->damaged && p->life != CNK_LIFE_RENEWING && is_in_sync(p, mp, p->shard->broker->options.node_id);
@@ -100,8 +99,7 @@ int cnk_request_rack_admit(cnk_partition *p, const char *rack, int32_t leader_ep
     if (leader_epoch != -1 && leader_epoch != epoch)
         return leader_epoch < epoch ? CHRONIK_EFENCEDEPOCH : CHRONIK_EUNKNOWNEPOCH;
     const cnk_log *log = cnk_replica_log(p->replica);
-    if (offset < cnk_log_start(log) || offset > cnk_log_end(log))
-        return BROKER_BUG(FOLLOWER_RESETS) ? CHRONIK_EOFFSETRANGE : CHRONIK_ENOTLEADER;
+    if (offset < cnk_log_start(log) || offset > cnk_log_end(log)) return CHRONIK_ENOTLEADER;
     p->rack_reads.serving = true;
     cnk_request_follower_read(p);
     return 0;

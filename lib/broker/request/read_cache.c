@@ -402,7 +402,7 @@ static cnk_extent *find(const cnk_cold_want *w) {
     CNK_LIST_EACH (node, &s->extents) {
         cnk_extent *e = CNK_CONTAINER(node, cnk_extent, of_stream);
         const cnk_cold_read *r = &e->read;
-        if (e->version < w->version && !BROKER_BUG(COLD_STALE)) continue;
+        if (e->version < w->version) continue;
         const bool same = r->offset == w->offset && r->bytes_max >= w->allotted / 2;
         if (same && (!e->ready || (r->code == 0 && r->piece_count == 0 && r->rope.len > 0 && r->next < r->end)))
             return e;

@@ -76,7 +76,7 @@ static void run_arm(chronik_post *post) {
     cnk_watch *w = CNK_CONTAINER(post, cnk_watch, post);
     cnk_partition *p;
     const int rc = cnk_shard_route_partition(w->route.owner, w->route.stream, &p);
-    if (rc == 0 && (as_told(p, w) || BROKER_BUG(WATCH_BLIND)))
+    if (rc == 0 && as_told(p, w))
         cnk_list_push_back(&p->watch.armed, &w->node);
     else
         fire(w);

@@ -56,7 +56,6 @@ static void on_answer(cnk_forward *call) {
     cnk_request_forward_pause_clear(&s->pause);
     cnk_request_forward_end(call);
     if (error == 0) s->watch->pause_ms = 0;
-    if (error != 0 && !s->canceled && BROKER_BUG(WATCH_LOST)) return;
     if (error == 0 || s->canceled || pause_begin(s) != 0) fire(s);
 }
 

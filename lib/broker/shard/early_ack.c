@@ -22,7 +22,7 @@ static uint64_t ticks_ns(const cnk_shard *shard, uint64_t ticks) {
 }
 
 static uint64_t lapse_ns(const cnk_shard *shard) {
-    const uint64_t others_ms = BROKER_BUG(FIXED_LAPSE) ? 0 : cnk_replica_others_fsync_ms(shard->replicas);
+    const uint64_t others_ms = cnk_replica_others_fsync_ms(shard->replicas);
     const uint64_t slow_ns = others_ms * 2 * CNK_DELAY_RATIO * 1000000; /* it may wait for two fsyncs */
     const uint64_t most_ns = ticks_ns(shard, SLOW_LAPSE_TICKS_MAX);
     return shard->early_ack.ns + ticks_ns(shard, LAPSE_TICKS) + (slow_ns < most_ns ? slow_ns : most_ns);
@@ -47,8 +47,7 @@ static bool lacks(const cnk_partition *p) {
 bool cnk_shard_early_ack_allowed(const cnk_partition *p, uint64_t index) {
     return index <= cnk_replica_decided_index(p->replica) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
            p->queues.count == 0 && !p->shard->stopping && !cnk_wal_is_full(p->shard->broker->wal) &&
-           (cnk_replica_majority_delay(p->replica).fsync_ms == 0 || BROKER_BUG(FIXED_LAPSE)) &&
-           (!is_late(p->shard) || BROKER_BUG(ACKS_FOR_EVER));
+           cnk_replica_majority_delay(p->replica).fsync_ms == 0 && !is_late(p->shard);
 }
 
 void cnk_shard_early_ack_given(cnk_partition *p, uint64_t index) {
@@ -81,7 +80,7 @@ static bool arm_lapse(cnk_shard *shard) {
 
 bool cnk_shard_early_ack_hold(const cnk_partition *p, cnk_barrier *b, chronik_post *post) {
     cnk_shard *shard = p->shard;
-    if (b->passed || !lacks(p) || BROKER_BUG(READS_EARLY) || !arm_lapse(shard)) return false;
+    if (b->passed || !lacks(p) || !arm_lapse(shard)) return false;
     *b = (cnk_barrier){.post = post, .rows = shard->early_ack.rows, .passed = true};
     cnk_list_push_back(&shard->early_ack.held, &b->node);
     return true;

@@ -266,7 +266,7 @@ int cnk_shard_isr_reached(const cnk_partition *p, int32_t minimum, uint64_t inde
     minimum = minimum_in_force(p, minimum);
     if (is_within_majority(p, minimum)) return 0;
     if (!cnk_replica_leads(p->replica)) return CHRONIK_ENOTLEADER;
-    const bool synced_here = index <= cnk_replica_commit_index(p->replica) || BROKER_BUG(COUNTS_UNSYNCED);
+    const bool synced_here = index <= cnk_replica_commit_index(p->replica);
     for (size_t i = 0; i < voters->count; i++)
         count += voters->voter[i].node == p->shard->broker->options.node_id
                      ? synced_here

@@ -49,7 +49,7 @@ int cnk_shard_pauses_open(cnk_shard *shard) {
     return cnk_run_clock_open(&shard->pauses.clock, shard->loop, on_pulse, shard);
 }
 
-cnk_run_clock *cnk_shard_run_clock(cnk_shard *shard) { return BROKER_BUG(COUNTS_PAUSES) ? NULL : &shard->pauses.clock; }
+cnk_run_clock *cnk_shard_run_clock(cnk_shard *shard) { return &shard->pauses.clock; }
 
 uint64_t cnk_shard_run_ns(const cnk_shard *shard) {
     return cnk_run_clock_at(&shard->pauses.clock, cnk_shard_now_ns(shard));

@@ -167,7 +167,7 @@ int cnk_publisher_start(cnk_broker *broker, size_t partitions_starting, chronik_
         pub->targets[i].sent = pub->targets[i].acked = cnk_meta_image_now(pub->meta)->version;
     if (cnk_replica_is_vacant(pub->replica)) return 0; /* it waits for a copy */
     /* What a single node has begun has this entry in term 0. Raft takes no such entry from others, so each node writes it. */
-    const uint32_t term = nodes->count > 1 || BROKER_BUG(SENDS_TERM_0);
+    const uint32_t term = nodes->count > 1;
     const int rc = nodes->count > 0 ? cnk_replica_found(pub->replica, nodes, term) : 0;
     if (rc != 0) return cnk_error(err, rc, 0, "the metadata cannot be initialized");
     return cnk_replica_start(pub->replica, cnk_shard_epoch_floor(broker), err);

@@ -119,7 +119,7 @@ static void on_confirmed(cnk_replica_confirm *question, int code) {
 }
 
 bool cnk_shard_route_raise_doubt(cnk_partition *p, uint32_t *asked) {
-    if (p->shard->broker->nodes == NULL || BROKER_BUG(SURE)) return false;
+    if (p->shard->broker->nodes == NULL) return false;
     if (*asked == 0) *asked = p->confirm.asked + 1;
     if ((int32_t)(p->confirm.confirmed - *asked) >= 0) return false;
     if (p->confirm.busy) return true;

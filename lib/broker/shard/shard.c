@@ -19,10 +19,6 @@
 #include "replication/replica/ranges.h"
 #include "replication/replica/stages.h"
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_broker_bug cnk_broker_bug;
-#endif
-
 static void on_timer(void *arg);
 static void heap_up(cnk_shard *shard, size_t slot);
 static void heap_down(cnk_shard *shard, size_t slot);
@@ -326,7 +322,6 @@ bool cnk_shard_has(const cnk_shard *shard, const cnk_meta_partition *p) {
 
 bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
     const cnk_voter self = {broker->options.node_id, broker->options.directory_id};
-    if (BROKER_BUG(REFOUNDS) && cnk_shard_has(&broker->shards[0], &topic->partitions[number])) return true;
     return broker->nodes == NULL || cnk_meta_may_found(topic, number, &self);
 }
 
@@ -335,9 +330,7 @@ bool cnk_shard_bootstraps(const cnk_partition *p) {
     return topic == NULL || cnk_shard_may_bootstrap(p->shard->broker, topic, p->number);
 }
 
-uint32_t cnk_shard_epoch_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_LOG_RESTORE_BITS;
-}
+uint32_t cnk_shard_epoch_floor(const cnk_broker *broker) { return broker->options.recoveries << CNK_LOG_RESTORE_BITS; }
 
 uint32_t cnk_shard_recovery_term(const cnk_broker *broker, const cnk_meta_image *head) {
     const cnk_meta_image *image = broker->shards[0].image;
@@ -354,5 +347,5 @@ uint32_t cnk_shard_recovery_term(const cnk_broker *broker, const cnk_meta_image 
 }
 
 int64_t cnk_shard_producer_floor(const cnk_broker *broker) {
-    return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
+    return (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
 }

@@ -6,7 +6,6 @@
 
 #include "broker/coord/txn_request.h"
 #include "broker/shard/backups.h"
-#include "broker/shard/bugs.h"
 #include "broker/shard/op_shard.h"
 #include "broker/shard/options.h"
 #include "broker/shard/pauses.h"

@@ -27,5 +27,5 @@ int cnk_shard_tiered_pass_gap(const cnk_partition *p) {
         if (x->last_index >= end) end = x->last_index + 1;
         if (x->end_offset <= start && x->last_index <= m->folded_index && end <= needed) first = end;
     }
-    return BROKER_BUG(WANTS_GAP) ? 0 : cnk_replica_trim_entries(p->replica, first);
+    return cnk_replica_trim_entries(p->replica, first);
 }

@@ -88,7 +88,7 @@ static void compare_commits(cnk_sync *s, const cnk_sync_group *g) {
         const char *topic = p->topic->meta->name;
         const int64_t offset = c->local > c->offset ? c->local : c->offset; /* it may have moved */
         const int64_t unread = offsets_at_source(p, offset, p->start + p->expiring);
-        if (c->offset < 0 || unread == 0 || BROKER_BUG(LINK_IGNORES_START)) continue;
+        if (c->offset < 0 || unread == 0) continue;
 
         const bool expires = offsets_at_source(p, offset, p->start) == 0;
         cnk_compare_add(s, severity, "unread", g->id.p, topic,

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 
 #include "broker/shard/configs.h"
-#include "links/link/bugs.h"
 #include "links/link/frozen_acls.h"
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
@@ -266,8 +265,7 @@ static void set_marks(discover_options *o, bool is_whole) {
     set(o, CNK_LINK_MARK_FOLLOW, link->name);
     if (cnk_kclient_cluster_id(link->client)[0]) set(o, FOLLOW_MARK_CLUSTER, cnk_kclient_cluster_id(link->client));
     if (!cnk_uuid_is_zero(&o->topic->id)) set(o, CNK_LINK_MARK_SOURCE, id);
-    if (!(is_whole || cnk_link_matches(link->settings.discovered, o->topic->name)) || LINK_BUG(START_FOR_ALL))
-        set_start(o);
+    if (!(is_whole || cnk_link_matches(link->settings.discovered, o->topic->name))) set_start(o);
 }
 
 static void set_own(discover_options *o) {

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "links/link/bugs.h"
 #include "links/link/follow_copy.h"
 #include "links/link/follow_tail.h"
 
@@ -88,9 +87,6 @@ static void take_range(follower *f, int64_t offset) {
     const int64_t position = cnk_follow_next_offset(f);
     if (f->question == EARLIEST && offset <= position) {
         ask_offset(f, LATEST);
-    } else if (f->question == EARLIEST && LINK_BUG(OVERTAKEN_UNTOLD)) {
-        f->state.from = offset;
-        cnk_follow_rest(f);
     } else if (f->question == EARLIEST) {
         f->skip_to = offset;
         cnk_link_worker_say(f->worker, CNK_LINK_OVERTAKEN,
@@ -152,9 +148,6 @@ static void take_epoch(follower *f, const cnk_offset_for_leader_epoch_response_e
     if (p->error_code) {
         cnk_follow_refused(f, "OffsetForLeaderEpoch", p->error_code, "Describe");
     } else if (has_epoch) {
-        after_epoch(f);
-    } else if (LINK_BUG(EPOCH_UNCHECKED)) {
-        f->tail.connection = f->fetcher->connection;
         after_epoch(f);
     } else if (p->leader_epoch < 0 || p->end_offset < 0) {
         cnk_link_worker_say(f->worker, CNK_LINK_WAITING,

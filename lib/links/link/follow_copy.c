@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "links/link/bugs.h"
 #include "platform/base/assert.h"
 
 enum { DAMAGES_MAX = 3 };
@@ -87,7 +86,7 @@ static void note_caught_up(follower *f, int64_t wall_ms) {
 }
 
 static void reach_goal(follower *f) {
-    if (f->goal < 0 || (cnk_log_high_watermark(cnk_follow_log(f)) < f->goal && !LINK_BUG(IDLE_BEHIND))) return;
+    if (f->goal < 0 || cnk_log_high_watermark(cnk_follow_log(f)) < f->goal) return;
 
     f->goal = -1;
     f->worker->partition->link.caught_up_ns = f->goal_time.ns;
@@ -109,7 +108,7 @@ void cnk_follow_copy_unchanged(follower *f) {
 
 static bool is_stale(const follower *f) {
     const int64_t behind_ms = cnk_shard_wall_ms(f->source->link->shard) - f->state.caught_up_ms;
-    if (behind_ms <= f->state.delete_retention_ms || LINK_BUG(MISSES_TOMBSTONE)) return false;
+    if (behind_ms <= f->state.delete_retention_ms) return false;
     return !f->forgives && (f->state.was_compacted || open_transactions(f) > 0);
 }
 
@@ -124,7 +123,7 @@ static int leave_out(follower *f, int64_t to) {
     state.was_missing = false;
     state.skips_old |= f->at_old_format;
     if (state.unverified_end == from) state.unverified_end = -from;
-    state.skips = !LINK_BUG(SKIP_LEAVES_OPEN);
+    state.skips = true;
     state.caught_up_ms = cnk_shard_wall_ms(f->source->link->shard);
     const int rc = store(f, state);
     if (rc != 0 || to == from) return rc;
@@ -245,7 +244,6 @@ static void halt_at_batch(follower *f, int64_t skip_to, const char *cause) {
 }
 
 void cnk_follow_copy_damaged(follower *f, int64_t skip_to) {
-    if (LINK_BUG(SKIPS_DAMAGED)) f->state.from = skip_to;
     if (++f->damages < DAMAGES_MAX)
         cnk_follow_rest(f);
     else

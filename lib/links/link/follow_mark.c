@@ -3,25 +3,24 @@
 
 #include <stdlib.h>
 
-#include "links/link/bugs.h"
 #include "replication/meta/deleted.h"
 
 cnk_uuid cnk_follow_mark_id(const cnk_meta_topic *copy) {
     const char *text = cnk_meta_topic_config(copy, CNK_LINK_MARK_SOURCE);
     cnk_uuid id;
-    return text && cnk_uuid_parse(text, &id) == 0 && !LINK_BUG(BY_NAME) ? id : (cnk_uuid){{0}};
+    return text && cnk_uuid_parse(text, &id) == 0 ? id : (cnk_uuid){{0}};
 }
 
 int64_t cnk_follow_mark_start_ms(const cnk_meta_topic *copy, int32_t partition) {
     const char *ms = cnk_meta_topic_config(copy, FOLLOW_MARK_START_MS);
     const char *partitions = cnk_meta_topic_config(copy, FOLLOW_MARK_START_PARTITIONS);
-    if (!ms || !partitions || (partition >= strtol(partitions, NULL, 10) && !LINK_BUG(START_FOR_ALL))) return -1;
+    if (!ms || !partitions || partition >= strtol(partitions, NULL, 10)) return -1;
     return strtoll(ms, NULL, 10);
 }
 
 bool cnk_follow_mark_is_cluster(const cnk_meta_topic *copy, const cnk_kclient *client) {
     const char *id = cnk_meta_topic_config(copy, FOLLOW_MARK_CLUSTER);
-    return !id || strcmp(id, cnk_kclient_cluster_id(client)) == 0 || LINK_BUG(BY_NAME);
+    return !id || strcmp(id, cnk_kclient_cluster_id(client)) == 0;
 }
 
 bool cnk_follow_mark_is_topic(const cnk_meta_topic *copy, const cnk_uuid *id) {

@@ -14,8 +14,6 @@
  * Any thread. */
 #include "links/link/follow_step.h"
 
-#include "links/link/bugs.h"
-
 enum { VERSION = 1 };
 enum { DELETE_HORIZON = 64 };                           /* an attribute (KIP-534) */
 enum { LENGTH_AT = 8, LENGTH_END = 12, MAGIC_AT = 16 }; /* in a batch of any format */
@@ -109,7 +107,6 @@ static follow_action without_batch(const follow_copy *c, const follow_fetched *f
     if (f->len > 0) return f->owes_batch ? FOLLOW_DAMAGED : FOLLOW_DONE;
     step->offset = f->high_watermark;
     step->epoch = -1;
-    if (LINK_BUG(FILLS_EMPTY) && c->end < step->offset) return FOLLOW_FILL;
     if (c->end >= c->state->from || f->high_watermark != c->state->from || c->end + aborts_of(c) > step->offset)
         return FOLLOW_DONE;
     return c->state->epoch != -1 ? FOLLOW_EPOCH : aborts_of(c) > 0 ? FOLLOW_ABORT : FOLLOW_FILL;
@@ -125,7 +122,7 @@ static follow_action with_batch(const follow_copy *c, const follow_fetched *f, f
         return FOLLOW_APPEND;
     if (!cnk_batch_crc_valid(b)) return FOLLOW_DAMAGED;
     if (end_of(b) <= position) return FOLLOW_REPEAT;
-    if (b->base_offset < c->end) return LINK_BUG(STRADDLE_DROPPED) ? FOLLOW_REPEAT : FOLLOW_STRADDLES;
+    if (b->base_offset < c->end) return FOLLOW_STRADDLES;
     if (b->base_offset > c->end && !is_believable_gap(f, b)) return FOLLOW_DAMAGED;
     if (cleaned && c->is_stale) return FOLLOW_CLEANED;
     /* A batch at the copy's end shows that the skip loses nothing, so no transaction is aborted. */
@@ -181,7 +178,7 @@ void cnk_follow_step_taken(follow_fetched *f, const follow_step *step) {
     f->data += step->used_bytes;
     f->len -= step->used_bytes;
     f->owes_batch = false;
-    f->after_repeat = step->action == FOLLOW_REPEAT && !LINK_BUG(STRADDLE_DROPPED);
+    f->after_repeat = step->action == FOLLOW_REPEAT;
 }
 
 /* A cleaner, on either side, may remove a batch or some of its records, or change its attributes. It keeps the offsets and the producer. */

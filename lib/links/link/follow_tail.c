@@ -7,7 +7,6 @@
 #include "links/link/follow_tail.h"
 
 #include "broker/protocol/stored_form.h"
-#include "links/link/bugs.h"
 #include "links/link/follow_copy.h"
 #include "platform/base/backoff.h"
 
@@ -127,7 +126,7 @@ void cnk_follow_tail_check(follower *f) {
     const bool has_batch = f->tail.batch.len > 0 && f->tail.end == position;
     const bool begins = position == 0 || (position == f->state.from && !has_batch && !f->state.was_missing);
 
-    if (begins || f->tail.connection == f->fetcher->connection || LINK_BUG(TAIL_UNCHECKED))
+    if (begins || f->tail.connection == f->fetcher->connection)
         go_on(f);
     else if (has_batch)
         cnk_follow_move(f, FOLLOW_IN_TAIL);

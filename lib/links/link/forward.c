@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "links/link/bugs.h"
 #include "links/link/frame.h"
 #include "platform/base/assert.h"
 #include "platform/base/backoff.h"
@@ -39,11 +38,9 @@ static void end_epoch(cnk_forward *f) {
     cnk_forward_produce_cancel(f);
     cnk_forward_line_give(&f->link->line, &f->slot);
     cnk_forward_rewind(f);
-    if (!(LINK_BUG(EPOCH_AFTER_LOSS) && f->line_failed && f->exactly_once && !f->state.doubt.end)) {
-        if (f->target_count) memset(f->targets, 0, (size_t)f->target_count * sizeof *f->targets);
-        f->producer.valid = false;
-        f->coordinator = -1;
-    }
+    if (f->target_count) memset(f->targets, 0, (size_t)f->target_count * sizeof *f->targets);
+    f->producer.valid = false;
+    f->coordinator = -1;
     f->abandoned |= f->round.open && f->exactly_once;
     f->round = (cnk_forward_round){0};
     f->found_until_ns = f->rest_until_ns = 0;
@@ -57,7 +54,7 @@ static void recover(cnk_forward *f) {
     const cnk_forward_round round = f->round;
     const uint64_t now = cnk_forward_now_ns(f);
     uint32_t jitter;
-    if (f->line_failed && round.records && !LINK_BUG(NEVER_SHRINKS)) {
+    if (f->line_failed && round.records) {
         const uint64_t took_ms = (now - round.began_ns) / NS_PER_MS;
         const bool timed_out = took_ms >= f->pace.timeout_ms;
         cnk_forward_pace_failed(&f->pace, round.plain_bytes, round.records, took_ms);
@@ -277,10 +274,6 @@ static void moved(cnk_link_worker *worker) { cnk_forward_wake(worker->own); }
 static void changed(cnk_link_worker *worker) {
     cnk_forward *f = worker->own;
     cnk_link_partition_limit(worker->partition, f->link->settings.backlog_bytes, f->link->settings.drops);
-    if (LINK_BUG(CHANGE_FORGETS) && f->to[0]) {
-        end_epoch(f);
-        f->state.doubt = (cnk_forward_range){0};
-    }
     f->changed = true;
     cnk_forward_wake(f);
 }
@@ -305,7 +298,6 @@ static void load_state(cnk_forward *f) {
     const cnk_log_link *stored = cnk_log_link_newest(cnk_forward_log(f));
     const bool has_state = stored && stored->forwards && stored->len;
     f->state.confirmed = has_state ? stored->confirmed : cnk_log_start(cnk_forward_log(f));
-    if (LINK_BUG(POSITION_BY_NAME) && !has_state) f->state.confirmed += f->link->forward != NULL;
     const int rc = has_state ? cnk_forward_state_read(stored->confirmed, stored->bytes, stored->len, &f->state) : 0;
     f->unreadable = rc != 0;
     if (has_state && !f->state.annex.present) {
@@ -345,7 +337,6 @@ static int start(cnk_link_worker *worker) {
 
 static void stop(cnk_link_worker *worker) {
     cnk_forward *f = worker->own;
-    if (LINK_BUG(POSITION_BY_NAME) && f->state.confirmed) f->link->forward = f->link;
     cnk_forward_log_deleted(f, true);
     end_epoch(f);
     cnk_forward_abort(f);

@@ -6,7 +6,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "links/link/bugs.h"
 #include "links/link/forward.h"
 #include "platform/base/backoff.h"
 #include "platform/base/siphash.h"
@@ -41,7 +40,7 @@ static void fail_fenced(cnk_forward *f) {
                          f->pace.timeout_ms);
         return;
     }
-    f->fenced = f->exactly_once && !LINK_BUG(KEEPS_ID);
+    f->fenced = f->exactly_once;
     cnk_forward_fail(f, CNK_LINK_WAITING, "another producer has fenced this one");
 }
 
@@ -137,7 +136,7 @@ static void note_refused(cnk_forward *f, int64_t offset, int16_t code, cnk_kafka
 /* Returns false if the answer does not tell which records are at fault. */
 static bool note_culprits(cnk_forward *f, const cnk_forward_batch *batch,
                           const cnk_produce_response_partition_produce_response *answer) {
-    const bool all = batch->count == 1 || (LINK_BUG(SKIPS_BATCH) && f->skips);
+    const bool all = batch->count == 1;
     bool told = all;
     for (int32_t i = 0; all && i < batch->count; i++)
         note_refused(f, batch->offsets[i], answer->error_code, answer->error_message);
@@ -159,7 +158,7 @@ static void fail_records(cnk_forward *f, const cnk_forward_chunk *chunk, const c
     }
     if (note_culprits(f, batch, answer)) {
         if (!f->failed && batch->count == 1) f->batch_bytes = CNK_FORWARD_CHUNK_BYTES;
-    } else if (!f->failed && !LINK_BUG(NEVER_SPLITS)) {
+    } else if (!f->failed) {
         if (chunk->from >= f->narrow_from) f->earlier_bytes = f->batch_bytes;
         f->narrow_from = chunk->from;
         f->batch_bytes = batch->plain_bytes / 2;

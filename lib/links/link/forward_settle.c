@@ -6,7 +6,6 @@
  * offset proves that the log has lost the receipt. Owner: the partition's shard. */
 #include <inttypes.h>
 
-#include "links/link/bugs.h"
 #include "links/link/forward.h"
 
 enum { PRODUCE_VERSION_MAX = 11 }; /* it names its topics */
@@ -64,9 +63,7 @@ static void settle_by_records(cnk_forward *f) {
 
 /* After a recovery, the state does not say how many records the range has. */
 static void receipt_missing(cnk_forward *f) {
-    if (LINK_BUG(MISSING_IS_SENT)) {
-        cnk_forward_confirm(f, f->state.doubt);
-    } else if (f->state.doubt.records == 0 || LINK_BUG(EMPTY_DECIDES)) {
+    if (f->state.doubt.records == 0) {
         send_again_unsettled(f, NULL);
     } else {
         f->search = (cnk_forward_search){.seeks_doubt = true};
@@ -166,9 +163,7 @@ static void fetch(cnk_forward *f) {
 }
 
 void cnk_forward_settle(cnk_forward *f) {
-    if (LINK_BUG(DOUBT_RESENT) && f->state.doubt.end)
-        send_again(f);
-    else if (f->search.seeks_doubt)
+    if (f->search.seeks_doubt)
         settle_by_records(f);
     else if (f->state.doubt.end && wanted(f)->partition >= f->receipt_partitions)
         receipt_missing(f);

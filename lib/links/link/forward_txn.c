@@ -4,7 +4,6 @@
  * connection of its InitProducerId. With at-least-once, each leader gives a producer for its own connection.
  * The versions are those before KIP-890, in which an epoch lasts for many transactions, and so does a receipt's key.
  * Owner: the partition's shard. */
-#include "links/link/bugs.h"
 #include "links/link/forward.h"
 #include "links/link/frame.h"
 #include "platform/base/assert.h"
@@ -50,7 +49,7 @@ static cnk_forward_producer take_producer(cnk_kclient_call *call) {
         f->pace.long_timeout_ms = 0;
     }
     return (cnk_forward_producer){accept_code(f, "InitProducerId", NULL, code), r->producer_id, r->producer_epoch,
-                                  LINK_BUG(EPOCH_AFTER_LOSS) ? 0 : call->connection};
+                                  call->connection};
 }
 
 static void on_epoch(cnk_kclient_call *call) {
@@ -159,11 +158,6 @@ bool cnk_forward_prepare(cnk_forward *f, const cnk_forward_chunk *chunk) {
 
 static void on_ended(cnk_kclient_call *call) {
     cnk_forward *f = call->arg;
-    if (LINK_BUG(EPOCH_AFTER_END) && call->status && cnk_forward_repeat(f)) {
-        f->producer.connection = 0;
-        cnk_forward_wake(f);
-        return;
-    }
     const cnk_end_txn_response *r = cnk_forward_take_response(call);
     if (r && accept_code(f, "EndTxn", NULL, r->error_code)) cnk_forward_confirm(f, f->state.doubt);
 }
@@ -179,7 +173,7 @@ void cnk_forward_commit(cnk_forward *f) {
         f->state.doubt = cnk_forward_range_to(f, f->round.end);
         f->store_by_ns = 0;
     }
-    if (!cnk_forward_is_stored(f) && !LINK_BUG(ENDS_EARLY)) return;
+    if (!cnk_forward_is_stored(f)) return;
     const cnk_end_txn_request request = {cnk_kafka_string_of(f->state.id), f->producer.id, f->producer.epoch, true};
     ask_coordinator(f, &cnk_end_txn_request_message, END_VERSION_MAX, &request, on_ended);
 }

@@ -108,8 +108,7 @@ static bool is_frozen(const cnk_link *link, const cnk_sync_acl *a) {
 }
 
 void cnk_frozen_acls_mark(const cnk_link *link, cnk_sync_acl *acls, size_t count) {
-    for (cnk_sync_acl *a = acls; a < acls + count; a++)
-        a->is_frozen = a->is_changed && is_frozen(link, a) && !BROKER_BUG(LINK_COPIES_FENCE);
+    for (cnk_sync_acl *a = acls; a < acls + count; a++) a->is_frozen = a->is_changed && is_frozen(link, a);
 
     /* The source may have replaced a denial by a frozen change. Half of that would let in a user whom it never has. */
     for (cnk_sync_acl *a = acls; a < acls + count; a++) {

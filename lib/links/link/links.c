@@ -9,7 +9,6 @@
 #include <stdio.h>
 
 #include "broker/shard/op_peers.h"
-#include "links/link/bugs.h"
 #include "links/link/commands.h"
 #include "links/link/frame.h"
 #include "links/link/report.h"
@@ -20,10 +19,6 @@
 #define TICK_NS UINT64_C(1000000000)
 
 enum { MEASURE_TICKS = 10 }; /* measuring a backlog may walk many entries of the WAL */
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_link_bug cnk_link_bug;
-#endif
 
 static void on_tick(void *arg);
 

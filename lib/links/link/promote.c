@@ -624,7 +624,7 @@ void cnk_promote_watch(cnk_sync *s) {
     const cnk_sync_round *r = &s->round;
     int64_t all = 0;
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
-        if (t->follows || BROKER_BUG(LINK_UNWATCHED)) continue;
+        if (t->follows) continue;
         if (t->source_partitions > t->meta->partition_count)
             cnk_link_duty_note(s->duty, t->meta->name,
                                "The source has partitions that this promoted topic lacks. Stop its producers there, "

@@ -6,7 +6,6 @@
  * the link copies the commits again.
  *
  * Owner: shard 0. */
-#include "links/link/bugs.h"
 #include "links/link/sync_covered.h"
 #include "links/link/sync_history.h"
 
@@ -39,7 +38,7 @@ static void on_compared(cnk_sync *s) {
                 c->metadata = cnk_text_of("");
             }
 
-            c->due = c->due && c->local > c->offset && !LINK_BUG(STAYS_AHEAD);
+            c->due = c->due && c->local > c->offset;
             if (c->due)
                 cnk_link_log(s->link, true,
                              "promotion: Group %.200s goes back from offset %lld to %lld in partition %d of %s, unless "

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "links/link/bugs.h"
 #include "platform/codec/codec.h"
 #include "storage/log/leap.h"
 #include "storage/record/marker.h"
@@ -62,7 +61,7 @@ static bool is_aborted(const cnk_link_receipt *receipt, const cnk_fetch_response
     for (int32_t i = 0; i < answer->aborted_transactions.count; i++) {
         const cnk_fetch_response_aborted_transaction *a = &answer->aborted_transactions.items[i];
         const bool covers = a->first_offset <= receipt->offset && (marker < 0 || a->first_offset > marker);
-        if (a->producer_id == receipt->producer_id && (covers || LINK_BUG(ANY_ABORT))) return true;
+        if (a->producer_id == receipt->producer_id && covers) return true;
     }
     return false;
 }
@@ -91,7 +90,6 @@ static cnk_link_verdict judge_batch(const cnk_link_receipt *receipt, const cnk_b
 cnk_link_verdict cnk_link_receipt_judge(const cnk_link_receipt *receipt,
                                         const cnk_fetch_response_partition_data *answer) {
     const size_t len = answer->records.len > 0 ? (size_t)answer->records.len : 0;
-    if (LINK_BUG(EMPTY_DECIDES) && len == 0) return CNK_RECEIPT_MISSING;
     if (answer->last_stable_offset <= receipt->offset)
         return answer->high_watermark > receipt->offset ? CNK_RECEIPT_UNSTABLE : CNK_RECEIPT_EMPTY;
 

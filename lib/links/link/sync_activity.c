@@ -80,8 +80,7 @@ bool cnk_sync_activity_note(cnk_sync *s, cnk_text topic, int32_t number, cnk_syn
     seen->had_members = g->active;
     seen->read_ms = cnk_sync_now_ms(s);
 
-    if (s->round.begun_ms < seen->quiet_from_ms && !BROKER_BUG(LINK_MOVES_EARLY))
-        c->activity = seen->has_changed ? CNK_SYNC_CHANGING : CNK_SYNC_NEW;
+    if (s->round.begun_ms < seen->quiet_from_ms) c->activity = seen->has_changed ? CNK_SYNC_CHANGING : CNK_SYNC_NEW;
     if (c->activity > g->activity) g->activity = c->activity;
     if (seen->is_reached || !c->partition || !cnk_sync_activity_is_watched(s, c->partition->topic)) return true;
 

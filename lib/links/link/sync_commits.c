@@ -125,7 +125,7 @@ static void show_group(cnk_sync *s, const cnk_sync_group *g) {
         put_group(s, g, "active", "It still commits at the source.");
     else if (would_miss_records(g, text))
         put_group(s, g, "waiting", text);
-    else if (is_held(g) && !BROKER_BUG(LINK_MOVES_EARLY))
+    else if (is_held(g))
         put_group(s, g, "waiting", explain_delay(g, text));
     else if (cnk_sync_tell_absent(s, g, text))
         put_group(s, g, "waiting", "It reads a followed partition that has no copy.");
@@ -248,7 +248,7 @@ static void call_group(cnk_sync *s, cnk_group_kind kind, cnk_sync_step *next) {
                                     .generation = -1,
                                     .topics = topics,
                                     .topic_count = count,
-                                    .retention_ms = BROKER_BUG(LINK_OVERWRITES) ? -1 : CNK_COORD_COPIED};
+                                    .retention_ms = CNK_COORD_COPIED};
     cnk_sync_call_group(s, -1, &call, next);
 }
 

@@ -66,9 +66,8 @@ static bool take_commits(cnk_sync *s, const cnk_offset_fetch_response *response)
         const cnk_offset_fetch_response_offset_fetch_response_topic *t = &response->topics.items[i];
         for (int32_t j = 0; j < t->partitions.count; j++) {
             const cnk_offset_fetch_response_offset_fetch_response_partition *p = &t->partitions.items[j];
-            const cnk_sync_commit c = {.offset = p->committed_offset,
-                                       .leader_epoch = BROKER_BUG(LINK_COPIES_EPOCH) ? p->committed_leader_epoch : -1,
-                                       .metadata = cnk_sync_text(p->metadata)};
+            const cnk_sync_commit c = {
+                .offset = p->committed_offset, .leader_epoch = -1, .metadata = cnk_sync_text(p->metadata)};
             if (!add_commit(s, t->name, p->partition_index, p->error_code, c)) return false;
         }
     }
@@ -157,7 +156,7 @@ static bool add_group(cnk_sync *s, const cnk_list_groups_response_listed_group *
                           .node = s->call.node,
                           .lacks_state = s->call.version < CNK_SYNC_LIST_GROUPS_STATES,
                           .share = cnk_text_is(cnk_sync_text(listed->protocol_type), "share"),
-                          .active = !cnk_text_is(state, "Empty") && !BROKER_BUG(LINK_MOVES_EARLY)};
+                          .active = !cnk_text_is(state, "Empty")};
     s->round.groups = g;
     return g->id.p != NULL;
 }

@@ -9,7 +9,7 @@
 #include "links/link/sync_hold.h"
 
 static bool counts(const cnk_sync_partition *p) {
-    if (!p->topic->follows || !p->topic->matched || BROKER_BUG(LINK_COMMITS_AHEAD)) return false;
+    if (!p->topic->follows || !p->topic->matched) return false;
     return p->topic->source_partitions > 0 || p->state != CNK_LINK_GONE; /* a forbidden topic is not listed either */
 }
 

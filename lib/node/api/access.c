@@ -31,7 +31,6 @@
 
 #include <mbedtls/base64.h>
 
-#include "broker/auth/bugs.h"
 #include "node/api/api.h"
 #include "node/api/dispatch.h"
 #include "node/api/session.h"
@@ -239,7 +238,7 @@ static bool has_passwords_on(const cnk_api *rest, size_t shard) {
     return rest->transport->has_users || (users && users->count > 0);
 }
 
-static bool has_tokens(const cnk_api *rest) { return rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER); }
+static bool has_tokens(const cnk_api *rest) { return rest->transport->provider_count > 0; }
 bool cnk_api_has_users(const cnk_api *rest) { return has_passwords_on(rest, 0) || has_tokens(rest); }
 bool cnk_api_has_passwords(const cnk_api *rest) { return has_passwords_on(rest, 0); }
 bool cnk_api_meets_users(const cnk_http_request *r) { return cnk_api_meets_passwords(r) || has_tokens(cnk_api_of(r)); }

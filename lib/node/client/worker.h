@@ -142,11 +142,6 @@ typedef struct client_worker {
     } takes;
 } client_worker;
 
-#ifdef CNK_TEST_HOOKS
-extern bool
-    cnk_client_bug_pass_on_across_ports; /* a job is accepted at its output's append, also with several shards */
-#endif
-
 static inline uint64_t cnk_client_worker_now(const client_worker *w) {
     return w->shard->loop->ops->now_ns(w->shard->loop->self);
 }

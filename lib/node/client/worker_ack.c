@@ -12,10 +12,6 @@
 _Static_assert(CHRONIK_ACK_ACCEPT == (int)CNK_ACK_ACCEPT && CHRONIK_ACK_RENEW == (int)CNK_ACK_RENEW, "Kafka's numbers");
 _Static_assert(CHRONIK_ACK_RETURN == (int)CNK_ACK_UNTAKEN, "the broker's number");
 
-#ifdef CNK_TEST_HOOKS
-bool cnk_client_bug_pass_on_across_ports;
-#endif
-
 int chronik_event_deliveries(const chronik_event *event) {
     const worker_lease *lease = cnk_client_lease_of(event);
     if (cnk_event_copy_of(event)) return cnk_event_copy_of(event)->deliveries;
@@ -104,12 +100,7 @@ static void on_appended(client_call *call) {
     if (call->outcome && !cnk_client_worker_in_cluster(call->jobs.worker)) on_outcome(call, 0);
 }
 
-static bool has_one_port(const cnk_runtime *rt) {
-#ifdef CNK_TEST_HOOKS
-    if (cnk_client_bug_pass_on_across_ports) return true;
-#endif
-    return rt->shard_count == 1;
-}
+static bool has_one_port(const cnk_runtime *rt) { return rt->shard_count == 1; }
 
 int chronik_consumer_pass_on(chronik_consumer *c, chronik_event *event, int64_t offset, const char *topic,
                              const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {

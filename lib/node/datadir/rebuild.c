@@ -85,7 +85,6 @@ static void make_single(cnk_meta_topic *topic, int32_t node, uint32_t epoch_floo
     topic->founders = NULL;
     topic->refounded = false;
     topic->move_count = 0;
-    if (BACKUP_BUG(REBUILD_REVIVES)) topic->deleted = NULL;
     if (topic->epoch_floor < epoch_floor) topic->epoch_floor = epoch_floor;
     for (int32_t i = 0; i < topic->partition_total; i++) {
         topic->partitions[i].replica_count = 1;

@@ -94,7 +94,6 @@ void cnk_machine_op_bounds(machine_op *op, int32_t partition, machine_then *then
         (cnk_list_offsets_part){.route = route_of(op, partition), .leader_epoch = -1, .timestamp = CNK_OFFSET_BOUNDS};
     op->u.bounds =
         (cnk_list_offsets){.context = &op->context, .current = true, .parts = &op->part.bounds, .part_count = 1};
-    if (BROKER_BUG(STALE_READ)) op->u.bounds.any_replica = partition == CNK_MACHINE_COMMANDS;
     cnk_service_list_offsets(&op->task, &op->u.bounds, on_ended);
 }
 

@@ -89,7 +89,7 @@ static int encode(machine_writer *w) {
 static void append(machine_op *op) {
     chronik_machine *m = op->machine;
     machine_writer *w = &m->writer;
-    const int64_t expected = BROKER_BUG(MIXED_SNAPSHOTS) ? -1 : w->written.end;
+    const int64_t expected = w->written.end;
     pthread_mutex_lock(&m->mutex);
     const int rc = m->freed ? CHRONIK_ECANCELED : encode(w);
     pthread_mutex_unlock(&m->mutex);
@@ -125,8 +125,6 @@ static void on_found(machine_op *op) {
         trim_both(op, CHRONIK_EEXIST); /* its writer may have died before the trims */
     else if (yield_to_rival(op->machine))
         await_rival(op);
-    else if (BROKER_BUG(TRIMS_EARLY))
-        cnk_machine_op_trim(op, CNK_MACHINE_COMMANDS, w->job->next, append);
     else
         append(op);
 }

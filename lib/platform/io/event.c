@@ -45,15 +45,10 @@
 #include "platform/base/mem.h"
 #include "platform/base/port.h"
 #include "platform/base/process.h"
-#include "platform/io/bugs.h"
 #include "platform/io/descriptors.h"
 #include "platform/io/posix.h"
 #include "platform/io/standin.h"
 #include "platform/io/system.h"
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_io_bug cnk_io_bug;
-#endif
 
 enum { AWAKE, ASLEEP, NOTIFIED };
 
@@ -399,8 +394,7 @@ static void job_to_lane(const chronik_io *io, chronik_job *job) {
 
 void cnk_event_loop_submit(const chronik_loop *handle, const chronik_io *io, chronik_job *job) {
     cnk_event_loop *loop = handle->ops == &loop_ops ? handle->self : NULL;
-    if (!loop || !loop->jobs.accepts || (loop->jobs.standing_in && !IO_BUG(STANDIN_KEEPS_JOB)) ||
-        backoff_skip(&loop->jobs.inlining)) {
+    if (!loop || !loop->jobs.accepts || loop->jobs.standing_in || backoff_skip(&loop->jobs.inlining)) {
         job_to_lane(io, job);
     } else {
         CNK_ASSERT(!loop->jobs.next && !job->done);
@@ -449,7 +443,7 @@ static void job_run(cnk_event_loop *loop) {
     cnk_standin_leave(standin);
     do delay_ns = job->step(job);
     while (delay_ns == 0 && !cnk_standin_took_over(standin));
-    if (delay_ns != CHRONIK_JOB_DONE && !(delay_ns == 0 && IO_BUG(JOB_DROPPED))) job_to_lane(io, job);
+    if (delay_ns != CHRONIK_JOB_DONE) job_to_lane(io, job);
     const bool took_over = cnk_standin_return(standin);
     const uint64_t end_ns = cnk_posix_now_ns();
     loop->jobs.hindered = delay_ns != CHRONIK_JOB_DONE || end_ns - begin_ns > INLINE_SLOW_NS;
@@ -459,8 +453,6 @@ static void job_run(cnk_event_loop *loop) {
         job_judge(loop, 0); /* its turns have dealt with the messages */
     else if (loop->jobs.inlining.penalty > 0 || ++loop->jobs.count % INLINE_POLL_EVERY == 0)
         turn_again(loop);
-    else if (IO_BUG(REPORT_UNHEARD))
-        atomic_store(&loop->state, ASLEEP);
     else
         turn_finish(loop);
 }

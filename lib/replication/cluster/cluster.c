@@ -201,7 +201,7 @@ bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
 static uint64_t excused_ns(const cnk_peer *p) {
     const uint32_t own_ms = p->cluster->condition.delay.pause_ms, its_ms = p->condition.delay.pause_ms;
     const uint32_t ms = own_ms < its_ms ? own_ms : its_ms;
-    if (!p->up || CNK_REPLICA_BUG(IGNORES_PAUSES)) return 0;
+    if (!p->up) return 0;
     return (ms < EXCUSED_MS_MAX ? ms : EXCUSED_MS_MAX) * UINT64_C(1000000);
 }
 

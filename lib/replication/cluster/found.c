@@ -69,16 +69,6 @@ static cnk_found_why look(const cnk_uuid *self, const cnk_found_place *places, s
     return listed ? CNK_FOUND_GOES_ON : CNK_FOUND_NOT_LISTED;
 }
 
-#ifdef CNK_TEST_HOOKS
-bool cnk_found_by_majority;
-
-static bool most_agree(const cnk_founding *now, const cnk_found_place *places, size_t count) {
-    size_t agreed = 0;
-    for (size_t i = 0; i < count; i++) agreed += places[i].heard && same_proposal(&places[i].says.founding, now);
-    return now->stage == CNK_FOUND_AGREED && agreed > count / 2;
-}
-#endif
-
 bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_found_place *places, size_t count,
                     const cnk_uuid *spare, cnk_founding *ret, cnk_found_why *ret_why, size_t *ret_place) {
     cnk_voters wanted = {.count = (uint8_t)count};
@@ -89,13 +79,6 @@ bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_fou
     *ret_why = CNK_FOUND_GOES_ON;
     if (now->stage == CNK_FOUND_BEGUN) return false;
     if (begun(self, now, places, count, ret, ret_why)) return *ret_why == CNK_FOUND_GOES_ON;
-#ifdef CNK_TEST_HOOKS
-    if (cnk_found_by_majority && most_agree(now, places, count)) {
-        *ret = *now;
-        ret->stage = CNK_FOUND_BEGUN;
-        return true;
-    }
-#endif
     *ret_why = look(self, places, count, ret_place);
     if (*ret_why != CNK_FOUND_GOES_ON) return false;
     for (size_t i = 0; i < count; i++) {

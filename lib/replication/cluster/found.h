@@ -111,8 +111,4 @@ void cnk_found_write(const cnk_found_say *say, cnk_writer *w);
 /* Reads a question or an answer, and does not check its proofs. Returns 0 or EPROTO. */
 int cnk_found_read(cnk_reader *r, cnk_found_say *ret_say);
 
-#ifdef CNK_TEST_HOOKS
-extern bool cnk_found_by_majority; /* a mistake that a test puts back: a majority's consent begins a cluster */
-#endif
-
 #endif

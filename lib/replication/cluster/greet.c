@@ -175,8 +175,7 @@ static int begin(cnk_peer_link *l, bool proven) {
     if (cnk_cluster_is_dismissed(l->cluster, &l->from.who)) return refuse_dismissed(l);
     if (p->of && !cnk_uuid_equal(&p->who.directory, &l->from.who.directory)) return CHRONIK_EPROTO;
     if (!p->of && known_as(l->cluster, &l->from.who) != p) return refuse_other(l);
-    if (!p->of && !(CNK_REPLICA_BUG(KEEPS_COUNT) && p->range.shards > 0))
-        p->range.shards = (uint8_t)((l->bits >> CNK_FRAME_SHARDS_SHIFT) + 1);
+    if (!p->of) p->range.shards = (uint8_t)((l->bits >> CNK_FRAME_SHARDS_SHIFT) + 1);
     l->welcomed = true;
     p->welcomed_ns = 0;
     p->proven = proven;

@@ -37,7 +37,7 @@ static void open_pair(cnk_peer *node, cnk_range range) {
     pair->who = node->who;
     pair->member = node->member;
     pair->incarnation = node->incarnation;
-    pair->synced_once = CNK_REPLICA_BUG(PAIR_UNTOLD) ? 0 : node->synced_once;
+    pair->synced_once = node->synced_once;
     pair->missed = pair->timeouts = 0;
 }
 
@@ -58,7 +58,7 @@ void cnk_pairs_update(cnk_peer *node) {
 /* One shard or one link may be dead while the node beats. */
 static void miss(cnk_peer *pair) {
     const cnk_cluster_hooks *h = &pair->cluster->options.hooks;
-    if (++pair->missed < CNK_PAIR_SILENT_TICKS || CNK_REPLICA_BUG(PAIR_TRUSTED)) return;
+    if (++pair->missed < CNK_PAIR_SILENT_TICKS) return;
     if (pair->missed % CNK_PAIR_BEAT_TICKS == 0 && pair->of->missed < CNK_CLUSTER_SILENT_BEATS)
         h->pair_silent(h->arg, pair->member, pair->range, pair->missed == CNK_PAIR_SILENT_TICKS);
     if (pair->missed % cnk_peer_patience(pair) != 0) return;

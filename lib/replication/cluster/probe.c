@@ -88,7 +88,7 @@ int32_t cnk_cluster_awaited(const cnk_cluster *c) {
 }
 
 static uint32_t wait_ticks_after(const cnk_peer *p, uint64_t pause_ms) {
-    if (p->missed < DOUBT_TICKS || CNK_REPLICA_BUG(DOUBTS_ANEW)) return DOUBT_TICKS;
+    if (p->missed < DOUBT_TICKS) return DOUBT_TICKS;
     if (p->probe.wait_ticks > 0 && pause_ms / 2 <= p->probe.pause_ms) return 0;
 
     const uint64_t ticks = pause_ms / SILENT_PART / CNK_CLUSTER_BEAT_MS;

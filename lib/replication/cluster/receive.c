@@ -83,7 +83,7 @@ static bool decide_skimming(cnk_peer_link *l) {
     if (l->waits_until_ns == 0) l->waits_until_ns = now + PATIENCE_NS;
     if (l->cluster->condition.disk == CNK_DISK_FULL && l->waits_until_ns > now + FULL_PATIENCE_NS)
         l->waits_until_ns = now + FULL_PATIENCE_NS;
-    if (now < l->waits_until_ns || CNK_REPLICA_BUG(WAITS_ON)) return false;
+    if (now < l->waits_until_ns) return false;
     l->skims_until_ns = now + SKIM_NS;
     return true;
 }

@@ -11,12 +11,7 @@
 #include "replication/meta/deleted.h"
 
 #include "platform/base/mem.h"
-#include "replication/meta/bugs.h"
 #include "replication/meta/internal.h"
-
-#ifdef CNK_TEST_HOOKS
-bool cnk_meta_bug_revives;
-#endif
 
 const cnk_meta_topic *cnk_meta_deleted_by_id(const cnk_meta_image *image, const cnk_uuid *id) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(image, id);

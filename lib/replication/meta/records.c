@@ -46,7 +46,6 @@
 
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
-#include "replication/meta/bugs.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/keeps.h"
@@ -498,7 +497,7 @@ static void write_whole_topic(cnk_writer *out, const cnk_meta_topic *t) {
         cnk_write_le32(out, t->restore_floor);
         record_close(out, at);
     }
-    if (t->deleted && !CNK_META_BUG_REVIVES) {
+    if (t->deleted) {
         size_t at = record_open(out, RECORD_HIDE);
         cnk_meta_hide_write(&t->id, 0, t->deleted->deleted_ms, t->deleted->until_ms, cnk_text_of(t->deleted->user),
                             out);

@@ -19,15 +19,14 @@ static uint32_t bytes_of(const chronik_raft *g, uint64_t first, uint64_t last);
 
 void cnk_raft_on_append(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m) {
     bool stale = m->term < g->term;
-    if (stale && (!CNK_RAFT_BUG(STALE_TERM) || g->role != CHRONIK_RAFT_ROLE_FOLLOWER)) {
+    if (stale) {
         refuse(g, out, m); /* [3.3] a leader of the past; it must hear of the term: pre-votes do not tell it [9.6] */
         return;
     }
     if (!stale) cnk_raft_leader_seen(g, m);
     /* [3.5] The entry before must be ours as well. What a snapshot stands for is committed, and so equal. */
     uint64_t prev = m->index;
-    if (prev > g->last_index || (prev + 1 >= g->first_index && cnk_raft_term_at(g, prev) != m->log_term &&
-                                 !CNK_RAFT_BUG(APPEND_WITHOUT_CHECK))) {
+    if (prev > g->last_index || (prev + 1 >= g->first_index && cnk_raft_term_at(g, prev) != m->log_term)) {
         refuse(g, out, m);
         return;
     }
@@ -40,7 +39,7 @@ void cnk_raft_on_append(chronik_raft *g, cnk_raft_out *out, const chronik_raft_m
 }
 
 void cnk_raft_answer_append(chronik_raft *g, cnk_raft_out *out, uint64_t to, uint64_t match) {
-    uint64_t lsn = CNK_RAFT_BUG(ACK_BEFORE_SYNC) ? 0 : g->lsn;
+    uint64_t lsn = g->lsn;
     chronik_raft_message *r = cnk_raft_send(g, out, CHRONIK_RAFT_APPEND_REPLY, to, lsn);
     r->index = match;
     if (g->is_lost) r->flags = CHRONIK_RAFT_LOST;
@@ -72,10 +71,6 @@ static uint64_t take(chronik_raft *g, cnk_raft_out *out, const chronik_raft_mess
         skip++;
     }
     uint64_t kept = m->index + skip;
-    if (CNK_RAFT_BUG(TRUNCATE_ALWAYS) && kept < g->last_index && kept >= g->commit_index) {
-        cnk_raft_config_take_back(g, kept);
-        cnk_raft_truncate(g, out, kept);
-    }
     for (count = skip; count < m->count; count++) {
         const chronik_raft_entry *e = &m->entries[count];
         if (e->config != NULL && config != NULL) break;
@@ -208,7 +203,7 @@ static void send_append(chronik_raft *g, cnk_raft_out *out, int slot) {
     if (p->next > out->sendable) return; /* nothing but the question */
     uint32_t bytes = 0;
     bool probe = (g->probing & CNK_RAFT_BIT(slot)) != 0;
-    uint32_t limit = probe && CNK_RAFT_BUG(UNLIMITED_PROBE) ? UINT32_MAX : g->settings->message_bytes_max;
+    uint32_t limit = g->settings->message_bytes_max;
     uint64_t last = g->settings->log.fit(g->arg, p->next, out->sendable, limit, &bytes);
     CNK_ASSERT(last >= p->next && last <= out->sendable);
     m->count = (uint32_t)(last - p->next + 1);

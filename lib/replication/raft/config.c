@@ -51,7 +51,7 @@ void cnk_raft_config_adopt(chronik_raft *g, const chronik_raft_config *c, uint64
 
 /* The newest configuration's entry is truncated. */
 void cnk_raft_config_take_back(chronik_raft *g, uint64_t last_kept) {
-    if (g->config_index <= last_kept || CNK_RAFT_BUG(CONFIG_NOT_TAKEN_BACK)) return;
+    if (g->config_index <= last_kept) return;
     g->now = g->before;
     g->config_index = 0; /* committed, wherever it is */
     free_slots(g);
@@ -69,12 +69,12 @@ int cnk_raft_configure(chronik_raft *g, cnk_raft_out *out, const chronik_raft_co
     if (g->role != CHRONIK_RAFT_ROLE_LEADER) return CHRONIK_ENOTLEADER;
     if (!cnk_raft_config_valid(wanted) || wanted->old_count != 0) return CHRONIK_EINVAL;
     /* R5, and Ongaro's correction of 2015: none before an entry of the own term is committed. One change at a time. */
-    if (g->commit_index < g->verified && !CNK_RAFT_BUG(CONFIG_BEFORE_COMMIT)) return CHRONIK_EAGAIN;
+    if (g->commit_index < g->verified) return CHRONIK_EAGAIN;
     if (g->now.old != 0 || g->config_index > g->commit_index) return CHRONIK_EBUSY;
     chronik_raft_config *c = &out->effects->config, now;
     *c = *wanted;
     chronik_raft_config_get(g, &now);
-    if (!same_ids(now.voters, now.voter_count, c->voters, c->voter_count) && !CNK_RAFT_BUG(CONFIG_WITHOUT_JOINT)) {
+    if (!same_ids(now.voters, now.voter_count, c->voters, c->voter_count)) {
         c->old_count = now.voter_count;
         for (unsigned i = 0; i < now.voter_count; i++) c->old[i] = now.voters[i];
     }

@@ -28,7 +28,7 @@ void cnk_raft_append_own(chronik_raft *g, cnk_raft_out *out, chronik_raft_append
     e->term = g->last_term = g->term;
     e->config = kind == CHRONIK_RAFT_CONFIG ? &out->effects->config : NULL;
     g->busy_ticks = g->now_ticks;
-    if (!CNK_RAFT_BUG(SLEEP_WHILE_PROPOSING)) g->falling_asleep = false;
+    g->falling_asleep = false;
     out->effects->flush = true;
 }
 
@@ -41,7 +41,7 @@ void cnk_raft_append_received(chronik_raft *g, cnk_raft_out *out, const chronik_
 void cnk_raft_truncate(chronik_raft *g, cnk_raft_out *out, uint64_t index) {
     g->last_term = cnk_raft_term_at(g, index);
     g->last_index = index;
-    if (g->durable_index > index && !CNK_RAFT_BUG(DURABLE_NOT_CUT)) g->durable_index = index;
+    if (g->durable_index > index) g->durable_index = index;
     g->break_lsn = ++g->lsn;
     chronik_raft_effect *e = cnk_raft_effect(out, CHRONIK_RAFT_DO_TRUNCATE);
     e->lsn = g->lsn;

@@ -11,7 +11,7 @@ void cnk_raft_heartbeat(chronik_raft *g, cnk_raft_out *out, int slot) {
     const cnk_raft_member *p = &g->member[slot];
     chronik_raft_message *m = cnk_raft_send(g, out, CHRONIK_RAFT_HEARTBEAT, p->id, g->vote_lsn);
     m->index = g->last_index;
-    m->commit = p->match < g->commit_index && !CNK_RAFT_BUG(HEARTBEAT_OVERTAKES) ? p->match : g->commit_index;
+    m->commit = p->match < g->commit_index ? p->match : g->commit_index;
     m->round = g->read_round;
     m->flags = cnk_raft_repaired_flag(g, slot);
     if (g->falling_asleep) m->flags |= CHRONIK_RAFT_SLEEP;
@@ -46,7 +46,7 @@ void cnk_raft_on_heartbeat_reply(chronik_raft *g, cnk_raft_out *out, const chron
     int slot = cnk_raft_slot(g, m->from);
     if (slot < 0 || (m->flags & CHRONIK_RAFT_REFUSED)) return;
     bool counts = (m->flags & CHRONIK_RAFT_LOST) == 0;
-    if (g->reading && counts && (m->round == g->read_round || CNK_RAFT_BUG(READ_OLD_ROUND))) {
+    if (g->reading && counts && m->round == g->read_round) {
         g->tally |= CNK_RAFT_BIT(slot);
         cnk_raft_read_check(g, out);
     }
@@ -66,7 +66,7 @@ static void progress(chronik_raft *g, cnk_raft_out *out, int slot, uint64_t veri
     if (g->snapshot & bit) return;
     if (g->probing & bit) {
         g->doubt &= ~bit;
-    } else if (p->match + 1 < p->next || (verified < p->match && !CNK_RAFT_BUG(RESTARTED_UNVERIFIED))) {
+    } else if (p->match + 1 < p->next || verified < p->match) {
         if (g->doubt & bit)
             cnk_raft_probe(g, slot, (verified < p->next ? verified : p->next - 1) + 1);
         else
@@ -78,8 +78,7 @@ static void progress(chronik_raft *g, cnk_raft_out *out, int slot, uint64_t veri
 /* R2: a leader with a committed entry of its own has all that was ever committed; a member that matches it up to there
  * has it, too, and may count again. Its old acknowledgements are of older terms. */
 uint8_t cnk_raft_repaired_flag(const chronik_raft *g, int slot) {
-    bool whole =
-        (g->member[slot].match >= g->verified && g->commit_index >= g->verified) || CNK_RAFT_BUG(REPAIRED_EARLY);
+    bool whole = g->member[slot].match >= g->verified && g->commit_index >= g->verified;
     return (g->lost & CNK_RAFT_BIT(slot)) && whole ? CHRONIK_RAFT_REPAIRED : 0;
 }
 

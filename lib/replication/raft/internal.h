@@ -11,60 +11,6 @@ enum {
     CNK_RAFT_SPARE = 4  /* effects that may follow a flush in the same step */
 };
 
-/* Mistakes that a test can put back, to see that the simulation finds them (tests/sim/README.md). */
-#define CNK_RAFT_BUGS(X)                                                                                               \
-    X(OLD_TERM_COMMIT, "old-term-commit")                                                                              \
-    X(COMMIT_AT_LAST_ONLY, "commit-at-last-only")                                                                      \
-    X(STALE_ACK, "stale-ack")                                                                                          \
-    X(ELECT_UNSYNCED, "elect-unsynced")                                                                                \
-    X(FAILED_DISK_LEADS, "failed-disk-leads")                                                                          \
-    X(UNLIMITED_PROBE, "unlimited-probe")                                                                              \
-    X(LOST_VOTES, "lost-votes")                                                                                        \
-    X(LOST_COUNTS, "lost-counts")                                                                                      \
-    X(REPAIRED_EARLY, "repaired-early")                                                                                \
-    X(ACK_BEFORE_SYNC, "ack-before-sync")                                                                              \
-    X(LEADER_COUNTS_UNSYNCED, "leader-counts-unsynced")                                                                \
-    X(VOTE_NOT_PERSISTED, "vote-not-persisted")                                                                        \
-    X(DOUBLE_VOTE, "double-vote")                                                                                      \
-    X(STALE_TERM, "stale-term")                                                                                        \
-    X(VOTE_WITHOUT_LOG, "vote-without-log-check")                                                                      \
-    X(VOTE_ON_DURABLE, "vote-compares-synced-part")                                                                    \
-    X(APPEND_WITHOUT_CHECK, "append-without-check")                                                                    \
-    X(TRUNCATE_ALWAYS, "truncate-always")                                                                              \
-    X(DURABLE_NOT_CUT, "durable-not-cut")                                                                              \
-    X(HEARTBEAT_OVERTAKES, "heartbeat-overtakes")                                                                      \
-    X(CONFIG_LATE, "config-late")                                                                                      \
-    X(CONFIG_WITHOUT_JOINT, "config-without-joint")                                                                    \
-    X(CONFIG_NOT_TAKEN_BACK, "config-not-taken-back")                                                                  \
-    X(CONFIG_BEFORE_COMMIT, "config-before-own-commit")                                                                \
-    X(JOINT_NEW_ONLY, "joint-new-majority-only")                                                                       \
-    X(LEARNER_COUNTS, "learner-counts")                                                                                \
-    X(SNAPSHOT_FORGETS_CONFIG, "snapshot-forgets-config")                                                              \
-    X(SNAPSHOT_OVER_COMMITTED, "snapshot-over-committed")                                                              \
-    X(READ_WITHOUT_BARRIER, "read-without-barrier")                                                                    \
-    X(READ_BEFORE_OWN_COMMIT, "read-before-own-commit")                                                                \
-    X(READ_OLD_ROUND, "read-counts-old-round")                                                                         \
-    X(SLEEP_UNASKED, "sleep-unasked")                                                                                  \
-    X(REMOVED_NEVER_STANDS, "removed-never-stands")                                                                    \
-    X(JOINT_NEVER_LEFT, "joint-never-left")                                                                            \
-    X(SLEEP_WHILE_PROPOSING, "sleep-while-proposing")                                                                  \
-    X(RESTARTED_UNVERIFIED, "restarted-unverified")                                                                    \
-    X(WIPED_VOTES, "wiped-directory-votes")
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_raft_bug {
-    CNK_RAFT_BUG_NONE,
-#define CNK_X(name, text) CNK_RAFT_BUG_##name,
-    CNK_RAFT_BUGS(CNK_X)
-#undef CNK_X
-        CNK_RAFT_BUG_COUNT
-};
-extern enum cnk_raft_bug cnk_raft_bug;
-#define CNK_RAFT_BUG(b) (cnk_raft_bug == CNK_RAFT_BUG_##b)
-#else
-#define CNK_RAFT_BUG(b) 0
-#endif
-
 /* Members are known by their slots; a set of members is a mask with a bit for each slot. */
 typedef uint32_t cnk_raft_mask;
 

@@ -196,7 +196,7 @@ static int dispatch(chronik_raft *g, cnk_raft_out *out, const chronik_raft_event
     case CHRONIK_RAFT_UNSURE:
     case CHRONIK_RAFT_SURE: g->is_unsure = event->type == CHRONIK_RAFT_UNSURE; return 0;
     case CHRONIK_RAFT_DISK_FAILED: /* R2: what it says from now on could not be made good */
-        if (!CNK_RAFT_BUG(FAILED_DISK_LEADS)) cnk_raft_turn(g, CNK_RAFT_DISK_BROKEN);
+        cnk_raft_turn(g, CNK_RAFT_DISK_BROKEN);
         return 0;
     case CHRONIK_RAFT_CAMPAIGN:
         if (cnk_raft_electable(g)) cnk_raft_stand(g, out);
@@ -238,7 +238,7 @@ static bool term_rules(chronik_raft *g, cnk_raft_out *out, const chronik_raft_me
     bool request = m->type == CHRONIK_RAFT_PREVOTE || m->type == CHRONIK_RAFT_VOTE || m->type == CHRONIK_RAFT_APPEND ||
                    m->type == CHRONIK_RAFT_HEARTBEAT || m->type == CHRONIK_RAFT_SNAPSHOT;
     if (m->term < g->term) { /* requests are refused, so that the sender learns of our term; old replies are nothing */
-        return request || (CNK_RAFT_BUG(STALE_ACK) && m->type == CHRONIK_RAFT_APPEND_REPLY);
+        return request;
     }
     if (m->term == g->term) return true;
     bool refused = (m->flags & CHRONIK_RAFT_REFUSED) != 0;

@@ -20,8 +20,8 @@ int cnk_raft_read(chronik_raft *g, cnk_raft_out *out) {
 /* [6.4] "If the leader has not yet marked an entry from its current term committed, it waits until it has done so." */
 void cnk_raft_read_check(chronik_raft *g, cnk_raft_out *out) {
     if (!g->reading) return;
-    if (!cnk_raft_quorum(g, g->tally | cnk_raft_self_mask(g)) && !CNK_RAFT_BUG(READ_WITHOUT_BARRIER)) return;
-    if (g->commit_index < g->verified && !CNK_RAFT_BUG(READ_BEFORE_OWN_COMMIT)) return;
+    if (!cnk_raft_quorum(g, g->tally | cnk_raft_self_mask(g))) return;
+    if (g->commit_index < g->verified) return;
     chronik_raft_effect *e = cnk_raft_effect(out, CHRONIK_RAFT_DO_READY);
     e->round = g->read_round;
     e->index = g->commit_index;

@@ -10,10 +10,6 @@
  * and from everywhere, disk broken: FAILED, which is the end. Everything that changes a role stands in the table. */
 #include "replication/raft/internal.h"
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_raft_bug cnk_raft_bug;
-#endif
-
 enum { NEVER = -1, FOLLOWER = 0, PRECAND, CANDIDATE, LEADER, FAILED, ROLES };
 
 static const int8_t transitions[CNK_RAFT_CAUSES][ROLES] = {
@@ -46,7 +42,7 @@ void cnk_raft_turn(chronik_raft *g, cnk_raft_cause cause) {
 
 /* [3.3] A new term begins; [3.4] or, in a new term or the present one, a vote is cast, once. */
 void cnk_raft_term_set(chronik_raft *g, cnk_raft_out *out, uint32_t term, uint64_t voted_for) {
-    CNK_ASSERT(term > g->term || (term == g->term && (g->voted_for == 0 || CNK_RAFT_BUG(DOUBLE_VOTE))));
+    CNK_ASSERT(term > g->term || (term == g->term && g->voted_for == 0));
     if (term > g->term) {
         g->leader = 0;
         g->verified = 0;
@@ -101,7 +97,6 @@ void cnk_raft_timer_reset(chronik_raft *g) {
  * still be needed until the C_new entry is committed". It does not count its own vote then. */
 bool cnk_raft_electable(const chronik_raft *g) {
     cnk_raft_mask voters = cnk_raft_voters(g);
-    if (!CNK_RAFT_BUG(REMOVED_NEVER_STANDS)) voters |= g->before.old | g->before.voters;
-    return g->role < LEADER && (voters & cnk_raft_self_mask(g)) != 0 && (!g->is_lost || CNK_RAFT_BUG(LOST_VOTES)) &&
-           g->term < CHRONIK_RAFT_TERM_MAX;
+    voters |= g->before.old | g->before.voters;
+    return g->role < LEADER && (voters & cnk_raft_self_mask(g)) != 0 && !g->is_lost && g->term < CHRONIK_RAFT_TERM_MAX;
 }

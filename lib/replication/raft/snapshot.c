@@ -29,12 +29,12 @@ void cnk_raft_on_snapshot(chronik_raft *g, cnk_raft_out *out, const chronik_raft
         return;
     }
     cnk_raft_leader_seen(g, m);
-    if (m->index <= g->commit_index && !CNK_RAFT_BUG(SNAPSHOT_OVER_COMMITTED)) { /* an old one: we have all of it */
+    if (m->index <= g->commit_index) { /* an old one: we have all of it */
         cnk_raft_answer_append(g, out, m->from, g->commit_index);
         return;
     }
-    bool have = m->index <= g->last_index && m->index + 1 >= g->first_index &&
-                cnk_raft_term_at(g, m->index) == m->log_term && !CNK_RAFT_BUG(SNAPSHOT_OVER_COMMITTED);
+    bool have =
+        m->index <= g->last_index && m->index + 1 >= g->first_index && cnk_raft_term_at(g, m->index) == m->log_term;
     if (have) /* [5.1] "…retain log entries following it": the log agrees up to there, and that is committed */
         cnk_raft_commit_set(g, out, m->index);
     else
@@ -45,10 +45,8 @@ void cnk_raft_on_snapshot(chronik_raft *g, cnk_raft_out *out, const chronik_raft
 
 /* [5.1] "…discard the entire log"; the configuration is the snapshot's. */
 static void install(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m) {
-    if (!CNK_RAFT_BUG(SNAPSHOT_FORGETS_CONFIG)) {
-        cnk_raft_config_adopt(g, m->config, 0);
-        cnk_raft_config_settled(g);
-    }
+    cnk_raft_config_adopt(g, m->config, 0);
+    cnk_raft_config_settled(g);
     g->config_index = 0;
     cnk_raft_reset(g, out, m);
 }

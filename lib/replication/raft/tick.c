@@ -71,7 +71,7 @@ static cnk_raft_mask others(const chronik_raft *g) { return cnk_raft_members(g) 
 void cnk_raft_sleep_check(chronik_raft *g) {
     const cnk_raft_mask all = others(g);
     const bool agreed = (g->tally & all) == all && cnk_raft_quorum(g, all | cnk_raft_self_mask(g));
-    if (g->falling_asleep && (agreed || CNK_RAFT_BUG(SLEEP_UNASKED))) {
+    if (g->falling_asleep && agreed) {
         g->falling_asleep = false;
         g->asleep = true;
     }
@@ -125,10 +125,8 @@ static void doze(chronik_raft *g) {
     bool idle = g->settings->sleep_ticks != 0 && g->now_ticks - g->busy_ticks >= g->settings->sleep_ticks &&
                 g->commit_index == g->last_index && g->durable_index == g->last_index && g->now.old == 0 &&
                 g->transfer == 0 && !g->reading && ((g->probing | g->snapshot | g->lost) & ~g->silent) == 0;
-    idle = idle || (CNK_RAFT_BUG(SLEEP_UNASKED) && g->settings->sleep_ticks != 0 && !g->reading &&
-                    g->now_ticks - g->busy_ticks >= g->settings->sleep_ticks);
     CNK_RAFT_EACH(g, others(g), slot)
-    if (g->member[slot].match != g->last_index && !CNK_RAFT_BUG(SLEEP_UNASKED)) idle = false;
+    if (g->member[slot].match != g->last_index) idle = false;
     if (idle && !g->falling_asleep) g->tally = 0;
     g->falling_asleep = idle;
 }

@@ -79,8 +79,8 @@ static void defer(chronik_raft *g) {
 /* [9.6] Yes, if we would vote for it, and do not hear from a leader ourselves. No promise: nothing is written. */
 void cnk_raft_on_prevote(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m) {
     if ((m->flags & CHRONIK_RAFT_LOST) && m->term >= g->term) return; /* it has woken us, and wants nothing else */
-    bool granted = m->term > g->term && up_to_date(g, m) && !cnk_raft_hears_leader(g) &&
-                   (!g->is_lost || CNK_RAFT_BUG(LOST_VOTES)) && !goes_first(g, m);
+    bool granted =
+        m->term > g->term && up_to_date(g, m) && !cnk_raft_hears_leader(g) && !g->is_lost && !goes_first(g, m);
     if (granted) defer(g);
     chronik_raft_message *r = cnk_raft_send(g, out, CHRONIK_RAFT_PREVOTE_REPLY, m->from, g->vote_lsn);
     r->term = granted ? m->term : g->term;
@@ -98,14 +98,14 @@ void cnk_raft_on_prevote_reply(chronik_raft *g, cnk_raft_out *out, const chronik
 
 /* RequestVote. The caller has dealt with higher terms [3.3] and with requests that a live leader makes moot [4.2.3]. */
 void cnk_raft_on_vote(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m) {
-    if (m->term < g->term && !CNK_RAFT_BUG(STALE_TERM)) { /* [3.3] */
+    if (m->term < g->term) { /* [3.3] */
         reply(g, out, m, false);
         return;
     }
     /* [3.4] "each server will vote for at most one candidate in a given term"; R2, R4: a replica that has lost entries
      * for none; [3.6.1] nor for one whose log lacks what ours has. */
-    bool free_to = g->voted_for == 0 || g->voted_for == m->from || CNK_RAFT_BUG(DOUBLE_VOTE);
-    bool granted = free_to && up_to_date(g, m) && (!g->is_lost || CNK_RAFT_BUG(LOST_VOTES));
+    bool free_to = g->voted_for == 0 || g->voted_for == m->from;
+    bool granted = free_to && up_to_date(g, m) && !g->is_lost;
     if (granted && g->voted_for != m->from && g->role <= CHRONIK_RAFT_ROLE_PRECANDIDATE) {
         cnk_raft_term_set(g, out, g->term, m->from);
         cnk_raft_turn(g, CNK_RAFT_VOTED); /* its own turn comes after the candidate's */
@@ -130,18 +130,13 @@ bool cnk_raft_hears_leader(const chronik_raft *g) {
 
 /* [3.6.1] "…the log with the later term is more up-to-date … whichever log is longer." */
 static bool up_to_date(const chronik_raft *g, const chronik_raft_message *m) {
-    if (CNK_RAFT_BUG(VOTE_WITHOUT_LOG)) return true;
     uint64_t last = g->last_index;
     uint32_t term = g->last_term;
-    if (CNK_RAFT_BUG(VOTE_ON_DURABLE) && g->durable_index < last && g->durable_index + 1 >= g->first_index) {
-        last = g->durable_index;
-        term = cnk_raft_term_at(g, last);
-    }
     return m->log_term > term || (m->log_term == term && m->index >= last);
 }
 
 static void ask_all(chronik_raft *g, cnk_raft_out *out, chronik_raft_message_type type, uint32_t term, uint8_t flags) {
-    uint64_t lsn = CNK_RAFT_BUG(ELECT_UNSYNCED) ? 0 : g->lsn;
+    uint64_t lsn = g->lsn;
     CNK_RAFT_EACH(g, cnk_raft_voters(g) & ~cnk_raft_self_mask(g), slot) {
         chronik_raft_message *m = cnk_raft_send(g, out, type, g->member[slot].id, lsn);
         m->term = term;
@@ -152,8 +147,7 @@ static void ask_all(chronik_raft *g, cnk_raft_out *out, chronik_raft_message_typ
 }
 
 static void reply(chronik_raft *g, cnk_raft_out *out, const chronik_raft_message *m, bool granted) {
-    uint64_t lsn = CNK_RAFT_BUG(VOTE_NOT_PERSISTED) ? 0 : g->lsn;
+    uint64_t lsn = g->lsn;
     chronik_raft_message *r = cnk_raft_send(g, out, CHRONIK_RAFT_VOTE_REPLY, m->from, lsn);
-    if (CNK_RAFT_BUG(STALE_TERM) && granted) r->term = m->term;
     r->flags = answer(g, granted);
 }

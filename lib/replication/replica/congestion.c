@@ -86,7 +86,7 @@ void cnk_replica_congestion_tick(cnk_replica_shard *shard, uint32_t now) {
     cnk_congestion *c = &shard->congestion;
     size_t awake = 0;
     for (const cnk_list *node = shard->groups.next; node != &shard->groups && awake < CROWD; node = node->next) awake++;
-    c->crowded = awake == CROWD && !CNK_REPLICA_BUG(TICKS_ON);
+    c->crowded = awake == CROWD;
     c->passed = now - c->tick;
     c->tick = now;
     if (!c->crowded) c->count = 0;

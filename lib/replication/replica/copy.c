@@ -15,7 +15,6 @@
 
 uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group) {
     const chronik_io *io = shard->options.io;
-    if (CNK_REPLICA_BUG(SAME_NAME)) return group;
     for (;;) {
         uint8_t bytes[2];
         io->entropy(io->entropy_self, bytes, sizeof bytes);
@@ -47,10 +46,6 @@ int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer
                             .next_offset = cnk_log_high_watermark(r->log),
                             .first_index = now->first_index,
                             .start_offset = now->start_offset};
-    if (CNK_REPLICA_BUG(GIVES_UNDECIDED) && now->durable_index == now->last_index) {
-        ret->last_index = now->last_index;
-        ret->next_offset = now->next_offset;
-    }
     if (cnk_wal_find_index(r->stream, ret->last_index, &place) == 0) ret->last_term = place.entry.term;
     return cnk_replica_state_write(r, state);
 }
@@ -60,7 +55,7 @@ int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer
 bool cnk_replica_origin_prepare(cnk_wal_origin *origin, const cnk_wal_stream *stream) {
     const cnk_wal_state *old = cnk_wal_stream_state(stream);
     cnk_wal_place place;
-    origin->term = CNK_REPLICA_BUG(FORGETS_VOTE) ? 0 : old->term;
+    origin->term = old->term;
     origin->voted_for = old->voted_for;
     return old->last_index < origin->last_index ||
            (cnk_wal_find_index(stream, origin->last_index, &place) == 0 && place.entry.term != origin->last_term);

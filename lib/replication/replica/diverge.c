@@ -26,7 +26,7 @@ static bool is_grant(const chronik_raft_message *m) {
 
 static uint32_t tag_of(const cnk_replica *r, uint32_t term) {
     const cnk_tag_row *own = cnk_tags_find(&r->tags, term);
-    return own && !CNK_REPLICA_BUG(UNTAGGED) ? own->tag : 0;
+    return own ? own->tag : 0;
 }
 
 /* For an index from the last released one to the last. */
@@ -43,7 +43,7 @@ static uint64_t last_committed(const cnk_replica *r) {
 
 /* The index at which the term begins here, if it has another tag here. Else 0. */
 static uint64_t reused_at(const cnk_replica *r, uint32_t term, uint32_t tag) {
-    const cnk_tag_row *own = tag != 0 && !CNK_REPLICA_BUG(UNTAGGED) ? cnk_tags_find(&r->tags, term) : NULL;
+    const cnk_tag_row *own = tag != 0 ? cnk_tags_find(&r->tags, term) : NULL;
     return own && own->tag != tag ? own->index : 0;
 }
 
@@ -70,7 +70,7 @@ static bool lacks(const cnk_replica *r, const chronik_raft_message *m) {
     const uint64_t index = m->commit;
     const uint32_t term = m->log_term, tag = (uint32_t)m->hint;
     const cnk_wal_state *state = cnk_wal_stream_state(r->stream);
-    if (index == 0 || CNK_REPLICA_BUG(ANY_VOTE)) return false;
+    if (index == 0) return false;
     if (index > state->last_index || reused_at(r, term, tag) != 0) return true;
     if (index >= state->released_index) return term_at(r, index) != term;
     const cnk_tag_row *own = cnk_tags_at(&r->tags, index);

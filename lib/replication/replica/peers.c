@@ -109,7 +109,7 @@ static bool replaces(const chronik_raft_message *a, const chronik_raft_message *
  * fsync is under way. */
 static bool stays(const cnk_peers *p, const held *h, uint64_t durable_rows) {
     return h->message.type == CHRONIK_RAFT_APPEND_REPLY && h->durable_rows != durable_rows &&
-           p->replica->now - h->tick >= REPLACED_TICKS && !CNK_REPLICA_BUG(STARVES_ACKS);
+           p->replica->now - h->tick >= REPLACED_TICKS;
 }
 
 static void hold(cnk_peers *p, const chronik_raft_message *m, uint64_t lsn) {
@@ -139,7 +139,7 @@ void cnk_peers_send(cnk_replica *r, const chronik_raft_message *message, uint64_
     if (!cnk_replica_notices_pass(r, &m)) return;
     cnk_timeouts_sent(r, &m);
     cnk_replica_congestion_sent(&r->shard->congestion, &m);
-    if (lsn > r->peers->durable_lsn && !CNK_REPLICA_BUG(SAYS_UNSYNCED))
+    if (lsn > r->peers->durable_lsn)
         hold(r->peers, &m, lsn);
     else
         o->send(o->arg, r, &m);

@@ -101,7 +101,7 @@ static follower *find_or_add(cnk_replica *r, uint64_t member) {
 /* ---- entries on their way ---- */
 
 bool cnk_replica_skip_sent(cnk_replica *r, chronik_raft_message *m) {
-    if (m->type != CHRONIK_RAFT_APPEND || m->count == 0 || m->term != r->term || CNK_REPLICA_BUG(REPEATS)) return true;
+    if (m->type != CHRONIK_RAFT_APPEND || m->count == 0 || m->term != r->term) return true;
     follower *f = find_or_add(r, m->to);
     const uint64_t last = m->index + m->count;
     cnk_wal_place place;
@@ -170,14 +170,13 @@ void cnk_progress_tick(cnk_replica *r) {
 
 bool cnk_replica_is_steady(const cnk_replica *r, uint64_t member) {
     const follower *f = find(r, member);
-    return f && f->steady_rounds == STEADY_ROUNDS && !CNK_REPLICA_BUG(COUNTS_ENTRIES);
+    return f && f->steady_rounds == STEADY_ROUNDS;
 }
 
 bool cnk_replica_keeps_up(const cnk_replica *r, uint64_t member) {
     const cnk_progress *p = progress_of(r);
     uint64_t has;
     if (!match_of(r, member, &has)) return leads(r) && member == cnk_replica_member(&r->shard->options.self);
-    if (CNK_REPLICA_BUG(COUNTS_ENTRIES)) return has > 0 && has + 100 >= r->commit_index;
     return has > 0 && (has >= (p ? p->committed[1] : r->commit_index) || cnk_replica_is_steady(r, member));
 }
 
@@ -221,8 +220,7 @@ static uint64_t first_needed_by(const cnk_replica *r, const cnk_voter *who) {
 uint64_t cnk_replica_first_needed(const cnk_replica *r) {
     const cnk_replica_shard_options *o = &r->shard->options;
     uint64_t first = UINT64_MAX;
-    if (!leads(r) || o->may_spare == NULL || !o->may_spare(o->arg, o->self.node) || CNK_REPLICA_BUG(TRIMS_NEEDED))
-        return first;
+    if (!leads(r) || o->may_spare == NULL || !o->may_spare(o->arg, o->self.node)) return first;
     const cnk_voters *const sets[] = {&r->config->config.new_, &r->config->config.learners};
     for (size_t s = 0; s < 2; s++)
         for (size_t i = 0; i < sets[s]->count; i++) {

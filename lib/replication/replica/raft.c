@@ -132,7 +132,7 @@ static void propose(cnk_replica *r) {
 
 /* A busy writer syncs entries before their kick. The core must hear of them now, or it would wait for a sync that is over. */
 void cnk_replica_raft_durable(cnk_replica *r, uint64_t durable_index) {
-    if (r->raft == NULL || (CNK_REPLICA_BUG(MISSES_SYNC) && r->peers)) return;
+    if (r->raft == NULL) return;
     propose(r);
     if (r->peers || durable_index < r->lsn_from || durable_index <= r->commit_index) return;
     int rc = step(r, &(chronik_raft_event){.type = CHRONIK_RAFT_DURABLE, .lsn = durable_index + r->lsn_ahead});
@@ -144,7 +144,7 @@ void cnk_replica_raft_durable(cnk_replica *r, uint64_t durable_index) {
 
 /* What has been written is told first: nothing may come between. A core that is lost hears nothing. */
 static int tell(cnk_replica *r, const chronik_raft_event *event) {
-    if (!CNK_REPLICA_BUG(TELLS_LATE)) propose(r);
+    propose(r);
     return r->raft ? step(r, event) : CHRONIK_ENOTLEADER;
 }
 
@@ -173,16 +173,8 @@ static bool end_failed_hand_over(cnk_replica *r) {
     return true;
 }
 
-/* Only mistakes that a simulation puts back depend on it. */
-static bool is_full(const cnk_replica *r) {
-    cnk_wal_stats wal;
-    cnk_wal_stats_get(r->shard->options.wal, &wal);
-    return wal.full;
-}
-
 /* A member that is cut off asks for votes in vain, and wakes each time whoever hears it: it does so less and less often. */
 static bool pauses(const cnk_replica *r, uint32_t now) {
-    if (CNK_REPLICA_BUG(FULL_NO_TICKS) && !cnk_replica_leads(r) && is_full(r)) return true;
     const uint32_t since = now - ((int32_t)(r->shard->hope - r->heard) > 0 ? r->shard->hope : r->heard);
     if (cnk_replica_leads(r) || r->leader != 0 || since < PATIENCE_TICKS || cnk_timeouts_is_electing(r)) return false;
     return now - r->ticked < (since / 4 < PAUSE_TICKS_MAX ? since / 4 : PAUSE_TICKS_MAX);
@@ -205,7 +197,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         cnk_progress_tick(r);
         cnk_timeouts_slow_down(r);
         const bool has_no_heir = r->majority != CNK_MAJORITY_WRITES || cnk_replica_is_blocked(r);
-        if (led && r->raft && has_no_heir && !CNK_REPLICA_BUG(RESIGNS_IN_VAIN)) cnk_raft_excuse_stall(r->raft);
+        if (led && r->raft && has_no_heir) cnk_raft_excuse_stall(r->raft);
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
         cnk_timeouts_ticked(r, led);
     }
@@ -247,7 +239,7 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
     for (uint32_t i = 0; message->type == CHRONIK_RAFT_APPEND && i < message->count; i++) {
         const cnk_replica_entry *e =
             message->entries[i].data; /* what is not data has a reserve, and may be what makes room */
-        if (e->entry.kind == CNK_ENTRY_DATA || CNK_REPLICA_BUG(ALL_WAIT)) bytes += e->entry.len + CNK_WAL_ENTRY_BYTES;
+        if (e->entry.kind == CNK_ENTRY_DATA) bytes += e->entry.len + CNK_WAL_ENTRY_BYTES;
     }
     int rc = bytes > 0 ? cnk_wal_stream_room(r->stream, bytes) : 0;
     if (rc != 0) return rc;
@@ -318,7 +310,6 @@ void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member) {
 /* Followers that sleep are woken each time: an old heartbeat may have put them to sleep since the last one. Leaders look once whether they
  * still have a majority. */
 void cnk_replica_range_silent(cnk_replica_shard *shard, uint64_t member, cnk_range range, bool first) {
-    if (CNK_REPLICA_BUG(SLEEPS_ON)) return;
     cnk_replica_congestion_silent(&shard->congestion, member);
     if (first) tell_range(&shard->sleepers, range, CHRONIK_RAFT_WAKE, member, leader);
     tell_range(&shard->sleepers, range, CHRONIK_RAFT_WAKE, member, follower);
@@ -421,7 +412,7 @@ bool cnk_replica_without_data(const cnk_replica *r, chronik_raft_message *m) {
     chronik_raft_peer peer;
     cnk_wal_place place;
     uint32_t count = 0;
-    if (m->type != CHRONIK_RAFT_APPEND || m->count == 0 || CNK_REPLICA_BUG(SENDS_DATA)) return true;
+    if (m->type != CHRONIK_RAFT_APPEND || m->count == 0) return true;
     if (r->raft == NULL || chronik_raft_peer_get(r->raft, m->to, &peer) != 0) return false;
     if (!peer.probing && m->index > peer.match_index) return false; /* its refusal would bring the data again at once */
     while (count < m->count && cnk_replica_sent(r, m, m->index + 1 + count, &place) == 0 &&
@@ -485,7 +476,7 @@ void cnk_replica_confirm_leader(cnk_replica *r, cnk_replica_confirm *c) {
 /* What others have decided may not be durable here yet. It counts when it is: so a checkpoint never says more than the log has. */
 static void commit_durable(cnk_replica *r) {
     const uint64_t durable = cnk_wal_stream_state(r->stream)->durable_index;
-    const uint64_t index = r->decided < durable || CNK_REPLICA_BUG(COMMITS_UNSYNCED) ? r->decided : durable;
+    const uint64_t index = r->decided < durable ? r->decided : durable;
     if (index > r->commit_index) cnk_replica_committed(r, index);
     cnk_peers_committed(r->peers, r->commit_index);
 }
@@ -504,7 +495,7 @@ void cnk_replica_raft_restart(cnk_replica *r) { core_lost(r); }
  * other entries for theirs. */
 static void core_lost_after(cnk_replica *r, uint64_t kept) {
     r->refuse = CHRONIK_ENOTLEADER;
-    if (kept != UINT64_MAX && !CNK_REPLICA_BUG(CUTS_UNTOLD)) cnk_replica_truncated(r, kept);
+    if (kept != UINT64_MAX) cnk_replica_truncated(r, kept);
     core_lost(r);
 }
 
@@ -576,9 +567,6 @@ static int step(cnk_replica *r, const chronik_raft_event *event) {
 static void send_all(cnk_replica *r, const chronik_raft_effects *effects, bool notices) {
     for (unsigned i = 0; i < effects->count; i++) {
         const chronik_raft_effect *e = &effects->effect[i];
-        if (CNK_REPLICA_BUG(FULL_NEVER_STANDS) && e->type == CHRONIK_RAFT_DO_SEND &&
-            e->message.type == CHRONIK_RAFT_PREVOTE && is_full(r))
-            continue;
         /* A pre-vote needs no disk. Its success would end the term of a leader that has only paused. */
         if (e->type == CHRONIK_RAFT_DO_SEND && e->message.type == CHRONIK_RAFT_PREVOTE && cnk_replica_is_unwritable(r))
             continue;
@@ -659,7 +647,7 @@ static int carry_out(cnk_replica *r, const chronik_raft_effects *effects, bool s
 static void tell_outcome(cnk_replica *r, const struct outcome *o) {
     const bool leads = o->role && o->role_is == CHRONIK_RAFT_ROLE_LEADER;
     /* Whoever hears of the truncation or the commit may propose, and the core leads no more. */
-    if (r->peers && o->role && !leads && !CNK_REPLICA_BUG(REFUSES_LATE)) r->refuse = CHRONIK_ENOTLEADER;
+    if (r->peers && o->role && !leads) r->refuse = CHRONIK_ENOTLEADER;
     if (o->kept != UINT64_MAX) cnk_replica_truncated(r, o->kept);
     if (r->peers) {
         if (o->commit > r->decided) r->decided = o->commit;

@@ -83,7 +83,7 @@ int cnk_replica_create(cnk_replica_shard *shard, uint64_t stream, const cnk_repl
 /* A copy is whole once a checkpoint has its state: see copy.c. */
 static bool is_safe(cnk_replica *r) {
     cnk_wal_stats wal;
-    if (r->safe_at == 0 || CNK_REPLICA_BUG(COPY_EARLY)) return true;
+    if (r->safe_at == 0) return true;
     cnk_wal_stats_get(r->shard->options.wal, &wal);
     if (wal.checkpoints < r->safe_at) {
         cnk_wal_checkpoint(r->shard->port);
@@ -149,7 +149,7 @@ void cnk_replica_retire(cnk_replica *r) {
 }
 
 int cnk_replica_succeed(cnk_replica *r, cnk_wal_stream *retired) {
-    return is_safe(r) || CNK_REPLICA_BUG(SUCCEEDS_EARLY) ? cnk_replica_drop_left(r->shard, retired) : CHRONIK_EAGAIN;
+    return is_safe(r) ? cnk_replica_drop_left(r->shard, retired) : CHRONIK_EAGAIN;
 }
 
 int cnk_replica_drop_stream(cnk_replica_shard *shard, cnk_wal_stream *stream) {
@@ -219,8 +219,6 @@ bool cnk_replica_settled(const cnk_replica *r) {
 }
 
 #ifdef CNK_TEST_HOOKS
-enum cnk_replica_bug cnk_replica_bug;
-
 void cnk_replica_refuse(cnk_replica *r, int code) {
     if (r->raft) r->refuse = code;
 }
@@ -368,7 +366,6 @@ int cnk_replica_propose_trim(cnk_replica *r, int64_t start_offset, uint64_t *ret
     cnk_wal_entry entry = {.term = r->term, .kind = CNK_ENTRY_COMMAND};
     cnk_log_trim_aux(start_offset, entry.aux);
     int rc = append_entry(r, &entry, NULL);
-    if (rc == 0 && CNK_REPLICA_BUG(TRIMS_EARLY)) (void)trim_here(r, start_offset);
     if (rc != 0) return rc;
 
     if (start_offset > r->blocked.trim_to) r->blocked.trim_to = start_offset;
@@ -444,7 +441,7 @@ int cnk_replica_append_theirs(cnk_replica *r, const cnk_replica_entry *e) {
     const bool commands = command && r->events->received;
     cnk_replica_shared *shared = NULL;
     cnk_replica_config config;
-    int rc = CNK_REPLICA_BUG(UNREADY) ? cnk_log_reserve(r->log) : cnk_log_ready(r->log, &e->entry);
+    int rc = cnk_log_ready(r->log, &e->entry);
     if (rc == 0 && e->entry.kind == CNK_ENTRY_CONFIG) rc = cnk_members_read(e, &config);
     if (rc == 0 && e->entry.kind == CNK_ENTRY_CONFIG) rc = cnk_members_ready(r, &config, &shared);
     if (rc == 0 && e->entry.kind == CNK_ENTRY_COMMAND)
@@ -464,7 +461,7 @@ int cnk_replica_append_theirs(cnk_replica *r, const cnk_replica_entry *e) {
 
 int cnk_replica_sent(const cnk_replica *r, const chronik_raft_message *append, uint64_t index,
                      cnk_wal_place *ret_place) {
-    if ((!cnk_replica_leads(r) || r->term != append->term) && !CNK_REPLICA_BUG(FILLS_LATE)) return CHRONIK_ENOTFOUND;
+    if (!cnk_replica_leads(r) || r->term != append->term) return CHRONIK_ENOTFOUND;
     return cnk_wal_find_index(r->stream, index, ret_place) == 0 ? 0 : CHRONIK_ENOTFOUND;
 }
 
@@ -479,8 +476,7 @@ void cnk_replica_committed(cnk_replica *r, uint64_t commit_index) {
     if (cnk_log_trim_to(r->log) > cnk_log_start(r->log))
         (void)cnk_replica_trim_again(r); /* else with the next commit */
     if (r->events->apply && r->command_index > before) apply_commands(r, before + 1, commit_index);
-    if (r->role == CNK_ROLE_ELECTED && (commit_index >= r->leader_index || CNK_REPLICA_BUG(LEADS_ON)))
-        set_role(r, CNK_ROLE_LEADER);
+    if (r->role == CNK_ROLE_ELECTED && commit_index >= r->leader_index) set_role(r, CNK_ROLE_LEADER);
     if (r->events->committed) r->events->committed(r->arg, r, commit_index);
 }
 

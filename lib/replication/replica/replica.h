@@ -424,57 +424,8 @@ int cnk_replica_trim_entries(cnk_replica *replica, uint64_t first_index);
 int cnk_replica_propose_expiry(cnk_replica *replica, int64_t cutoff_ms, int64_t before_offset, uint64_t *ret_index);
 
 #ifdef CNK_TEST_HOOKS
-/* Mistakes that a simulation puts back, to see that it finds them. */
-enum cnk_replica_bug {
-    CNK_REPLICA_BUG_NONE,
-    CNK_REPLICA_BUG_SAYS_UNSYNCED,     /* messages do not wait until what they say is durable */
-    CNK_REPLICA_BUG_COMMITS_UNSYNCED,  /* what others have decided counts before it is durable here */
-    CNK_REPLICA_BUG_FILLS_LATE,        /* an APPEND is filled although another term has come */
-    CNK_REPLICA_BUG_LEADS_ON,          /* whoever is elected leads as soon as anything is committed */
-    CNK_REPLICA_BUG_SAVES_NEWEST,      /* a checkpoint has the newest configuration, committed or not */
-    CNK_REPLICA_BUG_PACKS_UNCOMMITTED, /* a start takes the checkpoint's commit index, though packs have more */
-    CNK_REPLICA_BUG_TELLS_LATE,        /* the core hears of other events before entries that were written */
-    CNK_REPLICA_BUG_REFUSES_LATE,      /* a leader that steps down takes proposals while it tells of its last commit */
-    CNK_REPLICA_BUG_TRIMS_EARLY,       /* the log's start moves when the entry is appended */
-    CNK_REPLICA_BUG_UNREADY,           /* the log takes no memory for entries that come from a leader */
-    CNK_REPLICA_BUG_ALL_WAIT,          /* entries without data wait for room, too */
-    CNK_REPLICA_BUG_WAITS_ON,          /* a message waits for room for ever, and all that is behind it */
-    CNK_REPLICA_BUG_SURE_BY_SHARD,     /* the first shard whose replicas are sure deletes the mark of a torn end */
-    CNK_REPLICA_BUG_PAIR_UNTOLD,       /* only shard 0 hears that its node runs on an older copy of its data */
-    CNK_REPLICA_BUG_PAIR_TRUSTED,      /* a shard counts as alive while its node beats */
-    CNK_REPLICA_BUG_KEEPS_COUNT,       /* a restarted node is taken to have as many shards as before */
-    CNK_REPLICA_BUG_SAME_NAME,         /* a replica that comes back to a node has the name that it had */
-    CNK_REPLICA_BUG_COPY_EARLY,        /* a copy takes part before a checkpoint has its state */
-    CNK_REPLICA_BUG_SUCCEEDS_EARLY,    /* a replica is dropped before a checkpoint has the copy that replaces it */
-    CNK_REPLICA_BUG_FORGETS_VOTE,      /* that copy begins without the replica's vote */
-    CNK_REPLICA_BUG_SENDS_DATA,        /* a full node is sent data, behind which all else waits */
-    CNK_REPLICA_BUG_TORN_VOTES,        /* a node votes as usual, though its log had a torn end */
-    CNK_REPLICA_BUG_GIVES_UNDECIDED,   /* a copy gets the leader's whole log, as if it were committed */
-    CNK_REPLICA_BUG_FULL_NO_TICKS,     /* a follower on a full disk gets no ticks */
-    CNK_REPLICA_BUG_FULL_NEVER_STANDS, /* it never stands for election */
-    CNK_REPLICA_BUG_UNTAGGED,          /* the tags of terms are not compared */
-    CNK_REPLICA_BUG_ANY_VOTE,          /* a candidate counts a voter whose committed entries it lacks */
-    CNK_REPLICA_BUG_CUTS_UNTOLD,       /* a truncation is not told if the append after it fails */
-    CNK_REPLICA_BUG_REPEATS,           /* entries are sent again while they are on their way */
-    CNK_REPLICA_BUG_COUNTS_ENTRIES,    /* a follower keeps up only if it lacks few entries */
-    CNK_REPLICA_BUG_TRIMS_NEEDED,      /* a trim takes the entries that a follower or a copy needs next */
-    CNK_REPLICA_BUG_FIXED_TIMEOUT,     /* the election timeout stays, however late the answers are */
-    CNK_REPLICA_BUG_IGNORES_FSYNCS,    /* timeouts do not follow the measured fsyncs */
-    CNK_REPLICA_BUG_IGNORES_PAUSES,    /* nor the measured pauses */
-    CNK_REPLICA_BUG_STARVES_ACKS,      /* each APPEND puts the waiting acknowledgement off to a later fsync */
-    CNK_REPLICA_BUG_RESIGNS_IN_VAIN,   /* a leader steps down though no majority can store a vote */
-    CNK_REPLICA_BUG_DOUBTS_ANEW,       /* each pause begins the whole wait for a silent node anew */
-    CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
-    CNK_REPLICA_BUG_SLEEPS_ON,         /* a silent node wakes nobody */
-    CNK_REPLICA_BUG_MISSES_SYNC        /* the core hears of entries after the report of their sync */
-};
-extern enum cnk_replica_bug cnk_replica_bug;
-#define CNK_REPLICA_BUG(b) (cnk_replica_bug == CNK_REPLICA_BUG_##b)
-
 /* A replica that has started refuses all proposals with the code, as a leader does that hands over; 0: takes them again. */
 void cnk_replica_refuse(cnk_replica *replica, int code);
-#else
-#define CNK_REPLICA_BUG(b) false
 #endif
 
 #endif

@@ -32,8 +32,7 @@ static int read_payload(const cnk_replica *r, const cnk_wal_place *place, uint8_
 static int damaged(const cnk_replica *r, int code, chronik_error *err);
 
 int cnk_replica_state_write(const cnk_replica *r, cnk_writer *out) {
-    return cnk_replica_state_with(
-        r, CNK_REPLICA_BUG(SAVES_NEWEST) ? cnk_replica_config_of(r) : cnk_members_of_commit(r), out);
+    return cnk_replica_state_with(r, cnk_members_of_commit(r), out);
 }
 
 int cnk_replica_state_keep(cnk_replica *r) {
@@ -121,8 +120,7 @@ int cnk_replica_restore(cnk_replica *r, chronik_error *err) {
     r->commit_index = cnk_replica_sole(r) && r->past_count == 0 ? state->last_index : applied;
     const uint64_t packed =
         r->shard->options.tier ? cnk_tier_packed_to(r->shard->options.tier, state->id, state->released_index) : 0;
-    if (packed > r->commit_index && packed <= state->last_index && !CNK_REPLICA_BUG(PACKS_UNCOMMITTED))
-        r->commit_index = packed;
+    if (packed > r->commit_index && packed <= state->last_index) r->commit_index = packed;
     cnk_members_committed(r);
     rc = cnk_log_new(&r->shard->options.log, r->stream, p.log, p.log_len, applied, r->commit_index, err, &r->log);
     if (rc != 0) return rc;

@@ -46,8 +46,7 @@ static uint32_t awaited_fsync_ms(const cnk_replica *r, uint32_t majority_ms) {
 
 static uint32_t slowdown_of(const cnk_replica *r) {
     cnk_delay delay = cnk_replica_majority_delay(r);
-    delay.fsync_ms = CNK_REPLICA_BUG(IGNORES_FSYNCS) ? 0 : awaited_fsync_ms(r, delay.fsync_ms);
-    if (CNK_REPLICA_BUG(IGNORES_PAUSES)) delay.pause_ms = 0;
+    delay.fsync_ms = awaited_fsync_ms(r, delay.fsync_ms);
 
     const uint64_t factor = 1 + cnk_delay_round_trip_ms(delay) / cnk_replica_shard_election_ms(r->shard);
     const uint32_t most = (uint32_t)TIMEOUT_TICKS_MAX / r->shard->raft.election_ticks;
@@ -98,7 +97,7 @@ static void note_late_answer(cnk_replica *r) {
     cnk_replica_shard *shard = r->shard;
     const bool again = r->timeouts.late_tick != 0 && clock_of(r) - r->timeouts.late_tick < CALM_TICKS;
     r->timeouts.late_tick = clock_of(r);
-    if (!again || CNK_REPLICA_BUG(FIXED_TIMEOUT)) return;
+    if (!again) return;
     shard->timeouts.slow_tick = r->now;
     if (shard->timeouts.doublings == DOUBLINGS_MAX ||
         (shard->timeouts.doublings > 0 && r->now - shard->timeouts.doubled_tick < 2u * shard->raft.election_ticks))

@@ -14,7 +14,7 @@
 #define UNSURE_TICKS 1200u /* a minute */
 
 void cnk_unsure_begin(cnk_replica *r) {
-    r->unsure = cnk_wal_was_torn(r->shard->options.wal) && !CNK_REPLICA_BUG(TORN_VOTES);
+    r->unsure = cnk_wal_was_torn(r->shard->options.wal);
     if (r->unsure && r->shard->unsure++ == 0) cnk_wal_torn_hold(r->shard->options.wal);
 }
 
@@ -31,7 +31,6 @@ void cnk_unsure_end(cnk_replica *r) {
     r->unsure = false;
     if (--r->shard->unsure > 0) return;
     cnk_wal_torn_release(r->shard->options.wal);
-    if (CNK_REPLICA_BUG(SURE_BY_SHARD)) cnk_wal_torn_set(r->shard->options.wal, false);
 }
 
 size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard) { return shard->unsure; }

@@ -10,13 +10,11 @@
  * The timer begins the next attempt while the call waits. Otherwise it marks the deadline. */
 #include "schemas/registry/call.h"
 
-#include "broker/shard/bugs.h"
 #include "broker/shard/holder.h"
 #include "broker/shard/rights.h"
 #include "platform/base/offset_gap.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/promotion.h"
-#include "schemas/registry/bugs.h"
 #include "schemas/registry/share.h"
 #include "schemas/registry/state.h"
 #include "storage/backup/backup.h"
@@ -61,7 +59,7 @@ static int64_t losses_of(const cnk_registry_call *c) {
 /* The lost records may have given out ids. So the next change leaps past them. */
 static int32_t id_leap_of(const cnk_registry_call *c) {
     enum { ID_LEAP = 100000 };
-    const int64_t losses = BROKER_BUG(LINK_NO_LEAP) ? 0 : losses_of(c);
+    const int64_t losses = losses_of(c);
     return ID_LEAP * (int32_t)(losses < CNK_BACKUP_RECOVERIES_MAX ? losses : CNK_BACKUP_RECOVERIES_MAX);
 }
 
@@ -148,7 +146,7 @@ static void append(cnk_registry_call *c) {
     c->part = (cnk_produce_part){.route = {.topic_id = c->image->topic_id},
                                  .data = c->request.batch.data,
                                  .len = (uint32_t)c->request.batch.len,
-                                 .compares = !REGISTRY_BUG(NO_COMPARE),
+                                 .compares = true,
                                  .expected_end = c->image->end};
     c->produce = (cnk_produce){.context = &c->context,
                                .acks = -1,

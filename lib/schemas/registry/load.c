@@ -14,7 +14,6 @@
  *
  * Owner: the registry's shard. While the job runs, it alone uses the round, except for `running` and a cancel of `task`. */
 #include "schemas/registry/archive.h"
-#include "schemas/registry/bugs.h"
 #include "schemas/registry/records.h"
 #include "schemas/registry/state.h"
 
@@ -174,7 +173,7 @@ static int apply(cnk_service_task *t) {
     if (count < 0) return (int)count;
 
     round->missing += end - round->offset - count;
-    if (round->base && round->missing != 0 && !REGISTRY_BUG(GAPS_IGNORED)) return read_anew(round);
+    if (round->base && round->missing != 0) return read_anew(round);
 
     round->idle = end > round->offset ? 0 : round->idle + 1;
     round->offset = end;

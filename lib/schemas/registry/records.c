@@ -25,7 +25,6 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "schemas/registry/archive.h"
-#include "schemas/registry/bugs.h"
 #include "schemas/registry/keys.h"
 
 #define OWN_HEADER "chronik.registry"
@@ -33,10 +32,6 @@
 
 enum { LOAD_FACTOR = 4 };       /* another registry's topic is read up to this multiple of the limits */
 enum { TIDY_BYTES = 64 << 10 }; /* of the keys that one change tidies up */
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_registry_bug cnk_registry_bug;
-#endif
 
 static const char *named(const char *const *names, const char *name) {
     while (*names && strcasecmp(*names, name) != 0) names++;
@@ -227,7 +222,6 @@ static int apply_clearing(cnk_registry_image *draft, const entry *e) {
 }
 
 static int apply_noop(cnk_registry_image *draft, const entry *e) {
-    if (REGISTRY_BUG(ID_FORGOTTEN)) return 0;
     if (e->own && e->own->value_len == sizeof(int32_t)) note_id(draft, (int32_t)cnk_load_be32(e->own->value));
     return 0;
 }
@@ -240,7 +234,6 @@ static int apply_context(cnk_registry_image *draft, const entry *e) {
 
 static int note_key(cnk_registry_image *draft, const chronik_record *r, const entry *e, const char *type) {
     cnk_writer usual;
-    if (REGISTRY_BUG(KEYS_FORGOTTEN)) return 0;
     cnk_writer_growing(&usual, 0);
     put_key(&usual, type, e->subject, strcmp(type, "SCHEMA") == 0 ? cnk_registry_member_number(e->key, "version") : 0);
     const int rc = usual.error

@@ -65,7 +65,7 @@ void *cnk_chunk_reserve(column_reader *r, chunk_buffer *buffer, size_t bytes) {
 }
 
 static bool check_crc(column_reader *r, const void *p, size_t len, uint32_t crc) {
-    return cnk_crc32c(0, p, len) == crc || INDEX_BUG(TRUSTS_BLOCK) || corrupt(r);
+    return cnk_crc32c(0, p, len) == crc || corrupt(r);
 }
 
 static bool read_head(column_reader *r, uint32_t name, chunk_buffer *to, cnk_reader *ret_head) {

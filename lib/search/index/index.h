@@ -22,33 +22,6 @@
 #define CNK_SPLIT_SCHEMA_BYTES 26
 #define CNK_RUN_SCHEMAS_MAX 1024
 
-/* Mistakes that sim_search puts back. */
-#ifdef CNK_TEST_HOOKS
-extern enum cnk_index_bug {
-    CNK_INDEX_BUG_NONE,
-    CNK_INDEX_BUG_WRONG_FIRST,         /* a merge numbers documents from the wrong one on */
-    CNK_INDEX_BUG_OVER_GAP,            /* splits are merged over records that none covers */
-    CNK_INDEX_BUG_GAP_SKIPPED,         /* a search does not scan between two splits */
-    CNK_INDEX_BUG_TRUSTS_BLOCK,        /* a page's CRC is not checked */
-    CNK_INDEX_BUG_LOW_IMPACT,          /* a block has the impact of its last record */
-    CNK_INDEX_BUG_TRUSTS_HASH,         /* long words that share a term count for each other */
-    CNK_INDEX_BUG_TRUSTS_FIELD,        /* fields that share an id count for each other */
-    CNK_INDEX_BUG_PHRASE_SPANS_VALUES, /* a phrase goes on in the field's next value */
-    CNK_INDEX_BUG_COUNTS_WHOLE_SPLIT,  /* the dictionary counts for a split that is asked only in part */
-    CNK_INDEX_BUG_STORE_SILENT,        /* a split that the store does not deliver names nothing */
-    CNK_INDEX_BUG_COUNTS_TWICE,        /* the scan counts what the index has counted between two ranges */
-    CNK_INDEX_BUG_COUNTS_GONE,         /* the index counts records that compaction has removed */
-    CNK_INDEX_BUG_JOINS_EARLY,         /* at the deadline a task counts although a newer one does not */
-    CNK_INDEX_BUG_KEEPS_FAILED,        /* a task keeps its matches when it begins again */
-    CNK_INDEX_BUG_ENDS_COUNTING,       /* a search ends at its deadline, and leaves what the index has counted */
-    CNK_INDEX_BUG_KEEPS_DISK,          /* the budget does not give way to the log */
-    CNK_INDEX_BUG_OBJECTS_STAY         /* objects stay when their records have gone */
-} cnk_index_bug;
-#define INDEX_BUG(name) (cnk_index_bug == CNK_INDEX_BUG_##name)
-#else
-#define INDEX_BUG(name) false
-#endif
-
 typedef struct cnk_offsets { /* [from, to) */
     int64_t from, to;
 } cnk_offsets;

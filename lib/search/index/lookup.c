@@ -91,8 +91,7 @@ static void look_up_range(finder *f, const search_leaf *leaf, const word_range *
         if (term->field != field) fit = fit_of(f->split, leaf, term->field);
         field = term->field;
         is_whole_word &= fit != FIT_NO;
-        if (fit != FIT_NO && open_spare(f))
-            add_spare(f, to, fit == FIT_YES && (!range->hashed || INDEX_BUG(TRUSTS_HASH)));
+        if (fit != FIT_NO && open_spare(f)) add_spare(f, to, fit == FIT_YES && !range->hashed);
     }
 }
 

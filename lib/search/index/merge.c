@@ -67,7 +67,7 @@ static int next_field(cnk_merge *m, split_field *ret) {
         in->field += has;
         named += has;
     }
-    return !any ? -1 : doubt && !INDEX_BUG(TRUSTS_FIELD) ? 0 : named;
+    return !any ? -1 : doubt ? 0 : named;
 }
 
 /* If there are too many, the fields that all inputs have come first. */
@@ -162,7 +162,7 @@ static bool append_block(split_writer *w, postings *p, uint32_t shift) {
 static bool append_list(cnk_merge *m, input *in, uint32_t *ret_documents) {
     split_writer *w = &m->writer;
     const dictionary_entry *entry = &in->cursor.entry;
-    const uint32_t shift = in->first_document - (INDEX_BUG(WRONG_FIRST) && in->first_document > 0 && !entry->apart);
+    const uint32_t shift = in->first_document;
     if (entry->apart || entry->term.field == FIELD_TOTAL) {
         bool read = entry->apart ? cnk_postings_open(&in->list, entry, AHEAD_FORWARD) : cnk_source_corrupt(&in->source);
         for (; read && m->copied < in->list.blocks; m->copied++, m->blocks++) {

@@ -33,7 +33,7 @@ static bool unwrap(split_window *w, cnk_split_piece pages) {
     for (size_t at = 0; at < pages.len; at += SPLIT_PAGE_BYTES) {
         const size_t len = pages.len - at < SPLIT_PAGE_BYTES ? (size_t)pages.len - at - 4 : SPLIT_PAGE_PAYLOAD;
         const uint32_t crc = cnk_crc32c((uint32_t)(first + at / SPLIT_PAGE_BYTES), w->bytes + at, len);
-        if (crc != cnk_load_le32(w->bytes + at + len) && !INDEX_BUG(TRUSTS_BLOCK)) return false;
+        if (crc != cnk_load_le32(w->bytes + at + len)) return false;
         memmove(w->bytes + kept, w->bytes + at, len);
         kept += len;
     }

@@ -79,7 +79,7 @@ static run_field *field_of(cnk_run *r, const token_value *v) {
     uint32_t at = id % FIELD_SLOTS;
     while (r->field_slots[at] && r->fields[r->field_slots[at] - 1].field.id != id) at = (at + 1) % FIELD_SLOTS;
     run_field *f = r->field_slots[at] ? &r->fields[r->field_slots[at] - 1] : field_add(r, id, v, &r->field_slots[at]);
-    if ((f->field.part != v->part || !cnk_text_equal(f->field.path, v->path)) && !INDEX_BUG(TRUSTS_FIELD)) {
+    if (f->field.part != v->part || !cnk_text_equal(f->field.path, v->path)) {
         f->field.path.p = NULL;
         r->has_unnamed = true;
     }
@@ -127,7 +127,7 @@ static void add_value(cnk_run *r, const token_value *v) {
         else
             *term = (index_term){cnk_index_word(words[i]), id};
     }
-    f->position += v->count + !INDEX_BUG(PHRASE_SPANS_VALUES);
+    f->position += v->count + 1;
     if (v->kind == TOKEN_TEXT || v->kind == TOKEN_NUMBER)
         cnk_chunks_put(r->chunks, v->part, v->path, v->text, r->tokens.has_pieces && !cnk_text_is_plain(v->text));
 }

@@ -87,7 +87,7 @@ static int64_t count_node(const finder *f, const found_node *n) {
 
 bool cnk_shortcut_count(const finder *f, uint64_t *ret) {
     const cnk_split *s = f->split;
-    const bool whole = is_asked(f, s->place.offsets) || INDEX_BUG(COUNTS_WHOLE_SPLIT);
+    const bool whole = is_asked(f, s->place.offsets);
     if (s->marks >> MARK_UNKNOWN & 1) return false;
     if (s->unreadable > 0 && !(whole && cnk_shortcut_query_times(f, s->times) == TIMES_ALL)) return false;
     const int64_t count = count_node(f, f->root);

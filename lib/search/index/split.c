@@ -6,10 +6,6 @@
 
 enum { CHECKED_AT_A_TIME = 64 * SPLIT_PAGE_PAYLOAD };
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_index_bug cnk_index_bug;
-#endif
-
 /* ---- rows ----------------------------------------------------------------------------------------------------------- */
 
 /* A row of fields or blocks ends with the end of its text. */

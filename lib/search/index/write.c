@@ -11,7 +11,7 @@ static block_impact impact_of(const split_writer *w) {
     for (uint32_t i = 0; w->position_count > w->count && i < w->count; i++)
         if (w->starts[i + 1] - w->starts[i] > most) most = w->starts[i + 1] - w->starts[i];
     impact.times = most < UINT8_MAX ? (uint8_t)most : UINT8_MAX;
-    for (uint32_t i = INDEX_BUG(LOW_IMPACT) ? w->count - 1 : 0; i < w->count; i++) {
+    for (uint32_t i = 0; i < w->count; i++) {
         const uint32_t fewer = most < UINT8_MAX ? most - (w->starts[i + 1] - w->starts[i]) : 0;
         const uint8_t length = w->lengths[w->numbers[i]];
         uint8_t *shortest = &impact.shortest[fewer < IMPACT_LEVELS ? fewer : IMPACT_LEVELS - 1];

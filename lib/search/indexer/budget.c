@@ -37,8 +37,7 @@ void cnk_indexer_budget_set(cnk_indexer *x) {
     if (space.total_bytes == 0) return;
     const uint64_t reserve = space.total_bytes / FREE_SHARE;
     const uint64_t available = excess(space.usable_bytes + x->disk.measured_used + x->cache.disk_bytes, reserve);
-    if (x->disk.elastic)
-        x->bytes_max = least(space.total_bytes / BUDGET_SHARE, INDEX_BUG(KEEPS_DISK) ? UINT64_MAX : available) + 1;
+    if (x->disk.elastic) x->bytes_max = least(space.total_bytes / BUDGET_SHARE, available) + 1;
     /* New splits may borrow half of the reserve, since an elastic budget then drops old ones. */
     x->disk.room = available > 0 ? excess(space.usable_bytes, x->disk.elastic ? reserve / 2 : reserve) : 0;
     x->disk.full = x->disk.room == 0;

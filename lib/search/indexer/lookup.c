@@ -60,9 +60,7 @@ index_stretch cnk_indexer_stretch(const index_look *look, cnk_offsets within) {
     if (end == 0) return s;
     index_split *const *at = look->view->at;
     int64_t from = at[end - 1]->place.offsets.to;
-    if (from < within.to) {
-        s.covered = INDEX_BUG(GAP_SKIPPED) && end < look->view->count;
-    } else {
+    if (from >= within.to) {
         s.covered = is_usable(look, --s.first);
         while (s.covered && end - s.first < INDEX_LOOKUP_SPLITS_MAX && at[s.first]->place.offsets.from > within.from &&
                leads_on(look, s.first))
@@ -109,7 +107,6 @@ void cnk_indexer_lookup_free(index_lookup *l) {
 bool cnk_indexer_lookup_skips(const void *lookup, int64_t offset) {
     const index_lookup *l = lookup;
     size_t newer = 0; /* ranges that begin behind it */
-    if (INDEX_BUG(COUNTS_TWICE)) return false;
     for (size_t end = l->count; newer < end;) {
         const size_t middle = newer + (end - newer) / 2;
         if (l->ranges[middle].from > offset)

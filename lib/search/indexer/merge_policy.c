@@ -87,7 +87,7 @@ static void choose_from(const index_part *part, size_t first, const merge_limits
     for (size_t i = first; i < view->count && sum.count < CNK_MERGE_MAX; i++) {
         index_split *s = view->at[i];
         const bool follows = i == first || view->at[i - 1]->place.offsets.to == s->place.offsets.from;
-        if ((!follows && !INDEX_BUG(OVER_GAP)) || !may_merge(part, s)) break;
+        if (!follows || !may_merge(part, s)) break;
         if (s->bytes == 0) continue; /* no records */
         if (!add(&sum, s, l) || spans_too_long(l, from_ms, s->place.newest_ms)) break;
         choice->parts[sum.count - 1] = s;

@@ -208,7 +208,7 @@ static void window_end(index_remote *remote) {
 int cnk_indexer_remote_find(index_remote *remote, cnk_split_question question, uint64_t round_bytes,
                             cnk_split_answer *answer) {
     const index_split *split = remote->use->split;
-    if (remote->error) return INDEX_BUG(STORE_SILENT) ? 0 : remote->error;
+    if (remote->error) return remote->error;
     answer->below = question.within.to;
     remote->bytes.for_directory = !remote->use->reader.tail;
     if (remote->bytes.for_directory) return want(remote, (cnk_split_piece){split->bytes - split->tail, split->tail});

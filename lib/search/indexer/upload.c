@@ -198,7 +198,7 @@ static void removed(cnk_indexer *x) {
 
 bool cnk_indexer_remove_object(cnk_indexer *x) {
     if (cnk_backup_is_read_only(store_of(x)->ops)) return false;
-    if (!x->now->leads || INDEX_BUG(OBJECTS_STAY)) cnk_indexer_splits_free(&x->now->unwanted);
+    if (!x->now->leads) cnk_indexer_splits_free(&x->now->unwanted);
     if (x->store_down || cnk_list_empty(&x->now->unwanted)) return false;
     x->split = CNK_CONTAINER(cnk_list_pop_front(&x->now->unwanted), index_split, link);
     cnk_indexer_job(x, CHRONIK_LANE_REMOTE, remove_step, removed);

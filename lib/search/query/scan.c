@@ -80,7 +80,7 @@ static void terms_make(query_search *s) {
 /* Splits keep the records that compaction removes. They choose hits by time, so they cannot tell the last record of a key. */
 static int64_t exact_from(const query_search *s, const search_target *t) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(s->rt->shards[0].broker), &t->topic_id);
-    if (INDEX_BUG(COUNTS_GONE) || t->has_documents) return 0; /* live.c tells where documents have gone */
+    if (t->has_documents) return 0; /* live.c tells where documents have gone */
     if (!topic || topic->settings.compact || s->by_key || t->partition >= topic->partition_count) return INT64_MAX;
     return s->rt->tier ? cnk_tier_compaction_reach(s->rt->tier, topic->partitions[t->partition].stream) : 0;
 }

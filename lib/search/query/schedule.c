@@ -136,9 +136,9 @@ static void aggs_joined(search_job *job) {
 /* Hits are joined after each step, since they raise the bar. Aggregations are joined once. A window is left half read only at the end. */
 static bool may_join(const query_search *s, const search_task *task, bool late) {
     const search_target *t = task->target;
-    if ((task->to != t->low && !(late && INDEX_BUG(JOINS_EARLY))) || t->at < t->high) return false;
+    if (task->to != t->low || t->at < t->high) return false;
     if (task->state == TASK_DONE) return true;
-    if (task->counting && !(late && INDEX_BUG(ENDS_COUNTING))) return false;
+    if (task->counting) return false;
     return (task->high < task->to || task->at > task->low) && (late || (!s->aggs && task->at >= task->high));
 }
 

@@ -120,7 +120,7 @@ static void index_answered(search_job *job) {
     const index_lookup *l = task->lookup;
     if (l->error) {
         lookup_end(task);
-        if (!INDEX_BUG(KEEPS_FAILED)) cnk_query_collector_clear(&task->collector);
+        cnk_query_collector_clear(&task->collector);
         move_to(task, task->to);
     } else {
         note_skipping(task);

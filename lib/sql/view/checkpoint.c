@@ -19,14 +19,13 @@
 #include "platform/base/base64.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
-#include "sql/view/bugs.h"
 #include "sql/view/gaps.h"
 #include "sql/view/round.h"
 
 enum { CRC_BYTES = 4 };
 
 static void write_input(const view_input *in, cnk_writer *w) {
-    const size_t hidden = VIEW_BUG(LATE_UNLISTED) ? 0 : in->hidden.count;
+    const size_t hidden = in->hidden.count;
     cnk_write_varint(w, in->table);
     cnk_write_varint(w, in->partition);
     cnk_write_varint(w, in->first);
@@ -87,7 +86,7 @@ void cnk_view_checkpoint_write(view_state *s, cnk_writer *to) {
 int64_t cnk_view_checkpoint_for_batch(view_state *s, int64_t rows, cnk_writer *to) {
     s->output_end += rows;
     cnk_view_checkpoint_write(s, to);
-    return VIEW_BUG(NO_COMPARE) ? -1 : s->output_end - rows;
+    return s->output_end - rows;
 }
 
 static int64_t read_within(cnk_reader *r, int64_t low, int64_t high) {
@@ -176,7 +175,6 @@ int cnk_view_checkpoint_read(view_state *s, cnk_text text) {
 }
 
 int cnk_view_checkpoint_load(view_state *s, cnk_text of_record, cnk_text of_group, int64_t output_end) {
-    if (VIEW_BUG(GROUP_ONLY)) of_record.len = 0;
     int rc = of_record.len > 0 ? cnk_view_checkpoint_read(s, of_record) : 0;
     if (rc != 0) return rc;
     const int64_t last_batch_end = s->output_end; /* below `output_end` if a recovery has left offsets out */

@@ -1,7 +1,6 @@
 /* Tumbling and hopping windows. A window is a row of panes. Its range of offsets may hold records of other windows too;
  * the statement drops these by their times. */
 #include "platform/base/mem.h"
-#include "sql/view/bugs.h"
 #include "sql/view/windows.h"
 
 /* The first pane that starts at `start_ms` or later. */
@@ -31,7 +30,6 @@ static int64_t first_start(const view_state *s, int64_t ms) { return cnk_view_st
 static int add(view_state *s, view_input *in, int64_t offset, int64_t ms, cnk_text key) {
     (void)key;
     const int64_t start_ms = start_of(s, in, ms);
-    if (VIEW_BUG(LATE_REOPENS) && offset >= in->cut) s->closed_ms = cnk_view_min(s->closed_ms, start_ms);
     if (start_ms < s->closed_ms && start_ms < first_start(s, s->closed_ms)) return 0;
     const size_t at = find(in, start_ms);
     if (at < in->pane_end && in->panes[at].start_ms == start_ms) {

@@ -3,7 +3,6 @@
 
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
-#include "sql/view/bugs.h"
 #include "sql/view/windows.h"
 
 static const view_windows *windows_of(const view_state *s) {
@@ -93,8 +92,8 @@ static void move_time(const view_state *s, view_input *in, int64_t ms) {
     const bool ahead = ms > s->wall_ms + VIEW_AHEAD_MIN_MS;
     if (!ahead) {
         in->time_ms = cnk_view_max(in->time_ms, ms);
-        if (!VIEW_BUG(AHEAD_COUNTS)) in->ahead_ms = -VIEW_NEVER;
-    } else if ((in->was_ahead || VIEW_BUG(AHEAD_COUNTS)) && ms <= s->wall_ms + VIEW_AHEAD_MAX_MS) {
+        in->ahead_ms = -VIEW_NEVER;
+    } else if (in->was_ahead && ms <= s->wall_ms + VIEW_AHEAD_MAX_MS) {
         in->ahead_ms = cnk_view_max(in->ahead_ms, ms);
     }
     in->was_ahead = ahead;
@@ -173,8 +172,8 @@ enum { LINK_POLL_MS = 500 }; /* no event tells that a link has caught up */
 /* V3, V15. If the window's last record arrived when the clock had passed it, more may be on their way to any partition. */
 static int64_t wait_for(const view_state *s, int64_t end_ms, int64_t arrived_ms, bool is_reading) {
     const int64_t due_ms = end_ms + s->rules.grace_ms;
-    const bool overdue = s->wall_ms - (s->now_ms - arrived_ms) >= due_ms && !VIEW_BUG(IDLE_AT_ONCE);
-    int64_t wait_ms = VIEW_BUG(NO_CLOCK) ? 0 : cnk_view_max(due_ms - s->wall_ms, 0);
+    const bool overdue = s->wall_ms - (s->now_ms - arrived_ms) >= due_ms;
+    int64_t wait_ms = cnk_view_max(due_ms - s->wall_ms, 0);
     for (size_t i = 0; i < s->input_count; i++) {
         const view_input *in = &s->inputs[i];
         if (time_of(in) >= due_ms || (is_reading && in->position == in->end)) continue;
@@ -285,7 +284,7 @@ bool cnk_view_round_outlasts_tombstones(const view_state *s, int64_t now_ms) {
 
 void cnk_view_firsts_find(view_state *s) {
     for (size_t i = 0; i < s->input_count; i++) s->inputs[i].first = s->inputs[i].position;
-    if (!VIEW_BUG(FIRST_IS_CUT)) windows_of(s)->lower_firsts(s);
+    windows_of(s)->lower_firsts(s);
     for (size_t i = 0; i < s->input_count; i++) {
         view_ranges *hidden = &s->inputs[i].hidden;
         size_t kept = 0;

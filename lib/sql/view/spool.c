@@ -11,7 +11,6 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
-#include "sql/view/bugs.h"
 
 enum { HEAD_BYTES = 16 };
 
@@ -179,8 +178,7 @@ static int list_items(view_spool_reader *r, bool sorts, chronik_error *err) {
         item.offset = record.offset;
         r->items[r->item_count++] = item;
     }
-    if (sorts && r->item_count > 1 && !VIEW_BUG(SPOOL_UNSORTED))
-        qsort(r->items, r->item_count, sizeof *r->items, by_place);
+    if (sorts && r->item_count > 1) qsort(r->items, r->item_count, sizeof *r->items, by_place);
     return from.error ? damaged(err) : 0;
 }
 

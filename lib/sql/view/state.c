@@ -2,11 +2,6 @@
 #include "sql/view/state.h"
 
 #include "platform/base/mem.h"
-#include "sql/view/bugs.h"
-
-#ifdef CNK_TEST_HOOKS
-enum cnk_view_bug cnk_view_bug;
-#endif
 
 static uint64_t key_of(uint32_t table, int32_t partition) { return (uint64_t)table << 32 | (uint32_t)partition; }
 

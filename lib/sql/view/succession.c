@@ -1,7 +1,6 @@
 /* All depends on the checkpoint and the lineage alone, so a runner that crashes comes to the same state again. */
 #include "sql/view/succession.h"
 
-#include "sql/view/bugs.h"
 #include "sql/view/checkpoint.h"
 #include "sql/view/gaps.h"
 #include "sql/view/round.h"
@@ -16,7 +15,7 @@ static void give_up_before(view_state *s, int64_t ms) {
 /* Of the earlier definition, only the topic's end, the closed windows and the knowledge of stale rows remain. */
 static int begin_anew(view_state *s, const char *start) {
     const view_state earlier = *s;
-    const int64_t closed_ms = VIEW_BUG(CLOSED_FORGOTTEN) ? -VIEW_NEVER : s->closed_ms;
+    const int64_t closed_ms = s->closed_ms;
     cnk_view_state_free(s);
     const int rc = cnk_view_checkpoint_read(s, cnk_text_of(start));
 

@@ -225,7 +225,6 @@ static int look(cnk_backup *b, chronik_error *err) {
         cnk_free(b->opened.files);
         b->opened.files = NULL;
     }
-    if (!rc && BACKUP_BUG(SWEEP_FIRST)) rc = sweep(b, "", &why);
     note_listed(b);
     b->known = rc == 0;
     return rc ? cnk_error_because(err, rc, &why) : 0;
@@ -256,7 +255,6 @@ static int begin(cnk_backup *b, chronik_error *err) {
     if (!rc && b->moment.count == 0) rc = CHRONIK_EAGAIN;
     if (rc) return rc;
     b->of.io->entropy(b->of.io->entropy_self, &random, sizeof random);
-    if (BACKUP_BUG(KEY_AGAIN)) random = 0;
     b->tag = (uint64_t)b->of.recoveries << BACKUP_TAG_BITS | random >> (64 - BACKUP_TAG_BITS) | 1;
     b->number++;
     b->copies = true;

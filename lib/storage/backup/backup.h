@@ -140,35 +140,4 @@ int cnk_backup_look(const chronik_store_ops *store, void *store_self, const cnk_
 int cnk_backup_segments_check(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copy,
                               void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
-#ifdef CNK_TEST_HOOKS
-/* Bugs that a test can put back, to see that the simulation finds them. */
-enum cnk_backup_bug {
-    CNK_BACKUP_BUG_NONE,
-    CNK_BACKUP_BUG_LOG_FIRST,       /* the log is taken before the packs, which may go meanwhile */
-    CNK_BACKUP_BUG_OLD_CHECKPOINT,  /* nobody looks whether there is a newer one */
-    CNK_BACKUP_BUG_NO_LEAP,         /* leader epochs and producer ids go on where the copy ends */
-    CNK_BACKUP_BUG_OFFSETS_AGAIN,   /* offsets go on where the copy ends */
-    CNK_BACKUP_BUG_KEY_AGAIN,       /* a part has the key that it had in a copy that failed */
-    CNK_BACKUP_BUG_SWEEP_FIRST,     /* leftovers are deleted before there is a newer list than any that may name them */
-    CNK_BACKUP_BUG_BY_TIME,         /* the newest list is the one that has arrived last */
-    CNK_BACKUP_BUG_CLAIM_IGNORED,   /* a node goes on storing although it has been recovered elsewhere */
-    CNK_BACKUP_BUG_MIRROR_GAP,      /* a pack is left out although no segment has all of it */
-    CNK_BACKUP_BUG_CLAIM_NOT_OURS,  /* the owner's own object is taken for another's, where the first answer was lost */
-    CNK_BACKUP_BUG_SWEEPS_KEPT,     /* a start does not look for kept copies */
-    CNK_BACKUP_BUG_UNREAD_AS_EMPTY, /* a kept list that cannot be read names no part */
-    CNK_BACKUP_BUG_KEPT_UNHEEDED,   /* segments go although a kept copy needs them */
-    CNK_BACKUP_BUG_READ_ONLY_WRITES, /* a read-only node uses the store like any other */
-    CNK_BACKUP_BUG_REBUILD_REVIVES,  /* a rebuild drops the marks of deleted topics */
-    /* of segments, for unit tests */
-    CNK_BACKUP_BUG_DELETES_EARLY, /* an object is deleted before the log has dropped it for good */
-    CNK_BACKUP_BUG_NOT_STABLE,    /* records of open transactions are uploaded */
-    CNK_BACKUP_BUG_PAGE_AS_EMPTY, /* the sweep takes a page that it cannot read for an empty one */
-    CNK_BACKUP_BUG_OLD_TERM       /* the upload of an earlier term is recorded */
-};
-extern enum cnk_backup_bug cnk_backup_bug;
-#define BACKUP_BUG(b) (cnk_backup_bug == CNK_BACKUP_BUG_##b)
-#else
-#define BACKUP_BUG(b) 0
-#endif
-
 #endif

@@ -127,7 +127,6 @@ static int load_list(backup_kept *k, const cnk_backup_options *of, const char *p
     int rc = cnk_backup_list_read(of->store, of->store_self, copy->key, 1, &stock, &why);
     row.damaged = rc == CHRONIK_ECORRUPT;
     if (!rc || row.damaged) rc = note_list(k, prefix, &row, &stock, 1);
-    if (BACKUP_BUG(UNREAD_AS_EMPTY) && rc) rc = note_list(k, prefix, &row, &stock, 1);
     cnk_backup_stock_free(&stock);
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
@@ -135,7 +134,7 @@ static int load_list(backup_kept *k, const cnk_backup_options *of, const char *p
 static int load(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *kind, int64_t from_ms,
                 chronik_error *err) {
     cnk_backup_copies found = {0};
-    int rc = BACKUP_BUG(SWEEPS_KEPT) ? 0 : find(of->store, of->store_self, prefix, kind, &found, err);
+    int rc = find(of->store, of->store_self, prefix, kind, &found, err);
     for (size_t i = 0; !rc && i < found.count; i++)
         if (found.at[i].moment_ms >= from_ms && !cnk_backup_kept_has_list(k, found.at[i].key))
             rc = load_list(k, of, prefix, &found.at[i], err);

@@ -7,10 +7,6 @@
 #include "platform/base/mem.h"
 #include "storage/backup/internal.h"
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_backup_bug cnk_backup_bug;
-#endif
-
 enum { HEAD_BYTES = 4096 };
 #define OF_CLUSTER "\ncluster.stage=" /* such an identity has secrets; a single node may get one at any time */
 
@@ -182,7 +178,7 @@ static int add_packs(backup_moment *m) {
     size_t count = 0;
     int rc = cnk_tier_packs_take(m->of->tier, &packs, &count);
     for (size_t i = 0; i < count; i++) {
-        if (!rc && !(BACKUP_BUG(MIRROR_GAP) && i == 0))
+        if (!rc)
             rc = add_pack(m, packs[i]);
         else
             cnk_tier_pack_give(m->of->tier, packs[i]);
@@ -199,25 +195,17 @@ static int add_checkpoint(backup_moment *m, const newest *which) {
     return rc == CHRONIK_ENOTFOUND ? CHRONIK_EAGAIN : rc; /* there are newer ones */
 }
 
-/* A mistake in the order matters only where something happens in between. */
-static void dawdle(const backup_moment *m) {
-    newest n;
-    for (int i = 0; i < 300 && (BACKUP_BUG(LOG_FIRST) || BACKUP_BUG(OLD_CHECKPOINT)); i++)
-        (void)newest_checkpoint(m, &n, NULL);
-}
-
 int cnk_backup_moment_take(backup_moment *m, chronik_error *err) {
     newest before, after;
     int rc = newest_checkpoint(m, &before, err);
     if (!rc && m->of->identity) rc = add_opened(m, m->of->identity, "", "identity", err);
     if (!rc) rc = add_segments(m);
     if (!rc) rc = cnk_tier_rosters_take(m->of->tier, add_roster, m, err);
-    if (!rc) rc = BACKUP_BUG(LOG_FIRST) ? add_log(m) : add_packs(m);
+    if (!rc) rc = add_packs(m);
     if (!rc) rc = add_checkpoint(m, &before);
-    dawdle(m);
-    if (!rc) rc = BACKUP_BUG(LOG_FIRST) ? add_packs(m) : add_log(m);
+    if (!rc) rc = add_log(m);
     if (!rc) rc = newest_checkpoint(m, &after, err);
-    if (!rc && strcmp(before.name, after.name) != 0 && !BACKUP_BUG(OLD_CHECKPOINT)) rc = CHRONIK_EAGAIN;
+    if (!rc && strcmp(before.name, after.name) != 0) rc = CHRONIK_EAGAIN;
     if (rc) cnk_backup_moment_give(m);
     return rc;
 }

@@ -73,7 +73,7 @@ static int take(const chronik_store_ops *store, void *self, const cnk_uuid *dire
     int rc = directory_id ? check_copies(store, self, directory_id, err) : 0;
     if (rc) return rc;
     rc = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, &why, NULL);
-    if (rc == CHRONIK_EEXIST && !BACKUP_BUG(CLAIM_NOT_OURS)) return compare(store, self, ours, err);
+    if (rc == CHRONIK_EEXIST) return compare(store, self, ours, err);
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 

@@ -41,7 +41,6 @@ const chronik_store_ops cnk_backup_read_only_ops = {
     .size = sizeof(chronik_store_ops), .put = put, .get = get, .list = list, .remove = refuse};
 
 int cnk_backup_read_only_wrap(cnk_store *store, int64_t moment_ms) {
-    if (BACKUP_BUG(READ_ONLY_WRITES)) return 0;
     read_only *r = cnk_malloc(sizeof *r);
     if (!r) return CHRONIK_ENOMEM;
     *r = (read_only){*store, moment_ms};

@@ -44,7 +44,7 @@ static int note_object(void *arg, const chronik_store_object *object) {
         strncmp(rest, USED_UP, strlen(USED_UP)) ? 0 : strtoul(rest + strlen(USED_UP), NULL, 10);
     if (used_up > c->used_up && used_up < CNK_BACKUP_RECOVERIES_MAX) c->used_up = (uint32_t)used_up;
 
-    if (!list || (BACKUP_BUG(BY_TIME) && object->time_ms < c->made_ms)) return 0;
+    if (!list) return 0;
     all->listed += !c->key[0];
     snprintf(c->key, sizeof c->key, "%s", object->key);
     c->recoveries = (uint32_t)number;
@@ -193,7 +193,7 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_
                           chronik_error *err) {
     const int rc = has_mark(store, self, directory_id, recoveries + 1, err);
     if (rc < 0) return rc;
-    if (rc == 0 || BACKUP_BUG(CLAIM_IGNORED)) return check_taken_over(store, self, directory_id, recoveries, err);
+    if (rc == 0) return check_taken_over(store, self, directory_id, recoveries, err);
     return cnk_error(
         err, CHRONIK_EFENCED, 0,
         "this data directory has been recovered, and goes on elsewhere. Keep it: it may have newer records than the "

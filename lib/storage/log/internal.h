@@ -13,12 +13,6 @@
 #include "storage/log/store.h"
 #include "storage/wal/public.h"
 
-#ifdef CNK_TEST_HOOKS
-#define LOG_BUG(b) (cnk_log_bug == CNK_LOG_BUG_##b)
-#else
-#define LOG_BUG(b) false
-#endif
-
 #define NO_EPOCH ((int16_t)-1)
 #define NO_PRODUCER INT64_C(-1)
 #define NO_TIMESTAMP INT64_C(-1)

@@ -132,7 +132,7 @@ void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry) {
 void cnk_log_keys_truncated(cnk_log *log) {
     cnk_log_keys *keys = log->keys;
     const int64_t end = log->pending_count ? pending_at(log, log->pending_count - 1)->end_offset : log->high_watermark;
-    while (keys->end > keys->committed && row_at(keys, keys->end - 1)->base_offset >= end && !LOG_BUG(KEYS_UNCUT)) {
+    while (keys->end > keys->committed && row_at(keys, keys->end - 1)->base_offset >= end) {
         const key_row *row = row_at(keys, --keys->end);
         *bucket_of(keys, row->id) = row->previous;
     }
@@ -200,7 +200,7 @@ void cnk_log_keys_free(cnk_log *log) {
 
 /* ---- the stored state: snapshot.c has the format ------------------------------------------------------------------ */
 
-bool cnk_log_has_keys(const cnk_log *log) { return log->keys && held(log->keys) > 0 && !LOG_BUG(KEYS_UNWRITTEN); }
+bool cnk_log_has_keys(const cnk_log *log) { return log->keys && held(log->keys) > 0; }
 
 void cnk_log_keys_write(const cnk_log *log, cnk_writer *out) {
     const cnk_log_keys *keys = log->keys;

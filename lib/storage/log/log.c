@@ -18,10 +18,6 @@
 #define EPOCHS_KEPT 1000                              /* each start adds one; older ones end where these begin */
 #define INLINED inline __attribute__((always_inline)) /* a produce pays no call for the code that copies share */
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_log_bug cnk_log_bug;
-#endif
-
 static int fill_append(const cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms,
                        cnk_log_append *out);
 static INLINED void fill_payload(const cnk_batch *batch, bool whole_header, cnk_log_append *out);
@@ -189,7 +185,7 @@ static void epoch_of_theirs(cnk_log *log, const cnk_wal_entry *entry) {
 }
 
 void cnk_log_received(cnk_log *log, const cnk_wal_entry *entry) {
-    if (entry->kind == CNK_ENTRY_DATA && !LOG_BUG(EPOCH_OVER)) epoch_of_theirs(log, entry);
+    if (entry->kind == CNK_ENTRY_DATA) epoch_of_theirs(log, entry);
     cnk_log_appended(log, entry);
 }
 

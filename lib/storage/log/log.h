@@ -300,20 +300,4 @@ int64_t cnk_log_cold_end(const cnk_log *log); /* offsets from the start to here 
  * or the stream is dropped): find it again. */
 int cnk_log_piece_read(cnk_wal *wal, const cnk_log_piece *piece, void *buf, chronik_error *err);
 
-#ifdef CNK_TEST_HOOKS
-/* Bugs that a test can put back, to see that the simulation finds them. */
-enum cnk_log_bug {
-    CNK_LOG_BUG_NONE,
-    CNK_LOG_BUG_UNCLAIMED,         /* any batch begins a transaction */
-    CNK_LOG_BUG_FORGETS_OPEN,      /* an idle producer is forgotten with its open transaction */
-    CNK_LOG_BUG_EVICT_OPEN,        /* at the cap on producers, one is forgotten with its open transaction */
-    CNK_LOG_BUG_ABORTED_CUT,       /* a reader is told only of aborted transactions whose markers it reads */
-    CNK_LOG_BUG_ABORTED_UNWRITTEN, /* the state is written without aborted transactions */
-    CNK_LOG_BUG_KEYS_UNCUT,        /* the key of a truncated batch stays */
-    CNK_LOG_BUG_KEYS_UNWRITTEN,    /* the state is written without idempotency keys */
-    CNK_LOG_BUG_EPOCH_OVER         /* an epoch without data is over, though its data comes after a truncation */
-};
-extern enum cnk_log_bug cnk_log_bug;
-#endif
-
 #endif

@@ -66,7 +66,7 @@ int cnk_log_window_admits(const producer_window *w, const cnk_batch *batch, bool
     /* Also in a higher epoch, which would fence the transaction's marker. */
     if (!cnk_batch_transactional(batch)) return w->open >= 0 ? CHRONIK_ETXNSTATE : 0;
     const bool open = w->open >= 0 && w->epoch == batch->producer_epoch;
-    return open || claimed || LOG_BUG(UNCLAIMED) ? 0 : CHRONIK_ECLAIM;
+    return open || claimed ? 0 : CHRONIK_ECLAIM;
 }
 
 /* A retry has the timestamps of its first try. With LogAppendTime the log has the leader's time instead, before which
@@ -339,7 +339,7 @@ static const producer_window *newest(const producer *p) {
 }
 
 static bool expires(const producer_window *w, const pending_entry *e) {
-    if (w->epoch == NO_EPOCH || (w->open >= 0 && !LOG_BUG(FORGETS_OPEN))) return false;
+    if (w->epoch == NO_EPOCH || w->open >= 0) return false;
     return w->timestamp <= e->seen.timestamp && w->offset < e->seen.base_offset;
 }
 
@@ -409,7 +409,7 @@ static void forget(cnk_log *log, producer *p) {
 static producer *longest_idle(const cnk_log *log) {
     for (const cnk_list *it = log->idle.next; it != log->idle.prev; it = it->next) {
         producer *p = CNK_CONTAINER(it, producer, lru);
-        if (p->committed.open < 0 || LOG_BUG(EVICT_OPEN)) return p;
+        if (p->committed.open < 0) return p;
     }
     return NULL;
 }

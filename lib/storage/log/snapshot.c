@@ -46,7 +46,7 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err);
 
 /* Of the aborted transactions, those before the log's start. */
 static size_t aborted_gone(const cnk_log *log) {
-    size_t gone = LOG_BUG(ABORTED_UNWRITTEN) ? log->aborted_count : 0;
+    size_t gone = 0;
     while (gone < log->aborted_count && log->aborted[gone].last < cnk_log_start(log)) gone++;
     return gone;
 }

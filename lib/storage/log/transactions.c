@@ -76,7 +76,6 @@ size_t cnk_log_aborted_in(const cnk_log *log, int64_t from, int64_t end, cnk_log
     size_t low = span_at(log->aborted, log->aborted_count, from), found = 0;
     for (bool more = true; more && low < log->aborted_count; low++) {
         const cnk_log_span *r = &log->aborted[low];
-        if (LOG_BUG(ABORTED_CUT) && r->last >= end) break;
         if (r->first < end && found++ < max) rows[found - 1] = (cnk_log_aborted){r->producer_id, r->first};
         more = r->stable < end; /* all later ones began there, or behind it */
     }

@@ -167,7 +167,7 @@ bool cnk_tier_deaths_settle(cnk_tier *t) {
     for (size_t i = 0; i < t->death_count; i++) {
         const tier_death *d = &t->deaths[i];
         tier_stream *s = cnk_tier_stream_locked(t, d->stream, false);
-        if (cnk_wal_port_durable(d->port) < d->appended && !TIER_BUG(DELETED_TOO_EARLY)) {
+        if (cnk_wal_port_durable(d->port) < d->appended) {
             t->deaths[left++] = *d;
             continue;
         }

@@ -272,17 +272,16 @@ static int source_end(tier_job *j) {
     const size_t len = (g->buffered + CNK_PACK_ALIGN - 1) / CNK_PACK_ALIGN * CNK_PACK_ALIGN;
     memset(g->buffer + g->buffered, 0, len - g->buffered);
     if (len > 0) rc = source_flush(j, len);
-    if (rc == 0 && !TIER_BUG(SOURCE_NOT_SYNCED)) rc = io->disk_ops->sync(io->disk, g->file, &j->error);
+    if (rc == 0) rc = io->disk_ops->sync(io->disk, g->file, &j->error);
     io->disk_ops->close(io->disk, g->file);
     g->file = NULL;
     j->source_unnamed = j->beside;
-    if (rc == 0 && !j->beside && !TIER_BUG(SOURCE_NOT_SYNCED)) rc = cnk_tier_sync_dir(j->tier, &j->error);
+    if (rc == 0 && !j->beside) rc = cnk_tier_sync_dir(j->tier, &j->error);
     return rc;
 }
 
 /* A group has the indexes of its first and its last entry whatever has become of them: else the old sections would have more. */
 static int stand_in(tier_job *j, uint64_t index, int64_t offset) {
-    if (TIER_BUG(OLD_SECTION_STAYS) && j->list.sections[j->list.section_count].entries > 0) return 0;
     return cnk_pack_list_lost(&j->list, index, j->group->term, offset, offset);
 }
 
@@ -318,7 +317,7 @@ static int clean_marker(tier_job *j, const cnk_batch *batch, const uint8_t *byte
     cnk_marker marker;
     const bool ends_nothing =
         cnk_marker_read(batch, &marker) && cnk_map_remove(&r->unended, (uint64_t)batch->producer_id) == NULL;
-    if (((ends_nothing && batch->base_offset < r->dead_end) || TIER_BUG(MARKER_BY_KEY)) && !at_tail(g)) {
+    if (ends_nothing && batch->base_offset < r->dead_end && !at_tail(g)) {
         g->changed = true;
         return 0;
     }
@@ -343,7 +342,7 @@ static int clean_batch(tier_job *j, const cnk_batch *batch, const uint8_t *bytes
         kept = batch->count;
     }
     g->removed += (uint64_t)(batch->count - kept);
-    if (kept == 0 && (!at_tail(g) || TIER_BUG(END_GOES))) {
+    if (kept == 0 && !at_tail(g)) {
         g->changed = true;
         return 0;
     }

@@ -109,7 +109,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
         if (!cnk_tier_deaths_settle(t)) cnk_tier_wake(t, DEATH_WAIT_MS);
         cnk_tier_evict(t);
         if (t->marks_due) cnk_tier_erase_mark(t);
-    } else if (!TIER_BUG(PACK_SHARED) || t->side.phase != TIER_COMPACTING) {
+    } else {
         what = TIER_COLLECT_DEAD;
     }
     cnk_tier_slack_count(t);
@@ -137,7 +137,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     }
     if (j->old_count == 0 && !cnk_tier_catalog_due(t)) return false;
     j->what = j->old_count == 0 ? JOB_CATALOG : p && p->live_sections == 0 ? JOB_DELETE : JOB_REWRITE;
-    if (j->what == JOB_REWRITE) j->seq = p && TIER_BUG(NAME_USED_TWICE) ? p->pack->seq : t->next_seq++;
+    if (j->what == JOB_REWRITE) j->seq = t->next_seq++;
     if (j->what == JOB_REWRITE) atomic_store(&t->space.copy_bytes, copy_bytes_of(t, j));
     j->cuts =
         !t->cutting.busy && t->retries == 0 && !cnk_tier_space_is_short(t) && !atomic_load(&t->space.is_reclaiming);

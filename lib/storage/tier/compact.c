@@ -195,7 +195,7 @@ static bool round_begin(cnk_tier *t, int *ret_code) {
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_stream_locked(t, c->stream, false);
     const tier_cleaned *cleaned = cnk_map_get(&t->cleaned, c->stream);
-    const bool has_hole = s && s->missing_to > 0 && s->missing_to >= s->first_wanted && !TIER_BUG(OVER_HOLE);
+    const bool has_hole = s && s->missing_to > 0 && s->missing_to >= s->first_wanted;
     if (cleaned) r->cleaned = *cleaned;
     r->cleaned.stream = c->stream;
     r->from = r->mapped = r->cleaned.to;
@@ -210,7 +210,6 @@ static bool round_begin(cnk_tier *t, int *ret_code) {
     cnk_tier_unlock(t);
     for (uint32_t i = 0; i < r->cleaned.horizon_count && r->cleaned.horizons[i].at_ms <= c->now_ms; i++)
         r->dead_end = r->cleaned.horizons[i].end;
-    if (TIER_BUG(TOMBSTONE_AT_ONCE)) r->dead_end = INT64_MAX;
     if (r->dead_end > c->tombstones_end) r->dead_end = c->tombstones_end;
     *ret_code = has_hole ? cnk_error(&c->error, CHRONIK_ECORRUPT, 0, "one of its packs is missing or damaged") : 0;
     if (has_hole || (records == 0 && r->dead_end == 0)) return false;
@@ -295,10 +294,6 @@ static int go_on(cnk_tier *t) {
         r->phase = ROUND_CLEAN;
         r->next_index = 0;
         if (r->mapped == r->from && r->dead_end == 0) return CHRONIK_ENOTFOUND; /* all that is left is too young */
-        if (TIER_BUG(NOTED_FIRST)) {
-            r->cleaned.to = r->mapped;
-            return submit(t, JOB_NOTE);
-        }
     }
     if (r->phase == ROUND_CLEAN) {
         rc = r->mapped > r->from || r->dead_end > 0 ? take_group(t, r->mapped) : CHRONIK_ENOTFOUND;

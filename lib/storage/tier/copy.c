@@ -171,7 +171,7 @@ static int keep_source(tier_job *j) {
     j->source_path = cnk_pack_source_path(j->path);
     if (!j->source_path) return CHRONIK_ENOMEM;
     int rc = cnk_wal_file_keep(j->files[0], j->source_path, &j->error);
-    return rc || TIER_BUG(SOURCE_NOT_SYNCED) ? rc : cnk_tier_sync_dir(j->tier, &j->error);
+    return rc ? rc : cnk_tier_sync_dir(j->tier, &j->error);
 }
 
 /* A section that is to be kept from an entry on, and whose it is. */
@@ -255,7 +255,7 @@ static int list_section(tier_job *j, const kept *k, const kept *before, uint8_t 
     const bool goes_on = before && before->s->stream == s->stream;
     uint64_t next = goes_on ? before->s->last_index + 1 : k->first_index;
     j->old_at = k->from;
-    if (k->first_index > next && !TIER_BUG(GAP_HIDDEN)) {
+    if (k->first_index > next) {
         if (before->from > k->from) j->old_at = before->from;
         return CHRONIK_ECANCELED;
     }
@@ -463,7 +463,7 @@ int cnk_tier_copy_step(tier_job *j) {
 int cnk_tier_finish_step(tier_job *j) {
     int rc = cnk_pack_writer_finish(j->writer, j->step_bytes, &j->error);
     j->moved_bytes += j->step_bytes;
-    if (rc == 0 && !TIER_BUG(PACK_NOT_SYNCED)) rc = cnk_pack_writer_sync(j->writer, &j->error);
+    if (rc == 0) rc = cnk_pack_writer_sync(j->writer, &j->error);
     return rc;
 }
 
@@ -475,9 +475,9 @@ static int step_name(tier_job *j) {
     j->writer = NULL;
     if (j->failed_syncs != j->tier->failed_syncs) /* by another job, since this one made its files */
         return cnk_error(&j->error, CHRONIK_EBUSY, 0, "%s could not be synced while a pack was written", j->tier->dir);
-    int rc = j->source_unnamed && !TIER_BUG(SOURCE_NOT_SYNCED) ? cnk_tier_sync_dir(j->tier, &j->error) : 0;
+    int rc = j->source_unnamed ? cnk_tier_sync_dir(j->tier, &j->error) : 0;
     if (rc == 0) rc = io->disk_ops->rename(io->disk, j->temporary, j->path, &j->error);
-    if (rc == 0 && !TIER_BUG(RENAME_NOT_SYNCED)) rc = cnk_tier_sync_dir(j->tier, &j->error);
+    if (rc == 0) rc = cnk_tier_sync_dir(j->tier, &j->error);
     if (rc == 0) rc = cnk_pack_open(io, j->path, &j->error, &j->made);
     if (rc) return rc;
     cnk_tier_catalog_note(j->tier, j->made, NULL);

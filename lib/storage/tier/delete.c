@@ -39,7 +39,7 @@ static chronik_file *open_to_cut(const tier_job *j, const cnk_pack *pack) {
     return file;
 }
 
-static bool sync_names(cnk_tier *t) { return TIER_BUG(CUT_EARLY) || cnk_tier_sync_dir(t, NULL) == 0; }
+static bool sync_names(cnk_tier *t) { return cnk_tier_sync_dir(t, NULL) == 0; }
 
 static bool offer_source(cnk_tier *t, const cnk_pack *pack) {
     char *to = cnk_tier_path(t->dir, pack->seq, ".tmp");
@@ -65,7 +65,7 @@ int cnk_tier_delete_step(tier_job *j) {
     const bool is_unlinked = rc == 0; /* a missing file may have been renamed */
     if (rc == CHRONIK_ENOTFOUND) rc = 0;
 
-    const bool gone = rc == 0 && (file || pack->source) && (TIER_BUG(SOURCE_FIRST) || sync_names(t));
+    const bool gone = rc == 0 && (file || pack->source) && sync_names(t);
     const bool frees_source = gone && pack->source;
     const bool is_unused = rc == 0 && cnk_tier_pack_close(t, pack) && gone && is_unlinked;
 

@@ -64,14 +64,7 @@ void cnk_tier_erase_begin(cnk_tier *t) {
     cnk_tier_nudge(t->ports[0]);
 }
 
-#ifdef CNK_TEST_HOOKS
-bool cnk_tier_bug_spares_trimmed;
-#endif
-
 static bool is_suspect_locked(cnk_tier *t, const cnk_pack *pack) {
-#ifdef CNK_TEST_HOOKS
-    if (cnk_tier_bug_spares_trimmed) return pack->source_bytes > 0;
-#endif
     for (const cnk_pack_section *x = pack->sections; x < pack->sections + pack->section_count; x++)
         if (cnk_tier_section_wanted_locked(t, pack, x) != x->first_index) return true;
     return pack->source_bytes > 0;

@@ -45,9 +45,4 @@ typedef struct cnk_tier_strays {
 /* Lists the directory. Blocks; any thread. ENOMEM, EIO. */
 int cnk_tier_erase_strays(cnk_tier *tier, uint64_t below, chronik_error *err, cnk_tier_strays *ret_strays);
 
-#ifdef CNK_TEST_HOOKS
-extern bool
-    cnk_tier_bug_spares_trimmed; /* a known mistake for sim_tier: a pack's dead entries do not make it suspect */
-#endif
-
 #endif

@@ -36,7 +36,6 @@ static uint64_t choose_locked(cnk_tier *t, tier_stream *s, uint64_t last_index) 
     if (stored_to < last_index) last_index = stored_to;
     if (last_index < first) return 0;
     if (last_index > s->evict_to) s->evict_to = last_index;
-    if (TIER_BUG(UNSEEN) || TIER_BUG(EVICTS_EARLY)) let_go_locked(t, s, last_index);
     return last_index;
 }
 

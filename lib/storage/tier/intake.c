@@ -168,7 +168,7 @@ static int source_end(tier_job *j) {
     j->source_unnamed = true;
     j->failed_syncs = in->failed_syncs;
     in->path = NULL;
-    return TIER_BUG(SOURCE_NOT_SYNCED) ? 0 : io->disk_ops->sync(io->disk, in->file, &j->error);
+    return io->disk_ops->sync(io->disk, in->file, &j->error);
 }
 
 int cnk_tier_intake_step(tier_job *j) {

@@ -24,12 +24,6 @@
 #include "storage/tier/written.h"
 #include "storage/wal/pace.h"
 
-#ifdef CNK_TEST_HOOKS
-#define TIER_BUG(b) (cnk_tier_bug == CNK_TIER_BUG_##b)
-#else
-#define TIER_BUG(b) 0
-#endif
-
 /* ---- the catalog ---- */
 
 typedef struct tier_page {

@@ -7,7 +7,7 @@
 #include "storage/tier/pacing.h"
 
 static bool compacts(const tier_job *j) { return j->what == JOB_MAP || j->what == JOB_CLEAN; }
-static bool hurries(const cnk_tier *t) { return atomic_load(&t->hurry) && !TIER_BUG(PACE_STARVES); }
+static bool hurries(const cnk_tier *t) { return atomic_load(&t->hurry); }
 
 /* A taking waits for the job before it, so that job counts like the taking itself. */
 static bool takes_freely(const cnk_tier *t) {

@@ -81,10 +81,9 @@ uint64_t cnk_tier_stored_to_locked(const cnk_tier *t, uint64_t id, uint64_t inde
     uint64_t to = index - 1;
     for (size_t n = stored ? by_index(stored->segments, stored->count, index) : 0; stored && n < stored->count; n++) {
         const tier_section *x = &stored->segments[n];
-        const bool sure = (checked_to(x) == x->s->last_index || TIER_BUG(UNSEEN)) && x->in->committed;
+        const bool sure = checked_to(x) == x->s->last_index && x->in->committed;
         if (x->s->first_index > to + 1) break;
-        if (safe && !sure && !TIER_BUG(EVICTS_EARLY))
-            return x->in->committed && checked_to(x) > to ? checked_to(x) : to;
+        if (safe && !sure) return x->in->committed && checked_to(x) > to ? checked_to(x) : to;
         to = x->s->last_index;
     }
     return to;

@@ -42,7 +42,7 @@ static void note_space(cnk_tier *t, const chronik_disk_space *space) {
 
 void cnk_tier_space_look(cnk_tier *t) {
     chronik_disk_space space = {0};
-    if (t->options.pressed_bytes == 0 || TIER_BUG(THINS_LATE)) return;
+    if (t->options.pressed_bytes == 0) return;
 
     if (t->io->disk_ops->space(t->io->disk, t->dir, NULL, &space) == 0) cnk_tier_ballast_fit(t, &space);
     note_space(t, &space);

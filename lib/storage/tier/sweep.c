@@ -153,7 +153,7 @@ const uint8_t *cnk_tier_sweep_bytes(cnk_tier *t, tier_sweep *sweep, const cnk_pa
         cnk_rope_pages_unref(sweep->window);
         sweep->window_start = place - at;
         sweep->window = cnk_tier_window_get(t, pack, sweep->base, sweep->window_start, &is_lent);
-        sweep->is_held = is_lent && (TIER_BUG(WINDOW_NOT_HELD) || cnk_rope_hold(rope, sweep->window) == 0);
+        sweep->is_held = is_lent && cnk_rope_hold(rope, sweep->window) == 0;
     }
     if (!sweep->window) return NULL;
 

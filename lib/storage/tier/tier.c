@@ -15,10 +15,6 @@
 
 #define PROGRESS_NS UINT64_C(1000000000)
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_tier_bug cnk_tier_bug;
-#endif
-
 /* ---- opening ---- */
 
 int cnk_tier_dir_make(const chronik_io *io, const char *dir, chronik_error *err) {
@@ -157,7 +153,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
         rc = cnk_tier_rosters_remove(&n, false, err); /* numbers that they know of may be given out again */
     /* A process that was killed may have renamed a pack and not come to sync its name: what is relied upon from here on
      * has to be durable first (S4). Its data is: a pack is renamed only after its sync. */
-    if (rc == 0 && tidies && !TIER_BUG(FOUND_NOT_SYNCED)) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
+    if (rc == 0 && tidies) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
     if (rc == 0 && n.packs.count > 0) rc = note_trims(t, err);
     if (rc == 0) rc = find_replaced(t, &n, &told, &before, err);
     uint64_t told_ns = 0;
@@ -168,7 +164,6 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     }
     t->found = NULL;
     if (rc == 0 && tidies && t->unread.count == 0) (void)cnk_tier_rosters_remove(&n, true, NULL);
-    if (TIER_BUG(NAME_USED_TWICE)) seq_max = 0;
     t->next_seq =
         (n.seq_max > seq_max ? n.seq_max : seq_max) + 1; /* also above what was removed: nothing has synced that */
     if (rc == 0) rc = cnk_tier_missed_find(t, &n, &told, &before, err);

@@ -374,46 +374,4 @@ int cnk_tier_check_streams(cnk_tier *tier, cnk_wal_stream *const *streams, size_
                            bool quarantine, void (*say)(void *arg, const char *sentence), void *say_arg,
                            chronik_error *err);
 
-#ifdef CNK_TEST_HOOKS
-/* Bugs that a test can put back, to see that the simulation finds them. */
-enum cnk_tier_bug {
-    CNK_TIER_BUG_NONE,
-    CNK_TIER_BUG_PACK_NOT_SYNCED,   /* the pack is named, and the WAL released, without a sync of its data */
-    CNK_TIER_BUG_RENAME_NOT_SYNCED, /* the WAL is released before the directory has been synced */
-    CNK_TIER_BUG_DELETED_TOO_EARLY, /* a dropped stream's pack is deleted before the drop is durable */
-    CNK_TIER_BUG_FOUND_NOT_SYNCED,  /* packs found at the start are trusted, although their names may be in memory only
-                                     */
-    CNK_TIER_BUG_NAME_USED_TWICE, /* a thinned out pack takes the name of the old one, and names in the catalog file are
-                                     not stepped over */
-    CNK_TIER_BUG_SOURCE_NOT_SYNCED, /* a pack gets its name before the WAL file that stays with it has its own for good */
-    CNK_TIER_BUG_SOURCE_FIRST,      /* a pack is deleted, and its WAL file at once, whose deletion may come first */
-    CNK_TIER_BUG_CUT_EARLY,         /* a deleted pack is cut although a crash may bring its name back */
-    CNK_TIER_BUG_GAP_HIDDEN,        /* packs are merged although entries between theirs are elsewhere, or missing */
-    CNK_TIER_BUG_COUNT,
-    /* sim_compact's */
-    CNK_TIER_BUG_TOMBSTONE_AT_ONCE, /* tombstones go in the round that comes to them */
-    CNK_TIER_BUG_NOTED_FIRST,       /* a stream counts as compacted before it is */
-    CNK_TIER_BUG_OLD_SECTION_STAYS, /* a compacted section has only the indexes that are left */
-    CNK_TIER_BUG_END_GOES,          /* the last batch goes with its last record, and readers wait before it */
-    CNK_TIER_BUG_PACK_SHARED,       /* packs are merged while another job compacts them */
-    /* sim_pace's */
-    CNK_TIER_BUG_THINS_LATE,     /* thinning out keeps to the pace although the disk is nearly full */
-    CNK_TIER_BUG_PACE_STARVES,   /* conversion keeps to the pace although sealed files pile up */
-    CNK_TIER_BUG_UPLOADS_STARVE, /* uploads keep to the pace although their space is wanted */
-    /* sim_broker's */
-    CNK_TIER_BUG_EVICTS_EARLY, /* records leave the disk before their segment is committed */
-    CNK_TIER_BUG_UNSEEN,       /* what is recorded as a segment leaves the disk, whether the store has it or not */
-    /* sim_txn's */
-    CNK_TIER_BUG_OVER_HOLE, /* compaction passes over a pack that a start could not read */
-    /* sim_backup's */
-    CNK_TIER_BUG_EXISTS_FAILS, /* an upload whose first answer was lost counts as failed */
-    /* unit tests' */
-    CNK_TIER_BUG_MARKER_BY_KEY, /* a marker goes for a later one, which has the same key */
-    /* sim_sweep's */
-    CNK_TIER_BUG_WRONG_WINDOW,   /* a reader takes another window for the one that it needs */
-    CNK_TIER_BUG_WINDOW_NOT_HELD /* a window is filled anew while a response points into it */
-};
-extern enum cnk_tier_bug cnk_tier_bug;
-#endif
-
 #endif

@@ -102,7 +102,7 @@ static bool is_paced(cnk_tier *t, const cnk_pack *pack) {
     cnk_tier_lock(t);
     const bool presses = pack->seq <= t->wanted_seq || atomic_load(&t->crowded);
     cnk_tier_unlock(t);
-    return !presses || TIER_BUG(UPLOADS_STARVE);
+    return !presses;
 }
 
 /* A slow upload must not hold deleted packs while the disk needs their space. The next one reads the packs that have replaced them. */
@@ -213,7 +213,7 @@ static int put(upload *u) {
             .size = sizeof object, .length = a->segment.bytes, .crc32c = crc, .read = read_body, .arg = &b};
         a->key(a->arg, &a->segment, key);
         rc = a->store->put(a->store_self, key, &object, u->lost == NULL, u->err);
-        if (rc == 0 || (rc == CHRONIK_EEXIST && !TIER_BUG(EXISTS_FAILS))) rc = verify(u, key);
+        if (rc == 0 || rc == CHRONIK_EEXIST) rc = verify(u, key);
     } else {
         rc = CHRONIK_ENOMEM;
     }

@@ -23,7 +23,7 @@ static bool has_users(const tier_window *w) {
 
 static tier_window *find_locked(cnk_tier *t, uint64_t start) {
     for (tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++)
-        if (w->state != WINDOW_FREE && (w->start == start || TIER_BUG(WRONG_WINDOW))) return w;
+        if (w->state != WINDOW_FREE && w->start == start) return w;
     return NULL;
 }
 

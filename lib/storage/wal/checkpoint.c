@@ -138,10 +138,6 @@ static bool may_begin(const cnk_wal *wal) {
 static void begin(cnk_wal *wal) {
     CNK_ASSERT(wal->locked.ports_count > 0 && wal->locked.recovered_left == 0);
     choose_candidates(wal);
-    if (CNK_WAL_BUG(FREE_WITHOUT_CHECKPOINT)) {
-        free_candidates(wal, UINT64_MAX);
-        return;
-    }
 
     turn(wal, BEGUN);
     for (size_t n = 0; n < wal->locked.ports_count; n++) {
@@ -262,7 +258,6 @@ static void port_end(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     port->checkpoint_begun = false;
     port->gone_written = port->checkpoint.gone_count = port->gone_count;
-    if (CNK_WAL_BUG(COPY_DROPPED)) port->checkpoint.gone_count = 0;
     if (port->gone_count > 0) port->checkpoint.gone = cnk_memdup(port->gone, port->gone_count * sizeof *port->gone);
     if (port->gone_count > 0 && !port->checkpoint.gone) port->checkpoint.error = CHRONIK_ENOMEM;
 
@@ -290,8 +285,7 @@ void cnk_wal_checkpoint_port(chronik_post *post) {
         cnk_wal_stream *s = CNK_CONTAINER(l, cnk_wal_stream, noted_link);
         cnk_list_push_back(&port->written, l);
         s->noted = STREAM_WRITTEN;
-        bool forget = CNK_WAL_BUG(CHECKPOINT_FORGETS) && s->now.id % 3 == 2;
-        if (s->exists && !forget) stream_put(port, s, as_of);
+        if (s->exists) stream_put(port, s, as_of);
     }
     if (cnk_list_empty(&port->writing))
         port_end(port);

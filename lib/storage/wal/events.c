@@ -52,7 +52,7 @@ static bool has_mail(cnk_wal_port *port) {
     pthread_mutex_lock(&port->mutex);
     const bool posted = port->wake_posted || port->locked.done_posted;
     pthread_mutex_unlock(&port->mutex);
-    return posted && !CNK_WAL_BUG(DRAINED_EARLY);
+    return posted;
 }
 
 static void tell_drained(cnk_wal_port *port) {
@@ -95,9 +95,7 @@ static void entry_durable(const cnk_wal_block *b, const cnk_wal_block_row *r) {
 
 static void row_durable(const cnk_wal_block *b, const cnk_wal_block_row *r, cnk_wal_stream **touched) {
     cnk_wal_stream *s = r->stream;
-    bool stale = CNK_WAL_BUG(COPY_STALE) && (r->row.frame == CNK_FRAME_VOTE || r->row.frame == CNK_FRAME_TRUNCATE ||
-                                             r->row.frame == CNK_FRAME_TRIM);
-    if (s && !stale) cnk_wal_stream_changed(s);
+    if (s) cnk_wal_stream_changed(s);
     if (s) atomic_fetch_add_explicit(&b->port->rows_durable, 1, memory_order_release);
     if (!s) {
         CNK_ASSERT(r->row.frame == CNK_FRAME_CHECKPOINT);

@@ -271,7 +271,7 @@ int cnk_wal_file_keep(cnk_wal_file *f, const char *path, chronik_error *err) {
     cnk_wal *wal = f->wal;
 
     pthread_mutex_lock(&wal->mutex);
-    f->kept = !CNK_WAL_BUG(KEPT_USED_AGAIN);
+    f->kept = true;
     wal->files->are_kept = true;
     pthread_mutex_unlock(&wal->mutex);
 
@@ -347,7 +347,7 @@ static uint32_t take_announcement(cnk_wal *wal) {
 
     /* The flag is set before the ports are asked. A port that learns of the blocks in between then sees it. */
     atomic_store(&wal->files->announcement_waits, f != NULL);
-    if (!f || (f->last_lsn >= cnk_wal_first_untold(wal, &cuts) && !CNK_WAL_BUG(TELL_EARLY))) return 0;
+    if (!f || f->last_lsn >= cnk_wal_first_untold(wal, &cuts)) return 0;
 
     f->is_announced = true;
     return (uint32_t)f->number;

@@ -63,39 +63,8 @@ enum {
 /* In a table of transitions, the entry of an event that cannot happen in a state. So states begin at 1. */
 #define CNK_WAL_NEVER 0
 
-/* Bugs that a test can put back, to see that the simulation finds them. */
 #ifdef CNK_TEST_HOOKS
-enum cnk_wal_bug {
-    CNK_WAL_BUG_NONE,
-    CNK_WAL_BUG_ACK_BEFORE_SYNC,
-    CNK_WAL_BUG_RECYCLED_BLOCKS_LIVE,
-    CNK_WAL_BUG_PAYLOAD_BLOCKS_LIVE,
-    CNK_WAL_BUG_CHECKPOINT_FORGETS,
-    CNK_WAL_BUG_FREE_WITHOUT_CHECKPOINT,
-    CNK_WAL_BUG_TAIL_NOT_SYNCED,
-    CNK_WAL_BUG_RENAME_NOT_SYNCED,
-    CNK_WAL_BUG_CUT_IN_SYNCED,
-    CNK_WAL_BUG_END_UNNOTED, /* a log whose synced end was zeroed is taken for whole; sim_cluster's */
-    CNK_WAL_BUG_COPY_STALE, /* a checkpoint copies a stream from the one before although it voted, or was truncated or trimmed, since */
-    CNK_WAL_BUG_COPY_DROPPED,     /* a checkpoint copies streams that were dropped since the one before */
-    CNK_WAL_BUG_RELEASE_EARLY,    /* data leaves the WAL before its pack is synced; used by tier */
-    CNK_WAL_BUG_TRIM_AHEAD,       /* recovery cuts what was trimmed although the owner's state does not cover it */
-    CNK_WAL_BUG_LEAVE_COMMITTED,  /* what was committed since a file was walked is not moved out of it; sim_tier's */
-    CNK_WAL_BUG_TELL_EARLY,       /* a sealed file is told of before all ports know what is in it; sim_tier's */
-    CNK_WAL_BUG_KEPT_USED_AGAIN,  /* a file that a pack has kept is written to again; sim_tier's */
-    CNK_WAL_BUG_FOUND_USED_AGAIN, /* so is one that had been kept before the log was opened; sim_tier's */
-    CNK_WAL_BUG_UNWRITTEN_SYNCED, /* a commit for which there was no space is taken as written */
-    CNK_WAL_BUG_LOAN_IGNORED,     /* the writer puts blocks where the open file's end was cut off; sim_tier's */
-    CNK_WAL_BUG_DRAINED_EARLY,    /* a port counts as drained while its loop has a message for it */
-    CNK_WAL_BUG_SHARED_REUSED,    /* an expired pack's file is reused despite another name or a reader; the world's */
-    CNK_WAL_BUG_ERASED_REUSED,    /* or despite an erasure; the world's */
-    CNK_WAL_BUG_COUNT
-};
-extern enum cnk_wal_bug cnk_wal_bug;
 extern void (*cnk_wal_moved)(struct cnk_wal_stream *stream); /* a REWRITE row of the stream has been appended */
-#define CNK_WAL_BUG(b) (cnk_wal_bug == CNK_WAL_BUG_##b)
-#else
-#define CNK_WAL_BUG(b) 0
 #endif
 
 /* One entry in a stream's index. */

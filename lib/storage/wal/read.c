@@ -162,7 +162,7 @@ int cnk_wal_reader_header(cnk_wal_reader *r, uint64_t pos, cnk_wal_block_header 
     const uint8_t *p;
     int code = cnk_wal_reader_get(r, pos, CNK_WAL_BLOCK_HEADER, &p);
     if (code || !p || cnk_wal_block_header_get(p, r->uid, ret_h)) return code;
-    return (uint64_t)ret_h->block_number * CNK_WAL_ALIGN == pos || CNK_WAL_BUG(PAYLOAD_BLOCKS_LIVE);
+    return (uint64_t)ret_h->block_number * CNK_WAL_ALIGN == pos;
 }
 
 int cnk_wal_reader_block(cnk_wal_reader *r, uint64_t pos, const cnk_wal_block_header *h, const uint8_t **ret_p,

@@ -203,7 +203,6 @@ static int checkpoint_load(recovery *rc) {
 /* Whether something behind `from` says that this LSN had been synced. */
 static int proven(recovery *rc, uint64_t from, uint64_t lsn, bool *ret_proven) {
     *ret_proven = false;
-    if (CNK_WAL_BUG(CUT_IN_SYNCED)) return 0;
     uint64_t proof;
     int code = cnk_wal_reader_proof(&rc->reader, from, lsn, &proof);
     *ret_proven = code == 0 && proof >= lsn;
@@ -211,7 +210,6 @@ static int proven(recovery *rc, uint64_t from, uint64_t lsn, bool *ret_proven) {
 }
 
 static bool follows(const recovery *rc, const cnk_wal_block_header *h) {
-    if (CNK_WAL_BUG(PAYLOAD_BLOCKS_LIVE) || CNK_WAL_BUG(RECYCLED_BLOCKS_LIVE)) return true;
     return h->lsn == rc->lsn + 1 && h->prev_crc == rc->crc;
 }
 
@@ -265,10 +263,6 @@ static int file_scan(recovery *rc, found_file *x) {
             if (!synced) {
                 int code = proven(rc, pos + CNK_WAL_ALIGN, rc->lsn + 1, &synced);
                 if (code) return code;
-            }
-            if (!synced && CNK_WAL_BUG(PAYLOAD_BLOCKS_LIVE) && pos + CNK_WAL_ALIGN < f->bytes) {
-                pos += CNK_WAL_ALIGN;
-                continue;
             }
             if (!synced) { /* the end */
                 f->used = pos;
@@ -461,7 +455,7 @@ static int cut_and_sync(recovery *rc, cnk_wal_file *f) {
     if (code) return code;
 
     if (f->footer_wanted) cut(rc->wal, f, handle);
-    if (!CNK_WAL_BUG(TAIL_NOT_SYNCED)) code = io->disk_ops->sync(io->disk, handle, rc->err);
+    code = io->disk_ops->sync(io->disk, handle, rc->err);
     cnk_wal_file_return(f, handle);
     return code;
 }
@@ -492,8 +486,7 @@ static int finish_files(recovery *rc) {
         if (code == 0) code = cnk_wal_files_add(x->file, x->valid ? FILE_RECOVERED : unused);
         if (code == 0) x->file = NULL;
     }
-    if (code == 0 && rc->files_count > 0 && !wal->inspect && !CNK_WAL_BUG(TAIL_NOT_SYNCED))
-        code = ops->sync_dir(wal->io->disk, wal->dir, rc->err);
+    if (code == 0 && rc->files_count > 0 && !wal->inspect) code = ops->sync_dir(wal->io->disk, wal->dir, rc->err);
     /* A checkpoint may name LSNs that were given to blocks which the crash took; they are not given again. */
     end.next_lsn = rc->lsn + 1 > rc->lsn_min ? rc->lsn + 1 : rc->lsn_min;
     cnk_wal_writer_resume(wal, &end);
@@ -538,7 +531,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
     bool is_short = false;
     if (code == 0 && wal->options.marks_torn) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
-    rc.torn |= is_short && !CNK_WAL_BUG(END_UNNOTED);
+    rc.torn |= is_short;
     const cnk_wal_marks_found marks = {rc.names.used_lsn, rc.torn || rc.names.torn, rc.has_partial_write};
     if (code == 0) code = cnk_wal_marks_resume(wal, &marks, err);
     if (code == 0) code = finish_files(&rc);

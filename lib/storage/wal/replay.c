@@ -141,7 +141,7 @@ static int replay_settled(cnk_wal_replay *r, cnk_wal_stream *s, cnk_wal_file *f,
     if (row->frame == CNK_FRAME_TRIM) { /* what the owner's state does not cover stays for it: README, "Recovery" */
         const cnk_wal_extents *x = &s->extents;
         uint64_t until = s->now.first_index - 1;
-        if (until > s->blob_applied && !CNK_WAL_BUG(TRIM_AHEAD)) until = s->blob_applied;
+        if (until > s->blob_applied) until = s->blob_applied;
         if (x->count > 0 && until >= s->extents_first && until < s->extents_first + x->count) {
             const cnk_wal_entry *e = &cnk_wal_extents_nth(x, (size_t)(until - s->extents_first))->row.e;
             s->now.released_index = e->index;

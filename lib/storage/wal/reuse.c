@@ -44,7 +44,7 @@ static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
     const chronik_io *io = wal->io;
     chronik_file *file = NULL;
     if (io->disk_ops->open(io->disk, path, OPEN_FLAGS, NULL, &file) != 0) return NULL;
-    if (cnk_disk_may_overwrite(io->disk_ops, file) || CNK_WAL_BUG(SHARED_REUSED)) return file;
+    if (cnk_disk_may_overwrite(io->disk_ops, file)) return file;
 
     io->disk_ops->close(io->disk, file);
     return NULL;
@@ -53,7 +53,7 @@ static chronik_file *open_alone(const cnk_wal *wal, const char *path) {
 /* ---- the list; wal->mutex held ---- */
 
 static bool is_retired(const cnk_wal *wal, const cnk_wal_old_file *old) {
-    return cnk_wal_files_is_retired(wal, old->number) && !CNK_WAL_BUG(ERASED_REUSED);
+    return cnk_wal_files_is_retired(wal, old->number);
 }
 
 static uint64_t bytes_max(const cnk_wal *wal) {

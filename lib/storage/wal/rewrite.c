@@ -79,7 +79,7 @@ static bool note(cnk_wal_port *port, cnk_wal_stream *s, const cnk_wal_extent *x)
  * walked may be now, and stays to be moved: nobody comes for it where the stream gets no more entries. */
 static cnk_wal_extent *next_to_move(const cnk_wal_port *port, const cnk_wal_stream *s, uint64_t index) {
     bool all = port->rewrite.all;
-    bool walked = !all && port->walked_file == (uint32_t)port->rewrite.file->number && !CNK_WAL_BUG(LEAVE_COMMITTED);
+    bool walked = !all && port->walked_file == (uint32_t)port->rewrite.file->number;
     uint64_t after = all ? 0 : walked ? s->walked_commit : s->commit_index;
     if (walked && index > s->walked_last) index = s->walked_last;
     if (index > s->now.last_index) index = s->now.last_index;

@@ -247,7 +247,7 @@ static int prep_finish(cnk_wal *wal, chronik_error *err) {
     cnk_wal_file *f = wal->spares->file;
     int code = ops->sync(wal->io->disk, f->handle, err);
     if (code == 0) code = ops->rename(wal->io->disk, wal->spares->tmp_path, f->path, err);
-    if (code == 0 && !CNK_WAL_BUG(RENAME_NOT_SYNCED)) code = cnk_wal_sync_dir(wal, err);
+    if (code == 0) code = cnk_wal_sync_dir(wal, err);
     return code;
 }
 
@@ -469,7 +469,7 @@ static int recycle(cnk_wal *wal, cnk_wal_file *f, uint64_t number) {
     char *path = cnk_wal_path(wal, number, ".wal");
     if (!path) return CHRONIK_ENOMEM;
     int code = ops->rename(wal->io->disk, f->path, path, NULL);
-    if (code == 0 && !CNK_WAL_BUG(RENAME_NOT_SYNCED)) code = cnk_wal_sync_dir(wal, NULL);
+    if (code == 0) code = cnk_wal_sync_dir(wal, NULL);
     cnk_free(f->path);
     f->path = path;
     return code;
@@ -487,8 +487,8 @@ static bool size_suits(const cnk_wal *wal, const cnk_wal_file *f) {
 
 /* A file that something else may share is never written again: a pack, a snapshot, or a pack of an earlier process. */
 static bool may_be_shared(const cnk_wal_file *f, bool has_second_name) {
-    if (f->kept || (f->found && !CNK_WAL_BUG(FOUND_USED_AGAIN))) return true;
-    return has_second_name && !CNK_WAL_BUG(KEPT_USED_AGAIN) && !CNK_WAL_BUG(FOUND_USED_AGAIN);
+    if (f->kept || f->found) return true;
+    return has_second_name;
 }
 
 /* The file has left the table. wal->mutex held. */

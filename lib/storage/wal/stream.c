@@ -8,10 +8,6 @@
 #include "platform/base/mem.h"
 #include "storage/wal/internal.h"
 
-#ifdef CNK_TEST_HOOKS
-enum cnk_wal_bug cnk_wal_bug;
-#endif
-
 static uint64_t data_bytes_of(const cnk_wal_entry *e) { return e->kind == CNK_ENTRY_DATA ? e->len : 0; }
 
 /* ---- state ------------------------------------------------------------------------------------------------------ */

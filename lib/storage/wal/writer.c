@@ -177,7 +177,6 @@ static void open_spare(cnk_wal_writer *w, cnk_wal_file *f) {
     /* The uid seeds the CRCs, so no block of the file's earlier use passes for a new one. */
     do wal->io->entropy(wal->io->entropy_self, &f->uid, sizeof f->uid);
     while (f->uid == 0);
-    if (CNK_WAL_BUG(RECYCLED_BLOCKS_LIVE)) f->uid = 42;
 
     f->first_lsn = atomic_load(&wal->next_lsn);
     f->used = CNK_WAL_ALIGN;
@@ -189,7 +188,7 @@ static void open_spare(cnk_wal_writer *w, cnk_wal_file *f) {
 
 static bool fits(const cnk_wal_writer *w, const cnk_wal_file *f, size_t len, size_t rows) {
     const uint64_t footer = cnk_wal_file_room_needed(f, w->commit.blocks + 1, w->commit.rows + rows);
-    const uint64_t end = CNK_WAL_BUG(LOAN_IGNORED) ? f->bytes : f->bytes - f->lent_bytes;
+    const uint64_t end = f->bytes - f->lent_bytes;
     return f->used + w->commit.bytes + len + footer <= end &&
            f->rows_count + w->commit.rows + rows <= CNK_WAL_FILE_ROWS_MAX;
 }
@@ -395,14 +394,12 @@ static int64_t write_commit(cnk_wal_writer *w) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_wal_pace_commit_begin(wal);
     int code = wal->io->disk_ops->write(wal->io->disk, f->handle, iov, count, f->used - header_bytes, &why);
-    if (code == CHRONIK_ENOSPC && CNK_WAL_BUG(UNWRITTEN_SYNCED)) code = 0;
     if (code == CHRONIK_ENOSPC) return hold_commit(w);
     if (w->write_tries > 0) release_commit(w);
     if (code) return fail_commit(w, &why);
 
     cnk_counter_add(&wal->bytes_written, header_bytes + w->commit.bytes);
     turn(w, WRITTEN);
-    if (CNK_WAL_BUG(ACK_BEFORE_SYNC)) turn(w, SYNCED);
     return 0;
 }
 
