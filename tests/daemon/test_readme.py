@@ -1,4 +1,4 @@
-"""Each command under "Features" in README.md works as printed, but for its addresses, its bucket and the length of its load test.
+"""The commands of README.md and the tutorial's short examples work as printed, but for addresses, the bucket and a load test's length.
 
 lint/check_docs builds the README's C program, and long_bare runs its make targets."""
 
@@ -8,25 +8,23 @@ import re
 import shlex
 import shutil
 import subprocess
+import types
 from pathlib import Path
 
 import pytest
 
-from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, reserve, until
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, client_python, manual, reserve, until
 from lib.ctl import environment
 
-FEATURES = Path(ROOT, 'README.md').read_text('utf-8').split('\n## Features\n')[1].split('\n## ')[0]
-# The commands of each paragraph, by its bold title.
+README = Path(ROOT, 'README.md').read_text('utf-8')
+# The commands of each example, by its heading.
 LINES = {
-    title: re.findall(r'(?m)^    (.*)', text)
-    for title, text in re.findall(r'(?s)\n\*\*(.*?)\.?\*\*(.*?)(?=\n\*\*|$)', FEATURES)
+    title: block.replace('\\\n', '').splitlines()
+    for title, block in re.findall(r'(?s)\n### (.*?)\n.*?```sh\n(.*?)```', manual.text('chronik-tutorial.7'))
 }
 # Text that each command prints on a broker without options.
 ANSWERS = {
-    'Kafka clients': ['', 'hello\n'],
-    'Administration': ['', '', 'order-7  paid'],
-    'HTTP': ['"offset"', 'paid'],
-    'Search and SQL': ['', 'declined', 'declined', 'Card declined'],
+    'Search': ['', 'declined', 'declined'],
     'Metrics and load tests': ['chronik_messages_stored_total', 'erified'],
 }
 
@@ -66,13 +64,29 @@ def started(line, folder):
     )
 
 
-def test_each_paragraph_has_a_test(_):
+def test_each_example_has_a_test(_):
     untested = [
         title
         for title, lines in LINES.items()
         if lines and title not in ANSWERS and f'test_{title.lower().replace(" ", "_")}' not in globals()
     ]
-    assert not untested and sum(map(len, LINES.values())) == FEATURES.count('\n    '), untested
+    assert not untested, untested
+
+
+def test_the_round_trip(d):
+    commands = re.findall(r'(?m)^\$ (.*)\n((?:[^$`].*\n)*)', README)
+    assert len(commands) == 2
+    with Daemon(f'{d}/data') as broker:
+        for line, shown in commands:
+            assert typed(line, d, broker) == shown
+
+
+def test_the_test(d):
+    client_python.need()
+    names = {}
+    exec(re.search(r'(?s)```python\n(.*?)```', README)[1], names)  # noqa: S102
+    with Daemon(f'{d}/data') as broker:
+        names['test_orders'](types.SimpleNamespace(bootstrap_servers=broker.kafka))
 
 
 def test_the_tour(d):
@@ -98,7 +112,7 @@ def test_links(d):
 
 
 def test_clusters(d):
-    (line,) = LINES['Clusters']
+    (line,) = re.findall(r'(?m)^    (chronikd start .*)', README)
     with contextlib.ExitStack() as stack:
         ports = {n: [str(stack.enter_context(reserve()).getsockname()[1]) for _ in range(3)] for n in (1, 2, 3)}
         line = re.sub(r'node(\d)', lambda m: ':'.join(['127.0.0.1', *ports[int(m[1])]]), line)
