@@ -347,6 +347,29 @@ START_TEST(test_the_next_slab_is_made_ahead) {
 }
 END_TEST
 
+/* These numbers would wrap around, to the highest one and to that of the first file. */
+START_TEST(test_a_name_beyond_all_numbers_is_foreign) {
+    char path[160];
+    world w;
+    world_new(&w);
+    stream_new(&w, 1);
+    append_patiently(&w, 1);
+    wait_durable(&w, 1, 1);
+
+    snprintf(path, sizeof path, "%s/%s.wal", w.wal_dir, _i == 0 ? "18446744073709551615" : "18446744073709551617");
+    FILE *stray = fopen(path, "w");
+    ck_assert_ptr_nonnull(stray);
+    ck_assert_int_eq(fclose(stray), 0);
+
+    world_reopen(&w);
+    append_patiently(&w, 1);
+    wait_durable(&w, 1, 2);
+    check_stream(&w, 1);
+    ck_assert_int_eq(access(path, F_OK), 0);
+    world_remove(&w);
+}
+END_TEST
+
 START_TEST(test_entries_survive_reopening) {
     world w;
     world_new(&w);
@@ -1942,6 +1965,7 @@ int main(void) {
     tcase_add_test(t, test_small_writers_share_a_sync);
     tcase_add_test(t, test_the_next_slab_is_made_ahead);
     tcase_add_test(t, test_entries_survive_reopening);
+    tcase_add_loop_test(t, test_a_name_beyond_all_numbers_is_foreign, 0, 2);
     tcase_add_test(t, test_payloads_are_checked);
     tcase_add_test(t, test_finds_by_offset_and_timestamp);
     tcase_add_test(t, test_state_changes_survive);

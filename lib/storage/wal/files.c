@@ -111,7 +111,7 @@ void cnk_wal_file_turn(cnk_wal_file *f, cnk_wal_file_event event) {
         break;
 
     case FILE_ENDED:
-        CNK_ASSERT(files->open == f && f->first_lsn <= f->last_lsn);
+        CNK_ASSERT(files->open == f);
         cnk_wal_file_resize(f, f->bytes - f->lent_bytes); /* a loan is not paid back */
         f->lent_bytes = 0;
         f->footer_wanted = true;

@@ -19,7 +19,7 @@ static uint64_t name_number(const char *name, const char *suffix) {
     if (len != 20 + strlen(suffix) || strcmp(name + 20, suffix) != 0) return 0;
     uint64_t number = 0;
     for (int n = 0; n < 20; n++) {
-        if (name[n] < '0' || name[n] > '9') return 0;
+        if (name[n] < '0' || name[n] > '9' || number >= UINT64_MAX / 10) return 0;
         number = number * 10 + (uint64_t)(name[n] - '0');
     }
     return number;
