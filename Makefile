@@ -300,27 +300,10 @@ FUZZ_NAMES      := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz
 TEST_PROGRAMS   := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/*/prog_*.c)))
 BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/bench_*.c)))
 
-# Cold code runs once for a start, an administrative request, a schema or a statement, and never for each record or row.
-# -Og compiles it in 60 % of the time of -O2. A level in configure's CFLAGS holds for all files. HOT has the exceptions.
-COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* wiring/* registry/* telemetry/* \
-        client/call_acls client/call_cluster client/call_groups client/call_topics client/description client/group_list \
-        client/letter_warnings client/queue_survey client/stalled_members cluster/found cluster/greet \
-        coord/classic* coord/expressions coord/group_admin coord/migrate coord/mixed coord/streams* coord/topology* \
-        kafka/handle_* kafka/assignments kafka/instances kafka/internal_topic kafka/login_* kafka/print kafka/quota_names \
-        link/discover* link/duty link/follow_check link/forward_failure link/forward_topics link/links link/marking link/metrics \
-        link/compare* link/orphans link/promote link/report link/resources link/settings link/status* link/sync_* \
-        query/mapping query/metrics query/no_effect request/delete_records request/describe request/measure request/share_offsets \
-        rest/* manage/* shared/dial shared/options shared/socket shared/start api/host_request api/missing api/session* routes/encode routes/links routes/registry \
-        schema/*_check schema/*_parse schema/*_print schema/check schema/json_check_members schema/json_compare schema/json_facts \
-        schema/proto_built_in schema/proto_descriptor schema/proto_link schema/proto_load schema/proto_options schema/proto_scope \
-        engine/bind* engine/catalog engine/command engine/for_view engine/parse* engine/pg_bind engine/pg_catalog engine/pg_forms engine/pushdown engine/qualify \
-        engine/remedies engine/shown_types engine/star engine/type_* engine/usage engine/writer store/* tls/pbe tls/pem tls/store \
-        view/alter view/command view/crash_note view/create view/definition view/metrics view/show view/statement view/succession
-HOT  := conf/conf conf/value controller/controller wiring/http_routes wiring/option_rows \
-        $(addprefix meta/,acls addresses broker_config image nodes quotas records topic_config) \
-        $(addprefix kafka/handle_,produce fetch metadata offset_commit share_fetch share_acknowledge add_* end_txn txn_offset_commit)
-ifneq ($(filter release test asan,$(VARIANT)),)
-$(patsubst %.c,$(B)/obj/%.o,$(filter-out $(call lib_files,$(HOT:%=*/%)),$(call lib_files,$(COLD:%=*/%)))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
+# Test builds compile these folders, which seldom run for each record, with -Og, which saves time.
+UNHURRIED := admin backup conf console controller datadir erase link manage meta registry rest store telemetry wiring
+ifneq ($(filter test asan,$(VARIANT)),)
+$(patsubst %.c,$(B)/obj/%.o,$(call lib_files,$(UNHURRIED:%=*/%/*))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
 endif
 
 # Public headers; those of lib/ that are not for installation stay where they are.
