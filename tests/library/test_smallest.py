@@ -28,6 +28,7 @@ EUNSUPPORTED = -15
 UNSUPPORTED_VERSION, NOT_ENOUGH_REPLICAS, INVALID_RECORD = 35, 19, 87
 VALIDATION = 'confluent.value.schema.validation'
 BROKER_BYTES, LOG_BYTES = 3_800_000, 420_000  # with the usual flags; long_smallest has those for size
+CTL_BYTES = 4_000_000
 NEEDS = {
     'search': 'search',
     'sql': 'sql',
@@ -145,6 +146,12 @@ def test_size(_):
     print(f'a broker: {broker[0]} bytes; a log: {log[0]} bytes')
     assert broker[0] <= BROKER_BYTES and log[0] <= LOG_BYTES
     assert not any('mbed' in name for name in log[1]) and tree.link('wal')[1] == {'event_core', 'c'}, log[1]
+
+
+def test_size_of_chronik_ctl(d):
+    """One call into lib/node/wiring would link the whole broker."""
+    subprocess.run(['strip', '-o', f'{d}/ctl', f'{ROOT}/build/release/bin/chronik-ctl'], check=True)
+    assert os.path.getsize(f'{d}/ctl') < CTL_BYTES
 
 
 def test_commands(d):

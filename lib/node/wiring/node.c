@@ -55,10 +55,6 @@
 #include "platform/problem/list.h"
 #include "storage/wal/lock.h"
 
-const char *chronik_version(void) { return CNK_VERSION; }
-
-int chronik_version_number(void) { return CHRONIK_VERSION_NUMBER; }
-
 /* ---- threads ----------------------------------------------------------------------------------------------------- */
 
 static int start_thread(node_thread *s, void *(*run)(void *), chronik_error *err) {
