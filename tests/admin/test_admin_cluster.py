@@ -12,7 +12,7 @@ import urllib.request
 import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(HERE, '../../examples/python'))
+sys.path.append(os.path.join(HERE, '../../bindings/python/src'))
 from lib import BUILD, NODES, ROOT, Cluster, run, until
 from lib.ctl import CTL, OtherOutcome, ctl, listed
 from lib.waiting import check_status

@@ -12,7 +12,7 @@ import sys
 import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(HERE, '../../examples/python'))
+sys.path.append(os.path.join(HERE, '../../bindings/python/src'))
 from lib import BUILD, SEED, Cluster, until
 from lib.leaders import at_leader, partitions
 

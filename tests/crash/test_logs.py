@@ -90,7 +90,7 @@ def test_archiving_on_a_full_disk(d):
         env=clean_env(
             LD_PRELOAD=f'{d}/faults.so',
             DISK_FAULTS=f'{d}/disk',
-            PYTHONPATH=f'{ROOT}/examples/python',
+            PYTHONPATH=f'{ROOT}/bindings/python/src',
             LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'),
         ),
     )

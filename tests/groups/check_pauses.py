@@ -73,7 +73,7 @@ def test_members_and_locks_outlive_a_pause(d):
 
 
 def test_a_suspended_program_goes_on(d):
-    env = clean_env(LIBCHRONIK=f'{BUILD}/libchronik.so', PYTHONPATH=f'{ROOT}/examples/python')
+    env = clean_env(LIBCHRONIK=f'{BUILD}/libchronik.so', PYTHONPATH=f'{ROOT}/bindings/python/src')
     with subprocess.Popen([sys.executable, '-B', '-c', PROGRAM], cwd=d, env=env) as program:
         try:
             os.waitid(os.P_PID, program.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)

@@ -10,7 +10,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(HERE, '../../examples/python'))
+sys.path.append(os.path.join(HERE, '../../bindings/python/src'))
 from lib import BUILD, NODES, PATIENCE_S, Cluster, Failed, messages, raw, until
 from lib.leaders import at_leader, partitions
 from lib.waiting import check_code

@@ -8,7 +8,7 @@ import sys
 from . import BUILD, ROOT
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
-sys.path.insert(0, f'{ROOT}/examples/python')
+sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik
 from chronik_admin import Admin
 

@@ -17,7 +17,7 @@ import pytest
 from lib import BUILD, ROOT, Daemon, raw, until
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
-sys.path.insert(0, f'{ROOT}/examples/python')
+sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik
 from chronik import UNTIL_END, Node
 from chronik_admin import Admin

@@ -9,7 +9,7 @@ import urllib.error
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(f'{HERE}/../../examples/python')
+sys.path.append(f'{HERE}/../../bindings/python/src')
 from lib import BUILD, Cluster, clean_env, raw, until
 from lib.kv import KvCluster
 from lib.members import change, command

@@ -11,7 +11,7 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(HERE, '../../examples/python'))
+sys.path.append(os.path.join(HERE, '../../bindings/python/src'))
 from lib import BUILD, PATIENCE_S, SEED, clean_env, messages, raw, until
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
@@ -120,7 +120,7 @@ async def work():
         await asyncio.sleep(0.1)
     await commit
 asyncio.run(work())"""
-    env = with_disk_faults(d, PYTHONPATH=f'{HERE}/../../examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'])
+    env = with_disk_faults(d, PYTHONPATH=f'{HERE}/../../bindings/python/src', LIBCHRONIK=os.environ['LIBCHRONIK'])
     said = subprocess.run(
         [sys.executable, '-Bc', code], cwd=d, env=env, capture_output=True, text=True, timeout=PATIENCE_S, check=False
     ).stderr

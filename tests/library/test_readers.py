@@ -17,7 +17,7 @@ from confluent_kafka import Producer
 from lib import BUILD, NODES, PATIENCE_S, ROOT, Cluster, messages, raw, until
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
-sys.path.insert(0, f'{ROOT}/examples/python')
+sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik
 from chronik import END, START, UNTIL_END, lib, since
 

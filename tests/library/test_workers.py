@@ -16,7 +16,7 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(HERE, '../../examples/python'))
+sys.path.append(os.path.join(HERE, '../../bindings/python/src'))
 from lib import BUILD, OPTIONS, PATIENCE_S, SEED, Cluster, Daemon, clean_env, queues, raw, until
 from lib.messages import call
 
@@ -69,7 +69,7 @@ def example(d, *options):
 
 
 def python(d, code, *arguments, **variables):
-    env = clean_env(PYTHONPATH=f'{HERE}/../../examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], **variables)
+    env = clean_env(PYTHONPATH=f'{HERE}/../../bindings/python/src', LIBCHRONIK=os.environ['LIBCHRONIK'], **variables)
     return subprocess.run(
         [sys.executable, '-Bc', code, *arguments],
         cwd=d,

@@ -13,7 +13,7 @@ import pytest
 from lib import BUILD, ROOT, Daemon, messages, raw, run, until, web
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
-sys.path.insert(0, f'{ROOT}/examples/python')
+sys.path.insert(0, f'{ROOT}/bindings/python/src')
 from chronik import UNTIL_END, Node
 
 DELETE_RECORDS = 21

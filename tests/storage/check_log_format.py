@@ -9,7 +9,7 @@ import os
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path += [f'{HERE}/..', f'{HERE}/../../examples/python']
+sys.path += [f'{HERE}/..', f'{HERE}/../../bindings/python/src']
 from lib import BUILD, main
 from lib.unpacked import unpack
 

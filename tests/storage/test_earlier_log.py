@@ -32,5 +32,5 @@ def test_refused_and_kept(d):
         [sys.executable, '-Bc', READ],
         cwd=d,
         check=True,
-        env=clean_env(LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'), PYTHONPATH=f'{ROOT}/examples/python'),
+        env=clean_env(LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'), PYTHONPATH=f'{ROOT}/bindings/python/src'),
     )

@@ -15,7 +15,7 @@ import urllib.request
 from lib import BUILD, PATIENCE_S, ROOT, reserve, until
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
-sys.path.insert(0, f'{ROOT}/examples/python')
+sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik.store
 from chronik import START, UNTIL_END, Error, Node, Record, since
 from chronik_log import Log

@@ -1,1 +1,0 @@
-../../../../bindings/go/batch.go

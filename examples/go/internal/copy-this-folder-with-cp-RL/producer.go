@@ -1,1 +1,0 @@
-../../../../bindings/go/producer.go

@@ -1,1 +1,0 @@
-../../../../bindings/go/store.go
