@@ -161,9 +161,6 @@ func (n *Node) newCursor(ctx context.Context, statement string, params []any) (*
 	})
 }
 
-// placesOf returns how many parameters a statement can use at most. It is nil in examples/go, which ignores further ones.
-var placesOf func(statement string) int
-
 // plain follows pointers and valuers, and turns a time into text.
 func (m *memory) plain(number int, param any) any {
 	const depthMax = 16
@@ -192,7 +189,7 @@ func (m *memory) plain(number int, param any) any {
 }
 
 func (m *memory) params(statement string, params []any) *C.chronik_sql_param {
-	if len(params) > 0 && placesOf != nil && len(params) > placesOf(statement) {
+	if len(params) > 0 && len(params) > countPlaces(statement) {
 		m.fail(invalid("the statement has no place for parameter %d", len(params)))
 	}
 	list := room[C.chronik_sql_param](m, len(params))

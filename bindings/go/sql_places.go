@@ -5,8 +5,6 @@ import (
 	"strconv"
 )
 
-func init() { placesOf = countPlaces }
-
 var (
 	quotedText = regexp.MustCompile(`'[^']*'|"[^"]*"|--.*`)
 	otherQuote = regexp.MustCompile("[\\\\`[]|/\\*|\\$[\\w[:^ascii:]]*\\$") // with these, quotedText may be wrong

@@ -1,11 +1,11 @@
-// Package chronik is the first Go binding, as a thin layer over the module in bindings/go. New programs use that module.
+// Package chronik is the first Go binding. It is frozen: its programs keep working, and it gets no new features.
 //
-// Use this folder with `replace chronik => PATH`, or copy it with `cp -RL`. It needs Go 1.24 and the library (pkg-config chronik).
-// The folder internal has links to the module's files, because Go ignores the `replace` of a dependency.
-// `go mod vendor` leaves links out, so vendor such a copy.
+// Use this folder with `replace chronik => PATH`, or copy it. It needs Go 1.24 and the library (pkg-config chronik).
 //
 // A record has been synced to the disk when Produce returns. Methods may be called from any goroutine. jobs/main.go is
 // a whole program. A node's warnings and errors go to the standard logger.
+//
+// Deprecated: Use the module in bindings/go.
 package chronik
 
 import (
@@ -16,7 +16,7 @@ import (
 	"log/slog"
 	"time"
 
-	binding "chronik/internal/copy-this-folder-with-cp-RL"
+	binding "chronik/internal/binding"
 )
 
 const (

@@ -1,3 +1,4 @@
+// Deprecated: Use the module in bindings/go.
 module chronik
 
 go 1.20

@@ -1,6 +1,6 @@
 package chronik
 
-import binding "chronik/internal/copy-this-folder-with-cp-RL"
+import binding "chronik/internal/binding"
 
 const (
 	// NoPosition: Start has found none; Commit keeps the stored one.

@@ -1,6 +1,6 @@
 package chronik
 
-import binding "chronik/internal/copy-this-folder-with-cp-RL"
+import binding "chronik/internal/binding"
 
 // Rows is the answer to an SQL statement.
 type Rows struct {

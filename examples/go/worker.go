@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	binding "chronik/internal/copy-this-folder-with-cp-RL"
+	binding "chronik/internal/binding"
 )
 
 // GroupDelay makes Release use the group's delay.

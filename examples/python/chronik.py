@@ -1,6 +1,8 @@
 """Stands for the package of bindings/python, so that a program with this folder on its path needs no install.
 
-A copy of this file outside the repository stands for the installed package."""
+A copy of this file outside the repository stands for the installed package.
+
+Deprecated: install the package of bindings/python. The modules of this folder are frozen, and their programs keep working."""
 
 import importlib.machinery
 import importlib.util

@@ -19,7 +19,6 @@ from lib import CACHE, ROOT, SEED, clean_env
 STATICCHECK, RELEASE = 'v0.7.0', 'd4f61e93'
 MODULE = Path(ROOT, 'bindings/go/go.mod').read_text().split()[1]
 REPOSITORY = MODULE.removesuffix('/bindings/go')
-LINKS = 'internal/copy-this-folder-with-cp-RL'
 PROGRAMS = os.pathsep.join([os.environ['PATH'], '/usr/local/go/bin'])
 ONLINE = {
     k: v
@@ -194,7 +193,7 @@ def test_a_released_program_with_replace_is_killed(d):
 
 
 def test_a_copy_of_the_example(d):
-    run('cp', '-RL', f'{ROOT}/examples/go', copy := f'{d}/copy', cwd=d)
+    run('cp', '-R', f'{ROOT}/examples/go', copy := f'{d}/copy', cwd=d)
     run('go', 'vet', './...', cwd=copy)
     run('go', 'test', '-vet=off', cwd=copy)
     for test in Path(copy).glob('*_test.go'):
@@ -202,13 +201,10 @@ def test_a_copy_of_the_example(d):
     run('go', 'test', '-vet=off', cwd=copy)
 
 
-def test_a_copy_without_the_linked_files_names_the_remedy(d):
-    run('cp', '-R', f'{ROOT}/examples/go', f'{d}/copy', cwd=d)
+def test_a_released_program_is_vendored(d):
     write_released_program(d)
     run('go', 'mod', 'vendor', cwd=d)
-    for folder in f'{d}/copy/jobs', d:
-        code, output = attempt('go', 'build', cwd=folder)
-        assert code != 0 and LINKS in output and len(output.splitlines()) == 1, output
+    run('go', 'build', '-mod=vendor', cwd=d)
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -1,6 +1,7 @@
 //! A broker in a Rust program. Copy this folder; besides it takes the library (pkg-config chronik).
 //!
-//! New programs use the crate in bindings/rust, which has this API and more. This one depends on no other folder, so that a copy builds.
+//! **Deprecated:** use the crate in bindings/rust, which has this API and more. This one is frozen, and its programs keep working.
+//! It depends on no other folder, so that a copy builds.
 //!
 //! A record has been synced to the disk when `produce` returns. Nodes, consumers and batches are closed when they are dropped, in the
 //! order that the borrow checker asks for. `examples/jobs.rs` is a whole program. A node's warnings and errors go to standard error.
