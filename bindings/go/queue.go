@@ -1,7 +1,6 @@
 package chronik
 
 /*
-#cgo pkg-config: chronik
 #include <stdlib.h>
 #include <chronik/node.h>
 */

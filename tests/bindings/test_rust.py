@@ -181,8 +181,7 @@ def test_install_from_files_builds_a_smaller_library(d):
         + 'chronik::testing::Broker::start().map(drop)'
     )
     app, (package, add) = project(d, FIRST_PROGRAM.replace('Ok(())', ending)), INSTALL_FROM_FILES.splitlines()
-    run('sh', '-ec', package, cwd=clone(), CARGO_TARGET_DIR=None, CARGO_NET_OFFLINE='true')
-    shutil.move(f'{clone()}/bindings/rust/target/package', f'{d}/package')
+    run(package.split()[0], f'{d}/package', cwd=clone(), CARGO_NET_OFFLINE='true')
     run('sh', '-ec', add.replace('/path/to/project', app).replace('/path/to/package', f'{d}/package'), cwd=d, **own)
     run('cargo', 'add', 'chronik', '--no-default-features', cwd=app, **own)
     before = run('find', 'vendor', '-printf', '%p %T@\n', cwd=app)

@@ -1,4 +1,4 @@
-/* Part of the libchronik.so that tools/package/library links: what the archives in it need, and cannot get from glibc. All of it is hidden. */
+/* Part of the libraries that tools/package/library and sealed link: what the archives in them need, and cannot get from glibc. All of it is hidden. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>

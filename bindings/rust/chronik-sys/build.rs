@@ -1,4 +1,4 @@
-//! Links an installed libchronik, or builds the one in `source/`.
+//! Links an installed libchronik, or the archive in `sealed/`, or builds the one in `source/`.
 //!
 //! A dependency cannot give a program a run path. So the library is linked statically, unless it lies where the loader looks.
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ fn main() -> ExitCode {
         Some("pkg-config") => find().map_err(|why| format!("{why}\nInstall libchronik and set PKG_CONFIG_PATH, or unset LIBCHRONIK_SYS.")),
         Some(other) => Err(format!("LIBCHRONIK_SYS is `{other}`. Set it to `bundled` or `pkg-config`, or unset it.")),
         None if has_feature("bundled") || is_cross() => build(),
-        None => find().or_else(|_| build()),
+        None => find().or_else(|_| if link_sealed() { Ok(()) } else { build() }),
     };
     let Err(why) = linked else { return ExitCode::SUCCESS };
     eprintln!("chronik-sys: {why}");
@@ -47,6 +47,17 @@ fn find() -> Result<()> {
         return Err(format!("{} is missing, and a program would not find the shared library in that folder.", archive.display()));
     }
     Ok(())
+}
+
+/// Returns whether the crate has an archive that fits. An archive has every part, so a smaller set of features needs a build.
+fn link_sealed() -> bool {
+    let archive = Path::new(&cargo("CARGO_MANIFEST_DIR")).join("sealed").join(cargo("TARGET")).join("libchronik-sealed.a");
+    let fits = archive.exists() && PARTS.iter().all(|part| has_feature(part));
+    if fits {
+        println!("cargo:rerun-if-changed={}", archive.display());
+        link_archive(&archive);
+    }
+    fits
 }
 
 /// The Makefile writes below its working directory, so it runs in a folder of links to the sources.
