@@ -38,6 +38,7 @@ Libs: -L${libdir} -lchronik
 Cflags: -I/opt/chronik/include
 """
 INSTALLED = 'PKG_CONFIG_PATH=/opt/installed'
+STATIC_LIBEVENT = '-l:libevent_pthreads.a -l:libevent_core.a'
 
 
 class Project(bare.System):
@@ -202,3 +203,28 @@ def test_a_host_with_its_own_libraries(work, d, library, own, base):
             produce = 'kcat', '-P', '-b', address, '-t', 't', '-z', codec
             subprocess.run(produce, input=b'a' * 1000 + b'\n', timeout=PATIENCE_S, check=True)
         assert host.communicate(timeout=PATIENCE_S)[0] == f'{len(codecs)}\n' and host.returncode == 0
+
+
+@pytest.fixture(scope='module')
+def shared_library(tmp_path_factory):
+    """The libchronik.so of the tarball and the wheel, under its soname."""
+    path = tmp_path_factory.mktemp('lib') / os.readlink(f'{ROOT}/build/release/libchronik.so')
+    run(f'{ROOT}/tools/package/library', str(path), env=ENV)
+    return path
+
+
+@pytest.mark.parametrize(
+    ('libevent', 'locked'),
+    [
+        ('-levent_pthreads -levent_core', 'accepted'),
+        (STATIC_LIBEVENT, 'accepted'),
+        (f'{STATIC_LIBEVENT} -Wl,--exclude-libs=ALL', 'EVENT_BASE_FLAG_NOLOCK'),
+    ],
+    ids=['shared', 'static', 'hidden'],
+)
+def test_a_base_with_a_lock(shared_library, d, libevent, locked):
+    sources = f'-I{ROOT}/include', f'{USERS}/locked_base.c', str(shared_library)
+    run('cc', *sources, *libevent.split(), '-pthread', f'-Wl,-rpath,{shared_library.parent}', '-o', 'host', cwd=d)
+
+    for locks, words in ('none', 'accepted'), ('pthreads', locked), ('debugging', locked), ('custom', locked):
+        assert words in run('timeout', str(PATIENCE_S), './host', locks, cwd=d, env=ENV), locks

@@ -39,6 +39,7 @@ CORE_FILES = (
     'pkgconfig',
     'server',
     'tools/deps',
+    'tools/package/host_base.c',
     'tools/package/library',
     'tools/package/stand_ins.c',
 )
