@@ -1,5 +1,6 @@
 /* A host that uses libevent from two threads. It offers its base while a node runs, and prints the error's text or "accepted".
- * The argument names its locks: pthreads, debugging, custom, or none for a base with EVENT_BASE_FLAG_NOLOCK. */
+ * The argument names its locks: pthreads, debugging, custom, or none for a base with EVENT_BASE_FLAG_NOLOCK.
+ * debug-mode is pthreads in libevent's debug mode. */
 #include <event2/event.h>
 #include <event2/thread.h>
 
@@ -39,6 +40,7 @@ static int custom_lock(unsigned mode, void *lock) {
 static void make_base(const char *locks) {
     const struct evthread_lock_callbacks custom = {
         EVTHREAD_LOCK_API_VERSION, 0, custom_alloc, custom_free, custom_lock, custom_unlock};
+    if (strcmp(locks, "debug-mode") == 0) event_enable_debug_mode();
     if (strcmp(locks, "debugging") == 0) evthread_enable_lock_debugging();
     assert((strcmp(locks, "custom") == 0 ? evthread_set_lock_callbacks(&custom) : evthread_use_pthreads()) == 0);
 
