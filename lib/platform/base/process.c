@@ -35,7 +35,8 @@ static number *page_make(void) {
     return there;
 }
 
-uint32_t cnk_process(void) {
+/* It stays out of line, since readers ask for the number at each record. */
+static __attribute__((noinline)) uint32_t find_number(void) {
     number *p = atomic_load_explicit(&page, memory_order_acquire);
     if (!p) p = page_make();
     if (p == &no_page) return (uint32_t)getpid();
@@ -43,4 +44,10 @@ uint32_t cnk_process(void) {
     if (n) return n;
     const uint32_t mine = atomic_fetch_add(&last, 1) + 1;
     return atomic_compare_exchange_strong(p, &n, mine) ? mine : n;
+}
+
+uint32_t cnk_process(void) {
+    number *p = atomic_load_explicit(&page, memory_order_acquire);
+    const uint32_t n = p ? atomic_load_explicit(p, memory_order_relaxed) : 0; /* no_page stays 0 */
+    return n ? n : find_number();
 }
