@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include <chronik/admin.h>
+#include <chronik/chronik.h>
 #include <chronik/io_event.h>
 #include <chronik/io_posix.h>
 #include <chronik/jobqueue.h>
@@ -276,6 +277,29 @@ static void call_consumer_and_producer(void) {
     chronik_producer_free(producer);
 }
 
+static void call_front(void) {
+    const chronik_message *message = NULL;
+    chronik_range *range = NULL;
+    chronik_reader *reader = NULL;
+    chronik_pipe *pipe = NULL;
+
+    CALL(range_open, NEEDS_OUTPUT, node, "t", CHRONIK_ANY_PARTITION, 0, CHRONIK_OFFSET_END, ERR, OUT(range));
+    CALL(range_next_sync, NEEDS_OUTPUT, range, ERR, OUT(message));
+    chronik_range_free(range);
+
+    CALL(reader_open, NEEDS_OUTPUT, node, "t", "readers", NULL, ERR, OUT(reader));
+    CALL(reader_next_sync, NEEDS_OUTPUT, reader, PATIENCE_MS, ERR, OUT(message));
+    CALL(reader_commit_sync, SUCCEEDS, reader, ERR);
+    chronik_reader_free(reader);
+
+    CALL(pipe_open, NEEDS_OUTPUT, node, "t", "pipes", "pipe", NULL, ERR, OUT(pipe));
+    CALL(pipe_next_sync, NEEDS_OUTPUT, pipe, PATIENCE_MS, ERR, OUT(message));
+    CALL(pipe_send, SUCCEEDS, pipe, "t", &blank, 1, ERR);
+    CALL(pipe_commit_sync, SUCCEEDS, pipe, ERR);
+    CALL(pipe_send, CHRONIK_EINVAL, pipe, "t", &blank, 1, ERR);
+    chronik_pipe_free(pipe);
+}
+
 static void call_jobs(void) {
     chronik_jobqueue_counts counts = CHRONIK_JOBQUEUE_COUNTS_INIT;
     const chronik_record two[] = {blank, blank};
@@ -354,8 +378,9 @@ static void call_transports_and_machine(void) {
 static void call_node(void) {
     const char *const *settings =
         LIST("shared", "serve", "undo.ms", "1d", "offsets.topic.num.partitions", "1", "num.partitions", "1",
-             "transaction.state.log.num.partitions", "1", "share.coordinator.state.topic.num.partitions", "1",
-             "authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+             "group.initial.rebalance.delay.ms", "0", "transaction.state.log.num.partitions", "1",
+             "share.coordinator.state.topic.num.partitions", "1", "authorizer.class.name",
+             "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     chronik_node *guest = NULL;
 
     CALL(queue_new, NEEDS_OUTPUT, ERR, OUT(queue));
@@ -367,6 +392,7 @@ static void call_node(void) {
 
     call_topics();
     call_consumer_and_producer();
+    call_front();
     call_jobs();
     call_queries();
     call_admin();

@@ -330,9 +330,9 @@ static bool is_in(const char *const *names, const char *name) {
 /* Returns the number of the header's functions that take a node or a handle. */
 static int check_header(const char *path, const char *const *refused) {
     const char *const *types = LIST("node", "consumer", "producer", "sql_cursor");
-    const char *const *own =
-        LIST("node_start", "node_wait_ready", "node_stop", "node_wait_stopped", "node_free", "node_address",
-             "node_room", "consumer_free", "producer_free", "sql_cursor_free", "jobqueue_open");
+    const char *const *own = LIST("node_start", "node_wait_ready", "node_stop", "node_wait_stopped", "node_free",
+                                  "node_address", "node_room", "consumer_free", "producer_free", "sql_cursor_free",
+                                  "jobqueue_open", "range_open", "reader_open", "pipe_open");
     char *text = NULL, name[64], type[64];
     size_t size = 0;
     int count = 0;

@@ -1,22 +1,26 @@
 /* Each node runs a producer, a member of one consumer group, and a worker of one queue. The members copy the input in
- * transactions. host_clients.py checks their history, whose lines are "EVENT VALUE NUMBER":
+ * transactions. It also runs a range, a reader and a pipe of chronik/chronik.h over the input.
+ * host_clients.py checks their history, whose lines are "EVENT VALUE NUMBER":
  *
  *     stored     the producer got this offset
  *     refused    it got this error, after which the record is not in the log
  *     taken      a worker has done the job, at this delivery count
- *     finished   that delivery's acknowledgement is durable */
+ *     finished   that delivery's acknowledgement is durable
+ *     read       a reader has finished the record at this offset
+ *     listed     a range has given it */
 #include "world/application.h"
 
 #include <stdio.h>
 
+#include <chronik/chronik.h>
 #include <chronik/jobs.h>
 #include <chronik/producer.h>
 
 #include "world/scheduler.h"
 
-enum { POLL_MS = 500, PAUSE_MS = 300, RELEASE_ONE_IN = 8, TEXT_BYTES = 64 };
+enum { POLL_MS = 500, PAUSE_MS = 300, RELEASE_ONE_IN = 8, TEXT_BYTES = 64, PARTITIONS = 2, RANGE_ONE_IN = 10 };
 
-static const char *input, *output;
+static const char *input, *output, *piped;
 static int history;
 
 static void note(const char *event, const chronik_record *r, int64_t number) {
@@ -133,16 +137,107 @@ static void *run_worker(void *arg) {
     return leave(p);
 }
 
+/* ---- chronik/chronik.h ------------------------------------------------------------------------------------------ */
+
+/* No fault of a storm may end a handle, unless its own node stops. A start that was sent twice may fence a pipe. */
+static bool is_usable(int rc, const chronik_error *err) {
+    if (rc >= 0 || rc == CHRONIK_EAGAIN) return true;
+
+    if (rc != CHRONIK_ESHUTDOWN && rc != CHRONIK_EPRODUCERFENCED)
+        halt("a handle ends with %s: %s", chronik_error_name(rc), err->text);
+    return false;
+}
+
+/* The input has neither markers nor gaps. */
+static void list_input(process *p) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    chronik_range *range = NULL;
+    const chronik_message *m = NULL;
+    int64_t next[PARTITIONS] = {0};
+
+    int rc = chronik_range_open(p->application.node, input, CHRONIK_ANY_PARTITION, 0, CHRONIK_OFFSET_END, &err, &range);
+    if (rc == CHRONIK_EUNKNOWNTOPIC) return; /* a node that has just started may not know the topic yet */
+
+    while (is_usable(rc, &err) && range && (rc = chronik_range_next_sync(range, &err, &m)) != 0) {
+        if (rc != 1) continue;
+        if (m->record->offset != next[m->partition]++) halt("a range skips or repeats a record");
+        note("listed", m->record, m->record->offset);
+    }
+    chronik_range_free(range);
+}
+
+static void *run_ranges(void *arg) {
+    process *p = arg;
+
+    while (goes_on(p, APPLICATION_PRODUCES))
+        if (draw_below(RANGE_ONE_IN) == 0) list_input(p);
+    return leave(p);
+}
+
+static void *run_reader(void *arg) {
+    process *p = arg;
+    chronik_error err = CHRONIK_ERROR_INIT;
+    chronik_reader *reader = NULL;
+    const chronik_message *m = NULL;
+
+    char group[TEXT_BYTES];
+    snprintf(group, sizeof group, "%s-readers", piped);
+    int rc = chronik_reader_open(p->application.node, input, group, NULL, &err, &reader);
+
+    while (is_usable(rc, &err) && p->application.phase >= APPLICATION_DRAINS) {
+        rc = chronik_reader_next_sync(reader, POLL_MS, &err, &m);
+        if (rc != 1) continue;
+
+        fiber_sleep(draw_delay(10 * MILLISECOND));
+        note("read", m->record, m->record->offset);
+    }
+
+    chronik_reader_free(reader);
+    return leave(p);
+}
+
+/* The key names the record's partition, so the results of a partition keep their order. */
+static int pipe_next(chronik_pipe *pipe, chronik_error *err) {
+    const chronik_message *m = NULL;
+    const int rc = chronik_pipe_next_sync(pipe, POLL_MS, err, &m);
+    if (rc != 1) return rc;
+
+    chronik_record result = *m->record;
+    result.key = m->partition == 0 ? "k0" : "k1";
+    result.key_len = 2;
+    fiber_sleep(draw_delay(10 * MILLISECOND));
+    return chronik_pipe_send(pipe, piped, &result, 1, err);
+}
+
+static void *run_pipe(void *arg) {
+    static const char *const settings[] = {"transaction.timeout.ms", "10000", NULL};
+    process *p = arg;
+    chronik_error err = CHRONIK_ERROR_INIT;
+
+    char id[TEXT_BYTES];
+    snprintf(id, sizeof id, "pipe-%d", p->host->number);
+
+    while (goes_on(p, APPLICATION_DRAINS)) {
+        chronik_pipe *pipe = NULL;
+        int rc = chronik_pipe_open(p->application.node, input, piped, id, settings, &err, &pipe);
+
+        while (is_usable(rc, &err) && pipe && p->application.phase >= APPLICATION_DRAINS) rc = pipe_next(pipe, &err);
+        chronik_pipe_free(pipe);
+    }
+    return leave(p);
+}
+
 /* ---- start and stop --------------------------------------------------------------------------------------------- */
 
-void world_application_use(const char *input_topic, const char *output_topic, int history_fd) {
+void world_application_use(const char *input_topic, const char *output_topic, const char *piped_topic, int history_fd) {
     input = input_topic;
     output = output_topic;
+    piped = piped_topic;
     history = history_fd;
 }
 
 bool world_application_steer(process *p, application_phase phase) {
-    static void *(*const roles[])(void *) = {run_producer, run_member, run_worker};
+    static void *(*const roles[])(void *) = {run_producer, run_member, run_worker, run_ranges, run_reader, run_pipe};
     if (p->exit_code != STILL_RUNS || !p->application.is_ready) return false;
 
     if (p->application.phase == APPLICATION_STOPS && phase != APPLICATION_STOPS) {

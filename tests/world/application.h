@@ -6,8 +6,8 @@
 
 typedef enum application_phase { APPLICATION_STOPS, APPLICATION_DRAINS, APPLICATION_PRODUCES } application_phase;
 
-/* Sets the topics of all applications, and the real descriptor for their history. It borrows all three. */
-void world_application_use(const char *input, const char *output, int history);
+/* Sets the topics of all applications, and the real descriptor for their history. It borrows all four. */
+void world_application_use(const char *input, const char *output, const char *piped, int history);
 
 /* Moves the process's application to the phase, and starts it if the node is ready. Returns whether it runs. */
 bool world_application_steer(process *p, application_phase phase);

@@ -50,7 +50,7 @@ exit_code = function('exit_code', c_int, c_void_p)
 memory_bytes = function('memory_bytes', c_size_t, c_void_p)
 descriptor_count = function('descriptor_count', c_int, c_void_p)
 
-application_use = function('application_use', None, c_char_p, c_char_p, c_int)
+application_use = function('application_use', None, c_char_p, c_char_p, c_char_p, c_int)
 application_steer = function('application_steer', c_bool, c_void_p, c_int)
 
 socket = function('socket', c_int)
