@@ -108,13 +108,18 @@ static int read_records(chronik_log *log, chronik_error *err) {
         chronik_record r = CHRONIK_RECORD_INIT;
         chronik_event *event = NULL;
         code = chronik_log_read(log, next, 4 << 20, err, &event);
-        for (; !code && chronik_event_record(event, &r) == 1; next++) {
+        int more = 0;
+        for (; !code && (more = chronik_event_record(event, &r)) == 1; next++) {
             fill(next, value);
             if (r.offset == next && r.value_len == sizeof value && !memcmp(r.value, value, sizeof value)) continue;
             snprintf(err->text, sizeof err->text, "record %lld is wrong or missing", (long long)next);
             code = CHRONIK_ECORRUPT;
         }
         chronik_event_free(event);
+        if (more < 0) {
+            snprintf(err->text, sizeof err->text, "record %lld: %s", (long long)next, chronik_strerror(more));
+            code = more;
+        }
     }
     if (!code) printf("read %lld to %lld\n", (long long)start, (long long)end - 1);
     return code;

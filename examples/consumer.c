@@ -1,4 +1,4 @@
-/* A broker that serves Kafka clients, and a consumer of its own that is in a group with theirs.
+/* A broker that serves Kafka clients, and a reader of its own that is in a group with theirs.
  *
  *     cc consumer.c $(pkg-config --cflags --libs chronik) && ./a.out DIRECTORY TOPIC GROUP
  *
@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include <chronik/node.h>
+#include <chronik/chronik.h>
 
 static volatile sig_atomic_t stopped;
 
@@ -15,22 +15,24 @@ static void on_signal(int number) {
     stopped = 1;
 }
 
-static int read_on(chronik_consumer *consumer, chronik_error *err) {
+static void print(const chronik_message *m) {
+    const chronik_record *r = m->record;
+    printf("%s/%d %lld: %.*s\n", m->topic, (int)m->partition, (long long)r->offset, (int)r->value_len,
+           r->value ? (const char *)r->value : "");
+    fflush(stdout);
+}
+
+/* Asking for the next record says that the previous one is finished. The reader commits, and follows rebalances. */
+static int read_on(chronik_reader *reader, chronik_error *err) {
+    const chronik_message *message;
     int rc = 0;
-    while (!stopped && rc >= 0) {
-        chronik_event *event;
-        rc = chronik_consumer_poll_sync(consumer, 200, err, &event);
-        if (rc != 1) continue; /* nothing new */
-        chronik_record r = CHRONIK_RECORD_INIT;
-        while ((rc = chronik_event_record(event, &r)) == 1)
-            printf("%s/%d %lld: %.*s\n", chronik_event_topic(event), (int)chronik_event_partition(event),
-                   (long long)r.offset, (int)r.value_len, r.value ? (const char *)r.value : "");
-        fflush(stdout);
-        /* While the group rebalances a commit may be refused: another member reads the records again. */
-        (void)chronik_consumer_commit_sync(consumer, NULL);
-        chronik_event_free(event);
+
+    while (!stopped && (rc >= 0 || rc == CHRONIK_EAGAIN)) {
+        rc = chronik_reader_next_sync(reader, 200, err, &message);
+        if (rc == 1) print(message);
+        if (rc == CHRONIK_EAGAIN) fprintf(stderr, "%s\n", err->text);
     }
-    return rc < 0 ? rc : 0;
+    return rc < 0 ? rc : chronik_reader_commit_sync(reader, err);
 }
 
 int main(int argc, char **argv) {
@@ -38,7 +40,7 @@ int main(int argc, char **argv) {
                                            "127.0.0.1",    "num.partitions", "4",          NULL};
     chronik_error err = CHRONIK_ERROR_INIT;
     chronik_node *node = NULL;
-    chronik_consumer *consumer = NULL;
+    chronik_reader *reader = NULL;
     if (argc != 4) {
         fprintf(stderr, "usage: consumer DIRECTORY TOPIC GROUP\n");
         return 2;
@@ -46,15 +48,14 @@ int main(int argc, char **argv) {
     signal(SIGINT, on_signal);
     signal(SIGTERM, on_signal);
     int rc = chronik_node_open(argv[1], settings, NULL, &err, &node);
-    if (!rc) rc = chronik_consumer_new(node, argv[3], NULL, &err, &consumer);
-    if (!rc) rc = chronik_consumer_subscribe(consumer, argv[2], -1, CHRONIK_OFFSET_START, &err);
+    if (!rc) rc = chronik_reader_open(node, argv[2], argv[3], NULL, &err, &reader);
     if (!rc) {
         printf("serving at %s\n", chronik_node_address(node, "kafka"));
         fflush(stdout);
-        rc = read_on(consumer, &err);
+        rc = read_on(reader, &err);
     }
     if (rc) fprintf(stderr, "%s\n", err.text);
-    chronik_consumer_free(consumer);
+    chronik_reader_free(reader);
     chronik_node_free(node);
     return rc != 0;
 }

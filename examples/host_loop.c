@@ -272,8 +272,9 @@ static void on_event(host *h, chronik_event *event) {
         break;
     case CHRONIK_EVENT_FETCHED: {
         chronik_record r = CHRONIK_RECORD_INIT;
-        check(h, error, "fetch");
-        if (!error && chronik_event_record(event, &r) == 1)
+        const int got = error ? error : chronik_event_record(event, &r);
+        check(h, got < 0 ? got : 0, "fetch");
+        if (got == 1)
             printf("%lld: %.*s\n", (long long)r.offset, (int)r.value_len, (const char *)r.value);
         else
             h->failures++;

@@ -55,11 +55,14 @@ static int work(chronik_consumer *worker, chronik_error *err) {
         if (rc == 0) rc = chronik_consumer_poll_sync(worker, CHRONIK_UNTIL_END, err, &event);
         if (rc == CHRONIK_ERECORDSTATE) continue; /* a lock was lost, and its job comes again */
         if (rc <= 0) return rc;
-        while (rc >= 0 && chronik_event_record(event, &job) == 1) {
+        int more = 0;
+        while (rc >= 0 && (more = chronik_event_record(event, &job)) == 1) {
             rc = run_job(worker, event, &job, err);
             if (rc == CHRONIK_ERECORDSTATE) rc = 0; /* the job has outlasted its lock, and comes again */
         }
         chronik_event_free(event);
+        if (more < 0) snprintf(err->text, sizeof err->text, "a job cannot be read: %s", chronik_strerror(more));
+        if (more < 0) return more;
         if (rc < 0) return rc;
     }
 }

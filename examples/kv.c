@@ -43,13 +43,15 @@ static size_t find(const char *key) {
 
 static void apply(chronik_event *event) {
     if (chronik_event_error(event)) die(chronik_event_text(event));
-    for (chronik_record record = CHRONIK_RECORD_INIT; chronik_event_record(event, &record) == 1;) {
+    int more;
+    for (chronik_record record = CHRONIK_RECORD_INIT; (more = chronik_event_record(event, &record)) == 1;) {
         const entry *put = record.value;
         const size_t i = find(put->key);
         if (i == ENTRIES_MAX) continue; /* full: every node ignores the same commands */
         state[i] = *put;
         count += i == count;
     }
+    if (more < 0) die(chronik_strerror(more)); /* a skipped command would make this node's state differ */
     if (snapshotting || chronik_event_a(event) < snapshot_next + SNAPSHOT_EVERY) return;
     memcpy(snapshot, state, count * sizeof(entry));
     snapshot_next = chronik_event_a(event);

@@ -59,7 +59,8 @@ static int check(chronik_log *log) {
         offset = chronik_event_next_offset(event);
         if (first < 0) first = next = chronik_event_start_offset(event);
         const int at_end = offset == chronik_event_end_offset(event);
-        for (; chronik_event_record(event, &r) == 1; next++) {
+        int more;
+        for (; (more = chronik_event_record(event, &r)) == 1; next++) {
             if (r.offset == next && (int)r.value_len == measure(next, text) && !memcmp(r.value, text, r.value_len))
                 continue;
             fprintf(stderr, "offset %lld: %.*s\n", (long long)r.offset, (int)r.value_len, (const char *)r.value);
@@ -67,6 +68,10 @@ static int check(chronik_log *log) {
             return 1;
         }
         chronik_event_free(event);
+        if (more < 0) {
+            fprintf(stderr, "offset %lld: %s\n", next, chronik_strerror(more));
+            return 1;
+        }
         if (at_end) break;
     }
     printf("read %lld to %lld\n", first, next - 1);

@@ -46,8 +46,11 @@ static int read_some(journal *j) {
     chronik_record r = CHRONIK_RECORD_INIT;
     chronik_event *event = NULL;
     int code = chronik_log_read(j->log, j->read, 1 << 20, &j->err, &event);
-    for (; !code && chronik_event_record(event, &r) == 1; j->read++)
+    int more = 0;
+    for (; !code && (more = chronik_event_record(event, &r)) == 1; j->read++)
         if (r.value_len != sizeof j->read || memcmp(r.value, &j->read, r.value_len) != 0) code = CHRONIK_ECORRUPT;
+    if (more < 0) code = more;
+    if (event && code) snprintf(j->err.text, sizeof j->err.text, "a record cannot be read: %s", chronik_strerror(code));
     chronik_event_free(event);
     if (!code && j->read > KEEP) code = chronik_log_trim(j->log, j->read - KEEP, &j->err);
     return code ? code : chronik_log_wait(j->log, j->read, -1, j->queue, j->log);

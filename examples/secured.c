@@ -28,14 +28,15 @@ static int add_clerk(chronik_node *node, const char *password) {
 static int search(chronik_node *node, const char *words) {
     chronik_record r = CHRONIK_RECORD_INIT;
     chronik_event *found;
-    const int rc = chronik_search_sync(node, NULL, words, &err, &found);
+    int rc = chronik_search_sync(node, NULL, words, &err, &found);
     if (rc) return rc;
-    while (chronik_event_record(found, &r) == 1)
+    while ((rc = chronik_event_record(found, &r)) == 1)
         printf("the host finds in %s: %.*s\n", chronik_event_topic(found), (int)r.value_len, (const char *)r.value);
     while (chronik_event_next_partition(found) == 1)
         printf("a partition of %s is missing: %s\n", chronik_event_topic(found), chronik_event_text(found));
     chronik_event_free(found);
-    return 0;
+    if (rc < 0) snprintf(err.text, sizeof err.text, "a hit cannot be read: %s", chronik_strerror(rc));
+    return rc;
 }
 
 /* A host that has authenticated a user passes its requests on, and the ACLs decide. */

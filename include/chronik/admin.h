@@ -4,7 +4,8 @@
  * HTTP port and no Kafka port, and work on any node of a cluster.
  *
  *     chronik_search_sync(node, "orders", "refund", &err, &event);
- *     while (chronik_event_record(event, &record) == 1) show(chronik_event_topic(event), &record);
+ *     while ((rc = chronik_event_record(event, &record)) == 1) show(chronik_event_topic(event), &record);
+ *     if (rc < 0) fprintf(stderr, "%s\n", chronik_strerror(rc));
  *     chronik_event_free(event);
  *
  * Each is a call as in node.h: any thread; exactly one event follows, unless it returns an error. A `_sync` form waits

@@ -7,12 +7,14 @@
  *     chronik_consumer_subscribe(consumer, "jobs", -1, CHRONIK_OFFSET_START, &err);
  *     for (;;) {
  *         int rc = chronik_consumer_poll_sync(consumer, -1, &err, &event);
+ *         if (rc < 0) fprintf(stderr, "%s\n", err.text);
  *         if (rc == CHRONIK_ERECORDSTATE) continue;
  *         if (rc != 1) break;
- *         while (chronik_event_record(event, &job) == 1) {
+ *         while ((rc = chronik_event_record(event, &job)) == 1) {
  *             int how = work(&job) ? CHRONIK_ACK_ACCEPT : CHRONIK_ACK_RELEASE;
  *             chronik_consumer_ack(consumer, event, job.offset, how, -1, &err);
  *         }
+ *         if (rc < 0) fprintf(stderr, "a job cannot be read: %s\n", chronik_strerror(rc));
  *         chronik_event_free(event);
  *     }
  *

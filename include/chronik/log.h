@@ -8,7 +8,8 @@
  *     chronik_log_append(log, &record, 1, NULL, &err, &offset);
  *     chronik_wal_sync(wal, &err);                              // from here on it survives a power cut, and is read
  *     chronik_log_read(log, offset, 1048576, &err, &event);
- *     while (chronik_event_record(event, &record) == 1) …
+ *     while ((rc = chronik_event_record(event, &record)) == 1) …
+ *     if (rc < 0) fprintf(stderr, "%s\n", chronik_strerror(rc));
  *
  * chronik_log_wait tells an event loop of new records. chronik_log_archive moves old ones to an object store (chronik/store.h).
  * There are no topics and no retention here: chronik/node.h has them.

@@ -1,7 +1,9 @@
-"""The commands and programs of chronik-lag(7) and chronik-python-queue(7) print what the pages show."""
+"""The commands and programs of the guides, such as chronik-lag(7), print what the pages show."""
 
 import contextlib
+import json
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -145,4 +147,75 @@ def test_the_python_queue(d, monkeypatch):
         until(lambda: terminal('chronik-ctl -d data consume dlq.mails') == 'bob@example.com\nnobody\n')
         worker.terminate()
         assert worker.wait(PATIENCE_S) == 0
+    until(lambda: not Path(d, 'data/shared.socket').exists(), 'the server stays')
+
+
+def use_the_built_library(d, monkeypatch):
+    """pkg-config finds the build instead of an installation."""
+    build = Path(BUILD).resolve()
+    flags = f'Cflags: -I{ROOT}/include\nLibs: -L{build} -lchronik -Wl,-rpath,{build}\n'
+    Path(d, 'chronik.pc').write_text(f'Name: chronik\nDescription: the build\nVersion: 0\n{flags}')
+    monkeypatch.setenv('PKG_CONFIG_PATH', d)
+    monkeypatch.chdir(d)
+
+
+def type_all(block):
+    for command, shown in re.findall(COMMAND, block):
+        assert terminal(command) == shown, command
+
+
+def test_the_librarys_first_program(d, monkeypatch):
+    use_the_built_library(d, monkeypatch)
+    source, commands = manual.examples('libchronik.3', 'Example')
+    Path('hello.c').write_text(source)
+    type_all(commands)
+
+
+def test_the_c_consumer(d, monkeypatch):
+    def blocks(heading):
+        return manual.examples('chronik-c-consumer.7', heading)
+
+    def start(name):
+        output = stack.enter_context(Path(name).open('w'))
+        process = subprocess.Popen(['./billing'], stdout=output, stderr=output, env=environment(''))
+        stack.callback(process.kill)
+        return process
+
+    def await_output(name, text):
+        until(lambda: Path(name).read_text() == text, f'the program does not print {text}')
+
+    def stop(process):
+        process.send_signal(signal.SIGINT)
+        assert process.wait(PATIENCE_S) == 0
+
+    def is_shared_by_two():
+        (group,) = json.loads(terminal('chronik-ctl -d data --json group describe billing'))
+        return group['members'] == 2 and group['state'] == 'Stable'
+
+    use_the_built_library(d, monkeypatch)
+    source, commands = blocks('Write the program')
+    Path('billing.c').write_text(source)
+    type_all(commands)
+
+    with contextlib.ExitStack() as stack:
+        greeting, commands, shown = blocks('Read a record')
+        first = start('first')
+        await_output('first', greeting)
+        type_all(commands)
+        await_output('first', greeting + shown)
+
+        commands, shown = blocks('Stop and resume')
+        stop(first)
+        type_all(commands)
+        first = start('first')
+        await_output('first', shown)
+
+        second = start('second')
+        until(is_shared_by_two)
+        type_all(*blocks('Share the work'))
+        new = ['partition 0, offset 2: 3 chairs\n', 'partition 1, offset 0: 1 table\n']
+        earlier = {'first': shown, 'second': greeting}
+        until(lambda: sorted(Path(name).read_text().removeprefix(text) for name, text in earlier.items()) == new)
+        stop(first)
+        stop(second)
     until(lambda: not Path(d, 'data/shared.socket').exists(), 'the server stays')
