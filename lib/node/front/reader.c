@@ -23,6 +23,7 @@ static int commit_offsets(chronik_reader *r, chronik_error *why) {
     const int rc = chronik_consumer_commit_sync(r->consumer, &cause);
     if (rc == 0) return 0;
 
+    if (rc == CHRONIK_ECANCELED) return cnk_error(why, CHRONIK_ESHUTDOWN, 0, "the node has stopped during the commit");
     if (rc == CHRONIK_EGENERATION || rc == CHRONIK_EUNKNOWNMEMBER || rc == CHRONIK_EREBALANCE)
         return cnk_error(why, CHRONIK_EGENERATION, 0,
                          "the group has rebalanced, so the records since the last commit come again: %s", cause.text);
