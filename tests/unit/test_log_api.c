@@ -512,6 +512,8 @@ START_TEST(nothing_is_given) {
     ck_assert_int_eq(chronik_log_append(NULL, &r, 1, NULL, &err, &offset), CHRONIK_EINVAL);
     ck_assert_int_eq(chronik_log_append(log, NULL, 1, NULL, &err, &offset), CHRONIK_EINVAL);
     ck_assert_int_eq(chronik_log_append(log, &r, 0, NULL, &err, &offset), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_log_append(log, &(chronik_record){0}, 1, NULL, &err, &offset), CHRONIK_EINVAL);
+    ck_assert_ptr_nonnull(strstr(err.text, "CHRONIK_RECORD_INIT"));
     ck_assert_int_eq(chronik_log_append(log, &wrong, 1, NULL, &err, &offset), CHRONIK_EINVAL);
     for (int i = 0; i < 2; i++)
         ck_assert_int_eq(chronik_log_append(log, &r, 1, &sources[i], &err, &offset), CHRONIK_EINVAL);

@@ -351,6 +351,25 @@ START_TEST(a_wrong_list_fails) {
 }
 END_TEST
 
+static int remove_like_posix(void *self, const char *key, chronik_error *why) {
+    (void)self, (void)key, (void)why;
+    return -1;
+}
+
+START_TEST(a_result_of_minus_one_is_explained) {
+    chronik_store_ops careless = memory;
+    chronik_store *s = NULL;
+    void *self = NULL;
+    careless.remove = remove_like_posix;
+    OK(chronik_store_new(&careless, NULL, NULL, &err, &s));
+
+    const chronik_store_ops *ops = chronik_store_ops_get(s, &self);
+    FAILS(ops->remove(self, "a", &err), ENOMEM);
+    ck_assert_ptr_nonnull(strstr(err.text, "returned -1"));
+    chronik_store_free(s);
+}
+END_TEST
+
 START_TEST(trims_delete_whole_segments) {
     add_segments(3, 4, 10);
     append(2, 10);
@@ -617,6 +636,7 @@ int main(void) {
     tcase_add_test(c, a_faulty_get_is_not_taken_for_damage);
     tcase_add_loop_test(c, the_loss_of_the_newest_segment_spares_the_others, 0, 2);
     tcase_add_test(c, a_wrong_list_fails);
+    tcase_add_test(c, a_result_of_minus_one_is_explained);
     tcase_add_test(c, trims_delete_whole_segments);
     tcase_add_test(c, only_a_durable_trim_deletes);
     tcase_add_loop_test(c, a_failed_upload_loses_and_leaves_nothing, 0, 3 * NONSENSE);

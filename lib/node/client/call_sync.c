@@ -7,6 +7,7 @@
 #include "node/client/consumer.h"
 #include "node/runtime/queue.h"
 #include "platform/base/error.h"
+#include "storage/record/given.h"
 
 int cnk_client_await(chronik_queue *queue, int rc, chronik_error *err, chronik_event **ret_event) {
     chronik_event *event = NULL;
@@ -24,6 +25,11 @@ int cnk_client_await(chronik_queue *queue, int rc, chronik_error *err, chronik_e
         *ret_event = event;
     chronik_queue_free(queue);
     return rc;
+}
+
+int cnk_client_explain_records(int rc, const chronik_record *records, size_t count, chronik_error *err) {
+    const char *mistake = rc == CHRONIK_EINVAL ? cnk_records_mistake(records, count) : NULL;
+    return mistake ? cnk_error(err, rc, 0, "%s", mistake) : rc;
 }
 
 int chronik_topic_create_sync(chronik_node *node, const char *topic, const chronik_topic_options *options,
@@ -80,7 +86,10 @@ int chronik_produce_sync(chronik_node *node, const char *topic, int32_t partitio
     if (!rc)
         rc = cnk_client_await(queue, chronik_produce(node, topic, partition, records, record_count, queue, NULL), err,
                               &event);
-    if (rc) return rc;
+    if (rc == CHRONIK_EUNKNOWNTOPIC && partition >= 0)
+        return cnk_error(err, rc, 0, "%s, and only a write to partition -1 creates a topic: partition %d of topic %s",
+                         chronik_strerror(rc), partition, topic);
+    if (rc) return cnk_client_explain_records(rc, records, record_count, err);
     if (ret_offset) *ret_offset = event->a;
     chronik_event_free(event);
     return 0;
@@ -93,7 +102,7 @@ int chronik_produce_at_sync(chronik_node *node, const char *topic, int32_t parti
     int rc = cnk_queue_new_waiter(err, &queue);
     if (rc) return rc;
     rc = chronik_produce_at(node, topic, partition, expected, records, record_count, queue, NULL);
-    if (rc) return cnk_client_await(queue, rc, err, NULL);
+    if (rc) return cnk_client_explain_records(cnk_client_await(queue, rc, err, NULL), records, record_count, err);
     chronik_event *event = cnk_queue_wait(queue);
     rc = event->error;
     if (rc) cnk_error(err, rc, 0, "%s", event->text);

@@ -192,7 +192,7 @@ int chronik_producer_send_sync(chronik_producer *p, const char *topic, int32_t p
     if (rc) return note_send(p, rc);
     const int started = chronik_producer_send(p, topic, partition, records, record_count, queue, NULL);
     const int result = await(queue, started, err, ret_offset);
-    if (result != CHRONIK_EINVAL || record_count) return result;
+    if (result != CHRONIK_EINVAL || record_count) return cnk_client_explain_records(result, records, record_count, err);
     return cnk_error(err, result, 0, "there are no records. Give at least one");
 }
 

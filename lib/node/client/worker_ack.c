@@ -137,5 +137,5 @@ int chronik_consumer_pass_on_sync(chronik_consumer *c, chronik_event *event, int
     int rc = cnk_queue_new_waiter(err, &queue);
     if (rc) return rc;
     rc = chronik_consumer_pass_on(c, event, offset, topic, records, record_count, queue, NULL);
-    return cnk_client_await(queue, rc, err, NULL);
+    return cnk_client_explain_records(cnk_client_await(queue, rc, err, NULL), records, record_count, err);
 }

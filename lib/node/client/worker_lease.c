@@ -143,14 +143,16 @@ void cnk_client_lease_drop(worker_lease *lease) {
 
 /* ---- the shard -------------------------------------------------------------------------------------------------- */
 
-/* With the mutex, on any thread. */
-static void note_failure(const worker_source *s, const worker_job *job, int error) {
+#define LOCK_EXPIRED "The lock is lost; renew it, or raise share.record.lock.duration.ms"
+#define LOCK_REFUSED "The lock is lost: the leader has changed, or the lock has expired"
+
+/* `lost` is the text for ERECORDSTATE. With the mutex, on any thread. */
+static void note_failure(const worker_source *s, const worker_job *job, int error, const char *lost) {
     client_worker *w = s->worker;
     if (!job->asked) return;
     cnk_error(&w->failed.error, error, 0, "%s. The job may come again: offset %lld in partition %d of topic %s",
-              error == CHRONIK_ERECORDSTATE ? "The lock is lost; renew it, or raise share.record.lock.duration.ms"
-                                            : chronik_strerror(error),
-              (long long)job->offset, s->route.partition, s->topic->name);
+              error == CHRONIK_ERECORDSTATE ? lost : chronik_strerror(error), (long long)job->offset,
+              s->route.partition, s->topic->name);
     if (job->ticket > w->failed.ticket) w->failed.ticket = job->ticket;
     w->failed.told = false;
 }
@@ -163,7 +165,7 @@ bool cnk_client_lease_close_late(const worker_lease *lease, worker_job *job, uin
     job->state = JOB_CLOSED;
     job->asked = true;
     job->ticket = w->ticket;
-    note_failure(lease->source, job, CHRONIK_ERECORDSTATE);
+    note_failure(lease->source, job, CHRONIK_ERECORDSTATE, LOCK_EXPIRED);
     w->failed.told = told; /* the caller tells the program, so no poll has to */
     return true;
 }
@@ -192,7 +194,7 @@ static uint64_t lock_end_ns(const worker_lease *lease) {
 static void supersede(worker_lease *old, worker_lease *lease) {
     for (worker_job *job = old->jobs; job < old->jobs + old->count; job++) {
         if ((job->state == JOB_CLOSED && !job->due) || !cnk_client_lease_find(lease, job->offset)) continue;
-        if (is_unsettled(job)) note_failure(old->source, job, CHRONIK_ERECORDSTATE);
+        if (is_unsettled(job)) note_failure(old->source, job, CHRONIK_ERECORDSTATE, LOCK_REFUSED);
         job->due = false;
         job->superseded = true;
         if (job->state != JOB_PASSING) job->state = JOB_CLOSED;
@@ -363,7 +365,7 @@ static void settle_job(worker_source *s, worker_job *job, uint64_t expires_ns) {
         job->ack = CNK_ACK_UNTAKEN;
         job->due = true;
     } else if (cnk_meta_topic_by_id(cnk_shard_image(s->worker->shard->broker), &s->route.topic_id)) {
-        note_failure(s, job, told_error(error));
+        note_failure(s, job, told_error(error), LOCK_REFUSED);
     }
 }
 

@@ -226,6 +226,8 @@ static int build(appending *a, const chronik_record *records, size_t record_coun
     if (rc == CHRONIK_ETOOLARGE)
         return cnk_error(a->err, CHRONIK_EMESSAGETOOLARGE, 0,
                          "the batch is larger than %zu bytes; append fewer at once", bytes_max);
+    const char *mistake = rc == CHRONIK_EINVAL ? cnk_records_mistake(records, record_count) : NULL;
+    if (mistake) return cnk_error(a->err, rc, 0, "%s", mistake);
     return rc ? cnk_error(a->err, rc, 0, "the records cannot be encoded: %s", chronik_strerror(rc)) : 0;
 }
 

@@ -40,3 +40,12 @@ int cnk_batch_builder_take(cnk_batch_builder *builder, const chronik_record *rec
     }
     return rc;
 }
+
+const char *cnk_records_mistake(const chronik_record *records, size_t count) {
+    for (size_t i = 0; records && i < count; i++) {
+        chronik_record r;
+        if (!cnk_record_take(records, i, &r)) return "a record has no valid size. Start it from CHRONIK_RECORD_INIT";
+        if (r.header_count > 0 && !r.headers) return "a record has a header_count, but its headers are NULL";
+    }
+    return NULL;
+}

@@ -15,6 +15,9 @@ static inline bool cnk_record_take(const chronik_record *records, size_t i, chro
     return cnk_sized_read(to, sizeof *to, (const char *)records + i * records->size, CNK_RECORD_FIRST);
 }
 
+/* Returns what is wrong with the caller's structs, as a constant sentence, or NULL. */
+const char *cnk_records_mistake(const chronik_record *records, size_t count);
+
 /* Adds the records [from, count) to the builder; one without a time gets now_ms. The results are those of
  * cnk_batch_builder_add. */
 int cnk_batch_builder_take(cnk_batch_builder *builder, const chronik_record *records, size_t from, size_t count,

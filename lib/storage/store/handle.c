@@ -39,8 +39,9 @@ static int failure(int64_t result, const char *key, chronik_error *why, chronik_
                          (long long)result);
     why->text[sizeof why->text - 1] = '\0';
     if (why->text[0]) return cnk_error_because(err, (int)result, why);
-    return cnk_error(err, (int)result, why->sys_errno, "%s in the host's store: %s", key,
-                     chronik_strerror((int)result));
+    return cnk_error(
+        err, (int)result, why->sys_errno, "%s in the host's store: %s%s", key, chronik_strerror((int)result),
+        result == -1 ? " (it returned -1, which is CHRONIK_ENOMEM; other failures need their own code)" : "");
 }
 
 static int read_within(void *arg, uint64_t pos, void *buf, size_t len) {
