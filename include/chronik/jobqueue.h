@@ -13,7 +13,7 @@
  *         if (rc < 0) fprintf(stderr, "%s\n", err.text);
  *         if (rc < 0 && rc != CHRONIK_EAGAIN) break;
  *     }
- *     chronik_worker_finish_sync(worker, &job, how, &err);
+ *     if (chronik_worker_finish_sync(worker, &job, how, &err) < 0) fprintf(stderr, "%s\n", err.text);
  *
  * A job is a record. It runs at least once, and may take any time. It gets ten attempts, with delays from 10 seconds
  * to an hour. Then it stays in the topic dlq.NAME for ever. Retention deletes only finished jobs. A job that is
@@ -37,8 +37,16 @@ typedef struct chronik_jobqueue chronik_jobqueue;
 
 /* Opens a queue, and creates it if it is missing. It waits while the node starts or leaders change.
  *
- * `settings` is NULL, or names and values that end with NULL. They are those of chronik/jobs.h, and are copied. A new
- * queue stores its attempts, delays and dead-letter topic for all workers. Opening an existing queue stores nothing.
+ * `settings` is NULL, or names and values that end with NULL. They are copied. As in a node's options, a name may have
+ * underscores, and a value may have a unit, such as 5s. These are the usual ones; chronik/jobs.h has more:
+ *  - share.delivery.count.limit (10): a job's attempts, from 2 to 10. The node's group.share.max.delivery.count.limit
+ *    raises that bound.
+ *  - share.redelivery.delay.ms (10s): the delay before the first retry. It doubles with each further one.
+ *  - share.redelivery.delay.max.ms (1h): the longest delay.
+ *  - errors.deadletterqueue.topic.name (dlq.NAME): the topic for jobs that have failed for good.
+ *
+ * A new queue stores these for all workers. Opening an existing queue stores nothing, but its worker stores the settings
+ * that the open has named. A stored value stays if you remove its setting, so name the default to return to it.
  *
  * If a consumer group has the queue's name, no worker can join. The open succeeds, logs a warning, and the counts have it as
  * `trouble`.
@@ -96,11 +104,17 @@ typedef struct chronik_attempt {
     chronik_event *event;       /* only for the same functions */
 } chronik_attempt;
 
-/* For `how`: there is no job, or you have acknowledged it with one of those two functions. */
+/* For `how`: there is no job, or you have acknowledged it with one of those two functions. A job without any
+ * acknowledgement counts as failed: it loses an attempt, and runs again. */
 enum { CHRONIK_ACK_NONE = 0 };
 
 /* Creates a worker, and returns at once. Its first poll stores the settings that the open has named. ENOMEM. */
 CHRONIK_API int chronik_worker_new(chronik_jobqueue *jobqueue, chronik_error *err, chronik_worker **ret_worker);
+
+/* Stops the worker gracefully, and returns at once. It wakes the threads that wait in chronik_worker_next_sync. From then
+ * on, that function still finishes its attempt, but returns ECANCELED instead of waiting for another job. Running jobs
+ * are not disturbed. Any thread may call this, but no signal handler. NULL-safe. */
+CHRONIK_API void chronik_worker_stop(chronik_worker *worker);
 
 /* Frees the worker and its attempts, once no thread uses them. Unfinished jobs run again. NULL-safe. */
 CHRONIK_API void chronik_worker_free(chronik_worker *worker);
@@ -111,7 +125,7 @@ CHRONIK_API void chronik_worker_free(chronik_worker *worker);
  * A write under way may outlast the timeout.
  *
  * EAGAIN: there is an outage, or a finished job may run again. Log the text, and call again; the worker paces its
- * retries. No retry helps after any other error, such as ESHUTDOWN or EINVALIDCONFIG. */
+ * retries. ECANCELED: chronik_worker_stop was called. No retry helps after any other error, such as ESHUTDOWN or EINVALIDCONFIG. */
 CHRONIK_API int chronik_worker_next_sync(chronik_worker *worker, const chronik_attempt **attempt, int how,
                                          int timeout_ms, chronik_error *err);
 

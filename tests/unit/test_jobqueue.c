@@ -141,6 +141,66 @@ START_TEST(handles_outlive_their_node) {
 }
 END_TEST
 
+static atomic_int canceled;
+
+static void *wait_for_ever(void *unused) {
+    const chronik_attempt *job = NULL;
+    canceled += chronik_worker_next_sync(worker, &job, CHRONIK_ACK_NONE, -1, NULL) == CHRONIK_ECANCELED;
+    return unused;
+}
+
+/* The idle poll lasts ten seconds. It outlives the stop, and must cost the next job no attempt. */
+START_TEST(a_stop_wakes_the_waiting_threads) {
+    const chronik_attempt *job = NULL;
+    pthread_t threads[THREADS];
+    begin(_i, 1);
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    for (int i = 0; i < THREADS; i++) OK(pthread_create(&threads[i], NULL, wait_for_ever, NULL));
+    nanosleep(&(struct timespec){.tv_nsec = 200000000}, NULL); /* if they are not waiting yet, they end at once */
+
+    const time_t began = time(NULL);
+    canceled = 0;
+    chronik_worker_stop(worker);
+    for (int i = 0; i < THREADS; i++) pthread_join(threads[i], NULL);
+    ck_assert(canceled == THREADS && time(NULL) - began < 8);
+
+    OK(chronik_jobqueue_add_sync(jobs, &blank, 1, &err, NULL));
+    ck_assert_int_eq(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, -1, &err), CHRONIK_ECANCELED);
+    ck_assert(!job);
+
+    chronik_worker_free(worker);
+    OK(chronik_worker_new(jobs, &err, &worker));
+    take(&job, CHRONIK_ACK_NONE, 1, 1);
+    ck_assert(counted().waiting == 0 && counted().running == 1);
+    end();
+}
+END_TEST
+
+START_TEST(settings_are_spelled_like_options) {
+    const chronik_attempt *job = NULL;
+    OK(chronik_jobqueue_open(server, "q", LIST("share_redelivery_delay_ms", "0s", "fetch.max.bytes", "1MiB"), &err,
+                             &jobs));
+    OK(chronik_jobqueue_add_sync(jobs, &blank, 1, &err, NULL));
+    OK(chronik_worker_new(jobs, &err, &worker));
+
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    OK(chronik_worker_finish_sync(worker, &job, CHRONIK_ACK_RELEASE, &err));
+    ck_assert_int_eq(counted().delayed, 0);
+    end();
+}
+END_TEST
+
+START_TEST(a_refused_write_names_the_remedy) {
+    begin(_i, 1);
+    ck_assert_int_eq(chronik_jobqueue_add_sync(jobs, &(chronik_record){0}, 1, &err, NULL), CHRONIK_EINVAL);
+    ck_assert_ptr_nonnull(strstr(err.text, "CHRONIK_RECORD_INIT"));
+
+    ck_assert_int_eq(chronik_produce_sync(_i ? client : server, "t", 0, &blank, 1, &err, NULL), CHRONIK_EUNKNOWNTOPIC);
+    ck_assert_ptr_nonnull(strstr(err.text, "partition -1 creates"));
+    end();
+}
+END_TEST
+
 START_TEST(misuse_is_refused) {
     const chronik_attempt *job = NULL;
     chronik_worker *other = NULL;
@@ -215,6 +275,9 @@ int main(void) {
     tcase_add_loop_test(t, threads_waste_no_attempt, 0, 4);
     tcase_add_loop_test(t, a_larger_poll_locks_jobs_ahead, 0, 2);
     tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
+    tcase_add_loop_test(t, a_stop_wakes_the_waiting_threads, 0, 2);
+    tcase_add_test(t, settings_are_spelled_like_options);
+    tcase_add_loop_test(t, a_refused_write_names_the_remedy, 0, 2);
     tcase_add_test(t, misuse_is_refused);
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
     tcase_add_test(t, a_worker_goes_on_after_each_failed_allocation);

@@ -210,10 +210,10 @@ void cnk_jobqueue_round_run(queue_round *round) {
         if (r->finished && r->how != CHRONIK_ACK_NONE) begin_ack(consumer, r);
     }
 
-    CNK_ASSERT(!round->polls || !round->untaken);
+    CNK_ASSERT(round->polls ? !round->untaken : !round->waiter);
     const int32_t jobs_max = round->poll_jobs > (long)round->count ? 0 : (int32_t)round->count;
-    round_call poll = {0}, commit = {0};
-    if (round->polls && prepare(&poll))
+    round_call poll = {round->waiter, 0}, commit = {0};
+    if (round->polls && (poll.waiter || prepare(&poll)))
         poll.rc = cnk_client_poll_jobs(consumer, round->timeout_ms, jobs_max, poll.waiter, NULL);
     if (commits && prepare(&commit)) commit.rc = chronik_consumer_commit(consumer, commit.waiter, NULL);
 

@@ -44,6 +44,7 @@ typedef struct queue_round {
     size_t count;
     bool polls;
     int timeout_ms;
+    chronik_queue *waiter;        /* for the poll, or NULL; the round frees it. Any event in it ends the wait */
     long attempts;                /* of a job */
     long poll_jobs;               /* max.poll.records; 1 means one for each request */
     struct polled_event *untaken; /* the rest of a larger poll, or NULL. A round takes from it instead of polling */

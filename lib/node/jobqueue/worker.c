@@ -4,12 +4,15 @@
  * An idle round follows an empty poll. It waits for one job, and serves only its leader, so the others can time out.
  * A thread commits alone if no round can take its acknowledgement soon.
  *
+ * A stop ends an idle round with an event of its own. The round's poll is left behind, and gives back what it finds.
+ *
  * The mutex guards the worker and the waiting threads. It is never held during a call. */
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
 #include "node/jobqueue/errors.h"
 #include "node/jobqueue/queue.h"
 #include "node/jobqueue/round.h"
+#include "node/runtime/queue.h"
 #include "node/runtime/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/cancel.h"
@@ -42,6 +45,9 @@ struct chronik_worker {
     bool has_late_attempt; /* it stops all polls */
     uint64_t warn_ns;      /* when the log tells of that; 0: it has, or need not */
     uint64_t resume_ns;    /* of polls, after an error */
+    bool is_stopped;
+    chronik_queue *idle_waiter; /* of an idle round's poll, or NULL; held */
+    chronik_event stop;         /* ends that wait */
 };
 
 static waiting_thread *thread_at(cnk_list *link) { return CNK_CONTAINER(link, waiting_thread, link); }
@@ -49,7 +55,7 @@ static waiting_thread *thread_at(cnk_list *link) { return CNK_CONTAINER(link, wa
 /* ---- rounds; with the mutex --------------------------------------------------------------------------------------- */
 
 static bool may_poll(const chronik_worker *w, uint64_t now_ns) {
-    return !w->has_late_attempt && now_ns >= w->resume_ns;
+    return !w->is_stopped && !w->has_late_attempt && now_ns >= w->resume_ns;
 }
 
 /* The newest thread leads next, since it can wait longest. If polls have stopped, each must see to its acknowledgement. */
@@ -106,7 +112,9 @@ static void end_round(chronik_worker *w, const queue_round *round) {
     w->round = ROUND_NONE;
     w->untaken = round->untaken;
     w->is_drained = !round->has_found_jobs;
-    if (round->error.code) report(w, round);
+    cnk_queue_let_go(w->idle_waiter);
+    w->idle_waiter = NULL;
+    if (round->error.code && !w->is_stopped) report(w, round);
 
     for (size_t i = 0; i < round->count; i++) {
         waiting_thread *t = CNK_CONTAINER(round->requests[i], waiting_thread, request);
@@ -139,6 +147,9 @@ static void lead_round(chronik_worker *w, waiting_thread *leader, uint64_t now_n
     if (w->round == ROUND_IDLE) {
         const uint64_t left_ms = (leader->deadline_ns - now_ns) / MS_NS + 1;
         round.timeout_ms = left_ms < IDLE_POLL_MS ? (int)left_ms : IDLE_POLL_MS;
+        if (round.polls && cnk_queue_new_waiter(NULL, &round.waiter)) round.timeout_ms = 0;
+        cnk_queue_hold(round.waiter);
+        w->idle_waiter = round.waiter;
     }
 
     enlist(&round, leader);
@@ -151,10 +162,12 @@ static void lead_round(chronik_worker *w, waiting_thread *leader, uint64_t now_n
     round.consumer = w->consumer;
     round.attempts = w->job_attempts;
     round.poll_jobs = cnk_jobqueue_poll_jobs(w->queue);
-    if (rc)
+    if (rc) {
         cnk_error_because(&round.error, rc, &why);
-    else
+        chronik_queue_free(round.waiter);
+    } else {
         cnk_jobqueue_round_run(&round);
+    }
 
     pthread_mutex_lock(&w->mutex);
     end_round(w, &round);
@@ -177,6 +190,8 @@ static void wait_for_job(chronik_worker *w, waiting_thread *t) {
             cnk_list_remove(&t->link);
             commit_alone(w, r);
             cnk_list_push_back(&w->waiting, &t->link);
+        } else if (w->is_stopped) {
+            cnk_error(&r->error, CHRONIK_ECANCELED, 0, "the worker is stopped");
         } else if (is_over) {
             break;
         } else {
@@ -280,6 +295,22 @@ int chronik_worker_new(chronik_jobqueue *q, chronik_error *err, chronik_worker *
 
     *ret_worker = w;
     return 0;
+}
+
+static void release_nothing(chronik_event *event) { (void)event; }
+
+void chronik_worker_stop(chronik_worker *w) {
+    if (!w || cnk_forked(w->rt->process)) return;
+
+    pthread_mutex_lock(&w->mutex);
+    if (!w->is_stopped && w->idle_waiter) {
+        w->stop = (chronik_event){.error = CHRONIK_ECANCELED, .text = "", .release = release_nothing};
+        cnk_queue_push(w->idle_waiter, &w->stop);
+    }
+
+    w->is_stopped = true;
+    CNK_LIST_EACH (l, &w->waiting) cnk_bell_ring(&thread_at(l)->bell);
+    pthread_mutex_unlock(&w->mutex);
 }
 
 void chronik_worker_free(chronik_worker *w) {
