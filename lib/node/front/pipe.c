@@ -18,6 +18,7 @@
 #include "platform/base/process.h"
 
 #define TIMEOUT_SETTING "transaction.timeout.ms"
+#define LOST_ID "the directory's server has restarted, or the pipe's id has expired"
 
 typedef enum pipe_state { PIPE_OPEN, PIPE_COMMITTING, PIPE_ABORTING, PIPE_STARTING } pipe_state;
 
@@ -45,9 +46,14 @@ static void move(chronik_pipe *p, pipe_state to) {
 
 static bool has_lost_id(int code) { return code == CHRONIK_EPRODUCERMAPPING || code == CHRONIK_ETXNSTATE; }
 
+/* The producer's texts tell its owner to abort or to start again, which the pipe does itself. */
 static void begin_abort(chronik_pipe *p, const chronik_error *cause) {
+    static const char advice[] = "Abort the transaction. ";
+    const char *text = cause->code == CHRONIK_EPRODUCERMAPPING ? LOST_ID : cause->text;
+    if (strncmp(text, advice, strlen(advice)) == 0) text += strlen(advice);
+
     cnk_error(&p->setback, CHRONIK_ETXNABORTABLE, 0, "the transaction is aborted, and its records come again: %s",
-              cause->text);
+              text);
     move(p, PIPE_ABORTING);
 }
 
@@ -78,8 +84,8 @@ static int step(chronik_pipe *p, chronik_error *cause) {
         begin_abort(p, cause);
     } else if (p->state != PIPE_STARTING && has_lost_id(rc)) {
         if (p->state == PIPE_COMMITTING)
-            cnk_error(&p->setback, CHRONIK_EPRODUCERMAPPING, 0, "the pipe goes on from its group's last commit: %s",
-                      cause->text);
+            cnk_error(&p->setback, CHRONIK_EPRODUCERMAPPING, 0,
+                      LOST_ID ", so the pipe goes on from its group's last commit");
         move(p, PIPE_STARTING);
     } else {
         return rc;
