@@ -7,7 +7,8 @@
  *     taken      a worker has done the job, at this delivery count
  *     finished   that delivery's acknowledgement is durable
  *     read       a reader has finished the record at this offset
- *     listed     a range has given it */
+ *     listed     a range has given it
+ *     again      a range, reader or pipe has returned EAGAIN; the value says which */
 #include "world/application.h"
 
 #include <stdio.h>
@@ -140,11 +141,12 @@ static void *run_worker(void *arg) {
 /* ---- chronik/chronik.h ------------------------------------------------------------------------------------------ */
 
 /* No fault of a storm may end a handle, unless its own node stops. A start that was sent twice may fence a pipe. */
-static bool is_usable(int rc, const chronik_error *err) {
+static bool is_usable(const char *handle, int rc, const chronik_error *err) {
+    if (rc == CHRONIK_EAGAIN) dprintf(history, "again %s %d\n", handle, rc);
     if (rc >= 0 || rc == CHRONIK_EAGAIN) return true;
 
     if (rc != CHRONIK_ESHUTDOWN && rc != CHRONIK_EPRODUCERFENCED)
-        halt("a handle ends with %s: %s", chronik_error_name(rc), err->text);
+        halt("a %s ends with %s: %s", handle, chronik_error_name(rc), err->text);
     return false;
 }
 
@@ -158,7 +160,7 @@ static void list_input(process *p) {
     int rc = chronik_range_open(p->application.node, input, CHRONIK_ANY_PARTITION, 0, CHRONIK_OFFSET_END, &err, &range);
     if (rc == CHRONIK_EUNKNOWNTOPIC) return; /* a node that has just started may not know the topic yet */
 
-    while (is_usable(rc, &err) && range && (rc = chronik_range_next_sync(range, &err, &m)) != 0) {
+    while (is_usable("range", rc, &err) && range && (rc = chronik_range_next_sync(range, &err, &m)) != 0) {
         if (rc != 1) continue;
         if (m->record->offset != next[m->partition]++) halt("a range skips or repeats a record");
         note("listed", m->record, m->record->offset);
@@ -184,7 +186,7 @@ static void *run_reader(void *arg) {
     snprintf(group, sizeof group, "%s-readers", piped);
     int rc = chronik_reader_open(p->application.node, input, group, NULL, &err, &reader);
 
-    while (is_usable(rc, &err) && p->application.phase >= APPLICATION_DRAINS) {
+    while (is_usable("reader", rc, &err) && p->application.phase >= APPLICATION_DRAINS) {
         rc = chronik_reader_next_sync(reader, POLL_MS, &err, &m);
         if (rc != 1) continue;
 
@@ -221,7 +223,8 @@ static void *run_pipe(void *arg) {
         chronik_pipe *pipe = NULL;
         int rc = chronik_pipe_open(p->application.node, input, piped, id, settings, &err, &pipe);
 
-        while (is_usable(rc, &err) && pipe && p->application.phase >= APPLICATION_DRAINS) rc = pipe_next(pipe, &err);
+        while (is_usable("pipe", rc, &err) && pipe && p->application.phase >= APPLICATION_DRAINS)
+            rc = pipe_next(pipe, &err);
         chronik_pipe_free(pipe);
     }
     return leave(p);

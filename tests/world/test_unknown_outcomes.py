@@ -1,10 +1,13 @@
 """The model accepts an unknown outcome only with a fault, and a storm's copier only a refusal with a cause."""
 
+import itertools
 import time
 
 import kernel
 import pytest
 from brokers import RECOVERY_S
+from faults import Faults
+from host_clients import Applications
 from sequence import scene
 from storms import ensure
 from turns import Thread
@@ -73,3 +76,27 @@ def test_a_copier_notices_that_it_is_fenced(s):
     with pytest.raises(Violation, match='a valid transaction is refused'):
         s.admin('kafka').produce(work.input, 'k1', ['value'], partition=0)
         time.sleep(2)
+
+
+@scene(seeds=2, nodes=3)
+def test_readers_and_pipes_outlast_long_outages(s):
+    """The outages outlast the 30 s for which a call tries. A slow network lets them begin in the middle of commits."""
+    applications = Applications(s)
+    for topic in applications.topics:
+        ensure(s, topic, True)
+    applications.thread.start()
+
+    for node in s.brokers.founders:
+        faults, others = Faults(s, applications.topics[0]), [n for n in s.brokers.founders if n != node]
+        time.sleep(15)
+        for pair in itertools.permutations(s.brokers.founders, 2):
+            faults.delay(*pair, kernel.SECOND // 20)
+        time.sleep(3)
+
+        faults.isolate(node, *others)
+        faults.cut(*others)
+        time.sleep(70)
+        faults.heal()
+
+    applications.finish()
+    assert set(applications.history('again')) == {'range', 'reader', 'pipe'}
