@@ -46,7 +46,7 @@ enum {
 
 typedef struct chronik_wal_options {
     size_t size;         /* sizeof(chronik_wal_options) */
-    uint64_t file_bytes; /* files grow up to this size; 100 KB to 1 GiB */
+    uint64_t file_bytes; /* files grow up to this size; 100 KB to 1 GiB. The default shrinks to fit the budget */
     uint64_t
         budget_bytes; /* all files together; at least four files. When it is spent, entries are moved out of files that
                               hold few any more; where that makes no room, appends wait for a trim, or get EFULL. */

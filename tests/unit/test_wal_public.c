@@ -182,12 +182,28 @@ START_TEST(test_refusals) {
     append(&w, 5, 1);
     ck_assert_int_eq(chronik_wal_sync(w.wal, &w.err), 0);
     ck_assert_int_eq(chronik_wal_trim(w.wal, 5, 3, &w.err), CHRONIK_EINVAL);
+    ck_assert_ptr_nonnull(strstr(w.err.text, "entry 2 is not durable"));
     ck_assert_int_eq(chronik_wal_stream_delete(w.wal, 5, &w.err), 0);
     ck_assert_int_eq(chronik_wal_stream_delete(w.wal, 5, &w.err), CHRONIK_ENOTFOUND);
     ck_assert_int_eq(chronik_wal_append(w.wal, 5, "x", 1, &w.err, &index), CHRONIK_ENOTFOUND);
     ck_assert_int_eq(chronik_wal_stream_create(w.wal, 5, &w.err), CHRONIK_EEXIST); /* ids are used once */
     world_reopen(&w);
     ck_assert_int_eq(chronik_wal_stream_range(w.wal, 5, &w.err, &a, &b), CHRONIK_ENOTFOUND);
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_default_files_shrink_to_the_budget) {
+    world w;
+    world_new(&w);
+    w.options = (chronik_wal_options)CHRONIK_WAL_OPTIONS_INIT;
+    w.options.budget_bytes = 8 << 20;
+    world_reopen(&w);
+
+    ck_assert_int_eq(chronik_wal_stream_create(w.wal, 1, &w.err), 0);
+    for (uint64_t n = 1; n <= 2000; n++) append(&w, 1, n);
+    ck_assert_int_eq(chronik_wal_sync(w.wal, &w.err), 0);
+    verify(&w, 1, 1, 2000);
     world_free(&w);
 }
 END_TEST
@@ -452,6 +468,7 @@ int main(void) {
     tcase_add_test(c, test_append_read_reopen);
     tcase_add_test(c, test_sizes);
     tcase_add_test(c, test_refusals);
+    tcase_add_test(c, test_default_files_shrink_to_the_budget);
     tcase_add_test(c, test_trim);
     tcase_add_test(c, test_many_short_lives);
     tcase_add_test(c, test_threads);

@@ -29,7 +29,7 @@ enum { CNK_EACH_CAUSE = -1 };
     "Reclaimable and held space returns by itself. If that is too little: 'chronik-ctl topic list --long' shows "      \
     "sizes, and 'chronik-ctl topic trim TOPIC --to 1d' deletes older records."
 #define CNK_DISK_REMEDY "Check the disk, its mount and the kernel's log."
-#define CNK_STORE_REMEDY "'chronikd store check' tests the object store."
+#define CNK_STORE_REMEDY "If it is a bucket or a directory, 'chronikd store check' tests the object store."
 #define CNK_CERTIFICATE_REMEDY "Replace the files. The node reads them every tls.reload.ms."
 #define CNK_LINK_REMEDY "'chronik-ctl link status' gives the reason and the remedy."
 

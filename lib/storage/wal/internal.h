@@ -34,6 +34,7 @@ enum {
     CNK_WAL_SPARES = 2,
     CNK_WAL_OLD_FILES_MAX = 256, /* that wait for their reuse */
     CNK_WAL_FOUND_OPEN_MAX = 20, /* of the small files that a start finds, so many keep their descriptors */
+    CNK_WAL_FILE_BYTES_MIN = 100000,
     CNK_WAL_SPARES_RECYCLED = 3, /* with `is_emptied`, freed files are kept up to so many spares */
 #ifdef CNK_TEST_HOOKS
     CNK_WAL_LONG_COMMIT_BYTES = 8 << 10,

@@ -399,6 +399,10 @@ static int run_trim(call *c) {
     int code = refuse_log(c, cnk_wal_stream_state(s));
     if (code || c->index <= cnk_wal_stream_state(s)->first_index) return code;
     code = cnk_wal_trim(s, c->index, (int64_t)c->index - 1);
+    if (code == CHRONIK_EINVAL)
+        return cnk_error(c->err, code, 0,
+                         "stream %llu: entry %llu is not durable yet, or does not exist. Sync before you trim",
+                         (unsigned long long)c->stream, (unsigned long long)c->index - 1);
     if (code) return explain(c, code);
     count_rows(c->wal);
     cnk_wal_kick(c->wal->port);
@@ -537,6 +541,16 @@ static int start_thread(chronik_wal *w) {
     return failed ? CHRONIK_EAGAIN : 0;
 }
 
+/* A program that lowers only the budget gets files that fit into it. */
+static uint64_t file_bytes_of(const chronik_wal_options *o) {
+    const chronik_wal_options defaults = CHRONIK_WAL_OPTIONS_INIT;
+    const uint64_t bytes = cnk_file_bytes_within_limit(o->file_bytes), quarter = o->budget_bytes / 4;
+
+    const bool shrinks = o->file_bytes == defaults.file_bytes && quarter < bytes;
+    if (!shrinks) return bytes;
+    return quarter > CNK_WAL_FILE_BYTES_MIN ? quarter : CNK_WAL_FILE_BYTES_MIN;
+}
+
 static int open_wal(const char *dir, const chronik_wal_options *options, bool lossy, chronik_error *err,
                     chronik_wal **ret_wal) {
     CNK_DEFER_CANCEL();
@@ -546,7 +560,7 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
         return cnk_error(err, CHRONIK_EINVAL, 0, "the options have unknown flags; begin with CHRONIK_WAL_OPTIONS_INIT");
     cnk_wal_options inner = CNK_WAL_OPTIONS_INIT;
     inner.dir = dir;
-    inner.file_bytes = cnk_file_bytes_within_limit(o.file_bytes);
+    inner.file_bytes = file_bytes_of(&o);
     inner.budget_bytes = o.budget_bytes;
     inner.linger_us = o.linger_us;
     inner.cache_bytes = 8 << 20;

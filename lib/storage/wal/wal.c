@@ -17,7 +17,7 @@ void cnk_wal_profile_apply(cnk_wal_options *o, cnk_wal_profile profile) {
 }
 
 static int check_options(const cnk_wal_options *o, chronik_error *err) {
-    if (o->file_bytes < 100000 || o->file_bytes > UINT64_C(1) << 30)
+    if (o->file_bytes < CNK_WAL_FILE_BYTES_MIN || o->file_bytes > UINT64_C(1) << 30)
         return cnk_error(err, CHRONIK_EINVAL, 0, "wal file size %llu: must be between 100 KB and 1 GiB",
                          (unsigned long long)o->file_bytes);
     if (o->budget_bytes < 4 * o->file_bytes)
