@@ -44,6 +44,7 @@ FUNCTIONS = [
     'jobqueue_repair_sync(pp)i',
     'jobqueue_count_sync(ppp)i',
     'worker_new(ppp)i',
+    'worker_stop(p)-',
     'worker_free(p)-',
     'worker_next_sync(ppiip)i',
     'worker_finish_sync(ppip)i',

@@ -50,6 +50,7 @@ unsafe extern "C" {
     pub fn chronik_jobqueue_repair_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error) -> c_int;
     pub fn chronik_jobqueue_count_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_counts: *mut chronik_jobqueue_counts) -> c_int;
     pub fn chronik_worker_new(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_worker: *mut *mut chronik_worker) -> c_int;
+    pub fn chronik_worker_stop(worker: *mut chronik_worker);
     pub fn chronik_worker_free(worker: *mut chronik_worker);
     pub fn chronik_worker_next_sync(
         worker: *mut chronik_worker,

@@ -29,6 +29,7 @@ macro_rules! opaque {
 }
 
 mod admin;
+mod chronik;
 mod error;
 mod jobqueue;
 mod jobs;
@@ -42,7 +43,9 @@ mod sql;
 mod store;
 mod wal;
 
-pub use {admin::*, error::*, jobqueue::*, jobs::*, kafka::*, link::*, log::*, machine::*, node::*, producer::*, sql::*, store::*, wal::*};
+pub use {
+    admin::*, chronik::*, error::*, jobqueue::*, jobs::*, kafka::*, link::*, log::*, machine::*, node::*, producer::*, sql::*, store::*, wal::*,
+};
 
 #[repr(C)]
 #[derive(Debug, Clone, Copy)]
