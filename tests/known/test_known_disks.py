@@ -1,6 +1,5 @@
 """Known bugs on the world's disks. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
-import contextlib
 import sys
 import time
 
@@ -13,7 +12,7 @@ from outages import starts
 from sequence import Sequence
 from test_gaps import accept_one_copy_again
 from test_lost_data import block_of, write
-from verdicts import Violation, require
+from verdicts import require
 
 
 def violation(scene, **setup):

@@ -163,8 +163,8 @@ typedef struct sql_table {
     sql_watch *watches;
     size_t watch_count;
     bool watches_star, watches_traits;
-    bool has_filters; /* in some scan */
-    uint64_t rows;    /* that its scans have passed */
+    bool has_filters;                             /* in some scan */
+    uint64_t rows;                                /* that its scans have passed */
     bool reads_value_as_text, has_encoded_values; /* see encoded.h; readers look for the second only with the first */
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
