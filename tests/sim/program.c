@@ -87,7 +87,9 @@ int sim_main(const sim_program *program, int argc, char **argv) {
     options o = {.seeds = (program->seeds + SHARE - 1) / SHARE, .from = sim_first_seed()};
     if (!parse(program, argc, argv, &o)) return 2;
     program->bug_set(o.bug);
+#ifdef CNK_TEST_HOOKS
     cnk_invariants_are_off = o.bug != 0; /* or they could hide a blind model */
+#endif
     if (o.bug) (void)signal(SIGABRT, on_abort);
     sim_coverage *coverage = sim_coverage_new();
     uint64_t done = 0, failed = 0, first = 0, worlds = 0, crashes = 0, calls = 0;
