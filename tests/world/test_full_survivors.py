@@ -40,7 +40,11 @@ def trim_all(t):
     """The first trims may free too little. Returns the new starts."""
     ends = {name: leader_of(t, name).fetch(name, 0)[1] for name in t.names}
     for name, end in ends.items():
-        assert trim(t, name, end) in (0, REQUEST_TIMED_OUT)
+        code = trim(t, name, end)
+        if code == NOT_LEADER:  # An earlier trim has freed the disk, and this leader is about to commit in its term.
+            time.sleep(1)
+            code = trim(t, name, end)
+        assert code in (0, REQUEST_TIMED_OUT), (name, end, code)
     return ends
 
 
