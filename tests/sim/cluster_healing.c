@@ -248,6 +248,8 @@ void cluster_read_all(sim *t, lane *l) {
         reader *r = &t->reader;
         cluster_ask(t, r, l, at, offset);
         while (r->busy && !t->failed) cluster_step(t);
+        if (r->busy) return; /* ending it would abort, and hide the violation */
+
         if (r->part.error == 0) cluster_take_batches(t, r, &offset, &next);
         sim_world_on(t->nodes[at].world, t->nodes[at].home, run_fetch_end, r);
         if (r->part.error != 0) cluster_step(t);

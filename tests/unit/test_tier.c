@@ -257,7 +257,8 @@ static void faulty_make(void) {
     faulty_jobs_ops.now_ns = f_now;
     faulty_jobs_ops.submit = f_submit;
     faulty.jobs_ops = &faulty_jobs_ops;
-    calls = unlink_code = rename_code = 0;
+    calls = 0;
+    unlink_code = rename_code = 0;
     fail_at = -1;
     full = catalog_full = no_dir_sync = false;
 }

@@ -113,6 +113,7 @@ struct cnk_replica_shard {
     bool ticking;                 /* somebody is awake */
     uint32_t hope;                /* the tick when a node was heard again: elections may succeed */
     size_t unsure;                /* replicas that are */
+    bool has_lost_entries;        /* another node has said so since the start */
     cnk_replica_down_ns *down_ns; /* NULL: no node is known to be down */
     const void *down_arg;
     bool fenced;

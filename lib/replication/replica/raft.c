@@ -155,6 +155,8 @@ static void look_if_sure(cnk_replica *r) {
 
 void cnk_replica_shard_unsure(cnk_replica_shard *shard) {
     cnk_list rest, *node;
+    shard->has_lost_entries = true;
+
     cnk_list_move(&shard->replicas, &rest);
     while ((node = cnk_list_turn(&rest, &shard->replicas)) != NULL) {
         cnk_replica *r = CNK_CONTAINER(node, cnk_replica, node);

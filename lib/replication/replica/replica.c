@@ -75,6 +75,10 @@ int cnk_replica_create(cnk_replica_shard *shard, uint64_t stream, const cnk_repl
     r->tier_due = cnk_replica_tier_attach(shard, r->stream, NULL) != 0;
     r->role = CNK_ROLE_FOLLOWER;
     cnk_list_push_back(&shard->replicas, &r->node);
+
+    /* The lost part of the log may have held this whole replica, with its votes. */
+    if (shard->has_lost_entries) (void)cnk_unsure_begin_late(r);
+
     cnk_replica_kick(shard);
     *ret_replica = r;
     return 0;
