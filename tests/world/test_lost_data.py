@@ -124,10 +124,11 @@ def test_they_do_not_wait_for_ever(s):
     time.sleep(70)  # the ledger is newer than the checkpoint, so its replicas start only when the metadata has a leader
     assert s.ledger.client().leaders(TOPIC).count(-1) == 0
     s.brokers.said(1, 'some nodes are still down')
+
+    s.ledger.logs[0].end -= 1
     assert list(s.ledger.missing().values()) == [last]
 
     s.ledger.write_off(s.ledger.missing())
-    s.ledger.logs[0].end -= 1
     write(s)
     s.ledger.audit()
 
