@@ -79,6 +79,8 @@ typedef struct chronik_range chronik_range;
 /* Opens the records from `from` up to, but not including, `to`. Each is an offset, CHRONIK_OFFSET_START,
  * CHRONIK_OFFSET_END or CHRONIK_OFFSET_SINCE(time_ms). A `to` beyond the end means the end. The open fixes both, so
  * later writes do not extend the range. It ends early at a transaction that is open at that moment.
+ * A time stands for the offset of the first record that is at least that new. So if timestamps are out of order, the
+ * range is no filter by time.
  * With CHRONIK_ANY_PARTITION, the bounds apply to each partition, and the partitions are read one after the other.
  *  - EUNKNOWNTOPIC: there is no such topic or partition. A range never creates one.
  *  - EOFFSETRANGE: `from` is an offset whose record has expired, or lies beyond the end.
@@ -117,7 +119,7 @@ typedef struct chronik_reader chronik_reader;
  * Records that expire before the group has read them are left out. With the setting auto.offset.reset=none, the reader
  * fails with EOFFSETRANGE instead.
  *
- * EINVAL: `group` is NULL, a setting is unknown, or group.protocol is `share`. */
+ * EINVAL: `group` is NULL, a setting is unknown, group.protocol is `share`, or auto.offset.reset is `latest`. */
 CHRONIK_API int chronik_reader_open(chronik_node *node, const char *topic, const char *group,
                                     const char *const *settings, chronik_error *err, chronik_reader **ret_reader);
 

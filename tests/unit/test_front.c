@@ -523,6 +523,8 @@ START_TEST(misuse_is_refused) {
     REFUSED(chronik_reader_open(node, "in", NULL, NULL, &err, &reader), EINVAL);
     REFUSED(chronik_reader_open(node, "in", "g", LIST("group.protocol", "share"), &err, &reader), EINVAL);
     REFUSED(chronik_reader_open(node, "in", "g", LIST("transaction.timeout.ms", "9"), &err, &reader), EINVAL);
+    REFUSED(chronik_reader_open(node, "in", "g", LIST("auto.offset.reset", "latest"), &err, &reader), EINVAL);
+    REFUSED(chronik_pipe_open(node, "in", "g", "p", LIST("auto.offset.reset", "latest"), &err, &pipe), EINVAL);
     REFUSED(chronik_reader_open(node, "no name", "g", NULL, &err, &reader), EINVALIDTOPIC);
     REFUSED(chronik_pipe_open(node, "in", "g", "", NULL, &err, &pipe), EINVAL);
     REFUSED(chronik_pipe_open(node, "in", "g", "p", LIST("client.id"), &err, &pipe), EINVAL);

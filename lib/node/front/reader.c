@@ -174,6 +174,12 @@ int cnk_front_reader_begin(chronik_reader *r, chronik_node *node, const char *to
         if (strcmp(s[0], "max.poll.interval.ms") == 0) cnk_front_reader_limit(r, s[1]);
         if (strcmp(s[0], "group.protocol") == 0 && strcmp(s[1], "share") == 0)
             return cnk_error(why, CHRONIK_EINVAL, 0, "group.protocol=share is for job queues. Use chronik/jobqueue.h");
+
+        /* A partition that has given no record has no commit, so each start would skip to its end again. */
+        if (strcmp(s[0], "auto.offset.reset") == 0 && strcmp(s[1], "latest") == 0)
+            return cnk_error(why, CHRONIK_EINVAL, 0,
+                             "auto.offset.reset=latest would skip records at each start. To leave the old records out, "
+                             "run 'chronik-ctl group reset GROUP --topic TOPIC --to end' once");
     }
 
     r->message = (chronik_message){&r->record, cnk_strdup(topic), -1};
