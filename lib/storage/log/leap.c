@@ -9,7 +9,7 @@
  *     recovery                        its number comes from                          the number stands in the term
  *     a restore from a store          the store (backup/restore.c)                   from bit 20 on
  *     a cluster's                     the metadata's epoch floor (shard/shard.c)     from bit 14 on
- *     a single node's repair          the file `identity` (datadir/review.c)         from bit 14 on
+ *     a single node's repair          the file `identity` (datadir/review_gaps.c)    from bit 14 on
  *     a copy without a store          likewise, and its operator may add to it       from bit 14 on
  *
  * The store also learns of the other recoveries, and the next restore skips a number for each. So a restore's number covers
