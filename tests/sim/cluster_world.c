@@ -420,12 +420,11 @@ void cluster_boot(sim *t, node *n) {
     n->ready = n->doomed = false;
     for (unsigned i = 0; i < n->shards; i++) n->loops[i] = sim_world_loop(n->world, i);
     cnk_wal_options wo = CNK_WAL_OPTIONS_INIT;
-    wo.keeps_headroom = true;
     wo.dir = "wal";
     wo.file_bytes = t->fills ? 1 << 20 : 100000;
     wo.budget_bytes = t->small && !t->fills ? 400000 : 4 << 20;
     wo.cache_bytes = 1 << 20;
-    wo.marks_torn = true;
+    wo.profile = CNK_WAL_OF_CLUSTER_NODE;
     if (t->real_ticks) wo.file_bytes = 4 << 20, wo.budget_bytes = 32 << 20;
     if (t->store) wo.seal_after_ms = 300;
     cnk_tier_options to = CNK_TIER_OPTIONS_INIT;

@@ -16,8 +16,7 @@ void sim_filler_options(cnk_rng *rng, cnk_wal_options *wal) {
     wal->budget_bytes = wal->file_bytes * (4 + cnk_rng_below(rng, 4));
     wal->first_file_bytes = cnk_rng_chance(rng, 1, 3) ? 192 << 10 : CNK_WAL_SMALL_FILE_BYTES;
     wal->file_ms = cnk_rng_chance(rng, 1, 2) ? 6000 : 0;
-    wal->never_fills = wal->file_ms > 0 && cnk_rng_chance(rng, 1, 2);
-    wal->keeps_headroom = wal->is_emptied = true;
+    wal->profile = wal->file_ms > 0 && cnk_rng_chance(rng, 1, 2) ? CNK_WAL_OF_CLUSTER_NODE : CNK_WAL_OF_SINGLE_NODE;
 }
 
 static void leave_free(sim_disk *disk, uint64_t bytes) {

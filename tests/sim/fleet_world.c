@@ -122,7 +122,7 @@ static void disk_new(fleet_node *n) {
     cnk_broker_options *o = &n->sim.options;
     sim_node_init(&n->sim, f->run, &f->rng);
     n->sim.stores = false;
-    n->sim.wal_options.marks_torn = true;
+    n->sim.wal_options.profile = CNK_WAL_OF_CLUSTER_NODE;
     o->node_id = n->id;
     o->directory_id = voter_of(n->id, n->disks++).directory;
     o->cluster_id.bytes[0] = 77;

@@ -168,7 +168,7 @@ void sim_node_init(sim_node *node, sim_run *run, cnk_rng *rng) {
     node->wal_options.file_bytes = 100000 + cnk_rng_below(rng, 200000);
     node->wal_options.budget_bytes = node->wal_options.file_bytes * (6 + cnk_rng_below(rng, 8));
     node->wal_options.cache_bytes = 1 << 20;
-    node->wal_options.keeps_headroom = true;
+    node->wal_options.profile = CNK_WAL_OF_SINGLE_NODE;
     node->tier_options.dir = "packs";
     node->tier_options.retry_ms = 5;
     node->tier_options.pool_bytes = 4 << 20;

@@ -12,8 +12,7 @@ bool sim_seed_is_paced(uint64_t seed) {
 static void sleep_ns(const chronik_io *io, uint64_t ns) { sim_pass(io->jobs, ns); }
 
 void sim_paced_options(cnk_wal_options *wal, cnk_tier_options *tier) {
-    wal->is_emptied = true;
-    if (!tier) return;
+    if (wal->profile == CNK_WAL_OF_LIBRARY) wal->profile = CNK_WAL_OF_SINGLE_NODE;
     tier->has_lane = true;
     tier->sleep = sleep_ns;
     tier->stay_bytes = 64 << 10;
@@ -27,9 +26,7 @@ void sim_sized_options(uint64_t seed, cnk_wal_options *wal) {
     wal->file_bytes *= 2;
     wal->budget_bytes *= 2;
     wal->first_file_bytes = seed % 3 == 0 ? 48 << 10 : 64 << 10;
-    wal->file_ms = file_ms[seed % 5];
-    wal->is_emptied = seed % 5 != 0;
-    wal->never_fills = wal->is_emptied && seed % 2 == 0;
+    if (wal->profile != CNK_WAL_OF_LIBRARY) wal->file_ms = file_ms[seed % 5];
 }
 
 void sim_sized_opened(cnk_wal *wal) {

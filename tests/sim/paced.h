@@ -7,8 +7,8 @@
 
 enum { SIM_PACED_SEEDS_FROM = 9000000, SIM_SIZED_SEEDS_FROM = 9500000, SIM_PACED_SEEDS_END = 10000000 };
 
-bool sim_seed_is_paced(uint64_t seed);                                /* that range, and most seeds of `make hunt` */
-void sim_paced_options(cnk_wal_options *wal, cnk_tier_options *tier); /* tier: may be NULL */
+bool sim_seed_is_paced(uint64_t seed); /* that range, and most seeds of `make hunt` */
+void sim_paced_options(cnk_wal_options *wal, cnk_tier_options *tier);
 
 /* In the upper half of that range, and in some seeds of `make hunt`, files begin small and follow the load. Call this last. */
 void sim_sized_options(uint64_t seed, cnk_wal_options *wal);

@@ -544,7 +544,7 @@ static void boot(sim *t, node *n) {
     wo.dir = "wal";
     wo.file_bytes = 100000;
     wo.budget_bytes = 64 << 20;
-    wo.marks_torn = true;
+    wo.profile = CNK_WAL_OF_CLUSTER_NODE;
     n->narrow = !t->calm && t->run->seed % 4 == 0; /* entries of others may find no room, also one by one */
     if (n->narrow) wo.unsynced_bytes_max = 200 + below(t, chance(t, 1, 2) ? 2000 : 20000);
     memset(n->replicas, 0, sizeof n->replicas);

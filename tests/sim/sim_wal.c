@@ -29,13 +29,12 @@
 #include "storage/wal/hang.h"
 #include "storage/wal/internal.h"
 #include "storage/wal/twin.h"
-#include "storage/wal/used.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 24, OPS_MAX = 6000, PAYLOAD_MAX = 120000, CALLS_MIN = 500, WORLDS_MAX = 60 };
 enum { SNAPSHOT_FILES_MAX = 100 };
 
-enum { MARKED_SEEDS_FROM = 7000000, MARKED_SEEDS_END = 7100000 };   /* even ones keep `N.used`, odd ones `synced` */
-enum { PROFILE_SEEDS_FROM = 6000000, PROFILE_SEEDS_END = 6100000 }; /* the logs of the three products, in turn */
+enum { MARKED_SEEDS_FROM = 7000000, MARKED_SEEDS_END = 7100000 };   /* they end with marked_life */
+enum { CRAMPED_SEEDS_FROM = 6000000, CRAMPED_SEEDS_END = 6100000 }; /* small files, full disks and snapshots */
 
 typedef struct op {
     uint64_t seq; /* within its port */
@@ -115,9 +114,8 @@ static void violation(sim *t, const char *format, ...) {
 static uint64_t below(sim *t, uint64_t n) { return cnk_rng_below(&t->rng, n); }
 static bool chance(sim *t, uint32_t a, uint32_t b) { return cnk_rng_chance(&t->rng, a, b); }
 
-static bool has_profile(const sim *t) { return t->seed >= PROFILE_SEEDS_FROM && t->seed < PROFILE_SEEDS_END; }
-static cnk_wal_profile profile_of(const sim *t) { return (cnk_wal_profile)(t->seed % 3); }
-static bool is_library(const sim *t) { return has_profile(t) && profile_of(t) == CNK_WAL_OF_LIBRARY; }
+static bool is_cramped(const sim *t) { return t->seed >= CRAMPED_SEEDS_FROM && t->seed < CRAMPED_SEEDS_END; }
+static bool is_library(const sim *t) { return t->options.profile == CNK_WAL_OF_LIBRARY; }
 
 /* A node gives priority to the streams of consumer groups. It has no effect on a log without headroom. */
 static void prioritize_some(cnk_wal_stream *s) {
@@ -269,7 +267,7 @@ static uint64_t largest_file(const sim *t) {
     uint64_t entry =
         cnk_wal_align_up(2 * PAYLOAD_MAX + CNK_WAL_ROW_BYTES + t->wal->block_bytes_max + 8 * CNK_WAL_ALIGN) +
         t->wal->reserve_bytes;
-    if (t->options.keeps_headroom) entry = cnk_wal_align_up(entry + entry / (CNK_WAL_HEADROOM_SHARE - 1));
+    if (!is_library(t)) entry = cnk_wal_align_up(entry + entry / (CNK_WAL_HEADROOM_SHARE - 1));
     uint64_t file = cnk_wal_align_up(t->options.file_bytes);
     return entry > file ? entry : file;
 }
@@ -557,16 +555,15 @@ static void shut(sim *t) {
     t->world = NULL;
 }
 
-static bool has_marks(const sim *t) {
-    return has_profile(t) || (t->seed >= MARKED_SEEDS_FROM && t->seed < MARKED_SEEDS_END);
+static bool ends_at_rest(const sim *t) {
+    return is_cramped(t) || (t->seed >= MARKED_SEEDS_FROM && t->seed < MARKED_SEEDS_END);
 }
 
 /* No crash leaves a mark that says more than is true. false: the log has noticed its lost end. */
 static bool marks_open(sim *t) {
     bool is_short = false;
     size_t it = 0;
-    totals.twins += cnk_wal_twin_enable(t->wal, NULL);
-    if (!t->options.marks_torn) cnk_wal_used_enable(t->wal);
+    totals.twins += cnk_wal_twin_was_needed(t->wal, NULL);
     if (t->shortened) return !cnk_wal_was_torn(t->wal);
 
     (void)cnk_wal_synced_read(t->wal, cnk_wal_durable_lsn(t->wal), &is_short);
@@ -594,8 +591,8 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
     }
     totals.recoveries++;
     t->bytes_at_open = cnk_wal_files_bytes(t->wal);
-    if (has_profile(t) && !is_library(t)) cnk_wal_hang_watch(t->wal, on_hang, t);
-    if (has_marks(t) && !marks_open(t)) return false;
+    if (!is_library(t)) cnk_wal_hang_watch(t->wal, on_hang, t);
+    if (!marks_open(t)) return false;
     if (sim_world_dead(t->world)) return false;
     for (unsigned n = 0; n < loops; n++) {
         if (cnk_wal_port_open(t->wal, sim_world_loop(t->world, n), &events, NULL, &t->ports[n])) return false;
@@ -810,7 +807,7 @@ static void life(sim *t, bool last) {
         sim_world_fail_in(t->world, 1 + below(t, 150), codes[below(t, 3)]);
     }
     if (!last && chance(t, 5, 6)) sim_world_crash_in(t->world, 1 + below(t, chance(t, 1, 4) ? 20 : 250));
-    if (!fault && chance(t, 1, has_profile(t) ? 2 : 10))
+    if (!fault && chance(t, 1, is_cramped(t) ? 2 : 10))
         sim_disk_space_set(t->disk, (UINT64_C(400) << 10) + below(t, 800) * 1024);
     if (start(t, loops, fault)) {
         const uint64_t draw = (t->seed + t->worlds) * UINT64_C(0x9e3779b97f4a7c15) >> 32;
@@ -818,9 +815,9 @@ static void life(sim *t, bool last) {
         if (refuses) sim_world_refuse_writes(t->world, 1 + (uint32_t)(draw / 6 % 40));
         work(t, 40 + below(t, 160));
         if (refuses && t->fenced && !sim_world_dead(t->world)) violation(t, "a write without space fences the log");
-        if (has_profile(t) && t->snapshot.count == 0 && !sim_world_dead(t->world) && chance(t, 1, 3))
+        if (is_cramped(t) && t->snapshot.count == 0 && !sim_world_dead(t->world) && chance(t, 1, 3))
             snapshot_take_running(t);
-        if (has_profile(t) && !fault && !refuses && !sim_world_dead(t->world) && chance(t, 1, 2)) resume_check(t);
+        if (is_cramped(t) && !fault && !refuses && !sim_world_dead(t->world) && chance(t, 1, 2)) resume_check(t);
         if (!sim_world_dead(t->world) && chance(t, 1, 3)) orderly_stop(t);
     }
     if (!t->failed && !last && t->world && !sim_world_dead(t->world) && chance(t, 1, 2)) sim_world_kill(t->world);
@@ -832,7 +829,7 @@ static void life(sim *t, bool last) {
     if (chance(t, 1, 2)) {
         t->ended = "a power cut";
         sim_disk_crash(t->disk, SIM_CRASH_POWER);
-        if (has_profile(t) && !last && chance(t, 1, 3)) snapshot_take(t);
+        if (is_cramped(t) && !last && chance(t, 1, 3)) snapshot_take(t);
     }
     sim_disk_space_set(t->disk, UINT64_C(256) << 20);
 }
@@ -920,7 +917,7 @@ static void marked_life(sim *t) {
 }
 
 /* The sizes are scaled down. A library's log may begin with a large file, and a node with an object store has no `file_ms`. */
-static void profile_options(sim *t) {
+static void cramped_options(sim *t) {
     static const uint32_t file_ms[] = {0, 2, 20, 6000};
     cnk_wal_options *o = &t->options;
 
@@ -928,7 +925,6 @@ static void profile_options(sim *t) {
     o->budget_bytes *= 2;
     if (!is_library(t) || chance(t, 2, 3)) o->first_file_bytes = chance(t, 1, 3) ? 48 << 10 : 64 << 10;
     if (!is_library(t)) o->file_ms = file_ms[below(t, 4)];
-    cnk_wal_profile_apply(o, profile_of(t));
 }
 
 static bool run_seed(sim_run *run) {
@@ -952,15 +948,15 @@ static bool run_seed(sim_run *run) {
     t->options.cache_bytes = 1 << 20;
     t->options.linger_always = chance(t, 1, 6);
     t->options.seal_after_ms = chance(t, 1, 3) ? 50 : 1800000;
-    if (sim_seed_is_paced(run->seed)) sim_paced_options(&t->options, NULL);
+    t->options.profile = (cnk_wal_profile)(t->seed % 3);
+    if (is_library(t)) t->options.seal_after_ms = 0;
     sim_sized_options(run->seed, &t->options);
-    t->options.marks_torn = has_marks(t) && t->seed % 2;
-    if (has_profile(t)) profile_options(t);
+    if (is_cramped(t)) cramped_options(t);
     while (!t->failed && t->worlds < WORLDS_MAX && (t->calls < CALLS_MIN || t->crashes == 0 || t->worlds < 4))
         life(t, false);
     if (!t->failed) life(t, true);
     if (!t->failed && t->calls < CALLS_MIN) violation(t, "only %llu calls", (unsigned long long)t->calls);
-    if (!t->failed && has_marks(t))
+    if (!t->failed && ends_at_rest(t))
         marked_life(t);
     else if (!t->failed && chance(t, 1, 2))
         damaged_life(t);

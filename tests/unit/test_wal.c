@@ -734,7 +734,7 @@ START_TEST(test_a_torn_end_is_remembered) {
     world_new(&w);
     stream_new(&w, 1);
     append_patiently(&w, 1); /* else the first file is freed, by a checkpoint that proves the next one's header */
-    w.options.marks_torn = true;
+    w.options.profile = CNK_WAL_OF_CLUSTER_NODE;
     world_reopen(&w);
     ck_assert(!cnk_wal_was_torn(w.wal) && !is_marked(&w));
     ck_assert_int_eq(append_sized(&w, 1, 1000), 0);
@@ -779,7 +779,7 @@ START_TEST(test_a_missing_end_counts_as_torn) {
     world_new(&w);
     stream_new(&w, 1);
     append_patiently(&w, 1);
-    w.options.marks_torn = true;
+    w.options.profile = CNK_WAL_OF_CLUSTER_NODE;
     world_reopen(&w);
     for (uint64_t n = 2; n <= 3; n++) {
         ck_assert_int_eq(append_sized(&w, 1, 1000), 0);

@@ -123,7 +123,7 @@ static outcome run(disk d, backlog b) {
     memset(&w, 0, sizeof w);
     w.disk = d;
     w.credit = (int64_t)(d.cap * d.credit_ns / SECOND);
-    w.log = (cnk_wal){.io = &clock_io, .options.is_emptied = true, .busy_until_ns = UINT64_MAX};
+    w.log = (cnk_wal){.io = &clock_io, .options.profile = CNK_WAL_OF_SINGLE_NODE, .busy_until_ns = UINT64_MAX};
     cnk_wal_pace_init(&w.log);
 
     uint64_t unconverted_max = 0;

@@ -26,7 +26,7 @@ static const chronik_io clock_io = {.size = sizeof clock_io, .jobs_ops = &clock_
 static cnk_wal wal;
 
 static void setup(void) {
-    wal = (cnk_wal){.io = &clock_io, .options.is_emptied = true};
+    wal = (cnk_wal){.io = &clock_io, .options.profile = CNK_WAL_OF_SINGLE_NODE};
     cnk_wal_pace_init(&wal);
     atomic_store(&wal.busy_until_ns, UINT64_MAX);
     clock_ns = disk_free_ns = SIM_SECOND;

@@ -36,7 +36,7 @@ static void node_up(void) {
     options.dir = "unused";
     options.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
     options.file_ms = 6000;
-    cnk_wal_profile_apply(&options, CNK_WAL_OF_SINGLE_NODE);
+    options.profile = CNK_WAL_OF_SINGLE_NODE;
 
     OK(chronik_io_posix_new(NULL, NULL, &io));
     node_log = cnk_wal_new(io, &options);

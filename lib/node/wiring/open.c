@@ -222,7 +222,7 @@ static cnk_wal_options wal_options(chronik_node *node) {
     o.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
     /* With a store, each file costs an object for each partition. So its files grow large, and are not recycled soon. */
     o.file_ms = node->rt.store.ops ? 0 : WAL_FILE_MS;
-    cnk_wal_profile_apply(&o, node->rt.peer_count > 0 ? CNK_WAL_OF_CLUSTER_NODE : CNK_WAL_OF_SINGLE_NODE);
+    o.profile = node->rt.peer_count > 0 ? CNK_WAL_OF_CLUSTER_NODE : CNK_WAL_OF_SINGLE_NODE;
     node->in_force.wal_file_bytes = o.file_bytes;
     node->in_force.wal_budget_bytes = o.budget_bytes;
     return o;
@@ -249,9 +249,10 @@ static void note_log(chronik_node *node) {
                         why.text);
 }
 
-static void keep_twin(chronik_node *node) {
+static void report_twin(chronik_node *node) {
     chronik_error finding = CHRONIK_ERROR_INIT;
-    if (cnk_wal_twin_enable(node->rt.wal, &finding)) cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s", finding.text);
+    if (cnk_wal_twin_was_needed(node->rt.wal, &finding))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s", finding.text);
 }
 
 static void sleep_ns(const chronik_io *io, uint64_t ns) {
@@ -303,9 +304,8 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     if (!rc && !node->rt.identity.log_made) (void)node->rt.io->disk_ops->mkdir(node->rt.io->disk, node->pack_dir, NULL);
     if (!rc) rc = cnk_wal_open(node->rt.io, &wal, on_progress, node, err, &node->rt.wal);
     if (!rc) cnk_wal_hang_watch(node->rt.wal, cnk_runtime_hang_log, &node->rt);
-    if (!rc && !wal.marks_torn) cnk_wal_used_enable(node->rt.wal); /* a cluster's log has `synced` */
     if (!rc) rc = lock_log(node, err);
-    if (!rc) keep_twin(node);
+    if (!rc) report_twin(node);
     if (!rc) note_log(node);
     if (!rc && cnk_wal_was_torn(node->rt.wal))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,

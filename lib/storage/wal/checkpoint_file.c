@@ -6,7 +6,7 @@
  *   ROWS     the streams that the ports wrote down
  *   BASE     all other streams of the last checkpoint, except dropped ones; left out if all streams were written down
  *   FINISH   the header and the list of files; sync, rename, sync of the directory
- *   TWIN     its copy, if the log keeps one (twin.h); this cannot fail
+ *   TWIN     its copy (twin.h); this cannot fail
  *
  * A failure in any state leads back to IDLE, and the last checkpoint stays valid.
  *
@@ -48,7 +48,6 @@ struct cnk_wal_checkpoint_file {
     } copy;
 
     struct {
-        bool is_enabled;
         uint64_t number;         /* of the one on the disk, or 0 */
         chronik_file *from, *to; /* while one is written */
         uint64_t pos;
@@ -163,21 +162,22 @@ static int replace_checkpoint(cnk_wal *wal) {
     return cnk_wal_sync_dir(wal, NULL);
 }
 
-bool cnk_wal_twin_enable(cnk_wal *wal, chronik_error *ret_finding) {
-    cnk_wal_checkpoint_file *c = wal->checkpoint_file;
-    const uint64_t number = c->number;
-    const bool was_needed = c->found.twin_was_needed;
-    c->twin.is_enabled = true;
-    if (number == 0 || number != c->found.used) return false;
+void cnk_wal_twin_renew(cnk_wal *wal) {
+    const cnk_wal_checkpoint_file *c = wal->checkpoint_file;
+    if (c->number == 0 || c->number != c->found.used) return;
 
-    bool is_due = was_needed ? replace_checkpoint(wal) == 0 : !twin_is_sound(wal);
+    bool is_due = c->found.twin_was_needed ? replace_checkpoint(wal) == 0 : !twin_is_sound(wal);
     while (is_due) is_due = twin_step(wal);
+}
 
-    if (was_needed)
-        cnk_error(ret_finding, CHRONIK_ECORRUPT, 0,
-                  "%s/%020llu.checkpoint was damaged or missing; its copy is used, and nothing is lost", wal->dir,
-                  (unsigned long long)number);
-    return was_needed;
+bool cnk_wal_twin_was_needed(const cnk_wal *wal, chronik_error *ret_finding) {
+    const cnk_wal_checkpoints_found *found = &wal->checkpoint_file->found;
+    if (!found->twin_was_needed || found->used != found->newest) return false;
+
+    cnk_error(ret_finding, CHRONIK_ECORRUPT, 0,
+              "%s/%020llu.checkpoint was damaged or missing; its copy is used, and nothing is lost", wal->dir,
+              (unsigned long long)found->used);
+    return true;
 }
 
 /* ---- reading and writing ---- */
@@ -422,7 +422,6 @@ int cnk_wal_checkpoint_file_step(cnk_wal *wal, cnk_wal_checkpoint_id *ret_id) {
     case COPY_BASE: code = step_base(wal, &err); break;
     case COPY_FINISH:
         code = finish(wal, &err);
-        done = !c->twin.is_enabled;
         c->copy.state = COPY_TWIN;
         break;
     case COPY_TWIN: done = !twin_step(wal); break;

@@ -35,7 +35,7 @@ enum {
     CNK_WAL_OLD_FILES_MAX = 256, /* that wait for their reuse */
     CNK_WAL_FOUND_OPEN_MAX = 20, /* of the small files that a start finds, so many keep their descriptors */
     CNK_WAL_FILE_BYTES_MIN = 100000,
-    CNK_WAL_SPARES_RECYCLED = 3, /* with `is_emptied`, freed files are kept up to so many spares */
+    CNK_WAL_SPARES_RECYCLED = 3, /* in a node's log, freed files are kept up to so many spares */
 #ifdef CNK_TEST_HOOKS
     CNK_WAL_LONG_COMMIT_BYTES = 8 << 10,
 #else
@@ -357,6 +357,8 @@ struct cnk_wal {
     } recovered;
 };
 
+static inline bool cnk_wal_is_of_node(const cnk_wal *wal) { return wal->options.profile != CNK_WAL_OF_LIBRARY; }
+static inline bool cnk_wal_is_of_cluster(const cnk_wal *wal) { return wal->options.profile == CNK_WAL_OF_CLUSTER_NODE; }
 static inline uint64_t cnk_wal_now_ns(const cnk_wal *wal) { return wal->io->jobs_ops->now_ns(wal->io->jobs); }
 
 /* wal.c: returns a log without files, which has not touched the disk; NULL without memory. */
@@ -364,6 +366,9 @@ cnk_wal *cnk_wal_new(const chronik_io *io, const cnk_wal_options *options);
 
 /* invariants.c */
 void cnk_wal_check(const cnk_wal *wal); /* [mutex] */
+
+/* checkpoint_file.c: writes the newest checkpoint or its twin again, if one of them is damaged or missing. Blocks. */
+void cnk_wal_twin_renew(cnk_wal *wal);
 
 /* recovered.c */
 void cnk_wal_recovered_done(cnk_wal *wal);

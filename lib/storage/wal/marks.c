@@ -44,7 +44,6 @@ struct cnk_wal_marks {
     } torn;
 
     struct {
-        bool is_enabled;
         uint64_t lsn;           /* a synced block, which the mark is to name */
         uint64_t not_before_ns; /* for its next move within a file */
         uint64_t on_disk_lsn;   /* [background] 0: there is no mark */
@@ -91,7 +90,7 @@ static void torn_want(cnk_wal *wal, bool is_wanted) {
     turn(wal, TORN, CHANGED);
 }
 
-bool cnk_wal_was_torn(const cnk_wal *wal) { return wal->options.marks_torn && wal->marks->found.is_torn; }
+bool cnk_wal_was_torn(const cnk_wal *wal) { return cnk_wal_is_of_cluster(wal) && wal->marks->found.is_torn; }
 
 void cnk_wal_torn_set(cnk_wal *wal, bool torn) {
     pthread_mutex_lock(&wal->mutex);
@@ -115,7 +114,6 @@ bool cnk_wal_next_start_is_torn(const cnk_wal *wal) { return wal->marks->torn.is
 
 /* ---- N.used ----------------------------------------------------------------------------------------------------- */
 
-void cnk_wal_used_enable(cnk_wal *wal) { wal->marks->used.is_enabled = true; }
 bool cnk_wal_end_was_dropped(const cnk_wal *wal) { return wal->marks->found.has_partial_write; }
 
 static void used_want(cnk_wal *wal, uint64_t lsn) {
@@ -126,12 +124,12 @@ static void used_want(cnk_wal *wal, uint64_t lsn) {
 
 /* The first commit to a file moves the mark at once. Otherwise the loss of that whole file would leave no trace. */
 void cnk_wal_marks_file_used(cnk_wal *wal, uint64_t first_lsn) {
-    if (wal->marks->used.is_enabled && wal->marks->used.lsn < first_lsn) used_want(wal, first_lsn);
+    if (!cnk_wal_is_of_cluster(wal) && wal->marks->used.lsn < first_lsn) used_want(wal, first_lsn);
 }
 
 static uint64_t used_due_ns(const cnk_wal *wal) {
     cnk_wal_marks *m = wal->marks;
-    const bool is_behind = m->used.is_enabled && m->used.lsn < cnk_wal_writer_rows_lsn(wal);
+    const bool is_behind = !cnk_wal_is_of_cluster(wal) && m->used.lsn < cnk_wal_writer_rows_lsn(wal);
     return is_behind && !atomic_load(&wal->fenced) ? m->used.not_before_ns : UINT64_MAX;
 }
 
@@ -214,12 +212,12 @@ static cnk_small_file synced_file(const cnk_wal *wal) { return cnk_small_file_of
 static uint64_t synced_due_ns(const cnk_wal *wal) {
     cnk_wal_marks *m = wal->marks;
     const bool has_news = cnk_wal_writer_rows_lsn(wal) > m->synced.lsn || m->synced.commits_moved;
-    return wal->options.marks_torn && has_news && m->synced.ports_left == 0 ? m->synced.not_before_ns : UINT64_MAX;
+    return cnk_wal_is_of_cluster(wal) && has_news && m->synced.ports_left == 0 ? m->synced.not_before_ns : UINT64_MAX;
 }
 
 void cnk_wal_synced_commit_moved(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
-    if (!wal->options.marks_torn || port->synced.commits_moved) return;
+    if (!cnk_wal_is_of_cluster(wal) || port->synced.commits_moved) return;
     port->synced.commits_moved = true;
 
     pthread_mutex_lock(&wal->mutex);
@@ -407,7 +405,7 @@ void cnk_wal_marks_check(const cnk_wal *wal) {
     CNK_ASSERT(m->states[USED] == CURRENT || m->used.lsn <= atomic_load(&wal->durable_lsn));
     CNK_ASSERT(m->synced.lsn <= cnk_wal_writer_rows_lsn(wal));
 
-    CNK_ASSERT(m->states[USED] == CURRENT || m->used.is_enabled);
+    CNK_ASSERT(m->states[USED] == CURRENT || !cnk_wal_is_of_cluster(wal));
     CNK_ASSERT((m->states[SYNCED] == DUE) == (m->synced.note.len > 0));
 
     size_t asked = 0;

@@ -73,7 +73,7 @@ static uint64_t enter(cnk_wal *wal) {
 static void leave(cnk_wal *wal) { pthread_mutex_unlock(&wal->pace.mutex); }
 
 void cnk_wal_pace_commit_begin(cnk_wal *wal) {
-    if (!wal->options.is_emptied) return;
+    if (!cnk_wal_is_of_node(wal)) return;
     const uint64_t now = enter(wal);
     wal->pace.commit_begun_ns = now;
     leave(wal);
@@ -88,7 +88,7 @@ static void pause_work(cnk_wal_pace *p, uint64_t now) {
 /* A commit belongs to the window that was open while it ran, so this ends none. */
 void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now) {
     cnk_wal_pace *p = &wal->pace;
-    if (!wal->options.is_emptied) return;
+    if (!cnk_wal_is_of_node(wal)) return;
     pthread_mutex_lock(&p->mutex);
     const uint64_t ns = now - p->commit_begun_ns;
     p->window.commits_ns += ns;
@@ -149,7 +149,7 @@ static void charge(cnk_wal_pace *p, cnk_work work, uint64_t bytes, uint64_t now)
 }
 
 size_t cnk_wal_pace_step(cnk_wal *wal, cnk_work work, size_t bytes_max) {
-    if (!wal->options.is_emptied) return bytes_max;
+    if (!cnk_wal_is_of_node(wal)) return bytes_max;
     const uint64_t now = enter(wal);
     const uint64_t bytes = has_commits(wal) ? share_of(&wal->pace, work, now) / STEPS_PER_S : bytes_max;
     leave(wal);
@@ -157,7 +157,7 @@ size_t cnk_wal_pace_step(cnk_wal *wal, cnk_work work, size_t bytes_max) {
 }
 
 uint64_t cnk_wal_pace_pay(cnk_wal *wal, cnk_work work, uint64_t bytes) {
-    if (!wal->options.is_emptied || bytes == 0) return 0;
+    if (!cnk_wal_is_of_node(wal) || bytes == 0) return 0;
     const uint64_t now = enter(wal);
     uint64_t wait_ns = 0;
     if (has_commits(wal)) {
@@ -184,7 +184,7 @@ static uint64_t pay_for_cap(cnk_wal *wal, cnk_work work, uint64_t bytes, uint64_
 }
 
 uint64_t cnk_wal_pace_pay_read(cnk_wal *wal, uint64_t bytes) {
-    if (!wal->options.is_emptied || bytes == 0) return 0;
+    if (!cnk_wal_is_of_node(wal) || bytes == 0) return 0;
 
     const uint64_t wait_ns = pay_for_cap(wal, CNK_WORK_READ, bytes, enter(wal));
     leave(wal);
@@ -193,7 +193,7 @@ uint64_t cnk_wal_pace_pay_read(cnk_wal *wal, uint64_t bytes) {
 
 /* Zeros do not always wait, so they must not leave a debt to the conversion that keeps up. */
 uint64_t cnk_wal_pace_pay_zeros(cnk_wal *wal, uint64_t bytes) {
-    if (!wal->options.is_emptied) return 0;
+    if (!cnk_wal_is_of_node(wal)) return 0;
 
     const uint64_t wait_ns = pay_for_cap(wal, CNK_WORK_CONVERT, bytes, enter(wal));
     wal->pace.window.bypassed = true;
@@ -202,7 +202,7 @@ uint64_t cnk_wal_pace_pay_zeros(cnk_wal *wal, uint64_t bytes) {
 }
 
 bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes) {
-    if (!wal->options.is_emptied) return false;
+    if (!cnk_wal_is_of_node(wal)) return false;
     const uint64_t now = enter(wal);
     const bool may = !wal->pace.cap.limit && wal->pace.rate > RATE_MIN && wait_of(&wal->pace, work, now) == 0;
     if (may) charge(&wal->pace, work, bytes, now);
@@ -211,7 +211,7 @@ bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes) {
 }
 
 void cnk_wal_pace_bypass(cnk_wal *wal) {
-    if (!wal->options.is_emptied) return;
+    if (!cnk_wal_is_of_node(wal)) return;
     (void)enter(wal);
     wal->pace.cap.stalls.last_ns = 0; /* these bytes are not counted */
     wal->pace.window.bypassed = true;
@@ -220,7 +220,7 @@ void cnk_wal_pace_bypass(cnk_wal *wal) {
 
 uint64_t cnk_wal_pace_rate(cnk_wal *wal) {
     pthread_mutex_lock(&wal->pace.mutex);
-    const uint64_t rate = wal->options.is_emptied ? least(wal->pace.rate, spare_rate(&wal->pace)) : 0;
+    const uint64_t rate = cnk_wal_is_of_node(wal) ? least(wal->pace.rate, spare_rate(&wal->pace)) : 0;
     leave(wal);
     return rate;
 }

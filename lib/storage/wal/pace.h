@@ -1,4 +1,4 @@
-/* The pace: one rate for the background work on the log's disk, set by the time that commits take. Without the option `is_emptied`, nothing waits.
+/* The pace: one rate for the background work on the log's disk, set by the time that commits take. In a library's log, nothing waits.
  * Any thread. */
 #ifndef CNK_WAL_PACE_H
 #define CNK_WAL_PACE_H
@@ -36,7 +36,7 @@ typedef struct cnk_wal_gauge {
 } cnk_wal_gauge;
 
 /* Returns true if producers have written more than `bytes_per_s` since the last measurement, which must lie before `now_ns`.
- * It also works without the option `is_emptied`. */
+ * It also works in a library's log. */
 bool cnk_wal_pace_measure_busy(cnk_wal *wal, cnk_wal_gauge *gauge, uint64_t now_ns, uint64_t bytes_per_s);
 
 #endif

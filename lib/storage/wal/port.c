@@ -197,7 +197,7 @@ static int admit(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t byte
     return code;
 }
 
-void cnk_wal_stream_prioritize(cnk_wal_stream *stream) { stream->priority = stream->wal->options.keeps_headroom; }
+void cnk_wal_stream_prioritize(cnk_wal_stream *stream) { stream->priority = cnk_wal_is_of_node(stream->wal); }
 bool cnk_wal_stream_has_priority(const cnk_wal_stream *stream) { return stream->priority; }
 
 static int ask_room(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t bytes) {

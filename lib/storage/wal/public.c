@@ -27,8 +27,6 @@
 #include "storage/wal/lock.h"
 #include "storage/wal/refusal.h"
 #include "storage/wal/public.h"
-#include "storage/wal/twin.h"
-#include "storage/wal/used.h"
 
 enum { WAIT_MS = 50, SMALL_FILES_MAX = 64, SMALL_FILES_KEPT = 16 };
 
@@ -567,7 +565,8 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     /* An append that may not wait for the next file needs its room beforehand. Files of 1 MiB are small enough. */
     if (!(o.flags & CHRONIK_WAL_NO_WAIT) && inner.file_bytes > 1 << 20)
         inner.first_file_bytes = CNK_WAL_SMALL_FILE_BYTES;
-    cnk_wal_profile_apply(&inner, CNK_WAL_OF_LIBRARY);
+    /* Nothing converts a library's files, so one that is sealed before it is full would only take up the budget. */
+    inner.seal_after_ms = 0;
     chronik_wal *w = cnk_calloc(1, sizeof *w);
     if (!w) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open %s", dir);
     w->holders = 1;
@@ -587,8 +586,6 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     if (code == 0 && lossy) code = cnk_lossy_new(w->io, 0, err, &w->lossy);
     if (code == 0) code = cnk_wal_open(lossy ? w->lossy : w->io, &inner, NULL, NULL, err, &w->wal);
     if (code == 0 && is_of_a_node(w->wal)) code = refuse_nodes(dir, err);
-    if (code == 0) cnk_wal_used_enable(w->wal);
-    if (code == 0) (void)cnk_wal_twin_enable(w->wal, NULL);
     if (code == 0) code = cnk_wal_port_open(w->wal, cnk_event_loop_get(w->loop), &events, w, &w->port);
     if (code == 0) code = attach_all(w);
     if (code == 0) code = start_thread(w);

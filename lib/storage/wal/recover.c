@@ -530,7 +530,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = used_check(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
     bool is_short = false;
-    if (code == 0 && wal->options.marks_torn) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
+    if (code == 0 && cnk_wal_is_of_cluster(wal)) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
     rc.torn |= is_short;
     const cnk_wal_marks_found marks = {rc.names.used_lsn, rc.torn || rc.names.torn, rc.has_partial_write};
     if (code == 0) code = cnk_wal_marks_resume(wal, &marks, err);

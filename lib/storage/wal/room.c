@@ -6,7 +6,7 @@
 #include "storage/wal/internal.h"
 
 uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes) {
-    return wal->options.keeps_headroom ? file_bytes / CNK_WAL_HEADROOM_SHARE : 0;
+    return cnk_wal_is_of_node(wal) ? file_bytes / CNK_WAL_HEADROOM_SHARE : 0;
 }
 
 /* A young log's file is too small for the whole reserve. So is one that was made to fit the disk. On a full disk it
@@ -15,7 +15,7 @@ uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes) {
 static bool shares_are_scaled(const cnk_wal *wal, const cnk_wal_file *last) {
     if (!wal->options.first_file_bytes || !last || last->bytes >= 2 * wal->reserve_bytes) return false;
     if (!cnk_wal_is_full(wal) || (cnk_wal_files_open(wal) && last != cnk_wal_files_open(wal))) return true;
-    return !wal->options.keeps_headroom && last->bytes >= wal->options.first_file_bytes;
+    return !cnk_wal_is_of_node(wal) && last->bytes >= wal->options.first_file_bytes;
 }
 
 /* The room in the open file and the spares. A block that does not fit leaves the end of a file unused. Nothing follows the last

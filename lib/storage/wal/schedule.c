@@ -197,7 +197,7 @@ void cnk_wal_timer_fire(void *arg) {
         cnk_wal_files_seal_early(wal);
     cnk_wal_writer_witness_if_quiet(wal, now_ns);
 
-    if (cnk_wal_spare_awaits_timer(wal) || (data_waits && wal->options.keeps_headroom)) cnk_wal_background_wake(wal);
+    if (cnk_wal_spare_awaits_timer(wal) || (data_waits && cnk_wal_is_of_node(wal))) cnk_wal_background_wake(wal);
     if (data_waits) cnk_wal_room_update(wal);
     cnk_wal_used_advance(wal, now_ns);
     pthread_mutex_unlock(&wal->mutex);

@@ -85,7 +85,7 @@ static uint64_t size_for_load(const cnk_wal *wal) {
 static uint64_t within_budget(const cnk_wal *wal, uint64_t bytes) {
     const uint64_t budget = wal->options.budget_bytes;
     const uint64_t left = (budget - least(cnk_wal_files_bytes(wal), budget)) / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
-    if (wal->options.is_emptied || left < most(2 * wal->reserve_bytes, cnk_wal_space_file_bytes(wal))) return bytes;
+    if (cnk_wal_is_of_node(wal) || left < most(2 * wal->reserve_bytes, cnk_wal_space_file_bytes(wal))) return bytes;
     return least(bytes, left);
 }
 
@@ -114,7 +114,7 @@ uint64_t cnk_wal_size_floor(const cnk_wal *wal) {
     const cnk_wal_file *open = cnk_wal_files_open(wal);
     uint64_t bytes = wal->options.first_file_bytes;
     if (bytes == 0) return UINT64_MAX;
-    if (!wal->options.keeps_headroom)
+    if (!cnk_wal_is_of_node(wal))
         bytes = least(bytes, CNK_WAL_LAST_RESORT_BYTES / 4);
     else if (open && open->bytes >= 2 * wal->reserve_bytes)
         bytes = open->bytes;

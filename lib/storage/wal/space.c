@@ -166,7 +166,7 @@ void cnk_wal_space_write_refused(cnk_wal *wal) {
  * end, which a block may leave unused, does not count. A smaller one would satisfy nobody, and nobody would ask again. */
 static uint64_t file_needed(const cnk_wal *wal, uint64_t bytes) {
     const uint64_t need = cnk_wal_align_up(bytes + wal->block_bytes_max + 8 * CNK_WAL_ALIGN) + wal->reserve_bytes;
-    return wal->options.keeps_headroom ? need + need / (CNK_WAL_HEADROOM_SHARE - 1) : need;
+    return cnk_wal_is_of_node(wal) ? need + need / (CNK_WAL_HEADROOM_SHARE - 1) : need;
 }
 
 int cnk_wal_space_refusal(const cnk_wal *wal, uint64_t bytes) {
@@ -265,7 +265,7 @@ uint64_t cnk_wal_space_needed(cnk_wal *wal) {
 /* A log at its budget prepares no file, so it would not notice a full disk. Data would wait, and so would the streams with priority. */
 static void notice_full_disk(cnk_wal *wal) {
     uint64_t free_bytes;
-    if (!wal->options.keeps_headroom || cnk_wal_space_waiting_bytes(wal) == 0 || cnk_wal_is_full(wal)) return;
+    if (!cnk_wal_is_of_node(wal) || cnk_wal_space_waiting_bytes(wal) == 0 || cnk_wal_is_full(wal)) return;
     if (!ask_disk(wal, &free_bytes)) return;
 
     pthread_mutex_lock(&wal->mutex);
@@ -327,7 +327,7 @@ static void notice_free_space(cnk_wal *wal) {
  * Crash rule: the cut removes no block, and leaves room for the footer. So recovery accepts the file with either size. */
 
 void cnk_wal_deleted_note(const cnk_wal_stream *s, uint64_t last_index) {
-    if (!s->wal->options.is_emptied) return;
+    if (!cnk_wal_is_of_node(s->wal)) return;
     for (size_t n = 0; n < s->extents.count; n++) {
         const cnk_wal_extent *x = cnk_wal_extents_nth(&s->extents, n);
         if (x->row.e.index > last_index) break;
@@ -365,7 +365,7 @@ static void take_back(cnk_wal *wal, cnk_wal_file *f, uint64_t bytes) {
 static void lend(cnk_wal *wal) {
     const chronik_io *io = wal->io;
     uint64_t free_bytes;
-    if (!wal->options.is_emptied || !cnk_wal_is_full(wal) || !atomic_load(&wal->space->has_deleted)) return;
+    if (!cnk_wal_is_of_node(wal) || !cnk_wal_is_full(wal) || !atomic_load(&wal->space->has_deleted)) return;
     if (!ask_disk(wal, &free_bytes) || free_bytes >= wal->reserve_bytes) return;
 
     pthread_mutex_lock(&wal->mutex);
@@ -399,6 +399,6 @@ void cnk_wal_space_check(const cnk_wal *wal) {
     CNK_ASSERT(state < SPACE_TIGHT || atomic_load(&s->headroom) == CNK_HEADROOM_NONE);
     CNK_ASSERT(state != SPACE_ABANDONED || atomic_load(&wal->shutdown));
     CNK_ASSERT(state >= SPACE_FULL || atomic_load(&s->oversize_bytes) == 0);
-    CNK_ASSERT(wal->options.keeps_headroom || atomic_load(&wal->priority_room) == 0);
+    CNK_ASSERT(cnk_wal_is_of_node(wal) || atomic_load(&wal->priority_room) == 0);
     CNK_ASSERT(s->data_bytes_max >= wal->options.budget_bytes);
 }

@@ -4,7 +4,7 @@
  * the log was opened, since it may have been kept then. While files are being kept and commits are long, new files
  * are not filled with zeros: the zeros would be half of all bytes written.
  *
- * With `is_emptied`, sealed files come back soon. Then no second spare is made while one is on its way, and long commits alone
+ * In a node's log, sealed files come back soon. Then no second spare is made while one is on its way, and long commits alone
  * are a reason not to fill a file.
  *
  * The budget limits data. Beyond it, up to CNK_WAL_OVER_FILES files are prepared for data that was already accepted
@@ -58,8 +58,8 @@ static bool spare_there(const cnk_wal *wal, uint64_t bytes) { return cnk_wal_fil
  * long commit, and half of a short one; so short ones ask for a file that was filled. A recycled file is filled only once. While files are
  * kept, each would need its zeros, and only the shortest commits are worth that. */
 static bool zeros_pay(const cnk_wal *wal) {
-    if (wal->options.never_fills) return false;
-    const uint64_t weight = wal->options.is_emptied && cnk_wal_files_are_kept(wal) ? KEPT_WEIGHT : 1;
+    if (cnk_wal_is_of_cluster(wal) && wal->options.file_ms > 0) return false;
+    const uint64_t weight = cnk_wal_is_of_node(wal) && cnk_wal_files_are_kept(wal) ? KEPT_WEIGHT : 1;
     return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
 }
 
@@ -97,7 +97,7 @@ static bool ahead_wanted(const cnk_wal *wal) {
     }
     if (!open) return false;
     if (cnk_wal_load_outgrows(wal, newest)) return true;
-    if (bytes > 0 && wal->options.is_emptied && cnk_wal_something_leaves(wal)) return false;
+    if (bytes > 0 && cnk_wal_is_of_node(wal) && cnk_wal_something_leaves(wal)) return false;
     return cnk_wal_file_quarter_full(open) && (bytes == 0 || cnk_wal_load_needs_more(wal, bytes));
 }
 
@@ -331,7 +331,7 @@ int64_t cnk_wal_spare_pause(cnk_wal *wal) {
  * for the pack of the live entries, and for the checkpoint. wal->mutex held. */
 static uint64_t relief_bytes(const cnk_wal *wal, uint64_t free_bytes) {
     const cnk_wal_file *f = cnk_wal_files_open(wal);
-    if (!wal->options.is_emptied || !f || cnk_wal_space_waiting_bytes(wal) == 0) return 0;
+    if (!cnk_wal_is_of_node(wal) || !f || cnk_wal_space_waiting_bytes(wal) == 0) return 0;
     if (cnk_wal_something_leaves(wal) || cnk_wal_files_count(wal, FILE_SPARE) > 0) return 0;
     const uint64_t deleted = atomic_load(&f->deleted_bytes);
     const uint64_t live = f->charged_bytes > deleted ? f->charged_bytes - deleted : 0;
@@ -376,7 +376,7 @@ static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chr
 static int prep_begin(cnk_wal *wal, chronik_error *err) {
     pthread_mutex_lock(&wal->mutex);
     const uint64_t number = cnk_wal_files_take_number(wal), bytes = cnk_wal_spare_bytes(wal);
-    const bool fill = zeros_pay(wal) || (!wal->options.is_emptied && !cnk_wal_files_are_kept(wal));
+    const bool fill = zeros_pay(wal) || (!cnk_wal_is_of_node(wal) && !cnk_wal_files_are_kept(wal));
     const bool tight = cnk_wal_space_state_of(wal) >= SPACE_TIGHT && !cnk_wal_writer_waits(wal);
     pthread_mutex_unlock(&wal->mutex);
     int code = tight ? prep_check_space(wal, bytes) : 0;
@@ -418,7 +418,7 @@ void cnk_wal_spare_step(cnk_wal *wal) {
     int code = 0;
     pthread_mutex_lock(&wal->mutex);
     const bool held = cnk_wal_space_state_of(wal) >= SPACE_HELD, yield = zeros_yield(wal);
-    const bool needs_no_zeros = wal->options.is_emptied && !zeros_pay(wal);
+    const bool needs_no_zeros = cnk_wal_is_of_node(wal) && !zeros_pay(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (held) {
         code = CHRONIK_ENOSPC; /* the commit needs it more */
@@ -479,7 +479,7 @@ static int recycle(cnk_wal *wal, cnk_wal_file *f, uint64_t number) {
  * `file_ms` the next size does not grow by itself, so the rule is not needed, and it would keep large files for ever.
  * On a full disk a small file is better than none. A log that is emptied leaves that space to its packs. */
 static bool size_suits(const cnk_wal *wal, const cnk_wal_file *f) {
-    if (cnk_wal_is_full(wal) && !wal->options.is_emptied && f->bytes >= cnk_wal_size_floor(wal)) return true;
+    if (cnk_wal_is_full(wal) && !cnk_wal_is_of_node(wal) && f->bytes >= cnk_wal_size_floor(wal)) return true;
     if (f->bytes >= cnk_wal_spare_bytes(wal) && f->bytes <= 2 * cnk_wal_spare_bytes(wal)) return true;
     return !wal->options.file_ms && f->used > 0 && f->used * 4 < f->bytes && f->bytes >= CNK_WAL_USUAL_FILE_BYTES &&
            f->bytes >= cnk_wal_space_file_bytes(wal) && f->bytes <= cnk_wal_align_up(wal->options.file_bytes);
@@ -493,7 +493,7 @@ static bool may_be_shared(const cnk_wal_file *f, bool has_second_name) {
 
 /* The file has left the table. wal->mutex held. */
 static bool recycling_pays(const cnk_wal *wal, const cnk_wal_file *f) {
-    const size_t spares_max = wal->options.is_emptied ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
+    const size_t spares_max = cnk_wal_is_of_node(wal) ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
     if (atomic_load(&wal->fenced) || cnk_wal_space_state_of(wal) >= SPACE_TIGHT) return false;
     if (cnk_wal_files_is_retired(wal, f->number) || cnk_wal_files_next_number(wal) > UINT32_MAX) return false;
     if (cnk_wal_files_bytes(wal) + f->bytes > wal->options.budget_bytes && !cnk_wal_writer_waits(wal)) return false;
@@ -514,7 +514,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
 
     pthread_mutex_lock(&wal->mutex);
     cnk_wal_file_turn(f, FILE_REMOVED);
-    if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
+    if (cnk_wal_is_of_node(wal) && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
     const bool again = !may_be_shared(f, has_second_name) && recycling_pays(wal, f);
     const bool may_be_linked = f->kept || f->found;
     const uint64_t number = again ? cnk_wal_files_take_number(wal) : 0;

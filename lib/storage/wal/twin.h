@@ -8,8 +8,8 @@
 
 #include "storage/wal/wal.h"
 
-/* Makes the log keep a twin, and makes a damaged or missing one of the two files anew. Returns true if that was the checkpoint;
- * `ret_finding`, which may be NULL, then names it. Blocks. Call it before any port is open. Recovery uses a twin in any case. */
-bool cnk_wal_twin_enable(cnk_wal *wal, chronik_error *ret_finding);
+/* Returns true if recovery has used the twin, because the checkpoint was damaged or missing. `ret_finding`, which may be NULL, then
+ * names the file. The open has already written that file again. */
+bool cnk_wal_twin_was_needed(const cnk_wal *wal, chronik_error *ret_finding);
 
 #endif

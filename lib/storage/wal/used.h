@@ -1,6 +1,9 @@
 /* The empty file `N.used` says that block N was synced. Without the mark, a log that has lost its end or its newest file would
  * look as after a crash, and would give its offsets out again.
  *
+ * The log moves the mark after the first commit to each file, within a second of any other commit, and when it closes. A cluster's
+ * log keeps `synced` instead, but its recovery heeds a mark that it finds.
+ *
  * The number is in the name, since a copy of a running node lists names before it reads files. So the copy's mark is never
  * ahead of its blocks.
  *
@@ -12,10 +15,6 @@
 #define CNK_WAL_USED_H
 
 #include "storage/wal/wal.h"
-
-/* Makes the log move the mark: after the first commit to each file, within a second of any other, and when it closes. Call it
- * before any port is open. Recovery heeds a mark in any case. */
-void cnk_wal_used_enable(cnk_wal *wal);
 
 /* Returns true if recovery has dropped a last write that was partly there, and that no mark covered. */
 bool cnk_wal_end_was_dropped(const cnk_wal *wal);

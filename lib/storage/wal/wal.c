@@ -6,16 +6,6 @@
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
-void cnk_wal_profile_apply(cnk_wal_options *o, cnk_wal_profile profile) {
-    const bool is_node = profile != CNK_WAL_OF_LIBRARY;
-    o->keeps_headroom = o->is_emptied = is_node;
-    o->marks_torn = profile == CNK_WAL_OF_CLUSTER_NODE;
-    o->never_fills = profile == CNK_WAL_OF_CLUSTER_NODE && o->file_ms > 0;
-
-    /* Nothing converts a library's files, so one that is sealed before it is full would only take up the budget. */
-    if (!is_node) o->seal_after_ms = 0;
-}
-
 static int check_options(const cnk_wal_options *o, chronik_error *err) {
     if (o->file_bytes < CNK_WAL_FILE_BYTES_MIN || o->file_bytes > UINT64_C(1) << 30)
         return cnk_error(err, CHRONIK_EINVAL, 0, "wal file size %llu: must be between 100 KB and 1 GiB",
@@ -98,6 +88,7 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
         return code;
     }
 
+    cnk_wal_twin_renew(wal);
     cnk_wal_writer_probe_names(wal);
     cnk_wal_space_start(wal);
     *ret_wal = wal;

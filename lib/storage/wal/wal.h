@@ -60,6 +60,16 @@ typedef struct cnk_wal_entry {
     uint32_t len;          /* payload bytes */
 } cnk_wal_entry;
 
+/* The three kinds of log that products open. */
+typedef enum cnk_wal_profile {
+    /* Nobody empties its files, so they are only freed by trims. It keeps the mark `N.used`. */
+    CNK_WAL_OF_LIBRARY,
+    /* The owner empties sealed files soon, at the pace of pace.h. The log keeps headroom (cnk_wal_stream_prioritize), and `N.used`. */
+    CNK_WAL_OF_SINGLE_NODE,
+    /* Like a single node's, but it keeps the marks `synced` and `torn` (cnk_wal_was_torn). With `file_ms`, it writes no zeros. */
+    CNK_WAL_OF_CLUSTER_NODE
+} cnk_wal_profile;
+
 typedef struct cnk_wal_options {
     const char *dir;             /* made where missing, with its parent there */
     uint64_t file_bytes;         /* files grow up to this size; default 250 MB, at least 100 KB */
@@ -69,12 +79,9 @@ typedef struct cnk_wal_options {
     uint32_t seal_after_ms;      /* from a file's first row of a stream to its seal; default 30 min; 0: never */
     uint32_t linger_us;          /* least time between the starts of two syncs under many small writers; default 500 */
     bool linger_always;          /* profiles low/medium/high/ultra: wait linger_us before each sync */
-    bool marks_torn;             /* a torn end is remembered on disk: see cnk_wal_was_torn */
-    bool keeps_headroom;         /* see cnk_wal_stream_prioritize */
-    bool is_emptied;             /* the owner empties sealed files soon, at the pace of wal/pace.h */
-    bool never_fills;            /* with `is_emptied`: no file is filled with zeros */
-    uint32_t first_file_bytes;   /* a new log begins so small, and prepares few files; 0: with room for a burst */
-    uint32_t file_ms; /* with both of `is_emptied` and `first_file_bytes`: files last so long; 0: they only grow */
+    cnk_wal_profile profile;
+    uint32_t first_file_bytes; /* a new log begins so small, and prepares few files; 0: with room for a burst */
+    uint32_t file_ms;          /* in a node's log with `first_file_bytes`: files last so long; 0: they only grow */
 } cnk_wal_options;
 
 /* For `first_file_bytes`: a log with a few records stays below 1 MB. */
@@ -83,13 +90,8 @@ enum { CNK_WAL_SMALL_FILE_BYTES = 768 << 10 };
 #define CNK_WAL_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
         NULL, UINT64_C(250000000), UINT64_C(1) << 30, UINT64_C(64) << 20, UINT64_C(64) << 20, 1800000, 500, false,     \
-            false, false, false, false, 0, 0                                                                           \
+            CNK_WAL_OF_LIBRARY, 0, 0                                                                                   \
     }
-
-/* The three kinds of log that products open. */
-typedef enum cnk_wal_profile { CNK_WAL_OF_LIBRARY, CNK_WAL_OF_SINGLE_NODE, CNK_WAL_OF_CLUSTER_NODE } cnk_wal_profile;
-/* Sets the options that follow from the kind of log. Set `file_ms` first. */
-void cnk_wal_profile_apply(cnk_wal_options *options, cnk_wal_profile profile);
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */
 
@@ -101,14 +103,14 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
                  void (*progress)(void *arg, uint64_t bytes_done, uint64_t bytes_all), void *progress_arg,
                  chronik_error *err, cnk_wal **ret_wal);
 
-/* Only with `marks_torn`: recovery has cut off a block that was not whole. Most likely its write never ended, but it may have been synced
+/* Only in a cluster's log: recovery has cut off a block that was not whole. Most likely its write never ended, but it may have been synced
  * and damaged since. Or the log lacks blocks that were synced. Every later start says the same, until the owner has dealt with it. Any thread. */
 bool cnk_wal_was_torn(const cnk_wal *wal);
 void cnk_wal_torn_set(cnk_wal *wal, bool torn); /* for later starts; soon */
 /* The same for several owners: the mark stays until each hold is released. Any thread. */
 void cnk_wal_torn_hold(cnk_wal *wal);
 void cnk_wal_torn_release(cnk_wal *wal);
-/* Only with `marks_torn`: up to this index the stream was committed before the log was opened. 0: not known. */
+/* Only in a cluster's log: up to this index the stream was committed before the log was opened. 0: not known. */
 uint64_t cnk_wal_stream_committed_once(const cnk_wal_stream *stream);
 
 /* The last block that is durable. It never goes back, also not after a crash, unless synced data is lost. Any thread. */

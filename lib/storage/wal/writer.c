@@ -442,7 +442,7 @@ static int64_t sync_commit(cnk_wal_writer *w) {
     const uint64_t end_ns = cnk_wal_now_ns(wal);
     cnk_latency_add(&wal->sync_latency, end_ns - start_ns);
     cnk_counter_add(&wal->syncs, 1);
-    if (wal->options.is_emptied) {
+    if (cnk_wal_is_of_node(wal)) {
         cnk_wal_pace_commit_end(wal, w->commit.bytes, end_ns);
         note_producers(w, end_ns);
     }
@@ -473,9 +473,9 @@ static bool commit_has_stream_rows(const cnk_wal_writer *w) {
 static void note_load(const cnk_wal_writer *w, uint64_t now_ns) {
     cnk_wal *wal = w->wal;
 
-    /* With `is_emptied`, the average rises quickly: the first burst decides whether the next files are filled. */
+    /* In a node's log, the average rises quickly: the first burst decides whether the next files are filled. */
     const uint64_t average = wal->locked.commit_bytes_average, bytes = w->commit.bytes;
-    const bool rises = wal->options.is_emptied && bytes > average;
+    const bool rises = cnk_wal_is_of_node(wal) && bytes > average;
     wal->locked.commit_bytes_average = rises ? average / 8 * 7 + bytes / 8 : average / 64 * 63 + bytes / 64;
 
     uint64_t load_bytes = w->commit.blocks == 0 ? CNK_WAL_ALIGN : 0;
