@@ -475,6 +475,41 @@ static unsigned files_of(world *w) {
     return (unsigned)(s.files_live + s.files_spare);
 }
 
+static void commit_singly(world *w, uint64_t id) {
+    append_patiently(w, id);
+    wait_durable(w, id, cnk_wal_stream_state(w->streams[id])->last_index);
+}
+
+/* A start without a spare makes a file that was never written, in which each sync is dearer. */
+START_TEST(test_a_node_leaves_its_first_file_after_many_short_commits) {
+    world w;
+    world_new(&w);
+    w.options.profile = CNK_WAL_OF_SINGLE_NODE;
+    stream_new(&w, 1);
+    world_reopen(&w);
+
+    for (int n = 0; n < 20; n++) commit_singly(&w, 1);
+    const cnk_wal_file *first = cnk_wal_files_open(w.wal);
+    pthread_mutex_lock(&w.wal->mutex);
+    ck_assert(first->unwritten && !cnk_wal_filled_wanted(w.wal));
+    pthread_mutex_unlock(&w.wal->mutex);
+
+    const uint64_t first_number = first->number;
+    for (uint64_t number = first_number; number == first_number;) {
+        commit_singly(&w, 1);
+
+        pthread_mutex_lock(&w.wal->mutex);
+        const cnk_wal_file *open = cnk_wal_files_open(w.wal);
+        number = open->number;
+        ck_assert(number == first_number ? open->used < open->bytes / 8 * 7 : !open->unwritten);
+        const bool awaits_spare = cnk_wal_filled_wanted(w.wal) && !cnk_wal_files_spare(w.wal, 0, true);
+        pthread_mutex_unlock(&w.wal->mutex);
+        if (awaits_spare) usleep(10000);
+    }
+    world_remove(&w);
+}
+END_TEST
+
 /* Small files, much data, entries released as a conversion would: the WAL stays within its budget for ever. */
 START_TEST(test_files_are_sealed_freed_and_recycled) {
     world w;
@@ -709,6 +744,12 @@ START_TEST(test_torn_end_is_cut) {
     ck_assert_int_eq(cnk_wal_find_index(w.streams[1], 20, &p), 0);
     world_close(&w); /* the witness of block 20 is behind it: tear both */
     damage(&w, p.file_seq, (long)p.file_pos + 100, 12288);
+
+    /* A crash in that write would have left no mark of the block. */
+    char command[192];
+    snprintf(command, sizeof command, "rm '%s'/*.used", w.wal_dir);
+    ck_assert_int_eq(system(command), 0);
+
     w.durable[1] = 19;
     world_open(&w);
     ck_assert_uint_eq(cnk_wal_stream_state(w.streams[1])->last_index, 19);
@@ -1970,6 +2011,7 @@ int main(void) {
     tcase_add_test(t, test_finds_by_offset_and_timestamp);
     tcase_add_test(t, test_state_changes_survive);
     tcase_add_test(t, test_files_are_sealed_freed_and_recycled);
+    tcase_add_test(t, test_a_node_leaves_its_first_file_after_many_short_commits);
     tcase_add_test(t, test_each_burst_gets_its_witness);
     tcase_add_test(t, test_released_files_are_freed);
     tcase_add_test(t, test_large_entries_go_round_in_a_small_budget);

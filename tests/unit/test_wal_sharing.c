@@ -108,7 +108,8 @@ static outcome run(load l, bool paces) {
     cnk_wal_options options = CNK_WAL_OPTIONS_INIT;
     options.dir = "wal";
     options.file_bytes = options.cache_bytes = 4 << 20;
-    options.profile = paces ? CNK_WAL_OF_SINGLE_NODE : CNK_WAL_OF_LIBRARY;
+    options.profile = paces ? CNK_WAL_OF_CLUSTER_NODE : CNK_WAL_OF_LIBRARY;
+    options.file_ms = paces ? 6000 : 0; /* so no zeros delay its commits */
     ck_assert_int_eq(cnk_wal_open(&io, &options, NULL, NULL, NULL, &wal), 0);
     writer_step = cnk_wal_writer_job(wal)->step;
     cnk_wal_writer_job(wal)->step = count_delays;

@@ -79,6 +79,15 @@ START_TEST(a_light_load_keeps_one_size_and_one_spare) {
 }
 END_TEST
 
+START_TEST(single_small_records_keep_the_usual_size) {
+    commit(2000, 4096, 1000);
+    for (int n = 0; n < 100000; n++) commit(1, cnk_wal_load_of_block(node_log, 4096, now_ns), n % 10 == 0);
+
+    ck_assert_uint_eq(cnk_wal_size_next(node_log), CNK_WAL_USUAL_FILE_BYTES);
+    ck_assert(!cnk_wal_load_needs_more(node_log, CNK_WAL_USUAL_FILE_BYTES));
+}
+END_TEST
+
 START_TEST(a_burst_gets_whole_files_that_outlast_a_pause) {
     commit(2000, 4096, 1000);
     commit(12, MIB, 1);
@@ -222,6 +231,7 @@ int main(void) {
     tcase_set_timeout(rule, 120);
     tcase_add_test(rule, only_a_young_log_has_small_files);
     tcase_add_test(rule, a_light_load_keeps_one_size_and_one_spare);
+    tcase_add_test(rule, single_small_records_keep_the_usual_size);
     tcase_add_test(rule, a_burst_gets_whole_files_that_outlast_a_pause);
     tcase_add_loop_test(rule, the_large_files_of_a_burst_go_after_a_minute, 0, 2);
     tcase_add_test(rule, one_large_entry_is_no_rate);

@@ -488,7 +488,7 @@ bool cnk_wal_shrinks(cnk_wal *wal, uint64_t now_ns);
 /* spare.c: [mutex] */
 cnk_wal_spares *cnk_wal_spares_new(void);
 void cnk_wal_spares_free(cnk_wal *wal);
-bool cnk_wal_filled_wanted(const cnk_wal *wal);       /* the open file was not filled, and commits are short */
+bool cnk_wal_filled_wanted(const cnk_wal *wal);       /* many short commits go to a file that was not filled */
 uint64_t cnk_wal_spare_bytes(const cnk_wal *wal);     /* of the next one */
 bool cnk_wal_spare_is_affordable(const cnk_wal *wal); /* the budget allows it */
 bool cnk_wal_spare_due(const cnk_wal *wal);           /* it is wanted and affordable */

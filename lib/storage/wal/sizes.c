@@ -50,9 +50,12 @@ void cnk_wal_load_note(cnk_wal *wal, uint64_t bytes, uint64_t now_ns) {
     load->peak_at_ns = now_ns;
 }
 
-/* One large entry is no rate. It gets a file of its own size anyway. */
+/* A block's last page is mostly padding, and no load. Otherwise single small records would ask for the largest files, whose zeros
+ * halve the rate of commits. One large entry is no load either: it gets a file of its own size anyway. */
 uint64_t cnk_wal_load_of_block(cnk_wal *wal, uint64_t block_bytes, uint64_t now_ns) {
-    if (block_bytes <= CNK_WAL_SLAB_BYTES || !wal->options.file_ms) return block_bytes;
+    CNK_ASSERT(block_bytes >= CNK_WAL_ALIGN);
+    if (block_bytes <= CNK_WAL_SLAB_BYTES || !wal->options.file_ms) return block_bytes - CNK_WAL_ALIGN;
+
     const bool is_alone = now_ns >= wal->locked.load.large_until_ns;
     wal->locked.load.large_until_ns = now_ns + wal->options.file_ms * UINT64_C(1000000);
     return is_alone ? 0 : block_bytes;

@@ -103,6 +103,9 @@ cnk_wal_slab *cnk_wal_slab_new(cnk_wal_port *port, size_t size) {
             cnk_wal_slab_free(slab);
             return NULL;
         }
+
+        /* A log that stays nearly idle would pay for a whole huge page, in memory and in the time of its start. */
+        if (port->slab_count == 0) cnk_pages_make_sparse(slab->data, size);
     }
     slab->used = 0;
     slab->in_flight = 0;

@@ -19,7 +19,7 @@
 #include "platform/io/posix.h"
 #include "storage/wal/internal.h"
 
-enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
+enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16, BRIEF_BYTES = 128 * CNK_WAL_ALIGN };
 
 /* The background job's; before that, the opening thread's. */
 struct cnk_wal_spares {
@@ -63,8 +63,12 @@ static bool zeros_pay(const cnk_wal *wal) {
     return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
 }
 
+/* A brief program has ended before the zeros of another file could pay. */
 bool cnk_wal_filled_wanted(const cnk_wal *wal) {
-    return cnk_wal_files_open(wal) && cnk_wal_files_open(wal)->unwritten && zeros_pay(wal);
+    const cnk_wal_file *open = cnk_wal_files_open(wal);
+    if (!open || !open->unwritten || !zeros_pay(wal)) return false;
+
+    return open->used >= BRIEF_BYTES || open->used >= open->bytes / 2;
 }
 
 static bool filled_missing(const cnk_wal *wal) {
@@ -435,9 +439,11 @@ void cnk_wal_spare_step(cnk_wal *wal) {
     if (code) prep_end(wal, code, &why);
 }
 
+/* A start waits for no zeros. A node leaves this file early if its commits are short. A library's log stays in it, since nothing
+ * would free a file that was sealed nearly empty. */
 static int first_file(cnk_wal *wal, uint64_t bytes, chronik_error *err) {
-    int code = prep_start(wal, cnk_wal_files_take_number(wal), cnk_wal_align_up(bytes),
-                          err); /* allocated, but not filled: fast */
+    int code = prep_start(wal, cnk_wal_files_take_number(wal), cnk_wal_align_up(bytes), err);
+    if (code == 0) wal->spares->file->unwritten = cnk_wal_is_of_node(wal);
     if (code == 0) code = prep_finish(wal, err);
     if (code == 0) code = cnk_wal_files_add(wal->spares->file, FILE_PREPARED);
     if (code)

@@ -478,7 +478,7 @@ static void note_load(const cnk_wal_writer *w, uint64_t now_ns) {
     const bool rises = cnk_wal_is_of_node(wal) && bytes > average;
     wal->locked.commit_bytes_average = rises ? average / 8 * 7 + bytes / 8 : average / 64 * 63 + bytes / 64;
 
-    uint64_t load_bytes = w->commit.blocks == 0 ? CNK_WAL_ALIGN : 0;
+    uint64_t load_bytes = 0;
     for (size_t n = 0; n < w->commit.blocks; n++) load_bytes += cnk_wal_load_of_block(wal, w->blocks[n]->len, now_ns);
     cnk_wal_load_note(wal, load_bytes, now_ns);
 }
