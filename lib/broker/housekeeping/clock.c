@@ -39,6 +39,7 @@ typedef struct cnk_clock {
     cnk_deadline deadline;
     chronik_job job;
     bool storing;
+    bool is_unsynced;         /* the file is new, so the next job syncs it and its name */
     bool is_ahead;            /* of the majority, at the last survey */
     cnk_clock_reading stored; /* the job's, while `storing` */
     void (*on_reading)(cnk_shard *shard);
@@ -207,7 +208,8 @@ static int64_t nearest_record_ms(const cnk_broker *broker, int64_t wall_ms) {
 static void note_later(cnk_clock *c) {
     if (c->shard->stopping || c->shard->fenced || c->deadline.slot != 0) return;
 
-    cnk_shard_deadline_set_reserved(c->shard, &c->deadline, cnk_shard_now_ns(c->shard) + NOTE_NS);
+    const uint64_t pause_ns = c->is_unsynced ? 0 : NOTE_NS;
+    cnk_shard_deadline_set_reserved(c->shard, &c->deadline, cnk_shard_now_ns(c->shard) + pause_ns);
 }
 
 void cnk_housekeeping_clock_start(cnk_shard *shard) {
@@ -235,8 +237,11 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
     if (is_stored && step_ms < -JUMP_MS) log_setback(c, step_ms);
 
     if (dir == NULL || cnk_broker_only_looks(broker)) return;
+
+    /* A node without records has nothing that a wrong clock could delete. So its start does not wait for the sync. */
+    c->is_unsynced = !is_stored && record_ms < 0;
     c->stored = reading_to_store(c);
-    cnk_housekeeping_clock_write(broker->io, dir, &c->stored, !is_stored);
+    cnk_housekeeping_clock_write(broker->io, dir, &c->stored, !is_stored && !c->is_unsynced);
     note_later(c);
 }
 
@@ -244,14 +249,14 @@ static int64_t store_step(chronik_job *job) {
     const cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
     const cnk_broker *broker = c->shard->broker;
 
-    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored, false);
+    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored, c->is_unsynced);
     return CHRONIK_JOB_DONE;
 }
 
 static void store_done(chronik_job *job) {
     cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
 
-    c->storing = false;
+    c->storing = c->is_unsynced = false;
     note_later(c);
     cnk_shard_release(c->shard);
 }

@@ -150,10 +150,12 @@ bool cnk_broker_option_at(size_t i, cnk_broker_option *ret_option) {
 
 /* Whether the name is listener.name.LISTENER.OPTION, and a listener may have the option. */
 static bool is_of_listener(const char *name, size_t len, const char *option) {
-    const size_t prefix = strlen(CNK_META_LISTENER_PREFIX), n = strlen(option);
-    return len > prefix + n + 1 && len <= NAME_BYTES_MAX && memcmp(name, CNK_META_LISTENER_PREFIX, prefix) == 0 &&
-           name[len - n - 1] == '.' && memcmp(name + len - n, option, n) == 0 &&
-           (is_of_one(option) || strcmp(option, "num.network.threads") == 0);
+    const size_t prefix = strlen(CNK_META_LISTENER_PREFIX);
+    if (len <= prefix || memcmp(name, CNK_META_LISTENER_PREFIX, prefix) != 0) return false;
+
+    const size_t n = strlen(option);
+    return len > prefix + n + 1 && len <= NAME_BYTES_MAX && name[len - n - 1] == '.' &&
+           memcmp(name + len - n, option, n) == 0 && (is_of_one(option) || strcmp(option, "num.network.threads") == 0);
 }
 
 /* A start asks this for each pair of options, so the first letter decides where it can. */

@@ -152,8 +152,9 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     if (rc == 0 && tidies)
         rc = cnk_tier_rosters_remove(&n, false, err); /* numbers that they know of may be given out again */
     /* A process that was killed may have renamed a pack and not come to sync its name: what is relied upon from here on
-     * has to be durable first (S4). Its data is: a pack is renamed only after its sync. */
-    if (rc == 0 && tidies) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
+     * has to be durable first (S4). Its data is: a pack is renamed only after its sync. A new log has had no pack. */
+    const bool is_new = t->wal && cnk_wal_durable_lsn(t->wal) == 0 && n.seq_max == 0;
+    if (rc == 0 && tidies && !is_new) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
     if (rc == 0 && n.packs.count > 0) rc = note_trims(t, err);
     if (rc == 0) rc = find_replaced(t, &n, &told, &before, err);
     uint64_t told_ns = 0;
