@@ -33,6 +33,7 @@
 #include "platform/base/mem.h"
 #include "platform/io/event.h"
 #include "platform/io/posix.h"
+#include "platform/io/reads.h"
 
 static chronik_io *io;
 static const chronik_disk_ops *disk;
@@ -258,10 +259,10 @@ START_TEST(allocate_never_shrinks) {
 END_TEST
 
 #ifdef __linux__
-/* As on a file system that reserves no space: for this process, and for ever. */
-static bool without_fallocate(void) {
+/* Lets a system call fail for this process, and for ever. */
+static bool without_call(unsigned number) {
     struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fallocate, 0, 1),
+                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
                                  BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EOPNOTSUPP),
                                  BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
     struct sock_fprog filter = {sizeof code / sizeof *code, code};
@@ -277,7 +278,7 @@ static int reserve_by_hand(unsigned flags) {
     struct iovec iov = {data, sizeof data};
     struct stat st;
     memset(data, 'x', sizeof data);
-    if (!without_fallocate()) return 77;
+    if (!without_call(SYS_fallocate)) return 77;
     if (disk->open(io->disk, path[0], flags | CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &error,
                    &file))
         return 1;
@@ -301,6 +302,42 @@ START_TEST(space_is_reserved_by_hand) {
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert(WIFEXITED(status));
     if (WEXITSTATUS(status) != 77) ck_assert_int_eq(WEXITSTATUS(status), 0); /* 77: no seccomp here */
+}
+END_TEST
+
+/* Page n of the file is filled with n. The last piece reaches beyond the file's end. */
+static bool pieces_are_read(chronik_file *file) {
+    static _Alignas(4096) uint8_t got[CNK_READS_MAX][8192];
+    cnk_read reads[CNK_READS_MAX];
+    memset(got, 0xff, sizeof got);
+    for (size_t i = 0; i < CNK_READS_MAX; i++) reads[i] = (cnk_read){got[i], 8192, 3 * i * 4096, false};
+    cnk_disk_read_together(io, file, reads, CNK_READS_MAX);
+
+    for (size_t i = 0; i + 1 < CNK_READS_MAX; i++)
+        if (!reads[i].is_whole || got[i][0] != 3 * i || got[i][8191] != 3 * i + 1) return false;
+    return !reads[CNK_READS_MAX - 1].is_whole;
+}
+
+/* A child has none of its parent's contexts (0), and a sandbox may refuse any of the calls. */
+START_TEST(pieces_are_read_together) {
+    static const unsigned refused[] = {SYS_fallocate, SYS_io_setup, SYS_io_submit, SYS_io_getevents};
+    static _Alignas(4096) uint8_t pages[3 * (CNK_READS_MAX - 1) + 1][4096];
+    for (size_t n = 0; n < sizeof pages / sizeof *pages; n++) memset(pages[n], (int)n, sizeof *pages);
+
+    chronik_file *file =
+        open_ok(path[0], CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_DIRECT);
+    ck_assert_int_eq(disk->write(io->disk, file, &(struct iovec){pages, sizeof pages}, 1, 0, &error), 0);
+    ck_assert(pieces_are_read(file));
+
+    int status;
+    const pid_t child = fork();
+    if (child == 0) {
+        (void)without_call(refused[_i]);
+        _exit(!pieces_are_read(file));
+    }
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert_int_eq(status, 0);
+    disk->close(io->disk, file);
 }
 END_TEST
 #endif
@@ -742,6 +779,7 @@ int main(void) {
     tcase_add_test(t, allocate_never_shrinks);
 #ifdef __linux__
     tcase_add_loop_test(t, space_is_reserved_by_hand, 0, 2);
+    tcase_add_loop_test(t, pieces_are_read_together, 0, 4);
 #endif
     tcase_add_test(t, cached_reads_do_not_lie);
     tcase_add_test(t, one_lock_for_one_directory);

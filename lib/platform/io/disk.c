@@ -725,6 +725,10 @@ bool cnk_disk_may_overwrite(const chronik_disk_ops *ops, const chronik_file *fil
 #endif
 }
 
+int cnk_disk_direct_fd(const chronik_disk_ops *ops, const chronik_file *file) {
+    return ops == &cnk_posix_disk_ops && atomic_load(&file->direct) ? file->fd : -1;
+}
+
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path) {
     if (ops->size > offsetof(chronik_disk_ops, in_place) && ops->in_place) ops->in_place(disk, path);
 }

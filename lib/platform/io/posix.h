@@ -39,6 +39,9 @@ bool cnk_disk_is_deleted(const chronik_disk_ops *ops, void *disk, chronik_file *
 /* Returns whether the kernel confirms that a file on ext4 or XFS has one name, and is open only through this handle. */
 bool cnk_disk_may_overwrite(const chronik_disk_ops *ops, const chronik_file *file);
 
+/* Returns the descriptor of a file that this disk reads directly, or -1 for any other file or disk. */
+int cnk_disk_direct_fd(const chronik_disk_ops *ops, const chronik_file *file);
+
 /* Any disk's `in_place`, where it has one. */
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path);
 

@@ -247,6 +247,19 @@ static int read_stretch(cnk_tier *t, tier_sweep *sweep, const found *f, const st
     return rc;
 }
 
+/* Lets the sweep read the stretch together with those that read_block will gather behind it. `c` and `more` are as `gather` left them. */
+static void read_together(tier_sweep *sweep, const cnk_pack *pack, stretch x, cnk_pack_cursor c, int more, int64_t end,
+                          uint64_t bytes_left, cnk_rope *out) {
+    if (x.full || more <= 0) return; /* it is the last one */
+
+    while (cnk_tier_sweep_add_stretch(sweep, pack, x.pos, x.len, out) && !x.full && more > 0) {
+        bytes_left -= x.len;
+        more = gather(&c, end, bytes_left, false, &x);
+        if (more < 0) break;
+    }
+    cnk_tier_sweep_read_stretches(sweep, pack);
+}
+
 /* Reads from one block. *ret_next: the offset after it, or after what was read, where it is not all; *ret_full: nothing more is
  * wanted. After an error, *bad_end follows the batch or the block that has it. */
 static int read_block(cnk_tier *t, tier_sweep *sweep, const found *f, uint32_t block, int64_t offset, int64_t end,
@@ -264,12 +277,16 @@ static int read_block(cnk_tier *t, tier_sweep *sweep, const found *f, uint32_t b
     const size_t start = out->len;
     stretch x = {.rows = 0};
     while (rc == 0 && more > 0 && !x.full) {
-        more = gather(&c, end, bytes_max - (out->len - start), one_always && out->len == start, &x);
+        const uint64_t bytes_left = bytes_max - (out->len - start);
+        more = gather(&c, end, bytes_left, one_always && out->len == start, &x);
         if (more < 0 || x.rows == 0) continue;
-        if (cnk_tier_sweep_advance(t, sweep, f, x.pos, x.len))
-            rc = read_stretch(t, sweep, f, &x, out, err, &offset, bad_end);
-        else
+
+        if (!cnk_tier_sweep_advance(t, sweep, f, x.pos, x.len)) {
             x.full = true;
+            continue;
+        }
+        if (cnk_tier_sweep_wants_stretches(sweep)) read_together(sweep, f->pack, x, c, more, end, bytes_left, out);
+        rc = read_stretch(t, sweep, f, &x, out, err, &offset, bad_end);
     }
     cnk_tier_sweep_leave(t, sweep, f);
     if (more < 0) rc = rows_damaged(f, block, more, err);

@@ -3,7 +3,7 @@
  * A reader's company is the streams of the pack, its own included, that were lately read near its place.
  *
  *     the company's share of the pack      payloads come from     the pack
- *     under a quarter                      a read for each        is sorted
+ *     under a quarter                      reads, 32 at a time    is sorted
  *     under two thirds                     windows (windows.c)    is sorted
  *     more                                 windows                stays as it is
  *
@@ -19,6 +19,7 @@
 #define ALONE_WINDOWS 2u
 #define AHEAD_WINDOWS 2u /* that one reader reads for the others */
 #define ROOM_BYTES ((size_t)64 << 10)
+#define TOGETHER_BYTES ((uint64_t)256 << 10) /* a longer stretch keeps the disk busy by itself */
 #define COMPACTED_SHARE 8u
 #define CROWDED_NS UINT64_C(2000000000)
 #define LATELY_NS UINT64_C(10000000000)
@@ -127,6 +128,37 @@ bool cnk_tier_sweep_advance(cnk_tier *t, tier_sweep *sweep, const tier_found *f,
     return true;
 }
 
+bool cnk_tier_sweep_wants_stretches(const tier_sweep *sweep) {
+    return sweep->entered && !sweep->shares && sweep->together.next == sweep->together.count;
+}
+
+bool cnk_tier_sweep_add_stretch(tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, uint64_t len, cnk_rope *rope) {
+    if (sweep->together.next == sweep->together.count) sweep->together.next = sweep->together.count = 0;
+    if (sweep->together.count == CNK_READS_MAX || pos < pack->file_bytes || len == 0 || len > TOGETHER_BYTES)
+        return false;
+
+    pos -= pack->file_bytes;
+    if (sweep->until > 0 && sweep->base + pos >= sweep->until) return false;
+
+    const size_t span = CNK_PACK_SPAN(pos, len);
+    uint8_t *to = cnk_rope_room(rope, span);
+    if (to) sweep->together.reads[sweep->together.count++] = (cnk_read){to, span, pos - pos % CNK_PACK_ALIGN, false};
+    return to != NULL;
+}
+
+void cnk_tier_sweep_read_stretches(tier_sweep *sweep, const cnk_pack *pack) {
+    CNK_ASSERT(sweep->together.next == 0);
+    if (sweep->together.count > 0)
+        cnk_disk_read_together(pack->io, pack->source, sweep->together.reads, sweep->together.count);
+}
+
+static const uint8_t *take_stretch(tier_sweep *sweep, uint64_t source_pos, size_t len) {
+    const cnk_read *r = &sweep->together.reads[sweep->together.next++];
+    CNK_ASSERT(source_pos >= r->pos && source_pos + len <= r->pos + r->len);
+
+    return r->is_whole ? (const uint8_t *)r->buf + (source_pos - r->pos) : NULL;
+}
+
 /* Payloads are put side by side, so that an answer has few slices. */
 static const uint8_t *copy(tier_sweep *sweep, const uint8_t *from, size_t len, cnk_rope *rope) {
     if (len > sweep->room_len) {
@@ -144,6 +176,7 @@ static const uint8_t *copy(tier_sweep *sweep, const uint8_t *from, size_t len, c
 
 const uint8_t *cnk_tier_sweep_bytes(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t *len,
                                     cnk_rope *rope) {
+    if (sweep->together.next < sweep->together.count) return take_stretch(sweep, pos - pack->file_bytes, *len);
     if (!sweep->entered || !sweep->shares || pos < pack->file_bytes) return NULL;
 
     const uint64_t place = sweep->base + pos - pack->file_bytes;
@@ -165,6 +198,7 @@ const uint8_t *cnk_tier_sweep_bytes(cnk_tier *t, tier_sweep *sweep, const cnk_pa
 void cnk_tier_sweep_leave(cnk_tier *t, tier_sweep *sweep, const tier_found *f) {
     if (!sweep->entered) return;
     sweep->entered = false;
+    sweep->together.next = sweep->together.count = 0;
     cnk_rope_pages_unref(sweep->window);
     sweep->window = NULL;
 

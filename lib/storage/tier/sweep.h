@@ -2,6 +2,7 @@
 #ifndef CNK_TIER_SWEEP_H
 #define CNK_TIER_SWEEP_H
 
+#include "platform/io/reads.h"
 #include "storage/tier/internal.h"
 
 typedef struct tier_sweep { /* begins as zeros */
@@ -18,12 +19,22 @@ typedef struct tier_sweep { /* begins as zeros */
     bool is_held;  /* the read's rope has a reference too */
     uint8_t *room; /* unused memory of the read's rope */
     size_t room_len;
+    struct { /* a reader without company: the pages of its next stretches, in memory of the rope */
+        cnk_read reads[CNK_READS_MAX];
+        size_t count, next;
+    } together;
 } tier_sweep;
 
 /* Call before reading payloads at `pos` of any pack. Returns false if the read must end before them; never for a read's first ones. */
 bool cnk_tier_sweep_advance(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t pos, uint64_t len);
-/* Returns payloads from a window, in memory of the rope, and shortens *len to the window's end. Blocks. NULL: the caller has to
- * read them. */
+/* Returns true if the caller should name its next stretches, from the one that it has just advanced to, so that they are read together. */
+bool cnk_tier_sweep_wants_stretches(const tier_sweep *sweep);
+/* Names one of them. Returns false if it is not taken, and then no later one is. */
+bool cnk_tier_sweep_add_stretch(tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, uint64_t len, cnk_rope *rope);
+/* Reads the stretches that were taken. Blocks. */
+void cnk_tier_sweep_read_stretches(tier_sweep *sweep, const cnk_pack *pack);
+/* Returns payloads that were read together, or payloads from a window, in memory of the rope. It shortens *len to the window's end.
+ * Blocks. NULL: the caller has to read them. */
 const uint8_t *cnk_tier_sweep_bytes(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t *len,
                                     cnk_rope *rope);
 /* Call before the pack is given back. Notes how far the stream has come, and reads ahead for its company. Blocks. */
