@@ -1,5 +1,5 @@
 /* The load of bench_jobs.c and sqlite_jobs.c: one thread appends records of 100 bytes, and then takes each as a job.
- * A program defines `append` and `work`, and calls take_turns. */
+ * A program defines `append` and `work`, and calls take_turns or take_once. */
 #ifndef CNK_BENCH_JOB_TURNS_H
 #define CNK_BENCH_JOB_TURNS_H
 
@@ -57,6 +57,37 @@ static void take_turns(job_queue queues[2], int calls) {
         puts("verified=1");
     }
     phase("end");
+}
+
+static double own_cpu_s(void) {
+    struct timespec ts;
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &ts);
+    return (double)ts.tv_sec + (double)ts.tv_nsec / 1e9;
+}
+
+static double own_memory_mb(void) {
+    long pages = 0;
+    FILE *f = fopen("/proc/self/statm", "r");
+    if (!f || fscanf(f, "%*d %ld", &pages) != 1) exit(1);
+    fclose(f);
+    return (double)pages * (double)sysconf(_SC_PAGESIZE) / 1e6;
+}
+
+/* One run without a warm-up, as a program sees it. `opened_s` is the time before its open. `subscribe` starts the worker. */
+static void take_once(job_queue *q, int calls, double opened_s, void (*subscribe)(job_queue *q)) {
+    append(q);
+    printf("first_record_ms=%.2f ", (now_s() - opened_s) * 1e3);
+    printf("memory_mb=%.1f ", own_memory_mb());
+
+    double began = now_s(), cpu = own_cpu_s();
+    for (int i = 0; i < calls; i++) append(q);
+    printf("records_s=%.0f record_cpu_us=%.1f ", calls / (now_s() - began), (own_cpu_s() - cpu) * 1e6 / calls);
+
+    began = now_s(), cpu = own_cpu_s();
+    if (subscribe) subscribe(q);
+    work(q);
+    job_require(q->taken == q->appended, q);
+    printf("jobs_s=%.0f job_cpu_us=%.1f\n", (calls + 1) / (now_s() - began), (own_cpu_s() - cpu) * 1e6 / (calls + 1));
 }
 
 #endif

@@ -7,7 +7,9 @@
  *
  *   window                     bytes and latencies since the last window, from the plan to the acknowledgement
  *   rate BATCHES_S             changes the load
- *   drain GROUPS SECONDS MB_S  each group reads the records of the last SECONDS, at MB_S at most (0: no limit)
+ *   drain GROUPS SECONDS MB_S PERCENT
+ *                              each group reads the records of the last SECONDS, at MB_S at most (0: no limit), from PERCENT of
+ *                              the partitions
  *   end                        stops the load, and compares the acknowledged records with those that were read
  *
  * A record's bytes follow from its number, and readers check them all. Digests tie each number to its offset. */
@@ -40,7 +42,7 @@ typedef struct progress {
 typedef struct drainer {
     pthread_t thread;
     progress at, end;
-    int group, mb_s;
+    int group, mb_s, partitions;
     int64_t since_ms; /* about the time of its first records */
     double began, ended;
     bool expired; /* retention was faster */
@@ -257,11 +259,11 @@ static void *drain(void *arg) {
     drainer *d = arg;
     rd_kafka_t *rk = consumer(d->group, "error");
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(PARTITIONS);
-    for (int p = 0; p < PARTITIONS; p++) rd_kafka_topic_partition_list_add(list, topic, p)->offset = d->since_ms;
+    for (int p = 0; p < d->partitions; p++) rd_kafka_topic_partition_list_add(list, topic, p)->offset = d->since_ms;
 
     /* The first group seeks by time. It then moves to the nearby offsets whose digests are known. */
     if (d->group == 1 && rd_kafka_offsets_for_times(rk, list, PATIENCE_S * 1000)) die("drain", "cannot seek");
-    for (int i = 0; i < PARTITIONS; i++) list->elems[i].offset = d->at.count[list->elems[i].partition];
+    for (int i = 0; i < d->partitions; i++) list->elems[i].offset = d->at.count[list->elems[i].partition];
     if (rd_kafka_assign(rk, list)) die("drain", "cannot assign");
     rd_kafka_topic_partition_list_destroy(list);
 
@@ -308,14 +310,21 @@ static void command_window(void) {
            lag * RECORD_BYTES, sorted[n / 2], sorted[n * 99 / 100]);
 }
 
-static void command_drain(int groups, int back_s, int mb_s) {
+static void command_drain(int groups, int back_s, int mb_s, int percent) {
     static drainer all[GROUPS_MAX];
-    if (groups < 1 || groups > GROUPS_MAX || back_s < 1 || back_s >= HISTORY_S) die("drain", "out of range");
+    if (groups < 1 || groups > GROUPS_MAX || back_s < 1 || back_s >= HISTORY_S || percent < 1 || percent > 100)
+        die("drain", "out of range");
 
     pthread_mutex_lock(&lock);
     const int from_s = seconds > back_s ? seconds - back_s : 0;
-    const drainer plan = {.at = history[from_s % HISTORY_S], .end = tailed, .mb_s = mb_s};
+    drainer plan = {.at = history[from_s % HISTORY_S], .end = tailed, .mb_s = mb_s};
     pthread_mutex_unlock(&lock);
+
+    plan.partitions = PARTITIONS * percent / 100;
+    for (int p = plan.partitions; p < PARTITIONS; p++) {
+        plan.at.count[p] = plan.end.count[p];
+        plan.at.digest[p] = plan.end.digest[p];
+    }
 
     for (int i = 0; i < groups; i++) {
         all[i] = plan;
@@ -367,13 +376,13 @@ int main(int argc, char **argv) {
     printf("librdkafka %s\n", rd_kafka_version_str());
 
     for (char line[100]; fgets(line, sizeof line, stdin) && strcmp(line, "end\n") != 0;) {
-        int n, back_s, mb_s;
+        int n, back_s, mb_s, percent;
         if (strcmp(line, "window\n") == 0)
             command_window();
         else if (sscanf(line, "rate %d", &n) == 1)
             command_rate(n);
-        else if (sscanf(line, "drain %d %d %d", &n, &back_s, &mb_s) == 3)
-            command_drain(n, back_s, mb_s);
+        else if (sscanf(line, "drain %d %d %d %d", &n, &back_s, &mb_s, &percent) == 4)
+            command_drain(n, back_s, mb_s, percent);
         else
             die("unknown command", line);
     }

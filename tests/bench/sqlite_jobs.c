@@ -1,6 +1,7 @@
 /* The load of job_turns.h on plain SQLite tables, with journal_mode=WAL and synchronous=FULL.
  *
  *     sqlite_jobs EMPTY-DIRECTORY [CALLS]
+ *     sqlite_jobs --once DIRECTORY CALLS NEW-QUEUE
  *
  * Statements are prepared once. An append is one transaction. So is a poll: it deletes the jobs of the poll before, and reads
  * the next ones. Both thus take one sync, as in Chronik. */
@@ -71,16 +72,36 @@ static job_queue queue_new(const char *name, int call_jobs, table *t) {
     return (job_queue){name, call_jobs, .worker = t};
 }
 
+static void open_here(void) {
+    must(sqlite3_open("jobs.db", &db));
+    must(sqlite3_exec(db, "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL", NULL, NULL, NULL));
+    begin = prepare(sqlite3_mprintf("BEGIN IMMEDIATE"));
+    commit = prepare(sqlite3_mprintf("COMMIT"));
+}
+
+static int once(const char *directory, int calls, const char *name) {
+    const double opened_s = now_s();
+    table t;
+    if (chdir(directory)) return 2;
+    open_here();
+
+    job_queue q = queue_new(name, 1, &t);
+    take_once(&q, calls, opened_s, NULL);
+
+    /* Only a clean close ends SQLite's WAL, as a program's would. */
+    for (sqlite3_stmt *s; (s = sqlite3_next_stmt(db, NULL));) sqlite3_finalize(s);
+    return must(sqlite3_close(db));
+}
+
 int main(int argc, char **argv) {
+    if (argc == 5 && strcmp(argv[1], "--once") == 0) return once(argv[2], atoi(argv[3]), argv[4]);
+
     const int calls = argc > 2 ? atoi(argv[2]) : CALLS;
     if (argc < 2 || calls < 1 || chdir(argv[1])) {
         fprintf(stderr, "usage: sqlite_jobs EMPTY-DIRECTORY [CALLS]\n");
         return 2;
     }
-    must(sqlite3_open("jobs.db", &db));
-    must(sqlite3_exec(db, "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL", NULL, NULL, NULL));
-    begin = prepare(sqlite3_mprintf("BEGIN IMMEDIATE"));
-    commit = prepare(sqlite3_mprintf("COMMIT"));
+    open_here();
     table tables[2];
     job_queue queues[] = {queue_new("single", 1, &tables[0]), queue_new("batched", BATCH_JOBS, &tables[1])};
     take_turns(queues, calls);
