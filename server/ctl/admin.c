@@ -16,6 +16,7 @@
 #include "common/program.h"
 #include "client.h"
 #include "options.h"
+#include "platform/base/suffix.h"
 #include "platform/base/warnings.h"
 #include "print.h"
 #include "tail.h"
@@ -448,11 +449,6 @@ bool ctl_spots_note_missing(const ctl_spot *spots, int count) {
 
 /* ---- options ------------------------------------------------------------------------------------------------------ */
 
-static bool ends_with(const char *text, const char *end) {
-    const size_t len = strlen(text), n = strlen(end);
-    return len >= n && strcmp(text + len - n, end) == 0;
-}
-
 void ctl_config_split(const char *word, const char **ret_name, const char **ret_value) {
     static const char *const sizes[] = {"KB", "MB", "GB", "TB"};
     const char *equals = strchr(word, '=');
@@ -463,9 +459,9 @@ void ctl_config_split(const char *word, const char **ret_name, const char **ret_
     *ret_value = equals + 1;
     const int64_t number = strtoll(equals + 1, &end, 10);
     if (end == equals + 1 || !*end || number < 0) return;
-    if (ends_with(*ret_name, ".ms") && date_unit_ms(*end) && !end[1] && number <= INT64_MAX / date_unit_ms(*end))
+    if (cnk_ends_with(*ret_name, ".ms") && date_unit_ms(*end) && !end[1] && number <= INT64_MAX / date_unit_ms(*end))
         *ret_value = ctl_text("%" PRId64, number * date_unit_ms(*end));
-    for (int i = 0; i < 4 && (ends_with(*ret_name, ".bytes") || ends_with(*ret_name, "_byte_rate")); i++)
+    for (int i = 0; i < 4 && (cnk_ends_with(*ret_name, ".bytes") || cnk_ends_with(*ret_name, "_byte_rate")); i++)
         if (strcmp(end, sizes[i]) == 0 && number <= INT64_MAX >> (10 * (i + 1)))
             *ret_value = ctl_text("%" PRId64, number << (10 * (i + 1)));
 }

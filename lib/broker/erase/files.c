@@ -6,22 +6,19 @@
 
 #include "broker/erase/state.h"
 #include "platform/base/error.h"
+#include "platform/base/suffix.h"
 
 enum { LIST, LISTED };
 
-static bool ends_with(const char *name, const char *end) {
-    return strlen(name) >= strlen(end) && strcmp(name + strlen(name) - strlen(end), end) == 0;
-}
-
 static int note_wal(void *arg, const char *name) {
     erase_run *r = arg;
-    r->files.wal += ends_with(name, ".wal") && strtoull(name, NULL, 10) < r->wal_below;
+    r->files.wal += cnk_ends_with(name, ".wal") && strtoull(name, NULL, 10) < r->wal_below;
     return 0;
 }
 
 /* The catalog file has no records. */
 static int note_pack(void *arg, const char *name) {
-    ((erase_run *)arg)->files.damaged += ends_with(name, ".damaged") && strcmp(name, "catalog.damaged") != 0;
+    ((erase_run *)arg)->files.damaged += cnk_ends_with(name, ".damaged") && strcmp(name, "catalog.damaged") != 0;
     return 0;
 }
 
@@ -34,7 +31,7 @@ static int note_damaged(void *arg, const char *name) {
 static int note_index(void *arg, const char *name) {
     erase_run *r = arg;
     const uint64_t number = strtoull(name, NULL, 16);
-    const bool is_split = ends_with(name, ".split") || ends_with(name, ".new");
+    const bool is_split = cnk_ends_with(name, ".split") || cnk_ends_with(name, ".new");
     return is_split && number < r->index_below ? cnk_map_put(&r->files.index, number, r) : 0;
 }
 
@@ -48,7 +45,7 @@ static int note_first_scratch(void *arg, const char *name) {
 
 static int note_scratch(void *arg, const char *name) {
     erase_run *r = arg;
-    r->files.scratch += ends_with(name, ".scratch") && strtoull(name, NULL, 10) < r->files.scratch_below;
+    r->files.scratch += cnk_ends_with(name, ".scratch") && strtoull(name, NULL, 10) < r->files.scratch_below;
     return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/cancel.h"
 #include "platform/base/error.h"
+#include "platform/base/suffix.h"
 #include "platform/conf/setting.h"
 #include "platform/io/posix.h"
 #include "replication/meta/group_config.h"
@@ -205,10 +206,6 @@ static int keep(chronik_jobqueue *q, const char *prefix, const char *text, chron
     return 0;
 }
 
-static bool ends_with(const char *text, const char *end) {
-    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
-}
-
 /* Takes a setting as a node takes its options. A consumer and its group know only dots and plain numbers. */
 static int keep_setting(chronik_jobqueue *q, const char *name, const char *value, chronik_error *err) {
     const char *option = NULL;
@@ -216,12 +213,12 @@ static int keep_setting(chronik_jobqueue *q, const char *name, const char *value
     if (rc) return rc;
     for (char *at = strchr(option, '_'); at; at = strchr(at, '_')) *at = '.';
 
-    const bool is_time = ends_with(option, ".ms");
+    const bool is_time = cnk_ends_with(option, ".ms");
     const cnk_conf_option form = {
         .name = option, .type = is_time ? CNK_CONF_MS : CNK_CONF_BYTES, .min = -1, .max = INT64_MAX, .unit = ""};
     char plain[24];
     int64_t number = 0;
-    if ((is_time || ends_with(option, ".bytes")) && cnk_conf_setting_parse(&form, value, NULL, &number) == 0) {
+    if ((is_time || cnk_ends_with(option, ".bytes")) && cnk_conf_setting_parse(&form, value, NULL, &number) == 0) {
         snprintf(plain, sizeof plain, "%lld", (long long)number);
         value = plain;
     }

@@ -5,17 +5,13 @@
 
 #include "platform/base/ascii.h"
 #include "platform/base/error.h"
+#include "platform/base/suffix.h"
 #include "platform/conf/internal.h"
 #include "platform/conf/role.h"
 #include "platform/conf/text.h"
 #include "platform/conf/value.h"
 
 enum { NAME_MAX_BYTES = 128 };
-
-static bool ends_with(const char *text, const char *end) {
-    size_t len = strlen(text), n = strlen(end);
-    return len >= n && strcmp(text + len - n, end) == 0;
-}
 
 static bool is_url_of_service(const char *value) {
     return strncmp(value, "tcp://", 6) == 0 || strncmp(value, "udp://", 6) == 0 || strncmp(value, "sctp://", 7) == 0;
@@ -31,8 +27,9 @@ static bool names_port_of_service(const char *name) {
 /* Kubernetes gives every pod variables for each service; those for chronik, or chronik-kafka, look like ours. */
 bool cnk_conf_is_of_service(const char *name, const char *value) {
     return strncmp(name, "CHRONIK_SERVICE_", 16) == 0 || strncmp(name, "CHRONIK_PORT_", 13) == 0 ||
-           ends_with(name, "_SERVICE_HOST") || ends_with(name, "_SERVICE_PORT") || strstr(name, "_SERVICE_PORT_") ||
-           names_port_of_service(name) || (ends_with(name, "_PORT") && is_url_of_service(value));
+           cnk_ends_with(name, "_SERVICE_HOST") || cnk_ends_with(name, "_SERVICE_PORT") ||
+           strstr(name, "_SERVICE_PORT_") || names_port_of_service(name) ||
+           (cnk_ends_with(name, "_PORT") && is_url_of_service(value));
 }
 
 /* Variables of images that people come from. They may be meant for another program, so only kafka.environment has them read.
