@@ -213,3 +213,27 @@ def test_a_sort_by_an_unknown_field_gets_a_note(d):
             == note
         )
         assert notes('/t/_search?sort=amount,_score,offset') is None and notes('/t/_search?sort=amount&from=1') is None
+
+
+def test_an_aggregation_that_skips_values_gets_a_note(d):
+    def skipping(aggs):
+        answer = curl(b, '/t/_search', {'size': 0, 'aggs': aggs})
+        return [note.split("'")[1] for note in answer['_chronik'].get('notes', []) if 'has skipped values' in note]
+
+    with Daemon(d) as b:
+        kcat(b, 't', ['{"total":"BNI=","n":1,"at":"2026-01-01T00:00:00Z"}', '{"total":2,"n":"3"}', '{"n":null}'])
+        numeric = {
+            'sum': {},
+            'max': {},
+            'percentiles': {},
+            'histogram': {'interval': 1},
+            'range': {'ranges': [{'to': 5}]},
+        }
+        for field, expected in ('total', list(numeric)), ('n', []):
+            assert skipping({kind: {kind: {'field': field, **more}} for kind, more in numeric.items()}) == expected
+
+        assert skipping({kind: {kind: {'field': 'total'}} for kind in ('terms', 'value_count', 'cardinality')}) == []
+        inner = {'inner': {'avg': {'field': 'total'}}}
+        assert skipping({'outer': {'terms': {'field': 'n'}, 'aggs': inner}}) == ['inner']
+        for field, expected in ('total', ['days']), ('at', []):
+            assert skipping({'days': {'date_histogram': {'field': field, 'fixed_interval': '3650d'}}}) == expected

@@ -157,6 +157,13 @@ def groups(cluster):
     )
 
 
+def passes_on_skips(cluster):
+    """Only one node has the record, so the other two must hear from it."""
+    body = {'size': 0, 'query': {'term': {'n': 7}}, 'aggs': {'total': {'sum': {'field': 'kind'}}}}
+    for node in NODES:
+        assert "'total' has skipped values" in get_whole(cluster, node, 'single/_search', body)['_chronik']['notes'][0]
+
+
 def test_each_node_searches_all_partitions(d):
     options = ['--num-partitions', str(PARTITIONS), '--group-initial-rebalance-delay-ms', '100']
     with contextlib.closing(Cluster(d, relayed=False, options=options)) as cluster:
@@ -195,6 +202,7 @@ def test_each_node_searches_all_partitions(d):
         until(lambda: everywhere(cluster), 'a node does not find all records')
         for n, topic in (1, 'single'), (2, 'single'), (3, 'indexed'):
             joins_answers(cluster, n, topic)
+        passes_on_skips(cluster)
         until(lambda: any(commit(cluster, n) for n in NODES), 'nobody takes offsets')
         until(lambda: groups(cluster), 'a node does not know the group')
         without_a_node(cluster)

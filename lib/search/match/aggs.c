@@ -19,6 +19,19 @@ void cnk_aggs_type_keys(cnk_aggs *a) { a->typed_keys = true; }
 
 bool cnk_aggs_ask_for_empty_terms(const cnk_aggs *a) { return a->request->empty_terms; }
 
+uint64_t cnk_aggs_skipped_fields(const cnk_aggs *a) { return a->skipped_fields; }
+
+void cnk_aggs_skipped_fields_add(cnk_aggs *a, uint64_t fields) { a->skipped_fields |= fields; }
+
+static cnk_text name_of_field(const agg *first, unsigned field) {
+    cnk_text name = {NULL, 0};
+    for (const agg *x = first; x && !name.p; x = x->next)
+        name = x->field == field ? x->name : name_of_field(x->first, field);
+    return name;
+}
+
+cnk_text cnk_aggs_name_of_field(const cnk_aggs *a, unsigned bit) { return name_of_field(a->request->first, bit); }
+
 bool cnk_aggs_are_revised(const cnk_aggs *a) {
     for (uint32_t i = 0; i < a->request->filter_count; i++)
         if (a->request->filters[i]->revised) return true;

@@ -157,6 +157,7 @@ struct cnk_aggs {
     uint32_t buckets, prune_above;
     sketch_budget budget;
     bool typed_keys;
+    uint64_t skipped_fields; /* a bit for each field with a value that an aggregation needed as a number or a time */
     /* the rows at hand: one record, or a block of columns */
     const cell_rows *inputs[AGG_FIELDS_MAX];
     const uint64_t *matches[AGG_FILTERS_MAX];
@@ -170,6 +171,12 @@ struct cnk_aggs {
     cell_span spans[AGG_FIELDS_MAX];
     agg_result results[];
 };
+
+/* Notes that the aggregation cannot use a value of its field. Returns 0. */
+static inline int cnk_aggs_skip(cnk_aggs *a, const agg *x) {
+    a->skipped_fields |= UINT64_C(1) << x->field;
+    return 0;
+}
 
 /* Makes empty results that borrow the request. Returns 0 or ENOMEM. */
 int cnk_aggs_new(const agg_request *request, cnk_aggs **ret_aggs);

@@ -20,8 +20,10 @@ int cnk_aggs_bucket_of(cnk_aggs *a, const agg *x, agg_result *in, value_cell cel
     exact_number number;
     int64_t step;
     *ret_bucket = NULL;
-    if (x->type != AGG_TERMS)
-        return cnk_aggs_step_of(x, cell, texts, &step) ? cnk_aggs_numbered(a, x, in, step, ret_bucket) : 0;
+    if (x->type != AGG_TERMS) {
+        if (cnk_aggs_step_of(x, cell, texts, &step)) return cnk_aggs_numbered(a, x, in, step, ret_bucket);
+        return x->timestamps ? 0 : cnk_aggs_skip(a, x); /* a record without a timestamp has -1 */
+    }
     const cnk_text term = cnk_aggs_term_number(x, cell, texts, &number) ? cnk_exact_text(number, room)
                                                                         : cnk_aggs_term_text(x, cell, texts, room);
     return term.len > AGG_TEXT_MAX ? 0 : cnk_aggs_named(a, x, in, term, ret_bucket);
@@ -83,7 +85,8 @@ static inline int count_cell(cnk_aggs *a, const agg *x, agg_result *to, value_ce
     agg_bucket *bucket;
     exact_number value;
     if (!cnk_aggs_has_buckets(x)) return cnk_aggs_measure(a, x, to, cell, texts, 1);
-    if (x->type == AGG_RANGE) return range_value(x, cell, texts, &value) ? count_cases(a, x, to, &value, row) : 0;
+    if (x->type == AGG_RANGE)
+        return range_value(x, cell, texts, &value) ? count_cases(a, x, to, &value, row) : cnk_aggs_skip(a, x);
     const int rc = cached_bucket_of(a, x, to, cell, texts, &bucket);
     return rc ? rc : fill(a, x, bucket, row);
 }

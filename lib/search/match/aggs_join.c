@@ -102,5 +102,6 @@ int cnk_aggs_join(cnk_aggs *into, const cnk_aggs *part) {
     cnk_reader r = cnk_reader_of(w.data, w.len);
     const int rc = w.error ? w.error : cnk_aggs_take(into, &r);
     cnk_writer_free(&w);
+    into->skipped_fields |= part->skipped_fields;
     return rc;
 }

@@ -90,7 +90,7 @@ int cnk_aggs_measure(cnk_aggs *a, const agg *x, agg_result *to, value_cell cell,
     agg_metric *m = &to->metric;
     exact_number value;
     if (x->type == AGG_CARDINALITY) return cnk_sketch_add_hash(&m->sketch, &a->budget, hash_of(x, cell, texts));
-    if (!number_of(x, m, cell, texts, &value) && x->type != AGG_VALUE_COUNT) return 0;
+    if (!number_of(x, m, cell, texts, &value) && x->type != AGG_VALUE_COUNT) return cnk_aggs_skip(a, x);
     if (x->needs & NEEDS_MIN) cnk_aggs_offer_extreme(m, false, value);
     if (x->needs & NEEDS_MAX) cnk_aggs_offer_extreme(m, true, value);
     m->count += times;

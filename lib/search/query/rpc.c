@@ -11,6 +11,7 @@
  *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records · with flag 16: u64 unindexed records
  *             with flag 32, which needs level 7 of the cluster: text note
  *             to question 5: u32 differences · each target: u8 partitioners that are ruled out
+ *             if aggregations have skipped values: u64 their fields. Earlier releases neither write nor read it
  *
  * Release 0.1.0 matches and aggregates by other rules, and knows only question 1. So a search with conditions, an order or aggregations is
  * asked as 3, and refused as 1. Later releases without question 4 have other rules for times, addresses and documents. A search that depends on these is
@@ -166,10 +167,11 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     if (s->unreadable) cnk_write_le64(w, s->unreadable);
     if (s->unindexed) cnk_write_le64(w, s->unindexed);
     if (s->decoding.session.decode) cnk_write_text(w, cnk_text_of(s->decoding.note));
-    if (cnk_query_subquery_type(s) < SHARE_BEGIN_DOTTED) return;
-
-    cnk_write_le32(w, cnk_query_differences(s->query, s->aggs, s->page.order));
-    for (size_t i = 0; i < s->target_count; i++) cnk_write_u8(w, s->targets[i].ruled_out);
+    if (cnk_query_subquery_type(s) >= SHARE_BEGIN_DOTTED) {
+        cnk_write_le32(w, cnk_query_differences(s->query, s->aggs, s->page.order));
+        for (size_t i = 0; i < s->target_count; i++) cnk_write_u8(w, s->targets[i].ruled_out);
+    }
+    if (s->aggs && cnk_aggs_skipped_fields(s->aggs)) cnk_write_le64(w, cnk_aggs_skipped_fields(s->aggs));
 }
 
 static void take_target(search_target *t, cnk_reader *r) {
@@ -233,5 +235,6 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
         s->differences |= cnk_read_le32(r);
         for (size_t i = 0; i < share->count; i++) share->targets[i]->ruled_out |= cnk_read_u8(r);
     }
+    if (!rc && s->aggs && cnk_reader_left(r) > 0) cnk_aggs_skipped_fields_add(s->aggs, cnk_read_le64(r));
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }
