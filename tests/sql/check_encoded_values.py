@@ -136,8 +136,33 @@ def test_an_error_about_debeziums_days_names_the_option(b):
     send(b, 'people', [framed(schema, raw.varint(12000))])
     assert asking.sql(b, query.format('people'), KEY).body['error'].endswith('set schema.logical.types=all')
 
+    rows, warning = select(b, "SELECT count(*) FROM people WHERE to_timestamp(born) > DATE '2000-01-01'")
+    assert rows == [(0,)] and "DATE '1970-01-01' + x" in warning and 'schema.logical.types=all' in warning
+    assert select(b, "SELECT count(*) FROM people WHERE DATE '1970-01-01' + born > DATE '2000-01-01'") == ([(1,)], '')
+    assert select(b, 'SELECT count(to_timestamp(born * 86400)), count(to_timestamp(0)) FROM people') == ([(1, 1)], '')
+
     send(b, 'converted', [framed(schema, raw.varint(12000))], ('schema.logical.types', 'all'))
     assert select(b, query.format('converted')) == ([(1,)], '')
+
+
+def test_a_member_in_the_payload_of_connects_envelope_warns(b):
+    send(b, 'wrapped', [b'{"schema":{"type":"struct"},"payload":{"id":7}}'])
+    query = 'SELECT _decoded_value::json {} FROM wrapped'
+
+    rows, warning = select(b, query.format("->> 'id'"))
+    assert rows == [(None,)] and "x -> 'payload' ->> 'name'" in warning
+    assert select(b, query.format("->> 'other'")) == ([(None,)], '')
+    assert select(b, query.format("-> 'payload' ->> 'id' = '7'"))[1] == ''
+
+
+def test_debeziums_decimals_of_any_scale_warn(b):
+    fields = [{'type': 'int32', 'field': 'scale'}, {'type': 'bytes', 'field': 'value'}]
+    total = {'type': 'struct', 'fields': fields, 'name': 'io.debezium.data.VariableScaleDecimal', 'field': 'total'}
+    value = {'schema': {'type': 'struct', 'fields': [total]}, 'payload': {'total': {'scale': 2, 'value': 'BNI='}}}
+    send(b, 'any_scale', [json.dumps(value).encode()])
+
+    assert 'decimal.handling.mode=string' in select(b, 'SELECT max(payload.total.value) FROM any_scale')[1]
+    assert select(b, 'SELECT max(payload.total.scale) FROM any_scale') == ([(2,)], '')
 
 
 def test_decimals_in_connects_envelope_warn(b):

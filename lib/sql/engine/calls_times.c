@@ -395,8 +395,19 @@ static void now(sql_call *c) {
                                                               : time);
 }
 
+/* A day's number is far more often so small than a time in seconds. 0 stands for "never". */
+static void warn_of_days(sql_call *c) {
+    enum { DAYS_MAX = 100000 }; /* in the year 2243 */
+    static const char text[] = "to_timestamp() takes seconds, and gave a time within two days of 1970-01-01. For a "
+                               "number of days, write DATE '1970-01-01' + x. " SQL_DEBEZIUM_REMEDY ".";
+    const double n = cnk_sql_real_of(&c->args[0]);
+
+    if (n != 0 && fabs(n) < DAYS_MAX && n == trunc(n)) cnk_sql_warn(c->shared, text);
+}
+
 static void of_seconds(sql_call *c) {
     int64_t time = INT64_MAX;
+    warn_of_days(c);
     if (!cnk_sql_time_of_number(&c->args[0], SQL_SECOND, &time))
         cnk_sql_reject(c, "to_timestamp() takes seconds, and these lie beyond the year 9999. For milliseconds, write "
                           "CAST(x AS timestamptz)");

@@ -2,6 +2,7 @@
 #include "sql/engine/envelope.h"
 
 #define DECIMAL "org.apache.kafka.connect.data.Decimal"
+#define VARIABLE_DECIMAL "io.debezium.data.VariableScaleDecimal" /* a struct, with the digits in "value" */
 
 enum { ENVELOPE_BYTES_MAX = 256 << 10, ARENA_CHUNK_BYTES = 16 << 10 }; /* the budget does not count the tree */
 
@@ -22,7 +23,8 @@ static void add_decimal(sql_budget *b, sql_table *t, cnk_text path) {
 /* The first `len` bytes of `path` name the value that has this type. */
 static void list_decimals(sql_budget *b, sql_table *t, const cnk_json_value *type, char path[SQL_NAME_BYTES_MAX + 1],
                           size_t len) {
-    if (cnk_json_is(cnk_json_member(type, "name"), DECIMAL)) add_decimal(b, t, (cnk_text){path, len});
+    const cnk_json_value *logical = cnk_json_member(type, "name");
+    if (cnk_json_is(logical, DECIMAL)) add_decimal(b, t, (cnk_text){path, len});
 
     const cnk_json_value *fields = cnk_json_member(type, "fields");
     for (const cnk_json_value *it = fields ? fields->first : NULL; it; it = it->next) {
@@ -31,6 +33,8 @@ static void list_decimals(sql_budget *b, sql_table *t, const cnk_json_value *typ
 
         path[len] = '.';
         memcpy(path + len + 1, name->text.p, name->text.len);
+        if (cnk_json_is(logical, VARIABLE_DECIMAL) && cnk_json_is(name, "value"))
+            add_decimal(b, t, (cnk_text){path, len + 1 + name->text.len});
         list_decimals(b, t, it, path, len + 1 + name->text.len);
     }
 }
@@ -39,7 +43,7 @@ void cnk_sql_envelope_sample(sql_budget *b, sql_table *t, cnk_text json) {
     static const char begin[] = "{\"schema\":";
     const bool is_envelope = json.len > strlen(begin) && memcmp(json.p, begin, strlen(begin)) == 0;
     if (!is_envelope || t->envelope_decimals || json.len > ENVELOPE_BYTES_MAX) return;
-    if (!memmem(json.p, json.len, DECIMAL, strlen(DECIMAL))) return;
+    if (!memmem(json.p, json.len, "Decimal", strlen("Decimal"))) return;
 
     char path[SQL_NAME_BYTES_MAX + 1] = "payload";
     const cnk_json_value *root = NULL;
