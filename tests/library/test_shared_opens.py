@@ -182,7 +182,7 @@ def test_nobody_replaces_a_server_that_somebody_runs(caplog):
             node = stack.enter_context(shared())
             node.produce('t', b'a')
 
-        until(lambda: 'no server shares' in caplog.text, 'the client does not notice')
+        until(lambda: 'ran with shared=serve' in caplog.text, 'the client does not notice')
         with Daemon('data', '--shared', 'serve'):
             assert values(node, 't') == [b'a']
 

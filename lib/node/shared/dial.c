@@ -148,6 +148,11 @@ static int stop_server(shared_dial *dial, chronik_error *err) {
 
 static int explain(const shared_dial *dial, int rc, const chronik_error *why, chronik_error *err) {
     if (why->code == rc) return cnk_error_because(err, rc, why);
+    if (rc == CHRONIK_ENOTFOUND && dial->server.text[0] && !dial->is_on_demand)
+        return cnk_error(err, rc, 0,
+                         "no server shares the directory. The last one%s ran with shared=serve and its own options, so "
+                         "no open program replaces it. Start it again",
+                         dial->server.text);
     if (rc == CHRONIK_ENOTFOUND)
         return cnk_error(err, rc, 0, "no server shares the directory. Run: chronikd --shared serve -d %s", dial->path);
     if (rc != CHRONIK_ETIMEDOUT) return cnk_error(err, rc, 0, "%s: %s", dial->path, chronik_strerror(rc));
