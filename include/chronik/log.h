@@ -55,7 +55,8 @@ typedef struct chronik_log_source {
  * source: NULL, or who sends them: records that the log has from this source already are left out. The log remembers the
  * 20,000 sources that were heard last; a new one may begin with any number. EOUTOFORDER: numbers are missing, or lie further back
  * than both 2^30 and the log's length. A source that begins a new series of numbers needs a new id.
- * *ret_offset (may be NULL): the first appended record's; the log's end where all are left out.
+ * *ret_offset (may be NULL): the first appended record's; the log's end where all are left out. Only the first records of a call
+ * can be left out, and the offset is then not that of records[0].
  * EMESSAGETOOLARGE: over 64 MiB, or over a quarter of the WAL's budget. ENOSPC. */
 CHRONIK_API int chronik_log_append(chronik_log *log, const chronik_record *records, size_t record_count,
                                    const chronik_log_source *source, chronik_error *err, int64_t *ret_offset);
