@@ -90,7 +90,9 @@ CHRONIK_API int chronik_range_open(chronik_node *node, const char *topic, int32_
 
 /* Returns 1 and the next record, or 0 at the end of the range. It never waits for new records. Records of aborted
  * transactions are left out.
- *  - EOFFSETRANGE: records of the range were deleted before you read them.
+ *  - EOFFSETRANGE: records of the range were deleted before you read them, or another topic has replaced its topic.
+ *    A shared directory's server before 0.1.6 notices only a shorter replacement.
+ *  - EUNKNOWNTOPIC: the topic was deleted.
  *  - EAGAIN: there is an outage. The range keeps its place. */
 CHRONIK_API int chronik_range_next_sync(chronik_range *range, chronik_error *err, const chronik_message **ret_message);
 
@@ -117,9 +119,9 @@ typedef struct chronik_reader chronik_reader;
  * chronik_consumer_new.
  *
  * Records that expire before the group has read them are left out. With the setting auto.offset.reset=none, the reader
- * fails with EOFFSETRANGE instead.
+ * fails with EOFFSETRANGE instead. If the topic is deleted and created again, the group reads the new one from its start.
  *
- * EINVAL: `group` is NULL, a setting is unknown, group.protocol is `share`, or auto.offset.reset is `latest`. */
+ * EINVAL: `group` is NULL, a setting is unknown, group.protocol is set, or auto.offset.reset is `latest`. */
 CHRONIK_API int chronik_reader_open(chronik_node *node, const char *topic, const char *group,
                                     const char *const *settings, chronik_error *err, chronik_reader **ret_reader);
 
@@ -130,7 +132,8 @@ CHRONIK_API int chronik_reader_open(chronik_node *node, const char *topic, const
  * covers many records, and a rebalance needs no code of yours. A commit may outlast the timeout. Call it again within
  * max.poll.interval.ms (five minutes), or the group gives your partitions to another member.
  *
- * EAGAIN: there is an outage, or the group has refused a commit. Some records may come again, here or at another member. */
+ * EAGAIN: there is an outage, the group has refused a commit, or joining it has taken five more seconds. Some records may
+ * come again, here or at another member. */
 CHRONIK_API int chronik_reader_next_sync(chronik_reader *reader, int timeout_ms, chronik_error *err,
                                          const chronik_message **ret_message);
 
@@ -163,6 +166,7 @@ typedef struct chronik_pipe chronik_pipe;
 
 /* Opens a pipe as chronik_reader_open does. `id` names this instance across restarts. Each pipe and producer of the
  * cluster needs its own. The open fences any earlier pipe with that id, and waits until its transaction has ended.
+ * Free a fenced pipe: it remains a member of its group, and the new pipe gets no records while that member is idle.
  * `settings` may also have transaction.timeout.ms (one minute). A record that takes longer may abort its transaction.
  *
  * EAGAIN: there is an outage. */
@@ -170,7 +174,7 @@ CHRONIK_API int chronik_pipe_open(chronik_node *node, const char *topic, const c
                                   const char *const *settings, chronik_error *err, chronik_pipe **ret_pipe);
 
 /* Works like chronik_reader_next_sync, and commits the results together with the offsets.
- *  - EAGAIN: there is an outage, or the transaction was aborted. The records of an aborted one come again.
+ *  - EAGAIN: there is an outage, a join is slow, or the transaction was aborted. The records of an aborted one come again.
  *  - EPRODUCERFENCED: a newer pipe has this id.
  *  - EMESSAGETOOLARGE, EUNKNOWNTOPIC and others: a topic refuses a result, and no retry can help. The transaction is
  *    aborted, so no record is lost. */
@@ -184,8 +188,8 @@ CHRONIK_API int chronik_pipe_next_sync(chronik_pipe *pipe, int timeout_ms, chron
  * created. The records are copied, and the call waits only if many are under way.
  *
  * It never returns EAGAIN: a failed write shows at the commit. After an error of this call, the pipe commits nothing more.
- *
- * EINVAL: there is no current record, or an argument is wrong. */
+ *  - EINVAL: there is no current record, or an argument is wrong.
+ *  - EINVALIDTOPIC: no topic can have this name, or it is one of the broker's own. */
 CHRONIK_API int chronik_pipe_send(chronik_pipe *pipe, const char *topic, const chronik_record *records,
                                   size_t record_count, chronik_error *err);
 

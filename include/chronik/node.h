@@ -449,6 +449,11 @@ CHRONIK_API int chronik_fetch(chronik_node *node, const char *topic, int32_t par
 CHRONIK_API int chronik_fetch_sync(chronik_node *node, const char *topic, int32_t partition, int64_t offset,
                                    const chronik_fetch_options *options, chronik_error *err, chronik_event **ret_event);
 
+/* The id of the topic that chronik_fetch has read, as Kafka's tools print it. A topic that is deleted and created again has another id,
+ * and its offsets begin anew. It is the zero id if the topic was purged during the fetch. Borrowed from the event.
+ * NULL: the fetch has failed, the event is of another call, or a shared directory's server is older than 0.1.6. */
+CHRONIK_API const char *chronik_event_topic_id(const chronik_event *event);
+
 /* A FETCHED event's data as it is stored: whole record batches, of which the first may begin before the offset asked
  * for. The n-th piece, from 0; NULL past the end. Borrowed from the event. */
 CHRONIK_API const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret_len);

@@ -161,6 +161,31 @@ START_TEST(a_range_tells_of_records_that_are_gone) {
 }
 END_TEST
 
+/* The new topic has a record at each offset of the range. */
+START_TEST(a_range_notices_a_replaced_topic) {
+    chronik_range *unread = NULL, *begun = NULL;
+    begin(_i);
+    create("in", 2, NULL);
+    produce(0, 0, 1);
+    produce(1, 1, 2);
+    OK(chronik_range_open(node, "in", 0, START, END, &err, &unread));
+    OK(chronik_range_open(node, "in", ANY, START, END, &err, &begun));
+    ck_assert(chronik_range_next_sync(begun, &err, &message) == 1 && number() == 0);
+
+    OK(chronik_topic_delete_sync(node, "in", &err));
+    create("in", 2, NULL);
+    produce(0, 2, 4);
+    produce(1, 4, 6);
+
+    REFUSED(chronik_range_next_sync(unread, &err, &message), EOFFSETRANGE);
+    REFUSED(chronik_range_next_sync(begun, &err, &message), EOFFSETRANGE);
+    ck_assert_ptr_nonnull(strstr(err.text, "topic was deleted"));
+    ck_assert_str_eq(listed("in", ANY, START, END), "2 3 4 5 ");
+    chronik_range_free(unread);
+    chronik_range_free(begun);
+}
+END_TEST
+
 /* ---- readers ------------------------------------------------------------------------------------------------------ */
 
 static void read_one(chronik_reader *reader, int expected) {
@@ -334,9 +359,10 @@ START_TEST(a_refused_send_ends_the_pipe) {
     if (_i > 0) copy_one(pipe, 1);
     if (_i == 0) REFUSED(chronik_pipe_send(pipe, "out", &blank, 1, &err), EINVAL); /* its offset is committed */
     if (_i == 1) REFUSED(chronik_pipe_send(pipe, "out", &(chronik_record){0}, 1, &err), EINVAL);
-    if (_i == 2) OK(chronik_pipe_send(pipe, "no name", &blank, 1, &err));
+    if (_i == 2) REFUSED(chronik_pipe_send(pipe, "no name", &blank, 1, &err), EINVALIDTOPIC);
+    if (_i == 3) REFUSED(chronik_pipe_send(pipe, "__consumer_offsets", &blank, 1, &err), EINVALIDTOPIC);
 
-    const int code = _i == 2 ? CHRONIK_EINVALIDTOPIC : CHRONIK_EINVAL;
+    const int code = _i >= 2 ? CHRONIK_EINVALIDTOPIC : CHRONIK_EINVAL;
     ck_assert_int_eq(chronik_pipe_commit_sync(pipe, &err), code);
     ck_assert_int_eq(chronik_pipe_next_sync(pipe, 0, &err, &message), code);
     chronik_pipe_free(pipe);
@@ -356,6 +382,25 @@ START_TEST(a_newer_pipe_fences_the_older) {
     REFUSED(chronik_pipe_next_sync(older, 0, &err, &message), EPRODUCERFENCED);
     chronik_pipe_free(older);
 
+    copy_all(newer, 2);
+    chronik_pipe_free(newer);
+}
+END_TEST
+
+START_TEST(a_pipe_says_that_it_waits_for_the_fenced_one) {
+    begin(0);
+    create("out", 1, NULL);
+    produce(ANY, 0, 2);
+    chronik_pipe *older = open_pipe("p", NULL);
+    copy_one(older, 0);
+
+    chronik_pipe *newer = open_pipe("p", NULL);
+    int rc = 0;
+    while (rc == 0) rc = chronik_pipe_next_sync(newer, _i ? 100 : -1, &err, &message);
+    ck_assert_msg(rc == CHRONIK_EAGAIN && strstr(err.text, "fenced pipe") && strstr(err.text, "timeout"), "%s",
+                  err.text);
+
+    chronik_pipe_free(older);
     copy_all(newer, 2);
     chronik_pipe_free(newer);
 }
@@ -454,6 +499,27 @@ END_TEST
 
 /* ---- all three ---------------------------------------------------------------------------------------------------- */
 
+/* Their offsets in the old topic must not skip records of the new one. */
+START_TEST(groups_read_a_replaced_topic_from_its_start) {
+    chronik_reader *reader = NULL;
+    begin(_i);
+    produce(ANY, 0, 2);
+    chronik_pipe *pipe = open_pipe("p", NULL);
+    OK(chronik_reader_open(node, "in", "r", NULL, &err, &reader));
+    for (int n = 0; n < 2; n++) read_one(reader, n);
+    for (int n = 0; n < 2; n++) copy_one(pipe, n);
+    OK(chronik_pipe_commit_sync(pipe, &err));
+
+    OK(chronik_topic_delete_sync(node, "in", &err));
+    produce(ANY, 2, 6);
+
+    for (int n = 2; n < 6; n++) read_one(reader, n);
+    copy_all(pipe, 6);
+    chronik_reader_free(reader);
+    chronik_pipe_free(pipe);
+}
+END_TEST
+
 START_TEST(an_unreadable_record_is_never_skipped) {
     chronik_reader *reader = NULL;
     chronik_range *range = NULL;
@@ -530,6 +596,18 @@ START_TEST(misuse_is_refused) {
     REFUSED(chronik_pipe_open(node, "in", "g", "p", LIST("client.id"), &err, &pipe), EINVAL);
     REFUSED(chronik_pipe_open(node, "in", "g", "p", LIST("transaction.timeout.ms", "x"), &err, &pipe), EINVAL);
     ck_assert(!reader && !pipe);
+
+    REFUSED(chronik_reader_open(node, "in", "g", LIST("enable.auto.commit", "true"), &err, &reader), EINVAL);
+    ck_assert_msg(strstr(err.text, "is no setting") && strstr(err.text, "or group.instance.id"), "%s", err.text);
+    ck_assert_ptr_null(strstr(err.text, "share"));
+    REFUSED(chronik_reader_open(node, "in", "g", LIST("max.poll.records", "0"), &err, &reader), EINVAL);
+    ck_assert_ptr_nonnull(strstr(err.text, "Use a number from 1"));
+
+    produce(ANY, 0, 1);
+    for (int i = 0; i < 2; i++) {
+        REFUSED(chronik_range_open(node, "in", 0, i ? 0 : -5, i ? -5 : END, &err, &(chronik_range *){NULL}), EINVAL);
+        ck_assert_ptr_nonnull(strstr(err.text, "-5 is no offset. Use"));
+    }
 }
 END_TEST
 
@@ -568,17 +646,20 @@ int main(void) {
     tcase_add_loop_test(t, a_range_has_fixed_bounds, 0, 2);
     tcase_add_loop_test(t, a_range_has_only_committed_records, 0, 2);
     tcase_add_loop_test(t, a_range_tells_of_records_that_are_gone, 0, 2);
+    tcase_add_loop_test(t, a_range_notices_a_replaced_topic, 0, 2);
     tcase_add_loop_test(t, a_reader_commits_only_finished_records, 0, 2);
     tcase_add_loop_test(t, readers_share_a_topic_without_a_repeat, 0, 2);
     tcase_add_loop_test(t, a_pipe_commits_results_with_offsets, 0, 2);
     tcase_add_test(t, results_are_copied_for_any_number_of_topics);
     tcase_add_loop_test(t, only_a_single_result_is_too_large, 0, 2);
-    tcase_add_loop_test(t, a_refused_send_ends_the_pipe, 0, 3);
+    tcase_add_loop_test(t, a_refused_send_ends_the_pipe, 0, 4);
     tcase_add_loop_test(t, a_newer_pipe_fences_the_older, 0, 2);
+    tcase_add_loop_test(t, a_pipe_says_that_it_waits_for_the_fenced_one, 0, 2);
     tcase_add_loop_test(t, a_member_that_stalls_commits_nothing, 1, 3);
     tcase_add_loop_test(t, a_slow_pipe_commits_as_it_goes, 0, 2);
     tcase_add_test(t, a_transaction_that_times_out_is_repeated);
     tcase_add_loop_test(t, handles_outlast_their_server, 0, 2);
+    tcase_add_loop_test(t, groups_read_a_replaced_topic_from_its_start, 0, 2);
     tcase_add_loop_test(t, an_unreadable_record_is_never_skipped, 0, 2);
     tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
     tcase_add_loop_test(t, misuse_is_refused, 0, 2);

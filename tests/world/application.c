@@ -8,10 +8,12 @@
  *     finished   that delivery's acknowledgement is durable
  *     read       a reader has finished the record at this offset
  *     listed     a range has given it
+ *     replaced   a range has ended, since its topic was replaced; the value is the node
  *     again      a range, reader or pipe has returned EAGAIN; the value says which */
 #include "world/application.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include <chronik/chronik.h>
 #include <chronik/jobs.h>
@@ -23,6 +25,7 @@ enum { POLL_MS = 500, PAUSE_MS = 300, RELEASE_ONE_IN = 8, TEXT_BYTES = 64, PARTI
 
 static const char *input, *output, *piped;
 static int history;
+static int last_number; /* of the records in the topic that all applications replace */
 
 static void note(const char *event, const chronik_record *r, int64_t number) {
     dprintf(history, "%s %.*s %lld\n", event, (int)r->value_len, (const char *)r->value, (long long)number);
@@ -168,11 +171,48 @@ static void list_input(process *p) {
     chronik_range_free(range);
 }
 
+static void produce_number(process *p, const char *topic) {
+    const int number = ++last_number;
+    chronik_record r = CHRONIK_RECORD_INIT;
+    r.value = &number;
+    r.value_len = sizeof number;
+    (void)chronik_produce_sync(p->application.node, topic, CHRONIK_ANY_PARTITION, &r, 1, NULL, NULL);
+}
+
+/* Whichever of these calls fail, a range has no record that was written after its open. */
+static void list_replaced(process *p) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    chronik_range *range = NULL;
+    const chronik_message *m = NULL;
+
+    char topic[TEXT_BYTES];
+    snprintf(topic, sizeof topic, "%s-replaced", input);
+    produce_number(p, topic);
+    int rc = chronik_range_open(p->application.node, topic, CHRONIK_ANY_PARTITION, 0, CHRONIK_OFFSET_END, &err, &range);
+    if (rc) return;
+
+    const int last_at_open = last_number;
+    (void)chronik_topic_delete_sync(p->application.node, topic, NULL);
+    for (int i = 0; i < 2 * PARTITIONS; i++) produce_number(p, topic);
+
+    while ((rc = chronik_range_next_sync(range, &err, &m)) == 1 || rc == CHRONIK_EAGAIN) {
+        int number = 0;
+        if (rc == 1) memcpy(&number, m->record->value, sizeof number);
+        if (number > last_at_open) halt("a range gives a record that was written after its open");
+    }
+    if (rc == CHRONIK_EOFFSETRANGE) dprintf(history, "replaced %d %d\n", p->host->number, rc);
+    chronik_range_free(range);
+}
+
 static void *run_ranges(void *arg) {
     process *p = arg;
 
-    while (goes_on(p, APPLICATION_PRODUCES))
-        if (draw_below(RANGE_ONE_IN) == 0) list_input(p);
+    while (goes_on(p, APPLICATION_PRODUCES)) {
+        if (draw_below(RANGE_ONE_IN) != 0) continue;
+
+        list_input(p);
+        if (p->application.phase == APPLICATION_REPLACES) list_replaced(p);
+    }
     return leave(p);
 }
 
@@ -237,6 +277,7 @@ void world_application_use(const char *input_topic, const char *output_topic, co
     output = output_topic;
     piped = piped_topic;
     history = history_fd;
+    last_number = 0;
 }
 
 bool world_application_steer(process *p, application_phase phase) {

@@ -4,7 +4,12 @@
 
 #include "world/process.h"
 
-typedef enum application_phase { APPLICATION_STOPS, APPLICATION_DRAINS, APPLICATION_PRODUCES } application_phase;
+typedef enum application_phase {
+    APPLICATION_STOPS,
+    APPLICATION_DRAINS,
+    APPLICATION_PRODUCES,
+    APPLICATION_REPLACES /* it also deletes and creates the topic INPUT-replaced, under its ranges */
+} application_phase;
 
 /* Sets the topics of all applications, and the real descriptor for their history. It borrows all four. */
 void world_application_use(const char *input, const char *output, const char *piped, int history);

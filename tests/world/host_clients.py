@@ -9,7 +9,7 @@ from turns import Thread
 from verdicts import require, same
 from workload import Client
 
-STOPS, DRAINS, PRODUCES = range(3)
+STOPS, DRAINS, PRODUCES, REPLACES = range(4)
 PATIENCE_S = 120  # a dead member's session lasts 45 s, and a call tries for 30 s
 
 

@@ -7,7 +7,7 @@ import kernel
 import pytest
 from brokers import RECOVERY_S
 from faults import Faults
-from host_clients import Applications
+from host_clients import REPLACES, Applications
 from sequence import scene
 from storms import ensure
 from turns import Thread
@@ -100,3 +100,23 @@ def test_readers_and_pipes_outlast_long_outages(s):
 
     applications.finish()
     assert set(applications.history('again')) == {'range', 'reader', 'pipe'}
+
+
+@scene(seeds=2, nodes=3)
+def test_ranges_end_with_their_topic(s):
+    """Each node replaces a topic under the ranges of all. A node that is cut off learns of that late."""
+    applications = Applications(s)
+    applications.phase = REPLACES
+    for topic in applications.topics:
+        ensure(s, topic, True)
+    applications.thread.start()
+
+    for node in s.brokers.founders:
+        faults = Faults(s, applications.topics[0])
+        time.sleep(15)
+        faults.isolate(node, *(n for n in s.brokers.founders if n != node))
+        time.sleep(8)
+        faults.heal()
+
+    applications.finish()
+    assert len(applications.history('replaced')) == len(s.brokers.founders)

@@ -85,6 +85,7 @@ typedef struct client_call {
     client_value *values;
     size_t row_count, row_at, value_count, value_at; /* row_at: 0 before the first */
     size_t missing;                                  /* for chronik_event_missing */
+    char topic_id[CNK_UUID_TEXT_SIZE];               /* for chronik_event_topic_id; "": none */
     uint32_t patience_ms;                            /* of each step of a description; 0: the default */
     union {
         struct {
@@ -222,6 +223,10 @@ const char *cnk_call_text(client_call *call, const char *text, size_t len);
         else if (started < 0)                                                                                          \
             cnk_call_answer(call, started, NULL);                                                                      \
     } while (0)
+
+#define CNK_NO_OFFSET_FORMAT                                                                                           \
+    "%lld is no offset. Use a number from 0, CHRONIK_OFFSET_START, CHRONIK_OFFSET_END or "                             \
+    "CHRONIK_OFFSET_SINCE(time_ms)"
 
 /* Converts a symbolic offset (the start, the end or a time) to a timestamp of ListOffsets. Returns false for any other
  * offset. */

@@ -83,6 +83,14 @@ void cnk_client_lent_stay(cnk_runtime *rt) {
     for (cnk_list *l; (l = cnk_list_pop_front(&returned));) cnk_call_free(CNK_CONTAINER(l, client_call, link));
 }
 
+/* The name may belong to another topic by now, but the stream that was read does not. */
+static void note_topic_id(client_call *call, uint64_t stream) {
+    int32_t partition;
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_any_by_stream(cnk_shard_image(call->shard->broker), stream, &partition);
+    cnk_uuid_format(topic ? &topic->id : &(cnk_uuid){{0}}, call->topic_id);
+}
+
 static void fetch_done(cnk_fetch *op) {
     client_call *call = op->arg;
     const cnk_fetch_part *p = &call->u.fetch.part;
@@ -95,6 +103,7 @@ static void fetch_done(cnk_fetch *op) {
     call->one.end = p->high_watermark;
     call->rows = &call->one;
     call->row_count = 1;
+    if (!p->error) note_topic_id(call, p->route.stream);
 
     if (!p->error && p->last_stable_offset < p->high_watermark) {
         char text[CNK_TOPIC_NAME_MAX + sizeof CNK_HELD_WARNING_FORMAT];

@@ -32,6 +32,11 @@ int cnk_client_explain_records(int rc, const chronik_record *records, size_t cou
     return mistake ? cnk_error(err, rc, 0, "%s", mistake) : rc;
 }
 
+static int explain_offset(int rc, int64_t offset, chronik_error *err) {
+    if (rc != CHRONIK_EINVAL || offset >= 0 || cnk_client_offset_asked(offset, &(int64_t){0})) return rc;
+    return cnk_error(err, rc, 0, CNK_NO_OFFSET_FORMAT, (long long)offset);
+}
+
 int chronik_topic_create_sync(chronik_node *node, const char *topic, const chronik_topic_options *options,
                               chronik_error *err) {
     chronik_queue *queue;
@@ -71,7 +76,7 @@ int chronik_offset_find_sync(chronik_node *node, const char *topic, int32_t part
     int rc = cnk_queue_new_waiter(err, &queue);
     if (!rc)
         rc = cnk_client_await(queue, chronik_offset_find(node, topic, partition, offset, queue, NULL), err, &event);
-    if (rc) return rc;
+    if (rc) return explain_offset(rc, offset, err);
     if (ret_offset) *ret_offset = event->a;
     chronik_event_free(event);
     return 0;
@@ -115,10 +120,11 @@ int chronik_produce_at_sync(chronik_node *node, const char *topic, int32_t parti
 int chronik_fetch_sync(chronik_node *node, const char *topic, int32_t partition, int64_t offset,
                        const chronik_fetch_options *options, chronik_error *err, chronik_event **ret_event) {
     chronik_queue *queue;
-    const int rc = cnk_queue_new_waiter(err, &queue);
-    return rc ? rc
-              : cnk_client_await(queue, chronik_fetch(node, topic, partition, offset, options, queue, NULL), err,
-                                 ret_event);
+    int rc = cnk_queue_new_waiter(err, &queue);
+    if (rc) return rc;
+
+    rc = cnk_client_await(queue, chronik_fetch(node, topic, partition, offset, options, queue, NULL), err, ret_event);
+    return explain_offset(rc, offset, err);
 }
 
 int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chronik_error *err,

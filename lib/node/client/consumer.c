@@ -144,6 +144,30 @@ static bool take_choice(chronik_consumer *c, const char *name, const char *value
     return false;
 }
 
+/* The quotations are cut, so that the remedy fits into an error. */
+static int refuse_setting(const char *name, const char *value, chronik_error *err) {
+    static const char number[] = "Use a number from 1 to 2147483647";
+    static const char *const remedies[][2] = {
+        {"fetch.max.bytes", number},
+        {"max.poll.records", number},
+        {"max.poll.interval.ms", number},
+        {"isolation.level", "Use read_committed or read_uncommitted"},
+        {"auto.offset.reset", "Use earliest, latest or none"},
+        {"client.id", "Give it only once"},
+        {"group.instance.id", "Give it only once, with a name, and only in a group"},
+        {"group.protocol", "Leave it out, or use share for a queue's worker"},
+    };
+
+    for (size_t i = 0; i < sizeof remedies / sizeof *remedies; i++)
+        if (strcmp(name, remedies[i][0]) == 0)
+            return cnk_error(err, CHRONIK_EINVAL, 0, "%s=%.80s is not valid. %s", name, value, remedies[i][1]);
+
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "%.70s is no setting of a consumer. Leave it out, or use fetch.max.bytes, max.poll.records, "
+                     "max.poll.interval.ms, isolation.level, auto.offset.reset, client.id or group.instance.id",
+                     name);
+}
+
 static int take_settings(chronik_consumer *c, const char *const *s, chronik_error *err) {
     for (; s && s[0]; s += 2) {
         char *end = NULL;
@@ -166,12 +190,7 @@ static int take_settings(chronik_consumer *c, const char *const *s, chronik_erro
             if (!(c->client_id = copy(s[1]))) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
             c->context.client_id = cnk_text_of(c->client_id);
         } else if (!take_choice(c, s[0], s[1])) {
-            return cnk_error(
-                err, CHRONIK_EINVAL, 0,
-                "%s=%s: a consumer takes fetch.max.bytes, max.poll.records, max.poll.interval.ms (1 to 2147483647), "
-                "client.id, isolation.level, auto.offset.reset (earliest, latest, none) and, with a group, "
-                "group.instance.id or group.protocol=share",
-                s[0], s[1]);
+            return refuse_setting(s[0], s[1], err);
         }
     }
     return 0;
@@ -407,7 +426,7 @@ static void move(client_slot *slot, int64_t offset) {
 int chronik_consumer_seek(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
                           chronik_error *err) {
     CNK_PROXY_ASK(c, CONSUMER_SEEK, NULL, {topic}, {.n = partition}, {.n = offset});
-    if (!is_offset(offset)) return cnk_error(err, CHRONIK_EINVAL, 0, "the offset is not valid");
+    if (!is_offset(offset)) return cnk_error(err, CHRONIK_EINVAL, 0, CNK_NO_OFFSET_FORMAT, (long long)offset);
     return for_each(c, topic, partition, err, move, offset);
 }
 

@@ -48,6 +48,11 @@ const char *chronik_event_topic(const chronik_event *event) {
     return row ? row->topic : NULL;
 }
 
+const char *chronik_event_topic_id(const chronik_event *event) {
+    const client_call *call = event ? cnk_call_of(event) : NULL;
+    return call && call->topic_id[0] ? call->topic_id : NULL;
+}
+
 int32_t chronik_event_partition(const chronik_event *event) {
     const client_row *row = row_of(event);
     return row ? row->partition : -1;

@@ -28,6 +28,7 @@ struct chronik_pipe {
     pipe_results results;
     pipe_state state;
     chronik_error setback; /* why it is ABORTING or STARTING */
+    chronik_error refusal; /* of a send; here, so that no send sets one up */
     bool has_record;       /* results may be sent, since its offset is not committed yet (F4) */
 };
 
@@ -128,12 +129,12 @@ int chronik_pipe_next_sync(chronik_pipe *p, int timeout_ms, chronik_error *err, 
 }
 
 /* The record has lost a result, so its offset must never be committed (F4). */
-static __attribute__((noinline)) int refuse_send(chronik_pipe *p, const char *text, chronik_error *err) {
+static __attribute__((noinline)) int refuse_send(chronik_pipe *p, int code, const char *text, chronik_error *err) {
     const int rc = cnk_front_check(&p->reader.status, err);
     if (rc) return rc;
 
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_error(&why, CHRONIK_EINVAL, 0, "%s", text);
+    cnk_error(&why, code, 0, "%s", text);
     p->has_record = false;
     return cnk_front_reader_fail(&p->reader, &why, err);
 }
@@ -142,11 +143,13 @@ int chronik_pipe_send(chronik_pipe *p, const char *topic, const chronik_record *
                       chronik_error *err) {
     if (!p) return cnk_error(err, CHRONIK_EINVAL, 0, "pipe must not be NULL");
     if (!p->has_record || cnk_forked(p->reader.status.process))
-        return refuse_send(p, "there is no current record. Send its results before the next read or commit", err);
-    if (!topic || (!records && record_count > 0)) return refuse_send(p, "topic and records must not be NULL", err);
+        return refuse_send(p, CHRONIK_EINVAL,
+                           "there is no current record. Send its results before the next read or commit", err);
+    if (!topic || (!records && record_count > 0))
+        return refuse_send(p, CHRONIK_EINVAL, "topic and records must not be NULL", err);
 
-    if (cnk_front_results_add(&p->results, topic, records, record_count) == 0) return 0;
-    return refuse_send(p, "a record lacks CHRONIK_RECORD_INIT, or has a header_count without headers", err);
+    const int rc = cnk_front_results_add(&p->results, topic, records, record_count, &p->refusal);
+    return rc ? refuse_send(p, rc, p->refusal.text, err) : 0;
 }
 
 int chronik_pipe_commit_sync(chronik_pipe *p, chronik_error *err) {

@@ -1,7 +1,9 @@
 /* A range fetches its partitions one after the other. The open fixes each end at or below the last stable offset. So
- * all offsets of the range are decided, and an empty fetch is an outage, never the end. The handle's thread. */
+ * all offsets of the range are decided, and an empty fetch is an outage, never the end. The open also fixes the topic's id,
+ * since offsets mean nothing in another topic of the same name. The handle's thread. */
 #include <chronik/chronik.h>
 
+#include <stdio.h>
 #include <string.h>
 
 #include "node/client/proxy.h"
@@ -10,6 +12,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/process.h"
+#include "platform/base/uuid.h"
 
 enum { FETCH_WAIT_MS = 10000 }; /* for records that exist, such as those in a slow store */
 
@@ -23,12 +26,38 @@ struct chronik_range {
     chronik_event *event; /* of `span`, or NULL */
     range_span *span;     /* that of message.partition */
     size_t spans_left;    /* including that one */
+    char topic_id[CNK_UUID_TEXT_SIZE];
     chronik_message message;
     chronik_record record;
     range_span spans[]; /* the topic's name follows */
 };
 
+/* A shared directory's server before 0.1.6 tells no id. */
+static bool is_of_other_topic(const chronik_range *r, const chronik_event *event) {
+    const char *id = chronik_event_topic_id(event);
+    return id && r->topic_id[0] && strcmp(id, r->topic_id) != 0;
+}
+
 /* ---- opening ------------------------------------------------------------------------------------------------------ */
+
+/* A fetch at the end reads committed records only, so it finds the last stable offset. */
+static int fetch_end(chronik_node *node, const char *topic, int32_t partition, chronik_error *why,
+                     chronik_event **ret_event) {
+    const chronik_fetch_options look = {sizeof look, 0, 1, 1};
+    return chronik_fetch_sync(node, topic, partition, CHRONIK_OFFSET_END, &look, why, ret_event);
+}
+
+/* This is the open's first call, and fix_span's fetch its last. So all calls in between are about this topic. */
+static int find_topic_id(chronik_node *node, const char *topic, int32_t partition, chronik_error *why,
+                         char ret_id[CNK_UUID_TEXT_SIZE]) {
+    chronik_event *event = NULL;
+    const int rc = fetch_end(node, topic, partition, why, &event);
+    const char *id = chronik_event_topic_id(event);
+
+    snprintf(ret_id, CNK_UUID_TEXT_SIZE, "%s", id ? id : "");
+    chronik_event_free(event);
+    return rc;
+}
 
 static int count_partitions(chronik_node *node, const char *topic, chronik_error *why, size_t *ret_count) {
     chronik_event *event = NULL;
@@ -48,22 +77,22 @@ static int find_offset(const chronik_range *r, int32_t partition, chronik_error 
     return chronik_offset_find_sync(r->node, r->message.topic, partition, *offset, why, offset);
 }
 
-/* A fetch at the end reads committed records only, so it finds the last stable offset. */
 static int fix_span(const chronik_range *r, int32_t partition, range_span *span, chronik_error *why) {
-    const chronik_fetch_options look = {sizeof look, 0, 1, 1};
     const char *topic = r->message.topic;
     const bool is_number = span->next >= 0;
     chronik_event *event = NULL;
 
     int rc = find_offset(r, partition, why, &span->next);
     if (!rc) rc = find_offset(r, partition, why, &span->end);
-    if (!rc) rc = chronik_fetch_sync(r->node, topic, partition, CHRONIK_OFFSET_END, &look, why, &event);
+    if (!rc) rc = fetch_end(r->node, topic, partition, why, &event);
     if (rc) return rc;
 
     const int64_t stable = chronik_event_offset(event);
     const int64_t start = chronik_event_start_offset(event), end = chronik_event_end_offset(event);
+    const bool is_replaced = is_of_other_topic(r, event);
     chronik_event_free(event);
 
+    if (is_replaced) return cnk_error(why, CHRONIK_EAGAIN, 0, "topic %s was replaced during the open", topic);
     if (is_number && (span->next < start || span->next > end))
         return cnk_error(why, CHRONIK_EOFFSETRANGE, 0,
                          "offset %lld is not within %lld to %lld, of partition %d of topic %s", (long long)span->next,
@@ -94,13 +123,17 @@ int chronik_range_open(chronik_node *node, const char *topic, int32_t partition,
         return cnk_error(err, CHRONIK_EINVAL, 0, "the partition must be a number from 0, or CHRONIK_ANY_PARTITION");
 
     chronik_error why = CHRONIK_ERROR_INIT;
+    const int32_t first = partition == CHRONIK_ANY_PARTITION ? 0 : partition;
+    char topic_id[CNK_UUID_TEXT_SIZE];
+    if (find_topic_id(node, topic, first, &why, topic_id)) return cnk_front_refuse_open(&why, err);
+
     size_t count = 1;
     if (partition == CHRONIK_ANY_PARTITION && count_partitions(node, topic, &why, &count))
         return cnk_front_refuse_open(&why, err);
 
-    const int32_t first = partition == CHRONIK_ANY_PARTITION ? 0 : partition;
     chronik_range *r = range_new(cnk_proxy_here(node), topic, first, count);
     if (!r) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    memcpy(r->topic_id, topic_id, sizeof topic_id);
 
     for (size_t i = 0; i < count; i++) {
         r->spans[i] = (range_span){from, to};
@@ -152,14 +185,19 @@ static int fetch(chronik_range *r, chronik_error *why) {
     options.max_wait_ms = FETCH_WAIT_MS;
 
     const int rc = chronik_fetch_sync(r->node, m->topic, m->partition, r->span->next, &options, why, &r->event);
-    if (rc || chronik_event_next_offset(r->event) > r->span->next) return rc;
+    if (rc) return rc;
 
-    const bool has_shrunk = chronik_event_end_offset(r->event) < r->span->end;
+    const bool is_other = is_of_other_topic(r, r->event);
+    if (!is_other && chronik_event_next_offset(r->event) > r->span->next) return 0;
+
+    const bool is_replaced = is_other || chronik_event_end_offset(r->event) < r->span->end;
     chronik_event_free(r->event);
     r->event = NULL;
-    return cnk_error(why, has_shrunk ? CHRONIK_EOFFSETRANGE : CHRONIK_ETIMEDOUT, 0,
+    return cnk_error(why, is_replaced ? CHRONIK_EOFFSETRANGE : CHRONIK_ETIMEDOUT, 0,
                      "cannot read offset %lld: %s: partition %d of topic %s", (long long)r->span->next,
-                     has_shrunk ? "the topic was replaced by a shorter one" : "timed out", m->partition, m->topic);
+                     is_replaced ? "the range's topic was deleted. Open a new range to read its successor"
+                                 : "timed out",
+                     m->partition, m->topic);
 }
 
 /* Goes on to the next event that has a record of the range. Returns 1, 0 at the end, or an error. */

@@ -11,7 +11,7 @@
 #include "platform/base/process.h"
 #include "platform/io/posix.h"
 
-enum { BATCH_MS = 1000, BATCHES_IN_A_TIMEOUT = 4 };
+enum { BATCH_MS = 1000, BATCHES_IN_A_TIMEOUT = 4, JOIN_PATIENCE_MS = 5000 };
 
 /* ---- committing --------------------------------------------------------------------------------------------------- */
 
@@ -85,13 +85,39 @@ static int ms_until(uint64_t deadline_ns) {
     return now_ns < deadline_ns ? (int)((deadline_ns - now_ns + MS_NS - 1) / MS_NS) : 0;
 }
 
+/* The join waits for all members, so one idle member stalls it for minutes (F6). */
+static int tell_of_join(chronik_reader *r, chronik_error *why) {
+    r->join_due_ns = cnk_posix_now_ns() + JOIN_PATIENCE_MS * MS_NS;
+    return cnk_error(
+        why, CHRONIK_EAGAIN, 0,
+        "still joining the group. Unless there is an outage, it waits for a member that does not read, such "
+        "as a fenced pipe. Free that one, or wait for its max.poll.interval.ms. A killed member is "
+        "dropped after its session timeout");
+}
+
+/* Returns as chronik_consumer_poll_sync does, with the event in the reader. */
+static int poll_group(chronik_reader *r, uint64_t deadline_ns, chronik_error *why) {
+    if (r->join_due_ns == 0) r->join_due_ns = cnk_posix_now_ns() + JOIN_PATIENCE_MS * MS_NS;
+    const bool is_due_first = r->join_due_ns < deadline_ns;
+    const uint64_t until_ns = is_due_first ? r->join_due_ns : deadline_ns;
+
+    const int rc = chronik_consumer_poll_sync(r->consumer, ms_until(until_ns), why, &r->event);
+    if (rc == 0) return is_due_first ? tell_of_join(r, why) : 0;
+
+    const bool is_member = rc == 1 && chronik_event_type(r->event) != CHRONIK_EVENT_REVOKED;
+    const bool has_left = rc == 1 ? !is_member : rc == CHRONIK_EUNKNOWNMEMBER || rc == CHRONIK_EGENERATION;
+    if (is_member) r->join_due_ns = UINT64_MAX;
+    if (has_left) r->join_due_ns = 0;
+    return rc;
+}
+
 /* Returns 1 with a batch, 0 if none comes until the deadline, or an error. A rebalance finds nothing uncommitted. */
 static int begin_batch(chronik_reader *r, uint64_t deadline_ns, chronik_error *why) {
     CNK_ASSERT(!r->event && !r->must_commit);
 
     do {
         end_batch(r);
-        const int rc = chronik_consumer_poll_sync(r->consumer, ms_until(deadline_ns), why, &r->event);
+        const int rc = poll_group(r, deadline_ns, why);
         if (rc != 1) return rc;
     } while (chronik_event_type(r->event) != CHRONIK_EVENT_FETCHED);
 
@@ -172,8 +198,10 @@ int cnk_front_reader_begin(chronik_reader *r, chronik_node *node, const char *to
 
     for (const char *const *s = settings; s && s[0] && s[1]; s += 2) {
         if (strcmp(s[0], "max.poll.interval.ms") == 0) cnk_front_reader_limit(r, s[1]);
-        if (strcmp(s[0], "group.protocol") == 0 && strcmp(s[1], "share") == 0)
-            return cnk_error(why, CHRONIK_EINVAL, 0, "group.protocol=share is for job queues. Use chronik/jobqueue.h");
+        if (strcmp(s[0], "group.protocol") == 0)
+            return cnk_error(
+                why, CHRONIK_EINVAL, 0,
+                "a reader or pipe has no group.protocol. Leave it out, or use chronik/jobqueue.h for a job queue");
 
         /* A partition that has given no record has no commit, so each start would skip to its end again. */
         if (strcmp(s[0], "auto.offset.reset") == 0 && strcmp(s[1], "latest") == 0)

@@ -25,8 +25,9 @@ struct chronik_reader {
     chronik_event *event;  /* of the batch, or NULL */
     uint64_t batch_end_ns; /* until then the event gives records; 0: it gives no more */
     uint64_t batch_ms;
-    time_t batch_second; /* in which the batch began; -1 if it may end before that second does */
-    bool must_commit;    /* before the next poll (F1) */
+    uint64_t join_due_ns; /* when a join is reported as slow; 0: the next poll begins one; UINT64_MAX: it is a member */
+    time_t batch_second;  /* in which the batch began; -1 if it may end before that second does */
+    bool must_commit;     /* before the next poll (F1) */
     chronik_message message;
     chronik_record record;
 };

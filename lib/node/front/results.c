@@ -4,10 +4,12 @@
 #include <stdalign.h>
 #include <string.h>
 
+#include "broker/coord/coord.h"
 #include "platform/base/assert.h"
 #include "platform/base/cancel.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "replication/meta/meta.h"
 #include "storage/record/given.h"
 
 enum {
@@ -103,7 +105,22 @@ static results_bundle *bundle_new(pipe_results *results, const char *topic) {
 static inline results_bundle *bundle_of(pipe_results *results, const char *topic) {
     for (size_t i = 0; i < results->bundle_count; i++)
         if (strcmp(results->bundles[i].topic, topic) == 0) return &results->bundles[i];
-    return bundle_new(results, topic);
+    return NULL;
+}
+
+static int check_topic(const char *topic, chronik_error *why) {
+    const size_t len = strlen(topic);
+    chronik_error cause = CHRONIK_ERROR_INIT;
+
+    if (cnk_topic_name_check(topic, len, &cause)) return cnk_error_because(why, CHRONIK_EINVALIDTOPIC, &cause);
+    if (!cnk_coord_topic_is_internal(topic, len)) return 0;
+
+    return cnk_error(why, CHRONIK_EINVALIDTOPIC, 0, "only the broker writes to %s. Choose another topic", topic);
+}
+
+static int refuse_record(chronik_error *why) {
+    return cnk_error(why, CHRONIK_EINVAL, 0,
+                     "a record lacks CHRONIK_RECORD_INIT, or has a header_count without headers");
 }
 
 static inline size_t capped(const void *bytes, size_t len) {
@@ -159,16 +176,19 @@ static inline bool keep(results_bundle *b, const chronik_record *r, size_t bytes
 }
 
 /* A record that is large, or that cannot be copied, goes alone, behind the earlier ones. */
-int cnk_front_results_add(pipe_results *results, const char *topic, const chronik_record *records, size_t count) {
+int cnk_front_results_add(pipe_results *results, const char *topic, const chronik_record *records, size_t count,
+                          chronik_error *why) {
     results_bundle *b = bundle_of(results, topic);
+    if (!b && check_topic(topic, why)) return why->code;
+    if (!b) b = bundle_new(results, topic);
 
     for (size_t i = 0; i < count; i++) {
         chronik_record converted; /* from the struct of another release */
         const bool is_current = records->size == sizeof *records && records[i].size == sizeof *records;
-        if (!is_current && !cnk_record_take(records, i, &converted)) return CHRONIK_EINVAL;
+        if (!is_current && !cnk_record_take(records, i, &converted)) return refuse_record(why);
 
         const chronik_record *r = is_current ? &records[i] : &converted;
-        if (r->header_count > 0 && !r->headers) return CHRONIK_EINVAL;
+        if (r->header_count > 0 && !r->headers) return refuse_record(why);
 
         const size_t bytes = content_bytes(r);
         if (b && b->bytes + bytes + FRAMING_BYTES > results->bundle_bytes_max) send_bundle(results, b);

@@ -35,8 +35,9 @@ int cnk_front_results_begin(pipe_results *results, chronik_producer *producer, c
 /* Frees all that the results hold. */
 void cnk_front_results_end(pipe_results *results);
 
-/* Copies the records. Returns 0, or EINVAL. Any other error waits for cnk_front_results_store. */
-int cnk_front_results_add(pipe_results *results, const char *topic, const chronik_record *records, size_t count);
+/* Copies the records. Returns 0, EINVAL or EINVALIDTOPIC. Any other error waits for cnk_front_results_store. */
+int cnk_front_results_add(pipe_results *results, const char *topic, const chronik_record *records, size_t count,
+                          chronik_error *why);
 /* Sends the rest, waits for all sends, and begins the next transaction's results. Returns the first failure, which is
  * transient if another transaction may succeed. */
 int cnk_front_results_store(pipe_results *results, chronik_error *why);

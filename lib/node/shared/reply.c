@@ -105,6 +105,7 @@ void cnk_shared_reply_write(cnk_writer *to, uint64_t id, cnk_proxy_op op, const 
     write_head(to, event->type, event->error, text, event->a, event->b);
     write_details(to, call);
     if (event->type == CHRONIK_EVENT_FETCHED) write_batches(to, event->fetched, tie);
+    if (event->type == CHRONIK_EVENT_FETCHED) cnk_shared_string_write(to, chronik_event_topic_id(event));
     if (event->type == CHRONIK_EVENT_FOUND) write_hits(to, call->u.request.hits, call->u.request.hit_count);
     if (event->type == CHRONIK_EVENT_ROWS && !event->error) write_table(to, call->u.request.table);
     cnk_shared_frame_end(to, at);
@@ -176,6 +177,12 @@ static void read_batches(cnk_reader *from, client_call *call, cnk_event_tie *tie
     cnk_log_batch_reader_set_aborted(&call->u.fetch.got, aborted, count);
 }
 
+/* The reply of a server before 0.1.6 ends without it. */
+static void read_topic_id(cnk_reader *from, client_call *call) {
+    const char *id = cnk_reader_left(from) > 0 ? cnk_shared_string_read(from) : NULL;
+    if (id && strlen(id) + 1 == sizeof call->topic_id) memcpy(call->topic_id, id, sizeof call->topic_id);
+}
+
 static int32_t read_field(cnk_reader *from, const uint8_t **ret_data) {
     const cnk_text text = cnk_read_text(from);
     *ret_data = (const uint8_t *)text.p;
@@ -217,6 +224,7 @@ static int read_rest(cnk_reader *from, const chronik_event *event, client_call *
 
     read_details(from, call);
     if (event->type == CHRONIK_EVENT_FETCHED) read_batches(from, call, tie);
+    if (event->type == CHRONIK_EVENT_FETCHED) read_topic_id(from, call);
     if (event->type == CHRONIK_EVENT_FOUND) read_hits(from, call);
     return event->type == CHRONIK_EVENT_ROWS && !event->error ? read_table(from, call) : from->error;
 }

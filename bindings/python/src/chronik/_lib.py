@@ -61,6 +61,7 @@ FUNCTIONS = [
     'event_next_partition(p)i',
     'event_missing(p)n',
     'event_topic(p)s',
+    'event_topic_id(p)s',
     'event_partition(p)i',
     'event_offset(p)q',
     'event_start_offset(p)q',

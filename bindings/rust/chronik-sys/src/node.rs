@@ -168,6 +168,7 @@ unsafe extern "C" {
     pub fn chronik_event_next_partition(event: *mut chronik_event) -> c_int;
     pub fn chronik_event_missing(event: *const chronik_event) -> usize;
     pub fn chronik_event_topic(event: *const chronik_event) -> *const c_char;
+    pub fn chronik_event_topic_id(event: *const chronik_event) -> *const c_char;
     pub fn chronik_event_partition(event: *const chronik_event) -> i32;
     pub fn chronik_event_offset(event: *const chronik_event) -> i64;
     pub fn chronik_event_start_offset(event: *const chronik_event) -> i64;
