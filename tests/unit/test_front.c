@@ -520,6 +520,22 @@ START_TEST(groups_read_a_replaced_topic_from_its_start) {
 }
 END_TEST
 
+START_TEST(a_restored_input_repeats_no_result) {
+    begin(_i);
+    produce(ANY, 0, 2);
+    chronik_pipe *pipe = open_pipe("p", NULL);
+    for (int n = 0; n < 2; n++) copy_one(pipe, n);
+
+    OK(chronik_topic_delete_sync(node, "in", &err));
+    REFUSED(chronik_pipe_commit_sync(pipe, &err), ETXNABORTABLE);
+    OK(chronik_topic_restore_sync(node, "in", NULL, NULL, 0, &err, NULL));
+
+    copy_all(pipe, 2);
+    ck_assert_int_eq(committed(), 2);
+    chronik_pipe_free(pipe);
+}
+END_TEST
+
 START_TEST(an_unreadable_record_is_never_skipped) {
     chronik_reader *reader = NULL;
     chronik_range *range = NULL;
@@ -660,6 +676,7 @@ int main(void) {
     tcase_add_test(t, a_transaction_that_times_out_is_repeated);
     tcase_add_loop_test(t, handles_outlast_their_server, 0, 2);
     tcase_add_loop_test(t, groups_read_a_replaced_topic_from_its_start, 0, 2);
+    tcase_add_loop_test(t, a_restored_input_repeats_no_result, 0, 2);
     tcase_add_loop_test(t, an_unreadable_record_is_never_skipped, 0, 2);
     tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
     tcase_add_loop_test(t, misuse_is_refused, 0, 2);

@@ -17,6 +17,7 @@
 #include "node/client/producer_queue.h"
 #include "node/client/producer_send.h"
 #include "platform/base/error.h"
+#include "replication/meta/deleted.h"
 
 static producer_step read_position, store_offsets, store_position, end_txn, await_markers;
 
@@ -263,9 +264,27 @@ static void store_position(chronik_producer *p) {
 
 static void offsets_stored(chronik_producer *p) { stored(p, "Storing the offsets", store_offsets, store_position); }
 
+/* Returns the name of a topic of these offsets that is deleted and can be restored, or NULL. */
+static const char *restorable_topic(const chronik_producer *p, const cnk_group_request *offsets) {
+    for (size_t i = 0; i < offsets->topic_count; i++)
+        if (cnk_meta_deleted_by_id(cnk_shard_image(p->shard->broker), &offsets->topics[i].id))
+            return offsets->topics[i].name.p;
+    return NULL;
+}
+
+/* A deleted topic takes no offsets. Results without them would be written again after its restore. */
 static void store_offsets(chronik_producer *p) {
     client_call *call = cnk_client_producer_call(p);
     cnk_group_request *offsets = &call->u.txn.offsets;
+    const char *deleted = p->state == PRODUCER_OPEN ? restorable_topic(p, offsets) : NULL;
+    if (deleted) {
+        char why[CNK_TOPIC_NAME_MAX + 80];
+        snprintf(why, sizeof why, "the consumer has read the topic %s, which is deleted", deleted);
+        cnk_client_producer_fail(p, "The commit", CHRONIK_EUNKNOWNTOPIC, why);
+        cnk_client_producer_refuse(p);
+        return;
+    }
+
     cnk_client_commit_drop_deleted(call, offsets);
     if (offsets->topic_count == 0)
         store_position(p);
