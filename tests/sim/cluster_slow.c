@@ -404,7 +404,7 @@ static void majority_cannot_write(sim *t) {
     all_machines((machine){0});
     first->back_at = 0;
     for (int i = 0; i < t->count; i++) sim_disk_refuse_writes(t->nodes[i].disk, false);
-    cluster_steps(t, way == HUNG ? 15000 : 4000);
+    cluster_steps(t, way == HUNG ? HUNG_STEPS / 10 + 15000 : 4000); /* a slow fsync may take a tenth longer */
     until_led(t, HEALING_STEPS);
     write_for(t, 2000, 5000, 70); /* some leaders go home meanwhile */
 }
