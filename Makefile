@@ -15,7 +15,7 @@
 #
 # VARIANT=release|debug|test|asan|tsan|fuzz|coverage chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
-# ./configure --without-sql --without-search --without-registry --without-links --without-console --without-http leave parts out: see lib/node/absent/README.md.
+# ./configure --without-sql --without-search --without-registry --without-links --without-testkit --without-console --without-http leave parts out: see lib/node/absent/README.md.
 # PORTABLE=1 takes the code for other systems on Linux, too: see "Ports" in lib/platform/io/README.md.
 
 ifeq ($(filter grouped-target,$(.FEATURES)),)
@@ -262,6 +262,7 @@ OF_sql      := sql/*/*
 OF_search   := search/query/* search/indexer/* search/elastic/* schemas/decode/split
 OF_registry := schemas/*/*
 OF_links    := links/*/*
+OF_testkit  := testkit/*/*
 OF_http     := http/*/*
 OF_console  := http/console/*
 OF_gateway  := http/gateway/*

@@ -51,6 +51,7 @@ AC_ARG_WITH([sql], [AS_HELP_STRING([--without-sql], [leave out SQL and views, wh
 AC_ARG_WITH([search], [AS_HELP_STRING([--without-search], [leave out search, its index, and Elasticsearch's API])])
 AC_ARG_WITH([registry], [AS_HELP_STRING([--without-registry], [leave out schemas, and so SQL, search and records over HTTP])])
 AC_ARG_WITH([links], [AS_HELP_STRING([--without-links], [leave out following and forwarding to other Kafkas])])
+AC_ARG_WITH([testkit], [AS_HELP_STRING([--without-testkit], [leave out the controls for tests])])
 AC_ARG_WITH([console], [AS_HELP_STRING([--without-console], [leave out the web page])])
 AC_ARG_WITH([http], [AS_HELP_STRING([--without-http], [leave out the ports for HTTP and chronik_request, and so the web page])])
 
@@ -63,7 +64,7 @@ CNK_GOES_WITH([sql], [registry])
 CNK_GOES_WITH([search], [registry])
 CNK_GOES_WITH([console], [http])
 WITHOUT=
-for part in console http links registry search sql; do
+for part in console http links registry search sql testkit; do
   eval "test \"\$with_$part\" = no" && WITHOUT="$WITHOUT $part"
 done
 AC_SUBST([WITHOUT])

@@ -172,6 +172,8 @@ typedef struct cnk_group_request { /* one call for one group */
     uint64_t tenant;      /* the broker's: the asker's; 0: none */
     uint64_t client_hash; /* the broker's, for OFFSET_*: of the asker's client id and address; 0: it is no client */
     void *more;           /* further arguments of share and streams groups; not forwarded */
+    /* OFFSET_COMMIT needs no member, and HEARTBEAT starts a rebalance. Only lib/testkit sets it, and it is not forwarded. */
+    bool by_test;
     /* answered */
     cnk_text ret_message;                  /* MEMBER_*: explains the error; may be null */
     cnk_group_description ret_description; /* MEMBER_DESCRIBE, with ret_state; DESCRIBE, unless the group is classic */

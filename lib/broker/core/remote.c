@@ -29,6 +29,7 @@
 #include "broker/request/markers.h"
 #include "broker/request/op_txns.h"
 #include "broker/request/producer_ids.h"
+#include "broker/testing/hooks.h"
 #include "broker/shard/features.h"
 #include "broker/shard/link_hooks.h"
 #include "broker/shard/peers.h"
@@ -492,6 +493,7 @@ static int on_compact(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
 static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const cnk_broker_options *o = &n->broker->options;
     const cnk_link_hooks *links = n->broker->links;
+    const cnk_test_hooks *test = n->broker->test;
     switch (asked->kind) {
     case CNK_ASK_ADMIN: return on_admin(n, asked, r);
     case CNK_ASK_PRODUCER_IDS: return on_producer_ids(n, asked, r);
@@ -506,6 +508,7 @@ static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r
     case CNK_ASK_SIZES: return cnk_controller_room_sizes_asked(n, asked, r);
     case CNK_ASK_COMPACT: return on_compact(n, asked, r);
     case CNK_ASK_LINKS: return links && links->serve ? links->serve(links->arg, asked, r) : CHRONIK_EUNSUPPORTED;
+    case CNK_ASK_TEST: return test ? test->serve(test->kit, asked, r) : CHRONIK_EUNSUPPORTED;
     case CNK_ASK_FINDINGS: /* services answer these three */
     case CNK_ASK_ERASE:
     case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;

@@ -29,6 +29,7 @@ struct cnk_delete_records {
     const cnk_context *context;
     cnk_delete_records_part *parts;
     size_t part_count;
+    bool by_test; /* it also trims compacted topics. Only lib/testkit sets it, and it is not forwarded */
     void (*done)(cnk_delete_records *op);
     void *arg;
     cnk_op head;

@@ -26,7 +26,9 @@ int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *qu
 int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, struct cnk_cluster_call *call);
 /* Asks another node for its problems. */
 int cnk_broker_ask_findings(cnk_broker *broker, int32_t node, struct cnk_cluster_call *call);
-/* Returns whether another node's question is that one. */
+/* Sends a question to the hook `serve` of another node's controls for tests. EUNSUPPORTED answers it where they are off. */
+int cnk_broker_ask_test(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);
+/* Returns whether another node's question is that of cnk_broker_ask_findings. */
 bool cnk_broker_is_findings_question(const struct cnk_asked *asked);
 
 /* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */

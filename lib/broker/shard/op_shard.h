@@ -20,6 +20,11 @@ struct cnk_stages *cnk_shard_stages(const cnk_shard *shard);
  * seconds without traffic the allocator gives it back to the system. */
 void cnk_shard_memory_freed(cnk_shard *shard);
 
+/* Returns the hooks of testing/hooks.h, or NULL unless the controls for tests are on. */
+const struct cnk_test_hooks *cnk_shard_test_hooks(const cnk_shard *shard);
+/* Turns the controls for tests on, before any loop runs. The hooks must live as long as the broker. */
+void cnk_broker_test_hooks_set(cnk_broker *broker, const struct cnk_test_hooks *hooks);
+
 /* Returns whether work is under way that a stop should wait for (hand_over.h). Any thread. */
 bool cnk_broker_lead_is_pinned(const cnk_broker *broker);
 

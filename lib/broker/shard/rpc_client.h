@@ -34,6 +34,7 @@ enum {
     CNK_ASK_LINKS,        /* of any node: report on links, or carry out a command (link/report.c) */
     CNK_ASK_FINDINGS,     /* of any node: its problems (manage/findings.h) */
     CNK_ASK_LEADERS,      /* of any node: which partitions does this third node lead? (controller/leader_relay.c) */
+    CNK_ASK_TEST,         /* of any node: its part of a control for tests (controls/relay.c) */
 };
 
 /* Asks the metadata's leader for a block of producer ids. This and the next three return false if this node has to do

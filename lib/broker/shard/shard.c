@@ -349,3 +349,10 @@ uint32_t cnk_shard_recovery_term(const cnk_broker *broker, const cnk_meta_image 
 int64_t cnk_shard_producer_floor(const cnk_broker *broker) {
     return (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
 }
+
+const struct cnk_test_hooks *cnk_shard_test_hooks(const cnk_shard *shard) { return shard->broker->test; }
+
+void cnk_broker_test_hooks_set(cnk_broker *broker, const struct cnk_test_hooks *hooks) {
+    CNK_ASSERT(broker->shard_count == 1);
+    broker->test = hooks;
+}

@@ -415,6 +415,7 @@ struct cnk_broker {
     const cnk_shard_hooks *hooks;
     struct cnk_produce_guard *guard;    /* request/produce_guard.h */
     const struct cnk_link_hooks *links; /* request/link_partition.h; may be NULL */
+    const struct cnk_test_hooks *test;  /* testing/hooks.h; NULL unless the controls for tests are on */
     cnk_publisher *publisher;
     struct cnk_features *features;
     struct cnk_scrub *scrub; /* NULL: the broker has no packs, or only looks */

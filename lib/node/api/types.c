@@ -52,6 +52,11 @@ static const type requests[] = {
     {"AclChange", "add?:Acl[] remove?:Acl[]"},
     {"QuotaChange", "user?:string client_id?:string producer_byte_rate?:count|null consumer_byte_rate?:count|null "
                     "request_percentage?:count|null controller_mutation_rate?:count|null"},
+    {"TestNothing", ""},
+    {"TestWait", "group:string until:string members?:index timeout_ms?:index"},
+    {"TestMove", "topic?:string partition?:index group?:string node?:index"},
+    {"TestRebalance", "group:string"},
+    {"TestEvict", "group:string member?:string client_id?:string"},
     {NULL, NULL}};
 
 /* A later release may add members. */

@@ -130,6 +130,7 @@ struct cnk_runtime {
     struct cnk_decode *decode;     /* finds the schemas of records; NULL while the broker is closed */
     struct cnk_guard *guard;       /* refuses records that break their schema; NULL while the broker is closed */
     struct cnk_links *links;       /* NULL before the broker opens and after it closes */
+    struct cnk_testkit *testkit;   /* NULL with test.controls=false, and while the node has no data directory */
 
     /* lifetime */
     _Atomic uint64_t calls_open; /* work that a stop waits for */

@@ -54,6 +54,7 @@
 #include "platform/io/system.h"
 #include "platform/problem/list.h"
 #include "storage/wal/lock.h"
+#include "testkit/controls/testkit.h"
 
 /* ---- threads ----------------------------------------------------------------------------------------------------- */
 
@@ -214,6 +215,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
                         cnk_conf_text(c, CNK_CONF_NODE_ROLE));
     if (cnk_node_only_looks(node)) return cnk_transport_security_open(&node->transport, err);
     rc = cnk_transport_listen(&node->transport, err);
+    if (!rc) rc = cnk_testkit_open(&node->rt, err, &node->rt.testkit);
     const bool needs_key = cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) || cnk_conf_is_set(c, CNK_CONF_SQL_PORT);
     if (!rc && needs_key && cnk_api_admin_key(&node->rest, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
@@ -243,6 +245,8 @@ static void close_world(chronik_node *node) {
     cnk_shared_server_free(node->shared);
     node->shared = NULL;
     node->transport.listener_count = 0;
+    cnk_testkit_free(node->rt.testkit);
+    node->rt.testkit = NULL;
     cnk_api_logins_free(&node->rest);
     cnk_transport_security_close(&node->transport);
     cnk_io_gate_free(node->world);

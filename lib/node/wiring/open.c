@@ -7,6 +7,7 @@
 #include "broker/erase/erase.h"
 #include "broker/kafka/instances.h"
 #include "links/link/links.h"
+#include "testkit/controls/testkit.h"
 #include "node/api/events.h"
 #include "node/datadir/copied.h"
 #include "node/datadir/foreign.h"
@@ -760,6 +761,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = open_eraser(node)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc) rc = cnk_node_links_open(node, err);
+    if (!rc) cnk_testkit_attach(node->rt.testkit);
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc) rc = cnk_transport_peers_accept_start(&node->transport, err);
     cnk_runtime_damages_log(&node->rt); /* with the topics' names, where these are known */

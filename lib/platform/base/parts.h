@@ -10,7 +10,8 @@ typedef enum cnk_part {
     CNK_PART_REGISTRY = 4,
     CNK_PART_CONSOLE = 8,
     CNK_PART_HTTP = 16,
-    CNK_PART_LINKS = 32
+    CNK_PART_LINKS = 32,
+    CNK_PART_TESTKIT = 64
 } cnk_part;
 
 #define CNK_NO_REGISTRY "this build of Chronik has no schema registry (configure --without-registry)"
@@ -28,6 +29,7 @@ static inline const char *cnk_part_refusal(cnk_part part) {
     case CNK_PART_REGISTRY: return CNK_NO_REGISTRY;
     case CNK_PART_CONSOLE: return "this build of Chronik has no console (configure --without-console)";
     case CNK_PART_LINKS: return "this build of Chronik has no links (configure --without-links)";
+    case CNK_PART_TESTKIT: return "this build of Chronik has no controls for tests (configure --without-testkit)";
     default: return "this build of Chronik has no HTTP (configure --without-http)";
     }
 }

@@ -42,6 +42,9 @@
       "Whether the server of a shared directory stops when its last client has left.")                                \
     X(LOOK, NODE, "look", BOOL, "false", 0, 0, "", HIDDEN, "",                                                        \
       "Whether a tool has opened the directory: nothing expires, and the remembered options stay as they are.")       \
+    X(TEST_CONTROLS, NODE, "test.controls", CHOICE, "false", 0, 0, "false|true|auto", 0, "",                          \
+      "Makes this a broker for tests, with routes that delete all records and inject faults. With auto, an option "   \
+      "that excludes these routes only turns them off. See chronik-controls(7).")                                     \
     X(NODE_ID, NODE, "node.id", INT, "1", 0, CNK_INT32_MAX, "", 0, "broker.id",                                       \
       "The broker's id, as clients see it. A data directory keeps the id it was made with.")                          \
     X(LOG_LEVEL, NODE, "log.level", CHOICE, "info", 0, 0, "error|warn|info|debug|trace", 0, "-l log RUST_LOG",        \

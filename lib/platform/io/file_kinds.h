@@ -24,7 +24,8 @@ typedef enum cnk_file_id {
     CNK_FILE_TORN,
     CNK_FILE_UNCHECKED,
     CNK_FILE_ROSTER,
-    CNK_FILE_GAP
+    CNK_FILE_GAP,
+    CNK_FILE_TEST
 } cnk_file_id;
 
 enum {

@@ -1,0 +1,17 @@
+/* The broker's calls to lib/testkit. cnk_shard_test_hooks returns NULL unless the controls for tests are on, so production
+ * pays one check. A broker with hooks has one shard, whose thread makes all calls. No hook is NULL. */
+#ifndef CNK_TESTING_HOOKS_H
+#define CNK_TESTING_HOOKS_H
+
+#include "platform/base/bytes.h"
+
+struct cnk_asked;
+struct cnk_testkit;
+
+typedef struct cnk_test_hooks {
+    struct cnk_testkit *kit;
+    /* Answers another node's CNK_ASK_TEST, now or later, or returns an error. */
+    int (*serve)(struct cnk_testkit *kit, const struct cnk_asked *asked, cnk_reader question);
+} cnk_test_hooks;
+
+#endif
