@@ -3,6 +3,7 @@
 #include "broker/kafka/fetch_reader.h"
 #include "broker/kafka/session.h"
 #include "broker/kafka/spans.h"
+#include "broker/testing/hooks.h"
 #include "platform/base/crc32c.h"
 
 typedef struct fetch_state {
@@ -226,6 +227,21 @@ static int begin(cnk_kafka_request *r, fetch_state *s) {
     return code ? code : CNK_DONE;
 }
 
+static void tell_test(const cnk_test_hooks *test, const cnk_kafka_request *r, const fetch_state *s) {
+    const cnk_kafka_session_part *part;
+
+    for (size_t it = 0; s->session && (part = cnk_map_next(&s->session->by_key, &it)) != NULL;) {
+        const cnk_kafka_session_topic *topic = part->key.topic;
+        test->fetching(test->kit, &r->context, (cnk_text){topic->name, topic->name_len}, &topic->id,
+                       (int32_t)part->key.partition);
+    }
+
+    for (size_t i = 0; !s->session && i < s->op.part_count; i++) {
+        const cnk_route *route = &s->op.parts[i].route;
+        test->fetching(test->kit, &r->context, route->topic, &route->topic_id, route->partition);
+    }
+}
+
 int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     cnk_fetch_request in;
     fetch_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
@@ -249,6 +265,8 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
         s->make_session = false;
         return refuse_parts(r, s, CHRONIK_ENOTLEADER); /* nobody follows over this protocol */
     }
+    const cnk_test_hooks *test = cnk_shard_test_hooks(cnk_kafka_request_shard(r));
+    if (test) tell_test(test, r, s);
     s->out.read_committed = s->op.read_committed = in.isolation_level == 1;
     if (s->op.part_count == 0 && !s->session) return refuse_parts(r, s, 0);
     s->op.context = &r->context;

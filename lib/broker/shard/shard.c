@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "storage/backup/backup.h"
+#include "broker/testing/hooks.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -115,7 +116,8 @@ uint64_t cnk_broker_connect(cnk_shard *shard, const chronik_address *peer) {
 }
 
 void cnk_broker_disconnect(cnk_shard *shard, uint64_t connection) {
-    (void)connection;
+    const cnk_test_hooks *test = shard->broker->test;
+    if (test) test->disconnected(test->kit, connection);
     cnk_counter_sub(&shard->stats.connections, 1);
 }
 

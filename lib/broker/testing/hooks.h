@@ -4,12 +4,20 @@
 #define CNK_TESTING_HOOKS_H
 
 #include "platform/base/bytes.h"
+#include "platform/base/uuid.h"
 
 struct cnk_asked;
+struct cnk_context;
+struct cnk_group_request;
 struct cnk_testkit;
 
 typedef struct cnk_test_hooks {
     struct cnk_testkit *kit;
+    /* A Fetch covers this partition, by its request or its session. With a zero id, the topic goes by its name. */
+    void (*fetching)(struct cnk_testkit *kit, const struct cnk_context *context, cnk_text topic, const cnk_uuid *id,
+                     int32_t partition);
+    void (*disconnected)(struct cnk_testkit *kit, uint64_t connection);
+    void (*group_called)(struct cnk_testkit *kit, const struct cnk_group_request *call);
     /* Answers another node's CNK_ASK_TEST, now or later, or returns an error. */
     int (*serve)(struct cnk_testkit *kit, const struct cnk_asked *asked, cnk_reader question);
 } cnk_test_hooks;

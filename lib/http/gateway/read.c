@@ -13,6 +13,8 @@ const cnk_http_param cnk_gateway_read_parameters[] = {
     {"partition", CNK_HTTP_TEXT, .description = "the partitions to read, like 0,4-7; by default all"},
     {"limit", CNK_HTTP_NUMBER, 1, LIMIT_MAX, .description = "the most records in the answer; by default 1000"},
     {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, .description = "how long to wait for a first record; by default 0"},
+    {"min", CNK_HTTP_NUMBER, 1, LIMIT_MAX,
+     .description = "the wait lasts until there are so many records, and the topic exists"},
     {"raw", CNK_HTTP_FLAG, .description = "gives the stored bytes, and decodes nothing by a schema"},
     {0}};
 
@@ -21,6 +23,17 @@ static cnk_text start_of(const cnk_api_call *call, const cnk_http_request *r) {
     const cnk_text from = cnk_http_arg_text(&call->arguments, "from");
     const cnk_text last = cnk_api_header(r, "Last-Event-ID");
     return last.len > 0 ? last : from.p ? from : cnk_text_of("start");
+}
+
+static void begin_poll(cnk_gateway_read *read, const cnk_http_arguments *a) {
+    const int64_t min = cnk_http_arg_number(a, "min", 0);
+    const int64_t limit = cnk_http_arg_number(a, "limit", min > LIMIT_DEFAULT ? min : LIMIT_DEFAULT);
+
+    read->poll.min = (uint32_t)min;
+    if (min > limit)
+        cnk_api_refuse(&read->reader.call, 400, "'min' is above 'limit'; raise the limit, or leave it out");
+    else
+        cnk_gateway_poll_begin(read, (uint32_t)limit, cnk_http_arg_number(a, "wait", 0));
 }
 
 static void begin(cnk_api_call *call, const cnk_http_request *r) {
@@ -37,8 +50,9 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
                                  &err, &read->reader.cursor))
         cnk_api_refuse(call, 400, "%s", err.text);
     else if (!cnk_gateway_events_are_wanted(r))
-        cnk_gateway_poll_begin(read, (uint32_t)cnk_http_arg_number(a, "limit", LIMIT_DEFAULT),
-                               cnk_http_arg_number(a, "wait", 0));
+        begin_poll(read, a);
+    else if (cnk_http_arg_text(a, "min").p)
+        cnk_api_refuse(call, 400, "a stream of events has no end, so it takes no 'min'");
     else if (cnk_http_arg_text(a, "limit").p || cnk_http_arg_text(a, "wait").p)
         cnk_api_refuse(call, 400, "a stream of events has no end, so it takes neither 'limit' nor 'wait'");
     else

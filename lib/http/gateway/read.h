@@ -19,6 +19,8 @@ typedef struct cnk_gateway_read {
     struct {
         cnk_writer skipped, lost;
         uint64_t begun_ns, until_ns;
+        uint32_t min;     /* 0: the request has none */
+        uint32_t records; /* of all reads that have ended */
         bool has_waited;
     } poll;
     struct {
@@ -27,7 +29,7 @@ typedef struct cnk_gateway_read {
     } stream;
 } cnk_gateway_read;
 
-/* Answers with records as soon as there are some, or without any after `wait_ms` (N16). */
+/* Answers with records as soon as there are some, and `poll.min` at least, or with fewer after `wait_ms` (N16). */
 void cnk_gateway_poll_begin(cnk_gateway_read *read, uint32_t limit, int64_t wait_ms);
 /* Answers with server-sent events until the client goes (N17). */
 void cnk_gateway_events_begin(cnk_gateway_read *read);

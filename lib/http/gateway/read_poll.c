@@ -7,6 +7,7 @@
 #include "platform/base/warnings.h"
 
 #define MS_NS UINT64_C(1000000)
+enum { TOPIC_TICK_MS = 10 }; /* a poll with `min` looks so often for a missing topic */
 
 static size_t emit(cnk_gateway_reader *reader, cnk_gateway_item item, cnk_text json) {
     cnk_gateway_read *read = CNK_CONTAINER(reader, cnk_gateway_read, reader);
@@ -36,7 +37,7 @@ static void put_gaps(cnk_writer *w, const char *name, const cnk_writer *gaps) {
 static int put_rest(cnk_gateway_read *read) {
     const cnk_gateway_reader *r = &read->reader;
     const int stalled = cnk_gateway_reader_stalled(r, 0);
-    const bool fails = stalled >= 0 && r->records == 0 && !has_gaps(read);
+    const bool fails = stalled >= 0 && read->poll.records == 0 && !has_gaps(read);
     char text[CNK_GATEWAY_CURSOR_TEXT_MAX];
     cnk_writer *w = &read->out;
     cnk_json_array_end(w);
@@ -79,8 +80,8 @@ static void finish(cnk_gateway_read *read) {
         return;
     }
     const int status = put_rest(read);
-    (void)cnk_api_charge(call, CNK_QUOTA_FETCH, read->reader.records > 0 ? read->out.len : 0);
-    atomic_fetch_add(&call->rt->readers.records, read->reader.records);
+    (void)cnk_api_charge(call, CNK_QUOTA_FETCH, read->poll.records > 0 ? read->out.len : 0);
+    atomic_fetch_add(&call->rt->readers.records, read->poll.records);
     cnk_writer_free(&call->body);
     call->body = read->out;
     read->out = (cnk_writer){0};
@@ -104,14 +105,22 @@ static uint64_t answer_ns(const cnk_gateway_read *read) {
     const uint64_t until_ns = has_gaps(read) ? 0 : read->poll.until_ns;
     const uint64_t least_ns = read->poll.begun_ns + CNK_GATEWAY_READ_STALL_MS * MS_NS;
     const bool unsettled = cnk_gateway_reader_stalled(r, 0) >= 0 || !cnk_gateway_watches_are_at_end(&r->watches);
-    return r->records > 0 ? 0 : unsettled && least_ns > until_ns ? least_ns : until_ns;
+    const bool has_enough = read->poll.records >= read->poll.min || read->out.len >= r->bytes_max;
+    if (read->poll.records > 0 && has_enough) return 0;
+    return unsettled && least_ns > until_ns ? least_ns : until_ns;
 }
 
 static void on_read(cnk_service_task *task) {
     cnk_gateway_read *read = cnk_api_call_of(task);
+    read->poll.records += read->reader.records;
+    read->reader.records_max -= read->reader.records;
+
     const uint64_t now = cnk_gateway_now_ns(task->shard), until_ns = answer_ns(read);
     const bool lasts = read->reader.call.waiter && !read->reader.status;
-    if (lasts && now < until_ns) {
+    if (read->poll.min > 0 && read->reader.status == 404 && now < read->poll.until_ns) {
+        read->poll.has_waited = true;
+        cnk_service_sleep(task, TOPIC_TICK_MS, read_again);
+    } else if (lasts && now < until_ns) {
         const int64_t left_ms = (int64_t)((until_ns - now) / MS_NS) + 1;
         read->poll.has_waited = true;
         cnk_gateway_watches_wait(&read->reader.watches,

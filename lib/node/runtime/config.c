@@ -13,6 +13,7 @@
 #include "platform/conf/link_settings.h"
 #include "platform/conf/listener_options.h"
 #include "platform/conf/pattern.h"
+#include "platform/conf/test_defaults.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
 
@@ -112,7 +113,8 @@ int cnk_config_for_host(const chronik_config *config, chronik_error *err, cnk_co
     char host[CNK_CONF_HOST_BYTES] = "";
     if (cnk_conf_copy(config->conf, ret_conf)) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (gethostname(host, sizeof host - 1) != 0) host[0] = 0;
-    const int rc = cnk_conf_pattern_apply(*ret_conf, host, err);
+    int rc = cnk_conf_test_defaults_apply(*ret_conf, err);
+    if (!rc) rc = cnk_conf_pattern_apply(*ret_conf, host, err);
     return rc ? rc : cnk_conf_check(*ret_conf, err);
 }
 

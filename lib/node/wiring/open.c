@@ -12,6 +12,7 @@
 #include "node/datadir/copied.h"
 #include "node/datadir/foreign.h"
 #include "node/datadir/identity.h"
+#include "node/datadir/test_mark.h"
 #include "node/manage/findings.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/queue.h"
@@ -762,6 +763,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc && (rc = open_eraser(node)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc) rc = cnk_node_links_open(node, err);
     if (!rc) cnk_testkit_attach(node->rt.testkit);
+    if (!rc && !cnk_node_only_looks(node)) rc = cnk_datadir_test_mark_update(&node->rt, err);
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc) rc = cnk_transport_peers_accept_start(&node->transport, err);
     cnk_runtime_damages_log(&node->rt); /* with the topics' names, where these are known */

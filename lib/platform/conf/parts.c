@@ -15,7 +15,8 @@ static const struct {
               {CNK_CONF_REGISTRY_PORT, CNK_PART_HTTP, NULL},          {CNK_CONF_REST_PROXY_PORT, CNK_PART_HTTP, NULL},
               {CNK_CONF_REST_PROXY_PORT, CNK_PART_REGISTRY, NULL},    {CNK_CONF_REGISTRY, CNK_PART_REGISTRY, "on"},
               {CNK_CONF_REGISTRY_URL, CNK_PART_REGISTRY, NULL},       {CNK_CONF_SQL_PORT, CNK_PART_SQL, NULL},
-              {CNK_CONF_DEFAULT_SEARCHABLE, CNK_PART_SEARCH, "true"}, {CNK_CONF_NODE_ROLE, CNK_PART_SEARCH, "query"}};
+              {CNK_CONF_DEFAULT_SEARCHABLE, CNK_PART_SEARCH, "true"}, {CNK_CONF_NODE_ROLE, CNK_PART_SEARCH, "query"},
+              {CNK_CONF_TEST_CONTROLS, CNK_PART_TESTKIT, "true"}};
 
 static bool is_given(const cnk_conf *c, cnk_conf_id option) {
     return cnk_conf_source_of(c, option) > CNK_CONF_FROM_AMBIENT && cnk_conf_text(c, option)[0];

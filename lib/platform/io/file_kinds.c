@@ -34,7 +34,7 @@ const cnk_file_kind cnk_file_kinds[] = {
     {CNK_FILE_RECOVERING, DURABLE_MARK, "recovering", "a restore is unfinished", "no start"},
     {CNK_FILE_ACCEPT_LOSS, DURABLE_MARK, "accept-loss", "your consent to go on with older data", ""},
     {CNK_FILE_MANIFEST, CNK_FILE_SYNC | CNK_FILE_SYNC_DIR, "backup.files", "the files of an unopened backup", ""},
-    {CNK_FILE_TEST, 0, "test", "only brokers with `test.controls` have used the directory", "no controls"},
+    {CNK_FILE_TEST, 0, "test-controls", "marks a test's directory", "no controls for tests"},
 
     {CNK_FILE_OTHER, DURABLE | CNK_FILE_PRIVATE | CNK_FILE_IN_COPY, "shared.toml", "a shared directory's options",
      "defaults apply"},

@@ -39,6 +39,7 @@ int cnk_testkit_control_begin(cnk_api_call *call, cnk_http_request *r, cnk_servi
 
     if (!call->asked) call->asked = &no_members;
     c->first = first;
+    c->begun_ns = cnk_testkit_now_ns(c->kit);
     cnk_testkit_control_relay(c, &cnk_testkit_roll_call_job, cnk_text_of("{}"), on_roll_call);
     return CNK_HTTP_LATER;
 }
@@ -58,4 +59,15 @@ bool cnk_testkit_control_has_failed(testkit_control *c) {
     else
         return false;
     return true;
+}
+
+bool cnk_testkit_control_has_time(const testkit_control *c, int64_t ms) {
+    return c->call.waiter && cnk_testkit_now_ns(c->kit) < c->begun_ns + (uint64_t)ms * TESTKIT_MS_NS;
+}
+
+void cnk_testkit_control_cancel(cnk_api_call *call) { cnk_service_task_cancel(&call->task); }
+
+uint64_t cnk_testkit_now_ns(const cnk_testkit *kit) {
+    const chronik_loop *loop = cnk_shard_loop(kit->shard);
+    return loop->ops->now_ns(loop->self);
 }

@@ -4,12 +4,20 @@
 
 #include "testkit/controls/relay.h"
 
+enum {
+    TESTKIT_POLL_MS = 5,         /* between two looks at a condition */
+    TESTKIT_OPERATION_MS = 2000, /* for one operation at a leader or a coordinator */
+    TESTKIT_PATIENCE_MS = 10000  /* for a control that retries, such as during an election */
+};
+#define TESTKIT_MS_NS UINT64_C(1000000)
+
 /* Each handler's struct begins with it. `call.asked` is never NULL. */
 typedef struct testkit_control {
     cnk_api_call call;
     cnk_testkit *kit;
     testkit_relay relay;
     cnk_service_step *first;
+    uint64_t begun_ns;
 } testkit_control;
 
 /* Checks the request's key and origin, and that no node of the cluster lacks the controls. Then it runs `first`. A handler's `run`
@@ -22,5 +30,14 @@ void cnk_testkit_control_relay(testkit_control *control, const testkit_job_kind 
                                cnk_service_step *next);
 /* Ends the call if its client has gone, or its task has an error. Returns whether it did. */
 bool cnk_testkit_control_has_failed(testkit_control *control);
+/* Returns whether the client still waits, and the control is younger than `ms`. */
+bool cnk_testkit_control_has_time(const testkit_control *control, int64_t ms);
+/* Cuts the step under way short, as a handler's `cancel`. */
+void cnk_testkit_control_cancel(cnk_api_call *call);
+/* Returns the time by the shard's clock. The nodes of a test share a machine, and so this clock. */
+uint64_t cnk_testkit_now_ns(const cnk_testkit *kit);
+
+extern const cnk_api_handler cnk_testkit_wait_handler, cnk_testkit_reset_handler, cnk_testkit_move_handler;
+extern const cnk_api_handler cnk_testkit_rebalance_handler, cnk_testkit_evict_handler;
 
 #endif

@@ -3,6 +3,7 @@
 #define CNK_CONTROLS_KIT_H
 
 #include "broker/testing/hooks.h"
+#include "testkit/controls/fetches.h"
 #include "testkit/controls/testkit.h"
 
 struct cnk_testkit {
@@ -10,6 +11,7 @@ struct cnk_testkit {
     cnk_shard *shard;      /* NULL until the broker is open, and while the controls are off */
     chronik_error refusal; /* the guard that has turned the controls off; code 0: they are on */
     cnk_test_hooks hooks;
+    testkit_fetches fetches;
 };
 
 /* Forgets what the last test has set on this node. A reset calls it first. */

@@ -5,7 +5,8 @@
 #include "platform/base/json_writer.h"
 
 static const testkit_job_kind *const kinds[] = {
-    &cnk_testkit_roll_call_job,
+    &cnk_testkit_roll_call_job, &cnk_testkit_fetches_job, &cnk_testkit_forget_job,
+    &cnk_testkit_trim_job,      &cnk_testkit_group_job,   &cnk_testkit_lead_job,
 };
 enum { KINDS = sizeof kinds / sizeof(testkit_job_kind *) };
 

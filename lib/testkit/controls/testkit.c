@@ -1,19 +1,31 @@
 /* See testkit.h. */
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "node/runtime/state.h"
+#include "platform/conf/test_defaults.h"
+#include "testkit/controls/guards.h"
 #include "testkit/controls/kit.h"
 #include "testkit/controls/relay.h"
 
 int cnk_testkit_open(cnk_runtime *rt, chronik_error *err, cnk_testkit **ret_kit) {
-    if (cnk_conf_int(rt->conf, CNK_CONF_TEST_CONTROLS) == 0) return 0;
-    if (rt->shard_count > 1) return cnk_error(err, CHRONIK_EINVAL, 0, "test.controls needs shards=1");
+    const int64_t wish = cnk_conf_int(rt->conf, CNK_CONF_TEST_CONTROLS);
+    if (wish == CNK_TEST_CONTROLS_OFF) return 0;
+
+    chronik_error refusal = CHRONIK_ERROR_INIT;
+    const int rc = cnk_testkit_guards_check(rt, &refusal);
+    if (rc && wish == CNK_TEST_CONTROLS_ON) return cnk_error_because(err, rc, &refusal);
+    if (rc) cnk_runtime_log(rt, CHRONIK_LOG_INFO, "%s", refusal.text);
 
     cnk_testkit *kit = cnk_calloc(1, sizeof *kit);
     if (!kit) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
 
     kit->rt = rt;
+    kit->refusal = refusal;
     kit->hooks = (cnk_test_hooks){
         .kit = kit,
+        .fetching = cnk_testkit_fetches_note,
+        .disconnected = cnk_testkit_fetches_forget,
+        .group_called = cnk_testkit_fetches_note_group,
         .serve = cnk_testkit_relay_serve,
     };
     *ret_kit = kit;
@@ -32,5 +44,6 @@ void cnk_testkit_reset_node(cnk_testkit *kit) { (void)kit; }
 void cnk_testkit_free(cnk_testkit *kit) {
     if (!kit) return;
 
+    cnk_testkit_fetches_free(&kit->fetches);
     cnk_free(kit);
 }
