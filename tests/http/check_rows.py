@@ -34,7 +34,8 @@ def example_of(row, examples):
 @pytest.fixture(scope='module')
 def rows():
     lines = subprocess.check_output([f'{BUILD}/rows/http'], text=True).splitlines()
-    found = [(row, example_of(row, routes.EXAMPLES)) for row in map(json.loads, lines) if row['path'] not in ALIASES]
+    served = [row for row in map(json.loads, lines) if not row['path'].startswith('/_test/')]  # see tests/controls
+    found = [(row, example_of(row, routes.EXAMPLES)) for row in served if row['path'] not in ALIASES]
     assert len(found) > 100 and not [row['path'] for row, e in found if not e]
     return found
 

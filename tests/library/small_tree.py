@@ -9,7 +9,7 @@ import tempfile
 
 from lib import ROOT
 
-PARTS = ('console', 'http', 'links', 'registry', 'search', 'sql')
+PARTS = ('console', 'http', 'links', 'registry', 'search', 'sql', 'testkit')
 SOURCES = 'Makefile configure.ac config.mk.in configure include lib server examples pkgconfig tests'
 
 

@@ -56,6 +56,7 @@ ROUTES = {
     'GET /metrics': None,
     'GET /openapi.json': None,
     'GET /admin/links': 'links',
+    'POST /_test/reset': 'testkit',
 }
 USES_PARTS = re.compile(r'(?i)http|search|sql|schema|metric|chronik_request|\bask\(|ctl')
 

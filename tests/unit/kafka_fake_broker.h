@@ -189,6 +189,10 @@ bool cnk_shard_reads_wait(const cnk_shard *shard) {
     (void)shard;
     return fake.reads_wait;
 }
+const struct cnk_test_hooks *cnk_shard_test_hooks(const cnk_shard *shard) {
+    (void)shard;
+    return NULL;
+}
 cnk_broker *cnk_shard_broker(const cnk_shard *shard) { return (cnk_broker *)(uintptr_t)shard; }
 const cnk_broker_options *cnk_broker_settings(const cnk_broker *broker) {
     (void)broker;
