@@ -18,6 +18,7 @@ from lib.totals import SKIPPED
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RESETS = 200
+HEADERS = {'X-API-Key': KEY, 'Content-Type': 'application/x-ndjson'}
 
 
 def set_up(client):
@@ -53,7 +54,7 @@ def one_test(kit, turn):
     node = 1 + turn % len(kit.kafka)
 
     def ask(request, body=None):
-        status, response = web.ask(kit.http[node], request, {'X-API-Key': KEY, 'Content-Type': 'application/x-ndjson'}, body)
+        status, response = web.ask(kit.http[node], request, HEADERS, body)
         assert status == 200, response
         return response
 

@@ -9,7 +9,7 @@ def main(mode, address):
     is_transactional = mode == 'transactional'
     common = {'bootstrap.servers': address}
     consumer = Consumer({**common, 'group.id': 'app', 'enable.auto.commit': False})
-    producer = Producer({**common, 'enable.idempotence': True, **({'transactional.id': 'app'} if is_transactional else {})})
+    producer = Producer(common | ({'transactional.id': 'app'} if is_transactional else {'enable.idempotence': True}))
 
     if is_transactional:
         producer.init_transactions()
