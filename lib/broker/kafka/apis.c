@@ -4,6 +4,7 @@
  * goes back to 0, for ever: librdkafka turns compression off where it is not offered (KAFKA-18659). */
 #include <string.h>
 
+#include "broker/kafka/faults.h"
 #include "broker/kafka/internal.h"
 
 #define HANDLER(name) cnk_kafka_handle_##name
@@ -112,6 +113,12 @@ _Static_assert(sizeof cnk_kafka_apis / sizeof *cnk_kafka_apis <= CNK_KAFKA_APIS_
 const cnk_kafka_api *cnk_kafka_api_find(int16_t key) {
     for (size_t i = 0; i < cnk_kafka_api_count; i++)
         if (cnk_kafka_apis[i].key == key) return &cnk_kafka_apis[i];
+    return NULL;
+}
+
+const cnk_kafka_message *cnk_kafka_api_by_name(cnk_text name) {
+    for (size_t i = 0; i < cnk_kafka_api_count; i++)
+        if (cnk_text_equal(cnk_kafka_name_of_api(cnk_kafka_apis[i].request), name)) return cnk_kafka_apis[i].request;
     return NULL;
 }
 

@@ -101,6 +101,7 @@ int cnk_kafka_conn_new(cnk_kafka *kafka, const char *listener, const chronik_add
         return CHRONIK_ENOMEM;
     }
     c->kafka = kafka;
+    c->test = cnk_shard_test_hooks(kafka->shard);
     c->listener = name;
     c->asker = asker;
     if (peer) c->peer = *peer;
@@ -182,6 +183,7 @@ void cnk_kafka_conn_close(cnk_kafka_conn *conn) {
 bool cnk_kafka_conn_settled(const cnk_kafka_conn *conn) {
     CNK_LIST_EACH (it, &conn->requests) {
         const cnk_kafka_request *r = CNK_CONTAINER(it, cnk_kafka_request, node);
+        if (r->fault && cnk_kafka_fault_waits(r)) continue; /* a stop does not wait for a test's delay */
         if (r->answered || !cnk_kafka_is_fetch(r->api->key)) return false;
     }
     return true;

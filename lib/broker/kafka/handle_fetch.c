@@ -61,6 +61,7 @@ static size_t turn_find(const cnk_kafka_conn *conn, const cnk_fetch *op) {
 
 static int answer(cnk_kafka_request *r, fetch_state *s) {
     cnk_kafka_session *session = s->session;
+    if (r->fault) cnk_kafka_fault_fetched(r, &s->op);
     s->out.parts = s->op.parts;
     r->ended_ns = s->op.ended_ns;
     if (cnk_kafka_tracer(r)) cnk_kafka_fetch_spans(r, &s->op);
@@ -265,10 +266,13 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
         s->make_session = false;
         return refuse_parts(r, s, CHRONIK_ENOTLEADER); /* nobody follows over this protocol */
     }
-    const cnk_test_hooks *test = cnk_shard_test_hooks(cnk_kafka_request_shard(r));
-    if (test) tell_test(test, r, s);
+    if (r->conn->test) tell_test(r->conn->test, r, s);
     s->out.read_committed = s->op.read_committed = in.isolation_level == 1;
     if (s->op.part_count == 0 && !s->session) return refuse_parts(r, s, 0);
+    if (r->fault && cnk_kafka_fault_fails(r)) { /* an error ends the wait, also that of a quiet partition */
+        in.max_wait_ms = 0;
+        if (s->session) cnk_kafka_session_ready_all(s->session);
+    }
     s->op.context = &r->context;
     s->op.max_wait_ms = in.max_wait_ms < 0 ? 0 : in.max_wait_ms;
     s->until_ns = r->context.begun_ns + (uint64_t)s->op.max_wait_ms * 1000000u;

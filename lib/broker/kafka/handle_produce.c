@@ -109,6 +109,7 @@ static int encode(cnk_kafka_request *r, const produce_state *s) {
 }
 
 static int answer(cnk_kafka_request *r, const produce_state *s) {
+    if (r->fault) cnk_kafka_fault_produced(r, &s->in);
     const int code = encode(r, s);
     if (cnk_kafka_tracer(r)) cnk_kafka_produce_spans(r, &s->in, s->parents);
     for (uint32_t i = 0; i < s->in.part_count; i++) cnk_free(s->in.parts[i].faults);
@@ -201,6 +202,7 @@ int cnk_kafka_handle_produce(cnk_kafka_request *r) {
                           .arg = r};
     r->op = s;
     r->cancel = cancel;
+    if (r->fault) cnk_kafka_fault_produce(r, &s->in);
     code = cnk_broker_produce(cnk_kafka_request_shard(r), &s->op);
     if (code == CNK_PENDING) {
         if (s->op.data_needed) cnk_kafka_request_pin(r);

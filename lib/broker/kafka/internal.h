@@ -212,6 +212,7 @@ struct cnk_kafka_request {
     cnk_reader body;         /* the frame after its header */
     cnk_arena arena;
     cnk_context context;
+    struct cnk_kafka_fault *fault; /* NULL unless a test's controls have a say in it */
     /* the answer: `out` starts with the frame's length */
     cnk_writer out;
     cnk_kafka_piece *pieces;
@@ -464,6 +465,7 @@ struct cnk_kafka_conn {
     uint64_t muted_until_ns; /* … until then */
     uint64_t acquires_at_ns; /* its quota lets a ShareFetch lock records from then on */
     cnk_kafka *kafka;
+    const struct cnk_test_hooks *test; /* NULL without the controls for tests */
     uint64_t id;
     char *listener;
     chronik_address peer, local;
@@ -563,13 +565,26 @@ void cnk_kafka_spares_free(cnk_kafka *k);
 /* request.c */
 bool cnk_kafka_can_begin(const cnk_kafka_conn *c, int16_t api_key);
 void cnk_kafka_dispatch(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8_t *frame, size_t len);
-void cnk_kafka_request_drop(cnk_kafka_request *r); /* answered: releases it, back to the pool */
+int cnk_kafka_request_handle(cnk_kafka_request *r); /* runs its handler, and returns as that does */
+void cnk_kafka_request_drop(cnk_kafka_request *r);  /* answered: releases it, back to the pool */
 /* conn.c */
 void cnk_kafka_conn_wake(cnk_kafka_conn *c);
 /* The request has more elements than `limit`. Returns ETOOLARGE for its handler; the connection is closed, and the log says why. */
 int cnk_kafka_too_many(cnk_kafka_request *r, size_t limit);
 void cnk_kafka_conn_fail(cnk_kafka_conn *c, cnk_kafka_why why); /* it must be closed; the first reason counts */
 void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c);
+
+/* ---- a test's faults (faults.c). All but the first need r->fault ------------------------------------------------ */
+
+int cnk_kafka_intercept(cnk_kafka_request *r);          /* in the place of cnk_kafka_request_handle */
+bool cnk_kafka_fault_waits(const cnk_kafka_request *r); /* its handler has not begun, or has ended */
+bool cnk_kafka_fault_fails(const cnk_kafka_request *r); /* it gets an error */
+/* These set the errors of partitions: before an append, after it, and after a read. */
+void cnk_kafka_fault_produce(const cnk_kafka_request *r, const cnk_kafka_produce_request *in);
+void cnk_kafka_fault_produced(const cnk_kafka_request *r, const cnk_kafka_produce_request *in);
+void cnk_kafka_fault_fetched(const cnk_kafka_request *r, const cnk_fetch *op);
+/* Returns true if the response is delayed; the request is finished again later. Otherwise it may change `code`. */
+bool cnk_kafka_fault_holds(cnk_kafka_request *r, int *code);
 
 /* ---- quotas (throttle.c, quota_names.c) ------------------------------------------------------------------------------- */
 

@@ -509,6 +509,7 @@ static void hurry_fetch(cnk_kafka_conn *c) {
     if (c->running != 1 || c->must_close || (c->backlog_len == 0 && !c->frame && !c->frame_waiting)) return;
     cnk_kafka_request *last = CNK_CONTAINER(c->requests.prev, cnk_kafka_request, node);
     if (!cnk_kafka_is_fetch(last->api->key) || last->answered || !other_than_fetch_waits(c)) return;
+    if (last->fault && cnk_kafka_fault_waits(last)) return;
     if (last->api->key == CNK_KAFKA_API_FETCH)
         cnk_kafka_fetch_hurry(last);
     else

@@ -165,7 +165,7 @@ static bool request_open(cnk_kafka_request *r, const uint8_t *frame, size_t len)
 }
 
 /* Rights to the cluster are those to the request as a whole. */
-static int handle(cnk_kafka_request *r) {
+int cnk_kafka_request_handle(cnk_kafka_request *r) {
     if (r->api->changes_metadata && cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;
     if (r->context.asker && !cnk_kafka_may_ask(r)) return r->api->deny(r);
     return r->api->handle(r);
@@ -201,7 +201,8 @@ void cnk_kafka_dispatch(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8_t 
     c->running_produce += api->key == CNK_KAFKA_API_PRODUCE;
     if (--c->turn_left == 0) c->kafka->over_count++;
     r->quotas = cnk_shard_has_quotas(c->kafka->shard);
-    const int code = request_open(r, frame, len) ? handle(r) : CHRONIK_EPROTO;
+    int code = CHRONIK_EPROTO;
+    if (request_open(r, frame, len)) code = c->test ? cnk_kafka_intercept(r) : cnk_kafka_request_handle(r);
     if (r->quotas) r->thread_ns = now_ns(c) - r->context.begun_ns;
     if (code == CNK_PENDING) {
         r->home = NULL;
@@ -258,6 +259,7 @@ void cnk_kafka_request_unpin(cnk_kafka_request *r) {
 void cnk_kafka_request_finish(cnk_kafka_request *r, int code) {
     cnk_kafka_conn *c = r->conn;
     CNK_ASSERT(!r->answered);
+    if (r->fault && cnk_kafka_fault_holds(r, &code)) return;
     r->answered = true;
     r->home = NULL;
     c->running--;

@@ -380,6 +380,10 @@ void cnk_kafka_session_hold(cnk_kafka_session *s, cnk_fetch *op) {
     s->op = op;
 }
 
+void cnk_kafka_session_ready_all(cnk_kafka_session *s) {
+    while (!cnk_list_empty(&s->quiet)) part_ready(s, CNK_CONTAINER(s->quiet.next, cnk_kafka_session_part, node));
+}
+
 int cnk_kafka_session_ask(cnk_kafka_session *s, cnk_fetch *op, size_t *parts_capacity) {
     void *room = op->parts;
     if (cnk_array_reserve(&room, parts_capacity, s->ready_count + 1, sizeof *op->parts)) return CHRONIK_ENOMEM;

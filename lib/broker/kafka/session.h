@@ -88,6 +88,8 @@ int32_t cnk_kafka_session_make(cnk_kafka *k, uint64_t tenant, bool by_id, bool r
 
 /* A fetch begins, with the session's epoch as it is then. */
 void cnk_kafka_session_hold(cnk_kafka_session *s, cnk_fetch *op);
+/* Makes the quiet partitions ready, too. */
+void cnk_kafka_session_ready_all(cnk_kafka_session *s);
 /* op asks for what is ready now; op->parts grows (cnk_malloc), and is the caller's to free. 0 or ENOMEM. */
 int cnk_kafka_session_ask(cnk_kafka_session *s, cnk_fetch *op, size_t *parts_capacity);
 /* When it is done, and the epoch is what it was: the answer gets what the client has to be told, and the id. 0 or ENOMEM. */

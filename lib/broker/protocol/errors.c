@@ -107,6 +107,8 @@ int16_t cnk_kafka_error(int code) {
     if (code == 0) return CNK_KAFKA_NONE;
     for (size_t i = 0; i < sizeof map / sizeof *map; i++)
         if (map[i].code == code) return map[i].kafka;
+    if (code > CNK_KAFKA_VERBATIM && code <= CNK_KAFKA_VERBATIM + INT16_MAX)
+        return (int16_t)(code - CNK_KAFKA_VERBATIM);
     return CNK_KAFKA_UNKNOWN_SERVER_ERROR;
 }
 

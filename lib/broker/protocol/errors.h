@@ -126,6 +126,9 @@ enum { CNK_KAFKA_ERRORS(CNK_KAFKA_ERROR_CONSTANT) };
 /* Returns the name of one of Kafka's codes, such as "NOT_COORDINATOR", or "an unknown error". */
 const char *cnk_kafka_error_name(int code);
 
+/* Added to one of Kafka's codes, it gives an error that cnk_kafka_error maps to that code. */
+#define CNK_KAFKA_VERBATIM (-(1 << 20))
+
 /* 0 → NONE, CHRONIK_E* → its Kafka code, everything else → UNKNOWN_SERVER_ERROR, never NONE. */
 int16_t cnk_kafka_error(int code);
 

@@ -17,6 +17,7 @@ typedef struct cnk_produce_part {
     bool pinned;   /* the broker's own callers: ENOTLEADER unless this node leads in `leader_epoch` */
     int64_t expected_end;
     int32_t leader_epoch;
+    int refusal; /* a test's fault: the leader refuses the batch with this error; 0: none */
     /* answered */
     int error;
     bool may_be_stored;       /* false: even after an error that leaves outcomes open, this batch is not in the log */

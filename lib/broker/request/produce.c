@@ -449,6 +449,9 @@ static void run_at_owner(chronik_post *post) {
         answer(shard, part, rc);
     } else if (shard->stopping) {
         answer(shard, part, CHRONIK_ESHUTDOWN);
+    } else if (part->refusal != 0) {
+        remember_refused(p, part, part->refusal); /* whatever the error, no later batch overtakes this one */
+        answer(shard, part, part->refusal);
     } else if (part->op->acks == -1 && !cnk_shard_isr_enough(p, part->min_insync)) {
         refuse(p, part, CHRONIK_ENOTENOUGHREPLICAS);
     } else if (needs_conversion(part) || !cnk_list_empty(&p->produce.fifo)) {

@@ -9,6 +9,7 @@
 struct cnk_asked;
 struct cnk_context;
 struct cnk_group_request;
+struct cnk_kafka_intercepted;
 struct cnk_testkit;
 
 typedef struct cnk_test_hooks {
@@ -20,6 +21,11 @@ typedef struct cnk_test_hooks {
     void (*group_called)(struct cnk_testkit *kit, const struct cnk_group_request *call);
     /* Answers another node's CNK_ASK_TEST, now or later, or returns an error. */
     int (*serve)(struct cnk_testkit *kit, const struct cnk_asked *asked, cnk_reader question);
+    /* Returns whether the requests of this API of Kafka's are to be shown to `decide`. */
+    bool (*intercepts)(const struct cnk_testkit *kit, int key);
+    /* Chooses a request's fault (kafka/faults.h). Returns CNK_DONE, an error that closes the connection, or CNK_PENDING,
+     * after which cnk_kafka_decided follows. */
+    int (*decide)(struct cnk_testkit *kit, struct cnk_kafka_intercepted *request);
 } cnk_test_hooks;
 
 #endif

@@ -57,6 +57,12 @@ static const type requests[] = {
     {"TestMove", "topic?:string partition?:index group?:string node?:index"},
     {"TestRebalance", "group:string"},
     {"TestEvict", "group:string member?:string client_id?:string"},
+    {"TestFault", "api:string topic?:string partition?:index group?:string transactional_id?:string client_id?:string "
+                  "node?:index skip?:index count?:index error?:string delay_ms?:index drop?:boolean when?:string"},
+    {"TestFaults", "id?:index timeout_ms?:index"},
+    {"TestClear", "id?:index"},
+    {"TestChaos", "seed?:count"},
+    {"TestReport", "topic?:string header?:string"},
     {NULL, NULL}};
 
 /* A later release may add members. */

@@ -3,6 +3,7 @@
 #define CNK_CONTROLS_KIT_H
 
 #include "broker/testing/hooks.h"
+#include "testkit/controls/faults.h"
 #include "testkit/controls/fetches.h"
 #include "testkit/controls/testkit.h"
 
@@ -12,6 +13,7 @@ struct cnk_testkit {
     chronik_error refusal; /* the guard that has turned the controls off; code 0: they are on */
     cnk_test_hooks hooks;
     testkit_fetches fetches;
+    testkit_faults faults;
 };
 
 /* Forgets what the last test has set on this node. A reset calls it first. */

@@ -5,8 +5,9 @@
 #include "platform/base/json_writer.h"
 
 static const testkit_job_kind *const kinds[] = {
-    &cnk_testkit_roll_call_job, &cnk_testkit_fetches_job, &cnk_testkit_forget_job,
-    &cnk_testkit_trim_job,      &cnk_testkit_group_job,   &cnk_testkit_lead_job,
+    &cnk_testkit_roll_call_job,   &cnk_testkit_fetches_job, &cnk_testkit_forget_job,   &cnk_testkit_trim_job,
+    &cnk_testkit_group_job,       &cnk_testkit_lead_job,    &cnk_testkit_add_rule_job, &cnk_testkit_list_rules_job,
+    &cnk_testkit_clear_rules_job, &cnk_testkit_chaos_job,
 };
 enum { KINDS = sizeof kinds / sizeof(testkit_job_kind *) };
 

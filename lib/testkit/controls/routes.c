@@ -1,6 +1,7 @@
 /* The routes below /_test. chronik-controls(7) describes them, so OpenAPI and chronik-http(7) leave them out. */
 #include "platform/http/text.h"
 #include "testkit/controls/control.h"
+#include "testkit/controls/fault_controls.h"
 
 #define CONTROL(verb, effect, handler_, type)                                                                          \
     CNK_API_ROUTE("POST", "/_test/" verb, ADMIN_CHANGE, effect, CLUSTER, ALTER), .handler = &(handler_),               \
@@ -32,6 +33,12 @@ static const cnk_api_route routes[] = {
     {CONTROL("move", CHANGES, cnk_testkit_move_handler, "TestMove")},
     {CONTROL("rebalance", CHANGES, cnk_testkit_rebalance_handler, "TestRebalance")},
     {CONTROL("evict", CHANGES, cnk_testkit_evict_handler, "TestEvict")},
+    {CONTROL("fault", CHANGES, cnk_testkit_fault_handler, "TestFault")},
+    {CONTROL("faults", READS, cnk_testkit_faults_handler, "TestFaults")},
+    {CONTROL("clear", CHANGES, cnk_testkit_clear_handler, "TestClear")},
+    {CONTROL("verify", READS, cnk_testkit_verify_handler, "TestNothing")},
+    {CONTROL("chaos", CHANGES, cnk_testkit_chaos_handler, "TestChaos")},
+    {CONTROL("report", READS, cnk_testkit_report_handler, "TestReport")},
 
     {CNK_API_REFUSAL("*", "/_test/{verb}", OPEN, refuse_verb), .applies = is_verb},
     {0}};

@@ -27,7 +27,10 @@ int cnk_testkit_open(cnk_runtime *rt, chronik_error *err, cnk_testkit **ret_kit)
         .disconnected = cnk_testkit_fetches_forget,
         .group_called = cnk_testkit_fetches_note_group,
         .serve = cnk_testkit_relay_serve,
+        .intercepts = cnk_testkit_faults_intercept,
+        .decide = cnk_testkit_faults_decide,
     };
+    cnk_list_init(&kit->faults.rules);
     *ret_kit = kit;
     return 0;
 }
@@ -39,11 +42,12 @@ void cnk_testkit_attach(cnk_testkit *kit) {
     cnk_broker_test_hooks_set(kit->rt->broker, &kit->hooks);
 }
 
-void cnk_testkit_reset_node(cnk_testkit *kit) { (void)kit; }
+void cnk_testkit_reset_node(cnk_testkit *kit) { cnk_testkit_faults_clear(kit); }
 
 void cnk_testkit_free(cnk_testkit *kit) {
     if (!kit) return;
 
     cnk_testkit_fetches_free(&kit->fetches);
+    cnk_testkit_faults_clear(kit);
     cnk_free(kit);
 }

@@ -6,6 +6,7 @@
 #include "node/api/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
+#include "testkit/controls/fault_controls.h"
 #include "testkit/controls/survey.h"
 
 enum { TIMEOUT_MS = 10000, TIMEOUT_MAX_MS = 300000, LAST_SURVEY_MS = 30000 };
@@ -141,6 +142,37 @@ static void on_fetches(cnk_service_task *task) {
     succeed(w);
 }
 
+/* ---- drained -------------------------------------------------------------------------------------------------------- */
+
+static bool has_passed(const testkit_group *g, const cnk_json_value *range) {
+    const int64_t last = cnk_api_number(range, "last_offset");
+
+    for (const testkit_partition *p = g->partitions; p < g->partitions + g->partition_count; p++)
+        if (cnk_text_equal(p->topic, cnk_api_text(range, "topic")) && p->number == cnk_api_number(range, "partition"))
+            return p->committed > last || p->start > last;
+    return false;
+}
+
+/* Without members, a partition counts only if it has a commit. But chaos may just have refused its first one. */
+static void on_redelivered(cnk_service_task *task) {
+    wait_call *w = cnk_api_call_of(task);
+    const testkit_relay *relay = &w->survey.control.relay;
+    if (cnk_testkit_control_has_failed(&w->survey.control)) return;
+
+    for (size_t i = 0; i < relay->count; i++) {
+        const cnk_json_value *ranges = cnk_json_member(relay->replies[i].response, "redelivered");
+
+        for (const cnk_json_value *range = ranges ? ranges->first : NULL; range; range = range->next) {
+            if (!cnk_text_equal(cnk_api_text(range, "group"), w->id) || has_passed(w->group, range)) continue;
+
+            go_on(w, "chaos has refused its commit for %s, and no member has repeated it. Keep the consumer polling",
+                  cnk_api_text(range, "topic").p);
+            return;
+        }
+    }
+    succeed(w);
+}
+
 /* ---- the survey ----------------------------------------------------------------------------------------------------- */
 
 static void judge(wait_call *w) {
@@ -164,6 +196,8 @@ static void judge(wait_call *w) {
               (int)p->topic.len, p->topic.p, (int)p->number, p->lag);
     else if (w->until == READY)
         cnk_testkit_control_relay(c, &cnk_testkit_fetches_job, c->call.content, on_fetches);
+    else if (w->until == DRAINED && g->member_count == 0)
+        cnk_testkit_list_ask(c, on_redelivered);
     else
         succeed(w);
 }

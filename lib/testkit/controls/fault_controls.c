@@ -1,0 +1,309 @@
+/* The controls fault, faults, clear, verify and chaos. Every node keeps a copy of each rule, and counts for itself. */
+#include "testkit/controls/fault_controls.h"
+
+#include "node/api/types.h"
+#include "platform/base/json_writer.h"
+#include "platform/http/text.h"
+#include "testkit/controls/chaos.h"
+
+/* It ends with a newline, behind which the JSON writer puts no comma. */
+#define NEVER_FIRED "these rules never fired. Correct their selectors, wait for them, or clear them:\n"
+
+typedef struct fault_control {
+    testkit_control control;
+    testkit_rule rule;
+    int64_t seed;
+} fault_control;
+
+/* ---- on each node --------------------------------------------------------------------------------------------------- */
+
+static void add_rule(testkit_job *job) {
+    testkit_rule rule;
+    const int rc = cnk_testkit_rule_read(job->asked, NULL, &rule);
+    cnk_testkit_job_end(job, rc ? rc : cnk_testkit_faults_add(job->kit, &rule));
+}
+
+static void list_rules(testkit_job *job) {
+    cnk_json_int(&job->response, "last_id", job->kit->faults.last_id);
+    cnk_testkit_faults_write(job->kit, &job->response);
+    cnk_testkit_chaos_write(job->kit, &job->response);
+    cnk_testkit_job_end(job, 0);
+}
+
+static void clear_rules(testkit_job *job) {
+    const int64_t id = cnk_api_number(job->asked, "id");
+    if (id < 0) cnk_testkit_faults_clear(job->kit);
+    if (id > 0 && cnk_testkit_faults_remove(job->kit, id)) cnk_json_bool(&job->response, "removed", true);
+    cnk_testkit_job_end(job, 0);
+}
+
+static void begin_chaos(testkit_job *job) {
+    cnk_testkit_job_end(job, cnk_testkit_chaos_begin(job->kit, cnk_api_number(job->asked, "seed")));
+}
+
+const testkit_job_kind cnk_testkit_add_rule_job = {sizeof(testkit_job), add_rule};
+const testkit_job_kind cnk_testkit_list_rules_job = {sizeof(testkit_job), list_rules};
+const testkit_job_kind cnk_testkit_clear_rules_job = {sizeof(testkit_job), clear_rules};
+const testkit_job_kind cnk_testkit_chaos_job = {sizeof(testkit_job), begin_chaos};
+
+/* ---- shared steps --------------------------------------------------------------------------------------------------- */
+
+void cnk_testkit_list_ask(testkit_control *c, cnk_service_step *next) {
+    cnk_testkit_control_relay(c, &cnk_testkit_list_rules_job, cnk_text_of("{}"), next);
+}
+
+static testkit_listed *find(const testkit_list *list, int64_t id) {
+    for (size_t i = 0; i < list->count && id > 0; i++)
+        if (list->rules[i].rule.id == id) return &list->rules[i];
+    return NULL;
+}
+
+static const cnk_json_value *rules_of(const testkit_reply *reply) {
+    static const cnk_json_value none = {.type = CNK_JSON_ARRAY};
+    const cnk_json_value *rules = cnk_json_member(reply->response, "faults");
+    return rules ? rules : &none;
+}
+
+bool cnk_testkit_list_merge(testkit_control *c, testkit_list *ret_list) {
+    if (cnk_testkit_control_has_failed(c)) return false;
+
+    size_t room = 1;
+    for (size_t i = 0; i < c->relay.count; i++) room += rules_of(&c->relay.replies[i])->count;
+
+    testkit_list list = {cnk_arena_alloc(&c->relay.arena, room * sizeof *list.rules), 0};
+    if (!list.rules) {
+        cnk_api_refuse_for_memory(&c->call);
+        return false;
+    }
+
+    for (size_t i = 0; i < c->relay.count; i++) {
+        for (const cnk_json_value *v = rules_of(&c->relay.replies[i])->first; v; v = v->next) {
+            testkit_rule rule;
+            if (cnk_testkit_rule_read(v, NULL, &rule) != 0) continue;
+
+            testkit_listed *known = find(&list, rule.id);
+            if (known)
+                known->rule.fired += rule.fired;
+            else
+                *(known = &list.rules[list.count++]) = (testkit_listed){rule, 0};
+            known->nodes++;
+        }
+    }
+
+    *ret_list = list;
+    return true;
+}
+
+/* Relays the JSON that the call's body holds, and empties the body. */
+static void relay_body(testkit_control *c, const testkit_job_kind *kind, cnk_service_step *next) {
+    cnk_writer *body = &c->call.body;
+    if (body->error) {
+        cnk_api_refuse_for_memory(&c->call);
+        return;
+    }
+
+    const cnk_text question = {(const char *)body->data, body->len};
+    body->len = 0;
+    cnk_testkit_control_relay(c, kind, question, next);
+}
+
+/* Writes an object with one number, or an empty one if that is negative. */
+static void write_number(cnk_writer *to, const char *name, int64_t number) {
+    cnk_json_object(to, NULL);
+    if (number >= 0) cnk_json_int(to, name, number);
+    cnk_json_finish(to);
+}
+
+static void answer_number(testkit_control *c, const char *name, int64_t number) {
+    if (cnk_testkit_control_has_failed(c)) return;
+
+    write_number(&c->call.body, name, number);
+    cnk_api_answer(&c->call, 200);
+}
+
+static void refuse_id(testkit_control *c, int64_t id) {
+    cnk_api_refuse(&c->call, 404, "no rule has the id %lld. A clear, a reset and a restart remove rules",
+                   (long long)id);
+}
+
+/* ---- fault ---------------------------------------------------------------------------------------------------------- */
+
+static void on_added(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+
+    if (task->error == CHRONIK_ETOOLARGE)
+        cnk_api_refuse(&f->control.call, 409, "the broker has %d rules, its limit. Clear them", TESTKIT_RULES_MAX);
+    else
+        answer_number(&f->control, "id", f->rule.id);
+}
+
+/* A node that has restarted has forgotten its ids, so all are asked. Each node gives out every nth id. */
+static void on_last_ids(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+    testkit_control *c = &f->control;
+    if (cnk_testkit_control_has_failed(c)) return;
+
+    int64_t *last = &c->kit->faults.last_id, rank = 0;
+    bool has_node = f->rule.node < 0;
+    for (const testkit_reply *r = c->relay.replies; r < c->relay.replies + c->relay.count; r++) {
+        if (cnk_api_number(r->response, "last_id") > *last) *last = cnk_api_number(r->response, "last_id");
+        rank += r->node < c->relay.replies[0].node;
+        has_node |= r->node == f->rule.node && !r->error;
+    }
+
+    if (!has_node) {
+        cnk_api_refuse(&c->call, 400, "no node with the id %d is running, so the rule could never fire",
+                       (int)f->rule.node);
+        return;
+    }
+
+    do ++*last;
+    while ((*last - 1) % (int64_t)c->relay.count != rank);
+
+    f->rule.id = *last;
+    cnk_testkit_rule_write(&c->call.body, &f->rule);
+    relay_body(c, &cnk_testkit_add_rule_job, on_added);
+}
+
+static void begin_fault(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+    chronik_error err = CHRONIK_ERROR_INIT;
+
+    if (cnk_testkit_rule_read(f->control.call.asked, &err, &f->rule) != 0)
+        cnk_api_refuse(&f->control.call, 400, "%s", err.text);
+    else
+        cnk_testkit_list_ask(&f->control, on_last_ids);
+}
+
+/* ---- faults --------------------------------------------------------------------------------------------------------- */
+
+static void look_again(cnk_service_task *task);
+
+static void on_listed(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+    cnk_api_call *call = &f->control.call;
+    testkit_list list;
+    if (!cnk_testkit_list_merge(&f->control, &list)) return;
+
+    const int64_t id = cnk_api_number(call->asked, "id"), timeout_ms = cnk_api_number(call->asked, "timeout_ms");
+    testkit_listed *one = find(&list, id);
+    if (id >= 0 && !one) {
+        refuse_id(&f->control, id);
+        return;
+    }
+
+    if (one && timeout_ms >= 0 && one->rule.fired < one->rule.count) {
+        if (cnk_testkit_control_has_time(&f->control, timeout_ms))
+            cnk_service_sleep(task, TESTKIT_POLL_MS, look_again);
+        else
+            cnk_api_refuse(call, 408,
+                           "rule %lld has fired %lld of %lld times after %lld ms. Check that a client sends the "
+                           "requests that it selects",
+                           (long long)id, (long long)one->rule.fired, (long long)one->rule.count,
+                           (long long)timeout_ms);
+        return;
+    }
+
+    if (one) list = (testkit_list){one, 1};
+    cnk_json_object(&call->body, NULL);
+    cnk_json_array(&call->body, "faults");
+    for (size_t i = 0; i < list.count; i++) cnk_testkit_rule_write(&call->body, &list.rules[i].rule);
+    cnk_json_array_end(&call->body);
+    cnk_json_finish(&call->body);
+    cnk_api_answer(call, 200);
+}
+
+static void look_again(cnk_service_task *task) {
+    testkit_control *c = cnk_api_call_of(task);
+    if (!cnk_testkit_control_has_failed(c)) cnk_testkit_list_ask(c, on_listed);
+}
+
+static void begin_faults(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+    cnk_api_call *call = &f->control.call;
+    const int64_t timeout_ms = cnk_api_number(call->asked, "timeout_ms");
+
+    if (timeout_ms >= 0 && cnk_api_number(call->asked, "id") < 0) {
+        cnk_api_refuse(call, 400, "timeout_ms waits for one rule. Give its id too");
+        return;
+    }
+
+    if (timeout_ms > 0) cnk_http_poll(call->waiter, timeout_ms + TESTKIT_PATIENCE_MS);
+    cnk_testkit_list_ask(&f->control, on_listed);
+}
+
+/* ---- clear, verify, chaos ------------------------------------------------------------------------------------------- */
+
+static void on_cleared(cnk_service_task *task) {
+    testkit_control *c = cnk_api_call_of(task);
+    const int64_t id = cnk_api_number(c->call.asked, "id");
+    if (cnk_testkit_control_has_failed(c)) return;
+
+    bool is_gone = id < 0;
+    for (size_t i = 0; i < c->relay.count; i++)
+        is_gone |= cnk_json_member(c->relay.replies[i].response, "removed") != NULL;
+
+    if (is_gone)
+        cnk_api_end(&c->call, 0, -1);
+    else
+        refuse_id(c, id);
+}
+
+static void begin_clear(cnk_service_task *task) {
+    testkit_control *c = cnk_api_call_of(task);
+    write_number(&c->call.body, "id", cnk_api_number(c->call.asked, "id"));
+    relay_body(c, &cnk_testkit_clear_rules_job, on_cleared);
+}
+
+/* A rule may have fired on a node that is down, or has restarted. So only one that all nodes have is accused. */
+static void on_verified(cnk_service_task *task) {
+    testkit_control *c = cnk_api_call_of(task);
+    testkit_list list;
+    if (!cnk_testkit_list_merge(c, &list)) return;
+
+    cnk_writer text;
+    cnk_writer_growing(&text, 0);
+    cnk_write_bytes(&text, NEVER_FIRED, strlen(NEVER_FIRED));
+    for (const testkit_listed *l = list.rules; l < list.rules + list.count; l++)
+        if (l->rule.fired == 0 && l->nodes == c->relay.count) cnk_testkit_rule_write(&text, &l->rule);
+
+    const bool has_idle = text.len > strlen(NEVER_FIRED);
+    cnk_json_object(&c->call.body, NULL);
+    if (has_idle) cnk_json_text(&c->call.body, "error", (cnk_text){(const char *)text.data, text.len});
+    cnk_json_finish(&c->call.body);
+
+    if (text.error)
+        cnk_api_refuse_for_memory(&c->call);
+    else
+        cnk_api_answer(&c->call, has_idle ? 409 : 200);
+    cnk_writer_free(&text);
+}
+
+static void begin_verify(cnk_service_task *task) { cnk_testkit_list_ask(cnk_api_call_of(task), on_verified); }
+
+static void on_chaos(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+    answer_number(&f->control, "seed", f->seed);
+}
+
+static void begin_chaos_control(cnk_service_task *task) {
+    fault_control *f = cnk_api_call_of(task);
+    f->seed = cnk_api_number(f->control.call.asked, "seed");
+    if (f->seed < 0) f->seed = (int64_t)(cnk_hash_u64(f->control.begun_ns) % INT32_MAX);
+
+    write_number(&f->control.call.body, "seed", f->seed);
+    relay_body(&f->control, &cnk_testkit_chaos_job, on_chaos);
+}
+
+#define HANDLER(verb, first_step)                                                                                      \
+    static int run_##verb(cnk_api_call *call, cnk_http_request *r) {                                                   \
+        return cnk_testkit_control_begin(call, r, first_step);                                                         \
+    }                                                                                                                  \
+    const cnk_api_handler cnk_testkit_##verb##_handler = {                                                             \
+        .size = sizeof(fault_control), .run = run_##verb, .free = cnk_testkit_control_free}
+
+HANDLER(fault, begin_fault);
+HANDLER(faults, begin_faults);
+HANDLER(clear, begin_clear);
+HANDLER(verify, begin_verify);
+HANDLER(chaos, begin_chaos_control);

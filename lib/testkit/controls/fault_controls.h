@@ -1,0 +1,26 @@
+/* The controls fault, faults, clear, verify, chaos and report. The thread of the only shard. */
+#ifndef CNK_CONTROLS_FAULT_CONTROLS_H
+#define CNK_CONTROLS_FAULT_CONTROLS_H
+
+#include "testkit/controls/control.h"
+
+extern const cnk_api_handler cnk_testkit_fault_handler, cnk_testkit_faults_handler, cnk_testkit_clear_handler,
+    cnk_testkit_verify_handler, cnk_testkit_chaos_handler, cnk_testkit_report_handler;
+
+/* A rule, with the sum of its counts on all nodes. */
+typedef struct testkit_listed {
+    testkit_rule rule;
+    size_t nodes; /* that have it */
+} testkit_listed;
+
+typedef struct testkit_list {
+    testkit_listed *rules; /* they live until the next relay */
+    size_t count;
+} testkit_list;
+
+/* Asks all nodes for their rules. Each reply also has what cnk_testkit_chaos_write writes. */
+void cnk_testkit_list_ask(testkit_control *control, cnk_service_step *next);
+/* Merges the replies, in the next step. Returns false if it has ended the call. */
+bool cnk_testkit_list_merge(testkit_control *control, testkit_list *ret_list);
+
+#endif
