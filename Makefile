@@ -249,7 +249,7 @@ $(shell mkdir -p $(B); printf '%s\n' '$(COMPILE) $(LDFLAGS) $(VERSION)' >$(B)/fl
 endif
 
 # PORTABLE=1 changes these objects alone. The name of an empty file records the last choice.
-PORTED := $(patsubst %,$(B)/obj/%.o,lib/node/shared/socket lib/platform/base/process lib/platform/io/bell lib/platform/io/disk lib/platform/io/event lib/platform/io/file_system lib/platform/io/net lib/platform/io/system server/chronikd/signals tests/unit/test_io_event)
+PORTED := $(patsubst %,$(B)/obj/%.o,lib/node/shared/socket lib/platform/base/process lib/platform/io/bell lib/platform/io/disk lib/platform/io/event lib/platform/io/file_system lib/platform/io/net lib/platform/io/system server/chronikd/fixture server/chronikd/fixture_options server/chronikd/signals tests/unit/test_io_event)
 $(PORTED): private CFLAGS += $(if $(filter 1,$(PORTABLE)),-DCNK_PORTABLE)
 $(PORTED): $(B)/calls.$(if $(filter 1,$(PORTABLE)),portable,native)
 $(B)/calls.portable $(B)/calls.native:

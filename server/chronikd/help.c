@@ -17,6 +17,8 @@
 static const char usage[] =
     "  chronikd [start] [OPTIONS]   serve until SIGTERM or SIGINT\n"
     "  chronikd start --nodes 3     the same as a cluster of three nodes in one process, for a first look\n"
+    "  chronikd test -- COMMAND     run a test suite beside a throwaway broker, with KAFKA_BOOTSTRAP_SERVERS set\n"
+    "  chronikd test                the same broker for a fixture: prints its addresses, and ends with its input\n"
     "  chronikd fsck                check the data directory that --data-dir names; exit code 1: it is damaged\n"
     "  chronikd fsck cut            repair the write-ahead log: keep all intact data, give up damaged records\n"
     "  chronikd fsck quarantine     replace damaged packs with their intact parts; damaged records are lost\n"
@@ -59,6 +61,12 @@ static const command commands[] = {
      "config data.dir bind.addr advertised.addr kafka.port http.port schema.registry.port num.partitions cluster.peers "
      "object.store.url",
      "chronikd(1)"},
+    {"test",
+     "It takes the options of start, but no variables. The ports are free ones, and the data is deleted at the end. "
+     "Standard input takes kill, stop, start, restart and log.",
+     "  --nodes N   [1]\n        The number of nodes: 1, or at least 3.\n"
+     "  --start-timeout-ms N   [60000]\n        How long a start may take.\n",
+     "num.partitions create.topics listeners node.id", "chronik-testing(7)"},
     {"fsck",
      "No broker may use the directory meanwhile. On a node of a cluster, a repair needs the further word anyway.", NULL,
      "data.dir config", "chronikd(1)"},

@@ -2,6 +2,7 @@
  *
  *     chronikd [start] [OPTIONS]     serve until SIGTERM or SIGINT
  *     chronikd start --nodes 3       a cluster in one process (local_cluster.c)
+ *     chronikd test [-- COMMAND]     a throwaway broker for a test suite (fixture.c)
  *     chronikd fsck [cut|quarantine]  check the data directory, or repair it
  *     chronikd config                the options in force, and where each comes from
  *     chronikd compact [now|status|config|schedule]   compaction of the node that runs (common/compact.c)
@@ -41,6 +42,7 @@
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/store.h"
+#include "fixture.h"
 #include "help.h"
 #include "local_cluster.h"
 #include "node/wiring/in_force.h"
@@ -67,6 +69,7 @@ typedef struct daemon {
     int signals; /* from signals_open */
     bool stopping;
     bool on_demand;       /* a shared open has started it */
+    const char *warning;  /* for the log's beginning, or NULL */
     int64_t stop_left_ms; /* until a stalled store is abandoned */
     int exit_code;
 } daemon_state;
@@ -319,6 +322,7 @@ static void tell_idle(const daemon_state *d) {
     while ((name = chronik_config_next_idle(d->config, &it)) && n < sizeof line)
         n += (size_t)snprintf(line + n, sizeof line - n, "%s%s", n > begun ? ", " : "", name);
     if (n > begun && wanted >= CHRONIK_LOG_WARN) log_line(CHRONIK_LOG_WARN, now_ms(), line);
+    if (d->warning && wanted >= CHRONIK_LOG_WARN) warn(d->warning);
     text = local_cluster_other_kind(d->config, d->count);
     if (text && wanted >= CHRONIK_LOG_WARN) log_line(CHRONIK_LOG_WARN, now_ms(), text);
     for (it = 0; (text = chronik_config_next_note(d->config, &it, &weight));)
@@ -386,6 +390,25 @@ static int start_on_demand(daemon_state *d, const char *directory, bool looks) {
     return shared_server_detach(directory, looks, d->config) ? EXIT_START : start(d);
 }
 
+static void daemon_free(daemon_state *d) {
+    for (int i = 0; i < d->count; i++) {
+        chronik_event_free(d->nodes[i].ready);
+        chronik_node_free(d->nodes[i].node);
+        chronik_queue_free(d->nodes[i].queue);
+        chronik_config_free(d->nodes[i].config);
+    }
+    if (d->signals >= 0) close(d->signals);
+}
+
+static int start_for_test(chronik_config *config, const char *warning) {
+    daemon_state d = {.config = config, .count = 1, .signals = -1, .warning = warning[0] ? warning : NULL};
+
+    d.nodes[0].config = config;
+    const int code = start(&d);
+    daemon_free(&d);
+    return code;
+}
+
 /* A line for each option: name, value and origin, with tabs between them for cut(1), and in columns at a terminal. */
 static void print_option(const char *name, const char *value, const char *origin) {
     const bool columns = isatty(STDOUT_FILENO);
@@ -443,7 +466,7 @@ static int fsck(const daemon_state *d, const char *how, bool anyway) {
 static int unknown(const char *command) {
     char text[256];
     snprintf(text, sizeof text,
-             "there is no command '%.64s'; the commands are start, fsck, compact, cluster, store, backup, search, "
+             "there is no command '%.64s'; the commands are start, test, fsck, compact, cluster, store, backup, search, "
              "sql, config, version and help",
              command);
     return usage(text);
@@ -468,6 +491,8 @@ int main(int argc, char **argv) {
         code = start_on_demand(&d, argv[2], argc == 4);
         goto out;
     }
+    if (argc > 1 && strcmp(argv[1], "test") == 0 && !is_chronik_backup(argv[0]))
+        return help_answer(fixture_own_words(argc, argv), argv) ? EXIT_OK : fixture_run(argc, argv, start_for_test);
     /* Help and version work whatever the environment says. */
     if (help_answer(argc, argv)) return EXIT_OK;
     for (int i = 1; i < argc; i++) {
@@ -487,6 +512,10 @@ int main(int argc, char **argv) {
     code = load_all(&d, argc, argv, &words);
     if (code) goto out;
     const char *command = words > 1 ? argv[1] : "start";
+    if (strcmp(command, "test") == 0 && !is_chronik_backup(argv[0])) {
+        code = usage("test must be the first word, before its options");
+        goto out;
+    }
     if (d.count > 1 && strcmp(command, "start") != 0) {
         code = usage("--nodes works only with start");
         goto out;
@@ -522,12 +551,6 @@ int main(int argc, char **argv) {
     else
         code = start(&d);
 out:
-    for (int i = 0; i < d.count; i++) {
-        chronik_event_free(d.nodes[i].ready);
-        chronik_node_free(d.nodes[i].node);
-        chronik_queue_free(d.nodes[i].queue);
-        chronik_config_free(d.nodes[i].config);
-    }
-    if (d.signals >= 0) close(d.signals);
+    daemon_free(&d);
     return code;
 }
