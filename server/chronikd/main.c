@@ -465,10 +465,11 @@ static int fsck(const daemon_state *d, const char *how, bool anyway) {
 
 static int unknown(const char *command) {
     char text[256];
-    snprintf(text, sizeof text,
-             "there is no command '%.64s'; the commands are start, test, fsck, compact, cluster, store, backup, search, "
-             "sql, config, version and help",
-             command);
+    snprintf(
+        text, sizeof text,
+        "there is no command '%.64s'; the commands are start, test, fsck, compact, cluster, store, backup, search, "
+        "sql, config, version and help",
+        command);
     return usage(text);
 }
 
