@@ -2,7 +2,6 @@
 
 tests/package/ci_wheel tests the installs, and tests/lint/check_linters runs ruff and mypy. CNK_ASAN_LIBRARY names a built library."""
 
-import filecmp
 import os
 import shutil
 import subprocess
@@ -95,7 +94,3 @@ def test_a_copy_of_the_examples_folder(d):
         'needs the package chronik'
         in subprocess.run(greet, env=env(d, PYTHONPATH=''), capture_output=True, text=True, check=False).stderr
     )
-
-
-def test_the_fixtures_have_the_same_supervisor_as_junit(d):
-    assert filecmp.cmp(f'{PACKAGE}/src/chronik/testing/supervise', f'{ROOT}/tools/testing/supervise', shallow=False)

@@ -1,4 +1,4 @@
-"""Tests as a user of the wheel writes them. ci_wheel runs them."""
+"""Tests as a user of the wheel writes them. ci_wheel and test_python_fixtures.py run them."""
 
 import json
 import os
@@ -9,7 +9,6 @@ import time
 import urllib.request
 
 import confluent_kafka
-import kafka
 import pytest
 
 from chronik_broker import Broker, StartError
@@ -49,6 +48,8 @@ def test_records_and_the_address_outlive_a_kill(kafka_broker):
 
 @pytest.mark.parametrize('kafka_options', [{'num.partitions': 4, 'auto.create.topics.enable': True}])
 def test_options_with_another_client(kafka_broker):
+    import kafka
+
     producer = kafka.KafkaProducer(bootstrap_servers=kafka_broker.bootstrap_servers)
     assert producer.send('t', b'x', partition=3).get(60).offset == 0
     producer.close()
@@ -95,17 +96,15 @@ def test_no_variable_is_inherited(monkeypatch):
 
 
 def test_nothing_outlives_a_killed_test(tmp_path):
-    program = 'import chronik_broker, os; b = chronik_broker.Broker(); print(b.admin_key, flush=True); os.kill(os.getpid(), 9)'
-    assert subprocess.run(
+    program = 'import chronik_broker, os; b = chronik_broker.Broker(); print(b.bootstrap_servers, flush=True); os.kill(os.getpid(), 9)'
+    address = subprocess.run(
         [sys.executable, '-c', program], env={**os.environ, 'TMPDIR': tmp_path}, stdout=subprocess.PIPE, check=False
-    ).stdout
+    ).stdout.decode()
     deadline = time.monotonic() + 60
     while os.listdir(tmp_path) and time.monotonic() < deadline:
         time.sleep(0.05)
     assert not os.listdir(tmp_path)
-    assert not subprocess.run(
-        f'grep -lsa -e "-[-]data-dir={tmp_path}" /proc/[0-9]*/cmdline', shell=True, capture_output=True, check=False
-    ).stdout
+    assert not listens(address)
 
 
 def test_the_binding_uses_the_library_of_the_wheel():

@@ -3,135 +3,84 @@
     with Broker() as broker:
         producer = Producer({'bootstrap.servers': broker.bootstrap_servers})
 
-With pytest, use the fixtures kafka_broker and kafka_cluster."""
+With pytest, use the fixtures kafka_broker, kafka_cluster and kafka_shared_broker."""
 
 from __future__ import annotations
 
 import contextlib
+import json
+import math
 import os
-import secrets
-import selectors
-import socket
 import subprocess
 import sys
-import tempfile
+import threading
 from collections.abc import Mapping
 from pathlib import Path
 
-__all__ = ['CHRONIKD', 'Broker', 'StartError']
+from ._controls import ControlError, Controls, Fault, Json, Record, Report
 
-_HERE = Path(__file__).parent
-CHRONIKD = _HERE.parent / '_native/chronikd'
-_DEFAULTS = {
-    'PATH': os.defpath,
-    'CHRONIK_BIND_ADDR': '127.0.0.1',
-    'CHRONIK_GROUP_INITIAL_REBALANCE_DELAY_MS': '0',
-    'CHRONIK_SHUTDOWN_TIMEOUT_MS': '4000',  # a node that the majority needs waits for half of it
-    'CHRONIK_UNDO_FOUNDING_MS': '0',  # deletions are final, unless the test sets undo.ms
-    'CHRONIK_WAL_ROTATION_SIZE': '8388608',  # each new log file is filled with zeros
-}
+__all__ = ['CHRONIKD', 'Broker', 'ControlError', 'Fault', 'Record', 'Report', 'StartError']
+
+CHRONIKD = Path(__file__).parent.parent / '_native/chronikd'
 
 
 class StartError(RuntimeError):
     """A node has not started. The message has its log."""
 
 
-class _Node:
-    def __init__(self, number: int, folder: Path, resources: contextlib.ExitStack):
-        self.number, self.folder, self.log = number, folder, folder / f'node{number}.log'
-        self.ports = {name: _reserve_port(resources) for name in ('kafka', 'wal', 'raft', 'http')}
-        self.process: subprocess.Popen[bytes] | None = None
-        self.ready = False
-        resources.callback(self.end, 'KILL')
+class Broker(Controls):
+    """Starts at once, with no data. `options` are chronikd's or Kafka's, such as {'num.partitions': 3}.
 
-    def launch(self, flags: list[str], env: Mapping[str, str]) -> None:
-        if self.process:
-            return
-        own = [
-            f'--node-id={self.number}',
-            f'--data-dir={self.folder}/node{self.number}',
-            *(f'--{name}-port={port}' for name, port in self.ports.items()),
-        ]
-        with open(self.log, 'ab') as log:
-            self.process = subprocess.Popen(
-                ['/bin/sh', _HERE / 'supervise', self.folder, CHRONIKD, 'start', *own, *flags],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                env=env,
-            )
+    Nodes have the ids 1, 2, 3 and so on, unless node.id names another first one. A method with the argument `node` acts on
+    that node, or on all. Data and addresses last until close(). The process behind it is `chronikd test`: see chronikd(1)."""
 
-    def await_ready(self, timeout_s: float) -> None:
-        if self.ready:
-            return
-        assert self.process and self.process.stdout
-        with selectors.DefaultSelector() as selector:
-            selector.register(self.process.stdout, selectors.EVENT_READ)
-            in_time = bool(selector.select(timeout_s))
-        self.ready = in_time and self.process.stdout.readline().startswith(b'ready ')
-        if not self.ready:
-            self.end('KILL')
-            why = 'has ended' if in_time else f'is not ready after {timeout_s} s'
-            raise StartError(f'node {self.number} {why}:\n{self.log.read_text("utf-8")}')
-
-    def end(self, signal: str) -> None:
-        process, self.process, self.ready = self.process, None, False
-        if process:
-            process.communicate(f'{signal}\n'.encode())
-
-
-def _reserve_port(resources: contextlib.ExitStack) -> int:
-    holder = resources.enter_context(socket.socket())
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind(('127.0.0.1', 0))
-    return int(holder.getsockname()[1])
-
-
-class Broker:
-    """Starts at once, with no data. `options` are chronikd's, such as {'num.partitions': 3}. Nodes have the ids 1, 2, 3 and so on.
-
-    A method with the argument `node` acts on that node, or on all. Data and addresses last until close()."""
+    bootstrap_servers: str
+    listeners: dict[str, str]  # the bootstrap servers of each name in the option `listeners`
+    schema_registry_url: str
+    http_url: str
+    addresses: dict[int, dict[str, str]]  # of each node: kafka, http, and other ports such as sql
 
     def __init__(self, nodes: int = 1, options: Mapping[str, object] | None = None, timeout_s: float = 60):
-        if nodes != 1 and nodes < 3:
-            raise ValueError('a broker has one node, or at least three')
-        self._timeout_s = timeout_s
-        self._flags = [
-            f'--{name.replace(".", "-")}={str(value).lower() if isinstance(value, bool) else value}'
+        timeout_ms = sys.maxsize if timeout_s is None else max(1, math.ceil(timeout_s * 1000))
+        flags = [
+            f'--{name}={str(value).lower() if isinstance(value, bool) else value}'
             for name, value in (options or {}).items()
         ]
-        self.admin_key = secrets.token_hex(16)
-        self._env = {**_DEFAULTS, 'CHRONIK_ADMIN_API_KEY': self.admin_key}
-        with contextlib.ExitStack() as resources:
-            folder = Path(resources.enter_context(tempfile.TemporaryDirectory(prefix='chronik-')))
-            self._nodes = [_Node(number, folder, resources) for number in range(1, nodes + 1)]
-            if nodes > 1:
-                self._env['CHRONIK_CLUSTER_PEERS'] = ','.join(
-                    '127.0.0.1:{kafka}:{wal}:{raft}'.format_map(n.ports) for n in self._nodes
-                )
-            self.start()
-            self._resources = resources.pop_all()
-        self.bootstrap_servers = ','.join(f'127.0.0.1:{n.ports["kafka"]}' for n in self._nodes)
-        self.http_url = f'http://127.0.0.1:{self._nodes[0].ports["http"]}'
+        self._lock = threading.Lock()
+        self._unread = 1  # replies; an interrupted call leaves one
+        self._process = subprocess.Popen(
+            [CHRONIKD, 'test', f'--nodes={nodes}', f'--start-timeout-ms={timeout_ms}', *flags],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+        )
+
+        try:
+            line = self._reply()
+        except BaseException:
+            self._end()
+            raise
+
+        self.bootstrap_servers = line['bootstrap_servers'] or ''
+        self.listeners = line['listeners']
+        self.schema_registry_url = line['schema_registry_url'] or ''
+        self.http_url = line['http_url'] or ''
+        self.admin_key = line['admin_key']
+        self.addresses = {node['id']: node['addresses'] for node in line['nodes']}
 
     def start(self, node: int | None = None) -> None:
         """Returns when the running nodes serve. A minority cannot serve, so then it returns at once."""
-        for n in self._chosen(node):
-            n.launch(self._flags, self._env)
-        running = [n for n in self._nodes if n.process]
-        if 2 * len(running) > len(self._nodes):
-            for n in running:
-                n.await_ready(self._timeout_s)
+        self._command('start', node)
 
     def stop(self, node: int | None = None) -> None:
         """Stops in order, with SIGTERM."""
-        for n in self._chosen(node):
-            n.end('TERM')
+        if self._process.returncode is None:
+            self._command('stop', node)
 
     def kill(self, node: int | None = None) -> None:
         """Ends as in a crash, with SIGKILL."""
-        for n in self._chosen(node):
-            n.end('KILL')
+        if self._process.returncode is None:
+            self._command('kill', node)
 
     def restart(self, node: int | None = None) -> None:
         """Stops in order, and starts again."""
@@ -140,23 +89,55 @@ class Broker:
 
     def log(self, node: int | None = None) -> str:
         """The lines that the nodes have logged so far."""
-        return ''.join(f'node {n.number}:\n{n.log.read_text("utf-8")}' for n in self._chosen(node))
+        return str(self._command('log', node)['log'])
 
     def close(self) -> None:
         """Ends all nodes, and deletes their data."""
-        self._resources.close()
+        self._end()
 
     def __enter__(self) -> Broker:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, *failure: object) -> None:
+        try:
+            if not any(failure):
+                self.verify()
+        finally:
+            self.close()
 
-    def _chosen(self, node: int | None) -> list[_Node]:
-        chosen = [n for n in self._nodes if node in (None, n.number)]
-        if not chosen:
-            raise ValueError(f'there is no node {node}: the ids are 1 to {len(self._nodes)}')
-        return chosen
+    def _end(self) -> None:
+        self._control_url = None
+        self._process.terminate()  # a forked child may hold the input open
+        with contextlib.suppress(BrokenPipeError), self._process:
+            pass
+
+    def _command(self, verb: str, node: int | None) -> Json:
+        assert self._process.stdin
+        with self._lock:
+            if self._process.stdin.closed:
+                raise StartError('the broker is closed')
+
+            self._process.stdin.write(f'{verb} {"" if node is None else node}\n'.encode())
+            self._unread += 1
+            self._process.stdin.flush()
+            return self._reply()
+
+    def _reply(self) -> Json:
+        assert self._process.stdout and self._process.stderr
+        while self._unread:
+            line = self._process.stdout.readline()
+            self._unread -= 1
+
+        if not line:
+            said = self._process.stderr.read().decode(errors='replace')
+            raise StartError(f'{CHRONIKD} test has ended. It must be as new as this package.\n{said}')
+
+        reply: Json = json.loads(line)
+        if 'error' in reply:
+            raise (ValueError if reply['code'] == 'nodes' else StartError)(reply['error'])
+
+        self._control_url = reply['control_url']
+        return reply
 
 
 def _chronikd() -> None:

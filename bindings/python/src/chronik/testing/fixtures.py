@@ -1,4 +1,4 @@
-"""The plug-in for pytest. Each test gets a new broker; the report of a failed test has its log."""
+"""The plug-in for pytest. The report of a failed test has the broker's log."""
 
 # The linters run without pytest.
 # mypy: disable-error-code="import-not-found, untyped-decorator"
@@ -26,6 +26,36 @@ def kafka_broker(kafka_options: dict[str, object]) -> Iterator[Broker]:
 def kafka_cluster(kafka_options: dict[str, object]) -> Iterator[Broker]:
     """Three nodes. .kill(2) ends the second one, and .restart(2) brings it back."""
     yield from _serve(3, kafka_options)
+
+
+@pytest.fixture(scope='session')
+def kafka_session_options() -> dict[str, object]:
+    """The options of kafka_session_broker. Override this fixture, with its scope, to set some."""
+    return {}
+
+
+@pytest.fixture(scope='session')
+def kafka_session_broker(kafka_session_options: dict[str, object]) -> Iterator[Broker]:
+    """One node for the whole run, for other fixtures of a wide scope. Tests use kafka_shared_broker."""
+    with Broker(1, kafka_session_options) as broker:
+        yield broker
+
+
+@pytest.fixture
+def kafka_shared_broker(kafka_session_broker: Broker) -> Iterator[Broker]:
+    """kafka_session_broker, reset before this test."""
+    broker = kafka_session_broker
+    broker.reset()
+    earlier = len(broker.log())
+
+    yield broker
+
+    broker.start()  # the test may have killed it
+    sys.stderr.write(broker.log()[earlier:])
+    try:
+        broker.verify()
+    finally:
+        broker.clear()
 
 
 def _serve(nodes: int, options: dict[str, object]) -> Iterator[Broker]:
