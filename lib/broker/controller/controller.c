@@ -140,12 +140,22 @@ static bool has_left(const cnk_nodes *n, int32_t node) {
     return n->confirmed && first(n)->image->nodes && cnk_meta_node_find(first(n)->image, node) == NULL;
 }
 
+/* A test's cluster does not wait out an election timeout at its start. A pre-vote disturbs no leader. */
+static void hasten_election(const cnk_nodes *n) {
+    const cnk_broker *broker = n->broker;
+    if (!broker->test || !cnk_nodes_is_first(n) || n->confirmed || n->shard->stopping) return;
+
+    cnk_replica *metadata = cnk_publisher_replica(broker->publisher);
+    if (metadata && broker->options.nodes.voter[0].node == broker->options.node_id) cnk_replica_stand(metadata);
+}
+
 static void on_up(void *arg, int32_t node, bool up) {
     cnk_nodes *n = arg;
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node) n->known[i].down_ns = up ? 0 : cnk_shard_run_ns(n->shard);
     if (cnk_nodes_is_first(n) && !has_left(n, node) && !n->shard->stopping)
         cnk_shard_notice(first(n), up ? 0 : CHRONIK_ECLOSED, "node %d is %s", (int)node, up ? "up" : "down");
+    if (up) hasten_election(n);
     cnk_shard_retry_later(first(n));
 }
 

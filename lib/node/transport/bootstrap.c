@@ -19,12 +19,14 @@
 #include "platform/base/error.h"
 #include "platform/conf/nodes.h"
 #include "platform/conf/pattern.h"
+#include "platform/conf/test_defaults.h"
 #include "replication/cluster/frame.h"
 
 enum {
     TALKS_MAX = 2 * CNK_CONF_PEERS_MAX,
     TALK_TURNS = 500, /* of 10 ms. Counted, not timed: TLS handshakes on this thread are slow with little CPU */
     ASK_MS = 100,
+    TEST_ASK_MS = 10, /* a test's nodes start together, and each test waits for them */
     LATER_MS = 400,   /* between questions to a place that is no founder */
     ABSENT_MS = 1000, /* between tries at a later place of a pattern, which may not exist */
     ANNOUNCE_MS = 1000,
@@ -171,8 +173,10 @@ static void dial_done(chronik_job *job) {
     dial *d = CNK_CONTAINER(job, dial, job);
     founder *f = d->founder;
     const size_t place = (size_t)(d - f->dials);
+    const unsigned founder_ms = cnk_conf_is_for_test(f->transport->rt->conf) ? TEST_ASK_MS : ASK_MS;
+    const unsigned other_ms = d->code == 0 ? LATER_MS : ABSENT_MS;
     d->busy = false;
-    d->due_ms = now_ms(f) + (place < f->founders ? ASK_MS : d->code == 0 ? LATER_MS : ABSENT_MS);
+    d->due_ms = now_ms(f) + (place < f->founders ? founder_ms : other_ms);
     if (place < f->seeds) f->places[place].absent = d->code != 0;
     if (d->code != 0) return;
     const cnk_uuid nonce = any_id(f->transport);
