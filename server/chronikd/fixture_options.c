@@ -355,6 +355,17 @@ static int set_peers(const fixture_options *o, chronik_config *config, chronik_e
     return set_written(config, "cluster.peers", &peers, err);
 }
 
+/* test.controls would lower these to 3. Tests that read the internal topics rely on the usual number, which costs no time. */
+static int keep_internal_partitions(chronik_config *config, chronik_error *err) {
+    static const char *const names[] = {"offsets.topic.num.partitions", "transaction.state.log.num.partitions",
+                                        "share.coordinator.state.topic.num.partitions"};
+    int rc = 0;
+
+    for (size_t i = 0; !rc && i < sizeof names / sizeof *names; i++)
+        if (is_default(config, names[i])) rc = set_number(config, names[i], number_of(config, names[i]), err);
+    return rc;
+}
+
 static int set_own(const fixture_options *o, int index, chronik_config *config, chronik_error *err) {
     char directory[FIXTURE_PATH_BYTES];
 
@@ -364,7 +375,9 @@ static int set_own(const fixture_options *o, int index, chronik_config *config, 
     if (!rc) rc = chronik_config_set(config, "admin.api.key", o->admin_key, err);
     if (!rc) rc = set_ports(o, index, config, err);
     if (!rc && o->nodes > 1 && !directory_option_is_typed(config, "cluster.peers")) rc = set_peers(o, config, err);
-    if (!rc && is_default(config, "test.controls")) rc = chronik_config_set(config, "test.controls", "auto", err);
+    if (!rc) rc = keep_internal_partitions(config, err);
+    if (!rc && !directory_option_is_typed(config, "test.controls"))
+        rc = chronik_config_set(config, "test.controls", "auto", err);
     return rc;
 }
 

@@ -71,6 +71,13 @@ def test_records_and_addresses_outlive_a_kill(d):
     assert f.process.returncode == 0
 
 
+def test_internal_topics_have_kafkas_number_of_partitions(d):
+    with Fixture(d) as f:
+        c = raw.Connection(f.line['bootstrap_servers'])
+        c.request(10, 0, raw.string('group'))  # FindCoordinator
+        assert len(until(lambda: c.metadata(create=False)[1]['__consumer_offsets'])) == 50
+
+
 def test_the_manual_has_each_member(d):
     section = manual.text('chronikd.1', 'Without a command')
     with Fixture(d) as f:
