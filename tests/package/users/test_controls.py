@@ -66,7 +66,7 @@ def test_records_waits_and_reads_all_pages(kafka_broker):
         producer.produce('later', str(number))
 
     assert [r.json() for r in kafka_broker.records('later', 2500, timeout_ms=60000)] == list(range(2500))
-    assert len(kafka_broker.records('later', 2501, timeout_ms=100)) == 2500
+    assert len(kafka_broker.records('later')) == len(kafka_broker.records('later', 2501, timeout_ms=100)) == 2500
 
 
 def test_the_registry_needs_no_credentials_and_its_schemas_apply(kafka_broker):

@@ -177,13 +177,19 @@ class Controls:
 
     def records(self, topic: str, min: int = 0, *, timeout_ms: int = 10000, raw: bool = False) -> list[Record]:
         """Returns all committed records, each partition's in order. It waits for `min` of them, and gives fewer after the timeout."""
+        found: list[Record] = []
         query: Json = {'raw': json.dumps(raw)}
-        page = self._read(topic, {**query, 'min': min, 'wait': f'{timeout_ms}ms'} if min else query, timeout_ms)
-        found = page['records']
-        while page['more']:
-            page = self._read(topic, {**query, 'from': page['next']}, 0)
-            found += page['records']
-        return [_record(one) for one in found]
+        while True:
+            missing = min - len(found)
+            waits = {'min': missing, 'wait': f'{timeout_ms}ms'} if missing > 0 else {}
+            page = self._request('GET', _records_path(topic, query | waits), None, timeout_ms)
+            if page.get('stalled'):  # an assertion on a part of the records could pass wrongly
+                raise ControlError(f'{topic} cannot be read completely: {page["stalled"]}', 503)
+
+            found += map(_record, page['records'])
+            if not page['more']:
+                return found
+            query['from'] = page['next']
 
     def send(
         self,
@@ -206,12 +212,6 @@ class Controls:
         }
         stored = self._request('POST', _records_path(topic, {'envelope': 'true'}), envelope)['partitions'][0]
         return stored['partition'], stored['offset']
-
-    def _read(self, topic: str, query: Json, timeout_ms: int) -> Json:
-        page = self._request('GET', _records_path(topic, query), None, timeout_ms)
-        if page.get('stalled'):  # an assertion on a part of the records could pass wrongly
-            raise ControlError(f'{topic} cannot be read completely: {page["stalled"]}', 503)
-        return page
 
     def _request(self, method: str, path: str, body: Json | None, timeout_ms: object = None) -> Json:
         if not self._control_url:
