@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/select.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -207,6 +208,11 @@ static bool make_directory(char ret_path[PATH_MAX]) {
 static bool start_keeper(front *f, fixture_keeper_setup *setup) {
     int lifeline[2], report[2] = {-1, -1};
     if (!fixture_pipe(lifeline) || (f->words && !fixture_pipe(report))) return false;
+
+    if (lifeline[0] >= FD_SETSIZE) { /* the keeper gives it to select(2) */
+        errno = EMFILE;
+        return false;
+    }
 
     setup->lifeline = lifeline[0];
     setup->report = report[1];

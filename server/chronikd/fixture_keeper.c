@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/select.h>
 #include <unistd.h>
 
 #include "common/program.h"
@@ -245,13 +246,22 @@ static void obey(keeper *k, char *line) {
     send_line(k);
 }
 
-/* Returns false when the fixture ends. */
-static bool read_byte(keeper *k, char *ret_byte) {
-    while (fixture_nodes_wait(&k->nodes, STDIN_FILENO, -1)) {
-        const ssize_t len = read(STDIN_FILENO, ret_byte, 1);
+/* Returns false when the fixture ends. On macOS, poll(2) does not work with a terminal. */
+static bool read_byte(const keeper *k, char *ret_byte) {
+    const int lifeline = k->setup->lifeline;
+
+    for (;;) {
+        fd_set readable;
+        FD_ZERO(&readable);
+        FD_SET(STDIN_FILENO, &readable);
+        FD_SET(lifeline, &readable);
+
+        const int count = select(lifeline + 1, &readable, NULL, NULL, NULL);
+        if (count > 0 && FD_ISSET(lifeline, &readable)) return false;
+
+        const ssize_t len = count > 0 ? read(STDIN_FILENO, ret_byte, 1) : -1;
         if (len >= 0 || (errno != EINTR && errno != EAGAIN)) return len == 1;
     }
-    return false;
 }
 
 static void obey_input(keeper *k) {

@@ -18,7 +18,7 @@ static const char usage[] =
     "  chronikd [start] [OPTIONS]   serve until SIGTERM or SIGINT\n"
     "  chronikd start --nodes 3     the same as a cluster of three nodes in one process, for a first look\n"
     "  chronikd test -- COMMAND     run a test suite beside a throwaway broker, with KAFKA_BOOTSTRAP_SERVERS set\n"
-    "  chronikd test                the same broker for a fixture: prints its addresses, and ends with its input\n"
+    "  chronikd test [--nodes N] [--start-timeout-ms N]   that broker for a fixture; it ends with its input\n"
     "  chronikd fsck                check the data directory that --data-dir names; exit code 1: it is damaged\n"
     "  chronikd fsck cut            repair the write-ahead log: keep all intact data, give up damaged records\n"
     "  chronikd fsck quarantine     replace damaged packs with their intact parts; damaged records are lost\n"
