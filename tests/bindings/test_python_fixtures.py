@@ -76,6 +76,6 @@ def test_chaos_finds_the_duplicate(d):
 
 def test_any_language(d):
     (line,) = manual.examples(PAGE, 'Any language')
-    command = line.replace('make test', """sh -c 'echo "$KAFKA_BOOTSTRAP_SERVERS $SCHEMA_REGISTRY_URL"'""")
+    command = line.replace('npm test', """sh -c 'echo "$KAFKA_BOOTSTRAP_SERVERS $SCHEMA_REGISTRY_URL"'""")
     said = subprocess.check_output(command, shell=True, env=environment(d), text=True)
     assert re.fullmatch(r'127\.0\.0\.1:\d+ http://127\.0\.0\.1:\d+\n', said)
