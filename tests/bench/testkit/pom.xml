@@ -16,6 +16,12 @@
       <artifactId>kafka-test-common-runtime</artifactId>
       <version>${kafka.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <version>${kafka.version}</version>
+      <classifier>test-fixtures</classifier>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
