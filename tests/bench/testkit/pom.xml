@@ -22,6 +22,11 @@
       <version>${kafka.version}</version>
       <classifier>test-fixtures</classifier>
     </dependency>
+    <dependency>
+      <groupId>org.bouncycastle</groupId>
+      <artifactId>bcpkix-jdk18on</artifactId>
+      <version>1.80</version>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
