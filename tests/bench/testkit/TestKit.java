@@ -20,7 +20,7 @@ public final class TestKit {
     }
 
     private static KafkaClusterTestKit start(int nodes) throws Exception {
-        TestKitNodes layout = new TestKitNodes.Builder().setCombined(true).setNumBrokerNodes(nodes).setNumControllerNodes(nodes).build();
+        TestKitNodes layout = new TestKitNodes.Builder().setCombined(true).setNumBrokerNodes(nodes).setNumControllerNodes(1).build();
         KafkaClusterTestKit cluster = new KafkaClusterTestKit.Builder(layout)
             .setConfigProp("offsets.topic.replication.factor", Integer.toString(nodes))
             .setConfigProp("offsets.topic.num.partitions", "3")
