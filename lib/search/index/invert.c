@@ -7,7 +7,9 @@ enum {
     NUMBER_MASK = (1 << NUMBER_BITS) - 1,
     STEP_OCCURRENCES = 1 << 17,
     TERM_COST = 8,
-    AHEAD = 8
+    AHEAD = 8,
+    DIGIT_BITS = 8,
+    DIGITS = 1 << DIGIT_BITS
 };
 
 /* ---- the hash table ------------------------------------------------------------------------------------------------- */
@@ -28,7 +30,7 @@ static bool are_equal(const index_term *a, const index_term *b) {
              (cnk_load_le64(x + 16) ^ cnk_load_le64(y + 16)) | (a->field ^ b->field));
 }
 
-static uint32_t number_of(inverter *v, const index_term *term, uint32_t hash) {
+static inline uint32_t number_of(inverter *v, const index_term *term, uint32_t hash) {
     const uint32_t tag = hash << NUMBER_BITS;
     uint32_t at = home_of(hash);
     for (; v->slots[at]; at = (at + 1) % SLOTS) {
@@ -39,6 +41,8 @@ static uint32_t number_of(inverter *v, const index_term *term, uint32_t hash) {
     v->slots[at] = tag | (v->term_count + 1);
     return v->term_count++;
 }
+
+uint32_t cnk_inverter_number(inverter *v, const index_term *term) { return number_of(v, term, hash_of(term)); }
 
 /* A small run clears only the slots that it has used. */
 static void clear_slots(inverter *v) {
@@ -51,7 +55,10 @@ static void clear_slots(inverter *v) {
 void cnk_inverter_begin(inverter *v) {
     clear_slots(v);
     v->term_count = v->count = v->rows = v->pending_count = 0;
-    v->grouped = v->sorted = v->side = v->written = 0;
+    v->stage = INVERTER_ADDING;
+    v->grouped = v->sorted_bits = v->side = v->written = 0;
+    v->tie_width = 1;
+    v->varying_bits = 0;
 }
 
 bool cnk_inverter_has_room(const inverter *v, uint32_t occurrences) {
@@ -65,7 +72,7 @@ void cnk_inverter_row(inverter *v) {
 }
 
 void cnk_inverter_flush(inverter *v) {
-    const uint32_t count = v->pending_count, first = v->count - count;
+    const uint32_t count = v->pending_count;
     for (uint32_t i = 0; i < count; i++) {
         v->hashes[i] = hash_of(&v->pending[i]);
         __builtin_prefetch(&v->slots[home_of(v->hashes[i])], 1);
@@ -76,7 +83,7 @@ void cnk_inverter_flush(inverter *v) {
     }
     for (uint32_t i = 0; i < count; i++) {
         const uint32_t number = number_of(v, &v->pending[i], v->hashes[i]);
-        v->added[first + i].term = number;
+        v->added[v->places[i]].term = number;
         v->terms[number].count++;
     }
     v->pending_count = 0;
@@ -92,8 +99,9 @@ static void lay_out(inverter *v) {
         v->ends[i + 1] = start;
         start += v->terms[i].count;
         v->order[0][i] = (struct sorted_term){cnk_load_be64(v->terms[i].term.word.bytes), i};
+        v->varying_bits |= v->order[0][i].head ^ v->order[0][0].head;
     }
-    v->sorted = 1;
+    v->stage++;
 }
 
 static void group_some(inverter *v) {
@@ -105,30 +113,58 @@ static void group_some(inverter *v) {
             v->lists[v->ends[v->added[at].term + 1]++] = (occurrence){row, v->added[at].position};
         }
     v->grouped = row;
+    if (row == v->rows) v->stage++;
 }
 
-/* One pass of a merge sort. */
-static void sort_some(inverter *v) {
-    const struct sorted_term *from = v->order[v->side];
+/* One pass of a radix sort by the first eight bytes, from the last of them on. */
+static void sort_heads(inverter *v) {
+    const struct sorted_term *from = v->order[v->side], *end = from + v->term_count;
     struct sorted_term *to = v->order[v->side ^ 1];
-    const size_t count = v->term_count, width = v->sorted;
+    const uint32_t shift = v->sorted_bits;
+    uint32_t starts[DIGITS + 1] = {0};
+
+    v->sorted_bits += DIGIT_BITS;
+    if (v->sorted_bits == 64) v->stage++;
+    if ((v->varying_bits >> shift) % DIGITS == 0) return;
+
+    for (const struct sorted_term *t = from; t < end; t++) starts[(t->head >> shift) % DIGITS + 1]++;
+    for (size_t digit = 1; digit < DIGITS; digit++) starts[digit] += starts[digit - 1];
+    for (const struct sorted_term *t = from; t < end; t++) to[starts[(t->head >> shift) % DIGITS]++] = *t;
+    v->side ^= 1;
+}
+
+/* Merges each two neighbouring stretches of `tie_width` sorted terms. */
+static void merge_ties(inverter *v, struct sorted_term *ties, size_t count) {
+    struct sorted_term *merged = v->order[v->side ^ 1], *to = merged;
+    const size_t width = v->tie_width;
+
     for (size_t start = 0; start < count; start += 2 * width) {
         const size_t middle = start + width < count ? start + width : count;
         const size_t end = middle + width < count ? middle + width : count;
         size_t a = start, b = middle;
         while (a < middle && b < end) {
-            size_t second = from[b].head < from[a].head;
-            if (from[a].head == from[b].head)
-                second = cnk_term_compare(&v->terms[from[b].term].term, &v->terms[from[a].term].term) < 0;
-            *to++ = from[a + (b - a) * second];
-            a += 1 - second;
-            b += second;
+            const bool second = cnk_term_compare(&v->terms[ties[b].term].term, &v->terms[ties[a].term].term) < 0;
+            *to++ = ties[second ? b++ : a++];
         }
-        while (a < middle) *to++ = from[a++];
-        while (b < end) *to++ = from[b++];
+        while (a < middle) *to++ = ties[a++];
+        while (b < end) *to++ = ties[b++];
     }
-    v->side ^= 1;
-    v->sorted *= 2;
+    memcpy(ties, merged, count * sizeof *ties);
+}
+
+/* One pass of a merge sort within each group of terms that have the same head. */
+static void sort_ties(inverter *v) {
+    struct sorted_term *order = v->order[v->side];
+    size_t largest = 0;
+
+    for (size_t first = 0, end = 1; first < v->term_count; first = end++) {
+        while (end < v->term_count && order[end].head == order[first].head) end++;
+        if (end - first > v->tie_width) merge_ties(v, order + first, end - first);
+        if (end - first > largest) largest = end - first;
+    }
+
+    v->tie_width *= 2;
+    if (v->tie_width >= largest) v->stage++;
 }
 
 /* ---- writing -------------------------------------------------------------------------------------------------------- */
@@ -170,13 +206,14 @@ static size_t write_word(inverter *v, split_writer *w) {
 }
 
 bool cnk_inverter_write(inverter *v, split_writer *w) {
-    if (v->sorted == 0)
-        lay_out(v);
-    else if (v->grouped < v->rows)
-        group_some(v);
-    else if (v->sorted < v->term_count)
-        sort_some(v);
-    else
+    switch (v->stage) {
+    case INVERTER_ADDING: lay_out(v); break;
+    case INVERTER_GROUPING: group_some(v); break;
+    case INVERTER_SORTING_HEADS: sort_heads(v); break;
+    case INVERTER_SORTING_TIES: sort_ties(v); break;
+    case INVERTER_WRITING:
         for (size_t work = 0; work < STEP_OCCURRENCES && v->written < v->term_count;) work += write_word(v, w);
+        break;
+    }
     return v->written == v->term_count;
 }

@@ -13,10 +13,14 @@ enum {
 
 typedef struct inverter { /* zeroed at first */
     uint32_t term_count, count, rows;
-    uint32_t pending_count;                  /* terms whose slots are on their way into the cache */
-    uint32_t grouped, sorted, side, written; /* the progress of cnk_inverter_write */
+    uint32_t pending_count; /* terms whose slots are on their way into the cache */
+    /* the progress of cnk_inverter_write */
+    enum { INVERTER_ADDING, INVERTER_GROUPING, INVERTER_SORTING_HEADS, INVERTER_SORTING_TIES, INVERTER_WRITING } stage;
+    uint32_t grouped, sorted_bits, tie_width, side, written;
+    uint64_t varying_bits; /* of the terms' heads */
     index_term pending[INVERTER_PENDING_MAX];
     uint32_t hashes[INVERTER_PENDING_MAX];
+    uint32_t places[INVERTER_PENDING_MAX];   /* in `added` */
     uint32_t slots[1 << INVERTER_SLOT_BITS]; /* a term's number from 1, below some bits of its hash */
     _Alignas(64) struct inverted_term {
         index_term term;
@@ -43,8 +47,19 @@ void cnk_inverter_flush(inverter *v);
 /* Adds an occurrence to the last row. The caller fills in the term. Positions of one term have to rise. */
 static inline index_term *cnk_inverter_add(inverter *v, uint32_t position) {
     if (v->pending_count == INVERTER_PENDING_MAX) cnk_inverter_flush(v);
+    v->places[v->pending_count] = v->count;
     v->added[v->count++].position = position;
     return &v->pending[v->pending_count++];
+}
+
+/* Returns the number of a term. A new term must get an occurrence. */
+uint32_t cnk_inverter_number(inverter *v, const index_term *term);
+
+/* Adds an occurrence of a term by its number, which saves the hash table. */
+static inline void cnk_inverter_add_number(inverter *v, uint32_t number, uint32_t position) {
+    v->added[v->count].term = number;
+    v->added[v->count++].position = position;
+    v->terms[number].count++;
 }
 
 bool cnk_inverter_write(inverter *v, split_writer *w); /* a step of a millisecond or two. True: all terms are written */

@@ -26,9 +26,11 @@ enum {
 _Static_assert((int)INVERTER_TERMS_MAX <= (int)DOCUMENT_POSITIONS_MAX, "a record's positions fit into a block");
 
 typedef struct run_field {
-    split_field field;        /* path.p NULL: it has no name, since that is too long or shares the id */
-    uint32_t row;             /* the last that has it, from 1 */
-    uint32_t position, marks; /* in that row: the next position, and a bit for each mark so far */
+    split_field field;          /* path.p NULL: it has no name, since that is too long or shares the id */
+    uint32_t row;               /* the last that has it, from 1 */
+    uint32_t position, marks;   /* in that row: the next position, and a bit for each mark so far */
+    uint32_t value_term;        /* the number of its MARK_VALUE, from 1; 0: not known yet */
+    struct run_field *follower; /* the field that came after it last time; never `other` */
 } run_field;
 
 struct cnk_run {
@@ -40,7 +42,8 @@ struct cnk_run {
     enum { STAGE_ADDING, STAGE_TERMS, STAGE_CHUNKS, STAGE_DONE } stage;
     chunk_writer *chunks;
     uint32_t field_count, name_bytes;
-    run_field other; /* stands for all fields that the table has no room for */
+    run_field *before; /* of the last value */
+    run_field other;   /* stands for all fields that the table has no room for */
     run_field fields[SPLIT_FIELDS_MAX];
     uint16_t field_slots[FIELD_SLOTS]; /* from 1 */
     char names[SPLIT_FIELDS_MAX * SPLIT_NAME_BYTES_MAX];
@@ -62,7 +65,7 @@ struct cnk_run {
 static run_field *field_add(cnk_run *r, uint32_t id, const token_value *v, uint16_t *slot) {
     if (r->field_count == SPLIT_FIELDS_MAX) {
         r->other.field.id = id;
-        r->other.marks = 0;
+        r->other.marks = r->other.value_term = 0;
         return &r->other;
     }
     run_field *f = &r->fields[r->field_count++];
@@ -74,15 +77,31 @@ static run_field *field_add(cnk_run *r, uint32_t id, const token_value *v, uint1
     return f;
 }
 
-static run_field *field_of(cnk_run *r, const token_value *v) {
+static bool is_named(const run_field *f, const token_value *v) {
+    return f->field.part == v->part && cnk_text_equal(f->field.path, v->path);
+}
+
+static run_field *field_find(cnk_run *r, const token_value *v) {
     const uint32_t id = cnk_field_id(v->part, v->path);
     uint32_t at = id % FIELD_SLOTS;
     while (r->field_slots[at] && r->fields[r->field_slots[at] - 1].field.id != id) at = (at + 1) % FIELD_SLOTS;
     run_field *f = r->field_slots[at] ? &r->fields[r->field_slots[at] - 1] : field_add(r, id, v, &r->field_slots[at]);
-    if (f->field.part != v->part || !cnk_text_equal(f->field.path, v->path)) {
+    if (!is_named(f, v)) {
         f->field.path.p = NULL;
         r->has_unnamed = true;
     }
+    return f;
+}
+
+/* Fields mostly come in the same order in all records. */
+static run_field *field_of(cnk_run *r, const token_value *v) {
+    run_field *f = r->before->follower;
+    if (!f || !is_named(f, v)) {
+        f = field_find(r, v);
+        r->before->follower = f == &r->other ? NULL : f;
+    }
+    r->before = f;
+
     if (f->row != r->run.rows) f->position = f->marks = 0;
     f->row = r->run.rows;
     return f;
@@ -113,12 +132,21 @@ static void add_mark(cnk_run *r, index_mark mark, uint32_t field) {
     if (field == FIELD_NONE) r->run.marks |= 1u << mark;
 }
 
+/* Nearly every value has this mark, so its field keeps the term's number. */
+static void mark_value(cnk_run *r, run_field *f) {
+    if (f->value_term == 0)
+        f->value_term = 1 + cnk_inverter_number(&r->inverter, &(index_term){cnk_mark_word(MARK_VALUE), f->field.id});
+    cnk_inverter_add_number(&r->inverter, f->value_term - 1, 0);
+}
+
 static void add_value(cnk_run *r, const token_value *v) {
     const index_mark mark = v->kind == TOKEN_EMPTY ? MARK_EMPTY : MARK_VALUE;
     run_field *f = field_of(r, v);
     const uint32_t id = f->field.id, position = f->position;
     const cnk_text *words = r->tokens.terms + v->first;
-    if (!(f->marks >> mark & 1)) add_mark(r, mark, id);
+    const bool is_marked = f->marks >> mark & 1;
+    if (!is_marked && mark == MARK_VALUE) mark_value(r, f);
+    if (!is_marked && mark == MARK_EMPTY) add_mark(r, mark, id);
     f->marks |= 1u << mark;
     for (uint32_t i = 0, count = v->count; i < count; i++) {
         index_term *term = cnk_inverter_add(&r->inverter, position + i);
@@ -328,6 +356,8 @@ void cnk_run_begin(cnk_run *r, int64_t offset) {
     r->last_offset = offset - 1;
     r->text = r->field_count = r->name_bytes = r->other.row = 0;
     r->run = (split_run){.times = {INT64_MAX, INT64_MIN}, .for_documents = true};
+    r->before = &r->other;
+    r->other.follower = NULL;
     r->has_unnamed = false;
     r->schemas = (cnk_split_schemas){0};
     r->stage = STAGE_ADDING;

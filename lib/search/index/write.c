@@ -5,10 +5,22 @@ enum { PACKED_AT_A_TIME = 1024 };
 
 /* ---- lists ---------------------------------------------------------------------------------------------------------- */
 
+static uint8_t shortest_of(const split_writer *w) {
+    uint8_t shortest = UINT8_MAX;
+    for (uint32_t i = 0; i < w->count; i++)
+        if (w->lengths[w->numbers[i]] < shortest) shortest = w->lengths[w->numbers[i]];
+    return shortest;
+}
+
 static block_impact impact_of(const split_writer *w) {
     block_impact impact = {1, {UINT8_MAX, UINT8_MAX, UINT8_MAX}};
     uint32_t most = 1;
-    for (uint32_t i = 0; w->position_count > w->count && i < w->count; i++)
+    if (w->position_count == w->count) { /* each document has the term once */
+        impact.shortest[0] = shortest_of(w);
+        return impact;
+    }
+
+    for (uint32_t i = 0; i < w->count; i++)
         if (w->starts[i + 1] - w->starts[i] > most) most = w->starts[i + 1] - w->starts[i];
     impact.times = most < UINT8_MAX ? (uint8_t)most : UINT8_MAX;
     for (uint32_t i = 0; i < w->count; i++) {

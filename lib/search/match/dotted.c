@@ -10,11 +10,15 @@ static unsigned kinds_joined_by(int32_t c) {
     return c == ',' || c == ';' ? DIGITS : 0;
 }
 
+static unsigned kind_of_ascii(int32_t c) {
+    if (c >= '0' && c <= '9') return DIGITS;
+    return c == '_' ? 0 : LETTERS;
+}
+
 /* Returns the kind of a word's character at p, or 0 if punctuation joins it to nothing. */
 static unsigned kind_at(const uint8_t *p, const uint8_t *end) {
     const int32_t c = cnk_utf8_next(&p, end);
-    if (c >= '0' && c <= '9') return DIGITS;
-    if (c < 0x80) return c == '_' ? 0 : LETTERS;
+    if (c < 0x80) return kind_of_ascii(c);
 
     /* A letter forms a compound with an a. Ideographs and emoji do not. */
     uint8_t pair[8] = {'a'};
@@ -35,6 +39,9 @@ static bool next_part(const uint8_t **at, const uint8_t *end, cnk_text *ret) {
 bool cnk_dotted_joins(cnk_text word, cnk_text next) {
     const uint8_t *first = (const uint8_t *)word.p + word.len, *last = first - 1;
     const uint8_t *end = (const uint8_t *)next.p + next.len;
+    if ((const uint8_t *)next.p == first + 1 && (*last | first[0] | first[1]) < 0x80)
+        return kinds_joined_by(first[0]) & kind_of_ascii(*last) & kind_of_ascii(first[1]);
+
     const unsigned joined = kinds_joined_by(cnk_utf8_next(&first, end));
     if (!joined || next.p != (const char *)first) return false;
 

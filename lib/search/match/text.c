@@ -299,9 +299,14 @@ size_t cnk_number_term(cnk_text text, char room[CNK_NUMBER_TERM_MAX]) {
     enum { TEXT_MAX = 64, EXPONENT_MAX = 400, ZEROS_MAX = 20 };
     cnk_decimal d;
     char *to = room, digits[CNK_DIGITS_MAX];
-    if (text.len == 0 || text.len > TEXT_MAX || text.p[0] > '9' || !cnk_decimal_read(text, &d) ||
-        d.exponent > EXPONENT_MAX || d.exponent < -EXPONENT_MAX)
-        return 0;
+    if (text.len == 0 || text.len > TEXT_MAX || text.p[0] > '9') return 0;
+    if (text.p[0] != '0' && skip_digits(text.p, text.p + text.len) == text.p + text.len) { /* the usual case */
+        *to++ = CNK_TERM_MARK;
+        memcpy(to, text.p, text.len);
+        return 1 + text.len;
+    }
+
+    if (!cnk_decimal_read(text, &d) || d.exponent > EXPONENT_MAX || d.exponent < -EXPONENT_MAX) return 0;
     if (d.digits == d.end) d.exponent = 1;
     const bool scaled = d.exponent > TEXT_MAX || d.exponent < -ZEROS_MAX;
     int64_t whole = scaled ? 1 : d.exponent; /* digits that are still to come before the point */

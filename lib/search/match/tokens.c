@@ -1,6 +1,9 @@
 #include "search/match/tokens.h"
 
 #include <string.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
 
 #include "platform/base/assert.h"
 #include "platform/base/list.h"
@@ -20,6 +23,33 @@ static cnk_text keep(reader *r, cnk_text text) {
     return copy;
 }
 
+/* fold_ascii folds up to 64 bytes; it reads and writes up to 15 behind them, too. *ret_letters has a bit for each byte of a word.
+ * False: they are not ASCII, or have an ESC. */
+#ifdef __SSE2__
+static __m128i bytes_between(__m128i bytes, char low, char high) {
+    const __m128i from_least = _mm_add_epi8(bytes, _mm_set1_epi8((char)(INT8_MAX - (low - 1))));
+    return _mm_cmplt_epi8(from_least, _mm_set1_epi8((char)(INT8_MIN + high - low + 1)));
+}
+
+static bool fold_ascii(const char *from, size_t len, uint8_t *to, uint64_t *ret_letters) {
+    const __m128i lower_case = _mm_set1_epi8(0x20);
+    uint64_t letters = 0, others = 0;
+    for (size_t i = 0; i < len; i += 16) {
+        const __m128i bytes = _mm_loadu_si128((const void *)(from + i));
+        const __m128i alphabet = bytes_between(_mm_or_si128(bytes, lower_case), 'a', 'z');
+        const __m128i rest = _mm_or_si128(bytes_between(bytes, '0', '9'), _mm_cmpeq_epi8(bytes, _mm_set1_epi8('_')));
+        const __m128i escapes = _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\033'));
+
+        _mm_storeu_si128((void *)(to + i), _mm_or_si128(bytes, _mm_and_si128(alphabet, lower_case)));
+        letters |= (uint64_t)_mm_movemask_epi8(_mm_or_si128(alphabet, rest)) << i;
+        others |= (uint64_t)_mm_movemask_epi8(_mm_or_si128(bytes, escapes)) << i;
+    }
+
+    const uint64_t within = len < 64 ? (UINT64_C(1) << len) - 1 : UINT64_MAX;
+    *ret_letters = letters & within;
+    return !(others & within);
+}
+#else
 #define EACH_BYTE UINT64_C(0x0101010101010101)
 
 /* Of eight bytes of ASCII: the high bit of those from `low` to `high`. */
@@ -27,8 +57,6 @@ static uint64_t bytes_between(uint64_t bytes, unsigned low, unsigned high) {
     return (bytes + EACH_BYTE * (0x80 - low)) & ~(bytes + EACH_BYTE * (0x7f - high)) & EACH_BYTE * 0x80;
 }
 
-/* Folds up to 64 bytes, eight at a time; the bytes behind them are read, too. *ret_letters has a bit for each byte of a word.
- * False: they are not ASCII, or have an ESC. */
 static bool fold_ascii(const char *from, size_t len, uint8_t *to, uint64_t *ret_letters) {
     uint64_t letters = 0, others = 0;
     for (size_t i = 0; i < len; i += 8) {
@@ -42,6 +70,7 @@ static bool fold_ascii(const char *from, size_t len, uint8_t *to, uint64_t *ret_
     *ret_letters = letters;
     return !(others & EACH_BYTE * 0x80);
 }
+#endif
 
 /* As cnk_text_fold and cnk_word_next, but without a branch for each byte. False: as above. */
 static bool split_ascii(cnk_text text, uint8_t *to, cnk_text *words, uint32_t *ret_count) {
