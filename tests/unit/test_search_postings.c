@@ -5,8 +5,9 @@
 
 #include "platform/base/mem.h"
 #include "platform/base/rng.h"
-#include "search/index/index.h"
+#include "search/index/columns.h"
 
+#define FIRST_MS INT64_C(1700000000000)
 enum { RECORDS = 4000, RUNS = 6, HITS = 10, VALUE_BYTES = 20000 };
 
 typedef struct stored {
@@ -48,6 +49,7 @@ static void make_records(int names) {
         to = put_words(stpcpy(to, "\"],\"t\":\""));
         to += sprintf(to, "\",\"id\":\"x%d\",\"f%d\":\"on\",\"g%d\":7}", i, i % names, i % names);
         records[i] = (cnk_record){.offset = offset,
+                                  .timestamp = FIRST_MS + i,
                                   .key_len = -1,
                                   .value = cnk_memdup(value, (size_t)(to - value)),
                                   .value_len = (int32_t)(to - value)};
@@ -242,6 +244,55 @@ START_TEST(a_word_is_counted_by_the_dictionary) {
 }
 END_TEST
 
+START_TEST(a_split_outside_the_querys_times_is_not_read) {
+    cnk_query *later = parse("a AND timestamp:>=1700000004000"), *last = parse("x3999 AND timestamp:>=1700000003999");
+    make_split(3);
+    bytes_read = 0;
+    ck_assert_uint_eq(search(later, NULL, all.split.place.offsets, true).count, 0);
+    ck_assert_uint_eq(bytes_read, 0);
+
+    const result r = search(last, NULL, all.split.place.offsets, true);
+    ck_assert_uint_eq(r.count + r.scanned, 1);
+    cnk_query_free(later);
+    cnk_query_free(last);
+}
+END_TEST
+
+static bool last_hit_at(void *ms, cnk_text *ret_rank, int64_t *ret_timestamp) {
+    (void)ret_rank;
+    *ret_timestamp = *(int64_t *)ms;
+    return true;
+}
+
+/* The only match is in the run of the records 700 to 828. */
+START_TEST(a_run_behind_the_pages_last_hit_needs_no_columns) {
+    static const struct {
+        bool oldest_first, needs_columns;
+        int64_t last_ms;
+    } cases[] = {{false, true, 828}, {false, false, 829}, {true, true, 700}, {true, false, 699}};
+    int64_t last_ms = FIRST_MS + cases[_i].last_ms;
+    const column_collector page = {.oldest_first = cases[_i].oldest_first, .last_hit = last_hit_at, .arg = &last_ms};
+    result r = {0};
+    const cnk_split_taker taker = {here, &page, on_count, goes_on, .arg = &r};
+    cnk_query *query = parse("id:x800");
+    cnk_terms *terms;
+    make_split(3);
+    ck_assert_int_eq(cnk_terms_of(query, &(cnk_terms_use){.takes = true, .all = true, .rows = true}, &terms), 0);
+    const cnk_split_question question = {.terms = terms, .within = all.split.place.offsets, .taker = &taker};
+
+    cnk_split_piece pieces[8];
+    size_t count;
+    ck_assert_int_eq(cnk_split_wants(&all.split, &question, read_stored, &all, pieces, 8, &count), 0);
+    ck_assert_int_eq(count > 0, cases[_i].needs_columns);
+
+    cnk_split_answer answer = {.ranges = &(cnk_split_range){0}, .max = 1};
+    ck_assert_int_eq(cnk_split_find(&all.split, &question, read_stored, &all, &answer), 0);
+    ck_assert_uint_eq(r.count, 1);
+    cnk_terms_free(terms);
+    cnk_query_free(query);
+}
+END_TEST
+
 START_TEST(common_fields_keep_their_names_among_thousands) {
     make_split(RECORDS);
     ck_assert_uint_eq(compare("m:\"b a\""), 0);
@@ -258,6 +309,8 @@ int main(void) {
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, words_fields_phrases_and_scores_need_no_record);
     tcase_add_test(t, a_word_is_counted_by_the_dictionary);
+    tcase_add_test(t, a_split_outside_the_querys_times_is_not_read);
+    tcase_add_loop_test(t, a_run_behind_the_pages_last_hit_needs_no_columns, 0, 4);
     tcase_add_test(t, common_fields_keep_their_names_among_thousands);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);

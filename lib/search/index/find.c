@@ -24,6 +24,7 @@ typedef struct answering {
     uint64_t named, judged_runs;
     /* the run at hand */
     cnk_bar bar;
+    bool collects;   /* its matches go to the collector */
     uint64_t *asked; /* in the end: the rows that are answered, and in no range */
     uint64_t *unknown, *scanned;
     row_verdict verdict;
@@ -73,8 +74,6 @@ static cnk_bar bar_below(const answering *a, int64_t offset) {
     return a->f.taker ? a->f.taker->bar(a->f.taker->arg, offset) : a->f.question->bar;
 }
 
-static bool collects(const finder *f) { return f->taker && f->taker->collector && f->question->terms->rows; }
-
 /* Leaves a few matches to the scan, which warns only if a word is joined there. Any more cause the warning unread. */
 static void check_joined(const finder *f, uint64_t *yes) {
     const uint64_t rows = atomic_load(f->joined) & DIFFERS_IN_WORDS ? 0 : cnk_set_count(yes, f->words);
@@ -106,7 +105,8 @@ static void judge_run(answering *a) {
     if (f->joined) check_joined(f, v.yes);
     cnk_set_minus(a->scanned, v.may, v.yes, f->words);
     if (cnk_finder_has_mark(f, MARK_UNKNOWN)) cnk_set_or(a->scanned, a->unknown, f->words);
-    if (collects(f) && cnk_set_before(v.yes, &(uint32_t){f->run.rows}) && cnk_finder_columns(f))
+    a->collects = cnk_shortcut_collects(f);
+    if (a->collects && cnk_set_before(v.yes, &(uint32_t){f->run.rows}) && cnk_finder_columns(f))
         f->source.error = cnk_columns_prepare(f->columns, f->taker->collector, v.yes, a->scanned);
 }
 
@@ -177,7 +177,7 @@ static void hand_over(answering *a) {
     uint64_t *rows = a->verdict.yes;
     if (!f->taker || f->source.error || !cnk_set_and(rows, rows, a->asked, f->words)) return;
     count(f->taker, cnk_set_count(rows, f->words), a->answer);
-    if (collects(f)) f->source.error = cnk_columns_collect(f->columns, f->taker->collector, rows);
+    if (a->collects) f->source.error = cnk_columns_collect(f->columns, f->taker->collector, rows);
     if (a->ranker) hand_over_best(a, rows);
 }
 
@@ -251,7 +251,7 @@ int cnk_split_find(const cnk_split *s, const cnk_split_question *q, cnk_split_re
         return 0;
     }
     cnk_finder_begin(&a.f, s, q, read, arg);
-    if (a.f.end_run == 0 || !cnk_lookup_query(&a.f)) return cnk_finder_end(&a.f);
+    if (cnk_shortcut_skips_split(&a.f) || !cnk_lookup_query(&a.f)) return cnk_finder_end(&a.f);
     answer->outdated = a.f.outdated;
     if (cnk_shortcut_count(&a.f, &matches)) {
         count(a.f.taker, matches, answer);

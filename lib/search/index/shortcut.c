@@ -54,7 +54,22 @@ bool cnk_shortcut_skips_run(const finder *f) {
            !cnk_shortcut_may_match(f, f->root);
 }
 
+bool cnk_shortcut_collects(const finder *f) {
+    const column_collector *to = f->taker && f->question->terms->rows ? f->taker->collector : NULL;
+    cnk_text rank;
+    int64_t last_ms;
+    if (!to) return false;
+    if (to->aggs || to->times || to->order || !to->last_hit || !to->last_hit(to->arg, &rank, &last_ms)) return true;
+
+    return to->oldest_first ? f->run.times.from_ms <= last_ms : f->run.times.to_ms >= last_ms;
+}
+
 /* ---- the whole split ------------------------------------------------------------------------------------------------ */
+
+bool cnk_shortcut_skips_split(const finder *f) {
+    return f->end_run == 0 ||
+           (!(f->split->marks >> MARK_UNKNOWN & 1) && cnk_shortcut_query_times(f, f->split->times) == TIMES_NONE);
+}
 
 static int64_t count_leaf(const finder *f, const found_leaf *leaf) {
     const found_option *option = leaf->options;

@@ -101,7 +101,7 @@ static void want_columns_of(wants *w, const search_leaf *leaf) {
 static void want_run(wants *w) {
     const finder *f = &w->f;
     const cnk_terms *terms = f->question->terms;
-    bool columns = f->taker && f->taker->collector && terms->rows && f->root->confirms;
+    bool columns = cnk_shortcut_collects(f) && f->root->confirms;
     want_paged(w, f->run.gaps);
     if (cnk_finder_ranks(f)) want_paged(w, (cnk_split_piece){f->run.first, f->run.rows});
     for (const terms_field *given = terms->fields; columns && given; given = given->next) want_column(w, &given->field);
@@ -136,7 +136,8 @@ int cnk_split_wants(const cnk_split *s, const cnk_split_question *q, cnk_split_r
     wants w = {.pieces = ret_pieces, .max = max};
     cnk_finder_begin(&w.f, s, q, read, arg);
     w.f.skips_list = want_list;
-    if (w.f.end_run > 0 && cnk_lookup_query(&w.f) && !cnk_shortcut_count(&w.f, &(uint64_t){0})) want_runs(&w);
+    if (!cnk_shortcut_skips_split(&w.f) && cnk_lookup_query(&w.f) && !cnk_shortcut_count(&w.f, &(uint64_t){0}))
+        want_runs(&w);
     if (w.f.source.error == CHRONIK_EAGAIN) want_dictionary(&w);
     const int rc = cnk_finder_end(&w.f);
     if (rc && rc != CHRONIK_EAGAIN) return rc;
