@@ -49,16 +49,22 @@ static size_t merge_all(void) {
     return view->count;
 }
 
-static void add(int64_t records, int64_t record_bytes) {
+static void insert(int64_t from, int64_t records, int64_t record_bytes) {
     index_split *s = malloc(sizeof *s);
+    const size_t at = cnk_indexer_before(view, from);
     const uint64_t text = (uint64_t)(records * record_bytes);
     *s = (index_split){.local = true, .bytes = text / 3};
     s->place = (cnk_split_place){
-        .offsets = {end, end + records}, .newest_ms = limits.now_ms, .made_ms = limits.now_ms, .text = text};
+        .offsets = {from, from + records}, .newest_ms = limits.now_ms, .made_ms = limits.now_ms, .text = text};
     if (view->count == SPLITS_MAX) ck_abort_msg("too many splits");
-    view->at[view->count++] = s;
-    end += records;
+    memmove(view->at + at + 1, view->at + at, (view->count++ - at) * sizeof(index_split *));
+    view->at[at] = s;
     merge_all();
+}
+
+static void add(int64_t records, int64_t record_bytes) {
+    end += records;
+    insert(end - records, records, record_bytes);
 }
 
 START_TEST(a_full_split_has_eight_million_records) {
@@ -69,6 +75,26 @@ START_TEST(a_full_split_has_eight_million_records) {
         ck_assert_int_le(records_of(view->at[i]), 8 << 20);
         ck_assert(cnk_indexer_is_settled(&view->at[i]->place, limits.now_ms));
     }
+    ck_assert_int_le(merged, 3 * end);
+}
+END_TEST
+
+/* Without waiting for an hour, in which the budget may drop the files. */
+START_TEST(runs_of_any_size_make_splits_that_are_half_full) {
+    while (end < 100000000) add(20000 + _i * 3000, RECORD_BYTES);
+    for (size_t i = 0; view->at[i]->place.offsets.to < end - (16 << 20); i++)
+        ck_assert_int_gt(records_of(view->at[i]), 4 << 20);
+    ck_assert_int_le(merged, 3 * end);
+}
+END_TEST
+
+/* A backlog is indexed from the newest back, so its last runs lie between larger splits. */
+START_TEST(backlogs_leave_few_small_splits_behind) {
+    const int64_t backlog = 500000 + _i * 410000, run = 59000;
+    for (; end < 250000000; end += backlog)
+        for (int64_t left = backlog; left > 0; left -= run)
+            insert(end + (left > run ? left - run : 0), left > run ? run : left, 80);
+    ck_assert_uint_le(view->count, 70);
     ck_assert_int_le(merged, 3 * end);
 }
 END_TEST
@@ -141,6 +167,8 @@ int main(void) {
     TCase *t = tcase_create("all");
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_full_split_has_eight_million_records);
+    tcase_add_loop_test(t, runs_of_any_size_make_splits_that_are_half_full, 0, 16);
+    tcase_add_loop_test(t, backlogs_leave_few_small_splits_behind, 0, 12);
     tcase_add_test(t, or_four_gibibytes);
     tcase_add_test(t, two_merge_when_they_are_old_and_alike);
     tcase_add_loop_test(t, a_quiet_partition_has_eight_at_most, 0, 40);

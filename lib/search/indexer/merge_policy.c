@@ -1,6 +1,7 @@
 /* Neighbouring splits are merged
  *  - from eight on, if none has more than a sixth of their records' bytes;
- *  - from two on, if none has more than two thirds, and they nearly fill a split, or are an hour old, or a quiet partition has more than eight.
+ *  - from two on, if none has more than two thirds, and they nearly fill a split, or leave no room for another like the last,
+ *    or lie between two much larger ones, or are an hour old, or a quiet partition has more than eight.
  *
  * So each merge makes a record's split half as large again at least, and no byte is merged often. A split is deleted only with its last record,
  * so it spans an eighth of the retention at most. */
@@ -73,10 +74,27 @@ static bool add(merge_sum *sum, const index_split *s, const merge_limits *l) {
     return sum->bytes <= l->bytes_max && sum->tails <= TAILS_BYTES_MAX && !exceeds_eighths(sum->text, sum->records, 8);
 }
 
-static bool is_due(const merge_sum *sum, bool too_many) {
+/* Another split like the last one would not fit, so waiting gains nothing. The budget may drop their files meanwhile, and then
+ * they would stay apart in the store for good. */
+static bool has_no_room(const merge_sum *sum, const cnk_split_place *last) {
+    return exceeds_eighths(sum->text + last->text, sum->records + records_max(last), 8);
+}
+
+/* Both neighbours are much larger than view->at[first … last], so no more of their size will come. A backlog leaves such splits, since
+ * it is indexed from the newest back. */
+static bool is_enclosed(const index_view *view, size_t first, size_t last, uint64_t largest) {
+    if (first == 0 || last + 1 == view->count) return false;
+
+    const cnk_split_place *older = &view->at[first - 1]->place, *newer = &view->at[last + 1]->place;
+    return older->offsets.to == view->at[first]->place.offsets.from &&
+           newer->offsets.from == view->at[last]->place.offsets.to && older->text > 2 * largest &&
+           newer->text > 2 * largest;
+}
+
+static bool is_due(const merge_sum *sum, bool is_final) {
     if (sum->count >= MERGE_LEAST && sum->largest * 6 <= sum->text) return true;
     if (sum->count < 2 || sum->largest * 3 > sum->text * 2) return false;
-    return too_many || sum->young == 0 || exceeds_eighths(sum->text, sum->records, 7);
+    return is_final || sum->young == 0 || exceeds_eighths(sum->text, sum->records, 7);
 }
 
 /* The longest merge that begins with view->at[first]. */
@@ -91,7 +109,9 @@ static void choose_from(const index_part *part, size_t first, const merge_limits
         if (s->bytes == 0) continue; /* no records */
         if (!add(&sum, s, l) || spans_too_long(l, from_ms, s->place.newest_ms)) break;
         choice->parts[sum.count - 1] = s;
-        if (!is_due(&sum, l->quiet && view->count > MERGE_LEAST)) continue;
+        const bool too_many = l->quiet && view->count > MERGE_LEAST;
+        if (!is_due(&sum, too_many || has_no_room(&sum, &s->place) || is_enclosed(view, first, i, sum.largest)))
+            continue;
         choice->count = sum.count;
         choice->bytes = sum.bytes;
     }
