@@ -1,7 +1,7 @@
 /* chronik-bench's parts; main.c says how they work together.
  *
- * Threads: the first one plans, watches and reports. Drivers (load.c) or, for metadata, one thread for each
- * client (metadata.c) do the work; each writes the counters of its own bench_driver, and any thread may read
+ * Threads: the first one plans, watches and reports. Drivers (load.c) or one thread for each client (metadata.c,
+ * ready_made.c) do the work; each writes the counters of its own bench_driver, and any thread may read
  * them. What is no counter in it belongs to its thread until that has been joined. */
 #ifndef BENCH_H
 #define BENCH_H
@@ -14,6 +14,8 @@
 #include <stdio.h>
 
 #include <librdkafka/rdkafka.h>
+
+#include "platform/base/bytes.h"
 
 enum { BENCH_EXIT_OK = 0, BENCH_EXIT_WRONG = 1, BENCH_EXIT_USAGE = 2, BENCH_EXIT_NOW = 130 };
 
@@ -28,6 +30,7 @@ typedef struct bench_options {
     const char *brokers, *topic, *csv_output, *json_output;
     int64_t clients, size_bytes, in_flight, message_count, rate_limit, partitions, replication; /* 0: no limit */
     int64_t duration_ms, warmup_ms, linger_ms, batch_bytes, request_timeout_ms, message_timeout_ms, report_interval_s;
+    int64_t ready_made;                    /* records in a batch; 0: librdkafka makes the batches */
     int64_t mode, compression, acks, keys; /* an index of its choices */
     bool create_topic, delete_topic, progress, verbose;
     bool duration_given, partitions_given, warmup_given;
@@ -98,6 +101,8 @@ typedef struct bench_range {
 } bench_range;
 
 _Noreturn void bench_die(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* As calloc, or the program ends. */
+void *bench_zeroed(size_t count, size_t size);
 
 /* A handle, or the program ends with a sentence. `opaque` is for callbacks; on_delivery is NULL for consumers. */
 rd_kafka_t *bench_client_new(const bench_options *o, rd_kafka_type_t type, int clients, void *opaque,
@@ -181,12 +186,30 @@ void bench_failure_note(bench_run *run, const char *format, ...) __attribute__((
 /* Producers and consumers for `run`, which says how many; connects them. Consumers read `parts`. */
 void bench_load_start(bench_run *run);
 void bench_metadata_start(bench_run *run);
+void bench_ready_made_start(bench_run *run, rd_kafka_t *rk); /* rk tells the leaders */
 /* The clock runs from now on. */
 void bench_run_begin(bench_run *run);
 /* Ends its threads; counters and parts remain. */
 void bench_run_join(bench_run *run);
 void bench_load_free(bench_run *run);
 void bench_metadata_free(bench_run *run);
+void bench_ready_made_free(bench_run *run);
+
+/* ---- ready-made batches ----------------------------------------------------------------------------------------- */
+
+typedef struct bench_batch {
+    cnk_writer request; /* the caller frees it */
+    size_t batch_at, first_value_at;
+} bench_batch;
+
+int64_t bench_batch_bytes_max(const bench_options *o);
+void bench_batch_make(bench_batch *b, const bench_run *run);
+/* Makes the request ready to be sent, as the run's batch of this number. */
+void bench_batch_stamp(bench_batch *b, const bench_run *run, uint64_t number, int32_t partition);
+/* The sum of bench_record_digest over that batch, if it begins at the offset. */
+uint64_t bench_batch_digest(const bench_run *run, uint64_t number, int32_t partition, int64_t offset);
+/* Reads a response, without its size. */
+rd_kafka_resp_err_t bench_batch_response(const uint8_t *body, size_t len, int32_t partition, int64_t *ret_offset);
 
 /* ---- results ---------------------------------------------------------------------------------------------------- */
 

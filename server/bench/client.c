@@ -25,6 +25,12 @@ void bench_die(int code, const char *format, ...) {
     exit(code);
 }
 
+void *bench_zeroed(size_t count, size_t size) {
+    void *p = calloc(count ? count : 1, size);
+    if (!p) bench_die(BENCH_EXIT_WRONG, "there is no memory");
+    return p;
+}
+
 int64_t bench_now_ns(void) {
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC, &t);

@@ -5,12 +5,12 @@
  * On standard output: what was run, the figures, the verdict. On standard error: progress, and why it failed.
  * Exit codes: 0 done and verified; 1 it did not work, or figures differ; 2 wrong options; 130 interrupted twice.
  *
- * A run: find or make the topic; ask for its end offsets; start clients (load.c, metadata.c) and let them
- * connect; start the clock; wait until the time is up, all is sent or SIGINT comes; wait for what is underway; ask for
+ * A run: find or make the topic; ask for its end offsets; start clients (load.c, metadata.c, ready_made.c) and
+ * let them connect; start the clock; wait until the time is up, all is sent or SIGINT comes; wait for what is underway; ask for
  * the end offsets again; read back what lies between; compare. What was acknowledged, how far the end offsets moved and
  * what was read back must be the same for each partition, and the same records at the same offsets.
  *
- * It uses librdkafka alone and nothing of libchronik's, so that it measures other brokers just as well. The first
+ * It uses none of libchronik's code for Kafka's protocol, so that it measures other brokers just as well. The first
  * thread plans and watches; see bench.h for the others. */
 #include "bench.h"
 
@@ -201,18 +201,12 @@ typedef struct bench {
     bench_result *result;
 } bench;
 
-static void *zeroed(size_t n, size_t size) {
-    void *p = calloc(n ? n : 1, size);
-    if (!p) bench_die(BENCH_EXIT_WRONG, "there is no memory");
-    return p;
-}
-
 static void run_init(bench_run *run, const bench *b, int mode) {
     memset(run, 0, sizeof *run);
     run->options = b->options;
     run->mode = mode;
     run->partitions = b->result->partitions;
-    run->parts = zeroed((size_t)run->partitions, sizeof *run->parts);
+    run->parts = bench_zeroed((size_t)run->partitions, sizeof *run->parts);
 }
 
 static int smaller(int64_t a, int64_t b) { return (int)(a < b ? a : b); }
@@ -243,7 +237,7 @@ static void watch(bench_run *run, progress *p) {
 }
 
 static progress *progress_new(const bench_run *run, bench_result *r) {
-    progress *p = zeroed(1, sizeof *p);
+    progress *p = bench_zeroed(1, sizeof *p);
     p->run = run;
     p->result = r;
     p->shown = run->options->progress || isatty(STDERR_FILENO);
@@ -323,7 +317,10 @@ static void produce(bench *b) {
     run.consumers = r->consumers = round_trip ? smaller(o->clients, run.partitions) : 0;
     for (int p = 0; p < run.partitions; p++) run.parts[p].want = (bench_range){b->before[p].end, INT64_MAX};
     bench_report_head(o, r);
-    bench_load_start(&run);
+    if (o->ready_made)
+        bench_ready_made_start(&run, b->rk);
+    else
+        bench_load_start(&run);
     if (round_trip) settle(&run);
     progress *watched = progress_new(&run, r);
     double cpu = own_cpu_s();
@@ -340,7 +337,10 @@ static void produce(bench *b) {
     } else {
         verify(b, &run);
     }
-    bench_load_free(&run);
+    if (o->ready_made)
+        bench_ready_made_free(&run);
+    else
+        bench_load_free(&run);
     free(run.parts);
     free(watched);
 }
@@ -429,12 +429,12 @@ static void metadata(bench *b) {
 
 static int run_bench(const bench_options *o) {
     static void (*const modes[])(bench *) = {produce, consume, produce, metadata};
-    bench_result *r = zeroed(1, sizeof *r);
-    r->intervals = zeroed(BENCH_INTERVALS_MAX, sizeof *r->intervals);
+    bench_result *r = bench_zeroed(1, sizeof *r);
+    r->intervals = bench_zeroed(BENCH_INTERVALS_MAX, sizeof *r->intervals);
     bench b = {.options = o, .result = r, .rk = bench_client_new(o, RD_KAFKA_CONSUMER, 1, NULL, NULL)};
     r->partitions = bench_topic_prepare(o, b.rk);
-    b.before = zeroed((size_t)r->partitions, sizeof *b.before);
-    b.after = zeroed((size_t)r->partitions, sizeof *b.after);
+    b.before = bench_zeroed((size_t)r->partitions, sizeof *b.before);
+    b.after = bench_zeroed((size_t)r->partitions, sizeof *b.after);
     bench_offsets_query(o, b.rk, b.before, r->partitions);
     modes[o->mode](&b);
     bench_report_text(o, r);

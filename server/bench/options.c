@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "platform/base/edit_distance.h"
 
@@ -61,6 +62,9 @@ static const option table[] = {
     {0, "linger-ms", "ms", "0", NULL, NUMBER, AT(linger_ms), 0, 0, 900000, NULL,
      "How long a producer waits for more messages before it sends a batch."},
     {0, "batch-size", "bytes", "1000000", NULL, NUMBER, AT(batch_bytes), 0, 1, 2147483647, NULL, "Largest batch."},
+    {0, "ready-made", "messages", "0", NULL, NUMBER, AT(ready_made), 0, 0, 1000000, NULL,
+     "Produce ready-made batches of so many messages, without librdkafka, so that the client takes little CPU. 0: "
+     "librdkafka makes the batches."},
     {0, "key-pattern", NULL, "none", NULL, CHOICE, AT(keys), 0, 0, 0, bench_keys,
      "Keys of messages. random: another for each; sequential: numbers, from 0 in each run; fixed: the same for all. A "
      "compacted topic takes no messages without keys. The key does not choose the partition: all have their turns."},
@@ -316,6 +320,28 @@ static int parse_words(bench_options *to, int argc, char **argv) {
     return -1;
 }
 
+static bool is_plaintext(const bench_options *o) {
+    static const char name[] = "security.protocol=";
+    bool plain = true;
+    for (int i = 0; i < o->property_count; i++)
+        if (strncmp(o->properties[i], name, sizeof name - 1) == 0)
+            plain = strcasecmp(o->properties[i] + sizeof name - 1, "plaintext") == 0;
+    return plain;
+}
+
+/* NULL: the other options go with --ready-made. */
+static const char *ready_made_conflict(const bench_options *o) {
+    if (o->mode != BENCH_PRODUCE) return "--ready-made is for the mode produce";
+    if (o->rate_limit || o->compression || o->keys || o->linger_ms)
+        return "--ready-made goes without --rate-limit, --compression, --key-pattern and --linger-ms";
+    if (o->acks == BENCH_ACKS_NONE) return "--ready-made needs --acks 1 or all";
+    if (!is_plaintext(o)) return "--ready-made has neither TLS nor SASL; use a plaintext listener";
+    if (o->message_count % o->ready_made) return "-n must be a multiple of --ready-made";
+    if (bench_batch_bytes_max(o) > o->batch_bytes)
+        return "--ready-made: so many messages may exceed --batch-size; take fewer, or raise that limit";
+    return NULL;
+}
+
 static int check(bench_options *o) {
     if (o->message_count > 0 && !o->duration_given) o->duration_ms = 0;
     if (!o->warmup_given && (o->message_count > 0 || o->mode == BENCH_CONSUME)) o->warmup_ms = 0;
@@ -326,6 +352,8 @@ static int check(bench_options *o) {
         wrong = "-t: the topic's name is empty";
     else if (o->mode == BENCH_CONSUME && o->rate_limit)
         wrong = "--rate-limit is for the other modes: consume reads as fast as it goes";
+    else if (o->ready_made)
+        wrong = ready_made_conflict(o);
     if (!wrong) return -1;
     fprintf(stderr, "chronik-bench: %s\n", wrong);
     return BENCH_EXIT_USAGE;

@@ -68,6 +68,7 @@ static void collect_options(const bench_options *o, const bench_result *r, figur
     number(f, "message_size", (double)o->size_bytes);
     number(f, "linger_ms", (double)o->linger_ms);
     number(f, "batch_size", (double)o->batch_bytes);
+    number(f, "ready_made", (double)o->ready_made);
     number(f, "rate_limit", (double)o->rate_limit);
     number(f, "message_count", (double)o->message_count);
     number(f, "duration_s", (double)o->duration_ms / 1e3);
@@ -106,7 +107,10 @@ static void print_load(const bench_options *o, const bench_result *r) {
     else if (o->mode != BENCH_CONSUME)
         printf("%lld underway each", (long long)o->in_flight);
     if (o->mode == BENCH_ROUND_TRIP) printf(", %d consumer%s", r->consumers, s_of(r->consumers));
-    if (o->mode == BENCH_PRODUCE || o->mode == BENCH_ROUND_TRIP)
+    if (o->ready_made)
+        printf("; %lld bytes, acks %s, ready-made batches of %lld", (long long)o->size_bytes, bench_acks[o->acks],
+               (long long)o->ready_made);
+    else if (o->mode == BENCH_PRODUCE || o->mode == BENCH_ROUND_TRIP)
         printf("; %lld bytes, acks %s, compression %s, linger %lld ms", (long long)o->size_bytes, bench_acks[o->acks],
                bench_codecs[o->compression], (long long)o->linger_ms);
 }
