@@ -8,36 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/generator.h"
 #include "platform/base/rng.h"
 #include "platform/codec/codec.h"
-#include "storage/record/record.h"
 
-#define FIRST_MS INT64_C(1700000000000)
-enum { WORDS = 12000, DRAWS = 1 << 18, VALUE_BYTES = 1024, BLANKS_MAX = 16384, BATCH_RECORDS = 54 };
-
-static char words[WORDS][8];  /* the last byte is the length */
-static uint16_t draws[DRAWS]; /* each word as often as Zipf's law says */
-
-static void make_words(void) {
-    static const char *const endings[] = {"", "n", "r", "ch", "st"};
-    double all = 0, sum = 0;
-    for (int i = 0; i < WORDS; i++) all += 1.0 / (i + 1);
-    for (int i = 0, drawn = 0; i < WORDS; i++) {
-        words[i][7] = (char)snprintf(words[i], 7, "%c%c%c%c%.2s", "bdfgklmnprst"[i / 1000], "aeiou"[i / 200 % 5],
-                                     "lmnrstvz"[i / 25 % 8], "aeiou"[i / 5 % 5], endings[i % 5]);
-        sum += 1.0 / (i + 1);
-        while (drawn < DRAWS && drawn < sum / all * DRAWS) draws[drawn++] = (uint16_t)i;
-    }
-}
-
-/* The text, and the number with at least so many digits. */
-static char *put(char *to, const char *text, uint64_t number, int digits) {
-    char reversed[20];
-    int len = 0;
-    for (; number > 0 || len < digits; number /= 10) reversed[len++] = (char)('0' + number % 10);
-    for (to = stpcpy(to, text); len > 0;) *to++ = reversed[--len];
-    return to;
-}
+enum { VALUE_BYTES = 1024, BLANKS_MAX = 16384, BATCH_RECORDS = 54 };
 
 static char *put_hex(char *to, uint64_t bits) {
     for (int i = 0; i < 16; i++, bits >>= 4) *to++ = "0123456789abcdef"[bits & 15];
@@ -49,36 +24,18 @@ static size_t make_value(uint64_t i, char *value) {
     cnk_rng rng;
     cnk_rng_seed(&rng, i);
     const uint64_t n = cnk_rng_next(&rng) >> 24;
-    char *to = put(value, "{\"time\":\"2026-12-24T", i / 3600000 % 24, 2);
-    to = put(put(put(to, ":", i / 60000 % 60, 2), ":", i / 1000 % 60, 2), ".", i % 1000, 3);
+    char *to = put_number(value, "{\"time\":\"2026-12-24T", i / 3600000 % 24, 2);
+    to = put_number(put_number(put_number(to, ":", i / 60000 % 60, 2), ":", i / 1000 % 60, 2), ".", i % 1000, 3);
     to = stpcpy(stpcpy(to, "Z\",\"level\":\""), levels[n % 5]);
-    to = put(put(to, "\",\"host\":\"10.0.", n % 4, 1), ".", n % 251, 1);
+    to = put_number(put_number(to, "\",\"host\":\"10.0.", n % 4, 1), ".", n % 251, 1);
     to = put_hex(stpcpy(to, "\",\"trace\":\""), cnk_rng_next(&rng));
     to = put_hex(to, cnk_rng_next(&rng));
-    to = stpcpy(put(to, "\",\"user\":", n % 1000003, 1), ",\"message\":\"");
-    for (unsigned k = 0; k < 4 + n % 23; k++) {
-        const char *word = words[draws[cnk_rng_next(&rng) % DRAWS]];
-        to = (char *)memcpy(to, word, sizeof words[0]) + word[7];
-        *to++ = ' ';
-    }
-    to = put(to - 1, "\",\"path\":\"/api/v1/carts/", n % 100003, 1);
-    to = put(put(to, "\",\"status\":", 200 + n % 7 / 5 * 300, 1), ",\"duration_ms\":", n % 907, 1);
+    to = stpcpy(put_number(to, "\",\"user\":", n % 1000003, 1), ",\"message\":\"");
+    for (unsigned k = 0; k < 4 + n % 23; k++) to = put_word(to, cnk_rng_next(&rng));
+    to = put_number(to - 1, "\",\"path\":\"/api/v1/carts/", n % 100003, 1);
+    to = put_number(put_number(to, "\",\"status\":", 200 + n % 7 / 5 * 300, 1), ",\"duration_ms\":", n % 907, 1);
     *to++ = '}';
     return (size_t)(to - value);
-}
-
-static void write_request(cnk_batch_builder *batch, uint32_t partition, cnk_writer *w) {
-    static const char head[] = "size\0\0\0\3\0\0\0\0\377\377" /* Produce, version 3, no client id */
-                               "\377\377\0\0\0\1\0\0"         /* no transaction, acks=0, a timeout */
-                               "\0\0\0\1\0\4logs\0\0\0\1partsize";
-    const size_t head_len = sizeof head - 1;
-    w->len = 0;
-    cnk_write_bytes(w, head, head_len);
-    if (cnk_batch_builder_finish(batch, w)) abort();
-    cnk_store_be32(w->data, (uint32_t)w->len - 4);
-    cnk_store_be32(w->data + head_len - 8, partition);
-    cnk_store_be32(w->data + head_len - 4, (uint32_t)(w->len - head_len));
-    fwrite(w->data, 1, w->len, stdout);
 }
 
 static void write_requests(uint64_t from, uint64_t to, uint64_t partitions, size_t blanks) {
@@ -93,7 +50,7 @@ static void write_requests(uint64_t from, uint64_t to, uint64_t partitions, size
         memset(value + len, ' ', blanks);
         if (cnk_batch_builder_add(&batch, &record)) abort();
         if ((i + 1) % BATCH_RECORDS == 0 || i + 1 == to)
-            write_request(&batch, (uint32_t)(i / BATCH_RECORDS % partitions), &w);
+            write_request(&batch, "logs", (uint32_t)(i / BATCH_RECORDS % partitions), &w);
     }
     cnk_batch_builder_free(&batch);
     cnk_writer_free(&w);

@@ -14,17 +14,27 @@ MAKERS = {
 
 
 @contextlib.contextmanager
-def mounted(kind, parent, size_mb):
-    """The image is written once, so that the file system below it records nothing later."""
-    bare.need(**{'mkfs.ext4': 'e2fsprogs', 'mkfs.xfs': 'xfsprogs', 'losetup': 'mount'})
-    with tempfile.TemporaryDirectory(prefix='chronik-disk-', dir=parent) as folder, contextlib.ExitStack() as stack:
-        image, top = f'{folder}/image', f'{folder}/top'
-        bare.run('dd', 'if=/dev/zero', f'of={image}', 'bs=1M', f'count={size_mb}', 'conv=fsync', 'oflag=direct')
+def attached(image, top, kind=None):
+    """Mounts the image at `top`. With a kind, it makes the file system first."""
+    bare.need(**{'mkfs.ext4': 'e2fsprogs', 'losetup': 'mount'})
+    with contextlib.ExitStack() as stack:
         device = bare.run('losetup', '--find', '--show', '--direct-io=on', '--sector-size=4096', image).strip()
         stack.callback(bare.run, 'losetup', '--detach', device)
 
-        bare.run(*MAKERS[kind], device)
-        os.mkdir(top)
+        if kind:
+            bare.run(*MAKERS[kind], device)
+        os.makedirs(top, exist_ok=True)
         bare.run('mount', device, top)
         stack.callback(bare.run, 'umount', '--lazy', top)
         yield top
+
+
+@contextlib.contextmanager
+def mounted(kind, parent, size_mb):
+    """The image is written once, so that the file system below it records nothing later."""
+    bare.need(**{'mkfs.xfs': 'xfsprogs'})
+    with tempfile.TemporaryDirectory(prefix='chronik-disk-', dir=parent) as folder:
+        image = f'{folder}/image'
+        bare.run('dd', 'if=/dev/zero', f'of={image}', 'bs=1M', f'count={size_mb}', 'conv=fsync', 'oflag=direct')
+        with attached(image, f'{folder}/top', kind) as top:
+            yield top
