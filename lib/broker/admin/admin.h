@@ -97,7 +97,7 @@ struct cnk_admin {
     cnk_audit author;
     cnk_admin_asker asker;
     cnk_admin_undo undo;
-    /* "HOST PRINCIPAL" for the dead-letter topics that it sets. "": they have no owner. p NULL: they keep theirs. */
+    /* "HOST PRINCIPAL" for the dead-letter topics and the scheduling targets that it sets. "": they have no owner. p NULL: they keep theirs. */
     cnk_text letter_owner;
     cnk_deadline deadline;
     cnk_arena arena;

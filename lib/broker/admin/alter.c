@@ -15,6 +15,7 @@
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
 #include "broker/admin/retention_group.h"
+#include "broker/admin/schedule_topics.h"
 #include "broker/admin/shares.h"
 #include "broker/shard/features.h"
 #include "broker/shard/publish.h"
@@ -124,6 +125,8 @@ static void grow_answer(cnk_admin *admin, int code) {
 static int check_growth(cnk_admin *admin, cnk_admin_item *item) {
     if (find_topic(admin, item) != 0) return item->error;
     if (item->topic->settings.view) return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "A view has one partition.");
+    if (item->topic->settings.schedules)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS, "A scheduling topic has one partition.");
     if (item->topic->settings.link == CNK_TOPIC_FOLLOWING && !admin->link)
         return cnk_admin_refuse(item, CHRONIK_EPOLICY, "The topic follows another cluster. Add the partitions there.");
     /* What they hold is found by a hash over the number of partitions. */
@@ -412,7 +415,7 @@ static const cnk_meta_config *configs_now(const cnk_admin *admin, const cnk_admi
 static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_config **ret_configs, size_t *ret_count) {
     size_t before, count = 0;
     const cnk_meta_config *now = configs_now(admin, item, &before);
-    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (before + item->setting_count + 1) * sizeof *configs);
+    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (before + item->setting_count + 2) * sizeof *configs);
     if (configs == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
     /* The head's texts: borrowed until the command is written, before anything can change it. */
     for (size_t i = 0; i < before; i++)
@@ -421,6 +424,7 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
             configs[count++] = now[i];
     for (size_t i = 0; i < item->setting_count; i++)
         if (change_one(admin, item, i, configs, &count) != 0) return item->error;
+    if (is_topic(item) && cnk_admin_schedule_check_change(admin, item, configs, &count) != 0) return item->error;
     if (check_together(admin, item, configs, count) != 0) return item->error;
     if (admin->link && is_topic(item) && cnk_admin_link_marks_check(admin, item, configs, count) != 0)
         return item->error;

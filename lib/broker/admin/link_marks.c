@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "broker/admin/schedule_topics.h"
 #include "broker/shard/link_hooks.h"
 #include "platform/conf/link_settings.h"
 #include "replication/meta/producer_floor.h"
@@ -100,7 +101,7 @@ bool cnk_admin_link_awaits(const cnk_admin *admin, const char *topic) {
 const char *cnk_admin_link_forwarder(const cnk_admin *admin, const cnk_admin_item *item) {
     const cnk_link_hooks *hooks = admin->home->broker->links;
     if (hooks == NULL || hooks->forwarder == NULL || admin->link || admin->machine ||
-        cnk_coord_topic_is_internal(item->name.p, item->name.len) ||
+        cnk_admin_schedule_target(item).p || cnk_coord_topic_is_internal(item->name.p, item->name.len) ||
         !cnk_meta_feature_allowed(head_of(admin)->features, CNK_FEATURE_LINKS, 1))
         return NULL;
     return hooks->forwarder(hooks->arg, item->name.p);

@@ -4,10 +4,12 @@
 #include <stdio.h>
 
 #include "broker/admin/admin.h"
+#include "broker/admin/schedule_topics.h"
 #include "broker/shard/rights.h"
 #include "platform/base/error.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/option_text.h"
+#include "replication/meta/schedule_topic.h"
 
 #define SCHEMA "value.schema"
 enum { SCHEMA_BYTES_MAX = 1023 }; /* readers cut a longer value, which would then name another subject */
@@ -70,10 +72,28 @@ static int check_group_setting(const cnk_shard *shard, const cnk_context *contex
                      (int)topic.len, topic.p);
 }
 
+/* The owner of a scheduling topic moves its records. Anybody else may only repeat the option, which clears *owns. */
+static int check_schedule_target(const cnk_admin_item *item, const cnk_context *context, bool *owns,
+                                 chronik_error *err) {
+    const cnk_text target = cnk_admin_schedule_target(item);
+    const bool reads = cnk_shard_may_use(context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, item->name);
+    if (reads && cnk_shard_may_use(context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, target)) return 0;
+
+    *owns = false;
+    if (item->admin->kind != CNK_ADMIN_CREATE) return 0;
+
+    const cnk_right right = reads ? CNK_RIGHT_WRITE : CNK_RIGHT_READ;
+    const cnk_text topic = reads ? target : item->name;
+    cnk_shard_audit_refusal(context, right, CNK_RESOURCE_TOPIC, topic);
+    return cnk_error(err, CHRONIK_ETOPICAUTH, 0, CNK_SCHEDULE_TARGET " needs the permission %s on the topic '%.*s'",
+                     cnk_right_name(right), (int)topic.len, topic.p);
+}
+
 static int check_item(const cnk_admin_item *item, const cnk_context *context, bool *owns, chronik_error *err) {
     cnk_shard *shard = item->admin->home;
     int rc = 0;
     if (item->broker || item->subscription) return 0;
+    if (!item->group && cnk_admin_schedule_target(item).p) rc = check_schedule_target(item, context, owns, err);
 
     for (size_t i = 0; i < item->setting_count && rc == 0; i++) {
         if (item->changes && item->changes[i] == CNK_CHANGE_DELETE) continue;
@@ -100,14 +120,14 @@ static int set_letter_owner(cnk_admin *admin, const cnk_asker *asker) {
 /* The whole request is refused, since the metadata's leader does not skip refused changes of options. */
 int cnk_admin_check_named_resources(cnk_admin *admin, const cnk_context *context) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    bool has_group = false, owns = true;
+    bool needs_owner = false, owns = true;
     int rc = 0;
     for (size_t i = 0; i < admin->item_count && rc == 0; i++) {
-        has_group |= admin->items[i].group;
+        needs_owner |= admin->items[i].group || cnk_admin_schedule_target(&admin->items[i]).p;
         rc = check_item(&admin->items[i], context, &owns, &err);
     }
 
     for (size_t i = 0; i < admin->item_count && rc != 0; i++) cnk_admin_refuse(&admin->items[i], rc, "%s", err.text);
     admin->refused |= rc != 0;
-    return has_group && owns ? set_letter_owner(admin, context ? context->asker : NULL) : 0;
+    return needs_owner && owns ? set_letter_owner(admin, context ? context->asker : NULL) : 0;
 }

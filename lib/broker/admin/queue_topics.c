@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "broker/admin/schedule_topics.h"
 #include "broker/shard/publish.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
@@ -73,7 +74,7 @@ static bool has_other_purpose(const cnk_admin *admin, const cnk_admin_item *item
         const cnk_topic_setting *s = &item->settings[i];
         if (cnk_text_is(s->name, "cleanup.policy") && s->value.p && strstr(s->value.p, "compact")) return true;
     }
-    return admin->link || admin->view || admin->index;
+    return admin->link || admin->view || admin->index || cnk_admin_schedule_target(item).p;
 }
 
 int cnk_admin_queue_topic_inherit(cnk_admin *admin, cnk_admin_item *item) {

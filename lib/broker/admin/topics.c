@@ -12,6 +12,7 @@
 #include "broker/admin/placement.h"
 #include "broker/admin/queue_topics.h"
 #include "broker/admin/retention_group.h"
+#include "broker/admin/schedule_topics.h"
 #include "broker/admin/shares.h"
 #include "broker/coord/share_state_request.h"
 #include "broker/shard/features.h"
@@ -189,7 +190,8 @@ void cnk_admin_create_topics(cnk_admin *admin) {
     bool needs_feature = admin->link;
     for (size_t i = 0; i < admin->item_count; i++)
         needs_feature |= cnk_admin_link_forwarder(admin, &admin->items[i]) != NULL ||
-                         cnk_admin_retention_group_is_first(admin, &admin->items[i]);
+                         cnk_admin_retention_group_is_first(admin, &admin->items[i]) ||
+                         cnk_admin_schedule_target(&admin->items[i]).p;
     admin->wait.run = propose_topics;
     if (needs_feature && !admin->validate_only)
         cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
@@ -365,7 +367,8 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         (cnk_topic_options_agree(head, cnk_publisher_meta_options(pub), configs, item->setting_count, &err) != 0 ||
          cnk_meta_validation_check(head, configs, item->setting_count, &err) != 0))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
-    if (cnk_admin_retention_group_check(admin, item) != 0) return item->error;
+    if (cnk_admin_retention_group_check(admin, item) != 0 || cnk_admin_schedule_check_new(admin, item) != 0)
+        return item->error;
     return admin->link ? cnk_admin_link_marks_check(admin, item, configs, item->setting_count) : 0;
 }
 
@@ -400,7 +403,7 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     uint8_t entropy[16];
     uint8_t *counts = cnk_arena_alloc(&admin->arena, partitions);
     int32_t *replicas = counts ? replicas_of(admin, item, placer, counts) : NULL;
-    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (item->setting_count + 1) * sizeof *configs);
+    cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (item->setting_count + 2) * sizeof *configs);
     if (replicas == NULL || counts == NULL || configs == NULL) {
         cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
         return;
@@ -425,6 +428,7 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     if (link) configs[count++] = (cnk_meta_config){(char *)(uintptr_t)CNK_LINK_MARK_FORWARD, (char *)(uintptr_t)link};
     cnk_admin_queue_topic_forget(admin, item->name.p, command);
     cnk_admin_retention_group_add(admin, item, command);
+    cnk_admin_schedule_add(admin, item, configs, &count, command);
     cnk_admin_link_marks_add(admin, configs, count, &(int64_t){0}, command);
     qsort(configs, count, sizeof *configs, compare_configs);
     broker->io->entropy(broker->io->entropy_self, entropy, sizeof entropy);

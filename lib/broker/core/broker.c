@@ -48,6 +48,7 @@
 #include "broker/request/fetch.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/damage.h"
+#include "broker/schedule/scheduler.h"
 #include "broker/shard/features.h"
 #include "broker/shard/problems.h"
 #include "broker/shard/publish.h"
@@ -71,6 +72,11 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
 static int complete_partitions(cnk_broker *broker, place *places, size_t count, size_t *ret_starting,
                                chronik_error *err);
 
+static int64_t majority_ms(cnk_shard *shard) {
+    cnk_clock_doubt doubt;
+    return cnk_housekeeping_clock_judge(shard, INT64_MAX, &doubt);
+}
+
 static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .partition_leave = cnk_partition_leave,
                                       .partition_made = cnk_partition_made,
@@ -85,6 +91,9 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .check_moves = cnk_controller_manual_moves_check,
                                       .check_backlogs = cnk_broker_backlogs_check,
                                       .share_row = &cnk_delivery_row,
+                                      .schedule_row = &cnk_schedule_row,
+                                      .schedule_admit = cnk_schedule_admit,
+                                      .majority_ms = majority_ms,
                                       .serve_rpc = cnk_remote_serve};
 
 /* The records and the groups' offsets stay as the backup has them. */

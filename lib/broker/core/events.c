@@ -40,6 +40,7 @@
 #include "broker/request/read_cache.h"
 #include "broker/request/txn_verify.h"
 #include "broker/request/watch.h"
+#include "broker/schedule/scheduler.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/peers.h"
@@ -136,6 +137,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->produce.taken,
                                &shard->markers.later,
                                &shard->link.retries,
+                               &shard->schedule.schedulers,
                                &shard->cold.waiting};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) cnk_list_init(lists[i]);
     int rc = cnk_shard_services_open(shard, on_retry);
@@ -193,6 +195,7 @@ void cnk_shard_close(cnk_shard *shard) {
     shard->closing = true;
     cnk_admin_close(shard);
     cnk_delivery_close(shard);
+    cnk_schedule_close(shard);
     cnk_fetch_close(shard);
     cnk_cold_close(shard);
     cnk_produce_queues_free(shard);
@@ -234,6 +237,7 @@ static void retry(cnk_shard *shard) {
     bool again = !shard->fenced && cnk_partitions_retry(shard);
     again |= cnk_request_markers_retry(shard);
     cnk_request_link_retry(shard);
+    cnk_schedule_retry(shard);
     cnk_housekeeping_purger_unblock_markers(shard);
     cnk_housekeeping_purger_wake(shard);
     cnk_housekeeping_archive_start(shard);
@@ -327,6 +331,7 @@ static void on_fenced(void *arg, const chronik_error *why) {
     shard->fenced = true;
     cnk_request_link_stop(shard);
     cnk_delivery_stop(shard);
+    cnk_schedule_stop(shard);
     cnk_request_coordinators_stop(shard);
     give_up(shard);
     if (shard->index == 0) cnk_publisher_fail(shard->broker->publisher, CHRONIK_ESTORAGE);
@@ -344,6 +349,7 @@ static void run_stop(chronik_post *post) {
     cnk_housekeeping_expiry_log_flush(shard);
     cnk_request_link_stop(shard);
     cnk_delivery_stop(shard);
+    cnk_schedule_stop(shard);
     cnk_request_forward_stop(shard);
     cnk_request_coordinators_stop(shard);
     cnk_shard_early_ack_release(shard);

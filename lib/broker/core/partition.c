@@ -40,6 +40,7 @@
 #include "broker/request/producer_ids.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/txn_verify.h"
+#include "broker/schedule/scheduler.h"
 #include "broker/shard/configs.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/peers.h"
@@ -84,7 +85,7 @@ static void check_no_waiters(const cnk_partition *p) {
                cnk_list_empty(&p->produce.cut));
     CNK_ASSERT(cnk_list_empty(&p->markers.waiting) && cnk_list_empty(&p->delete_records.waiting));
     CNK_ASSERT(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed));
-    CNK_ASSERT(cnk_list_empty(&p->confirm.offsets) && p->queues.count == 0);
+    CNK_ASSERT(cnk_list_empty(&p->confirm.offsets) && p->queues.count == 0 && !p->scheduler);
 }
 
 /* Test builds check this after each try to start a partition, and when its readers hear of a commit. */
@@ -152,6 +153,7 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     p->leaders = topic->leaders;
     p->epoch_floor = topic->epoch_floor;
     p->deleted = topic->deleted != NULL;
+    p->schedules = topic->settings.schedules;
     p->up->broker = shard->broker;
     p->up->topic_id = topic->id;
     p->up->online = topic->partitions[number].state == CNK_PARTITION_ONLINE;
@@ -353,6 +355,7 @@ void cnk_partitions_moved(cnk_shard *shard) {
         cnk_housekeeping_watchdog_moved(p);
         cnk_fetch_moved(p);
         if (p->queues.count > 0) cnk_delivery_moved(p);
+        if (p->scheduler) cnk_schedule_moved(p);
         if (p->link.mark == CNK_TOPIC_UNLINKED) continue;
         cnk_request_link_moved(p);
         cnk_housekeeping_retention_check_backlog(p);
@@ -430,6 +433,7 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
     if (old && backoff_ms != cnk_shard_option(shard, "log.cleaner.backoff.ms", -1))
         cnk_housekeeping_compaction_start(shard);
     cnk_housekeeping_store_watch_start(shard);
+    cnk_schedule_metadata_changed(shard);
     cnk_housekeeping_purger_wake(shard);
     cnk_meta_image_unref(old);
 }
@@ -474,6 +478,7 @@ static void topic_deleted(cnk_shard *shard, const cnk_meta_topic *topic) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
         if (p == NULL || p->life == CNK_LIFE_DROPPING) continue;
         p->deleted = true;
+        cnk_schedule_update(p);
         cnk_delivery_resign(p);
         cnk_request_verify_gone(p, CHRONIK_EUNKNOWNTOPIC);
         cnk_produce_refuse_waiting(p, CHRONIK_EUNKNOWNTOPIC);
@@ -488,6 +493,7 @@ static void topic_restored(cnk_shard *shard, const cnk_meta_topic *topic) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
         if (p == NULL || p->life == CNK_LIFE_DROPPING) continue;
         p->deleted = false;
+        cnk_schedule_update(p);
         const bool started =
             p->replica && cnk_replica_role_of(p->replica) != CNK_ROLE_OFFLINE && !cnk_list_linked(&p->starting_node);
         if (!started || pass_name_floor(p) == 0) continue;
@@ -501,6 +507,7 @@ static void topic_restored(cnk_shard *shard, const cnk_meta_topic *topic) {
 static void end_waits(cnk_partition *p, int code) {
     move_to(p, CNK_LIFE_DROPPING);
     cnk_request_link_update(p);
+    cnk_schedule_update(p);
     cnk_delivery_resign(p);
     cnk_request_coordinator_free(p);
     cnk_request_verify_gone(p, code);
@@ -556,7 +563,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     cnk_delete_records_committed(p, commit_index);
     if (!cnk_list_linked(&p->moved_node)) cnk_list_push_back(&p->shard->moved, &p->moved_node);
     if (p->shard->broker->nodes && !(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed) &&
-                                     p->queues.count == 0 && p->link.mark == CNK_TOPIC_UNLINKED))
+                                     p->queues.count == 0 && !p->scheduler && p->link.mark == CNK_TOPIC_UNLINKED))
         cnk_shard_flush(p->shard);
     cnk_produce_retry(p);
 }
@@ -587,6 +594,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     cnk_partition *p = arg;
     cnk_delivery_resign(p); /* a queue lasts one term */
     cnk_request_link_update(p);
+    cnk_schedule_update(p);
     if (role != CNK_ROLE_LEADER) cnk_fetch_moved(p);
     if (role == CNK_ROLE_FOLLOWER) deposed(p);
     if (role != CNK_ROLE_LEADER || p->life == CNK_LIFE_DROPPING) return;

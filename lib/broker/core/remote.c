@@ -315,7 +315,7 @@ static int on_admin(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     for (uint32_t i = 0; i < count && rc == 0; i++) rc = read_item(&r, admin, &admin->items[i]);
     if (rc == 0 && cnk_reader_left(&r) > 0) rc = read_asker(&r, admin);
     if (rc == 0 && cnk_reader_left(&r) > 0 && has_undo(admin)) rc = read_undo(&r, admin);
-    if (rc == 0 && cnk_reader_left(&r) > 0 && kind == CNK_ADMIN_ALTER)
+    if (rc == 0 && cnk_reader_left(&r) > 0 && (kind == CNK_ADMIN_ALTER || kind == CNK_ADMIN_CREATE))
         rc = cnk_admin_text(admin, cnk_read_text(&r), &admin->letter_owner);
     rc = cnk_admin_start(admin, rc, &f->admin);
     if (rc != CNK_PENDING) cnk_free(f);

@@ -42,6 +42,8 @@ int cnk_broker_delete_records(cnk_shard *shard, cnk_delete_records *op) {
         part->error = cnk_shard_route_find(shard, op->context, CNK_RIGHT_DELETE, &part->route, &topic);
         if (part->error == 0 && cnk_backup_is_read_only(shard->broker->options.store)) part->error = CHRONIK_EPOLICY;
         if (part->error == 0 && !topic->settings.delete_ && !op->by_test) part->error = CHRONIK_EPOLICY;
+        if (part->error == 0 && topic->settings.schedules && !(op->context && op->context->scheduler))
+            part->error = CHRONIK_EPOLICY;
         if (part->error == 0 && cnk_request_forward_timed(shard, op->context)) part->error = CHRONIK_ENOTLEADER;
         if (part->error != 0) {
             cnk_request_forward_delete_records(part);

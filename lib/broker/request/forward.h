@@ -32,6 +32,7 @@ typedef enum cnk_forward_kind {
     CNK_FORWARD_SHARE_STATE,
     CNK_FORWARD_SHARE, /* its row is in a higher module: cnk_shard_hooks */
     CNK_FORWARD_MEASURE,
+    CNK_FORWARD_SCHEDULE, /* likewise */
     CNK_FORWARD_KINDS
 } cnk_forward_kind;
 

@@ -31,8 +31,9 @@ static bool reply(void *to, const cnk_writer *head, const struct iovec *slices, 
 
 static void on_serve(void *arg, cnk_calls_served *call, cnk_calls_message *question) {
     cnk_shard *shard = arg;
-    const cnk_forward_row *row =
-        call->kind == CNK_FORWARD_SHARE ? shard->broker->hooks->share_row : cnk_request_forward_row(call->kind);
+    const cnk_forward_row *row = cnk_request_forward_row(call->kind);
+    if (call->kind == CNK_FORWARD_SHARE) row = shard->broker->hooks->share_row;
+    if (call->kind == CNK_FORWARD_SCHEDULE) row = shard->broker->hooks->schedule_row;
     cnk_forward_service *service = NULL;
     const int rc = row ? cnk_request_service_new(shard, row, question, &service) : CHRONIK_EUNSUPPORTED;
     cnk_counter_add(&shard->stats.forward_served, 1);

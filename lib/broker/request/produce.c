@@ -227,17 +227,21 @@ static inline void take_settings(cnk_produce_part *part, const cnk_meta_topic *t
     part->bytes_max = topic->settings.max_message_bytes;
 }
 
+static inline bool is_schedulers(const cnk_produce *op) { return op->context && op->context->scheduler; }
+
 static int check_part(cnk_shard *shard, const cnk_produce *op, cnk_produce_part *part) {
     const cnk_meta_topic *topic = NULL;
     part->route.owner = NULL;
     if (op->acks < -1 || op->acks > 1) return CHRONIK_EINVALIDACKS;
     int rc = cnk_shard_route_find(shard, op->context, CNK_RIGHT_WRITE, &part->route, &topic);
-    if (rc == 0) rc = validate(shard, op, topic, part);
+    const bool is_own = rc == 0 && is_schedulers(op); /* the topic's options do not limit the scheduler's records */
+    if (rc == 0) rc = is_own ? cnk_batch_parse(part->data, part->len, &part->batch) : validate(shard, op, topic, part);
     if (rc != 0) {
         part->route.owner = NULL; /* it goes nowhere */
         return rc;
     }
     take_settings(part, topic);
+    if (is_own) part->codec = CNK_TOPIC_CODEC_PRODUCER;
     return 0;
 }
 
@@ -603,20 +607,33 @@ static __attribute__((noinline)) int propose_resumed(cnk_partition *p, cnk_produ
     return rc != 0 ? rc : cnk_replica_propose_resumed(p->replica, &part->batch, stamp, part->claimed, ret_place);
 }
 
-/* A full backlog refuses only new batches, so that the retry of a stored one hears that it is stored. */
+/* A limit refuses only new batches, so that the retry of a stored one hears that it is stored. */
+static bool adds_nothing(cnk_partition *p, const cnk_produce_part *part) {
+    const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard), part->op->key_tag, true};
+    cnk_log *log = cnk_replica_log(p->replica);
+    cnk_log_append append;
+    cnk_log_original first;
+    const int seen = key.hash != 0
+                         ? cnk_log_check_keyed(log, &part->batch, key, 0, -1, &append, &first)
+                         : cnk_log_check(log, &part->batch, 0, -1, true, &append, &first.index, &first.base_offset);
+    return seen == CHRONIK_EDUPLICATE || part->op->only_looks;
+}
+
 static __attribute__((noinline)) int check_link(cnk_partition *p, cnk_produce_part *part) {
     const char *why = NULL;
     const int rc = cnk_request_link_admit(p, part->batch.len, &why);
-    if (rc == CHRONIK_ESTORAGE) {
-        const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard), part->op->key_tag, true};
-        cnk_log *log = cnk_replica_log(p->replica);
-        cnk_log_append append;
-        cnk_log_original first;
-        const int seen = key.hash != 0
-                             ? cnk_log_check_keyed(log, &part->batch, key, 0, -1, &append, &first)
-                             : cnk_log_check(log, &part->batch, 0, -1, true, &append, &first.index, &first.base_offset);
-        if (seen == CHRONIK_EDUPLICATE || part->op->only_looks) return 0;
-    }
+    if (rc == CHRONIK_ESTORAGE && adds_nothing(p, part)) return 0;
+    if (why) part->error_text = why;
+    return rc;
+}
+
+/* Every client's batch passes here in the form in which it is stored, whatever its protocol and its conversions (Y2). */
+static __attribute__((noinline)) int check_schedule(cnk_partition *p, cnk_produce_part *part) {
+    if (is_schedulers(part->op)) return 0;
+
+    const char *why = NULL;
+    const int rc = p->shard->broker->hooks->schedule_admit(p, &part->batch, &why);
+    if (rc == CHRONIK_EPOLICY && adds_nothing(p, part)) return 0;
     if (why) part->error_text = why;
     return rc;
 }
@@ -643,6 +660,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     else if (lacks_first_records(p, part))
         rc = CHRONIK_EOUTOFORDER;
     if (rc == 0 && p->link.mark != CNK_TOPIC_UNLINKED) rc = check_link(p, part);
+    if (rc == 0 && p->schedules) rc = check_schedule(p, part);
     if (rc == 0)
         rc = part->op->key != 0 ? propose_keyed(p, part, stamp, &place)
                                 : cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);

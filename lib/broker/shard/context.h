@@ -97,6 +97,7 @@ typedef struct cnk_context {
     bool machine; /* it may change the topics of state machines */
     bool view;    /* it may define views, and write their rows */
     bool link;    /* it may set the marks of links, and add partitions to following topics */
+    bool scheduler; /* it may write the scheduler's records, and trim a scheduling topic */
 } cnk_context;
 
 #endif

@@ -80,6 +80,8 @@ typedef struct cnk_shard_stats {
     cnk_shard_budget waiting;      /* parts: that wait for room or a conversion */
     uint64_t forward_calls, forward_retries, forward_failures, forward_served;
     uint64_t queues[CNK_QUEUE_STATS];
+    uint64_t scheduled, scheduled_copies;
+    cnk_latency_counts schedule_lateness;
     cnk_coord_stats groups;
     cnk_latency_counts produce_latency, fetch_latency; /* from an operation's start until it is done */
 } cnk_shard_stats;

@@ -160,6 +160,9 @@ void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
     for (int i = 0; i < CNK_QUEUE_STATS; i++) ret->queues[i] = cnk_counter_get(&shard->delivery.stats[i]);
     for (int i = 0; i < CNK_LIMITS; i++) ret->expired[i] = cnk_counter_get(&shard->stats.expired[i]);
     cnk_coord_stats_get(shard->coord_shard, &ret->groups);
+    ret->scheduled = cnk_counter_get(&shard->stats.scheduled);
+    ret->scheduled_copies = cnk_counter_get(&shard->stats.scheduled_copies);
+    cnk_latency_read(&shard->stats.schedule_lateness, &ret->schedule_lateness);
     cnk_latency_read(&shard->stats.produce_latency, &ret->produce_latency);
     cnk_latency_read(&shard->stats.fetch_latency, &ret->fetch_latency);
 }

@@ -74,6 +74,7 @@ typedef struct cnk_partition {
     cnk_life life;
     bool was_lost;          /* its only replica was missing when the node halted (controller/halt.c) */
     bool deleted;           /* the topic can be restored: the replica goes on, and serves no client */
+    bool schedules;         /* the topic has schedule.target */
     bool damaged;           /* in a cluster: its replica is to be replaced */
     bool unwanted;          /* the metadata gives it to other nodes; controller/reassignment.c's */
     uint64_t backup_due;    /* on the leader: the try of a backup that a former member waits for; 0: none */
@@ -194,6 +195,7 @@ typedef struct cnk_partition {
         bool has_heir;
         uint64_t heir; /* a member; 0: any */
     } lead;
+    struct cnk_scheduler *scheduler; /* on the leader of a scheduling topic; otherwise NULL */
     cnk_map queues;               /* a share group's id → its queue; delivery/queues.c */
     cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
     cnk_coordinator *coordinator; /* NULL: the topic has none */
@@ -366,6 +368,10 @@ struct cnk_shard {
         cnk_queue_notice notices[CNK_QUEUE_NOTICES];
         cnk_counter stats[CNK_QUEUE_STATS];
     } delivery;
+    struct {
+        cnk_list schedulers;
+        bool lacks_one; /* for want of memory */
+    } schedule;
 
     struct {
         cnk_counter produce_parts, produce_bytes, produce_records, fetch_parts, fetch_bytes, fetch_cold_bytes;
@@ -375,7 +381,8 @@ struct cnk_shard {
         cnk_counter keys, keys_evicted, key_duplicates;
         cnk_counter damaged_places, expired_bytes, expired[CNK_LIMITS], dirty_permille;
         cnk_counter forward_calls, forward_retries, forward_failures, forward_served;
-        cnk_latency produce_latency, fetch_latency;
+        cnk_counter scheduled, scheduled_copies;
+        cnk_latency produce_latency, fetch_latency, schedule_lateness;
     } stats;
 };
 
@@ -390,6 +397,9 @@ typedef struct cnk_shard_hooks {
     void (*partition_made)(cnk_partition *p);                /* the controller has given it a replica */
     void (*partition_renew)(cnk_partition *p, int32_t from); /* a copy from that node is to replace its replica */
     void (*leadership_answered)(cnk_partition *p); /* the question of cnk_shard_route_raise_doubt has its answer */
+    /* Checks a client's batch for a scheduling topic: schedule/scheduler.h. */
+    int (*schedule_admit)(cnk_partition *p, const cnk_batch *batch, const char **ret_why);
+    int64_t (*majority_ms)(cnk_shard *shard); /* the wall clock, or the majority's if it is ahead of that */
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
     int (*create_internal_topic)(cnk_shard *shard, const char *name, cnk_wait *wait); /* admin/internal_topic.h */
@@ -403,7 +413,7 @@ typedef struct cnk_shard_hooks {
     void (*read_index_answered)(struct cnk_nodes *nodes);
     bool (*forward_admin)(struct cnk_admin *admin); /* to the metadata's leader; false: it is this node */
     void (*check_moves)(struct cnk_admin *admin);   /* controller/manual_moves.h */
-    const struct cnk_forward_row *share_row;
+    const struct cnk_forward_row *share_row, *schedule_row;
 } cnk_shard_hooks;
 
 struct cnk_broker {

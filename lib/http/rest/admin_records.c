@@ -112,6 +112,10 @@ static const char *why_kept(const cnk_api_call *call, const cnk_delete_records_p
                             char ret_why[CNK_FORWARD_WHY_BYTES]) {
     if (!p || !p->error) return NULL;
     if (cnk_backup_is_read_only(call->rt->store.ops)) return CNK_READ_ONLY_REFUSAL;
+
+    const cnk_meta_topic *topic = cnk_api_topic(call, call->name);
+    if (p->error == CHRONIK_EPOLICY && topic && topic->settings.schedules)
+        return "only the scheduler trims this topic; cancel its records, then POST to its path /schedule/trim";
     if (p->error == CHRONIK_EPOLICY) return "the topic is only compacted; add delete to its cleanup.policy";
     if (p->error == CHRONIK_EOFFSETRANGE) return "the offset lies behind the partition's end";
     return cnk_api_why(call, p->error, p->route.leader.id, ret_why);

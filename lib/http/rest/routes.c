@@ -3,6 +3,7 @@
 #include "http/rest/routes.h"
 
 #include "broker/erase/erase.h"
+#include "broker/schedule/op_schedule.h"
 #include "http/rest/handlers.h"
 #include "platform/http/text.h"
 
@@ -136,6 +137,25 @@ static const cnk_api_route routes[] = {
      .summary = "Delete the records before these offsets",
      CNK_API_BODY("Trim", "{\"offsets\":[{\"partition\":0,\"offset\":0}]}"), .type = "Outcomes",
      .example = "{\"partitions\":[{\"partition\":0,\"offset\":0}]}"},
+
+    {CNK_API_ROUTE("GET", "/admin/topics/{topic}/schedule", ADMIN_READ, READS, TOPIC, DESCRIBE),
+     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_LIST,
+     CNK_API_PARAMETERS({"limit", CNK_HTTP_NUMBER, 0, CNK_SCHEDULE_LIST_MAX,
+                         .description = "how many records are listed; 20 by default. More than 0 needs READ"}),
+     .summary = "How many records wait in a scheduling topic, and the next ones", .type = "Schedule",
+     .example = "{\"topic\":\"orders.scheduled\",\"target\":\"orders\",\"waiting\":1,\"refused\":0,\"late_ms\":0,"
+                "\"blocked\":null,\"records\":[{\"offset\":17,\"due_ms\":1798192800000,\"state\":\"waiting\","
+                "\"bytes\":212,\"key\":\"cart-7\"}]}"},
+
+    {CNK_API_ROUTE("POST", "/admin/topics/{topic}/schedule/cancel", ADMIN_CHANGE, DISCARDS, TOPIC, WRITE),
+     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_WITHDRAW,
+     .summary = "Cancel a scheduled record. After a success it never reaches the target",
+     CNK_API_BODY("ScheduleCancel", "{\"offset\":0}"), .type = "Empty", .example = "{}"},
+
+    {CNK_API_ROUTE("POST", "/admin/topics/{topic}/schedule/trim", ADMIN_CHANGE, DISCARDS, TOPIC, DELETE),
+     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_TRIM,
+     .summary = "Delete the copied, replaced and cancelled records of a scheduling topic", .type = "Empty",
+     .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/groups", ADMIN_READ, READS, ANY, NONE), .handler = &cnk_rest_groups_get,
      .flags = CNK_API_LENIENT, CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "All groups", .type = "Groups",

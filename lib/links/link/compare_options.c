@@ -54,6 +54,7 @@ static const struct {
               {"retention.ms", is_shorter},
               {"retention.bytes", is_shorter},
               {"retention.group", is_empty},
+              {"schedule.target", is_empty},
               {"delete.retention.ms", is_less},
               {"min.compaction.lag.ms", is_less},
               {"min.insync.replicas", is_less},

@@ -16,6 +16,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/parts.h"
 #include "replication/meta/promotion.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/view_topic.h"
 
 #define POLICY "cleanup.policy"
@@ -56,6 +57,8 @@ static const struct copied_option {
               {"max.decompressed.message.bytes", IF_SET},
               {"min.insync.replicas", IF_SET},
               {"errors.deadletterqueue.group.enable", IF_SET},
+              {CNK_SCHEDULE_RECORDS_MAX, IF_SET},
+              {CNK_SCHEDULE_TARGET, IF_SET},
               {"schema.logical.types", IF_SET},
               {"search.order", IF_SET},
               {"sql.columns", IF_SET},
@@ -115,6 +118,11 @@ static bool works_here(const struct copied_option *option, const cnk_meta_topic 
     return strtol(value, NULL, 10) <= (copy ? copy->partitions[0].replica_count : 1);
 }
 
+/* A mirror has no owner, so the source may aim it only at a topic that the link follows too. */
+static bool may_schedule(const cnk_link *link, const cnk_meta_topic *copy, const char *target) {
+    return copy ? copy->settings.schedules : cnk_follow_mark_is_matched(target, &link->settings);
+}
+
 /* A standby's drill is forced, and must not change what the standby keeps. */
 static bool has_moved_topic(const cnk_link *link) {
     const cnk_meta_image *image = link->shard->image;
@@ -165,6 +173,7 @@ discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *
     if (option == copied + COPIED) return DISCOVER_LOCAL;
     if (!(option->flags & IF_SET)) return DISCOVER_ALWAYS;
     if (!works_here(option, copy, value)) return DISCOVER_LOCAL;
+    if (strcmp(name, CNK_SCHEDULE_TARGET) == 0 && !may_schedule(link, copy, value)) return DISCOVER_LOCAL;
     if (was_copied(copy, name)) return DISCOVER_IF_SET;
 
     const bool is_set_here = copy && cnk_meta_topic_config(copy, name);

@@ -7,7 +7,7 @@
 #define DISCOVER_MARK_OPTIONS "link.options" /* the options that the copy has because the source's topic sets them */
 #define DISCOVER_MARK_VIEW "link.view"       /* the query, if the source's topic is a view */
 
-enum { DISCOVER_KEYS = 38, DISCOVER_MARKS_MAX = 8 };
+enum { DISCOVER_KEYS = 40, DISCOVER_MARKS_MAX = 8 };
 enum { DISCOVER_SETTINGS_MAX = DISCOVER_KEYS + CNK_LINK_TOPIC_OPTIONS_MAX + DISCOVER_MARKS_MAX };
 
 /* Where an option of a copy comes from. */

@@ -168,7 +168,7 @@ const cnk_link *cnk_link_forwarder(const link_shard *s, const char *topic) {
 const cnk_link *cnk_link_claimant(const link_shard *s, const cnk_meta_topic *topic) {
     const bool is_free = topic->settings.link == CNK_TOPIC_UNLINKED || topic->settings.link == CNK_TOPIC_PROMOTED;
     if (!is_free || !topic->online || topic->internal || cnk_meta_is_machine(topic)) return NULL;
-    return cnk_link_forwarder(s, topic->name);
+    return topic->settings.schedules ? NULL : cnk_link_forwarder(s, topic->name); /* it forwards the copies */
 }
 
 /* ---- for the status ------------------------------------------------------------------------------------------------- */

@@ -39,6 +39,7 @@ static const type requests[] = {
      "json?:string texts?:string[] originals?:Original[] part?:string id?:index subject?:string message?:string"},
     {"PartitionOffset", "partition:index offset:count"},
     {"Trim", "offsets:PartitionOffset[]"},
+    {"ScheduleCancel", "offset:count"},
     {"Restore", "id?:string replace?:boolean accept_skips?:boolean config?:any{} dry_run?:boolean"},
     {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
     {"GroupOffsets", "offsets:GroupOffset[] create?:boolean member?:string generation?:index"},
@@ -115,6 +116,9 @@ static const type answers[] = {
     {"TopicOption", "name:string value:string|null default:string|null own:boolean description:string|null"},
     {"TopicOptions", "options:TopicOption[]"},
     {"Outcome", "partition:integer offset:integer|null error?:string"},
+    {"ScheduledRecord", "offset:integer due_ms:integer state:string bytes:integer key?:string|null key_base64?:string"},
+    {"Schedule", "topic:string target:string|null waiting:integer refused:integer late_ms:integer blocked:string|null "
+                 "records:ScheduledRecord[]"},
     {"Outcomes", "partitions:Outcome[] warning?:string"},
     {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
                       "differs?:boolean|null error?:string lines?:integer[]"},

@@ -159,6 +159,9 @@ static const plain_metric plain[] = {
     GAUGE("chronik_idempotency_keys", broker.keys, "Idempotency keys remembered."),
     COUNTER("chronik_idempotency_keys_evicted_total", broker.keys_evicted,
             "Idempotency keys forgotten early because there were too many."),
+    GAUGE("chronik_schedule_waiting_records", broker.scheduled, "Records that wait in scheduling topics led here."),
+    COUNTER("chronik_schedule_copied_records_total", broker.scheduled_copies,
+            "Scheduled records that this node has copied to their targets."),
     COUNTER("chronik_idempotency_duplicates_total", broker.key_duplicates,
             "Batches that were not stored again because their idempotency key was known."),
     COUNTER("chronik_forward_calls_total", broker.forward_calls,
@@ -351,6 +354,9 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     to->groups.txns_aborted += from->groups.txns_aborted;
     to->groups.txns_timed_out += from->groups.txns_timed_out;
     to->groups.txns_fenced += from->groups.txns_fenced;
+    to->scheduled += from->scheduled;
+    to->scheduled_copies += from->scheduled_copies;
+    add_latency(&to->schedule_lateness, &from->schedule_lateness);
     add_latency(&to->produce_latency, &from->produce_latency);
     add_latency(&to->fetch_latency, &from->fetch_latency);
 }
@@ -464,6 +470,9 @@ static void put_problems(cnk_writer *w, const cnk_problems *problems) {
 }
 
 static void put_histograms(cnk_writer *w, const totals *t) {
+    cnk_prometheus_head(w, "chronik_schedule_lateness_seconds", "histogram",
+                        "From a scheduled record's due time until its copy is stored.");
+    cnk_prometheus_latency(w, "chronik_schedule_lateness_seconds", "", &t->broker.schedule_lateness);
     cnk_prometheus_head(w, "chronik_produce_latency_seconds", "histogram", "From a produce request to its answer.");
     cnk_prometheus_latency(w, "chronik_produce_latency_seconds", "", &t->broker.produce_latency);
     cnk_prometheus_head(w, "chronik_fetch_latency_seconds", "histogram",

@@ -155,6 +155,14 @@ enum { CNK_EACH_CAUSE = -1 };
       "SHOW VIEWS gives the reason. Resume the view before its sources delete the records that it needs.")             \
     X(VIEW_WAITING, "view-waiting", WARNING, DATA, 60, 0, "the view has stopped waiting",                              \
       "Remove the cause. The view retries by itself.")                                                                 \
+    X(SCHEDULE_OVERDUE, "schedule-overdue", WARNING, DATA, 25, 0, "no record is overdue here",                         \
+      "Remove the cause. The records wait, and the scheduler retries by itself.")                                      \
+    X(SCHEDULE_REFUSED, "schedule-refused", WARNING, DATA, 25, 0, "no refused record waits here",                      \
+      "Change the target's options, or cancel the record. It is tried again every minute.")                            \
+    X(SCHEDULE_LOSS, "schedule-loss", WARNING, DATA, 3600, CNK_EACH_CAUSE, "the last loss is an hour old",             \
+      "Compare the target with your own data. See 'Recoveries' in chronik-schedule(7).")                               \
+    X(SCHEDULE_UNSET, "schedule-unset", NOTE, TOPIC, CNK_SURVEYED, 0, "the topic has no future records",               \
+      "If they are meant to be scheduled, create the topic again with schedule.target, and send them again.")          \
     X(CERT_EXPIRING, "certificate-expiring", WARNING, NODE, CNK_SURVEYED, CNK_EACH_CAUSE,                              \
       "the certificate is renewed, or past its end", CNK_CERTIFICATE_REMEDY)                                           \
     X(CERT_EXPIRED, "certificate-expired", ERROR, NODE, CNK_SURVEYED, 0, "the certificate is renewed",                 \

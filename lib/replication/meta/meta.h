@@ -78,6 +78,7 @@ typedef struct cnk_topic_settings {
     bool orders_by_score;                              /* search.order */
     bool dead_letters;                                 /* errors.deadletterqueue.group.enable */
     bool view;                                         /* view_topic.h */
+    bool schedules;                                    /* schedule_topic.h */
     uint8_t link;                                      /* a cnk_topic_link */
     bool stored;                                       /* old records go to the object store */
     int64_t local_retention_ms, local_retention_bytes; /* of what is here as well; negative: as long as there is room */
@@ -203,11 +204,12 @@ typedef enum cnk_feature {
     CNK_FEATURE_IDEMPOTENCY_KEYS, /* in the rows and the state of a log */
     CNK_FEATURE_UNDO,             /* deleted topics that can be restored */
     CNK_FEATURE_LINKS,            /* marks of topics, and LINK entries */
+    CNK_FEATURE_SCHEDULE,         /* scheduling topics */
     CNK_FEATURE_COUNT
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 8
+#define CNK_META_CLUSTER_LEVEL 9
 #define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
 #define CNK_META_SHARDS_LEVEL 7    /* from this one on, a node may have several shards */
 #define CNK_META_CANCEL_LEVEL 8    /* from this one on, a removal can be cancelled */

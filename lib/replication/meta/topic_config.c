@@ -16,6 +16,7 @@
 #include "replication/meta/internal.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/retention_group.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/tiering.h"
 #include "replication/meta/validation.h"
 #include "replication/meta/view_topic.h"
@@ -110,6 +111,10 @@ static const cnk_topic_option table[] = {
      "A share group whose unfinished records are kept beyond retention.ms and retention.bytes."},
     {"retention.ms", CNK_CONFIG_LONG, "604800000", "log.retention.ms", -1, ANY_HIGH, NULL,
      "How long records are kept; -1: for ever."},
+    {CNK_SCHEDULE_RECORDS_MAX, CNK_CONFIG_INT, "2000000", NULL, 1, 20000000, NULL,
+     "With schedule.target: new records are refused while so many wait."},
+    {CNK_SCHEDULE_TARGET, CNK_CONFIG_STRING, "", NULL, 0, 0, NULL,
+     "Records wait here until their timestamps, and are then copied to this topic. It is set at the creation."},
     {"schema.logical.types", CNK_CONFIG_STRING, "standard", NULL, 0, 0, logical_types,
      "With all, decoded Avro also shows Debezium's dates, times and decimals, and a uuid on fixed, as such."},
     {"search.order", CNK_CONFIG_STRING, "newest", "default.search.order", 0, 0, search_orders,
@@ -169,8 +174,8 @@ const cnk_topic_option *cnk_topic_option_find(const char *name, size_t len) {
 }
 
 bool cnk_topic_option_is_read_only(const char *name, bool is_set) {
-    static const char *const prefixes[] = {"confluent.", "key.",  CNK_RETENTION_GROUP, "schema.", "search", "sql.",
-                                           "undo.",      "value."};
+    static const char *const prefixes[] = {
+        "confluent.", "key.", CNK_RETENTION_GROUP, "schedule.", "schema.", "search", "sql.", "undo.", "value."};
     /* Filters that were written for earlier releases list the other options by name. */
     if (is_set) return strcmp(name, "sql.reader.schema") == 0;
 
@@ -217,20 +222,41 @@ int cnk_topic_option_check(const cnk_topic_option *option, const char *value, si
     }
 }
 
+static const char *config_of(const cnk_meta_config *configs, size_t count, const char *name) {
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(configs[i].name, name) == 0) return configs[i].value;
+    return NULL;
+}
+
+const char *cnk_meta_schedule_fixed(const char *option) {
+    static const cnk_meta_config fixed[] = {{"cleanup.policy", "delete"},
+                                            {"max.decompressed.message.bytes", "67108864"},
+                                            {"message.timestamp.after.max.ms", "315576000000"}, /* ten years */
+                                            {"message.timestamp.before.max.ms", LONG_MAX_TEXT},
+                                            {"message.timestamp.type", "CreateTime"},
+                                            {"remote.storage.enable", "false"},
+                                            {"retention.bytes", "-1"},
+                                            {CNK_RETENTION_GROUP, ""},
+                                            {"retention.ms", "-1"}};
+    return config_of(fixed, sizeof fixed / sizeof *fixed, option);
+}
+
+static bool schedules(const cnk_meta_config *configs, size_t count) {
+    const char *target = config_of(configs, count, CNK_SCHEDULE_TARGET);
+    return target && target[0];
+}
+
 const char *cnk_meta_option_value(const cnk_meta_image *image, const cnk_meta_options *options,
                                   const cnk_meta_config *configs, size_t config_count, const cnk_topic_option *option) {
+    const char *fixed = schedules(configs, config_count) ? cnk_meta_schedule_fixed(option->name) : NULL;
+    if (fixed) return fixed;
+
     for (size_t i = 0; i < config_count; i++)
         if (strcmp(configs[i].name, option->name) == 0) return configs[i].value;
     const char *value = option->broker_name ? cnk_meta_broker_value(image, options, option->broker_name) : NULL;
     if (value == NULL && option->broker_name && image->broker_count > 0)
         value = cnk_meta_broker_config(image, CNK_META_FOUNDED, option->broker_name);
     return value ? value : option->default_value;
-}
-
-static const char *config_of(const cnk_meta_config *configs, size_t count, const char *name) {
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(configs[i].name, name) == 0) return configs[i].value;
-    return NULL;
 }
 
 const char *cnk_meta_retention_group(const cnk_meta_topic *topic) {
@@ -272,7 +298,7 @@ int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options 
 static void resolve_store(cnk_meta_topic *topic, const sources *from) {
     cnk_topic_settings *s = &topic->settings;
     const char *remote = cnk_meta_topic_config(topic, "remote.storage.enable");
-    const bool unwanted = (remote && strcasecmp(remote, "false") == 0) ||
+    const bool unwanted = s->schedules || (remote && strcasecmp(remote, "false") == 0) ||
                           strcasecmp(value_of(from, "remote.log.copy.disable"), "true") == 0;
     s->stored = cnk_meta_has_tiering(from->image, from->options) && s->delete_ && !s->compact && !unwanted;
     s->local_retention_ms = strtoll(value_of(from, "local.retention.ms"), NULL, 10);
@@ -320,6 +346,7 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     const char *policy = value_of(&from, "cleanup.policy");
     const char *codec = value_of(&from, "compression.type");
     s->view = cnk_meta_topic_config(topic, CNK_VIEW_QUERY) != NULL;
+    s->schedules = schedules(topic->configs, topic->config_count);
     s->link = link_of(topic);
     s->max_message_bytes = bytes > 0 && bytes <= INT32_MAX ? (uint32_t)bytes : 0;
     s->max_decompressed_bytes = (uint32_t)strtoul(value_of(&from, "max.decompressed.message.bytes"), NULL, 10);

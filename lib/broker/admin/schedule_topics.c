@@ -1,0 +1,103 @@
+/* See schedule_topics.h. The target is set only at the creation, so the log has no record that escaped the scheduler's checks. */
+#include "broker/admin/schedule_topics.h"
+
+#include <strings.h>
+
+#include "replication/meta/option_text.h"
+#include "replication/meta/schedule_topic.h"
+
+static const cnk_meta_image *head_of(const cnk_admin *admin) {
+    return cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+}
+
+static cnk_meta_config config_of(const char *name, const char *value) {
+    return (cnk_meta_config){(char *)(uintptr_t)name, (char *)(uintptr_t)value};
+}
+
+cnk_text cnk_admin_schedule_target(const cnk_admin_item *item) {
+    for (size_t i = item->setting_count; i-- > 0;) { /* the last value holds */
+        const cnk_topic_setting *s = &item->settings[i];
+        if (!cnk_text_is(s->name, CNK_SCHEDULE_TARGET)) continue;
+
+        const bool is_set = !item->changes || item->changes[i] == CNK_CHANGE_SET;
+        const cnk_text value = is_set && s->value.p ? cnk_meta_option_trim(s->value) : (cnk_text){0};
+        return value.len > 0 ? value : (cnk_text){0};
+    }
+    return (cnk_text){0};
+}
+
+/* A link sets the options of its own choice on all mirrors. They have no effect here. */
+static int check_fixed(const cnk_admin *admin, cnk_admin_item *item) {
+    for (size_t i = 0; i < item->setting_count && !admin->link; i++) {
+        const cnk_topic_setting *s = &item->settings[i];
+        const char *fixed = s->name.p && s->value.p ? cnk_meta_schedule_fixed(s->name.p) : NULL;
+        if (!fixed || (item->changes && item->changes[i] == CNK_CHANGE_DELETE)) continue;
+
+        const cnk_text value = cnk_meta_option_trim(s->value);
+        if (value.len != strlen(fixed) || strncasecmp(value.p, fixed, value.len) != 0)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
+                                    "A topic with " CNK_SCHEDULE_TARGET " always has %s=%s. Leave that option out.",
+                                    s->name.p, fixed);
+    }
+    return 0;
+}
+
+int cnk_admin_schedule_check_new(const cnk_admin *admin, cnk_admin_item *item) {
+    const cnk_text target = cnk_admin_schedule_target(item);
+    if (!target.p) return 0;
+
+    const cnk_meta_image *head = head_of(admin);
+    if (!cnk_meta_feature_allowed(head->features, CNK_FEATURE_SCHEDULE, 1))
+        return cnk_admin_refuse(item, CHRONIK_EUNSUPPORTED,
+                                CNK_SCHEDULE_TARGET
+                                " needs this release on all nodes, and 'chronikd cluster upgrade'.");
+    if (admin->view || admin->machine || admin->index || cnk_coord_topic_is_internal(item->name.p, item->name.len))
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Only an ordinary topic can have " CNK_SCHEDULE_TARGET);
+
+    if (item->partitions == -1 && item->assignment_count == 0) item->partitions_made = 1;
+    if (item->partitions_made != 1)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDPARTITIONS,
+                                "A topic with " CNK_SCHEDULE_TARGET " has one partition. Its target may have more.");
+
+    const cnk_meta_topic *other = cnk_meta_topic_by_name(head, target.p, target.len);
+    if (cnk_topic_name_check(target.p, target.len, NULL) != 0 || cnk_text_equal(item->name, target) ||
+        cnk_coord_topic_is_internal(target.p, target.len) ||
+        (other && (other->internal || other->settings.view || other->settings.schedules)))
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
+                                CNK_SCHEDULE_TARGET " must name another topic that is not internal, a view, or a "
+                                                    "scheduling topic itself.");
+    return check_fixed(admin, item);
+}
+
+void cnk_admin_schedule_add(const cnk_admin *admin, const cnk_admin_item *item, cnk_meta_config *configs, size_t *count,
+                            cnk_meta_command *command) {
+    static const cnk_feature needed[] = {CNK_FEATURE_SCHEDULE, CNK_FEATURE_IDEMPOTENCY_KEYS};
+    if (!cnk_admin_schedule_target(item).p) return;
+
+    if (admin->letter_owner.len > 0) configs[(*count)++] = config_of(CNK_SCHEDULE_OWNER, admin->letter_owner.p);
+    for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
+        if (head_of(admin)->features[needed[i]] == 0) cnk_meta_command_feature(command, needed[i], 1);
+}
+
+int cnk_admin_schedule_check_change(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_config *configs,
+                                    size_t *count) {
+    const char *before = item->topic->settings.schedules ? cnk_meta_topic_config(item->topic, CNK_SCHEDULE_TARGET) : "";
+    const char *after = item->changes ? "" : before; /* a request that replaces all options may leave it out */
+
+    for (size_t i = *count; i-- > 0;) {
+        const bool is_target = strcmp(configs[i].name, CNK_SCHEDULE_TARGET) == 0;
+        if (is_target) after = configs[i].value;
+        if (is_target || strcmp(configs[i].name, CNK_SCHEDULE_OWNER) == 0) configs[i] = configs[--*count];
+    }
+    if (strcmp(before, after) != 0)
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
+                                CNK_SCHEDULE_TARGET " is set when a topic is created, and never changes. Create "
+                                                    "another topic, or delete this one first.");
+    if (!before[0]) return 0;
+
+    const bool takes_over = cnk_admin_schedule_target(item).p && admin->letter_owner.p;
+    const char *owner = takes_over ? admin->letter_owner.p : cnk_meta_topic_config(item->topic, CNK_SCHEDULE_OWNER);
+    configs[(*count)++] = config_of(CNK_SCHEDULE_TARGET, before);
+    if (owner && owner[0]) configs[(*count)++] = config_of(CNK_SCHEDULE_OWNER, owner);
+    return check_fixed(admin, item);
+}

@@ -1,0 +1,210 @@
+/* The scheduler's view of its target: the owner's rights, the ends of its partitions, and the losses of both logs (Y10, Y11). */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/schedule/runner.h"
+#include "broker/shard/problems.h"
+#include "platform/base/offset_gap.h"
+#include "replication/meta/promotion.h"
+#include "replication/meta/schedule_topic.h"
+
+enum { ENDS_FRESH_MS = 10000 }; /* a search begins at such an end, so it must not be far back */
+
+static bool owner_lacks_right(cnk_scheduler *s) {
+    const cnk_shard *shard = s->task.shard;
+    const cnk_authorizer *authorizer = shard->broker->options.authorizer;
+    const cnk_meta_topic *own = cnk_meta_topic_any_by_id(shard->image, &s->topic_id);
+    const char *owner = own ? cnk_meta_topic_config(own, CNK_SCHEDULE_OWNER) : NULL;
+    const char *blank = owner ? strchr(owner, ' ') : NULL;
+    if (!authorizer || !authorizer->enforced || !blank) return false;
+
+    cnk_asker asker;
+    cnk_shard_asker_init(&asker, authorizer, shard, cnk_text_of(blank + 1), (cnk_text){owner, (size_t)(blank - owner)});
+    const cnk_context as_owner = {.asker = &asker};
+    const bool reads = cnk_shard_may_use(&as_owner, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(s->name));
+    if (reads && cnk_shard_may_use(&as_owner, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, cnk_text_of(s->target)))
+        return false;
+
+    snprintf(s->blocked, sizeof s->blocked,
+             "the owner %.80s lacks the permission %s on topic %s. Grant it, or set " CNK_SCHEDULE_TARGET
+             " again as another user",
+             blank + 1, reads ? "WRITE" : "READ", reads ? s->target : s->name);
+    return true;
+}
+
+const cnk_meta_topic *cnk_schedule_target(cnk_scheduler *s) {
+    if (owner_lacks_right(s)) return NULL;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(s->task.shard->image, s->target, strlen(s->target));
+    const char *why = NULL;
+    if (!topic)
+        why = "does not exist. Create or restore it";
+    else if (topic->settings.link == CNK_TOPIC_FOLLOWING)
+        why = "is a mirror. Promote it";
+    else if (topic->settings.schedules || topic->settings.view || topic->internal)
+        why = "is no ordinary topic. Delete it, and create an ordinary one";
+
+    if (why) snprintf(s->blocked, sizeof s->blocked, "topic %s %s", s->target, why);
+
+    const bool retries = s->target_retry.pause_ms > 0 || s->log_retry.pause_ms > 0;
+    if (!why && (!retries || cnk_schedule_late_ms(s) < 0)) s->blocked[0] = 0;
+    return why ? NULL : topic;
+}
+
+const cnk_context *cnk_schedule_target_context(cnk_scheduler *s) {
+    const uint64_t deadline_ns = cnk_shard_now_ns(s->task.shard) + CNK_SCHEDULE_CALL_MS * UINT64_C(1000000);
+    s->context = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER, .deadline_ns = deadline_ns};
+    return &s->context;
+}
+
+/* ---- ends ------------------------------------------------------------------------------------------------------- */
+
+static void audit_again(cnk_scheduler *s) {
+    s->to.is_audited = false;
+    s->to.audited = 0;
+    cnk_schedule_command_free(&s->to.lost);
+}
+
+/* An end that has leapt shows a recovery of the target. */
+void cnk_schedule_note_end(cnk_scheduler *s, int32_t partition, int64_t end) {
+    if (partition >= s->to.count) return;
+
+    if (end - s->to.ends[partition] >= CNK_OFFSET_GAP / 2) audit_again(s);
+    s->to.ends[partition] = end;
+}
+
+static void on_ends(cnk_service_task *t) {
+    cnk_scheduler *s = cnk_scheduler_of(t);
+    if (t->error != 0) {
+        cnk_schedule_target_failed(s, t->error, NULL);
+    } else {
+        for (int32_t i = 0; i < s->to.count; i++) cnk_schedule_note_end(s, i, s->offsets.parts[i].offset);
+        s->to.stale_ms = cnk_schedule_loop_ms(s) + ENDS_FRESH_MS;
+    }
+
+    cnk_free(s->offsets.parts);
+    cnk_schedule_turn(t);
+}
+
+bool cnk_schedule_learn_ends(cnk_scheduler *s, const cnk_meta_topic *target) {
+    const size_t count = (size_t)target->partition_count;
+    if (!cnk_uuid_equal(&s->to.id, &target->id) || s->to.count != target->partition_count) {
+        cnk_free(s->to.ends);
+        s->to.ends = cnk_calloc(count, sizeof *s->to.ends);
+        s->to.count = s->to.ends ? target->partition_count : 0;
+        s->to.id = target->id;
+        s->to.stale_ms = 0;
+        audit_again(s);
+    }
+    if (cnk_schedule_loop_ms(s) < s->to.stale_ms) return false;
+
+    cnk_list_offsets_part *parts = s->to.ends ? cnk_calloc(count, sizeof *parts) : NULL;
+    if (!parts) {
+        cnk_schedule_fail(s, CHRONIK_ENOMEM, "ask its target");
+        cnk_service_sleep(&s->task, 0, cnk_schedule_turn);
+        return true;
+    }
+
+    for (int32_t i = 0; i < s->to.count; i++)
+        parts[i] = (cnk_list_offsets_part){
+            .route = {.topic_id = target->id, .partition = i}, .leader_epoch = -1, .timestamp = CNK_OFFSET_LATEST};
+    s->offsets = (cnk_list_offsets){.context = cnk_schedule_target_context(s), .parts = parts, .part_count = count};
+    cnk_service_list_offsets(&s->task, &s->offsets, on_ends);
+    return true;
+}
+
+/* ---- losses ----------------------------------------------------------------------------------------------------- */
+
+bool cnk_schedule_report_hole(cnk_scheduler *s) {
+    if (s->state.hole_end == 0) return false;
+
+    cnk_shard_problem(s->task.shard, CNK_PROBLEM_SCHEDULE_LOSS, s->name,
+                      "topic %s lacks its records from offset %" PRId64 " to %" PRId64
+                      ". Records that were scheduled there are lost, those that were cancelled there are copied, and "
+                      "those that were copied meanwhile reach topic %s again",
+                      s->name, s->state.hole_first, s->state.hole_end - 1, s->target);
+    cnk_schedule_append_command(s, CNK_SCHEDULE_LOST, &(cnk_schedule_command){.value = s->state.hole_end}, NULL);
+    return true;
+}
+
+/* The report comes before the LOST record, so a crash may repeat it, but never skips it. */
+static int note_loss(cnk_scheduler *s, int64_t first) {
+    cnk_schedule_command *lost = &s->to.lost;
+    if (!lost->places) lost->places = cnk_calloc((size_t)s->to.count, sizeof *lost->places);
+    if (!lost->places) return CHRONIK_ENOMEM;
+
+    lost->target = s->state.copied_to;
+    lost->places[lost->place_count++] = (cnk_schedule_pair){(int32_t)s->to.audited, first};
+    cnk_shard_problem(s->task.shard, CNK_PROBLEM_SCHEDULE_LOSS, s->name,
+                      "partition %zu of topic %s has lost copies from offset %" PRId64
+                      " on. Topic %s copies them again, unless it has trimmed them, or their keys were used again",
+                      s->to.audited, s->target, first, s->name);
+    return 0;
+}
+
+static void on_probed(cnk_service_task *t) {
+    cnk_scheduler *s = cnk_scheduler_of(t);
+    const cnk_schedule_item *item = s->read.count > 0 && !s->read.scan.deleted ? &s->read.items[0] : NULL;
+    const bool is_gap = item && item->kind == CNK_SCHEDULE_HOLE && item->end - item->record.offset == CNK_OFFSET_GAP;
+
+    int rc = t->error;
+    if (rc == 0 && s->read.next == s->read.scan.offset) rc = CHRONIK_ETIMEDOUT;
+    if (rc == 0 && is_gap && item->record.offset <= s->read.scan.offset) rc = note_loss(s, item->record.offset);
+
+    if (rc == 0)
+        s->to.audited++;
+    else
+        cnk_schedule_target_failed(s, rc, NULL);
+    cnk_schedule_turn(t);
+}
+
+static void on_lost_appended(cnk_service_task *t) { audit_again(cnk_scheduler_of(t)); }
+
+/* Returns 0 if the partition is audited, or CNK_DONE if a read has begun, or an error. A mirror has another id than its source,
+ * and the same offsets. A forced promotion leaves a gap, as a recovery does. */
+static int audit_partition(cnk_scheduler *s, const cnk_meta_topic *target, int32_t partition) {
+    const int64_t copied_end = s->state.copied_ends[partition], end = s->to.ends[partition];
+    const bool is_same = cnk_uuid_equal(&s->state.copied_to, &target->id);
+    const int64_t promoted_end = is_same ? -1 : cnk_meta_promotion_end(target, partition);
+    if (copied_end == 0 || (!is_same && promoted_end < 0)) return 0;
+
+    if (!is_same && !cnk_meta_promotion_of(target).forced)
+        return promoted_end < copied_end ? note_loss(s, promoted_end) : 0;
+    if (!is_same && end - promoted_end < CNK_OFFSET_GAP) {
+        s->to.stale_ms = 0;
+        return CHRONIK_EAGAIN; /* its promotion is under way */
+    }
+    if (end < CNK_OFFSET_GAP || end < copied_end) return 0;
+
+    s->read.scan = (cnk_service_scan){.context = *cnk_schedule_target_context(s),
+                                      .route = {.topic_id = target->id, .partition = partition},
+                                      .offset = copied_end - 1,
+                                      .bytes = 1,
+                                      .uncommitted = true};
+    cnk_schedule_read(&s->task, &s->read, on_probed);
+    return CNK_DONE;
+}
+
+bool cnk_schedule_audit(cnk_scheduler *s, const cnk_meta_topic *target) {
+    const uint32_t recoveries = s->task.shard->image->dismissed.recoveries;
+    if (s->to.recoveries != recoveries || !cnk_uuid_equal(&s->to.id, &target->id)) {
+        s->to.recoveries = recoveries;
+        s->to.stale_ms = 0;
+        audit_again(s);
+    }
+    if (s->to.is_audited || s->state.copied_count == 0) return false;
+    if (cnk_schedule_learn_ends(s, target)) return true;
+
+    for (; s->to.audited < s->state.copied_count && s->to.audited < (size_t)s->to.count; s->to.audited++) {
+        const int rc = audit_partition(s, target, (int32_t)s->to.audited);
+        if (rc < 0) {
+            cnk_schedule_target_failed(s, rc, NULL);
+            cnk_service_sleep(&s->task, 0, cnk_schedule_turn);
+        }
+        if (rc != 0) return true;
+    }
+
+    s->to.is_audited = s->to.lost.place_count == 0;
+    if (!s->to.is_audited) cnk_schedule_append_command(s, CNK_SCHEDULE_LOST, &s->to.lost, on_lost_appended);
+    return !s->to.is_audited;
+}
