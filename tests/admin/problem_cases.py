@@ -30,6 +30,7 @@ from lib import (
     raw,
     reserve,
     run,
+    scheduled,
     secured,
     security,
     tokens,
@@ -993,6 +994,50 @@ def a_view_without_its_store(w):
     sql(b, 'ALTER MATERIALIZED VIEW v RESUME')
     yield b
     os.rename(f'{w.d}/away', w.store)
+
+
+@case('schedule-overdue')
+def a_schedule_without_its_target(w):
+    b = w.node()
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('orders.scheduled', 1, -1, [('schedule.target', 'orders')]) == 0
+    scheduled.send(c, scheduled.Job(0, b'x'))
+    yield b
+    assert c.create_topic('orders', 1, -1) == 0
+
+
+@case('schedule-refused')
+def a_scheduled_record_that_is_too_large(w):
+    b = w.node()
+    c = raw.Connection(b.kafka)
+    scheduled.create(c, options=[('max.message.bytes', '500')])
+    offset = scheduled.send(c, scheduled.Job(0, bytes(1000)))
+    yield b
+    until(lambda: web.ask(b, 'POST /admin/topics/orders.scheduled/schedule/cancel', KEY, {'offset': offset})[0] == 200)
+
+
+@case('schedule-loss', ends_in_log=False)
+def a_restored_schedule(w):
+    b = w.node(f'--object-store-url=file://{w.store}', '--object-store-backup-ms=100')
+    scheduled.create(raw.Connection(b.kafka))
+    scheduled.send(raw.Connection(b.kafka), scheduled.Job(scheduled.now_ms() + scheduled.HOUR_MS, b'x'))
+    assert b.stop() == 0
+    assert run('backup', 'restore', w.store, '--data-dir', f'{w.d}/restored').returncode == 0
+    b = w.node(f'--object-store-url=file://{w.store}', data=f'{w.d}/restored')
+    yield b
+
+    b.stop()
+    b.start()
+
+
+@case('schedule-unset', ends_in_log=False)
+def future_records_in_an_ordinary_topic(w):
+    b = w.node('--log-retention-check-interval-ms', '200', '--undo-ms', '0')
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('orders.scheduled', 1, -1) == 0
+    scheduled.send(c, scheduled.Job(scheduled.now_ms() + 600_000, b'x'))
+    yield b
+    assert web.ask(b, 'DELETE /admin/topics/orders.scheduled', KEY)[0] == 200
 
 
 @case('connections-refused')

@@ -126,6 +126,7 @@ def knows_every_route(cluster):
     with open(f'{ROOT}/lib/http/console/routes.c') as f:
         routes |= {'/_page/' + path.replace('*', '') for path in re.findall(r'(?:DATA\("|"/_page/)(\w[^"]*)', f.read())}
     routes -= {'/admin/links/{link}'}  # It needs a link; links/test_operation.py asks each node.
+    routes -= {'/admin/topics/{topic}/schedule'}  # It needs a scheduling topic; tests/schedule asks each node.
     routes -= {'/_page/lock/{group}/'}  # It has no GET.
     unknown = (routes | {'/metrics'}) ^ {*SHARED, *OWN}
     assert not unknown, f'SHARED and OWN must list exactly the routes: {unknown}'

@@ -3,6 +3,7 @@
 #include "broker/delivery/forward.h"
 #include "broker/request/forward_envelope.h"
 #include "broker/request/forward_rows.h"
+#include "broker/schedule/scheduler.h"
 #include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -37,6 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     check(r, cnk_request_outcome_fields, sizeof(cnk_forward_outcome));
     for (unsigned kind = 0; kind < CNK_FORWARD_KINDS; kind++) {
         const cnk_forward_row *row = kind == CNK_FORWARD_SHARE ? &cnk_delivery_row : cnk_request_forward_row(kind);
+        if (kind == CNK_FORWARD_SCHEDULE) row = &cnk_schedule_row;
         if (row == NULL) continue;
         check(r, row->asked, row->args_size);
         check(r, row->answered, row->args_size);

@@ -211,6 +211,12 @@ def deleted_topic(node):
     node.do('DELETE /admin/topics/scratch')
 
 
+@scratch('/admin/topics/scratch/schedule?limit=0', '/admin/topics/scratch/partitions')
+def schedule(node):
+    no_topic.reset(node)
+    create_topic(node, 'scratch', {'schedule.target': 'nowhere'})
+
+
 @scratch('/scratch/_mapping', '/scratch/_count', '/scratch/_doc/k1')
 def index(node):
     no_topic.reset(node)
@@ -547,7 +553,13 @@ RETRY_LOCK = [
 ]
 
 # An erasure goes on in the background, so it comes last.
+SCHEDULE = [
+    example('GET /admin/topics/{topic}/schedule', 'limit=1', status=400),
+    example('POST /admin/topics/{topic}/schedule/cancel', body={'offset': 1}, on=schedule),
+    example('POST /admin/topics/{topic}/schedule/trim', on=schedule),
+]
+
 RELEASED = [*PROBES, *CONSOLE, *SQL, *ELASTIC, *DOCUMENTS, *REGISTRY, *REST_PROXY, *GATEWAY, *ADMIN]
 RELEASED_B3A3DEA3 = [example('GET /admin/check'), *RELEASED]
 RELEASED_19A98EC1 = [*RETRY_LOCK, *RELEASED_B3A3DEA3]
-EXAMPLES = RELEASED_19A98EC1
+EXAMPLES = [*SCHEDULE, *RELEASED_19A98EC1]

@@ -3,6 +3,7 @@
 import struct
 
 import pytest
+
 from lib import Daemon, options, raw, scheduled, until
 from lib.links import KEY
 from lib.record_batches import GZIP
@@ -56,7 +57,9 @@ def test_records_arrive_at_their_times_in_their_keys_partitions(broker, c):
 def test_a_key_replaces_and_cancels_and_the_routes_list_and_cancel(broker, c):
     scheduled.create(c)
     later = now_ms() + HOUR_MS
-    send(c, Job(later, b'old', b'a'), Job(later, b'gone', b'b'), Job(later + 2, b'keyless'), Job(later + 1, b'', b'\xff'))
+    send(
+        c, Job(later, b'old', b'a'), Job(later, b'gone', b'b'), Job(later + 2, b'keyless'), Job(later + 1, b'', b'\xff')
+    )
     send(c, Job(now_ms(), None, b'b'), Job(later + 3, b'new', b'a'))
 
     answer = listed(broker)
@@ -89,7 +92,10 @@ def test_a_pass_frees_the_log_and_keeps_the_offsets_through_a_kill(broker, c):
 
     broker.kill()
     broker.start()
-    rows = [[(r['offset'], r['key'], r['due_ms']) for r in a['records']] for a in (before, until(lambda: listed(broker, 100)))]
+    rows = [
+        [(r['offset'], r['key'], r['due_ms']) for r in a['records']]
+        for a in (before, until(lambda: listed(broker, 100)))
+    ]
     assert rows[0] == rows[1]
 
     c = raw.Connection(broker.kafka)
@@ -122,7 +128,7 @@ def test_the_option_is_set_at_the_creation_and_protects_the_records(c):
 
     shown = options.values(c, options.TOPIC, TOPIC)
     assert (shown['schedule.target'], shown['retention.ms']) == ('orders', '-1') and 'schedule.owner' not in shown
-    assert options.rows(c, options.TOPIC, 'orders')['schedule.target']['ReadOnly']
+    assert all(options.rows(c, options.TOPIC, t)['schedule.target']['ReadOnly'] for t in ('orders', TOPIC))
 
 
 def test_a_client_cannot_write_the_schedulers_records(broker, c):

@@ -231,8 +231,9 @@ START_TEST(test_kafkas_options) {
         ck_assert_int_eq(cnk_topic_option_check(o, o->default_value, strlen(o->default_value), NULL), 0);
     }
     /* and four since Kafka 4.4, which test_newer_options has; ours: searchable, by two names, sql.columns and value.schema,
-     * search.order, schema.logical.types, sql.reader.schema, retention.group and undo.ms; six for validation */
-    ck_assert_uint_eq(cnk_topic_option_count(), count + 4 + 9 + 6);
+     * search.order, schema.logical.types, sql.reader.schema, retention.group and undo.ms; six for validation; two for
+     * scheduling */
+    ck_assert_uint_eq(cnk_topic_option_count(), count + 4 + 9 + 6 + 2);
 }
 END_TEST
 

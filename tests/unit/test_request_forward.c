@@ -6,6 +6,7 @@
 #include "broker/request/forward_envelope.h"
 #include "broker/request/forward_rows.h"
 #include "broker/request/op_forward.h"
+#include "broker/schedule/scheduler.h"
 
 #define BYTES(literal)                                                                                                 \
     { literal, sizeof(literal) - 1 }
@@ -134,6 +135,7 @@ START_TEST(every_row_has_sound_tables_and_rights) {
     check_table(cnk_request_envelope_fields, sizeof(cnk_forward_envelope));
     for (unsigned kind = 0; kind <= CNK_FORWARD_KINDS; kind++) {
         const cnk_forward_row *row = kind == CNK_FORWARD_SHARE ? &cnk_delivery_row : cnk_request_forward_row(kind);
+        if (kind == CNK_FORWARD_SCHEDULE) row = &cnk_schedule_row;
         if (row == NULL) continue;
         ck_assert(row->kind == kind && (row->right != CNK_RIGHT_NONE || row->may));
         check_table(row->asked, row->args_size);

@@ -95,6 +95,11 @@ static void tell_log(cnk_eraser *e, const erase_log *log, const cnk_map *letter_
     if (log->uncompacted) tell_uncompacted(e, log->topic);
     if (log->has_tombstones) tell_tombstones(e, log);
     if (log->loses_last && !log->has_spared) tell_last_record(e, log);
+    if (log->has_dead_jobs)
+        cnk_erase_remain(e, ERASE_ALL_NODES, "scheduled",
+                         "Topic %s still has scheduled records that were copied, replaced or cancelled. "
+                         "To delete them, send POST /admin/topics/%s/schedule/trim, and erase again.",
+                         name, name);
     if (log->topic->settings.view)
         cnk_erase_remain(e, ERASE_ALL_NODES, "view",
                          "The view %s may have rows or field names from deleted records. "

@@ -8,6 +8,7 @@
 
 #include "broker/erase/state.h"
 #include "broker/housekeeping/compaction.h"
+#include "broker/schedule/scheduler.h"
 #include "broker/service/metadata.h"
 #include "platform/base/mem.h"
 #include "replication/replica/erase.h"
@@ -139,6 +140,7 @@ static void caught_up(erase_log *log, const cnk_partition *p) {
     const cnk_wal_state *state = cnk_wal_stream_state(stream);
     cnk_wal_place place;
     note_compaction(log, p);
+    log->has_dead_jobs = cnk_schedule_has_dead(p);
     log->name = state->id;
     log->state = log->start == 0                       ? LOG_TRIMMED
                  : log->start < state->released_offset ? LOG_NEEDS_BORDER

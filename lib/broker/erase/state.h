@@ -42,6 +42,7 @@ typedef struct erase_log { /* a replica on this node */
     enum { LOG_BEHIND, LOG_NEEDS_BORDER, LOG_HAS_BORDER, LOG_TRIMMED } state;
     cnk_tier_border border;
     bool compacted, uncompacted, has_tombstones;
+    bool has_dead_jobs;                /* of a scheduling topic */
     bool has_spared;                   /* it waits for the removal of an overdue tombstone that compaction has spared */
     bool loses_last;                   /* that is its last record */
     int64_t tombstones_ms;             /* when compaction may remove the oldest tombstones */

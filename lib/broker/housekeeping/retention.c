@@ -40,6 +40,7 @@
 #include "broker/request/link_events.h"
 #include "broker/shard/features.h"
 #include "broker/shard/look.h"
+#include "broker/shard/problems.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -384,12 +385,24 @@ static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
     return warned != p->retention.warned;
 }
 
+/* A producer may have created the topic, which then lacks the option. Retention's round is the one that visits all logs. */
+static void note_unscheduled(const cnk_partition *p, const cnk_meta_topic *topic) {
+    const char *suffix = strrchr(topic->name, '.');
+    if (topic->settings.schedules || !suffix || strcmp(suffix, ".scheduled") != 0) return;
+
+    if (cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0}) > cnk_shard_wall_ms(p->shard) + 10000)
+        cnk_shard_problem(p->shard, CNK_PROBLEM_SCHEDULE_UNSET, topic->name,
+                          "topic %s has records for the future, but no schedule.target, so nothing copies them",
+                          topic->name);
+}
+
 /* True: a job searches. */
 static bool look(cnk_retention *r, cnk_partition *p) {
     if (!cnk_partition_has_replica(p) || !cnk_replica_may_trim(p->replica)) return false;
     if (r->changed_only && !p->retention.changed && !p->retention.warned) return false;
     const cnk_meta_topic *topic = topic_of(p);
     if (topic == NULL) return false;
+    note_unscheduled(p, topic);
 
     const retention_plan plan = plan_of(r, p, topic);
     const bool changed = has_wait_ended(p, &plan) || p->retention.changed;

@@ -27,6 +27,7 @@
 #include "broker/shard/op_peers.h"
 #include "broker/shard/view.h"
 #include "platform/base/assert.h"
+#include "replication/meta/schedule_topic.h"
 #include "storage/record/forwarded.h"
 
 enum { PLACE_WAITING, PLACE_LOCAL, PLACE_RETURNED /* in `local`, and not in the log */, PLACE_FLIGHT };
@@ -217,7 +218,16 @@ void cnk_produce_queues_free(cnk_shard *shard) {
 
 /* ---- parts ------------------------------------------------------------------------------------------------------ */
 
+/* A leader's text reaches only the callers that list faults. A scheduling topic that is no mirror has one policy. */
+static void explain_policy(cnk_produce_part *part) {
+    const cnk_view view = cnk_shard_view_of(part->op->shard, NULL);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, part->route.topic, &part->route.topic_id);
+    if (topic && topic->settings.schedules && topic->settings.link != CNK_TOPIC_FOLLOWING)
+        part->error_text = CNK_SCHEDULE_FULL_WHY;
+}
+
 static void finish(cnk_produce_part *part, int error) {
+    if (error == CHRONIK_EPOLICY && !part->error_text) explain_policy(part);
     cnk_list_remove(&part->queue_node);
     part->route.leader = part->queue->route.leader;
     part->queue = NULL;

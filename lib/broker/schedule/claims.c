@@ -9,11 +9,11 @@
 #include "storage/record/key_hash.h"
 
 enum {
-    AHEAD_MS = 2000,    /* a job's body is read so long before its time */
+    AHEAD_MS = 8000,    /* a body is read so long before its time, which allows for a read of the whole log */
     HORIZON_MS = 30000, /* the same read keeps those that are due within this time */
     /* Bodies are read while they take less than these. The last read may go beyond. */
-    HORIZON_BYTES = 8 << 20,
-    AHEAD_BYTES = 12 << 20,
+    HORIZON_BYTES = 10 << 20,
+    AHEAD_BYTES = 14 << 20,
     DUE_BYTES = 16 << 20,
     CLAIM_GAP_MS = 20,  /* between claims that are not full, since each costs three commits */
     COPY_OVERHEAD = 120 /* a copy's headers, without the topic's name */
@@ -46,8 +46,9 @@ static void on_bodies(cnk_service_task *t) {
     cnk_schedule_turn(t);
 }
 
+/* Even with little memory a read must reach beyond the time that calls for the next one, or each job costs a read. */
 void cnk_schedule_read_body(cnk_scheduler *s, const cnk_schedule_job *job) {
-    s->claims.read_until_ms = s->now_ms + (s->state.jobs.body_bytes < AHEAD_BYTES ? AHEAD_MS : 0);
+    s->claims.read_until_ms = s->now_ms + (s->state.jobs.body_bytes < AHEAD_BYTES ? 2 * AHEAD_MS : AHEAD_MS / 4);
     cnk_schedule_read_own(s, job->position, true, on_bodies);
 }
 

@@ -19,7 +19,7 @@ enum {
     OVERDUE_MS = 10000,
     REFUSED_RETRY_MS = 60000,
     CLAIMS_BEFORE_PASS = 16, /* then a pass gets a step, though jobs are due */
-    CHECKED_JOBS_MAX = 1000  /* test builds check a larger state only after its load */
+    CHECKED_JOBS_MAX = 1000  /* test builds check the state after each read, up to this size */
 };
 
 static const cnk_context as_scheduler = {.scheduler = true};
@@ -185,7 +185,9 @@ static void watch_lateness(cnk_scheduler *s) {
 static void watch_refused(cnk_scheduler *s) {
     cnk_schedule_jobs *jobs = &s->state.jobs;
     const cnk_schedule_job *first = cnk_schedule_job_first(jobs, CNK_JOB_REFUSED);
+    if (!first && s->state.has_claim) return;
     if (!first) {
+        if (s->refused_retry_ms != 0) cnk_shard_problem_clear(s->task.shard, CNK_PROBLEM_SCHEDULE_REFUSED, s->name);
         s->refused_retry_ms = 0;
         return;
     }

@@ -59,11 +59,20 @@ void cnk_schedule_update(cnk_partition *p) {
 
 void cnk_schedule_moved(cnk_partition *p) { cnk_service_task_wake(&p->scheduler->task, 0); }
 
+bool cnk_schedule_has_dead(const cnk_partition *p) {
+    if (!p->scheduler) return false;
+
+    const cnk_log *log = cnk_replica_log(p->replica);
+    const cnk_schedule_state *state = &p->scheduler->state;
+    return state->dead_end > cnk_log_start(log) || state->applied < cnk_log_high_watermark(log);
+}
+
 void cnk_schedule_metadata_changed(cnk_shard *shard) {
     CNK_LIST_EACH (node, &shard->schedule.schedulers) {
         cnk_scheduler *s = CNK_CONTAINER(node, cnk_scheduler, node);
         const int64_t soon_ms = cnk_schedule_loop_ms(s) + REFUSED_SOON_MS;
-        if (s->refused_retry_ms > soon_ms) s->refused_retry_ms = soon_ms;
+        const bool may_be_refused = s->refused_retry_ms == 0 && s->state.has_claim;
+        if (s->refused_retry_ms > soon_ms || may_be_refused) s->refused_retry_ms = soon_ms;
         cnk_service_task_wake(&s->task, 0);
     }
 }
@@ -131,6 +140,6 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
     }
     if (only_cancels(batch)) return 0;
 
-    *ret_why = "Too many scheduled records wait. Cancel some, or raise the topic's " CNK_SCHEDULE_RECORDS_MAX;
+    *ret_why = CNK_SCHEDULE_FULL_WHY;
     return CHRONIK_EPOLICY;
 }

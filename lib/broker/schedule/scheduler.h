@@ -12,6 +12,8 @@ void cnk_schedule_update(cnk_partition *p);
 void cnk_schedule_moved(cnk_partition *p);
 /* Checks a client's batch. Returns 0, EINVALIDRECORD for a forged one, EPOLICY at the limit, or ENOTLEADER. */
 int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **ret_why);
+/* Returns whether this node leads the partition, and its log may have records that no longer wait. */
+bool cnk_schedule_has_dead(const cnk_partition *p);
 
 /* Wakes the shard's schedulers, since their targets or their owners' rights may have changed. */
 void cnk_schedule_metadata_changed(cnk_shard *shard);

@@ -94,9 +94,9 @@ typedef struct cnk_context {
     uint64_t tenant;                     /* rights.h; 0: none */
     struct cnk_asker *asker;             /* rights.h; NULL: everything is allowed */
     cnk_anywhere anywhere;
-    bool machine; /* it may change the topics of state machines */
-    bool view;    /* it may define views, and write their rows */
-    bool link;    /* it may set the marks of links, and add partitions to following topics */
+    bool machine;   /* it may change the topics of state machines */
+    bool view;      /* it may define views, and write their rows */
+    bool link;      /* it may set the marks of links, and add partitions to following topics */
     bool scheduler; /* it may write the scheduler's records, and trim a scheduling topic */
 } cnk_context;
 

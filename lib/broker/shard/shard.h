@@ -196,9 +196,9 @@ typedef struct cnk_partition {
         uint64_t heir; /* a member; 0: any */
     } lead;
     struct cnk_scheduler *scheduler; /* on the leader of a scheduling topic; otherwise NULL */
-    cnk_map queues;               /* a share group's id → its queue; delivery/queues.c */
-    cnk_manifest *manifest;       /* NULL: nothing of it is in the object store */
-    cnk_coordinator *coordinator; /* NULL: the topic has none */
+    cnk_map queues;                  /* a share group's id → its queue; delivery/queues.c */
+    cnk_manifest *manifest;          /* NULL: nothing of it is in the object store */
+    cnk_coordinator *coordinator;    /* NULL: the topic has none */
 } cnk_partition;
 
 /* Returns whether the partition has a replica that it is going to keep. `p` may be NULL. */

@@ -161,7 +161,7 @@ enum { CNK_EACH_CAUSE = -1 };
       "Change the target's options, or cancel the record. It is tried again every minute.")                            \
     X(SCHEDULE_LOSS, "schedule-loss", WARNING, DATA, 3600, CNK_EACH_CAUSE, "the last loss is an hour old",             \
       "Compare the target with your own data. See 'Recoveries' in chronik-schedule(7).")                               \
-    X(SCHEDULE_UNSET, "schedule-unset", NOTE, TOPIC, CNK_SURVEYED, 0, "the topic has no future records",               \
+    X(SCHEDULE_UNSET, "schedule-unset", NOTE, TOPIC, 900, 0, "the topic has no future records",                        \
       "If they are meant to be scheduled, create the topic again with schedule.target, and send them again.")          \
     X(CERT_EXPIRING, "certificate-expiring", WARNING, NODE, CNK_SURVEYED, CNK_EACH_CAUSE,                              \
       "the certificate is renewed, or past its end", CNK_CERTIFICATE_REMEDY)                                           \

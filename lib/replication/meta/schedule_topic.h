@@ -8,6 +8,8 @@
 #define CNK_SCHEDULE_TARGET "schedule.target"
 #define CNK_SCHEDULE_RECORDS_MAX "schedule.records.max"
 #define CNK_SCHEDULE_OWNER "schedule.owner" /* hidden: "HOST PRINCIPAL". Without it, no rights are checked */
+#define CNK_SCHEDULE_FULL_WHY                                                                                          \
+    "Too many scheduled records wait. Cancel some, or raise the topic's " CNK_SCHEDULE_RECORDS_MAX
 
 /* Returns the value that a scheduling topic has for this option whatever is set, or NULL if the option is free. */
 const char *cnk_meta_schedule_fixed(const char *option);

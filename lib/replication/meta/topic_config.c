@@ -174,8 +174,10 @@ const cnk_topic_option *cnk_topic_option_find(const char *name, size_t len) {
 }
 
 bool cnk_topic_option_is_read_only(const char *name, bool is_set) {
-    static const char *const prefixes[] = {
-        "confluent.", "key.", CNK_RETENTION_GROUP, "schedule.", "schema.", "search", "sql.", "undo.", "value."};
+    static const char *const prefixes[] = {"confluent.", "key.",  CNK_RETENTION_GROUP, "schema.", "search", "sql.",
+                                           "undo.",      "value."};
+    if (strncmp(name, "schedule.", strlen("schedule.")) == 0) return true; /* a tool's copy must not schedule too */
+
     /* Filters that were written for earlier releases list the other options by name. */
     if (is_set) return strcmp(name, "sql.reader.schema") == 0;
 

@@ -1,0 +1,377 @@
+#!/usr/bin/env python3
+"""Scheduled records through kills, pauses, clock jumps, promotions and erasure; with ACLs, transactions and earlier releases.
+
+tests/schedule/test_schedule_faults.py make DIR   fills a directory; tests/unit/dump_directory DIR writes schedule-33.txt"""
+
+import collections
+import contextlib
+import os
+import pathlib
+import signal
+import struct
+import sys
+import zlib
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
+import pytest
+
+from lib import NODES, Cluster, Daemon, leaders, links, main, members, options, raw, releases, scheduled, secured, until
+from lib.clock import Clock
+from lib.messages import call
+from lib.record_batches import TRANSACTIONAL
+from lib.scheduled import HOUR_MS, Job, drained, now_ms, send, status, values
+from lib.unpacked import SMALL, unpack
+from lib.web import ask, metric
+
+TOPIC, TARGET = 'orders.scheduled', [('schedule.target', 'orders')]
+TOPIC_AUTHORIZATION_FAILED, RELEASE = 29, '19a98ec1'
+ADMIN = {'X-API-Key': members.KEY[1]}
+
+
+def http(cluster, node):
+    return f'127.0.0.1:{members.http_port(cluster, node)}'
+
+
+def leader_of(cluster):
+    return until(lambda: (n := leaders.partitions(cluster, 1, TOPIC)[0][0]) > 0 and n)
+
+
+def spread(count, ms):
+    start = now_ms() + 300
+    return [Job(start + n * ms // count, b'%d' % n, b'key %d' % n if n % 2 else None) for n in range(count)]
+
+
+def assert_once(copies, jobs):
+    assert collections.Counter(r.value for r in copies) == collections.Counter(job.value for job in jobs)
+    assert all(r.timestamp >= r.due_ms for r in copies)
+
+
+# ---- kills and pauses ----
+
+
+def test_each_record_arrives_once_through_power_cuts(d):
+    with Daemon(d, '--debug-lossy-disk', '--shards', '2', *members.KEY) as b:
+        c = raw.Connection(b.kafka)
+        scheduled.create(c, partitions=3)
+        jobs = spread(4000, 4000)
+        send(c, *jobs)
+
+        for n in range(10):
+            until(
+                lambda: status(b, limit=0)['waiting'] == 0 or metric(b, 'chronik_schedule_copied_records_total') > 200
+            )
+            if n % 3 == 2:
+                assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', ADMIN) == (200, {})
+            b.kill()
+            b.start()
+
+        drained(b)
+        assert_once([r for p in range(3) for r in scheduled.read(raw.Connection(b.kafka), 'orders', p)], jobs)
+        assert 'schedule-loss' not in b.logged()
+
+
+@contextlib.contextmanager
+def three_nodes(d):
+    with contextlib.closing(Cluster(d, False, ['--debug-lossy-disk', *members.KEY])) as cluster:
+        cluster.shards = [1, 2, 3]
+        cluster.start_all()
+        yield cluster
+        assert not any('schedule-loss' in cluster.log(n) for n in NODES)
+
+
+def test_each_record_arrives_once_through_failovers(d):
+    with three_nodes(d) as cluster:
+        leaders.create(cluster, 'orders', 3, 3)
+        leaders.create(cluster, TOPIC, 1, 3, TARGET)
+        jobs = spread(6000, 12000)
+        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, *jobs))
+
+        for fault in 'kill', 'pause', 'stop', 'kill':
+            node = leader_of(cluster)
+            other = http(cluster, node % 3 + 1)
+            before = until(lambda: status(other, limit=0))['waiting']
+            until(lambda: status(other, limit=0)['waiting'] <= max(before - 100, 0))
+
+            if fault == 'stop':
+                cluster.end(node, signal.SIGTERM)
+            else:
+                getattr(cluster, fault)(node)
+            until(lambda: status(other, limit=0)['waiting'] <= max(before - 500, 0))
+
+            if fault == 'pause':
+                cluster.resume(node)
+            cluster.start_all()
+
+        drained(http(cluster, 1))
+        read = (leaders.at_leader(cluster, 'orders', p, lambda c: scheduled.read(c, 'orders', p)) for p in range(3))
+        assert_once([r for copies in read for r in copies], jobs)
+
+
+@pytest.mark.parametrize('fault', ['kill', 'pause'])
+def test_a_claim_whose_copy_is_under_way_is_taken_over(d, fault):
+    """The target's only node stands still with the copy in its socket, while the scheduler's leader changes."""
+    with three_nodes(d) as cluster:
+        leaders.create(cluster, TOPIC, 1, 3, TARGET)
+        old = leader_of(cluster)
+        holder = old % 3 + 1
+        assert leaders.create_on(cluster, 'orders', [holder], 30000) == 0
+
+        c = raw.Connection(cluster.address_of(old))
+        send(c, Job(0, b'first'))
+        drained(http(cluster, old))
+
+        cluster.pause(holder)
+        send(c, Job(0, b'second'))
+        until(lambda: [r.kind for r in scheduled.read(c, TOPIC)].count(scheduled.CLAIM) >= 2)
+        getattr(cluster, fault)(old)
+        cluster.resume(holder)
+        drained(http(cluster, holder))
+
+        if fault == 'pause':
+            cluster.resume(old)
+        cluster.start_all()
+        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(0, b'third')))
+        drained(http(cluster, old))
+        assert leaders.at_leader(cluster, 'orders', 0, values) == [b'first', b'second', b'third']
+
+
+def test_the_clock_jumps_both_ways(d):
+    clock = Clock(d)
+    with Daemon(f'{d}/data', *members.KEY, env=clock.env) as b:
+        c = raw.Connection(b.kafka)
+        scheduled.create(c)
+        clock.set(hours=-1)
+        send(c, Job(now_ms(), b'in an hour'), Job(0, b'at once'), Job(now_ms() + 24 * 30 * HOUR_MS, b'far'))
+        drained(b, 2)
+        assert values(c) == [b'at once']
+
+        clock.set(days=8)  # nothing wakes the scheduler but its own timer
+        until(lambda: values(c) == [b'at once', b'in an hour'])
+        until(lambda: c.end_offset(TOPIC, at=-2)[1] > 0, 'records that have been dead for a week stay')
+        assert status(b)['waiting'] == 1
+
+
+# ---- what clients may do ----
+
+
+def test_the_owner_needs_the_rights_now_and_later(d):
+    alice, bob = secured.basic('alice'), secured.basic('bob')
+    with Daemon(d, *secured.RIGHTS) as b:
+        admin, c = secured.connect(b, 'alice'), secured.connect(b, 'bob')
+        assert admin.create_topic('orders', 1, -1) == 0
+        for operation in 'create', 'write', 'alter_configs':
+            secured.change_acl(b, 'add', 'bob', operation, TOPIC)
+
+        for operation, topic in ('read', TOPIC), ('write', 'orders'):
+            for target in 'orders', ' orders', '\0orders':
+                assert c.create_topic(TOPIC, 1, -1, [('schedule.target', target)]) == TOPIC_AUTHORIZATION_FAILED
+            secured.change_acl(b, 'add', 'bob', operation, topic)
+        assert c.create_topic(TOPIC, 1, -1, TARGET) == 0
+        send(c, Job(0, b'allowed'))
+        drained(b, headers=bob)
+
+        secured.change_acl(b, 'remove', 'bob', 'write', 'orders')
+        for change in dict(TARGET), {'schedule.owner': None}:
+            assert options.alter(c, options.TOPIC, TOPIC, change)[0] == 0
+        call(c, 'AlterConfigs', 1, Resources=[{'ResourceType': options.TOPIC, 'ResourceName': TOPIC, 'Configs': []}])
+        send(c, Job(0, b'held'))
+        assert 'User:bob lacks the permission WRITE on topic orders' in status(b, headers=alice)['blocked']
+
+        secured.change_acl(b, 'remove', 'bob', 'read', TOPIC)
+        assert status(b, limit=0, headers=bob)['waiting'] == 1 and values(admin) == [b'allowed']
+        assert ask(b, f'GET /admin/topics/{TOPIC}/schedule', bob)[0] == 403
+        assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', bob)[0] == 403
+
+        assert options.alter(admin, options.TOPIC, TOPIC, dict(TARGET))[0] == 0
+        drained(b, headers=alice)
+        assert values(admin) == [b'allowed', b'held']
+
+
+def test_only_committed_transactions_schedule_and_cancel(d):
+    with Daemon(d, *members.KEY) as b:
+        c = raw.Connection(b.kafka)
+        scheduled.create(c)
+        send(c, Job(now_ms() + HOUR_MS, b'stays', b'k'))
+
+        def init():
+            call(c, 'FindCoordinator', 1, Key='tx', KeyType=1)
+            answer = call(c, 'InitProducerId', 1, TransactionalId='tx', TransactionTimeoutMs=60000)
+            return answer['ErrorCode'] == 0 and answer
+
+        for commit, jobs in (False, [Job(0, b'aborted'), Job(0, None, b'k')]), (True, [Job(0, b'committed')]):
+            producer = until(init)
+            who = {'TransactionalId': 'tx', **{name: producer[name] for name in ('ProducerId', 'ProducerEpoch')}}
+            added = {f'V3AndBelow{name}': value for name, value in who.items()}
+            call(c, 'AddPartitionsToTxn', 1, **added, V3AndBelowTopics=[{'Name': TOPIC, 'Partitions': [0]}])
+
+            data = scheduled.batch(jobs, TRANSACTIONAL, (who['ProducerId'], who['ProducerEpoch'], 0))
+            answer = c.request(raw.PRODUCE, 4, raw.produce_body(TOPIC, data, transaction='tx'))
+            assert struct.unpack_from('>h', answer, 14 + len(TOPIC)) == (0,)
+            assert status(b)['waiting'] == 1 and values(c) == []
+            assert call(c, 'EndTxn', 1, **who, Committed=commit)['ErrorCode'] == 0
+
+        until(lambda: values(c) == [b'committed'])
+        drained(b, 1)
+
+
+def test_an_old_message_set_is_an_ordinary_record(d):
+    with Daemon(d, *members.KEY) as b:
+        c = raw.Connection(b.kafka)
+        scheduled.create(c)
+        send(c, Job(now_ms() + HOUR_MS, b'waits'))
+
+        value = scheduled.command(bytes(16), jobs=[(0, 0)])
+        body = struct.pack('>bbqii', 1, 0, now_ms(), -1, len(value)) + value
+        message = struct.pack('>qiI', 0, len(body) + 4, zlib.crc32(body)) + body
+        c.request(raw.PRODUCE, 2, raw.produce_body(TOPIC, message)[2:])
+        until(lambda: values(c) == [value])
+        drained(b, 1)
+
+
+def test_an_erasure_names_the_records_that_no_longer_wait(d):
+    def erase():
+        assert ask(b, 'POST /admin/erase', ADMIN)[0] < 300
+        until(lambda: ask(b, 'GET /admin/erase', ADMIN)[1]['state'] == 'done')
+        return [remain['kind'] for remain in ask(b, 'GET /admin/erase', ADMIN)[1]['remains']]
+
+    with Daemon(d, *members.KEY) as b:
+        c = raw.Connection(b.kafka)
+        scheduled.create(c)
+        later = now_ms() + HOUR_MS
+        send(c, Job(later, b'a secret value', b'k'), Job(later, b'stays'), Job(0, None, b'k'))
+        assert erase() == ['scheduled']
+
+        assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', ADMIN) == (200, {})
+        assert erase() == [] and files_with(d, b'stays') and not files_with(d, b'a secret value')
+
+
+def files_with(folder, data):
+    return [path for path in pathlib.Path(folder).rglob('*') if path.is_file() and data in path.read_bytes()]
+
+
+# ---- mirrors ----
+
+
+@pytest.mark.parametrize('lagging', ['orders', TOPIC])
+def test_a_forced_promotion_reports_what_one_mirror_lacks(d, lagging):
+    def promote(topic):
+        until(lambda: link.command('promote', topic, force=True)['done'] and f'Topic {topic} is promoted' in b.logged())
+
+    clock = Clock(d)
+    clock.set(minutes=-30)
+    with links.other_side(f'{d}/source', env=clock.env) as source:
+        there = raw.Connection(source.kafka)
+        scheduled.create(there)
+        scheduled.create(there, 'payments', name='orders.stray')
+        due_ms = now_ms()
+        send(there, Job(0, b'both have it'), Job(due_ms, b'one lacks it'), Job(due_ms + HOUR_MS, b'far'))
+
+        with Daemon(f'{d}/standby', *links.flags('main', source.kafka, follow='orders*')) as b:
+            link, here = links.Link(b, 'main'), raw.Connection(b.kafka)
+            until(lambda: values(here) == [b'both have it'] and status(b)['waiting'] == 2)
+            assert 'mirror' in status(b)['blocked']
+            assert until(lambda: here.read_all('orders.stray') == [])
+            assert options.values(here, options.TOPIC, 'orders.stray')['schedule.target'] == ''
+
+            promote(lagging)
+            clock.set()
+            drained(source, 1)
+            other = TOPIC if lagging == 'orders' else 'orders'
+            link.caught_up(other, {0: there.end_offset(other)[1]})
+            promote(other)
+
+            if lagging == 'orders':
+                until(lambda: values(here) == [b'both have it', b'one lacks it'])
+                assert 'partition 0 of topic orders has lost copies from offset 1 on' in b.logged()
+            else:
+                until(lambda: values(here) == [b'both have it', b'one lacks it', b'one lacks it'])
+            assert 'topic orders.scheduled lacks its records from offset' in b.logged()
+
+            drained(b, 1)
+            reports, copies = b.logged().count('[schedule-loss]'), values(here)
+            b.kill()
+            b.start()
+            here = raw.Connection(b.kafka)
+            send(here, Job(0, b'later'))
+            drained(b, 1)
+            assert values(here) == [*copies, b'later'] and b.logged().count('[schedule-loss]') == reports
+
+
+def test_a_link_forwards_the_copies_only(d):
+    with links.other_side(f'{d}/hq') as hq, Daemon(f'{d}/edge', *links.flags('hq', hq.kafka, forward='orders*')) as b:
+        c, there = raw.Connection(b.kafka), raw.Connection(hq.kafka)
+        scheduled.create(c)
+        send(c, Job(0, b'x'))
+        until(lambda: values(there) == [b'x'])
+        assert {row['topic'] for row in links.Link(b, 'hq').rows()} == {'orders'}
+
+
+# ---- releases ----
+
+
+def test_a_cluster_gets_the_feature_node_by_node(d):
+    class Mixed(Cluster):
+        earlier = frozenset(NODES)
+
+        def command(self, node, *more):
+            argv, env = super().command(node, *more)
+            return [releases.built(RELEASE) if node in self.earlier else argv[0], *argv[1:]], env
+
+    def restart(node, earlier):
+        cluster.earlier = earlier
+        cluster.end(node, signal.SIGTERM)
+        cluster.start_all()
+
+    with contextlib.closing(Mixed(d, False, members.KEY)) as cluster:
+        cluster.start_all()
+        leaders.create(cluster, 'orders', 1, 3)
+        for node, earlier in (1, {2, 3}), (2, {3}), (3, set()), (2, {2}), (2, set()):
+            restart(node, earlier)
+            assert raw.Connection(cluster.address_of(1)).create_topic(TOPIC, 1, 3, TARGET) != 0
+
+        refusal = {'topic': TOPIC, 'config': dict(TARGET)}
+        until(lambda: 'cluster upgrade' in str(ask(http(cluster, 1), 'POST /admin/topics', ADMIN, refusal)))
+        members.change(cluster, 1, 'upgrade')
+        leaders.create(cluster, TOPIC, 1, 3, TARGET)
+        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(0, b'x')))
+        until(lambda: leaders.at_leader(cluster, 'orders', 0, values) == [b'x'])
+
+
+def test_a_single_node_can_go_back_until_it_schedules(d):
+    earlier = [releases.built(RELEASE), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
+    with Daemon(d) as b:
+        links.fill(b, 't', 1)
+    with Daemon(d, command=earlier) as b:
+        assert raw.Connection(b.kafka).read_all('t') == [b'0']
+
+    with Daemon(d) as b:
+        scheduled.create(raw.Connection(b.kafka))
+    with pytest.raises(RuntimeError, match="feature 'schedule'"):
+        Daemon(d, command=earlier)
+
+
+def make(folder):
+    """The log has a pass, a cancel by offset, and a claim. One record waits for the target's limit."""
+    with Daemon(folder, *SMALL) as b:
+        c = raw.Connection(b.kafka)
+        scheduled.create(c, options=[('max.message.bytes', '400'), ('retention.ms', '-1')])
+        send(c, Job(1, b'copied'), Job(2, bytes(500), b'large'), Job(now_ms() + HOUR_MS, b'cancelled'))
+        drained(b, 2)
+        assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', ADMIN)[0] == 200
+        assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/cancel', ADMIN, {'offset': 2})[0] == 200
+        send(c, Job(3, b'too'))
+        drained(b, 1)
+        b.kill()
+
+
+def test_a_stored_directory_has_its_schedule(d):
+    unpack('schedule-33.txt', d)
+    with Daemon(d, *SMALL) as b:
+        c = raw.Connection(b.kafka)
+        assert [(r['offset'], r['key'], r['due_ms']) for r in status(b)['records']] == [(1, 'large', 2)]
+        assert options.alter(c, options.TOPIC, 'orders', {'max.message.bytes': '9000'})[0] == 0
+        until(lambda: values(c) == [b'copied', b'too', bytes(500)])
+
+
+if __name__ == '__main__':
+    sys.exit(make(sys.argv[2]) if sys.argv[1:2] == ['make'] else main(globals()))
