@@ -6,7 +6,7 @@ from lib import NODES, Cluster, releases, until
 from lib.members import KEY, whole
 
 EARLIER, RELEASED = 'b7b3d20', 'd4f61e93'
-SAME_LEVEL = '6cf6dbc2', 'b3a3dea3', '19a98ec1'  # they have cluster level 8
+SAME_LEVEL = '6cf6dbc2', 'b3a3dea3', '19a98ec1'  # they have this build's cluster level
 
 
 class Mixed(Cluster):

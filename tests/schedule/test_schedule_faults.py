@@ -5,17 +5,35 @@ tests/schedule/test_schedule_faults.py make DIR   fills a directory; tests/unit/
 
 import collections
 import contextlib
+import datetime
 import os
 import pathlib
+import shutil
 import signal
 import struct
 import sys
+import time
 import zlib
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
 import pytest
 
-from lib import NODES, Cluster, Daemon, leaders, links, main, members, options, raw, releases, scheduled, secured, until
+from lib import (
+    NODES,
+    Cluster,
+    Daemon,
+    leaders,
+    links,
+    main,
+    members,
+    options,
+    raw,
+    releases,
+    run,
+    scheduled,
+    secured,
+    until,
+)
 from lib.clock import Clock
 from lib.messages import call
 from lib.record_batches import TRANSACTIONAL
@@ -297,6 +315,54 @@ def test_a_forced_promotion_reports_what_one_mirror_lacks(d, lagging):
             assert values(here) == [*copies, b'later'] and b.logged().count('[schedule-loss]') == reports
 
 
+def test_copies_that_a_recovery_of_the_target_loses_are_sent_again(d):
+    """The scheduling topic loses nothing, and keeps its leader."""
+    with contextlib.closing(Cluster(d, False, members.KEY)) as cluster:
+        cluster.start_all()
+        assert leaders.create_on(cluster, 'orders', [3], 30000) == 0
+        leaders.create(cluster, TOPIC, 1, 3, TARGET)
+
+        for value, keep_as in (b'kept', 'older'), (b'lost', 'right'):
+            leaders.at_leader(cluster, TOPIC, 0, lambda c, value=value: send(c, Job(0, value)))
+            drained(http(cluster, 1))
+            leaders.create(cluster, keep_as, 1, 3)
+            until(lambda: all(members.whole(cluster, n, list(NODES)) for n in (1, 2)))
+            time.sleep(0.3)  # a further beat tells the others how much node 3 has
+            cluster.end(3, signal.SIGTERM)
+            shutil.copytree(cluster.path(3, 'data'), f'{d}/{keep_as}')
+            if keep_as == 'older':
+                cluster.start_all()
+
+        drained(http(cluster, 1))
+        shutil.rmtree(cluster.path(3, 'data'))
+        shutil.copytree(f'{d}/older', cluster.path(3, 'data'))
+        cluster.start_all()
+        cluster.said(3, 'cluster recover --accept-loss')
+        until(lambda: members.command(cluster, 3, 'recover', '--accept-loss').returncode == 0)
+
+        until(lambda: leaders.at_leader(cluster, 'orders', 0, values) == [b'kept', b'lost'])
+        assert any('orders has lost copies from offset 1 on' in cluster.log(n) for n in NODES)
+
+
+def test_a_read_only_node_copies_nothing(d):
+    os.mkdir(f'{d}/store')
+    store = f'--object-store-url=file://{d}/store', *members.KEY
+    clock = Clock(d)
+    with Daemon(f'{d}/live', *store, '--object-store-backup-ms=100', '--object-store-backup-keep-ms=7d') as b:
+        scheduled.create(raw.Connection(b.kafka))
+        send(raw.Connection(b.kafka), Job(now_ms() + HOUR_MS, b'x'))
+        assert b.stop() == 0
+
+    moment = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec='milliseconds')
+    assert run('backup', 'restore', f'{d}/store', '--at', moment, '--data-dir', f'{d}/past').returncode == 0
+    clock.set(hours=2)
+    with Daemon(f'{d}/past', *store, env=clock.env) as b:
+        answer = until(lambda: status(b))
+        assert answer['waiting'] == 1 and answer['late_ms'] > 0 and 'read-only' in answer['blocked']
+        assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/cancel', ADMIN, {'offset': 0})[0] // 100 == 4
+        assert values(raw.Connection(b.kafka)) == [] and 'schedule-' not in b.logged()
+
+
 def test_a_link_forwards_the_copies_only(d):
     with links.other_side(f'{d}/hq') as hq, Daemon(f'{d}/edge', *links.flags('hq', hq.kafka, forward='orders*')) as b:
         c, there = raw.Connection(b.kafka), raw.Connection(hq.kafka)
@@ -310,8 +376,10 @@ def test_a_link_forwards_the_copies_only(d):
 
 
 def test_a_cluster_gets_the_feature_node_by_node(d):
+    """Even a cluster that this release has founded and upgraded can go back, until its first scheduling topic."""
+
     class Mixed(Cluster):
-        earlier = frozenset(NODES)
+        earlier = frozenset()
 
         def command(self, node, *more):
             argv, env = super().command(node, *more)
@@ -325,16 +393,26 @@ def test_a_cluster_gets_the_feature_node_by_node(d):
     with contextlib.closing(Mixed(d, False, members.KEY)) as cluster:
         cluster.start_all()
         leaders.create(cluster, 'orders', 1, 3)
-        for node, earlier in (1, {2, 3}), (2, {3}), (3, set()), (2, {2}), (2, set()):
+        members.change(cluster, 1, 'upgrade')
+        for node, earlier in (3, {3}), (2, {2, 3}), (2, {3}):
             restart(node, earlier)
             assert raw.Connection(cluster.address_of(1)).create_topic(TOPIC, 1, 3, TARGET) != 0
 
-        refusal = {'topic': TOPIC, 'config': dict(TARGET)}
-        until(lambda: 'cluster upgrade' in str(ask(http(cluster, 1), 'POST /admin/topics', ADMIN, refusal)))
+        cluster.end(3, signal.SIGTERM)
+        asked = {'topic': TOPIC, 'config': dict(TARGET)}
+        until(lambda: 'upgrade node 3' in str(ask(http(cluster, 1), 'POST /admin/topics', ADMIN, asked)))
+
+        cluster.earlier = set()
+        cluster.start_all()
+        until(lambda: ask(http(cluster, 1), 'POST /admin/topics', ADMIN, asked)[0] in (201, 409))
         members.change(cluster, 1, 'upgrade')
-        leaders.create(cluster, TOPIC, 1, 3, TARGET)
         leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(0, b'x')))
         until(lambda: leaders.at_leader(cluster, 'orders', 0, values) == [b'x'])
+        until(
+            lambda: all(
+                'chronik-directory=4' in pathlib.Path(cluster.path(n, 'data/identity')).read_text() for n in NODES
+            )
+        )
 
 
 def test_a_single_node_can_go_back_until_it_schedules(d):

@@ -20,6 +20,7 @@
 #include "broker/shard/publish.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/mem.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 
 typedef struct change {
@@ -152,7 +153,8 @@ static void begin_anew(cnk_meta_command *command, const cnk_meta_image *head, in
 static bool write_change(const cnk_nodes *n, const cnk_meta_image *head, const cnk_change *c,
                          cnk_meta_command *command) {
     bool any = c->what != CNK_NODE_CANCEL;
-    if (c->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    if (c->what == CNK_NODE_UPGRADE)
+        cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, cnk_meta_upgraded_level(head));
     if (c->what == CNK_NODE_ADD || c->what == CNK_NODE_REPLACE) {
         const cnk_meta_node node = admitted(n, head, c->node);
         cnk_meta_command_node(command, &node);
@@ -217,7 +219,7 @@ static void propose(change *x, const cnk_change *c) {
     if (c->what == CNK_NODE_REPLACE) describe_loss(x, cnk_nodes_head(x->nodes));
     if (c->what == CNK_NODE_REPLACE) (void)cnk_cluster_stranger(x->nodes->cluster, c->node, &x->replacement);
     if (c->what == CNK_NODE_UPGRADE &&
-        cnk_nodes_head(x->nodes)->features[CNK_FEATURE_CLUSTER] >= CNK_META_CLUSTER_LEVEL)
+        cnk_nodes_head(x->nodes)->features[CNK_FEATURE_CLUSTER] >= CNK_META_UPGRADE_LEVEL)
         snprintf(x->text, sizeof x->text, "the cluster already has this release's cluster level; nothing has changed");
     const bool any = write_change(x->nodes, cnk_nodes_head(x->nodes), c, &command);
     const int rc = any ? cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) : 0;

@@ -17,6 +17,7 @@
 #include "broker/controller/unclean.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/rpc_client.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 
 #include <stdarg.h>
@@ -393,7 +394,7 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
     x->due.fire = on_due;
     x->end_ns = cnk_shard_now_ns(cnk_nodes_shard(n)) + CNK_UNCLEAN_TIMEOUT_MS * UINT64_C(1000000);
     for (size_t i = 0; i < all->count; i++) /* the dismissal upgrades the cluster */
-        if (cnk_cluster_condition(n->cluster, all->voter[i].node).level < CNK_META_CLUSTER_LEVEL)
+        if (cnk_cluster_condition(n->cluster, all->voter[i].node).level < CNK_META_UPGRADE_LEVEL)
             fail(x, CHRONIK_EINVAL, EARLIER, (int)all->voter[i].node);
     ask(x, CNK_UNCLEAN_CLAIM, NULL);
     cnk_shard_peers_after(n, &x->due, 1);

@@ -92,7 +92,7 @@ static void place_jobs(cnk_scheduler *s, cnk_schedule_job *const *due, cnk_sched
         const uint32_t hash = body->key ? cnk_record_key_hash(body->key, (size_t)body->key_len) : keyless;
         const int32_t partition = (int32_t)(hash % (uint32_t)s->to.count);
         c->jobs[i] = (cnk_schedule_pair){partition, due[i]->number};
-        c->places[i] = (cnk_schedule_pair){partition, s->to.ends[partition]};
+        c->places[i] = (cnk_schedule_pair){partition, s->to.at[partition].end};
     }
 
     qsort(c->places, c->job_count, sizeof *c->places, by_partition);

@@ -57,11 +57,10 @@ void cnk_schedule_free(cnk_scheduler *s) {
     cnk_shard *shard = s->task.shard;
     cnk_counter_sub(&shard->stats.scheduled, s->counted);
     cnk_schedule_copy_free(s);
-    cnk_schedule_command_free(&s->to.lost);
     cnk_schedule_state_free(&s->state);
     cnk_schedule_opened_free(&s->read);
     cnk_writer_free(&s->batch);
-    cnk_free(s->to.ends);
+    cnk_schedule_target_free(s);
 
     cnk_list_remove(&s->node);
     cnk_service_task_close(&s->task);

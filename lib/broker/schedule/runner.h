@@ -25,6 +25,13 @@ typedef struct cnk_schedule_delivery { /* of the open claim to one of its places
     cnk_writer batch;
 } cnk_schedule_delivery;
 
+typedef struct cnk_schedule_partition { /* of the target */
+    struct cnk_scheduler *scheduler;
+    int64_t end; /* a lower bound */
+    cnk_route route;
+    cnk_forward_pause new_leader;
+} cnk_schedule_partition;
+
 typedef struct cnk_schedule_retry_time {
     int64_t at_ms, pause_ms;
 } cnk_schedule_retry_time;
@@ -69,10 +76,9 @@ typedef struct cnk_scheduler {
     struct { /* target.c */
         cnk_uuid id;
         int32_t count;
-        int64_t *ends; /* lower bounds, by partition */
+        cnk_schedule_partition *at;
         int64_t stale_ms;
-        uint32_t recoveries;
-        bool is_audited;
+        bool has_new_leader, is_audited;
         size_t audited; /* partitions so far */
         cnk_schedule_command lost;
     } to;
@@ -138,6 +144,8 @@ void cnk_schedule_target_failed(cnk_scheduler *s, int error, const char *text);
 const cnk_context *cnk_schedule_target_context(cnk_scheduler *s);
 /* Learns the target's ends, unless they are recent. */
 bool cnk_schedule_learn_ends(cnk_scheduler *s, const cnk_meta_topic *target);
+/* Forgets the target's partitions. */
+void cnk_schedule_target_free(cnk_scheduler *s);
 /* Notes an end of one of the target's partitions. */
 void cnk_schedule_note_end(cnk_scheduler *s, int32_t partition, int64_t end);
 /* Looks for copies that the target has lost, if it may have lost any since the last look (Y11). */

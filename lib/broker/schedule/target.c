@@ -69,8 +69,24 @@ static void audit_again(cnk_scheduler *s) {
 void cnk_schedule_note_end(cnk_scheduler *s, int32_t partition, int64_t end) {
     if (partition >= s->to.count) return;
 
-    if (end - s->to.ends[partition] >= CNK_OFFSET_GAP / 2) audit_again(s);
-    s->to.ends[partition] = end;
+    if (end - s->to.at[partition].end >= CNK_OFFSET_GAP / 2) audit_again(s);
+    s->to.at[partition].end = end;
+}
+
+/* So does a new leader, perhaps. An idle scheduler would not see the leap. */
+static void on_new_leader(cnk_forward_pause *pause) {
+    cnk_scheduler *s = CNK_CONTAINER(pause, cnk_schedule_partition, new_leader)->scheduler;
+    s->to.has_new_leader = true;
+    cnk_service_task_wake(&s->task, 0);
+}
+
+void cnk_schedule_target_free(cnk_scheduler *s) {
+    for (int32_t i = 0; i < s->to.count; i++) cnk_request_forward_pause_clear(&s->to.at[i].new_leader);
+    cnk_free(s->to.at);
+    s->to.at = NULL;
+    s->to.count = 0;
+    s->to.stale_ms = 0;
+    audit_again(s);
 }
 
 static void on_ends(cnk_service_task *t) {
@@ -89,25 +105,29 @@ static void on_ends(cnk_service_task *t) {
 bool cnk_schedule_learn_ends(cnk_scheduler *s, const cnk_meta_topic *target) {
     const size_t count = (size_t)target->partition_count;
     if (!cnk_uuid_equal(&s->to.id, &target->id) || s->to.count != target->partition_count) {
-        cnk_free(s->to.ends);
-        s->to.ends = cnk_calloc(count, sizeof *s->to.ends);
-        s->to.count = s->to.ends ? target->partition_count : 0;
+        cnk_schedule_target_free(s);
+        s->to.at = cnk_calloc(count, sizeof *s->to.at);
+        s->to.count = s->to.at ? target->partition_count : 0;
         s->to.id = target->id;
-        s->to.stale_ms = 0;
-        audit_again(s);
     }
     if (cnk_schedule_loop_ms(s) < s->to.stale_ms) return false;
 
-    cnk_list_offsets_part *parts = s->to.ends ? cnk_calloc(count, sizeof *parts) : NULL;
+    cnk_list_offsets_part *parts = s->to.at ? cnk_calloc(count, sizeof *parts) : NULL;
     if (!parts) {
         cnk_schedule_fail(s, CHRONIK_ENOMEM, "ask its target");
         cnk_service_sleep(&s->task, 0, cnk_schedule_turn);
         return true;
     }
 
-    for (int32_t i = 0; i < s->to.count; i++)
-        parts[i] = (cnk_list_offsets_part){
-            .route = {.topic_id = target->id, .partition = i}, .leader_epoch = -1, .timestamp = CNK_OFFSET_LATEST};
+    for (int32_t i = 0; i < s->to.count; i++) {
+        cnk_schedule_partition *p = &s->to.at[i];
+        p->scheduler = s;
+        p->route =
+            (cnk_route){.topic_id = target->id, .partition = i, .leader = cnk_leader_of(target->partitions[i].leader)};
+        p->new_leader.over = on_new_leader;
+        (void)cnk_request_forward_await_leader(s->task.shard, &p->new_leader, &p->route); /* fails only at a stop */
+        parts[i] = (cnk_list_offsets_part){.route = p->route, .leader_epoch = -1, .timestamp = CNK_OFFSET_LATEST};
+    }
     s->offsets = (cnk_list_offsets){.context = cnk_schedule_target_context(s), .parts = parts, .part_count = count};
     cnk_service_list_offsets(&s->task, &s->offsets, on_ends);
     return true;
@@ -163,7 +183,7 @@ static void on_lost_appended(cnk_service_task *t) { audit_again(cnk_scheduler_of
 /* Returns 0 if the partition is audited, or CNK_DONE if a read has begun, or an error. A mirror has another id than its source,
  * and the same offsets. A forced promotion leaves a gap, as a recovery does. */
 static int audit_partition(cnk_scheduler *s, const cnk_meta_topic *target, int32_t partition) {
-    const int64_t copied_end = s->state.copied_ends[partition], end = s->to.ends[partition];
+    const int64_t copied_end = s->state.copied_ends[partition], end = s->to.at[partition].end;
     const bool is_same = cnk_uuid_equal(&s->state.copied_to, &target->id);
     const int64_t promoted_end = is_same ? -1 : cnk_meta_promotion_end(target, partition);
     if (copied_end == 0 || (!is_same && promoted_end < 0)) return 0;
@@ -186,9 +206,8 @@ static int audit_partition(cnk_scheduler *s, const cnk_meta_topic *target, int32
 }
 
 bool cnk_schedule_audit(cnk_scheduler *s, const cnk_meta_topic *target) {
-    const uint32_t recoveries = s->task.shard->image->dismissed.recoveries;
-    if (s->to.recoveries != recoveries || !cnk_uuid_equal(&s->to.id, &target->id)) {
-        s->to.recoveries = recoveries;
+    if (s->to.has_new_leader || !cnk_uuid_equal(&s->to.id, &target->id)) {
+        s->to.has_new_leader = false;
         s->to.stale_ms = 0;
         audit_again(s);
     }

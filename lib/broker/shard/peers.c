@@ -3,6 +3,7 @@
  * Owner: the shard's thread; shard 0's for functions that take the broker. */
 #include "replication/cluster/pairs.h"
 #include "replication/cluster/witness.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 #include "broker/shard/scrub.h"
 #include "platform/problem/list.h"
@@ -208,14 +209,14 @@ const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node) {
 
 bool cnk_broker_upgrade_due(const cnk_broker *broker) {
     const uint16_t level = broker->shards[0].image->features[CNK_FEATURE_CLUSTER];
-    return broker->nodes && level > 0 && level < CNK_META_CLUSTER_LEVEL;
+    return broker->nodes && level > 0 && level < CNK_META_UPGRADE_LEVEL;
 }
 
 int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image) {
     for (size_t i = 0; broker->nodes && image->nodes && i < image->nodes->count; i++) {
         const int32_t node = image->nodes->at[i].who.node;
         if (!cnk_broker_node_up(broker, node) ||
-            cnk_cluster_condition(broker->nodes->cluster, node).level < CNK_META_CLUSTER_LEVEL)
+            cnk_cluster_condition(broker->nodes->cluster, node).level < CNK_META_UPGRADE_LEVEL)
             return node;
     }
     return -1;

@@ -24,6 +24,7 @@
 #include "platform/base/mem.h"
 #include "replication/meta/addresses.h"
 #include "replication/meta/deleted.h"
+#include "replication/meta/features.h"
 
 typedef struct target { /* a shard that gets images */
     chronik_post post;  /* there, then back */
@@ -418,7 +419,7 @@ static void propose_founding(cnk_publisher *pub) {
     const bool is_new = cnk_uuid_is_zero(&head->cluster_id);
     if (is_new) cnk_meta_command_cluster(&command, &pub->cluster_id);
     if (is_new && o->undo_founding_ms > 0) cnk_meta_command_undo_default(&command, o->undo_founding_ms);
-    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, cnk_meta_upgraded_level(head));
     if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_TRIM, 1);
     for (size_t i = 0; i < o->nodes.count; i++) {
         cnk_meta_node node = o->addresses[i];

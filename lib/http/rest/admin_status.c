@@ -37,6 +37,7 @@
 #include "platform/http/text.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/level.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 #include "storage/backup/read_only.h"
 #include "storage/tier/missing.h"
@@ -277,7 +278,7 @@ static void put_upgrade(const status *s) {
     for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
         const int32_t id = s->image->nodes->at[i].who.node;
         const cnk_condition c = condition_of(s, id);
-        if (c.level >= CNK_META_CLUSTER_LEVEL) continue;
+        if (c.level >= CNK_META_UPGRADE_LEVEL) continue;
         cnk_putf(w, "New features wait for node %" PRId32 ", which ", id);
         if (c.release)
             cnk_putf(w, "runs %u.%u.%u\n", c.release / 10000, c.release / 100 % 100, c.release % 100);

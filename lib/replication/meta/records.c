@@ -47,6 +47,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "replication/meta/deleted.h"
+#include "replication/meta/features.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/keeps.h"
 #include "replication/meta/producer_floor.h"
@@ -458,7 +459,7 @@ static void write_dismissed(cnk_writer *out, const cnk_meta_dismissed *dismissed
 void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
                               const cnk_node_set *lost, uint32_t epoch_floor) {
     const cnk_meta_dismissed dismissed = cnk_meta_dismissed_with(head, id, lost);
-    cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, cnk_meta_upgraded_level(head));
     cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
     write_counters(&command->bytes, head, true, epoch_floor);
     write_dismissed(&command->bytes, &dismissed);
