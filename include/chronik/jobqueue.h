@@ -66,6 +66,18 @@ CHRONIK_API const char *chronik_jobqueue_dead_letters(const chronik_jobqueue *jo
 CHRONIK_API int chronik_jobqueue_add_sync(chronik_jobqueue *jobqueue, const chronik_record *jobs, size_t job_count,
                                           chronik_error *err, int64_t *ret_offset);
 
+/* Adds a job unless the queue remembers the name `unique`, and returns when the job is durable. The queue remembers a
+ * name for 24 hours, or until 100,000 newer ones have come, whether its job is finished or not. So you can repeat the
+ * call after any error. All unique jobs go to partition 0.
+ *
+ * `ret_offset` gets the offset of the first job with that name. `ret_is_new` gets 1 if this call has added it, and else
+ * 0; after a change of the leader, a first call may get 0 too. Both may be NULL.
+ *
+ * EINVAL: the name is empty. EUNSUPPORTED: the cluster's level or a shared directory's server is too old. */
+CHRONIK_API int chronik_jobqueue_add_unique_sync(chronik_jobqueue *jobqueue, const chronik_record *job,
+                                                 const char *unique, chronik_error *err, int64_t *ret_offset,
+                                                 int *ret_is_new);
+
 /* Sets the queue up again if its topic has lost its options, as after a shared directory was replaced.
  * chronik_jobqueue_add_sync does that itself. If you add jobs with chronik_produce, call this when one gets offset 0. */
 CHRONIK_API int chronik_jobqueue_repair_sync(chronik_jobqueue *jobqueue, chronik_error *err);
@@ -100,11 +112,11 @@ typedef struct chronik_attempt {
     const chronik_record *record;
     int32_t partition;
     int32_t deliveries;         /* 1 at the first attempt */
-    chronik_consumer *consumer; /* only for chronik_consumer_ack and chronik_consumer_pass_on */
+    chronik_consumer *consumer; /* only for chronik_consumer_ack, _explain and _pass_on */
     chronik_event *event;       /* only for the same functions */
 } chronik_attempt;
 
-/* For `how`: there is no job, or you have acknowledged it with one of those two functions. A job without any
+/* For `how`: there is no job, or you have acknowledged it with one of those functions. A job without any
  * acknowledgement counts as failed: it loses an attempt, and runs again. */
 enum { CHRONIK_ACK_NONE = 0 };
 
@@ -118,6 +130,10 @@ CHRONIK_API void chronik_worker_stop(chronik_worker *worker);
 
 /* Frees the worker and its attempts, once no thread uses them. Unfinished jobs run again. NULL-safe. */
 CHRONIK_API void chronik_worker_free(chronik_worker *worker);
+
+/* Says why an attempt has failed, as chronik_consumer_explain does. Call it before you release or reject the attempt. If
+ * the job dies of that, its dead letter has the reason. A failure only loses the reason. NULL-safe. */
+CHRONIK_API void chronik_worker_explain(chronik_worker *worker, const chronik_attempt *attempt, const char *reason);
 
 /* Finishes `*attempt` as chronik_worker_finish_sync does, and takes the next job. One fsync covers both.
  *

@@ -85,6 +85,15 @@ CHRONIK_API int chronik_event_deliveries(const chronik_event *event);
 CHRONIK_API int chronik_consumer_ack(chronik_consumer *consumer, chronik_event *event, int64_t offset, int how,
                                      int64_t delay_ms, chronik_error *err);
 
+/* Says why a job has failed. Call it before the job's RELEASE or REJECT. If that gives the job up, its dead letter has
+ * the reason in the header __dlq.errors.reason; chronik-queues(7) says when it is left out. The text is copied, and
+ * replaces an earlier one. Above 4 KiB, its middle is cut out. Any thread.
+ *
+ * Returns the errors of chronik_consumer_ack, ENOMEM, or EUNSUPPORTED from an older server of a shared directory. After
+ * any of these, acknowledge the job as usual. */
+CHRONIK_API int chronik_consumer_explain(chronik_consumer *consumer, chronik_event *event, int64_t offset,
+                                         const char *reason, chronik_error *err);
+
 /* Produces a job's output as chronik_produce does with partition -1, and then accepts the job. A crash may double the
  * output, and never loses it. The next poll or commit waits for both. The job's event may be freed at once.
  *

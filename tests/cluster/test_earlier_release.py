@@ -609,6 +609,28 @@ def test_a_killed_single_node_is_upgraded(d, release):
         assert c.read_all('t') == values and until(lambda: c.committed('g', 't')) == 7
 
 
+def test_only_a_new_leader_keeps_a_dead_letters_reason(d):
+    """Node 1 forwards both rejections."""
+
+    def take(group, topic, query=''):
+        (job,) = until(lambda: ask(c, 1, f'POST /_queues/{group}/take?topic={topic}&wait=1s{query}')[1].get('jobs'))
+        return job
+
+    with contextlib.closing(Mixed(d, release='19a98ec1')) as c:
+        c.earlier = {3}
+        c.start_all()
+
+        for node, reason in (2, 'why'), (3, None):
+            topic = f'on{node}'
+            until(lambda topic=topic, node=node: create_on(c, topic, [node], 10000) in (0, TOPIC_EXISTS))
+            until(lambda topic=topic: ask(c, 1, f'POST /_topics/{topic}/records', 7)[0] == 200)
+
+            job = take(topic, topic, f'&dead.letters=dlq.{topic}')
+            assert ask(c, 1, f'POST /_queues/{topic}/ack?outcome=reject&reason=why', [job['receipt']])[0] == 200
+            letter = take('readers', f'dlq.{topic}')
+            assert letter['value'] == job['value'] and dict(letter['headers']).get('__dlq.errors.reason') == reason
+
+
 def test_retention_group_waits_for_all_nodes(d):
     """6cf6dbc2 has the same cluster level. While node 3 is down, a newer node leads the metadata."""
 

@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import socket
 import struct
+from urllib.parse import quote
 
 import pytest
 from curl import curl
@@ -116,6 +117,7 @@ def test_mistakes(d):
             ('jobs/ack', {'receipt': receipt, 'outcome': 'release'}, 400, '?outcome='),
             ('jobs/ack?outcome=done', receipt, 400, 'accept'),
             ('jobs/ack?delay=1s', receipt, 400, 'release'),
+            ('jobs/ack?reason=why', receipt, 400, 'reject'),
             ('jobs/ack?outcome=renew', receipt, 400, 'share.renew'),
             ('other/ack', receipt, 403, 'group'),
         ):
@@ -174,6 +176,29 @@ def test_a_made_dead_letter_topic_holds_the_largest_job(d):
             reader = Worker(b, letters, letters)
             (letter,) = until(lambda reader=reader: reader.ask('wait=1s').body.get('jobs'))
             assert len(letter['value']) == 3000000
+
+
+def test_a_dead_letter_has_its_reason_if_that_fits(d):
+    def letter_after(value, reason, worker):
+        until(lambda: c.produce('jobs', raw.batch([value]))[0] == 0)
+        assert worker.ack(worker.gather(1), f'outcome=reject&reason={quote(reason)}').status == 200
+        (letter,) = Worker(b, 'readers', 'dlq.jobs').gather(1)
+        return letter['value'], dict(letter['headers']).get('__dlq.errors.reason')
+
+    with Daemon(d, *OPTIONS) as b:
+        c, w = raw.Connection(b.kafka), Worker(b)
+        limits = [('errors.deadletterqueue.group.enable', 'true'), ('max.message.bytes', '6000')]
+        assert c.create_topic('dlq.jobs', replication=-1, configs=limits) == 0
+        q = Queue(
+            b.kafka, errors_deadletterqueue_topic_name='dlq.jobs', errors_deadletterqueue_copy_record_enable='true'
+        )
+        assert letter_after(b'small', 'SMTP 550\n& more', w) == ('small', 'SMTP 550\n& more')
+        assert letter_after(b'x' * 5000, 'y' * 1900, w) == ('x' * 5000, None)
+        assert letter_after(b'x' * 7000, 'why', w) == (None, 'why')
+
+        q.configure(errors_deadletterqueue_copy_record_enable='false')
+        until(lambda: letter_after(b'secret', 'it quotes the secret', w)[0] is None)
+        assert letter_after(b'secret', 'it quotes the secret', w) == (None, None)
 
 
 def test_lost_locks(d):

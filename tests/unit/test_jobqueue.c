@@ -176,6 +176,92 @@ START_TEST(a_stop_wakes_the_waiting_threads) {
 }
 END_TEST
 
+/* `reasons` has "" for a letter without one. */
+static void expect_reasons(const char *const *reasons) {
+    const chronik_fetch_options patient = {sizeof patient, PATIENCE_MS, 1, 1 << 20};
+
+    for (int64_t offset = 0; reasons[offset]; offset++) {
+        chronik_event *event = NULL;
+        chronik_record letter = CHRONIK_RECORD_INIT;
+        OK(chronik_fetch_sync(server, "dlq.q", 0, offset, &patient, &err, &event));
+        ck_assert_int_eq(chronik_event_record(event, &letter), 1);
+
+        const chronik_header *last = &letter.headers[letter.header_count - 1];
+        const bool has_reason = strncmp(last->name, "__dlq.errors.reason", last->name_len) == 0;
+        ck_assert_uint_eq(has_reason ? last->value_len : 0, strlen(reasons[offset]));
+        ck_assert_mem_eq(last->value, reasons[offset], strlen(reasons[offset]));
+        chronik_event_free(event);
+    }
+}
+
+/* The neighbours' acknowledgements travel together, and would otherwise be one range. */
+START_TEST(each_letter_has_its_own_reason) {
+    const chronik_attempt *held[4] = {NULL};
+    begin_with(_i, 4, "4");
+    for (int i = 0; i < 4; i++) take(&held[i], CHRONIK_ACK_NONE, i, 1);
+
+    chronik_worker_explain(worker, held[1], "replaced");
+    chronik_worker_explain(worker, held[1], "one");
+    chronik_worker_explain(worker, held[3], "three");
+    for (int i = 0; i < 4; i++)
+        OK(chronik_consumer_ack(held[i]->consumer, held[i]->event, i, CHRONIK_ACK_REJECT, -1, &err));
+    chronik_worker_explain(worker, held[2], "too late");
+
+    for (int i = 0; i < 4; i++) OK(chronik_worker_finish_sync(worker, &held[i], CHRONIK_ACK_NONE, &err));
+    expect_reasons(LIST("", "one", "", "three"));
+    end();
+}
+END_TEST
+
+START_TEST(only_the_last_attempt_gives_the_reason) {
+    const chronik_attempt *job = NULL;
+    begin(_i, 2);
+
+    for (int offset = 0; offset < 2; offset++) {
+        for (int attempt = 1; attempt <= 3; attempt++) {
+            take(&job, CHRONIK_ACK_RELEASE, offset, attempt);
+            if (attempt < 3 || offset == 0) chronik_worker_explain(worker, job, attempt < 3 ? "earlier" : "last");
+        }
+    }
+    OK(chronik_worker_finish_sync(worker, &job, CHRONIK_ACK_RELEASE, &err));
+
+    expect_reasons(LIST("last", ""));
+    end();
+}
+END_TEST
+
+static void add_unique(const char *name, int64_t offset, int is_new) {
+    int64_t found_offset = -1;
+    int found_new = -1;
+    OK(chronik_jobqueue_add_unique_sync(jobs, &blank, name, &err, &found_offset, &found_new));
+    ck_assert_int_eq(found_offset, offset);
+    ck_assert_int_eq(found_new, is_new);
+}
+
+START_TEST(a_unique_job_is_added_once) {
+    const chronik_attempt *job = NULL;
+    begin(_i, 1);
+    add_unique("a", 1, 1);
+    add_unique("b", 2, 1);
+    add_unique("a", 1, 0);
+
+    for (int offset = 0; offset < 3; offset++) take(&job, CHRONIK_ACK_ACCEPT, offset, 1);
+    OK(chronik_worker_finish_sync(worker, &job, CHRONIK_ACK_ACCEPT, &err));
+
+    chronik_topic_options more = CHRONIK_TOPIC_OPTIONS_INIT;
+    more.partitions = 5;
+    OK(chronik_topic_alter_sync(server, "q", &more, &err));
+    add_unique("b", 2, 0);
+    ck_assert_int_eq(counted().waiting, 0);
+
+    ck_assert_int_eq(chronik_jobqueue_add_unique_sync(jobs, &blank, "", &err, NULL, NULL), CHRONIK_EINVAL);
+    ck_assert_int_eq(chronik_jobqueue_add_unique_sync(jobs, &(chronik_record){0}, "c", &err, NULL, NULL),
+                     CHRONIK_EINVAL);
+    ck_assert_ptr_nonnull(strstr(err.text, "CHRONIK_RECORD_INIT"));
+    end();
+}
+END_TEST
+
 START_TEST(settings_are_spelled_like_options) {
     const chronik_attempt *job = NULL;
     OK(chronik_jobqueue_open(server, "q", LIST("share_redelivery_delay_ms", "0s", "fetch.max.bytes", "1MiB"), &err,
@@ -276,6 +362,9 @@ int main(void) {
     tcase_add_loop_test(t, a_larger_poll_locks_jobs_ahead, 0, 2);
     tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
     tcase_add_loop_test(t, a_stop_wakes_the_waiting_threads, 0, 2);
+    tcase_add_loop_test(t, each_letter_has_its_own_reason, 0, 2);
+    tcase_add_loop_test(t, only_the_last_attempt_gives_the_reason, 0, 2);
+    tcase_add_loop_test(t, a_unique_job_is_added_once, 0, 2);
     tcase_add_test(t, settings_are_spelled_like_options);
     tcase_add_loop_test(t, a_refused_write_names_the_remedy, 0, 2);
     tcase_add_test(t, misuse_is_refused);

@@ -306,14 +306,17 @@ static void call_jobs(void) {
     const chronik_attempt *job = NULL;
     chronik_jobqueue *jobs = NULL;
     chronik_worker *worker = NULL;
+    int is_new = 0;
 
     CALL(jobqueue_open, NEEDS_OUTPUT, node, "q", NULL, ERR, OUT(jobs));
     CALL(jobqueue_add_sync, SUCCEEDS, jobs, two, 2, ERR, OUT(number));
+    CALL(jobqueue_add_unique_sync, SUCCEEDS, jobs, &blank, "once", ERR, OUT(number), OUT(is_new));
     CALL(jobqueue_repair_sync, SUCCEEDS, jobs, ERR);
     CALL(jobqueue_count_sync, NEEDS_OUTPUT, jobs, ERR, OUT(counts));
     CALL(worker_new, NEEDS_OUTPUT, jobs, ERR, OUT(worker));
     CALL(worker_next_sync, NEEDS_OUTPUT, worker, OUT(job), CHRONIK_ACK_NONE, PATIENCE_MS, ERR);
     ck_assert_int_eq(table.result, 1);
+    CALL(consumer_explain, SUCCEEDS, job->consumer, job->event, job->record->offset, "why", ERR);
     CALL(consumer_ack, SUCCEEDS, job->consumer, job->event, job->record->offset, CHRONIK_ACK_ACCEPT, -1, ERR);
     CALL(worker_next_sync, NEEDS_OUTPUT, worker, OUT(job), CHRONIK_ACK_NONE, PATIENCE_MS, ERR);
     ck_assert_int_eq(table.result, 1);

@@ -221,6 +221,7 @@ static void use_consumer(chronik_node *n) {
 
     chronik_jobqueue *jobs = NULL;
     ASK(jobqueue_open, n, "mails", NULL, &err, &jobs);
+    for (int i = 0; i < 2; i++) ASK(jobqueue_add_unique_sync, jobs, records, "once", &err, NULL, NULL);
     CALL(topic_describe, n, "mails");
     chronik_jobqueue_free(jobs);
     chronik_producer_free(p);
@@ -237,6 +238,8 @@ static void use_worker(chronik_node *n) {
     chronik_event *e = HOLD(consumer_poll, c, -1);
     ASK(consumer_ack, c, e, 0, CHRONIK_ACK_ACCEPT, -1, &err);
     ASK(consumer_ack, c, e, 0, CHRONIK_ACK_ACCEPT, -1, &err);
+    ASK(consumer_explain, c, e, 0, "too late", &err);
+    ASK(consumer_explain, c, e, 1, "why", &err);
     ASK(consumer_ack, c, e, 1, CHRONIK_ACK_RELEASE, 0, &err);
     CALL(consumer_pass_on, c, e, 2, "out", records, 2);
     chronik_event_free(e);

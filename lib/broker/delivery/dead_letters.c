@@ -15,6 +15,7 @@
 #include "broker/delivery/letter_batch.h"
 #include "broker/delivery/letter_rights.h"
 #include "broker/delivery/letter_topic.h"
+#include "broker/delivery/reasons.h"
 #include "broker/request/op_produce.h"
 #include "broker/shard/hand_over.h"
 #include "broker/shard/publish.h"
@@ -66,8 +67,10 @@ static void letters_free(letters *l) {
 static void archive(letters *l, bool written) {
     cnk_share_queue *q = l->queue;
     int rc = 0;
-    for (size_t i = 0; i < l->batch.count && rc == 0; i++)
+    for (size_t i = 0; i < l->batch.count && rc == 0; i++) {
         rc = cnk_delivery_window_archive(&q->window, l->batch.letters[i].offset, written);
+        if (rc == 0) cnk_delivery_reason_forget(q, l->batch.letters[i].offset);
+    }
     cnk_free(q->letters.why);
     q->letters.why = NULL;
     q->letters.retry = (cnk_queue_retry){0};
@@ -360,7 +363,7 @@ static void choose(cnk_share_queue *q) {
         const cnk_window_span *s = &w->spans[i];
         if (s->state != CNK_SHARE_ARCHIVING) continue;
         for (int64_t offset = s->first; offset <= s->last && b->count < CNK_LETTERS_MAX; offset++)
-            b->letters[b->count++] = (cnk_letter){offset, s->count, s->cause};
+            b->letters[b->count++] = (cnk_letter){offset, s->count, s->cause, cnk_delivery_reason_find(q, offset)};
     }
     b->group = q->group;
     b->partition = q->p->number;

@@ -114,10 +114,15 @@ static void cancel(cnk_forwarded *call) { cnk_broker_share_cancel(&((args *)call
 static void end(cnk_forwarded *call) { cnk_broker_share_end(&((args *)call->args)->op); }
 
 static const cnk_field ack_fields[] = {
-    {CNK_FIELD(1, INT, cnk_share_ack, first)},    {CNK_FIELD(2, INT, cnk_share_ack, last)},
-    {CNK_FIELD(3, UINT, cnk_share_ack, type)},    {CNK_FIELD(4, BOOL, cnk_share_ack, own_delay)},
-    {CNK_FIELD(5, INT, cnk_share_ack, delay_ms)}, {CNK_FIELD(6, BOOL, cnk_share_ack, begun)},
-    {CNK_FIELD(7, BOOL, cnk_share_ack, strict)},  {0},
+    {CNK_FIELD(1, INT, cnk_share_ack, first)},
+    {CNK_FIELD(2, INT, cnk_share_ack, last)},
+    {CNK_FIELD(3, UINT, cnk_share_ack, type)},
+    {CNK_FIELD(4, BOOL, cnk_share_ack, own_delay)},
+    {CNK_FIELD(5, INT, cnk_share_ack, delay_ms)},
+    {CNK_FIELD(6, BOOL, cnk_share_ack, begun)},
+    {CNK_FIELD(7, BOOL, cnk_share_ack, strict)},
+    {CNK_FIELD(8, TEXT, cnk_share_ack, reason)},
+    {0},
 };
 
 static const cnk_field asked_fields[] = {

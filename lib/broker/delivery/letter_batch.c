@@ -1,5 +1,5 @@
-/* See letter_batch.h. A copy has the record's own headers, then Kafka's six, then the id of the source topic. A letter
- * whose copy has failed has one more, with the reason. */
+/* See letter_batch.h. A copy has the record's own headers, then Kafka's six, then the id of the source topic. Two more
+ * may follow: why the copy has failed, and the worker's reason. That may quote the record, so it needs the copy option. */
 #include "broker/delivery/letter_batch.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "storage/record/record.h"
 
 #define PREFIX "__dlq.errors."
-enum { OWN_HEADERS = 8 };
+enum { OWN_HEADERS = 9 };
 
 static const char deleted[] = "The record has been deleted.", unreadable[] = "The record cannot be read.",
                   too_large[] = "The record exceeds max.message.bytes of the dead-letter topic.";
@@ -76,9 +76,9 @@ static size_t copy_headers(const cnk_record *record, cnk_record_header *to) {
     return count;
 }
 
-/* `record` and `failure` may be NULL. */
+/* `record` and `failure` may be NULL, and `reason` empty. */
 static int add(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_letter *letter,
-               const cnk_record *record, const char *failure) {
+               const cnk_record *record, const char *failure, cnk_text reason) {
     char partition[12], offset[21], deliveries[8];
     if (record && record->headers_len > b->bytes_max) return CHRONIK_ETOOLARGE;
     cnk_record_header *headers = cnk_calloc((size_t)(record ? record->header_count : 0) + OWN_HEADERS, sizeof *headers);
@@ -97,6 +97,7 @@ static int add(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_
                                                                     : "Offset delivery count exceeded the threshold."));
     headers[n++] = header_of(PREFIX "topic.id", cnk_text_of(b->topic_id));
     if (failure) headers[n++] = header_of(PREFIX "copy.failure", cnk_text_of(failure));
+    if (reason.len > 0) headers[n++] = header_of(PREFIX "reason", reason);
     cnk_record_spec spec = {.timestamp = b->now_ms, .headers = headers, .header_count = n};
     if (record) {
         spec.key = record->key;
@@ -109,14 +110,23 @@ static int add(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_
     return rc;
 }
 
+/* A letter that does not fit into an empty batch loses its reason. */
+static int add_explained(cnk_batch_builder *builder, const cnk_letter_batch *b, const cnk_letter *letter,
+                         const cnk_record *record, const char *failure) {
+    const int rc = add(builder, b, letter, record, failure, letter->reason);
+    if (rc != CHRONIK_ETOOLARGE || builder->count > 0 || letter->reason.len == 0) return rc;
+
+    return add(builder, b, letter, record, failure, (cnk_text){0});
+}
+
 static int add_copy(cnk_batch_builder *builder, cnk_letter_batch *b, const cnk_letter *letter, source *s) {
     const char *failure = source_seek(s, letter->offset);
     if (s->status == CHRONIK_ENOMEM) return s->status;
-    const int rc = add(builder, b, letter, failure ? NULL : &s->record, failure);
+    const int rc = add_explained(builder, b, letter, failure ? NULL : &s->record, failure);
     if (rc != CHRONIK_ETOOLARGE || builder->count > 0) return rc;
 
     if (!failure) b->uncopied_bytes = s->open->bytes;
-    return add(builder, b, letter, NULL, too_large);
+    return add_explained(builder, b, letter, NULL, too_large);
 }
 
 int cnk_delivery_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out) {
@@ -127,7 +137,8 @@ int cnk_delivery_letter_batch_build(cnk_letter_batch *batch, cnk_writer *out) {
     cnk_batch_builder_init(&builder, 0, 0, batch->bytes_max);
     for (size_t i = 0; rc == 0 && i < batch->count && batch->letters[i].offset < reach; i++) {
         const cnk_letter *letter = &batch->letters[i];
-        rc = batch->block ? add_copy(&builder, batch, letter, &s) : add(&builder, batch, letter, NULL, NULL);
+        rc = batch->block ? add_copy(&builder, batch, letter, &s)
+                          : add(&builder, batch, letter, NULL, NULL, (cnk_text){0});
     }
     batch->count = (size_t)builder.count;
     if (rc != CHRONIK_ENOMEM && batch->count > 0) rc = cnk_batch_builder_finish(&builder, out);

@@ -10,6 +10,7 @@ typedef struct cnk_letter {
     int64_t offset;
     int16_t deliveries;
     uint8_t cause;
+    cnk_text reason; /* the worker's; p NULL: none */
 } cnk_letter;
 
 typedef struct cnk_letter_batch {

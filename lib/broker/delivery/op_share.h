@@ -6,6 +6,7 @@
 
 #define CNK_SHARE_DELAY_MAX_MS 86400000 /* of a RELEASE's own delay */
 #define CNK_SHARE_COMMIT_MS 5000        /* the longest wait for a commit */
+#define CNK_SHARE_REASON_BYTES_MAX 4096 /* of an acknowledgement's reason */
 
 /* Kafka's numbers, and one of our own. */
 typedef enum cnk_share_ack_type {
@@ -31,6 +32,9 @@ typedef struct cnk_share_ack {
     bool strict;
     /* Not 0: the holder got this delivery of the one offset from the node's last process, and reclaims it (J9). */
     int16_t claim;
+    /* RELEASE or REJECT of one offset: a text for the dead letter, if this gives the record up (J10). A leader of an
+     * earlier release ignores it. */
+    cnk_text reason;
 } cnk_share_ack;
 
 /* Offsets that the member has locked. In a compacted batch, some may have no record: acknowledge these as GAP. */
@@ -119,6 +123,9 @@ void cnk_broker_share_cancel(cnk_share_op *op);
 void cnk_broker_share_hurry(cnk_share_op *op);
 /* Gives the answer's memory back. Once, after CNK_DONE or `done`; also after cnk_broker_free. */
 void cnk_broker_share_end(cnk_share_op *op);
+
+/* Copies a reason, without its middle if it is too long. Returns the copy's length. Any thread. */
+size_t cnk_broker_share_reason_fit(cnk_text reason, char ret_text[CNK_SHARE_REASON_BYTES_MAX]);
 
 /* Returns the name of a member's locks. A member in this process passes a random number as its connection. */
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection);

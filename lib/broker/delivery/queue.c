@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/delivery/reasons.h"
 #include "broker/shard/hand_over.h"
 #include "platform/base/backoff.h"
 #include "platform/base/mem.h"
@@ -70,6 +71,10 @@ static void account(cnk_share_queue *q, uint64_t bytes) {
     q->bytes = bytes;
 }
 
+void cnk_delivery_account(cnk_share_queue *q) {
+    account(q, sizeof *q + q->group.len + q->window.capacity * sizeof *q->window.spans + q->letters.reason_bytes);
+}
+
 static void set_gauge(cnk_share_queue *q, int stat, int64_t records) {
     int64_t *own = &q->gauges[stat - CNK_QUEUE_WAITING];
     if (records > *own) cnk_counter_add(&q->shard->delivery.stats[stat], (uint64_t)(records - *own));
@@ -90,6 +95,7 @@ bool cnk_delivery_unref(cnk_share_queue *q) {
     if (--q->refs > 0) return q->p != NULL;
     account(q, 0);
     cnk_delivery_window_free(&q->window);
+    cnk_delivery_reasons_free(q);
     cnk_free(q->letters.why);
     cnk_shard_release(q->shard);
     cnk_free(q);
@@ -138,7 +144,7 @@ void cnk_delivery_refresh(cnk_share_queue *q) {
 
 void cnk_delivery_changed(cnk_share_queue *q) {
     cnk_delivery_window_settle(&q->window);
-    account(q, sizeof *q + q->group.len + q->window.capacity * sizeof *q->window.spans);
+    cnk_delivery_account(q);
     cnk_delivery_work_soon(q);
 }
 

@@ -87,8 +87,10 @@ typedef struct cnk_share_queue {
         struct cnk_letters *open;
         uint64_t archived; /* the window's version after the last batch */
         bool pins_lead;
-        char *why;   /* the last try has failed; NULL: it has not */
-        bool warned; /* the log has said that their owner lacks a permission */
+        char *why;       /* the last try has failed; NULL: it has not */
+        bool warned;     /* the log has said that their owner lacks a permission */
+        cnk_map reasons; /* by offset; reasons.c's, as is the next */
+        size_t reason_bytes;
         cnk_queue_retry retry;
     } letters;
 } cnk_share_queue;
@@ -108,7 +110,8 @@ void cnk_delivery_drop(cnk_share_queue *q);
 void cnk_delivery_refresh(cnk_share_queue *q);
 /* After a change: settles the window, and asks for the work that may follow. */
 void cnk_delivery_changed(cnk_share_queue *q);
-void cnk_delivery_gauge(cnk_share_queue *q); /* brings the shard's counts of records up to date */
+void cnk_delivery_account(cnk_share_queue *q); /* brings the shard's count of memory up to date */
+void cnk_delivery_gauge(cnk_share_queue *q);   /* brings the shard's counts of records up to date */
 void cnk_delivery_work_soon(cnk_share_queue *q);
 void cnk_delivery_retry_later(cnk_share_queue *q, cnk_queue_retry *retry);
 bool cnk_delivery_keeps_failing(const cnk_queue_retry *retry); /* the pause has reached its maximum */

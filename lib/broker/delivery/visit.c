@@ -3,6 +3,7 @@
 
 #include "broker/delivery/acquire.h"
 #include "broker/delivery/queues.h"
+#include "broker/delivery/reasons.h"
 #include "broker/delivery/trouble.h"
 #include "broker/shard/route.h"
 #include "platform/base/mem.h"
@@ -89,6 +90,8 @@ static void acknowledge(cnk_delivery_part *part) {
     asked->ack_error = cnk_delivery_window_acknowledge(w, holder, asked->acks, asked->ack_count);
     if (asked->ack_error != 0 && cannot_exist(part->queue, asked->acks[asked->ack_count - 1].last))
         asked->ack_error = CHRONIK_EINVALIDREQUEST;
+    for (size_t i = 0; asked->ack_error == 0 && i < asked->ack_count; i++)
+        cnk_delivery_reason_keep(part->queue, &asked->acks[i]);
     if (asked->release) cnk_delivery_window_release(w, holder);
     cnk_delivery_changed(part->queue);
     if (asked->ack_error != 0) return;

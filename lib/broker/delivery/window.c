@@ -36,6 +36,10 @@ static size_t find(const cnk_delivery_window *w, int64_t offset) {
     return low;
 }
 
+const span *cnk_delivery_window_span_at(const cnk_delivery_window *w, int64_t offset) {
+    return offset >= w->start && offset < w->end ? &w->spans[find(w, offset)] : NULL;
+}
+
 static size_t room_needed(const cnk_delivery_window *w) { return w->count + (size_t)w->totals.locked; }
 
 static int reserve(cnk_delivery_window *w, size_t more) {

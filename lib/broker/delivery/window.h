@@ -99,6 +99,9 @@ void cnk_delivery_window_time_set(cnk_delivery_window *w, int64_t now_ms, int64_
 /* The first offsets from `from` on that may be delivered. Those from `end` on are one endless span. */
 cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int64_t from);
 
+/* The span that has the offset. NULL: the offset is outside the window. */
+const cnk_window_span *cnk_delivery_window_span_at(const cnk_delivery_window *w, int64_t offset);
+
 /* Whether the span counts in totals.delivered. */
 bool cnk_delivery_window_is_delivered(const cnk_window_span *s);
 

@@ -178,14 +178,17 @@ static const char *read_outcome(ack_call *a) {
                                         [CNK_ACK_RENEW] = "renew"};
     const cnk_text name = cnk_http_arg_text(&a->call.arguments, "outcome");
     const int64_t delay_ms = cnk_http_arg_number(&a->call.arguments, "delay", -1);
+    const cnk_text reason = cnk_http_arg_text(&a->call.arguments, "reason");
     uint8_t type = CNK_ACK_ACCEPT;
     while (name.p && type <= CNK_ACK_RENEW && !cnk_text_is(name, names[type])) type++;
     if (type > CNK_ACK_RENEW) return "the parameter 'outcome' must be accept, release, reject or renew";
     if (delay_ms >= 0 && type != CNK_ACK_RELEASE) return "the parameter 'delay' needs outcome=release";
+    if (reason.len > 0 && type != CNK_ACK_RELEASE && type != CNK_ACK_REJECT)
+        return "the parameter 'reason' needs outcome=release or outcome=reject";
     if (type == CNK_ACK_RENEW && !cnk_meta_group_settings(cnk_shard_image(a->call.task.shard), a->owner.group).renew)
         return "the group forbids renewals; set its option share.renew.acknowledge.enable=true";
-    a->outcome =
-        (cnk_share_ack){.type = type, .own_delay = delay_ms >= 0, .delay_ms = (int32_t)delay_ms, .strict = true};
+    a->outcome = (cnk_share_ack){
+        .type = type, .own_delay = delay_ms >= 0, .delay_ms = (int32_t)delay_ms, .strict = true, .reason = reason};
     return NULL;
 }
 
@@ -251,6 +254,7 @@ const cnk_http_param cnk_gateway_ack_parameters[] = {
     {"outcome", CNK_HTTP_TEXT, .description = "accept, which is the default; release, reject or renew."},
     {"delay", CNK_HTTP_DURATION, 0, CNK_SHARE_DELAY_MAX_MS,
      .description = "With release, the wait before the next attempt."},
+    {"reason", CNK_HTTP_TEXT, .description = "With release or reject, the error that a dead letter gets."},
     {0}};
 
 const cnk_api_handler cnk_gateway_ack_handler = {.size = sizeof(ack_call), .begin = begin};

@@ -121,6 +121,7 @@ typedef struct client_call {
             cnk_writer *batches;     /* one for each part */
             uint32_t turn;           /* for records without a key */
             int32_t first_partition; /* of the first record */
+            uint64_t unique;         /* the idempotency key; 0: none */
             bool created;
             void (*appended)(struct client_call *call); /* may run when all batches are in the log, before their sync */
         } keyed;

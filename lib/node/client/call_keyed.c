@@ -13,7 +13,10 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
+#include "broker/shard/rights.h"
 #include "node/client/call.h"
+#include "node/client/proxy.h"
+#include "node/client/queue_calls.h"
 #include "node/client/warnings.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
@@ -150,6 +153,21 @@ int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const 
     return cnk_call_send(call, run);
 }
 
+int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
+                              size_t record_count, const char *unique, chronik_queue *queue, void *opaque) {
+    if (!topic || partition < 0 || !records || !record_count || !unique) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, PRODUCE_UNIQUE, {topic}, {.n = partition}, {records}, {.n = (int64_t)record_count}, {unique});
+
+    uint64_t key = 0;
+    client_call *call;
+    int rc = cnk_produce_key(cnk_text_of(CNK_HOST_PRINCIPAL), cnk_text_of(unique), &key);
+    if (!rc) rc = cnk_client_keyed_admit(node, topic, partition, records, record_count, queue, opaque, &call);
+    if (rc) return rc;
+
+    call->u.keyed.unique = key;
+    return cnk_call_send(call, run);
+}
+
 /* ---- the shard's thread -------------------------------------------------------------------------------------------- */
 
 static int encode(client_call *call, uint32_t first, cnk_writer *to) {
@@ -191,7 +209,8 @@ static int make_batches(client_call *call, uint32_t partitions) {
                                      .timeout_ms = CALL_TIMEOUT_MS,
                                      .list_faults = true,
                                      .certain = true,
-                                     .joinable = true,
+                                     .key = call->u.keyed.unique,
+                                     .joinable = !call->u.keyed.unique,
                                      .version = CNK_PRODUCE_VERSION_INTERNAL,
                                      .parts = parts,
                                      .done = keyed_done,
@@ -233,7 +252,11 @@ static void produce(client_call *call, uint32_t partitions) {
     if (call->u.keyed.appended) op->taken = taken;
     if (!rc) rc = cnk_broker_produce(call->shard->broker, op);
     if (rc == CNK_PENDING && call->u.keyed.appended && !op->data_needed) taken(op);
-    CNK_CALL_STARTED(call, rc, keyed_done, op);
+
+    if (rc == CHRONIK_EUNSUPPORTED && call->u.keyed.unique)
+        cnk_call_answer(call, rc, CNK_PRODUCE_KEY_UNSUPPORTED);
+    else
+        CNK_CALL_STARTED(call, rc, keyed_done, op);
 }
 
 /* Another node sends no text, so a refusal by its disk counts too. */
@@ -304,7 +327,7 @@ void cnk_client_keyed_answer(client_call *call) {
         }
         if (p->route.partition == call->u.keyed.first_partition) {
             call->event.a = p->base_offset;
-            call->event.b = p->log_append_time_ms;
+            call->event.b = op->key ? p->duplicate_count : p->log_append_time_ms;
         }
     }
     call->row_count = op->part_count;

@@ -52,7 +52,9 @@
     X(PRODUCER_ABORT,     PRODUCER, DONE,      "",       CALL_IS_ALONE)                        \
     X(SQL_CURSOR_NEW,     NODE,     DONE,      "tq#n",   CALL_REPEATS | CALL_MAKES)            \
     X(SQL_CURSOR_NEXT,    CURSOR,   ROWS,      "",       CALL_IS_LARGE)                        \
-    X(GROUP_DEFAULTS,     NODE,     DONE,      "ts",     0)
+    X(GROUP_DEFAULTS,     NODE,     DONE,      "ts",     0)                                    \
+    X(CONSUMER_EXPLAIN,   CONSUMER, DONE,      "ent",    CALL_REPEATS)                         \
+    X(PRODUCE_UNIQUE,     NODE,     PRODUCED,  "tnr#t",  0)
 /* clang-format on */
 
 typedef enum cnk_proxy_op {

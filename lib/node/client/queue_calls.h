@@ -1,4 +1,4 @@
-/* The two calls that a job queue needs beyond the public ones. Both work through a proxy. Any thread. */
+/* The calls that a job queue needs beyond the public ones. All work through a proxy. Any thread. */
 #ifndef CNK_CLIENT_QUEUE_CALLS_H
 #define CNK_CLIENT_QUEUE_CALLS_H
 
@@ -10,6 +10,12 @@ enum { CNK_POLL_JOBS_MAX = 256 };
  * directory before 0.1.5 responds with EUNSUPPORTED. */
 int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *settings, chronik_queue *queue,
                               void *opaque);
+
+/* Produces like chronik_produce to a partition, unless that remembers the host's idempotency key `unique` (K15). It
+ * creates a missing topic. The event's `a` is the first offset, and its `b` is positive for a repeat. Its error EAGAIN
+ * means that the first key brings its feature into force: nothing has begun, so call again. */
+int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
+                              size_t record_count, const char *unique, chronik_queue *queue, void *opaque);
 
 /* Polls like chronik_consumer_poll. A positive `jobs_max` replaces a worker's max.poll.records. On a socket it is the
  * upper half of the timeout's number, which a server before 0.1.5 ignores. */

@@ -40,6 +40,13 @@ static int check_job(const worker_lease *lease, worker_job *job, bool *ret_urgen
     return 0;
 }
 
+static int refuse_job(int rc, int64_t offset, chronik_error *err) {
+    const char *why = chronik_strerror(rc);
+    if (rc == CHRONIK_EINVAL) why = "chronik_event_record has not returned it from this event";
+    if (rc == CHRONIK_ERECORDSTATE) why = "the job is acknowledged already, or its lock has expired";
+    return cnk_error(err, rc, 0, "offset %lld: %s", (long long)offset, why);
+}
+
 int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offset, int how, int64_t delay_ms,
                          chronik_error *err) {
     CNK_PROXY_ASK(c, CONSUMER_ACK, NULL, {event}, {.n = offset}, {.n = how}, {.n = delay_ms});
@@ -61,13 +68,34 @@ int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offs
         cnk_client_lease_ack(lease, job, (cnk_share_ack_type)how, (int32_t)delay_ms);
     }
     pthread_mutex_unlock(&w->mutex);
-    if (rc)
-        return cnk_error(err, rc, 0, "offset %lld: %s", (long long)offset,
-                         rc == CHRONIK_EINVAL         ? "chronik_event_record has not returned it from this event"
-                         : rc == CHRONIK_ERECORDSTATE ? "the job is acknowledged already, or its lock has expired"
-                                                      : chronik_strerror(rc));
+    if (rc) return refuse_job(rc, offset, err);
     if (urgent || w->polling || how == CHRONIK_ACK_RENEW) cnk_client_worker_wake(w);
     return 0;
+}
+
+int chronik_consumer_explain(chronik_consumer *c, chronik_event *event, int64_t offset, const char *reason,
+                             chronik_error *err) {
+    if (!reason) return cnk_error(err, CHRONIK_EINVAL, 0, "reason must not be NULL");
+    char text[CNK_SHARE_REASON_BYTES_MAX + 1];
+    text[cnk_broker_share_reason_fit(cnk_text_of(reason), text)] = 0;
+
+    CNK_PROXY_ASK(c, CONSUMER_EXPLAIN, NULL, {event}, {.n = offset}, {text});
+    worker_lease *lease = cnk_client_lease_of(event);
+    int rc = check_lease(c, lease, err);
+    if (rc) return rc;
+
+    char *copy = cnk_strdup(text);
+    if (!copy) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+
+    worker_job *job = cnk_client_lease_find(lease, offset);
+    pthread_mutex_lock(&c->worker->mutex);
+    rc = check_job(lease, job, &(bool){false});
+    char *unused = rc ? copy : job->reason;
+    if (rc == 0) job->reason = copy;
+    pthread_mutex_unlock(&c->worker->mutex);
+
+    cnk_free(unused);
+    return rc ? refuse_job(rc, offset, err) : 0;
 }
 
 /* ---- passing on --------------------------------------------------------------------------------------------------

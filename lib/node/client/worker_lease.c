@@ -125,6 +125,8 @@ static int next_record(worker_lease *lease, cnk_log_batch_reader *reader, chroni
 }
 
 static void lease_free(worker_lease *lease) {
+    for (size_t i = 0; i < lease->count; i++)
+        if (lease->jobs[i].reason) cnk_free(lease->jobs[i].reason);
     cnk_list_remove(&lease->node);
     cnk_free(lease);
 }
@@ -304,6 +306,12 @@ static void each_job(worker_source *s, void (*step)(worker_source *s, worker_job
     pthread_mutex_unlock(&s->worker->mutex);
 }
 
+/* A renewal must not borrow the reason, since the program may still replace it. */
+static cnk_text reason_of(const worker_job *job) {
+    const bool has_failed = job->ack == CNK_ACK_RELEASE || job->ack == CNK_ACK_REJECT;
+    return has_failed && job->reason ? cnk_text_of(job->reason) : (cnk_text){0};
+}
+
 static void send_job(worker_source *s, worker_job *job) {
     cnk_share_part *part = &s->call.part;
     if (!job->due || s->sent == s->sent_max) return;
@@ -312,7 +320,7 @@ static void send_job(worker_source *s, worker_job *job) {
     s->sent++;
     cnk_share_ack *last = part->ack_count > 0 ? &s->acks[part->ack_count - 1] : NULL;
     if (last && last->last + 1 == job->offset && last->type == job->ack && last->delay_ms == job->delay_ms &&
-        last->begun == job->begun && last->claim == 0 && !job->is_claim)
+        last->begun == job->begun && last->claim == 0 && !job->is_claim && !last->reason.p && !job->reason)
         last->last++;
     else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
         s->acks[part->ack_count++] = (cnk_share_ack){.first = job->offset,
@@ -322,7 +330,8 @@ static void send_job(worker_source *s, worker_job *job) {
                                                      .delay_ms = job->delay_ms,
                                                      .begun = job->begun,
                                                      .strict = true,
-                                                     .claim = (int16_t)(job->is_claim ? job->deliveries : 0)};
+                                                     .claim = (int16_t)(job->is_claim ? job->deliveries : 0),
+                                                     .reason = reason_of(job)};
     else
         part->ack_error = CHRONIK_ENOMEM;
 }

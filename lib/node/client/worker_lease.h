@@ -24,6 +24,7 @@ typedef struct worker_job {
     uint64_t ticket;
     uint64_t taken_ns;   /* by the program, on the lease's clock */
     uint64_t expires_ns; /* the leader keeps the lock until then at least */
+    char *reason;        /* for its dead letter, or NULL. It changes only while the job is OPEN */
     int32_t delay_ms;    /* -1: the group's */
     int16_t deliveries;
     uint8_t state, ack;

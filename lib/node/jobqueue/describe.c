@@ -12,7 +12,10 @@
 enum { PAUSE_NS = 50000000 };
 
 bool cnk_jobqueue_retries(int error, uint64_t began_ns) {
-    if (!cnk_jobqueue_error_is(error, ERROR_TRANSIENT)) return false;
+    return cnk_jobqueue_error_is(error, ERROR_TRANSIENT) && cnk_jobqueue_pauses(began_ns);
+}
+
+bool cnk_jobqueue_pauses(uint64_t began_ns) {
     if (cnk_posix_now_ns() - began_ns > CALL_TIMEOUT_MS * UINT64_C(1000000)) return false;
 
     nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);

@@ -6,7 +6,9 @@
 
 #include <chronik/node.h>
 
-/* Sleeps briefly and returns true if the error is transient, until 30 s after `began_ns`. */
+/* Sleeps briefly and returns true, until 30 s after `began_ns`. */
+bool cnk_jobqueue_pauses(uint64_t began_ns);
+/* Does the same if the error is transient, and otherwise returns false. */
 bool cnk_jobqueue_retries(int error, uint64_t began_ns);
 
 /* Returns the last value of this name, borrowed from the description. Returns "" if there is none. NULL-safe. */

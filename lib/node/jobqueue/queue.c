@@ -364,21 +364,59 @@ int chronik_jobqueue_repair_sync(chronik_jobqueue *q, chronik_error *err) {
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
+/* The first job of a topic may have created it, without the queue's options. */
+static int check_after_adding(chronik_jobqueue *q, int64_t offset, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = offset == 0 ? chronik_jobqueue_repair_sync(q, &why) : 0;
+    if (!rc) return 0;
+
+    return cnk_error(err, cnk_jobqueue_error_is(rc, ERROR_UNCERTAIN) ? rc : CHRONIK_ESTORAGE, 0,
+                     "the jobs are stored, but the queue's topics cannot be checked: %s", why.text);
+}
+
 int chronik_jobqueue_add_sync(chronik_jobqueue *q, const chronik_record *jobs, size_t job_count, chronik_error *err,
                               int64_t *ret_offset) {
     if (!q) return cnk_error(err, CHRONIK_EINVAL, 0, "jobqueue must not be NULL");
 
     int64_t offset = -1;
     int rc = chronik_produce_sync(q->node, q->name, -1, jobs, job_count, err, &offset);
+    if (!rc) rc = check_after_adding(q, offset, err);
+    if (!rc && ret_offset) *ret_offset = offset;
+    return rc;
+}
+
+/* Each partition remembers its own keys. Partition 0 is the one choice that added partitions do not change. */
+static int produce_unique(const chronik_jobqueue *q, const chronik_record *job, const char *unique, chronik_error *err,
+                          chronik_event **ret_event) {
+    chronik_queue *waiter;
+    int rc = cnk_queue_new_waiter(err, &waiter);
     if (rc) return rc;
 
+    rc = cnk_client_produce_unique(q->node, q->name, 0, job, 1, unique, waiter, NULL);
+    return cnk_client_explain_records(cnk_client_await(waiter, rc, err, ret_event), job, 1, err);
+}
+
+int chronik_jobqueue_add_unique_sync(chronik_jobqueue *q, const chronik_record *job, const char *unique,
+                                     chronik_error *err, int64_t *ret_offset, int *ret_is_new) {
+    CNK_DEFER_CANCEL();
+    if (!q || !job) return cnk_error(err, CHRONIK_EINVAL, 0, "jobqueue and job must not be NULL");
+    if (!unique || !unique[0]) return cnk_error(err, CHRONIK_EINVAL, 0, "a unique job needs a name that is not empty");
+
+    chronik_event *event = NULL;
     chronik_error why = CHRONIK_ERROR_INIT;
-    rc = offset == 0 ? chronik_jobqueue_repair_sync(q, &why) : 0;
-    if (rc)
-        return cnk_error(err, cnk_jobqueue_error_is(rc, ERROR_UNCERTAIN) ? rc : CHRONIK_ESTORAGE, 0,
-                         "the jobs are stored, but the queue's topics cannot be checked: %s", why.text);
+    const uint64_t began_ns = cnk_posix_now_ns();
+    int rc;
+    do rc = produce_unique(q, job, unique, &why, &event);
+    while (rc == CHRONIK_EAGAIN && cnk_jobqueue_pauses(began_ns));
+    if (rc) return cnk_error_because(err, rc, &why);
+
+    const int64_t offset = event->a, repeated = event->b;
+    chronik_event_free(event);
+    rc = check_after_adding(q, offset, err);
+    if (rc) return rc;
 
     if (ret_offset) *ret_offset = offset;
+    if (ret_is_new) *ret_is_new = repeated == 0;
     return 0;
 }
 

@@ -35,6 +35,7 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_OFFSET_FIND: return chronik_offset_find(t, P(0), INT(1), N(2), THEN);
     case CNK_PROXY_PRODUCE: return chronik_produce(t, P(0), INT(1), P(2), COUNT(3), THEN);
     case CNK_PROXY_PRODUCE_AT: return chronik_produce_at(t, P(0), INT(1), N(2), P(3), COUNT(4), THEN);
+    case CNK_PROXY_PRODUCE_UNIQUE: return cnk_client_produce_unique(t, P(0), INT(1), P(2), COUNT(3), P(4), THEN);
     case CNK_PROXY_PRODUCE_BATCH: return chronik_produce_batch(t, P(0), INT(1), P(2), COUNT(3), THEN);
     case CNK_PROXY_FETCH: return chronik_fetch(t, P(0), INT(1), N(2), P(3), THEN);
     case CNK_PROXY_SEARCH: return chronik_search(t, P(0), P(1), THEN);
@@ -110,6 +111,7 @@ int cnk_shared_invoke(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_CONSUMER_PAUSE: return chronik_consumer_pause(t, P(0), INT(1), &v->error);
     case CNK_PROXY_CONSUMER_RESUME: return chronik_consumer_resume(t, P(0), INT(1), &v->error);
     case CNK_PROXY_CONSUMER_ACK: return chronik_consumer_ack(t, EVENT, N(1), INT(2), N(3), &v->error);
+    case CNK_PROXY_CONSUMER_EXPLAIN: return chronik_consumer_explain(t, EVENT, N(1), P(2), &v->error);
     case CNK_PROXY_EVENT_RECORD: return take_job(v);
     case CNK_PROXY_EVENT_FREE: return 0;
     default: return begin_call(op, v);

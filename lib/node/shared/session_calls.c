@@ -154,6 +154,7 @@ static int keep_event(shared_session *s, const served_call *call, chronik_event 
 /* Tells the client, before the reply, how a call has moved its consumer. */
 static void tell_state(shared_session *s, const served_call *call) {
     const bool is_for_a_record = call->op == CNK_PROXY_EVENT_RECORD || call->op == CNK_PROXY_CONSUMER_ACK ||
+                                 call->op == CNK_PROXY_CONSUMER_EXPLAIN ||
                                  cnk_shared_rows[call->op].event == CHRONIK_EVENT_PRODUCED;
     served_handle *h = is_for_a_record ? NULL : find_handle(s, call->consumer_id, TARGET_CONSUMER);
     cnk_writer *to = &s->stream.out;
