@@ -110,6 +110,9 @@ func (m *memory) text(s string) *C.char {
 	return (*C.char)(m.bytes([]byte(s)))
 }
 
+// reason is text for a dead letter's reason, in which a NUL is no error.
+func (m *memory) reason(s string) *C.char { return m.text(strings.ReplaceAll(s, "\x00", `\0`)) }
+
 // optional turns "" into NULL.
 func (m *memory) optional(s string) *C.char {
 	if s == "" {

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"runtime"
@@ -89,6 +90,47 @@ func (q *Queue) Enqueue(ctx context.Context, jobs ...Record) (int64, error) {
 	return offset, nil
 }
 
+// EnqueueUnique adds a job unless the queue remembers the name, and returns the offset of the first job with that name.
+// The queue remembers a name for 24 hours, or until 100,000 newer ones have come. So you can repeat the call after any error.
+// After a change of the leader, isNew may be false for a first call too.
+func (q *Queue) EnqueueUnique(ctx context.Context, name string, job Record) (offset int64, isNew bool, err error) {
+	var first C.int64_t
+	var added C.int
+	m := new(memory)
+	unique := m.text(name)
+	record, _ := m.records([]Record{job})
+
+	err = q.change(ctx, m, func(c *C.chronik_jobqueue, e *C.chronik_error) C.int {
+		return C.chronik_jobqueue_add_unique_sync(c, record, unique, e, &first, &added)
+	})
+	if err != nil {
+		return -1, false, err
+	}
+	return int64(first), added != 0, nil
+}
+
+// change takes the arguments' memory, since the call goes on after its context has ended.
+func (q *Queue) change(ctx context.Context, m *memory, f func(*C.chronik_jobqueue, *C.chronik_error) C.int) error {
+	if m.err != nil {
+		defer m.free()
+		return m.err
+	}
+
+	var isTaken atomic.Bool
+	_, err := blocking(ctx, changes, func() (any, error) {
+		if isTaken.Swap(true) {
+			return nil, ctx.Err()
+		}
+		defer m.free()
+		return nil, q.call(f)
+	}, nil)
+
+	if !isTaken.Swap(true) {
+		m.free()
+	}
+	return err
+}
+
 // Counts counts the unfinished and the dead jobs.
 func (q *Queue) Counts(ctx context.Context) (QueueCounts, error) {
 	return blocking(ctx, reads, func() (QueueCounts, error) {
@@ -99,7 +141,7 @@ func (q *Queue) Counts(ctx context.Context) (QueueCounts, error) {
 }
 
 // Work calls the handler with each job, in so many goroutines. A nil accepts the job, and an error or a panic releases it,
-// unless the handler has answered it. Failed jobs and outages go to the node's logger.
+// unless the handler has answered it. Failed jobs and outages go to the node's logger. A dead letter has its job's last error.
 //
 // When the context ends, Work waits for the running jobs, and returns nil. For SIGTERM, use [os/signal.NotifyContext].
 // A wrong setting or a closed node ends it with an error.
@@ -223,6 +265,7 @@ func (p *pool) run(attempt *C.chronik_attempt) C.int {
 	how := C.int(C.CHRONIK_ACK_ACCEPT)
 	if err != nil {
 		p.queue.logger().Warn("a job has failed", "offset", offset, "attempt", job.Deliveries, "error", err)
+		p.explain(attempt, err)
 		how = C.CHRONIK_ACK_RELEASE
 	}
 
@@ -233,6 +276,15 @@ func (p *pool) run(attempt *C.chronik_attempt) C.int {
 	}
 	l.open = nil
 	return how
+}
+
+// explain prints the error with fmt, which survives a nil pointer in it.
+func (p *pool) explain(attempt *C.chronik_attempt, err error) {
+	var m memory
+	defer m.free()
+	if reason := m.reason(fmt.Sprint(err)); m.err == nil {
+		C.chronik_worker_explain(p.c, attempt, reason)
+	}
 }
 
 func (q *Queue) logger() *slog.Logger {

@@ -63,6 +63,43 @@ func TestQueueKeepsADeadJob(t *testing.T) {
 	equal(t, must(n.DescribeTopic(t.Context(), "q")).Values["retention.group"], "q")
 }
 
+func TestADeadLetterSaysWhy(t *testing.T) {
+	n := openForQueues(t)
+	q := must(n.Queue(t.Context(), "q", chronik.Settings{"share.redelivery.delay.ms": "0", "share.delivery.count.limit": "2"}))
+	must(q.Enqueue(t.Context(), chronik.Record{Value: []byte("fails")}, chronik.Record{Value: []byte("rejected")}))
+
+	workUntil(t, q, chronik.QueueCounts{Dead: 2}, func(job *chronik.Job) error {
+		if job.Offset == 0 {
+			return errors.New("no\x00luck")
+		}
+		return errors.Join(job.Explain("no address"), job.Reject())
+	})
+
+	wanted := map[string]string{"fails": `no\0luck`, "rejected": "no address"}
+	for _, letter := range collect(subscribe(n, "", "dlq.q").UntilEnd(t.Context())) {
+		last := letter.Headers[len(letter.Headers)-1]
+		equal(t, last.Name+"="+string(last.Value), "__dlq.errors.reason="+wanted[string(letter.Value)])
+		delete(wanted, string(letter.Value))
+	}
+	equal(t, len(wanted), 0)
+}
+
+func TestAUniqueJobIsAddedOnce(t *testing.T) {
+	q := must(openForQueues(t).Queue(t.Context(), "q", nil))
+	for i, name := range []string{"a", "b", "a"} {
+		offset, isNew, err := q.EnqueueUnique(t.Context(), name, chronik.Record{})
+		is(t, err)
+		equal(t, offset, int64(i%2))
+		equal(t, isNew, i < 2)
+	}
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, _, err := q.EnqueueUnique(ended, "c", chronik.Record{})
+	equal(t, errors.Is(err, context.Canceled), true)
+	equal(t, must(q.Counts(t.Context())), chronik.QueueCounts{Waiting: 2})
+}
+
 func TestQueueSpreadsJobsAndFinishesThemAtSIGTERM(t *testing.T) {
 	q := must(openForQueues(t).Queue(t.Context(), "q", nil))
 	must(q.Enqueue(t.Context(), numbered(16)...))

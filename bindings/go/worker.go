@@ -225,6 +225,20 @@ func (j *Job) Return() error { return j.answer(C.CHRONIK_ACK_RETURN, -1) }
 // Renew begins the lock's time anew. The job still needs an answer.
 func (j *Job) Renew() error { return j.answer(C.CHRONIK_ACK_RENEW, -1) }
 
+// Explain says why the job has failed. Call it before Release or Reject. If that gives the job up, its dead letter has the
+// reason. After an error, answer the job as usual.
+func (j *Job) Explain(reason string) error {
+	if j.claim == nil {
+		return errNoJob
+	}
+	var m memory
+	defer m.free()
+	p, text := &j.claim.worker.p, m.reason(reason)
+	return p.h.do(&m, func(e *C.chronik_error) C.int {
+		return j.whileOpen(func() C.int { return C.chronik_consumer_explain(p.c, j.claim.event, C.int64_t(j.offset), text, e) })
+	})
+}
+
 var errNoJob = invalid("this job comes from no worker")
 
 func (j *Job) answer(how C.int, delayMs int64) error {

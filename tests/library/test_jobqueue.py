@@ -15,7 +15,7 @@ from shared_directory import SMALL, end_server, refusal, shared, values
 from lib import PATIENCE_S, ROOT, bare, clean_env, releases, until
 from lib.embedded import chronik
 
-RELEASE = 'b3a3dea3'
+RELEASE, LAST_RELEASE = 'b3a3dea3', '19a98ec1'
 OPTIONS = {**SMALL, 'share_coordinator_state_topic_num_partitions': 1}
 ATTEMPTS = 'retention.group.share.delivery.count.limit'
 
@@ -179,6 +179,41 @@ def test_work_outlasts_its_servers_and_names_each_repeated_job(caplog, is_old):
     work.result()
     assert set(runs) == set(range(120)) and ('until its own worker starts' in caplog.text) == is_old
     assert all(f'offset {offset} may run again' in caplog.text for offset in runs if runs.count(offset) > 1)
+
+
+def reasons_of(node, count):
+    letters = node.consumer('dlq.q').records(timeout=PATIENCE_S)
+    return [dict(next(letters).headers).get('__dlq.errors.reason', b'').decode() for _ in range(count)]
+
+
+def test_a_long_reason_keeps_whole_characters(node):
+    q = node.queue('q')
+    q.enqueue(*[b''] * 4)
+    work_off(
+        q, 4, handler=lambda job: job.reject(reason='x' * job.record.offset + '😀' * 5000 + 'y' * job.record.offset)
+    )
+    for n, reason in enumerate(reasons_of(node, 4)):
+        assert reason.replace('😀', '') == 'x' * n + '\n[...]\n' + 'y' * n and 4088 <= len(reason.encode()) <= 4096
+
+
+def test_unique_names_outlast_a_killed_server():
+    with shared(**OPTIONS) as node:
+        q = node.queue('q')
+        assert [q.enqueue(b'job', unique=name) for name in 'aba'] == [0, 1, 0]
+        end_server(signal.SIGKILL)
+        assert q.counts().waiting == 2 and [q.enqueue(b'job', unique=name) for name in 'bc'] == [1, 2]
+
+
+def test_the_last_releases_server_takes_no_reasons_and_no_unique_jobs(caplog):
+    with shared(**OPTIONS, shared_program=releases.built(LAST_RELEASE)) as node:
+        q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
+        q.enqueue(b'fails', b'')
+        runs = work_off(q, 3, handler=lambda job: 1 / 0 if job.record.value else job.reject(reason='why'))
+        assert runs == [0, 0, 1] and reasons_of(node, 2) == ['', ''] and caplog.text.count('get no reasons') == 1
+
+        with pytest.raises(chronik.Error, match='Upgrade chronikd') as refused:
+            q.enqueue(b'job', unique='a')
+        assert not chronik.may_have_happened(refused.value) and q.counts()[:4] == (0, 0, 0, 2)
 
 
 def test_a_released_program_shares_queues():

@@ -63,6 +63,47 @@ def failing(times):
     return fail
 
 
+def reasons(node, count):
+    letters = node.consumer('dlq.q').records(timeout=PATIENCE_S)
+    found = {letter.value: dict(letter.headers) for letter in itertools.islice(letters, count)}
+    return {value: headers['__dlq.errors.reason'].decode() for value, headers in found.items()}
+
+
+def test_a_dead_letter_says_why(node):
+    def send_mail(job):
+        if job.record.value == b'rejected':
+            job.reject(reason=KeyError('no address'))
+        else:
+            raise OSError(f'attempt {job.deliveries} \0 \udcff\nsecond line')
+
+    q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
+    q.enqueue(b'fails', b'rejected')
+    with working(q, send_mail):
+        reaches(q, dead=2)
+
+    q.enqueue(b'in a block')
+    with node.worker('q', 'q') as worker:
+        next(iter(worker)).release(reason='not the last')
+        with pytest.raises(ZeroDivisionError), next(iter(worker)):
+            _ = 1 / 0
+        worker.commit()
+
+    found = reasons(node, 3)
+    assert found[b'fails'].startswith('OSError: attempt 2 \\0 \\udcff\nTraceback') and 'in send_mail' in found[b'fails']
+    assert found[b'rejected'] == "'no address'" and found[b'in a block'].startswith('ZeroDivisionError')
+
+
+def test_a_unique_job_is_added_once(node):
+    q = node.queue('q')
+    assert [q.enqueue(b'job', unique=name) for name in 'aba'] == [0, 1, 0]
+    assert asyncio.run(q.enqueue_async(b'job', unique='b')) == 1 and q.counts().waiting == 2
+
+    with pytest.raises(ValueError, match='one job'):
+        q.enqueue(b'1', b'2', unique='c')
+    with pytest.raises(chronik.Error, match='not empty'):
+        q.enqueue(b'job', unique='')
+
+
 def test_a_long_job_runs_once(node):
     q, runs = node.queue('q'), []
     q.enqueue(b'long')

@@ -29,6 +29,7 @@ import atexit
 import contextlib
 import functools
 import logging
+import traceback
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from ctypes import c_void_p
@@ -48,12 +49,26 @@ from .node import Node, _is_failing
 FUNCTIONS = [
     'event_deliveries(p)i',
     'consumer_ack(ppqiqp)i',
+    'consumer_explain(ppqsp)i',
     'consumer_pass_on(ppqspnpp)i',
     'consumer_pass_on_sync(ppqspnp)i',
 ]
 declare(FUNCTIONS)
 _ACCEPT, _RELEASE, _REJECT, _RENEW, _RETURN = 1, 2, 3, 4, 5
 _JobT = TypeVar('_JobT', bound='Job')
+
+_SUMMARY_CHARS = 300
+
+
+def _for_c(reason: str) -> bytes:
+    """No character of a reason may keep a job from its answer."""
+    return reason.replace('\0', '\\0').encode(errors='backslashreplace')
+
+
+def _reason_of(error: BaseException) -> str:
+    """The exception comes before its traceback, since lists show only a reason's first line."""
+    summary = next(line for line in traceback.format_exception_only(error) if not line.startswith(' '))
+    return summary.partition('\n')[0][:_SUMMARY_CHARS] + '\n' + ''.join(traceback.format_exception(error))
 
 
 class _Holder(Protocol):
@@ -75,7 +90,9 @@ class Job:
     An answer raises ERECORDSTATE if the job has one already, or if its lock has expired. The worker can go on.
 
     `with job:` accepts the job at the block's end, unless it has an answer. An Exception releases it, and is passed on. Ctrl-C and
-    a cancel give it back without costing an attempt. A lost lock is only logged there, and the job may come again."""
+    a cancel give it back without costing an attempt. A lost lock is only logged there, and the job may come again.
+
+    If a release or a rejection gives the job up, its dead letter has the `reason`, or the Exception with its traceback."""
 
     def __init__(self, member: _Holder, event: _Polled, record: Record, deliveries: int) -> None:
         self._member, self._event = member, event
@@ -93,6 +110,8 @@ class Job:
             self._accept_unless_lost()
             return
 
+        if isinstance(error, Exception):
+            self._explain(_reason_of(error))
         with contextlib.suppress(Error):  # the lock has expired, so the job comes again anyway
             self._ack(_RELEASE if isinstance(error, Exception) else _RETURN)
 
@@ -100,12 +119,14 @@ class Job:
         """The job is done."""
         self._ack(_ACCEPT)
 
-    def release(self, delay_ms: int = -1, *, delay: float | None = UNSET) -> None:
+    def release(self, delay_ms: int = -1, *, delay: float | None = UNSET, reason: object = '') -> None:
         """This attempt has failed. The job comes again after the delay; -1 means the group's. `delay` is in seconds."""
+        self._explain(str(reason))
         self._ack(_RELEASE, in_ms(delay, delay_ms, -1))
 
-    def reject(self) -> None:
+    def reject(self, *, reason: object = '') -> None:
         """The job goes to the dead letters, if the group has such a topic."""
+        self._explain(str(reason))
         self._ack(_REJECT)
 
     def renew(self) -> None:
@@ -138,6 +159,11 @@ class Job:
             log(
                 logging.WARNING, f'cannot accept the job at offset {self.record.offset} of {self.record.topic}: {error}'
             )
+
+    def _explain(self, reason: str) -> None:
+        if reason:
+            with contextlib.suppress(Error):  # the answer follows, and reports a lost lock
+                self._call(lib.chronik_consumer_explain, _for_c(reason))
 
     def _ack(self, how: int, delay_ms: int = -1) -> None:
         self._call(lib.chronik_consumer_ack, how, delay_ms)

@@ -23,7 +23,7 @@ import os
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from ctypes import POINTER, Structure, byref, c_char, c_int32, c_int64, c_size_t, c_void_p, sizeof
 from typing import Any, NamedTuple
 
@@ -32,8 +32,8 @@ from ._green import Scheduler
 from ._guard import Closing, Guard, join
 from ._lib import EAGAIN, ERECORDSTATE, ESHUTDOWN, Error, Failure, check, checked, declare, decode, lib, pairs
 from ._outcome import mark_open
-from ._records import Bytes, CRecord, Record, record_of
-from .jobs import _ACCEPT, _RELEASE, _RETURN, Job, _workers
+from ._records import Bytes, CRecord, Given, Record, record_of
+from .jobs import _ACCEPT, _RELEASE, _RETURN, Job, _for_c, _reason_of, _workers
 from .node import Node, _is_failing
 
 FUNCTIONS = [
@@ -41,11 +41,13 @@ FUNCTIONS = [
     'jobqueue_free(p)-',
     'jobqueue_dead_letters(p)s',
     'jobqueue_add_sync(ppnpp)i',
+    'jobqueue_add_unique_sync(ppsppp)i',
     'jobqueue_repair_sync(pp)i',
     'jobqueue_count_sync(ppp)i',
     'worker_new(ppp)i',
     'worker_stop(p)-',
     'worker_free(p)-',
+    'worker_explain(pps)-',
     'worker_next_sync(ppiip)i',
     'worker_finish_sync(ppip)i',
 ]
@@ -100,15 +102,28 @@ class Queue:
         self.name: str = name
         self.dead_letters: str = decode(lib.chronik_jobqueue_dead_letters(self._queue.pointer))
 
-    def enqueue(self, *jobs: Record | Bytes) -> int:
-        """Adds jobs as `Node.produce` does, and returns the first one's offset when all are durable."""
+    def enqueue(self, *jobs: Record | Bytes, unique: str | None = None) -> int:
+        """Adds jobs as `Node.produce` does, and returns the first one's offset when all are durable.
+
+        `unique` names a single job. For 24 hours, or until 100,000 newer names have come, a call with the same name adds nothing, and
+        returns the first offset. So you can repeat it after any exception."""
+        if unique is not None:
+            if len(jobs) != 1:
+                raise ValueError(f'unique names one job, not {len(jobs)}: enqueue each with its own name')
+            first, is_new = c_int64(), c_int32()
+            self._call(lib.chronik_jobqueue_add_unique_sync, Given(jobs), unique, outputs=[first, is_new])
+            return first.value
+
         offset = self._node.produce(self.name, *jobs)
         if offset == 0:
             self._repair()
         return offset
 
-    async def enqueue_async(self, *jobs: Record | Bytes) -> int:
+    async def enqueue_async(self, *jobs: Record | Bytes, unique: str | None = None) -> int:
         """As `enqueue`."""
+        if unique is not None:
+            return await asyncio.to_thread(self.enqueue, *jobs, unique=unique)
+
         offset = await self._node.produce_async(self.name, *jobs)
         if offset == 0:
             await asyncio.to_thread(self._repair)
@@ -116,6 +131,7 @@ class Queue:
 
     def work(self, handler: Callable[[Job], object], threads: int = 1, stop: threading.Event | None = None) -> None:
         """Calls the handler with each Job. A return accepts the job and an exception releases it, unless the handler has answered it.
+        If that was the last attempt, the dead letter has the exception and its traceback.
 
         It returns after `stop` is set or the node is closed. On the main thread SIGTERM ends it too, unless the program handles that
         signal, and Ctrl-C raises KeyboardInterrupt. It waits for the running jobs first; a second signal does not.
@@ -131,7 +147,7 @@ class Queue:
     def counts(self) -> QueueCounts:
         """Counts the unfinished and the dead jobs."""
         found = _CCounts(sizeof(_CCounts))
-        self._call(lib.chronik_jobqueue_count_sync, found)
+        self._call(lib.chronik_jobqueue_count_sync, outputs=[found])
         return QueueCounts(found.waiting, found.running, found.delayed, found.dead, decode(found.trouble))
 
     def _repair(self) -> None:
@@ -141,9 +157,9 @@ class Queue:
             mark_open(error)
             raise
 
-    def _call(self, function: Any, *outputs: object) -> None:
+    def _call(self, function: Any, *arguments: object, outputs: Sequence[object] = ()) -> None:
         """The node's guard refuses a closed node, and a forked child unless the node is shared."""
-        self._node._node.use(lambda _: checked(function, self._queue.pointer, outputs=outputs))
+        self._node._node.use(lambda _: checked(function, self._queue.pointer, *arguments, outputs=outputs))
 
 
 class _Loan(Guard):
@@ -183,7 +199,7 @@ class _Pool(Closing):
 
     def run(self, count: int) -> None:
         try:
-            self._queue._call(lib.chronik_worker_new, self._worker.pointer)
+            self._queue._call(lib.chronik_worker_new, outputs=[self._worker.pointer])
         except Error as error:
             if error.code != ESHUTDOWN:
                 raise
@@ -242,7 +258,7 @@ class _Pool(Closing):
                 code = self._next(worker, attempt, how, failure)
                 how = _RELEASE  # if the job cannot be copied
                 if code == 1:
-                    how = _RETURN if self._ends() else self._run_job(attempt[0])
+                    how = _RETURN if self._ends() else self._run_job(worker, attempt[0])
                 elif code == ESHUTDOWN:
                     return
                 else:
@@ -270,7 +286,7 @@ class _Pool(Closing):
         else:
             check(code, failure)
 
-    def _run_job(self, found: _CAttempt) -> int:
+    def _run_job(self, worker: c_void_p, found: _CAttempt) -> int:
         """Returns the acknowledgement that the job still needs."""
         name, attempt = self._queue.name, _Attempt(self._queue._node, found)
         job = Job(attempt, attempt, record_of(found.record[0], name, found.partition), found.deliveries)
@@ -283,6 +299,7 @@ class _Pool(Closing):
             how = _ACCEPT
         except BaseException as failure:  # noqa: BLE001
             line = f'queue {name}: attempt {job.deliveries} of the job at offset {job.record.offset} has failed'
+            lib.chronik_worker_explain(worker, byref(found), _for_c(_reason_of(failure)))
             if isinstance(failure, Exception):
                 log(logging.WARNING, line, exc_info=True)
             else:

@@ -47,11 +47,20 @@ unsafe extern "C" {
         err: *mut chronik_error,
         ret_offset: *mut i64,
     ) -> c_int;
+    pub fn chronik_jobqueue_add_unique_sync(
+        jobqueue: *mut chronik_jobqueue,
+        job: *const chronik_record,
+        unique: *const c_char,
+        err: *mut chronik_error,
+        ret_offset: *mut i64,
+        ret_is_new: *mut c_int,
+    ) -> c_int;
     pub fn chronik_jobqueue_repair_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error) -> c_int;
     pub fn chronik_jobqueue_count_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_counts: *mut chronik_jobqueue_counts) -> c_int;
     pub fn chronik_worker_new(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_worker: *mut *mut chronik_worker) -> c_int;
     pub fn chronik_worker_stop(worker: *mut chronik_worker);
     pub fn chronik_worker_free(worker: *mut chronik_worker);
+    pub fn chronik_worker_explain(worker: *mut chronik_worker, attempt: *const chronik_attempt, reason: *const c_char);
     pub fn chronik_worker_next_sync(
         worker: *mut chronik_worker,
         attempt: *mut *const chronik_attempt,

@@ -17,6 +17,13 @@ unsafe extern "C" {
         delay_ms: i64,
         err: *mut chronik_error,
     ) -> c_int;
+    pub fn chronik_consumer_explain(
+        consumer: *mut chronik_consumer,
+        event: *mut chronik_event,
+        offset: i64,
+        reason: *const c_char,
+        err: *mut chronik_error,
+    ) -> c_int;
     pub fn chronik_consumer_pass_on(
         consumer: *mut chronik_consumer,
         event: *mut chronik_event,

@@ -4,6 +4,7 @@ use crate::batch::record_of;
 use crate::call::spawn;
 use crate::error::{checked, of_io, output};
 use crate::handle::{Handle, catch, lock};
+use crate::record::Records;
 use crate::text::{Settings, Text, string};
 use crate::{ANY_PARTITION, Error, Node, Record, Result, c};
 use std::ffi::c_int;
@@ -11,9 +12,10 @@ use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::task::{Poll, Waker};
-use std::{fmt, future, ptr, thread};
+use std::{fmt, future, iter, ptr, slice, thread};
 
 const POLL_MS: c_int = 250;
+const CAUSES_MAX: usize = 32;
 
 type Outcome = std::result::Result<(), Box<dyn std::error::Error>>;
 
@@ -97,8 +99,19 @@ impl Queue<'_> {
         Ok(offset)
     }
 
+    /// Adds a job unless the queue remembers the name. Returns the offset of the first job with that name, and whether this call has added it.
+    ///
+    /// The queue remembers a name for 24 hours, or until 100,000 newer ones have come. So you can repeat the call after any error.
+    /// After a change of the leader, a first call may return `false` too.
+    pub fn enqueue_unique(&self, name: &str, job: &Record<'_>) -> Result<(i64, bool)> {
+        let (name, job, mut is_new) = (Text::new(name)?, Records::new(slice::from_ref(job))?, 0);
+        let mut add = |queue, error, offset| unsafe { c::chronik_jobqueue_add_unique_sync(queue, job.ptr(), name.ptr(), error, offset, &mut is_new) };
+        let offset = self.handle.with(|queue| output(0, |error, offset| add(queue, error, offset)))?;
+        Ok((offset, is_new != 0))
+    }
+
     /// Calls the handler with each job, on so many threads. `Ok` accepts the job, and an error or a panic releases it.
-    /// Failed jobs and outages go to standard error.
+    /// Failed jobs and outages go to standard error. A dead letter has its job's last error, with the error's sources.
     ///
     /// Once `stop` is true, it waits for the running jobs, and returns. Set that flag at SIGTERM, as `signal_hook::flag::register` does.
     /// A wrong option or a closed node ends it with an error.
@@ -143,15 +156,19 @@ impl Queue<'_> {
             // SAFETY: the attempt and its record live until the next call.
             let Some(taken) = (unsafe { attempt.as_ref() }) else { continue };
             let job = unsafe { record_of(&*taken.record) };
-            how = if ends() { c::CHRONIK_ACK_RETURN } else { self.run(&job, taken.deliveries, &handler) };
+            how = if ends() { c::CHRONIK_ACK_RETURN } else { self.run(worker, taken, &job, &handler) };
         }
         self.report(checked(|error| unsafe { c::chronik_worker_finish_sync(worker, &mut attempt, how, error) }))
     }
 
     /// Returns the job's acknowledgement.
-    fn run(&self, job: &Record<'_>, deliveries: i32, handler: impl Fn(&Record<'_>) -> Outcome) -> c_int {
+    fn run(&self, worker: *mut c::chronik_worker, attempt: &c::chronik_attempt, job: &Record<'_>, handler: impl Fn(&Record<'_>) -> Outcome) -> c_int {
         let Err(error) = catch("the handler", || handler(job)).unwrap_or_else(|panic| Err(panic.into())) else { return c::CHRONIK_ACK_ACCEPT };
-        self.warn(format_args!("attempt {deliveries} of the job at offset {} has failed: {error}", job.offset));
+        self.warn(format_args!("attempt {} of the job at offset {} has failed: {error}", attempt.deliveries, job.offset));
+
+        let causes: Vec<_> = iter::successors(Some(&*error), |cause| cause.source()).take(CAUSES_MAX).map(ToString::to_string).collect();
+        let reason = Text::reason(&causes.join("\ncaused by: "));
+        unsafe { c::chronik_worker_explain(worker, attempt, reason.ptr()) };
         c::CHRONIK_ACK_RELEASE
     }
 

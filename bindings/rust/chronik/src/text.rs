@@ -22,6 +22,11 @@ impl Text {
         text.map_or(Ok(Self(None)), Self::new)
     }
 
+    /// A dead letter's reason, in which a NUL is no error.
+    pub fn reason(text: &str) -> Self {
+        Self(CString::new(text.replace('\0', "\\0")).ok())
+    }
+
     pub fn path(path: &Path) -> Result<Self> {
         Self::new(path.as_os_str().as_bytes())
     }

@@ -58,6 +58,11 @@ impl<'a> HeldJob<'a> {
         self.ack(Ack::Reject)
     }
 
+    /// Says why the job has failed, as [`Consumer::explain`] does.
+    pub fn explain(&self, reason: &str) -> Result<()> {
+        self.worker.explain(self.batch, self.record.offset, reason)
+    }
+
     /// Gives any answer, such as [`Ack::Renew`].
     pub fn ack(&self, ack: Ack) -> Result<()> {
         self.worker.ack(self.batch, self.record.offset, ack)
@@ -128,6 +133,13 @@ impl Consumer<'_> {
         };
         let (event, delay_ms) = (batch.event.ptr(), delay.map_or(Ok(-1), milliseconds)?.into());
         self.handle.with(|worker| checked(|error| unsafe { c::chronik_consumer_ack(worker, event, offset, how, delay_ms, error) })).map(drop)
+    }
+
+    /// Says why a job has failed. Call it before the release or the rejection. If that gives the job up, its dead letter has the reason.
+    /// After an error, answer the job as usual.
+    pub fn explain(&self, batch: &Batch<'_>, offset: i64, reason: &str) -> Result<()> {
+        let (event, reason) = (batch.event.ptr(), Text::reason(reason));
+        self.handle.with(|worker| checked(|error| unsafe { c::chronik_consumer_explain(worker, event, offset, reason.ptr(), error) })).map(drop)
     }
 
     /// Produces a job's output by key, and then accepts the job. A crash may double the output, and never loses it.

@@ -61,6 +61,38 @@ fn a_dead_job_keeps_its_payload() {
 }
 
 #[test]
+fn a_dead_letter_says_why() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let queue = node.queue("q", &[("share.redelivery.delay.ms", "0"), ("share.delivery.count.limit", "2")]).unwrap();
+    queue.enqueue(&one(b"fails")).unwrap();
+    work_until(&queue, 1, QueueCounts { dead: 1, ..Default::default() }, |_, _| false);
+
+    queue.enqueue(&one(b"rejected")).unwrap();
+    let worker = node.worker("q", "q", &[]).unwrap();
+    let mut batch = worker.poll(Wait::Forever).unwrap().unwrap();
+    let job = worker.next_job(&mut batch).unwrap().unwrap();
+    job.explain("no\0address").unwrap();
+    job.reject().unwrap();
+    worker.commit().unwrap();
+    until(|| queue.counts().unwrap().dead == 2);
+
+    for (offset, reason) in [(0, &b"no luck"[..]), (1, br"no\0address")] {
+        let mut letters = node.fetch("dlq.q", 0, offset, Duration::ZERO).unwrap();
+        assert_eq!(letters.record().unwrap().unwrap().headers.last(), Some(&("__dlq.errors.reason", Some(reason))));
+    }
+}
+
+#[test]
+fn a_unique_job_is_added_once() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let queue = node.queue("q", &[]).unwrap();
+    assert_eq!(["a", "b", "a"].map(|name| queue.enqueue_unique(name, &Record::default()).unwrap()), [(0, true), (1, true), (0, false)]);
+    assert_eq!(queue.counts().unwrap().waiting, 2);
+}
+
+#[test]
 fn jobs_spread_and_a_stop_finishes_them() {
     let dir = TempDir::new().unwrap();
     let node = open(&dir);
