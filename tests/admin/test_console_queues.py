@@ -27,12 +27,12 @@ def jobs(b, start=0):
     return [{**job, 'offset': 0, 'timestamp': 0} for job in stored(b, 'mail')[start:]]
 
 
-def reject(b, group, count, query='&dead.letters=dlq.mail'):
+def reject(b, group, count, query='&dead.letters=dlq.mail', reason=''):
     """One at a time, so the dead letters keep their order."""
     for _ in range(count):
         (job,) = until(lambda: ask(b, f'POST /_queues/{group}/take?topic=mail&wait=1s{query}', KEY)[1]['jobs'])
         before = len(stored(b, 'dlq.mail'))
-        assert ask(b, f'POST /_queues/{group}/ack?outcome=reject', KEY, [job['receipt']])[0] == 200
+        assert ask(b, f'POST /_queues/{group}/ack?outcome=reject&reason={reason}', KEY, [job['receipt']])[0] == 200
         until(lambda before=before: len(stored(b, 'dlq.mail')) > before)
 
 
@@ -74,6 +74,20 @@ def test_dead_jobs_are_retried_once_by_the_page_or_the_command(d):
         c.press('Retry', 'No dead job waits')  # The open dialog's preview is out of date.
         assert jobs(b, 7) == [first[1]]
         c.go('#group/others', '1 dead job,')
+
+
+def test_a_dead_job_shows_its_reason_as_text(d):
+    first = f'OSError: {MARKUP} password=hunter2'
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as c:
+        c.send('mail', 1)
+        reject(b, 'mailers', 1, reason=urllib.parse.quote(f'{first}\nTraceback:\n  File "mail.py", line 7'))
+        c.go('#group/mailers', f'OSError: {MARKUP} password=••')
+        assert 'Traceback' not in c.page.run('document.body.innerText')
+        c.looks_right('reason')
+
+        c.page.run('document.querySelector(".reason a").click()')
+        c.sees('Traceback:\n  File "mail.py", line 7')
+        c.looks_right('traceback')
 
 
 def preview_three_dead_jobs(b, *consoles):

@@ -9,23 +9,37 @@ import { actionButton, rightsOn } from './loader.js';
 import { section, table, topicLink, warningText } from './parts.js';
 import { nullOnStatus, poll } from './requests.js';
 import { rowValue } from './rows.js';
-import { displayText } from './values.js';
+import { displayText, maskedLine } from './values.js';
 
 const ROWS_SHOWN = 10;
 const TEXT_CHARS = 60;
+const REASON_CHARS = 160;
 
 // Any writer of the topic can set the headers.
-const shortText = text =>
-  typeof text === 'string' && displayText(text.length > TEXT_CHARS ? text.slice(0, TEXT_CHARS) + '…' : text);
+const shortText = (text, most = TEXT_CHARS) =>
+  typeof text === 'string' && displayText(text.length > most ? text.slice(0, most) + '…' : text);
+
+const letterLink = (letter, text) =>
+  element('a', { href: `#/${placeOf(letter)}?in=${letter.topic}`, title: 'Open the dead letter' }, text);
+
+// The worker's reason may be a traceback, which the opened letter shows in full.
+function reasonCell(letter) {
+  const reason = headerOf(letter, 'reason');
+  if (typeof reason !== 'string' || !reason.trim()) return shortText(headerOf(letter, 'message'));
+  return element(
+    'span.reason',
+    letterLink(letter, shortText(maskedLine(reason.trim().split(/\r?\n/)[0]), REASON_CHARS)),
+  );
+}
 
 function letterRow(letter, now) {
   const source = ['topic', 'partition', 'offset'].map(name => headerOf(letter, name)).join('/');
   return [
-    element('a', { href: `#/${placeOf(letter)}?in=${letter.topic}`, title: 'Open the dead letter' }, shortText(source)),
+    letterLink(letter, shortText(source)),
     hasCopy(letter) ? rowValue({ _source: letter, _decoded: letter.decoded }, /$^/g) : softText('no copy'),
     `${formatDuration(Math.max(0, now - letter.timestamp))} ago`,
     shortText(headerOf(letter, 'delivery.count')),
-    shortText(headerOf(letter, 'message')),
+    reasonCell(letter),
   ];
 }
 
