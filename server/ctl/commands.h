@@ -84,8 +84,6 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_OPTIONS
 } ctl_option;
 
-#define CTL_OPTION_BIT(option) (UINT64_C(1) << ((option)-CTL_HELP - 1)) /* of an option behind CTL_HELP */
-
 typedef struct ctl_option_row {
     char letter; /* 0: none */
     const char *name;
@@ -96,10 +94,10 @@ typedef struct ctl_option_row {
 struct ctl;
 
 typedef struct ctl_command {
-    const char *group, *name; /* name NULL: the command is one word */
-    const char *words;        /* the arguments: "TOPIC…" */
-    int least, most;          /* how many words; most -1: any number */
-    uint64_t options;         /* a bit for each that goes with it, besides those of every command */
+    const char *group, *name;  /* name NULL: the command is one word */
+    const char *words;         /* the arguments: "TOPIC…" */
+    int least, most;           /* how many words; most -1: any number */
+    const ctl_option *options; /* besides those of every command; they end with CTL_OPTIONS. NULL: none */
     int (*run)(const struct ctl *c);
     const char *doc;
     bool of_daemon; /* has the options and the code of chronikd's command of this name */

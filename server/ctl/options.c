@@ -13,7 +13,9 @@
 enum { HELP_COLUMNS = 96, NEAR = 3, COMMANDS_MAX = 128 };
 
 bool ctl_goes_with(const ctl_command *command, int option) {
-    return option <= CTL_HELP || (command && (command->options & CTL_OPTION_BIT(option)));
+    for (const ctl_option *own = command ? command->options : NULL; own && *own != CTL_OPTIONS; own++)
+        if ((int)*own == option) return true;
+    return option <= CTL_HELP;
 }
 
 /* Such a command speaks Kafka's protocol, and uses the HTTP port for deleted topics. */
