@@ -1,5 +1,9 @@
 #include "platform/base/date.h"
 
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
 int64_t cnk_date_days(int64_t year, int64_t month, int64_t day) {
     year += (month - 1 - (month < 1 ? 11 : 0)) / 12;
     month = ((month - 1) % 12 + 12) % 12 + 1;
@@ -18,4 +22,45 @@ void cnk_date_of_days(int64_t days, int64_t *year, int64_t *month, int64_t *day)
     *day = of_year - (153 * shifted + 2) / 5 + 1;
     *month = shifted + (shifted < 10 ? 3 : -9);
     *year = year_of_era + era * 400 + (*month <= 2);
+}
+
+/* Returns the end of the zone, or `text` if there is none. */
+static const char *zone_read(const char *text, int64_t *ret_offset_s) {
+    const char *p = text + (*text == ' ');
+    int hours, minutes = 0, len = 0;
+    if (*p == 'Z') return p + 1;
+    if (strncmp(p, "UTC", 3) == 0) return p + 3;
+    if (*p != '+' && *p != '-') return text;
+    const size_t digits = strspn(p + 1, "0123456789");
+    const bool read = (sscanf(p + 1, "%2d:%2d%n", &hours, &minutes, &len) == 2 && len == 5) ||
+                      (digits == 4 && sscanf(p + 1, "%2d%2d%n", &hours, &minutes, &len) == 2) ||
+                      (digits == 2 && sscanf(p + 1, "%2d%n", &hours, &len) == 1);
+    if (!read) return text;
+    *ret_offset_s = (*p == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
+    return p + 1 + len;
+}
+
+bool cnk_date_parse(const char *text, int64_t *ret_ms, bool *ret_has_zone) {
+    struct tm tm = {0};
+    const char *p = strptime(text, "%Y-%m-%d", &tm);
+    int64_t ms = 0, offset_s = 0;
+    const char *zone = p;
+    if (p && strcmp(p, " UTC") == 0) p += 4;
+    if (p && (*p == 'T' || *p == ' ')) {
+        const char *with_seconds = strptime(p + 1, "%H:%M:%S", &tm);
+        p = with_seconds ? with_seconds : strptime(p + 1, "%H:%M", &tm);
+        if (p && *p == '.') {
+            int64_t weight = 100;
+            for (p++; *p >= '0' && *p <= '9'; p++, weight /= 10) ms += (*p - '0') * weight;
+        }
+        zone = p;
+        if (p) p = zone_read(p, &offset_s);
+    }
+    struct tm day = {.tm_year = tm.tm_year, .tm_mon = tm.tm_mon, .tm_mday = tm.tm_mday};
+    if (!p || *p) return false;
+    (void)timegm(&day);
+    if (day.tm_mday != tm.tm_mday) return false; /* February 30 */
+    *ret_ms = ((int64_t)timegm(&tm) - offset_s) * 1000 + ms;
+    *ret_has_zone = p != zone;
+    return true;
 }
