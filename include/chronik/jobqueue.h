@@ -100,6 +100,30 @@ typedef struct chronik_jobqueue_counts {
 CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_error *err,
                                             chronik_jobqueue_counts *ret_counts);
 
+/* ---- scheduled jobs ---------------------------------------------------------------------------------------------
+ * They wait in the topic NAME.scheduled, which the first call of chronik_jobqueue_schedule_sync creates. The broker moves
+ * each into the queue when it is due, so any worker runs it. All three functions return EINVAL if that topic exists, and
+ * is no scheduling topic of the queue. */
+
+/* Schedules a job for `due_ms`, which is Unix time in milliseconds, and returns when that is durable. A time in the past
+ * is due at once. The job's own timestamp is ignored.
+ *
+ * `id` may be NULL. Otherwise it becomes the job's key, and the job replaces a waiting one with that id. So you can repeat
+ * the call after any error, until the job is due. A job that is due already is not replaced.
+ *
+ * EINVAL: the time is before 2001 or more than ten years ahead, the job's value is NULL, or it has a key other than `id`.
+ * EPOLICY: schedule.records.max jobs wait. EUNSUPPORTED: the cluster's level or a shared directory's server is too old. */
+CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const chronik_record *job, int64_t due_ms,
+                                               const char *id, chronik_error *err);
+
+/* Cancels the scheduled job with this id, and returns when that is durable. If it returns before the job is due, the job
+ * never runs. It also succeeds if no such job waits, so a late cancel cannot be told from a timely one. */
+CHRONIK_API int chronik_jobqueue_cancel_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err);
+
+/* Counts the scheduled jobs that have not reached the queue. chronik_jobqueue_count_sync leaves them out. */
+CHRONIK_API int chronik_jobqueue_count_scheduled_sync(chronik_jobqueue *jobqueue, chronik_error *err,
+                                                      int64_t *ret_count);
+
 /* ---- workers ----------------------------------------------------------------------------------------------------
  * A worker takes one job for each thread that waits, and no more. Its threads share their fsyncs. During a job's last
  * two attempts it takes no other job, so a job that crashes the process spares its neighbours.

@@ -1,6 +1,7 @@
 /* chronik/jobqueue.h, in the server's process (0) and through its socket (1). tests/library/test_jobqueue.py has more. */
 #include <chronik/jobqueue.h>
 
+#include "platform/io/system.h"
 #include "shared_host.h"
 
 enum { THREADS = 6, JOBS = 60, PASSES_MAX = 5 };
@@ -262,6 +263,75 @@ START_TEST(a_unique_job_is_added_once) {
 }
 END_TEST
 
+static int schedule(const char *value, int64_t due_ms, const char *id) {
+    chronik_record job = blank;
+    job.value = value;
+    job.value_len = value ? strlen(value) : 0;
+    return chronik_jobqueue_schedule_sync(jobs, &job, due_ms, id, &err);
+}
+
+static int64_t scheduled(void) {
+    int64_t count = -1;
+    OK(chronik_jobqueue_count_scheduled_sync(jobs, &err, &count));
+    return count;
+}
+
+START_TEST(a_scheduled_job_is_replaced_or_cancelled_by_its_id) {
+    const chronik_attempt *job = NULL;
+    const int64_t later_ms = cnk_wall_ms() + 86400000;
+    begin(_i, 1);
+    OK(chronik_jobqueue_cancel_sync(jobs, "before the topic", &err));
+    ck_assert_int_eq(scheduled(), 0);
+
+    OK(schedule("stays", later_ms, NULL));
+    OK(schedule("replaced", later_ms, "a"));
+    OK(schedule("cancelled", later_ms, "b"));
+    ck_assert(scheduled() == 3 && counted().waiting == 1);
+
+    const int64_t soon_ms = cnk_wall_ms() + 200;
+    OK(chronik_jobqueue_cancel_sync(jobs, "b", &err));
+    OK(schedule("runs", soon_ms, "a"));
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    take(&job, CHRONIK_ACK_ACCEPT, 1, 1);
+    ck_assert(cnk_wall_ms() >= soon_ms && job->record->key_len == 1 && job->record->value_len == 4);
+    ck_assert_mem_eq(job->record->value, "runs", 4);
+
+    while (scheduled() > 1) nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    ck_assert(scheduled() == 1 && counted().waiting == 0);
+    end();
+}
+END_TEST
+
+static void expect_refusal(int rc, const char *words) {
+    ck_assert_int_eq(rc, CHRONIK_EINVAL);
+    ck_assert_msg(strstr(err.text, words), "%s", err.text);
+}
+
+START_TEST(a_job_that_might_never_run_is_refused) {
+    const int64_t now_ms = cnk_wall_ms();
+    chronik_record keyed = blank;
+    keyed.key = keyed.value = "k";
+    keyed.key_len = 1;
+    begin(0, 1);
+
+    expect_refusal(schedule("", now_ms / 1000, NULL), "unit");
+    expect_refusal(schedule("", now_ms * 1000, NULL), "ten years");
+    expect_refusal(schedule("", INT64_MIN, NULL), "before");
+    expect_refusal(schedule(NULL, now_ms, "a"), "needs a value");
+    expect_refusal(schedule("", now_ms, ""), "must not be empty");
+    expect_refusal(chronik_jobqueue_schedule_sync(jobs, &keyed, now_ms, NULL, &err), "key is its id");
+
+    OK(chronik_produce_sync(server, "q.scheduled", -1, &blank, 1, &err, NULL));
+    expect_refusal(schedule("", now_ms, NULL), "lacks schedule.target=q");
+    expect_refusal(chronik_jobqueue_cancel_sync(jobs, "a", &err), "lacks schedule.target=q");
+
+    OK(chronik_topic_delete_sync(server, "q.scheduled", &err));
+    OK(chronik_jobqueue_schedule_sync(jobs, &keyed, now_ms + 3600000, "k", &err));
+    ck_assert_int_eq(scheduled(), 1);
+    end();
+}
+END_TEST
+
 START_TEST(settings_are_spelled_like_options) {
     const chronik_attempt *job = NULL;
     OK(chronik_jobqueue_open(server, "q", LIST("share_redelivery_delay_ms", "0s", "fetch.max.bytes", "1MiB"), &err,
@@ -365,6 +435,8 @@ int main(void) {
     tcase_add_loop_test(t, each_letter_has_its_own_reason, 0, 2);
     tcase_add_loop_test(t, only_the_last_attempt_gives_the_reason, 0, 2);
     tcase_add_loop_test(t, a_unique_job_is_added_once, 0, 2);
+    tcase_add_loop_test(t, a_scheduled_job_is_replaced_or_cancelled_by_its_id, 0, 2);
+    tcase_add_test(t, a_job_that_might_never_run_is_refused);
     tcase_add_test(t, settings_are_spelled_like_options);
     tcase_add_loop_test(t, a_refused_write_names_the_remedy, 0, 2);
     tcase_add_test(t, misuse_is_refused);

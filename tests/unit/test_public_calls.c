@@ -307,12 +307,17 @@ static void call_jobs(void) {
     chronik_jobqueue *jobs = NULL;
     chronik_worker *worker = NULL;
     int is_new = 0;
+    chronik_record later = blank;
+    later.value = "";
 
     CALL(jobqueue_open, NEEDS_OUTPUT, node, "q", NULL, ERR, OUT(jobs));
     CALL(jobqueue_add_sync, SUCCEEDS, jobs, two, 2, ERR, OUT(number));
     CALL(jobqueue_add_unique_sync, SUCCEEDS, jobs, &blank, "once", ERR, OUT(number), OUT(is_new));
     CALL(jobqueue_repair_sync, SUCCEEDS, jobs, ERR);
     CALL(jobqueue_count_sync, NEEDS_OUTPUT, jobs, ERR, OUT(counts));
+    CALL(jobqueue_schedule_sync, SUCCEEDS, jobs, &later, time(NULL) * INT64_C(1000) + 3600000, "id", ERR);
+    CALL(jobqueue_count_scheduled_sync, NEEDS_OUTPUT, jobs, ERR, OUT(number));
+    CALL(jobqueue_cancel_sync, SUCCEEDS, jobs, "id", ERR);
     CALL(worker_new, NEEDS_OUTPUT, jobs, ERR, OUT(worker));
     CALL(worker_next_sync, NEEDS_OUTPUT, worker, OUT(job), CHRONIK_ACK_NONE, PATIENCE_MS, ERR);
     ck_assert_int_eq(table.result, 1);

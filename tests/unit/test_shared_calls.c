@@ -222,6 +222,11 @@ static void use_consumer(chronik_node *n) {
     chronik_jobqueue *jobs = NULL;
     ASK(jobqueue_open, n, "mails", NULL, &err, &jobs);
     for (int i = 0; i < 2; i++) ASK(jobqueue_add_unique_sync, jobs, records, "once", &err, NULL, NULL);
+
+    int64_t scheduled = -1;
+    ASK(jobqueue_schedule_sync, jobs, records, records->timestamp_ms + 3600000, "k", &err);
+    ASK(jobqueue_count_scheduled_sync, jobs, &err, &scheduled);
+    note_number(scheduled);
     CALL(topic_describe, n, "mails");
     chronik_jobqueue_free(jobs);
     chronik_producer_free(p);

@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
-#include "broker/shard/rights.h"
 #include "node/client/call.h"
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"

@@ -54,7 +54,8 @@
     X(SQL_CURSOR_NEXT,    CURSOR,   ROWS,      "",       CALL_IS_LARGE)                        \
     X(GROUP_DEFAULTS,     NODE,     DONE,      "ts",     0)                                    \
     X(CONSUMER_EXPLAIN,   CONSUMER, DONE,      "ent",    CALL_REPEATS)                         \
-    X(PRODUCE_UNIQUE,     NODE,     PRODUCED,  "tnr#t",  0)
+    X(PRODUCE_UNIQUE,     NODE,     PRODUCED,  "tnr#t",  0)                                    \
+    X(SCHEDULE_COUNT,     NODE,     DONE,      "t",      CALL_REPEATS | CALL_WAITS)
 /* clang-format on */
 
 typedef enum cnk_proxy_op {

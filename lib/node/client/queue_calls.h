@@ -17,6 +17,9 @@ int cnk_client_group_defaults(chronik_node *node, const char *group, const char 
 int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                               size_t record_count, const char *unique, chronik_queue *queue, void *opaque);
 
+/* Counts the waiting records of a scheduling topic. The event is DONE, and its `a` is the count. */
+int cnk_client_schedule_count(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque);
+
 /* Polls like chronik_consumer_poll. A positive `jobs_max` replaces a worker's max.poll.records. On a socket it is the
  * upper half of the timeout's number, which a server before 0.1.5 ignores. */
 int cnk_client_poll_jobs(chronik_consumer *consumer, int timeout_ms, int32_t jobs_max, chronik_queue *queue,

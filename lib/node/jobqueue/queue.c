@@ -13,6 +13,7 @@
 #include "node/runtime/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/cancel.h"
+#include "platform/base/due.h"
 #include "platform/base/error.h"
 #include "platform/base/suffix.h"
 #include "platform/conf/setting.h"
@@ -231,6 +232,7 @@ static int keep_setting(chronik_jobqueue *q, const char *name, const char *value
 static int keep_arguments(chronik_jobqueue *q, const char *name, const char *const *s, chronik_error *err) {
     int rc = keep(q, "", name, err, &q->name);
     if (!rc) rc = keep(q, "dlq.", name, err, &q->letters);
+    if (!rc) rc = keep(q, name, CNK_DUE_TOPIC_SUFFIX, err, &q->scheduled);
 
     for (; !rc && s && s[0]; s += 2) {
         if (!s[1]) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", s[0]);

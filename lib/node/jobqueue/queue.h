@@ -19,7 +19,7 @@ struct chronik_jobqueue {
     chronik_node *node;    /* its memory is held */
     _Atomic uint32_t refs; /* the program's, and one for each worker */
     cnk_arena arena;       /* of the texts */
-    const char *name, *letters;
+    const char *name, *letters, *scheduled;
     queue_settings given;
     _Atomic bool has_warned; /* of letters that the counts leave out */
 };
