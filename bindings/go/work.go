@@ -109,6 +109,28 @@ func (q *Queue) EnqueueUnique(ctx context.Context, name string, job Record) (off
 	return int64(first), added != 0, nil
 }
 
+// Schedule adds a job at a time up to ten years ahead, and returns when that is durable. A time in the past is due at once.
+// An id other than "" becomes the job's key, and the job replaces a waiting one with that id. The job needs a value that is
+// not nil, and must have no other key.
+func (q *Queue) Schedule(ctx context.Context, at time.Time, id string, job Record) error {
+	m := new(memory)
+	due, key := C.int64_t(m.timestamp(at.Add(time.Millisecond-1))), m.optional(id) // rounded up, so that it is never early
+	record, _ := m.records([]Record{job})
+
+	return q.change(ctx, m, func(c *C.chronik_jobqueue, e *C.chronik_error) C.int {
+		return C.chronik_jobqueue_schedule_sync(c, record, due, key, e)
+	})
+}
+
+// Cancel cancels the scheduled job with this id. If that is not due yet, it never runs. An unknown id is no error.
+func (q *Queue) Cancel(ctx context.Context, id string) error {
+	m := new(memory)
+	key := m.text(id)
+	return q.change(ctx, m, func(c *C.chronik_jobqueue, e *C.chronik_error) C.int {
+		return C.chronik_jobqueue_cancel_sync(c, key, e)
+	})
+}
+
 // change takes the arguments' memory, since the call goes on after its context has ended.
 func (q *Queue) change(ctx context.Context, m *memory, f func(*C.chronik_jobqueue, *C.chronik_error) C.int) error {
 	if m.err != nil {
@@ -137,6 +159,17 @@ func (q *Queue) Counts(ctx context.Context) (QueueCounts, error) {
 		n := C.chronik_jobqueue_counts{size: C.sizeof_chronik_jobqueue_counts}
 		err := q.call(func(c *C.chronik_jobqueue, e *C.chronik_error) C.int { return C.chronik_jobqueue_count_sync(c, e, &n) })
 		return QueueCounts{int64(n.waiting), int64(n.running), int64(n.delayed), int64(n.dead), C.GoString(&n.trouble[0])}, err
+	}, nil)
+}
+
+// CountScheduled counts the scheduled jobs that have not reached the queue. [Queue.Counts] leaves them out.
+func (q *Queue) CountScheduled(ctx context.Context) (int64, error) {
+	return blocking(ctx, reads, func() (int64, error) {
+		var n C.int64_t
+		err := q.call(func(c *C.chronik_jobqueue, e *C.chronik_error) C.int {
+			return C.chronik_jobqueue_count_scheduled_sync(c, e, &n)
+		})
+		return int64(n), err
 	}, nil)
 }
 

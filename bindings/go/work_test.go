@@ -100,6 +100,29 @@ func TestAUniqueJobIsAddedOnce(t *testing.T) {
 	equal(t, must(q.Counts(t.Context())), chronik.QueueCounts{Waiting: 2})
 }
 
+func TestScheduledJobs(t *testing.T) {
+	q, ctx := must(openForQueues(t).Queue(t.Context(), "q", nil)), t.Context()
+	for _, id := range []string{"", "a", "b"} {
+		is(t, q.Schedule(ctx, time.Now().Add(time.Hour), id, chronik.Record{Value: []byte("waits")}))
+	}
+	equal(t, must(q.CountScheduled(ctx)), int64(3))
+	equal(t, errors.Is(q.Schedule(ctx, time.Time{}, "", chronik.Record{Value: []byte{}}), chronik.EINVAL), true)
+
+	due := time.Now().Add(200 * time.Millisecond)
+	is(t, q.Cancel(ctx, "b"))
+	is(t, q.Schedule(ctx, due, "a", chronik.Record{Value: []byte("runs")}))
+	eventually(t, func() bool { return must(q.CountScheduled(ctx)) == 1 })
+	equal(t, time.Now().Before(due), false)
+
+	jobs := make(chan string, 10)
+	workUntil(t, q, chronik.QueueCounts{}, func(job *chronik.Job) error {
+		jobs <- string(job.Key) + "=" + string(job.Value)
+		return nil
+	})
+	equal(t, len(jobs), 1)
+	equal(t, <-jobs, "a=runs")
+}
+
 func TestQueueSpreadsJobsAndFinishesThemAtSIGTERM(t *testing.T) {
 	q := must(openForQueues(t).Queue(t.Context(), "q", nil))
 	must(q.Enqueue(t.Context(), numbered(16)...))

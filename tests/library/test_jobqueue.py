@@ -7,12 +7,13 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from shared_directory import SMALL, end_server, refusal, shared, values
 
-from lib import PATIENCE_S, ROOT, bare, clean_env, releases, until
+from lib import PATIENCE_S, ROOT, bare, clean_env, manual, releases, until
 from lib.embedded import chronik
 
 RELEASE, LAST_RELEASE = 'b3a3dea3', '19a98ec1'
@@ -204,7 +205,7 @@ def test_unique_names_outlast_a_killed_server():
         assert q.counts().waiting == 2 and [q.enqueue(b'job', unique=name) for name in 'bc'] == [1, 2]
 
 
-def test_the_last_releases_server_takes_no_reasons_and_no_unique_jobs(caplog):
+def test_the_last_releases_server_takes_no_reasons_and_refuses_new_kinds_of_jobs(caplog):
     with shared(**OPTIONS, shared_program=releases.built(LAST_RELEASE)) as node:
         q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
         q.enqueue(b'fails', b'')
@@ -214,6 +215,45 @@ def test_the_last_releases_server_takes_no_reasons_and_no_unique_jobs(caplog):
         with pytest.raises(chronik.Error, match='Upgrade chronikd') as refused:
             q.enqueue(b'job', unique='a')
         assert not chronik.may_have_happened(refused.value) and q.counts()[:4] == (0, 0, 0, 2)
+
+        with pytest.raises(chronik.Error, match='Upgrade all nodes') as refused:
+            q.schedule(b'job', delay=1)
+        assert refused.value.name == 'EUNSUPPORTED' and q.count_scheduled() == 0
+
+
+def test_the_largest_scheduled_job_reaches_its_queue(node):
+    q = node.queue('q')
+    node.alter_topic('q', max_message_bytes=3_000_000)
+    with pytest.raises(chronik.Error, match='max.message.bytes'):
+        q.schedule(bytes(2_999_900), delay=0)
+
+    q.schedule(bytes(2_999_400), delay=0)
+    assert work_off(q, 1) == [0]
+
+
+def test_the_manuals_periodic_job(node, monkeypatch):
+    """Two workers run the recipe. The first report fails, and its retry schedules a tick again."""
+    (recipe,) = manual.examples('chronik-queues.7', 'Periodic jobs')
+    stop, ticks, work = threading.Event(), [], chronik.Queue.work
+    assert 'PERIOD = 3600' in recipe
+    node.queue('reports', share_redelivery_delay_ms=0)
+    monkeypatch.setattr(chronik.Queue, 'work', lambda q, handler: work(q, handler, stop=stop))
+
+    def write_report(tick):
+        ticks.append((tick, time.time()))
+        if len(ticks) == 1:
+            raise OSError('no luck')
+
+    with ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        stack.callback(stop.set)
+        names = {'node': node, 'write_report': write_report}
+        workers = [pool.submit(exec, recipe.replace('3600', '1'), dict(names)) for _ in range(2)]
+        until(lambda: len({tick for tick, _ in ticks}) >= 3 or any(worker.done() for worker in workers))
+
+    assert [worker.result() for worker in workers] == [None, None] and all(ran >= tick for tick, ran in ticks)
+    later = [record.key for record in node.consumer('reports').records(chronik.UNTIL_END)]
+    assert len(later) <= len(set(later)) + 1, 'only a call that meets its tick may repeat that'
+    assert node.queue('reports').count_scheduled() <= 2
 
 
 def test_a_released_program_shares_queues():

@@ -9,6 +9,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
 
 import pytest
 from conftest import PATIENCE_S, SMALL, raises, run
@@ -102,6 +103,41 @@ def test_a_unique_job_is_added_once(node):
         q.enqueue(b'1', b'2', unique='c')
     with pytest.raises(chronik.Error, match='not empty'):
         q.enqueue(b'job', unique='')
+
+
+def test_scheduled_jobs(node):
+    q, runs = node.queue('q'), []
+    q.schedule(b'stays', at=datetime.now(timezone(timedelta(hours=-11))) + timedelta(hours=1))
+    q.schedule(b'replaced', delay=timedelta(days=400), id='a')
+    asyncio.run(q.schedule_async(b'cancelled', at=time.time() + 3600, id='b'))
+    assert q.count_scheduled() == 3 and q.counts() == QueueCounts(0, 0, 0, 0)
+
+    asyncio.run(q.cancel_async('b'))
+    began = time.time()
+    q.schedule(chronik.Record(b'runs', headers={'h': b'1'}), delay=0.2, id='a')
+    with working(q, lambda job: runs.append((job.record, time.time()))):
+        until(lambda: runs and q.count_scheduled() == 1)
+
+    ((job, ran),) = runs
+    assert (job.value, job.key, job.headers[0]) == (b'runs', b'a', ('h', b'1')) and ran >= began + 0.2
+
+
+@pytest.mark.parametrize(
+    ('time_given', 'kind', 'words'),
+    [
+        ({}, TypeError, 'either'),
+        ({'at': 2e9, 'delay': 1}, TypeError, 'either'),
+        ({'at': 'tomorrow'}, TypeError, 'datetime'),
+        ({'at': timedelta(hours=1)}, TypeError, 'delay='),
+        ({'at': datetime.fromisoformat('2031-01-01T09:00')}, ValueError, 'no time zone'),
+        ({'at': 3600}, chronik.Error, 'no delay'),
+        ({'at': 2e12}, chronik.Error, 'unit'),
+    ],
+)
+def test_an_unclear_time_is_refused(node, time_given, kind, words):
+    with pytest.raises(kind, match=words) as refused:
+        node.queue('q').schedule(b'job', **time_given)
+    assert not chronik.may_have_happened(refused.value)
 
 
 def test_a_long_job_runs_once(node):

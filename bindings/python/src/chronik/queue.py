@@ -6,6 +6,7 @@
     with chronik.Node('data') as node:
         mails = node.queue('mails')
         mails.enqueue(b'to anna')
+        mails.schedule(b'remind anna', delay=3600, id='anna')
         mails.work(send, threads=4)  # until SIGTERM or Ctrl-C
 
 A job may take any time. It gets ten attempts with growing delays, and then stays in the topic `dlq.mails` for ever.
@@ -25,6 +26,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from ctypes import POINTER, Structure, byref, c_char, c_int32, c_int64, c_size_t, c_void_p, sizeof
+from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 from ._callbacks import check_plain, finished, log
@@ -33,6 +35,7 @@ from ._guard import Closing, Guard, join
 from ._lib import EAGAIN, ERECORDSTATE, ESHUTDOWN, Error, Failure, check, checked, declare, decode, lib, pairs
 from ._outcome import mark_open
 from ._records import Bytes, CRecord, Given, Record, record_of
+from ._times import due_ms
 from .jobs import _ACCEPT, _RELEASE, _RETURN, Job, _for_c, _reason_of, _workers
 from .node import Node, _is_failing
 
@@ -44,6 +47,9 @@ FUNCTIONS = [
     'jobqueue_add_unique_sync(ppsppp)i',
     'jobqueue_repair_sync(pp)i',
     'jobqueue_count_sync(ppp)i',
+    'jobqueue_schedule_sync(ppqsp)i',
+    'jobqueue_cancel_sync(psp)i',
+    'jobqueue_count_scheduled_sync(ppp)i',
     'worker_new(ppp)i',
     'worker_stop(p)-',
     'worker_free(p)-',
@@ -129,6 +135,39 @@ class Queue:
             await asyncio.to_thread(self._repair)
         return offset
 
+    def schedule(
+        self,
+        job: Record | Bytes,
+        *,
+        at: datetime | float | None = None,
+        delay: timedelta | float | None = None,
+        id: str | None = None,
+    ) -> None:
+        """Adds a job `at` a time or after a `delay`, up to ten years ahead. It returns when that is durable.
+
+        Numbers are seconds, as in `time.time()`. A datetime needs a time zone. A time in the past is due at once.
+        `id` becomes the job's key, and the job replaces a waiting one with that id. A Record must have no other key."""
+        self._call(lib.chronik_jobqueue_schedule_sync, Given([job]), due_ms(at, delay), id)
+
+    async def schedule_async(
+        self,
+        job: Record | Bytes,
+        *,
+        at: datetime | float | None = None,
+        delay: timedelta | float | None = None,
+        id: str | None = None,
+    ) -> None:
+        """As `schedule`."""
+        await asyncio.to_thread(self.schedule, job, at=at, delay=delay, id=id)
+
+    def cancel(self, id: str) -> None:
+        """Cancels the scheduled job with this id. If that is not due yet, it never runs. An unknown id is no error."""
+        self._call(lib.chronik_jobqueue_cancel_sync, id)
+
+    async def cancel_async(self, id: str) -> None:
+        """As `cancel`."""
+        await asyncio.to_thread(self.cancel, id)
+
     def work(self, handler: Callable[[Job], object], threads: int = 1, stop: threading.Event | None = None) -> None:
         """Calls the handler with each Job. A return accepts the job and an exception releases it, unless the handler has answered it.
         If that was the last attempt, the dead letter has the exception and its traceback.
@@ -149,6 +188,12 @@ class Queue:
         found = _CCounts(sizeof(_CCounts))
         self._call(lib.chronik_jobqueue_count_sync, outputs=[found])
         return QueueCounts(found.waiting, found.running, found.delayed, found.dead, decode(found.trouble))
+
+    def count_scheduled(self) -> int:
+        """Counts the scheduled jobs that have not reached the queue. `counts` leaves them out."""
+        count = c_int64()
+        self._call(lib.chronik_jobqueue_count_scheduled_sync, outputs=[count])
+        return count.value
 
     def _repair(self) -> None:
         try:

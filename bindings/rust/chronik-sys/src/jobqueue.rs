@@ -57,6 +57,15 @@ unsafe extern "C" {
     ) -> c_int;
     pub fn chronik_jobqueue_repair_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error) -> c_int;
     pub fn chronik_jobqueue_count_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_counts: *mut chronik_jobqueue_counts) -> c_int;
+    pub fn chronik_jobqueue_schedule_sync(
+        jobqueue: *mut chronik_jobqueue,
+        job: *const chronik_record,
+        due_ms: i64,
+        id: *const c_char,
+        err: *mut chronik_error,
+    ) -> c_int;
+    pub fn chronik_jobqueue_cancel_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error) -> c_int;
+    pub fn chronik_jobqueue_count_scheduled_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_count: *mut i64) -> c_int;
     pub fn chronik_worker_new(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_worker: *mut *mut chronik_worker) -> c_int;
     pub fn chronik_worker_stop(worker: *mut chronik_worker);
     pub fn chronik_worker_free(worker: *mut chronik_worker);

@@ -12,6 +12,7 @@ use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::task::{Poll, Waker};
+use std::time::{SystemTime, UNIX_EPOCH};
 use std::{fmt, future, iter, ptr, slice, thread};
 
 const POLL_MS: c_int = 250;
@@ -110,6 +111,22 @@ impl Queue<'_> {
         Ok((offset, is_new != 0))
     }
 
+    /// Adds a job at a time up to ten years ahead, and returns when that is durable. A time in the past is due at once.
+    ///
+    /// An `id` becomes the job's key, and the job replaces a waiting one with that id. The job needs a value, and must have no other key.
+    pub fn schedule(&self, at: SystemTime, id: Option<&str>, job: &Record<'_>) -> Result<()> {
+        // Rounded up, so that the job is never early. The library refuses both extremes.
+        let due_ms = at.duration_since(UNIX_EPOCH).map_or(0, |time| i64::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(i64::MAX));
+        let (id, job) = (Text::optional(id)?, Records::new(slice::from_ref(job))?);
+        self.handle.with(|queue| checked(|error| unsafe { c::chronik_jobqueue_schedule_sync(queue, job.ptr(), due_ms, id.ptr(), error) })).map(drop)
+    }
+
+    /// Cancels the scheduled job with this id. If that is not due yet, it never runs. An unknown id is no error.
+    pub fn cancel(&self, id: &str) -> Result<()> {
+        let id = Text::new(id)?;
+        self.handle.with(|queue| checked(|error| unsafe { c::chronik_jobqueue_cancel_sync(queue, id.ptr(), error) })).map(drop)
+    }
+
     /// Calls the handler with each job, on so many threads. `Ok` accepts the job, and an error or a panic releases it.
     /// Failed jobs and outages go to standard error. A dead letter has its job's last error, with the error's sources.
     ///
@@ -145,6 +162,11 @@ impl Queue<'_> {
         let count = |queue| output(c::CHRONIK_JOBQUEUE_COUNTS_INIT, |error, counts| unsafe { c::chronik_jobqueue_count_sync(queue, error, counts) });
         let c::chronik_jobqueue_counts { waiting, running, delayed, dead, trouble, .. } = self.handle.with(count)?;
         Ok(QueueCounts { waiting, running, delayed, dead, trouble: (trouble[0] != 0).then(|| unsafe { string(trouble.as_ptr()) }) })
+    }
+
+    /// Counts the scheduled jobs that have not reached the queue. [`counts`](Self::counts) leaves them out.
+    pub fn count_scheduled(&self) -> Result<i64> {
+        self.handle.with(|queue| output(0, |error, count| unsafe { c::chronik_jobqueue_count_scheduled_sync(queue, error, count) }))
     }
 
     fn work_until(&self, worker: *mut c::chronik_worker, ends: impl Fn() -> bool, handler: impl Fn(&Record<'_>) -> Outcome) -> Result<()> {

@@ -4,7 +4,7 @@ use chronik::testing::TempDir;
 use chronik::{ErrorKind, Node, Queue, QueueCounts, Record, START, Wait};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 fn open(dir: &TempDir) -> Node {
     let small = [("offsets.topic.num.partitions", "1"), ("share.coordinator.state.topic.num.partitions", "1")];
@@ -90,6 +90,25 @@ fn a_unique_job_is_added_once() {
     let queue = node.queue("q", &[]).unwrap();
     assert_eq!(["a", "b", "a"].map(|name| queue.enqueue_unique(name, &Record::default()).unwrap()), [(0, true), (1, true), (0, false)]);
     assert_eq!(queue.counts().unwrap().waiting, 2);
+}
+
+#[test]
+fn a_scheduled_job_is_replaced_or_cancelled_by_its_id() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let queue = node.queue("q", &[]).unwrap();
+    for id in [None, Some("a"), Some("b")] {
+        queue.schedule(SystemTime::now() + Duration::from_secs(3600), id, &b"waits"[..].into()).unwrap();
+    }
+    assert_eq!(queue.count_scheduled().unwrap(), 3);
+    assert_eq!(kind(queue.schedule(SystemTime::UNIX_EPOCH, None, &b""[..].into())), Some(ErrorKind::InvalidArgument));
+
+    let due = SystemTime::now() + Duration::from_millis(200);
+    queue.cancel("b").unwrap();
+    queue.schedule(due, Some("a"), &b"runs"[..].into()).unwrap();
+    until(|| queue.count_scheduled().unwrap() == 1);
+    assert!(SystemTime::now() >= due);
+    assert_eq!(work_until(&queue, 1, QueueCounts::default(), |job, _| (job.key, job.value) == (Some(b"a"), Some(b"runs"))), 1);
 }
 
 #[test]
