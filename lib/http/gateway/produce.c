@@ -7,6 +7,7 @@
 #include "http/gateway/handlers.h"
 #include "http/gateway/lines.h"
 #include "http/gateway/printer.h"
+#include "http/gateway/schedule.h"
 #include "http/gateway/schemas.h"
 #include "node/api/record_json.h"
 #include "platform/base/ascii.h"
@@ -22,6 +23,7 @@ typedef struct producing {
     cnk_gateway_schemas schemas;
     cnk_gateway_lines lines;
     cnk_gateway_printer finder; /* of the schemas that lines name; it prints nothing */
+    cnk_gateway_schedule schedule;
     cnk_api_append append;
     chronik_error why;
     char misfit[sizeof((chronik_error *)0)->text + 320];
@@ -53,6 +55,8 @@ const cnk_http_param cnk_gateway_produce_parameters[] = {
     {"header", CNK_HTTP_TEXTS, .description = "NAME:VALUE, a header of each record"},
     {"copy.header", CNK_HTTP_TEXTS, .description = "The name of an HTTP header that becomes a header of each record"},
     {"idempotency.header", CNK_HTTP_TEXT, .description = "The name of the HTTP header that stands for Idempotency-Key"},
+    {"at", CNK_HTTP_TEXT, .description = "Schedules the records for this time: ISO 8601 with a zone, or Unix time"},
+    {"in", CNK_HTTP_TEXT, .description = "Schedules the records for so much later, such as 90s or 1h30m"},
     {"envelope", CNK_HTTP_FLAG, .description = "Each line of the body is an object of the type Envelope"},
     {"schema", CNK_HTTP_NUMBER, 0, INT32_MAX,
      .description = "The id of the values' schema, instead of the subject TOPIC-value"},
@@ -84,6 +88,11 @@ static void put_outcome(producing *p, const cnk_api_outcome *o) {
     cnk_json_object_end(w);
 }
 
+/* The first try has computed another due time. */
+static bool is_retry_with_delay(const producing *p) {
+    return p->append.relative_stamp_ms && p->append.outcomes && p->append.outcomes->duplicate;
+}
+
 static void on_appended(cnk_service_task *task) {
     producing *p = cnk_api_call_of(task);
     const cnk_api_outcome *worst = p->append.worst;
@@ -101,7 +110,8 @@ static void on_appended(cnk_service_task *task) {
     }
     cnk_json_object(w, NULL);
     if (worst) cnk_json_string(w, "error", worst->why);
-    cnk_json_string(w, "topic", p->call.name);
+    cnk_json_string(w, "topic", p->schedule.topic);
+    if (p->schedule.due_ms && !is_retry_with_delay(p)) cnk_json_int(w, "due_ms", p->schedule.due_ms);
     cnk_json_array(w, "partitions");
     for (const cnk_api_outcome *o = p->append.outcomes; o; o = o->next) {
         put_outcome(p, o);
@@ -121,6 +131,11 @@ static void on_appended(cnk_service_task *task) {
     cnk_api_answer(&p->call, worst ? worst->status : 200);
 }
 
+static void on_tried(cnk_service_task *task) {
+    producing *p = cnk_api_call_of(task);
+    cnk_gateway_schedule_append(&p->call, &p->schedule, &p->append, on_appended);
+}
+
 /* ---- the body ------------------------------------------------------------------------------------------------------- */
 
 static int read_body(cnk_service_task *task) {
@@ -138,7 +153,7 @@ static void refuse_misfit(producing *p, int status, const char *format, ...) {
     vsnprintf(p->misfit, sizeof p->misfit, format, arguments);
     va_end(arguments);
     p->misfit_status = status;
-    p->append.topic = p->call.name;
+    p->append.topic = p->schedule.topic;
     p->append.count = p->append.idempotency_key.p ? cnk_gateway_lines_count(p->lines.form, p->call.content) : 0;
     p->append.misfit = p->misfit;
     if (p->append.count > 0 && p->append.count <= CNK_API_RECORDS_MAX)
@@ -198,14 +213,18 @@ static void on_read(cnk_service_task *task) {
     /* Other requests of the user may have spent the quota while this one has waited. */
     if (!cnk_api_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
     (void)cnk_api_charge(&p->call, CNK_QUOTA_PRODUCE, p->lines.bytes);
-    p->append.topic = p->call.name;
+    p->append.topic = p->schedule.topic;
     p->append.records = p->lines.records;
     p->append.count = p->lines.count;
     p->append.key_schema_id = p->lines.key.schema ? p->lines.key.id : 0;
     p->append.had_key_schema_ms = p->schemas.of[CNK_DECODE_KEY].existed_ms;
     p->append.doubts_key_schema = p->schemas.may_forget_deletions;
     p->append.creates = true;
-    cnk_api_append_run(&p->call, &p->append, on_appended);
+
+    if (p->schedule.due_ms)
+        cnk_gateway_schedule_try(&p->call, &p->schedule, &p->append, on_tried);
+    else
+        cnk_api_append_run(&p->call, &p->append, on_appended);
 }
 
 static void begin_reading(producing *p) {
@@ -251,7 +270,7 @@ static char *join(cnk_api_call *call, cnk_text start, const char *end) {
 static bool name_value_subject(producing *p, const char *option) {
     cnk_gateway_schema *value = &p->schemas.of[CNK_DECODE_VALUE];
     char *subject =
-        option ? join(&p->call, cnk_text_of(option), "") : join(&p->call, cnk_text_of(p->call.name), "-value");
+        option ? join(&p->call, cnk_text_of(option), "") : join(&p->call, cnk_text_of(p->schedule.target), "-value");
     char *colon = option && subject ? strrchr(subject, ':') : NULL;
     if (colon) *colon = '\0';
     if (colon && !p->lines.value.message) p->lines.value.message = colon + 1;
@@ -264,7 +283,7 @@ static bool name_value_subject(producing *p, const char *option) {
 static void find_schemas(producing *p) {
     cnk_api_call *call = &p->call;
     cnk_gateway_schema *key = &p->schemas.of[CNK_DECODE_KEY], *value = &p->schemas.of[CNK_DECODE_VALUE];
-    const cnk_meta_topic *topic = cnk_api_topic(call, call->name);
+    const cnk_meta_topic *topic = cnk_api_topic(call, p->schedule.target);
     const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
     const bool has_keys = p->lines.common.spec.key || p->lines.form == CNK_GATEWAY_ENVELOPES;
     if (option && !option[0]) option = NULL;
@@ -278,7 +297,7 @@ static void find_schemas(producing *p) {
     if (value->id < 0) p->append.value_encoding = CNK_API_BY_TOPIC_SCHEMA;
     p->lines.key.takes_words = true;
     p->lines.value.message = cnk_http_arg_text(&call->arguments, "message").p;
-    if (has_keys) key->subject = join(call, cnk_text_of(call->name), "-key");
+    if (has_keys) key->subject = join(call, cnk_text_of(p->schedule.target), "-key");
     if ((has_keys && !key->subject) || (value->id < 0 && !name_value_subject(p, option)))
         cnk_api_refuse(call, 503, NO_MEMORY);
     else
@@ -379,6 +398,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
     const char *why = NULL;
     for (size_t i = 0; !why && i < arguments->count; i++) why = check_header(&arguments->at[i]);
     if (!why) why = read_idempotency_key(p, r);
+    if (!why && cnk_gateway_schedule_read(call, &p->why, &p->schedule)) why = p->why.text;
     if (!why && raw && cnk_http_arg_text(arguments, "schema").p) why = "give raw=true or schema=ID, not both";
     if (why)
         cnk_api_refuse(call, 400, "%s", why);

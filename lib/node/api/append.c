@@ -23,6 +23,7 @@
 #include "platform/codec/codec.h"
 #include "replication/meta/features.h"
 #include "replication/meta/index_topic.h"
+#include "replication/meta/schedule_topic.h"
 #include "storage/record/key_hash.h"
 
 enum {
@@ -89,6 +90,7 @@ typedef struct append_run {
     cnk_produce produce;
     cnk_create_topics create;
     cnk_create_topic topic;
+    cnk_topic_setting target; /* of `topic` */
     cnk_list_offsets list;
     cnk_list_offsets_part end;
     bool may_miss_earlier; /* an earlier try may be in a partition that was not asked */
@@ -184,7 +186,8 @@ static void add_duplicate(append_run *run, cnk_api_outcome *o) {
 static void compare_duplicates(cnk_api_call *call, cnk_service_step *next) {
     const append_run *run = call->append->run;
     const int32_t ms = left_ms(call) / 2;
-    cnk_api_duplicates_compare(call, run->duplicates, run->stamp_ms, ms < COMPARE_MS ? ms : COMPARE_MS, next);
+    const int64_t stamp_ms = call->append->relative_stamp_ms ? call->append->relative_stamp_ms : run->stamp_ms;
+    cnk_api_duplicates_compare(call, run->duplicates, stamp_ms, ms < COMPARE_MS ? ms : COMPARE_MS, next);
 }
 
 static void report_differences(cnk_api_call *call) {
@@ -801,6 +804,12 @@ static void create(cnk_api_call *call, bool validate_only) {
     }
     cnk_api_sign(call);
     run->topic = (cnk_create_topic){.name = cnk_text_of(call->append->topic), .partitions = -1, .replication = -1};
+    if (call->append->schedule_target) {
+        run->target = (cnk_topic_setting){cnk_text_of(CNK_SCHEDULE_TARGET), cnk_text_of(call->append->schedule_target)};
+        run->topic.settings = &run->target;
+        run->topic.setting_count = 1;
+    }
+
     run->create = (cnk_create_topics){.context = cnk_api_context(call, ms),
                                       .timeout_ms = ms,
                                       .validate_only = validate_only,
@@ -823,7 +832,7 @@ static void create_for_records(cnk_api_call *call) {
     else if (a->run->key && !cnk_meta_feature_allowed(image->features, CNK_FEATURE_IDEMPOTENCY_KEYS, 1))
         fail(call, CHRONIK_EUNSUPPORTED, CNK_PRODUCE_KEY_UNSUPPORTED);
     else
-        create(call, a->dry_run || !takes_records(call, &planned, wall_ms(call)));
+        create(call, a->dry_run || (!a->schedule_target && !takes_records(call, &planned, wall_ms(call))));
 }
 
 static bool wants_topic_made(const cnk_api_call *call) {
@@ -837,7 +846,10 @@ static bool may_create(const cnk_api_call *call) {
 static void refuse_missing(cnk_api_call *call) {
     const char *topic = call->append->topic;
     if (!wants_topic_made(call) || may_create(call)) {
-        fail(call, CHRONIK_EUNKNOWNTOPIC, sentence(call, "there is no topic '%s'; create it first", topic));
+        const char *target = call->append->schedule_target;
+        fail(call, CHRONIK_EUNKNOWNTOPIC,
+             sentence(call, "there is no topic '%s'; create it first%s%s", topic,
+                      target ? ", with " CNK_SCHEDULE_TARGET "=" : "", target ? target : ""));
         return;
     }
     cnk_shard_audit_refusal(&call->caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, cnk_text_of(topic));
@@ -864,6 +876,10 @@ static void confirm_missing(cnk_api_call *call) {
     cnk_service_list_offsets(&call->task, &run->list, on_confirmed);
 }
 
+static bool schedules_for(const cnk_meta_topic *topic, const char *target) {
+    return topic->settings.schedules && strcmp(cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET), target) == 0;
+}
+
 static void find_topic(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     const cnk_api_append *a = call->append;
@@ -882,6 +898,11 @@ static void find_topic(cnk_service_task *task) {
     if (rc == CHRONIK_ETOPICAUTH) why = chronik_strerror(rc);
     if (rc)
         fail(call, rc, why);
+    else if (a->schedule_target && !schedules_for(topic, a->schedule_target))
+        fail(call, CHRONIK_ECONFLICT,
+             sentence(call,
+                      "the topic '%s' lacks " CNK_SCHEDULE_TARGET "=%s. If it is unused, delete it, and try again",
+                      a->topic, a->schedule_target));
     else
         begin_writing(call, topic);
 }

@@ -79,6 +79,9 @@ typedef struct cnk_api_append { /* zeroed at first */
     cnk_api_encoding key_encoding, value_encoding;
     const cnk_text *copied_headers; /* their names */
     size_t copied_header_count;
+    int64_t
+        relative_stamp_ms; /* the records' timestamp, if it follows from the request's time and so differs in a retry */
+    const char *schedule_target; /* not NULL: the topic must have this schedule.target, and is created with it */
     bool dry_run; /* it ends before the first batch is sent, and only `worst` counts. It creates no topic */
     bool keyless; /* the route takes no idempotency key, so no error advises one */
     bool creates; /* a missing topic is created, if it takes the records, and options and ACLs allow it */

@@ -122,7 +122,7 @@ static const type answers[] = {
     {"Outcomes", "partitions:Outcome[] warning?:string"},
     {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
                       "differs?:boolean|null error?:string lines?:integer[]"},
-    {"Produced", "topic:string partitions:ProducedBatch[] duplicate?:boolean key_schema_id?:integer "
+    {"Produced", "topic:string partitions:ProducedBatch[] due_ms?:integer duplicate?:boolean key_schema_id?:integer "
                  "value_schema_id?:integer error?:string warning?:string"},
     {"Encoded", "base64?:string encoded?:string[] bare?:integer[] error?:string id:integer"},
     {"RecordSchema",

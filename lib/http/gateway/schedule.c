@@ -1,0 +1,95 @@
+/* See schedule.h. The scheduler would keep a record that its target refuses, long after the writer has left. So a request
+ * that names the target first tries its records there.
+ *
+ *     a dry run at NAME ─► the append to NAME.scheduled, which creates that topic */
+#include "http/gateway/schedule.h"
+
+#include <stdio.h>
+
+#include "platform/base/due.h"
+#include "platform/base/error.h"
+#include "replication/meta/schedule_topic.h"
+
+static int64_t wall_ms(const cnk_api_call *call) {
+    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
+    return loop->ops->wall_ms(loop->self);
+}
+
+static bool names_target(const cnk_api_call *call, const cnk_gateway_schedule *s) { return s->target == call->name; }
+
+static int read_due(const cnk_api_call *call, chronik_error *err, int64_t *ret_due_ms) {
+    const cnk_text at = cnk_http_arg_text(&call->arguments, "at"), in = cnk_http_arg_text(&call->arguments, "in");
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int64_t delay_ms = 0;
+    if (!at.p && !in.p) return 0;
+
+    if (at.p && in.p) return cnk_error(err, CHRONIK_EINVAL, 0, "give the parameter 'at' or 'in', not both");
+    if (cnk_http_arg_text(&call->arguments, "partition").p)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the key chooses a scheduled record's partition; leave 'partition' out");
+
+    if (at.p && cnk_due_time_read(at.p, wall_ms(call), &why, ret_due_ms))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter 'at': %s%s", why.text,
+                         strchr(at.p, ' ') ? ". In a URL, write + as %2B" : "");
+    if (in.p && cnk_due_delay_read(in.p, &why, &delay_ms))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter 'in': %s", why.text);
+
+    if (in.p) *ret_due_ms = wall_ms(call) + delay_ms;
+    return 0;
+}
+
+int cnk_gateway_schedule_read(cnk_api_call *call, chronik_error *err, cnk_gateway_schedule *s) {
+    const cnk_meta_topic *named = cnk_api_topic(call, call->name);
+    const size_t len = strlen(call->name), suffix = strlen(CNK_DUE_TOPIC_SUFFIX);
+    s->topic = s->target = call->name;
+
+    const int rc = read_due(call, err, &s->due_ms);
+    if (rc) return rc;
+
+    if (named && named->settings.schedules) {
+        snprintf(s->name, sizeof s->name, "%s", cnk_meta_topic_config(named, CNK_SCHEDULE_TARGET));
+        s->target = s->name;
+    } else if (s->due_ms && len > suffix && strcmp(call->name + len - suffix, CNK_DUE_TOPIC_SUFFIX) == 0) {
+        snprintf(s->name, sizeof s->name, "%.*s", (int)(len - suffix), call->name);
+        s->target = s->name;
+    } else if (s->due_ms) {
+        if (len + suffix > CNK_TOPIC_NAME_MAX)
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "the topic's name has no room for " CNK_DUE_TOPIC_SUFFIX
+                             "; create a shorter one with " CNK_SCHEDULE_TARGET ", and write there");
+        stpcpy(stpcpy(s->name, call->name), CNK_DUE_TOPIC_SUFFIX);
+        s->topic = s->name;
+    }
+    return 0;
+}
+
+void cnk_gateway_schedule_try(cnk_api_call *call, cnk_gateway_schedule *s, const cnk_api_append *a,
+                              cnk_service_step *next) {
+    for (size_t i = 0; i < a->count; i++) a->records[i].spec.timestamp = a->records[i].partition = -1;
+    s->trial = (cnk_api_append){.topic = s->target, .records = a->records, .count = a->count, .dry_run = true};
+
+    if (a->count > 1 && cnk_http_arg_text(&call->arguments, "key").p)
+        cnk_api_refuse(call, 400,
+                       "a scheduled record replaces an earlier one with its key. Leave 'key' out, or give each record "
+                       "its own key with envelope=true");
+    else if (names_target(call, s))
+        cnk_api_append_run(call, &s->trial, next);
+    else
+        next(&call->task);
+}
+
+void cnk_gateway_schedule_append(cnk_api_call *call, const cnk_gateway_schedule *s, cnk_api_append *a,
+                                 cnk_service_step *next) {
+    if (s->trial.worst) {
+        cnk_api_refuse(call, s->trial.worst->status, "%s", s->trial.worst->why);
+        return;
+    }
+
+    for (size_t i = 0; i < a->count; i++) a->records[i].spec.timestamp = s->due_ms;
+    a->schedule_target = s->target;
+    a->creates = names_target(call, s);
+    if (cnk_http_arg_text(&call->arguments, "in").p) a->relative_stamp_ms = s->due_ms;
+    if (s->due_ms < wall_ms(call) - CNK_DUE_PAST_MS)
+        a->warning = "the time is in the past, so the records are due at once";
+    cnk_api_append_run(call, a, next);
+}
