@@ -1,4 +1,4 @@
-/* check, cluster, backup, erase, link, schema, search, sql and undo ask the node over HTTP, with the code in common/. locate.c finds it.
+/* check, cluster, backup, erase, link, schedule, schema, search, sql and undo ask the node over HTTP, with the code in common/. locate.c finds it.
  * TLS and a login follow from the client's properties, as for the other commands. */
 #include "daemon.h"
 
@@ -26,6 +26,7 @@
 #include "options.h"
 #include "print.h"
 #include "properties.h"
+#include "schedule.h"
 #include "schema.h"
 #include "stream.h"
 #include "undo.h"
@@ -191,6 +192,8 @@ int ctl_check_nodes(const ctl *c) { return run_with_node(c, ctl_check_run); }
 int ctl_erase(const ctl *c) { return run_with_node(c, ctl_erase_run); }
 int ctl_link(const ctl *c) { return run_with_node(c, ctl_link_run); }
 
+int ctl_schedule_list(const ctl *c) { return run_with_node(c, ctl_schedule_list_run); }
+int ctl_schedule_cancel(const ctl *c) { return run_with_node(c, ctl_schedule_cancel_run); }
 int ctl_schema(const ctl *c) { return run_with_node(c, ctl_schema_run); }
 int ctl_topic_restore(const ctl *c) { return run_with_node(c, ctl_topic_restore_run); }
 int ctl_topic_purge(const ctl *c) { return run_with_node(c, ctl_topic_purge_run); }

@@ -15,6 +15,8 @@ int ctl_backup(const ctl *c);
 int ctl_check_nodes(const ctl *c);
 int ctl_erase(const ctl *c);
 int ctl_link(const ctl *c);
+int ctl_schedule_list(const ctl *c);
+int ctl_schedule_cancel(const ctl *c);
 int ctl_schema(const ctl *c);
 int ctl_topic_restore(const ctl *c);
 int ctl_topic_purge(const ctl *c);

@@ -20,7 +20,9 @@
 #include "options.h"
 #include "print.h"
 #include "records.h"
+#include "response.h"
 #include "retention.h"
+#include "schedule.h"
 #include "undo.h"
 
 enum { POLL_MS = 100, METADATA_MS = 2000 };
@@ -61,6 +63,8 @@ typedef struct producing {
     int64_t tombstones, empty_values; /* of `sent` */
     bool yes;
     ctl_key_type key_type;
+    ctl_due due;
+    int64_t common_keys; /* scheduled records with `key` */
 } producing;
 
 static bool names_node(const char *text, const rd_kafka_metadata_t *metadata, int32_t id) {
@@ -97,7 +101,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     if (m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT) trouble = explain_timeout(rk, m, trouble);
     if (m->err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION) /* librdkafka drops the broker's sentence */
         trouble = "Policy violation; the node is read-only, the partition is halted, or the topic is a link's copy "
-                  "that is not promoted";
+                  "that is not promoted. A scheduling topic may be at its schedule.records.max";
     if (m->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
         trouble = ctl_text("%s; raise the limit with 'chronik-ctl config set %s max.message.bytes=SIZE'",
                            ctl_error(m->err, NULL), p->topic);
@@ -110,7 +114,7 @@ static rd_kafka_resp_err_t try_record(const producing *p, const record *r) {
         {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = r->partition},
         {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {(void *)(uintptr_t)r->key, r->key_len}},
         {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)(uintptr_t)r->value, r->value_len}},
-        {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = r->time_ms},
+        {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = p->due.is_given ? ctl_due_ms(&p->due) : r->time_ms},
         {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
         {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = r->headers},
     };
@@ -121,7 +125,7 @@ static rd_kafka_resp_err_t try_record(const producing *p, const record *r) {
 }
 
 static void send_record(producing *p, const record *r) {
-    if (r->time_ms > 0) ctl_retention_warn_if_expired(p->topic, r->time_ms);
+    if (r->time_ms > 0 && !p->due.is_given) ctl_retention_warn_if_expired(p->topic, r->time_ms);
 
     rd_kafka_resp_err_t error;
     do {
@@ -180,7 +184,15 @@ static ctl_original copy_original(const record *r, bool of_key) {
                           .message = o->message ? (char *)(uintptr_t)copy_of(o->message, strlen(o->message)).p : NULL};
 }
 
+static bool has_common_key(const producing *p, const record *r) { return p->key && (!ctl_json || r->key == p->key); }
+
 static void take_record(producing *p, const record *r) {
+    if (p->due.is_given && has_common_key(p, r) && p->common_keys++ > 0) {
+        p->refusal = "would replace the scheduled record with the same --key; use --key-separator";
+        if (r->headers) rd_kafka_headers_destroy(r->headers);
+        return;
+    }
+
     batch *b = p->batch;
     const size_t bytes = r->key_len + r->value_len + r->key_original.bytes.len + r->value_original.bytes.len;
     if (!b) {
@@ -354,9 +366,13 @@ static producing begin(const ctl *c) {
                    .separator = ctl_value(c, CTL_KEY_SEPARATOR),
                    .yes = ctl_value(c, CTL_YES) != NULL,
                    .key_type = ctl_key_type_of(c),
+                   .due = ctl_due_of(c),
                    .partition = (int32_t)ctl_number(c, CTL_PARTITION, RD_KAFKA_PARTITION_UA, 0, INT32_MAX)};
     if (p.separator && (!*p.separator || p.key || ctl_json))
         ctl_die(CTL_USAGE, "--key-separator takes a text like ':', and goes neither with --key nor with --json");
+    if (p.due.is_given && p.key && c->count > 2)
+        ctl_die(CTL_USAGE,
+                "a scheduled record replaces an earlier one with its key; give one value, or use --key-separator");
     if (ctl_json && p.key_type != CTL_KEY_TEXT)
         ctl_die(CTL_USAGE, "--key-type does not go with --json; use key_base64");
     for (int it = 0; (word = ctl_next(c, CTL_HEADER, &it));) {
@@ -371,11 +387,11 @@ static _Noreturn void tell_missing(const char *topic) {
 }
 
 /* Tells at once what librdkafka would try until the time is up. Returns whether the topic is there. */
-static bool check_topic(const ctl *c, bool *ret_is_partitioned) {
-    const ctl_topics found = ctl_topics_of(c->words, 1);
+static bool check_topic(const char *topic, bool *ret_is_partitioned) {
+    const ctl_topics found = ctl_topics_of((char *[]){ctl_text("%s", topic)}, 1);
     const int error = found.count ? found.topics[0].error : 0;
     if (error && error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART && error != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE)
-        ctl_die(CTL_FAILED, "topic %s: %s", c->words[0], ctl_error(error, NULL));
+        ctl_die(CTL_FAILED, "topic %s: %s", topic, ctl_error(error, NULL));
 
     *ret_is_partitioned = found.count && found.topics[0].count > 1;
     return error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
@@ -397,10 +413,20 @@ static void warn_of_blank_lines(const producing *p) {
              ctl_counted(p->empty_values, "blank line"), p->empty_values == 1 ? "an empty record" : "empty records");
 }
 
+static void tell_success(const producing *p, const char *target) {
+    if (p->due.is_given)
+        ctl_done("scheduled %s for topic %s, due at %s", ctl_counted(p->sent, "record"), target,
+                 ctl_time_text(ctl_due_ms(&p->due)));
+    else
+        ctl_done("stored %s in topic %s", ctl_counted(p->sent, "record"), p->topic);
+}
+
 int ctl_produce(const ctl *c) {
     producing p = begin(c);
+    if (p.due.is_given) p.topic = ctl_schedule_topic(c, &c->words[0]); /* the target's schemas encode the records */
+
     bool is_partitioned;
-    const bool exists = check_topic(c, &is_partitioned);
+    const bool exists = check_topic(p.topic, &is_partitioned);
     if (!exists && ctl_undo_tell_deleted(p.topic))
         ctl_die(CTL_FAILED, "nothing was written. To begin a new topic instead: chronik-ctl topic create %s", p.topic);
     p.batch = open_batch(c);
@@ -428,8 +454,7 @@ int ctl_produce(const ctl *c) {
     if (p.refusal)
         ctl_note("line %" PRId64 " %s. %" PRId64 " before it were %s", p.line, p.refusal, p.sent - p.failed,
                  p.batch ? "stored" : "sent");
-    if (!p.refusal && !p.failed && !ctl_interrupted)
-        ctl_done("stored %s in topic %s", ctl_counted(p.sent, "record"), p.topic);
+    if (!p.refusal && !p.failed && !ctl_interrupted) tell_success(&p, c->words[0]);
     if (c->count == 1 && !p.failed) warn_of_blank_lines(&p);
     if (is_partitioned) warn_of_tombstones(&p);
     if (p.headers) rd_kafka_headers_destroy(p.headers);

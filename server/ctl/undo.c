@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "child.h"
 #include "common/http_client.h"
@@ -17,6 +16,7 @@
 #include "options.h"
 #include "platform/base/json_view.h"
 #include "print.h"
+#include "response.h"
 #include "retention.h"
 
 #define DELETED_PATH "/admin/deleted-topics"
@@ -30,29 +30,6 @@ enum { TRY_TIMEOUT_S = 5, TOPICS_A_SECOND = 50 };
 
 /* ---- answers ------------------------------------------------------------------------------------------------------ */
 
-static const char *text_in(const char *value) {
-    size_t len;
-    char *text = text_from_json(value, &len);
-    const char *kept = ctl_text("%s", text ? text : "");
-    free(text);
-    return kept;
-}
-
-static const char *text_of(const char *object, const char *name) { return text_in(cnk_json_view_member(object, name)); }
-
-/* -1: it is null or missing. */
-static int64_t number_of(const char *object, const char *name) {
-    const char *value = cnk_json_view_member(object, name);
-    return value && *value != 'n' ? strtoll(value, NULL, 10) : -1;
-}
-
-static const char *time_text(int64_t ms) {
-    char text[40] = "";
-    struct tm parts;
-    if (gmtime_r(&(time_t){ms / 1000}, &parts)) strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts);
-    return ctl_text("%s", text);
-}
-
 static const char *span_text(int64_t ms) {
     if (ms >= INT64_C(172800000)) return ctl_counted(ms / 86400000, "day");
     if (ms >= 7200000) return ctl_counted(ms / 3600000, "hour");
@@ -62,7 +39,7 @@ static const char *span_text(int64_t ms) {
 /* Names on standard error what an answer lacks. Returns true if it is whole. */
 static bool is_whole(const char *body) {
     const char *first = cnk_json_view_next(cnk_json_view_member(body, "missing"), NULL);
-    if (first) ctl_note("the answer is incomplete: %s", text_of(first, "reason"));
+    if (first) ctl_note("the answer is incomplete: %s", ctl_member_text(first, "reason"));
     return !first;
 }
 
@@ -84,7 +61,7 @@ static const char *ask(const chronik_config *node, const char *method, const cha
 static const char *ask_or_die(const chronik_config *node, const char *method, const char *path, const char *json) {
     int status;
     const char *body = ask(node, method, path, json, &status);
-    if (status != 200) ctl_die(CTL_FAILED, "%s", text_of(body, "error"));
+    if (status != 200) ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
     return body;
 }
 
@@ -115,7 +92,7 @@ static int count_deletions(const char *answer, const char *name) {
     const char *list = answer ? cnk_json_view_member(answer, "topics") : NULL;
     int count = 0;
     for (const char *one = NULL; list && (one = cnk_json_view_next(list, one));)
-        count += strcmp(text_of(one, "topic"), name) == 0;
+        count += strcmp(ctl_member_text(one, "topic"), name) == 0;
     return count;
 }
 
@@ -159,9 +136,9 @@ static bool get_outlooks(const void *arg, void *result) {
         const char *body = ask(node, "GET", ctl_text("/admin/topics/%s/deletion?partial=true", name), NULL, &status);
         o->known = status == 200;
         o->anonymous = !http_has_credentials(node);
-        o->restorable_for_ms = cnk_json_view_member(body, "final") ? 0 : number_of(body, "restorable_for_ms");
-        snprintf(o->id, sizeof o->id, "%s", text_of(body, "id"));
-        snprintf(o->final, sizeof o->final, "%s", text_of(body, "final"));
+        o->restorable_for_ms = cnk_json_view_member(body, "final") ? 0 : ctl_member_number(body, "restorable_for_ms");
+        snprintf(o->id, sizeof o->id, "%s", ctl_member_text(body, "id"));
+        snprintf(o->final, sizeof o->final, "%s", ctl_member_text(body, "final"));
     }
     return true;
 }
@@ -188,11 +165,11 @@ void ctl_undo_foretell(const ctl_topics *topics, const ctl_outlook *outlooks) {
 /* The list decides, since the options may have changed after the outlook, and a full disk purges at once. */
 static void tell_one(const char *name, const ctl_outlook *o, const char *answer) {
     const char *list = answer ? cnk_json_view_member(answer, "topics") : NULL, *found = NULL;
-    while (o->known && (found = cnk_json_view_next(list, found)) && strcmp(text_of(found, "id"), o->id) != 0) {
+    while (o->known && (found = cnk_json_view_next(list, found)) && strcmp(ctl_member_text(found, "id"), o->id) != 0) {
     }
     if (found)
         ctl_note("deleted topic %s. To undo that until %s: chronik-ctl topic restore %s --id=%s", name,
-                 time_text(number_of(found, "until_ms")), name, o->id);
+                 ctl_time_text(ctl_member_number(found, "until_ms")), name, o->id);
     else if (o->known && o->restorable_for_ms == 0)
         ctl_note("deleted topic %s for good: %s", name, o->final);
     else if (o->known && list && !cnk_json_view_member(answer, "missing"))
@@ -241,16 +218,17 @@ bool ctl_undo_delete_for_good(const ctl *c, const char *topic) {
     if (status == 200)
         ctl_done("deleted topic %s for good", topic);
     else
-        ctl_note("topic %s: %s", topic, text_of(body, "error"));
+        ctl_note("topic %s: %s", topic, ctl_member_text(body, "error"));
     return status == 200;
 }
 
 void ctl_undo_tell_expiry(const ctl *c, const char *topic, const char *query) {
     const char *path = ctl_text("/admin/topics/%s/expiry?%s", ctl_url_encoded(topic), query);
     const char *body = ctl_node_try_get(c, path, TRY_TIMEOUT_S);
-    if (body && number_of(body, "messages") > 0)
+    if (body && ctl_member_number(body, "messages") > 0)
         ctl_note("with these options, retention deletes about %" PRId64 " of %s in topic %s",
-                 number_of(body, "messages"), ctl_counted(number_of(body, "messages_total"), "offset"), topic);
+                 ctl_member_number(body, "messages"), ctl_counted(ctl_member_number(body, "messages_total"), "offset"),
+                 topic);
 }
 
 /* ---- listing and purging ------------------------------------------------------------------------------------------ */
@@ -259,17 +237,17 @@ static void put_time(ctl_table *t, int64_t ms) {
     if (ctl_json)
         ctl_cell_number(t, true, ms);
     else
-        ctl_cell(t, "%s", time_text(ms));
+        ctl_cell(t, "%s", ctl_time_text(ms));
 }
 
 static void put_row(ctl_table *t, const char *one) {
-    const int64_t offsets = number_of(one, "messages"), bytes = number_of(one, "bytes");
-    ctl_cell(t, "%s", text_of(one, "topic"));
-    ctl_cell(t, "%s", text_of(one, "id"));
-    ctl_cell(t, "%s", text_of(one, "user"));
-    put_time(t, number_of(one, "deleted_ms"));
-    put_time(t, number_of(one, "until_ms"));
-    ctl_cell_number(t, true, number_of(one, "partitions"));
+    const int64_t offsets = ctl_member_number(one, "messages"), bytes = ctl_member_number(one, "bytes");
+    ctl_cell(t, "%s", ctl_member_text(one, "topic"));
+    ctl_cell(t, "%s", ctl_member_text(one, "id"));
+    ctl_cell(t, "%s", ctl_member_text(one, "user"));
+    put_time(t, ctl_member_number(one, "deleted_ms"));
+    put_time(t, ctl_member_number(one, "until_ms"));
+    ctl_cell_number(t, true, ctl_member_number(one, "partitions"));
     ctl_cell_number(t, offsets >= 0, offsets);
     ctl_cell_number(t, bytes >= 0, bytes);
 }
@@ -283,7 +261,8 @@ static ctl_table *table_new(void) {
 static const char *next_chosen(const ctl *c, const char *answer, const char *one) {
     const char *id = ctl_value(c, CTL_TOPIC_ID), *list = cnk_json_view_member(answer, "topics");
     while ((one = cnk_json_view_next(list, one)))
-        if (ctl_matches(c->words, c->count, text_of(one, "topic")) && (!id || strcmp(id, text_of(one, "id")) == 0))
+        if (ctl_matches(c->words, c->count, ctl_member_text(one, "topic")) &&
+            (!id || strcmp(id, ctl_member_text(one, "id")) == 0))
             break;
     return one;
 }
@@ -316,15 +295,15 @@ int ctl_topic_purge_run(const ctl *c, const chronik_config *node) {
     check_all_found(c, answer);
     for (const char *one = NULL; (one = next_chosen(c, answer, one)); count++) {
         put_row(t, one);
-        ctl_link_warn_of_return(c, node, text_of(one, "topic"));
+        ctl_link_warn_of_return(c, node, ctl_member_text(one, "topic"));
     }
     if (count && !ctl_json && !ctl_value(c, CTL_YES)) ctl_table_print(t, NULL);
     if (count) ctl_confirm(c, "Remove %s for good", ctl_counted(count, "deleted topic"));
     for (const char *one = NULL; (one = next_chosen(c, answer, one));) {
-        const char *name = text_of(one, "topic"), *id = text_of(one, "id");
+        const char *name = ctl_member_text(one, "topic"), *id = ctl_member_text(one, "id");
         const char *body = ask(node, "DELETE", ctl_text(DELETED_PATH "/%s?id=%s", name, id), NULL, &status);
         failed += status != 200;
-        if (status != 200) ctl_note("topic %s: %s", name, text_of(body, "error"));
+        if (status != 200) ctl_note("topic %s: %s", name, ctl_member_text(body, "error"));
         if (status == 200) ctl_done("purged topic %s, id %s", name, id);
         if (status == 200) put_row(done, one);
     }
@@ -336,7 +315,8 @@ void ctl_deleted_each(const ctl *c, bool ids, void (*offer)(const char *word, co
     const char *answer = ctl_node_try_get(c, list_path(NULL), 1);
     const ctl chosen = {.words = c->words, .count = ids ? c->count : 0};
     for (const char *one = NULL; answer && (one = next_chosen(&chosen, answer, one));)
-        offer(text_of(one, ids ? "id" : "topic"), ctl_text("deleted %s", time_text(number_of(one, "deleted_ms"))));
+        offer(ctl_member_text(one, ids ? "id" : "topic"),
+              ctl_text("deleted %s", ctl_time_text(ctl_member_number(one, "deleted_ms"))));
 }
 
 /* ---- restoring ---------------------------------------------------------------------------------------------------- */
@@ -368,10 +348,10 @@ static const char *size_text(int64_t offsets) {
 /* Names the groups of an answer's member, and counts the hidden ones. Returns "" if there are none. */
 static const char *groups_text(const char *answer, const char *member) {
     const char *groups = cnk_json_view_member(answer, member);
-    const int64_t hidden = number_of(answer, ctl_text("hidden_%s", member));
+    const int64_t hidden = ctl_member_number(answer, ctl_text("hidden_%s", member));
     const char *names = hidden > 0 ? ctl_text(", %s that you may not see", ctl_counted(hidden, "group")) : "";
     for (const char *one = NULL; groups && (one = cnk_json_view_next(groups, one));)
-        names = ctl_text(", group %s%s", text_in(one), names);
+        names = ctl_text(", group %s%s", ctl_value_text(one), names);
     return names[0] ? names + 2 : names;
 }
 
@@ -399,13 +379,13 @@ static const char *ask_restore(const ctl *c, const chronik_config *node, const c
     if (status == 409 && cnk_json_view_member(body, "id"))
         ctl_die(CTL_FAILED,
                 "another topic%s has the name %s now; a client may have created it. --replace deletes that one first",
-                size_text(number_of(body, "messages")), name);
+                size_text(ctl_member_number(body, "messages")), name);
     if (status == 409 && tell_readers(body)) ctl_die(CTL_FAILED, STOP_READERS);
     if (status == 404 && !id && exists(node, name))
         ctl_die(CTL_FAILED, "topic %s exists, and no deleted topic has that name. It may have been restored already",
                 name);
     if (status == 404) die_as_unknown(name, id != NULL);
-    if (status != 200) ctl_die(CTL_FAILED, "topic %s: %s", name, text_of(body, "error"));
+    if (status != 200) ctl_die(CTL_FAILED, "topic %s: %s", name, ctl_member_text(body, "error"));
     return body;
 }
 
@@ -422,15 +402,16 @@ static void tell_restart(const char *answer) {
 
 /* A repeated command must not swap two topics back. */
 static void check_choice(const char *name, const char *plan) {
-    const int64_t restored_ms = number_of(plan, "replaced_restored_ms"), others = number_of(plan, "other_deletions");
+    const int64_t restored_ms = ctl_member_number(plan, "replaced_restored_ms"),
+                  others = ctl_member_number(plan, "other_deletions");
     if (restored_ms > 0)
         ctl_die(CTL_FAILED,
                 "topic %s was restored already, at %s. To replace it with the newest deletion, add: --id=%s", name,
-                time_text(restored_ms), text_of(plan, "id"));
+                ctl_time_text(restored_ms), ctl_member_text(plan, "id"));
     if (others > 0)
         ctl_note("this takes the newest deletion of %s, with the id %s. The name has %s; see: chronik-ctl topic list "
                  "--deleted %s",
-                 name, text_of(plan, "id"), ctl_counted(others, "older deletion"), name);
+                 name, ctl_member_text(plan, "id"), ctl_counted(others, "older deletion"), name);
 }
 
 /* Warns of the options as `config set` does. Returns the end of a question, or "". */
@@ -438,8 +419,8 @@ static const char *tell_options(const ctl *c, const char *name, const char *plan
     const char *word, *asks = "";
     for (int it = 0; (word = ctl_next(c, CTL_CONFIG, &it));) {
         const char *bare = ctl_retention_lacks_unit(word);
-        const bool compacts =
-            strncmp(word, "cleanup.policy=", 15) == 0 && strstr(word, "compact") && number_of(plan, "messages") != 0;
+        const bool compacts = strncmp(word, "cleanup.policy=", 15) == 0 && strstr(word, "compact") &&
+                              ctl_member_number(plan, "messages") != 0;
         if (bare) ctl_note("%s", bare);
         if (compacts) ctl_note("compaction keeps only the newest record of each key in topic %s", name);
         if (bare || (compacts && ctl_can_ask())) asks = " with these options";
@@ -449,18 +430,18 @@ static const char *tell_options(const ctl *c, const char *name, const char *plan
 
 /* Returns the losses as the end of a question, or "" if there is none. */
 static const char *tell_losses(const char *name, const char *plan, bool dry_run) {
-    const int64_t expiring = number_of(plan, "expiring_messages");
+    const int64_t expiring = ctl_member_number(plan, "expiring_messages");
     const bool replaces = cnk_json_view_member(plan, "replaced_id") != NULL;
     (void)is_whole(plan);
     if (expiring > 0)
         ctl_note("retention deletes about %" PRId64 " of the %s of topic %s once it is restored. To keep them, add: "
                  "--config retention.ms=-1 --config retention.bytes=-1",
-                 expiring, ctl_counted(number_of(plan, "messages"), "offset"), name);
+                 expiring, ctl_counted(ctl_member_number(plan, "messages"), "offset"), name);
     if (expiring < 0) ctl_note("it is unknown how much of topic %s its retention deletes once it is restored", name);
     if (replaces)
         ctl_note("the topic%s that has the name now %s deleted. Its id is %s",
-                 size_text(number_of(plan, "replaced_messages")), dry_run ? "would be" : "is",
-                 text_of(plan, "replaced_id"));
+                 size_text(ctl_member_number(plan, "replaced_messages")), dry_run ? "would be" : "is",
+                 ctl_member_text(plan, "replaced_id"));
     return ctl_text("%s%s", replaces ? ", in the place of the present one" : "",
                     expiring != 0 ? ", and let its retention delete records" : "");
 }
@@ -471,7 +452,7 @@ int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     if (!ctl_value(c, CTL_TOPIC_ID)) check_choice(name, answer);
     if (tell_readers(answer) && !dry_run && !ctl_value(c, CTL_ACCEPT_SKIPS)) ctl_die(CTL_FAILED, STOP_READERS);
     const char *options = tell_options(c, name, answer);
-    const char *losses = tell_losses(name, answer, dry_run), *id = text_of(answer, "id");
+    const char *losses = tell_losses(name, answer, dry_run), *id = ctl_member_text(answer, "id");
     if (!dry_run && (options[0] || losses[0])) ctl_confirm(c, "Restore topic %s%s%s", name, options, losses);
     if (!dry_run) {
         answer = ask_restore(c, node, id, false);
@@ -481,7 +462,7 @@ int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     tell_restart(answer);
     if (ctl_json) text_print(stdout, "%s", answer);
     if (dry_run && !ctl_json)
-        printf("would restore topic %s%s, id %s\n", name, size_text(number_of(answer, "messages")), id);
-    if (!dry_run) ctl_done("restored topic %s%s", name, size_text(number_of(answer, "messages")));
+        printf("would restore topic %s%s, id %s\n", name, size_text(ctl_member_number(answer, "messages")), id);
+    if (!dry_run) ctl_done("restored topic %s%s", name, size_text(ctl_member_number(answer, "messages")));
     return CTL_OK;
 }

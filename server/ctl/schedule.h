@@ -1,0 +1,26 @@
+/* Scheduled records: `produce --at` and `--in`, `schedule list` and `schedule cancel`. */
+#ifndef CTL_SCHEDULE_H
+#define CTL_SCHEDULE_H
+
+#include <chronik/node.h>
+
+#include "commands.h"
+
+typedef struct ctl_due {
+    bool is_given;
+    int64_t at_ms;    /* 0: the delay counts */
+    int64_t delay_ms; /* from the moment that a record is sent */
+} ctl_due;
+
+/* Reads --at or --in. Ends the program if they are wrong. */
+ctl_due ctl_due_of(const ctl *c);
+/* Returns the due time of a record that is sent now. */
+int64_t ctl_due_ms(const ctl_due *due);
+/* Returns the scheduling topic for the command's topic, and creates a missing one. Ends the program if there can be none.
+ * `ret_target` gets the topic that has the records in the end. */
+const char *ctl_schedule_topic(const ctl *c, char **ret_target);
+
+int ctl_schedule_list_run(const ctl *c, const chronik_config *node);
+int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node);
+
+#endif

@@ -1,0 +1,228 @@
+"""Records are scheduled, listed and cancelled with chronik-ctl and over HTTP."""
+
+import calendar
+import json
+import re
+import subprocess
+import time
+from urllib.parse import quote
+
+import pytest
+
+from lib import Daemon, manual, raw, secured, security, until
+from lib.ctl import OtherOutcome, ctl, listed, typed
+from lib.web import ask
+
+KEY = {'X-API-Key': 'key'}
+ADMIN = {'CHRONIK_ADMIN_API_KEY': 'key'}
+YEAR = time.gmtime().tm_year + 2
+NOON_MS = calendar.timegm((YEAR, 3, 1, 12, 0, 0)) * 1000
+
+
+@pytest.fixture
+def b(d):
+    with Daemon(d, '--admin-api-key', 'key') as broker:
+        ctl(broker.kafka, 'topic', 'create', 'orders', '-p', '1')
+        yield broker
+
+
+def post(b, query, body=b'later', topic='orders', **headers):
+    return ask(b, f'POST /_topics/{topic}/records?{query}', KEY | headers, body)
+
+
+def waiting(b):
+    return {
+        record['key']: record['due_ms'] for record in listed(b.kafka, 'schedule', 'list', 'orders', **ADMIN)['records']
+    }
+
+
+def topics(b):
+    return {topic['topic'] for topic in listed(b.kafka, 'topic', 'list')}
+
+
+def arrived(b):
+    return ask(b, 'GET /_topics/orders/records', KEY)[1]['records']
+
+
+def with_next_year(command):
+    return command.replace('2031', str(YEAR))
+
+
+def test_the_manuals_commands(b):
+    (commands,) = manual.examples('chronik-ctl.1', 'Scheduled records')
+    soon, new_year, show, cancel = with_next_year(commands).splitlines()
+    assert 'scheduled 1 record for topic orders, due at' in typed(b.kafka, soon)[0]
+    assert f'due at {YEAR - 1}-12-31T23:00:00Z' in typed(b.kafka, new_year)[0]
+
+    seen, _ = typed(b.kafka, show)
+    assert '2 records wait in orders.scheduled for topic orders' in seen and re.search(
+        r' 8\dm +waiting .* cart-7', seen
+    )
+    assert typed(b.kafka, f'{cancel} --admin-api-key key', 'y\n')[1] == 0 and list(waiting(b)) == [None]
+
+    ctl(b.kafka, 'schedule', 'cancel', 'orders.scheduled', '--offset', '1', '-y', **ADMIN)
+    ctl(
+        b.kafka,
+        'schedule',
+        'cancel',
+        'orders',
+        '--offset',
+        '1',
+        '-y',
+        code=1,
+        words=['no record with this offset waits'],
+        **ADMIN,
+    )
+    ctl(b.kafka, 'schedule', 'cancel', 'orders', '-y', code=2, words=['key or by --offset'])
+    assert waiting(b) == {} and arrived(b) == []
+
+
+def test_the_manuals_requests(b):
+    (commands,) = manual.examples('chronik-http.7', 'Records for later')
+    for command in with_next_year(commands).replace('localhost:6092', b.addresses['http']).splitlines():
+        answer = json.loads(subprocess.check_output(f'{command} -sS --noproxy "*" -H "X-API-Key: key"', shell=True))
+        assert answer['topic'] == 'orders.scheduled' and answer['due_ms'] in waiting(b).values()
+    assert len(waiting(b)) == 2
+
+
+def test_records_arrive_when_they_are_due(b):
+    began_ms = time.time() * 1000 - 1
+    assert post(b, 'in=300ms&key=http&header=h:1')[0] == 200
+    assert post(b, 'in=300ms&envelope=true', b'{"key":"old","value":1,"timestamp":1500000000000}')[0] == 200
+    ctl(
+        b.kafka,
+        'produce',
+        'orders.scheduled',
+        '--in',
+        '0.3s',
+        '--json',
+        given=b'{"key":"ctl","value":"1","timestamp":5}',
+    )
+
+    until(lambda: len(arrived(b)) == 3)
+    assert {record['key'] for record in arrived(b)} == {'http', 'old', 'ctl'}
+    assert all(record['timestamp'] >= began_ms + 300 for record in arrived(b))
+
+    assert 'in the past' in post(b, 'at=2020-01-01T00:00Z')[1]['warning']
+    ctl(b.kafka, 'produce', 'orders', 'late', '--at', '2020-01-01T00:00Z', code=2, words=['in the past', '--yes'])
+    ctl(b.kafka, 'produce', 'orders', 'late', '--at', '2020-01-01T00:00Z', '--yes')
+    until(lambda: len(arrived(b)) == 5)
+
+
+def test_times_as_people_type_them(b):
+    for text in 'T12:00Z', ' 12:00:00 UTC', 'T13:00:00.000+01:00', ' 07:00 -0500':
+        assert post(b, f'at={quote(f"{YEAR}-03-01{text}")}')[1]['due_ms'] == NOON_MS, text
+    for number in NOON_MS, NOON_MS // 1000:
+        assert post(b, f'at={number}')[1]['due_ms'] == NOON_MS
+
+    for text, seconds in {'0': 0, '90s': 90, '1h30m': 5400, '1.5h': 5400, '2 Days 5 min': 173100, '1w': 604800}.items():
+        before = time.time()
+        due = post(b, f'in={quote(text)}')[1]['due_ms'] / 1000
+        assert before - 0.002 <= due - seconds <= time.time(), text
+
+
+def test_unclear_times_are_refused(b):
+    for option, text, words in (
+        ('at', f'{YEAR}-03-01T12:00', 'no time zone'),
+        ('at', f'{YEAR}-03-01', 'no time zone'),
+        ('at', f'{YEAR}-02-30T12:00Z', 'is no time'),
+        ('at', '01-03-29T12:00Z', 'is no time'),
+        ('at', 'tomorrow', 'is no time'),
+        ('at', '9:00', 'is no time'),
+        ('at', f'{YEAR}0301', 'is no time'),
+        ('at', '', 'is no time'),
+        ('at', f'{YEAR + 20}-03-01T12:00Z', 'ten years'),
+        ('in', '10', 'is no delay'),
+        ('in', '1h30', 'is no delay'),
+        ('in', '3M', 'is no delay'),
+        ('in', '1,5h', 'is no delay'),
+        ('in', '-5m', 'is no delay'),
+        ('in', '', 'is no delay'),
+        ('in', '999999999999w', 'ten years'),
+    ):
+        status, answer = post(b, f'{option}={quote(text)}')
+        assert status == 400 and words in answer['error'], (text, answer)
+        ctl(b.kafka, 'produce', 'orders', 'x', f'--{option}={text}', code=2, words=[words])
+
+    assert '%2B' in post(b, f'at={YEAR}-03-01T12:00+01:00')[1]['error']
+    ctl(b.kafka, 'produce', 'orders', 'x', '--at', '5m', code=2, words=['use --in'])
+    assert topics(b) == {'orders'}
+
+
+def test_records_that_would_never_arrive_are_refused(b):
+    lines = {'Content-Type': 'application/x-ndjson'}
+    ctl(b.kafka, 'topic', 'create', 'table', '-c', 'cleanup.policy=compact')
+    for (status, answer), wanted, words in (
+        (post(b, 'in=1h', topic='typo'), 404, "no topic 'typo'"),
+        (post(b, 'in=1h', topic='table'), 400, 'needs a key'),
+        (post(b, 'in=1h', topic='orders.scheduled'), 404, 'schedule.target=orders'),
+        (post(b, 'in=1h&partition=0'), 400, 'partition'),
+        (post(b, f'in=1h&at={NOON_MS}'), 400, 'not both'),
+        (post(b, 'in=1h&key=k', b'1\n2\n', **lines), 400, 'replaces'),
+    ):
+        assert status == wanted and words in answer['error'], answer
+
+    ctl(b.kafka, 'produce', 'typo', 'x', '--in', '1h', code=1, words=['no topic typo'])
+    ctl(b.kafka, 'produce', 'orders', 'x', 'y', '-k', 'k', '--in', '1h', code=2, words=['replaces'])
+    ctl(b.kafka, 'schedule', 'cancel', 'orders', 'k', '-y', code=1, words=['nothing is scheduled'])
+    assert topics(b) == {'orders', 'table'}
+
+    ctl(b.kafka, 'produce', 'table', '-k', 'k', '--in', '1h', given=b'x\ny\n', code=1, words=['line 2 would replace'])
+    ctl(b.kafka, 'topic', 'create', 'orders.scheduled')
+    ctl(b.kafka, 'produce', 'orders', 'x', '--in', '1m', code=1, words=['lacks schedule.target=orders'])
+    for topic in 'orders', 'orders.scheduled':
+        status, answer = post(b, 'in=1m', topic=topic)
+        assert status == 409 and 'lacks schedule.target=orders' in answer['error']
+    assert raw.Connection(b.kafka).read_all('orders.scheduled') == []
+
+
+def test_a_retry_with_a_delay_is_a_duplicate(b):
+    first = post(b, 'in=1h', **{'Idempotency-Key': 'k'})[1]
+    until(lambda: time.time() * 1000 + 3600000 > first['due_ms'] + 2)
+
+    again = post(b, 'in=1h', **{'Idempotency-Key': 'k'})[1]
+    assert again['duplicate'] and not {'warning', 'due_ms'} & set(again) and waiting(b) == {None: first['due_ms']}
+
+
+def test_the_targets_schema_encodes_the_records(b):
+    schema = {'type': 'record', 'name': 'Order', 'fields': [{'name': 'id', 'type': 'int'}]}
+    headers = KEY | {'Content-Type': 'application/json'}
+    until(
+        lambda: (
+            ask(b, 'POST /registry/subjects/orders-value/versions', headers, {'schema': json.dumps(schema)})[0] == 200
+        )
+    )
+    until(lambda: post(b, 'in=1h', b'{"id":"seven"}')[0] == 422)
+
+    for topic in 'orders', 'orders.scheduled':
+        assert post(b, 'in=0', b'{"id":7}', topic)[0] == 200
+        ctl(b.kafka, 'produce', topic, '{"id":7}', '--in', '0', '--encode', **ADMIN)
+    until(lambda: raw.Connection(b.kafka).read_all('orders') == [b'\0\0\0\0\1\x0e'] * 4)
+
+
+def test_a_mere_producer_schedules_once_the_topic_exists(d):
+    def as_user(user, *argv, **more):
+        login = (
+            'security.protocol=SASL_PLAINTEXT',
+            'sasl.mechanism=PLAIN',
+            f'sasl.username={user}',
+            'sasl.password=secret',
+        )
+        return ctl(b.kafka, *argv, *(word for pair in login for word in ('-X', pair)), **more)
+
+    def status():
+        return secured.ask(b, 'POST /_topics/orders/records?in=1h', secured.basic('bob'), b'x').status
+
+    with Daemon(d, *secured.RIGHTS) as b:
+        alice, produce = secured.connect(b, 'alice'), ('produce', 'orders', 'x', '--in', '1h')
+        as_user('alice', 'topic', 'create', 'orders')
+        security.allow(alice, 'bob', 'WRITE', 'topic', 'orders')
+        as_user('alice', *produce)
+        assert status() == 403
+        as_user('bob', *produce, code=1)
+
+        security.allow(alice, 'bob', 'WRITE', 'topic', 'orders.scheduled')
+        until(lambda: status() == 200)
+        until(lambda: as_user('bob', *produce) == '', transient=OtherOutcome)
+        as_user('bob', 'schedule', 'list', 'orders', '-n', '0', words=['3 records wait'])
+        as_user('bob', 'schedule', 'list', 'orders', code=1, words=['READ'])
