@@ -90,6 +90,24 @@ def test_a_dead_job_shows_its_reason_as_text(d):
         c.looks_right('traceback')
 
 
+@pytest.mark.parametrize('by_command', [False, True])
+def test_a_scheduled_message_is_listed_and_cancelled(d, by_command):
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b, by_command=by_command) as c:
+        c.send('mail', 1)
+        reject(b, 'mail', 1)
+        for key in MARKUP, 'cart-7':
+            ctl(b.kafka, 'produce', 'mail', 'later', '--key', key, '--in', '2h')
+
+        for address in '#group/mail', '#topic/mail', '#topic/mail.scheduled':
+            c.go(address, '2 messages wait in mail.scheduled for mail', MARKUP, 'cart-7')
+        c.looks_right('scheduled')
+
+        c.press('Cancel offset 1')
+        c.confirm('Cancel the message', 'It will never reach mail')
+        c.sees('1 message waits', MARKUP)
+        assert 'cart-7' not in c.page.run('document.querySelector("#list").innerText')
+
+
 def preview_three_dead_jobs(b, *consoles):
     consoles[0].send('mail', 1, 2, 3)
     reject(b, 'mailers', 3)

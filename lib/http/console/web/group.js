@@ -18,7 +18,7 @@ import {
   table,
   topicLink,
 } from './parts.js';
-import { fetchNamedGroup, nullOnStatus, poll } from './requests.js';
+import { fetchNamedGroup, findScheduleOf, nullOnStatus, poll } from './requests.js';
 import { showFailure, showPage } from './router.js';
 import { unread } from './sidebar.js';
 import { displayText } from './values.js';
@@ -145,6 +145,7 @@ async function showGroup(...parts) {
   const top = element('div');
   const charts = element('div');
   const deadJobs = element('div');
+  const schedule = element('div');
   let queue; // The latest response, if it is of a share group.
   const rows = element('div.card');
   const tools = element(
@@ -167,6 +168,9 @@ async function showGroup(...parts) {
       if (group.type === 'share' && !queue) {
         loadModule('dead_jobs')
           .then(module => module.pollDeadJobs(deadJobs, () => queue, signal))
+          .catch(showFailure);
+        findScheduleOf(name, signal)
+          .then(topic => topic && loadModule('schedule').then(module => module.pollSchedule(schedule, topic, signal)))
           .catch(showFailure);
       }
       if (group.type === 'share') queue = group;
@@ -209,6 +213,7 @@ async function showGroup(...parts) {
           top,
           rights,
           deadJobs,
+          schedule,
           charts,
           rows,
         );

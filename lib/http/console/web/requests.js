@@ -20,6 +20,17 @@ export const fetchPartitions = (topic, query = '') =>
 export const fetchDeletion = topic =>
   requestJson(`admin/topics/${encodeURIComponent(topic)}/deletion?partial=true`, null, currentView.signal);
 
+// Returns NAME.scheduled if that topic exists, and otherwise null.
+export async function findScheduleOf(name, signal) {
+  const wanted = `${name}.scheduled`;
+  const { topics } = await requestJson(
+    `_page/topics?partial=true&size=100&filter=${encodeURIComponent(wanted)}`,
+    null,
+    signal,
+  );
+  return topics.some(entry => entry.topic === wanted) ? wanted : null;
+}
+
 // For `catch`: a refusal with this status gives null.
 export const nullOnStatus = status => error => {
   if (error.status !== status) throw error;

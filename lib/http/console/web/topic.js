@@ -5,7 +5,7 @@ import { nodeInfo, requestJson } from './api.js';
 import { pollHistoryCharts } from './chart.js';
 import { card, element, softText, updateChildren } from './dom.js';
 import { formatBytes, formatCount, formatTime, plural, sumOf } from './format.js';
-import { actionButton, needing } from './loader.js';
+import { actionButton, loadModule, needing } from './loader.js';
 import {
   countOrUnknown,
   gapCards,
@@ -21,8 +21,8 @@ import {
   tiles,
   warningText,
 } from './parts.js';
-import { fetchPartitions, nullOnStatus, poll } from './requests.js';
-import { showPage, topicHeader } from './router.js';
+import { fetchPartitions, findScheduleOf, nullOnStatus, poll } from './requests.js';
+import { showFailure, showPage, topicHeader } from './router.js';
 import { isBehind, unread } from './sidebar.js';
 import { displayText } from './values.js';
 
@@ -191,11 +191,17 @@ function optionTable(topic, options) {
   );
 }
 
+async function showSchedule(target, topic, options, signal) {
+  const schedules = options?.some(option => option.name === 'schedule.target' && option.value);
+  const source = schedules ? topic : await findScheduleOf(topic, signal);
+  if (source) await (await loadModule('schedule')).pollSchedule(target, source, signal);
+}
+
 async function showTopic(topic) {
   const { signal: viewSignal } = currentView;
   const rights = await rightsNote({ topic }, ['READ', 'WRITE', 'ALTER', 'ALTER_CONFIGS', 'DELETE']);
   viewSignal.throwIfAborted();
-  const [top, charts, partitions, readers, settings] = Array.from({ length: 5 }, () => element('div'));
+  const [top, schedule, charts, partitions, readers, settings] = Array.from({ length: 6 }, () => element('div'));
   const change = (right, text, run, kind) => needing(right, { topic }, actionButton(text, 'topic_actions', run, kind));
   const tools = element(
     'div.toolbar.act',
@@ -248,7 +254,10 @@ async function showTopic(topic) {
         ),
       );
       updateChildren(settings, optionTable(topic, configured?.options));
-      if (!top.isConnected) showPage(topicHeader(topic), top, tools, rights, charts, readers, settings, partitions);
+      if (top.isConnected) return;
+
+      showPage(topicHeader(topic), top, tools, rights, schedule, charts, readers, settings, partitions);
+      showSchedule(schedule, topic, configured?.options, signal).catch(showFailure);
     }),
   ]);
 }
