@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -14,6 +15,7 @@ import pytest
 from shared_directory import SMALL, end_server, refusal, shared, values
 
 from lib import PATIENCE_S, ROOT, bare, clean_env, manual, releases, until
+from lib.ctl import ctl
 from lib.embedded import chronik
 
 RELEASE, LAST_RELEASE = 'b3a3dea3', '19a98ec1'
@@ -229,6 +231,25 @@ def test_the_largest_scheduled_job_reaches_its_queue(node):
 
     q.schedule(bytes(2_999_400), delay=0)
     assert work_off(q, 1) == [0]
+
+
+def test_chronik_ctl_lists_and_cancels_in_an_idle_directory_and_runs_nothing():
+    def tool(*argv):
+        return ctl('', '-d', 'data', *argv)
+
+    with chronik.Node('data', **OPTIONS) as node:
+        for name in 'abc':
+            node.queue('q').schedule(b'later', delay=3600, id=name)
+
+    tool('produce', 'q', 'due', '--in', '0', '--key', 'd')
+    tool('schedule', 'cancel', 'q', 'a', '--yes')
+    tool('schedule', 'cancel', 'q', '--offset', '1', '--yes')
+    found = json.loads(tool('schedule', 'list', 'q', '--json'))
+    assert [record['key'] for record in found['records']] == ['d', 'c'] and 'no program' in found['blocked']
+    assert tool('consume', 'q') == ''
+
+    with chronik.Node('data', **OPTIONS) as node:
+        assert work_off(node.queue('q'), 1) == [0]
 
 
 def test_the_manuals_periodic_job(node, monkeypatch):

@@ -64,8 +64,10 @@ static void list(cnk_scheduler *s, cnk_schedule_call *op) {
     op->refused = jobs->counts[CNK_JOB_REFUSED];
     op->late_ms = late_ms > 0 ? late_ms : 0;
     if (s->state.applied >= s->awaited) (void)cnk_schedule_target(s);
+
+    const char *why = cnk_schedule_is_passive(s) ? "no program has the directory open" : s->blocked;
     snprintf(op->blocked, sizeof op->blocked, "%s",
-             cnk_schedule_is_passive(s) ? "the topic is a mirror, or the node is read-only" : s->blocked);
+             cnk_schedule_is_read_only(s) ? "the topic is a mirror, or the node is read-only" : why);
 }
 
 static void on_withdrawn(cnk_service_task *t) { answer(cnk_scheduler_of(t)->withdrawal, t->error); }
@@ -92,7 +94,8 @@ static int readiness(cnk_scheduler *s, const cnk_schedule_call *op) {
     const bool is_held = applied >= stable && stable < cnk_log_high_watermark(log); /* by a transaction */
 
     if (op->kind == CNK_SCHEDULE_LIST) return applied >= op->log_end || is_held ? 0 : CNK_DONE;
-    if (cnk_schedule_is_passive(s)) return CHRONIK_EPOLICY;
+    if (op->kind == CNK_SCHEDULE_WITHDRAW ? cnk_schedule_is_read_only(s) : cnk_schedule_is_passive(s))
+        return CHRONIK_EPOLICY;
     if (applied < s->awaited) return is_held ? CHRONIK_EAGAIN : CNK_DONE;
     if (applied < op->log_end && !is_held) return CNK_DONE;
     if (op->kind == CNK_SCHEDULE_WITHDRAW || cnk_log_start(log) >= op->log_end) return 0;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/request/link_events.h"
+#include "broker/shard/look.h"
 #include "broker/shard/problems.h"
 #include "platform/base/assert.h"
 #include "replication/meta/schedule_topic.h"
@@ -32,8 +33,12 @@ void cnk_schedule_wake_at(cnk_scheduler *s, int64_t at_ms) {
     if (at_ms < s->wake_ms) s->wake_ms = at_ms;
 }
 
-bool cnk_schedule_is_passive(const cnk_scheduler *s) {
+bool cnk_schedule_is_read_only(const cnk_scheduler *s) {
     return cnk_request_link_is_copy(s->p) || cnk_backup_is_read_only(s->task.shard->broker->options.store);
+}
+
+bool cnk_schedule_is_passive(const cnk_scheduler *s) {
+    return cnk_schedule_is_read_only(s) || cnk_broker_only_looks(s->task.shard->broker);
 }
 
 static void back_off(const cnk_scheduler *s, cnk_schedule_retry_time *retry) {

@@ -120,7 +120,9 @@ void cnk_schedule_free(cnk_scheduler *s);
 int64_t cnk_schedule_loop_ms(const cnk_scheduler *s);
 /* Ends the next sleep at this time of the loop's clock, or earlier. */
 void cnk_schedule_wake_at(cnk_scheduler *s, int64_t at_ms);
-/* Returns whether the topic is a mirror, or the node is read-only. The scheduler only follows the log then. */
+/* Returns whether the topic is a mirror, or the node is read-only. */
+bool cnk_schedule_is_read_only(const cnk_scheduler *s);
+/* Returns whether the topic is read-only, or a tool has opened the broker. The scheduler writes nothing unasked then. */
 bool cnk_schedule_is_passive(const cnk_scheduler *s);
 /* Returns how long the oldest due job has been due, or -1. Refused jobs do not count. */
 int64_t cnk_schedule_late_ms(const cnk_scheduler *s);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "broker/schedule/runner.h"
-#include "broker/shard/look.h"
 #include "platform/base/assert.h"
 #include "replication/meta/schedule_topic.h"
 
@@ -14,7 +13,7 @@ enum { REFUSED_SOON_MS = 1000, LOOK_BYTES_MAX = 1 << 20 };
 static bool should_run(const cnk_partition *p) {
     const cnk_shard *shard = p->shard;
     return cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !p->deleted &&
-           !shard->stopping && !shard->fenced && !cnk_broker_only_looks(shard->broker);
+           !shard->stopping && !shard->fenced;
 }
 
 static void start(cnk_partition *p) {
