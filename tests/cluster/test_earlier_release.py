@@ -610,15 +610,16 @@ def test_a_killed_single_node_is_upgraded(d, release):
 
 
 def test_only_a_new_leader_keeps_a_dead_letters_reason(d):
-    """Node 1 forwards both rejections."""
+    """Node 1 forwards both rejections. It schedules no record before the cluster's upgrade."""
 
     def take(group, topic, query=''):
         (job,) = until(lambda: ask(c, 1, f'POST /_queues/{group}/take?topic={topic}&wait=1s{query}')[1].get('jobs'))
         return job
 
     with contextlib.closing(Mixed(d, release='19a98ec1')) as c:
-        c.earlier = {3}
         c.start_all()
+        for node in 1, 2:
+            c.upgrade(node)
 
         for node, reason in (2, 'why'), (3, None):
             topic = f'on{node}'
@@ -629,6 +630,10 @@ def test_only_a_new_leader_keeps_a_dead_letters_reason(d):
             assert ask(c, 1, f'POST /_queues/{topic}/ack?outcome=reject&reason=why', [job['receipt']])[0] == 200
             letter = take('readers', f'dlq.{topic}')
             assert letter['value'] == job['value'] and dict(letter['headers']).get('__dlq.errors.reason') == reason
+
+        status, answer = ask(c, 1, 'POST /_topics/on2/records?in=1h', 7)
+        assert status >= 400 and 'schedule.target' in answer['error'], answer
+        assert 'on2.scheduled' not in ctl(c.address_of(1), 'topic', 'list')
 
 
 def test_retention_group_waits_for_all_nodes(d):
