@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from lib import PATIENCE_S, client_python, consumer_groups, messages, raw, until, web
+from lib import PATIENCE_S, client_python, consumer_groups, messages, raw, scheduled, until, web
 from lib.embedded import Embedded
 from lib.faults import KEY, controlled
 
@@ -232,6 +232,23 @@ def test_reset_keeps_schemas_and_names_an_open_transaction(kit, name):
     assert read(kit, name, 'min=1&wait=1m') == ['a']
     control(kit, 'reset')
     assert read(kit, name) == [] and read(kit, '_schemas', 'raw=true')
+
+
+def test_reset_cancels_scheduled_records(kit, name):
+    def waiting():
+        return web.ask(kit.http[1], f'GET /admin/topics/{later}/schedule', {'X-API-Key': KEY})[1]['waiting']
+
+    later, p = f'{name}.scheduled', producer(kit)
+    with contextlib.closing(kit.connect()) as c:
+        assert c.create_topic(later, -1, -1, [('schedule.target', name)]) == 0
+
+    for key, delay_ms in ('due', 0), ('a', scheduled.HOUR_MS), (None, scheduled.HOUR_MS):
+        p.produce(later, 'job', key, timestamp=scheduled.now_ms() + delay_ms)
+    assert p.flush(PATIENCE_S) == 0
+    assert read(kit, name, 'min=1&wait=1m') == ['job'] and waiting() >= 2
+
+    control(kit, 'reset')
+    assert read(kit, name) == [] and waiting() == 0
 
 
 def test_move(kit, name):

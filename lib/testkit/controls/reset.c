@@ -1,12 +1,13 @@
 /* POST /_test/reset: empties the topics under running clients. Clients cache ids, epochs and sequences, so nothing is deleted and
  * created again. The thread of the only shard.
  *
- *     forget the faults ─► ends ─► transactions ─► groups ─► ends ─► trim to these ends ─► move or delete each group
- *                           ▲                                  │
- *                           └───── not quiet, for a second ◄───┘
+ *     forget the faults ─► cancel ─► ends ─► transactions ─► groups ─► ends ─► trim to these ends ─► move or delete each group
+ *                            ▲                                           │
+ *                            └────────── not quiet, for a second ◄───────┘
  *
  * The ends are read twice, since a consumer may write to a topic whose group was surveyed before its own.
  * Each phase can be repeated, and is after an error such as a change of leader. */
+#include "broker/schedule/op_schedule.h"
 #include "broker/service/metadata.h"
 #include "platform/base/json_writer.h"
 #include "schemas/registry/image.h"
@@ -20,6 +21,8 @@ typedef struct reset_call {
     testkit_survey survey;
     cnk_service_step *phase; /* where it goes on after an error */
     uint64_t metadata_asked;
+    size_t topic; /* in the order of names: the next one whose scheduled records are cancelled */
+    cnk_schedule_call schedule;
     cnk_arena arena;           /* of `bounds` and `ends` */
     cnk_service_bounds bounds; /* of all partitions to empty */
     int64_t *ends;             /* for each of these */
@@ -129,10 +132,11 @@ static void change_groups(cnk_service_task *task) {
 
 /* ---- the topics ----------------------------------------------------------------------------------------------------- */
 
-/* The others hold the state of the broker, of a view or of a link. */
+/* The others hold the state of the broker, of a view, of a scheduler or of a link. */
 static bool is_emptied(const cnk_meta_topic *t) {
     const bool is_linked = t->settings.link == CNK_TOPIC_FOLLOWING || t->settings.link == CNK_TOPIC_FORWARDED;
-    return t->online && !t->internal && !t->settings.view && !is_linked && strcmp(t->name, CNK_REGISTRY_TOPIC) != 0 &&
+    const bool is_derived = t->settings.view || t->settings.schedules;
+    return t->online && !t->internal && !is_derived && !is_linked && strcmp(t->name, CNK_REGISTRY_TOPIC) != 0 &&
            strcmp(t->name, CNK_LINK_RECEIPTS) != 0;
 }
 
@@ -307,12 +311,61 @@ static void on_ends(cnk_service_task *task) {
     list_transactions(r, 0);
 }
 
+/* ---- scheduled records, which would reach the next test ------------------------------------------------------------- */
+
+static void cancel_next(reset_call *r);
+
+static void ask_scheduler(reset_call *r, cnk_uuid topic_id, cnk_schedule_question kind, int64_t number,
+                          cnk_service_step *next) {
+    cnk_api_call *call = &control_of(r)->call;
+    r->schedule = (cnk_schedule_call){.context = cnk_api_context(call, TESTKIT_OPERATION_MS),
+                                      .route = {.topic_id = topic_id},
+                                      .kind = (uint8_t)kind,
+                                      .limit = 1,
+                                      .number = number};
+    cnk_schedule_ask(&call->task, &r->schedule, next);
+}
+
+static void on_cancelled(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    if (!has_stumbled(r, task->error == CHRONIK_ENOTFOUND ? 0 : task->error)) cancel_next(r);
+}
+
+static void on_scheduled(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    if (has_stumbled(r, task->error)) return;
+
+    if (r->schedule.entry_count > 0) {
+        ask_scheduler(r, r->schedule.route.topic_id, CNK_SCHEDULE_WITHDRAW, r->schedule.entries[0].number,
+                      on_cancelled);
+        return;
+    }
+    r->topic++;
+    cancel_next(r);
+}
+
+static void cancel_next(reset_call *r) {
+    const cnk_meta_image *image = cnk_shard_image(control_of(r)->kit->shard);
+
+    for (; r->topic < image->topic_count; r->topic++) {
+        const cnk_meta_topic *t = image->by_name[r->topic];
+        if (!t->online || !t->settings.schedules || t->settings.link == CNK_TOPIC_FOLLOWING) continue;
+
+        ask_scheduler(r, t->id, CNK_SCHEDULE_LIST, 0, on_scheduled);
+        return;
+    }
+    if (!has_stumbled(r, list_partitions(r))) find_bounds(r, on_ends);
+}
+
+/* ---- the beginning -------------------------------------------------------------------------------------------------- */
+
 /* The test may have created a topic through another node. */
 static void look(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
     const bool is_current = cnk_service_metadata_is_current(task->shard, &r->metadata_asked);
 
-    if (!has_stumbled(r, is_current ? list_partitions(r) : CHRONIK_ENOTCONTROLLER)) find_bounds(r, on_ends);
+    r->topic = 0;
+    if (!has_stumbled(r, is_current ? 0 : CHRONIK_ENOTCONTROLLER)) cancel_next(r);
 }
 
 static void forget(testkit_job *job) {
