@@ -195,7 +195,7 @@ def test_the_description_is_true(directory):
                     '/admin/groups/{group}',
                 ):  # of a cluster; of a group that is not there
                     continue
-                if not path.startswith('/admin/') or '{link}' in path:  # tests/http and tests/links have these
+                if not path.startswith('/admin/') or '{link}' in path or '/schedule' in path:  # tests/http has these
                     continue
                 if path.endswith(('/offsets', '/check', '/encode')) or (method, path) == (
                     'patch',
