@@ -1,4 +1,4 @@
-// ESLint's rules for the console and for the tests' clients. tests/lint/check_linters runs it.
+// ESLint's rules for the console, the npm package and the tests' clients. tests/lint/check_linters runs it.
 const { configs } = require('@eslint/js');
 const globals = require('globals');
 
@@ -17,6 +17,7 @@ module.exports = [
     },
   },
   { ignores: ['lib/**'], languageOptions: { sourceType: 'commonjs', globals: globals.node } },
+  { files: ['**/*.mjs'], languageOptions: { sourceType: 'module' } },
   {
     files: ['lib/**/*.js'],
     languageOptions: { ecmaVersion: 2022, globals: globals.browser },

@@ -11,7 +11,7 @@
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make update-manual    rewrites the parts of man/ that come from headers and from tables in the code
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
-#   make package          Debian packages, a wheel, and a tarball with the sealed archive, in build/package/
+#   make package          Debian packages, a wheel, npm's packages, and a tarball with the sealed archive, in build/package/
 #
 # VARIANT=release|debug|test|asan|tsan|fuzz|coverage chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
@@ -137,6 +137,7 @@ package:
 	@$(MAKE) --no-print-directory VARIANT=release all
 	@tools/package/tarball '$(PACKAGE_DIR)'
 	@tools/package/python_wheel.py '$(PACKAGE_DIR)'
+	@tools/package/npm '$(PACKAGE_DIR)'
 	@tools/package/deb '$(PACKAGE_DIR)'
 
 clean:
