@@ -64,7 +64,7 @@ CHRONIK_API int chronik_config_new(chronik_config **ret_config);
 CHRONIK_API void chronik_config_free(chronik_config *config); /* NULL-safe */
 
 /* Copies the value. Stronger than any file, variable or flag. EINVAL, EUNSUPPORTED: err has a sentence that says what
- * would be accepted. */
+ * would be accepted. Once test.controls is set, an option that only Kafka has is left out with a warning. */
 CHRONIK_API int chronik_config_set(chronik_config *config, const char *name, const char *value, chronik_error *err);
 
 /* The value as text; the default where it has not been set; NULL where there is no such option. Borrowed until the next
@@ -261,7 +261,8 @@ CHRONIK_API int chronik_node_wait_stopped(chronik_node *node, int timeout_ms);
  * shutdown.timeout.ms at most, unless chronik_node_stop was called. Not on a thread of the node's loops. NULL-safe. */
 CHRONIK_API void chronik_node_free(chronik_node *node);
 
-/* Where it listens, once started: "127.0.0.1:9092" for "kafka", "http", "metrics"; NULL where it does not. Borrowed. */
+/* Where it listens, once started: "127.0.0.1:9092" for "kafka", "http", "metrics", "registry", or a name of the option
+ * `listeners` in capitals; NULL where it does not. Borrowed. */
 CHRONIK_API const char *chronik_node_address(const chronik_node *node, const char *listener);
 
 /* ---- looking at a data directory that no node uses --------------------------------------------------------------- */

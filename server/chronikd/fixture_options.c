@@ -15,13 +15,11 @@
 #include <unistd.h>
 
 #include "common/directory.h"
-#include "kafka_names.h"
 #include "platform/base/error.h"
 #include "platform/base/parts.h"
 #include "platform/base/port.h"
 #include "platform/base/put.h"
-
-#define LEFT_OUT "Kafka's options without a counterpart are left out: "
+#include "platform/conf/kafka_names.h"
 
 enum { START_TIMEOUT_MS = 60000, KEY_BYTES = 16, NAME_BYTES_MAX = 256 };
 
@@ -94,14 +92,11 @@ static bool is_left_out(const fixture_options *o, const chronik_config *empty, c
     static const char prefix[] = "listener.name.";
 
     if (strcmp(name, "log.dirs") == 0 || strcmp(name, "log.dir") == 0) return true;
-    if (strncmp(name, prefix, strlen(prefix)) != 0) return !chronik_config_get(empty, name) && kafka_names_has(name);
+    if (!chronik_config_get(empty, name)) return cnk_conf_is_kafka_name(name);
+    if (strncmp(name, prefix, strlen(prefix)) != 0) return false;
 
     const char *listener = name + strlen(prefix);
-    if (chronik_config_get(empty, name)) return is_controller(o, listener, strcspn(listener, "."));
-
-    for (const char *dot = strchr(listener, '.'); dot; dot = strchr(dot + 1, '.'))
-        if (kafka_names_has(dot + 1) || chronik_config_get(empty, dot + 1)) return true;
-    return false;
+    return is_controller(o, listener, strcspn(listener, "."));
 }
 
 static int leave_out_kafkas(fixture_options *o, chronik_error *err) {
@@ -120,7 +115,7 @@ static int leave_out_kafkas(fixture_options *o, chronik_error *err) {
         }
 
         (void)take_value(o->word_count, o->words, &i);
-        snprintf(o->left_out + len, sizeof o->left_out - len, "%s%s", len ? ", " : LEFT_OUT, name);
+        snprintf(o->left_out + len, sizeof o->left_out - len, "%s%s", len ? ", " : CNK_CONF_LEFT_OUT, name);
     }
 
     o->word_count = kept;

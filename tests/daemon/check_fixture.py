@@ -126,7 +126,7 @@ def test_a_cluster_takes_the_options_of_a_container(d):
 
 
 def test_each_option_that_only_kafka_has_is_left_out(d):
-    names = re.findall(r'"([a-z.]+)"', Path(ROOT, 'server/chronikd/kafka_names.c').read_text())
+    names = re.findall(r'"([a-z.]+)"', Path(ROOT, 'lib/platform/conf/kafka_names.c').read_text())
     names = [name for name in names if not name.endswith(('.', '.h'))]
     with Fixture(d, *(f'--{name}=x' for name in names)) as f:
         assert len(names) > 100 and 'error' not in f.line

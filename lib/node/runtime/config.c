@@ -9,6 +9,7 @@
 #include "platform/base/cancel.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/conf/kafka_names.h"
 #include "platform/conf/link_options.h"
 #include "platform/conf/link_settings.h"
 #include "platform/conf/listener_options.h"
@@ -41,6 +42,13 @@ void chronik_config_free(chronik_config *config) {
 
 int chronik_config_set(chronik_config *config, const char *name, const char *value, chronik_error *err) {
     if (!config || !name || !value) return cnk_error(err, CHRONIK_EINVAL, 0, "a config, a name and a value are needed");
+
+    if (cnk_conf_is_for_test(config->conf) && !chronik_config_get(config, name) && cnk_conf_is_kafka_name(name)) {
+        const size_t len = strlen(config->left_out);
+        snprintf(config->left_out + len, sizeof config->left_out - len, "%s%s", len ? ", " : CNK_CONF_LEFT_OUT, name);
+        return 0;
+    }
+
     return cnk_conf_set(config->conf, name, value, CNK_CONF_FROM_PROGRAM, NULL, err);
 }
 

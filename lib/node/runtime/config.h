@@ -6,6 +6,7 @@
 
 struct chronik_config {
     cnk_conf *conf;
+    char left_out[512]; /* the warning about a test's options that only Kafka has; the node logs it */
 };
 
 /* Returns the config's options for reading, borrowed. */

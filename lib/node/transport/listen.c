@@ -200,7 +200,12 @@ const char *chronik_node_address(const chronik_node *node, const char *listener)
     const cnk_transport *transport = cnk_runtime_of(node)->transport;
     for (size_t i = 0; i < transport->listener_count; i++)
         if (strcmp(transport->listeners[i].name, listener) == 0) return transport->listeners[i].text;
-    return NULL;
+
+    /* The first of the option `listeners` is named "kafka", and has its own name as its title. */
+    const transport_listener *first = transport->listeners;
+    const bool is_listed =
+        transport->listener_count > 0 && first->kind == LISTENER_KAFKA && cnk_conf_lists_listeners(transport->rt->conf);
+    return is_listed && strcmp(first->title, listener) == 0 ? first->text : NULL;
 }
 
 /* ---- in a cluster ------------------------------------------------------------------------------------------------ */

@@ -127,7 +127,7 @@ static void wire(chronik_node *node) {
 }
 
 static int copy_node(const cnk_conf *conf, chronik_node **ret_node) {
-    return chronik_node_new(&(chronik_config){(cnk_conf *)conf}, NULL, NULL, ret_node);
+    return chronik_node_new(&(chronik_config){.conf = (cnk_conf *)conf}, NULL, NULL, ret_node);
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {
@@ -192,6 +192,7 @@ static int node_new(const chronik_config *config, size_t loop_count, chronik_que
         node_free(&node->rt);
         return rc;
     }
+    if (config->left_out[0]) cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s", config->left_out);
     *ret_node = node;
     return 0;
 }

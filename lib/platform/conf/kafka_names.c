@@ -1,8 +1,10 @@
 /* See kafka_names.h. The names are those of KafkaConfig.configDef() in Kafka 3.9 and 4.4. */
-#include "kafka_names.h"
+#include "platform/conf/kafka_names.h"
 
 #include <string.h>
 #include <strings.h>
+
+#include "platform/conf/conf.h"
 
 /* clang-format off */
 static const char *const names[] = {
@@ -85,11 +87,21 @@ static const char *const names[] = {
 static const char *const families[] = {"config.providers.", "confluent.",  "password.encoder.", "remote.log.",
                                        "rlmm.config.",      "rsm.config.", "zookeeper."};
 
-bool kafka_names_has(const char *name) {
+static bool is_listed(const char *name) {
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcasecmp(name, names[i]) == 0) return true;
 
     for (size_t i = 0; i < sizeof families / sizeof *families; i++)
         if (strncasecmp(name, families[i], strlen(families[i])) == 0) return true;
+    return false;
+}
+
+bool cnk_conf_is_kafka_name(const char *name) {
+    static const char prefix[] = "listener.name.";
+
+    if (strncmp(name, prefix, strlen(prefix)) != 0) return is_listed(name);
+
+    for (const char *dot = strchr(name + strlen(prefix), '.'); dot; dot = strchr(dot + 1, '.'))
+        if (is_listed(dot + 1) || cnk_conf_option_find(dot + 1)) return true;
     return false;
 }
