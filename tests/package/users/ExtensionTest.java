@@ -1,7 +1,9 @@
+import static org.chronik.junit.FaultRule.api;
 import static org.junit.jupiter.api.Assertions.*;
 
 import java.io.IOException;
 import java.net.Socket;
+import java.net.URI;
 import java.time.Duration;
 import java.util.*;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -34,7 +36,53 @@ class ExtensionTest {
     void mistakesAreNamed() {
         assertTrue(assertThrows(IllegalStateException.class, () -> new Broker(1, Map.of("num.partitions", "many"))).getMessage().contains("many"));
         assertThrows(IllegalArgumentException.class, () -> shared.broker().kill(2));
+        assertThrows(IllegalArgumentException.class, () -> new Broker(2, Map.of()));
         assertThrows(IllegalStateException.class, () -> new ChronikExtension().bootstrapServers());
+    }
+
+    @Test
+    void recordsComeBackAsTheyWereSent() {
+        String text = "\"\\\n\1 \u00e9\ud83d\ude00,:]}";
+        shared.send("forms", "k", text, Map.of("h", "v"));
+        shared.send("forms", "k", Map.of("id", List.of(1)));
+        shared.send("forms", "k", new byte[] {-1, 0});
+        assertEquals(3, shared.send("forms", "k", null));
+
+        List<StoredRecord> found = shared.records("forms", 5, Duration.ofMillis(50));
+        assertEquals(List.of("k", text, "v"), List.of(found.get(0).key(), found.get(0).value(), found.get(0).header("h")));
+        assertEquals("{\"id\":[1]}", found.get(1).value());
+        assertArrayEquals(new byte[] {-1, 0}, found.get(2).valueBytes());
+        assertNull(found.get(3).value());
+    }
+
+    @Test
+    void aLostResponseDuplicates() throws Exception {
+        InjectedFault fault = shared.fault(api("Produce").topic("lost").drop().after());
+        assertEquals(408, assertThrows(ControlException.class, () -> fault.await(Duration.ofMillis(10))).status());
+
+        Map<String, Object> config = Map.of("bootstrap.servers", shared.bootstrapServers(), "enable.idempotence", false, "linger.ms", 500);
+        try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
+            for (int i = 0; i < 600; i++) producer.send(new ProducerRecord<>("lost", 0, null, "" + i));
+        }
+        fault.await();
+
+        int duplicates = shared.report("lost").duplicates().size();
+        assertTrue(duplicates > 0 && fault.fired() == 1);
+        assertEquals(600 + duplicates, shared.records("lost").size());
+    }
+
+    @Test
+    void aContainersOptions() throws Exception {
+        var options = Map.of("broker.id", 0, "ssl.protocol", "TLS", "shards", 2,
+            "listeners", "A://127.0.0.1:0,B://127.0.0.1:0", "listener.security.protocol.map", "A:PLAINTEXT,B:PLAINTEXT");
+        try (Broker broker = new Broker(1, options)) {
+            broker.restart(0);
+            assertEquals(broker.bootstrapServers(), broker.listeners().get("A"));
+            assertNotEquals(broker.bootstrapServers(), broker.listeners().get("B"));
+            assertEquals(broker.httpUrl(), "http://" + broker.addresses(0).get("http"));
+            assertEquals("[]", new String(URI.create(broker.schemaRegistryUrl() + "/subjects").toURL().openStream().readAllBytes()).strip());
+            assertTrue(assertThrows(ControlException.class, broker::reset).getMessage().contains("shards"));
+        }
     }
 
     @Nested
@@ -47,6 +95,7 @@ class ExtensionTest {
             int node = round.getCurrentRepetition();
             assertEquals(node - 1, produce(shared, "nested", 0, "x"));
             assertEquals(0, produce(own, "t", 0, "one"));
+            assertEquals(3, own.move("t", 0, 3));
             own.broker().kill(node);
             int port = Integer.parseInt(own.bootstrapServers().split(",")[node - 1].split(":")[1]);
             assertThrows(IOException.class, () -> new Socket("127.0.0.1", port));

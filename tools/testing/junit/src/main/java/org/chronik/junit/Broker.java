@@ -1,126 +1,212 @@
 package org.chronik.junit;
 
-import java.io.File;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
+import java.net.URI;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.UUID;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
- * One node, or a cluster on this machine. Nodes have the ids 1, 2, 3 and so on. A method that is given no ids acts on all nodes.
- * Data and addresses last until {@link #close}.
+ * One node, or a cluster on this machine. Nodes have the ids 1, 2, 3 and so on, unless {@code node.id} names another first one.
+ * A method that is given no ids acts on all nodes. Data and addresses last until {@link #close}.
+ * The process behind it is {@code chronikd test}: see chronikd(1).
  */
-public final class Broker implements AutoCloseable {
-    private final List<Node> nodes = new ArrayList<>();
-    private final List<String> flags = new ArrayList<>();
-    private final Map<String, String> env = new HashMap<>(Map.of(
-        "PATH", "/bin:/usr/bin",
-        "CHRONIK_ADMIN_API_KEY", UUID.randomUUID().toString(),
-        "CHRONIK_BIND_ADDR", "127.0.0.1",
-        "CHRONIK_GROUP_INITIAL_REBALANCE_DELAY_MS", "0",
-        "CHRONIK_SHUTDOWN_TIMEOUT_MS", "4000", // a node that the majority needs waits for half of it
-        "CHRONIK_UNDO_FOUNDING_MS", "0", // deletions are final, unless the test sets undo.ms
-        "CHRONIK_WAL_ROTATION_SIZE", "8388608")); // each new log file is filled with zeros
-    private Path folder;
+public final class Broker implements Controls, AutoCloseable {
+    private static final int PATIENCE_MS = 420_000; // the longest wait that the broker allows, and two minutes
+
+    private final Process process;
+    private final BufferedReader replies;
+    private final Map<String, Object> firstLine;
+    private boolean closed;
+
+    private volatile String controlUrl; // null while no node serves HTTP
+    private volatile boolean hasFaults;
+    private volatile Object chaosSeed;
 
     /** Starts at once, with no data. If a node does not start, an IllegalStateException has its log. */
     public Broker(int count, Map<String, ?> options) {
-        if (count != 1 && count < 3) throw new IllegalArgumentException("a broker has one node, or at least three");
-        options.forEach((name, value) -> flags.add("--" + name.replace('.', '-') + "=" + value));
-        boolean started = false;
+        process = launch(count, options);
+        replies = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
+
         try {
-            folder = Files.createTempDirectory("chronik-");
-            unpack((System.getProperty("os.name") + "-" + System.getProperty("os.arch").replace("aarch64", "arm64")).toLowerCase(Locale.ROOT) + "/chronikd");
-            unpack("supervise");
-            for (int id = 1; id <= count; id++) nodes.add(new Node(id, folder));
-            if (count > 1) env.put("CHRONIK_CLUSTER_PEERS", nodes.stream().map(Node::peer).collect(Collectors.joining(",")));
-            start();
-            started = true;
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        } finally {
-            if (!started) close();
+            firstLine = reply();
+        } catch (RuntimeException e) {
+            close();
+            throw e;
         }
     }
 
-    public String bootstrapServers() {
-        return nodes.stream().map(node -> node.address("kafka")).collect(Collectors.joining(","));
-    }
-
-    public String httpUrl() {
-        return "http://" + node(1).address("http");
-    }
-
-    public String adminKey() {
-        return env.get("CHRONIK_ADMIN_API_KEY");
+    @Override
+    public Broker broker() {
+        return this;
     }
 
     /** Returns when the running nodes serve. A minority cannot serve, so then it returns at once. */
     public synchronized void start(int... ids) {
-        chosen(ids).forEach(node -> node.launch(flags, env));
-        if (2 * nodes.stream().filter(Node::runs).count() > nodes.size()) nodes.stream().filter(Node::runs).forEach(Node::awaitReady);
+        command("start", ids);
     }
 
     /** Stops in order, with SIGTERM. */
     public synchronized void stop(int... ids) {
-        chosen(ids).forEach(node -> node.end("TERM"));
+        if (!closed) command("stop", ids);
     }
 
     /** Ends as in a crash, with SIGKILL. */
     public synchronized void kill(int... ids) {
-        chosen(ids).forEach(node -> node.end("KILL"));
+        if (!closed) command("kill", ids);
     }
 
     public synchronized void restart(int... ids) {
-        stop(ids);
-        start(ids);
+        command("restart", ids);
     }
 
-    public String log(int... ids) {
-        return chosen(ids).map(Node::log).collect(Collectors.joining());
+    public synchronized String log(int... ids) {
+        return (String) command("log", ids).get("log");
+    }
+
+    /** For test frameworks: prepares a broker that earlier tests have used. They may have killed nodes. */
+    public void beginTest() {
+        start();
+        reset();
+    }
+
+    /** For test frameworks: fails if a fault has never fired, and removes all faults. A failed test prints the log and the seed of chaos. */
+    public void endTest(boolean hasFailed) {
+        boolean passes = false;
+        try {
+            if (!hasFailed) verify();
+            passes = !hasFailed;
+        } finally {
+            if (!passes) printEvidence();
+            forgetFaults();
+        }
     }
 
     /** Ends all nodes, and deletes their data. */
     @Override
     public synchronized void close() {
-        if (folder == null) return;
+        closed = true;
+        controlUrl = null;
+        process.destroy();
+        process.onExit().join();
+    }
+
+    @Override
+    public Map<String, Object> control(String verb, Map<String, ?> members) {
+        Map<String, Object> response = request("/_test/" + verb, members);
+
+        if (verb.equals("fault")) hasFaults = true;
+        if (verb.equals("chaos")) chaosSeed = response.get("seed");
+        return response;
+    }
+
+    @Override
+    public void verify() {
+        if (hasFaults && controlUrl != null) control("verify", Map.of());
+    }
+
+    /** A member of the first line of {@code chronikd test}. */
+    Object described(String member) {
+        return firstLine.get(member);
+    }
+
+    /** Posts the body, or sends GET if it is null. */
+    Map<String, Object> request(String path, Map<String, ?> body) {
+        String url = controlUrl;
+        if (url == null) throw new ControlException("no node serves HTTP; start one, and leave http.enable on", 0);
+
         try {
-            for (Node node : nodes) node.close();
-            try (Stream<Path> files = Files.walk(folder)) {
-                files.sorted(Comparator.reverseOrder()).map(Path::toFile).forEach(File::delete);
+            HttpURLConnection http = (HttpURLConnection) URI.create(url + path).toURL().openConnection(Proxy.NO_PROXY);
+            http.setReadTimeout(PATIENCE_MS);
+            http.setRequestProperty("X-API-Key", adminKey());
+            http.setRequestProperty("Accept", "application/json");
+            http.setRequestProperty("Connection", "close"); // a kept connection would not survive a restart
+            if (body != null) post(http, Json.write(body).getBytes(UTF_8));
+
+            int status = http.getResponseCode();
+            try (InputStream in = status < 400 ? http.getInputStream() : http.getErrorStream()) {
+                Map<String, Object> response = in == null ? Map.of() : Json.parse(new String(in.readAllBytes(), UTF_8));
+                if (status == 200) return response;
+                throw new ControlException(String.valueOf(response.getOrDefault("error", "HTTP status " + status + ": " + response)), status);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        folder = null;
     }
 
-    private void unpack(String resource) throws IOException {
-        Path file = folder.resolve(Path.of(resource).getFileName());
-        try (InputStream in = Broker.class.getResourceAsStream(resource)) {
-            if (in == null) throw new UnsupportedOperationException("This jar has no " + resource + ". Use Chronik's image for Testcontainers.");
-            Files.copy(in, file);
+    private static void post(HttpURLConnection http, byte[] body) throws IOException {
+        http.setDoOutput(true);
+        http.setRequestProperty("Content-Type", "application/json");
+        http.setFixedLengthStreamingMode(body.length); // otherwise the JDK repeats a failed POST
+
+        try (OutputStream out = http.getOutputStream()) {
+            out.write(body);
         }
-        file.toFile().setExecutable(true);
     }
 
-    private Stream<Node> chosen(int... ids) {
-        return ids.length == 0 ? nodes.stream() : Arrays.stream(ids).mapToObj(this::node);
+    private synchronized void printEvidence() {
+        if (!closed) System.err.print(log());
+        if (chaosSeed != null) System.err.println("chronik: chaos(" + chaosSeed + "L)");
     }
 
-    private Node node(int id) {
-        if (id < 1 || id > nodes.size()) throw new IllegalArgumentException("there is no node " + id + ": the ids are 1 to " + nodes.size());
-        return nodes.get(id - 1);
+    private void forgetFaults() {
+        if ((hasFaults || chaosSeed != null) && controlUrl != null) clear();
+        hasFaults = false;
+        chaosSeed = null;
+    }
+
+    private static Process launch(int count, Map<String, ?> options) {
+        try {
+            List<String> words = new ArrayList<>(List.of(Program.path().toString(), "test", "--nodes=" + count));
+            options.forEach((name, value) -> words.add("--" + name + "=" + value));
+
+            ProcessBuilder builder = new ProcessBuilder(words);
+            builder.environment().clear();
+            builder.environment().putAll(Map.of("PATH", "/bin:/usr/bin", "TMPDIR", System.getProperty("java.io.tmpdir")));
+            return builder.start();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private Map<String, Object> command(String verb, int... ids) {
+        if (closed) throw new IllegalStateException("the broker is closed");
+
+        String line = verb + Arrays.stream(ids).mapToObj(id -> " " + id).collect(Collectors.joining()) + "\n";
+        try {
+            process.getOutputStream().write(line.getBytes(UTF_8));
+            process.getOutputStream().flush();
+        } catch (IOException e) {
+            throw new UncheckedIOException("chronikd test has ended", e);
+        }
+        return reply();
+    }
+
+    private Map<String, Object> reply() {
+        Map<String, Object> reply;
+        try {
+            String line = replies.readLine();
+            if (line == null) throw new IllegalStateException("chronikd test has ended.\n" + new String(process.getErrorStream().readAllBytes(), UTF_8));
+            reply = Json.parse(line);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+
+        String error = (String) reply.get("error");
+        if (error != null) throw reply.get("code").equals("nodes") ? new IllegalArgumentException(error) : new IllegalStateException(error);
+
+        controlUrl = (String) reply.get("control_url");
+        return reply;
     }
 }

@@ -1,6 +1,7 @@
 package org.chronik.junit;
 
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -10,11 +11,12 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Gives tests a broker. In a static field with {@code @RegisterExtension}, one broker serves the whole class. In an instance field, each
- * test gets a new one. A failed test prints the broker's log.
+ * test gets a new one. A test's faults end with it, and fail it if they have never fired. A failed test prints the broker's log.
  */
-public final class ChronikExtension implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
+public final class ChronikExtension implements Controls, BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
     private final Map<String, Object> options = new LinkedHashMap<>();
     private int nodes = 1;
+    private boolean isShared;
     private Broker broker;
     private String owner; // the class or test that has started the broker
 
@@ -30,10 +32,16 @@ public final class ChronikExtension implements BeforeAllCallback, BeforeEachCall
         return this;
     }
 
-    public String bootstrapServers() {
-        return broker().bootstrapServers();
+    /**
+     * Uses one broker for the whole run, and resets it before each test. All extensions with equal nodes and options share it,
+     * so their tests must not run in parallel.
+     */
+    public ChronikExtension shared() {
+        isShared = true;
+        return this;
     }
 
+    @Override
     public Broker broker() {
         if (broker == null) throw new IllegalStateException("No broker runs. Mark the field with @RegisterExtension, and use it during a test.");
         return broker;
@@ -47,12 +55,16 @@ public final class ChronikExtension implements BeforeAllCallback, BeforeEachCall
     @Override
     public void beforeEach(ExtensionContext context) {
         enter(context);
+        if (isShared) broker.beginTest();
     }
 
     @Override
     public void afterEach(ExtensionContext context) {
-        if (broker != null && context.getExecutionException().isPresent()) System.err.print(broker.log());
-        leave(context);
+        try {
+            if (broker != null) broker.endTest(context.getExecutionException().isPresent());
+        } finally {
+            leave(context);
+        }
     }
 
     @Override
@@ -62,14 +74,37 @@ public final class ChronikExtension implements BeforeAllCallback, BeforeEachCall
 
     private void enter(ExtensionContext context) {
         if (broker != null) return;
-        broker = new Broker(nodes, options);
+
+        broker = isShared ? ofRun(context) : new Broker(nodes, options);
         owner = context.getUniqueId();
     }
 
     private void leave(ExtensionContext context) {
         if (!context.getUniqueId().equals(owner)) return;
-        broker.close();
+
+        if (!isShared) broker.close();
         broker = null;
         owner = null;
+    }
+
+    private Broker ofRun(ExtensionContext context) {
+        ExtensionContext.Store store = context.getRoot().getStore(ExtensionContext.Namespace.create(ChronikExtension.class));
+        Object key = List.of(nodes, new LinkedHashMap<>(options));
+        return store.getOrComputeIfAbsent(key, unused -> new Shared(new Broker(nodes, options)), Shared.class).broker;
+    }
+
+    /** JUnit closes it after the run. */
+    @SuppressWarnings("deprecation") // before 5.13, JUnit closes only a CloseableResource
+    private static final class Shared implements ExtensionContext.Store.CloseableResource, AutoCloseable {
+        final Broker broker;
+
+        Shared(Broker broker) {
+            this.broker = broker;
+        }
+
+        @Override
+        public void close() {
+            broker.close();
+        }
     }
 }
