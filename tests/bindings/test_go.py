@@ -14,7 +14,7 @@ import pytest
 from asan import asan_library
 from kills import check_kills
 
-from lib import CACHE, ROOT, SEED, clean_env
+from lib import CACHE, ROOT, SEED, clean_env, manual
 
 STATICCHECK, RELEASE = 'v0.7.0', 'd4f61e93'
 MODULE = Path(ROOT, 'bindings/go/go.mod').read_text().split()[1]
@@ -169,6 +169,20 @@ def test_go_get_from_git(d):
 
 def test_go_get_from_a_zip(d):
     install(d, readme('sh')[1])
+
+
+def test_the_example_of_the_manual(d):
+    Path(d, 'go.mod').write_text(f'module app\n\ngo 1.24\n\nrequire {MODULE} v0.0.0\n\nreplace {MODULE} => {SOURCE}\n')
+    Path(d, 'app_test.go').write_text(
+        f'package app\nimport ("os/exec"; "strings"; "testing"; chronik "{MODULE}"; "{MODULE}/chroniktest")\n'
+        + manual.examples('chronik-testing.7', 'Go')[0]
+        + """func placeOrder(t *testing.T, servers string) {
+            kcat := exec.Command("kcat", "-P", "-b", servers, "-t", "orders")
+            kcat.Stdin = strings.NewReader("tea")
+            if err := kcat.Run(); err != nil { t.Fatal(err) }
+        }"""
+    )
+    assert '--- PASS: TestOrders' in run('go', 'test', '-v', '-vet=off', cwd=d)
 
 
 def test_another_module_path(d):

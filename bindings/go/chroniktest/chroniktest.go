@@ -7,43 +7,164 @@ package chroniktest
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
+	"os"
+	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	chronik "chronik.example/chronik.git/bindings/go"
 )
 
-// Broker is a node that serves Kafka's clients on 127.0.0.1, at a free port.
+// Broker is a node that serves Kafka's clients on 127.0.0.1, at a free port. It has the controls of chronik-controls(7).
+// With the setting "listeners", [chronik.Node.Address] gives the address for each name.
 type Broker struct {
 	*chronik.Node
-	BootstrapServers string // host and port, for a Kafka client
+	BootstrapServers  string // host and port, for a Kafka client
+	SchemaRegistryURL string // empty if the library has no registry
+
+	dir       string // set if Close deletes it
+	log       *buffer
+	hasFaults *atomic.Bool
+	seed      *atomic.Pointer[int64]
 }
 
 // NewBroker starts a broker in a new directory, and removes both when the test ends. Each of the settings overrides the
-// ones before. Groups form without the initial delay. If the test fails, its output has the broker's log.
+// ones before. Groups form without the initial delay. Kafka's options that Chronik lacks are only logged.
+//
+// A fault that has never fired fails the test. If the test fails, its output has the broker's log and the seed of chaos.
 func NewBroker(t testing.TB, settings ...chronik.Settings) *Broker {
 	t.Helper()
-	all := chronik.Settings{"kafka.enable": "true", "kafka.port": "0", "bind.addr": "127.0.0.1", "group.initial.rebalance.delay.ms": "0"}
-	for _, more := range settings {
-		maps.Copy(all, more)
-	}
-	var log buffer
-	node, err := chronik.Open(context.Background(), t.TempDir(), &chronik.Options{Settings: all, Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug - 4}))})
+	b, err := start(t.TempDir(), settings)
 	if err != nil {
-		t.Fatalf("the broker does not start: %v\n%s", err, &log)
+		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
-		if err := node.Close(); err != nil {
+		b.verifyFor(t)
+		if err := b.Close(); err != nil {
 			t.Errorf("the broker's end: %v", err)
 		}
-		if t.Failed() {
-			t.Logf("the broker's log:\n%s", &log)
-		}
+		b.explain(t)
 	})
-	return &Broker{node, node.Address("kafka")}
+	return b
+}
+
+// Start starts one broker for a whole run, as in TestMain. Each test calls [Broker.Use], and the run ends with [Broker.Close].
+func Start(settings ...chronik.Settings) (*Broker, error) {
+	dir, err := os.MkdirTemp("", "chronik-")
+	if err != nil {
+		return nil, err
+	}
+
+	b, err := start(dir, settings)
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	b.dir = dir
+	return b, nil
+}
+
+// Use resets the broker for this test, and ends the test as [NewBroker] does. Such tests must not run in parallel.
+func (b *Broker) Use(t testing.TB) {
+	t.Helper()
+	b.hasFaults.Store(false)
+	b.seed.Store(nil)
+	if _, err := b.Reset(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	t.Cleanup(func() {
+		b.verifyFor(t)
+		if err := b.Clear(context.Background()); err != nil {
+			t.Error(err)
+		}
+		b.explain(t)
+	})
+}
+
+// Close stops the broker. After [Start], it also deletes the data.
+func (b *Broker) Close() error {
+	err := b.Node.Close()
+	if b.dir != "" {
+		err = errors.Join(err, os.RemoveAll(b.dir))
+	}
+	return err
+}
+
+// Log returns the broker's log so far.
+func (b *Broker) Log() string { return b.log.String() }
+
+// withoutControls matches the versions of the library that lack the option test.controls.
+var withoutControls = regexp.MustCompile(`^0\.1\.[0-5]$`)
+
+func defaults() chronik.Settings {
+	all := chronik.Settings{"kafka.enable": "true", "kafka.port": "0", "bind.addr": "127.0.0.1", "group.initial.rebalance.delay.ms": "0"}
+	if withoutControls.MatchString(chronik.Version()) {
+		return all
+	}
+
+	// Settings apply in sorted order. This spelling comes first, so the library knows that the others are a test's.
+	all["--test-controls"] = "auto"
+
+	// The option would lower these to 3. Tests that read the internal topics rely on the usual number.
+	all["offsets.topic.num.partitions"] = "50"
+	all["transaction.state.log.num.partitions"] = "50"
+	all["share.coordinator.state.topic.num.partitions"] = "50"
+	return all
+}
+
+func start(dir string, settings []chronik.Settings) (*Broker, error) {
+	b := &Broker{log: new(buffer), hasFaults: new(atomic.Bool), seed: new(atomic.Pointer[int64])}
+	logger := slog.New(slog.NewTextHandler(b.log, &slog.HandlerOptions{Level: slog.LevelDebug - 4}))
+	open := func(registry chronik.Settings) (*chronik.Node, error) {
+		all := defaults()
+		maps.Copy(all, registry)
+		for _, more := range settings {
+			maps.Copy(all, more)
+		}
+		return chronik.Open(context.Background(), dir, &chronik.Options{Settings: all, Logger: logger})
+	}
+
+	node, err := open(chronik.Settings{"schema.registry.port": "0"})
+	if errors.Is(err, chronik.EUNSUPPORTED) { // the library may be built without a registry
+		node, err = open(nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the broker does not start: %w\n%s", err, b.log)
+	}
+
+	b.Node, b.BootstrapServers = node, node.Address("kafka")
+	if address := node.Address("registry"); address != "" {
+		b.SchemaRegistryURL = "http://" + address
+	}
+	return b, nil
+}
+
+// verifyFor passes if the test has closed the node, since rules end with it.
+func (b *Broker) verifyFor(t testing.TB) {
+	if !b.hasFaults.Load() || t.Failed() || t.Skipped() {
+		return
+	}
+	if err := b.Control(context.Background(), "verify", nil, nil); err != nil && !errors.Is(err, chronik.ErrClosed) {
+		t.Error(err)
+	}
+}
+
+func (b *Broker) explain(t testing.TB) {
+	if !t.Failed() {
+		return
+	}
+
+	t.Logf("the broker's log:\n%s", b.log)
+	if seed := b.seed.Load(); seed != nil {
+		t.Logf("the seed of chaos: %d", *seed)
+	}
 }
 
 type buffer struct {
