@@ -14,7 +14,7 @@ import pytest
 from asan import asan_library
 from kills import check_kills
 
-from lib import ROOT, SEED, clean_env
+from lib import ROOT, SEED, clean_env, manual
 
 CRATES, RELEASE = f'{ROOT}/bindings/rust', 'd4f61e93'
 RELEASED_TESTS = 'node', 'producer', 'search', 'sql', 'worker'
@@ -193,6 +193,16 @@ def test_install_from_files_builds_a_smaller_library(d):
     run('cargo', 'build', cwd=app, **own)
     assert run(f'{TARGET}/debug/app', cwd=app) == '0 hello\n' + 'Unsupported\n' * len(calls)
     assert run('find', 'vendor', '-printf', '%p %T@\n', cwd=app) == before, 'the build has written into its sources'
+
+
+def test_the_example_of_the_manual(d):
+    application = """fn place_order(servers: &str) {
+        let kcat = format!("echo tea | kcat -P -b {servers} -t orders");
+        assert!(std::process::Command::new("sh").args(["-c", &kcat]).status().unwrap().success());
+    }"""
+    (example,) = manual.examples('chronik-testing.7', 'Rust')
+    app = project(d, example + application, f'chronik = {{ path = "{CRATES}/chronik" }}')
+    assert 'test orders ... ok' in run('cargo', 'test', '--offline', cwd=app)
 
 
 def test_a_missing_library_is_named(d):

@@ -8,27 +8,44 @@
 //! broker.create_topic("orders", 3, &[])?;
 //! # Ok::<(), chronik::Error>(())
 //! ```
+mod controls;
+mod json;
+
+pub use controls::{Fault, FaultReport, StoredRecord, Until};
+
 use crate::error::of_io;
 use crate::handle::{Process, lock};
-use crate::{Event, Node, Result};
+use crate::{ErrorKind, Event, Node, Result};
 use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::{env, fmt, fs, ops::Deref, thread};
 
-const DEFAULTS: [(&str, &str); 5] =
-    [("bind.addr", "127.0.0.1"), ("kafka.enable", "true"), ("kafka.port", "0"), ("http.port", "0"), ("group.initial.rebalance.delay.ms", "0")];
+const DEFAULTS: [(&str, &str); 9] = [
+    ("test.controls", "auto"),
+    ("bind.addr", "127.0.0.1"),
+    ("kafka.enable", "true"),
+    ("kafka.port", "0"),
+    ("http.port", "0"),
+    ("group.initial.rebalance.delay.ms", "0"),
+    // test.controls would lower these to 3. Tests that read the internal topics rely on the usual number.
+    ("offsets.topic.num.partitions", "50"),
+    ("transaction.state.log.num.partitions", "50"),
+    ("share.coordinator.state.topic.num.partitions", "50"),
+];
 
 /// A node without data that listens on 127.0.0.1, at free ports. Groups form without the initial delay.
 ///
-/// Dropping it stops it, and deletes its data. If the test has panicked, the broker's log goes to the test's output.
+/// Dropping it stops it, and deletes its data. If the test has panicked, the broker's log and the seed of chaos go to the
+/// test's output. With the option `listeners`, [`Node::address`] gives the address for each name.
 #[derive(Debug)]
 pub struct Broker {
     node: Node,
     options: Vec<(String, String)>,
     log: Arc<Mutex<String>>,
     admin_key: String,
+    injected: Mutex<controls::Injected>,
     /// It is dropped after the node.
     dir: TempDir,
 }
@@ -39,13 +56,23 @@ impl Broker {
         Self::with_options(&[])
     }
 
-    /// Starts a broker with options of chronik.toml(5), such as `("num.partitions", "4")`.
+    /// Starts a broker with options of chronik.toml(5), such as `("num.partitions", "4")`. Kafka's options that Chronik lacks are only logged.
     pub fn with_options(options: &[(&str, &str)]) -> Result<Self> {
         let (dir, log, admin_key) = (TempDir::new()?, Arc::default(), random_text() + &random_text());
         let http = [("http.enable", "true"), ("admin.api.key", &admin_key)];
         let options = DEFAULTS.iter().chain(http.iter().filter(|_| cfg!(feature = "http"))).chain(options);
-        let options: Vec<_> = options.map(|&(name, value)| (name.into(), value.into())).collect();
-        Ok(Self { node: open(&dir, &options, &log)?, options, log, admin_key, dir })
+        let mut options: Vec<_> = options.map(|&(name, value)| (name.into(), value.into())).collect();
+
+        options.insert(0, ("schema.registry.port".into(), "0".into()));
+        let node = match open(&dir, &options, &log) {
+            // The library may be built without a registry.
+            Err(error) if error.kind() == ErrorKind::Unsupported => {
+                options.remove(0);
+                open(&dir, &options, &log)?
+            }
+            opened => opened?,
+        };
+        Ok(Self { node, options, log, admin_key, injected: Mutex::default(), dir })
     }
 
     /// Returns the address for Kafka clients.
@@ -56,6 +83,11 @@ impl Broker {
     /// Returns the URL for search, SQL and administration. `None`: the feature `http` is off.
     pub fn http_url(&self) -> Option<String> {
         self.node.address("http").map(|address| format!("http://{address}"))
+    }
+
+    /// Returns the URL of the schema registry. It needs no credentials, unless the broker has users or ACLs. `None`: the library has none.
+    pub fn schema_registry_url(&self) -> Option<String> {
+        self.node.address("registry").map(|address| format!("http://{address}"))
     }
 
     /// Returns the key that HTTP requests show.
@@ -73,13 +105,28 @@ impl Broker {
 
     /// Stops the broker in order, and starts it again with the same data and addresses.
     pub fn restart(&mut self) -> Result<()> {
-        for listener in ["kafka", "http"] {
-            let port = self.node.address(listener).and_then(|address| Some(address.rsplit_once(':')?.1.to_owned()));
-            self.options.extend(port.map(|port| (format!("{listener}.port"), port)));
+        for (listener, option) in [("kafka", "kafka.port"), ("http", "http.port"), ("registry", "schema.registry.port")] {
+            self.options.extend(self.port(listener).map(|port| (option.into(), port)));
         }
+
+        if let Some((_, list)) = self.options.iter().rfind(|(name, _)| name == "listeners") {
+            let bound: Vec<_> = list.split(',').map(|entry| self.with_bound_port(entry.trim()).unwrap_or(entry.into())).collect();
+            self.options.push(("listeners".into(), bound.join(",")));
+        }
+
         self.node.close()?;
         self.node = open(&self.dir, &self.options, &self.log)?;
         Ok(())
+    }
+
+    fn port(&self, listener: &str) -> Option<String> {
+        Some(self.node.address(listener)?.rsplit_once(':')?.1.into())
+    }
+
+    /// Takes an entry of the option `listeners`.
+    fn with_bound_port(&self, entry: &str) -> Option<String> {
+        let name = entry.split_once(':')?.0.to_uppercase();
+        Some(format!("{}:{}", entry.strip_suffix(":0")?, self.port(&name)?))
     }
 }
 
@@ -103,8 +150,20 @@ impl Deref for Broker {
 
 impl Drop for Broker {
     fn drop(&mut self) {
-        if thread::panicking() {
+        if self.dir.process.is_forked() {
+            return;
+        }
+
+        let unfired = if thread::panicking() { None } else { self.verify().err() };
+        if thread::panicking() || unfired.is_some() {
             eprintln!("The broker's log:\n{}", self.log());
+            if let Some(seed) = lock(&self.injected).seed {
+                eprintln!("The seed of chaos: {seed}");
+            }
+        }
+
+        if let Some(error) = unfired {
+            panic!("{error}");
         }
     }
 }

@@ -2,6 +2,7 @@
 mod backups;
 #[path = "../common/mod.rs"]
 mod common;
+mod controls;
 mod dropped;
 mod ends;
 mod futures;
