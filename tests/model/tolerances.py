@@ -30,7 +30,7 @@ TOLERANCES = KNOWN | {
     # Readers and derived data
     'cursor_is_refused': ('chronik-http.7', '| 410 | The topic is deleted.'),
     'cursor_is_beyond_the_end': ('chronik-http.7', "| 416 | An offset is beyond its partition's end. | is refused |"),
-    'key_in_several_partitions': ('chronik-sql.7', '`latest()` decides by timestamp, and warns'),
+    'key_in_several_partitions': ('chronik-sql.7', '`latest()` takes the record with the newest timestamp'),
     'view_pauses': ('chronik-views.7', 'After a lasting error, a view pauses and keeps its position.'),
     'erasure_lists_remains': ('chronik-erase.7', 'If bytes may remain, it lists each place with a remedy'),
     # Links
