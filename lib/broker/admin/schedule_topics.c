@@ -1,9 +1,8 @@
 /* See schedule_topics.h. The target is set only at the creation, so the log has no record that escaped the scheduler's checks. */
 #include "broker/admin/schedule_topics.h"
 
-#include <strings.h>
-
 #include "broker/shard/op_peers.h"
+#include "platform/base/ascii.h"
 #include "replication/meta/features.h"
 #include "replication/meta/option_text.h"
 #include "replication/meta/schedule_topic.h"

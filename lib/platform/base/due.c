@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "platform/base/ascii.h"
 #include "platform/base/date.h"
 #include "platform/base/error.h"
 
