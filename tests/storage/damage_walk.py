@@ -167,7 +167,7 @@ def fill_packs(b, c, data):
     commit(b, 'early', 3)
     transact(c, 'abort', 'commit', 'abort')
 
-    for n in range(7):
+    for n in range(10):  # enough for two files whose entries stay beside their packs
         write(c, 'long', n, size=280_000)
     until(lambda: list(pathlib.Path(data).glob('packs/*.pack')), 'no pack is made')
     compact(b, data)
