@@ -111,27 +111,26 @@ static void on_trimmed(cnk_service_task *t) {
     cnk_schedule_turn(t);
 }
 
-static void trim(cnk_scheduler *s) {
+bool cnk_schedule_trim(cnk_scheduler *s) {
+    if (s->state.passed <= cnk_log_start(cnk_replica_log(s->p->replica))) return false;
+
     s->context = (cnk_context){.scheduler = true};
     s->trim_part = (cnk_delete_records_part){.route = {.topic_id = s->topic_id}, .offset = s->state.passed};
     s->trim = (cnk_delete_records){.context = &s->context, .parts = &s->trim_part, .part_count = 1};
     cnk_service_delete_records(&s->task, &s->trim, on_trimmed);
+    return true;
 }
 
 bool cnk_schedule_pass(cnk_scheduler *s) {
     CNK_ASSERT(!s->state.has_claim);
-    const int64_t log_start = cnk_log_start(cnk_replica_log(s->p->replica));
     s->pass.claims = 0;
-    if (s->state.passed > log_start) {
-        trim(s);
-        return true;
-    }
+    if (cnk_schedule_trim(s)) return true;
 
     if (!s->pass.is_running) {
         if (!is_due(s)) return false;
         s->pass.is_running = true;
         s->pass.start = s->state.applied;
-        s->pass.next = log_start;
+        s->pass.next = cnk_log_start(cnk_replica_log(s->p->replica));
     }
 
     if (s->pass.next < s->pass.start && cnk_schedule_jobs_count(&s->state.jobs) > 0)

@@ -227,7 +227,8 @@ static bool work_on_target(cnk_scheduler *s) {
 
 static bool work(cnk_scheduler *s) {
     if (cnk_schedule_serve(s)) return true;
-    if (cnk_schedule_is_passive(s)) return false;
+    if (cnk_schedule_is_passive(s))
+        return !cnk_backup_is_read_only(s->task.shard->broker->options.store) && cnk_schedule_trim(s);
     if (s->state.applied < s->awaited) {
         if (cnk_log_last_stable(log_of(s)) < cnk_log_high_watermark(log_of(s)))
             snprintf(s->blocked, sizeof s->blocked, "a transaction is open in the topic");

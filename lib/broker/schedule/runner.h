@@ -165,6 +165,8 @@ void cnk_schedule_read_body(cnk_scheduler *s, const cnk_schedule_job *job);
 bool cnk_schedule_copy(cnk_scheduler *s, const cnk_meta_topic *target);
 /* Forgets the deliveries of a claim. */
 void cnk_schedule_copy_free(cnk_scheduler *s);
+/* Trims the log to the start that the last PASSED names, unless it begins there. */
+bool cnk_schedule_trim(cnk_scheduler *s);
 /* Takes a step of a pass, if one is due. No claim may be open. */
 bool cnk_schedule_pass(cnk_scheduler *s);
 /* Answers the questions that the state can answer, and appends a CANCEL. */

@@ -87,6 +87,8 @@ static void take_range(follower *f, int64_t offset) {
     const int64_t position = cnk_follow_next_offset(f);
     if (f->question == EARLIEST && offset <= position) {
         ask_offset(f, LATEST);
+    } else if (f->question == EARLIEST && cnk_follow_copy_joins_pass(f, offset)) {
+        cnk_follow_rest(f);
     } else if (f->question == EARLIEST) {
         f->skip_to = offset;
         cnk_link_worker_say(f->worker, CNK_LINK_OVERTAKEN,

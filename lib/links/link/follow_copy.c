@@ -133,6 +133,18 @@ static int leave_out(follower *f, int64_t to) {
     return 0;
 }
 
+/* A pass has appended the waiting records again, so nothing is lost. Each open transaction needs an offset for its abort. */
+bool cnk_follow_copy_joins_pass(follower *f, int64_t source_start) {
+    if (!cnk_follow_topic(f)->settings.schedules) return false;
+    if (source_start - cnk_follow_next_offset(f) < open_transactions(f)) return false;
+
+    follow_state state = f->state;
+    state.from = source_start;
+    state.skips = true;
+    f->goal = -1;
+    return store(f, state) == 0;
+}
+
 /* Accepts a doubt that involves no offsets. `unverified_end` turns negative, so the same batch raises it only once. */
 static int accept_doubt(follower *f, char text[CNK_LINK_REASON_BYTES]) {
     follow_state state = f->state;
@@ -369,7 +381,7 @@ void cnk_follow_copy_begin(follower *f, int64_t source_start, int64_t source_sta
     const bool is_empty = cnk_log_end(cnk_follow_log(f)) <= f->state.first;
     if (is_empty) f->state.caught_up_ms = f->fetcher->sent.wall_ms;
     if (is_empty) f->trim_to = f->state.first;
-    if (source_start > f->trim_to && source_start <= cnk_follow_next_offset(f) &&
+    if (source_start > f->trim_to && source_start <= cnk_follow_next_offset(f) && !topic->settings.schedules &&
         !cnk_follow_mark_trims_after_commits(topic, &f->source->link->settings) &&
         !cnk_follow_mark_is_archive(topic, &f->source->link->settings))
         f->trim_to = source_start;

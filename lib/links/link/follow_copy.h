@@ -20,6 +20,8 @@ void cnk_follow_copy_diverged(follower *f, int64_t offset);
 void cnk_follow_copy_stop(follower *f, follow_stop stop, int64_t skip_to);
 /* Stores `f->state`, at once or when the log has room. No batch is appended before it. */
 void cnk_follow_copy_save(follower *f);
+/* Lets the copy of a scheduling topic go on at the source's new start (L5). Returns false if it cannot, or is no such copy. */
+bool cnk_follow_copy_joins_pass(follower *f, int64_t source_start);
 /* Leaves out the offsets that have stopped the follower, and says which. Returns ENOTFOUND if none have. */
 int cnk_follow_copy_skip(follower *f, char text[CNK_LINK_REASON_BYTES]);
 

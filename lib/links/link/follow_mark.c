@@ -50,5 +50,6 @@ bool cnk_follow_mark_is_archive(const cnk_meta_topic *copy, const cnk_link_setti
 }
 
 bool cnk_follow_mark_trims_after_commits(const cnk_meta_topic *copy, const cnk_link_settings *settings) {
-    return settings->sync_groups && copy->settings.delete_ && !cnk_follow_mark_is_archive(copy, settings);
+    return settings->sync_groups && copy->settings.delete_ && !copy->settings.schedules &&
+           !cnk_follow_mark_is_archive(copy, settings);
 }
