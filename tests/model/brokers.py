@@ -113,6 +113,7 @@ class Brokers(Cluster):
         self.changed = {}  # options of the last restart
         self.shared, self.clients = shared, {}  # name → process
         self.faults, self.last_fault = set(), -math.inf  # those that last; the time at which one has last ended
+        self.lead_s = self.lag_s = 0  # so far has a node's clock been ahead or behind, at most
 
         if shared:
             self.options['shared'] = 'serve'
@@ -193,6 +194,9 @@ class Brokers(Cluster):
 
     def note_fault(self):
         self.last_fault = time.monotonic()
+
+    def note_clock(self, error_s):
+        self.lead_s, self.lag_s = max(self.lead_s, error_s), max(self.lag_s, -error_s)
 
     def set_fault(self, name, lasts):
         """For one that has a beginning and an end."""

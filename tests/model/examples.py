@@ -18,10 +18,10 @@ from hypothesis import strategies as st
 hypothesis.configuration.set_hypothesis_home_dir(f'{CACHE}/hypothesis-home')
 
 STEPS = 250
-CORE = 'undo', 'layout', 'groups', 'transactions', 'queues', 'reads', 'restarts', 'clock'
+CORE = 'undo', 'layout', 'groups', 'transactions', 'queues', 'reads', 'restarts', 'clock', 'schedule'
 DERIVED = 'schemas', 'views', 'erasure', 'access'
 SHARED = tuple(feature for feature in CORE + DERIVED if feature not in ('clock', 'erasure'))
-LINKED = *SHARED, 'backups'
+LINKED = *(feature for feature in SHARED if feature != 'schedule'), 'backups'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),

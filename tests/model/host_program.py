@@ -1,5 +1,6 @@
 """host_program.py SOCKET OPTIONS: a program that embeds a node, and makes the calls of the C API that it is sent."""
 
+import datetime
 import json
 import pathlib
 import signal
@@ -11,6 +12,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik
 import chronik.sql
+
+EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
 
 
 def row(r):
@@ -35,6 +38,16 @@ class Calls:
     def produce(self, topic, key, values, partition=-1, timestamp=-1):
         records = [chronik.Record(v and v.encode(), key.encode(), time_ms=timestamp) for v in values]
         return self.node.produce(topic, *records, partition=partition)
+
+    def schedule(self, target, key, value, due_ms, headers, _):
+        if value is None:
+            return self.node.queue(target).cancel(key)
+
+        job = chronik.Record(value.encode(), headers=[(name, text.encode()) for name, text in headers])
+        return self.node.queue(target).schedule(job, at=EPOCH + datetime.timedelta(milliseconds=due_ms), id=key)
+
+    def enqueue_unique(self, queue, name, value):
+        return self.node.queue(queue).enqueue(value.encode(), unique=name)
 
     def read(self, topic, group=None):
         with self.node.consumer(topic, group=group, isolation_level='read_committed') as consumer:

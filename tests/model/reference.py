@@ -3,10 +3,14 @@
 from collections import Counter
 from dataclasses import dataclass, field
 
+from agenda import Agenda
+
 VIEW, DEAD_LETTERS = 'v', 'dlq.jobs'  # topics that the broker writes
 GUARDED, CLEANED, TYPED = 'guarded', 'cleaned', 'typed'  # topics with validation, expiring tombstones, and Avro
 COPIED = 'copied'  # the output of a shared client's transactions
-UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED
+DUE, UNIQUE = 'due', 'unique'  # the target of scheduled records; a queue of unique jobs
+UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED, DUE, f'{DUE}.scheduled', UNIQUE
+UNMODELLED += f'dlq.{DUE}', f'dlq.{UNIQUE}'
 QUEUE = 'q/../r s'
 KEYS = {'k1': 1684045097, 'k2': 380483553, 'k3': 1676809936}  # with the hashes of Java's partitioner
 
@@ -124,6 +128,8 @@ class Model:
     purged: list = field(default_factory=list)
     transaction: Transaction | None = None
     view: View | None = None
+    agenda: Agenda | None = None
+    unique: dict = field(default_factory=dict)  # (interface, name) → the job's offset, and its earliest time
     subjects: dict = field(default_factory=dict)  # name → the id of each version
     schemas: dict = field(default_factory=dict)  # id → schema
     denials: set = field(default_factory=set)  # bob's: (operation, topic)

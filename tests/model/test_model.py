@@ -34,6 +34,23 @@ def test_a_copy_of_a_running_node(d):
         s.drain()
 
 
+def test_scheduled_and_unique_jobs_through_each_interface(d):
+    with Session(d, program='library') as s:
+        for via, key in ('kafka', 'k1'), ('http', 'k2'), ('library', 'k3'):
+            s.schedule(via=via, key=key, delay=600)
+            s.reschedule(via=via, delay=0)
+            s.schedule(via=via, key=key, delay=600)
+            s.cancel(via=via)
+            s.schedule(via=via, key=None, delay=600)
+
+        for _ in 'before', 'after':
+            s.enqueue_unique(via='library')
+            s.enqueue_unique()
+            s.trim_schedule()
+            s.restart()
+        s.await_schedule()
+
+
 def test_shared_handles_outlive_servers_and_forks(d):
     with Session(d, shared=True) as s:
         s.create(via='library')

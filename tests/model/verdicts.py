@@ -20,6 +20,8 @@ INVARIANTS = {
     14: 'the list of problems is true',
     15: 'things expire on time',
     16: 'resources level off',
+    17: 'a scheduled record arrives once, and on time',
+    18: 'a cancel in time wins',
     20: 'disk and store use follow the live data',
     21: 'a successful backup can be restored',
     22: 'a node that refuses or stalls lists a problem',

@@ -2,22 +2,33 @@
 
 import struct
 import time
+from typing import NamedTuple
 
 from lib import queues, raw, record_batches
 
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 
 
-def encode(key, values, producer, attributes=0, timestamp=None):
+class Copy(NamedTuple):
+    partition: int
+    offset: int
+    key: str | None
+    value: str | None
+    headers: list
+    timestamp: int
+
+
+def encode(key, values, producer, attributes=0, timestamp=None, headers=()):
     """producer: its id, epoch and first sequence."""
 
     def sized(data):
         return raw.varint(-1) if data is None else raw.varint(len(data)) + data
 
+    trailer = raw.varint(len(headers)) + b''.join(sized(text.encode()) for pair in headers for text in pair)
     ms = timestamp or int(time.time() * 1000)
     tail = struct.pack('>hiqqqhii', attributes, len(values) - 1, ms, ms, *producer, len(values))
     for i, value in enumerate(values):
-        tail += sized(b'\0\0' + raw.varint(i) + sized(key.encode()) + sized(value and value.encode()) + b'\0')
+        tail += sized(b'\0\0' + raw.varint(i) + sized(key and key.encode()) + sized(value and value.encode()) + trailer)
     return struct.pack('>qiibI', 0, len(tail) + 9, -1, 2, raw.crc32c(tail)) + tail
 
 
@@ -52,3 +63,25 @@ def decode(fetched, position):
             ]
         position = base + last + 1
     return rows, position
+
+
+def decode_copies(fetched, position):
+    """As `decode`, with headers and timestamps, for a topic that the broker writes without transactions."""
+
+    def text():
+        data = queues.field(r)
+        return data if data is None else data.decode()
+
+    r, found, reached = raw.Reader(data := fetched['Records'] or b''), [], position
+    while r.at < len(data):
+        base, attributes, last, first_ms, count = r.numbers('q13xhiq22xi')
+        for _ in range(count):
+            _, _, later_ms, delta = (queues.varint(r) for _ in range(4))
+            if attributes & CONTROL:
+                queues.field(r), queues.field(r), queues.varint(r)
+                continue
+
+            content = text(), text(), [(text(), text()) for _ in range(queues.varint(r))]
+            found.append(Copy(fetched['PartitionIndex'], base + delta, *content, first_ms + later_ms))
+        reached = base + last + 1
+    return [copy for copy in found if copy.offset >= position], reached

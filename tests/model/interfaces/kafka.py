@@ -156,13 +156,19 @@ class Kafka:
         leaders = self.leaders(topic)
         partition = KEYS[key] % len(leaders) if partition is None else partition
         batch = batches.encode(key, values, once, batches.TRANSACTIONAL if transactional_id else 0, timestamp)
+        return self.send(topic, partition, leaders[partition % len(leaders)], batch, transactional_id)
 
+    def schedule(self, target, key, value, due_ms, headers, once, transactional_id=None):
+        batch = batches.encode(key, [value], once, batches.TRANSACTIONAL if transactional_id else 0, due_ms, headers)
+        return self.send(topic := f'{target}.scheduled', 0, self.leaders(topic)[0], batch, transactional_id)
+
+    def send(self, topic, partition, leader, batch, transactional_id):
         data = [{'Name': topic, 'PartitionData': [{'Index': partition, 'Records': batch}]}]
         request = {'TransactionalId': transactional_id, 'Acks': -1, 'TimeoutMs': TIMEOUT_MS, 'TopicData': data}
-        response = self.call('Produce', 11, leaders[partition % len(leaders)], **request)
+        response = self.call('Produce', 11, leader, **request)
         return response['Responses'][0]['PartitionResponses'][0]['BaseOffset']
 
-    def log(self, topic, partition, leader):
+    def log(self, topic, partition, leader, decode=batches.decode):
         """A partition's start, end and committed rows."""
         listed = self.call('ListOffsets', 1, leader, ReplicaId=-1, Topics=one(topic, partition, Timestamp=-2))
         start = listed['Topics'][0]['Partitions'][0]['Offset']
@@ -174,7 +180,7 @@ class Kafka:
             fetched = response['Responses'][0]['Partitions'][0]
             batches.check_shape(fetched, position)
 
-            more, reached = batches.decode(fetched, position)
+            more, reached = decode(fetched, position)
             rows += more
             if reached >= fetched['LastStableOffset']:
                 return start, fetched['HighWatermark'], rows
@@ -183,8 +189,11 @@ class Kafka:
                 raise NotYet(f'a fetch at {position} is empty: {fetched}')
             position = reached
 
-    def read(self, topic):
-        return [row for p, leader in enumerate(self.leaders(topic)) for row in self.log(topic, p, leader)[2]]
+    def read(self, topic, decode=batches.decode):
+        return [row for p, leader in enumerate(self.leaders(topic)) for row in self.log(topic, p, leader, decode)[2]]
+
+    def copies(self, topic):
+        return self.read(topic, batches.decode_copies)
 
     def producers(self, topic, partition):
         asked = [{'Name': topic, 'PartitionIndexes': [partition]}]

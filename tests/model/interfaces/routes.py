@@ -79,6 +79,17 @@ class Http:
         response = self.ask('POST /_topics/{}/records', topic, body=body, headers=headers, envelope='true')
         return response['partitions'][0]['offset']
 
+    def schedule(self, target, key, value, due_ms, headers, once):
+        body = lines([{'key': key, 'value': value, 'headers': headers}])
+        sent = {'Content-Type': 'application/x-ndjson', 'Idempotency-Key': str(once)}
+        response = self.ask('POST /_topics/{}/records', target, body=body, headers=sent, envelope='true', at=due_ms)
+        return response['partitions'][0]['offset']
+
+    def enqueue_unique(self, queue, name, value):
+        headers = {'Idempotency-Key': name}
+        response = self.ask('POST /_topics/{}/records', queue, body=value, headers=headers, partition=0)
+        return response['partitions'][0]['offset']
+
     def poll(self, topic, cursor, limit=1000):
         """Reads to the end. Returns the rows, the skipped and the lost ranges, and the next cursor."""
         rows, skipped, lost, page = [], [], [], {'more': True, 'next': cursor}

@@ -9,6 +9,7 @@ for name in (
     'reads',
     'offsets',
     'takes',
+    'schedule',
     'late_readers',
     'restarts',
     'sharing',

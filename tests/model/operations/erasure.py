@@ -9,7 +9,7 @@ from verdicts import given, require
 from lib.waiting import check_settled
 
 # These remains lie in topics that still exist, so they excuse no record of a purged one.
-IN_OTHER_TOPICS = {'restorable-topic', 'batch', 'uncompacted', 'tombstone', 'moved-keys'}
+IN_OTHER_TOPICS = {'restorable-topic', 'batch', 'uncompacted', 'tombstone', 'moved-keys', 'scheduled'}
 
 
 def files(brokers):
@@ -22,7 +22,8 @@ def files(brokers):
 def causes(s):
     """The kinds of remains that a report may list."""
     topics = s.model.all_topics()
-    trimmed, compacted = any(p.start for t in topics for p in t.partitions), [t for t in topics if t.compacted]
+    trimmed = any(p.start for t in topics for p in t.partitions) or s.model.agenda
+    compacted = [t for t in topics if t.compacted]
     has_gone_back = any(name in ('recover', 'roll_back') for name, _ in s.steps)
     holds = {
         'restorable-topic': s.model.deleted,
@@ -33,6 +34,7 @@ def causes(s):
         'moved-keys': any(t.grown for t in compacted),
         'view': s.model.view,
         'dead-letters': 'queues' in s.features,
+        'scheduled': s.model.agenda,
         'backup': has_gone_back,
         'orphan': has_gone_back,
     }

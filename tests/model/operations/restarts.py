@@ -65,6 +65,7 @@ def pause(s, seconds, count):
 def set_clock(s, days):
     """The skipped time counts for no age during the grace period."""
     given(s.brokers.clock)
+    s.brokers.note_clock(days * 86400)
     s.brokers.clock.set(days=days)
     let_expiry_run()
 

@@ -71,6 +71,29 @@ def work(s, topic):
     delivered(s, t, s.result).job = 'finished'
 
 
+def reason_for(outcome, *job):
+    return f'{outcome} {job}'
+
+
+def answer(s, job, outcome, reason):
+    """The last release takes no reason."""
+    why = {'reason': reason} if outcome in ('release', 'reject') and s.brokers.program != 'release' else {}
+    s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome, **why)
+
+
+def letters(s):
+    """Yields each dead letter's job as a row, and its reason. Only the rejection of that job can have given one."""
+    for letter in s.admin('kafka').copies(DEAD_LETTERS):
+        said = {name.removeprefix('__dlq.errors.'): text for name, text in letter.headers}
+        job, reason = (int(said['partition']), int(said['offset']), letter.key, letter.value), said.get('reason')
+        is_own = reason in (None, reason_for('reject', *job))
+        if 'copy.failure' in said:  # it lacks the key and the value
+            is_own = not reason or reason.startswith(f'reject ({job[0]}, {job[1]}, ')
+
+        require(is_own, 7, "a dead letter has another job's reason", letter)
+        yield job, reason
+
+
 @operation('queues', weight=5, via=('http',), which=(0, -1), outcome=('accept', 'accept', 'release', 'reject'))
 def acknowledge(s, which, outcome):
     given(s.receipts and (outcome != 'release' or s.receipts[which][2]['deliveries'] < LAST_ATTEMPT))
@@ -78,7 +101,7 @@ def acknowledge(s, which, outcome):
     t = next((t for t in s.model.topics.values() if t.id == topic_id), None)
 
     def ask():
-        s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome)
+        answer(s, job, outcome, reason_for(outcome, *row(job)))
 
     if not t or not s.model.may(s.user, 'READ', t.name):
         s.attempt(ask, unless(conflict=not t, missing=not t), [('READ', t.name)] if t else [])
@@ -94,7 +117,9 @@ def acknowledge(s, which, outcome):
     record.job = 'finished' if done and outcome != 'release' else 'waiting'
 
     def has_letter():
-        check_settled(record.row[2:] in [letter[2:] for letter in s.admin('kafka').read(DEAD_LETTERS)], record)
+        own = [reason for letter, reason in letters(s) if letter == record.row]
+        check_settled(own, record)
+        require(any(own) or not s.brokers.single, 7, 'a dead letter lacks its reason', record)
 
     if done and outcome == 'reject' and exists:
         s.wait(has_letter, 'a rejected job has no dead letter')
@@ -108,7 +133,7 @@ def acknowledge_late(s, which, outcome):
     names = [t.name for t in s.model.topics.values() if t.id == topic_id]
 
     def ask():
-        s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome)
+        answer(s, job, outcome, 'too late')
 
     s.attempt(ask, unless(conflict=True, missing=not names), [('READ', name) for name in names])
 

@@ -1,0 +1,213 @@
+"""Records wait for their time, are replaced and are cancelled: chronik-schedule(7). Jobs are unique: chronik-queues(7).
+
+Both have topics of their own. The check waits only for records that are well overdue, so other steps meet copies under way."""
+
+import time
+
+from agenda import PARTITIONS, Agenda, now_ms
+from interfaces.kafka import Kafka
+from reference import DUE, KEYS, UNIQUE
+from refusals import CODES, unless
+from steps import KILLS, check, operation
+from verdicts import Refused, given, require, same
+
+from lib.waiting import NotYet, check_settled
+
+DAY = 86400
+DELAYS_S = 0.3, 0, 0, -DAY, 0.003, 0.03, 2, 600, 2 * DAY, 400 * DAY
+OVERDUE_MS, REPORT_S, LISTED_MAX = 1000, 15, 100
+REMEMBERED_MS = 23 * 3600 * 1000  # a unique name, at least
+KEPT = {'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete'}
+WRITERS = 'kafka', 'kafka', 'http', 'library'
+
+
+def ensure(s, topic, partitions, config):
+    def create():
+        if topic not in s.agreed('kafka', lambda api: api.topics()):
+            try:
+                s.admin('kafka').create(topic, partitions, config)
+            except Refused as e:
+                if e.args[0] not in CODES['taken']:  # an earlier try may have had its effect
+                    raise
+            raise NotYet(topic)
+
+    s.wait(create, f'{topic} cannot be created')
+
+
+def create_topics(s, agenda, config=KEPT, of_both=()):
+    ensure(s, agenda.target, PARTITIONS, config | dict(of_both))
+    ensure(s, agenda.topic, 1, {'schedule.target': agenda.target} | dict(of_both))
+    agenda.created_ms = now_ms()
+    return agenda
+
+
+def agenda_of(s):
+    """The last release cannot schedule."""
+    given(s.brokers.program != 'release')
+    s.model.agenda = s.model.agenda or create_topics(s, Agenda(DUE), KEPT | {'retention.group': DUE})
+    s.model.agenda.lead_ms = s.brokers.lead_s * 1000
+    return s.model.agenda
+
+
+def write(s, key, value, delay_s):
+    """A program cannot repeat a call of the C API without the risk of a second record, so only a single node takes it."""
+    given(s.via != 'library' or (s.brokers.single and not s.kill_ms))
+    agenda = agenda_of(s)
+    once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
+    entry = agenda.add(key, value, delay_s)
+
+    def send():
+        return s.api.schedule(agenda.target, key, value, entry.due_ms, entry.headers, once)
+
+    s.attempt(send, repeatable=True)
+    agenda.acknowledge(entry, s.result)
+
+
+def waiting_key(s, which):
+    keys = [e.key for e in s.model.agenda.jobs() if e.key and not e.later and not e.place] if s.model.agenda else []
+    given(keys)
+    return keys[which]
+
+
+@operation('schedule', weight=6, via=WRITERS, kill_ms=KILLS, key=(*KEYS, None, None), delay=DELAYS_S)
+def schedule(s, key, delay):
+    write(s, key, s.new_values(1)[0], delay)
+
+
+@operation('schedule', via=WRITERS, kill_ms=KILLS, which=(-1, 0), delay=DELAYS_S)
+def reschedule(s, which, delay):
+    write(s, waiting_key(s, which), s.new_values(1)[0], delay)
+
+
+@operation('schedule', via=WRITERS, kill_ms=KILLS, which=(-1, 0))
+def cancel(s, which):
+    write(s, waiting_key(s, which), None, 0)
+
+
+def withdraw(agenda, entry, api):
+    """Cancels by the offset. It may be repeated; a 404 then says that an earlier try has worked, or that the copy has."""
+    entry.withdrawal = entry.withdrawal or 'unsure'
+    try:
+        api.ask('POST /admin/topics/{}/schedule/cancel', agenda.topic, body={'offset': entry.offset})
+    except Refused as e:
+        is_late = agenda.may_be_due(entry, now_ms())
+        require(e.args[0] == 404 or (e.args[0] == 409 and is_late), 11, 'a valid cancel is refused', e)
+        if is_late:
+            return
+    entry.withdrawal = 'done'
+
+
+@operation('schedule', weight=1, via=('http',), kill_ms=KILLS, which=(-1, 0))
+def cancel_by_offset(s, which):
+    entries = [e for e in s.model.agenda.jobs() if e.must_arrive and e.offset and not e.place] if s.model.agenda else []
+    given(entries)
+    s.attempt(lambda: withdraw(agenda_of(s), entries[which], s.api), repeatable=True)
+
+
+@operation('schedule', weight=1, via=('http',), kill_ms=KILLS)
+def trim_schedule(s):
+    given(s.model.agenda)
+    s.model.agenda.has_trimmed = True
+    s.attempt(lambda: s.api.ask('POST /admin/topics/{}/schedule/trim', s.model.agenda.topic), repeatable=True)
+
+
+@operation('schedule', weight=1, via=('kafka',), key=tuple(KEYS), commits=(False, True))
+def cancel_behind_a_transaction(s, key, commits):
+    """The scheduler cannot read the cancel until the transaction ends, and the record falls due meanwhile."""
+    given(not s.brokers.lead_s)  # or the transaction could time out
+    agenda, c = agenda_of(s), Kafka(s.brokers, s.api.node, 'admin')
+    c.transactional_id = 'planner'
+    producer = s.wait(lambda: c.new_producer(c.transactional_id), 'a producer cannot start')
+    added = [{'Name': agenda.topic, 'Partitions': [0]}]
+    s.wait(lambda: c.transact('AddPartitionsToTxn', 3, producer, prefix='V3AndBelow', Topics=added), 'no transaction')
+
+    write(s, key, s.new_values(1)[0], 0.4)
+    due_ms, inside = agenda.entries[-1].due_ms, agenda.add(None, s.new_values(1)[0])
+    record = agenda.target, None, inside.value, inside.due_ms, inside.headers, (*producer, 0), c.transactional_id
+    offset = s.wait(lambda: c.schedule(*record), 'a transaction takes no record')
+    write(s, key, None, 0)
+
+    time.sleep(max(0, due_ms - now_ms()) / 1000 + 0.1)
+    s.wait(lambda: c.transact('EndTxn', 4, producer, Committed=commits), 'a transaction does not end')
+    agenda.acknowledge(inside, offset)
+    inside.withdrawal = None if commits else 'done'
+
+
+@operation('schedule', weight=1, via=('kafka', 'http'), change=('trim', 'retention.ms', 'schedule.target'))
+def endanger_schedule(s, change):
+    """No client can make waiting records expire, or send them elsewhere."""
+    given(s.model.agenda and s.model.agenda.entries)
+    topic = s.model.agenda.topic
+    if change == 'trim':
+        s.attempt(lambda: s.api.trim(topic, 0, -1), unless(policy=True), repeatable=True)
+    else:
+        s.attempt(lambda: s.api.configure(topic, {change: '1'}), unless(config=True), repeatable=True)
+
+
+@operation('schedule', weight=1)
+def await_schedule(s):
+    given(s.model.agenda)
+    await_copies(s, agenda_of(s), 2)
+
+
+def await_copies(s, agenda, within_s=0):
+    """Waits for the records that are due so soon."""
+    due_ms = max([e.due_ms for e in agenda.missing(now_ms() + within_s * 1000)], default=0)
+    time.sleep(max(0, due_ms - now_ms()) / 1000)
+    s.wait(lambda: compare(s, agenda, 0), 'a due record does not arrive')
+
+
+def compare(s, agenda, overdue_ms):
+    """The list must have each record that cannot be due, and in the end none that has arrived or is cancelled."""
+    due_ms = now_ms() - overdue_ms
+    agenda.judge(s.admin('kafka').copies(agenda.target))
+    check_settled(not agenda.missing(due_ms), agenda.missing(due_ms))
+
+    status = s.admin('http').ask('GET /admin/topics/{}/schedule', agenda.topic, limit=LISTED_MAX)
+    listed, waiting = {r['offset']: r for r in status['records']}, agenda.surely_waiting()
+    require(status['waiting'] >= len(waiting), 1, 'a scheduled record has gone', (status, waiting))
+    for e in [e for e in waiting if e.offset is not None and status['waiting'] <= LISTED_MAX]:
+        seen = listed.get(e.offset, {})
+        same((seen.get('key'), seen.get('due_ms')), (e.key, e.due_ms), 1, 'a scheduled record has gone')
+
+    ended = {e.offset for e in agenda.jobs() if e.place or e.is_cancelled or e.withdrawal == 'done'}
+    check_settled(not ended & listed.keys(), status)
+
+
+def take_losses(s, agenda, report):
+    """Call it after a restore or a promotion. report() gives the new log. Returns the result of Agenda.go_back."""
+    s.wait(lambda: s.admin('http').ask('GET /admin/topics/{}/schedule', agenda.topic), 'no scheduler starts')
+    time.sleep(REPORT_S)
+    hole = agenda.go_back(report())
+    if hole is not None:
+        s.tolerates('schedule_loss_is_reported')
+    return hole
+
+
+@check
+def check_schedule(s):
+    """A leader whose clock is behind sends records late."""
+    if agenda := s.model.agenda:
+        agenda.lead_ms = s.brokers.lead_s * 1000
+        compare(s, agenda, OVERDUE_MS + s.brokers.lag_s * 1000)
+
+
+@operation('schedule', weight=3, via=('http', 'library'), kill_ms=KILLS, name=('a', 'b'))
+def enqueue_unique(s, name):
+    """Each interface has its own names. A name that may be forgotten is not used again."""
+    first = s.model.unique.get((s.via, name))
+    given(s.brokers.program != 'release')
+    given(not first or now_ms() + s.brokers.lead_s * 1000 < first[1] + REMEMBERED_MS)
+    ensure(s, UNIQUE, 2, KEPT | {'retention.group': UNIQUE})
+
+    began_ms = now_ms() - s.brokers.lag_s * 1000
+    s.attempt(lambda: s.api.enqueue_unique(UNIQUE, name, f'{s.via} {name}'), repeatable=True)
+    offset, _ = s.model.unique.setdefault((s.via, name), (s.result, began_ms))
+    same(s.result, offset, 1, 'a unique job is added again')
+
+
+@check
+def check_unique(s):
+    if s.model.unique:
+        expected = sorted((0, offset, None, ' '.join(name)) for name, (offset, _) in s.model.unique.items())
+        same(s.admin('kafka').read(UNIQUE), expected, 1, 'the unique jobs differ')
