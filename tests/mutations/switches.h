@@ -157,6 +157,11 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_MARKS_BY_NAME,   /* markers miss the deleted topics of their name */
     CNK_BROKER_BUG_KEEPS_PRODUCERS, /* a restored topic takes a producer's new batch for a duplicate */
     CNK_BROKER_BUG_INHERITS,        /* a new topic has the groups' offsets of a deleted one */
+
+    CNK_BROKER_BUG_SCHEDULE_NO_READ_BACK, /* a scheduler skips the records between its state and its claim */
+    CNK_BROKER_BUG_SCHEDULE_NO_SEARCH,    /* it copies an inherited claim without a look at the target */
+    CNK_BROKER_BUG_SCHEDULE_NO_KEY,       /* its copies have no idempotency key */
+    CNK_BROKER_BUG_SCHEDULE_TRIMS_BEYOND, /* it trims one record beyond the pass's offset */
     CNK_BROKER_BUG_COUNT
 };
 extern enum cnk_broker_bug cnk_broker_bug;

@@ -148,6 +148,7 @@ class WorldBrokers(Brokers):
 
     def set_clock_error(self, node, seconds):
         self.clock_errors_s[node] = seconds
+        self.note_clock(self.ahead_s + seconds)
         kernel.set_clock(self.hosts[node], int(self.ahead_s + seconds) * kernel.SECOND)
 
     def disk(self, node):

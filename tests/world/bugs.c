@@ -11,9 +11,13 @@ static const sim_bug bugs[] = {
     {"expires-deleted", .broker = CNK_BROKER_BUG_EXPIRES_DELETED},
     {"expires-hidden", .coord = CNK_COORD_BUG_EXPIRES_HIDDEN},
     {"marker-dropped", .broker = CNK_BROKER_BUG_MARKER_DROPPED},
+    {"no-key", .broker = CNK_BROKER_BUG_SCHEDULE_NO_KEY},
+    {"no-read-back", .broker = CNK_BROKER_BUG_SCHEDULE_NO_READ_BACK},
+    {"no-search", .broker = CNK_BROKER_BUG_SCHEDULE_NO_SEARCH},
     {"purges-on-jump", .broker = CNK_BROKER_BUG_PURGES_ON_JUMP},
     {"shared-reused", .wal = CNK_WAL_BUG_SHARED_REUSED},
     {"source-first", .tier = CNK_TIER_BUG_SOURCE_FIRST},
+    {"trims-beyond", .broker = CNK_BROKER_BUG_SCHEDULE_TRIMS_BEYOND},
     {"unwritten-synced", .wal = CNK_WAL_BUG_UNWRITTEN_SYNCED},
 };
 

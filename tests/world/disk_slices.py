@@ -1,4 +1,4 @@
-"""The slices with a ledger. Those without optional features have none of the model's steps."""
+"""The slices with a ledger. Those without optional features have none of the model's topics."""
 
 import random
 
@@ -15,8 +15,8 @@ SLICES = {
     'space': ({'ledger': 1}, ('ledger', 'space'), ()),
     'space-store': ({'ledger': 1, 'store': True}, ('ledger', 'space'), ()),
     'space-cluster': ({'ledger': 3, 'nodes': 3}, ('ledger', 'space'), ()),
-    'drills': ({'ledger': 1, 'store': True}, ('ledger', 'drills', 'outages'), ()),
-    'drills-cluster': ({'ledger': 3, 'nodes': 3, 'store': True}, ('ledger', 'drills', 'outages'), ()),
+    'drills': ({'ledger': 1, 'store': True}, ('ledger', 'drills', 'outages', 'schedule'), ()),
+    'drills-cluster': ({'ledger': 3, 'nodes': 3, 'store': True}, ('ledger', 'drills', 'outages', 'schedule'), ()),
     'mishaps': ({'ledger': 1}, ('ledger', 'mishaps'), ()),
     'mishaps-cluster': ({'ledger': 3, 'nodes': 3}, ('ledger', 'mishaps'), ()),
     'mishaps-unreplicated': ({'ledger': 1, 'nodes': 3}, ('ledger', 'mishaps'), ()),

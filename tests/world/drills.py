@@ -6,7 +6,9 @@ import time
 import files
 from ledger import PARTITIONS, numbers_in, problems
 from mishaps import DAMAGES, damage
+from operations.schedule import take_losses
 from outages import AFTER, make_room, resume, starts
+from reference import UNIQUE
 from steps import operation
 from verdicts import given, require, same
 
@@ -110,6 +112,24 @@ def counters(s):
     return s.wait(lambda: (c.new_producer()[0], max(c.epochs().values())), 'a producer cannot start')
 
 
+def restore_schedule(s, safe_ms, report):
+    """The scheduler reports what may be lost, and that is only newer than the backup."""
+    agenda, topics = s.model.agenda, s.admin('kafka').topics()
+    if agenda and not {agenda.topic, agenda.target} <= topics.keys():
+        require(agenda.created_ms >= safe_ms, 21, 'a restore lacks a topic of its backup', topics)
+        s.model.agenda = None
+    elif agenda:
+        saved = [e for e in agenda.entries if e.is_sure and e.acknowledged_ms < safe_ms]
+        hole = take_losses(s, agenda, report)
+        lost = [e for e in saved if hole is not None and e.offset >= hole]
+        same(lost, [], 21, 'a restore lacks scheduled records of its backup')
+
+    kept = {row[1] for row in s.wait(lambda: s.admin('kafka').read(UNIQUE), 'no read')} if UNIQUE in topics else ()
+    for name, (offset, _) in list(s.model.unique.items()):
+        if offset not in kept and s.tolerates('newer_than_the_backup'):
+            del s.model.unique[name]
+
+
 @operation('drills', weight=3, fresh=(False, True), cut_after=(None,) * 8 + AFTER, returns=(False, False, True))
 def lose_machine(s, fresh, cut_after, returns):
     """cut_after: the power fails at that call of a first restore. returns: the lost directory is started once more."""
@@ -136,7 +156,9 @@ def lose_machine(s, fresh, cut_after, returns):
         b.changed = options
     files.remove(lost)
 
+    logged = len(b.log(1))
     s.start_nodes()
+    restore_schedule(s, safe * 1000, lambda: b.log(1)[logged:])
     now = counters(s)
     require(all(map(int.__gt__, now, before)), 5, 'a producer id or an epoch is used again', (before, now))
 

@@ -19,10 +19,10 @@ JOINT = re.compile(b'\1[\2\3][\2\3]\0[\1-\77]\0\0\0')  # a joint configuration i
 
 
 class Faults:
-    """Each fault takes a node that runs, and the other nodes."""
+    """Each fault takes a node that runs, and the other nodes. others: further topics that move, with their partitions."""
 
-    def __init__(self, s, topic):
-        self.s, self.brokers, self.topic = s, s.brokers, topic
+    def __init__(self, s, topic, others=()):
+        self.s, self.brokers, self.moving = s, s.brokers, {topic: PARTITIONS} | dict(others)
         self.paused, self.delays, self.lost, self.has_pair = set(), {}, None, False
 
     def strike(self, name):
@@ -100,12 +100,14 @@ class Faults:
     def move(self, node, *others):
         """To two replicas or three."""
         replicas = [node, *others[: random.choice((1, 1, 2))]]
-        partitions = [{'PartitionIndex': p, 'Replicas': replicas} for p in range(PARTITIONS)]
-        request = {'TimeoutMs': 1000, 'Topics': [{'Name': self.topic, 'Partitions': partitions}]}
+        topics = [
+            {'Name': topic, 'Partitions': [{'PartitionIndex': p, 'Replicas': replicas} for p in range(count)]}
+            for topic, count in self.moving.items()
+        ]
 
         self.has_pair |= len(replicas) == 2
         with contextlib.suppress(NotYet, Unknown):
-            StormClient(self.s, node).call('AlterPartitionReassignments', 0, **request)
+            StormClient(self.s, node).call('AlterPartitionReassignments', 0, TimeoutMs=1000, Topics=topics)
 
     def lose_disk(self, node, *_):
         if not self.lost:

@@ -48,6 +48,7 @@ kill = function('kill', None, c_void_p)
 pause = function('pause', None, c_void_p, c_bool)
 exit_code = function('exit_code', c_int, c_void_p)
 memory_bytes = function('memory_bytes', c_size_t, c_void_p)
+wakes = function('wakes', c_uint64, c_void_p)
 descriptor_count = function('descriptor_count', c_int, c_void_p)
 
 application_use = function('application_use', None, c_char_p, c_char_p, c_char_p, c_int)

@@ -7,9 +7,11 @@ import json
 import random
 import time
 
+from agenda import Agenda
 from aging import DAY, HOUR, check_health
 from interfaces.kafka import Kafka, one
 from levels import SAMPLES_MIN, check_levels, in_use
+from operations.schedule import await_copies, create_topics
 from verdicts import require, same
 
 from lib.waiting import check_settled
@@ -47,6 +49,7 @@ class Life:
         self.s, self.samples = s, []
         self.births = collections.defaultdict(dict)  # kind → thing → time
         self.sessions = {}  # the live keys of the compacted topic
+        self.agenda = None
 
     def call(self, function, *arguments, **more):
         return self.s.wait(lambda: function(*arguments, **more), f'{function.__name__} never succeeds')
@@ -73,6 +76,7 @@ class Life:
             sleep_until(day, hour)
             self.connect()
             self.work(f'{day}-{hour}')
+            self.remind(f'{day}-{hour}')
             if not is_calm and random.randrange(FAULT_ONE_IN) == 0:
                 self.interrupt()
 
@@ -86,6 +90,7 @@ class Life:
         check_health(self.s)
         self.check_records()
         self.check_sessions()
+        await_copies(self.s, self.agenda)
         self.check_clients()
         self.check_backup()
 
@@ -101,6 +106,10 @@ class Life:
         self.connect()
         self.check_records()
         self.check_sessions()
+
+        time.sleep(2 * DAY)
+        self.connect()
+        await_copies(self.s, self.agenda)
 
     def interrupt(self):
         b = self.s.brokers
@@ -173,6 +182,26 @@ class Life:
         self.sessions = {key: value for key, value in self.sessions.items() if value}
         self.note('tombstones', *ended)
 
+    # Scheduled records
+
+    def plan(self, days):
+        """One record waits for the whole life."""
+        self.agenda = create_topics(self.s, Agenda('reminders', expires=True), {'retention.ms': str(RETENTION * 1000)})
+        self.schedule('anniversary', 'anniversary', (days - 1) * DAY)
+
+    def schedule(self, key, value, delay_s):
+        e = self.agenda.add(key, value, delay_s)
+        offset = self.call(self.http.schedule, 'reminders', key, value, e.due_ms, e.headers, next(self.s.numbers))
+        self.agenda.acknowledge(e, offset)
+
+    def remind(self, shift):
+        """One record is due at once, one after a pass or two, one is always put off, and one is cancelled."""
+        self.schedule(None, f'receipt {shift}', random.random())
+        self.schedule(f'bill {shift}', f'bill {shift}', random.uniform(HOUR, 2 * WEEK))
+        self.schedule('silence', f'silence {shift}', 4 * DAY)
+        self.schedule(f'cart {shift}', f'cart {shift}', HOUR)
+        self.schedule(f'cart {shift}', None, 0)
+
     # The evening's checks
 
     def check_records(self):
@@ -210,11 +239,13 @@ def live(s, days):
     s.brokers.losses = 'none', 'some', 'some', 'all'
     life = Life(s)
     life.found()
+    life.plan(days)
 
     calm = range(*(int(days * part) for part in CALM))
     is_long = len(calm) >= SAMPLES_MIN
     for day in range(days):
         life.live(day, is_long and day in calm)
+    require(life.agenda.entries[0].place, 17, 'the oldest scheduled record does not arrive')
     if is_long:
         check_levels(life.samples)
     if s.brokers.single:

@@ -101,6 +101,7 @@ int WRAP(epoll_ctl)(int set_fd, int operation, int fd, const struct epoll_event 
 int WRAP(epoll_wait)(int set_fd, struct epoll_event *ret_events, int most, int timeout_ms) {
     const epoll_set *set = descriptor_get(running->process, set_fd, &set_kind);
     const uint64_t until_ns = deadline(timeout_ms);
+    running->process->wakes++;
 
     /* A loop that always has work must not stop the others. */
     if (timeout_ms == 0)

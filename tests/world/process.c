@@ -65,3 +65,5 @@ void world_pause(process *p, bool paused) {
 int world_exit_code(const process *p) { return p->exit_code; }
 
 size_t world_memory_bytes(const process *p) { return p->memory_bytes; }
+
+uint64_t world_wakes(const process *p) { return p->wakes; }

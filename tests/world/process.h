@@ -17,6 +17,7 @@ typedef struct process {
     bool paused;
     int64_t boot_ns;     /* the zero of its monotonic clock, in the world's time */
     size_t memory_bytes; /* allocated and not freed */
+    uint64_t wakes;      /* its calls of epoll_wait */
     char **argv;
     int output, log; /* real descriptors */
     int signals;     /* readable after world_terminate */
@@ -53,6 +54,9 @@ int world_exit_code(const process *p);
 
 /* Returns the bytes that it has allocated and not freed. */
 size_t world_memory_bytes(const process *p);
+
+/* Returns how often its loops have turned. */
+uint64_t world_wakes(const process *p);
 
 /* Is the main function of each process. */
 int program_main(process *p);

@@ -5,7 +5,9 @@ import time
 
 import brokers
 import files
+from agenda import PARTITIONS, Agenda, now_ms
 from interfaces.kafka import one
+from operations.schedule import KEPT, compare
 
 from lib.registry import record
 from lib.waiting import check_settled
@@ -324,6 +326,59 @@ def registry(t):
             lambda: [(v['id'], json.loads(v['schema'])) for v in t.http.ask('GET /registry/schemas')],
             list(zip(ids, schemas)),
         )
+
+
+# Scheduled records
+
+DAYS_OFF_S = 2 * 86400
+
+
+def plan(t, *records):
+    """records: (key, value, delay in seconds)"""
+    agenda = Agenda('due')
+    t.do(t.kafka.create, agenda.target, PARTITIONS, KEPT)
+    t.do(t.kafka.create, agenda.topic, 1, {'schedule.target': agenda.target})
+    for planned in records:
+        e = agenda.add(*planned)
+        agenda.acknowledge(e, t.do(t.http.schedule, 'due', e.key, e.value, e.due_ms, e.headers, next(t.numbers)))
+    return agenda
+
+
+def expect_copies(t, agenda):
+    def is_right():
+        compare(t.s, agenda, 0)
+        return True
+
+    time.sleep(max(0, max(e.due_ms for e in agenda.entries if e.value != 'far') - now_ms()) / 1000 + 0.2)
+    t.expect(is_right, True)
+
+
+@script(SELDOM_CHECKS)
+def claim(t):
+    agenda = plan(t, ('k1', 'a', 1), ('k2', 'b', 1), (None, 'c', 1), ('k3', 'd', 1), ('k3', None), ('k4', 'far', 1e7))
+    with t.failing():
+        expect_copies(t, agenda)
+
+
+@script(SELDOM_CHECKS)
+def claim_before_days_off(t):
+    t.outage_s = DAYS_OFF_S
+    claim(t)
+
+
+@script(SELDOM_CHECKS)
+def schedule_pass(t):
+    agenda = plan(t, ('k1', 'a'), ('k2', 'b', 2), ('k2', 'c', 2), ('k3', 'd', 2), ('k3', None), ('k4', 'far', 1e7))
+    time.sleep(0.5)
+    with t.failing():
+        t.ask('POST /admin/topics/due.scheduled/schedule/trim')
+    expect_copies(t, agenda)
+
+
+@script(SELDOM_CHECKS)
+def schedule_pass_before_days_off(t):
+    t.outage_s = DAYS_OFF_S
+    schedule_pass(t)
 
 
 # Several nodes

@@ -5,6 +5,7 @@ import time
 
 from faults import OF_CLUSTERS, OF_NODES, Faults
 from host_clients import Applications
+from planner import Planner
 from refusals import CODES
 from steps import operation
 from turns import Thread
@@ -107,12 +108,16 @@ def ensure(s, topic, exists):
     third=FAULTS,
     lasts=(False, False, True),
     hosted=(False, True),
+    scheduled=(False, True),
 )
-def storm(s, first, second, third, lasts, hosted):
-    """lasts: the faults stay until the cluster serves in spite of them. hosted: each node runs an application too."""
+def storm(s, first, second, third, lasts, hosted, scheduled):
+    """lasts: the faults stay until the cluster serves in spite of them. hosted: each node runs an application too.
+
+    scheduled: further clients schedule records."""
     given(len(s.brokers.processes) == len(s.brokers.founders))
     work = Workload(s)
-    faults = Faults(s, work.input)
+    planner = scheduled and Planner(s)
+    faults = Faults(s, work.input, planner.partitions if scheduled else ())
     applications = hosted and Applications(s)
     topics = work.input, work.output, *(applications.topics if hosted else ())
     for topic in topics:
@@ -120,6 +125,7 @@ def storm(s, first, second, third, lasts, hosted):
     replicas(s)
 
     threads = [Thread(work.consume), Thread(work.copy), *(Thread(work.produce, [p]) for p in (0, 0, 1))]
+    threads += planner.threads if scheduled else []
     for thread in threads:
         thread.start()
     if hosted:
@@ -135,6 +141,8 @@ def storm(s, first, second, third, lasts, hosted):
 
     faults.heal()
     work.stops = True
+    if scheduled:
+        planner.stops = True
     for thread in threads:
         thread.join(3 * PATIENCE_S)
         require(thread.ended, 11, 'a client hangs after a storm', thread.call)
@@ -142,5 +150,8 @@ def storm(s, first, second, third, lasts, hosted):
     check_history(s, work)
     if hosted:
         applications.finish()
+    if scheduled:
+        planner.finish()
+        topics += tuple(planner.partitions)
     for topic in topics:
         ensure(s, topic, False)

@@ -24,7 +24,7 @@ def take(s, node):
 
 def reject_one(s, node):
     for job in (jobs := take(s, node)):
-        s.client('http', node).ask('POST /_queues/q/ack', body=job['receipt'], outcome='reject')
+        s.client('http', node).ask('POST /_queues/q/ack', body=job['receipt'], outcome='reject', reason=job['value'])
     return jobs
 
 
@@ -49,7 +49,12 @@ def check_letters(s, jobs):
     while reject_one(s, 1):
         pass
 
-    letters = sorted(int(letter[3]) for letter in s.admin('kafka').read('dlq.jobs'))
+    copies = s.admin('kafka').copies('dlq.jobs')
+    reasons = {c.value: reason for c in copies if (reason := dict(c.headers).get('__dlq.errors.reason'))}
+    assert all(job == reason for job, reason in reasons.items()), reasons
+    assert len(reasons) >= len(jobs) * (1 if s.brokers.single else 0.9), len(reasons)  # a new leader has none
+
+    letters = sorted(int(letter.value) for letter in copies)
     assert letters == [int(job) for job in jobs], f'{len(letters)} letters for {len(jobs)} jobs'
 
 

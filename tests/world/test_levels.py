@@ -1,7 +1,11 @@
 """Producers, groups, transactions and topics come and go. Memory, descriptors and files level off."""
 
 import pytest
-from sequence import Sequence
+from levels import check_levels, in_use
+from lives import OPTIONS as LIFE_OPTIONS
+from lives import Life, sleep_until
+from operations.schedule import await_copies
+from sequence import Sequence, scene
 
 SHORT = (
     'undo.ms',
@@ -25,3 +29,20 @@ def test_resources_level_off(nodes):
 
 def test_a_topic_a_shift_counts_as_growth():
     assert 'keeps growing' in Sequence(seeds=1, options=OPTIONS | {'undo.ms': '1d'}, scene='lives:hurry').violation()
+
+
+@scene(defaults=True, options=LIFE_OPTIONS)
+def test_a_scheduled_record_waits_a_year_while_others_come_and_go(s):
+    life, samples = Life(s), []
+    life.connect()
+    life.plan(365)
+
+    for day in range(365):
+        life.remind(str(day))
+        sleep_until(day + 1, 0)
+        life.connect()
+        await_copies(s, life.agenda)
+        samples.append(in_use(s) | {('disk space', 1): s.brokers.disk(1).used})
+
+    assert life.agenda.entries[0].place
+    check_levels(samples[60:])

@@ -20,7 +20,7 @@ class Trial:
     def __init__(self, s, forks):
         self.s, self.b, self.forks, self.failing = s, s.brokers, forks, forks.at_each_call
         self.kafka, self.http = s.client('kafka', 1), s.client('http', 1)
-        self.sites, self.deaths = [self.b], 0
+        self.sites, self.deaths, self.outage_s = [self.b], 0, 0  # outage_s: so long the power stays off
         self.rows, self.checks = {}, []  # topic → its acknowledged rows; the arguments of `expect`
         self.producer, self.sequences, self.numbers = None, collections.Counter(), itertools.count()
 
@@ -39,6 +39,7 @@ class Trial:
             b.processes.popitem()[1].kill()
         for disk in filter(None, [*b.disks.values(), b.store_disk]):
             disk.crash(self.forks.fault.removeprefix('power-'))
+        time.sleep(self.outage_s)
 
     def revive(self, b):
         for node in b.founders:
@@ -69,7 +70,7 @@ class Trial:
 
     def do(self, call, *arguments, done=None, **more):
         """done: the refusal that a repeated call gets if an earlier try has had its effect."""
-        end, pause, tries = time.monotonic() + RETRY_S, 0.02, 0
+        end, pause, tries = time.monotonic() + RETRY_S + self.outage_s, 0.02, 0
         while True:
             try:
                 for b in self.sites:
