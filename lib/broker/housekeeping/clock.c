@@ -199,7 +199,9 @@ static int64_t nearest_record_ms(const cnk_broker *broker, int64_t wall_ms) {
 
     for (size_t i = 0; i < broker->shard_count; i++)
         for (size_t it = 0; (p = cnk_map_next(&broker->shards[i].partitions, &it)) != NULL;) {
-            const int64_t ms = p->replica ? cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0}) : 0;
+            if (!p->replica || p->schedules) continue; /* due times say nothing about the present */
+
+            const int64_t ms = cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0});
             if (ms > 0 && (nearest_ms < 0 || llabs(ms - wall_ms) < llabs(nearest_ms - wall_ms))) nearest_ms = ms;
         }
     return nearest_ms;
