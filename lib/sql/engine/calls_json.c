@@ -2,6 +2,7 @@
 #include "platform/base/ascii.h"
 #include "sql/engine/call.h"
 #include "sql/engine/decimal.h"
+#include "sql/engine/envelope.h"
 #include "sql/engine/keys.h"
 #include "sql/engine/nested.h"
 
@@ -112,19 +113,17 @@ static void give(sql_call *c, cnk_text json, int form) {
     c->result = cnk_sql_room_value(&c->room, form == AS_VALUE ? CNK_SQL_BLOB : CNK_SQL_TEXT);
 }
 
-/* A text is a member's name. If no member has it, it is a path. */
 /* `json` lacks the member. Kafka Connect's JsonConverter wraps keys and values as {"schema":…,"payload":…}. */
 static void warn_of_envelope(sql_call *c, cnk_text json, cnk_text name) {
-    static const char begin[] = "{\"schema\":";
     static const char text[] = "A member is missing in JSON, but stands in the payload of Kafka Connect's envelope. "
                                "Write x -> 'payload' ->> 'name'.";
-    if (json.len < strlen(begin) || memcmp(json.p, begin, strlen(begin)) != 0) return;
-    if (!cnk_sql_would_warn(c->shared, (uintptr_t)text)) return;
+    if (!cnk_sql_is_envelope(json) || !cnk_sql_would_warn(c->shared, (uintptr_t)text)) return;
 
     const cnk_text payload = member_of(c, json, cnk_text_of("payload"));
     if (payload.p && member_of(c, payload, name).p) cnk_sql_warn(c->shared, text);
 }
 
+/* A text is a member's name. If no member has it, it is a path. */
 static void arrow(sql_call *c) {
     const cnk_text json = cnk_sql_text_at(c, 0), name = cnk_sql_text_at(c, 1);
     const cnk_sql_value key = cnk_sql_value_canonical(c->args[1]);

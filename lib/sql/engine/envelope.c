@@ -39,10 +39,13 @@ static void list_decimals(sql_budget *b, sql_table *t, const cnk_json_value *typ
     }
 }
 
-void cnk_sql_envelope_sample(sql_budget *b, sql_table *t, cnk_text json) {
+bool cnk_sql_is_envelope(cnk_text json) {
     static const char begin[] = "{\"schema\":";
-    const bool is_envelope = json.len > strlen(begin) && memcmp(json.p, begin, strlen(begin)) == 0;
-    if (!is_envelope || t->envelope_decimals || json.len > ENVELOPE_BYTES_MAX) return;
+    return json.len > strlen(begin) && memcmp(json.p, begin, strlen(begin)) == 0;
+}
+
+void cnk_sql_envelope_sample(sql_budget *b, sql_table *t, cnk_text json) {
+    if (!cnk_sql_is_envelope(json) || t->envelope_decimals || json.len > ENVELOPE_BYTES_MAX) return;
     if (!memmem(json.p, json.len, "Decimal", strlen("Decimal"))) return;
 
     char path[SQL_NAME_BYTES_MAX + 1] = "payload";

@@ -4,6 +4,8 @@
 
 #include "sql/engine/table.h"
 
+/* Returns whether the JSON begins as such an envelope does. */
+bool cnk_sql_is_envelope(cnk_text json);
 /* Lists the decimals that a sampled value declares, unless an earlier value has declared some. */
 void cnk_sql_envelope_sample(sql_budget *b, sql_table *t, cnk_text json);
 /* Returns whether the path is in that list. */
