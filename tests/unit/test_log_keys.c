@@ -25,7 +25,7 @@ static attempt try_with(cnk_log_key key, int count) {
 }
 
 static attempt try_key(uint64_t key, int count, int64_t now_ms) {
-    return try_with((cnk_log_key){.hash = cnk_hash_u64(key), .now_ms = now_ms}, count);
+    return try_with((cnk_log_key){.hash = cnk_hash_u64(key), .now_ms = now_ms, .tag = 1}, count);
 }
 
 static void stored(uint64_t key, int64_t now_ms) { ck_assert_int_eq(try_key(key, 1, now_ms).rc, 0); }
@@ -121,6 +121,12 @@ START_TEST(test_a_key_expires_by_the_trusted_time) {
     commit_all();
     known_at(1, NOW_MS + 30 * DAY_MS, 0);
 
+    const cnk_log_key name = {.hash = cnk_hash_u64(3), .now_ms = NOW_MS};
+    ck_assert_int_eq(try_with(name, 1).rc, 0);
+    commit_all();
+    ck_assert_int_eq(try_with((cnk_log_key){.hash = name.hash, .now_ms = NOW_MS + DAY_MS}, 1).rc, CHRONIK_EDUPLICATE);
+    ck_assert_int_eq(try_with((cnk_log_key){.hash = name.hash, .now_ms = NOW_MS + DAY_MS + 1000}, 1).rc, 0);
+
     trusted_ms = NOW_MS + 31 * DAY_MS;
     stored(1, trusted_ms);
     known_at(2, trusted_ms, 1);
@@ -158,6 +164,7 @@ static cnk_log *flood(uint64_t first, uint64_t count) {
     for (uint64_t i = 0; i < count; i++) {
         cnk_wal_entry e = {.kind = CNK_ENTRY_DATA, .index = i + 1, .base_offset = (int64_t)i, .count = 1};
         cnk_store_le64(e.aux, UINT64_C(1) << 63 | cnk_hash_u64(first + i) >> 2);
+        cnk_store_le16(e.aux + 8, 1);
         cnk_store_le32(e.aux + 12, NOW_MS / 1000);
         if (cnk_log_ready(log, &e) != 0) abort();
         cnk_log_appended(log, &e);

@@ -583,8 +583,15 @@ static bool lacks_first_records(const cnk_partition *p, const cnk_produce_part *
            cnk_log_sequence_next(cnk_replica_log(p->replica), part->batch.producer_id) < 0;
 }
 
+/* A key without a tag expires by this time alone (K15), so a leader's clock that is ahead must not count. */
+static cnk_log_key key_of(cnk_shard *shard, const cnk_produce *op, bool only_looks) {
+    const bool is_name = op->key != 0 && op->key_tag == 0;
+    const int64_t now_ms = is_name ? shard->broker->hooks->majority_ms(shard) : cnk_shard_wall_ms(shard);
+    return (cnk_log_key){op->key, now_ms, op->key_tag, only_looks};
+}
+
 static int propose_keyed(cnk_partition *p, cnk_produce_part *part, int64_t stamp, cnk_replica_place *ret_place) {
-    const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard), part->op->key_tag, part->op->only_looks};
+    const cnk_log_key key = key_of(p->shard, part->op, part->op->only_looks);
     part->duplicate_count = 0;
     const int rc = cnk_replica_propose_keyed(p->replica, &part->batch, key, stamp, ret_place, &part->duplicate_count);
     if (rc == CHRONIK_EDUPLICATE) cnk_counter_add(&p->shard->stats.key_duplicates, 1);
@@ -609,7 +616,7 @@ static __attribute__((noinline)) int propose_resumed(cnk_partition *p, cnk_produ
 
 /* A limit refuses only new batches, so that the retry of a stored one hears that it is stored. */
 static bool adds_nothing(cnk_partition *p, const cnk_produce_part *part) {
-    const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard), part->op->key_tag, true};
+    const cnk_log_key key = key_of(p->shard, part->op, true);
     cnk_log *log = cnk_replica_log(p->replica);
     cnk_log_append append;
     cnk_log_original first;

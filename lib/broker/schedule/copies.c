@@ -280,6 +280,7 @@ static void produce(cnk_scheduler *s, bool only_looks) {
                                .timeout_ms = CNK_SCHEDULE_CALL_MS,
                                .version = CNK_PRODUCE_VERSION_INTERNAL,
                                .key = (uint64_t)claim->value,
+                               .key_tag = 1, /* so the key outlasts a jump of the clock (K15) */
                                .only_looks = only_looks,
                                .list_faults = true,
                                .parts = parts};

@@ -42,8 +42,10 @@ static uint64_t *bucket_of(const cnk_log_keys *keys, int64_t id) {
     return &keys->buckets[cnk_hash_u64((uint64_t)id) & (keys->capacity - 1)];
 }
 
+static int64_t kept_until_s(const key_row *row) { return (int64_t)row->time_s + CNK_LOG_KEY_KEPT_S; }
+
 static bool is_expired(const cnk_log_shard *shard, const key_row *row, uint32_t now_s) {
-    const int64_t until_s = (int64_t)row->time_s + CNK_LOG_KEY_KEPT_S;
+    const int64_t until_s = kept_until_s(row);
     return now_s > until_s && (!shard->trusted_ms || shard->trusted_ms(shard->trusted_arg) / 1000 > until_s);
 }
 
@@ -108,6 +110,10 @@ static uint32_t seconds_of(cnk_log_key key) {
 bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret_original) {
     const key_row *row = find(log->keys, id_of(key.hash));
     if (row == NULL || is_expired(log->shard, row, seconds_of(key))) return false;
+
+    /* A key without a tag is a name that is meant to be used again. To keep it in doubt of the clock would drop a new batch. */
+    if (row->tag == 0 && seconds_of(key) > kept_until_s(row)) return false;
+
     *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count, row->tag};
     return true;
 }
