@@ -134,6 +134,14 @@ typedef struct client_worker {
         struct worker_lease *lease; /* fetched, and not delivered yet */
         chronik_error error;
     } poll;
+    struct {                                 /* worker_due.c */
+        struct cnk_schedule_call *op;        /* NULL: none is under way */
+        uint64_t began_ns;                   /* of the poll */
+        uint64_t ask_ns;                     /* of `op`, or of the next one; 0: this poll has asked nothing */
+        uint64_t blocked_ns;                 /* the scheduler has been blocked ever since; 0: it is not */
+        char asked[CNK_TOPIC_NAME_MAX + 1];  /* the scheduling topic of `op` */
+        char passed[CNK_TOPIC_NAME_MAX + 1]; /* the poll is done with the names up to this one */
+    } due;
     struct {
         cnk_runtime_caller *user; /* has a copy of `context`, and its texts. NULL: the worker is not shared */
         cnk_list waiting;         /* cnk_client_take.node */

@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "node/client/worker_due.h"
 #include "node/client/worker_lease.h"
 #include "node/client/worker_member.h"
 #include "node/client/worker_source.h"
@@ -75,12 +76,18 @@ static bool take_failure(client_worker *w, chronik_error *ret_failure) {
     return has;
 }
 
-/* Returns NULL unless the worker's set-up or heartbeat is failing. */
+/* Returns NULL unless the worker's set-up or heartbeat is failing, or it waits for a scheduler. */
 static const char *why_late(const client_worker *w) {
     const int error = w->member.outage.error;
     if (error == CHRONIK_ESTORAGE)
         return "the worker cannot join its group, since the node's disk is full or has failed";
-    return error ? chronik_strerror(error) : NULL;
+    if (error) return chronik_strerror(error);
+    return w->due.ask_ns != 0 ? "scheduled jobs may be due, but their scheduler is behind or has no leader" : NULL;
+}
+
+static bool is_at_end(client_worker *w) {
+    if (!w->poll.sweeps || !cnk_client_sources_are_empty(w)) return false;
+    return w->poll.call->jobs.timeout_ms != CHRONIK_UNTIL_END || cnk_client_due_have_arrived(w);
 }
 
 /* `complete`: the worker has a source for each partition, and may read them. */
@@ -95,7 +102,7 @@ static void answer_poll(client_worker *w, uint64_t unsettled, bool complete, boo
     } else if (w->poll.error.code != 0) {
         end_poll(w, w->poll.error.code, w->poll.error.text);
         w->poll.error.code = 0;
-    } else if (w->poll.lease || (w->poll.sweeps && complete && cnk_client_sources_are_empty(w))) {
+    } else if (w->poll.lease || (complete && is_at_end(w))) {
         end_poll(w, 0, NULL);
     } else if (late) {
         end_poll(w, w->poll.call->jobs.timeout_ms == CHRONIK_UNTIL_END ? CHRONIK_ETIMEDOUT : 0, why_late(w));
@@ -132,6 +139,7 @@ static void begin_close(client_worker *w, int poll_error) {
     }
     pthread_mutex_unlock(&w->mutex);
     cnk_client_sources_cancel(w);
+    cnk_client_due_cancel(w);
     cnk_client_worker_member_cancel(w);
 }
 
@@ -153,7 +161,8 @@ static void turn(client_worker *w) {
     if (w->takes.user) next_ns = earlier(next_ns, cnk_client_takes_advance(w, w->member.assigned && !missing, now));
     const bool looks = polls && !late && may_fetch(w);
     next_ns = earlier(next_ns, cnk_client_sources_advance(w, looks));
-    const bool may_end = w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease;
+    const bool may_end =
+        w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease && !w->due.op;
     pthread_mutex_lock(&w->mutex);
     const uint64_t unsettled = cnk_client_leases_sweep(w);
     w->ended = may_end && unsettled == UINT64_MAX && !w->waking;
@@ -161,6 +170,7 @@ static void turn(client_worker *w) {
     answer_commits(w, unsettled);
     answer_poll(w, unsettled, w->member.assigned && !missing, late);
     if (w->poll.call && !late) next_ns = earlier(next_ns, w->poll.deadline_ns);
+    if (w->poll.call && w->due.ask_ns > now) next_ns = earlier(next_ns, w->due.ask_ns);
     if (w->ended)
         end_worker(w);
     else if (w->timer)
@@ -217,6 +227,7 @@ void cnk_client_workers_cancel(cnk_runtime_shard *shard) {
         if (w->canceled) continue;
         w->canceled = true;
         cnk_client_sources_cancel(w);
+        cnk_client_due_cancel(w);
         cnk_client_worker_member_cancel(w);
     }
 }
@@ -230,6 +241,7 @@ static void run_poll(chronik_post *post) {
     const int wait_ms = timeout_ms > 0 ? timeout_ms : timeout_ms == 0 ? GLANCE_MS : CALL_TIMEOUT_MS;
     w->poll.call = call;
     w->poll.number++;
+    cnk_client_due_begin(w);
     w->poll.sweeps = timeout_ms == 0 || timeout_ms == CHRONIK_UNTIL_END;
     w->poll.deadline_ns =
         timeout_ms == -1 ? UINT64_MAX : cnk_client_worker_now(w) + (uint64_t)wait_ms * WORKER_NS_OF_MS;
