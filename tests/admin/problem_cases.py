@@ -1001,7 +1001,7 @@ def a_schedule_without_its_target(w):
     b = w.node()
     c = raw.Connection(b.kafka)
     assert c.create_topic('orders.scheduled', 1, -1, [('schedule.target', 'orders')]) == 0
-    scheduled.send(c, scheduled.Job(0, b'x'))
+    scheduled.send(c, scheduled.Job(scheduled.AT_ONCE, b'x'))
     yield b
     assert c.create_topic('orders', 1, -1) == 0
 
@@ -1011,7 +1011,7 @@ def a_scheduled_record_that_is_too_large(w):
     b = w.node()
     c = raw.Connection(b.kafka)
     scheduled.create(c, options=[('max.message.bytes', '500')])
-    offset = scheduled.send(c, scheduled.Job(0, bytes(1000)))
+    offset = scheduled.send(c, scheduled.Job(scheduled.AT_ONCE, bytes(1000)))
     yield b
     until(lambda: web.ask(b, 'POST /admin/topics/orders.scheduled/schedule/cancel', KEY, {'offset': offset})[0] == 200)
 

@@ -11,6 +11,7 @@ from .waiting import check_code, check_status, until
 from .web import ask
 
 HOUR_MS = 3600_000
+AT_ONCE = -1  # a record without a timestamp
 MARK = 0x5343  # the producer epoch of the scheduler's batches
 CLAIM, DONE, CANCEL, MOVED, PASSED, LOST = range(1, 7)
 

@@ -7,7 +7,7 @@ import pytest
 from lib import Daemon, options, raw, scheduled, until
 from lib.links import KEY
 from lib.record_batches import GZIP
-from lib.scheduled import HOUR_MS, Job, drained, now_ms, send, status, values
+from lib.scheduled import AT_ONCE, HOUR_MS, Job, drained, now_ms, send, status, values
 from lib.web import ask
 
 INVALID_TIMESTAMP, INVALID_PARTITIONS, INVALID_CONFIG, POLICY_VIOLATION, INVALID_RECORD = 32, 37, 40, 44, 87
@@ -81,7 +81,7 @@ def test_a_key_replaces_and_cancels_and_the_routes_list_and_cancel(broker, c):
 def test_a_pass_frees_the_log_and_keeps_the_offsets_through_a_kill(broker, c):
     scheduled.create(c)
     later = now_ms() + HOUR_MS
-    send(c, *(Job(later + n if n % 2 else 0, b'%d' % n, b'key %d' % n) for n in range(200)), attributes=GZIP)
+    send(c, *(Job(later + n if n % 2 else AT_ONCE, b'%d' % n, b'key %d' % n) for n in range(200)), attributes=GZIP)
     drained(broker, 100, headers=ADMIN)
     before = listed(broker, 100)
 
@@ -99,7 +99,7 @@ def test_a_pass_frees_the_log_and_keeps_the_offsets_through_a_kill(broker, c):
     assert rows[0] == rows[1]
 
     c = raw.Connection(broker.kafka)
-    until(lambda: send(c, Job(0, b'again', b'key 1')))
+    until(lambda: send(c, Job(AT_ONCE, b'again', b'key 1')))
     drained(broker, 99, headers=ADMIN)
     assert values(c) == [*(b'%d' % n for n in range(0, 200, 2)), b'again']
     assert 'schedule-loss' not in str(ask(broker, 'GET /admin/check', ADMIN))
@@ -134,7 +134,7 @@ def test_the_option_is_set_at_the_creation_and_protects_the_records(c):
 def test_a_client_cannot_write_the_schedulers_records(broker, c):
     scheduled.create(c)
     number = send(c, Job(now_ms() + HOUR_MS, b'waits'))
-    cancel = Job(0, scheduled.command(bytes(16), jobs=[(0, number)]))
+    cancel = Job(AT_ONCE, scheduled.command(bytes(16), jobs=[(0, number)]))
 
     for codec in ('producer', 'gzip'):  # the second converts every other batch
         assert options.alter(c, options.TOPIC, TOPIC, {'compression.type': codec})[0] == 0
@@ -143,10 +143,26 @@ def test_a_client_cannot_write_the_schedulers_records(broker, c):
                 forged = scheduled.batch([cancel], attributes, producer=(-1, scheduled.MARK, kind))
                 assert c.produce(TOPIC, forged)[0] == INVALID_RECORD
 
-    moved = Job(0, b'moved', None, ((b'chronik.schedule.number', struct.pack('>q', number)),))
+    moved = Job(AT_ONCE, b'moved', None, ((b'chronik.schedule.number', struct.pack('>q', number)),))
     send(c, cancel, moved, producer=(-2, scheduled.MARK, scheduled.CANCEL))
     drained(broker, 1, headers=ADMIN)
     assert values(c) == [cancel.value, b'moved'] and listed(broker)['records'][0]['offset'] == number
+
+
+def test_a_time_in_seconds_is_refused(broker, c):
+    scheduled.create(c)
+    later, seconds = Job(now_ms() + HOUR_MS, b'later'), Job(now_ms() // 1000 + 86400, b'tomorrow')
+    for attributes in (0, GZIP):
+        for jobs in [seconds], [later, seconds, later], [Job(0, None)], [seconds._replace(value=bytes(1000))] * 900:
+            assert c.produce(TOPIC, scheduled.batch(jobs, attributes))[0] == INVALID_TIMESTAMP
+    assert c.produce(TOPIC, scheduled.batch([seconds._replace(value=bytes(2 << 20))], GZIP))[0] == INVALID_TIMESTAMP
+
+    code, answer = ask(broker, f'POST {ROUTE}/records', ADMIN, {'records': [{'value': 'x', 'timestamp': 86400}]})
+    assert code == 400 and 'milliseconds' in answer['error']
+
+    send(c, Job(seconds.due_ms, None, b'tombstone'), Job(AT_ONCE, b'at once'))
+    drained(broker, headers=ADMIN)
+    assert values(c) == [b'at once']
 
 
 def test_the_limit_refuses_new_records_but_no_cancel_and_no_retry(broker, c):
@@ -168,8 +184,8 @@ def test_the_limit_refuses_new_records_but_no_cancel_and_no_retry(broker, c):
 
 def test_refused_records_wait_and_hold_up_no_others(broker, c):
     scheduled.create(c, options=[('max.message.bytes', '2000'), ('cleanup.policy', 'compact')])
-    good = [Job(0, b'%d' % n, b'%d' % n) for n in range(30)]
-    send(c, *good[:5], Job(0, bytes(3000), b'large'), *good[5:20], Job(0, b'keyless'), *good[20:])
+    good = [Job(AT_ONCE, b'%d' % n, b'%d' % n) for n in range(30)]
+    send(c, *good[:5], Job(AT_ONCE, bytes(3000), b'large'), *good[5:20], Job(AT_ONCE, b'keyless'), *good[20:])
     drained(broker, 2, headers=ADMIN)
     until(lambda: [(r['offset'], r['state']) for r in listed(broker)['records']] == [(5, 'refused'), (21, 'refused')])
     assert sorted(values(c)) == sorted(job.value for job in good)
@@ -185,11 +201,11 @@ def test_records_wait_for_a_deleted_target_and_in_a_deleted_topic(broker, c):
         assert ask(broker, f'POST /admin/deleted-topics/{topic}/restore', ADMIN, {})[0] == 200
 
     scheduled.create(c)
-    send(c, Job(0, b'first'))
+    send(c, Job(AT_ONCE, b'first'))
     drained(broker, headers=ADMIN)
 
     assert ask(broker, 'DELETE /admin/topics/orders', ADMIN)[0] == 200
-    send(c, Job(0, b'second'))
+    send(c, Job(AT_ONCE, b'second'))
     until(lambda: 'topic orders does not exist' in str(listed(broker)['blocked']))
 
     assert ask(broker, f'DELETE {ROUTE}', ADMIN)[0] == 200

@@ -37,7 +37,7 @@ from lib import (
 from lib.clock import Clock
 from lib.messages import call
 from lib.record_batches import TRANSACTIONAL
-from lib.scheduled import HOUR_MS, Job, drained, now_ms, send, status, values
+from lib.scheduled import AT_ONCE, HOUR_MS, Job, drained, now_ms, send, status, values
 from lib.unpacked import SMALL, unpack
 from lib.web import ask, metric
 
@@ -135,11 +135,11 @@ def test_a_claim_whose_copy_is_under_way_is_taken_over(d, fault):
         assert leaders.create_on(cluster, 'orders', [holder], 30000) == 0
 
         c = raw.Connection(cluster.address_of(old))
-        send(c, Job(0, b'first'))
+        send(c, Job(AT_ONCE, b'first'))
         drained(http(cluster, old))
 
         cluster.pause(holder)
-        send(c, Job(0, b'second'))
+        send(c, Job(AT_ONCE, b'second'))
         until(lambda: [r.kind for r in scheduled.read(c, TOPIC)].count(scheduled.CLAIM) >= 2)
         getattr(cluster, fault)(old)
         cluster.resume(holder)
@@ -148,7 +148,7 @@ def test_a_claim_whose_copy_is_under_way_is_taken_over(d, fault):
         if fault == 'pause':
             cluster.resume(old)
         cluster.start_all()
-        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(0, b'third')))
+        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(AT_ONCE, b'third')))
         drained(http(cluster, old))
         assert leaders.at_leader(cluster, 'orders', 0, values) == [b'first', b'second', b'third']
 
@@ -159,7 +159,7 @@ def test_the_clock_jumps_both_ways(d):
         c = raw.Connection(b.kafka)
         scheduled.create(c)
         clock.set(hours=-1)
-        send(c, Job(now_ms(), b'in an hour'), Job(0, b'at once'), Job(now_ms() + 24 * 30 * HOUR_MS, b'far'))
+        send(c, Job(now_ms(), b'in an hour'), Job(AT_ONCE, b'at once'), Job(now_ms() + 24 * 30 * HOUR_MS, b'far'))
         drained(b, 2)
         assert values(c) == [b'at once']
 
@@ -185,14 +185,14 @@ def test_the_owner_needs_the_rights_now_and_later(d):
                 assert c.create_topic(TOPIC, 1, -1, [('schedule.target', target)]) == TOPIC_AUTHORIZATION_FAILED
             secured.change_acl(b, 'add', 'bob', operation, topic)
         assert c.create_topic(TOPIC, 1, -1, TARGET) == 0
-        send(c, Job(0, b'allowed'))
+        send(c, Job(AT_ONCE, b'allowed'))
         drained(b, headers=bob)
 
         secured.change_acl(b, 'remove', 'bob', 'write', 'orders')
         for change in dict(TARGET), {'schedule.owner': None}:
             assert options.alter(c, options.TOPIC, TOPIC, change)[0] == 0
         call(c, 'AlterConfigs', 1, Resources=[{'ResourceType': options.TOPIC, 'ResourceName': TOPIC, 'Configs': []}])
-        send(c, Job(0, b'held'))
+        send(c, Job(AT_ONCE, b'held'))
         assert 'User:bob lacks the permission WRITE on topic orders' in status(b, headers=alice)['blocked']
 
         secured.change_acl(b, 'remove', 'bob', 'read', TOPIC)
@@ -216,7 +216,10 @@ def test_only_committed_transactions_schedule_and_cancel(d):
             answer = call(c, 'InitProducerId', 1, TransactionalId='tx', TransactionTimeoutMs=60000)
             return answer['ErrorCode'] == 0 and answer
 
-        for commit, jobs in (False, [Job(0, b'aborted'), Job(0, None, b'k')]), (True, [Job(0, b'committed')]):
+        for commit, jobs in (
+            (False, [Job(AT_ONCE, b'aborted'), Job(AT_ONCE, None, b'k')]),
+            (True, [Job(AT_ONCE, b'committed')]),
+        ):
             producer = until(init)
             who = {'TransactionalId': 'tx', **{name: producer[name] for name in ('ProducerId', 'ProducerEpoch')}}
             added = {f'V3AndBelow{name}': value for name, value in who.items()}
@@ -256,7 +259,7 @@ def test_an_erasure_names_the_records_that_no_longer_wait(d):
         c = raw.Connection(b.kafka)
         scheduled.create(c)
         later = now_ms() + HOUR_MS
-        send(c, Job(later, b'a secret value', b'k'), Job(later, b'stays'), Job(0, None, b'k'))
+        send(c, Job(later, b'a secret value', b'k'), Job(later, b'stays'), Job(AT_ONCE, None, b'k'))
         assert erase() == ['scheduled']
 
         assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', ADMIN) == (200, {})
@@ -282,7 +285,7 @@ def test_a_forced_promotion_reports_what_one_mirror_lacks(d, lagging):
         scheduled.create(there)
         scheduled.create(there, 'payments', name='orders.stray')
         due_ms = now_ms()
-        send(there, Job(0, b'both have it'), Job(due_ms, b'one lacks it'), Job(due_ms + HOUR_MS, b'far'))
+        send(there, Job(AT_ONCE, b'both have it'), Job(due_ms, b'one lacks it'), Job(due_ms + HOUR_MS, b'far'))
 
         with Daemon(f'{d}/standby', *links.flags('main', source.kafka, follow='orders*')) as b:
             link, here = links.Link(b, 'main'), raw.Connection(b.kafka)
@@ -310,7 +313,7 @@ def test_a_forced_promotion_reports_what_one_mirror_lacks(d, lagging):
             b.kill()
             b.start()
             here = raw.Connection(b.kafka)
-            send(here, Job(0, b'later'))
+            send(here, Job(AT_ONCE, b'later'))
             drained(b, 1)
             assert values(here) == [*copies, b'later'] and b.logged().count('[schedule-loss]') == reports
 
@@ -323,7 +326,7 @@ def test_copies_that_a_recovery_of_the_target_loses_are_sent_again(d):
         leaders.create(cluster, TOPIC, 1, 3, TARGET)
 
         for value, keep_as in (b'kept', 'older'), (b'lost', 'right'):
-            leaders.at_leader(cluster, TOPIC, 0, lambda c, value=value: send(c, Job(0, value)))
+            leaders.at_leader(cluster, TOPIC, 0, lambda c, value=value: send(c, Job(AT_ONCE, value)))
             drained(http(cluster, 1))
             leaders.create(cluster, keep_as, 1, 3)
             until(lambda: all(members.whole(cluster, n, list(NODES)) for n in (1, 2)))
@@ -367,7 +370,7 @@ def test_a_link_forwards_the_copies_only(d):
     with links.other_side(f'{d}/hq') as hq, Daemon(f'{d}/edge', *links.flags('hq', hq.kafka, forward='orders*')) as b:
         c, there = raw.Connection(b.kafka), raw.Connection(hq.kafka)
         scheduled.create(c)
-        send(c, Job(0, b'x'))
+        send(c, Job(AT_ONCE, b'x'))
         until(lambda: values(there) == [b'x'])
         assert {row['topic'] for row in links.Link(b, 'hq').rows()} == {'orders'}
 
@@ -406,7 +409,7 @@ def test_a_cluster_gets_the_feature_node_by_node(d):
         cluster.start_all()
         until(lambda: ask(http(cluster, 1), 'POST /admin/topics', ADMIN, asked)[0] in (201, 409))
         members.change(cluster, 1, 'upgrade')
-        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(0, b'x')))
+        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(AT_ONCE, b'x')))
         until(lambda: leaders.at_leader(cluster, 'orders', 0, values) == [b'x'])
         until(
             lambda: all(
@@ -433,11 +436,11 @@ def make(folder):
     with Daemon(folder, *SMALL) as b:
         c = raw.Connection(b.kafka)
         scheduled.create(c, options=[('max.message.bytes', '400'), ('retention.ms', '-1')])
-        send(c, Job(1, b'copied'), Job(2, bytes(500), b'large'), Job(now_ms() + HOUR_MS, b'cancelled'))
+        send(c, Job(AT_ONCE, b'copied'), Job(AT_ONCE, bytes(500), b'large'), Job(now_ms() + HOUR_MS, b'cancelled'))
         drained(b, 2)
         assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', ADMIN)[0] == 200
         assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/cancel', ADMIN, {'offset': 2})[0] == 200
-        send(c, Job(3, b'too'))
+        send(c, Job(AT_ONCE, b'too'))
         drained(b, 1)
         b.kill()
 

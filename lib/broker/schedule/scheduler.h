@@ -10,7 +10,7 @@ extern const cnk_forward_row cnk_schedule_row; /* of op_schedule.h */
 void cnk_schedule_update(cnk_partition *p);
 /* Wakes the partition's scheduler after a commit. */
 void cnk_schedule_moved(cnk_partition *p);
-/* Checks a client's batch. Returns 0, EINVALIDRECORD for a forged one, EPOLICY at the limit, or ENOTLEADER. */
+/* Checks a client's batch. Returns 0, EINVALIDRECORD for a forged one, EINVALIDTIMESTAMP, or EPOLICY at the limit. */
 int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **ret_why);
 /* Returns whether this node leads the partition, and its log may have records that no longer wait. */
 bool cnk_schedule_has_dead(const cnk_partition *p);
