@@ -16,12 +16,14 @@
 #include "options.h"
 #include "platform/base/due.h"
 #include "platform/base/json_view.h"
+#include "platform/base/suffix.h"
 #include "print.h"
 #include "response.h"
 #include "topic.h"
 
 #define TARGET "schedule.target"
 #define NO_SCHEDULER "this broker schedules no records; that needs a recent release of chronikd"
+#define NEEDED_RIGHTS "A list needs READ on the scheduling topic, and a cancel needs WRITE"
 enum { TRY_TIMEOUT_S = 5, LISTED_DEFAULT = 20, LISTED_MAX = 100 };
 
 static const char *path_of(const char *topic, const char *rest) {
@@ -51,10 +53,12 @@ ctl_due ctl_due_of(const ctl *c) {
 
 int64_t ctl_due_ms(const ctl_due *due) { return due->at_ms ? due->at_ms : ctl_wall_ms() + due->delay_ms; }
 
-static bool exists(char *topic) {
+static int error_of(char *topic) {
     const ctl_topics found = ctl_topics_of(&topic, 1);
-    return found.count > 0 && found.topics[0].error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+    return found.count > 0 ? found.topics[0].error : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
 }
+
+static bool exists(char *topic) { return error_of(topic) != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART; }
 
 /* Returns "" for an ordinary topic. A mere producer may not read options, but the HTTP port tells it this one. */
 static const char *target_of(const ctl *c, const char *topic) {
@@ -93,13 +97,41 @@ const char *ctl_schedule_topic(const ctl *c, char **ret_target) {
     char *topic = ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, *ret_target);
     if (!exists(*ret_target))
         ctl_die(CTL_FAILED, "there is no topic %s; 'chronik-ctl topic create %s' makes it", *ret_target, *ret_target);
-    if (!exists(topic)) create(c, topic, *ret_target);
+
+    const int error = error_of(topic);
+    if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+        ctl_die(CTL_FAILED, "you need the permission WRITE on topic %s; to create it, also CREATE and READ", topic);
+    if (error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) create(c, topic, *ret_target);
 
     if (strcmp(target_of(c, topic), *ret_target) != 0)
         ctl_die(CTL_FAILED,
                 "topic %s lacks " TARGET "=%s, or you may not write to it. If it is unused, delete it, and try again",
                 topic, *ret_target);
     return topic;
+}
+
+/* ---- for other commands ------------------------------------------------------------------------------------------- */
+
+bool ctl_schedule_is_topic(const char *topic) {
+    int count;
+    const ctl_setting *settings = ctl_settings_try(CTL_RESOURCE_TOPIC, topic, &count);
+    for (int i = 0; i < count; i++)
+        if (strcmp(settings[i].name, TARGET) == 0) return settings[i].value && settings[i].value[0];
+    return false;
+}
+
+void ctl_schedule_warn_of_waiting(const ctl *c, const char *target) {
+    char *topic = ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, target);
+    for (int i = 0; i < c->count; i++)
+        if (strcmp(c->words[i], topic) == 0) return;
+
+    const char *list = error_of(topic) ? NULL : ctl_node_try_get(c, path_of(topic, "?limit=0"), TRY_TIMEOUT_S);
+    if (!list || strcmp(ctl_member_text(list, "target"), target) != 0) return;
+
+    const int64_t waiting = ctl_member_number(list, "waiting");
+    if (waiting > 0)
+        ctl_note("topic %s keeps %s for topic %s, and a new topic of that name would get them. Delete %s to drop them",
+                 topic, ctl_counted(waiting, "waiting record"), target, topic);
 }
 
 /* ---- list, cancel ------------------------------------------------------------------------------------------------- */
@@ -124,16 +156,18 @@ static const char *fetch_list(const ctl *c, const chronik_config *node, int64_t 
     if (status == 200) return body;
     if (status != 400 && status != 403 && status != 404) ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
 
-    int other;
+    int other = 0;
+    if (status == 403) (void)ask(node, "GET", path_of(named, "?limit=0"), NULL, &other);
+    if (status == 403 && (other == 200 || cnk_ends_with(named, CNK_DUE_TOPIC_SUFFIX)))
+        ctl_die(CTL_FAILED, "topic %s: %s. " NEEDED_RIGHTS, named, ctl_member_text(body, "error"));
+
     const char *second = ask(node, "GET", path_of(ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, named), query), NULL, &other);
     if (other == 200) return second;
-    if (other == 403)
-        ctl_die(CTL_FAILED, "%s. A list needs READ on the scheduling topic, and a cancel needs WRITE",
-                ctl_member_text(second, "error"));
+    if (other == 403) ctl_die(CTL_FAILED, "%s. " NEEDED_RIGHTS, ctl_member_text(second, "error"));
     if (other == 404 && status == 400)
         ctl_die(CTL_FAILED,
-                "nothing is scheduled for topic %s: it has no " TARGET
-                ", and there is no topic %s" CNK_DUE_TOPIC_SUFFIX,
+                "nothing is scheduled for topic %s: it has no " TARGET ", and there is no topic %s" CNK_DUE_TOPIC_SUFFIX
+                ". If that was deleted, a restore brings its records back, so cancel them after the restore",
                 named, named);
     ctl_die(CTL_FAILED, "%s", ctl_member_text(status == 400 ? second : body, "error"));
 }
@@ -171,6 +205,22 @@ int ctl_schedule_list_run(const ctl *c, const chronik_config *node) {
     return CTL_OK;
 }
 
+typedef enum presence { MAY_WAIT, WAITS, IS_ABSENT } presence;
+
+/* The scheduler keeps no keys, so only a list tells. That needs READ, and has the next records only. */
+static presence look_for(const chronik_config *node, const char *topic, const char *key) {
+    int status;
+    const char *list = ask(node, "GET", path_of(topic, ctl_text("?limit=%d", LISTED_MAX)), NULL, &status);
+    if (status != 200) return MAY_WAIT;
+
+    int64_t others = 0;
+    for (const char *one = NULL; (one = cnk_json_view_next(cnk_json_view_member(list, "records"), one));) {
+        if (key[0] && strcmp(ctl_member_text(one, "key"), key) == 0) return WAITS;
+        others += cnk_json_view_member(one, "key") != NULL;
+    }
+    return key[0] && others == ctl_member_number(list, "waiting") ? IS_ABSENT : MAY_WAIT;
+}
+
 int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
     const int64_t offset = ctl_number(c, CTL_RECORD_OFFSET, -1, 0, INT64_MAX);
     const char *key = c->count > 1 ? c->words[1] : NULL;
@@ -182,6 +232,7 @@ int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
         key ? ctl_text("the record with key %s", key) : ctl_text("the record at offset %" PRId64, offset);
     ctl_confirm(c, "Cancel %s in topic %s", record, topic);
 
+    const presence found = key ? look_for(node, topic, key) : WAITS;
     cnk_writer json = ctl_object();
     const char *path = path_of(topic, "/cancel");
     if (key) {
@@ -196,6 +247,11 @@ int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
     const char *body = ask(node, "POST", path, ctl_object_text(&json), &status);
     if (status != 200) ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
 
-    ctl_done("cancelled %s%s", record, key ? ", if it was waiting" : "");
+    if (found == IS_ABSENT)
+        ctl_die(CTL_FAILED, "no record with key %s waited; it may have been copied or cancelled", key);
+    if (found == MAY_WAIT)
+        ctl_note("cancelled %s, if it was waiting", record);
+    else
+        ctl_done("cancelled %s", record);
     return CTL_OK;
 }

@@ -19,6 +19,10 @@ int64_t ctl_due_ms(const ctl_due *due);
 /* Returns the scheduling topic for the command's topic, and creates a missing one. Ends the program if there can be none.
  * `ret_target` gets the topic that has the records in the end. */
 const char *ctl_schedule_topic(const ctl *c, char **ret_target);
+/* Returns whether the topic's options can be read, and have schedule.target. */
+bool ctl_schedule_is_topic(const char *topic);
+/* Warns if records wait in NAME.scheduled for a topic that is about to be deleted. */
+void ctl_schedule_warn_of_waiting(const ctl *c, const char *target);
 
 int ctl_schedule_list_run(const ctl *c, const chronik_config *node);
 int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node);

@@ -13,6 +13,7 @@
 #include "options.h"
 #include "partition.h"
 #include "print.h"
+#include "schedule.h"
 #include "properties.h"
 #include "retention.h"
 #include "undo.h"
@@ -398,6 +399,7 @@ int ctl_topic_delete(const ctl *c) {
         by_http[i] = ctl_undo_needs_purge(found.topics[i].name, &outlooks[i]);
     if (asks) show_records(&found);
     tell_other_losses(&found);
+    for (int i = 0; i < found.count; i++) ctl_schedule_warn_of_waiting(c, found.topics[i].name);
     for (int i = 0; i < found.count; i++)
         if (outlooks[i].known && (purges || outlooks[i].restorable_for_ms == 0))
             ctl_link_warn_of_return(c, NULL, found.topics[i].name);

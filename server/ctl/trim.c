@@ -12,6 +12,7 @@
 #include "client.h"
 #include "options.h"
 #include "print.h"
+#include "schedule.h"
 
 enum { DELETE_MS = 30000 };
 
@@ -56,7 +57,10 @@ static int64_t preview(const ctl_spots *all) {
     return sum;
 }
 
-static const char *hint_of(int error) {
+static const char *hint_of(const char *topic, int error) {
+    if (error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION && ctl_schedule_is_topic(topic))
+        return "; only its scheduler trims a scheduling topic. Use 'chronik-ctl schedule cancel' for waiting records, "
+               "and the route schedule/trim for the others";
     if (error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
         return "; the node is read-only, the topic's cleanup.policy lacks delete, or its link has not forwarded these "
                "records";
@@ -74,7 +78,8 @@ static int trim(ctl_spot *spots, int all) {
     for (const ctl_spot *s = spots; s < spots + count; s++) {
         failed += s->error != 0;
         if (s->error)
-            ctl_note("%s/%" PRId32 ": %s%s", s->topic, s->partition, ctl_error(s->error, NULL), hint_of(s->error));
+            ctl_note("%s/%" PRId32 ": %s%s", s->topic, s->partition, ctl_error(s->error, NULL),
+                     hint_of(s->topic, s->error));
         else
             deleted += s->answer - s->start;
     }

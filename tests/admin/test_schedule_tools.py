@@ -77,6 +77,13 @@ def test_the_manuals_commands(b):
     assert waiting(b) == {} and arrived(b) == []
 
 
+def test_commands_tell_of_waiting_records(b):
+    assert post(b, 'in=1h&key=cart-7')[0] == 200
+    ctl(b.kafka, 'schedule', 'cancel', 'orders', 'cart7', '-y', code=1, words=['no record with key cart7'], **ADMIN)
+    ctl(b.kafka, 'topic', 'trim', 'orders.scheduled', '--to', 'end', '-y', code=1, words=['only its scheduler'])
+    ctl(b.kafka, 'topic', 'delete', 'orders', '-y', words=['orders.scheduled keeps 1 waiting record'], **ADMIN)
+
+
 def test_the_manuals_requests(b):
     (commands,) = manual.examples('chronik-http.7', 'Records for later')
     for command in with_next_year(commands).replace('localhost:6092', b.addresses['http']).splitlines():
@@ -219,10 +226,11 @@ def test_a_mere_producer_schedules_once_the_topic_exists(d):
         security.allow(alice, 'bob', 'WRITE', 'topic', 'orders')
         as_user('alice', *produce)
         assert status() == 403
-        as_user('bob', *produce, code=1)
+        as_user('bob', *produce, code=1, words=['WRITE on topic orders.scheduled'])
 
         security.allow(alice, 'bob', 'WRITE', 'topic', 'orders.scheduled')
         until(lambda: status() == 200)
         until(lambda: as_user('bob', *produce) == '', transient=OtherOutcome)
         as_user('bob', 'schedule', 'list', 'orders', '-n', '0', words=['3 records wait'])
         as_user('bob', 'schedule', 'list', 'orders', code=1, words=['READ'])
+        as_user('bob', 'schedule', 'list', 'orders.scheduled', code=1, words=['topic orders.scheduled: not auth'])

@@ -30,6 +30,9 @@ static void refuse(asking *a, int error) {
         cnk_api_refuse(call, 404, "no record with this offset waits; it may have been copied, replaced or cancelled");
     else if (error == CHRONIK_ECONFLICT)
         cnk_api_refuse(call, 409, "the record is being copied to its target");
+    else if (error == CHRONIK_EPOLICY && a->op.kind == CNK_SCHEDULE_TRIM &&
+             cnk_conf_bool(call->rt->conf, CNK_CONF_LOOK))
+        cnk_api_refuse(call, 400, "no program has the directory open, so its scheduler rests; trim while one runs");
     else if (error == CHRONIK_EPOLICY)
         cnk_api_refuse(call, 400, "the topic is a mirror, or the node is read-only; change its source");
     else if (error == CHRONIK_EAGAIN)
