@@ -109,7 +109,7 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
  * is due at once. The job's own timestamp is ignored.
  *
  * `id` may be NULL. Otherwise it becomes the job's key, and the job replaces a waiting one with that id. So you can repeat
- * the call after any error, until the job is due. A job that is due already is not replaced.
+ * the call after any error, until the job is due. A job that is due already may run besides the new one.
  *
  * EINVAL: the time is before 2001 or more than ten years ahead, the job's value is NULL, or it has a key other than `id`.
  * EPOLICY: schedule.records.max jobs wait. EUNSUPPORTED: the cluster's level or a shared directory's server is too old. */
@@ -117,7 +117,10 @@ CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const
                                                const char *id, chronik_error *err);
 
 /* Cancels the scheduled job with this id, and returns when that is durable. If it returns before the job is due, the job
- * never runs. It also succeeds if no such job waits, so a late cancel cannot be told from a timely one. */
+ * never runs. After that, the job may or may not run. The call also succeeds if no such job waits, so a late cancel cannot
+ * be told from a timely one.
+ *
+ * EUNKNOWNTOPIC: NAME.scheduled is deleted, and a restore would bring the job back. */
 CHRONIK_API int chronik_jobqueue_cancel_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err);
 
 /* Counts the scheduled jobs that have not reached the queue. chronik_jobqueue_count_sync leaves them out. */

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import datetime
 import json
 import os
 import signal
@@ -9,12 +10,14 @@ import subprocess
 import sys
 import threading
 import time
+import zoneinfo
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from shared_directory import SMALL, end_server, refusal, shared, values
+from shared_directory import SMALL, end_server, holder, refusal, shared, values
 
-from lib import PATIENCE_S, ROOT, bare, clean_env, manual, releases, until
+from lib import PATIENCE_S, ROOT, Cluster, bare, clean_env, manual, releases, until
+from lib.clock import Clock
 from lib.ctl import ctl
 from lib.embedded import chronik
 
@@ -207,6 +210,92 @@ def test_unique_names_outlast_a_killed_server():
         assert q.counts().waiting == 2 and [q.enqueue(b'job', unique=name) for name in 'bc'] == [1, 2]
 
 
+def test_a_unique_name_expires_while_no_program_runs(d):
+    clock = Clock(d)
+    text = "import chronik\nwith chronik.Node('data') as node: print(node.queue('q').enqueue(b'job', unique='digest'))"
+    env = clock.env | {'PYTHONPATH': f'{ROOT}/bindings/python/src', 'FAKETIME_FORCE_MONOTONIC_FIX': '0'}
+
+    for hours, offset in (0, 0), (23, 0), (25, 1), (50, 2), (800, 3):
+        clock.set(hours=hours)
+        assert int(subprocess.check_output([sys.executable, '-Bc', text], env=env, timeout=PATIENCE_S)) == offset
+
+
+def drain(node):
+    jobs = []
+    with node.worker('q', 'q') as worker:
+        for job in worker.jobs(chronik.UNTIL_END):
+            with job:
+                jobs.append(job.record.value)
+        worker.commit()
+    return jobs
+
+
+@pytest.mark.parametrize('is_shared', [False, True], ids=['plain', 'shared'])
+def test_a_poll_up_to_the_end_gets_the_jobs_that_were_overdue_at_the_open(is_shared):
+    with chronik.Node('data', **OPTIONS) as node:
+        node.queue('q').schedule(b'later', delay=3600)
+        assert drain(node) == []
+
+    for value in b'a', b'b', b'c', b'd':
+        ctl('', '-d', 'data', 'produce', 'q', value, '--in', '0')
+        with chronik.Node('data', shared=is_shared, **OPTIONS) as node:
+            assert drain(node) == [value]
+        until(lambda: holder() is None)
+
+
+def test_a_poll_up_to_the_end_asks_the_schedulers_of_other_nodes(d):
+    with contextlib.closing(Cluster(d, relayed=False)) as cluster:
+        cluster.start(2)
+        cluster.start(3)
+        own = {'node_id': 1, 'bind_addr': '127.0.0.1', 'cluster_peers': cluster.peers(1)}
+        with chronik.Node(cluster.path(1, 'data'), **own, **OPTIONS) as node:
+            node.queue('q')
+            for name in 'abc':
+                node.create_topic(name, schedule_target='q')
+
+            with node.worker('q', 'q') as worker:
+                for name in 'abc' * 3:
+                    node.produce(name, b'due')
+                    assert [job.accept() for job in worker.jobs(chronik.UNTIL_END)] == [None]
+
+
+def test_a_refused_job_is_trouble_and_ends_no_poll(node):
+    q = node.queue('q')
+    q.schedule(b'later', delay=3600)
+    node.alter_topic('q', max_message_bytes=1000)
+    q.schedule(bytes(2000), delay=0)
+    q.schedule(b'fits', delay=0)
+    assert drain(node) == [b'fits'] and 'refuses 1 of the due jobs in q.scheduled' in q.counts().trouble
+
+    node.alter_topic('q', max_message_bytes=9000)
+    until(lambda: q.counts().waiting == 1 and not q.counts().trouble)
+
+
+def test_a_poll_up_to_the_end_gives_up_on_a_scheduler_that_rests():
+    with chronik.Node('data', **OPTIONS) as node:
+        node.queue('q')
+    ctl('', '-d', 'data', 'produce', 'q', 'due', '--in', '0')
+
+    with chronik.Node('data', look=True, **OPTIONS) as node:
+        assert drain(node) == [] and 'no program has the directory open' in node.queue('q').counts().trouble
+
+
+def test_a_cancel_fails_while_a_restore_would_bring_the_job_back():
+    with shared(**OPTIONS, undo_ms=3_600_000) as node:
+        q = node.queue('q')
+        q.cancel('a')
+        q.schedule(b'job', delay=3600, id='a')
+
+        node.delete_topic('q.scheduled')
+        assert 'Restore it and cancel again' in str(refusal(q.cancel, 'a')) and q.count_scheduled() == 0
+        ctl('', '-d', 'data', 'schedule', 'cancel', 'q', 'a', '-y', code=1, words=['after the restore'])
+
+        ctl('', '-d', 'data', 'topic', 'restore', 'q.scheduled', '-y')
+        assert q.count_scheduled() == 1
+        q.cancel('a')
+        assert q.count_scheduled() == 0
+
+
 def test_the_last_releases_server_takes_no_reasons_and_refuses_new_kinds_of_jobs(caplog):
     with shared(**OPTIONS, shared_program=releases.built(LAST_RELEASE)) as node:
         q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
@@ -225,6 +314,7 @@ def test_the_last_releases_server_takes_no_reasons_and_refuses_new_kinds_of_jobs
 
 def test_the_largest_scheduled_job_reaches_its_queue(node):
     q = node.queue('q')
+    q.schedule(b'creates the scheduling topic', delay=3600)
     node.alter_topic('q', max_message_bytes=3_000_000)
     with pytest.raises(chronik.Error, match='max.message.bytes'):
         q.schedule(bytes(2_999_900), delay=0)
@@ -254,7 +344,7 @@ def test_chronik_ctl_lists_and_cancels_in_an_idle_directory_and_runs_nothing():
 
 def test_the_manuals_periodic_job(node, monkeypatch):
     """Two workers run the recipe. The first report fails, and its retry schedules a tick again."""
-    (recipe,) = manual.examples('chronik-queues.7', 'Periodic jobs')
+    recipe, _ = manual.examples('chronik-queues.7', 'Periodic jobs')
     stop, ticks, work = threading.Event(), [], chronik.Queue.work
     assert 'PERIOD = 3600' in recipe
     node.queue('reports', share_redelivery_delay_ms=0)
@@ -275,6 +365,22 @@ def test_the_manuals_periodic_job(node, monkeypatch):
     later = [record.key for record in node.consumer('reports').records(chronik.UNTIL_END)]
     assert len(later) <= len(set(later)) + 1, 'only a call that meets its tick may repeat that'
     assert node.queue('reports').count_scheduled() <= 2
+
+
+def test_the_manuals_daily_job_follows_the_local_time(node):
+    _, recipe = manual.examples('chronik-queues.7', 'Periodic jobs')
+    names = {'time': time, 'reports': node.queue('reports')}
+    exec(recipe, names)  # noqa: S102
+
+    def at(day, hour):
+        """Summer time begins on one of March's last seven days."""
+        year, zone = time.gmtime().tm_year + 1, zoneinfo.ZoneInfo('Europe/Berlin')
+        return int(datetime.datetime(year, 3, day, hour, tzinfo=zone).timestamp())
+
+    for last_tick in at(24, 8), *(at(day, 9) for day in range(24, 31)):
+        names['schedule_next'](last_tick)
+    ticks = [int(record.value) for record in node.consumer('reports.scheduled').records(chronik.UNTIL_END)]
+    assert ticks == [at(day, 9) for day in range(24, 32)]
 
 
 def test_a_released_program_shares_queues():

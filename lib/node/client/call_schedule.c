@@ -4,9 +4,27 @@
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
 
+static bool is_restorable(const client_call *call) {
+    const cnk_meta_image *image = call->shard->broker->image;
+
+    for (size_t i = 0; i < image->deleted_count; i++) {
+        const cnk_meta_topic *topic = image->by_deletion[i];
+        if (topic->settings.schedules && strcmp(topic->name, call->topic) == 0) return true;
+    }
+    return false;
+}
+
 static void counted(cnk_schedule_call *op) {
     client_call *call = op->arg;
+    if (op->error == CHRONIK_EUNKNOWNTOPIC && is_restorable(call)) {
+        call->event.a = CNK_SCHEDULE_RESTORABLE;
+        cnk_call_answer(call, 0, NULL);
+        return;
+    }
+
     call->event.a = op->waiting;
+    call->event.b = op->refused;
+    if (op->late_ms > 0) call->event.text = op->blocked; /* it is in the call's arena */
     cnk_call_answer(call, op->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : op->error, NULL);
 }
 

@@ -4,7 +4,7 @@
 
 #include <chronik/node.h>
 
-enum { CNK_POLL_JOBS_MAX = 256 };
+enum { CNK_POLL_JOBS_MAX = 256, CNK_SCHEDULE_RESTORABLE = -1 };
 
 /* Stores those of the options that the group lacks, in one metadata change. The event is DONE. The server of a shared
  * directory before 0.1.5 responds with EUNSUPPORTED. */
@@ -17,7 +17,9 @@ int cnk_client_group_defaults(chronik_node *node, const char *group, const char 
 int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                               size_t record_count, const char *unique, chronik_queue *queue, void *opaque);
 
-/* Counts the waiting records of a scheduling topic. The event is DONE, and its `a` is the count. */
+/* Counts the waiting records of a scheduling topic. The event is DONE, and its `a` is the count, or
+ * CNK_SCHEDULE_RESTORABLE if the topic is deleted and can be restored. Its `b` counts the records that the target refuses, and
+ * its text says why due records are not copied. */
 int cnk_client_schedule_count(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque);
 
 /* Polls like chronik_consumer_poll. A positive `jobs_max` replaces a worker's max.poll.records. On a socket it is the

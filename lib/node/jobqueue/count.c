@@ -110,6 +110,7 @@ static int count(chronik_jobqueue *q, chronik_error *err, chronik_jobqueue_count
         const bool is_taken = cnk_jobqueue_group_is_taken(group); /* its offsets say nothing of jobs */
         count_unfinished(is_taken ? NULL : group, jobs, counts);
         if (is_taken) snprintf(counts->trouble, sizeof counts->trouble, CNK_JOBQUEUE_GROUP_IS_TAKEN, q->name);
+        if (!counts->trouble[0]) cnk_jobqueue_schedule_trouble(q, counts->trouble, sizeof counts->trouble);
 
         counts->dead = count_dead(retries, letters);
         warn_of_other_letters(q, jobs, retries);

@@ -30,6 +30,9 @@ const char *cnk_jobqueue_letters(const chronik_jobqueue *q, const chronik_event 
 /* Returns the given max.poll.records, or 1. */
 long cnk_jobqueue_poll_jobs(const chronik_jobqueue *q);
 
+/* Writes why due jobs stay in the scheduling topic, or leaves `trouble` as it is. */
+void cnk_jobqueue_schedule_trouble(const chronik_jobqueue *q, char *trouble, size_t size);
+
 /* Creates and subscribes a worker's consumer, and finds a job's number of attempts. `err` must not be NULL. */
 int cnk_jobqueue_consumer_new(const chronik_jobqueue *q, chronik_error *err, chronik_consumer **ret_consumer,
                               long *ret_attempts);

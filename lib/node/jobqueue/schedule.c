@@ -35,16 +35,41 @@ static int check_topic(const chronik_jobqueue *q, chronik_error *err) {
     return rc;
 }
 
-/* The limit refuses a job now that the queue would refuse when it is due. */
+static int limit_of(const chronik_jobqueue *q, const char *name, chronik_error *err, long long *ret_bytes) {
+    chronik_event *topic = NULL;
+    const int rc = chronik_topic_describe_sync(q->node, name, err, &topic);
+    if (!rc) *ret_bytes = strtoll(cnk_jobqueue_value(topic, "max.message.bytes"), NULL, 10);
+
+    chronik_event_free(topic);
+    return rc;
+}
+
+/* This limit refuses a job now that the queue would refuse when it is due. */
+static int wanted_limit(const chronik_jobqueue *q, chronik_error *err, long long *ret_bytes) {
+    const int rc = limit_of(q, q->name, err, ret_bytes);
+    if (!rc && *ret_bytes > 2LL * COPY_HEADERS_BYTES) *ret_bytes -= COPY_HEADERS_BYTES;
+    return rc;
+}
+
+/* Follows a raised limit of the queue. After a failure, the next write reports the old limit. */
+static void raise_limit(const chronik_jobqueue *q) {
+    long long wanted = 0, present = 0;
+    if (wanted_limit(q, NULL, &wanted) || limit_of(q, q->scheduled, NULL, &present) || present >= wanted) return;
+
+    char bytes[24];
+    snprintf(bytes, sizeof bytes, "%lld", wanted);
+    chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
+    options.settings = (const char *const[]){"max.message.bytes", bytes, NULL};
+    (void)chronik_topic_alter_sync(q->node, q->scheduled, &options, NULL);
+}
+
 static int create_topic(const chronik_jobqueue *q, chronik_error *err) {
-    chronik_event *jobs = NULL;
-    int rc = chronik_topic_describe_sync(q->node, q->name, err, &jobs);
+    long long most = 0;
+    int rc = wanted_limit(q, err, &most);
     if (rc) return rc;
 
-    const long long most = strtoll(cnk_jobqueue_value(jobs, "max.message.bytes"), NULL, 10);
     char bytes[24];
-    snprintf(bytes, sizeof bytes, "%lld", most > 2LL * COPY_HEADERS_BYTES ? most - COPY_HEADERS_BYTES : most);
-    chronik_event_free(jobs);
+    snprintf(bytes, sizeof bytes, "%lld", most);
 
     chronik_error why = CHRONIK_ERROR_INIT;
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
@@ -90,13 +115,40 @@ int chronik_jobqueue_schedule_sync(chronik_jobqueue *q, const chronik_record *jo
     if (check_job(&record, id, err) || cnk_due_check(due_ms, cnk_wall_ms(), err)) return CHRONIK_EINVAL;
 
     chronik_error why = CHRONIK_ERROR_INIT;
-    const int rc = find_topic(q, true, &why);
+    int rc = find_topic(q, true, &why);
     if (rc) return cnk_error_because(err, rc, &why);
 
     record.timestamp_ms = due_ms;
     record.key = id;
     record.key_len = id ? strlen(id) : 0;
+
+    rc = chronik_produce_sync(q->node, q->scheduled, 0, &record, 1, &why, NULL);
+    if (rc != CHRONIK_EMESSAGETOOLARGE) return rc ? cnk_error_because(err, rc, &why) : 0;
+
+    raise_limit(q);
     return chronik_produce_sync(q->node, q->scheduled, 0, &record, 1, err, NULL);
+}
+
+static int ask_scheduler(const chronik_jobqueue *q, chronik_error *err, chronik_event **ret_event) {
+    chronik_queue *waiter;
+    const int rc = cnk_queue_new_waiter(err, &waiter);
+    if (rc) return rc;
+    return cnk_client_await(waiter, cnk_client_schedule_count(q->node, q->scheduled, waiter, NULL), err, ret_event);
+}
+
+/* A restore of a deleted topic would bring the job back. Returns 0 if the topic exists after all, and CNK_DONE if no job can wait. */
+static int check_missing(const chronik_jobqueue *q, chronik_error *err) {
+    chronik_event *event = NULL;
+    const int rc = ask_scheduler(q, err, &event);
+    const bool is_restorable = !rc && event->a == CNK_SCHEDULE_RESTORABLE;
+    chronik_event_free(event);
+
+    if (rc == CHRONIK_EUNKNOWNTOPIC || rc == CHRONIK_EUNSUPPORTED) return CNK_DONE;
+    if (!is_restorable) return rc;
+    return cnk_error(err, CHRONIK_EUNKNOWNTOPIC, 0,
+                     "the job is not cancelled: topic %s is deleted, and a restore would bring its jobs back. Restore "
+                     "it and cancel again, or purge it",
+                     q->scheduled);
 }
 
 int chronik_jobqueue_cancel_sync(chronik_jobqueue *q, const char *id, chronik_error *err) {
@@ -104,8 +156,9 @@ int chronik_jobqueue_cancel_sync(chronik_jobqueue *q, const char *id, chronik_er
     if (!q || !id || !id[0]) return cnk_error(err, CHRONIK_EINVAL, 0, "a cancel needs a queue, and a job's id");
 
     chronik_error why = CHRONIK_ERROR_INIT;
-    const int rc = find_topic(q, false, &why);
-    if (rc) return rc == CHRONIK_EUNKNOWNTOPIC ? 0 : cnk_error_because(err, rc, &why);
+    int rc = find_topic(q, false, &why);
+    if (rc == CHRONIK_EUNKNOWNTOPIC) rc = check_missing(q, &why);
+    if (rc) return rc == CNK_DONE ? 0 : cnk_error_because(err, rc, &why);
 
     chronik_record tombstone = CHRONIK_RECORD_INIT;
     tombstone.key = id;
@@ -114,16 +167,30 @@ int chronik_jobqueue_cancel_sync(chronik_jobqueue *q, const char *id, chronik_er
 }
 
 static int count(const chronik_jobqueue *q, chronik_error *err, int64_t *ret_count) {
-    chronik_queue *waiter;
     chronik_event *event = NULL;
     int rc = check_topic(q, err);
-    if (!rc) rc = cnk_queue_new_waiter(err, &waiter);
-    if (!rc) rc = cnk_client_await(waiter, cnk_client_schedule_count(q->node, q->scheduled, waiter, NULL), err, &event);
+    if (!rc) rc = ask_scheduler(q, err, &event);
     if (rc && rc != CHRONIK_EUNKNOWNTOPIC) return rc;
 
-    *ret_count = event ? event->a : 0;
+    *ret_count = event && event->a > 0 ? event->a : 0;
     chronik_event_free(event);
     return 0;
+}
+
+void cnk_jobqueue_schedule_trouble(const chronik_jobqueue *q, char *trouble, size_t size) {
+    chronik_event *event = NULL;
+    if (check_topic(q, NULL) || ask_scheduler(q, NULL, &event)) return;
+
+    const char *blocked = chronik_event_text(event);
+    if (event->b > 0)
+        snprintf(trouble, size,
+                 "the queue refuses %lld of the due jobs in %s, for their size or content. 'chronik-ctl check' gives "
+                 "the reason. Change the queue's options, or cancel the jobs",
+                 (long long)event->b, q->scheduled);
+    else if (blocked[0])
+        snprintf(trouble, size, "due jobs stay in %s: %s", q->scheduled, blocked);
+
+    chronik_event_free(event);
 }
 
 int chronik_jobqueue_count_scheduled_sync(chronik_jobqueue *q, chronik_error *err, int64_t *ret_count) {

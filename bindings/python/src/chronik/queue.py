@@ -161,7 +161,9 @@ class Queue:
         await asyncio.to_thread(self.schedule, job, at=at, delay=delay, id=id)
 
     def cancel(self, id: str) -> None:
-        """Cancels the scheduled job with this id. If that is not due yet, it never runs. An unknown id is no error."""
+        """Cancels the scheduled job with this id. If that is not due yet, it never runs; otherwise it may still run.
+
+        An unknown id is no error. The call fails while the topic NAME.scheduled is deleted and can be restored."""
         self._call(lib.chronik_jobqueue_cancel_sync, id)
 
     async def cancel_async(self, id: str) -> None:

@@ -121,7 +121,9 @@ impl Queue<'_> {
         self.handle.with(|queue| checked(|error| unsafe { c::chronik_jobqueue_schedule_sync(queue, job.ptr(), due_ms, id.ptr(), error) })).map(drop)
     }
 
-    /// Cancels the scheduled job with this id. If that is not due yet, it never runs. An unknown id is no error.
+    /// Cancels the scheduled job with this id. If that is not due yet, it never runs; otherwise it may still run.
+    ///
+    /// An unknown id is no error. The call fails while the topic `NAME.scheduled` is deleted and can be restored.
     pub fn cancel(&self, id: &str) -> Result<()> {
         let id = Text::new(id)?;
         self.handle.with(|queue| checked(|error| unsafe { c::chronik_jobqueue_cancel_sync(queue, id.ptr(), error) })).map(drop)
