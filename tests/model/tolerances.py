@@ -33,7 +33,10 @@ TOLERANCES = KNOWN | {
     'key_in_several_partitions': ('chronik-sql.7', '`latest()` takes the record with the newest timestamp'),
     'view_pauses': ('chronik-views.7', 'After a lasting error, a view pauses and keeps its position.'),
     'erasure_lists_remains': ('chronik-erase.7', 'If bytes may remain, it lists each place with a remedy'),
-    'schedule_loss_is_reported': ('chronik-schedule.7', 'may lose the newest records of either topic'),
+    'schedule_loss_is_reported': (
+        'chronik-schedule.7',
+        'may lose the newest records of the scheduling topic or of its',
+    ),
     # Links
     'backlog_stays': ('chronik-links.7', 'DeleteRecords spare them, and their topic cannot be deleted.'),
     'forwarded_twice': (
