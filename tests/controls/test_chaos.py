@@ -102,6 +102,9 @@ def test_only_a_producer_without_idempotence_is_caught(broker, seed, idempotent)
     assert report['seed'] == seed and all(fault['chaos'] for fault in report['faults'])
     assert values_of(report)[:1] == ([] if idempotent else ORDERS[:1])
 
+    status, response = broker.ask('report', topic=charges, header='misspelt')
+    assert status == 409 and "no record has the header 'misspelt'" in response['error']
+
 
 @pytest.mark.parametrize('seed', SEEDS)
 def test_a_naive_consumer_is_caught(broker, seed):
@@ -177,6 +180,28 @@ def test_only_a_commit_that_advances_is_refused_and_drained_waits_for_the_next(b
     until(second.partitions)
     assert commit(second, orders, 3) == 0
     broker.control('wait', group=orders, until='drained')
+
+
+def test_a_report_names_a_group_that_had_no_member_to_evict(broker):
+    orders, charges = begin(broker, 'spared', 0)
+    topics = [{'Name': orders, 'Partitions': [{'CommittedOffset': 3}]}]
+
+    def commit(group, **who):
+        response = consumer_groups.ask(broker.kafka[1], group, 'OffsetCommit', 9, GroupId=group, Topics=topics, **who)
+        return response['Topics'][0]['Partitions'][0]['ErrorCode']
+
+    member = consumer_groups.Member(broker.kafka[1], orders, 'member', orders)
+    until(member.partitions)
+    broker.control('fault', api='OffsetFetch')
+    consumer_groups.ask(broker.kafka[1], orders, 'OffsetFetch', 5, GroupId=orders, Topics=[])
+
+    assert commit('assigned') == 0
+    status, response = broker.ask('report', topic=charges)
+    assert status == 409 and "the group 'assigned'" in response['error']
+
+    who = {'MemberId': member.fields['MemberId'], 'GenerationIdOrMemberEpoch': member.fields['MemberEpoch']}
+    assert commit(orders, **who) == UNKNOWN_MEMBER
+    assert broker.control('report', topic=charges)['spared'] == ['assigned']
 
 
 def test_a_seed_repeats_its_decisions_and_spares_the_next_request(d):

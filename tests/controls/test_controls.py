@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import queue
 import threading
+import time
 
 import pytest
 
@@ -159,6 +160,9 @@ def test_a_group_without_its_topic_is_not_drained(kit, name):
     wait(kit, name, 'stable')
     assert 'no partitions' in why_not(kit, name, 'drained')
 
+    control(kit, 'evict', group=name)
+    assert 'has no members' in why_not(kit, name, 'drained')
+
 
 @PROTOCOLS
 def test_evict(kit, name, protocol):
@@ -232,6 +236,49 @@ def test_reset_keeps_schemas_and_names_an_open_transaction(kit, name):
     assert read(kit, name, 'min=1&wait=1m') == ['a']
     control(kit, 'reset')
     assert read(kit, name) == [] and read(kit, '_schemas', 'raw=true')
+
+
+def test_a_reset_between_tests_aborts_a_transaction(kit, name):
+    p = producer(kit, **{'transactional.id': f'writer-of-{name}'})
+    p.init_transactions()
+    p.begin_transaction()
+    send(p, name, 'a')
+    assert control(kit, 'reset', between_tests=True) == {'lagging': []}
+
+    send(producer(kit), name, 'b')
+    assert read(kit, name, 'min=1&wait=1m') == ['b']
+
+
+def test_reset_waits_for_progress_and_only_once_for_an_idle_group(kit, name):
+    p, output = producer(kit), f'{name}-output'
+    kit.create(output, 2)
+
+    with Application(kit, name, commits=False) as app, concurrent.futures.ThreadPoolExecutor() as pool:
+        wait(kit, name, 'ready')
+        send(p, name, 'slow')
+        reset = pool.submit(kit.control, 'reset', between_tests=True)
+        for _ in range(12):
+            assert not concurrent.futures.wait([reset], 0.25).done
+            send(p, output, 'result')
+        app.commits = True
+        assert reset.result() == {'lagging': []} and read(kit, output) == []
+
+        app.commits, seconds = False, []
+        for _ in range(2):
+            send(p, name, 'uncommitted')
+            began = time.monotonic()
+            assert kit.control('reset', between_tests=True)['warning'].endswith(f': {name}')
+            seconds.append(time.monotonic() - began)
+        assert seconds[0] >= 2 > seconds[1]
+
+
+def test_reset_names_a_rule_that_never_fired(kit):
+    control(kit, 'fault', api='Produce', topic='misspelt', drop=True)
+    status, response = ask(kit, 'reset')
+    assert status == 409 and 'misspelt' in response['error'] and control(kit, 'faults') == {'faults': []}
+
+    control(kit, 'fault', api='Produce', topic='misspelt', drop=True)
+    control(kit, 'reset', between_tests=True)
 
 
 def test_reset_cancels_scheduled_records(kit, name):

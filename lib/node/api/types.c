@@ -55,6 +55,7 @@ static const type requests[] = {
                     "request_percentage?:count|null controller_mutation_rate?:count|null"},
     {"TestNothing", ""},
     {"TestWait", "group:string until:string members?:index timeout_ms?:index"},
+    {"TestReset", "between_tests?:boolean"},
     {"TestMove", "topic?:string partition?:index group?:string node?:index"},
     {"TestRebalance", "group:string"},
     {"TestEvict", "group:string member?:string client_id?:string"},

@@ -118,6 +118,12 @@ int cnk_conf_unknown(const char *where, const char *name, chronik_error *err) {
     char buf[NAME_MAX_BYTES + 16], shown[CNK_TEXT_SHOWN_MAX];
     const char *near = nearest_like(name, buf, sizeof buf);
     cnk_text_show(where, strlen(where), shown);
+
+    if (strncmp(name, "--KAFKA_", strlen("--KAFKA_")) == 0)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s: there is no such option; that is a container's variable. Drop KAFKA_, and use lower case "
+                         "with dots, as in num.partitions",
+                         shown);
     return near ? cnk_error(err, CHRONIK_EINVAL, 0, "%s: there is no such option; did you mean %s?", shown, near)
                 : cnk_error(err, CHRONIK_EINVAL, 0, "%s: there is no such option; %s lists them", shown,
                             name[0] == '-' ? "--help" : "chronik.toml(5)");

@@ -2,7 +2,8 @@
  *
  *  - A producer loses the response to the first Produce that stores its records in a topic.
  *  - The first member of a group whose commit would advance an offset is evicted before that commit. So the coordinator
- *    itself refuses it, and the records are delivered again.
+ *    itself refuses it, and the records are delivered again. A transaction's commit may name no member, as KafkaJS's does.
+ *    Then the member that has the partition is evicted, and chaos refuses the commit. Without such a member the group is spared.
  *
  * All other faults follow from the seed, the client's id, the API and the number of the client's request of that API.
  * They never follow another fault of that client, and a certain one never follows two. */
@@ -11,10 +12,12 @@
 #include "broker/protocol/errors.h"
 #include "broker/protocol/messages.h"
 #include "broker/service/task.h"
+#include "node/client/consumer_protocol.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/rng.h"
 #include "testkit/controls/kit.h"
 #include "testkit/controls/names.h"
+#include "testkit/controls/survey.h"
 
 enum { ONE_IN = 8, IN_A_ROW_MAX = 2, DELAY_MS = 50 };
 enum { ARENA_CHUNK = 4096, ARENA_BYTES_MAX = 16 << 20 };  /* then new clients are spared */
@@ -25,12 +28,15 @@ typedef struct testkit_chaos {
     cnk_map tallies;
     cnk_arena arena;
     cnk_writer redelivered; /* the elements of a JSON array */
+    struct tally *spared;   /* the groups that have advanced an offset with no member to evict */
 } testkit_chaos;
 
 typedef struct tally {
     uint64_t key, requests;
     unsigned in_a_row; /* faults of the last requests */
     bool is_hit;       /* by its certain fault */
+    cnk_text group;    /* set in the list `spared` */
+    struct tally *next_spared;
 } tally;
 
 typedef struct choice {
@@ -97,6 +103,11 @@ void cnk_testkit_chaos_write(const cnk_testkit *kit, cnk_writer *to) {
     cnk_json_int(to, "seed", chaos->seed);
     cnk_json_array(to, "redelivered");
     if (!chaos->redelivered.error) cnk_json_splice(to, chaos->redelivered.data, chaos->redelivered.len);
+    cnk_json_array_end(to);
+
+    cnk_json_array(to, "spared");
+    for (const tally *t = chaos->spared; t; t = t->next_spared)
+        if (!t->is_hit) cnk_json_text(to, NULL, t->group);
     cnk_json_array_end(to);
 }
 
@@ -232,7 +243,7 @@ typedef struct commit_check {
     cnk_coord_offset *stored;
     cnk_service_bound *parts;
     int64_t *offered;
-    bool is_cancelled, lacks_memory;
+    bool names_member, is_cancelled, lacks_memory;
 } commit_check;
 
 static commit_check *check_of(cnk_service_task *task) { return CNK_CONTAINER(task, commit_check, task); }
@@ -260,29 +271,43 @@ static void write_redelivered(const commit_check *c, cnk_writer *to) {
     }
 }
 
+static void note_spared(const commit_check *c) {
+    tally *group = tally_of(c->kit, OF_GROUP, c->group, 0);
+    if (!group || group->group.p) return;
+
+    testkit_chaos *chaos = c->kit->faults.chaos;
+    group->group = cnk_copier_text(&(cnk_copier){&chaos->arena, 0}, c->group);
+    if (!group->group.p) return;
+
+    group->next_spared = chaos->spared;
+    chaos->spared = group;
+}
+
 static void on_evicted(cnk_service_task *task) {
     commit_check *c = check_of(task);
     tally *group = tally_of(c->kit, OF_GROUP, c->group, 0);
-    const bool has_left = !task->error && !c->member.error;
+    const cnk_kafka_effect refusal = {.error = CNK_KAFKA_UNKNOWN_MEMBER_ID};
+    bool has_left = !task->error && !c->member.error;
     cnk_broker_group_end(&c->call);
+
+    if (group && has_left && !c->names_member && cnk_testkit_faults_apply(c->request, refusal) != 0) {
+        c->request->effect = (cnk_kafka_effect){0};
+        has_left = false;
+    }
+    if (!has_left && !c->names_member) note_spared(c);
 
     if (group) group->is_hit = has_left;
     if (group && has_left) {
         write_redelivered(c, &c->kit->faults.chaos->redelivered);
         note_certain(c->kit, c->request, 0);
-        cnk_testkit_faults_count(c->kit, c->request, (cnk_kafka_effect){.error = CNK_KAFKA_UNKNOWN_MEMBER_ID},
-                                 c->group);
+        cnk_testkit_faults_count(c->kit, c->request, refusal, c->group);
     }
     cnk_kafka_decided(c->request);
 }
 
-static void on_starts(cnk_service_task *task) {
-    commit_check *c = check_of(task);
+static void evict(commit_check *c) {
     tally *group = tally_of(c->kit, OF_GROUP, c->group, 0);
-
-    size_t i = 0;
-    while (i < c->count && !advances(c, i)) i++;
-    if (c->is_cancelled || i == c->count || !group || group->is_hit) {
+    if (c->is_cancelled || !group || group->is_hit) {
         cnk_kafka_decided(c->request);
         return;
     }
@@ -292,7 +317,61 @@ static void on_starts(cnk_service_task *task) {
         .context = &c->here,
         .partition = -1,
         .call = {.head = {.kind = CNK_GROUP_LEAVE, .key = c->group}, .members = &c->member, .member_count = 1}};
-    cnk_service_group(task, &c->call, on_evicted);
+    cnk_service_group(&c->task, &c->call, on_evicted);
+}
+
+typedef struct owner_search {
+    const commit_check *check;
+    bool is_found;
+} owner_search;
+
+static int match_assigned(void *arg, cnk_text topic, int32_t partition) {
+    owner_search *s = arg;
+    const commit_check *c = s->check;
+
+    for (size_t i = 0; i < c->count; i++)
+        s->is_found |=
+            advances(c, i) && c->stored[i].partition == partition && cnk_text_equal(c->topics[i].name, topic);
+    return 0;
+}
+
+static void on_described(cnk_service_task *task) {
+    commit_check *c = check_of(task);
+    const cnk_group_request *call = &c->call.call;
+    cnk_copier memory = {c->request->arena, 0};
+    owner_search search = {c, false};
+
+    for (size_t i = 0; !task->error && !search.is_found && i < call->member_count; i++) {
+        (void)cnk_client_assignment_read(call->members[i].assignment, match_assigned, &search);
+        if (search.is_found) c->member = (cnk_coord_member){.id = cnk_copier_text(&memory, call->members[i].id)};
+    }
+    cnk_broker_group_end(&c->call);
+
+    if (search.is_found && !memory.error) {
+        evict(c);
+        return;
+    }
+    note_spared(c);
+    cnk_kafka_decided(c->request);
+}
+
+static void on_starts(cnk_service_task *task) {
+    commit_check *c = check_of(task);
+
+    size_t i = 0;
+    while (i < c->count && !advances(c, i)) i++;
+
+    if (c->is_cancelled || i == c->count) {
+        cnk_kafka_decided(c->request);
+    } else if (c->names_member) {
+        evict(c);
+    } else if (c->request->api->api_key == CNK_KAFKA_API_TXN_OFFSET_COMMIT) {
+        c->call = cnk_testkit_group_call(&c->here, CNK_GROUP_DESCRIBE, c->group);
+        cnk_service_group(task, &c->call, on_described);
+    } else {
+        note_spared(c);
+        cnk_kafka_decided(c->request);
+    }
 }
 
 static void on_stored(cnk_service_task *task) {
@@ -343,6 +422,7 @@ static int check_commit(cnk_testkit *kit, cnk_kafka_intercepted *request, cnk_te
                         .kit = kit,
                         .request = request,
                         .group = group,
+                        .names_member = member.len > 0,
                         .anywhere.anywhere = CNK_ANYWHERE_BROKER,
                         .member = {.id = member, .instance_id = cnk_testkit_string(request, "GroupInstanceId")},
                         .topics = cnk_arena_alloc(request->arena, count * sizeof *c->topics),
@@ -373,8 +453,9 @@ int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
 
     if (key == CNK_KAFKA_API_OFFSET_COMMIT || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT) {
         const cnk_text group = cnk_testkit_string(request, "GroupId"), member = cnk_testkit_string(request, "MemberId");
-        const tally *t = member.len > 0 ? tally_of(kit, OF_GROUP, group, 0) : NULL;
-        if (t && !t->is_hit) return check_commit(kit, request, group, member);
+        const tally *t = tally_of(kit, OF_GROUP, group, 0);
+        const bool may_evict = member.len > 0 || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT;
+        if (t && !t->is_hit && (may_evict || !t->group.p)) return check_commit(kit, request, group, member);
     }
 
     return try_chance(kit, request, &(unsigned){0});

@@ -11,7 +11,7 @@ int cnk_testkit_chaos_begin(cnk_testkit *kit, int64_t seed);
 void cnk_testkit_chaos_end(cnk_testkit *kit);
 /* Chooses the fault of a request that no rule has hit. Returns as the hook `decide` does. */
 int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request);
-/* Writes `seed` and the array `redelivered`, if chaos is on. */
+/* Writes `seed` and the arrays `redelivered` and `spared`, if chaos is on. */
 void cnk_testkit_chaos_write(const cnk_testkit *kit, cnk_writer *to);
 
 #endif

@@ -256,6 +256,15 @@ static void begin_clear(cnk_service_task *task) {
 }
 
 /* A rule may have fired on a node that is down, or has restarted. So only one that all nodes have is accused. */
+void cnk_testkit_list_write_unfired(const testkit_control *c, const testkit_list *list, cnk_writer *to) {
+    for (const testkit_listed *l = list->rules; l < list->rules + list->count; l++) {
+        if (l->rule.fired > 0 || l->nodes != c->relay.count) continue;
+
+        if (to->len == 0) cnk_write_bytes(to, NEVER_FIRED, strlen(NEVER_FIRED));
+        cnk_testkit_rule_write(to, &l->rule);
+    }
+}
+
 static void on_verified(cnk_service_task *task) {
     testkit_control *c = cnk_api_call_of(task);
     testkit_list list;
@@ -263,11 +272,9 @@ static void on_verified(cnk_service_task *task) {
 
     cnk_writer text;
     cnk_writer_growing(&text, 0);
-    cnk_write_bytes(&text, NEVER_FIRED, strlen(NEVER_FIRED));
-    for (const testkit_listed *l = list.rules; l < list.rules + list.count; l++)
-        if (l->rule.fired == 0 && l->nodes == c->relay.count) cnk_testkit_rule_write(&text, &l->rule);
+    cnk_testkit_list_write_unfired(c, &list, &text);
 
-    const bool has_idle = text.len > strlen(NEVER_FIRED);
+    const bool has_idle = text.len > 0;
     cnk_json_object(&c->call.body, NULL);
     if (has_idle) cnk_json_text(&c->call.body, "error", (cnk_text){(const char *)text.data, text.len});
     cnk_json_finish(&c->call.body);

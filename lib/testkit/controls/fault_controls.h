@@ -22,5 +22,7 @@ typedef struct testkit_list {
 void cnk_testkit_list_ask(testkit_control *control, cnk_service_step *next);
 /* Merges the replies, in the next step. Returns false if it has ended the call. */
 bool cnk_testkit_list_merge(testkit_control *control, testkit_list *ret_list);
+/* Writes an error's text that names the rules that have never fired, or nothing. `to` must be empty. */
+void cnk_testkit_list_write_unfired(const testkit_control *control, const testkit_list *list, cnk_writer *to);
 
 #endif

@@ -3,6 +3,7 @@
 #define CNK_CONTROLS_KIT_H
 
 #include "broker/testing/hooks.h"
+#include "platform/base/map.h"
 #include "testkit/controls/faults.h"
 #include "testkit/controls/fetches.h"
 #include "testkit/controls/testkit.h"
@@ -14,6 +15,7 @@ struct cnk_testkit {
     cnk_test_hooks hooks;
     testkit_fetches fetches;
     testkit_faults faults;
+    cnk_map left_behind; /* the hashed ids of the groups for which a reset has waited in vain */
 };
 
 /* Forgets what the last test has set on this node. A reset calls it first. */

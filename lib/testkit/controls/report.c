@@ -26,6 +26,7 @@ typedef struct content {
 typedef struct report {
     testkit_control control;
     cnk_text header;
+    bool has_identified; /* a record */
     cnk_service_bounds bounds;
     cnk_service_scan scan;
     size_t at; /* the partition that is being read */
@@ -39,8 +40,13 @@ static void read_on(report *r, int64_t offset);
 
 /* ---- faults --------------------------------------------------------------------------------------------------------- */
 
-static void write_redelivered(cnk_writer *to, const cnk_json_value *ranges) {
-    for (const cnk_json_value *range = ranges ? ranges->first : NULL; range; range = range->next) {
+static const cnk_json_value *first_of(const testkit_control *c, size_t reply, const char *array) {
+    const cnk_json_value *found = cnk_json_member(c->relay.replies[reply].response, array);
+    return found ? found->first : NULL;
+}
+
+static void write_redelivered(cnk_writer *to, const cnk_json_value *first) {
+    for (const cnk_json_value *range = first; range; range = range->next) {
         cnk_json_object(to, NULL);
         for (const cnk_json_value *v = range->first; v; v = v->next) {
             if (v->type == CNK_JSON_STRING)
@@ -72,10 +78,26 @@ static size_t write_faults(testkit_control *c, const testkit_list *list) {
     cnk_json_array_end(to);
 
     cnk_json_array(to, "redelivered");
+    for (size_t i = 0; i < c->relay.count; i++) write_redelivered(to, first_of(c, i, "redelivered"));
+    cnk_json_array_end(to);
+
+    cnk_json_array(to, "spared");
     for (size_t i = 0; i < c->relay.count; i++)
-        write_redelivered(to, cnk_json_member(c->relay.replies[i].response, "redelivered"));
+        for (const cnk_json_value *group = first_of(c, i, "spared"); group; group = group->next)
+            cnk_json_text(to, NULL, group->text);
     cnk_json_array_end(to);
     return fired;
+}
+
+/* Returns a group that chaos has spared, unless it has redelivered records to another. */
+static const cnk_json_value *spared_without_redelivery(const testkit_control *c) {
+    const cnk_json_value *spared = NULL;
+
+    for (size_t i = 0; i < c->relay.count; i++) {
+        if (first_of(c, i, "redelivered")) return NULL;
+        if (!spared) spared = first_of(c, i, "spared");
+    }
+    return spared;
 }
 
 /* ---- duplicates ----------------------------------------------------------------------------------------------------- */
@@ -108,6 +130,7 @@ static int add_record(report *r, const cnk_record *record) {
     const place here = {NULL, r->bounds.parts[r->at].route.partition, record->offset};
     if (!identify(r, record)) return 0;
     if (r->identity.error) return r->identity.error;
+    r->has_identified = true;
 
     content *c = cnk_map_get_bytes(&r->contents, r->identity.data, r->identity.len);
     if (!c) {
@@ -213,6 +236,14 @@ static void read_on(report *r, int64_t offset) {
         if (r->at + 1 == r->bounds.part_count || b[1].route.partition == 0) end_topic(r, b->route.topic);
     }
 
+    if (r->header.p && !r->has_identified) {
+        cnk_api_refuse(call, 409,
+                       "no record has the header '%.200s', so a report would prove nothing. Check its name, and that "
+                       "the application has written its records",
+                       r->header.p);
+        return;
+    }
+
     cnk_json_array_end(&call->body);
     cnk_json_finish(&call->body);
     cnk_api_answer(call, 200);
@@ -259,10 +290,16 @@ static void on_listed(cnk_service_task *task) {
     testkit_list list;
     if (!cnk_testkit_list_merge(&r->control, &list)) return;
 
+    const cnk_json_value *spared = spared_without_redelivery(&r->control);
     if (write_faults(&r->control, &list) == 0) {
         cnk_api_refuse(call, 409,
                        "no fault has fired, so a report would prove nothing. Call chaos or fault first, and wait "
                        "until the application has sent its requests");
+    } else if (spared) {
+        cnk_api_refuse(call, 409,
+                       "chaos has redelivered nothing, so a report would prove nothing: the group '%.200s' has "
+                       "committed with no member to evict. Let its consumer subscribe, or use fault and restart it",
+                       spared->text.p);
     } else if (list_partitions(r, topic) != 0) {
         cnk_api_refuse_for_memory(call);
     } else if (topic.p && r->bounds.part_count == 0) {

@@ -3,7 +3,7 @@
  *
  *     forget the faults ─► cancel ─► ends ─► transactions ─► groups ─► ends ─► trim to these ends ─► move or delete each group
  *                            ▲                                           │
- *                            └────────── not quiet, for a second ◄───────┘
+ *                            └────── not quiet, but making progress ◄────┘
  *
  * The ends are read twice, since a consumer may write to a topic whose group was surveyed before its own.
  * Each phase can be repeated, and is after an error such as a change of leader. */
@@ -13,13 +13,22 @@
 #include "schemas/registry/image.h"
 #include "links/link/receipt.h"
 #include "testkit/controls/changes.h"
+#include "testkit/controls/fault_controls.h"
 #include "testkit/controls/survey.h"
 
-enum { QUIET_MS = 1000, ARENA_CHUNK_BYTES = 16 << 10 };
+enum { STALL_MS = 2000, WAIT_MAX_MS = 30000, TXN_TIMEOUT_MS = 1000, ARENA_CHUNK_BYTES = 16 << 10 };
+
+#define LAGGING_WARNING                                                                                                \
+    "these groups had not committed all records before the reset, so their consumers may carry records of an "         \
+    "earlier test into this one. End each test by waiting until they are drained:"
 
 typedef struct reset_call {
     testkit_survey survey;
     cnk_service_step *phase; /* where it goes on after an error */
+    bool is_between_tests;
+    int64_t wait_ms;       /* from the call's beginning; progress extends it */
+    int64_t lag, ends_sum; /* at the last look */
+    cnk_writer unfired;    /* the error that names the rules that never fired */
     uint64_t metadata_asked;
     size_t topic; /* in the order of names: the next one whose scheduled records are cancelled */
     cnk_schedule_call schedule;
@@ -43,7 +52,7 @@ static bool has_stumbled(reset_call *r, int error) {
         cnk_api_close(&c->call);
     else if (!error)
         return false;
-    else if (cnk_testkit_control_has_time(c, TESTKIT_PATIENCE_MS))
+    else if (cnk_testkit_control_has_time(c, r->wait_ms + TESTKIT_PATIENCE_MS))
         cnk_service_sleep(&c->call.task, TESTKIT_POLL_MS, r->phase);
     else
         cnk_api_refuse(&c->call, 503, "the reset is incomplete: %s. Start the nodes that are down, and repeat it",
@@ -113,7 +122,7 @@ static void change_next_group(reset_call *r) {
         }
         if (move(r, g)) return;
     }
-    cnk_api_answer(call, 200);
+    cnk_api_answer(call, r->unfired.len > 0 ? 409 : 200);
 }
 
 static void on_groups_to_change(cnk_service_task *task) {
@@ -226,6 +235,75 @@ static void look(cnk_service_task *task);
 
 static bool is_lagging(const testkit_group *g) { return g->member_count > 0 && cnk_testkit_group_lagging(g); }
 
+static uint64_t key_of(const testkit_group *g) { return cnk_hash_bytes(g->id.p, g->id.len); }
+
+/* An earlier reset has waited for it in vain, and it has committed nothing since. It may be paused, or never commit. */
+static bool is_idle(const cnk_testkit *kit, const testkit_group *g) {
+    for (size_t i = 0; i < g->partition_count; i++)
+        if (g->partitions[i].committed > g->partitions[i].start) return false;
+    return cnk_map_get(&kit->left_behind, key_of(g)) != NULL;
+}
+
+static void note_left_behind(reset_call *r) {
+    cnk_testkit *kit = control_of(r)->kit;
+    cnk_map groups = {0};
+
+    /* Without memory, the next reset only waits again. */
+    for (const testkit_group *g = r->survey.groups; g < r->survey.groups + r->survey.count; g++)
+        if (is_lagging(g) || is_idle(kit, g)) (void)cnk_map_put(&groups, key_of(g), kit);
+
+    cnk_map_free(&kit->left_behind);
+    kit->left_behind = groups;
+}
+
+/* A listener may commit only after a whole batch, so its output is progress too. New input is none: it raises the lag. */
+static void note_progress(reset_call *r) {
+    const testkit_control *c = control_of(r);
+    int64_t lag = 0, ends_sum = 0;
+
+    for (size_t i = 0; i < r->bounds.part_count; i++) ends_sum += r->ends[i];
+    for (const testkit_group *g = r->survey.groups; g < r->survey.groups + r->survey.count; g++)
+        for (size_t i = 0; g->member_count > 0 && i < g->partition_count; i++) lag += g->partitions[i].lag;
+
+    if (lag < r->lag || (lag > 0 && lag == r->lag && ends_sum != r->ends_sum)) {
+        const int64_t until_ms = (int64_t)((cnk_testkit_now_ns(c->kit) - c->begun_ns) / TESTKIT_MS_NS) + STALL_MS;
+        r->wait_ms = until_ms < WAIT_MAX_MS ? until_ms : WAIT_MAX_MS;
+    }
+    r->lag = lag;
+    r->ends_sum = ends_sum;
+}
+
+static void write_warning(reset_call *r, cnk_writer *to) {
+    cnk_writer text;
+    cnk_writer_growing(&text, 0);
+
+    for (const testkit_group *g = r->survey.groups; g < r->survey.groups + r->survey.count; g++) {
+        if (!is_lagging(g)) continue;
+
+        if (text.len == 0) cnk_write_bytes(&text, LAGGING_WARNING, strlen(LAGGING_WARNING));
+        cnk_write_bytes(&text, " ", 1);
+        cnk_write_bytes(&text, g->id.p, g->id.len);
+    }
+
+    if (text.len > 0) cnk_json_text(to, "warning", (cnk_text){(const char *)text.data, text.len});
+    if (text.error) to->error = text.error;
+    cnk_writer_free(&text);
+}
+
+static void write_response(reset_call *r, cnk_writer *to) {
+    cnk_json_object(to, NULL);
+    if (r->unfired.len > 0) cnk_json_text(to, "error", (cnk_text){(const char *)r->unfired.data, r->unfired.len});
+    if (r->is_between_tests) write_warning(r, to);
+
+    cnk_json_array(to, "lagging");
+    for (size_t i = 0; i < r->survey.count; i++)
+        if (is_lagging(&r->survey.groups[i])) cnk_json_text(to, NULL, r->survey.groups[i].id);
+    cnk_json_array_end(to);
+    cnk_json_finish(to);
+}
+
+static void abort_transaction(reset_call *r);
+
 static void on_ends_again(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
     cnk_api_call *call = &control_of(r)->call;
@@ -234,10 +312,17 @@ static void on_ends_again(cnk_service_task *task) {
     const bool has_new_records = take_ends(r);
     bool is_quiet = r->open_txn.len == 0;
     for (size_t i = 0; i < r->survey.count; i++)
-        if (r->survey.groups[i].member_count > 0) is_quiet &= !has_new_records && !is_lagging(&r->survey.groups[i]);
+        if (r->survey.groups[i].member_count > 0 && !is_idle(control_of(r)->kit, &r->survey.groups[i]))
+            is_quiet &= !has_new_records && !is_lagging(&r->survey.groups[i]);
 
-    if (!is_quiet && cnk_testkit_control_has_time(control_of(r), QUIET_MS)) {
+    if (!has_new_records) note_progress(r); /* otherwise the lag and the ends are of different moments */
+    if (!is_quiet && cnk_testkit_control_has_time(control_of(r), r->wait_ms)) {
         cnk_service_sleep(task, TESTKIT_POLL_MS, look);
+        return;
+    }
+    if (r->open_txn.len > 0 && r->is_between_tests &&
+        cnk_testkit_control_has_time(control_of(r), r->wait_ms + TESTKIT_PATIENCE_MS / 2)) {
+        abort_transaction(r);
         return;
     }
     if (r->open_txn.len > 0) {
@@ -246,12 +331,8 @@ static void on_ends_again(cnk_service_task *task) {
         return;
     }
 
-    cnk_json_object(&call->body, NULL);
-    cnk_json_array(&call->body, "lagging");
-    for (size_t i = 0; i < r->survey.count; i++)
-        if (is_lagging(&r->survey.groups[i])) cnk_json_text(&call->body, NULL, r->survey.groups[i].id);
-    cnk_json_array_end(&call->body);
-    cnk_json_finish(&call->body);
+    note_left_behind(r);
+    write_response(r, &call->body);
     trim(task);
 }
 
@@ -283,23 +364,45 @@ static void cancel_txn_call(cnk_service_task *task) {
     cnk_broker_txn_cancel(&r->txn);
 }
 
-static void list_transactions(reset_call *r, int32_t partition) {
+static void ask_txn(reset_call *r, int32_t partition, const cnk_txn_request *request, cnk_service_step *next) {
     cnk_api_call *call = &control_of(r)->call;
-    if (partition >= cnk_broker_txn_partitions(call->task.shard)) {
-        cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
-        return;
-    }
 
     r->txn = (cnk_txn_call){.context = cnk_api_context(call, TESTKIT_OPERATION_MS),
                             .partition = partition,
                             .done = on_txn_call,
                             .arg = &call->task,
-                            .call.head = {.kind = CNK_TXN_LIST, .key = {"", 0}}};
+                            .call = *request};
     cnk_service_task_limit(&call->task, TESTKIT_OPERATION_MS);
-    cnk_service_task_begin(&call->task, cancel_txn_call, on_transactions);
+    cnk_service_task_begin(&call->task, cancel_txn_call, next);
 
     const int rc = cnk_broker_txn(call->task.shard, &r->txn);
     if (rc != CNK_PENDING) cnk_service_task_end(&call->task, rc < 0 ? rc : r->txn.call.head.error, NULL);
+}
+
+static void list_transactions(reset_call *r, int32_t partition) {
+    if (partition < cnk_broker_txn_partitions(control_of(r)->kit->shard))
+        ask_txn(r, partition, &(cnk_txn_request){.head = {.kind = CNK_TXN_LIST, .key = {"", 0}}}, on_transactions);
+    else
+        cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
+}
+
+/* The next look shows whether the transaction has ended. */
+static void on_aborted(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+
+    cnk_broker_txn_end(&r->txn);
+    if (!has_stumbled(r, 0)) cnk_service_sleep(task, TESTKIT_POLL_MS, look);
+}
+
+/* Acts as a new producer with the same id. That fences the old one, which thus cannot commit the rest of its transaction. */
+static void abort_transaction(reset_call *r) {
+    const cnk_txn_request init = {
+        .head = {.kind = CNK_TXN_INIT, .key = {(const char *)r->open_txn.data, r->open_txn.len}},
+        .producer_id = -1,
+        .producer_epoch = -1,
+        .spare_id = -1,
+        .timeout_ms = TXN_TIMEOUT_MS};
+    ask_txn(r, -1, &init, on_aborted);
 }
 
 static void on_ends(cnk_service_task *task) {
@@ -379,6 +482,20 @@ static void on_forgotten(cnk_service_task *task) {
     if (!cnk_testkit_control_has_failed(cnk_api_call_of(task))) look(task);
 }
 
+/* Removing a rule that never fired would hide it from verify. Between tests, the fixture has verified already. */
+static void on_rules(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    testkit_control *c = control_of(r);
+    testkit_list list;
+    if (!cnk_testkit_list_merge(c, &list)) return;
+
+    if (!r->is_between_tests) cnk_testkit_list_write_unfired(c, &list, &r->unfired);
+    if (r->unfired.error)
+        cnk_api_refuse_for_memory(&c->call);
+    else
+        cnk_testkit_control_relay(c, &cnk_testkit_forget_job, cnk_text_of("{}"), on_forgotten);
+}
+
 /* A node that is down may be one without the controls. So only a majority proves that the cluster is a test's. */
 static void begin(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
@@ -393,13 +510,19 @@ static void begin(cnk_service_task *task) {
     }
 
     (void)cnk_service_metadata_is_current(task->shard, &r->metadata_asked); /* its question travels meanwhile */
-    cnk_testkit_control_relay(c, &cnk_testkit_forget_job, cnk_text_of("{}"), on_forgotten);
+    cnk_testkit_list_ask(c, on_rules);
 }
 
 static int run(cnk_api_call *call, cnk_http_request *request) {
     reset_call *r = (reset_call *)call;
+    const cnk_json_value *between_tests = cnk_json_member(call->asked, "between_tests");
+
+    r->is_between_tests = between_tests && between_tests->type == CNK_JSON_TRUE;
+    r->wait_ms = STALL_MS;
+    cnk_http_poll(call->waiter, WAIT_MAX_MS + 2 * TESTKIT_PATIENCE_MS);
 
     r->phase = look;
+    cnk_writer_growing(&r->unfired, 0);
     cnk_arena_init(&r->arena, ARENA_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
     cnk_writer_growing(&r->open_txn, 0);
     cnk_writer_growing(&r->question, 0);
@@ -410,6 +533,7 @@ static void release(cnk_api_call *call) {
     reset_call *r = (reset_call *)call;
 
     cnk_arena_free(&r->arena);
+    cnk_writer_free(&r->unfired);
     cnk_writer_free(&r->open_txn);
     cnk_writer_free(&r->question);
     cnk_testkit_survey_free(call);

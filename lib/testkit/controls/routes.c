@@ -29,7 +29,7 @@ static const cnk_api_route routes[] = {
     {CNK_API_REFUSAL("*", "/_test/{verb}", OPEN, refuse_without_option), .applies = is_verb_without_option},
 
     {CONTROL("wait", READS, cnk_testkit_wait_handler, "TestWait")},
-    {CONTROL("reset", DISCARDS, cnk_testkit_reset_handler, "TestNothing")},
+    {CONTROL("reset", DISCARDS, cnk_testkit_reset_handler, "TestReset")},
     {CONTROL("move", CHANGES, cnk_testkit_move_handler, "TestMove")},
     {CONTROL("rebalance", CHANGES, cnk_testkit_rebalance_handler, "TestRebalance")},
     {CONTROL("evict", CHANGES, cnk_testkit_evict_handler, "TestEvict")},

@@ -49,5 +49,6 @@ void cnk_testkit_free(cnk_testkit *kit) {
 
     cnk_testkit_fetches_free(&kit->fetches);
     cnk_testkit_faults_clear(kit);
+    cnk_map_free(&kit->left_behind);
     cnk_free(kit);
 }

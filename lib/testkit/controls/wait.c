@@ -186,6 +186,8 @@ static void judge(wait_call *w) {
         go_on(w, "its state is %s, with %zu member(s)", cnk_coord_state_names[g->state], g->member_count);
     else if (w->until != STABLE && g->type == CNK_GROUP_SHARE)
         cnk_api_refuse(&c->call, 409, "a share group has no offsets, so wait until it is stable");
+    else if (w->until != STABLE && g->partition_count == 0 && g->member_count == 0)
+        go_on(w, "it has no members, and has committed no offset. Check whether its consumer has crashed or closed");
     else if (w->until != STABLE && g->partition_count == 0)
         go_on(w, "its %zu member(s) have no partitions. Create their topics", g->member_count);
     else if (p && p->committed < 0)
