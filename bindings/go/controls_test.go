@@ -81,6 +81,7 @@ type recorder struct {
 
 func (r *recorder) Failed() bool                    { return r.failed }
 func (r *recorder) Error(args ...any)               { r.failed, r.output = true, r.output+fmt.Sprint(args...) }
+func (r *recorder) Fatal(args ...any)               { r.Error(args...) }
 func (r *recorder) Logf(format string, args ...any) { r.output += fmt.Sprintf(format, args...) }
 
 func TestBrokerServesAWholeRun(t *testing.T) {
@@ -96,8 +97,13 @@ func TestBrokerServesAWholeRun(t *testing.T) {
 		equal(t, test.failed && strings.Contains(test.output, wanted), true)
 	}
 
+	whole := t
 	t.Run("next", func(t *testing.T) {
 		broker.Use(t)
+		parallel := &recorder{TB: whole}
+		broker.Use(parallel)
+		equal(t, strings.Contains(parallel.output, "another test is using"), true)
+
 		equal(t, len(must(broker.Records(ctx, "t", 0))), 0)
 		is(t, must(broker.Fault(ctx, chroniktest.Rule{API: "Fetch", DelayMs: 1})).Clear(ctx))
 	})

@@ -120,6 +120,35 @@ def test_chaos_finds_the_duplicate(project):
     assert 'to deeply equal []' in said and '"topic": "charges"' in said and 'chaos({ seed: 7 })' in said, said
 
 
+def test_chaos_redelivers_to_the_transactional_loop(project):
+    (project.path / 'it.test.mjs').write_text(f"""
+        import assert from 'node:assert';
+        import {{ test }} from 'node:test';
+        import {{ start }} from 'chronik-broker';
+        import {{ Kafka }} from 'kafkajs';
+        {example('Transactions in KafkaJS')}
+        test('charges once', async t => {{
+          const kafka = await start({{ test: t }});
+          await kafka.chaos({{ seed: 1 }});
+          await kafka.fault({{ api: 'EndTxn', skip: 1, error: 'COORDINATOR_LOAD_IN_PROGRESS' }});
+          await kafka.fault({{ api: 'EndTxn', skip: 2, drop: true, when: 'after' }});
+          for (const id of 'abcd') await kafka.send('orders', id);
+
+          t.after(await bill(new Kafka({{ brokers: kafka.brokers, logLevel: 0, retry: {{ initialRetryTime: 50 }} }})));
+          await kafka.wait({{ group: 'billing', until: 'drained', timeout_ms: 60000 }});
+          assert.equal((await kafka.report()).redelivered.length, 1);
+          assert.equal((await kafka.records('charges')).map(record => record.value).join(''), 'abcd');
+        }});""")
+    assert '# fail 0' in project.run(COMMANDS['node'])
+
+
+def test_jest_refuses_concurrent_tests(project):
+    source = "test.concurrent.each([1, 2])('%i', async () => {}); test('alone', () => kafka.send('t', 'x'));"
+    (project.path / 'it.test.js').write_text(f'{FORMS["jest"][1]}\n{source}')
+    said = project.run(COMMANDS['jest'], code=1)
+    assert '2 failed, 1 passed' in said and 'Drop .concurrent' in said, said
+
+
 @pytest.mark.parametrize('runner', COMMANDS)
 def test_failures_are_explained(project, runner):
     write_tests(

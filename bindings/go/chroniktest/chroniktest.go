@@ -32,6 +32,7 @@ type Broker struct {
 	log       *buffer
 	hasFaults *atomic.Bool
 	seed      *atomic.Pointer[int64]
+	user      *atomic.Pointer[string] // the name of the test that has called Use
 }
 
 // NewBroker starts a broker in a new directory, and removes both when the test ends. Each of the settings overrides the
@@ -70,13 +71,25 @@ func Start(settings ...chronik.Settings) (*Broker, error) {
 	return b, nil
 }
 
-// Use resets the broker for this test, and ends the test as [NewBroker] does. Such tests must not run in parallel.
+// Use resets the broker for this test, and ends the test as [NewBroker] does. It fails the test while a parallel one uses the broker.
 func (b *Broker) Use(t testing.TB) {
 	t.Helper()
+	name, earlier := t.Name(), b.user.Load()
+	isFree := earlier == nil || strings.HasPrefix(name+"/", *earlier+"/") // a test may lend it to its subtests
+	if !isFree || !b.user.CompareAndSwap(earlier, &name) {
+		t.Fatal("another test is using this broker, and a reset would delete its records. Drop t.Parallel, or use NewBroker")
+		return
+	}
+	t.Cleanup(func() { b.user.Store(earlier) })
+
 	b.hasFaults.Store(false)
 	b.seed.Store(nil)
-	if _, err := b.Reset(t.Context()); err != nil {
+	var reset struct{ Warning string }
+	if err := b.Control(t.Context(), "reset", Members{"between_tests": true}, &reset); err != nil {
 		t.Fatal(err)
+	}
+	if reset.Warning != "" {
+		fmt.Fprintf(os.Stderr, "chronik: WARNING: %s: %s\n", name, reset.Warning)
 	}
 
 	t.Cleanup(func() {
@@ -120,7 +133,7 @@ func defaults() chronik.Settings {
 }
 
 func start(dir string, settings []chronik.Settings) (*Broker, error) {
-	b := &Broker{log: new(buffer), hasFaults: new(atomic.Bool), seed: new(atomic.Pointer[int64])}
+	b := &Broker{log: new(buffer), hasFaults: new(atomic.Bool), seed: new(atomic.Pointer[int64]), user: new(atomic.Pointer[string])}
 	logger := slog.New(slog.NewTextHandler(b.log, &slog.HandlerOptions{Level: slog.LevelDebug - 4}))
 	open := func(registry chronik.Settings) (*chronik.Node, error) {
 		all := defaults()

@@ -136,6 +136,7 @@ type Report struct {
 	Faults      []Members
 	Redelivered []Members // the offsets that were delivered again
 	Duplicates  []Members // the records that are stored more than once
+	Spared      []string  // the groups that have committed without a forced redelivery
 }
 
 // Report looks for duplicates in a topic, or with "" in all. It compares keys and values, unless a header is named.

@@ -3,6 +3,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
+const { checkMethods } = require('./arguments.js');
 const { Controls } = require('./controls.js');
 const { StartError } = require('./errors.js');
 const { Supervisor } = require('./supervisor.js');
@@ -127,5 +128,8 @@ class Broker extends Controls {
     this.controlUrl = (await this.#supervisor.command(`${verb} ${node ?? ''}`)).control_url;
   }
 }
+
+const NODE = ['number?'];
+checkMethods(Broker.prototype, { start: NODE, stop: NODE, kill: NODE, restart: NODE, log: NODE, close: [] });
 
 module.exports = { Broker };

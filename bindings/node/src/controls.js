@@ -3,6 +3,7 @@
 
 const http = require('node:http');
 const { text } = require('node:stream/consumers');
+const { checkMethods } = require('./arguments.js');
 const { ControlError } = require('./errors.js');
 
 /** @import * as api from '../types/index.js' */
@@ -35,12 +36,14 @@ class Controls {
   /** @type {api.Controls['fault']} */
   async fault(rule) {
     const { id } = await this.control('fault', rule);
-    return {
+    /** @type {api.Fault} */
+    const fault = {
       id,
       wait: async ({ timeout_ms = 10_000 } = {}) => void (await this.control('faults', { id, timeout_ms })),
       fired: async () => (await this.control('faults', { id })).faults[0].fired,
       clear: async () => void (await this.control('clear', { id })),
     };
+    return checkMethods(fault, { wait: [{ timeout_ms: 'number' }], fired: [], clear: [] });
   }
 
   /** @type {api.Controls['chaos']} */
@@ -96,7 +99,9 @@ class Controls {
     for (;;) {
       const missing = min - found.length;
       const waits = missing > 0 ? { min: missing, wait: `${timeout_ms}ms` } : {};
-      const page = await this.#request(recordsPath(topic, { ...query, ...waits }), undefined, timeout_ms);
+      const page = await this.#request(recordsPath(topic, { ...query, ...waits }), undefined, timeout_ms).catch(
+        explainMissingTopic,
+      );
 
       // An assertion on a part of the records could pass wrongly.
       if (page.stalled) {
@@ -150,6 +155,34 @@ class Controls {
     if (response.statusCode !== 200) throw new ControlError(JSON.parse(said).error ?? said, response.statusCode);
     return JSON.parse(said);
   }
+}
+
+// The broker checks the members of the controls.
+checkMethods(Controls.prototype, {
+  control: ['string', 'object?'],
+  fault: ['object'],
+  chaos: ['object?'],
+  report: ['object?'],
+  clear: [],
+  verify: [],
+  wait: ['object'],
+  reset: [],
+  move: ['object'],
+  rebalance: ['object'],
+  evict: ['object'],
+  records: ['string', { min: 'number', timeout_ms: 'number', raw: 'boolean' }],
+  send: ['string', 'value', { key: 'value', headers: 'object|array', partition: 'number' }],
+});
+
+/**
+ * @param {ControlError} error
+ * @returns {never}
+ */
+function explainMissingTopic(error) {
+  if (error.status !== 404) throw error;
+
+  const remedy = 'To expect no records, create the topic first, as with the option create.topics.';
+  throw new ControlError(`${error.message}. ${remedy}`, error.status);
 }
 
 /**

@@ -1,6 +1,7 @@
 // The package's entry, for require and import alike. ../types/index.d.ts documents it.
 'use strict';
 
+const { checkArguments } = require('./arguments.js');
 const { Broker } = require('./broker.js');
 const { ControlError, StartError } = require('./errors.js');
 const { beginOnlyTest, beginSharedTest } = require('./lifecycle.js');
@@ -8,7 +9,9 @@ const { beginOnlyTest, beginSharedTest } = require('./lifecycle.js');
 /** @import * as api from '../types/index.js' */
 
 /** @type {typeof api.start} */
-async function start({ test, ...settings } = {}) {
+async function start(...given) {
+  checkArguments('start', given, ['object?']);
+  const { test, ...settings } = given[0] ?? {};
   const broker = await Broker.start(settings);
   if (test) {
     endAfter(test, beginOnlyTest(broker));
@@ -21,14 +24,17 @@ async function start({ test, ...settings } = {}) {
 }
 
 /** @type {typeof api.connect} */
-function connect() {
+function connect(...given) {
+  checkArguments('connect', given, []);
   const broker = Broker.ofTheRun();
   if (!broker) throw new StartError('This run has no broker. Start it with: npx chronik-broker -- COMMAND');
   return broker;
 }
 
 /** @type {typeof api.share} */
-async function share(broker, test) {
+async function share(...given) {
+  checkArguments('share', given, ['object', 'object']);
+  const [broker, test] = given;
   endAfter(test, await beginSharedTest(/** @type {Broker} */ (broker)));
 }
 

@@ -2,6 +2,7 @@
 'use strict';
 
 const { TestEnvironment } = require('jest-environment-node');
+const { ControlError } = require('./errors.js');
 const { acquire, beginSharedTest } = require('./lifecycle.js');
 
 class ChronikEnvironment extends TestEnvironment {
@@ -29,6 +30,13 @@ class ChronikEnvironment extends TestEnvironment {
   /** @param {import('@jest/types').Circus.Event} event */
   async handleTestEvent(event) {
     if (!this.#broker || (event.name !== 'test_started' && event.name !== 'test_done')) return;
+
+    // Jest may run such a test's body before it tells of its start, so even one is unsafe.
+    if (event.test.concurrent) {
+      const message = 'Another test may be using this broker, and a reset would delete its records. Drop .concurrent.';
+      if (event.name === 'test_done') event.test.errors.push(new ControlError(message));
+      return;
+    }
 
     const end = this.#end;
     this.#end = undefined;

@@ -42,7 +42,8 @@ async function beginSharedTest(broker) {
   broker.seed = undefined;
 
   try {
-    await broker.reset();
+    const { warning } = await broker.control('reset', { between_tests: true });
+    if (warning) console.error(`chronik: WARNING: ${warning}`);
   } catch (error) {
     release();
     throw error;

@@ -6,6 +6,7 @@
 'use strict';
 
 const { expect, jest: mocks, test } = require('@jest/globals');
+const { ControlError } = require('chronik-broker');
 const { LOST_RESPONSE, placeOrder } = require('./clients.js');
 
 const servers = process.env.KAFKA_BOOTSTRAP_SERVERS;
@@ -23,4 +24,5 @@ test("takes the sandbox's bytes, under fake timers", async () => {
   await kafka.send('bytes', new Uint8Array([255]));
   expect(await kafka.records('bytes')).toMatchObject([{ value: Buffer.from([255]) }]);
   mocks.useRealTimers();
+  await expect(kafka.records('absent')).rejects.toBeInstanceOf(ControlError);
 });

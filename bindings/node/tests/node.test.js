@@ -152,6 +152,33 @@ test('errors name their cause', async () => {
   await assert.rejects(kafka.reset(), ControlError);
 });
 
+test('wrong arguments are refused', async t => {
+  const kafka = /** @type {any} */ (await start({ test: t }));
+  const calls = [
+    ['send', 't', 'value', 'key'],
+    ['send', 't', 'key', { id: 1 }],
+    ['send', 't', 'value', {}, {}],
+    ['send', 't'],
+    ['send', { topic: 't', messages: [] }],
+    ['records', 't', 3],
+    ['records', 't', { timeoutMs: 1 }],
+    ['records', 't', { min: 'two' }],
+    ['report', 't'],
+    ['chaos', 7],
+    ['reset', 't'],
+    ['clear', 1],
+    ['kill', 1, 2],
+  ];
+  for (const [name, ...given] of calls) await assert.rejects(kafka[String(name)](...given), TypeError);
+
+  const fault = await kafka.fault(LOST_RESPONSE);
+  await assert.rejects(fault.wait({ timeoutMs: 1 }), /no option timeoutMs/);
+  await fault.clear();
+
+  await assert.rejects(kafka.records('t'), { status: 404, message: /To expect no records/ });
+  await assert.rejects(start({ options: { KAFKA_NUM_PARTITIONS: 2 } }), /lower case with dots/);
+});
+
 test('a shared broker is reset, and serves one test at a time', async t => {
   const kafka = await start({ test: t });
 

@@ -2,6 +2,7 @@ import static org.chronik.junit.FaultRule.api;
 import static org.junit.jupiter.api.Assertions.*;
 
 import java.util.*;
+import java.util.concurrent.*;
 import org.chronik.junit.*;
 import org.junit.jupiter.api.*;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -33,6 +34,11 @@ class WholeRunTest {
     void dFindsItEmpty() {
         assertEquals(List.of(), kafka.records("orders"));
         assertEquals(1, kafka.send("orders", "y"));
+
+        Executor parallel = task -> new Thread(task).start();
+        Throwable refusal = assertThrows(CompletionException.class, CompletableFuture.runAsync(kafka.broker()::beginTest, parallel)::join);
+        assertTrue(refusal.getMessage().contains("Another test is using this broker"));
+        assertEquals(1, kafka.records("orders").size());
     }
 
     /** The JVM dies without its shutdown hooks. */

@@ -50,6 +50,7 @@ class Report:
     faults: list[Json]
     redelivered: list[Json]
     duplicates: list[Json]
+    spared: list[str]  # the groups that have committed without a forced redelivery
 
 
 class Fault:
@@ -130,7 +131,7 @@ class Controls:
     def report(self, topic: str | None = None, header: str | None = None) -> Report:
         """Looks for duplicates: records with equal key and value, or with an equal `header`. Fails if no fault has fired."""
         found = self.control('report', topic=topic, header=header)
-        return Report(found['seed'], found['faults'], found['redelivered'], found['duplicates'])
+        return Report(found['seed'], found['faults'], found['redelivered'], found['duplicates'], found['spared'])
 
     def clear(self) -> None:
         """Removes all faults, and ends chaos."""
@@ -182,7 +183,14 @@ class Controls:
         while True:
             missing = min - len(found)
             waits = {'min': missing, 'wait': f'{timeout_ms}ms'} if missing > 0 else {}
-            page = self._request('GET', _records_path(topic, query | waits), None, timeout_ms)
+            try:
+                page = self._request('GET', _records_path(topic, query | waits), None, timeout_ms)
+            except ControlError as error:
+                if error.status != http.client.NOT_FOUND:
+                    raise
+                remedy = 'To expect no records, create the topic first, as with the option create.topics'
+                raise ControlError(f'{error}. {remedy}', error.status) from None
+
             if page.get('stalled'):  # an assertion on a part of the records could pass wrongly
                 raise ControlError(f'{topic} cannot be read completely: {page["stalled"]}', 503)
 

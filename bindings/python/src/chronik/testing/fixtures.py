@@ -3,6 +3,7 @@
 # The linters run without pytest.
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 import sys
+import warnings
 from collections.abc import Iterator
 
 import pytest
@@ -45,7 +46,8 @@ def kafka_session_broker(kafka_session_options: dict[str, object]) -> Iterator[B
 def kafka_shared_broker(kafka_session_broker: Broker) -> Iterator[Broker]:
     """kafka_session_broker, reset before this test."""
     broker = kafka_session_broker
-    broker.reset()
+    if warning := broker.control('reset', between_tests=True).get('warning'):
+        warnings.warn(f'chronik: {warning}', stacklevel=1)
     earlier = len(broker.log())
 
     yield broker

@@ -39,6 +39,8 @@ pub struct FaultReport {
     pub redelivered: Vec<String>,
     /// The records that are stored more than once.
     pub duplicates: Vec<String>,
+    /// The groups that have committed without a forced redelivery.
+    pub spared: Vec<String>,
 }
 
 /// A committed record. A key or value with a schema is decoded to JSON.
@@ -88,7 +90,8 @@ impl Broker {
         let response = self.control("report", &format!(r#"{{"topic":{}{header}}}"#, json::quote(topic)))?;
 
         let list = |name| json::parts(json::member(&response, name)).into_iter().map(String::from).collect();
-        Ok(FaultReport { faults: list("faults"), redelivered: list("redelivered"), duplicates: list("duplicates") })
+        let spared = json::parts(json::member(&response, "spared")).into_iter().filter_map(json::text).collect();
+        Ok(FaultReport { faults: list("faults"), redelivered: list("redelivered"), duplicates: list("duplicates"), spared })
     }
 
     /// Removes all faults, and ends chaos.

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
 /**
@@ -28,6 +29,7 @@ public final class Broker implements Controls, AutoCloseable {
     private final Process process;
     private final BufferedReader replies;
     private final Map<String, Object> firstLine;
+    private final AtomicReference<Thread> user = new AtomicReference<>(); // runs the test that has reset the broker
     private boolean closed;
 
     private volatile String controlUrl; // null while no node serves HTTP
@@ -75,21 +77,33 @@ public final class Broker implements Controls, AutoCloseable {
         return (String) command("log", ids).get("log");
     }
 
-    /** For test frameworks: prepares a broker that earlier tests have used. They may have killed nodes. */
+    /** For test frameworks: prepares a broker that earlier tests have used. They may have killed nodes. It fails while another thread's test runs. */
     public void beginTest() {
+        if (isOfAnotherTest(user.compareAndExchange(null, Thread.currentThread()))) {
+            throw new ControlException("Another test is using this broker, and a reset would delete its records. "
+                + "Run one test at a time: give their classes @ResourceLock(\"chronik\"), or turn JUnit's parallel mode off.", 0);
+        }
+
         start();
-        reset();
+        Object warning = control("reset", Map.of("between_tests", true)).get("warning");
+        if (warning != null) System.err.println("chronik: WARNING: " + warning);
     }
 
     /** For test frameworks: fails if a fault has never fired, and removes all faults. A failed test prints the log and the seed of chaos. */
     public void endTest(boolean hasFailed) {
+        if (isOfAnotherTest(user.get())) return;
+
         boolean passes = false;
         try {
             if (!hasFailed) verify();
             passes = !hasFailed;
         } finally {
-            if (!passes) printEvidence();
-            forgetFaults();
+            try {
+                if (!passes) printEvidence();
+                forgetFaults();
+            } finally {
+                user.compareAndSet(Thread.currentThread(), null);
+            }
         }
     }
 
@@ -138,11 +152,18 @@ public final class Broker implements Controls, AutoCloseable {
             try (InputStream in = status < 400 ? http.getInputStream() : http.getErrorStream()) {
                 Map<String, Object> response = in == null ? Map.of() : Json.parse(new String(in.readAllBytes(), UTF_8));
                 if (status == 200) return response;
-                throw new ControlException(String.valueOf(response.getOrDefault("error", "HTTP status " + status + ": " + response)), status);
+
+                Object error = response.getOrDefault("error", "HTTP status " + status + ": " + response);
+                boolean lacksTopic = status == 404 && body == null; // only records() sends GET
+                throw new ControlException(error + (lacksTopic ? ". To expect no records, create the topic first, as with the option create.topics" : ""), status);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    private static boolean isOfAnotherTest(Thread thread) {
+        return thread != null && thread != Thread.currentThread();
     }
 
     private static void post(HttpURLConnection http, byte[] body) throws IOException {

@@ -34,7 +34,7 @@ public final class ChronikExtension implements Controls, BeforeAllCallback, Befo
 
     /**
      * Uses one broker for the whole run, and resets it before each test. All extensions with equal nodes and options share it,
-     * so their tests must not run in parallel.
+     * so a test fails if it begins while another runs.
      */
     public ChronikExtension shared() {
         isShared = true;

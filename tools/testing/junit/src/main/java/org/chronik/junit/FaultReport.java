@@ -2,6 +2,7 @@ package org.chronik.junit;
 
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /** The faults that have fired, and their effects. chronik-controls(7) lists the members of the entries. */
 public final class FaultReport {
@@ -23,6 +24,11 @@ public final class FaultReport {
     /** The offsets that were delivered again. */
     public List<Map<String, Object>> redelivered() {
         return Json.objects(members.get("redelivered"));
+    }
+
+    /** The groups that have committed without a forced redelivery. */
+    public List<String> spared() {
+        return ((List<?>) members.get("spared")).stream().map(String::valueOf).collect(Collectors.toList());
     }
 
     /** The records that are stored more than once. */
