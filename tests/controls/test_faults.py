@@ -249,11 +249,11 @@ def test_verify_names_the_rules_that_never_fired(broker):
     assert [rule['id'] for rule in broker.control('faults')['faults']] == [counting['id']]
 
 
-@pytest.mark.parametrize('verb', ['clear', 'reset'])
-def test_all_rules_go(broker, verb):
+@pytest.mark.parametrize(('verb', 'members'), [('clear', {}), ('reset', {'between_tests': True})])
+def test_all_rules_go(broker, verb, members):
     broker.control('fault', api='Produce', drop=True)
     broker.control('chaos')
-    broker.control(verb)
+    broker.control(verb, **members)
     assert send(broker.connect(), b'x') == (0, 0) and broker.control('faults') == {'faults': []}
 
 
