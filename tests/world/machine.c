@@ -51,6 +51,9 @@ static long futex(const uint32_t *word, int operation, uint32_t value, const str
 }
 
 long WRAP(syscall)(long number, long a, long b, long c, long d) {
+    /* The library remembers this refusal beyond one run, so the call must not change the schedule. */
+    if (number == SYS_io_setup) return fail_with(ENOSYS);
+
     fiber_preempt();
 
     switch (number) {
