@@ -2,8 +2,8 @@
 #include "platform/conf/kafka_names.h"
 
 #include <string.h>
-#include <strings.h>
 
+#include "platform/base/ascii.h"
 #include "platform/conf/conf.h"
 
 /* clang-format off */
