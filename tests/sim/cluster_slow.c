@@ -392,8 +392,13 @@ static void majority_cannot_write(sim *t) {
 
     const uint64_t before = terms(t);
     sim_disk_refuse_writes(second->disk, way != HUNG);
-    if (way == HUNG) s.machines[first->index].fsync = s.machines[second->index].fsync = HUNG_STEPS;
-    cluster_steps(t, way == HUNG ? HUNG_STEPS - 10000 : 8000);
+    if (way != HUNG) cluster_steps(t, 8000);
+
+    /* An fsync that begins during the hang ends with the hang. */
+    for (uint64_t left = HUNG_STEPS; way == HUNG && left > 10000; left -= 1000) {
+        s.machines[first->index].fsync = s.machines[second->index].fsync = left;
+        cluster_steps(t, 1000);
+    }
 
     s.loads = false;
     cluster_steps(t, 100);
