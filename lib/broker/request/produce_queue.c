@@ -218,16 +218,18 @@ void cnk_produce_queues_free(cnk_shard *shard) {
 
 /* ---- parts ------------------------------------------------------------------------------------------------------ */
 
-/* A leader's text reaches only the callers that list faults. A scheduling topic that is no mirror has one policy. */
-static void explain_policy(cnk_produce_part *part) {
+/* A leader's text reaches only the callers that list faults. A scheduling topic that is no mirror has one policy, and one rule for times. */
+static void explain_schedule(cnk_produce_part *part, int error) {
+    if (part->error_text || (error != CHRONIK_EPOLICY && error != CHRONIK_EINVALIDTIMESTAMP)) return;
+
     const cnk_view view = cnk_shard_view_of(part->op->shard, NULL);
     const cnk_meta_topic *topic = cnk_shard_view_topic(&view, part->route.topic, &part->route.topic_id);
     if (topic && topic->settings.schedules && topic->settings.link != CNK_TOPIC_FOLLOWING)
-        part->error_text = CNK_SCHEDULE_FULL_WHY;
+        part->error_text = error == CHRONIK_EPOLICY ? CNK_SCHEDULE_FULL_WHY : CNK_SCHEDULE_TIME_WHY;
 }
 
 static void finish(cnk_produce_part *part, int error) {
-    if (error == CHRONIK_EPOLICY && !part->error_text) explain_policy(part);
+    explain_schedule(part, error);
     cnk_list_remove(&part->queue_node);
     part->route.leader = part->queue->route.leader;
     part->queue = NULL;

@@ -146,7 +146,7 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
         return CHRONIK_EINVALIDRECORD;
     }
     if (has_wrong_unit(batch, cnk_shard_wall_ms(p->shard))) {
-        *ret_why = "A record's timestamp is before the year 2001. Give its due time in milliseconds since 1970";
+        *ret_why = CNK_SCHEDULE_TIME_WHY;
         return CHRONIK_EINVALIDTIMESTAMP;
     }
 

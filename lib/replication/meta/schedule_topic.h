@@ -8,6 +8,9 @@
 #define CNK_SCHEDULE_TARGET "schedule.target"
 #define CNK_SCHEDULE_RECORDS_MAX "schedule.records.max"
 #define CNK_SCHEDULE_OWNER "schedule.owner" /* hidden: "HOST PRINCIPAL". Without it, no rights are checked */
+#define CNK_SCHEDULE_TIME_WHY                                                                                          \
+    "A record's timestamp is before the year 2001, or over ten years ahead. Give its due time in milliseconds since "  \
+    "1970"
 #define CNK_SCHEDULE_FULL_WHY                                                                                          \
     "Too many scheduled records wait. Cancel some, or raise the topic's " CNK_SCHEDULE_RECORDS_MAX
 
