@@ -41,7 +41,8 @@
  *    offset is the start of a new group, unless the group has the option share.auto.offset.reset.
  *  - chronik_consumer_poll gives only FETCHED events. It first syncs the earlier acknowledgements and the jobs' delivery
  *    counts, even beyond its timeout. With CHRONIK_UNTIL_END, it is empty if all unfinished jobs are locked or delayed.
- *    It waits for scheduled jobs that are due. A timeout of 0 does not, and looks for 100 ms at most.
+ *    A timeout of 0 does the same, but looks for 100 ms at most. Only CHRONIK_UNTIL_END also waits for scheduled jobs
+ *    that are due.
  *  - chronik_consumer_commit syncs the earlier acknowledgements. It fails if one has failed since the last commit. A
  *    poll before it reports the failure too, unless chronik_consumer_ack has. ERECORDSTATE: the lock had expired, or the
  *    leader had changed. After any such error, the job may come again, and the worker can go on.
