@@ -67,6 +67,8 @@ bool cnk_shard_node_up(const cnk_shard *shard, int32_t node);
 bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node);
 /* Answers like cnk_shard_node_serves, on shard 0. */
 bool cnk_broker_node_serves(const cnk_broker *broker, int32_t node);
+/* Returns whether the node is another one than this, is up, and accepts no clients yet. */
+bool cnk_broker_peer_is_starting(const cnk_broker *broker, int32_t node);
 /* Answers like cnk_broker_node_listed, on any shard. */
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node);
 /* Answers like cnk_broker_node_ended, on any shard. */

@@ -4,10 +4,12 @@
 
 #include "broker/core/broker.h"
 
-/* Returns the partition's leader, or -1 if none is known, or no node hears it. */
+/* Returns the partition's leader, or -1 if none is known, no node hears it, or it is still starting. A starting node serves no
+ * clients, and its lead may be from before its restart. */
 static inline int32_t cnk_placement_leader(const cnk_broker *broker, const cnk_meta_partition *p) {
     const int32_t id = cnk_leader_of(p->leader).id;
-    return id >= 0 && cnk_broker_node_serves(broker, id) ? id : -1;
+    if (id < 0 || !cnk_broker_node_serves(broker, id)) return -1;
+    return cnk_broker_peer_is_starting(broker, id) ? -1 : id;
 }
 
 /* Returns whether the node's replica is in sync. One that a move is still filling is not. */
