@@ -1,7 +1,9 @@
 """Problems that take minutes or days to show, or to end."""
 
+import errno
 import time
 
+from disks import WRITE
 from membership import order, settle, start_empty, status
 from sequence import scene
 
@@ -162,3 +164,23 @@ def test_a_jump_of_the_clock_deletes_no_token(s):
     time.sleep(MINUTE)
     s.brokers.set_clock_error(1, 0)
     assert len(ask('DescribeDelegationToken', Owners=None)['Tokens']) == 1
+
+
+@scene(nodes=3, options=CALM)
+def test_a_leader_that_cannot_finish_its_restart_leads_nothing(s):
+    b = s.brokers
+    assert leaders.create_on(b, 't', [1, 2, 3], 10000) == 0
+    until(lambda: connect(s).produce('t', raw.batch([b'kept'])) == (0, 0))
+
+    for node in 1, 2:
+        b.disk(node).fail(WRITE, error=errno.ENOSPC)
+    b.kill(1)
+    b.start(1)
+    time.sleep(MINUTE)
+    assert 'node 1 is up' in b.log(3).rpartition('node 1 is down')[2]
+    assert 'partition-leaderless' in codes(s, 3)
+    assert 'disk-hung' not in b.log(1)  # a disk that refuses each write does not hang
+
+    for node in 1, 2:
+        b.disk(node).heal()
+    until(lambda: codes(s, 3) == [])

@@ -187,6 +187,9 @@ void cnk_wal_timer_fire(void *arg) {
     cnk_wal *wal = port->wal;
     const uint64_t now_ns = port->loop->ops->now_ns(port->loop->self);
 
+    /* This comes first: a writer that is woken below has not waited for the disk yet. */
+    cnk_wal_hang_look(wal, now_ns);
+
     pthread_mutex_lock(&wal->mutex);
     wal->schedule->timer_at_ns = UINT64_MAX;
 
@@ -204,7 +207,6 @@ void cnk_wal_timer_fire(void *arg) {
 
     cnk_wal_checkpoint_if_due(wal);
     cnk_wal_synced_note(port, now_ns);
-    cnk_wal_hang_look(wal, now_ns);
     cnk_wal_timer_arm(port);
 }
 
