@@ -16,7 +16,7 @@ import costs
 from lib import BUILD, NODES, ROOT, Cluster, bare, leaders, reserve, until
 
 NATS_VERSION = '2.15.0'
-RELEASE = 'd4f61e93f43af93552e71bda00514f932b06f90c'
+RELEASE = '19a98ec13a703563ef409875332a9b29d5edd991'
 
 
 @dataclasses.dataclass(frozen=True)
