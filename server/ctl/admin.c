@@ -367,7 +367,7 @@ static void take_readable_end(int32_t node, ctl_spot *s) {
 
 /* A leader that has committed nothing in its term withholds the end. On full disks that lasts until a trim, which needs the end.
  * Its response to a fetch tells how far it can be read. */
-static void list_ends(int32_t node, const ctl_spots *own) {
+static void list_readable_ends(int32_t node, const ctl_spots *own) {
     enum { ELECTION_MS = 2000 };
     list_offsets(node, own);
     if (ctl_now_ms() - ends_asked_ms < ELECTION_MS) return;
@@ -377,13 +377,13 @@ static void list_ends(int32_t node, const ctl_spots *own) {
 }
 
 /* The offsets of a time in all spots. A spot keeps its first error. */
-static int64_t *ask_offsets(ctl_spot *spots, int count, int64_t time, int rounds) {
+static int64_t *ask_offsets(ctl_leader_request *list, ctl_spot *spots, int count, int64_t time, int rounds) {
     int64_t *offsets = ctl_alloc((size_t)count, sizeof *offsets);
     ctl_spot *asked = ctl_alloc((size_t)count, sizeof *asked);
     for (int i = 0; i < count; i++)
         asked[i] =
             (ctl_spot){.topic = spots[i].topic, .partition = spots[i].partition, .start = spots[i].start, .at = time};
-    ctl_ask_leaders(time == ASK_END ? list_ends : list_offsets, asked, count, rounds);
+    ctl_ask_leaders(list, asked, count, rounds);
     for (int i = 0; i < count; i++) {
         offsets[i] = asked[i].answer;
         if (!spots[i].error) spots[i].error = asked[i].error;
@@ -398,12 +398,14 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
     /* Who only looks wants to see at once that a partition has no leader. */
     const int rounds = position ? INT_MAX : CTL_LOOKS;
     for (int i = 0; i < count; i++) spots[i].error = 0;
-    const int64_t *starts = ask_offsets(spots, count, ASK_START, rounds);
+    const int64_t *starts = ask_offsets(list_offsets, spots, count, ASK_START, rounds);
     for (int i = 0; i < count; i++) spots[i].start = starts[i];
 
     ends_asked_ms = ctl_now_ms();
-    const int64_t *ends = ask_offsets(spots, count, ASK_END, rounds), *times = NULL;
-    if (position && position->kind == CTL_TIME) times = ask_offsets(spots, count, position->number, rounds);
+    ctl_leader_request *const list = position && position->deletes ? list_readable_ends : list_offsets;
+    const int64_t *ends = ask_offsets(list, spots, count, ASK_END, rounds), *times = NULL;
+    if (position && position->kind == CTL_TIME)
+        times = ask_offsets(list_offsets, spots, count, position->number, rounds);
     for (int i = 0; i < count; i++) {
         ctl_spot *s = &spots[i];
         s->end = ends[i];

@@ -66,6 +66,7 @@ typedef enum ctl_place { CTL_START, CTL_END, CTL_OFFSET, CTL_BACK, CTL_TIME } ct
 typedef struct ctl_position { /* where to read from: `start`, `end`, `42`, `-10`, `2h`, `2026-12-24` */
     ctl_place kind;
     int64_t number; /* an offset, records before the end, or a time in ms */
+    bool deletes; /* it frees space, so an end will do that a new leader has not confirmed, and that may be too early */
 } ctl_position;
 
 ctl_position ctl_position_read(const char *option, const char *text);

@@ -133,7 +133,8 @@ static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
     int64_t all = 0, lost = 0;
     bool known = true, sized = true;
     if (shrinks) ctl_spots_find_bytes(spots, count);
-    ctl_spots_find(spots, count, &(ctl_position){CTL_TIME, expires ? now - limit : 0});
+    ctl_spots_find(spots, count,
+                   &(ctl_position){.kind = CTL_TIME, .number = expires ? now - limit : 0, .deletes = true});
     for (int i = 0; i < count; i++) {
         const int64_t old = spots[i].at - spots[i].start, excess = shrinks ? beyond(&spots[i], bytes) : 0;
         known &= !spots[i].error;

@@ -75,7 +75,7 @@ static bool is_compacted(const char *topic) {
 
 /* Returns the number of records. */
 static int64_t read_topic(const ctl *c, const char *topic, survey *s) {
-    static const ctl_position start = {CTL_START, 0};
+    static const ctl_position start = {.kind = CTL_START};
     ctl_range_reader reader = {.c = c, .take = take, .arg = s, .committed = true};
     ctl_spot all = {.topic = topic};
     ctl_spots_find(&all, 1, &start);

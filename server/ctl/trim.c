@@ -91,7 +91,8 @@ int ctl_topic_trim(const ctl *c) {
     const char *where = ctl_value(c, CTL_TO);
     if (!where || where[strspn(where, " ")] == '+')
         ctl_die(CTL_USAGE, "give the new start: --to end deletes all, --to 7d keeps a week, --to -10 keeps ten");
-    const ctl_position position = ctl_position_read("--to", where);
+    ctl_position position = ctl_position_read("--to", where);
+    position.deletes = true;
     if (position.number < 0) ctl_die(CTL_USAGE, "--to %s is before any record", where);
     const ctl_topics topics = ctl_topics_need(c->words, c->count);
     const ctl_spots all = ctl_spots_chosen(c, &topics, &position);
