@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define SEPARATORS ", \t\r\n"
+#define IF_NOT_EXISTS "--if-not-exists" /* a flag of kafka-topics.sh, which every entry obeys anyway */
 
 enum { ENTRY_BYTES = 2048, SETTINGS_MAX = 32, SENTENCE_BYTES = 1024, QUOTED_BYTES_MAX = 600 };
 
@@ -31,10 +32,11 @@ static size_t entry_len(const char *entry) {
         const char *next = entry + len + strspn(entry + len, SEPARATORS);
         const size_t name_len = strcspn(next, ":" SEPARATORS);
         const bool is_value = is_flag && name_len > 0 && next[name_len] != ':';
-        const bool is_setting = memchr(next, '=', name_len) != NULL, has_dashes = strncmp(next, "--", 2) == 0;
+        const bool is_setting = memchr(next, '=', name_len) != NULL;
+        const bool has_dashes = strncmp(next, "--", 2) == 0 && next[name_len] != ':'; /* else it is a topic's entry */
         if (!is_value && !is_setting && !has_dashes) return len;
 
-        is_flag = has_dashes && !is_setting;
+        is_flag = has_dashes && !is_setting && strncmp(next, IF_NOT_EXISTS, strlen(IF_NOT_EXISTS)) != 0;
         len = (size_t)(next - entry) + word_len(next);
     }
 }
@@ -69,6 +71,7 @@ static bool read_settings(char *words, const char *settings[2 * SETTINGS_MAX + 1
     static const char flag[] = "--config=";
     while (*words) {
         char *word = take_word(&words);
+        if (strcmp(word, IF_NOT_EXISTS) == 0) continue;
         if (strcmp(word, "--config") == 0) word = take_word(&words);
         if (strncmp(word, flag, strlen(flag)) == 0) word += strlen(flag);
 

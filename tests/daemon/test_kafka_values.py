@@ -128,12 +128,14 @@ def test_topics_are_made_before_the_node_is_ready(d):
 def test_an_entry_of_create_topics_applies_wholly_or_not_at_all(d):
     topics = (
         'a:1:1:delete --config=retention.ms=-1 --config segment.ms=60000,b:1:1 --config=cleanup.policy=compact,delete,'
-        'unknown:1:1:delete --config=no.such=1,flag:1:1:delete --partitions 3,last'
+        'unknown:1:1:delete --config=no.such=1,flag:1:1:delete --partitions 3,last,'
+        '--dashes:1:1,once:1:1 --if-not-exists,next'
     )
     with broker(d, '--auto-create-topics-enable=false', KAFKA_CREATE_TOPICS=topics) as (b, c):
         assert options.values(c, options.TOPIC, 'a').items() >= {'retention.ms': '-1', 'segment.ms': '60000'}.items()
         assert options.values(c, options.TOPIC, 'b')['cleanup.policy'] == 'compact,delete'
         assert [c.produce(topic, raw.batch([b'x']))[0] for topic in ('unknown', 'flag', '3', 'last')] == [3, 3, 3, 0]
+        assert [c.produce(topic, raw.batch([b'x']))[0] for topic in ('--dashes', 'once', 'next')] == [0, 0, 0]
         assert "'flag:1:1:delete --partitions 3' is not made" in b.logged() and b.logged().count('is not made') == 2
 
 
