@@ -268,6 +268,16 @@ def test_a_mirror_keeps_its_acls_when_its_topic_is_retired(s):
 
 
 @scene(users=True)
+def test_a_revocation_reaches_a_retired_topics_mirror_that_stays_closed(s):
+    revoked = 'allow ann READ topic first', 'allow ann READ topic sec*'
+    w = Waves(s, *revoked, topics=('first', 'second', 'stays'))
+    for topic in 'first', 'second':
+        w.old.kafka.delete(topic)
+    w.old.remove(*revoked, 'allow bob ALL topic *')
+    assert not w.settled(*revoked, 'allow ann READ topic second', 'allow bob ALL topic first')
+
+
+@scene(users=True)
 def test_a_promotion_names_a_fence_that_came_too_early(s):
     grants = [f'allow shop WRITE topic {topic}' for topic in ('first', 'second', 'third')]
     w = Waves(s, *grants, topics=('first', 'second', 'third'))

@@ -1,10 +1,10 @@
 /* See kept_acls.h. An operator who retires a topic deletes its ACLs too, but its mirror, the orphan, keeps the records.
  *
- *     deleted ACL                                     here
- *     a denial by name or prefix                      stays, as a local ACL
- *     a grant by name                                 stays until the orphan is deleted, so no later topic inherits it
- *     a grant by a prefix that covers only orphans    is replaced by a grant for each orphan's name
- *     any other pattern                               likewise, if allow.everyone.if.no.acl.found would open the orphan
+ * A deleted denial by name or prefix stays, as a local ACL. Any other deletion is copied, since it may revoke a user, unless
+ * allow.everyone.if.no.acl.found would then open the orphan. In that case:
+ *
+ *     an ACL by name     stays until the orphan has another one or is deleted, so no later topic inherits it
+ *     a pattern          is replaced by an ACL for the orphan's name
  *
  * A pattern is deleted one round after its replacements are added, so an orphan is never without its ACL. */
 #include "links/link/kept_acls.h"
@@ -31,20 +31,12 @@ static bool is_orphan(const cnk_sync *s, const cnk_meta_topic *topic) {
     return t ? t->source_partitions == 0 : topic->settings.link != CNK_TOPIC_FOLLOWING;
 }
 
-static bool covers_only_orphans(const cnk_sync_round *r, const cnk_acl *acl) {
-    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++)
-        if (t->source_partitions > 0 && cnk_sync_acl_covers(acl, t->meta->name)) return false;
-    return true;
-}
-
 static bool would_open(const acl_list *list, const char *orphan) {
     const cnk_authorizer *authorizer = list->sync->link->shard->broker->options.authorizer;
     if (!authorizer || !authorizer->open) return false;
 
-    for (const cnk_sync_acl *a = list->at; a < list->at + list->count; a++) {
-        const bool stays = a->is_here && !(is_deleted(a) && cnk_sync_acl_is_pattern(&a->acl));
-        if (stays && cnk_sync_acl_covers(&a->acl, orphan)) return false;
-    }
+    for (const cnk_sync_acl *a = list->at; a < list->at + list->count; a++)
+        if (a->is_here && !a->is_changed && cnk_sync_acl_covers(&a->acl, orphan)) return false;
     return true;
 }
 
@@ -66,7 +58,6 @@ static void hold_back(acl_list *list, cnk_sync_acl *a) {
     const cnk_sync *s = list->sync;
     const cnk_meta_image *image = s->round.image;
     const bool is_for_all = cnk_text_is(a->acl.name, "*");
-    const bool is_retired = !is_for_all && covers_only_orphans(&s->round, &a->acl);
     bool stays = false;
 
     for (size_t i = 0; i < image->topic_count; i++) {
@@ -79,10 +70,7 @@ static void hold_back(acl_list *list, cnk_sync_acl *a) {
             return;
         }
 
-        if (!cnk_sync_acl_is_pattern(&a->acl))
-            stays = true;
-        else if (is_retired || would_open(list, name))
-            stays |= !replace(list, &a->acl, name);
+        if (would_open(list, name)) stays |= !cnk_sync_acl_is_pattern(&a->acl) || !replace(list, &a->acl, name);
     }
     a->is_frozen = stays;
 }
