@@ -102,7 +102,8 @@ CHRONIK_API int chronik_producer_send_sync(chronik_producer *producer, const cha
  * offset of the group `__producer.ID`. It never expires, and clients cannot change it.
  *  - ETXNABORTABLE: nothing is committed; abort. A send has failed, a topic with its records was deleted, the
  *    transaction has timed out, the consumer has lost its partitions, or the program has skipped records. Or the
- *    consumer's topic was deleted and can be restored, which would repeat the results. The text names the cause.
+ *    transaction has read a topic that is deleted and can be restored, which would repeat the results. The text names
+ *    the cause.
  *  - ETIMEDOUT: the outcome is open. Only a commit or a start may follow. That commit repeats this one, and ignores its
  *    own position.
  *  - EPRODUCERFENCED: a newer producer has the id. EPRODUCERMAPPING: the id has expired after a long idle time.

@@ -165,6 +165,30 @@ START_TEST(a_deleted_topic_fails_the_commit) {
 }
 END_TEST
 
+/* A restore would give the topic's uncommitted records again. With _i, the transaction has read none. */
+START_TEST(a_restorable_topic_fails_only_a_transaction_that_has_read_it) {
+    static const char *const restorable[] = {"undo.ms", "1d", NULL};
+    char dir[128];
+    snprintf(dir, sizeof dir, "%s/data", root);
+    chronik_node_free(node);
+    node = host_open(dir, restorable);
+
+    OK(chronik_produce_sync(node, "in", -1, record_of("i"), 1, &err, NULL));
+    chronik_consumer *c = reader("g", "in", CHRONIK_OFFSET_START);
+    chronik_producer *p = started(c, CHRONIK_POSITION_NONE);
+    ck_assert_str_eq(rest_of(c), "i");
+    if (_i) OK(chronik_producer_commit_sync(p, CHRONIK_POSITION_NONE, &err));
+
+    OK(put(p, "a"));
+    OK(chronik_topic_delete_sync(node, "in", &err));
+    GIVES(chronik_producer_commit_sync(p, CHRONIK_POSITION_NONE, &err), _i ? 0 : CHRONIK_ETXNABORTABLE);
+    if (!_i) OK(chronik_producer_abort_sync(p, &err));
+    ck_assert_str_eq(committed("t"), _i ? "a" : "");
+    chronik_consumer_free(c);
+    chronik_producer_free(p);
+}
+END_TEST
+
 START_TEST(a_commit_waits_for_sends_that_share_batches) {
     enum { SENDS = 120 };
     static const char *const small[] = {"max.message.bytes", "400", NULL};
@@ -423,6 +447,7 @@ int main(void) {
     tcase_add_test(t, a_commit_waits_for_sends_that_share_batches);
     tcase_add_test(t, a_failed_send_fails_the_commit);
     tcase_add_loop_test(t, a_deleted_topic_fails_the_commit, 0, 2);
+    tcase_add_loop_test(t, a_restorable_topic_fails_only_a_transaction_that_has_read_it, 0, 2);
     tcase_add_test(t, an_abort_moves_the_consumer_back);
     tcase_add_test(t, a_transaction_skips_no_record);
     tcase_add_test(t, wrong_arguments_and_states);

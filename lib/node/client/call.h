@@ -159,7 +159,9 @@ typedef struct client_call {
         cnk_group_call commit;
         struct {                       /* a producer's commit or abort */
             cnk_group_request offsets; /* of its consumer */
-            bool revoked;              /* they lack records that the program has taken */
+            cnk_coord_topic *read;     /* the topics from which the transaction has taken records, without offsets */
+            size_t read_count;
+            bool revoked;              /* the offsets lack records that the program has taken */
             int send_error;            /* of a send that has not reached the shard */
             int64_t position, next_id; /* next: of the producer, once the transaction has ended */
             int16_t next_epoch;

@@ -25,6 +25,7 @@ typedef struct client_slot {
     bool missing;      /* it is assigned, but not owned while its topic is deleted */
     bool ask_group;    /* the group may have committed an offset for it */
     bool outside;      /* its position is outside of the log */
+    bool is_in_txn;    /* the program has taken records of it since the producer's last commit */
     int64_t position;  /* where the next fetch begins; CHRONIK_OFFSET_…: to be looked up */
     int64_t end;       /* of a reader that stops at the end; -1: not known */
     int64_t taken;     /* for commits: the program has taken all records before it; -1: none */

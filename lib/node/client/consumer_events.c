@@ -58,7 +58,7 @@ bool cnk_client_event_take(client_call *call, int64_t offset, bool records) {
     const bool current = call->slot_epoch == call->slot->epoch;
     const bool allowed = cnk_client_event_gives(call);
     if (is_unfinished(call)) advance(call, offset);
-    c->txn.taken |= allowed && current && records;
+    if (allowed && current && records) c->txn.taken = call->slot->is_in_txn = true;
     pthread_mutex_unlock(&c->mutex);
     return allowed;
 }

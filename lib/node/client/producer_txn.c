@@ -264,11 +264,11 @@ static void store_position(chronik_producer *p) {
 
 static void offsets_stored(chronik_producer *p) { stored(p, "Storing the offsets", store_offsets, store_position); }
 
-/* Returns the name of a topic of these offsets that is deleted and can be restored, or NULL. */
-static const char *restorable_topic(const chronik_producer *p, const cnk_group_request *offsets) {
-    for (size_t i = 0; i < offsets->topic_count; i++)
-        if (cnk_meta_deleted_by_id(cnk_shard_image(p->shard->broker), &offsets->topics[i].id))
-            return offsets->topics[i].name.p;
+/* Returns the name of a topic that the transaction has read, and that is deleted and can be restored; or NULL. */
+static const char *restorable_topic(const chronik_producer *p, const client_call *call) {
+    const cnk_coord_topic *read = call->u.txn.read;
+    for (size_t i = 0; i < call->u.txn.read_count; i++)
+        if (cnk_meta_deleted_by_id(cnk_shard_image(p->shard->broker), &read[i].id)) return read[i].name.p;
     return NULL;
 }
 
@@ -276,7 +276,7 @@ static const char *restorable_topic(const chronik_producer *p, const cnk_group_r
 static void store_offsets(chronik_producer *p) {
     client_call *call = cnk_client_producer_call(p);
     cnk_group_request *offsets = &call->u.txn.offsets;
-    const char *deleted = p->state == PRODUCER_OPEN ? restorable_topic(p, offsets) : NULL;
+    const char *deleted = p->state == PRODUCER_OPEN ? restorable_topic(p, call) : NULL;
     if (deleted) {
         char why[CNK_TOPIC_NAME_MAX + 80];
         snprintf(why, sizeof why, "the consumer has read the topic %s, which is deleted", deleted);
