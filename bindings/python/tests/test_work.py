@@ -94,6 +94,21 @@ def test_a_dead_letter_says_why(node):
     assert found[b'rejected'] == "'no address'" and found[b'in a block'].startswith('ZeroDivisionError')
 
 
+def test_an_exception_that_cannot_be_formatted_ends_no_worker(node):
+    class ResponseError(Exception):
+        def __getattr__(self, name):
+            raise KeyError(name)
+
+    def call_api(_job):
+        raise ResponseError
+
+    q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
+    q.enqueue(b'first', b'second')
+    with working(q, call_api):
+        reaches(q, dead=2)
+    assert set(reasons(node, 2).values()) == {'ResponseError'}
+
+
 def test_a_unique_job_is_added_once(node):
     q = node.queue('q')
     assert [q.enqueue(b'job', unique=name) for name in 'aba'] == [0, 1, 0]

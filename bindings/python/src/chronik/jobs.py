@@ -67,8 +67,11 @@ def _for_c(reason: str) -> bytes:
 
 def _reason_of(error: BaseException) -> str:
     """The exception comes before its traceback, since lists show only a reason's first line."""
-    summary = next(line for line in traceback.format_exception_only(error) if not line.startswith(' '))
-    return summary.partition('\n')[0][:_SUMMARY_CHARS] + '\n' + ''.join(traceback.format_exception(error))
+    try:
+        summary = next(line for line in traceback.format_exception_only(error) if not line.startswith(' '))
+        return summary.partition('\n')[0][:_SUMMARY_CHARS] + '\n' + ''.join(traceback.format_exception(error))
+    except Exception:  # noqa: BLE001 - formatting runs the exception's own code, such as its __getattr__
+        return type(error).__name__
 
 
 class _Holder(Protocol):
