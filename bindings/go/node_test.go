@@ -278,6 +278,14 @@ func TestKafkaPort(t *testing.T) {
 	is(t, failure(broker.Stats(t.Context())), chronik.ErrClosed)
 }
 
+func TestBrokerSettingsWinInEachSpelling(t *testing.T) {
+	for _, name := range []string{"offsets.topic.num.partitions", "--offsets-topic-num-partitions", "CHRONIK_OFFSETS_TOPIC_NUM_PARTITIONS"} {
+		broker := chroniktest.NewBroker(t, options(nil).Settings, chronik.Settings{name: "2"})
+		response := must(broker.Request(t.Context(), "GET", "/admin/options?prefix=offsets.topic.num.partitions", ""))
+		equal(t, strings.Contains(string(response.Body), `"2"`), true)
+	}
+}
+
 func TestServe(t *testing.T) {
 	skipIfShared(t, "chronik_node_serve")
 	pair := must(syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0))

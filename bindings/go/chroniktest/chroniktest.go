@@ -122,13 +122,14 @@ func defaults() chronik.Settings {
 		return all
 	}
 
-	// Settings apply in sorted order. This spelling comes first, so the library knows that the others are a test's.
+	// Settings apply in sorted order, and this spelling comes first. So the library knows that the others are a test's,
+	// and a test overrides these defaults in any spelling.
 	all["--test-controls"] = "auto"
 
 	// The option would lower these to 3. Tests that read the internal topics rely on the usual number.
-	all["offsets.topic.num.partitions"] = "50"
-	all["transaction.state.log.num.partitions"] = "50"
-	all["share.coordinator.state.topic.num.partitions"] = "50"
+	all["--offsets-topic-num-partitions"] = "50"
+	all["--transaction-state-log-num-partitions"] = "50"
+	all["--share-coordinator-state-topic-num-partitions"] = "50"
 	return all
 }
 
@@ -144,7 +145,7 @@ func start(dir string, settings []chronik.Settings) (*Broker, error) {
 		return chronik.Open(context.Background(), dir, &chronik.Options{Settings: all, Logger: logger})
 	}
 
-	node, err := open(chronik.Settings{"schema.registry.port": "0"})
+	node, err := open(chronik.Settings{"--schema-registry-port": "0"})
 	if errors.Is(err, chronik.EUNSUPPORTED) { // the library may be built without a registry
 		node, err = open(nil)
 	}
