@@ -43,3 +43,7 @@ def test_the_advice_of_an_erasure_helps_after_a_failed_allocation():
 
 def test_a_purge_frees_its_space_after_a_failed_allocation():
     in_turn('purge', '--fault=memory')
+
+
+def test_a_node_hears_that_its_answer_is_lost():
+    in_turn('cluster', '--fault=memory', '--within=cnk_cluster_answer')

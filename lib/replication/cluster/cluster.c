@@ -403,8 +403,10 @@ void cnk_cluster_answer(cnk_cluster *c, const cnk_asked *asked, int code, const 
     cnk_write_le32(&w, (uint32_t)(answer && answer->error ? answer->error : code));
     if (answer && answer->error == 0) cnk_write_bytes(&w, answer->data, answer->len);
     cnk_frame_end(&w, CNK_FRAME_ANSWER, 1, 0);
-    const int rc = note(p, data ? CNK_PEER_LINK_BULK : CNK_PEER_LINK_FAST, &w);
-    if (rc != 0 && data) cnk_peer_link_end(p->out[CNK_PEER_LINK_BULK]); /* so the caller learns of the loss */
+
+    /* A call has no timeout, so only the end of the connection tells the caller that its answer is lost. */
+    const cnk_peer_link_class class_ = data ? CNK_PEER_LINK_BULK : CNK_PEER_LINK_FAST;
+    if (note(p, class_, &w) != 0 && p->out[class_]) cnk_peer_link_end(p->out[class_]);
 }
 
 void cnk_peer_calls_end(cnk_peer *p) {
