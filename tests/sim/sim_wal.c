@@ -559,7 +559,7 @@ static bool ends_at_rest(const sim *t) {
     return is_cramped(t) || (t->seed >= MARKED_SEEDS_FROM && t->seed < MARKED_SEEDS_END);
 }
 
-/* No crash leaves a mark that says more than is true. false: the log has noticed its lost end. */
+/* Only a disk that lies leaves a mark that says more than is true. false: the log has noticed its lost end. */
 static bool marks_open(sim *t) {
     bool is_short = false;
     size_t it = 0;
@@ -567,7 +567,8 @@ static bool marks_open(sim *t) {
     if (t->shortened) return !cnk_wal_was_torn(t->wal);
 
     (void)cnk_wal_synced_read(t->wal, cnk_wal_durable_lsn(t->wal), &is_short);
-    if (is_short) violation(t, "`synced` names a block that is not there");
+    const bool notices_lie = t->lied && cnk_wal_was_torn(t->wal);
+    if (is_short && !notices_lie) violation(t, "`synced` names a block that is not there");
 
     for (cnk_wal_stream *s; (s = cnk_wal_recovered_next(t->wal, &it));) {
         const model_stream *m = model_of(t, s->now.id);
