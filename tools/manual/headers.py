@@ -25,9 +25,11 @@ class Group:
 
 
 def explanation(comment: str) -> list[str]:
-    """Behind the star, an indent of 1 to 3 begins an item of a list. A deeper one continues that item, or else is code."""
+    """Behind the star, an indent of 1 to 3 begins an item of a list. A deeper one continues that item, or else is code.
+    So is a table: indented lines of which the first has three or more columns."""
     text = re.sub(r'(?m)^ *\*(?: |$)', '', comment.strip(' ')) + '\n'
     text = re.sub(r'\.\n(?=[A-Z]\w*:)', '.\n\n', text)  # a label, as in "Threads: any."
+    text = re.sub(r'(?m)^(?<=\n\n) {1,3}\w+(?:  +\w+){2,}\n(?: .*\n)+', lambda m: textwrap.indent(m[0], '   '), text)
     blocks = []
     for item, example, paragraph in re.findall(
         r'(?m)^( {1,3}\S.*\n(?: {3,}[^-\s].*\n)*)|^((?: {4}.*\n)+)|^((?:\S.*\n)+)', text
