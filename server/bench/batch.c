@@ -1,4 +1,5 @@
 /* A Produce request with one ready-made batch, and its response. Version 7, which Kafka has from 2.1 on.
+ * A Fetch request of version 4 reads such batches back.
  *
  * The records are made once, with the sequence numbers 1, 2 … Only the first is made for each request, with a number above these,
  * so that the verification tells batches apart. A request belongs to one thread. */
@@ -10,6 +11,7 @@
 #include "platform/base/crc32c.h"
 
 enum { PRODUCE = 0, VERSION = 7, MAGIC = 2, RECORD_OVERHEAD_MAX = 19 };
+enum { FETCH = 1, FETCH_VERSION = 4, FETCH_BYTES = 4 << 20, FETCH_WAIT_MS = 500, ABORTED_BYTES = 16, CODEC_BITS = 7 };
 enum { LENGTH_AT = 8, EPOCH_AT = 12, CRC_AT = 17, ATTRIBUTES_AT = 21, TIMESTAMPS_AT = 27, HEADER_BYTES = 61 };
 
 int64_t bench_batch_bytes_max(const bench_options *o) {
@@ -21,14 +23,17 @@ static void write_string(cnk_writer *w, const char *text) {
     cnk_write_bytes(w, text, strlen(text));
 }
 
-/* It ends with the partition and the batch's size, which are set later. */
-static void write_head(cnk_writer *w, const bench_options *o) {
+static void write_request_header(cnk_writer *w, uint16_t api, uint16_t version) {
     cnk_write_be32(w, 0); /* the size */
-    cnk_write_be16(w, PRODUCE);
-    cnk_write_be16(w, VERSION);
+    cnk_write_be16(w, api);
+    cnk_write_be16(w, version);
     cnk_write_be32(w, 0); /* the correlation id */
     write_string(w, "chronik-bench");
+}
 
+/* It ends with the partition and the batch's size, which are set later. */
+static void write_head(cnk_writer *w, const bench_options *o) {
+    write_request_header(w, PRODUCE, VERSION);
     cnk_write_be16(w, UINT16_MAX); /* no transaction */
     cnk_write_be16(w, o->acks == BENCH_ACKS_ALL ? UINT16_MAX : 1);
     cnk_write_be32(w, (uint32_t)o->request_timeout_ms);
@@ -124,4 +129,69 @@ rd_kafka_resp_err_t bench_batch_response(const uint8_t *body, size_t len, int32_
 
     *ret_offset = (int64_t)offset;
     return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/* ---- reading back ----------------------------------------------------------------------------------------------- */
+
+void bench_batch_fetch(cnk_writer *w, const bench_options *o, const bench_reading *at) {
+    write_request_header(w, FETCH, FETCH_VERSION);
+    cnk_write_be32(w, UINT32_MAX); /* no replica */
+    cnk_write_be32(w, FETCH_WAIT_MS);
+    cnk_write_be32(w, 1); /* the least bytes, and the most */
+    cnk_write_be32(w, FETCH_BYTES);
+    cnk_write_u8(w, 0); /* read_uncommitted */
+
+    cnk_write_be32(w, 1);
+    write_string(w, o->topic);
+    cnk_write_be32(w, 1);
+    cnk_write_be32(w, (uint32_t)at->partition);
+    cnk_write_be64(w, (uint64_t)at->next);
+    cnk_write_be32(w, FETCH_BYTES);
+
+    if (w->error) bench_die(BENCH_EXIT_WRONG, "there is no memory");
+    cnk_store_be32(w->data, (uint32_t)w->len - 4);
+}
+
+/* Moves to the response's batches. Returns false if it has an error. */
+static bool skip_to_batches(cnk_reader *r) {
+    (void)cnk_read_bytes(r, 3 * sizeof(uint32_t)); /* the correlation id, the throttle, and the number of topics */
+    (void)cnk_read_bytes(r, cnk_read_be16(r));
+    (void)cnk_read_bytes(r, 2 * sizeof(uint32_t)); /* the number of partitions, and the index */
+    const uint16_t error = cnk_read_be16(r);
+    (void)cnk_read_bytes(r, 2 * sizeof(uint64_t)); /* the high watermark, and the last stable offset */
+
+    const int32_t aborted = (int32_t)cnk_read_be32(r);
+    if (aborted > 0) (void)cnk_read_bytes(r, (size_t)aborted * ABORTED_BYTES);
+    (void)cnk_read_be32(r); /* the size of the batches */
+    return !r->error && error == 0;
+}
+
+bench_verdict bench_batch_compare(const bench_batch *b, const bench_run *run, cnk_reader response, bench_reading *at) {
+    const uint8_t *sent = b->request.data + b->batch_at;
+    const size_t len = b->request.len - b->batch_at, value_len = (size_t)run->options->size_bytes;
+    const size_t value_at = b->first_value_at - b->batch_at, rest_at = value_at + value_len;
+    if (!skip_to_batches(&response) || cnk_reader_left(&response) < len) return BENCH_UNCLEAR;
+
+    /* A broker may cut the last batch short. */
+    while (cnk_reader_left(&response) >= len) {
+        const uint8_t *read = cnk_read_bytes(&response, len);
+        const bool is_next = cnk_load_be64(read) == (uint64_t)at->next;
+        const bool has_shape =
+            cnk_load_be32(read + LENGTH_AT) == len - EPOCH_AT && !(read[ATTRIBUTES_AT + 1] & CODEC_BITS);
+        if (!is_next || !has_shape) return BENCH_UNCLEAR;
+
+        uint64_t sequence = 0;
+        const bench_record_kind kind = bench_record_read(read + value_at, value_len, run->id, &sequence, &(int64_t){0});
+        if (kind == BENCH_RECORD_BAD) return BENCH_ALTERED;
+        if (kind != BENCH_RECORD_OWN) return BENCH_UNCLEAR;
+
+        const size_t count_at = HEADER_BYTES - sizeof(uint32_t);
+        if (memcmp(read + count_at, sent + count_at, value_at - count_at) != 0 ||
+            memcmp(read + rest_at, sent + rest_at, len - rest_at) != 0)
+            return BENCH_ALTERED;
+
+        at->digest += bench_batch_digest(run, sequence - first_sequence(run, 0), at->partition, at->next);
+        at->next += run->options->ready_made;
+    }
+    return BENCH_AS_SENT;
 }

@@ -211,6 +211,25 @@ uint64_t bench_batch_digest(const bench_run *run, uint64_t number, int32_t parti
 /* Reads a response, without its size. */
 rd_kafka_resp_err_t bench_batch_response(const uint8_t *body, size_t len, int32_t partition, int64_t *ret_offset);
 
+typedef enum bench_verdict {
+    BENCH_AS_SENT,
+    BENCH_ALTERED, /* a batch of this run has other bytes */
+    BENCH_UNCLEAR  /* there are errors, other batches or other counts: a consumer must read the records */
+} bench_verdict;
+
+typedef struct bench_reading { /* of one partition */
+    int32_t partition;
+    int64_t next;    /* the offset */
+    uint64_t digest; /* of the batches before it */
+} bench_reading;
+
+/* Writes a Fetch request for the next batches. */
+void bench_batch_fetch(cnk_writer *w, const bench_options *o, const bench_reading *at);
+/* Compares the batches of its response, without the size, with `b`. It moves `at` past those that are the same. */
+bench_verdict bench_batch_compare(const bench_batch *b, const bench_run *run, cnk_reader response, bench_reading *at);
+/* After a load without failures: reads the batches back from the offsets that have `grown`, without librdkafka. */
+bench_verdict bench_ready_made_read_back(const bench_run *run, const bench_range *grown);
+
 /* ---- results ---------------------------------------------------------------------------------------------------- */
 
 enum { BENCH_INTERVALS_MAX = 100000, BENCH_PROBLEMS_MAX = 16 };

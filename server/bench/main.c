@@ -296,12 +296,23 @@ static void receive_rest(const bench_run *run, progress *p) {
     }
 }
 
+/* A consumer of librdkafka may take ten times as long as the load. Returns false if it is needed all the same. */
+static bool verify_ready_made(const bench *b, const bench_run *run) {
+    bench_result *r = b->result;
+    if (!b->options->ready_made || r->failed) return false;
+
+    const bench_verdict verdict = bench_ready_made_read_back(run, b->after);
+    if (verdict == BENCH_AS_SENT) r->read = r->read_own = r->acked;
+    if (verdict == BENCH_ALTERED) bench_result_problem(r, "a batch has another content than was written");
+    return verdict != BENCH_UNCLEAR;
+}
+
 static void verify(bench *b, const bench_run *run) {
     query_after(b, b->result->acked);
     if (run->mode == BENCH_ROUND_TRIP) {
         add_parts(run, b->result);
         compare(run, b->after, run, b->result);
-    } else {
+    } else if (!verify_ready_made(b, run)) {
         read_back(b, run);
     }
 }

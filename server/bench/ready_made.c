@@ -144,6 +144,60 @@ static void *drive(void *arg) {
     return NULL;
 }
 
+/* ---- reading back ----------------------------------------------------------------------------------------------- */
+
+/* `buffer` takes the request, and then the response. */
+static bench_verdict read_next(const bench_run *run, cnk_writer *buffer, bench_reading *at) {
+    const client *c = run->drivers[0].clients;
+    const int fd = c->socket_of[at->partition];
+    uint8_t size[4];
+
+    buffer->len = 0;
+    bench_batch_fetch(buffer, run->options, at);
+    if (send_all(fd, buffer->data, buffer->len) || receive_all(fd, size, sizeof size)) return BENCH_UNCLEAR;
+
+    const uint32_t len = cnk_load_be32(size);
+    uint8_t *body = cnk_write_space(buffer, len);
+    if (body == NULL || receive_all(fd, body, len)) return BENCH_UNCLEAR;
+    return bench_batch_compare(&c->batch, run, cnk_reader_of(body, len), at);
+}
+
+static bool is_as_acknowledged(const bench_run *run, const bench_range *grown, const bench_reading *readings) {
+    uint64_t acked_digest = 0, read_digest = 0;
+    for (int i = 0; i < run->driver_count; i++) acked_digest += run->drivers[i].acked_digest;
+
+    for (int p = 0; p < run->partitions; p++) {
+        int64_t acked = 0;
+        for (int i = 0; i < run->driver_count; i++) acked += run->drivers[i].acked_of[p];
+        if (readings[p].next != grown[p].end || grown[p].end - grown[p].start != acked) return false;
+        read_digest += readings[p].digest;
+    }
+    return acked_digest == read_digest;
+}
+
+/* The partitions take turns, as they did in the load. */
+bench_verdict bench_ready_made_read_back(const bench_run *run, const bench_range *grown) {
+    bench_reading *readings = bench_zeroed((size_t)run->partitions, sizeof *readings);
+    bench_verdict verdict = BENCH_AS_SENT;
+    cnk_writer buffer;
+    cnk_writer_growing(&buffer, 0);
+    for (int p = 0; p < run->partitions; p++) readings[p] = (bench_reading){.partition = p, .next = grown[p].start};
+
+    for (bool has_more = true; has_more;) {
+        has_more = false;
+        for (int p = 0; p < run->partitions && verdict == BENCH_AS_SENT; p++) {
+            if (readings[p].next >= grown[p].end) continue;
+            verdict = read_next(run, &buffer, &readings[p]);
+            has_more = true;
+        }
+    }
+
+    if (verdict == BENCH_AS_SENT && !is_as_acknowledged(run, grown, readings)) verdict = BENCH_UNCLEAR;
+    cnk_writer_free(&buffer);
+    free(readings);
+    return verdict;
+}
+
 /* ---- start and end ---------------------------------------------------------------------------------------------- */
 
 static int connect_to(const bench_options *o, const rd_kafka_metadata_broker_t *broker) {
