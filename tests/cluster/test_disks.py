@@ -156,8 +156,11 @@ def test_a_trim_finds_the_end_that_a_new_leader_withholds(folder):
 
             trim = cluster.address_of(heir), 'topic', 'trim', 't', '--to', '5', '-y'
             until(lambda: partitions(cluster, heir, 't')[0][0] == heir, 'the partition has no leader')
+
+            # These commands need the true end.
             for words in ('consume', 't'), ('group', 'reset', 'g', '--topic', 't', '--to', 'end', '-y'):
-                ctl(cluster.address_of(heir), *words, '--timeout', '4', code=1, words=['t/0'])  # these need the true end
+                ctl(cluster.address_of(heir), *words, '--timeout', '4', code=1, words=['t/0'])
+
             ctl(*trim, code=1, words=['has not confirmed yet', 'free more space there'])
         until(lambda: at_leader(cluster, 't', 0, lambda c: c.fetch('t', 4))[0] == 1, 'the trim takes no effect')
 
