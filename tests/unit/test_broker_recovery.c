@@ -364,7 +364,8 @@ static int draw_names(call *c) {
     ck_assert_int_eq(cnk_wal_stream_new(cnk_shard_port(c->shard), name, NULL, &stream), 0);
     ck_assert_int_eq(cnk_wal_stream_drop(stream), 0);
     ck_assert_uint_ne(cnk_replica_new_name(c->shard->replicas, 77), name);
-    *w.io = was;
+    w.io->entropy = was.entropy; /* the log's threads read the other members meanwhile */
+    w.io->entropy_self = was.entropy_self;
     return CNK_DONE;
 }
 
