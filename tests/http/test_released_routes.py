@@ -25,8 +25,8 @@ from lib import BUILD, ROOT, releases
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
 SINCE_19A98EC1 = {
     r' \| body\S*\.(version|chronik): "0\.1\.[345]" -> "[\d.]+"': 'each release names its own version',
-    r'\|  HTTP group IncrementalAlterConfigs .* \| audit of changed: lost': "a take's line names its principal",
-    r'\| \S+ HTTP group IncrementalAlterConfigs .* \| audit of changed: added': 'this is that line',
+    r'\|  HTTP (group IncrementalAlterConfigs|topic CreateTopics dlq).* \| audit of changed: lost': "a take's line names its principal",
+    r'\| \S+ HTTP (group IncrementalAlterConfigs|topic CreateTopics dlq).* \| audit of changed: added': 'this is that line',
     r'topic CreateTopics totals \| audit of failed: lost': 'the creation of the first view has not failed',
 }
 SINCE_B3A3DEA3 = SINCE_19A98EC1 | {
