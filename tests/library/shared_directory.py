@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import os
+import select
 import signal
 import struct
 import subprocess
@@ -11,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import ROOT, until
+from lib import PATIENCE_S, ROOT, until
 from lib.embedded import chronik
 
 FLOCK = 'hhqqi4x'
@@ -52,9 +53,10 @@ def server():
 
 
 def end_server(how=signal.SIGKILL):
-    pid = server()
-    os.kill(pid, how)
-    until(lambda: holder() != pid, 'the server goes on')
+    """Waits for the process, since its lock is free before its sockets are closed. A write in between would be in doubt."""
+    with open(os.pidfd_open(server())) as process:
+        signal.pidfd_send_signal(process.fileno(), how)
+        assert select.select([process], [], [], PATIENCE_S)[0], 'the server goes on'
 
 
 def restart(node, how=signal.SIGKILL):

@@ -21,11 +21,12 @@ class Site:
         (self.root / 'store').mkdir()
 
     def fill(self, *options: str) -> pathlib.Path:
-        """Returns the pack with the first record, which has left the log."""
+        """Returns the pack with the first record, which has left the log and is in the catalog file."""
         with Daemon(self.data, *SMALL, *options) as b:
             c = raw.Connection(b.kafka)
             assert c.create_topic('t') == 0 and all(c.produce('t', raw.batch([v]))[0] == 0 for v in VALUES)
             until(lambda: not (self.root / f'data/wal/{1:020}.wal').exists())
+            until((self.root / 'data/packs/catalog').exists)
             assert b.stop() == 0
         return next(p for p in self.root.glob('data/packs/0*') if VALUES[0] in p.read_bytes())
 
@@ -77,6 +78,16 @@ def test_a_lost_pack_stays_in_the_backup(d, damage, tiering) -> None:
     shutil.copy(s.root / 'past/packs' / pack.name, pack)
     with Daemon(s.data, *s.options) as b:
         assert raw.Connection(b.kafka).read_all('t') == s.values
+
+
+def test_the_backup_is_held_if_no_catalog_describes_a_lost_pack(d) -> None:
+    """A node writes its first catalog file when it is idle, so an early stop leaves none."""
+    s = Site(d)
+    s.fill(*s.options).unlink()
+    (s.root / 'data/packs/catalog').unlink()
+
+    at = re.search('keeps the earlier backup as of (.*) UTC', s.go_on('a pack is missing'))[1]
+    assert not s.is_intact() and s.restored(at) == VALUES
 
 
 @pytest.mark.parametrize('damage', [flip, pathlib.Path.unlink])
