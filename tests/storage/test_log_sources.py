@@ -1,14 +1,14 @@
 """The 64-bit numbers of a log's sources, across a rollback to a release that compares 31 bits, and the next upgrade."""
 
-import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
 from lib import BUILD, PATIENCE_S, ROOT, clean_env, releases
 
-RELEASE = '19a98ec1'
+OLD, NEW = '19a98ec1', None
 JUMP = 1 << 32
 PROGRAM = """
 import sys
@@ -31,18 +31,25 @@ with Wal(sys.argv[1], file_bytes=200_000, budget_bytes=1_600_000) as wal, Log(wa
 """
 
 
+def append_with(release, directory, numbers, filler=0):
+    """Appends ten records from each number on. Returns the errors, and then the count of the log's records."""
+    library = Path(releases.built(release, 'libchronik.so') if release else f'{BUILD}/libchronik.so').resolve()
+    tree = library.parents[2] if release else ROOT
+
+    env = clean_env(LIBCHRONIK=str(library), PYTHONPATH=f'{tree}/bindings/python/src')
+    command = sys.executable, '-Bc', PROGRAM, directory, str(filler), *map(str, numbers)
+    return subprocess.check_output(command, env=env, text=True, timeout=PATIENCE_S).split()
+
+
 @pytest.mark.parametrize('filler', [0, 20], ids=['replayed', 'from a checkpoint'])
 @pytest.mark.parametrize('first', [0, (3 << 31) - 15])
 def test_both_releases_go_on_with_a_source(d, filler, first):
-    def append(library, *numbers):
-        env = clean_env(LIBCHRONIK=os.path.realpath(library), PYTHONPATH=f'{ROOT}/bindings/python/src')
-        command = sys.executable, '-Bc', PROGRAM, d, str(filler), *(str(first + n) for n in numbers)
-        return subprocess.check_output(command, env=env, text=True, timeout=PATIENCE_S).split()
+    def append(release, *numbers):
+        return append_with(release, d, [first + n for n in numbers], filler)
 
-    old, new = releases.built(RELEASE, 'libchronik.so'), f'{BUILD}/libchronik.so'
-    assert append(old, 0) == ['10']
-    assert append(new, 0, 5, JUMP) == ['EOUTOFORDER', '15']
-    assert append(old, 0, 15) == ['25']
-    assert append(new, 0, 25, JUMP) == ['EOUTOFORDER', '35']
-    assert append(old, 25) == ['35']
-    assert append(new, JUMP, 35) == ['EOUTOFORDER', '45']
+    assert append(OLD, 0) == ['10']
+    assert append(NEW, 0, 5, JUMP) == ['EOUTOFORDER', '15']
+    assert append(OLD, 0, 15) == ['25']
+    assert append(NEW, 0, 25, JUMP) == ['EOUTOFORDER', '35']
+    assert append(OLD, 25) == ['35']
+    assert append(NEW, JUMP, 35) == ['EOUTOFORDER', '45']

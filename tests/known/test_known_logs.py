@@ -1,0 +1,15 @@
+"""A known bug of chronik_log's sources. The test asserts the right behaviour; see chronik-known-issues(7)."""
+
+import sys
+
+from lib import ROOT
+from lib.known import known
+
+sys.path.append(f'{ROOT}/tests/storage')
+from test_log_sources import JUMP, NEW, OLD, append_with
+
+
+@known('the disk has only the lower 31 bits of the number')
+def test_a_log_refuses_a_jump_of_an_old_source(d):
+    assert append_with(OLD, d, [0]) == ['10']
+    assert append_with(NEW, d, [JUMP]) == ['EOUTOFORDER', '10']
