@@ -26,6 +26,10 @@ def put_back(s, name, folder):
         if is_lost and s.tolerates('added_again_after_a_restore'):
             del s.meanings[kind, place]
 
+    for topic_id, cursor, positions, _ in s.cursors.values():
+        if topic_id in counts and len(positions) > counts[topic_id]:
+            s.outdated_cursors.add(cursor)
+
     # Producers and workers restart. Readers keep their cursors.
     s.last_write, s.receipts = None, []
     for record in (r for t in s.model.all_topics() for r in t.records if r.job != 'finished'):

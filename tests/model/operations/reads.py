@@ -58,24 +58,39 @@ def latest(s, topic):
     same(seen, expected, 9, 'latest() differs from the newest record of each key')
 
 
+def discard_outdated_cursor(s, t):
+    """A restore has lost some of the cursor's partitions. It is refused until they are added again."""
+    topic_id, cursor, positions, _ = s.cursors[t.name]
+    is_added_again = cursor in s.outdated_cursors and t.id == topic_id and len(positions) <= len(t.partitions)
+    if is_added_again and s.tolerates('added_again_after_a_restore'):
+        s.outdated_cursors.remove(cursor)
+        del s.cursors[t.name]
+
+
 @operation('reads', weight=4, via=('http',), user=USERS, topic=TOPICS, limit=(1000, 2), keep=(True, False))
 def poll(s, topic, limit, keep):
     """keep: the reader keeps a cursor that is refused."""
+    t = s.model.topics.get(topic)
+    if t and topic in s.cursors:
+        discard_outdated_cursor(s, t)
+
     if topic in s.cursors:
         topic_id, cursor, positions, seen = s.cursors[topic]
     else:
         topic_id, cursor, seen = s.live(topic).id, 'start', set()
         positions = dict(enumerate(p.start for p in s.live(topic).partitions))
 
-    t = s.model.topics.get(topic)
     is_current = t and t.id == topic_id
-    if not reads(s, topic, lambda: s.api.poll(topic, cursor, limit), is_current or Doubtful('cursor_is_refused')):
+    valid = unless(partition=len(positions) > len(t.partitions)) if is_current else Doubtful('cursor_is_refused')
+    if not reads(s, topic, lambda: s.api.poll(topic, cursor, limit), valid):
         if not keep:
             s.cursors.pop(topic, None)
         return
 
     require(is_current, 6, 'a cursor passes to another topic', s.result)
     rows, skipped, lost, cursor = s.result
+    positions = dict.fromkeys(range(len(t.partitions)), 0) | positions  # the new cursor names each partition
+
     unread = [r for r in t.records if r.state == 'committed' and r.offset >= positions.get(r.partition, 0)]
     expected = sorted({r.row for r in unread} & set(t.expected(rows)))
     same(by_partition(rows), expected, 6, 'a cursor gives other records')

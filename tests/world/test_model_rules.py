@@ -1,0 +1,18 @@
+"""Rare states in which the model must know the manual's rule."""
+
+import pytest
+from sequence import Sequence
+
+
+@pytest.mark.parametrize('added_again', [False, True])
+def test_a_cursor_names_a_partition_that_a_restore_has_lost(added_again):
+    with Sequence(seeds=1, store=True) as s:
+        s.create()
+        s.back_up()
+        s.grow()
+        s.produce()
+        s.poll()
+        s.recover()
+        if added_again:
+            s.grow()
+        s.poll()
