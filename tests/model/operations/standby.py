@@ -49,6 +49,7 @@ class Standby(Link):
         self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
+        self.met_stranger = False  # another cluster has responded, and the source perhaps not since
         self.had_retention, self.source_has_acls = False, s.brokers.users
 
     def set(self, options):
@@ -117,6 +118,8 @@ def doubts_source(row):
 def has_cause(s, row, source):
     """Whether the state in a partition's status is true."""
     topic, state = row['topic'], row['state']
+    if state == 'gone' and s.link.met_stranger and not s.link.proxy.up:
+        return True  # only a response of the source can disprove it
     if state in ('gone', 'diverged') or doubts_source(row):
         return not has_one_history(s, topic) or (topic, state) == (CLEANED, 'diverged')
     if state == 'overtaken':
@@ -320,8 +323,9 @@ def standby_node(s, which, how):
 @operation('following', weight=14)
 def standby_status(s):
     """Each difference must end, or the status must tell of it."""
-    standby_of(s)
+    link = standby_of(s)
     settle(s, lambda: complaints(s))
+    link.met_stranger &= not link.works
 
 
 @operation('following', weight=1, sync=SYNCS)
@@ -415,6 +419,7 @@ def come_back_empty(s):
     files.rename(data, s.brokers.path(1, 'volume'))
     s.start_nodes()
     await_status(lambda status: any(row['state'] == 'gone' for row in status['partitions']))
+    link.met_stranger = True
 
     before = acls()
     s.admin('kafka').create(stray, 1, {})
