@@ -97,6 +97,13 @@ def is_accepted(s, d):
     return s.link.options.get('accept') and d.kind not in ('records', 'foreign-records', 'stale-key', 'commit')
 
 
+def was_skipped(d, rows):
+    """Neither side has these records. The operator has given them up, and the status has counted them since."""
+    return d.kind == 'skipped-records' and any(
+        row['lost'] for row in rows if (row['topic'], row['partition']) == (d.topic, d.at[0])
+    )
+
+
 def judge(s, found, report, force):
     for d in found:
         if force:
@@ -210,13 +217,14 @@ def promote(s, force, only, overdue, thaw=True):
         restart(s, 'stop', options | (OVERDUE if overdue else {}))  # that also ends the members of the HTTP workers
     standby_status(s)
 
-    followed = {row['topic'] for row in link.status()['partitions']}
+    rows = link.status()['partitions']
+    followed = {row['topic'] for row in rows}
     matching = followed & {only} if only else followed - {'_schemas'}
     response = matching and order(s, {'topics': only or '*', 'force': force})
     if response:
         let_expiry_run()
         found = [d for d in compared(s)[2] if d.topic not in link.promoted and only in (None, d.topic)]
-        judge(s, found, messages(response), force)
+        judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force)
         if link.view:
             settle(s, lambda: view_complaints(s, read_side(link.other)))
 
