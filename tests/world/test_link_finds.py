@@ -1,6 +1,8 @@
 """The sequences with which the hunt has found a bug of links, or a mistake in their model."""
 
-from sequence import Sequence
+import time
+
+from sequence import Sequence, scene
 
 
 def test_a_copy_stays_gone_until_its_source_responds():
@@ -24,3 +26,20 @@ def test_a_promotion_need_not_repeat_what_a_skip_has_lost():
         s.standby_status()
         s.skip_stopped()
         s.promote()
+
+
+@scene(fast=True)
+def test_a_restored_source_topic_is_the_origin_of_its_promoted_copy(s):
+    s.create()
+    s.produce()
+    s.follow()
+    s.standby_status()
+
+    s.delete()
+    s.create()
+    s.wave(force=True)
+    s.standby_status()
+
+    s.restore(replace=True)
+    time.sleep(3)  # until the link has withdrawn its note on the other topic
+    s.standby_status()

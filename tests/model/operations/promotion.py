@@ -6,7 +6,7 @@ import re
 import time
 
 from reference import CLEANED, DEAD_LETTERS, QUEUE, VIEW, Model, Partition, Record
-from sites import LOSS, messages, named, read_side, read_topics
+from sites import LOSS, committed, messages, named, read_side, read_topics
 from steps import TOPICS, operation
 from verdicts import Refused, eventually, given
 
@@ -32,6 +32,7 @@ def causes(s):
     rows = s.link.status()['partitions']
     names = {row['topic'] for row in rows if row['state'] != 'following' and has_cause(s, row, source)}
     names |= {d.subject for d in found}
+    names |= {name for name, origins in s.link.promoted.items() if len(origins) > 1 and name in source.topics}
 
     for topic in source.topics.keys() & standby.topics.keys():
         there, here = source.topics[topic].options, standby.topics[topic].options
@@ -112,6 +113,12 @@ def judge(s, found, report, force):
             may_differ = not d.grave or d.subject in s.link.moved or is_accepted(s, d)
             demand(may_differ, 13, d.kind, 'a planned promotion does not refuse', (d, report))
             demand(d.is_in(report), 12, d.kind, 'a planned promotion conceals a difference', (d, report))
+
+
+def origins_of(s, name, copy):
+    """The ids of the source's topics that it may be a copy of. Only a record tells topics of one name apart."""
+    namesakes = [t for t in (*s.model.all_topics(), *s.model.purged) if t.name == name]
+    return {t.id for t in namesakes if committed(t) & copy.rows} or s.link.ids[name] - {None}
 
 
 def tidy(other):
@@ -233,8 +240,9 @@ def promote(s, force, only, overdue, thaw=True):
         return
 
     if response:
-        link.promoted[only] = s.model.topics[only].id if only in s.model.topics else None
-        link.frozen[only] = compared(s)[1].acls_on(only, '*')
+        standby = compared(s)[1]
+        link.promoted[only] = origins_of(s, only, standby.topics[only])
+        link.frozen[only] = standby.acls_on(only, '*')
         link.other.saved = {}  # going back would undo the promotion
     if overdue:
         restart(s, 'stop', options)

@@ -41,7 +41,7 @@ class Standby(Link):
         super().__init__(s, other, other, proxy)
         self.copies = {}  # by the topic id at the standby
         self.ids = collections.defaultdict(set)  # name → the ids that it has had at the source; None for a deletion
-        self.promoted = {}  # name → the id that it had at the source then
+        self.promoted = {}  # name → the ids of the source's topics that it may be a copy of
         self.frozen = {}  # name → the ACLs that covered it at its promotion
         self.local_grants = (
             other.wait(other.admin('kafka').grants, 'no ACLs are listed') if other.brokers.users else set()
@@ -90,8 +90,8 @@ def compare(s):
         for d in differences(source, standby, s.model, s.link.local_grants)
         if d.kind != 'deleted-commit' or d.subject not in s.link.moved
     ]
-    for name, topic_id in s.link.promoted.items():
-        if name in source.topics and source.topics[name].id != topic_id:
+    for name, origins in s.link.promoted.items():
+        if name in source.topics and source.topics[name].id not in origins:
             found.append(Difference('shadowed-topic', name, (named(name), LOSS), True))
 
     for name, t in standby.topics.items():
