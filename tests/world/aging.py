@@ -110,8 +110,9 @@ class Ages:
                 listed = api.call('ListOffsets', 1, leader, ReplicaId=-1, Topics=one(name, p, Timestamp=-1))
                 self.s.model.ends.setdefault((topic_id, p), set()).add(listed['Topics'][0]['Partitions'][0]['Offset'])
 
-    def after(self, thing, lifetime, slack=0):
-        born = self.s.model.births[thing] = self.known.get(thing) or Span(self.noted - LAG, time.time())
+    def after(self, thing, lifetime, slack=0, unseen_since=None):
+        born = self.known.get(thing) or Span(unseen_since or self.noted - LAG, time.time())
+        self.s.model.births[thing] = born
         earliest, latest = born.earliest + lifetime, born.latest + lifetime
 
         for grace in self.graces:
@@ -234,11 +235,14 @@ class Ages:
         retention = int(own) / 1000 if own else self.limits['log.retention.ms']
         slack = min(HOUR, retention / 16) + self.limits['log.retention.check.interval.ms']
 
+        deletion = self.known.get(('deleted', t.id))  # a deleted topic takes markers, but shows no ends
+        unseen_since = deletion and deletion.earliest
+
         self.held(t, Span(0, 0), 0)  # notes the changes of an empty topic too
         for p, partition in enumerate(t.partitions):
             gone = max(partition.start, partition.expired)
             for offset in [offset for offset in self.s.model.ends.get((t.id, p), ()) if offset > gone]:
-                end = self.held(t, self.after(('records', t.id, p, offset), retention, slack), slack)
+                end = self.held(t, self.after(('records', t.id, p, offset), retention, slack, unseen_since), slack)
                 if 'delete' in t.policy:
                     yield Mortal(end, functools.partial(drop, p, offset))
 

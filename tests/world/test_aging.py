@@ -192,3 +192,16 @@ def test_a_deleted_topic_expires_on_time_after_a_corrected_jump():
         s.delete()
         s.idle_until_due()
         s.jump_and_return(seconds=10, restarts=True)
+
+
+def test_a_marker_ages_while_its_topic_is_deleted():
+    with Sequence(seeds=1, aging=True, nodes=3) as s:
+        s.create()
+        s.produce_in_transaction()
+        s.delete()
+        s.idle()
+        s.idle_until_due()
+        s.restore()
+        for _ in range(3):
+            s.idle()
+        s.idle_until_due(which=-1, optional=True)  # it applies if the model dates the marker by the restore
