@@ -205,3 +205,14 @@ def test_a_marker_ages_while_its_topic_is_deleted():
         for _ in range(3):
             s.idle()
         s.idle_until_due(which=-1, optional=True)  # it applies if the model dates the marker by the restore
+
+
+@scene(aging=True, nodes=3)
+def test_a_transaction_that_has_timed_out_does_not_hang(s):
+    s.create(partitions=3)
+    for key in 'k1', 'k2', 'k3':
+        s.produce_in_transaction(key=key)
+    s.commit_in_transaction()
+
+    time.sleep(s.ages.limits['transaction.max.timeout.ms'] + 60)  # no client wakes the partitions' leaders
+    assert not any('transaction-hanging' in s.brokers.log(node) for node in s.brokers.founders)

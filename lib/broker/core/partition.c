@@ -352,7 +352,6 @@ void cnk_partitions_moved(cnk_shard *shard) {
         cnk_partition *p = CNK_CONTAINER(node, cnk_partition, moved_node);
         CNK_INVARIANTS(cnk_partition_check(p));
         cnk_list_remove(&p->moved_node);
-        cnk_housekeeping_watchdog_moved(p);
         cnk_fetch_moved(p);
         if (p->queues.count > 0) cnk_delivery_moved(p);
         if (p->scheduler) cnk_schedule_moved(p);
@@ -557,6 +556,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     cnk_counter_add(&p->shard->stats.stored_records, (uint64_t)(high_watermark - p->counted_to));
     p->counted_to = high_watermark;
     atomic_store_explicit(&p->leader->high_watermark, high_watermark, memory_order_relaxed);
+    cnk_housekeeping_watchdog_moved(p); /* here, since a flush comes only where a reader waits */
     cnk_produce_committed(p, commit_index);
     cnk_request_coordinator_committed(p, commit_index);
     cnk_request_markers_committed(p, commit_index);
