@@ -76,6 +76,16 @@ def test_a_node_finds_its_only_partner_at_a_new_address(s):
     until(lambda: s.brokers.ready(1), 'node 1 does not find node 2')
 
 
+@scene()
+def test_new_nodes_find_each_other_before_their_first_checkpoint(s):
+    s.grow_to_cluster()
+    s.brokers.kill(1, 2, 3)
+
+    for node in 2, 3:
+        s.brokers.start(node)
+    until(lambda: s.brokers.ready(2) and s.brokers.ready(3), 'the majority elects no leader')
+
+
 @scene(nodes=3)
 def test_nodes_are_added_after_a_removal(s):
     s.create(partitions=2)

@@ -319,10 +319,18 @@ static void note_level(const cnk_nodes *n) {
     if (o->upgraded) o->upgraded(o->hook_arg, level);
 }
 
+/* A start knows of no commit since its checkpoint, but Raft goes by the newest configuration in the log. So an election may need
+ * voters that only the head names. */
+static void meet_newest(cnk_nodes *n) {
+    const cnk_meta_nodes *nodes = n->confirmed ? NULL : cnk_nodes_head(n)->nodes;
+    for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
+}
+
 void cnk_controller_begin(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
     note_level(broker->nodes);
     meet_all(broker->nodes);
+    meet_newest(broker->nodes);
     cnk_controller_bulletins_begin(broker);
     cnk_shard_retry_later(first(broker->nodes));
 }

@@ -7,6 +7,7 @@
 
 struct cnk_asked;
 struct cnk_cluster_call;
+struct cnk_meta_node;
 
 /* Returns whether the node is up. This node always is. */
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
@@ -15,6 +16,8 @@ bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
 bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
 /* Returns whether the node's process is known to be gone. */
 bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node);
+/* Returns the node's newest record in this node's metadata, committed or not, or NULL. */
+const struct cnk_meta_node *cnk_broker_node_newest(const cnk_broker *broker, int32_t node);
 /* Returns the node that leads the metadata, or -1 if none is known and up. A single node returns its own id. */
 int32_t cnk_broker_controller(const cnk_broker *broker);
 /* Returns shard 0's cnk_cluster, or NULL on a single node. */

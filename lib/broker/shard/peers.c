@@ -36,6 +36,11 @@ bool cnk_broker_node_serves(const cnk_broker *b, int32_t node) { return cnk_shar
 bool cnk_broker_node_listed(const cnk_broker *b, int32_t node) { return cnk_shard_node_listed(b->shards, node); }
 bool cnk_broker_node_ended(const cnk_broker *b, int32_t node) { return cnk_shard_node_ended(b->shards, node); }
 
+const cnk_meta_node *cnk_broker_node_newest(const cnk_broker *b, int32_t node) {
+    const cnk_meta_node *newest = cnk_meta_node_find(cnk_meta_image_head(cnk_publisher_meta(b->publisher)), node);
+    return newest ? newest : cnk_meta_node_find(b->shards->image, node);
+}
+
 bool cnk_broker_peer_is_starting(const cnk_broker *b, int32_t node) {
     if (node == b->options.node_id || !cnk_broker_node_up(b, node)) return false;
     return cnk_cluster_condition(b->nodes->cluster, node).starting;

@@ -555,11 +555,10 @@ int cnk_transport_peers_open(cnk_transport *transport) {
         if (shard_open(&transport->shards[i]) != 0) return CHRONIK_ENOMEM;
     transport_peers *p = transport->links = transport->shards[0].links;
     cnk_calls_dialler_set(p->cluster, on_calls_wanted, p);
-    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(transport->rt->broker, 0));
     int32_t others[CNK_CLUSTER_NODES_MAX];
     const size_t count = cnk_cluster_others(p->cluster, others);
     for (size_t i = 0; i < count && rc == 0; i++) {
-        const cnk_meta_node *known = cnk_meta_node_find(image, others[i]);
+        const cnk_meta_node *known = cnk_broker_node_newest(transport->rt->broker, others[i]);
         rc = dial_all(p, known ? known : &(cnk_meta_node){.who.node = others[i]});
     }
     return rc;
