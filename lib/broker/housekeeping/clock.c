@@ -10,7 +10,8 @@
  * A new node has no earlier reading, so the nodes also compare their clocks. A node that is ahead goes by the majority's time,
  * however long that lasts, and however full a disk is.
  *
- * Shard 0 stores a reading at the start and every NOTE_NS. Where none is stored, the newest records' timestamps stand in. */
+ * Shard 0 stores a reading at the start and every NOTE_NS. Where none is stored, the newest records' timestamps stand in.
+ * After a jump back it syncs one at once: with the earlier reading, a start would trust a clock that is ahead again. */
 #include "broker/housekeeping/clock.h"
 
 #include <stdlib.h>
@@ -39,13 +40,15 @@ typedef struct cnk_clock {
     cnk_deadline deadline;
     chronik_job job;
     bool storing;
-    bool is_unsynced;         /* the file is new, so the next job syncs it and its name */
+    bool must_sync;           /* the file is new, or the clock has jumped back: the next job is due, and syncs */
+    bool syncs;               /* the job's, while `storing` */
     bool is_ahead;            /* of the majority, at the last survey */
     cnk_clock_reading stored; /* the job's, while `storing` */
     void (*on_reading)(cnk_shard *shard);
 } cnk_clock;
 
 static void on_note_due(cnk_deadline *deadline);
+static void sync_soon(cnk_clock *c);
 
 int cnk_housekeeping_clock_new(cnk_shard *shard) {
     cnk_clock *c = cnk_calloc(1, sizeof *c);
@@ -124,6 +127,7 @@ static void read_clock(cnk_clock *c) {
     if (step_ms >= -JUMP_MS) return;
 
     log_setback(c, step_ms);
+    sync_soon(c);
     if (c->on_reading) c->on_reading(c->shard); /* it may sleep for a doubt that has ended now */
 }
 
@@ -210,8 +214,17 @@ static int64_t nearest_record_ms(const cnk_broker *broker, int64_t wall_ms) {
 static void note_later(cnk_clock *c) {
     if (c->shard->stopping || c->shard->fenced || c->deadline.slot != 0) return;
 
-    const uint64_t pause_ns = c->is_unsynced ? 0 : NOTE_NS;
+    const uint64_t pause_ns = c->must_sync ? 0 : NOTE_NS;
     cnk_shard_deadline_set_reserved(c->shard, &c->deadline, cnk_shard_now_ns(c->shard) + pause_ns);
+}
+
+/* Without a deadline, either this shard stores no readings, or the end of a job sets the next one. */
+static void sync_soon(cnk_clock *c) {
+    c->must_sync = true;
+    if (c->deadline.slot == 0) return;
+
+    cnk_shard_deadline_clear(c->shard, &c->deadline);
+    note_later(c);
 }
 
 void cnk_housekeeping_clock_start(cnk_shard *shard) {
@@ -241,9 +254,10 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
     if (dir == NULL || cnk_broker_only_looks(broker)) return;
 
     /* A node without records has nothing that a wrong clock could delete. So its start does not wait for the sync. */
-    c->is_unsynced = !is_stored && record_ms < 0;
+    const bool syncs = is_stored ? step_ms < -JUMP_MS : record_ms >= 0;
+    c->must_sync = !is_stored && !syncs;
     c->stored = reading_to_store(c);
-    cnk_housekeeping_clock_write(broker->io, dir, &c->stored, !is_stored && !c->is_unsynced);
+    cnk_housekeeping_clock_write(broker->io, dir, &c->stored, syncs);
     note_later(c);
 }
 
@@ -251,14 +265,14 @@ static int64_t store_step(chronik_job *job) {
     const cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
     const cnk_broker *broker = c->shard->broker;
 
-    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored, c->is_unsynced);
+    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored, c->syncs);
     return CHRONIK_JOB_DONE;
 }
 
 static void store_done(chronik_job *job) {
     cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
 
-    c->storing = c->is_unsynced = false;
+    c->storing = false;
     note_later(c);
     cnk_shard_release(c->shard);
 }
@@ -270,6 +284,8 @@ static void store(cnk_clock *c) {
     read_clock(c);
     c->stored = reading_to_store(c);
     c->storing = true;
+    c->syncs = c->must_sync;
+    c->must_sync = false;
 
     cnk_shard_hold(c->shard);
     c->job = (chronik_job){.loop = c->shard->loop, .step = store_step, .done = store_done};

@@ -6,8 +6,8 @@
  *     20  i64  lag_ms · first_lag_ms · first_jump_ms · last_jump_ms · caught_up_ms
  *     60  u32  CRC-32C of bytes 20 to 59, continued from the first one
  *
- * The first reading is synced, and later ones overwrite it. A crash leaves an older one. Earlier releases read and write
- * only the first 20 bytes, which voids the rest. */
+ * Each reading overwrites the last one. The first is synced, and so is one after a jump back. A crash may leave an older one.
+ * Earlier releases read and write only the first 20 bytes, which voids the rest. */
 #include "broker/housekeeping/clock_file.h"
 
 #include "platform/base/bytes.h"
