@@ -16,3 +16,14 @@ def test_a_cursor_names_a_partition_that_a_restore_has_lost(added_again):
         if added_again:
             s.grow()
         s.poll()
+
+
+def test_a_worker_joins_its_group_to_get_an_added_partition():
+    with Sequence(seeds=1) as s:
+        s.produce(via='http')
+        s.take()
+        s.acknowledge()
+        s.restart()
+        s.grow()
+        s.produce()
+        s.work()

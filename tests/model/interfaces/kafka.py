@@ -220,6 +220,11 @@ class Kafka:
     def delete_group(self, group):
         self.call('DeleteGroups', 2, self.coordinator(group), GroupsNames=[group])
 
+    def join_and_leave(self, queue, topic):
+        member, node = {'GroupId': queue, 'MemberId': 'visitor'}, self.coordinator(queue)
+        self.call('ShareGroupHeartbeat', 1, node, MemberEpoch=0, SubscribedTopicNames=[topic], **member)
+        self.call('ShareGroupHeartbeat', 1, node, MemberEpoch=-1, **member)
+
     def work(self, queue, topic, partition):
         """Accepts one job, in a share session of its own."""
         topic_id, leaders = self.topics(topic)[topic]

@@ -66,6 +66,9 @@ def work(s, topic):
     t = s.live(topic)
     given(t.queued and waiting(t))
 
+    if t.grown and s.via == 'kafka':  # as in Kafka, only a member's heartbeat gives an added partition its state
+        s.wait(lambda: s.api.join_and_leave(QUEUE, topic), 'a worker cannot join')
+
     s.attempt(lambda: s.api.work(QUEUE, topic, waiting(t)[0].partition))
     notice_elections(s)
     delivered(s, t, s.result).job = 'finished'
