@@ -133,6 +133,7 @@ class Model:
     subjects: dict = field(default_factory=dict)  # name → the id of each version
     schemas: dict = field(default_factory=dict)  # id → schema
     denials: set = field(default_factory=set)  # bob's: (operation, topic)
+    trusts_wrong_clock: bool = False  # a recovered node has no reading from before the clock's jump
     births: dict = field(default_factory=dict)  # where things expire: thing → the time at which it came
     ends: dict = field(default_factory=dict)  # there, (topic id, partition) → the end offsets that it has had
 

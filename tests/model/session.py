@@ -43,6 +43,7 @@ class Session:
         self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
         self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
         self.outdated_cursors = set()  # they name a partition that a restore has lost
+        self.is_clock_ahead = False  # operations/restarts.py's
         self.handles, self.copied = {}, []  # operations/sharing.py's
         self.epochs = {}  # operations/takes.py's
         self.first_joined = {}  # operations/late_readers.py's

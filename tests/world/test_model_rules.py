@@ -27,3 +27,15 @@ def test_a_worker_joins_its_group_to_get_an_added_partition():
         s.grow()
         s.produce()
         s.work()
+
+
+def test_a_recovered_node_does_not_know_that_its_clock_is_ahead():
+    with Sequence(seeds=1, clock=True, store=True) as s:
+        s.set_clock()
+        s.produce(via='http')
+        s.back_up()
+        s.recover()
+        s.create(topic='t2', config={'retention.ms': '172800000'}, optional=True)
+        s.produce(topic='t2', optional=True)
+        s.pause(seconds=2.2)
+        s.pause(seconds=2.2)

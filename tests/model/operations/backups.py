@@ -64,6 +64,7 @@ def recover(s, by):
     s.brokers.stop('kill')
     s.brokers.files.remove(data)
     put_back(s, 'backup', s.brokers.store)
+    s.model.trusts_wrong_clock = s.is_clock_ahead  # a store's backup lacks the file `clock`: chronikd(1)
 
     if by == 'start':
         s.brokers.changed = s.brokers.changed | {'recover.from': url}

@@ -69,6 +69,8 @@ def set_clock(s, days):
     s.brokers.clock.set(days=days)
     let_expiry_run()
 
+    s.is_clock_ahead = days > 0
+    s.model.trusts_wrong_clock &= s.is_clock_ahead
     s.model.doubt_locks()
     if s.model.transaction:  # it may time out from now on
         new_producer(s)

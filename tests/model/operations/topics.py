@@ -34,6 +34,13 @@ def unless_backlog(s, topic, **reasons):
     return unless(**reasons | {'policy': True}) if any(reasons.values()) else Doubtful('backlog_stays')
 
 
+def makes_expiry_due(s, topic, config):
+    """By a clock that is ahead and trusted, the clients' records are a month old. A retention that is asked for has no grace."""
+    t = s.model.topics.get(topic)
+    has_retention = 'retention.ms' in config or (t and 'retention.ms' in t.config and 'cleanup.policy' in config)
+    return s.model.trusts_wrong_clock and has_retention and config != INVALID
+
+
 def await_partitions(s, topic, count, try_again):
     """After an unknown outcome, new partitions may be committed but hidden, until each has a leader."""
 
@@ -59,7 +66,7 @@ def await_partitions(s, topic, count, try_again):
     anyway=ANYWAY,
 )
 def create(s, topic, partitions, config, anyway):
-    given(anyway or topic not in s.model.topics)
+    given((anyway or topic not in s.model.topics) and not makes_expiry_due(s, topic, config))
     valid = unless(name=topic not in TOPICS, taken=topic in s.model.topics, config=config == INVALID)
     if s.attempt(lambda: s.api.create(topic, partitions, config), valid, [('CREATE', topic)]):
         await_partitions(s, topic, partitions, lambda api: api.create(topic, partitions, config, dry_run=True))
@@ -80,6 +87,7 @@ def grow(s, topic, partitions):
 
 @operation('layout', via=EVERYWHERE, kill_ms=KILLS, topic=ANY_TOPIC, config=CONFIGS)
 def configure(s, topic, config):
+    given(not makes_expiry_due(s, topic, config))
     valid = unless(name=topic not in TOPICS, missing=topic not in s.model.topics, config=config == INVALID)
     if s.attempt(lambda: s.api.configure(topic, config), valid):
         s.model.topics[topic].configure(config)
