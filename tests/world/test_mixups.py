@@ -18,6 +18,12 @@ def test_a_moved_partition_outlasts_its_mislaid_pack():
         s.mislay_packs(which=2)
 
 
+def test_a_partition_whose_move_is_cut_off_goes_on():
+    with Sequence(seeds=1, nodes=3, ledger=1) as s:
+        s.move_ledger(which=3)
+        s.spoil_file(which=3, pattern='wal/*.wal', how='lose')
+
+
 def test_a_snapshot_from_before_the_store_is_refused():
     with Sequence(seeds=1, ledger=1) as s:
         s.join_store_on_snapshot()

@@ -12,6 +12,7 @@
  *  - No partition leaps before the transactional producers are fenced, since their open transactions may have lost records.
  *    The same change of the metadata gives the recovery its number (log/leap.c).
  *  - A replica that was lost as a whole leaps too, even if it is made anew only after the consent.
+ *  - So does one that has lost the end of its move to this node, and no longer knows that it is the only voter.
  *  - The mark (doubts.c) goes only in ENDED, when the batches that leave the lost offsets out are durable.
  *  - The node makes no backup until ENDED, since the last one may have the lost records (housekeeping/backup.c).
  *  - The node vouches for its log only in NONE and ENDED. Until then the others compare each start with the last whole directory.
@@ -59,10 +60,21 @@ static bool is_online(const cnk_partition *p) {
     return topic && topic->partitions[p->number].state == CNK_PARTITION_ONLINE;
 }
 
+/* The log may have lost the configuration that ended a move, and would wait for the former voters for ever. The confirmed metadata
+ * still knows of that end. Without consent, such a replica is left to `cluster recover`. */
+static bool has_moved_here(const cnk_partition *p) {
+    const cnk_nodes *n = p->shard->nodes;
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    if (topic == NULL || !n->confirmed || !atomic_load(&n->broker->nodes->accepts_loss)) return false;
+
+    const cnk_meta_move *move = cnk_meta_move_of(topic, p->number);
+    return move && move->previous.count == 0 && is_only_here(n, &topic->partitions[p->number]);
+}
+
 static void halt(cnk_partition *p) {
     if (is_led_elsewhere(p)) return;
     if (!cnk_replica_is_halted(p->replica)) {
-        if (!cnk_replica_halt(p->replica)) return;
+        if (!cnk_replica_halt(p->replica, has_moved_here(p))) return;
         p->shard->nodes->halted++;
     }
     if (cnk_leader_of(p->leader).id >= 0 || !is_online(p)) return;

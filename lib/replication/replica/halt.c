@@ -2,19 +2,22 @@
  *
  * Write order, when the entries are given up
  *
- *     a vote in a much later term → the batches that leave offsets out → Raft's core anew
+ *     a vote in a much later term → the batches that leave offsets out → its configuration, if that was lost → Raft's core anew
  *
  * Crash rule: the owner remembers the halt until those batches are durable. To leave offsets out twice does no harm.
  *
  * Owner: the shard's thread; the opening thread before the loop runs. */
 #include "replication/replica/internal.h"
 
-bool cnk_replica_halt(cnk_replica *r) {
+static bool votes_alone(const cnk_replica *r) {
     const cnk_replica_config *config = cnk_replica_config_of(r);
-    const cnk_voter *self = &r->shard->options.self;
-    if (r->role == CNK_ROLE_OFFLINE || config->old.count != 0 || config->new_.count != 1 ||
-        cnk_replica_member(&config->new_.voter[0]) != cnk_replica_member(self))
-        return false;
+    return config->old.count == 0 && config->new_.count == 1 &&
+           cnk_replica_member(&config->new_.voter[0]) == cnk_replica_member(&r->shard->options.self);
+}
+
+bool cnk_replica_halt(cnk_replica *r, bool was_sole) {
+    if (r->role == CNK_ROLE_OFFLINE || !(was_sole || votes_alone(r))) return false;
+
     r->halted = true;
     cnk_unsure_end(r);
     if (r->raft) cnk_replica_raft_restart(r);
@@ -26,9 +29,12 @@ bool cnk_replica_is_halted(const cnk_replica *r) { return r->halted; }
 int cnk_replica_leap(cnk_replica *r, cnk_log_recovery recovery, bool leaves_gaps) {
     if (recovery.term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
 
+    const cnk_replica_config alone = {.new_ = {1, {r->shard->options.self}}};
     int rc = cnk_replica_leap_room(r, recovery);
     if (rc == 0) rc = cnk_wal_vote(r->stream, recovery.term, cnk_replica_member(&r->shard->options.self));
     if (rc == 0 && leaves_gaps) rc = cnk_log_leap(r->log, recovery, recovery.term);
+    if (rc == 0 && !votes_alone(r)) rc = cnk_replica_append_config(r, &alone, recovery.term);
+
     cnk_replica_raft_restart(r);
     return rc;
 }

@@ -213,10 +213,11 @@ bool cnk_replica_skip_sent(cnk_replica *replica, chronik_raft_message *message);
  * of them (index, log_term, count), and Raft knows no difference. ENOTLEADER. */
 int cnk_replica_append_of(const cnk_replica *replica, uint64_t member, chronik_raft_message *ret_append);
 
-/* A sole voter stops leading, and does not start, until it is resumed. False: it is no sole voter, and nothing has changed. */
-bool cnk_replica_halt(cnk_replica *replica);
+/* A sole voter stops leading, and does not start, until it is resumed. False: it is no sole voter, and nothing has changed.
+ * `was_sole`: the caller knows that it was the sole voter, whatever its log says now. */
+bool cnk_replica_halt(cnk_replica *replica, bool was_sole);
 bool cnk_replica_is_halted(const cnk_replica *replica);
-/* Takes a halted replica to the recovery's term, with or without gaps. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
+/* Takes a halted replica to the recovery's term, as the sole voter, with or without gaps. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
 int cnk_replica_leap(cnk_replica *replica, cnk_log_recovery recovery, bool leaves_gaps);
 /* Leaves out offsets for the restores that a sole voter's term does not show. Call it before the replica's start. */
 int cnk_replica_leap_restored(cnk_replica *replica, uint32_t restores);
