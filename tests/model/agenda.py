@@ -44,6 +44,7 @@ class Entry:
     is_cancelled: bool = False  # in time, so it must never arrive
     is_sure: bool = True  # no reported loss covers it
     may_repeat: bool = False
+    is_transactional: bool = False  # then its commit is the acknowledgement
     place: tuple | None = None  # of its copy
 
     @property

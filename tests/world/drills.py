@@ -124,6 +124,10 @@ def restore_schedule(s, safe_ms, report):
         lost = [e for e in saved if hole is not None and e.offset >= hole]
         same(lost, [], 21, 'a restore lacks scheduled records of its backup')
 
+        for e in agenda.entries:  # "Open transactions are aborted", also with their records from before the hole
+            if e.is_sure and e.is_transactional and e not in saved and s.tolerates('newer_than_the_backup'):
+                e.is_sure = False
+
     kept = {row[1] for row in s.wait(lambda: s.admin('kafka').read(UNIQUE), 'no read')} if UNIQUE in topics else ()
     for name, (offset, _) in list(s.model.unique.items()):
         if offset not in kept and s.tolerates('newer_than_the_backup'):

@@ -88,6 +88,14 @@ def test_a_restore(fresh):
         s.await_schedule()
 
 
+def test_a_restore_aborts_a_transaction_whose_commit_it_lacks():
+    with Sequence(seeds=1, ledger=1, store=True) as s:
+        s.schedule()
+        s.enqueue_unique(kill_ms=1.5)
+        s.cancel_behind_a_transaction(commits=True)
+        s.lose_machine()
+
+
 @pytest.mark.parametrize('nodes', [1, 3])
 def test_storms(nodes):
     with Sequence(nodes=nodes) as s:

@@ -130,7 +130,7 @@ def cancel_behind_a_transaction(s, key, commits):
     time.sleep(max(0, due_ms - now_ms()) / 1000 + 0.1)
     s.wait(lambda: c.transact('EndTxn', 4, producer, Committed=commits), 'a transaction does not end')
     agenda.acknowledge(inside, offset)
-    inside.withdrawal = None if commits else 'done'
+    inside.is_transactional, inside.withdrawal = True, None if commits else 'done'
 
 
 @operation('schedule', weight=1, via=('kafka', 'http'), change=('trim', 'retention.ms', 'schedule.target'))
