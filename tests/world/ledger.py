@@ -48,6 +48,7 @@ class Ledger:
         self.unsure, self.trimmed = {}, {}  # number → entry. An unsure one may appear at any time
         self.cursor, self.snapshots = None, {}
         self.outdated_cursor = None  # the one that existed when a single node started on a snapshot
+        self.spoilt = []  # the nodes whose replicas may have damage that nobody has found, the earliest first
         self.is_refused = False  # for a minute, and nothing has made room since
 
         s.brokers.losses = LOSSES
@@ -88,7 +89,8 @@ class Ledger:
             self.confirm(log, offset, entries[result['Index']].number)
 
     def confirm(self, log, offset, number):
-        log.entries[offset] = self.unsure.pop(number)._replace(written=time.time())
+        entry = self.unsure.pop(number)  # one that a snapshot brings back keeps its time
+        log.entries[offset] = entry._replace(written=entry.written or time.time())
         log.end = max(log.end, offset + 1)
 
     def takes(self, c, *how):
@@ -126,15 +128,16 @@ class Ledger:
 
         return self.s.wait(ask, 'the ledger has no leaders')
 
-    def read(self, c, p):
-        """offset → batch"""
+    def read(self, c, p, replica=None):
+        """offset → batch. replica: the node that is read, if not the leader."""
         node, found = c.leaders(TOPIC)[p], {}
         position, end = max(self.logs[p].start, self.bound(c, p, node, -2)), self.bound(c, p, node, -1)
         require(end >= self.logs[p].end, 5, 'the end offset has gone back', (p, end, self.logs[p].end))
 
+        source, rack = (replica, f'rack{replica}') if replica else (node, '')
         while position < end:
             asked = [{'Partition': p, 'FetchOffset': position, 'PartitionMaxBytes': MB // 2}]
-            response = c.call('Fetch', 11, node, Topics=[{'Topic': TOPIC, 'Partitions': asked}])
+            response = c.call('Fetch', 11, source, RackId=rack, Topics=[{'Topic': TOPIC, 'Partitions': asked}])
             data, at = response['Responses'][0]['Partitions'][0]['Records'], 0
             check_settled(data, f'a fetch of partition {p} at {position} is empty')
 
@@ -159,11 +162,11 @@ class Ledger:
                 error = e
         return error
 
-    def missing(self):
+    def missing(self, replica=None):
         """Reads all. Returns the entries that are gone, by partition and offset. Wrong records are never excused."""
         gone, c = {}, self.client()
         for p, log in enumerate(self.logs):
-            found = self.s.wait(lambda: self.read(c, p), 'the ledger cannot be read')
+            found = self.s.wait(lambda: self.read(c, p, replica), 'the ledger cannot be read')
             gone |= {(p, offset): entry for offset, entry in log.entries.items() if offset not in found}
 
             for offset, batch in found.items():
@@ -175,8 +178,8 @@ class Ledger:
                 require(entry and batch.endswith(entry.value + b'\0'), 1, 'a record is wrong', (p, offset, mark, entry))
         return gone
 
-    def audit(self):
-        same(sorted(self.missing()), [], 1, 'the ledger lacks records')
+    def audit(self, replica=None):
+        same(sorted(self.missing(replica)), [], 1, 'the ledger lacks records')
 
     def write_off(self, gone):
         for p, offset in gone:

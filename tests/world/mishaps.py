@@ -16,7 +16,8 @@ from outages import AFTER, make_room, starts
 from steps import operation
 from verdicts import given, require, same
 
-from lib import until
+from lib import until, web
+from lib.waiting import check_settled
 
 BLOCK = 4096
 DAMAGES = 'lose', 'flip', 'garble', 'zero', 'truncate'
@@ -42,13 +43,31 @@ def damage(s, node, path, how):
         files.write(path, random.randbytes(length) if how == 'garble' else bytes(length), start)
 
 
+def keep_one_intact(s, node):
+    """Damage stays hidden until it is read. Before the last intact node is hit, a reader makes another one repair itself."""
+    others = [other for other in s.ledger.spoilt if other != node]
+    if len(others) == s.ledger.replicas - 1:
+        s.ledger.audit(others.pop(0))
+    s.ledger.spoilt = [*others, node]
+
+
+def await_calm(s):
+    """ "That repair needs both other replicas to be up": chronik-problems(7). A repair may begin at any time."""
+    if not s.brokers.single:
+        settle(s)
+    time.sleep(NOTED_S)
+
+    for node in s.brokers.founders if s.ledger.replicas > 1 else ():
+        check_settled(web.metric(s.brokers.http(node), 'chronik_replicas_damaged') == 0, node)
+
+
 def shut_down(s, node, how):
     given(not s.model.all_topics())
     make_room(s)
-    if not s.brokers.single:
-        settle(s)
+    if s.ledger.replicas > 1:
+        keep_one_intact(s, node)
 
-    time.sleep(NOTED_S)
+    s.wait(lambda: await_calm(s), 'a damaged replica is not repaired')
     if how == 'kill':
         s.brokers.kill(node, loss='none')
     else:
@@ -119,6 +138,7 @@ def replace(s, node):
     files.remove(s.brokers.path(node, 'data'))
     s.brokers.start(node)
     order(s, 'replace', node)
+    s.ledger.spoilt.remove(node)
 
 
 def repair(s, node, cut_after):

@@ -83,6 +83,27 @@ def test_a_damaged_sole_replica_is_listed_as_damage():
             s.spoil_file(how='flip', seed=seed)
 
 
+def test_a_record_that_a_snapshot_brings_back_is_not_new():
+    with Sequence(seeds=1, ledger=1, nodes=3, seed=1) as s:
+        s.spoil_file(how='flip')
+        s.tail()
+        s.take_snapshot()
+        s.spoil_file(how='zero')
+        s.start_on_snapshot()
+        s.tail()
+
+
+def test_each_node_can_be_damaged_in_turn():
+    with Sequence(seeds=1, ledger=3, nodes=3) as s:
+        s.spoil_file(pattern='packs/*.pack', how='truncate', stop='stop', seed=375)
+        s.spoil_file(which=2, pattern='*', how='flip', stop='stop', seed=139)
+        s.spoil_file(pattern='*', how='zero', seed=28)
+        s.spoil_file(which=2, pattern='packs/*.pack', how='garble', seed=11)
+        s.spoil_file(how='flip', stop='stop', seed=791)
+        s.spoil_file(pattern='packs/*.pack', how='zero', stop='stop', seed=273)
+        s.spoil_file(which=3, pattern='*', how='zero', stop='stop', seed=830)
+
+
 @scene()
 def test_power_cuts_between_its_runs_do_not_pause_a_view(s):
     s.create()
