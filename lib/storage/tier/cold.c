@@ -157,6 +157,16 @@ static int lost(cnk_tier *t, const found *f, chronik_error *err) {
                   : CHRONIK_ENOTFOUND;
 }
 
+/* An open segment keeps bytes of its object in memory. The operator may restore a damaged object, so those bytes must go.
+ * Returns true if the read is to be repeated, since they may have been from before that. */
+static bool close_damaged(cnk_tier *t, const found *f, int code, bool *has_repeated) {
+    if (code != CHRONIK_ECORRUPT || f->pack->io == t->io) return false;
+
+    const bool repeats = cnk_tier_pack_close(t, f->pack) && !*has_repeated;
+    *has_repeated |= repeats;
+    return repeats;
+}
+
 static int rows_damaged(const found *f, uint32_t block, int code, chronik_error *err) {
     const cnk_pack_block_row *b = &f->pack->blocks[block];
     return cnk_error(err, code, 0, "%s: stream %016llx, offsets %lld to %lld: the row block at %llu %s", f->pack->path,
@@ -312,7 +322,7 @@ static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, u
     cnk_tier *t = self;
     size_t start = out->len;
     tier_sweep sweep = {0};
-    bool full = false;
+    bool full = false, has_repeated = false;
     int64_t bad_end = offset;
     int rc = 0;
     while (rc == 0 && !full && offset < end && out->len - start < bytes_max) {
@@ -332,8 +342,13 @@ static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, u
             if (rc == CHRONIK_ENOTFOUND) rc = lost(t, &f, err);
             if (rc == 0 && f.pack->io != t->io) fetch_ahead(t, &f, stream, next);
         }
-        cnk_tier_pack_unuse(t, f.pack);
         offset = rc || full || next > offset ? next : offset + 1;
+
+        if (close_damaged(t, &f, rc, &has_repeated)) {
+            rc = 0;
+            full = false;
+        }
+        cnk_tier_pack_unuse(t, f.pack);
     }
     if (rc == CHRONIK_ENOTFOUND) rc = 0; /* the tier's part ends here */
     if (rc && out->len > start) rc = 0;  /* what is damaged is told when it is asked for first */
@@ -391,6 +406,7 @@ static int section_find_timestamp(cnk_tier *t, const found *f, int64_t timestamp
 static int cold_find_timestamp(void *self, uint64_t stream, int64_t timestamp, int64_t offset, int64_t end,
                                int64_t *ret_base_offset, chronik_error *err) {
     cnk_tier *t = self;
+    bool has_repeated = false;
     int rc = CHRONIK_ENOTFOUND;
     while (rc == CHRONIK_ENOTFOUND && offset < end) {
         found f;
@@ -400,7 +416,11 @@ static int cold_find_timestamp(void *self, uint64_t stream, int64_t timestamp, i
         rc = CHRONIK_ENOTFOUND;
         if (f.s->max_timestamp >= timestamp)
             rc = section_find_timestamp(t, &f, timestamp, offset, end, ret_base_offset, err);
-        offset = f.s->end_offset > offset ? f.s->end_offset : offset + 1;
+
+        if (close_damaged(t, &f, rc, &has_repeated))
+            rc = CHRONIK_ENOTFOUND;
+        else
+            offset = f.s->end_offset > offset ? f.s->end_offset : offset + 1;
         cnk_tier_pack_unuse(t, f.pack);
     }
     return rc;
