@@ -224,11 +224,16 @@ class Ages:
         def drop(p, offset):
             partition = t.partitions[p]
             partition.expired = max(partition.expired, offset)
-            if t.compacted or offset > GAP_MIN:  # retention ends with the last expired record
+            if t.compacted or offset > GAP_MIN or t.id in self.recovered:
                 api = self.s.admin('kafka')
                 start, _, rows = self.s.wait(lambda: api.log(t.name, p, api.leaders(t.name)[p]), 'a log cannot be read')
                 same([r for r in rows if r[1] < offset], [], 15, 'expired records stay')
-                offset = min(offset, start)
+
+                # Retention ends with the last expired record, or after the gap that follows it in its pack.
+                is_empty = not any(r.partition == p and offset <= r.offset < start for r in t.records)
+                is_gap = start - offset > GAP_MIN and is_empty
+                if is_gap or (start < offset and (t.compacted or offset > GAP_MIN)):
+                    offset = start
             partition.start = max(partition.start, offset)
 
         own = t.config.get('retention.ms')
