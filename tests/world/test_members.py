@@ -1,5 +1,7 @@
 """Nodes are added, removed and replaced. The model compares all records after each step."""
 
+import time
+
 import pytest
 from membership import admit, dismiss, order, settle, start_empty, status
 from sequence import Sequence, scene
@@ -64,6 +66,24 @@ def test_a_new_nodes_clock_deletes_nothing():
     s.replace_node(ahead_hours=720)
     s.rebalance()
     assert not s.violation()
+
+
+@scene(nodes=3)
+def test_a_clock_that_is_ahead_holds_no_dead_letter_back(s):
+    s.create(partitions=3)
+    for key in 'k1', 'k2', 'k3':
+        s.produce(key=key)
+    s.take()  # it creates the dead-letter topic
+
+    def leaders(topic):
+        return {p['leader'] for p in status(s, 1)['partitions'] if p['topic'] == topic}
+
+    s.brokers.set_clock_error(min(leaders('t1') - leaders('dlq.jobs')), 86400)
+    time.sleep(1)
+    for _ in range(2):
+        s.take()
+    for _ in range(3):
+        s.acknowledge(outcome='reject')
 
 
 @scene(nodes=3)

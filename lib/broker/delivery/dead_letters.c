@@ -158,7 +158,7 @@ static void built(chronik_job *job) {
 
 static void build(letters *l) {
     cnk_shard *shard = l->queue->shard;
-    l->batch.now_ms = cnk_shard_wall_ms(shard);
+    l->batch.now_ms = shard->broker->hooks->majority_ms(shard); /* another leader refuses a time from its future */
     l->turn.job = (chronik_job){.loop = shard->loop, .step = build_step, .done = built};
     cnk_turn_take(shard, &l->turn);
 }
