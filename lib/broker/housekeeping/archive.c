@@ -282,6 +282,12 @@ static void task_free(task *k) {
     cnk_shard_release(shard);
 }
 
+static cnk_segment_name name_of(const cnk_partition *p, const cnk_meta_topic *topic) {
+    cnk_segment_name name = {.topic_id = topic->id};
+    snprintf(name.place, sizeof name.place, "segments/%s/%d/", topic->name, (int)p->number);
+    return name;
+}
+
 static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic, task_kind kind) {
     const cnk_broker_options *o = &a->shard->broker->options;
     if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) {
@@ -292,8 +298,7 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     task *k = task_new(a->shard, kind);
     if (k == NULL) return NULL;
     k->stream = p->stream;
-    snprintf(k->name.place, sizeof k->name.place, "segments/%s/%d/", topic->name, (int)p->number);
-    k->name.topic_id = topic->id;
+    k->name = name_of(p, topic);
     k->upload = (cnk_tier_upload){.store = o->store,
                                   .store_self = o->store_self,
                                   .group = p->stream,
@@ -467,23 +472,28 @@ static void orphans_swept(chronik_job *job) {
 }
 
 /* Each partition's week ends at a moment of its own. That goes by the wall clock, so restarts and elections do not put it off. One
- * sweep runs at a time, beside the partition's other tasks. */
+ * sweep runs at a time, beside the partition's other tasks. A partition without a list may have an orphan of its first upload. */
 static void orphans_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const int64_t day_ms = a->shard->broker->options.store_orphan_ms, now_ms = cnk_shard_wall_ms(a->shard);
     const int64_t shift_ms = (int64_t)((p->stream & UINT32_MAX) * UINT64_C(2654435761) % (uint64_t)(7 * day_ms));
     const int64_t week = 1 + (now_ms + shift_ms) / (7 * day_ms);
-    if (p->archive.week == 0 || p->manifest == NULL || p->manifest->end_index == 0 ||
-        cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
+    const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
+    const bool has_list = p->manifest && p->manifest->end_index > 0;
+    const bool may_have_orphans = has_list || (topic->settings.stored && start > 0);
+
+    if (p->archive.week == 0 || !may_have_orphans || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
         p->archive.week = week;
     if (p->archive.week == week || a->seeks_orphans || cnk_replica_manifest_busy(p->manifest)) return;
+
+    const cnk_manifest empty = {.name = name_of(p, topic)}, *list = has_list ? p->manifest : &empty;
     const int64_t old_ms = cnk_housekeeping_grace_waived(a->shard, day_ms).now_ms - day_ms;
-    cnk_orphans *orphans = cnk_housekeeping_orphans_new(p->manifest, cnk_replica_term(p->replica), old_ms);
+    cnk_orphans *orphans = cnk_housekeeping_orphans_new(list, cnk_replica_term(p->replica), start, old_ms);
     task *k = orphans ? task_new(a->shard, ORPHANS) : NULL;
     if (k == NULL) {
         cnk_housekeeping_orphans_free(orphans);
         return;
     }
-    k->name = p->manifest->name;
+    k->name = list->name;
     k->orphans = orphans;
     if (!topic->settings.searchable) cnk_housekeeping_orphans_add_splits(orphans);
     p->archive.week = week;

@@ -4,7 +4,7 @@
  * earlier terms have recorded. So its list stays right about their objects, even if it loses the lead during the sweep.
  *
  * These objects stay: those of another topic id, of the present term or a later one, and young ones. So do those that reach behind
- * the list's end, since no listed object has their records. */
+ * the list's end, since no listed object has their records, until the log has deleted these records. */
 #include "broker/housekeeping/orphans.h"
 
 #include <string.h>
@@ -18,7 +18,7 @@ struct cnk_orphans {
     uint64_t group;
     cnk_segment_name name;
     uint32_t term;
-    int64_t before_ms;
+    int64_t start_offset, before_ms;
     size_t deleted;
     bool takes_splits;
     cnk_writer splits;                 /* their keys, each with its NUL */
@@ -32,13 +32,15 @@ struct cnk_orphans {
     cnk_segment rows[]; /* dropped ones, then the others; ascending by their ends */
 };
 
-cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *m, uint32_t term, int64_t before_ms) {
+cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *m, uint32_t term, int64_t start_offset,
+                                          int64_t before_ms) {
     cnk_orphans *o = cnk_calloc(1, sizeof *o + (m->dropped_count + m->count) * sizeof *o->rows);
     if (o == NULL) return NULL;
     o->tier = m->tier;
     o->group = m->group;
     o->name = m->name;
     o->term = term;
+    o->start_offset = start_offset;
     o->before_ms = before_ms;
     o->unfolded = m->unfolded;
     for (size_t i = 0; i < m->dropped_count; i++) o->rows[o->count++] = m->dropped[i].segment;
@@ -110,7 +112,9 @@ static bool is_same(const cnk_segment *a, const cnk_segment *b) {
 /* 1 or 0; or the error of a page that cannot be read. */
 static int is_orphan(cnk_orphans *o, const cnk_segment *object, chronik_error *err) {
     const cnk_segment *row = row_at(o->rows, o->count, object);
-    if (row == NULL || is_same(row, object) || is_same(&o->unfolded, object)) return 0;
+    if (is_same(&o->unfolded, object)) return 0;
+    if (row == NULL) return object->section.end_offset <= o->start_offset;
+    if (is_same(row, object)) return 0;
     if (!cnk_is_page(row) || cnk_is_page(object)) return 1;
     if (row != o->page) {
         cnk_segment *segments = NULL;
@@ -131,9 +135,10 @@ int cnk_housekeeping_orphans_step(cnk_orphans *o, const chronik_store_ops *store
         cnk_segment_key(&o->name, &o->found[i], o->after);
         const int orphan = is_orphan(o, &o->found[i], err);
 
-        /* An upload of this term, or one behind the list's end, may still be recorded. */
+        /* An upload of this term may still be recorded, and one behind the list's end may have wanted records. */
+        const int64_t end = o->found[i].section.end_offset;
         CNK_ASSERT(o->found[i].term < o->term);
-        CNK_ASSERT(orphan <= 0 || o->found[i].section.end_offset <= o->rows[o->count - 1].section.end_offset);
+        CNK_ASSERT(orphan <= 0 || end <= o->start_offset || end <= o->rows[o->count - 1].section.end_offset);
         const int rc = orphan > 0 ? store->remove(self, o->after, err) : orphan;
         if (rc != 0) return rc;
         o->deleted += (size_t)orphan;

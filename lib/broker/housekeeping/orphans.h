@@ -13,9 +13,10 @@
 
 typedef struct cnk_orphans cnk_orphans;
 
-/* Begins a sweep with a copy of the list. The caller leads, and has committed an entry in `term`. Objects that were written at
- * `before_ms` or later stay. NULL: no memory. */
-cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *manifest, uint32_t term, int64_t before_ms);
+/* Begins a sweep with a copy of the list. The caller leads, and has committed an entry in `term`. Its log begins at
+ * `start_offset`. Objects that were written at `before_ms` or later stay. NULL: no memory. */
+cnk_orphans *cnk_housekeeping_orphans_new(const cnk_manifest *manifest, uint32_t term, int64_t start_offset,
+                                          int64_t before_ms);
 /* Lets the sweep also delete the splits of the search index, for a topic that is not searchable. */
 void cnk_housekeeping_orphans_add_splits(cnk_orphans *orphans);
 /* Sweeps the next keys. Blocks; any thread. 1: there are more; 0: that was all. An error ends the sweep. */
