@@ -128,10 +128,10 @@ class Ledger:
 
         return self.s.wait(ask, 'the ledger has no leaders')
 
-    def read(self, c, p, replica=None):
+    def read(self, c, p, first, replica=None):
         """offset → batch. replica: the node that is read, if not the leader."""
         node, found = c.leaders(TOPIC)[p], {}
-        position, end = max(self.logs[p].start, self.bound(c, p, node, -2)), self.bound(c, p, node, -1)
+        position, end = max(first, self.bound(c, p, node, -2)), self.bound(c, p, node, -1)
         require(end >= self.logs[p].end, 5, 'the end offset has gone back', (p, end, self.logs[p].end))
 
         source, rack = (replica, f'rack{replica}') if replica else (node, '')
@@ -149,13 +149,13 @@ class Ledger:
         return found
 
     def refusal(self):
-        """Returns the error if a read keeps failing for half a minute."""
+        """Returns the error if a read keeps failing for half a minute. It also reads records whose trim was lost."""
         c, unread = self.client(), list(range(PARTITIONS))
         for pause in 0, 1, 2, 4, 8, 16:
             time.sleep(pause)
             try:
                 while unread:
-                    self.read(c, unread[-1])
+                    self.read(c, unread[-1], 0)
                     unread.pop()
                 return None
             except (NotYet, Refused, Unknown) as e:
@@ -166,7 +166,7 @@ class Ledger:
         """Reads all. Returns the entries that are gone, by partition and offset. Wrong records are never excused."""
         gone, c = {}, self.client()
         for p, log in enumerate(self.logs):
-            found = self.s.wait(lambda: self.read(c, p, replica), 'the ledger cannot be read')
+            found = self.s.wait(lambda: self.read(c, p, log.start, replica), 'the ledger cannot be read')
             gone |= {(p, offset): entry for offset, entry in log.entries.items() if offset not in found}
 
             for offset, batch in found.items():

@@ -93,6 +93,17 @@ def test_a_record_that_a_snapshot_brings_back_is_not_new():
         s.tail()
 
 
+def test_damage_in_records_whose_trim_was_lost_is_repaired():
+    with Sequence(seeds=1, ledger=1, nodes=3) as s:
+        s.tail()
+        s.load()
+        s.take_snapshot()
+        s.trim_ledger(count=12)
+        s.start_on_snapshot()
+        s.spoil_file(pattern='packs/*.pack', how='truncate', stop='stop')
+        s.tail()
+
+
 def test_each_node_can_be_damaged_in_turn():
     with Sequence(seeds=1, ledger=3, nodes=3) as s:
         s.spoil_file(pattern='packs/*.pack', how='truncate', stop='stop', seed=375)
