@@ -72,9 +72,15 @@ def standby_of(s):
 
 
 def copy_id(s, topic):
-    listed = s.wait(standby_of(s).other.admin('kafka').topics, 'the standby lists no topics')
-    given(topic in listed)
-    return listed[topic][0]
+    """The link may just be creating the copy, and a cluster's nodes learn of it one after the other."""
+
+    def id_at(api):
+        return api.topics().get(topic, [None])[0]
+
+    other = standby_of(s).other
+    topic_id = s.wait(lambda: other.agreed('kafka', id_at), 'the standby lists no topics')
+    given(topic_id)
+    return topic_id
 
 
 def has_one_history(s, topic):
