@@ -2,6 +2,7 @@
 
 import time
 
+from reference import CLEANED
 from sequence import Sequence, scene
 
 
@@ -42,4 +43,24 @@ def test_a_restored_source_topic_is_the_origin_of_its_promoted_copy(s):
 
     s.restore(replace=True)
     time.sleep(3)  # until the link has withdrawn its note on the other topic
+    s.standby_status()
+
+
+@scene(fast=True)
+def test_the_status_tells_that_a_stopped_copy_has_lost_its_source(s):
+    def reason():
+        time.sleep(3)
+        return {d['name']: d['reason'] for d in s.link.status()['differences']}.get(f'source:{CLEANED}', '')
+
+    s.follow()
+    s.miss_tombstone()
+    assert reason() == ''
+
+    s.admin('kafka').delete(CLEANED)
+    s.compare()  # the model notes the deletion
+    assert 'may exist only here' in reason()
+
+    s.admin('kafka').create(CLEANED, 1, {'delete.retention.ms': '5000'})
+    assert 'gets no copy' in reason()
+    assert [row['state'] for row in s.link.status()['partitions']] == ['diverged']
     s.standby_status()

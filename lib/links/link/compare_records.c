@@ -22,6 +22,18 @@ static void compare_names(cnk_sync *s) {
     }
 }
 
+/* A partition that has stopped for another reason no longer asks the source, so it never says `gone`. Its state already
+ * raises a problem, and refuses a planned promotion. */
+static void compare_source(cnk_sync *s, const cnk_sync_topic *t) {
+    const char *name = t->meta->name;
+    if (t->source_partitions > 0) return;
+
+    cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "source", name, name,
+                    "The source does not show the topic that %s was copied from, so its records may exist only here. "
+                    "Another topic of that name at the source gets no copy.",
+                    name);
+}
+
 bool cnk_compare_explain_view(const cnk_meta_topic *copy, char ret_text[CNK_DIFFERENCE_BYTES]) {
     const char *query = cnk_meta_topic_config(copy, DISCOVER_MARK_VIEW);
     if (query == NULL) return false;
@@ -134,6 +146,7 @@ static void on_measured(cnk_sync *s) {
 
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
         if (!t->follows) continue;
+        compare_source(s, t);
         compare_definition(s, t->meta);
         compare_starts(s, t);
     }

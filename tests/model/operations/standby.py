@@ -142,10 +142,18 @@ def explains(row, d):
     return row['state'] == 'gone' or ((row['stopped'] or doubts_source(row)) and d.kind not in SETTINGS)
 
 
+def without_source(status):
+    """The copies whose source topic the comparison has not found. A copy that stopped earlier does not say `gone`."""
+    names = [d['name'] for d in status.get('differences', [])]
+    return [name.removeprefix('source:') for name in names if name.startswith('source:')]
+
+
 def is_told(link, status, d):
     rows = [row for row in status['partitions'] if row['topic'] == d.topic]
     own = [row for row in rows if not d.at or row['partition'] == d.at[0]]
     if d.is_in(messages(status)) or any(explains(row, d) for row in own):
+        return True
+    if d.topic in without_source(status):
         return True
 
     if d.kind in ('group-option', 'trimmed-past'):
@@ -276,6 +284,10 @@ def complaints(s):
             yield 'outage', 'the status conceals an interruption', row
         elif row['state'] == 'following' and row['lag']:
             yield 'lag', 'a copy does not catch up', row
+
+    for topic in without_source(status) if link.works else ():
+        if has_one_history(s, topic):
+            yield 'false-source', 'the status misses a topic that the source has', topic
 
     for d in found if link.works else ():
         is_due = d.topic not in link.promoted or (d.kind == 'records' and has_one_history(s, d.topic))
