@@ -1,9 +1,12 @@
 """The simulated disk's own rules, and the sequences that have found bugs with it."""
 
+import errno
 import time
 
 import files
-from disks import SYNC
+from backup_site import BACKUPS
+from disks import READ, SYNC
+from drills import ask_all
 from ledger import KB
 from sequence import Sequence, scene
 from space import bytes_in
@@ -48,6 +51,19 @@ def test_a_backup_after_a_lost_part_can_be_restored():
     with Sequence(seeds=1, ledger=1, store=True) as s:
         s.disk_stalls()
         s.spoil_backup(kind='parts/wal')
+
+
+@scene(ledger=1, store=True, options=BACKUPS)
+def test_failed_reads_do_not_mark_a_backup_as_damaged(s):
+    for after in range(12):
+        s.load(kb=20)
+        time.sleep(5)  # full files become packs
+
+        s.brokers.disk(1).fail(READ, after, 3, errno.EIO)
+        ask_all(s, 'POST')
+        time.sleep(1)
+        s.brokers.disk(1).heal()
+    assert 'is damaged' not in s.brokers.log(1)
 
 
 def test_a_trim_frees_space_during_a_backup():

@@ -71,13 +71,17 @@ int cnk_tier_pack_verify(cnk_tier *t, cnk_pack *pack, chronik_error *err) {
         cnk_tier_unlock(t);
     }
 
+    chronik_error why = CHRONIK_ERROR_INIT;
     cnk_pack_list_init(&whole);
-    rc = cnk_pack_salvage(pack, dead, err, &whole, &report);
+    rc = cnk_pack_salvage(pack, dead, &why, &whole, &report);
     cnk_pack_list_free(&whole);
     cnk_free(dead);
-    if (rc == 0 && (report.bad_blocks > 0 || report.bad_entries > 0))
-        rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "%s is damaged", pack->path);
-    return rc;
+    if (rc) return cnk_error_because(err, rc, &why);
+    if (report.bad_blocks == 0 && report.bad_entries == 0) return 0;
+
+    /* A salvage counts unreadable bytes as lost. But only bytes that were read can show damage. */
+    if (why.code == CHRONIK_EIO) return cnk_error_because(err, CHRONIK_EIO, &why);
+    return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s is damaged", pack->path);
 }
 
 const char *cnk_tier_dir(const cnk_tier *t) { return t->dir; }
