@@ -1,9 +1,12 @@
 """Nodes are added, removed and replaced. The model compares all records after each step."""
 
+import itertools
 import time
 
+import kernel
 import pytest
 from membership import admit, dismiss, order, settle, start_empty, status
+from operations.takes import acknowledge
 from sequence import Sequence, scene
 from verdicts import Refused
 
@@ -84,6 +87,24 @@ def test_a_clock_that_is_ahead_holds_no_dead_letter_back(s):
         s.take()
     for _ in range(3):
         s.acknowledge(outcome='reject')
+
+
+@scene(nodes=3)
+def test_a_leader_changes_during_an_acknowledgement(s):
+    s.create()
+    s.produce(count=100)
+    s.take(limit=100)
+
+    (leader,) = s.admin('kafka').leaders('t1')
+    moved = [{'PartitionIndex': 0, 'Replicas': [*({1, 2, 3} - {leader}), leader]}]
+    s.admin('kafka').call('AlterPartitionReassignments', 0, Topics=[{'Name': 't1', 'Partitions': moved}])
+    for hosts in itertools.permutations(s.brokers.hosts.values(), 2):  # to the model, this distance is no fault
+        kernel.delay(*hosts, kernel.SECOND // 20)
+
+    s.api = s.client('http', leader)
+    while not s.tolerated['lock_is_lost']:
+        acknowledge(s, 0, 'accept')  # without the checks of a step, so that most of the time passes in the calls
+    s.drain()
 
 
 @scene(nodes=3)

@@ -4,7 +4,7 @@ from interfaces.routes import row
 from reference import DEAD_LETTERS, QUEUE
 from refusals import Doubtful, unless
 from steps import TOPICS, USERS, operation
-from verdicts import given, require
+from verdicts import Unknown, given, require
 
 from lib.waiting import check_settled
 
@@ -78,10 +78,18 @@ def reason_for(outcome, *job):
     return f'{outcome} {job}'
 
 
-def answer(s, job, outcome, reason):
-    """The last release takes no reason."""
+def answer(s, topic_id, job, outcome, reason):
+    """The last release takes no reason. A change of the job's leader may leave the outcome open; the worker then repeats."""
     why = {'reason': reason} if outcome in ('release', 'reject') and s.brokers.program != 'release' else {}
-    s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome, **why)
+    api = s.client('http', s.api.node, s.user)
+
+    try:
+        api.ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome, **why)
+    except Unknown as e:
+        partition, before = (topic_id, job['partition']), s.epochs
+        has_moved = notice_elections(s) and before.get(partition) != s.epochs.get(partition)
+        check_settled(not (has_moved and s.tolerates('lock_is_lost')), e)
+        raise
 
 
 def letters(s):
@@ -102,9 +110,11 @@ def acknowledge(s, which, outcome):
     given(s.receipts and (outcome != 'release' or s.receipts[which][2]['deliveries'] < LAST_ATTEMPT))
     topic_id, s.user, job = s.receipts[which]
     t = next((t for t in s.model.topics.values() if t.id == topic_id), None)
+    tries = []
 
     def ask():
-        answer(s, job, outcome, reason_for(outcome, *row(job)))
+        tries.append(outcome)
+        answer(s, topic_id, job, outcome, reason_for(outcome, *row(job)))
 
     if not t or not s.model.may(s.user, 'READ', t.name):
         s.attempt(ask, unless(conflict=not t, missing=not t), [('READ', t.name)] if t else [])
@@ -114,10 +124,14 @@ def acknowledge(s, which, outcome):
     s.stale_receipts.append(s.receipts.pop(which))
     record = next(r for r in t.records if r.row == row(job))
     exists = record in t.required()
-    done = s.attempt(ask, Doubtful('lock_is_lost'))
+    done = s.attempt(ask, Doubtful('lock_is_lost'), repeatable=True)
     notice_elections(s)
-    require(done or record.job != 'locked' or not exists, 7, 'a locked job cannot be acknowledged', job)
-    record.job = 'finished' if done and outcome != 'release' else 'waiting'
+
+    if done or len(tries) == 1:
+        require(done or record.job != 'locked' or not exists, 7, 'a locked job cannot be acknowledged', job)
+        record.job = 'finished' if done and outcome != 'release' else 'waiting'
+    else:
+        record.job = 'waiting' if outcome == 'release' else 'unsure'  # an earlier try may have had its effect
 
     def has_letter():
         own = [reason for letter, reason in letters(s) if letter == record.row]
@@ -136,7 +150,7 @@ def acknowledge_late(s, which, outcome):
     names = [t.name for t in s.model.topics.values() if t.id == topic_id]
 
     def ask():
-        answer(s, job, outcome, 'too late')
+        answer(s, topic_id, job, outcome, 'too late')
 
     s.attempt(ask, unless(conflict=True, missing=not names), [('READ', name) for name in names])
 
