@@ -4,6 +4,11 @@ import time
 
 from reference import CLEANED
 from sequence import Sequence, scene
+from test_link_status import linked
+
+from lib import until
+
+GAP = 1 << 30
 
 
 def test_a_copy_stays_gone_until_its_source_responds():
@@ -64,3 +69,25 @@ def test_the_status_tells_that_a_stopped_copy_has_lost_its_source(s):
     assert 'gets no copy' in reason()
     assert [row['state'] for row in s.link.status()['partitions']] == ['diverged']
     s.standby_status()
+
+
+@scene(store=True)
+def test_a_forced_promotion_leaps_over_a_gap_that_the_copy_has_yet_to_get(s):
+    def end_at(side):
+        return side.admin('kafka').log('t1', 0, 1)[1]
+
+    s.create()
+    for _ in range(3):
+        s.produce()
+    s.back_up()
+    s.recover()
+    for _ in range(5):
+        s.produce()
+
+    link = linked(s, s.open_other(), s, {'follow': 't1', 'bytes.per.second': 1})
+    until(lambda: any(row['end'] for row in link.status()['partitions']))
+    link.proxy.down()
+    assert end_at(link.owner) < GAP < end_at(s)
+
+    until(lambda: link.ask('POST', '/promote', body={'topics': 't1', 'force': True})['done'])
+    assert end_at(link.owner) > end_at(s) + GAP // 2

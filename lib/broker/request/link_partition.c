@@ -117,12 +117,18 @@ static uint32_t leaps_of(const cnk_partition *p) {
     return p->number >= promotion.partitions ? 0 : 2 * recoveries + promotion.forced;
 }
 
+/* The lag may be longer than a leap, as when the source has a gap of its own that is not copied yet. Half a gap is left
+ * for the records that the source has got since. */
+static bool is_near_lost_offsets(const cnk_partition *p) {
+    return leaps_of(p) > 0 && cnk_log_end(cnk_link_partition_log(p)) < p->link.source_end_max + CNK_OFFSET_GAP / 2;
+}
+
 /* L7, L8. A refused append brings another turn. */
 static void promote(cnk_partition *p) {
     int rc = 0;
     while (rc == 0) rc = cnk_link_partition_abort(p);
     if (rc != CHRONIK_ENOTFOUND) return;
-    for (; p->link.leaps < leaps_of(p); p->link.leaps++)
+    for (; p->link.leaps < leaps_of(p) || is_near_lost_offsets(p); p->link.leaps++)
         if (cnk_link_partition_fill(p, cnk_log_end(cnk_link_partition_log(p)) + CNK_OFFSET_GAP) != 0) return;
     (void)propose_state(p, &(cnk_log_link){.promoted = true}, &(uint64_t){0});
 }

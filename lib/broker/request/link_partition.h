@@ -26,7 +26,7 @@ const cnk_log_link *cnk_link_partition_state(const cnk_partition *p);
  * entry takes the WAL's reserve, so it is written on a full disk too. */
 int cnk_link_partition_store(cnk_partition *p, int64_t confirmed, const void *bytes, size_t len, uint64_t *ret_index);
 
-/* ---- follow. The worker also keeps p->link.caught_up_ns and p->link.source_end up to date. ---- */
+/* ---- follow. The worker also keeps p->link.caught_up_ns, .source_end and .source_end_max up to date. ---- */
 
 /* Appends a parsed batch or marker of the source. It also returns cnk_log_check_copy's errors, and ETOOLARGE if the WAL
  * takes no such entry. max.message.bytes does not apply. */

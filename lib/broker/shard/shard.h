@@ -184,11 +184,12 @@ typedef struct cnk_partition {
         bool drops, full; /* at backlog_max; it was reached, and over half is still used */
         uint32_t leaps;   /* that the promotion has appended in this term */
         uint64_t backlog_max;
-        uint64_t room;         /* bytes that may come before the backlog is measured again */
-        cnk_list retry_node;   /* in shard->link.retries */
-        void *worker;          /* lib/links/link sets this and the next two; `resign` resets them */
-        uint64_t caught_up_ns; /* the loop's clock when the copy last had all of the source; 0: never */
-        int64_t source_end;    /* the source's high watermark, as last heard; -1: unknown */
+        uint64_t room;          /* bytes that may come before the backlog is measured again */
+        cnk_list retry_node;    /* in shard->link.retries */
+        void *worker;           /* lib/links/link sets this and the next two; `resign` resets them */
+        uint64_t caught_up_ns;  /* the loop's clock when the copy last had all of the source; 0: never */
+        int64_t source_end;     /* the source's high watermark, as last heard; -1: unknown */
+        int64_t source_end_max; /* the highest that this replica has heard; it outlasts `resign` */
     } link;
     struct { /* hand_over.c */
         uint32_t pins;

@@ -377,6 +377,7 @@ static void note_source(follower *f, int64_t start, int64_t stable) {
 }
 
 void cnk_follow_copy_begin(follower *f, int64_t source_start, int64_t source_stable) {
+    cnk_partition *p = f->worker->partition;
     const cnk_meta_topic *topic = cnk_follow_topic(f);
     const bool is_empty = cnk_log_end(cnk_follow_log(f)) <= f->state.first;
     if (is_empty) f->state.caught_up_ms = f->fetcher->sent.wall_ms;
@@ -389,7 +390,8 @@ void cnk_follow_copy_begin(follower *f, int64_t source_start, int64_t source_sta
     note_cleanup(&f->state, topic);
     f->is_stale = !is_empty && is_stale(f);
     f->state.leader_epoch = f->leader_epoch;
-    f->worker->partition->link.source_end = f->fetched.high_watermark;
+    p->link.source_end = f->fetched.high_watermark;
+    if (p->link.source_end > p->link.source_end_max) p->link.source_end_max = p->link.source_end;
     cnk_follow_copy_unchanged(f);
     if (f->phase == FOLLOW_HALTED) return;
 
