@@ -57,6 +57,7 @@ TOLERANCES = KNOWN | {
     ),
     'loss_is_reported': ('chronikd.1', 'Both repairs report the lost offsets'),
     'sole_replica_halts': ('chronik-problems.7', 'Partitions whose only replica is here halt'),
+    'leaderless_after_a_halt': ('chronik-problems.7', 'If a partition stays leaderless, `chronikd cluster recover`'),
     'older_directory_reuses_offsets': ('chronik-known-issues.7', 'cannot see that its disk went back to a snapshot'),
     'newer_than_the_backup': ('chronik-recovery.7', 'A restore from a store loses everything after the backup.'),
     'added_again_after_a_restore': ('chronik-recovery.7', 'If you add them again, they reuse their offsets'),

@@ -48,6 +48,7 @@ class Ledger:
         self.unsure, self.trimmed = {}, {}  # number → entry. An unsure one may appear at any time
         self.cursor, self.snapshots = None, {}
         self.outdated_cursor = None  # the one that existed when a single node started on a snapshot
+        self.has_moved = False
         self.spoilt = []  # the nodes whose replicas may have damage that nobody has found, the earliest first
         self.is_refused = False  # for a minute, and nothing has made room since
 

@@ -86,6 +86,7 @@ def is_reported(said, partition, offset):
     ranges = [(int(first), int(last)) for first, last in re.findall(r'offsets (\d+) to (\d+)', lines)]
     ranges += [(int(first), int(first) + int(n) - 1) for n, first in re.findall(r'(\d+) offsets from (\d+)', lines)]
     ranges += [(int(first), math.inf) for first in re.findall(r'from offset (\d+) on', lines)]
+    ranges += [(int(first), math.inf) for first in re.findall(r'which ends at offset (\d+)', lines)]
     return any(first <= offset <= last for first, last in ranges)
 
 
@@ -97,6 +98,11 @@ def accept_halt(s, node):
         accept = {'accept-loss': 'true'}
         s.wait(lambda: s.client('http', node).ask('POST /admin/recover', **accept), 'a loss cannot be accepted')
         until(lambda: not files.exists(s.brokers.path(node, 'data/halted')), 'an accepted halt does not end')
+
+        # The node may have lost the end of a move too.
+        if s.ledger.has_moved and s.ledger.refusal() and 'partition-leaderless' in problems(s, node):
+            s.tolerates('leaderless_after_a_halt')
+            s.wait(lambda: s.client('http', node).ask('POST /admin/recover', yes='true'), 'a recovery fails')
 
 
 def write_off_reported(s, said):

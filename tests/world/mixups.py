@@ -43,6 +43,7 @@ def move_ledger(s, which):
 
     with copies.connection(s.brokers, node) as admin:
         copies.reassign(admin, node, TOPIC)
+    s.ledger.has_moved = True
     until(lambda: c.leaders(TOPIC)[0] == node, 'a partition does not move')
     settle(s)
 

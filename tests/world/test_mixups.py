@@ -3,6 +3,7 @@
 import time
 
 import files
+import pytest
 from brokers import KEY
 from mishaps import NOTED_S, write_off_reported
 from mixups import cut
@@ -18,10 +19,12 @@ def test_a_moved_partition_outlasts_its_mislaid_pack():
         s.mislay_packs(which=2)
 
 
-def test_a_partition_whose_move_is_cut_off_goes_on():
+@pytest.mark.parametrize('how', ['lose', 'truncate'])
+def test_a_partition_whose_move_is_cut_off_goes_on(how):
+    """If only the other nodes notice the loss, that takes `cluster recover`."""
     with Sequence(seeds=1, nodes=3, ledger=1) as s:
         s.move_ledger(which=3)
-        s.spoil_file(which=3, pattern='wal/*.wal', how='lose')
+        s.spoil_file(which=3, pattern='wal/*.wal', how=how)
 
 
 def test_a_snapshot_from_before_the_store_is_refused():
