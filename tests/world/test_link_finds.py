@@ -91,3 +91,25 @@ def test_a_forced_promotion_leaps_over_a_gap_that_the_copy_has_yet_to_get(s):
 
     until(lambda: link.ask('POST', '/promote', body={'topics': 't1', 'force': True})['done'])
     assert end_at(link.owner) > end_at(s) + GAP // 2
+
+
+@scene(fast=True)
+def test_a_transaction_at_the_source_hides_no_late_commit(s):
+    for topic in 't1', 't2':
+        s.create(topic=topic)
+        s.produce(topic=topic)
+    s.commit(topic='t2')
+    s.follow(sync='groups')
+    s.wave()
+
+    s.commit()
+    s.commit_in_transaction()
+    time.sleep(3)
+
+    status = s.link.status()
+    assert [group['state'] for group in status['groups']] == ['waiting']
+    assert ['A transaction at the source' in note['reason'] for note in status['notes']] == [True]
+
+    s.end_transaction(how='abort')
+    time.sleep(3)
+    assert ['It is at offset 1' in note['reason'] for note in s.link.status()['notes']] == [True]

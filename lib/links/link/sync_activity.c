@@ -18,7 +18,7 @@ typedef struct seen_commit {
 
 typedef struct cnk_sync_late {
     const struct cnk_sync_late *next;
-    seen_commit *seen;
+    seen_commit *seen; /* NULL if it is undecided */
     cnk_text topic;
     int32_t number;
 } late_commit;
@@ -59,6 +59,16 @@ bool cnk_sync_activity_is_watched(const cnk_sync *s, const cnk_sync_topic *t) {
     return !t->follows && (s->link->settings.sync_groups || !cnk_meta_promotion_of(t->meta).forced);
 }
 
+static bool add_late(cnk_sync *s, const late_commit **list, seen_commit *seen, const cnk_sync_partition *p) {
+    const cnk_text topic = cnk_text_of(p->topic->meta->name);
+    late_commit *late = cnk_sync_array(s, 1, sizeof *late);
+    if (late == NULL) return false;
+
+    *late = (late_commit){*list, seen, {cnk_sync_copy(s, topic), topic.len}, p->number};
+    *list = late;
+    return late->topic.p != NULL;
+}
+
 bool cnk_sync_activity_note(cnk_sync *s, cnk_text topic, int32_t number, cnk_sync_commit *c) {
     cnk_sync_group *g = s->round.group;
     seen_commit *seen = find_or_add(s, topic, number);
@@ -84,17 +94,38 @@ bool cnk_sync_activity_note(cnk_sync *s, cnk_text topic, int32_t number, cnk_syn
     if (c->activity > g->activity) g->activity = c->activity;
     if (seen->is_reached || !c->partition || !cnk_sync_activity_is_watched(s, c->partition->topic)) return true;
 
-    late_commit *late = cnk_sync_array(s, 1, sizeof *late);
-    if (late == NULL) return false;
-    *late = (late_commit){g->late, seen, {cnk_sync_copy(s, topic), topic.len}, number};
-    g->late = late;
-    return late->topic.p != NULL;
+    return add_late(s, &g->late, seen, c->partition);
+}
+
+bool cnk_sync_activity_note_undecided(cnk_sync *s, const cnk_sync_partition *p) {
+    return !cnk_sync_activity_is_watched(s, p->topic) || add_late(s, &s->round.group->undecided, NULL, p);
 }
 
 /* The round may have listed its topics again since it read the commit. Returns NULL if the source's topic is another one. */
 static cnk_sync_partition *partition_of(const cnk_sync *s, const late_commit *late) {
     cnk_sync_partition *p = cnk_sync_partition_of(s, late->topic, late->number);
     return p && p->topic->source_partitions > 0 ? p : NULL;
+}
+
+static void report(cnk_sync *s, cnk_sync_group *g, const char *text) {
+    char subject[CNK_LINK_REASON_BYTES];
+    snprintf(subject, sizeof subject, "group %.200s", g->id.p);
+    g->is_late = true;
+    cnk_link_duty_note(s->duty, subject, "%s", text);
+}
+
+/* The source tells no offset meanwhile, but the transaction itself shows that the group has not moved. */
+static void report_undecided(cnk_sync *s, cnk_sync_group *g) {
+    const cnk_sync_partition *p = NULL;
+    for (const late_commit *late = g->undecided; late && !p; late = late->next) p = partition_of(s, late);
+    if (p == NULL) return;
+
+    char text[CNK_LINK_REASON_BYTES];
+    snprintf(text, sizeof text,
+             "A transaction at the source is deciding its commit in partition %d of the promoted topic %.249s. Stop "
+             "the group there.",
+             (int)p->number, p->topic->meta->name);
+    report(s, g, text);
 }
 
 static void on_compared(cnk_sync *s) {
@@ -110,14 +141,12 @@ static void on_compared(cnk_sync *s) {
         }
         if (behind == NULL) continue;
 
-        char subject[CNK_LINK_REASON_BYTES];
-        snprintf(subject, sizeof subject, "group %.200s", g->id.p);
-        g->is_late = true;
-        cnk_link_duty_note(
-            s->duty, subject,
-            "It is at offset %lld in partition %d of the promoted topic %s at the source, and not that far "
-            "here. Stop it there. Reset it here, or it reads records again.",
-            (long long)behind->offset, (int)behind->partition->number, behind->partition->topic->meta->name);
+        char text[CNK_LINK_REASON_BYTES];
+        snprintf(text, sizeof text,
+                 "It is at offset %lld in partition %d of the promoted topic %.249s at the source, and not that far "
+                 "here. Stop it there. Reset it here, or it reads records again.",
+                 (long long)behind->offset, (int)behind->partition->number, behind->partition->topic->meta->name);
+        report(s, g, text);
     }
 
     if (!cnk_sync_copies_commits(s)) s->round.groups = NULL;
@@ -127,6 +156,8 @@ static void on_compared(cnk_sync *s) {
 
 void cnk_sync_activity_report_late(cnk_sync *s) {
     for (cnk_sync_group *g = s->round.groups; g; g = g->next) {
+        report_undecided(s, g);
+
         size_t count = 0;
         for (const late_commit *late = g->late; late; late = late->next) count++;
         if (count == 0) continue;

@@ -49,7 +49,8 @@ static bool add_commit(cnk_sync *s, cnk_kafka_string topic, int32_t number, int1
     if (code == 0 && c.offset >= 0 && !cnk_sync_activity_note(s, cnk_sync_text(topic), number, &c)) return false;
 
     if (c.partition == NULL) return (code == 0 && c.offset < 0) || add_absent(s, cnk_sync_text(topic));
-    if (!c.partition->topic->follows) return true;
+    if (!c.partition->topic->follows)
+        return code != CNK_KAFKA_UNSTABLE_OFFSET_COMMIT || cnk_sync_activity_note_undecided(s, c.partition);
     if (!s->link->settings.sync_groups && !c.partition->topic->ordered) return true;
     if (code != 0 || c.offset < 0) c.offset = -1;
     if (c.metadata.len > 0 && (c.metadata.p = cnk_sync_copy(s, c.metadata)) == NULL) return false;

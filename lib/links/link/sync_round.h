@@ -99,9 +99,10 @@ typedef struct cnk_sync_group {
     const struct cnk_sync_uncopied *absent; /* topics in which it has a commit, and the round lacks the partition */
     const char *awaited_copy;               /* an uncopied topic for which its due commits wait */
 
-    cnk_sync_activity activity;       /* the highest of all its commits */
-    const struct cnk_sync_late *late; /* its commits in promoted topics that may be missing here */
-    bool is_late;                     /* one of them is */
+    cnk_sync_activity activity;            /* the highest of all its commits */
+    const struct cnk_sync_late *late;      /* its commits in promoted topics that may be missing here */
+    const struct cnk_sync_late *undecided; /* those that a transaction at the source hides */
+    bool is_late;                          /* one of either kind is missing */
 } cnk_sync_group;
 
 typedef struct cnk_sync_uncopied {
