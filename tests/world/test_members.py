@@ -90,6 +90,17 @@ def test_a_clock_that_is_ahead_holds_no_dead_letter_back(s):
 
 
 @scene(nodes=3)
+def test_a_scheduler_follows_its_own_clock_if_that_is_behind(s):
+    s.schedule()
+    s.brokers.set_clock_error(*s.admin('kafka').leaders(s.model.agenda.topic), -600)
+    s.schedule(key='k2', delay=2)
+    s.await_schedule()
+
+    s.correct_clocks()
+    s.await_schedule()
+
+
+@scene(nodes=3)
 def test_a_leader_changes_during_an_acknowledgement(s):
     s.create()
     s.produce(count=100)

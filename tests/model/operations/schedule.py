@@ -151,10 +151,17 @@ def await_schedule(s):
 
 
 def await_copies(s, agenda, within_s=0):
-    """Waits for the records that are due so soon."""
+    """Waits for the records that are due so soon, by the clock of their leader."""
+
+    def have_arrived():
+        behind_s = 0
+        if s.brokers.lag_s and not s.brokers.single:  # only the world's nodes have clocks of their own
+            behind_s = max(0, -s.brokers.clock_errors_s[s.admin('kafka').leaders(agenda.topic)[0]])
+        compare(s, agenda, behind_s * 1000)
+
     due_ms = max([e.due_ms for e in agenda.missing(now_ms() + within_s * 1000)], default=0)
     time.sleep(max(0, due_ms - now_ms()) / 1000)
-    s.wait(lambda: compare(s, agenda, 0), 'a due record does not arrive')
+    s.wait(have_arrived, 'a due record does not arrive')
 
 
 def compare(s, agenda, overdue_ms):
