@@ -6,6 +6,7 @@
  *   - the newest record of a key is there, unless it is a tombstone whose time had come, and then no older one of the key is;
  *   - nothing is missing from where a round was to stop on;
  *   - who reads gets to the end;
+ *   - batches that no round has reached count as dirty;
  *   - after rounds with nothing in the way only the newest records are left.
  *
  *     sim_compact [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
@@ -33,6 +34,7 @@ typedef struct model_record {
     uint8_t key;
     bool tombstone, batch_end;
     uint64_t index;
+    size_t batch_bytes; /* in a batch's first record */
 } model_record;
 
 typedef struct model_stream {
@@ -45,6 +47,7 @@ typedef struct model_stream {
     bool deletes;      /* a round was asked for that may remove tombstones */
     cnk_tier_compaction round;
     bool busy;
+    bool is_counted;    /* no trim has come since the last round began, and that round has not failed */
     int64_t checked_to; /* by check_rounds */
 } model_stream;
 
@@ -179,6 +182,28 @@ static void check_rounds(sim *t, model_stream *m) {
     free(there);
 }
 
+/* The broker starts a round only for dirty bytes. They may be too few only if the compacted part has shrunk since its count. */
+static void check_dirt(sim *t, const model_stream *m) {
+    if (!m->handle || sim_world_dead(t->world) || t->faulty) return;
+
+    const cnk_wal_state *state = cnk_wal_stream_state(m->handle);
+    const cnk_tier_dirt dirt = cnk_tier_dirt_of(t->tier, m->id, state->released_offset);
+    uint64_t bytes = 0;
+    for (int64_t o = m->asked_end > state->start_offset ? m->asked_end : state->start_offset;
+         o < state->released_offset; o++)
+        bytes += m->records[o].batch_bytes;
+
+    const bool is_exact = m->is_counted && !m->busy && m->round.read_bytes > 0;
+    if (dirt.dirty_bytes < bytes && (is_exact || dirt.dirty_bytes == 0))
+        violation("%llu bytes are dirty, and no round has reached %llu", (unsigned long long)dirt.dirty_bytes,
+                  (unsigned long long)bytes);
+
+    const bool ends_at_batch = m->asked_end > 0 && m->records[m->asked_end - 1].batch_end;
+    if (is_exact && ends_at_batch && state->start_offset == 0 && dirt.clean_to == m->asked_end &&
+        dirt.dirty_bytes > bytes)
+        violation("a round has left out %llu compacted bytes", (unsigned long long)(dirt.dirty_bytes - bytes));
+}
+
 /* ---- what the WAL and the tier tell ---- */
 
 static void on_durable(void *arg, cnk_wal_stream *s, uint64_t index) {
@@ -229,7 +254,7 @@ static void append_batch(sim *t, model_stream *m) {
     cnk_batch_builder_init(&b, codec, CNK_CODEC_LEVEL_DEFAULT, 0);
     for (uint64_t n = 0; n < count; n++) {
         model_record *r = &m->records[base + (int64_t)n];
-        *r = (model_record){(uint8_t)below(t, KEYS), chance(t, 1, 5), n + 1 == count, m->index + 1};
+        *r = (model_record){(uint8_t)below(t, KEYS), chance(t, 1, 5), n + 1 == count, m->index + 1, 0};
         cnk_record_spec spec = {.timestamp = t->now_ms, .key = &r->key, .key_len = 1};
         if (!r->tombstone) {
             spec.value_len = value_of(m, base + (int64_t)n, text, sizeof text);
@@ -241,6 +266,7 @@ static void append_batch(sim *t, model_stream *m) {
     cnk_batch_builder_finish(&b, &out);
     cnk_batch_builder_free(&b);
     cnk_batch_place(out.data, base, 1);
+    m->records[base].batch_bytes = out.len;
     cnk_wal_entry e = {.index = m->index + 1,
                        .term = 1,
                        .kind = CNK_ENTRY_DATA,
@@ -260,6 +286,7 @@ static void round_done(cnk_tier_compaction *c) {
     model_stream *m = CNK_CONTAINER(c, model_stream, round);
     sim *t = the_sim;
     m->busy = false;
+    m->is_counted &= c->code == 0;
     totals.rounds += c->code == 0;
     totals.removed += c->removed_records;
     if (c->code && c->code != CHRONIK_ESHUTDOWN && !t->faulty && !sim_world_dead(t->world))
@@ -278,17 +305,19 @@ static void ask_round(sim *t, model_stream *m, bool all) {
                                      .tombstones_end = INT64_MAX,
                                      .keys_bytes = 0,
                                      .done = round_done};
+    if (!all && m->asked_end <= end && chance(t, 1, 4)) m->round.end = m->asked_end; /* as with an open transaction */
     if (t->options.has_lane && !all && chance(t, 1, 2))
         m->round.bytes_per_s = 10 << 20; /* files are converted meanwhile */
     m->deletes |= soon;
     if (m->round.end > m->asked_end) m->asked_end = m->round.end;
-    m->busy = true;
+    m->busy = m->is_counted = true;
     cnk_tier_compact(t->port, &m->round);
 }
 
 static void trim(sim *t, model_stream *m) {
     const cnk_wal_state *st = cnk_wal_stream_state(m->handle);
     if (st->released_offset <= st->start_offset) return;
+    m->is_counted = false;
     int64_t to = st->start_offset + (int64_t)below(t, (uint64_t)(st->released_offset - st->start_offset));
     while (to > st->start_offset && !m->records[to - 1].batch_end) to--;
     const uint64_t first = cnk_tier_last_index_before(t->port, m->id, to) + 1;
@@ -333,7 +362,7 @@ static void print_trace(void *arg, const char *line) {
 
 static void stream_begin(sim *t, model_stream *m, cnk_wal_stream *recovered) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    m->busy = false;
+    m->busy = m->is_counted = false;
     m->handle = recovered;
     if (recovered) {
         const cnk_wal_state *st = cnk_wal_stream_state(recovered);
@@ -456,6 +485,7 @@ static bool run_seed(sim_run *run) {
                 sim_world_on(t->world, 0, run_task, t);
                 sim_world_run(t->world, below(t, 40) * SIM_MILLISECOND);
                 for (int s = 0; t->options.has_lane && s < STREAMS; s++) check_rounds(t, &t->streams[s]);
+                for (int s = 0; s < STREAMS; s++) check_dirt(t, &t->streams[s]);
             }
             if (last && !t->failed) come_to_rest(t);
         }

@@ -296,9 +296,14 @@ static int keep_row(tier_job *j, const cnk_pack_row *row, uint64_t src) {
     return cnk_tier_job_source(j, rc ? rc : cnk_pack_list_row(&j->list, row, src));
 }
 
+/* A merge between two jobs can join rows that the round has cleaned with those that it has not. */
+static bool is_due(const tier_round *r, const cnk_pack_row *row) {
+    return row->index >= r->next_index && row->base_offset < r->mapped;
+}
+
 static int keep_data(tier_job *j, cnk_pack_row row, const uint8_t *bytes) {
     tier_round *r = &j->tier->round;
-    if (row.base_offset < r->mapped) r->kept_bytes += row.len;
+    if (is_due(r, &row)) r->kept_bytes += row.len;
 
     uint64_t pos = 0;
     int rc = source_put(j, bytes, row.len, &pos);
@@ -371,7 +376,7 @@ static int clean_row(tier_job *j, uint64_t *read) {
         return keep_row(j, row, (uint64_t)g->at << TIER_SOURCE_SHIFT | row->pos);
     int rc = payload(j, &bytes, read);
     if (rc) return rc;
-    if (row->base_offset >= j->tier->round.mapped || !batch_of(row, bytes, &batch)) return keep_data(j, *row, bytes);
+    if (!is_due(&j->tier->round, row) || !batch_of(row, bytes, &batch)) return keep_data(j, *row, bytes);
     return cnk_batch_control(&batch) ? clean_marker(j, &batch, bytes) : clean_batch(j, &batch, bytes);
 }
 

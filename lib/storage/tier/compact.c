@@ -98,13 +98,15 @@ void cnk_tier_compact_stop(cnk_tier *t) {
 /* ---- how much there is to do ---- */
 
 /* A merge or a round can leave a section that is compacted in part. Its offsets do not tell how much, since compaction and gaps
- * thin them out. So it has the bytes that the last round has left, less those of the sections before it. */
+ * thin them out. So it has the bytes that the last round has left, less those of the sections before it.
+ *
+ * A trim or an interrupted round outdates that count. If it would hide all new records, the whole section counts as dirty. */
 static uint64_t clean_bytes_of(const tier_cleaned *cleaned, const cnk_pack_section *x, uint64_t bytes_before) {
     if (x->end_offset <= cleaned->to) return x->data_bytes;
     if (x->first_offset >= cleaned->to || cleaned->bytes <= bytes_before) return 0;
 
     const uint64_t left = cleaned->bytes - bytes_before;
-    return left < x->data_bytes ? left : x->data_bytes;
+    return left < x->data_bytes ? left : 0;
 }
 
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
