@@ -216,6 +216,7 @@ static bool round_begin(cnk_tier *t, int *ret_code) {
     *ret_code = has_hole ? cnk_error(&c->error, CHRONIK_ECORRUPT, 0, "one of its packs is missing or damaged") : 0;
     if (has_hole || (records == 0 && r->dead_end == 0)) return false;
     r->phase = records > 0 ? ROUND_MAP : ROUND_CLEAN;
+    if (r->phase == ROUND_CLEAN) r->next_index = 0; /* markers are judged by all records before them */
     *ret_code = cnk_tier_keys_new(&r->keys, t->io, records, c->keys_bytes);
     return *ret_code == 0;
 }
