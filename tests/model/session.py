@@ -41,7 +41,8 @@ class Session:
 
         # What clients and operators hold. A recovery does not take it back.
         self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
-        self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
+        self.last_write, self.stale_receipts = None, []
+        self.inherited_cursors = {}  # from a link's source → the offsets that they have read only there
         self.outdated_cursors = set()  # they name a partition that a restore has lost
         self.is_clock_ahead = False  # operations/restarts.py's
         self.handles, self.copied = {}, []  # operations/sharing.py's

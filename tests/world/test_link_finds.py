@@ -113,3 +113,16 @@ def test_a_transaction_at_the_source_hides_no_late_commit(s):
     s.end_transaction(how='abort')
     time.sleep(3)
     assert ['It is at offset 1' in note['reason'] for note in s.link.status()['notes']] == [True]
+
+
+def test_a_cursor_goes_back_to_the_end_of_a_topic_that_was_promoted_earlier():
+    with Sequence(seeds=1, fast=True) as s:
+        s.create()
+        s.create(topic='t2')
+        s.follow()
+        s.wave(topic='t2')
+        s.produce(topic='t2')
+        s.poll(topic='t2')
+        s.promote()
+        s.produce(topic='t2')
+        s.poll(topic='t2')

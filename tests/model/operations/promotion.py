@@ -177,8 +177,13 @@ def pass_cursors_on(s, model):
         source = s.model.topics[name]
         if len(t.partitions) == len(source.partitions):
             seen = {row for row in seen & {r.row for r in source.required()} if row[1] >= t.partitions[row[0]].start}
+
+            # After an earlier promotion of this topic, the reader may have gone on at the source.
+            ends = [partition.end for partition in t.partitions]
+            beyond = [{'partition': p, 'from': end, 'to': positions.get(p, 0)} for p, end in enumerate(ends)]
+            positions = positions | {p: end for p, end in enumerate(ends) if positions.get(p, 0) > end}
             s.cursors[name] = t.id, cursor, positions, seen
-            s.inherited_cursors.add(cursor)
+            s.inherited_cursors[cursor] = beyond
 
 
 def move(s, followed):

@@ -88,6 +88,7 @@ def poll(s, topic, limit, keep):
         return
 
     require(is_current, 6, 'a cursor passes to another topic', s.result)
+    reused = s.inherited_cursors.get(cursor, [])
     rows, skipped, lost, cursor = s.result
     positions = dict.fromkeys(range(len(t.partitions)), 0) | positions  # the new cursor names each partition
 
@@ -107,7 +108,8 @@ def poll(s, topic, limit, keep):
             positions[r.partition] = max(positions.get(r.partition, 0), r.offset + 1)
 
     stored = {r.row for r in t.records}
-    require(not any(covers(lost, row) for row in stored), 6, 'a cursor calls a record lost', lost)
+    wronged = [row for row in stored if covers(lost, row) and not covers(reused, row)]
+    require(not wronged, 6, 'a cursor calls a record lost', lost)
     for row in seen - stored:
         told = any(gap['partition'] == row[0] for gap in lost + skipped)
         require(told, 6, 'a cursor conceals a loss', row)
