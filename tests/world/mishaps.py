@@ -144,7 +144,7 @@ def replace(s, node):
     files.remove(s.brokers.path(node, 'data'))
     s.brokers.start(node)
     order(s, 'replace', node)
-    s.ledger.spoilt.remove(node)
+    s.ledger.spoilt = [other for other in s.ledger.spoilt if other != node]
 
 
 def repair(s, node, cut_after):
