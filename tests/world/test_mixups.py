@@ -5,7 +5,7 @@ import time
 import files
 import pytest
 from brokers import KEY
-from mishaps import NOTED_S, write_off_reported
+from mishaps import BLOCK, NOTED_S, accept_halt, repair, write_off_reported
 from mixups import cut
 from sequence import Sequence, scene
 
@@ -21,7 +21,6 @@ def test_a_moved_partition_outlasts_its_mislaid_pack():
 
 @pytest.mark.parametrize('how', ['lose', 'truncate'])
 def test_a_partition_whose_move_is_cut_off_goes_on(how):
-    """If only the other nodes notice the loss, that takes `cluster recover`."""
     with Sequence(seeds=1, nodes=3, ledger=1) as s:
         s.move_ledger(which=3)
         s.spoil_file(which=3, pattern='wal/*.wal', how=how)
@@ -57,6 +56,36 @@ def go_on(s):
 @scene(nodes=3, ledger=1, options={'shards': 3})
 def test_a_repair_in_a_cluster_uses_no_offset_again(s):
     cut(s, b'<entry ', b'<entry ')
+    go_on(s)
+
+
+def lose_end_unseen(s):
+    """All nodes stop, so no other one knows how long the log of node 1 was."""
+    s.load()
+    time.sleep(NOTED_S)
+    s.brokers.kill(1, 2, 3, loss='none')
+
+    (path,) = (p for p in files.walk(s.brokers.path(1, 'data/wal')) if b'<entry ' in files.read(p))
+    files.truncate(path, files.read(path).rindex(b'<entry ') // BLOCK * BLOCK)
+
+
+@scene(nodes=3, ledger=1, options={'shards': 3})
+def test_a_log_that_knows_of_its_lost_end_halts_its_sole_replicas(s):
+    lose_end_unseen(s)
+    for _ in range(2):  # the first start overwrites the proof
+        s.start_nodes()
+        time.sleep(NOTED_S)
+        s.brokers.kill(1, 2, 3)
+
+    s.start_nodes()
+    accept_halt(s, 1)
+    go_on(s)
+
+
+@scene(nodes=3, ledger=1)
+def test_fsck_reports_that_end(s):
+    lose_end_unseen(s)
+    repair(s, 1, None)
     go_on(s)
 
 

@@ -106,10 +106,18 @@ void cnk_controller_doubts_recall(cnk_nodes *n) {
     if (n->broker->options.data_dir == NULL) return;
     c->doubts.marked_older = cnk_small_file_may_exist(mark_of(n->broker, CNK_FILE_OLDER));
     c->doubts.marked_halted = cnk_small_file_may_exist(mark_of(n->broker, CNK_FILE_HALTED));
-    c->doubts.older = c->doubts.marked_older;
     atomic_store(&n->accepts_loss, c->doubts.marked_halted && is_accepted(n->broker));
-    if (c->doubts.marked_halted) atomic_store(&c->shared.halt, CNK_HALT_HALTED);
-    atomic_store(&n->lacks_data, c->doubts.marked_halted);
+
+    /* The other nodes may have restarted too, and then only the log knows of its loss. */
+    const bool is_short = n->broker->options.release != 0 && cnk_wal_was_short(n->broker->wal);
+    const bool halts = c->doubts.marked_halted || is_short;
+    c->doubts.older = c->doubts.marked_older || is_short;
+    if (halts) atomic_store(&c->shared.halt, CNK_HALT_HALTED);
+    atomic_store(&n->lacks_data, halts);
+
+    /* The log's next write overwrites its proof. After a failure the first look tries again. */
+    if (halts && !c->doubts.marked_halted)
+        c->doubts.marked_halted = cnk_small_file_mark(mark_of(n->broker, CNK_FILE_HALTED), true, NULL) == 0;
 }
 
 /* Whoever leads a partition has all its records. Without a leader, nobody can tell what this node lacks. */

@@ -1,6 +1,6 @@
 /* A partition whose only replica has lost records would give their offsets to new ones. So it halts until the operator has decided.
  *
- *     NONE ── another node knows of the loss, or the mark is there ──► HALTED ── cluster recover --accept-loss ──► ACCEPTED
+ *     NONE ── another node, the log or the mark tells of the loss ───► HALTED ── cluster recover --accept-loss ──► ACCEPTED
  *                                                                        │ no partition is halted                     │ all have leapt
  *                                                                        └──────────────► ENDED ◄─────────────────────┘
  *

@@ -523,7 +523,12 @@ int cnk_fsck_scan(cnk_fsck *k) {
     if (code == 0) code = mend_checkpoint_load(k);
     if (code == 0) code = mend_chain_check(k);
     if (code == 0) code = scan_files(k);
-    if (code == 0 && used_lsn > 0) mend_used_check(k, used_lsn);
+
+    uint64_t synced_lsn = 0;
+    if (code == 0) code = cnk_wal_synced_lsn(k->wal, &synced_lsn);
+    if (synced_lsn < used_lsn) synced_lsn = used_lsn;
+    if (code == 0 && synced_lsn > 0) mend_used_check(k, synced_lsn);
+
     if (code == 0) code = cnk_mend_end(k);
     if (code == 0) cnk_mend_configs(k);
     return code;

@@ -323,18 +323,35 @@ static void read_streams(cnk_wal *wal, const uint8_t *note, size_t len) {
     }
 }
 
+static uint64_t lsn_of(const uint8_t *note, size_t len) {
+    const bool whole = len >= HEAD_BYTES && cnk_load_le32(note) == cnk_crc32c(0, note + 4, HEAD_BYTES - 4);
+    return whole ? cnk_load_le64(note + 8) : 0;
+}
+
 int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short) {
     uint8_t *note;
     size_t len;
     const int code = cnk_small_file_load(synced_file(wal), NOTE_BYTES_MAX, NULL, &note, &len);
 
-    const bool whole = len >= HEAD_BYTES && cnk_load_le32(note) == cnk_crc32c(0, note + 4, HEAD_BYTES - 4);
-    *ret_short = whole && cnk_load_le64(note + 8) > last_lsn;
-    if (whole && !*ret_short) read_streams(wal, note, len);
+    const uint64_t lsn = lsn_of(note, len);
+    *ret_short = lsn > last_lsn;
+    if (lsn > 0 && !*ret_short) read_streams(wal, note, len);
 
     cnk_free(note);
     return code == CHRONIK_ENOMEM ? code : 0;
 }
+
+int cnk_wal_synced_lsn(const cnk_wal *wal, uint64_t *ret_lsn) {
+    uint8_t *note;
+    size_t len;
+    const int code = cnk_small_file_load(synced_file(wal), NOTE_BYTES_MAX, NULL, &note, &len);
+    *ret_lsn = lsn_of(note, len);
+
+    cnk_free(note);
+    return code == CHRONIK_ENOMEM ? code : 0;
+}
+
+bool cnk_wal_was_short(const cnk_wal *wal) { return wal->marks->found.is_short; }
 
 /* ---- all of them ------------------------------------------------------------------------------------------------ */
 

@@ -20,13 +20,16 @@ typedef struct cnk_wal_marks_found {
     uint64_t used_lsn;      /* the number of `N.used`, or 0 */
     bool is_torn;           /* the end is torn or missing, or an earlier start found it so */
     bool has_partial_write; /* a part of the next block is there */
+    bool is_short;          /* `synced` names a block that is missing */
 } cnk_wal_marks_found;
 
-/* These three are for recovery and fsck, without the mutex. Call the first before any file is changed: it makes the mark `torn` durable. */
+/* These four are for recovery and fsck, without the mutex. Call the first before any file is changed: it makes the mark `torn` durable. */
 int cnk_wal_marks_resume(cnk_wal *wal, const cnk_wal_marks_found *found, chronik_error *err);
 int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err);
 /* Reads `synced`. *ret_short: blocks after this one had been synced. Otherwise the streams learn their commit indexes. 0, ENOMEM. */
 int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short);
+/* Reads the block that `synced` names, or 0. Returns 0 or ENOMEM. */
+int cnk_wal_synced_lsn(const cnk_wal *wal, uint64_t *ret_lsn);
 
 /* Returns when a mark has to follow the log's end, or UINT64_MAX. */
 uint64_t cnk_wal_marks_due_ns(const cnk_wal *wal);

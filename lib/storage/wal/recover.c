@@ -410,10 +410,15 @@ static int replay_files(recovery *rc) {
     return 0;
 }
 
+/* The last block that is there, or whose file a checkpoint may have let go. */
+static uint64_t last_known(const recovery *rc) {
+    return rc->replay.checkpoint_lsn > rc->lsn ? rc->replay.checkpoint_lsn - 1 : rc->lsn;
+}
+
 /* The marked block must be there, unless a checkpoint has let its file go. */
 static int used_check(recovery *rc) {
     const uint64_t lsn = rc->names.used_lsn;
-    if (lsn <= rc->lsn || lsn < rc->replay.checkpoint_lsn) return 0;
+    if (lsn <= last_known(rc)) return 0;
 
     const cnk_wal_file *last = NULL;
     for (size_t n = 0; n < rc->files_count; n++)
@@ -530,9 +535,9 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = used_check(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
     bool is_short = false;
-    if (code == 0 && cnk_wal_is_of_cluster(wal)) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
+    if (code == 0 && cnk_wal_is_of_cluster(wal)) code = cnk_wal_synced_read(wal, last_known(&rc), &is_short);
     rc.torn |= is_short;
-    const cnk_wal_marks_found marks = {rc.names.used_lsn, rc.torn || rc.names.torn, rc.has_partial_write};
+    const cnk_wal_marks_found marks = {rc.names.used_lsn, rc.torn || rc.names.torn, rc.has_partial_write, is_short};
     if (code == 0) code = cnk_wal_marks_resume(wal, &marks, err);
     if (code == 0) code = finish_files(&rc);
     if (code == 0 && !wal->inspect) remove_stale(&rc);

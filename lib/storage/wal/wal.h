@@ -106,6 +106,8 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
 /* Only in a cluster's log: recovery has cut off a block that was not whole. Most likely its write never ended, but it may have been synced
  * and damaged since. Or the log lacks blocks that were synced. Every later start says the same, until the owner has dealt with it. Any thread. */
 bool cnk_wal_was_torn(const cnk_wal *wal);
+/* Only in a cluster's log: the file `synced` has proved to this start that the log lacks synced blocks. Any thread. */
+bool cnk_wal_was_short(const cnk_wal *wal);
 void cnk_wal_torn_set(cnk_wal *wal, bool torn); /* for later starts; soon */
 /* The same for several owners: the mark stays until each hold is released. Any thread. */
 void cnk_wal_torn_hold(cnk_wal *wal);
