@@ -76,6 +76,17 @@ def test_a_trim_frees_space_during_a_backup():
         s.burst(mb=20)
 
 
+def test_a_trim_within_a_section_frees_space_on_a_roomy_disk():
+    """It deletes half of the records, and most of the bytes."""
+    with Sequence(seeds=1, ledger=1) as s:
+        s.reboot()
+        s.burst(mb=20)
+        s.burst(kb=16)
+        s.trickle()
+        s.trim_ledger(count=12, keep=0.5)
+        s.trickle()
+
+
 def test_a_small_trim_frees_space_on_a_full_disk():
     with Sequence(seeds=1, ledger=1) as s:
         s.shrink_disk(free_mb=36)

@@ -54,9 +54,10 @@
 #define STEP_MAX_MS INT64_C(3600000) /* the start moves at least so much, or a sixteenth of the retention */
 #define STEP_MIN_MS INT64_C(1000)
 #define STEPS 16
-#define DISK_LOOK_MS INT64_C(5000)          /* low disk space is noticed so soon */
-#define SPACE_STEP_NS UINT64_C(30000000000) /* the space of deleted records comes back late */
-#define FIRST_MS 30000                      /* after a start */
+#define DISK_LOOK_MS INT64_C(5000)           /* low disk space is noticed so soon */
+#define SPACE_STEP_NS UINT64_C(30000000000)  /* the space of deleted records comes back late */
+#define EXACT_TRIM_NS UINT64_C(600000000000) /* between two passes, while the disk has spare space */
+#define FIRST_MS 30000                       /* after a start */
 
 typedef enum search_purpose { SEARCH_EXPIRE, SEARCH_COUNT, SEARCH_DROP /* of a full backlog */ } search_purpose;
 
@@ -88,6 +89,7 @@ struct cnk_retention {
     cnk_unfinished unfinished;
     cnk_unfinished counts[CNK_LIMIT_BYTES + 1]; /* likewise for the count of each limit */
     cnk_exact_trim exact_trim;
+    uint64_t exact_trim_ns; /* shard 0's: when the next pass of all shards is due */
 
     /* the search under way */
     chronik_job job;
@@ -240,7 +242,13 @@ void cnk_housekeeping_retention_survey(cnk_shard *first) {
     cnk_broker *broker = first->broker;
     if (broker->stop_begun || cnk_broker_only_looks(broker) || broker->options.tier == NULL) return;
 
-    for (size_t i = 0; i < broker->shard_count && cnk_tier_space_is_short(broker->options.tier); i++)
+    cnk_retention *r = first->retention;
+    const uint64_t now_ns = cnk_shard_now_ns(first);
+    if (r->exact_trim_ns == 0) r->exact_trim_ns = now_ns + EXACT_TRIM_NS;
+    if (now_ns < r->exact_trim_ns && !cnk_tier_space_is_short(broker->options.tier)) return;
+
+    r->exact_trim_ns = now_ns + EXACT_TRIM_NS;
+    for (size_t i = 0; i < broker->shard_count; i++)
         cnk_housekeeping_exact_trim_start(&broker->shards[i].retention->exact_trim, &broker->shards[i]);
 }
 

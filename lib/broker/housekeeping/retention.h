@@ -26,7 +26,7 @@ void cnk_housekeeping_retention_catch_up(cnk_shard *shard);
 bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries);
 /* Drops the oldest records of a forwarded partition soon, if its backlog is full and its link says so. */
 void cnk_housekeeping_retention_check_backlog(cnk_partition *p);
-/* Lets all shards trim to the exact entry, if the disk has no spare space. On shard 0. */
+/* Lets all shards trim to the exact entry: now and then, and at once if the disk has no spare space. On shard 0. */
 void cnk_housekeeping_retention_survey(cnk_shard *first);
 /* Returns a bit for each cnk_limit whose wait spared records at the last look. */
 unsigned cnk_housekeeping_retention_waits(const cnk_partition *p);

@@ -115,12 +115,17 @@ static uint64_t wanted_from(const tier_stream *s, const cnk_pack_section *x) {
     return s->first_wanted > x->first_index ? s->first_wanted : x->first_index;
 }
 
-/* What the section counts for in its pack's live bytes: less, where its first entries have been trimmed. */
+/* What the section counts for in its pack's live bytes: less, where its first entries have been trimmed. Behind the
+ * known front, all entries count as equally long. */
 uint64_t cnk_tier_wanted_bytes(const tier_stream *s, const cnk_pack_section *x) {
     const uint64_t from = wanted_from(s, x), bytes = x->control_bytes + x->data_bytes;
     if (from == x->first_index) return bytes;
-    return (uint64_t)((double)bytes * (double)(x->last_index - from + 1) /
-                      (double)(x->last_index - x->first_index + 1));
+
+    const tier_front *f = &s->front;
+    const bool is_known = f->first_index == x->first_index && f->end_index <= from && f->data_bytes < x->data_bytes;
+    const uint64_t first = is_known ? f->end_index : x->first_index;
+    const double share = is_known ? (double)(x->data_bytes - f->data_bytes) / (double)x->data_bytes : 1;
+    return (uint64_t)((double)bytes * share * (double)(x->last_index - from + 1) / (double)(x->last_index - first + 1));
 }
 
 bool cnk_tier_trim_counts_locked(const tier_stream *s, uint64_t first_index) {
@@ -161,6 +166,16 @@ void cnk_tier_sections_kill_locked(cnk_tier *t, tier_stream *s, uint64_t first_i
     if (s->count > 0) section_count(t, s, &s->sections[0], true);
 }
 
+/* Only the first section can have a deleted front. */
+static void adopt_front(cnk_tier *t, tier_stream *s) {
+    if (s->found_front.end_index == 0) return;
+
+    if (s->count > 0) section_count(t, s, &s->sections[0], false);
+    s->front = s->found_front;
+    s->found_front = (tier_front){0};
+    if (s->count > 0) section_count(t, s, &s->sections[0], true);
+}
+
 bool cnk_tier_deaths_settle(cnk_tier *t) {
     cnk_tier_lock(t);
     size_t left = 0;
@@ -174,6 +189,7 @@ bool cnk_tier_deaths_settle(cnk_tier *t) {
         if (d->first_index == UINT64_MAX || d->first_index == 0) cnk_tier_roster_dead(t, d->stream);
         if (s) {
             cnk_tier_sections_kill_locked(t, s, d->first_index);
+            adopt_front(t, s);
             if (s->dropped && s->count == 0 && !t->converting) cnk_tier_stream_forget_locked(t, s);
         }
     }

@@ -45,11 +45,11 @@ bool cnk_tier_erase_trimmed(cnk_tier_port *p, const cnk_wal_stream *stream) {
     const cnk_wal_state *state = cnk_wal_stream_state(stream);
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_stream_locked(t, state->id, false);
-    const bool noted =
-        !s || s->first_wanted >= state->first_index || death_add_locked(p, state->id, state->first_index);
+    const bool is_news = s && (s->first_wanted < state->first_index || s->found_front.end_index > 0);
+    const bool noted = !is_news || death_add_locked(p, state->id, state->first_index);
     cnk_tier_unlock(t);
 
-    if (cnk_tier_space_is_short(t)) cnk_tier_nudge(p);
+    if (is_news || cnk_tier_space_is_short(t)) cnk_tier_nudge(p);
     return noted;
 }
 

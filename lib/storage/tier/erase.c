@@ -15,12 +15,23 @@
 
 /* ---- borders ---- */
 
+static void note_front(cnk_tier *t, const tier_found *f, uint64_t end_index, uint64_t data_bytes) {
+    if (f->pack->io != t->io || end_index <= f->s->first_index) return;
+
+    cnk_tier_lock(t);
+    tier_stream *s = cnk_tier_stream_locked(t, f->s->stream, false);
+    if (s) s->found_front = (tier_front){f->s->first_index, end_index, data_bytes};
+    cnk_tier_unlock(t);
+}
+
 static int border_in_block(cnk_tier *t, const tier_found *f, int64_t offset, chronik_error *err, cnk_tier_border *ret) {
     const uint32_t block = cnk_pack_block_of_offset(f->pack, f->s, offset);
     tier_rows *rows = NULL;
     cnk_pack_cursor c;
     if (block == UINT32_MAX) return CHRONIK_ENOTFOUND;
     *ret = (cnk_tier_border){.first_index = f->pack->blocks[block].first_index};
+    uint64_t data_bytes = f->pack->blocks[block].data_pos;
+
     int rc = cnk_tier_rows_get(t, f->pack, f->instance, block, block + 1, err, &rows);
     if (rc == 0) rc = cnk_pack_cursor_init(&c, f->pack, f->s, block, rows->bytes);
     while (rc == 0 && (rc = cnk_pack_cursor_next(&c)) > 0) {
@@ -31,8 +42,11 @@ static int border_in_block(cnk_tier *t, const tier_found *f, int64_t offset, chr
             break;
         }
         ret->first_index = c.row.index + 1;
+        if (c.row.kind == CNK_PACK_KIND_DATA) data_bytes += c.row.len;
     }
     cnk_tier_rows_unref(rows);
+
+    if (rc == 0) note_front(t, f, ret->first_index, data_bytes);
     return rc;
 }
 

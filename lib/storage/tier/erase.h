@@ -17,8 +17,8 @@ typedef struct cnk_tier_border {
 /* Finds the offset in packs or segments. ENOTFOUND: none has it. Else the errors of a read. Blocks; any thread. */
 int cnk_tier_erase_border(cnk_tier *tier, uint64_t group, int64_t offset, chronik_error *err,
                           cnk_tier_border *ret_border);
-/* Notes a trim like cnk_tier_stream_trimmed, but even the smallest trim. Returns false without memory. The port's
- * thread. */
+/* Notes a trim like cnk_tier_stream_trimmed, but even the smallest trim, and with the bytes before the border that was
+ * found last. Returns false without memory. The port's thread. */
 bool cnk_tier_erase_trimmed(cnk_tier_port *port, const cnk_wal_stream *stream);
 
 typedef struct cnk_tier_erasure {

@@ -111,6 +111,12 @@ typedef struct tier_reader { /* where one group reads a stream */
     uint64_t place, lately_until_ns;
 } tier_reader;
 
+/* The deleted front of a section, as its rows show it. */
+typedef struct tier_front {
+    uint64_t first_index, end_index; /* the section's first entry; the first one behind the front. 0: none is known */
+    uint64_t data_bytes;
+} tier_front;
+
 typedef struct tier_stream {
     uint64_t id;
     cnk_list dropped_link; /* in tier->dropped */
@@ -120,6 +126,8 @@ typedef struct tier_stream {
     bool stuck;             /* the WAL's copy of an entry is damaged: it stays where it is, for fsck */
     uint64_t bytes;         /* of all sections, as far as they are wanted */
     uint64_t first_wanted;  /* what lies before it has been trimmed, and that is durable */
+    tier_front front;       /* counts in `bytes` */
+    tier_front found_front; /* takes its place with the next death */
     uint64_t evict_to;      /* entries up to it are chosen to leave the disk */
     uint64_t seen_to;       /* and up to it, a look has found their segments since then */
     tier_section *sections; /* ascending */
