@@ -57,6 +57,7 @@ class Found(NamedTuple):
 class Side:
     topics: dict  # name → Found
     commits: dict  # (group, topic, partition) → offset. Those of the queue are its start offsets
+    queued: set  # the topics in which the queue has a state, even without a start offset
     queue_options: dict
     denials: set | None  # None: it has no authorizer
     subjects: dict
@@ -113,8 +114,9 @@ def read_side(s):
     """Commits come first: a link copies them after the records."""
     api, web = s.admin('kafka'), s.admin('http')
     commits = {(group, *where): at for group in ODD_NAMES for where, at in api.commits(group).items()}
-    if api.has_group(QUEUE):
-        commits |= {(QUEUE, *where): at for where, at in web.commits(QUEUE).items() if at is not None and at >= 0}
+    starts = web.commits(QUEUE) if api.has_group(QUEUE) else {}
+    commits |= {(QUEUE, *where): at for where, at in starts.items() if at is not None and at >= 0}
+    queued = {topic for (topic, _), at in starts.items() if at is not None}
 
     subjects, schemas = {}, {}
     for version in web.ask('GET /registry/schemas'):
@@ -126,7 +128,7 @@ def read_side(s):
     queue_options = api.options([QUEUE], GROUP_CONFIG)[QUEUE]
     minutes = int(api.options([str(api.node)], BROKER_CONFIG)[str(api.node)][OFFSETS_RETENTION][0])
     minutes = math.inf if minutes < 0 else minutes
-    return Side(read_topics(s), commits, queue_options, denials, subjects, schemas, views, grants, minutes)
+    return Side(read_topics(s), commits, queued, queue_options, denials, subjects, schemas, views, grants, minutes)
 
 
 def firsts(rows):
@@ -218,7 +220,7 @@ def differences(source, standby, model, local_grants):
             yield from option_differences(name, t, standby.topics[name])
     yield from commit_differences(source, standby)
 
-    for topic in {topic for group, topic, _ in source.commits if group == QUEUE} & set(standby.topics):
+    for topic in sorted(source.queued & standby.topics.keys()):
         for option in unequal_options(source.queue_options, standby.queue_options):
             yield Difference(
                 'group-option', QUEUE, (named(QUEUE), named(option)), option == 'share.isolation.level', topic

@@ -126,3 +126,14 @@ def test_a_cursor_goes_back_to_the_end_of_a_topic_that_was_promoted_earlier():
         s.promote()
         s.produce(topic='t2')
         s.poll(topic='t2')
+
+
+def test_a_queue_without_a_start_offset_has_its_options_compared():
+    with Sequence(fast=True) as s:
+        s.follow()
+        s.produce(via='rest')
+        s.take()
+        s.delete(via='http')
+        s.produce(via='bulk')
+        s.standby_status()
+        s.wave()
