@@ -1,5 +1,6 @@
 """Nodes are added, removed and replaced. The model compares all records after each step."""
 
+import contextlib
 import itertools
 import time
 
@@ -8,10 +9,11 @@ import pytest
 from membership import admit, dismiss, order, settle, start_empty, status
 from operations.takes import acknowledge
 from sequence import Sequence, scene
-from verdicts import Refused
+from verdicts import Refused, Unknown
 
 from lib import copies, kept, until
 from lib.leaders import create, create_on, partitions
+from lib.waiting import NotYet
 
 
 def with_records(**setup):
@@ -187,6 +189,37 @@ def test_a_lost_single_replica_shows_and_can_be_deleted(s):
 
     s.admin('kafka').delete('single')
     until(lambda: not status(s, 1)['partitions'], 'the topic stays')
+
+
+def replace_during_a_start(s, **words):
+    """Until node 3 has caught up, it counts as no copy of the deleted topic."""
+    s.create()
+    s.produce()
+    s.delete()
+
+    s.brokers.kill(2)
+    start_empty(s, 2, address='same')
+    time.sleep(2)
+    s.brokers.kill(3)
+    s.brokers.start(3)
+
+    while not s.brokers.ready(2):
+        time.sleep(0.005)
+        with contextlib.suppress(Refused, NotYet, Unknown):
+            s.client('http', 1).ask('POST /admin/nodes', replace=2, **words)
+
+    settle(s)
+    s.restore()
+
+
+@scene(nodes=3, seeds=3)
+def test_a_replacement_waits_for_the_copies_of_a_deleted_topic(s):
+    replace_during_a_start(s)
+
+
+@scene(nodes=3, seeds=3)
+def test_an_accepted_loss_purges_no_topic_that_has_copies(s):
+    replace_during_a_start(s, **{'accept-loss': 'true'})
 
 
 @scene(nodes=3)

@@ -243,11 +243,15 @@ static void explain(const facts *f, const cnk_loss *loss, char *text, size_t siz
 static bool loses_records(const facts *f) {
     cnk_loss loss;
     char more[128] = "";
-    if (cnk_cluster_up(f->nodes->cluster, f->id) ||
-        !cnk_controller_loss_risks_data(f->nodes, f->image, f->known, &loss))
+    if (cnk_cluster_up(f->nodes->cluster, f->id)) return false;
+
+    const bool replaces = f->change->what == CNK_NODE_REPLACE;
+    if (!cnk_controller_loss_risks_data(f->nodes, f->image, f->known, &loss) &&
+        !(replaces && cnk_controller_loss_doubts_deleted(f->nodes, f->image, f->known, &loss)))
         return false;
+
     explain(f, &loss, more, sizeof more);
-    if (f->change->what == CNK_NODE_REPLACE && loss.replacement_ends_it)
+    if (replaces && loss.replacement_ends_it)
         return object(f,
                       "partition %d of %s %s the disk of node %d%s. Bring that disk back. If it is lost for good, this "
                       "gives up its records for ever: chronikd cluster replace-node %d --accept-loss",

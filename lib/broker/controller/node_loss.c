@@ -73,9 +73,29 @@ static bool is_mild(const char *why) {
     return why == only_replica || why == moving_single || why == moving_pair || why == coming_pair || why == only_whole;
 }
 
+/* A doubt is no evidence of a loss: each node has one while it starts. */
 bool cnk_controller_loss_risks_topic(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t lost) {
-    for (int32_t i = 0; i < topic->partition_total; i++)
-        if (is_mild(risk(n, topic, i, lost, &(int32_t){-1}))) return true;
+    for (int32_t i = 0; i < topic->partition_total; i++) {
+        const char *why = risk(n, topic, i, lost, &(int32_t){-1});
+        if (is_mild(why) && why != only_whole) return true;
+    }
+    return false;
+}
+
+bool cnk_controller_loss_doubts_deleted(const cnk_nodes *n, const cnk_meta_image *image, const cnk_meta_node *lost,
+                                        cnk_loss *ret_loss) {
+    for (size_t t = 0; t < image->deleted_count && !cnk_meta_is_dismissed(image, &lost->who); t++) {
+        const cnk_meta_topic *topic = image->by_deletion[t];
+        if (cnk_controller_loss_risks_topic(n, topic, lost->who.node)) continue;
+
+        for (int32_t i = 0; i < topic->partition_total; i++) {
+            int32_t doubted = -1;
+            if (risk(n, topic, i, lost->who.node, &doubted) != only_whole) continue;
+
+            *ret_loss = (cnk_loss){topic, i, only_whole, true, doubted};
+            return true;
+        }
+    }
     return false;
 }
 

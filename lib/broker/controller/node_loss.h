@@ -19,7 +19,10 @@ bool cnk_controller_loss_risks_data(const cnk_nodes *nodes, const cnk_meta_image
 /* Asks the same for the partitions with two replicas, whose other replica would go on alone. */
 bool cnk_controller_loss_risks_pair(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_meta_node *lost,
                                     cnk_loss *ret_loss);
-/* Returns true if the topic could go on with fewer records once the node's disk is given up. */
+/* Returns true if the node's disk may have the only replica of one of the topic's partitions. */
 bool cnk_controller_loss_risks_topic(const cnk_nodes *nodes, const cnk_meta_topic *topic, int32_t lost);
+/* Returns true if a deleted topic has other replicas, but their nodes doubt them. `ret_loss` names one such partition. */
+bool cnk_controller_loss_doubts_deleted(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_meta_node *lost,
+                                        cnk_loss *ret_loss);
 
 #endif
