@@ -137,3 +137,14 @@ def test_a_queue_without_a_start_offset_has_its_options_compared():
         s.produce(via='bulk')
         s.standby_status()
         s.wave()
+
+
+def test_a_standby_may_go_back_to_a_time_with_a_view():
+    with Sequence(seeds=1, fast=True) as s:
+        s.create()
+        s.follow()
+        s.standby_status()
+        s.view_copy()
+        s.other_side(does='copy_directory')
+        s.other_side(does='start_on_copy')
+        s.view_copy(optional=True)

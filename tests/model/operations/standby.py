@@ -502,6 +502,7 @@ def move_group(s, topic, group):
 def view_copy(s, topic, table):
     topic_id = copy_id(s, topic)
     given(not s.link.view and table != topic and (not table or copy_id(s, table)))
+    given(COPY_VIEW not in s.wait(s.link.other.admin('kafka').topics, 'the standby lists no topics'))  # from a backup
 
     join = f'JOIN latest({table}) b ON a._key = b._key' if table else ''
     query = f'SELECT a._value AS copy FROM {topic} a {join} WHERE a._value IS NOT NULL'
