@@ -150,8 +150,8 @@ def committed(topic):
     return {r.row for r in topic.records if r.state == 'committed'}
 
 
-def record_differences(name, t, copy, modelled):
-    """modelled: the source's topic in the reference model, if it is there."""
+def record_differences(name, t, copy, modelled, compacted):
+    """modelled: the source's topic in the reference model, if it is there. compacted: as in `Standby`."""
 
     def loss(kind, at=None):
         return Difference(kind, name, (named(name), LOSS), True, name, at)
@@ -164,6 +164,7 @@ def record_differences(name, t, copy, modelled):
         yield Difference('partitions', name, (named(name), 'partitions'), True, name)
 
     due = newest(t.rows) if t.compacts or copy.compacts or (modelled and modelled.compacted) else t.rows
+    due = {row for row in due if (name, row[0]) not in compacted} | newest(t.rows)
     missing = {row for row in due - copy.rows if row[0] < len(copy.logs)}
     early = {row for row in missing if row[1] < copy.logs[row[0]].start}
     for at in firsts(missing - early):
@@ -213,9 +214,9 @@ def commit_differences(source, standby):
             yield Difference('commit', group, (named(group),), True, topic, at)
 
 
-def differences(source, standby, model, local_grants):
+def differences(source, standby, model, local_grants, compacted):
     for name, t in source.topics.items():
-        yield from record_differences(name, t, standby.topics.get(name), model.topics.get(name))
+        yield from record_differences(name, t, standby.topics.get(name), model.topics.get(name), compacted)
         if name in standby.topics:
             yield from option_differences(name, t, standby.topics[name])
     yield from commit_differences(source, standby)

@@ -148,3 +148,17 @@ def test_a_standby_may_go_back_to_a_time_with_a_view():
         s.other_side(does='copy_directory')
         s.other_side(does='start_on_copy')
         s.view_copy(optional=True)
+
+
+def test_a_new_copy_follows_a_policy_that_its_source_has_by_mistake():
+    """The first steps only time the standby's cleaner."""
+    with Sequence(program='library', fast=True) as s:
+        s.follow(sync='retention')
+        s.produce(via='http', count=3)
+        s.promote()
+        s.read(via='search')
+        s.pause(count=2)
+        s.miss_tombstone()
+        s.produce(via='rest', topic='t2', count=3)
+        s.start_by_mistake(options={'log.cleanup.policy': 'compact'})
+        s.standby_status()

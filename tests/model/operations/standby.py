@@ -10,7 +10,20 @@ from dataclasses import dataclass, field
 from interfaces.kafka import ALLOW
 from reference import CLEANED, GUARDED, KEYS, Topic
 from refusals import unless
-from sites import GUARDS, LOSS, SETTINGS, Difference, committed, differences, firsts, messages, named, newest, read_side
+from sites import (
+    GUARDS,
+    LOSS,
+    SETTINGS,
+    Difference,
+    committed,
+    differences,
+    firsts,
+    messages,
+    named,
+    newest,
+    read_side,
+    read_topics,
+)
 from steps import ODD_NAMES, TOPICS, check, operation
 from verdicts import Refused, given
 
@@ -49,6 +62,7 @@ class Standby(Link):
         self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
+        self.compacted = set()  # (topic, partition): the copy may be compacted, although its source never was
         self.met_stranger = False  # another cluster has responded, and the source perhaps not since
         self.had_retention, self.source_has_acls = False, s.brokers.users
 
@@ -93,7 +107,7 @@ def compare(s):
     written = {name: committed(t) for name, t in s.model.topics.items()}
     found = [
         d
-        for d in differences(source, standby, s.model, s.link.local_grants)
+        for d in differences(source, standby, s.model, s.link.local_grants, s.link.compacted)
         if d.kind != 'deleted-commit' or d.subject not in s.link.moved
     ]
     for name, origins in s.link.promoted.items():
@@ -516,3 +530,18 @@ def note_topic_ids(s):
         listed = s.admin('kafka').topics()
         for name in {*listed, *(name for name, ids in s.link.ids.items() if ids)}:
             s.link.ids[name].add(listed[name][0] if name in listed else None)
+
+
+@check
+def note_mistaken_compaction(s):
+    """A copy follows its source's policy. Only a partition that has records at such a change gets a grace period."""
+    link, (step, arguments) = s.link, s.steps[-1]
+    is_mistake = step == 'start_by_mistake' and 'log.cleanup.policy' in arguments.get('options', {})
+    if not (is_mistake and isinstance(link, Standby) and link.works):
+        return
+
+    spared = set()
+    for name, t in read_topics(link.other).items():
+        rows = link.copies[t.id].rows if t.id in link.copies else ()
+        spared |= {(name, p) for p, offset, *_ in rows if offset >= t.logs[p].start}
+    link.compacted |= {(name, p) for name, t in s.model.topics.items() for p in range(len(t.partitions))} - spared
