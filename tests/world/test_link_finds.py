@@ -162,3 +162,14 @@ def test_a_new_copy_follows_a_policy_that_its_source_has_by_mistake():
         s.produce(via='rest', topic='t2', count=3)
         s.start_by_mistake(options={'log.cleanup.policy': 'compact'})
         s.standby_status()
+
+
+def test_a_repeated_promotion_only_lists_a_denial_from_its_wait():
+    with Sequence(seeds=1, fast=True, users=True) as s:
+        s.create()
+        s.follow()
+        s.produce_in_transaction()
+        s.wave()
+        s.end_transaction()
+        s.deny(right='DELETE', topic='*')
+        s.wave()

@@ -4,7 +4,9 @@ The example goes on there with all its operations and checks. A further link and
 
 import re
 import time
+from typing import NamedTuple
 
+from brokers import SPEED
 from reference import CLEANED, DEAD_LETTERS, QUEUE, VIEW, Model, Partition, Record
 from sites import LOSS, committed, messages, named, read_side, read_topics
 from steps import TOPICS, operation
@@ -20,6 +22,18 @@ from .transactions import new_producer
 
 OVERDUE = {'log.retention.ms': 1}
 WAIT_S = 2  # then the operator interrupts a promotion that waits with good cause
+RESUMED_S = 60 / SPEED  # an order that is repeated within this time continues the interrupted promotion
+
+
+class Interrupted(NamedTuple):
+    body: dict
+    found: list  # the differences at its beginning
+    ended: float
+
+
+def resumed(s, body):
+    last = s.link.interrupted
+    return last if last and last.body == body and time.monotonic() - last.ended < RESUMED_S else None
 
 
 def compared(s):
@@ -48,6 +62,8 @@ def causes(s):
 
 def order(s, body):
     """Returns the last response, or None if nothing is promoted."""
+    last, s.link.interrupted = resumed(s, body), None
+    found = last.found if last else compared(s)[2]
     before, end = causes(s), time.monotonic() + WAIT_S
 
     def names_cause(text):
@@ -59,6 +75,7 @@ def order(s, body):
         if response['done']:
             return response
         check_settled(time.monotonic() > end and names_cause(str(response['waiting'])), response)
+        s.link.interrupted = Interrupted(body, found, time.monotonic())
 
     try:
         return eventually(ask, 'a promotion waits without a cause')
@@ -105,12 +122,14 @@ def was_skipped(d, rows):
     )
 
 
-def judge(s, found, report, force):
+def judge(s, found, report, force, last):
+    """last: the interrupted promotion that this one has continued. A change of ACLs since then may be a fence."""
     for d in found:
         if force:
             demand(is_reported(s, d, report), 12, d.kind, 'a forced promotion conceals a difference', (d, report))
         else:
-            may_differ = not d.grave or d.subject in s.link.moved or is_accepted(s, d)
+            may_be_fence = last and d.kind in ('acl', 'revoked') and d not in last.found
+            may_differ = not d.grave or d.subject in s.link.moved or is_accepted(s, d) or may_be_fence
             demand(may_differ, 13, d.kind, 'a planned promotion does not refuse', (d, report))
             demand(d.is_in(report), 12, d.kind, 'a planned promotion conceals a difference', (d, report))
 
@@ -232,11 +251,13 @@ def promote(s, force, only, overdue, thaw=True):
     rows = link.status()['partitions']
     followed = {row['topic'] for row in rows}
     matching = followed & {only} if only else followed - {'_schemas'}
-    response = matching and order(s, {'topics': only or '*', 'force': force})
+    body = {'topics': only or '*', 'force': force}
+    last = resumed(s, body)
+    response = matching and order(s, body)
     if response:
         let_expiry_run()
         found = [d for d in compared(s)[2] if d.topic not in link.promoted and only in (None, d.topic)]
-        judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force)
+        judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force, last)
         if link.view:
             settle(s, lambda: view_complaints(s, read_side(link.other)))
 

@@ -63,6 +63,7 @@ class Standby(Link):
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
         self.compacted = set()  # (topic, partition): the copy may be compacted, although its source never was
+        self.interrupted = None  # the last promotion, if the operator has left it waiting
         self.met_stranger = False  # another cluster has responded, and the source perhaps not since
         self.had_retention, self.source_has_acls = False, s.brokers.users
 
