@@ -12,7 +12,7 @@ from interfaces.kafka import one
 from interfaces.routes import row
 from operations.takes import LAST_ATTEMPT
 from operations.transactions import new_producer
-from operations.view import has_source
+from operations.view import has_source, note_readable
 from steps import operation
 from verdicts import given, require, same
 
@@ -81,6 +81,7 @@ class Ages:
             self.sleep_until(min((m.end.latest for m in doubtful), default=target))
             for m in doubtful:
                 if m.end.latest <= time.time():
+                    note_readable(self.s)  # no check may have seen the records that go
                     m.drop()
 
     def sleep_until(self, moment):

@@ -216,3 +216,12 @@ def test_a_transaction_that_has_timed_out_does_not_hang(s):
 
     time.sleep(s.ages.limits['transaction.max.timeout.ms'] + 60)  # no client wakes the partitions' leaders
     assert not any('transaction-hanging' in s.brokers.log(node) for node in s.brokers.founders)
+
+
+def test_a_view_copies_a_record_that_appears_and_expires_in_one_wait():
+    with Sequence(seeds=1, aging=True) as s:
+        s.create(config={'retention.ms': '172800000'})
+        s.create_view()
+        s.produce_in_transaction()
+        s.produce()
+        s.idle(seconds=3 * DAY)

@@ -19,6 +19,13 @@ def is_permitted(s, view):
     return s.model.may(view.owner, 'WRITE', VIEW) and s.model.may(view.owner, 'READ', view.source.name)
 
 
+def note_readable(s):
+    """The view may copy the records that its owner can read now."""
+    view = s.model.view
+    if view and is_permitted(s, view):
+        view.allowed |= {r.value for r in view.source.visible()}
+
+
 def has_source(s, view):
     return view.source in s.model.topics.values()
 
@@ -118,10 +125,8 @@ def check_view(s):
     if not view:
         return
 
-    permitted = is_permitted(s, view)
-    view.may_pause |= not permitted or view.source.compacted
-    if permitted:
-        view.allowed |= {r.value for r in view.source.visible()}
+    view.may_pause |= not is_permitted(s, view) or view.source.compacted
+    note_readable(s)
 
     rows = [json.loads(value)['copy'] for *_, value in s.admin('kafka').read(VIEW)]
     committed = {r.value for r in view.source.records if r.state == 'committed'}
