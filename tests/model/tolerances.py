@@ -26,6 +26,7 @@ TOLERANCES = KNOWN | {
     'fenced_by_a_late_start': ('chronik_producer.h.3', 'Fences earlier producers with this id, on any node'),
     'group_without_offsets': ('chronik-groups.7', 'A group without members and offsets is deleted'),
     'compaction_waits': ('chronik-failures.7', 'Compaction waits a day for an absent node'),
+    'segments_stay_uncompacted': ('chronik-store.7', 'Segments are never compacted.'),
     'lock_is_lost': ('chronik-queues.7', "If the partition's leader stops or changes, locked jobs come again"),
     # Readers and derived data
     'cursor_is_refused': ('chronik-http.7', '| 410 | The topic is deleted.'),

@@ -39,3 +39,14 @@ def test_a_recovered_node_does_not_know_that_its_clock_is_ahead():
         s.produce(topic='t2', optional=True)
         s.pause(seconds=2.2)
         s.pause(seconds=2.2)
+
+
+def test_compaction_spares_records_that_were_tiered_before():
+    with Sequence(seeds=1, ledger=1, store=True) as s:
+        s.produce(via='http')
+        s.restart(options={'object.store.local.bytes': 1, 'wal.rotation.ms': 1000})
+        s.produce()
+        s.disk_stalls()
+        s.disk_stalls()
+        s.configure(config={'cleanup.policy': 'compact,delete'})
+        s.compact()

@@ -189,6 +189,12 @@ class Kafka:
                 raise NotYet(f'a fetch at {position} is empty: {fetched}')
             position = reached
 
+    def last_tiered(self, topic, partition):
+        """The last offset in the object store's segments, or -1."""
+        asked = one(topic, partition, CurrentLeaderEpoch=-1, Timestamp=-5)
+        listed = self.call('ListOffsets', 9, self.leaders(topic)[partition], ReplicaId=-1, Topics=asked)
+        return listed['Topics'][0]['Partitions'][0]['Offset']
+
     def read(self, topic, decode=batches.decode):
         return [row for p, leader in enumerate(self.leaders(topic)) for row in self.log(topic, p, leader, decode)[2]]
 

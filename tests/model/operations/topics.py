@@ -113,6 +113,19 @@ def trim(s, topic, partition, keep):
         t.partitions[partition].start = offset
 
 
+def in_segments(s, t, rows):
+    """Those rows that went to the object store before the topic was compacted. A node must warn of them."""
+    if not s.brokers.store:
+        return set()
+
+    tiered = {row for row in rows if row[1] <= s.admin('kafka').last_tiered(t.name, row[0])}
+    if tiered and s.tolerates('segments_stay_uncompacted'):
+        statuses = [s.client('http', node).ask('GET /admin/status') for node in s.brokers.processes]
+        codes = {problem['code'] for status in statuses for problem in status['problems']}
+        check_settled('compaction-partial' in codes, f'no node warns of {tiered}')
+    return tiered
+
+
 @operation('layout', weight=1)
 def compact(s):
     """It spares a link's backlog, and waits for replicas that are down or lag."""
@@ -126,6 +139,7 @@ def compact(s):
 
         for t in due:
             left = set(s.admin('kafka').read(t.name)) - {r.row for r in t.newest()}
+            left -= in_segments(s, t, left)
             require(not (left and s.brokers.single), 11, 'compaction leaves replaced records', left)
             check_settled(not left, left)
 
