@@ -1,12 +1,12 @@
-"""The weekly sweep deletes segments that no partition lists: chronik-store(7)."""
+"""The weekly sweep deletes segments that no partition lists, and deleted records leave the store: chronik-store(7)."""
 
 import time
 
 import files
 from disks import SYNC
-from ledger import KB, TOPIC, trim_ledger
+from ledger import KB, TOPIC, numbers_in, trim_ledger
 from sequence import scene
-from space import DAY
+from space import DAY, HOUR
 
 from lib import until
 
@@ -52,3 +52,16 @@ def test_so_does_one_behind_the_last_segment(s):
     time.sleep(20)
     assert segments(s)
     check_orphan_goes(s)
+
+
+@scene(ledger=1, store=True)
+def test_segments_go_whose_records_were_deleted_before_their_upload(s):
+    s.burst(mb=20, partitions=2)
+    s.rest(seconds=20)
+    s.trim_ledger(keep=0.5)
+    s.reboot(options={'object.store.local.bytes': 1})
+    time.sleep(2 * HOUR)
+    s.client.cache_clear()
+
+    assert segments(s)
+    assert all(set(numbers_in(key)) - s.ledger.trimmed.keys() for key in segments(s))

@@ -38,6 +38,7 @@
 #include "platform/base/backoff.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "replication/replica/erase.h"
 #include "storage/backup/backup.h"
 #include "storage/backup/read_only.h"
 #include "storage/tier/space.h"
@@ -571,6 +572,17 @@ static bool page_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *
     return true;
 }
 
+/* A trim passes only whole sections. So a later upload can make segments of deleted records alone, and no further trim may come. */
+static void pass_deleted_segments(const cnk_partition *p) {
+    const cnk_manifest *m = p->manifest;
+    if (m == NULL || m->count == 0 || m->segments[0].entry != 0) return;
+
+    const cnk_pack_section *first = &m->segments[0].segment.section;
+    const bool is_deleted = first->end_offset <= cnk_log_start(cnk_replica_log(p->replica));
+    if (is_deleted && first->last_index >= cnk_replica_first_index(p->replica))
+        (void)cnk_replica_erase_deleted(p->replica, first->last_index + 1); /* else with the next round */
+}
+
 /* Segments of which no entry is wanted any more. */
 static bool drop_if_due(cnk_archive *a, cnk_partition *p) {
     cnk_manifest *m = p->manifest;
@@ -638,6 +650,7 @@ static void look(cnk_archive *a, cnk_partition *p) {
     if (!cnk_partition_has_replica(p) || p->archive.busy || topic == NULL || !topic->online || topic->internal) return;
     if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
     (void)cnk_shard_tiered_pass_gap(p); /* else with the next round */
+    pass_deleted_segments(p);
     let_go(a, p, &topic->settings);
     orphans_due(a, p, topic);
     if (p->archive.failures == 0 && check_if_due(a, p, topic)) {
