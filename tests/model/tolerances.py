@@ -7,6 +7,7 @@ A tolerance can hide a bug. So add one only if the manual allows that result, an
 KNOWN = {
     'notices_an_older_directory': ('chronik-known-issues.7', 'It reuses offsets, so readers can skip new records'),
     'skips_an_earlier_gap': ('chronik-known-issues.7', 'so its own gap can end at offsets that were used since'),
+    'misses_a_gap_of_its_source': ('chronik-known-issues.7', 'its own gap can end at offsets that the source has used'),
 }
 
 # name → a page in man/, and words that stand there

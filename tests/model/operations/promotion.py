@@ -20,6 +20,7 @@ from .standby import compare, has_cause, has_one_history, standby_of, standby_st
 from .topics import OPTIONS
 from .transactions import new_producer
 
+GAP, ID_GAP = 1 << 30, 100_000  # of offsets, and of schema ids
 OVERDUE = {'log.retention.ms': 1}
 WAIT_S = 2  # then the operator interrupts a promotion that waits with good cause
 RESUMED_S = 60 / SPEED  # an order that is repeated within this time continues the interrupted promotion
@@ -171,18 +172,27 @@ def model_of(s, side):
     return model
 
 
-def pass_meanings_on(s, model, has_same_registry):
+def follows_an_unknown_gap(s, rows, name, partition, offset):
+    """rows: of the status before the promotion."""
+    heard = [max(r['position'] or 0, r['end'] or 0) for r in rows if (r['topic'], r['partition']) == (name, partition)]
+    return offset > max(heard, default=0) + GAP // 2 and s.tolerates('misses_a_gap_of_its_source')
+
+
+def pass_meanings_on(s, model, rows):
     """An offset or a schema id of the source must not get another meaning at its successor."""
     kept = [name for name in model.topics if len(s.link.ids[name]) == 1 and name not in s.link.promoted]
-    successors = {s.model.topics[name].id: model.topics[name].id for name in kept}
+    names = {s.model.topics[name].id: name for name in kept}
     is_unique = not s.link.has_seen(s, 'start_on_copy')
 
     meanings, s.meanings = s.meanings, {}
     for (kind, identity), meaning in meanings.items() if is_unique else ():
-        if kind == 'an offset' and identity[0] in successors:
-            s.means(kind, (successors[identity[0]], *identity[1:]), meaning)
-        elif kind == 'a schema id' and has_same_registry:
-            s.means(kind, identity, meaning)
+        if kind == 'an offset' and (name := names.get(identity[0])):
+            if not follows_an_unknown_gap(s, rows, name, *identity[1:]):
+                s.means(kind, (model.topics[name].id, *identity[1:]), meaning)
+        elif kind == 'a schema id' and any(row['topic'] == '_schemas' for row in rows):
+            offset = identity // ID_GAP * GAP  # each gap in the ids comes with one in the registry's offsets
+            if identity in model.schemas or not follows_an_unknown_gap(s, rows, '_schemas', 0, offset):
+                s.means(kind, identity, meaning)
 
 
 def pass_cursors_on(s, model):
@@ -205,8 +215,8 @@ def pass_cursors_on(s, model):
             s.inherited_cursors[cursor] = beyond
 
 
-def move(s, followed):
-    link, other = s.link, s.link.other
+def move(s, rows):
+    link, other, followed = s.link, s.link.other, {row['topic'] for row in rows}
     link.proxy.down()
     let_expiry_run()
     if late := {row['topic'] for row in link.status()['partitions']} - followed:  # copies from after the promotion
@@ -220,7 +230,7 @@ def move(s, followed):
     for side in s, other:
         s.wait(lambda: tidy(side), 'a side takes no change')
     model = model_of(s, s.wait(lambda: read_side(other), 'a side cannot be read'))
-    pass_meanings_on(s, model, '_schemas' in followed)
+    pass_meanings_on(s, model, rows)
     pass_cursors_on(s, model)
 
     s.move_to(other, model)
@@ -262,7 +272,7 @@ def promote(s, force, only, overdue, thaw=True):
             settle(s, lambda: view_complaints(s, read_side(link.other)))
 
     if response and not only:
-        move(s, followed)
+        move(s, rows)
         return
 
     if response:
