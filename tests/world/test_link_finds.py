@@ -173,3 +173,13 @@ def test_a_repeated_promotion_only_lists_a_denial_from_its_wait():
         s.end_transaction()
         s.deny(right='DELETE', topic='*')
         s.wave()
+
+
+def test_a_commit_in_a_gap_before_the_start_of_a_copy_blocks_its_promotion():
+    with Sequence(seeds=1, fast=True, store=True) as s:
+        s.create()
+        s.back_up()
+        s.recover()
+        s.commit(lag=2)
+        s.follow(start='latest')
+        s.promote()

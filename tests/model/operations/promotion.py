@@ -41,12 +41,21 @@ def compared(s):
     return s.wait(lambda: compare(s), 'a side cannot be read')
 
 
+def groups_before_a_start(source, standby):
+    """A link compares only offsets. It cannot know that those before a copy's start are a gap, or ends of transactions."""
+    for (group, topic, p), at in source.commits.items():
+        logs = [side.topics[topic].logs[p : p + 1] if topic in side.topics else [] for side in (source, standby)]
+        for there, here in zip(*logs):
+            if max(at, standby.commits.get((group, topic, p), 0), there.start) < here.start:
+                yield group
+
+
 def causes(s):
     """The names of all things for which a promotion may wait or refuse."""
     source, standby, found = compared(s)
     rows = s.link.status()['partitions']
     names = {row['topic'] for row in rows if row['state'] != 'following' and has_cause(s, row, source)}
-    names |= {d.subject for d in found}
+    names |= {d.subject for d in found} | set(groups_before_a_start(source, standby))
     names |= {name for name, origins in s.link.promoted.items() if len(origins) > 1 and name in source.topics}
 
     for topic in source.topics.keys() & standby.topics.keys():
