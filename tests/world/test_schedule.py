@@ -69,6 +69,33 @@ def test_a_claim_that_outlasts_its_key_is_not_copied_again(bug):
     check_found(s, bug, 'a record comes twice')
 
 
+@scene(clock=True)
+def test_a_claim_waits_again_when_the_clock_goes_back(s):
+    """A slow disk lets the correction fall between a claim and its copies, with and without a restart."""
+    ahead_s = 60
+    for n in range(8):
+        agenda = create_topics(s, Agenda(f'_due{n}'))
+        agenda.lead_ms = ahead_s * 1000
+        e = agenda.add('k1', s.new_values(1)[0], ahead_s + 1)
+        agenda.acknowledge(e, s.admin('http').schedule(agenda.target, e.key, e.value, e.due_ms, e.headers, n))
+
+        s.brokers.clock.set(seconds=ahead_s)
+        s.brokers.disk(1).slow(SYNC_S)
+        s.admin('http').ask('GET /admin/topics/{}/schedule', agenda.topic)  # this wakes the scheduler
+        time.sleep((e.due_ms - now_ms()) / 1000 - ahead_s + n // 2 * SYNC_S / 2)
+        if n % 2:
+            s.brokers.kill(1, loss='none')
+
+        s.brokers.clock.set(seconds=0)
+        s.brokers.disk(1).heal()
+        s.start_nodes()
+        time.sleep(15)
+        agenda.judge(s.admin('kafka').copies(agenda.target))
+
+        time.sleep(ahead_s)
+        await_copies(s, agenda)
+
+
 def lead(s, topic, partitions, node):
     def is_led():
         return s.agreed('kafka', lambda api: api.leaders(topic)) == [node] * partitions

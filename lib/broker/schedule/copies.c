@@ -346,6 +346,17 @@ static void judge_search(cnk_scheduler *s, const cnk_meta_topic *target) {
     }
 }
 
+/* The clock may have gone back since the claim, or another leader may have made it. */
+static bool is_early(cnk_scheduler *s) {
+    int64_t due_ms = s->now_ms;
+    for (size_t n = 0; n < s->state.claim.job_count; n++)
+        if (job_at(s, n)->due_ms > due_ms) due_ms = job_at(s, n)->due_ms;
+    if (due_ms == s->now_ms) return false;
+
+    if (due_ms - s->now_ms < DOUBT_MS) cnk_schedule_wake_at(s, cnk_schedule_loop_ms(s) + (due_ms - s->now_ms));
+    return true;
+}
+
 static bool send(cnk_scheduler *s, bool may_write) {
     const int64_t loop_ms = cnk_schedule_loop_ms(s);
     const bool only_looks = !may_write || s->copy.is_refused;
@@ -378,9 +389,10 @@ bool cnk_schedule_copy(cnk_scheduler *s, const cnk_meta_topic *target) {
     }
     if (search(s)) return true;
 
-    if (!target && s->copy.doubt_ms == 0) void_undecided(s);
+    const bool may_write = target && !is_early(s);
+    if (!may_write && s->copy.doubt_ms == 0) void_undecided(s);
     if (s->copy.doubt_ms != 0 && !is_decided(s)) judge_search(s, named);
-    if (!is_decided(s)) return send(s, target != NULL);
+    if (!is_decided(s)) return send(s, may_write);
 
     append_done(s);
     return true;
