@@ -225,3 +225,17 @@ def test_a_view_copies_a_record_that_appears_and_expires_in_one_wait():
         s.produce_in_transaction()
         s.produce()
         s.idle(seconds=3 * DAY)
+
+
+def test_retention_goes_on_in_the_wal_after_a_gap_at_the_end_of_a_pack():
+    with Sequence(seeds=1, aging=True, store=True, options={'wal.rotation.ms': 20 * DAY * 1000}) as s:
+        s.create(config={'retention.ms': '172800000'})
+        s.produce()
+        s.idle(seconds=DAY / 3)
+        s.produce()  # it expires by itself, so the start stays before the gap
+        s.back_up()
+        s.recover()
+        s.restart()
+        s.idle(seconds=DAY / 3)
+        s.produce()
+        s.idle(seconds=3 * DAY)

@@ -8,7 +8,7 @@
 #include "storage/log/internal.h"
 
 cnk_log_keeper cnk_log_keeper_of(const cnk_log_keep *keep, int64_t start, uint64_t bytes) {
-    return (cnk_log_keeper){.keep = *keep, .left = bytes, .start = start, .oldest_ms = NO_TIMESTAMP};
+    return (cnk_log_keeper){.keep = *keep, .left = bytes, .start = start, .reached = start, .oldest_ms = NO_TIMESTAMP};
 }
 
 bool cnk_log_keeper_pass(cnk_log_keeper *k, int64_t max_timestamp, uint64_t bytes, int64_t end_offset) {
@@ -21,6 +21,7 @@ bool cnk_log_keeper_pass(cnk_log_keeper *k, int64_t max_timestamp, uint64_t byte
     }
     k->left -= k->left < bytes ? k->left : bytes;
     k->passed += bytes;
+    k->reached = end_offset;
     if (small && !old) return true;
     k->start = end_offset;
     k->freed += k->passed;
@@ -40,7 +41,7 @@ uint64_t cnk_log_wal_bytes(const cnk_log *log, int64_t offset) {
 
 void cnk_log_find_kept(const cnk_log *log, int64_t end, cnk_log_keeper *k) {
     cnk_wal_place place;
-    if (cnk_wal_find_offset(log->stream, k->start, &place) != 0) return;
+    if (cnk_wal_find_offset(log->stream, k->reached, &place) != 0) return;
     for (uint32_t n = 0; n < CNK_LOG_KEEP_ROWS_MAX && place.entry.base_offset < end; n++) {
         const cnk_wal_entry *e = &place.entry;
         if (e->kind == CNK_ENTRY_DATA &&

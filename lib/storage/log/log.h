@@ -53,6 +53,7 @@ typedef struct cnk_log_keeper {
     cnk_log_keep keep;
     uint64_t left;     /* bytes from here to the log's end */
     int64_t start;     /* where the log may begin */
+    int64_t reached;   /* all batches before it have passed; a gap may lie between `start` and it */
     int64_t oldest_ms; /* of what stopped the walk; -1: nothing has */
     uint64_t freed;    /* bytes before `start` */
     uint64_t passed;   /* of batches without a timestamp, that go only with the next ones */
@@ -292,7 +293,7 @@ void cnk_log_find_timestamp(const cnk_log *log, int64_t timestamp, int64_t offse
 void cnk_log_find_newest(const cnk_log *log, int64_t end, cnk_log_piece *ret_piece);
 /* Bytes of the WAL's batches that end after the offset. */
 uint64_t cnk_log_wal_bytes(const cnk_log *log, int64_t offset);
-/* Walks the WAL's batches from keeper->start on, below `end`. Where part of the log is cold, ask the cold tier first. */
+/* Walks the WAL's batches from keeper->reached on, below `end`. Where part of the log is cold, ask the cold tier first. */
 void cnk_log_find_kept(const cnk_log *log, int64_t end, cnk_log_keeper *keeper);
 int64_t cnk_log_cold_end(const cnk_log *log); /* offsets from the start to here have left the WAL */
 

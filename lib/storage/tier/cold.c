@@ -530,6 +530,9 @@ static int cold_find_kept(void *self, uint64_t stream, int64_t end, cnk_log_keep
             offset = f.s->end_offset > offset ? f.s->end_offset : offset + 1;
             cnk_tier_pack_unuse(t, f.pack);
         }
+
+        /* Compaction or a recovery may have left a gap before the WAL's first batch. */
+        if (!counting && pass && k->reached < end) k->reached = end;
     }
     return 0;
 }
