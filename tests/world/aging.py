@@ -56,6 +56,10 @@ class Grace(NamedTuple):
     end: float
     skipped: float  # until the end, so much time counts for no age
 
+    @property
+    def is_recovery(self):
+        return self.skipped == math.inf
+
 
 class Ages:
     def __init__(self, s):
@@ -111,14 +115,16 @@ class Ages:
                 listed = api.call('ListOffsets', 1, leader, ReplicaId=-1, Topics=one(name, p, Timestamp=-1))
                 self.s.model.ends.setdefault((topic_id, p), set()).add(listed['Topics'][0]['Partitions'][0]['Offset'])
 
-    def after(self, thing, lifetime, slack=0, unseen_since=None):
+    def after(self, thing, lifetime, slack=0, unseen_since=None, limit_since=0):
+        """limit_since: the last change of the lifetime. A recovery's grace binds only the limit that it has found."""
         born = self.known.get(thing) or Span(unseen_since or self.noted - LAG, time.time())
         self.s.model.births[thing] = born
         earliest, latest = born.earliest + lifetime, born.latest + lifetime
 
         for grace in self.graces:
             if born.latest <= grace.began and lifetime:
-                earliest = max(earliest, min(earliest + grace.skipped, grace.end - STEP))
+                is_replaced = grace.is_recovery and limit_since > grace.began
+                earliest = max(earliest, min(earliest + (0 if is_replaced else grace.skipped), grace.end - STEP))
                 latest = max(latest, grace.end)
         return Span(earliest, latest + slack + LAG)
 
@@ -182,18 +188,26 @@ class Ages:
             is_noted = any((note['code'], note['subject']) == ('gap-at-end', f'{t.name}-{p}') for note in notes)
             require(is_noted or 'compact' not in t.policy, 14, 'a gap at the end gets no note', (t.name, p, notes))
 
-    def held(self, t, end, slack):
-        """A restore stops expiry for the grace period, and so may a start whose policy gains `delete` again.
+    def seen_since(self, thing):
+        return self.after(thing, 0).latest - LAG
+
+    def held(self, t, end, slack, limit_since=0):
+        """A restore stops expiry for the grace period, until the limit changes. So may a start whose policy gains `delete`
+        again. A recovery's grace also covers the later data of its topics.
 
         Other changes of options, and other starts, may delay it by one round."""
         s, grace = self.s, self.limits['expiry.grace.ms']
         mistakes = sum('log.cleanup.policy' in arguments.get('options', ()) for _, arguments in s.steps)
         processes = [process.handle for process in s.brokers.processes.values()]
 
-        restore = self.after(('restore', t.id, t in s.model.deleted), grace * t.undeleted, slack)
+        restored = 'restore', t.id, t in s.model.deleted
+        restore = self.after(restored, grace * t.undeleted, slack)
         start = self.after(('mistake', mistakes), grace * bool(mistakes), slack)
         change = self.after(('options', t.id, str(t.config), *processes), 0, 2 * slack)
-        return Span(max(end.earliest, restore.earliest), max(span.latest for span in (end, restore, start, change)))
+        recoveries = [g.end + slack + LAG for g in self.graces if g.is_recovery and t.id in self.recovered]
+
+        earliest = end.earliest if limit_since > self.seen_since(restored) else max(end.earliest, restore.earliest)
+        return Span(earliest, max(end.latest, restore.latest, start.latest, change.latest, *recoveries))
 
     def check_remains(self, t):
         """No step depends on the moment at which a producer id or an optional tombstone goes. They only must go."""
@@ -244,13 +258,14 @@ class Ages:
         deletion = self.known.get(('deleted', t.id))  # a deleted topic takes markers, but shows no ends
         unseen_since = deletion and deletion.earliest
 
+        limit_since = self.seen_since(('retention', t.id, retention, 'delete' in t.policy))
         self.held(t, Span(0, 0), 0)  # notes the changes of an empty topic too
         for p, partition in enumerate(t.partitions):
             gone = max(partition.start, partition.expired)
             for offset in [offset for offset in self.s.model.ends.get((t.id, p), ()) if offset > gone]:
-                end = self.held(t, self.after(('records', t.id, p, offset), retention, slack, unseen_since), slack)
+                end = self.after(('records', t.id, p, offset), retention, slack, unseen_since, limit_since)
                 if 'delete' in t.policy:
-                    yield Mortal(end, functools.partial(drop, p, offset))
+                    yield Mortal(self.held(t, end, slack, limit_since), functools.partial(drop, p, offset))
 
     def tombstones(self, t):
         """Their time counts from their first compaction, which need not come. So here they become optional."""

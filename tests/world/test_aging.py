@@ -239,3 +239,36 @@ def test_retention_goes_on_in_the_wal_after_a_gap_at_the_end_of_a_pack():
         s.idle(seconds=DAY / 3)
         s.produce()
         s.idle(seconds=3 * DAY)
+
+
+@pytest.mark.parametrize('is_recovery', [False, True])
+def test_a_shortened_retention_ends_the_grace_of_a_restore(is_recovery):
+    with Sequence(seeds=1, aging=True, store=is_recovery) as s:
+        s.create()
+        s.produce()
+        s.idle(seconds=3 * DAY)
+        s.produce()  # or the recovered node would doubt its clock
+        for name in ('back_up', 'recover') if is_recovery else ('delete', 'restore'):
+            getattr(s, name)()
+        s.configure(config={'retention.ms': '172800000'})
+
+
+def test_a_restore_gives_no_grace_to_a_later_policy():
+    with Sequence(seeds=1, aging=True) as s:
+        s.create(config={'cleanup.policy': 'compact', 'retention.ms': '3600000'})
+        s.produce()
+        s.idle(seconds=DAY / 12)
+        s.delete()
+        s.restore()
+        s.configure(config={'cleanup.policy': 'delete'})
+        s.idle(seconds=3600)
+
+
+def test_the_grace_of_a_recovery_covers_later_records():
+    with Sequence(seeds=1, aging=True, store=True) as s:
+        s.create(config={'retention.ms': '3600000'})
+        s.produce()
+        s.back_up()
+        s.recover()
+        s.produce()
+        s.idle(seconds=DAY / 3)
