@@ -272,3 +272,20 @@ def test_the_grace_of_a_recovery_covers_later_records():
         s.recover()
         s.produce()
         s.idle(seconds=DAY / 3)
+
+
+@scene(aging=True, store=True)
+def test_a_gap_expires_with_the_record_before_it_in_a_merged_pack(s):
+    s.create(config={'retention.ms': '172800000'})
+    s.produce()
+    s.idle(seconds=DAY / 3)
+    s.back_up()
+    s.recover()
+    for _ in range(9):  # each leaves a small pack
+        s.produce(via='http', topic='t2')
+        s.idle(seconds=3600)
+
+    s.produce()
+    s.idle(seconds=1.4 * DAY)
+    start, end, rows = s.admin('kafka').log('t1', 0, 1)
+    assert 1 < start == end - 1 and len(rows) == 1, (start, end, rows)
