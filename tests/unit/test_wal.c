@@ -1954,6 +1954,15 @@ static bool checkpoint_written(world *w) {
     return access(path, F_OK) == 0;
 }
 
+/* The background job still writes the checkpoint's twin when the file appears. */
+static bool files_rest(world *w) {
+    pthread_mutex_lock(&w->wal->mutex);
+    const bool is_idle = cnk_wal_background_is_idle(w->wal);
+    pthread_mutex_unlock(&w->wal->mutex);
+
+    return is_idle;
+}
+
 /* A stream is dropped, a checkpoint follows, and the machine stops before the drop is written: the stream is back, and the
  * checkpoint has its owner's state. */
 START_TEST(test_a_drop_that_was_not_written_is_undone) {
@@ -1975,6 +1984,7 @@ START_TEST(test_a_drop_that_was_not_written_is_undone) {
     cnk_wal_stream_blob_keep(w.streams[1], &state, 4);
     cnk_wal_checkpoint(w.port);
     spin(&w, checkpoint_written);
+    spin(&w, files_rest);
     snprintf(command, sizeof command, "cp -r '%s' '%s/stopped'", w.wal_dir, w.dir);
     ck_assert_int_eq(system(command), 0);
     by_hand_end(&w);
