@@ -397,12 +397,12 @@ static void now(sql_call *c) {
 
 /* A day's number is far more often so small than a time in seconds. 0 stands for "never". */
 static void warn_of_days(sql_call *c) {
-    enum { DAYS_MAX = 100000 }; /* in the year 2243 */
+    const double days_max = 100000; /* in the year 2243 */
     static const char text[] = "to_timestamp() takes seconds, and gave a time within two days of 1970-01-01. For a "
                                "number of days, write DATE '1970-01-01' + x. " SQL_DEBEZIUM_REMEDY ".";
     const double n = cnk_sql_real_of(&c->args[0]);
 
-    if (n != 0 && fabs(n) < DAYS_MAX && n == trunc(n)) cnk_sql_warn(c->shared, text);
+    if (n != 0 && fabs(n) < days_max && n == trunc(n)) cnk_sql_warn(c->shared, text);
 }
 
 static void of_seconds(sql_call *c) {
