@@ -123,9 +123,12 @@ def test_each_tool_is_at_each_path(d):
 
 def test_chronikds_commands_stay_its_own(d):
     commands = re.findall(r'\w+', Container(d, {}, 'no-such-command').ended(2).split('the commands are')[1])
-    assert 'fsck' in commands and not [
-        name for name in commands if os.path.lexists(f'{Container.image}/usr/bin/{name}')
-    ]
+    assert 'fsck' in commands
+    assert [name for name in commands if os.path.lexists(f'{Container.image}/usr/bin/{name}')] == ['test']
+    assert '127.0.0.1:' in Container(d, {}, 'test', '--', 'sh', '-c', 'echo $KAFKA_BOOTSTRAP_SERVERS').ended(0)
+    Container(d, {}, 'test', '-d', '/usr').ended(0)
+    Container(d, {}, 'test', '-f', '/usr').ended(1)
+
     assert Container(d, {}, '--version').ended(0) == Container(d, {}, 'chronik', 'version').ended(0)
     with Container(d, {LOGS: f'{d}/kafka'}, '--num-partitions', '3', CHRONIK_SASL_USERS='ann:secret') as c:
         c.output_of('chronik-ctl sql "select 1"')  # with the key in Kafka's volume
