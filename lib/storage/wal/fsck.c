@@ -1,7 +1,7 @@
 /* fsck: reports what a log's directory holds, and whether recovery would accept it. Repairs it on request.
  *
  * Write order of a repair. After a crash at any step, fsck can be run again.
- *   1. Sync the files that stay.
+ *   1. Sync the files that stay. If rows are gone with missing files alone, put an empty mark into `damaged/`.
  *   2. Write repair files under temporary names: the whole entries of damaged files, and an empty entry for each lost
  *      one, as REWRITE rows. Sync each, rename it to the highest number, sync the directory.
  *   3. Write a checkpoint of all streams, as of the LSN after the repair files' last block. It names the files that
@@ -10,7 +10,8 @@
  *   5. Run recovery without changes: it must accept the log.
  *
  * A repair file names no file before it (number 0), so none has to exist. Its LSNs are above every LSN seen anywhere,
- * so the checkpoint cannot cover rows that are appended later. */
+ * so the checkpoint cannot cover rows that are appended later. Its number is above those of missing files too, since
+ * backups are ordered by these numbers. */
 #include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
@@ -21,11 +22,12 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/small_file.h"
 #include "storage/wal/fsck.h"
 #include "storage/wal/lock.h"
 #include "storage/wal/used.h"
 
-enum { BLOCK_BYTES = 2 << 20, BLOCK_ROWS = 4096, FILE_BYTES = 256 << 20, NAMES_MAX = 1000 };
+enum { BLOCK_BYTES = 2 << 20, BLOCK_ROWS = 4096, FILE_BYTES = 256 << 20, NAMES_MAX = 1000, ASIDE_BYTES = 4300 };
 
 typedef unsigned long long ull;
 
@@ -276,18 +278,41 @@ static int put_aside(cnk_fsck *k, const char *aside, uint64_t number, const char
     return code;
 }
 
+static int make_aside(cnk_fsck *k, char ret_path[ASIDE_BYTES]) {
+    const chronik_io *io = k->wal->io;
+    if (strlen(k->wal->dir) > 4000) return cnk_error(k->err, CHRONIK_EINVAL, 0, "the directory's name is too long");
+
+    snprintf(ret_path, ASIDE_BYTES, "%s/damaged", k->wal->dir);
+    const int code = io->disk_ops->mkdir(io->disk, ret_path, k->err);
+    return code == CHRONIK_EEXIST ? 0 : code;
+}
+
+static bool has_damaged_file(const cnk_fsck *k) {
+    for (size_t n = 0; n < k->files_count; n++)
+        if (k->files[n].damaged) return true;
+    return false;
+}
+
+/* A missing file leaves nothing to put aside. An empty one tells backups of the loss instead (backup/damage.c). */
+static int mark_missing(cnk_fsck *k, uint64_t number) {
+    const chronik_io *io = k->wal->io;
+    char aside[ASIDE_BYTES], name[40];
+    if (k->unknown_lsn == 0 || has_damaged_file(k)) return 0;
+
+    snprintf(name, sizeof name, "%020llu.gap", (ull)number);
+    const cnk_small_file mark = {.io = io, .dir = aside, .name = name, .flags = CNK_FILE_SYNC_DIR};
+    int code = make_aside(k, aside);
+    if (code == 0) code = cnk_small_file_mark(mark, true, k->err);
+    return code ? code : io->disk_ops->sync_dir(io->disk, k->wal->dir, k->err);
+}
+
 static int put_all_aside(cnk_fsck *k) {
     const chronik_io *io = k->wal->io;
-    char aside[4300];
-    if (strlen(k->wal->dir) > 4000) return cnk_error(k->err, CHRONIK_EINVAL, 0, "the directory's name is too long");
-    snprintf(aside, sizeof aside, "%s/damaged", k->wal->dir);
-    bool any = false;
-    int code = 0;
-    for (size_t n = 0; n < k->files_count; n++) any |= k->files[n].damaged;
+    char aside[ASIDE_BYTES];
+    bool any = has_damaged_file(k);
     for (size_t n = 0; n < k->checkpoints_count; n++) any |= !k->checkpoints[n].valid;
     if (!any) return 0;
-    code = io->disk_ops->mkdir(io->disk, aside, k->err);
-    if (code == CHRONIK_EEXIST) code = 0;
+    int code = make_aside(k, aside);
     for (size_t n = 0; code == 0 && n < k->files_count; n++)
         if (k->files[n].damaged) code = put_aside(k, aside, k->files[n].number, ".wal");
     for (size_t n = 0; code == 0 && n < k->checkpoints_count; n++)
@@ -309,13 +334,15 @@ static int sync_kept(cnk_fsck *k) {
 }
 
 static int repair(cnk_fsck *k) {
-    writer w = {.k = k, .lsn = k->max_lsn + 1, .number = 1};
-    if (k->files_count) w.number = k->files[k->files_count - 1].number + 1;
+    writer w = {.k = k, .lsn = k->max_lsn + 1, .number = k->missing_number + 1};
+    if (k->files_count && k->files[k->files_count - 1].number >= w.number)
+        w.number = k->files[k->files_count - 1].number + 1;
     if (k->max_lsn >= UINT64_MAX - (1u << 30) || w.number >= UINT64_MAX - (1u << 30))
         return cnk_error(k->err, CHRONIK_ECORRUPT, 0, "block and file numbers that cannot be true");
     w.rows = cnk_calloc(BLOCK_ROWS, sizeof *w.rows);
     int code = w.rows ? block_room(&w, 0) : CHRONIK_ENOMEM;
     if (code == 0) code = sync_kept(k);
+    if (code == 0) code = mark_missing(k, w.number);
     if (code == 0) code = file_begin(&w);
     if (code == 0) code = entries_write(&w);
     if (code == 0) code = file_end(&w);

@@ -79,7 +79,8 @@ struct cnk_fsck {
     cnk_wal_checkpoint_header checkpoint_header;
     uint64_t checkpoint_number, checkpoint_lsn;
     cnk_map streams, dropped;
-    uint64_t max_lsn; /* seen anywhere */
+    uint64_t max_lsn;        /* seen anywhere */
+    uint64_t missing_number; /* the highest one of a file that is named, and missing; 0: none is */
     uint64_t findings, lost;
     bool has_dropped;     /* a start ignores blocks that may have been acknowledged */
     bool is_overwritten;  /* it has the marks of two logs, or of one log at two times */

@@ -331,6 +331,7 @@ static int file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *b
     } else {
         cnk_fsck_finding(k, NULL, "%020llu.wal is missing; %s names it", (ull)number, by);
         cnk_fsck_rows_gone(k, last_lsn_possible(k, number));
+        if (number > k->missing_number) k->missing_number = number;
     }
     return 0;
 }
@@ -496,13 +497,14 @@ static void mend_used_check(cnk_fsck *k, uint64_t lsn) {
         if (last && last->last_lsn >= lsn) return;
     }
 
+    const uint64_t missed = cnk_wal_number_missed(last ? last->number : 0, k->files_count ? k->files[0].number : 0);
     if (last && !last->footer)
         cnk_fsck_finding(k, last,
                          "it has lost its end, or the newest log file is missing: blocks %llu to %llu were synced",
                          (ull)last->last_lsn + 1, (ull)lsn);
     else
         cnk_fsck_finding(k, NULL, "the newest log file, perhaps %020llu.wal, is missing or damaged",
-                         (ull)cnk_wal_number_missed(last ? last->number : 0, k->files_count ? k->files[0].number : 0));
+                         (ull)(missed > k->missing_number ? missed : k->missing_number));
     cnk_fsck_saw(k, lsn);
     cnk_fsck_rows_gone(k, UINT64_MAX);
 }
