@@ -159,6 +159,19 @@ def repair(s, node, cut_after):
     require(code == 0, 11, 'a repair fails', said)
 
 
+def repair_unopened(s, node, path):
+    """No reader opens a pack without records. If it cannot be opened, any later start may refuse reads of its empty offsets."""
+    b = s.brokers
+    b.stop('stop', node)
+    logged = len(b.log(node))
+    if re.search(f'{path.rpartition("/")[2]}: .* says more', b.fsck(node)[1]):
+        repair(s, node, None)
+
+    require(serves(s, node), 11, 'a node does not serve again')
+    write_off_reported(s, b.log(node)[logged:])
+    s.ledger.await_service()
+
+
 def restore_identity(s, node, backup):
     """No repair makes this file. Only a single node has a spare, and each backup has it."""
     b, path = s.brokers, s.brokers.path(node, 'data/identity')
@@ -182,6 +195,7 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
 
     if paths := [path for path in fnmatch.filter(files.walk(data), f'{data}/{pattern}') if files.size(path) > 0]:
         damage(s, node, spoilt := random.choice(paths), how)
+    faulted = len(b.log(node))
 
     if s.ledger.replicas > 1:
         if not starts(s, node) and s.tolerates('damaged_node_is_replaced'):
@@ -197,6 +211,10 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
     write_off_reported(s, b.log(node)[logged:])
     s.ledger.await_service()
     go_past(s, epochs, node)
+
+    is_unseen = spoilt and spoilt.endswith('.pack') and spoilt.rpartition('/')[2] not in b.log(node)[faulted:]
+    if is_unseen and s.ledger.replicas == 1:
+        repair_unopened(s, node, spoilt)
 
 
 @operation('mishaps', weight=4, which=(1, 2, 3))

@@ -5,7 +5,7 @@ import time
 import files
 import pytest
 from brokers import KEY
-from mishaps import BLOCK, NOTED_S, accept_halt, repair, write_off_reported
+from mishaps import BLOCK, NOTED_S, accept_halt, repair, repair_unopened, write_off_reported
 from mixups import cut
 from sequence import Sequence, scene
 
@@ -44,6 +44,30 @@ def test_an_accepted_snapshot_uses_no_offset_again():
         s.tail()
         s.accept_snapshot()
         s.tail()
+
+
+@scene(ledger=1)
+def test_a_damaged_pack_without_records_is_repaired(s):
+    """A repair makes such a pack. Only the catalog still describes it."""
+    s.load()
+    s.reboot(how='stop')
+    s.brokers.stop('stop')
+    for path in (packs := pack_files(s)):
+        files.remove(path)
+    repair(s, 1, None)
+    go_on(s)
+
+    s.brokers.stop('stop')
+    empty = min(set(pack_files(s)) - set(packs))
+    files.write(empty, bytes(BLOCK), files.size(empty) - BLOCK)
+    go_on(s)
+
+    repair_unopened(s, 1, empty)
+    assert files.exists(f'{empty}.damaged')
+
+
+def pack_files(s):
+    return [path for path in files.walk(s.brokers.path(1, 'data/packs')) if path.endswith('.pack')]
 
 
 def go_on(s):
