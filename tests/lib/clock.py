@@ -3,6 +3,7 @@
 import datetime
 import glob
 import os
+import shutil
 import time
 
 import pytest
@@ -11,8 +12,9 @@ from .programs import clean_env
 
 
 def faketime(**variables):
+    """The gate hides each program that `make check` does not install. So this looks for the program too."""
     library = glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')
-    if not library:
+    if not library or not shutil.which('faketime'):
         pytest.skip('faketime is missing')
 
     # ASan's allocator would read the clock under its lock, and libfaketime allocates.
