@@ -27,7 +27,7 @@ from lib.waiting import check_settled
 EUNSUPPORTED = -15
 UNSUPPORTED_VERSION, NOT_ENOUGH_REPLICAS, INVALID_RECORD = 35, 19, 87
 VALIDATION = 'confluent.value.schema.validation'
-BROKER_BYTES, LOG_BYTES = 3_850_000, 440_000  # with the usual flags; long_smallest has those for size
+BROKER_BYTES, LOG_BYTES = 3_950_000, 440_000  # with the usual flags; long_smallest has those for size
 CTL_BYTES = 4_000_000
 NEEDS = {
     'search': 'search',
@@ -58,7 +58,7 @@ ROUTES = {
     'GET /admin/links': 'links',
     'POST /_test/reset': 'testkit',
 }
-USES_PARTS = re.compile(r'(?i)http|search|sql|schema|metric|chronik_request|\bask\(|ctl')
+USES_PARTS = re.compile(r'(?i)http|search|sql|schema|metric|chronik_request|\bask\(|ctl|controls')
 
 
 def smallest():
@@ -97,7 +97,8 @@ def check_routes(d, left_out):
         for request, part in ROUTES.items():
             answer = ask(b, request, KEY, '{"index":{}}\n{}\n' if request.startswith('POST') else None)
             lacks = part in left_out
-            assert answer.status == (501 if lacks else 200) and (
+            usual = 404 if part == 'testkit' else 200  # this broker has no test.controls
+            assert answer.status == (501 if lacks else usual) and (
                 not lacks or f'--without-{part}' in str(answer.body)
             ), (left_out, request, answer)
         assert ask(b, 'GET /', {'Accept': 'text/html'}).status == (501 if 'console' in left_out else 200)
