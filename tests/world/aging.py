@@ -245,8 +245,9 @@ class Ages:
                 same([r for r in rows if r[1] < offset], [], 15, 'expired records stay')
 
                 # Retention ends with the last expired record, or after the gap that follows it in its pack.
-                is_empty = not any(r.partition == p and offset <= r.offset < start for r in t.records)
-                is_gap = start - offset > GAP_MIN and is_empty
+                kept = t.required() if t.compacted else t.records
+                is_empty = not any(r.partition == p and offset <= r.offset < start for r in kept)
+                is_gap = is_empty and (t.compacted or start - offset > GAP_MIN)
                 if is_gap or (start < offset and (t.compacted or offset > GAP_MIN)):
                     offset = start
             partition.start = max(partition.start, offset)

@@ -289,3 +289,13 @@ def test_a_gap_expires_with_the_record_before_it_in_a_merged_pack(s):
     s.idle(seconds=1.4 * DAY)
     start, end, rows = s.admin('kafka').log('t1', 0, 1)
     assert 1 < start == end - 1 and len(rows) == 1, (start, end, rows)
+
+
+def test_a_gap_of_compaction_expires_with_the_record_before_it():
+    with Sequence(aging=True) as s:
+        s.create(config={'cleanup.policy': 'compact,delete'})
+        s.produce_in_transaction()
+        s.switch_off(days=10)
+        s.produce_in_transaction()
+        s.restart()
+        s.idle()
