@@ -183,3 +183,15 @@ def test_a_commit_in_a_gap_before_the_start_of_a_copy_blocks_its_promotion():
         s.commit(lag=2)
         s.follow(start='latest')
         s.promote()
+
+
+def test_a_target_that_has_lost_only_duplicates_is_still_watched():
+    with Sequence(fast=True, store=True) as s:
+        s.forward()
+        s.produce(via='http')
+        s.other_side()
+        s.other_side(does='back_up')
+        s.send_again()
+        s.other_side(does='recover')
+        s.delete_at_target()
+        s.forwarding_status()

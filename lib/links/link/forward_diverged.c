@@ -77,7 +77,9 @@ static void conclude(cnk_forward *f, int64_t missing_from) {
     const int64_t kept = cnk_forward_first_kept(f), end = f->state.confirmed;
     CNK_ASSERT(missing_from > 0 && missing_from <= end && !f->round.open);
     if (missing_from == end) {
+        const cnk_forward_tail found = f->search.found;
         cnk_forward_converge(f);
+        cnk_forward_tail_adopt(f, found);
         return;
     }
 

@@ -12,15 +12,20 @@ enum { WIDTH_FIRST = 64, FETCH_BYTES = 64 << 10, SEARCH_BYTES_MAX = 64 << 20 };
 
 typedef struct reading {
     int64_t next, has_below, in_doubt;
+    cnk_forward_tail found;
 } reading;
 
 /* Returns the local offset in the record's last origin, or -1. `own` is "/TOPIC-ID/PARTITION/", since an edge's name may change. */
-static int64_t origin_offset(const cnk_record *r, const char *own) {
+static int64_t origin_offset(const cnk_record *r, const char *own, uint32_t *ret_hash) {
     char origin[CNK_FORWARD_ORIGIN_MAX] = "";
     cnk_record_header h;
-    for (cnk_reader headers = cnk_record_headers(r); cnk_record_header_next(&headers, &h) == 1;)
-        if (h.value && cnk_text_is((cnk_text){(const char *)h.key, (size_t)h.key_len}, CNK_FORWARD_ORIGIN_HEADER))
-            snprintf(origin, sizeof origin, "%.*s", (int)h.value_len, (const char *)h.value);
+    for (cnk_reader headers = cnk_record_headers(r); cnk_record_header_next(&headers, &h) == 1;) {
+        if (!h.value || !cnk_text_is((cnk_text){(const char *)h.key, (size_t)h.key_len}, CNK_FORWARD_ORIGIN_HEADER))
+            continue;
+
+        snprintf(origin, sizeof origin, "%.*s", (int)h.value_len, (const char *)h.value);
+        *ret_hash = cnk_forward_origin_hash(&h);
+    }
 
     const char *place = strstr(origin, own);
     return place ? strtoll(place + strlen(own), NULL, 10) : -1;
@@ -47,8 +52,12 @@ static int read_origins(const cnk_forward *f, const struct iovec *slice, const c
     /* Records from the confirmed position on may have arrived after a loss, so they prove nothing about it. */
     int rc;
     for (cnk_record r; (rc = cnk_log_batch_reader_next(&reader, &r)) == 1;) {
-        const int64_t offset = origin_offset(&r, own);
-        if (offset >= 0 && offset < f->state.confirmed) ret->has_below = offset + 1;
+        uint32_t origin = 0;
+        const int64_t offset = origin_offset(&r, own, &origin);
+        if (offset >= 0 && offset < f->state.confirmed) {
+            ret->has_below = offset + 1;
+            ret->found = (cnk_forward_tail){.origin = origin, .partition = f->search.partition, .end = r.offset + 1};
+        }
         ret->in_doubt += is_in_doubt(f, &reader.batch, offset);
     }
 
@@ -92,7 +101,10 @@ static int read_answer(cnk_forward *f, const cnk_fetch_response_partition_data *
     if (rc == 0 && s->seeks_doubt) rc = read_origins(f, &slice, aborted, 0, &all);
     cnk_free(aborted);
 
-    if (committed.has_below) s->has_below = committed.has_below;
+    if (committed.has_below) {
+        s->has_below = committed.has_below;
+        s->found = committed.found;
+    }
     s->doubt_committed += committed.in_doubt;
     s->doubt_written += all.in_doubt;
     s->next = committed.next;

@@ -7,6 +7,7 @@
  * A tail that is found missing stays in the state. If the target has it again, as after `topic restore`, the loss is
  * revoked. Owner: the partition's shard. */
 #include "links/link/forward.h"
+#include "platform/base/assert.h"
 #include "platform/base/crc32c.h"
 #include "storage/log/leap.h"
 
@@ -79,6 +80,17 @@ void cnk_forward_tail_forget(cnk_forward *f) {
     f->tail_unchecked = NULL;
     f->short_since_ns = 0;
     if (f->target_count) memset(f->target_ends, 0, (size_t)f->target_count * sizeof *f->target_ends);
+}
+
+void cnk_forward_tail_adopt(cnk_forward *f, cnk_forward_tail found) {
+    CNK_ASSERT(found.end > 0 && found.partition < f->target_count && !f->state.annex.diverged_end);
+    found.name = name_hash(f);
+    found.topic = cnk_forward_topic_hash(f, f->to);
+
+    f->state.annex.tail = found;
+    f->target_ends[found.partition] = found.end;
+    f->tail_failures = 0;
+    f->check = CNK_FORWARD_CHECK_END;
 }
 
 void cnk_forward_tail_check_topic(cnk_forward *f) {
