@@ -1,5 +1,6 @@
-"""The last release's own check_* scripts, and its Python package with its tests, run unchanged against this build."""
+"""The last release's own check_* scripts, and its Python package with its tests, run against this build."""
 
+import pathlib
 import re
 import shutil
 import subprocess
@@ -20,6 +21,15 @@ NOT_RUN = {
 EXCEPTIONS = {
     'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.5'", 'it names the version'),
 }
+# Changes to the set-up of tests that walk all routes or depend on the files' layout: (text, its replacement).
+ADAPTED = {
+    # The new routes of scheduled records need a scheduling topic.
+    'admin/check_admin.py': ("'{link}' in path:", "'{link}' in path or '/schedule' in path:"),
+    # The new controls for tests are not served here.
+    'http/check_rows.py': ('not in ALIASES]', "not in ALIASES and not row['path'].startswith('/_test/')]"),
+    # A node leaves its first file earlier, so two files that stay beside their packs take more records.
+    'storage/damage_walk.py': ('for n in range(7):', 'for n in range(10):'),
+}
 
 
 def scripts():
@@ -38,6 +48,11 @@ def tree():
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as folder:
         bare.run('sh', '-c', 'git archive "$0" | tar -x -C "$1"', RELEASE, folder, cwd=ROOT)
         shutil.copy(f'{ROOT}/tests/http/route_examples.py', f'{folder}/tests/http')  # New routes need examples too.
+
+        for name, (old, new) in ADAPTED.items():
+            path = pathlib.Path(folder, 'tests', name)
+            assert path.read_text().count(old) == 1, name
+            path.write_text(path.read_text().replace(old, new))
         yield folder
 
 
