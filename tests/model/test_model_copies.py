@@ -9,7 +9,10 @@ from examples import example
 
 @pytest.mark.parametrize('seed', [1, 2])
 def test_example(d, seed):
+    """chronikd makes no such copy, so each restart stays with the library."""
     setup, steps = example('copies', seed)
+    steps = [(name, how | {'program': 'library'} if name == 'restart' else how) for name, how in steps]
+
     with Session(d, KNOWN, **setup) as s:
         s.play(steps)
         assert 'copies' in s.features
