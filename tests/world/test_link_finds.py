@@ -195,3 +195,13 @@ def test_a_target_that_has_lost_only_duplicates_is_still_watched():
         s.other_side(does='recover')
         s.delete_at_target()
         s.forwarding_status()
+
+
+def test_a_forced_promotion_after_an_empty_source_names_the_options_that_it_has_not_compared():
+    with Sequence(users=True, program='library', fast=True) as s:
+        s.guard()
+        s.follow()
+        s.copy_directory()
+        s.come_back_empty()
+        s.start_on_copy()
+        s.promote(force=True)

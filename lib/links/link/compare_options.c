@@ -366,6 +366,11 @@ static void compare_broker(cnk_sync *s, const resource_options *source) {
     }
 }
 
+static void note_unknown_brokers(cnk_sync *s, const char *why) {
+    cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "broker", "unknown", "",
+                    "The brokers' options are not compared: %s. Check at least offsets.retention.minutes.", why);
+}
+
 /* Managed services hide these options, so a failure holds up nothing. Each round of a promotion asks again. */
 static void on_broker(cnk_sync *s) {
     const cnk_describe_configs_response *response = s->response;
@@ -382,9 +387,7 @@ static void on_broker(cnk_sync *s) {
         why = "the source does not tell all of them";
 
     if (source && source->error_code == 0) compare_broker(s, source);
-    if (why)
-        cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "broker", "unknown", "",
-                        "The brokers' options are not compared: %s. Check at least offsets.retention.minutes.", why);
+    if (why) note_unknown_brokers(s, why);
     cnk_sync_continue(s);
 }
 
@@ -393,6 +396,7 @@ void cnk_compare_brokers(cnk_sync *s) {
     int32_t node = -1;
     for (size_t i = 0; i < s->round.partition_count && node < 0; i++) node = s->round.partitions[i].leader;
     if (node < 0) {
+        if (s->round.follows) note_unknown_brokers(s, "no followed partition has a leader at the source");
         cnk_sync_continue(s);
         return;
     }
