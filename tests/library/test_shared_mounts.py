@@ -8,7 +8,7 @@ import pytest
 from shared_directory import program, refusal, shared, values
 
 from lib import BUILD
-from lib.bare import run
+from lib.bare import need, run
 from lib.embedded import chronik
 
 pytestmark = pytest.mark.isolated()
@@ -57,8 +57,9 @@ def test_a_full_xfs_opens():
     def shell(line):
         return subprocess.run(line, shell=True, capture_output=True, check=False).returncode
 
+    need(**{'mkfs.xfs': 'xfsprogs'})
     if shell('truncate -s 310M image && mkfs.xfs -q image && mount -o loop image out'):
-        pytest.skip('needs mkfs.xfs and a loop device')
+        pytest.skip('needs a loop device, and a kernel with XFS')
 
     try:
         with shared('out/data') as node:
