@@ -41,6 +41,7 @@ TOLERANCES = KNOWN | {
     ),
     # Links
     'backlog_stays': ('chronik-links.7', 'DeleteRecords spare them, and their topic cannot be deleted.'),
+    'comparison_is_old': ('chronik-links.7', 'the link compares both sides about every ten seconds'),
     'forwarded_twice': (
         'chronik-links.7',
         'Records can be duplicated if that fails too, or if you clone or restore',

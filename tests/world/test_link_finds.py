@@ -205,3 +205,24 @@ def test_a_forced_promotion_after_an_empty_source_names_the_options_that_it_has_
         s.come_back_empty()
         s.start_on_copy()
         s.promote(force=True)
+
+
+def test_a_forced_promotion_may_come_before_the_first_comparison():
+    with Sequence(fast=True) as s:
+        s.follow(on='own schemas', seed=397)
+        s.register(seed=512)
+        s.standby_status(seed=468)
+        s.create(seed=858)
+        s.promote(force=True, seed=898)
+
+
+def test_a_forced_promotion_names_a_moved_group_that_is_behind_the_start():
+    with Sequence(fast=True) as s:
+        s.follow()
+        s.create(partitions=2)
+        s.commit()
+        s.promote(force=True)
+        s.follow(start='latest')
+        s.move_group()
+        s.commit()
+        s.promote(force=True)

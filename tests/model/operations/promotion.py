@@ -22,6 +22,7 @@ from .transactions import new_producer
 
 GAP, ID_GAP = 1 << 30, 100_000  # of offsets, and of schema ids
 OVERDUE = {'log.retention.ms': 1}
+COMPARISON_MS = 15_000  # a comparison is due after ten seconds, and comes with the next round
 WAIT_S = 2  # then the operator interrupts a promotion that waits with good cause
 RESUMED_S = 60 / SPEED  # an order that is repeated within this time continues the interrupted promotion
 
@@ -116,7 +117,7 @@ def is_reported(s, d, report):
     if len(s.link.ids[d.topic]) > 1:  # the copy may belong to another topic of the name
         return not s.link.works or d._replace(words=(named(d.topic), LOSS)).is_in(report)
     if d.kind == 'trimmed-past':
-        return False
+        return d.subject in s.link.moved and d._replace(words=(named(d.subject), 'keeps the commits')).is_in(report)
     return not s.link.works and (d.kind != 'records' or not has_one_history(s, d.topic))
 
 
@@ -132,11 +133,22 @@ def was_skipped(d, rows):
     )
 
 
-def judge(s, found, report, force, last):
-    """last: the interrupted promotion that this one has continued. A change of ACLs since then may be a fence."""
+def awaits_comparison(s, d, status):
+    """A note has told of it, but no comparison yet. A forced promotion reports only the last comparison, with its age."""
+    is_noted = d.kind != 'records' and d.is_in(messages({'notes': status['notes'], 'warnings': status['warnings']}))
+    is_listed = d.is_in(messages({'differences': status.get('differences', [])}))
+    is_overdue = (status.get('compared_ms_ago') or 0) > COMPARISON_MS
+    return is_noted and not is_listed and not is_overdue and s.tolerates('comparison_is_old')
+
+
+def judge(s, found, report, force, last, status):
+    """last: the interrupted promotion that this one has continued. A change of ACLs since then may be a fence.
+
+    status: from before the promotion."""
     for d in found:
         if force:
-            demand(is_reported(s, d, report), 12, d.kind, 'a forced promotion conceals a difference', (d, report))
+            is_told = is_reported(s, d, report) or awaits_comparison(s, d, status)
+            demand(is_told, 12, d.kind, 'a forced promotion conceals a difference', (d, report))
         else:
             may_be_fence = last and d.kind in ('acl', 'revoked') and d not in last.found
             may_differ = not d.grave or d.subject in s.link.moved or is_accepted(s, d) or may_be_fence
@@ -267,7 +279,8 @@ def promote(s, force, only, overdue, thaw=True):
         restart(s, 'stop', options | (OVERDUE if overdue else {}))  # that also ends the members of the HTTP workers
     standby_status(s)
 
-    rows = link.status()['partitions']
+    status = link.status()
+    rows = status['partitions']
     followed = {row['topic'] for row in rows}
     matching = followed & {only} if only else followed - {'_schemas'}
     body = {'topics': only or '*', 'force': force}
@@ -276,7 +289,7 @@ def promote(s, force, only, overdue, thaw=True):
     if response:
         let_expiry_run()
         found = [d for d in compared(s)[2] if d.topic not in link.promoted and only in (None, d.topic)]
-        judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force, last)
+        judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force, last, status)
         if link.view:
             settle(s, lambda: view_complaints(s, read_side(link.other)))
 
