@@ -4,6 +4,7 @@ import time
 
 from reference import CLEANED
 from sequence import Sequence, scene
+from sites import read_topics
 from test_link_status import linked
 
 from lib import until
@@ -226,3 +227,19 @@ def test_a_forced_promotion_names_a_moved_group_that_is_behind_the_start():
         s.move_group()
         s.commit()
         s.promote(force=True)
+
+
+@scene(fast=True)
+def test_a_receipt_does_not_vouch_for_records_that_the_target_has_lost(s):
+    s.create()
+    s.forward()
+    s.forwarding_status()
+
+    s.link.proxy.plan('EndTxn', 'response', then_down=True)
+    s.produce()
+    s.link.proxy.wait_for_cuts()
+    s.delete_at_target()
+
+    s.reconnect()
+    s.forwarding_status()
+    until(lambda: read_topics(s.link.other)['t1'].rows)

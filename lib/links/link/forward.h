@@ -68,7 +68,7 @@ typedef struct cnk_forward_search {
     int64_t has_below, all_have_below; /* local offsets: of this partition, and of the earlier ones. 0: none is found */
     bool seeks_doubt;                  /* false: it locates a loss */
     int64_t doubt_committed, doubt_written; /* records of the range in doubt; the second counts aborted ones too */
-    cnk_forward_tail found;                 /* the place and the origin of the confirmed record that was read last */
+    cnk_forward_tail found;                 /* the place and the origin of the last record that it seeks */
     uint64_t bytes;
     const char *obstacle; /* it has ended without a result */
 } cnk_forward_search;
@@ -259,7 +259,7 @@ void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const c
                            int64_t base_offset);
 /* Accepts the target as it is. */
 void cnk_forward_tail_forget(cnk_forward *f);
-/* Makes the record that a search has found the tail, so that its loss is noticed too. */
+/* Without a tail, takes the record that a search has found, so that its loss is noticed too. */
 void cnk_forward_tail_adopt(cnk_forward *f, cnk_forward_tail found);
 /* Compares the tail with fresh metadata. */
 void cnk_forward_tail_check_topic(cnk_forward *f);

@@ -23,6 +23,9 @@ void cnk_forward_diverge(cnk_forward *f, const char *evidence) {
         f->acknowledged[p] = 0;
     }
 
+    /* The receipt of a range in doubt lies in another log, which may have outlived the range's records. */
+    f->state.doubt.receipt.nonce = 0;
+
     f->state.annex.diverged_end = f->state.confirmed;
     f->store_by_ns = 0;
     if (cnk_link_line_take(cnk_link_local_of(f->link)))

@@ -54,11 +54,13 @@ static int read_origins(const cnk_forward *f, const struct iovec *slice, const c
     for (cnk_record r; (rc = cnk_log_batch_reader_next(&reader, &r)) == 1;) {
         uint32_t origin = 0;
         const int64_t offset = origin_offset(&r, own, &origin);
-        if (offset >= 0 && offset < f->state.confirmed) {
-            ret->has_below = offset + 1;
+        const bool is_confirmed = offset >= 0 && offset < f->state.confirmed;
+        const bool in_doubt = is_in_doubt(f, &reader.batch, offset);
+
+        if (is_confirmed) ret->has_below = offset + 1;
+        ret->in_doubt += in_doubt;
+        if (f->search.seeks_doubt ? in_doubt : is_confirmed)
             ret->found = (cnk_forward_tail){.origin = origin, .partition = f->search.partition, .end = r.offset + 1};
-        }
-        ret->in_doubt += is_in_doubt(f, &reader.batch, offset);
     }
 
     ret->next = cnk_log_batch_reader_next_offset(&reader);
@@ -101,10 +103,8 @@ static int read_answer(cnk_forward *f, const cnk_fetch_response_partition_data *
     if (rc == 0 && s->seeks_doubt) rc = read_origins(f, &slice, aborted, 0, &all);
     cnk_free(aborted);
 
-    if (committed.has_below) {
-        s->has_below = committed.has_below;
-        s->found = committed.found;
-    }
+    if (committed.has_below) s->has_below = committed.has_below;
+    if (committed.found.end > s->found.end) s->found = committed.found;
     s->doubt_committed += committed.in_doubt;
     s->doubt_written += all.in_doubt;
     s->next = committed.next;

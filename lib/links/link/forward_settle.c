@@ -1,5 +1,5 @@
 /* Settles a range in doubt by its receipt (L11). A new epoch has ended the range's transaction before.
- * Without a receipt, as at a promoted mirror of the earlier target, the range's own records decide.
+ * Without a receipt, as at a promoted mirror of the earlier target, or after a loss, the range's own records decide.
  * The same steps check that the target still has the last confirmed receipt (L18).
  *
  * A log that seems too short may be that of a deposed leader, or of a new one that is catching up. So only a probe's
@@ -48,17 +48,19 @@ static void settle_by_records(cnk_forward *f) {
     const bool has_all = f->search.doubt_committed == range.records;
     if (!has_all && !cnk_forward_search_step(f)) return;
 
-    const cnk_forward_search found = f->search;
+    const cnk_forward_search search = f->search;
     f->search = (cnk_forward_search){0};
     f->doubt_searches = 0;
     range.receipt.nonce = 0; /* the target lacks the receipt, so no later check may miss it */
 
-    if (has_all)
+    if (has_all) {
         cnk_forward_confirm(f, range);
-    else if (!found.obstacle && found.doubt_committed == 0 && found.doubt_written > 0)
+        cnk_forward_tail_adopt(f, search.found);
+    } else if (!search.obstacle && search.doubt_committed == 0 && search.doubt_written > 0) {
         send_again(f);
-    else
-        send_again_unsettled(f, found.obstacle);
+    } else {
+        send_again_unsettled(f, search.obstacle);
+    }
 }
 
 /* After a recovery, the state does not say how many records the range has. */
@@ -165,7 +167,7 @@ static void fetch(cnk_forward *f) {
 void cnk_forward_settle(cnk_forward *f) {
     if (f->search.seeks_doubt)
         settle_by_records(f);
-    else if (f->state.doubt.end && wanted(f)->partition >= f->receipt_partitions)
+    else if (f->state.doubt.end && (!wanted(f)->nonce || wanted(f)->partition >= f->receipt_partitions))
         receipt_missing(f);
     else
         fetch(f);

@@ -83,7 +83,9 @@ void cnk_forward_tail_forget(cnk_forward *f) {
 }
 
 void cnk_forward_tail_adopt(cnk_forward *f, cnk_forward_tail found) {
-    CNK_ASSERT(found.end > 0 && found.partition < f->target_count && !f->state.annex.diverged_end);
+    CNK_ASSERT(found.end > 0 && !f->state.annex.diverged_end);
+    if (f->state.annex.tail.end || found.partition >= f->target_count) return;
+
     found.name = name_hash(f);
     found.topic = cnk_forward_topic_hash(f, f->to);
 
