@@ -243,3 +243,16 @@ def test_a_receipt_does_not_vouch_for_records_that_the_target_has_lost(s):
     s.reconnect()
     s.forwarding_status()
     until(lambda: read_topics(s.link.other)['t1'].rows)
+
+
+def test_a_forced_promotion_knows_no_lag_of_a_source_that_has_gone_back():
+    with Sequence(fast=True) as s:
+        s.follow()
+        s.guard()
+        s.produce(via='bulk')
+        s.copy_directory()
+        s.promote(overdue=True)
+        s.produce(via='http')
+        s.start_on_copy()
+        s.produce_once()
+        s.wave(force=True)

@@ -156,7 +156,7 @@ static void take_epoch(follower *f, const cnk_offset_for_leader_epoch_response_e
                             "The source does not know its leader epoch %d, which the copy's last record has. If this "
                             "lasts, it has lost records. " FOLLOW_COPY_AGAIN,
                             (int)last_epoch(f));
-        cnk_follow_rest(f);
+        cnk_follow_rest_in_doubt(f);
     } else {
         cnk_follow_copy_diverged(f, p->end_offset < end ? p->end_offset : end - 1);
     }
@@ -230,7 +230,7 @@ static void take_leader(follower *f, const cnk_kclient_topic *topic) {
                             "The source's leader epoch has gone back from %d to %d. If this lasts, the source was "
                             "restored. " FOLLOW_COPY_AGAIN,
                             (int)f->state.leader_epoch, (int)p->leader_epoch);
-        cnk_follow_rest(f);
+        cnk_follow_rest_in_doubt(f);
     } else {
         f->leader_epoch = p->leader_epoch;
         f->misses = 0;

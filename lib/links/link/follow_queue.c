@@ -82,6 +82,11 @@ void cnk_follow_rest(follower *f) {
     cnk_follow_remind(f->source, f->due_ns);
 }
 
+void cnk_follow_rest_in_doubt(follower *f) {
+    f->worker->partition->link.source_end = -1;
+    cnk_follow_rest(f);
+}
+
 static follow_fetcher *fetcher_of(follow_source *s, int32_t node) {
     const chronik_loop *loop = s->link->loop;
     follow_fetcher *fetcher = cnk_map_get(&s->fetchers, (uint32_t)node);

@@ -155,6 +155,8 @@ void cnk_follow_assign(follower *f, int32_t node);
 void cnk_follow_halt(follower *f);
 /* Lets it begin again after a pause, which grows with its failures. */
 void cnk_follow_rest(follower *f);
+/* Rests, since the source seems to have gone back. Its last known end then no longer shows that the copy is complete. */
+void cnk_follow_rest_in_doubt(follower *f);
 /* Lets it rest because of one of Kafka's error codes. `right` is the operation that the request needs on the topic. */
 void cnk_follow_refused(follower *f, const char *api, int16_t code, const char *right);
 /* Lets all followers of a queue rest, in this state and for this reason. */

@@ -184,7 +184,7 @@ static bool take_partition(follower *f, const cnk_fetch_response_partition_data 
         cnk_follow_refused(f, "Fetch", p->error_code, "Read");
     } else if (p->error_code == 0 && p->high_watermark < f->tail.end) {
         cnk_link_worker_say(f->worker, CNK_LINK_WAITING, "The source's high watermark is behind the copy");
-        cnk_follow_rest(f);
+        cnk_follow_rest_in_doubt(f);
     }
     return f->phase != FOLLOW_IN_ASKED;
 }
