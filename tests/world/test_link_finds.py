@@ -256,3 +256,15 @@ def test_a_forced_promotion_knows_no_lag_of_a_source_that_has_gone_back():
         s.start_on_copy()
         s.produce_once()
         s.wave(force=True)
+
+
+def test_an_overtaken_partition_is_skipped_beside_a_diverged_one():
+    with Sequence(store=True, fast=True) as s:
+        s.follow()
+        s.create(partitions=2)
+        s.back_up()
+        s.produce_once(key='k3')
+        s.recover()
+        s.overtake(key='k2')
+        s.promote()
+        s.skip_stopped()

@@ -475,11 +475,13 @@ def come_back_empty(s):
 @operation('following', weight=3)
 def skip_stopped(s):
     link = standby_of(s)
-    topics = {row['topic'] for row in link.status()['partitions'] if row['state'] == 'overtaken'}
-    given(topics and link.works)
+    rows = [row for row in link.status()['partitions'] if row['state'] == 'overtaken']
+    given(rows and link.works)
     if link.view:
         time.sleep(0.5 * SLOWNESS)  # nothing shows that a view has gone on without its table
-    link.ask('POST', '/skip', body={'topics': ','.join(topics)})
+
+    for row in rows:  # another partition of its topic may have diverged, which no skip mends
+        link.ask('POST', '/skip', body={'topics': row['topic'], 'partition': row['partition']})
 
 
 @operation('following', topic=TOPICS, undo=(False, True))
