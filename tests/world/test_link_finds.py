@@ -268,3 +268,15 @@ def test_an_overtaken_partition_is_skipped_beside_a_diverged_one():
         s.overtake(key='k2')
         s.promote()
         s.skip_stopped()
+
+
+def test_a_forced_promotion_of_one_topic_may_not_know_its_newest_queue():
+    with Sequence(fast=True) as s:
+        s.follow()
+        s.produce(via='http')
+        s.commit_in_transaction()
+        s.standby_status()
+        s.take()
+        s.produce(via='rest', topic='t2')
+        s.take(topic='t2')
+        s.promote(force=True, only='t2')

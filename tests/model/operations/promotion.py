@@ -133,12 +133,16 @@ def was_skipped(d, rows):
     )
 
 
-def awaits_comparison(s, d, status):
-    """A note has told of it, but no comparison yet. A forced promotion reports only the last comparison, with its age."""
+def awaits_comparison(s, d, status, report):
+    """A forced promotion reports only the last comparison, with its age. A note can be ahead of that. And the options
+    of a group may be listed for its other topics, before a comparison has seen it read this one."""
     is_noted = d.kind != 'records' and d.is_in(messages({'notes': status['notes'], 'warnings': status['warnings']}))
     is_listed = d.is_in(messages({'differences': status.get('differences', [])}))
     is_overdue = (status.get('compared_ms_ago') or 0) > COMPARISON_MS
-    return is_noted and not is_listed and not is_overdue and s.tolerates('comparison_is_old')
+
+    stays = any(not any(f'Topic {row["topic"]} is promoted' in line for line in report) for row in status['partitions'])
+    is_early = (d.kind == 'group-option' and stays) if is_listed else is_noted
+    return is_early and not is_overdue and s.tolerates('comparison_is_old')
 
 
 def judge(s, found, report, force, last, status):
@@ -147,7 +151,7 @@ def judge(s, found, report, force, last, status):
     status: from before the promotion."""
     for d in found:
         if force:
-            is_told = is_reported(s, d, report) or awaits_comparison(s, d, status)
+            is_told = is_reported(s, d, report) or awaits_comparison(s, d, status, report)
             demand(is_told, 12, d.kind, 'a forced promotion conceals a difference', (d, report))
         else:
             may_be_fence = last and d.kind in ('acl', 'revoked') and d not in last.found
