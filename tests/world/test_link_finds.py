@@ -4,7 +4,7 @@ import time
 
 from reference import CLEANED
 from sequence import Sequence, scene
-from sites import read_topics
+from sites import read_side, read_topics
 from test_link_status import linked
 
 from lib import until
@@ -280,3 +280,33 @@ def test_a_forced_promotion_of_one_topic_may_not_know_its_newest_queue():
         s.produce(via='rest', topic='t2')
         s.take(topic='t2')
         s.promote(force=True, only='t2')
+
+
+def test_a_forced_promotion_may_come_before_the_comparison_with_a_restored_source():
+    with Sequence(fast=True) as s:
+        s.produce(via='bulk')
+        s.copy_directory()
+        s.produce(via='http')
+        s.follow()
+        s.interrupt()
+        s.trim(via='kafka')
+        s.promote()
+        s.reconnect()
+        s.other_side()
+        s.start_on_copy()
+        s.promote(force=True)
+
+
+@scene(fast=True)
+def test_a_commit_from_before_the_start_of_a_copy_lags_in_an_outage(s):
+    s.create()
+    s.produce(count=3)
+    s.commit(lag=2)
+    s.follow(start='latest', sync='groups')
+    until(lambda: read_side(s.link.other).commits)
+    s.standby_status()
+
+    s.interrupt()
+    s.other_side()
+    s.commit(lag=0)
+    s.promote(force=True)

@@ -134,14 +134,16 @@ def was_skipped(d, rows):
 
 
 def awaits_comparison(s, d, status, report):
-    """A forced promotion reports only the last comparison, with its age. A note can be ahead of that. And the options
-    of a group may be listed for its other topics, before a comparison has seen it read this one."""
-    is_noted = d.kind != 'records' and d.is_in(messages({'notes': status['notes'], 'warnings': status['warnings']}))
+    """A forced promotion reports only the last comparison, with its age. A note or a stop can be ahead of that. And the
+    options of a group may be listed for its other topics, before a comparison has seen it read this one."""
+    if d.kind in ('records', 'trimmed-past'):  # the promotion finds these itself
+        return False
+
     is_listed = d.is_in(messages({'differences': status.get('differences', [])}))
     is_overdue = (status.get('compared_ms_ago') or 0) > COMPARISON_MS
 
     stays = any(not any(f'Topic {row["topic"]} is promoted' in line for line in report) for row in status['partitions'])
-    is_early = (d.kind == 'group-option' and stays) if is_listed else is_noted
+    is_early = not is_listed or (d.kind == 'group-option' and stays)
     return is_early and not is_overdue and s.tolerates('comparison_is_old')
 
 

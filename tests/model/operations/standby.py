@@ -62,6 +62,7 @@ class Standby(Link):
         self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
+        self.unread = set()  # (group, topic, partition): its commit was before the copy's start at the source too
         self.compacted = set()  # (topic, partition): the copy may be compacted, although its source never was
         self.interrupted = None  # the last promotion, if the operator has left it waiting
         self.met_stranger = False  # another cluster has responded, and the source perhaps not since
@@ -102,15 +103,23 @@ def has_one_history(s, topic):
     return len(s.link.ids[topic]) == 1 and not s.link.has_seen(s, *GOING_BACK)
 
 
+def without_old_starts(link, found):
+    """No trim has passed a commit that was copied from before the copy's start. It only lags once the group reads on."""
+    for d in found:
+        key = d.subject, d.topic, d.at and d.at[0]
+        if d.kind == 'unread-commit':
+            link.unread.add(key)
+
+        is_old = d.kind == 'trimmed-past' and key in link.unread
+        yield d._replace(kind='commit', words=(named(d.subject),)) if is_old else d
+
+
 def compare(s):
     """Returns the source, the standby, and their differences."""
     standby, source = read_side(s.link.other), read_side(s)
     written = {name: committed(t) for name, t in s.model.topics.items()}
-    found = [
-        d
-        for d in differences(source, standby, s.model, s.link.local_grants, s.link.compacted)
-        if d.kind != 'deleted-commit' or d.subject not in s.link.moved
-    ]
+    found = without_old_starts(s.link, differences(source, standby, s.model, s.link.local_grants, s.link.compacted))
+    found = [d for d in found if d.kind != 'deleted-commit' or d.subject not in s.link.moved]
     for name, origins in s.link.promoted.items():
         if name in source.topics and source.topics[name].id not in origins:
             found.append(Difference('shadowed-topic', name, (named(name), LOSS), True))
