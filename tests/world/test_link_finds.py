@@ -310,3 +310,20 @@ def test_a_commit_from_before_the_start_of_a_copy_lags_in_an_outage(s):
     s.other_side()
     s.commit(lag=0)
     s.promote(force=True)
+
+
+def test_an_older_record_with_the_same_offset_disproves_no_loss_of_a_target():
+    with Sequence(store=True, fast=True) as s:
+        s.create()
+        s.forward()
+        s.back_up()
+        s.grow(partitions=2)
+        s.produce(via='http', key='k1')
+        s.forwarding_status()
+        s.recover()
+        s.other_side(does='back_up')
+        s.grow(partitions=3)
+        s.produce(via='http', key='k3')
+        s.forwarding_status()
+        s.other_side(does='recover')
+        s.forwarding_status()

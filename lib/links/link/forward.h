@@ -116,6 +116,7 @@ typedef struct cnk_forward {
         uint32_t lane;
         uint64_t number;
     } witness;                  /* the connection that has last shown the tail */
+    bool tail_is_ahead;         /* of the confirmed position; unknown after a start */
     bool has_sought_lost;       /* in this epoch, that connection has shown that a lost tail is still missing */
     bool lacks_ids, lacks_ends; /* the checks that the target does not allow */
     const char *tail_unchecked; /* why the tail's record was not compared; NULL: it was */

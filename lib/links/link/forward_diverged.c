@@ -95,6 +95,13 @@ static void conclude(cnk_forward *f, int64_t missing_from) {
     if (kept > missing_from) cnk_forward_lose(f, kept, "the target has lost them, and they are deleted here");
 }
 
+/* A node that has gone back itself may have used its offsets again. So the last confirmed offset is not enough. */
+static bool has_found_namesake(const cnk_forward *f) {
+    const cnk_forward_tail *lost = &f->state.annex.tail;
+    const bool was_confirmed = lost->lost_end && !f->tail_is_ahead && !f->state.doubt.end;
+    return was_confirmed && f->search.all_have_below == f->state.confirmed && f->search.found.origin != lost->origin;
+}
+
 static void locate(cnk_forward *f) {
     const cnk_forward_search *s = &f->search;
     const uint64_t written = f->state.annex.written;
@@ -102,6 +109,8 @@ static void locate(cnk_forward *f) {
 
     if (!s->all_have_below || (f->target_count < 64 && written != UINT64_MAX && written >> f->target_count)) {
         f->search.obstacle = "a partition is missing there";
+    } else if (has_found_namesake(f)) {
+        f->search.obstacle = "the target has another record with the last one's offset";
     } else {
         conclude(f, s->all_have_below);
         cnk_forward_wake(f);

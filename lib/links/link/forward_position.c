@@ -90,6 +90,7 @@ void cnk_forward_confirm(cnk_forward *f, cnk_forward_range range) {
     if (range.left_out) report_left_out(f, &range);
     f->worker->has_dropped |= range.left_out > 0;
     advance(f, range.end, range.left_out);
+    f->tail_is_ahead = false;
     if (in_doubt) {
         cnk_link_worker_count(f->worker, CNK_LINK_RECORDS, (uint64_t)range.records);
         if (range.end <= f->state.recovered_end) cnk_forward_count_resent(f, range.records);

@@ -68,6 +68,7 @@ void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const c
     }
     tail->partition = batch->partition;
     tail->origin = batch->last_origin;
+    f->tail_is_ahead = true;
     f->tail_failures = 0;
     tail->end = f->target_ends[batch->partition] = base_offset + batch->count;
     take_witness(f, call);
