@@ -327,3 +327,11 @@ def test_an_older_record_with_the_same_offset_disproves_no_loss_of_a_target():
         s.forwarding_status()
         s.other_side(does='recover')
         s.forwarding_status()
+
+
+def test_a_topic_can_be_deleted_before_its_link_has_taken_it():
+    with Sequence(fast=True) as s:
+        s.produce(via='http')
+        s.forward()
+        s.delete(via='kafka')
+        s.forwarding_status()

@@ -186,7 +186,8 @@ def note_owed_records(s):
         link.owed, link.has_foreign_ids = set(), False
         link.set(link.options)
 
-    forwarded = {row['topic'] for row in link.status()['partitions']}
+    # An existing topic's records become a backlog only once the link has marked it.
+    forwarded = {row['topic'] for row in link.status()['partitions'] if 'not taken the topic yet' not in row['reason']}
     for name, t in s.model.topics.items():
         link.committed |= {r.value for r in t.records if r.state == 'committed'}
         if name in forwarded:
