@@ -44,6 +44,7 @@ class Entry:
     is_cancelled: bool = False  # in time, so it must never arrive
     is_sure: bool = True  # no reported loss covers it
     may_repeat: bool = False
+    may_have_a_twin: bool = False  # its first try may be stored too, at another offset
     is_transactional: bool = False  # then its commit is the acknowledgement
     place: tuple | None = None  # of its copy
 
@@ -120,7 +121,7 @@ class Agenda:
 
         *headers, origin = copy.headers
         same(headers, [*entry.headers, ('chronik.schedule.due', str(entry.due_ms))], 17, 'a copy has other headers')
-        if entry.offset is not None:
+        if entry.offset is not None and not entry.may_have_a_twin:
             same(origin, ('chronik.schedule.origin', f'{self.topic}:{entry.offset}'), 17, 'a copy has another origin')
 
     # Losses

@@ -24,6 +24,7 @@ TOLERANCES = KNOWN | {
     'purged_early': ('chronik-undo.7', 'They are purged early'),
     'restore_beside_a_member': ('chronik-undo.7', 'The restore then refuses while a group subscribes'),
     'transaction_loses_a_topic': ('chronik-kafka.7', 'deleting a topic removes its part of an open transaction'),
+    'producer_ages_by_its_timestamps': ('chronik.toml.5', 'is remembered, by the timestamp of its last message'),
     'fenced_by_a_late_start': ('chronik_producer.h.3', 'Fences earlier producers with this id, on any node'),
     'group_without_offsets': ('chronik-groups.7', 'A group without members and offsets is deleted'),
     'compaction_waits': ('chronik-failures.7', 'Compaction waits a day for an absent node'),

@@ -2,6 +2,7 @@
 
 Both have topics of their own. The check waits only for records that are well overdue, so other steps meet copies under way."""
 
+import itertools
 import time
 
 from agenda import PARTITIONS, Agenda, now_ms
@@ -54,9 +55,11 @@ def write(s, key, value, delay_s):
     given(s.via != 'library' or (s.brokers.single and not s.kill_ms))
     agenda = agenda_of(s)
     once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
-    entry = agenda.add(key, value, delay_s)
+    entry, tries = agenda.add(key, value, delay_s), itertools.count()
 
     def send():
+        if next(tries) == 1 and s.via == 'kafka' and delay_s <= -DAY:  # the due time is the batch's timestamp
+            entry.may_repeat = entry.may_have_a_twin = s.tolerates('producer_ages_by_its_timestamps')
         return s.api.schedule(agenda.target, key, value, entry.due_ms, entry.headers, once)
 
     s.attempt(send, repeatable=True)
