@@ -36,7 +36,7 @@ LIMITS = {
     'undo.ms': (DAY, 10 * MINUTE),
     'expiry.grace.ms': (DAY, 5 * MINUTE),
 }
-CLUSTER_WAIT_MAX = 5 * MINUTE
+CLUSTER_WAIT_MAX, STOP_MAX = 5 * MINUTE, 25 * MINUTE
 GAP_MIN = 1 << 29  # of a recovery
 MADE_UP = 1 << 62  # the producer id of the marker that stands for a gap at a partition's end
 
@@ -65,7 +65,7 @@ class Ages:
     def __init__(self, s):
         self.s, self.noted = s, time.time()
         self.limits = {name: values[not s.brokers.single] for name, values in LIMITS.items()}
-        self.recovered = set()  # the ids of topics
+        self.recovered, self.all_ran = set(), time.time()  # the ids of topics; when no node was stopped
         self.graces, self.cleaned = [], set()  # cleaned: the tombstones that a manual compaction has seen
         s.brokers.options |= {k: v * 1000 if k.endswith('.ms') else v // MINUTE for k, v in self.limits.items()}
 
@@ -76,6 +76,7 @@ class Ages:
 
     def pass_time(self, seconds=0):
         """Waits so long, and then until nothing can end during the next step."""
+        self.end_long_stops()
         target = time.time() + seconds
         while True:
             doubtful = [m for m in self.mortals() if m.end.earliest - STEP <= max(target, time.time())]
@@ -87,6 +88,14 @@ class Ages:
                 if m.end.latest <= time.time():
                     note_readable(self.s)  # no check may have seen the records that go
                     m.drop()
+
+    def end_long_stops(self):
+        """After a stop of an hour, a node holds expiry back for another one. A cluster's idle hour is too dear."""
+        brokers = self.s.brokers
+        if not brokers.single and time.time() - self.all_ran > STOP_MAX:
+            self.s.start_nodes()
+        if len(brokers.processes) == len(brokers.founders):
+            self.all_ran = time.time()
 
     def sleep_until(self, moment):
         time.sleep(max(0, moment - time.time()) + 0.001)
