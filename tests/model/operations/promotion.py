@@ -91,6 +91,8 @@ def order(s, body):
     try:
         return eventually(ask, 'a promotion waits without a cause')
     except Refused as e:
+        if last and not s.link.interrupted and not names_cause(str(e)):  # the interrupted one's verdict, which is old
+            return order(s, body)
         demand(names_cause(str(e)), 11, 'false-refusal', 'a promotion is refused without a cause', e)
 
 
