@@ -266,3 +266,13 @@ def test_the_last_replica_may_not_stop(s):
     produce(1)  # node 1 has gone on alone
     until(lambda: all(n['voter'] for n in status(s, 1)['nodes']) and partitions(s.brokers, 1, 'pair')[0][2] == [1])
     assert not may_stop(1)['may_stop'] and 'pair-0' in may_stop(1)['reason']
+
+
+def test_a_node_has_caught_up_only_with_the_partitions_that_it_must_copy():
+    with Sequence(nodes=3) as s:
+        s.produce(via='http')
+        s.replace_node(which=0)
+        s.stop_node(which=3)
+        s.grow(via='http')
+        s.start_node()
+        s.stop_node(which=2)

@@ -4,9 +4,19 @@ from steps import operation
 from verdicts import given
 
 
+def may_lack_a_partition(s):
+    """Once a topic has grown after a replacement, a node that was away must copy a new partition before it votes there."""
+    names = [name for name, _ in s.steps]
+    return 'replace_node' in names and 'grow' in names[names.index('replace_node') :]
+
+
 @operation('nodes', weight=1, blames=8, which=(1, 2, 3), how=('kill', 'stop'))
 def stop_node(s, which, how):
     given(len(s.brokers.processes) == len(s.brokers.founders) >= 3)
+    if may_lack_a_partition(s) and s.tolerates('second_node_waits'):
+        for node in s.brokers.founders:
+            s.wait(lambda: s.client('http', node).ask('GET /ready/caught-up'), 'a node does not catch up')
+
     s.brokers.stop(how, s.brokers.founders[which - 1])
     s.model.doubt_locks()  # an HTTP worker's session lives on the node that it has asked
 
