@@ -276,3 +276,17 @@ def test_a_node_has_caught_up_only_with_the_partitions_that_it_must_copy():
         s.grow(via='http')
         s.start_node()
         s.stop_node(which=2)
+
+
+@scene(nodes=3)
+def test_a_scheduler_follows_the_majority_if_its_clocks_are_behind(s):
+    s.schedule()
+    for node in {1, 2, 3} - set(s.admin('kafka').leaders(s.model.agenda.topic)):
+        s.brokers.set_clock_error(node, -600)
+
+    time.sleep(10)  # the nodes tell each other their clocks
+    s.schedule(key='k2', delay=2)
+    s.await_schedule()
+
+    s.correct_clocks()
+    s.await_schedule()

@@ -3,6 +3,7 @@
 Both have topics of their own. The check waits only for records that are well overdue, so other steps meet copies under way."""
 
 import itertools
+import statistics
 import time
 
 from agenda import PARTITIONS, Agenda, now_ms
@@ -154,12 +155,14 @@ def await_schedule(s):
 
 
 def await_copies(s, agenda, within_s=0):
-    """Waits for the records that are due so soon, by the clock of their leader."""
+    """Waits for the records that are due so soon, by the clock of their leader, or the majority's if that is behind."""
 
     def have_arrived():
         behind_s = 0
         if s.brokers.lag_s and not s.brokers.single:  # only the world's nodes have clocks of their own
-            behind_s = max(0, -s.brokers.clock_errors_s[s.admin('kafka').leaders(agenda.topic)[0]])
+            errors_s = s.brokers.clock_errors_s
+            majority_s = statistics.median_low(errors_s[node] for node in s.brokers.founders)
+            behind_s = max(0, -errors_s[s.admin('kafka').leaders(agenda.topic)[0]], -majority_s)
         compare(s, agenda, behind_s * 1000)
 
     due_ms = max([e.due_ms for e in agenda.missing(now_ms() + within_s * 1000)], default=0)
