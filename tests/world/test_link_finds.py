@@ -335,3 +335,15 @@ def test_a_topic_can_be_deleted_before_its_link_has_taken_it():
         s.forward()
         s.delete(via='kafka')
         s.forwarding_status()
+
+
+def test_a_denial_on_all_topics_blocks_the_promotion_of_the_schemas():
+    with Sequence(users=True, fast=True) as s:
+        s.produce(via='http', seed=854)
+        s.deny(via='kafka', topic='*', seed=839)
+        s.create_view(via='http', seed=751)
+        s.follow(sync='groups', seed=168)
+        s.delete(seed=877)
+        s.register(seed=660)
+        s.drop_view(via='http', seed=830)
+        s.promote(overdue=True, seed=23)

@@ -62,6 +62,8 @@ def causes(s):
     for topic in source.topics.keys() & standby.topics.keys():
         there, here = source.topics[topic].options, standby.topics[topic].options
         names |= {option for option in there.keys() & here.keys() if there[option][0] != here[option][0]}
+    if any(name == '*' for _, name in (source.denials or set()) - (standby.denials or set())):
+        names.add('access:')  # that also covers _schemas, and the copies of deleted topics
     if s.model.transaction:
         names |= {'transaction', *(t.name for t in s.model.transaction.topics())}
 
