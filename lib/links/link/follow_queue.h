@@ -155,7 +155,7 @@ void cnk_follow_assign(follower *f, int32_t node);
 void cnk_follow_halt(follower *f);
 /* Lets it begin again after a pause, which grows with its failures. */
 void cnk_follow_rest(follower *f);
-/* Rests, since the source seems to have gone back. Its last known end then no longer shows that the copy is complete. */
+/* Lets it rest, and forgets the source's end. If the source has gone back, that end says nothing about the copy. */
 void cnk_follow_rest_in_doubt(follower *f);
 /* Lets it rest because of one of Kafka's error codes. `right` is the operation that the request needs on the topic. */
 void cnk_follow_refused(follower *f, const char *api, int16_t code, const char *right);
