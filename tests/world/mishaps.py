@@ -23,6 +23,7 @@ BLOCK = 4096
 DAMAGES = 'lose', 'flip', 'garble', 'zero', 'truncate'
 PATTERNS = 'wal/*.wal', 'wal/*.wal', 'packs/*.pack', 'packs/*.pack', 'packs/*', 'wal/*', '*'
 NOTED_S = 2  # "a log's last second": chronik-failures(7)
+SCRUBBED_S = 5  # a start, and a pass over the ledger's packs
 
 
 def damage(s, node, path, how):
@@ -43,11 +44,23 @@ def damage(s, node, path, how):
         files.write(path, random.randbytes(length) if how == 'garble' else bytes(length), start)
 
 
+def reveal_damage(s, node):
+    """A reader finds damaged records. Only a scrub reads the packed entries that have none."""
+    b, options = s.brokers, s.brokers.changed
+    b.stop('stop', node)
+    b.changed = options | {'log.scrub.interval.ms': 1000}
+    b.start(node)
+    b.changed = options
+
+    time.sleep(SCRUBBED_S)
+    s.ledger.audit(node)
+
+
 def keep_one_intact(s, node):
-    """Damage stays hidden until it is read. Before the last intact node is hit, a reader makes another one repair itself."""
+    """Damage stays hidden until it is read. Before the last intact node is hit, another one repairs itself."""
     others = [other for other in s.ledger.spoilt if other != node]
     if len(others) == s.ledger.replicas - 1:
-        s.ledger.audit(others.pop(0))
+        reveal_damage(s, others.pop(0))
     s.ledger.spoilt = [*others, node]
 
 

@@ -155,3 +155,16 @@ def test_power_cuts_between_its_runs_do_not_pause_a_view(s):
 
     s.client.cache_clear()
     s.produce()
+
+
+def test_a_replica_stays_intact_where_no_reader_sees_damage():
+    with Sequence(ledger=3, nodes=3) as s:
+        s.reboot(how='stop', seed=221)
+        s.reboot(seed=984)
+        s.spoil_file(pattern='*', seed=808)
+        s.spoil_file(which=2, pattern='packs/*.pack', how='garble', seed=788)
+        s.spoil_file(pattern='wal/*', how='zero', seed=81)
+        s.spoil_file(pattern='*', how='flip', seed=575)
+        s.spoil_file(pattern='packs/*.pack', how='garble', seed=419)
+        s.spoil_file(which=3, pattern='packs/*.pack', how='zero', seed=73)
+        s.spoil_file(pattern='*', how='truncate', seed=426)

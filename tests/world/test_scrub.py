@@ -1,11 +1,15 @@
 """A scrub finds damage in sole replicas, and a restart does not forget it."""
 
+import fnmatch
 import time
 
+import files
 from backup_site import SMALL_FILES, Site
 from sequence import scene
+from workload import Client
 
-from lib import raw, web
+from lib import raw, until, web
+from lib.leaders import create
 
 INTERVAL_S = 200
 SCRUBS = SMALL_FILES | {'log.scrub.interval.ms': INTERVAL_S * 1000}
@@ -58,3 +62,19 @@ def test_a_cluster_scrubs_sole_replicas(s):
     (node,) = (n for n in (1, 2, 3) if site.holders(site.b.path(n, 'data/packs'), 25))
     damage(site, node)
     assert 'offset 25:' in reported(site, node)
+
+
+@scene(options=SMALL_FILES | {'log.scrub.interval.ms': 3000}, nodes=3)
+def test_a_scrub_repairs_a_pack_that_no_reader_opens(s):
+    """The partition's first pack has only the entries that found it."""
+    site = Site(s, count=0, replicas=3)
+    create(site.b, 'other', 1, 3)
+    for _ in range(3):
+        s.wait(lambda: Client(s.brokers).produce('other', 'k1', ['x' * 300000]), 'no record is taken')
+    first = until(lambda: fnmatch.filter(files.walk(site.b.path(1, 'data/packs')), '*.pack'))[0]
+    site.write(50)
+
+    site.b.stop('stop', 1)
+    files.write(first, b'?' * 8, files.size(first) - 8)
+    s.start_nodes()
+    until(lambda: 'partition 0 of topic t is repaired' in site.b.log(1), 'the replica stays damaged')
