@@ -163,8 +163,10 @@ def record_differences(name, t, copy, modelled, compacted):
     if len(copy.logs) < len(t.logs):
         yield Difference('partitions', name, (named(name), 'partitions'), True, name)
 
-    due = newest(t.rows) if t.compacts or copy.compacts or (modelled and modelled.compacted) else t.rows
-    due = {row for row in due if (name, row[0]) not in compacted} | newest(t.rows)
+    # A forced promotion aborts an open transaction. So the copy can show later records, which the source still hides.
+    latest = newest(t.rows | (copy.rows & committed(modelled) if modelled else set())) & t.rows
+    due = latest if t.compacts or copy.compacts or (modelled and modelled.compacted) else t.rows
+    due = {row for row in due if (name, row[0]) not in compacted} | latest
     missing = {row for row in due - copy.rows if row[0] < len(copy.logs)}
     early = {row for row in missing if row[1] < copy.logs[row[0]].start}
     for at in firsts(missing - early):
