@@ -347,3 +347,27 @@ def test_a_denial_on_all_topics_blocks_the_promotion_of_the_schemas():
         s.register(seed=660)
         s.drop_view(via='http', seed=830)
         s.promote(overdue=True, seed=23)
+
+
+def test_a_promoted_topic_compacts_behind_its_aborted_transaction():
+    with Sequence(seeds=1, fast=True) as s:
+        s.create(config={'cleanup.policy': 'compact'})
+        s.produce(key='k3')
+        s.produce_in_transaction()
+        s.follow(sync=None)
+        s.produce(key='k3')
+        s.wave(force=True)
+        s.other_side(does='compact')
+        s.standby_status()
+
+
+def test_another_clusters_topics_thaw_no_acl():
+    with Sequence(seeds=3, fast=True, users=True) as s:
+        s.create(topic='t1')
+        s.create(topic='t2')
+        s.grant(topic='*')
+        s.follow()
+        s.wave(topic='t2', force=True, thaw=True)
+        s.revoke()
+        s.come_back_empty()
+        s.standby_status()

@@ -351,7 +351,7 @@ static void note_unmatched(discovery *d, char *patterns) {
 
 static void forget_topics(discovery *d) {
     d->link->source_topics = NULL;
-    d->link->has_source_topics = false;
+    d->link->listed_cluster = NULL;
     cnk_arena_reset(&d->listed);
 }
 
@@ -402,7 +402,8 @@ static int list_topics(discovery *d, const cnk_metadata_response *response) {
     forget_topics(d);
     for (int32_t i = 0; i < response->topics.count; i++)
         if (add_topic(d, patterns, &response->topics.items[i]) != 0) return CHRONIK_ENOMEM;
-    d->link->has_source_topics = true;
+    d->link->listed_cluster = cnk_discover_keep(&d->listed, cnk_text_of(d->cluster_id));
+    if (!d->link->listed_cluster) return CHRONIK_ENOMEM;
     note_unmatched(d, patterns + strlen(schemas));
     keep_claimed(d);
     return 0;

@@ -58,6 +58,11 @@ static bool is_promoted_by(const cnk_link *link, const cnk_meta_topic *topic) {
     return name && strcmp(name, link->name) == 0 && cnk_meta_topic_config(topic, CNK_LINK_MARK_PROMOTED);
 }
 
+/* The last list may be from another cluster that has responded meanwhile. */
+static bool knows_source_topics(const cnk_link *link) {
+    return link->listed_cluster && strcmp(link->listed_cluster, cnk_kclient_cluster_id(link->client)) == 0;
+}
+
 static const cnk_link_source_topic *source_of(const cnk_link *link, const cnk_meta_topic *topic) {
     const cnk_link_source_topic *source = link->source_topics;
     while (source && strcmp(source->name, topic->name) != 0) source = source->next;
@@ -72,12 +77,12 @@ static bool freezes(const cnk_link *link, const cnk_meta_topic *topic, bool is_s
 
     const bool is_resumed = is_shared && !link->settings.promoting[0];
     if (!topic->deleted)
-        return !is_resumed || !cnk_meta_promotion_of(topic).forced || !link->has_source_topics ||
+        return !is_resumed || !cnk_meta_promotion_of(topic).forced || !knows_source_topics(link) ||
                source_of(link, topic);
     if (is_resumed || cnk_meta_topic_any(link->shard->image, topic->name, topic->name_len)) return false;
 
     const cnk_link_source_topic *source = source_of(link, topic);
-    return !source || cnk_follow_mark_is_topic(topic, &source->id);
+    return !knows_source_topics(link) || !source || cnk_follow_mark_is_topic(topic, &source->id);
 }
 
 static bool is_frozen(const cnk_link *link, const cnk_sync_acl *a) {

@@ -439,7 +439,7 @@ static void report_remembered_groups(cnk_sync *s) {
 /* Reports the source's topics and partitions that have no copy, and counts the topics that no pattern matches. */
 static void report_uncopied(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
-    if (!s->link->has_source_topics)
+    if (!s->link->listed_cluster)
         report(s, "Any topics of the source without a copy are lost. This node has no list of the source's topics, so "
                   "it cannot name them.");
     else

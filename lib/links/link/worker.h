@@ -44,8 +44,8 @@ typedef struct cnk_link {
     cnk_forward_line line;
     /* Discovery's last list of the source's topics, for a forced promotion. It is valid until the caller returns to the loop. */
     const cnk_link_source_topic *source_topics;
-    bool has_source_topics;
-    bool awaits_acls; /* discovery makes no copy until the ACLs are copied again */
+    const char *listed_cluster; /* the id of the cluster that gave that list; NULL: there is no list */
+    bool awaits_acls;           /* discovery makes no copy until the ACLs are copied again */
 } cnk_link;
 
 /* Logs "link NAME: " and the text, without its control characters. */
