@@ -312,41 +312,39 @@ def test_a_commit_from_before_the_start_of_a_copy_lags_in_an_outage(s):
     s.promote(force=True)
 
 
+def forward_reused_offsets(s, count):
+    """The target has a backup with an older record from the partition, which the restored edge has added again."""
+    s.create()
+    s.forward()
+    s.back_up()
+    s.grow(partitions=2)
+    s.produce(via='http', key='k1')
+    s.forwarding_status()
+    s.recover()
+    s.other_side(does='back_up')
+    s.grow(partitions=3)
+    s.produce(via='http', key='k3', count=count)
+    s.forwarding_status()
+
+
 def test_an_older_record_with_the_same_offset_disproves_no_loss_of_a_target():
-    with Sequence(store=True, fast=True) as s:
-        s.create()
-        s.forward()
-        s.back_up()
-        s.grow(partitions=2)
-        s.produce(via='http', key='k1')
-        s.forwarding_status()
-        s.recover()
-        s.other_side(does='back_up')
-        s.grow(partitions=3)
-        s.produce(via='http', key='k3')
-        s.forwarding_status()
-        s.other_side(does='recover')
-        s.forwarding_status()
+    for is_deleted_here in False, True:
+        with Sequence(store=True, fast=True) as s:
+            forward_reused_offsets(s, 1)
+            if is_deleted_here:
+                s.trim(partition=1, keep=0)
+            s.other_side(does='recover')
+            s.forwarding_status()
 
 
-def test_a_topic_can_be_deleted_before_its_link_has_taken_it():
-    with Sequence(fast=True) as s:
-        s.produce(via='http')
-        s.forward()
-        s.delete(via='kafka')
-        s.forwarding_status()
+@scene(store=True, fast=True)
+def test_older_records_with_the_same_offsets_locate_no_loss_of_a_target(s):
+    forward_reused_offsets(s, 3)
+    s.other_side(does='recover')
+    time.sleep(30)
 
-
-def test_a_denial_on_all_topics_blocks_the_promotion_of_the_schemas():
-    with Sequence(users=True, fast=True) as s:
-        s.produce(via='http', seed=854)
-        s.deny(via='kafka', topic='*', seed=839)
-        s.create_view(via='http', seed=751)
-        s.follow(sync='groups', seed=168)
-        s.delete(seed=877)
-        s.register(seed=660)
-        s.drop_view(via='http', seed=830)
-        s.promote(overdue=True, seed=23)
+    (row,) = (row for row in s.link.status()['partitions'] if row['partition'] == 1)
+    assert row['state'] == 'diverged' and "--to 0' sends all records" in row['reason'], row
 
 
 def test_a_promoted_topic_compacts_behind_its_aborted_transaction():

@@ -36,6 +36,7 @@ static cnk_forward_chunk *first_ready(const cnk_forward *f) {
 static void end_epoch(cnk_forward *f) {
     cnk_kclient_cancel(f->link->client, &f->call);
     cnk_forward_produce_cancel(f);
+    cnk_forward_compare_cancel(f);
     cnk_forward_line_give(&f->link->line, &f->slot);
     cnk_forward_rewind(f);
     if (f->target_count) memset(f->targets, 0, (size_t)f->target_count * sizeof *f->targets);
@@ -259,7 +260,7 @@ static void turn(void *arg) {
     if (f->slot.held) expire_slot(f);
     if (f->rest_until_ns > cnk_forward_now_ns(f))
         cnk_forward_wake_at(f, f->rest_until_ns);
-    else if (!f->failed && !cnk_kclient_busy(&f->call))
+    else if (!f->failed && !cnk_kclient_busy(&f->call) && !f->comparison)
         (f->round.open ? continue_round : step_between_rounds)(f);
     cnk_forward_store(f);
 

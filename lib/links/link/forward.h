@@ -21,6 +21,7 @@
 
 #define CNK_FORWARD_FOUND_NS                                                                                           \
     UINT64_C(60000000000) /* then the topics are looked up again, and added partitions get records */
+#define CNK_FORWARD_NAMESAKE "the target has other records with the same offsets from here"
 
 enum {
     CNK_FORWARD_RETENTION_MS = 604800000, /* Kafka's default */
@@ -60,6 +61,14 @@ typedef enum cnk_forward_check {
     CNK_FORWARD_CHECKED
 } cnk_forward_check;
 
+/* How a record that is found at the target compares with the local one at its origin's offset. */
+typedef enum cnk_forward_likeness {
+    CNK_FORWARD_UNCOMPARED,
+    CNK_FORWARD_SAME,
+    CNK_FORWARD_OTHER,
+    CNK_FORWARD_UNKNOWN /* the local one is deleted, compacted or damaged, or the origin has no hash */
+} cnk_forward_likeness;
+
 /* The search for the last records that the target has. It reads windows of each partition, from the end back. */
 typedef struct cnk_forward_search {
     int32_t partition;
@@ -69,6 +78,8 @@ typedef struct cnk_forward_search {
     bool seeks_doubt;                  /* false: it locates a loss */
     int64_t doubt_committed, doubt_written; /* records of the range in doubt; the second counts aborted ones too */
     cnk_forward_tail found;                 /* the place and the origin of the last record that it seeks */
+    cnk_forward_content content;            /* of the record before `has_below` */
+    cnk_forward_likeness likeness;          /* of that record; after the end, of the last partition's */
     uint64_t bytes;
     const char *obstacle; /* it has ended without a result */
 } cnk_forward_search;
@@ -125,6 +136,9 @@ typedef struct cnk_forward {
     /* forward_search.c */
     cnk_forward_search search;
     uint32_t doubt_searches; /* that have begun for this range in doubt */
+
+    /* forward_compare.c */
+    struct cnk_forward_comparison *comparison;
 
     /* forward_warning.c */
     char warning[CNK_LINK_REASON_BYTES];
@@ -292,6 +306,13 @@ void cnk_forward_converge(cnk_forward *f);
 
 /* Takes the next step of `search`. Returns true once that has ended, with a result or an obstacle. */
 bool cnk_forward_search_step(cnk_forward *f);
+
+/* ---- forward_compare.c ---- */
+
+/* Begins to compare a local record with the target's. It sets the search's `likeness` or fails, and wakes the worker. */
+void cnk_forward_compare(cnk_forward *f, int64_t offset, cnk_forward_content content);
+/* Drops the comparison under way, if there is one. */
+void cnk_forward_compare_cancel(cnk_forward *f);
 
 /* ---- forward_ask.c ---- */
 

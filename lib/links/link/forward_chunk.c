@@ -127,14 +127,24 @@ static uint64_t hash_record(const cnk_record *r) {
     return cnk_siphash_of(hash.part, r->headers, r->headers_len).part[0];
 }
 
-/* Returns the origin's length. Copies of a data directory give one offset to different records, so it ends with a hash. */
-static int32_t write_origin(cutter *c, const cnk_record *r) {
+static size_t write_content(const cnk_record *r, char *ret_text) {
     uint8_t hash[8];
     cnk_store_le64(hash, hash_record(r));
+    return cnk_base64_encode(CNK_BASE64_URL, hash, sizeof hash, ret_text);
+}
+
+cnk_forward_content cnk_forward_content_of(const cnk_record *r) {
+    cnk_forward_content content = {{0}};
+    write_content(r, content.text);
+    return content;
+}
+
+/* Returns the origin's length. Copies of a data directory give one offset to different records, so it ends with a hash. */
+static int32_t write_origin(cutter *c, const cnk_record *r) {
     write_offset(c, r->offset);
     size_t len = c->offset_end;
     c->origin[len++] = '/';
-    len += cnk_base64_encode(CNK_BASE64_URL, hash, sizeof hash, (char *)c->origin + len);
+    len += write_content(r, (char *)c->origin + len);
     return (int32_t)len;
 }
 

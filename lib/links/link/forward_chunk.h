@@ -14,6 +14,11 @@ enum {
     CNK_FORWARD_ORIGIN_MAX = 320
 };
 
+/* The last part of an origin: the hash of the record's content. Early releases sent none, and then it is empty. */
+typedef struct cnk_forward_content {
+    char text[13];
+} cnk_forward_content;
+
 /* A batch for one partition of the target. It has no producer yet. */
 typedef struct cnk_forward_batch {
     int32_t partition, count;
@@ -61,6 +66,8 @@ int cnk_forward_chunks_build(cnk_forward_build *build, cnk_log_batch_reader *rea
 void cnk_forward_chunk_free(cnk_forward_chunk *chunk);
 /* Frees all chunks of a list. */
 void cnk_forward_chunks_free(cnk_list *chunks);
+/* Returns the end of the origin that a local record gets. */
+cnk_forward_content cnk_forward_content_of(const cnk_record *r);
 /* Returns the hash of an origin, which is never 0. */
 uint32_t cnk_forward_origin_hash(const cnk_record_header *origin);
 /* Writes the producer into the batch, and corrects its CRC. */

@@ -95,8 +95,10 @@ static void conclude(cnk_forward *f, int64_t missing_from) {
     if (kept > missing_from) cnk_forward_lose(f, kept, "the target has lost them, and they are deleted here");
 }
 
-/* A node that has gone back itself may have used its offsets again. So the last confirmed offset is not enough. */
+/* The node may have used the last confirmed offset twice. If it has no record there any more, only the tail can tell. */
 static bool has_found_namesake(const cnk_forward *f) {
+    if (f->search.likeness == CNK_FORWARD_SAME) return false;
+
     const cnk_forward_tail *lost = &f->state.annex.tail;
     const bool was_confirmed = lost->lost_end && !f->tail_is_ahead && !f->state.doubt.end;
     return was_confirmed && f->search.all_have_below == f->state.confirmed && f->search.found.origin != lost->origin;
@@ -110,7 +112,7 @@ static void locate(cnk_forward *f) {
     if (!s->all_have_below || (f->target_count < 64 && written != UINT64_MAX && written >> f->target_count)) {
         f->search.obstacle = "a partition is missing there";
     } else if (has_found_namesake(f)) {
-        f->search.obstacle = "the target has another record with the last one's offset";
+        f->search.obstacle = CNK_FORWARD_NAMESAKE;
     } else {
         conclude(f, s->all_have_below);
         cnk_forward_wake(f);

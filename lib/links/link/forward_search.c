@@ -13,10 +13,12 @@ enum { WIDTH_FIRST = 64, FETCH_BYTES = 64 << 10, SEARCH_BYTES_MAX = 64 << 20 };
 typedef struct reading {
     int64_t next, has_below, in_doubt;
     cnk_forward_tail found;
+    cnk_forward_content content;
 } reading;
 
 /* Returns the local offset in the record's last origin, or -1. `own` is "/TOPIC-ID/PARTITION/", since an edge's name may change. */
-static int64_t origin_offset(const cnk_record *r, const char *own, uint32_t *ret_hash) {
+static int64_t origin_offset(const cnk_record *r, const char *own, uint32_t *ret_hash,
+                             cnk_forward_content *ret_content) {
     char origin[CNK_FORWARD_ORIGIN_MAX] = "";
     cnk_record_header h;
     for (cnk_reader headers = cnk_record_headers(r); cnk_record_header_next(&headers, &h) == 1;) {
@@ -28,7 +30,12 @@ static int64_t origin_offset(const cnk_record *r, const char *own, uint32_t *ret
     }
 
     const char *place = strstr(origin, own);
-    return place ? strtoll(place + strlen(own), NULL, 10) : -1;
+    if (!place) return -1;
+
+    char *rest;
+    const int64_t offset = strtoll(place + strlen(own), &rest, 10);
+    if (*rest == '/') snprintf(ret_content->text, sizeof ret_content->text, "%s", rest + 1);
+    return offset;
 }
 
 /* No write is repeated within an epoch, so the receipt's producer has written each record of the range once. */
@@ -53,11 +60,15 @@ static int read_origins(const cnk_forward *f, const struct iovec *slice, const c
     int rc;
     for (cnk_record r; (rc = cnk_log_batch_reader_next(&reader, &r)) == 1;) {
         uint32_t origin = 0;
-        const int64_t offset = origin_offset(&r, own, &origin);
+        cnk_forward_content content = {{0}};
+        const int64_t offset = origin_offset(&r, own, &origin, &content);
         const bool is_confirmed = offset >= 0 && offset < f->state.confirmed;
         const bool in_doubt = is_in_doubt(f, &reader.batch, offset);
 
-        if (is_confirmed) ret->has_below = offset + 1;
+        if (is_confirmed) {
+            ret->has_below = offset + 1;
+            ret->content = content;
+        }
         ret->in_doubt += in_doubt;
         if (f->search.seeks_doubt ? in_doubt : is_confirmed)
             ret->found = (cnk_forward_tail){.origin = origin, .partition = f->search.partition, .end = r.offset + 1};
@@ -103,7 +114,11 @@ static int read_answer(cnk_forward *f, const cnk_fetch_response_partition_data *
     if (rc == 0 && s->seeks_doubt) rc = read_origins(f, &slice, aborted, 0, &all);
     cnk_free(aborted);
 
-    if (committed.has_below) s->has_below = committed.has_below;
+    if (committed.has_below) {
+        s->has_below = committed.has_below;
+        s->content = committed.content;
+        s->likeness = s->content.text[0] ? CNK_FORWARD_UNCOMPARED : CNK_FORWARD_UNKNOWN;
+    }
     if (committed.found.end > s->found.end) s->found = committed.found;
     s->doubt_committed += committed.in_doubt;
     s->doubt_written += all.in_doubt;
@@ -178,6 +193,8 @@ static void end_window(cnk_forward_search *s) {
         s->to = s->from;
         s->from = s->next = s->to - s->start > s->width ? s->to - s->width : s->start;
         if (s->width < INT32_MAX) s->width *= 2;
+    } else if (s->has_below && s->likeness == CNK_FORWARD_OTHER) {
+        s->obstacle = CNK_FORWARD_NAMESAKE;
     } else if (s->has_below || s->seeks_doubt) {
         if (!s->all_have_below || s->has_below < s->all_have_below) s->all_have_below = s->has_below;
         s->partition++;
@@ -189,7 +206,13 @@ static void end_window(cnk_forward_search *s) {
 
 bool cnk_forward_search_step(cnk_forward *f) {
     cnk_forward_search *s = &f->search;
-    if (s->width && s->next >= s->to) end_window(s);
+    const bool has_read_window = s->width && s->next >= s->to;
+    if (has_read_window && s->has_below && !s->seeks_doubt && s->likeness == CNK_FORWARD_UNCOMPARED) {
+        cnk_forward_compare(f, s->has_below - 1, s->content);
+        return false;
+    }
+
+    if (has_read_window) end_window(s);
     if (s->bytes > SEARCH_BYTES_MAX) s->obstacle = "too many other records follow it there";
 
     while (s->partition < f->target_count && !(f->state.annex.written >> s->partition % 64 & 1)) s->partition++;
