@@ -22,3 +22,15 @@ def test_a_correction_survives_a_power_cut(restarts):
         s.set_clock()
         s.restart()
         s.retry(via='http')
+
+
+def test_a_recovered_node_ages_a_producer_by_its_wrong_clock():
+    for via in 'kafka', 'http':
+        with Sequence(clock=True, store=True) as s:
+            s.back_up()
+            s.set_clock()
+            s.recover()
+            s.produce(via='http')
+            s.produce_once(via=via)
+            s.erase()
+            s.retry(via=via, optional=via == 'kafka')

@@ -62,12 +62,17 @@ def produce(s, topic, key, count, flaw):
 def produce_once(s, topic, key, count):
     """As an idempotent producer, or with an Idempotency-Key."""
     t, values = s.live(topic), s.new_values(count)
+
+    # By a clock that is ahead and trusted, the batch is a month old.
+    is_forgotten = s.via == 'kafka' and s.model.trusts_wrong_clock and s.tolerates('producer_ages_by_its_timestamps')
+    given(not (is_forgotten and s.kill_ms))
+
     once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
     write = {'topic': topic, 'key': key, 'values': values, 'once': once, 'timestamp': int(time.time() * 1000)}
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     append(s, t, key, values)
-    s.last_write = (s.via, t.id), t.partition_of(key), write, s.result
+    s.last_write = None if is_forgotten else ((s.via, t.id), t.partition_of(key), write, s.result)
 
 
 @operation(via=('kafka', 'http'))
