@@ -208,7 +208,6 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
 
     if paths := [path for path in fnmatch.filter(files.walk(data), f'{data}/{pattern}') if files.size(path) > 0]:
         damage(s, node, spoilt := random.choice(paths), how)
-    faulted = len(b.log(node))
 
     if s.ledger.replicas > 1:
         if not starts(s, node) and s.tolerates('damaged_node_is_replaced'):
@@ -225,8 +224,8 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
     s.ledger.await_service()
     go_past(s, epochs, node)
 
-    is_unseen = spoilt and spoilt.endswith('.pack') and spoilt.rpartition('/')[2] not in b.log(node)[faulted:]
-    if is_unseen and s.ledger.replicas == 1:
+    is_unrepaired = spoilt and spoilt.endswith('.pack') and not files.exists(f'{spoilt}.damaged')
+    if is_unrepaired and s.ledger.replicas == 1:
         repair_unopened(s, node, spoilt)
 
 

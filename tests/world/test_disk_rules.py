@@ -168,3 +168,17 @@ def test_a_replica_stays_intact_where_no_reader_sees_damage():
         s.spoil_file(pattern='packs/*.pack', how='garble', seed=419)
         s.spoil_file(which=3, pattern='packs/*.pack', how='zero', seed=73)
         s.spoil_file(pattern='*', how='truncate', seed=426)
+
+
+def test_a_listed_pack_is_repaired_although_reads_pass_it():
+    with Sequence(seeds=1, ledger=1) as s:
+        s.reboot(seed=851)
+        s.take_snapshot(seed=613)
+        s.start_on_snapshot(seed=750)
+        s.spoil_file(how='garble', seed=563)
+        s.copy_over_data(seed=232)
+        s.spoil_file(pattern='wal/*', stop='stop', seed=859)
+        s.spoil_file(pattern='packs/*.pack', how='truncate', seed=41)
+        s.spoil_file(pattern='*', how='zero', stop='stop', seed=84)
+        s.take_snapshot(seed=556)
+        s.start_on_snapshot(seed=526)
