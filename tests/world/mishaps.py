@@ -177,7 +177,7 @@ def repair_unopened(s, node, path):
     b = s.brokers
     b.stop('stop', node)
     logged = len(b.log(node))
-    if re.search(f'{path.rpartition("/")[2]}: .* says more', b.fsck(node)[1]):
+    if re.search(f'{path.rpartition("/")[2]}(: .* says more| is missing)', b.fsck(node)[1]):
         repair(s, node, None)
 
     require(serves(s, node), 11, 'a node does not serve again')

@@ -182,3 +182,15 @@ def test_a_listed_pack_is_repaired_although_reads_pass_it():
         s.spoil_file(pattern='*', how='zero', stop='stop', seed=84)
         s.take_snapshot(seed=556)
         s.start_on_snapshot(seed=526)
+
+
+def test_a_missing_pack_is_repaired_although_reads_pass_it():
+    with Sequence(seeds=1, ledger=1) as s:
+        s.spoil_file(pattern='wal/*', how='garble', seed=353)
+        s.spoil_file(pattern='packs/*.pack', how='zero', seed=351)
+        s.spoil_file(seed=136)
+        s.spoil_file(pattern='wal/*', how='flip', seed=159)
+        s.spoil_file(pattern='packs/*.pack', how='truncate', seed=139)
+        s.join_store_on_snapshot(seed=341)
+        s.spoil_file(pattern='wal/*', how='garble', seed=340)
+        s.spoil_file(pattern='*', seed=827)
