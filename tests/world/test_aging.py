@@ -299,3 +299,15 @@ def test_a_gap_of_compaction_expires_with_the_record_before_it():
         s.produce_in_transaction()
         s.restart()
         s.idle()
+
+
+def test_a_long_stop_does_not_prolong_a_new_tombstone():
+    with Sequence(seeds=1, aging=True) as s:
+        s.create(config={'cleanup.policy': 'compact'})
+        s.switch_off(days=10)
+        s.produce()
+        s.produce(count=0)
+        s.produce(key='k2')
+        s.compact()
+        s.idle(seconds=DAY // 3)
+        s.idle()

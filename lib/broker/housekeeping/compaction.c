@@ -337,12 +337,6 @@ static uint64_t bytes_per_s(const cnk_shard *shard) {
     return rate >= 1 && rate < 1e15 ? (uint64_t)rate : 0;
 }
 
-/* A round goes by the trusted time. Its new tombstones must stay for their whole limit if the wall clock proves right. */
-static int64_t tombstones_keep_ms(const cnk_limit_verdict *v, int64_t wall_ms) {
-    const int64_t keep_ms = v->limit >= 0 ? v->limit : v->rule, lag_ms = wall_ms > v->now_ms ? wall_ms - v->now_ms : 0;
-    return keep_ms < INT64_MAX - lag_ms ? keep_ms + lag_ms : INT64_MAX;
-}
-
 /* The topic's own options bound a round, whatever the other nodes and the grace period have made of them. */
 static void assert_bounds(const candidate *chosen, const cnk_tier_compaction *round) {
     const cnk_topic_settings *own = &chosen->topic->settings;
@@ -367,7 +361,8 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .end = chosen->end,
                                      .young_ms = lag->limit > 0 ? lag->now_ms - lag->limit : INT64_MAX,
                                      .now_ms = dead->now_ms,
-                                     .delete_retention_ms = tombstones_keep_ms(dead, now_ms),
+                                     .wall_ms = now_ms,
+                                     .delete_retention_ms = dead->limit >= 0 ? dead->limit : dead->rule,
                                      .tombstones_end = dead->limit >= 0 ? tombstones_end(chosen->p) : 0,
                                      .spared_end = spared_end(c, chosen->topic, chosen->p),
                                      .aborted = c->aborted,

@@ -248,8 +248,8 @@ static void horizons_set(tier_round *r) {
     if (!waits || r->mapped == r->from) return;
     const int64_t keep_ms =
         r->markers > 0 && c->delete_retention_ms < MARKERS_MS_MIN ? MARKERS_MS_MIN : c->delete_retention_ms;
-    const int64_t most = INT64_MAX - c->now_ms;
-    const int64_t at_ms = keep_ms < most ? c->now_ms + keep_ms : INT64_MAX;
+    const int64_t from_ms = c->wall_ms > c->now_ms ? c->wall_ms : c->now_ms;
+    const int64_t at_ms = keep_ms < INT64_MAX - from_ms ? from_ms + keep_ms : INT64_MAX;
     const bool last_does = k->horizon_count > 0 && k->horizons[k->horizon_count - 1].at_ms >= at_ms;
     if (!last_does && k->horizon_count < CNK_TIER_HORIZONS_MAX) k->horizon_count++;
     const uint32_t last = k->horizon_count - 1;

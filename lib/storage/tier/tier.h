@@ -176,7 +176,8 @@ typedef struct cnk_tier_compaction {
     uint64_t stream;  /* at the end its name */
     int64_t end;      /* records from there on stay as they are, */
     int64_t young_ms; /* and so does the first batch with a record of this time or later, and all behind it */
-    int64_t now_ms;   /* wall clock */
+    int64_t now_ms;   /* the trusted time */
+    int64_t wall_ms;  /* if it is later, it may prove right, so new tombstones age from it */
     int64_t delete_retention_ms;
     int64_t tombstones_end;      /* from there on tombstones stay, however old they are */
     int64_t spared_end;          /* and so does one just before this offset; 0: none does */
