@@ -311,3 +311,37 @@ def test_a_long_stop_does_not_prolong_a_new_tombstone():
         s.compact()
         s.idle(seconds=DAY // 3)
         s.idle()
+
+
+def compact_under_a_wrong_clock(s, restarts):
+    """A tombstone then stays for its whole day from the correction, and no longer."""
+    s.create(config={'cleanup.policy': 'compact'})
+    for key, count in ('k1', 1), ('k1', 0), ('k2', 1):
+        s.produce(key=key, count=count)
+
+    s.brokers.set_clock_error(1, 3650 * DAY)
+    s.compact()
+    time.sleep(1200)  # the clock's reading is stored
+
+    if restarts:
+        s.brokers.stop('stop')
+    s.brokers.set_clock_error(1, 0)
+    s.start_nodes()
+    time.sleep(120)
+    s.restart(options={'shards': 3})
+
+    time.sleep(DAY - 300)
+    assert len(s.admin('kafka').read('t1')) == 2
+    time.sleep(DAY / 8 + 600)
+    assert len(s.admin('kafka').read('t1')) == 1
+
+
+@scene(aging=True)
+def test_a_corrected_clock_prolongs_no_tombstone(s):
+    compact_under_a_wrong_clock(s, restarts=False)
+
+
+@scene(aging=True)
+def test_a_clock_that_is_corrected_during_a_stop_prolongs_no_tombstone(s):
+    s.restart(options={'shards': 3})
+    compact_under_a_wrong_clock(s, restarts=True)

@@ -34,7 +34,8 @@ typedef struct cnk_clock {
     cnk_clock_reading last;
     uint64_t last_ns;
     bool started;
-    bool shortened; /* the log has said that low disk space ends the wait */
+    bool shortened;       /* the log has said that low disk space ends the wait */
+    uint32_t corrections; /* jumps back that have undone a doubted one */
 
     /* shard 0's */
     cnk_deadline deadline;
@@ -84,6 +85,8 @@ static void advance(cnk_clock *c, int64_t wall_ms, int64_t step_ms) {
         r->first_jump_ms = r->last_jump_ms;
     }
     if (llabs(step_ms) <= JUMP_MS) return;
+
+    if (step_ms < 0 && r->lag_ms > 0 && r->lag_ms + step_ms >= -JUMP_MS) c->corrections++;
 
     const bool is_first = r->lag_ms == 0 || step_ms < 0;
     r->lag_ms = r->lag_ms + step_ms > JUMP_MS ? r->lag_ms + step_ms : 0;
@@ -182,6 +185,8 @@ int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
     return wall_ms - doubt.lag_ms;
 }
 
+uint32_t cnk_housekeeping_clock_corrections(const cnk_shard *shard) { return shard->clock->corrections; }
+
 /* ---- the stored reading ----------------------------------------------------------------------------------------- */
 
 static cnk_clock_reading reading_to_store(const cnk_clock *c) {
@@ -234,7 +239,10 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
 
     c->started = true;
     c->last_ns = cnk_shard_now_ns(shard);
-    if (shard->index > 0) c->last = broker->shards[0].clock->last;
+    if (shard->index > 0) {
+        c->last = broker->shards[0].clock->last;
+        c->corrections = broker->shards[0].clock->corrections;
+    }
     if (shard->index > 0 || broker->options.retention_check_ms == 0) return;
 
     const int64_t wall_ms = cnk_shard_wall_ms(shard), record_ms = nearest_record_ms(broker, wall_ms);

@@ -5,7 +5,7 @@
  * Rules
  *  - As in Kafka, a partition is due when its share of data that is not compacted exceeds min.cleanable.dirty.ratio, or
  *    when that data is older than max.compaction.lag.ms. Partitions with such old data come first.
- *  - A partition without new records is due when its tombstones are.
+ *  - A partition without new records is due when its tombstones are, or when a wrong clock may have set their times.
  *  - A tombstone at the last offset stays until a record follows, as in Kafka's active segment: loaders of tables wait for the
  *    record there. It still goes on time where somebody has set its deadline, or asks for a compaction or an erasure.
  *  - Only packs are compacted. So the WAL's open file is sealed where Kafka would roll a segment and then compact it: by
@@ -30,6 +30,7 @@
 
 #include "broker/controller/catch_up.h"
 #include "broker/controller/snapshot_send.h"
+#include "broker/housekeeping/clock.h"
 #include "broker/housekeeping/compaction.h"
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
@@ -60,6 +61,7 @@ struct cnk_compactor {
     cnk_tier_compaction round;
     cnk_log_span *aborted; /* the round's */
     int64_t round_lag_ms;
+    uint32_t round_corrections; /* of the clock, when the round began */
     bool busy;
     _Atomic uint32_t asked, done; /* calls for all at once; so many are done */
     uint32_t sealed;              /* for so many of them the log has been told to seal its file */
@@ -202,6 +204,10 @@ static bool has_old_tombstones(const cnk_compactor *c, const cnk_meta_topic *top
     return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(p);
 }
 
+static bool misses_correction(const cnk_partition *p, const cnk_limit_verdict *dead) {
+    return dead->limit >= 0 && p->compaction.corrections != cnk_housekeeping_clock_corrections(p->shard);
+}
+
 static bool is_led(const cnk_partition *p) {
     if (!cnk_partition_has_replica(p)) return false;
     return cnk_replica_leader(p->replica) >= 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_ELECTED;
@@ -261,11 +267,14 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
     const bool tombstones = dead.limit >= 0 && has_old_tombstones(c, topic, p, &dirt, dead.now_ms);
     warn(p, topic, CNK_LIMIT_TOMBSTONES, &dead, !tombstones && has_old_tombstones(c, topic, p, &dirt, now_ms));
     p->compaction.is_erasing &= tombstones;
-    if (ratio <= 0 && !tombstones) return;
+
+    if (dirt.tombstones_end == 0) p->compaction.corrections = cnk_housekeeping_clock_corrections(c->shard);
+    const bool for_tombstones = tombstones || misses_correction(p, &dead);
+    if (ratio <= 0 && !for_tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
     const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
     const bool due = ratio > s->dirty_ratio || late ||
-                     (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
+                     (for_tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
     if (p->compaction.round_ms > now_ms)
         p->compaction.round_ms = p->compaction.from_ms = 0; /* the clock was set back */
 
@@ -363,6 +372,7 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .now_ms = dead->now_ms,
                                      .wall_ms = now_ms,
                                      .delete_retention_ms = dead->limit >= 0 ? dead->limit : dead->rule,
+                                     .corrects_times = misses_correction(chosen->p, dead),
                                      .tombstones_end = dead->limit >= 0 ? tombstones_end(chosen->p) : 0,
                                      .spared_end = spared_end(c, chosen->topic, chosen->p),
                                      .aborted = c->aborted,
@@ -374,6 +384,7 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
 
     c->busy = true;
     c->round_lag_ms = lag->limit;
+    c->round_corrections = cnk_housekeeping_clock_corrections(c->shard);
     c->shard->compacting = CNK_STREAM_GROUP(c->round.stream);
     cnk_controller_snapshot_overtake(chosen->p);
     c->round_for = c->sealed;
@@ -477,6 +488,7 @@ static void on_done(cnk_tier_compaction *round) {
     cnk_free(c->aborted);
     c->aborted = NULL;
     if (p) p->compaction.is_erasing = false;
+    if (p && round->corrects_times && round->code == 0) p->compaction.corrections = c->round_corrections;
     if (p && p->replica) cnk_housekeeping_compaction_forget_aborted(p);
     if (p && p->replica && round->code == 0 && round->removed_to == cnk_log_high_watermark(cnk_replica_log(p->replica)))
         cnk_shard_gap_at_end_found(p);

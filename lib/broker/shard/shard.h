@@ -155,15 +155,16 @@ typedef struct cnk_partition {
         cnk_list offsets; /* parts of ListOffsets that wait for it */
     } confirm;
     struct {
-        int64_t from_ms;   /* not before */
-        uint32_t done_for; /* the last call for all partitions that this one has had its turn for */
-        int64_t asked_end; /* the log's end at the newest such call */
-        int64_t round_ms;  /* when its last round began */
-        uint32_t file_seq; /* the WAL's file with its oldest record there, at the last look */
-        int64_t since_ms;  /* when that record came */
-        uint8_t warned;    /* as for retention */
-        bool has_failed;   /* in its last round */
-        bool is_erasing;   /* an erasure has asked for the round that removes its last tombstone */
+        int64_t from_ms;      /* not before */
+        uint32_t done_for;    /* the last call for all partitions that this one has had its turn for */
+        int64_t asked_end;    /* the log's end at the newest such call */
+        int64_t round_ms;     /* when its last round began */
+        uint32_t file_seq;    /* the WAL's file with its oldest record there, at the last look */
+        int64_t since_ms;     /* when that record came */
+        uint32_t corrections; /* of the clock, which the times of its tombstones have followed */
+        uint8_t warned;       /* as for retention */
+        bool has_failed;      /* in its last round */
+        bool is_erasing;      /* an erasure has asked for the round that removes its last tombstone */
     } compaction;
     struct {
         bool busy;         /* a task of it is under way */

@@ -19,6 +19,7 @@
  * That round notes the time at which they may go, and a later round removes them. By then no older record of their keys
  * is left. If the note is lost with the catalog file, the time starts again, and the next round reads the whole stream.
  * So it is with the marker that ends a transaction, from the round on that has left nothing else of it.
+ * A clock that is ahead sets these times too late. Once it is corrected, the broker asks for a round that corrects them.
  *
  * The broker may ask a round to spare the tombstone at the stream's end. That one then gets a horizon of its own, whose time is
  * SPARED_MS. So the broker sees that no other tombstone is due, and an earlier release takes it for an overdue one.
@@ -189,6 +190,33 @@ static int take_group(cnk_tier *t, int64_t end) {
 
 /* ---- rounds ---- */
 
+static int64_t keep_ms_of(const cnk_tier_compaction *c, bool has_markers) {
+    return has_markers && c->delete_retention_ms < MARKERS_MS_MIN ? MARKERS_MS_MIN : c->delete_retention_ms;
+}
+
+/* Returns the earliest time at which a tombstone may go that this round reaches. */
+static int64_t due_ms_of(const cnk_tier_compaction *c, int64_t keep_ms) {
+    const int64_t from_ms = c->wall_ms > c->now_ms ? c->wall_ms : c->now_ms;
+    return keep_ms < INT64_MAX - from_ms ? from_ms + keep_ms : INT64_MAX;
+}
+
+/* Returns the time that is noted for it. */
+static int64_t horizon_ms_of(const cnk_tier_compaction *c, int64_t keep_ms) {
+    const int64_t due_ms = due_ms_of(c, keep_ms), slack_ms = keep_ms / HORIZONS_OF_RETENTION;
+    return due_ms < INT64_MAX - slack_ms ? due_ms + slack_ms : INT64_MAX;
+}
+
+/* The note does not tell whether a horizon is for markers too. */
+static void horizons_correct(tier_round *r) {
+    const int64_t latest_ms = horizon_ms_of(r->asked, keep_ms_of(r->asked, true));
+    for (uint32_t i = 0; i < r->cleaned.horizon_count; i++) {
+        if (r->cleaned.horizons[i].at_ms <= latest_ms) continue;
+
+        r->cleaned.horizons[i].at_ms = latest_ms;
+        r->has_corrected = true;
+    }
+}
+
 /* False: there is nothing to do. */
 static bool round_begin(cnk_tier *t, int *ret_code) {
     tier_round *r = &t->round;
@@ -210,11 +238,12 @@ static bool round_begin(cnk_tier *t, int *ret_code) {
         records += (uint64_t)(r->end - (x->first_offset > r->from ? x->first_offset : r->from));
     }
     cnk_tier_unlock(t);
+    if (c->corrects_times) horizons_correct(r);
     for (uint32_t i = 0; i < r->cleaned.horizon_count && r->cleaned.horizons[i].at_ms <= c->now_ms; i++)
         r->dead_end = r->cleaned.horizons[i].end;
     if (r->dead_end > c->tombstones_end) r->dead_end = c->tombstones_end;
     *ret_code = has_hole ? cnk_error(&c->error, CHRONIK_ECORRUPT, 0, "one of its packs is missing or damaged") : 0;
-    if (has_hole || (records == 0 && r->dead_end == 0)) return false;
+    if (has_hole || (records == 0 && r->dead_end == 0 && !r->has_corrected)) return false;
     r->phase = records > 0 ? ROUND_MAP : ROUND_CLEAN;
     if (r->phase == ROUND_CLEAN) r->next_index = 0; /* markers are judged by all records before them */
     *ret_code = cnk_tier_keys_new(&r->keys, t->io, records, c->keys_bytes);
@@ -246,17 +275,12 @@ static void horizons_set(tier_round *r) {
     const bool waits = r->tombstones_to > 0 || r->markers > 0;
     if (!waits) k->horizon_count = 0;
     if (!waits || r->mapped == r->from) return;
-    const int64_t keep_ms =
-        r->markers > 0 && c->delete_retention_ms < MARKERS_MS_MIN ? MARKERS_MS_MIN : c->delete_retention_ms;
-    const int64_t from_ms = c->wall_ms > c->now_ms ? c->wall_ms : c->now_ms;
-    const int64_t at_ms = keep_ms < INT64_MAX - from_ms ? from_ms + keep_ms : INT64_MAX;
-    const bool last_does = k->horizon_count > 0 && k->horizons[k->horizon_count - 1].at_ms >= at_ms;
+    const int64_t keep_ms = keep_ms_of(c, r->markers > 0);
+    const bool last_does = k->horizon_count > 0 && k->horizons[k->horizon_count - 1].at_ms >= due_ms_of(c, keep_ms);
     if (!last_does && k->horizon_count < CNK_TIER_HORIZONS_MAX) k->horizon_count++;
     const uint32_t last = k->horizon_count - 1;
     k->horizons[last].end = r->mapped;
-    if (!last_does)
-        k->horizons[last].at_ms =
-            at_ms < INT64_MAX - keep_ms / HORIZONS_OF_RETENTION ? at_ms + keep_ms / HORIZONS_OF_RETENTION : INT64_MAX;
+    if (!last_does) k->horizons[last].at_ms = horizon_ms_of(c, keep_ms);
 }
 
 static int cleaned_keep(cnk_tier *t) {
@@ -296,13 +320,15 @@ static int go_on(cnk_tier *t) {
         reach_raise(t);
         r->phase = ROUND_CLEAN;
         r->next_index = 0;
-        if (r->mapped == r->from && r->dead_end == 0) return CHRONIK_ENOTFOUND; /* all that is left is too young */
     }
     if (r->phase == ROUND_CLEAN) {
-        rc = r->mapped > r->from || r->dead_end > 0 ? take_group(t, r->mapped) : CHRONIK_ENOTFOUND;
+        const bool cleans = r->mapped > r->from || r->dead_end > 0; /* else all that is left is too young */
+        if (!cleans && !r->has_corrected) return CHRONIK_ENOTFOUND;
+
+        rc = cleans ? take_group(t, r->mapped) : CHRONIK_ENOTFOUND;
         if (rc == 0) return submit(t, JOB_CLEAN);
         if (rc != CHRONIK_ENOTFOUND) return rc;
-        horizons_set(r);
+        if (cleans) horizons_set(r);
         r->phase = ROUND_NOTE;
         return submit(t, JOB_NOTE);
     }

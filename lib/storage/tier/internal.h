@@ -229,6 +229,7 @@ typedef struct tier_round {
     uint64_t link_index;   /* of the last forward position that MAP has seen; it outdates the earlier ones */
     tier_keys keys;
     tier_cleaned cleaned; /* what is noted at the end */
+    bool has_corrected;   /* a horizon there, so it is noted even without other work */
     bool in_aborted;      /* the batch at hand is of an aborted transaction */
 } tier_round;
 
