@@ -345,3 +345,33 @@ def test_a_corrected_clock_prolongs_no_tombstone(s):
 def test_a_clock_that_is_corrected_during_a_stop_prolongs_no_tombstone(s):
     s.restart(options={'shards': 3})
     compact_under_a_wrong_clock(s, restarts=True)
+
+
+def compact_under_a_trusted_clock(s):
+    s.create(config={'cleanup.policy': 'compact'})
+    s.brokers.set_clock_error(1, 3650 * DAY)
+    time.sleep(2 * DAY)
+
+    for key, count in ('k1', 1), ('k1', 0), ('k2', 1):
+        s.produce(key=key, count=count)
+    s.compact()
+    s.brokers.set_clock_error(1, 0)
+
+
+@scene(aging=True)
+def keep_a_wrong_date(s):
+    """For tests/known."""
+    compact_under_a_trusted_clock(s)
+    time.sleep(2 * DAY)
+    assert len(s.admin('kafka').read('t1')) == 1, 'a tombstone stays'
+
+
+@scene(aging=True)
+def test_tombstones_lose_a_wrong_date_with_the_catalog(s):
+    compact_under_a_trusted_clock(s)
+    s.brokers.stop('stop')
+    s.brokers.files.remove(s.brokers.path(1, 'data/packs/catalog'))
+    s.start_nodes()
+
+    time.sleep(2 * DAY)
+    assert len(s.admin('kafka').read('t1')) == 1
