@@ -347,6 +347,14 @@ def test_older_records_with_the_same_offsets_locate_no_loss_of_a_target(s):
     assert row['state'] == 'diverged' and "--to 0' sends all records" in row['reason'], row
 
 
+def test_a_topic_can_be_deleted_before_its_link_has_taken_it():
+    with Sequence(fast=True) as s:
+        s.produce(via='http')
+        s.forward()
+        s.delete(via='kafka')
+        s.forwarding_status()
+
+
 def test_a_promoted_topic_compacts_behind_its_aborted_transaction():
     with Sequence(seeds=1, fast=True) as s:
         s.create(config={'cleanup.policy': 'compact'})
