@@ -179,7 +179,7 @@ typedef struct cnk_tier_compaction {
     int64_t now_ms;   /* the trusted time */
     int64_t wall_ms;  /* if it is later, it may prove right, so new tombstones age from it */
     int64_t delete_retention_ms;
-    bool corrects_times;         /* the clock was ahead, so earlier tombstones stay no longer than new ones */
+    bool corrects_times;         /* no stored horizon may be later than that of a new tombstone */
     int64_t tombstones_end;      /* from there on tombstones stay, however old they are */
     int64_t spared_end;          /* and so does one just before this offset; 0: none does */
     const cnk_log_span *aborted; /* transactions whose records go; borrowed until `done` */
