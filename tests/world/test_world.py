@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from environment import LIBRARY
-from sequence import HERE, Sequence
+from sequence import HERE, Sequence, scene
 
 SEEDS = {'node': 2, 'derived': 1, 'store': 1, 'follow': 2, 'forward': 1, 'cluster': 1}
 
@@ -35,6 +35,16 @@ def test_example(name):
 def test_another_process_repeats_the_hashes():
     first, second = (re.findall(r'(?:sent|written) (\w+)', hunt(3, '--steps=40', 'cluster', 'forward')) for _ in 'ab')
     assert first == second and len(set(first)) == 4
+
+
+@scene()
+def test_a_write_that_is_left_out_takes_no_number(s):
+    """Otherwise a replay without it sends other values."""
+    s.create()
+    s.model.trusts_wrong_clock, before = True, next(s.numbers)
+
+    s.play_step(0, 'produce_once', {'via': 'kafka', 'kill_ms': 4})
+    assert (s.steps[-1][0], next(s.numbers)) == ('create', before + 1)
 
 
 def test_a_planted_bug_is_shrunk_to_a_test_that_shows_it():

@@ -61,12 +61,13 @@ def produce(s, topic, key, count, flaw):
 @operation(via=('kafka', 'http'), kill_ms=KILLS, topic=TOPICS, key=tuple(KEYS), count=(1, 3))
 def produce_once(s, topic, key, count):
     """As an idempotent producer, or with an Idempotency-Key."""
-    t, values = s.live(topic), s.new_values(count)
+    t = s.live(topic)
 
     # By a clock that is ahead and trusted, the batch is a month old.
     is_forgotten = s.via == 'kafka' and s.model.trusts_wrong_clock and s.tolerates('producer_ages_by_its_timestamps')
     given(not (is_forgotten and s.kill_ms))
 
+    values = s.new_values(count)
     once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
     write = {'topic': topic, 'key': key, 'values': values, 'once': once, 'timestamp': int(time.time() * 1000)}
 
