@@ -1,5 +1,6 @@
 """Runs chronik-ctl, as scripts do and as people do at a terminal; and the tasks of its manual, one after the other."""
 
+import contextlib
 import fcntl
 import json
 import os
@@ -80,11 +81,13 @@ def typed(address, command, answer='', columns=120):
             seen += os.read(ours, 65536)
         os.write(ours, line.encode())
         seen += b'\n'
-    try:
-        while piece := os.read(ours, 65536):
-            seen += piece
-    except OSError:  # all of them have closed it
-        pass
+
+    # A read fails once all writers have closed the terminal. Linux may report that before it has passed on their last output.
+    for _ in range(2):
+        with contextlib.suppress(OSError):
+            while piece := os.read(ours, 65536):
+                seen += piece
+
     os.close(ours)
     return seen.decode().replace('\r\n', '\n'), process.wait(60)
 
