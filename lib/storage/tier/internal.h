@@ -55,9 +55,11 @@ typedef struct tier_pack {
     cnk_list open_link; /* tier->open, where its file is open */
     cnk_pack *pack;     /* whose owner this is */
     uint32_t instance;  /* names this opening of it in the row cache */
-    uint32_t live_sections;
-    uint32_t backups; /* that have taken it */
-    uint64_t live_bytes, payload_bytes, entries;
+    uint32_t backups;   /* that have taken it */
+    /* These two change under the mutex. Any shard may lower them when it attaches a stream, and collect.c reads them without it. */
+    _Atomic uint32_t live_sections;
+    _Atomic uint64_t live_bytes;
+    uint64_t payload_bytes, entries;
     uint64_t place;           /* of its source, if it is scattered: windows.h */
     uint64_t compacted_bytes; /* that compaction has read from a scattered pack */
     uint64_t seen_ns;         /* when slack.c first counted it */
