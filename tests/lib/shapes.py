@@ -225,8 +225,8 @@ def all_keys_deleted(t, aged):
 @shape('thinned empty', COMPACT)
 def erased_key(t, aged):
     erased = t.write('a b c')
+    until(lambda: aged.files_with(erased, '*'), 'no file has the record')  # it may be on its way into a pack
     t.write('-c')
-    assert aged.files_with(erased, 'wal')
     yield 'erase'
     assert not aged.files_with(erased, '*')
 
