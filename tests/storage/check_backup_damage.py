@@ -10,6 +10,7 @@ from lib import Daemon, raw, run, until
 from lib.registry import WITH_KEY
 
 VALUES = [b'<%02d>' % i + bytes(30000) for i in range(30)]
+FIRST = 14  # so many values fill the WAL's first file, but not its second
 SMALL = ['--wal-rotation-size', '400000']
 
 
@@ -24,11 +25,16 @@ class Site:
         """Returns the pack with the first record, which has left the log and is in the catalog file."""
         with Daemon(self.data, *SMALL, *options) as b:
             c = raw.Connection(b.kafka)
-            assert c.create_topic('t') == 0 and all(c.produce('t', raw.batch([v]))[0] == 0 for v in VALUES)
+            assert c.create_topic('t') == 0
+
+            # If a second sealed file waited, the first would stay beside its pack, and keep the records.
+            assert all(c.produce('t', raw.batch([v]))[0] == 0 for v in VALUES[:FIRST])
             until(lambda: not (self.root / f'data/wal/{1:020}.wal').exists())
+            assert all(c.produce('t', raw.batch([v]))[0] == 0 for v in VALUES[FIRST:])
+
             until((self.root / 'data/packs/catalog').exists)
             assert b.stop() == 0
-        return next(p for p in self.root.glob('data/packs/0*') if VALUES[0] in p.read_bytes())
+        return next(p for p in self.root.glob('data/packs/0*.pack') if VALUES[0] in p.read_bytes())
 
     def go_on(self, says: str = '') -> str:
         """Makes enough backups to replace all earlier ones, and returns the log."""
