@@ -16,10 +16,10 @@ import tempfile
 import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
-import stored
 import stored_machine
 import stored_placement
 import stored_records
+import stored_steps
 import stored_views
 from stored_client import ALICE
 from stored_site import CLUSTERS, COMMITS, RELEASES, STORED, WRITTEN_MS, Site, unpack
@@ -74,20 +74,20 @@ def holders(folder, pattern, topic, turn):
 def fill(site):
     """Returns the nodes' state just before their kill."""
     nodes = len(site.http_addresses())
-    stored.each(site, 'create')
-    stored.each(site, 'add', 0)
+    stored_steps.each(site, 'create')
+    stored_steps.each(site, 'add', 0)
     stored_records.fill_wal(site)
     if site.has('0.1.0'):
         compact(site)
-    stored.each(site, 'check_packed')
+    stored_steps.each(site, 'check_packed')
     until(lambda: len(holders(site.folder, '*data/packs/*', 'plain', 0)) == nodes, 'the first turn is not packed')
 
-    stored.each(site, 'add', 1)
-    state = settled(lambda: stored.observe(site))
+    stored_steps.each(site, 'add', 1)
+    state = settled(lambda: stored_steps.observe(site))
     if site.cluster:
         back_up(site)
         assert stored_placement.metadata_leader(site) == site.notes['metadata leader']
-    stored.compare(site, state)
+    stored_steps.compare(site, state)
     site.kill()
 
     assert len(holders(site.folder, '*data/wal/*', 'plain', 1)) == nodes
@@ -140,8 +140,8 @@ def write(release, kind):
         unpack(release, kind, folder)
         with Site(folder, release, copy.deepcopy(notes), **programs) as site:
             start(site, kind)
-            stored.compare(site, state)
-            stored.write_on(site)
+            stored_steps.compare(site, state)
+            stored_steps.write_on(site)
             if site.has(stored_views.SINCE):
                 rows = expected['new rows'] = settled(lambda: stored_views.rows_after(site, state['offsets']))
                 assert [name for name in rows if not rows[name]] == ['view_paused'], rows
