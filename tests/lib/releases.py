@@ -5,6 +5,8 @@ import os
 from .bare import installed, run
 from .programs import ROOT
 
+LAST = '5351545a'
+
 
 def built(commit, name='bin/chronikd'):
     """The path of a file in that commit's build/release. Without the commit, the test is skipped."""
