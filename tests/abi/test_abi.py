@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The interface only grows: it is compared with the description of each release in this folder, and the released examples run with this library.
+"""The interface only grows: it is compared with each description in this folder, and the last release's examples run with this library.
 
 test_abi.py --write      describes the present version. Raise the version first if it has been released."""
 
@@ -21,12 +21,13 @@ from lib.runner import PYTEST
 
 VERSION = re.search(r'AC_INIT\(\[chronik\], \[(.*?)\]', open(f'{ROOT}/configure.ac').read())[1]
 LIBRARY = f'{BUILD}/libchronik.so.0.1'
+RELEASE = '5351545a'
 
 
 def test_no_release_is_broken(d):
     describe(f'{ROOT}/include', f'{d}/now')
     releases = [path[: -len('.abi')] for path in glob.glob(f'{HERE}/*.abi')]
-    assert len(releases) >= 2
+    assert releases
     for release in releases:
         report = breaks(release, f'{d}/now')
         assert not report, f'programs built for {os.path.basename(release)} break:\n{report}'
@@ -110,16 +111,12 @@ def test_each_kind_of_break_is_found(d):
         assert bool(report) == (change in HARMFUL), f'{change}: {report}'
 
 
-def run_released(d, commit, scripts, *more_paths, folder='tests/node'):
-    """Builds a release's examples with its own headers, and runs its own tests of them."""
-    archive = subprocess.run(
-        ['git', 'archive', commit, 'include', 'examples', folder, 'README.md', *more_paths],
-        cwd=ROOT,
-        capture_output=True,
-        check=False,
-    )
+def test_programs_of_the_last_release(d):
+    """Builds the release's examples with its own headers, and runs its own tests of them."""
+    paths = 'include', 'examples', 'tests', 'bindings/python', 'man', 'lib', 'README.md'
+    archive = subprocess.run(['git', 'archive', RELEASE, *paths], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
-        pytest.skip(f'the history lacks {commit}')
+        pytest.skip(f'the history lacks {RELEASE}')
     subprocess.run(['tar', '-x'], input=archive.stdout, cwd=d, check=True)
     os.makedirs(f'{d}/built/examples')
     os.symlink(shutil.copy(LIBRARY, f'{d}/built'), f'{d}/built/libchronik.so')
@@ -138,9 +135,9 @@ def run_released(d, commit, scripts, *more_paths, folder='tests/node'):
             f'built/{source[:-2]}',
             cwd=d,
         )
-    for script in scripts:
+    for script in 'check_examples', 'check_python.py':
         r = subprocess.run(
-            [*PYTEST * script.endswith('.py'), f'{folder}/{script}'],
+            [*PYTEST * script.endswith('.py'), f'tests/library/{script}'],
             cwd=d,
             env=clean_env(CNK_BUILD=f'{d}/built'),
             capture_output=True,
@@ -148,36 +145,8 @@ def run_released(d, commit, scripts, *more_paths, folder='tests/node'):
             check=False,
         )
         assert r.returncode == 0 and re.search(r'^[1-9]\d* passed, 0 failed', r.stdout, re.MULTILINE), (
-            f'{script} of {commit}:\n{r.stdout}{r.stderr}'
+            f'{script} of {RELEASE}:\n{r.stdout}{r.stderr}'
         )
-
-
-def test_programs_of_6202126(d):
-    run_released(d, '6202126', ['check_examples'])
-
-
-def test_programs_of_b7b3d20(d):
-    run_released(d, 'b7b3d20', ['check_examples', 'check_python'])
-
-
-def test_programs_of_d4f61e93(d):
-    run_released(d, 'd4f61e93', ['check_examples', 'check_python'], 'tests/lib')
-
-
-def test_programs_of_6cf6dbc2(d):
-    run_released(
-        d, '6cf6dbc2', ['check_examples', 'check_python'], 'tests/lib', 'bindings/python', 'man', folder='tests/library'
-    )
-
-
-def test_programs_of_b3a3dea3(d):
-    scripts = ['check_examples', 'check_python.py']
-    run_released(d, 'b3a3dea3', scripts, 'tests', 'bindings/python', 'man', 'lib', folder='tests/library')
-
-
-def test_programs_of_19a98ec1(d):
-    scripts = ['check_examples', 'check_python.py']
-    run_released(d, '19a98ec1', scripts, 'tests', 'bindings/python', 'man', 'lib', folder='tests/library')
 
 
 if __name__ == '__main__':

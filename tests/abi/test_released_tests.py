@@ -1,8 +1,6 @@
 """The last release's own check_* scripts, and its Python package with its tests, run against this build."""
 
-import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 
@@ -11,25 +9,15 @@ import pytest
 from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, bare, clean_env
 from lib.runner import PYTEST
 
-RELEASE = '19a98ec1'
+RELEASE = '5351545a'
 LIMIT_S = 4 * PATIENCE_S  # for one script
 NOT_RUN = {
     'lint/': "they check the release's sources",
     'library/check_examples': "test_abi.py runs it, with the release's examples",
+    'http/check_rows.py': "it reads the build's own list of rows; http/test_released_routes.py compares the routes",
 }
-# These tests must fail, with these words. An entry needs a reason why no released program breaks.
-EXCEPTIONS = {
-    'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.5'", 'it names the version'),
-}
-# Changes to the set-up of tests that walk all routes or depend on the files' layout: (text, its replacement).
-ADAPTED = {
-    # The new routes of scheduled records need a scheduling topic.
-    'admin/check_admin.py': ("'{link}' in path:", "'{link}' in path or '/schedule' in path:"),
-    # The new controls for tests are not served here.
-    'http/check_rows.py': ('not in ALIASES]', "not in ALIASES and not row['path'].startswith('/_test/')]"),
-    # A node leaves its first file earlier, so two files that stay beside their packs take more records.
-    'storage/damage_walk.py': ('for n in range(7):', 'for n in range(10):'),
-}
+# These tests must fail, with these words: {test: (words, reason)}. An entry needs a reason why no released program breaks.
+EXCEPTIONS = {}
 
 
 def scripts():
@@ -47,12 +35,6 @@ def tree():
     """It has no build, so no test can reach the release's programs."""
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as folder:
         bare.run('sh', '-c', 'git archive "$0" | tar -x -C "$1"', RELEASE, folder, cwd=ROOT)
-        shutil.copy(f'{ROOT}/tests/http/route_examples.py', f'{folder}/tests/http')  # New routes need examples too.
-
-        for name, (old, new) in ADAPTED.items():
-            path = pathlib.Path(folder, 'tests', name)
-            assert path.read_text().count(old) == 1, name
-            path.write_text(path.read_text().replace(old, new))
         yield folder
 
 

@@ -39,6 +39,6 @@ def follow(process, read, produced):
             if fresh == JOBS_PER_RUN:
                 process.kill()
         else:
-            assert 'chronik: ' in line, line  # a start may warn of the kill
+            assert 'chronik: ' in line or 'source=chronik' in line, line  # a start may warn of the kill
     assert fresh >= JOBS_PER_RUN, f'the program ended by itself, with {process.wait()}'
     return read, produced

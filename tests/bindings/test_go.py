@@ -1,4 +1,4 @@
-"""The Go module with the installed library: its linters, tests and installs, and the released programs of examples/go.
+"""The Go module with the installed library: its linters, tests, installs and examples.
 
 Everything runs in a copy, because Go's cache would otherwise keep the paths of an earlier run's library.
 CNK_PREFIX names an installed library, and CNK_ASAN_LIBRARY a built one with ASan. Without them, the script runs make."""
@@ -16,7 +16,7 @@ from kills import check_kills
 
 from lib import CACHE, ROOT, SEED, clean_env, manual
 
-STATICCHECK, RELEASE = 'v0.7.0', 'd4f61e93'
+STATICCHECK, RELEASE = 'v0.7.0', '5351545a'
 MODULE = Path(ROOT, 'bindings/go/go.mod').read_text().split()[1]
 REPOSITORY = MODULE.removesuffix('/bindings/go')
 PROGRAMS = os.pathsep.join([os.environ['PATH'], '/usr/local/go/bin'])
@@ -50,8 +50,7 @@ def run(*argv, cwd, **more):
 def make_clone(clone):
     """A repository with the files of the working tree that concern Go."""
     naming = attempt('git', 'grep', '-lF', '--untracked', REPOSITORY, cwd=ROOT)
-    for folder in 'bindings/go', 'examples/go':
-        shutil.copytree(f'{ROOT}/{folder}', f'{clone}/{folder}', symlinks=True)
+    shutil.copytree(f'{ROOT}/bindings/go', f'{clone}/bindings/go', symlinks=True)
     for name in (
         'LICENSE',
         'include/chronik/node.h',
@@ -86,21 +85,12 @@ def install(d, commands):
     assert '--- PASS: TestOrders' in run('go', 'test', '-v', '-vet=off', cwd=app, **own)
 
 
-def released(name):
-    """A file of the release's examples/go. Without that commit, the present one, whose users are the same."""
-    code, text = attempt('git', 'show', f'{RELEASE}:examples/go/{name}', cwd=ROOT)
-    return text if code == 0 else Path(ROOT, 'examples/go', name).read_text()
-
-
-def write_released_program(d):
-    Path(d, 'go.mod').write_text(
-        f'module app\n\ngo 1.20\n\nrequire chronik v0.0.0\n\nreplace chronik => {CLONE}/examples/go\n'
-    )
-    Path(d, 'main.go').write_text(released('jobs/main.go'))
+def require_the_module(d):
+    Path(d, 'go.mod').write_text(f'module app\n\ngo 1.24\n\nrequire {MODULE} v0.0.0\n\nreplace {MODULE} => {SOURCE}\n')
 
 
 def test_format(_):
-    assert not (differences := run('gofmt', '-s', '-d', 'bindings/go', 'examples/go', cwd=CLONE)), differences
+    assert not (differences := run('gofmt', '-s', '-d', 'bindings/go', cwd=CLONE)), differences
 
 
 def test_generated_files(_):
@@ -172,7 +162,7 @@ def test_go_get_from_a_zip(d):
 
 
 def test_the_example_of_the_manual(d):
-    Path(d, 'go.mod').write_text(f'module app\n\ngo 1.24\n\nrequire {MODULE} v0.0.0\n\nreplace {MODULE} => {SOURCE}\n')
+    require_the_module(d)
     Path(d, 'app_test.go').write_text(
         f'package app\nimport ("os/exec"; "strings"; "testing"; chronik "{MODULE}"; "{MODULE}/chroniktest")\n'
         + manual.examples('chronik-testing.7', 'Go')[0]
@@ -199,26 +189,23 @@ def test_another_module_path(d):
     run('git', 'diff', '--exit-code', cwd=clone)
 
 
-def test_a_released_program_with_replace_is_killed(d):
-    write_released_program(d)
-    run('go', 'mod', 'tidy', cwd=d)
-    run('go', 'build', '-o', 'program', cwd=d)
+def test_the_example_jobs_is_vendored_and_killed(d):
+    require_the_module(d)
+    shutil.copy(f'{SOURCE}/examples/jobs/main.go', d)
+    run('go', 'mod', 'vendor', cwd=d)
+    run('go', 'build', '-mod=vendor', '-o', 'program', cwd=d)
+
     check_kills(f'{d}/program', f'{d}/data', ENV)
 
 
-def test_a_copy_of_the_example(d):
-    run('cp', '-R', f'{ROOT}/examples/go', copy := f'{d}/copy', cwd=d)
-    run('go', 'vet', './...', cwd=copy)
-    run('go', 'test', '-vet=off', cwd=copy)
-    for test in Path(copy).glob('*_test.go'):
-        test.write_text(released(test.name))
-    run('go', 'test', '-vet=off', cwd=copy)
+def test_the_examples_of_the_last_release(d):
+    code, examples = attempt('git', 'show', f'{RELEASE}:bindings/go/example_test.go', cwd=ROOT)
+    if code:
+        pytest.skip(f'the history lacks {RELEASE}')
 
-
-def test_a_released_program_is_vendored(d):
-    write_released_program(d)
-    run('go', 'mod', 'vendor', cwd=d)
-    run('go', 'build', '-mod=vendor', cwd=d)
+    require_the_module(d)
+    Path(d, 'example_test.go').write_text(examples)
+    assert run('go', 'test', '-v', '-vet=off', cwd=d).count('--- PASS') == examples.count('// Output:')
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -1,10 +1,8 @@
-"""The Python package: its own tests, its stress test with and without ASan, and copies of the folder examples/python.
+"""The Python package: its own tests, and its stress test with and without ASan.
 
 tests/package/ci_wheel tests the installs, and tests/lint/check_linters runs ruff and mypy. CNK_ASAN_LIBRARY names a built library."""
 
 import os
-import shutil
-import subprocess
 import sys
 
 import pytest
@@ -82,15 +80,4 @@ def test_stress_under_asan(d, shared):
             CNK_TEST_SHARED=shared,
             PATH=os.pathsep.join([os.path.realpath(f'{BUILD}/bin'), os.environ['PATH']]),
         ),
-    )
-
-
-def test_a_copy_of_the_examples_folder(d):
-    """It uses the installed package, or says that it needs one."""
-    shutil.copytree(f'{ROOT}/examples/python', f'{d}/copy')
-    greet = sys.executable, '-S', f'{d}/copy/greet.py', f'{d}/data'
-    assert run(*greet, env=env(d)).endswith("greetings/0 1: b'good day'\ndone\n")
-    assert (
-        'needs the package chronik'
-        in subprocess.run(greet, env=env(d, PYTHONPATH=''), capture_output=True, text=True, check=False).stderr
     )

@@ -1,4 +1,4 @@
-"""The Rust crates: their linters, tests and installs, and the released programs of examples/rust.
+"""The Rust crates: their linters, tests and installs, and the example `jobs`.
 
 CNK_PREFIX names an installed library, and CNK_ASAN_LIBRARY a built one with ASan, beside its archive.
 Without them, the script runs make. CARGO_TARGET_DIR keeps cargo's results between runs."""
@@ -16,8 +16,7 @@ from kills import check_kills
 
 from lib import ROOT, SEED, clean_env, manual
 
-CRATES, RELEASE = f'{ROOT}/bindings/rust', 'd4f61e93'
-RELEASED_TESTS = 'node', 'producer', 'search', 'sql', 'worker'
+CRATES, RELEASE = f'{ROOT}/bindings/rust', '5351545a'
 PLAIN_ONLY = (
     'machines::',  # chronik_machine_new is refused
     'a_node_uses_a_store_that_may_drop_it',  # chronik_node_store_set is refused
@@ -81,37 +80,8 @@ def project(d, main_rs, dependency=''):
     return f'{d}/app'
 
 
-def released(name):
-    """A file of the release's examples/rust. Without that commit, the present one, which uses all that the released one does."""
-    code, text = attempt('git', 'show', f'{RELEASE}:examples/rust/{name}', cwd=ROOT)
-    return text if code == 0 else Path(ROOT, 'examples/rust', name).read_text()
-
-
-def check_released_programs(d, dependency, **more):
-    """The released tests, the present ones and the example `jobs` are one program, so that the library is linked twice only."""
-    modules = {f'released_{name}': released(f'tests/{name}.rs') for name in RELEASED_TESTS}
-    modules |= {name: Path(ROOT, f'examples/rust/tests/{name}.rs').read_text() for name in RELEASED_TESTS}
-    modules['uses'] = Path(ROOT, 'tests/bindings/released.rs').read_text()
-    app = project(
-        d, released('examples/jobs.rs') + ''.join(f'#[cfg(test)]\npub mod {name};\n' for name in modules), dependency
-    )
-    for name, text in modules.items():
-        Path(app, f'src/{name}.rs').write_text(text)
-    output = run('cargo', 'test', '--', '--test-threads=1', cwd=app, TMPDIR=d, **more)
-    assert int(re.search(r'(\d+) passed', output)[1]) >= 12, output
-    run('cargo', 'build', cwd=app, **more)
-    check_kills(f'{TARGET}/debug/app', f'{d}/data', ENV)
-    return output
-
-
 def test_format(_):
     run('cargo', 'fmt', '--check', cwd=CRATES)
-    run(
-        'sh',
-        '-ec',
-        'rustfmt --check --edition 2021 build.rs src/lib.rs ../../tests/bindings/released.rs --config-path .',
-        cwd=f'{ROOT}/examples/rust',
-    )
 
 
 def test_clippy(_):
@@ -163,7 +133,6 @@ def test_install_from_git(d):
     added = run('sh', '-ec', INSTALL_FROM_GIT.replace('/path/to/chronik', clone()), cwd=app, **own)
     assert 'warning' not in added + run('cargo', 'build', cwd=app, **own), added
     assert run(f'{TARGET}/debug/app', cwd=app) == '0 hello\n'
-    assert 'chronik-sys' in Path(app, 'Cargo.lock').read_text(), 'cargo has chosen examples/rust'
 
 
 def test_install_from_files_builds_a_smaller_library(d):
@@ -211,14 +180,14 @@ def test_a_missing_library_is_named(d):
     assert code != 0 and 'Install libchronik and set PKG_CONFIG_PATH' in output, output
 
 
-def test_released_programs_by_git_url(d):
-    dependency = f'chronik = {{ git = "file://{clone()}", version = "0.1.0" }}'
-    check_released_programs(d, dependency, CARGO_HOME=f'{WORK}/home', LIBCHRONIK_SYS=None)
+def test_the_last_releases_example_is_killed(d):
+    code, example = attempt('git', 'show', f'{RELEASE}:bindings/rust/chronik/examples/jobs.rs', cwd=ROOT)
+    if code:
+        pytest.skip(f'the history lacks {RELEASE}')
 
-
-def test_released_programs_with_a_copy_as_path(d):
-    run('cp', '-R', f'{ROOT}/examples/rust', f'{d}/copy', cwd=d)
-    assert 'warning' not in check_released_programs(d, 'chronik = { path = "../copy" }')
+    app = project(d, example, f'chronik = {{ path = "{CRATES}/chronik" }}')
+    assert 'warning' not in run('cargo', 'build', '--offline', cwd=app)
+    check_kills(f'{TARGET}/debug/app', f'{d}/data', ENV)
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -44,7 +44,7 @@ def hosting(directory, *options, library, tree):
     """options: chronikd's, each with a value. tree: the source that has the library's binding."""
     options += link_options()
     named = {flag[2:].replace('-', '_'): value for flag, value in zip(options[::2], options[1::2])}
-    env = clean_env(LIBCHRONIK=os.path.realpath(library), PYTHONPATH=f'{tree}/examples/python')
+    env = clean_env(LIBCHRONIK=os.path.realpath(library), PYTHONPATH=f'{tree}/bindings/python/src')
     argv = sys.executable, '-B', '-c', PROGRAM, directory, json.dumps(named)
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env) as process:
         yield Host(process)

@@ -1,4 +1,4 @@
-"""The library from Python, through examples/python, which stands for bindings/python: it has every function of chronik/node.h; topics, records, groups, asyncio;
+"""The library from Python, through bindings/python: it has every function of chronik/node.h; topics, records, groups, asyncio;
 what was produced is there after a kill; frees in any order."""
 
 import asyncio
@@ -17,7 +17,7 @@ import pytest
 from lib import BUILD, ROOT, clean_env, reserve, until
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
-sys.path.insert(0, f'{ROOT}/examples/python')
+sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik
 from chronik import START, UNTIL_END, Node, Record, since
 
@@ -63,7 +63,7 @@ def test_every_function(d):
     declared = functions_of('error', 'node', 'link')
     assert len(declared) > 70 and sorted(declared) == sorted(chronik.FUNCTIONS), set(declared) ^ set(chronik.FUNCTIONS)
     assert functions_of('jobqueue') == importlib.import_module('chronik.queue').FUNCTIONS
-    for path in glob.glob(f'{ROOT}/examples/python/chronik_*.py'):
+    for path in glob.glob(f'{ROOT}/bindings/python/src/chronik_*.py'):
         part = os.path.basename(path).removesuffix('.py')
         declared, bound = functions_of(part.removeprefix('chronik_')), importlib.import_module(part).FUNCTIONS
         assert sorted(declared) == sorted(bound), (part, set(declared) ^ set(bound))
@@ -209,7 +209,7 @@ def test_any_order(d):
         text=True,
         timeout=60,
         env=clean_env(
-            PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
+            PYTHONPATH=f'{ROOT}/bindings/python/src', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
         ),
         check=False,
     )
@@ -230,7 +230,9 @@ for i in range(int(sys.argv[2]), 1 << 30):
             stdout=subprocess.PIPE,
             text=True,
             env=clean_env(
-                PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
+                PYTHONPATH=f'{ROOT}/bindings/python/src',
+                LIBCHRONIK=os.environ['LIBCHRONIK'],
+                PYTHONDONTWRITEBYTECODE='1',
             ),
         )
         with p:
@@ -264,7 +266,7 @@ def test_records_are_bytes(d):
 
 
 def test_pkg_config_finds_the_library(d):
-    env = clean_env(PYTHONPATH=f'{ROOT}/examples/python', PYTHONDONTWRITEBYTECODE='1', PKG_CONFIG_PATH=d)
+    env = clean_env(PYTHONPATH=f'{ROOT}/bindings/python/src', PYTHONDONTWRITEBYTECODE='1', PKG_CONFIG_PATH=d)
     env.pop('LIBCHRONIK', None)
 
     def load():
@@ -292,7 +294,7 @@ def test_ctrl_c_ends_the_wait_for_peers(d):
 signal.signal(signal.SIGINT, signal.default_int_handler)
 chronik.Node(sys.argv[1], node_id=1, cluster_peers=sys.argv[2], bind_addr='127.0.0.1', kafka_enable=True)"""
     env = clean_env(
-        PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
+        PYTHONPATH=f'{ROOT}/bindings/python/src', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
     )
     with subprocess.Popen(
         [sys.executable, '-c', code, f'{d}/data', peers], stderr=subprocess.PIPE, text=True, env=env

@@ -1,3 +1,0 @@
-"""Another name of chronik.admin."""
-
-from chronik.admin import *  # noqa: F403

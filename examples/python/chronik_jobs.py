@@ -1,3 +1,0 @@
-"""Another name of chronik.jobs."""
-
-from chronik.jobs import *  # noqa: F403

@@ -1,3 +1,0 @@
-"""Another name of chronik.log."""
-
-from chronik.log import *  # noqa: F403

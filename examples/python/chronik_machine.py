@@ -1,3 +1,0 @@
-"""Another name of chronik.machine."""
-
-from chronik.machine import *  # noqa: F403

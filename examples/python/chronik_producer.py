@@ -1,3 +1,0 @@
-"""Another name of chronik.producer."""
-
-from chronik.producer import *  # noqa: F403

@@ -1,3 +1,0 @@
-"""Another name of chronik.sql."""
-
-from chronik.sql import *  # noqa: F403

@@ -1,3 +1,0 @@
-"""Another name of chronik.store."""
-
-from chronik.store import *  # noqa: F403

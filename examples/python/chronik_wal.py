@@ -1,3 +1,0 @@
-"""Another name of chronik.wal."""
-
-from chronik.wal import *  # noqa: F403
