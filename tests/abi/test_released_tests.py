@@ -17,7 +17,12 @@ NOT_RUN = {
     'http/check_rows.py': "it reads the build's own list of rows; http/test_released_routes.py compares the routes",
 }
 # These tests must fail, with these words: {test: (words, reason)}. An entry needs a reason why no released program breaks.
-EXCEPTIONS = {}
+EXCEPTIONS = {
+    'sql/check_sql.py::test_routes': (
+        "KeyError: 'error_type'",
+        'it describes a table without a name, which is no documented path',
+    ),
+}
 
 
 def scripts():

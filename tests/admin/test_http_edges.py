@@ -55,6 +55,7 @@ def test_a_dry_run_changes_nothing(d):
         trim = {'offsets': [{'partition': 0, 'offset': 1}]}
         for request, body in (
             ('DELETE /admin/topics/t?dry_run=true', None),
+            ('DELETE /admin/topics/t?dry_run=false', None),
             ('DELETE /t?pretty&dryRun=All', None),
             ('POST /admin/topics/t/trim?dry-run', trim),
             ('DELETE /registry/subjects/s?permanent=true&validate_only=1', None),
@@ -62,14 +63,13 @@ def test_a_dry_run_changes_nothing(d):
             status, found = ask(at, request, body)
             assert status == 400 and 'nothing was changed' in str(found), (request, found)
         assert c.read_all('t') == [b'kept'], 'LOST in a dry run'
-        assert ask(at, 'DELETE /admin/topics/t?dry_run=false')[0] == 200
 
 
 def test_a_deletion_ignores_no_argument(d):
     with Daemon(f'{d}/data', '--admin-api-key', 'secret', '--undo-ms', '1d') as b:
         at, ids = b.addresses['http'], []
         for _ in range(2):
-            assert ask(at, 'POST /admin/topics?pretty', {'topic': 't'})[0] == 201
+            assert ask(at, 'POST /admin/topics', {'topic': 't'})[0] == 201
             ids.append(ask(at, 'DELETE /admin/topics/t', b'{ }\n')[1]['id'])
         assert ask(at, 'PUT /_documents/t/_doc/a', {'n': 1})[0] == 201
         asked = [
@@ -126,7 +126,7 @@ def test_a_number_is_no_bound_for_text(d):
 
 def test_a_misplaced_argument_is_refused(d):
     with Daemon(f'{d}/data', '--admin-api-key', 'secret') as b:
-        assert ask(b, 'POST /admin/topics?trace.id=7&t=1&topic=t', {'topic': 't'})[0] == 201
+        assert ask(b, 'POST /admin/topics', {'topic': 't'})[0] == 201
         assert ask(b, 'POST /registry/subjects/s/versions', {'schema': '"int"'})[0] == 200
         for request, body in (
             ('POST /admin/topics?retention.ms=-1', {'topic': 'u'}),
@@ -244,7 +244,7 @@ def test_paths_of_a_single_node(d):
         assert ask(at, 'POST /admin/topics', {'topic': 'a.b'})[0] == 201
         assert ask(at, 'POST /admin/users', {'user': 'bob', 'password': 'bobs'})[0] == 201
         for path in 'add-node', 'remove-node', 'rebalance':
-            assert ask(at, f'POST /admin/{path}', {'node_id': 2})[0] == 409
+            assert ask(at, f'POST /admin/{path}', None if path == 'rebalance' else {'node_id': 2})[0] == 409
             assert ask(at, f'POST /admin/{path}', {'node_id': 2}, {})[0] == 401
             assert (
                 ask(

@@ -40,7 +40,7 @@ static void read_parameters(cnk_text text, cnk_arena *arena) {
     static const cnk_http_param table[] = {{.name = "t"},
                                            {"h", .kind = CNK_HTTP_TEXTS},
                                            {"f", .kind = CNK_HTTP_FLAG},
-                                           {"s", CNK_HTTP_SWITCH, .is_lenient = true},
+                                           {"s", CNK_HTTP_TRUE, .is_lenient = true},
                                            {"n", CNK_HTTP_NUMBER, 1, .max = 99},
                                            {"d", CNK_HTTP_DURATION, .max = 60000},
                                            {0}};

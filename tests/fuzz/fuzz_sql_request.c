@@ -41,7 +41,7 @@ static void read_request(cnk_text body, const char *url) {
     cnk_arena_init(&arena, 4096, 0);
     char warning[CNK_HTTP_WARNING_BYTES] = "";
     cnk_http_arguments arguments = {0};
-    if (cnk_http_arguments_read(cnk_sql_request_parameters, CNK_HTTP_LAST_COUNTS, url, &arena, warning, NULL,
+    if (cnk_http_arguments_read(cnk_sql_request_parameters, CNK_HTTP_EQUAL_REPEATS, url, &arena, warning, NULL,
                                 &arguments) == 0 &&
         cnk_rest_sql_request_read(body, &arguments, &arena, NULL, &q) == 0) {
         CNK_ASSERT(q.timeout_ms > 0 && q.timeout_ms <= REST_SQL_TIMEOUT_MS_MAX);

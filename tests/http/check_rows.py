@@ -4,6 +4,7 @@ A new row needs only its example in route_examples.py."""
 
 import itertools
 import json
+import re
 import subprocess
 
 import pytest
@@ -12,10 +13,11 @@ from route_examples import NOTHING
 
 from lib import BUILD
 
-FLAGS = 'flag', 'switch', 'true'
+FLAGS = 'flag', 'true'
 SAMPLES = {'number': ('1', '2'), 'duration': ('1ms', '2ms'), **dict.fromkeys(FLAGS, ('true', 'false'))}
-# Other spellings of the row before them, and the root of the registry's own port.
-ALIASES = {'//_refresh', '/_sql/describe/*', '/{index}/_doc/', '/registry'}
+# Another spelling of the row before it, and the root of the registry's own port.
+ALIASES = {'/{index}/_doc/', '/registry'}
+OWN = re.compile(r'/(admin|_topics|_queues|_sql|_test|_page(?!/\{file\}$)|openapi\.json)(/|$)')
 PICTURE = ('Sec-Fetch-Site', 'cross-site'), ('Sec-Fetch-Dest', 'image')
 
 
@@ -31,10 +33,13 @@ def example_of(row, examples):
     return None
 
 
+def all_rows():
+    return list(map(json.loads, subprocess.check_output([f'{BUILD}/rows/http'], text=True).splitlines()))
+
+
 @pytest.fixture(scope='module')
 def rows():
-    lines = subprocess.check_output([f'{BUILD}/rows/http'], text=True).splitlines()
-    served = [row for row in map(json.loads, lines) if not row['path'].startswith('/_test/')]  # see tests/controls
+    served = [row for row in all_rows() if not row['path'].startswith('/_test/')]
     found = [(row, example_of(row, routes.EXAMPLES)) for row in served if row['path'] not in ALIASES]
     assert len(found) > 100 and not [row['path'] for row, e in found if not e]
     return found
@@ -60,25 +65,26 @@ def with_headers(e, *headers):
 def odd_requests(row, e):
     """Yields a request, a word that its refusal or warning must have, and whether it must be refused."""
     discards = row['effect'] in ('discards', 'changes_nodes')
+    is_strict, is_lenient = row['input'] == 'strict', row['input'] == 'lenient'
     takes_any = '*' in row['parameters']
     good = dict(p.split('=', 1) for p in e.required + e.optional)
 
-    yield changing(e, 'unheard', '1'), 'unheard', not row['lenient'] and not takes_any
+    yield changing(e, 'unheard', '1'), 'unheard', is_strict or not (is_lenient or takes_any)
     for name, kind in row['parameters'].items() if not takes_any else ():
         first, second = SAMPLES.get(kind) or (good.get(name, 'a'), good.get(name, 'a') + '0')
-        yield changing(e, name + 'x', first), name + 'x', not row['lenient']
+        yield changing(e, name + 'x', first), name + 'x', not is_lenient
         if kind != 'texts':
-            yield changing(e, name, first, second), name, discards
+            yield changing(e, name, first, second), name, is_strict or discards
         if kind not in ('text', 'texts'):
-            yield changing(e, name, 'wrong'), name, discards
+            yield changing(e, name, 'wrong'), name, is_strict or discards
 
     if not row['body']:
-        yield e.request(body='{"only":1}'), 'body', row['effect'] == 'discards' and not row['lenient']
+        yield e.request(body='{"only":1}'), 'body', is_strict or (row['effect'] == 'discards' and not is_lenient)
     if row['effect'] != 'reads':
-        yield with_headers(e, ('If-Match', '"1"')), 'If-Match', row['effect'] == 'discards'
+        yield with_headers(e, ('If-Match', '"1"')), 'If-Match', is_strict or row['effect'] == 'discards'
         yield changing(e, 'dry_run', 'true'), 'dry run', True
     if row['effect'] != 'reads' and not row['idempotency_key']:
-        yield with_headers(e, ('Idempotency-Key', 'once')), 'Idempotency-Key', not row['released']
+        yield with_headers(e, ('Idempotency-Key', 'once')), 'Idempotency-Key', is_strict
 
 
 def assert_refused(node, row, e, cases):
@@ -91,8 +97,42 @@ def assert_refused(node, row, e, cases):
     assert not before or routes.snapshot(node) == before, row
 
 
-def test_only_released_routes_are_lenient(rows):
-    assert not [row['path'] for row, _ in rows if row['released'] and not example_of(row, routes.RELEASED)]
+def test_all_own_routes_are_strict():
+    assert not [row['path'] for row in all_rows() if (row['input'] == 'strict') != bool(OWN.match(row['path']))]
+
+
+def test_own_routes_name_a_mistyped_parameter_and_their_own(node, rows):
+    """The same request without the mistake works, so the mistake alone has stopped a change."""
+    for row, e in rows:
+        if not OWN.match(row['path']) or '*' in row['parameters']:
+            continue
+
+        mistyped = next(iter(row['parameters']), 'force') + 'e'
+        request = e.request([*e.required, f'{mistyped}=true'])
+        words = f"no parameter '{mistyped}'", f'takes {", ".join(row["parameters"]) or "none"}'
+        assert_refused(node, row, e, [(request, (400,), word) for word in words])
+        assert node.send(e.request()).status == e.status, e
+
+
+def test_controls_refuse_a_mistyped_parameter(d):
+    controls = [row for row in all_rows() if row['path'].startswith('/_test/')]
+    with routes.serving(d, '--test-controls=true') as node:
+        routes.create_topic(node, 'orders')
+        for row in controls:
+            response = node.send(routes.Request('POST', row['path'] + '?topicc=other'))
+            assert response.status == 400 and b"no parameter 'topicc'" in response.text, (row, response)
+
+        assert controls and node.do('GET /admin/topics/orders')['partitions'][0]['end'] == 3
+
+
+def test_a_read_below_admin_takes_partial(node, rows):
+    for row, e in rows:
+        if row['methods'] == 'GET' and row['path'].startswith('/admin/'):
+            assert node.send(changing(e, 'partial', 'true')).status == e.status, e
+
+
+def test_an_option_with_two_values_is_refused(node):
+    assert 'only once' in node.do('POST /admin/options?log.retention.ms=1&log.retention.ms=2', may=[400])['error']
 
 
 def test_a_refused_request_changes_nothing(node, rows):
@@ -138,7 +178,7 @@ def test_a_flag_that_says_no_is_like_none(node, rows):
 
 
 def test_a_warning_is_one_line(node):
-    response = node.send(routes.Request('GET', '/admin/topics?a%0D%0ASet-Cookie:%20b=1&' + 'n' * 60 + '&m' * 500))
+    response = node.send(routes.Request('GET', '/health?a%0D%0ASet-Cookie:%20b=1&' + 'n' * 60 + '&m' * 500))
     assert response.status == 200 and 'set-cookie' not in response.headers
     assert "'a??Set-Cookie: b'" in response.headers['chronik-warning']
 
@@ -159,7 +199,7 @@ def test_a_link_from_another_site_opens(node):
 
 
 def test_parameters_count_in_any_place(node):
-    options = node.do('GET /admin/options?pretty&prefix=log.retention.')
+    options = node.do('GET /admin/options?partial&prefix=log.retention.')
     assert options and all(name.startswith('log.retention.') for name in options)
     assert 'single node' in node.do('POST /admin/nodes?force&remove=3', may=[409])['error']
     assert 'give one of' in node.do('POST /admin/nodes?rebalance&remove=3', may=[400])['error']

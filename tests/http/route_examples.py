@@ -349,6 +349,7 @@ PROBES = [example(f'GET {path}') for path in ('/health', '/ready', '/ready/caugh
 PARTIAL = 'partial=true'
 ADMIN = [
     example('GET /admin/status', 'partitions=unwell'),
+    example('GET /admin/check'),
     example('GET /admin/may-stop'),
     example('GET /admin/health'),
     example('POST /admin/nodes remove=4', 'force=true accept-loss=true', status=409),
@@ -468,7 +469,7 @@ REGISTRY = [
 ]
 
 SELECT = 'SELECT n FROM orders ORDER BY n'
-STATEMENT = 'format=csv dialect=postgres typed=true exact=true params=[] limit=1 offset=0 timeout_secs=60'
+STATEMENT = 'format=csv dialect=postgres typed=true exact=true params=[] limit=1 timeout_secs=60'
 SQL = [
     example('POST /_sql', STATEMENT, {'query': SELECT}),
     example('POST /_sql', body='CREATE MATERIALIZED VIEW totals AS SELECT n FROM orders WHERE n > 9', on=no_view),
@@ -552,14 +553,23 @@ RETRY_LOCK = [
     example('POST /_page/lock/{group}/leave member=gone', on=group, status=409),
 ]
 
-# An erasure goes on in the background, so it comes last.
 SCHEDULE = [
     example('GET /admin/topics/{topic}/schedule', 'limit=1', status=400),
     example('POST /admin/topics/{topic}/schedule/cancel', body={'offset': 1}, on=schedule),
     example('POST /admin/topics/{topic}/schedule/trim', on=schedule),
 ]
 
-RELEASED = [*PROBES, *CONSOLE, *SQL, *ELASTIC, *DOCUMENTS, *REGISTRY, *REST_PROXY, *GATEWAY, *ADMIN]
-RELEASED_B3A3DEA3 = [example('GET /admin/check'), *RELEASED]
-RELEASED_19A98EC1 = [*RETRY_LOCK, *RELEASED_B3A3DEA3]
-EXAMPLES = [*SCHEDULE, *RELEASED_19A98EC1]
+# An erasure goes on in the background, so it comes last.
+EXAMPLES = [
+    *SCHEDULE,
+    *RETRY_LOCK,
+    *PROBES,
+    *CONSOLE,
+    *SQL,
+    *ELASTIC,
+    *DOCUMENTS,
+    *REGISTRY,
+    *REST_PROXY,
+    *GATEWAY,
+    *ADMIN,
+]

@@ -1,4 +1,4 @@
-"""A release and this build get the same data and the same requests, and must give the same responses.
+"""The last release and this build get the same data and the same requests, and must give the same responses.
 
 The test compares the status, the headers in HEADERS, the body, what a change leaves behind, the labels of
 chronik_http_requests_total, and the audit log. JSON objects may gain members, and an error may have another sentence.
@@ -22,46 +22,18 @@ from route_host import hosting
 
 from lib import BUILD, ROOT, releases
 
+RELEASE = '5351545a'
+
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
-SINCE_19A98EC1 = {
-    r' \| body\S*\.(version|chronik): "0\.1\.[345]" -> "[\d.]+"': 'each release names its own version',
-    r'\|  HTTP (group IncrementalAlterConfigs|topic CreateTopics dlq).* \| audit of changed: lost': "a take's line names its principal",
-    r'\| \S+ HTTP (group IncrementalAlterConfigs|topic CreateTopics dlq).* \| audit of changed: added': 'this is that line',
-    r'topic CreateTopics totals \| audit of failed: lost': 'the creation of the first view has not failed',
+OWN = r' /(admin|_topics|_queues|_sql|_page|openapi\.json)\b'
+ALLOWED = {
+    r' \| body\S*\.(version|chronik): "0\.1\.6" -> "[\d.]+"': 'each release names its own version',
+    rf'{OWN}.* \| status: \d+ with a warning -> (400|412)$': "Chronik's own routes refuse what they ignored",
+    rf'{OWN}.* \| header.chronik-warning: ".* is (ignored|repeated).* -> null$': 'the body has the error or the warning',
+    r'[?&](envelope|raw)=(1|True) \| status: 400 -> 200$': 'all flags have the same spellings',
+    r' /_sql/describe/(\S*/\S*)? \| status: 404 -> 400$': "a table's name is one segment of the path",
+    r'//_refresh \| status: 200 -> 400$': "an index's name is not empty",
 }
-SINCE_B3A3DEA3 = SINCE_19A98EC1 | {
-    r'audit of (failed|unknown): added| (topic|group|user|cluster) .* \| audit of changed: added': 'the audit log names objects and outcomes',
-    r'(admin|program)  topic (Purge|Restore|Delete)Topic.* \| audit of changed: lost': 'these lines also name their client',
-    r'\?q=(false|wrong) \| body._chronik.warnings: .*several_fields.* -> absent': 'no record makes this result differ',
-    r' /(%zz|a%2Fb|a\+b)/_doc\S* \| audit of changed: lost': 'a write to an invalid name is no change',
-}
-SINCE_6CF6DBC2 = SINCE_B3A3DEA3 | {
-    r'^conflicting \| \S+ (DELETE|PUT \S*/mode|POST /admin).* \| status: \d+ -> 400': 'a change must not guess between two values',
-    r'\?(rebalance|upgrade)=(false|wrong|-1) \| status: 409 -> 400': 'only a yes changes the nodes',
-    r'[?&](force|permanent|accept-loss)=(yes|wrong|-1) \| status: \d+ -> 400': 'a change must not take an unknown value for a no',
-    r'[?&](purge|yes|empty|accept-loss|force)(=1|=True|=)? \| status: 400 -> (200|409)': 'all flags have the same spellings',
-    r'/admin/options\?(pretty&prefix=\S+|prefix=-1) \| body\S+ .* -> absent': 'a filter counts in any place',
-    r'^(reordered|repeated|bare|unknown) \| \S+ \w+ /admin/(?!\S*(unknown|dry_run=true|partitions=3)).* \| status: 400 -> ': 'order, equal repeats and harmless parameters cause no refusal',
-    r'^escaped (value|name|slash) .* \| (status: 4\d\d -> (200|404)|body\.(admin|advertised|partitions|rows|topics))': 'all names and values are decoded',
-    r'^(bare|empty|false|wrong value|spelling|conflicting) \| \S+ GET /_page/.* \| body': "the console's numbers and flags are read like all others",
-    r'^NUL .*(docs|orders)%00.* \| status: \d+ -> 40[04]': 'a NUL does not cut a name short',
-    r'^If-Match .* \| status: \d+ -> 412': 'a deletion does not ignore its condition',
-    r'^Sec-Fetch-Site .* \| status: 200 -> 403': 'a foreign page reads nothing',
-    r'^byte order mark .*/ack.* 400 -> 200': 'receipts may come from a file',
-    r'^(caller, unknown \| bob|path \| anonymous).* \| status: 4\d\d -> 40[13]|^no name .*(_doc|_settings|_mapping).* 404 -> 400': 'of two faults, the other one is named',
-    r'/admin/(clients|users) \| header.content-type: "text/plain': 'JSON has its own type',
-    r'/_sql.* \| header.allow: "POST" -> "POST, GET"': 'Allow names all methods',
-    r' /(admin/_|_sql/|_page(?= )).* \| header.x-elastic-product: null': "all of Elasticsearch's responses have the header",
-    r'(status="405"|/_sql/describe/\*",status="404") \| labels: added': 'a refusal counts for its route',
-    r'offsets.retention.minutes: "10080" -> "-1"': 'the offsets of an embedded node do not expire',
-    r'^long name .*/admin/groups/.* 404 -> 414': 'a group with a long name may exist',
-    r'GET \S+/expiry\?dry_run=true \| status: 400 -> 200': 'a preview is a dry run',
-    r' //_doc\S* \| audit of changed: lost': 'a refused request is no change',
-    r'^plus .*a b.* -> .*a\+b': 'a plus in a path is a plus',
-    r'@metrics (?!GET /(metrics|health|ready|ready/caught-up) ).* \| status: \d+ -> 404': 'it serves metrics and probes',
-}
-ALLOWED = {'6cf6dbc2': SINCE_6CF6DBC2, 'b3a3dea3': SINCE_B3A3DEA3, '19a98ec1': SINCE_19A98EC1}
-pytestmark = pytest.mark.parametrize('release', ALLOWED)
 
 HEADERS = re.compile('content-type|allow|www-authenticate|retry-after|x-elastic-product|access-control-.*|chronik-.*')
 SENTENCES = {'error', 'message', 'reason', 'warning', 'description', 'summary', 'chronik-warning'}
@@ -139,7 +111,8 @@ def is_alike(old, new, name):
 
 def response_differences(request, old, new):
     if old.status != new.status:
-        return [f'status: {old.status} -> {new.status}']
+        warned = ' with a warning' * ('chronik-warning' in old.headers)
+        return [f'status: {old.status}{warned} -> {new.status}']
 
     names = [n for n in old.headers | new.headers if HEADERS.fullmatch(n) and (n in old.headers or 'chronik' not in n)]
     found = list(differences(*({n: r.headers.get(n) for n in names} for r in (old, new)), 'header'))
@@ -163,17 +136,12 @@ def audit_events(path):
 
 
 @functools.cache
-def daemons(release):
-    return functools.partial(routes.serving, program=releases.built(release)), routes.serving
+def daemons():
+    return functools.partial(routes.serving, program=releases.built(RELEASE)), routes.serving
 
 
-def examples_of(release):
-    examples = {'6cf6dbc2': routes.RELEASED, 'b3a3dea3': routes.RELEASED_B3A3DEA3, '19a98ec1': routes.RELEASED_19A98EC1}
-    return examples[release]
-
-
-def hosts(release):
-    released = Path(releases.built(release, 'libchronik.so'))
+def hosts():
+    released = Path(releases.built(RELEASE, 'libchronik.so'))
     return (
         functools.partial(hosting, library=released, tree=released.parents[2]),
         functools.partial(hosting, library=f'{BUILD}/libchronik.so', tree=ROOT),
@@ -183,9 +151,9 @@ def hosts(release):
 class Pair:
     """The release's node and this build's. The end of the `with` block fails if they have differed."""
 
-    def __init__(self, directory, release, *options, starters=None, set_up=routes.set_up):
-        self.directory, self.release, self.options = directory, release, options
-        self.starters, self.set_up = starters or daemons(release), set_up
+    def __init__(self, directory, *options, starters=None, set_up=routes.set_up):
+        self.directory, self.options = directory, options
+        self.starters, self.set_up = starters or daemons(), set_up
         self.audits = [f'{directory}/audit-{side}' for side in ('old', 'new')]
         self.running = contextlib.ExitStack()
         self.found = []  # (kind, request, what)
@@ -214,7 +182,7 @@ class Pair:
                 self.compare_audits()
         count = self.report()
         if count and not failure:
-            pytest.fail(f'{count} differences from {self.release}', pytrace=False)
+            pytest.fail(f'{count} differences from {RELEASE}', pytrace=False)
 
     def stop(self):
         for labels, node in zip(self.labels, self.nodes):
@@ -305,9 +273,8 @@ class Pair:
     def report(self):
         """Returns the number of differences that are not allowed."""
         groups, allowed = collections.defaultdict(dict), collections.Counter()
-        reasons = ALLOWED[self.release]
         for kind, request, what in self.found:
-            if why := next((why for p, why in reasons.items() if re.search(p, f'{kind} | {request} | {what}')), None):
+            if why := next((why for p, why in ALLOWED.items() if re.search(p, f'{kind} | {request} | {what}')), None):
                 allowed[why] += 1
             else:
                 place = what if re.match('status|labels|audit|header', what) else what.split(': ')[0]
@@ -324,46 +291,47 @@ class Pair:
 
 
 @pytest.mark.parametrize(
-    'api', ['probes', 'admin', 'gateway', 'rest_proxy', 'registry', 'sql', 'elastic', 'documents', 'console']
+    'api',
+    ['probes', 'admin', 'gateway', 'rest_proxy', 'registry', 'sql', 'elastic', 'documents', 'console', 'schedule'],
 )
-def test_variants(d, release, api):
+def test_variants(d, api):
     kinds = variants.arguments, variants.headers, variants.bodies, variants.paths, variants.methods
-    with Pair(d, release, *routes.SECURED) as pair:
+    with Pair(d, *routes.SECURED) as pair:
         for e in getattr(routes, api.upper()):
             pair.ask_good(e)
             for kind, request in itertools.chain(*(vary(e) for vary in kinds)):
                 pair.ask(kind, request, e.scratch)
 
 
-def test_callers_with_acls(d, release):
-    with Pair(d, release, *routes.SECURED) as pair:
-        for e in examples_of(release):
+def test_callers_with_acls(d):
+    with Pair(d, *routes.SECURED) as pair:
+        for e in routes.EXAMPLES:
             for kind, request in variants.callers(e, ['anonymous', 'bob']):
                 pair.ask(kind, request, e.scratch)
             pair.ask('wrong key', e.request(caller='anonymous', headers=(*e.headers, ('X-API-Key', 'x'))), e.scratch)
             pair.ask('caller', e.request(caller='alice'), e.scratch)
 
 
-def test_callers_of_an_open_node(d, release):
-    with Pair(d, release) as pair:
-        for e in examples_of(release):
+def test_callers_of_an_open_node(d):
+    with Pair(d) as pair:
+        for e in routes.EXAMPLES:
             if e.scratch not in (routes.user, routes.no_user):  # a user would close the node
                 pair.ask('proxied', e.request(caller='anonymous', headers=(*e.headers, ('Via', '1.1 p'))), e.scratch)
                 pair.ask('caller', e.request(caller='anonymous'), e.scratch)
 
 
-def test_the_host(d, release):
-    with Pair(d, release, *routes.SECURED, starters=hosts(release)) as pair:
-        for e, caller in itertools.product(examples_of(release), ['bob', 'key']):
+def test_the_host(d):
+    with Pair(d, *routes.SECURED, starters=hosts()) as pair:
+        for e, caller in itertools.product(routes.EXAMPLES, ['bob', 'key']):
             pair.ask('host', e.request(caller=caller, port='host'), e.scratch)
 
 
 @pytest.mark.parametrize('callers', [['anonymous'], ['anonymous', 'bob', 'alice', 'key']], ids=['open', 'acls'])
-def test_side_ports(d, release, callers):
+def test_side_ports(d, callers):
     proxied = [e._replace(path=e.path.removeprefix('/_rest')) for e in routes.REST_PROXY]
     registry = [e._replace(path=e.path.removeprefix('/registry')) for e in routes.REGISTRY]
     own = {'metrics': routes.PROBES, 'registry': [routes.example('GET /'), *registry], 'rest-proxy': proxied}
-    with Pair(d, release, *(routes.SECURED if 'bob' in callers else ())) as pair:
+    with Pair(d, *(routes.SECURED if 'bob' in callers else ())) as pair:
         for port, examples in own.items():
             for e in examples:
                 for caller in callers:
@@ -371,7 +339,7 @@ def test_side_ports(d, release, callers):
                 for kind, request in [('method', e.request(method='OPTIONS')), *itertools.islice(variants.paths(e), 4)]:
                     pair.ask(kind, request._replace(caller=callers[-1], port=port), e.scratch)
 
-            for e in examples_of(release):
+            for e in routes.EXAMPLES:
                 if e not in examples and (e.scratch is NOTHING or e in routes.GATEWAY):
                     pair.ask('port', e.request(caller=callers[-1], port=port), e.scratch)
 
@@ -396,7 +364,7 @@ PREFIXES = [
 ]
 
 
-def test_unknown_paths(d, release):
+def test_unknown_paths(d):
     targets = [f'/{prefix}{rest}' for prefix in PREFIXES for rest in ('', '/', '/no', '/_no', '/no/such/path')]
     targets += ['/', '*', '/.', '/..', '/%', '/' + 'n' * 9000, '/health?' + 'n' * 9000, '/ADMIN/topics', '/health#x']
     registry = ['', '/', '/associations', '/v1', '/schemas/no', '/subjects//versions', '/compatibility', '//subjects']
@@ -404,7 +372,7 @@ def test_unknown_paths(d, release):
     targets += [f'/registry{path}' for path in registry]
     targets += ['/_documents/_documents', '/_documents/admin/topics', '/_documents/_sql', '/_documentsx/_search']
     targets += ['/docs/_update/k1', '/docs/_doc/k1/_update', '/docs/_settings', '/docs,orders/_count', '/do*/_count']
-    with Pair(d, release, *routes.SECURED) as pair:
+    with Pair(d, *routes.SECURED) as pair:
         for path, method in itertools.product(registry[1:], variants.METHODS):
             pair.ask('path', Request(method, path, port='registry'))
         for target in targets:
@@ -414,7 +382,7 @@ def test_unknown_paths(d, release):
                 pair.ask('path', Request(method, target, caller='anonymous'))
 
 
-def test_topics_that_are_named_like_routes(d, release):
+def test_topics_that_are_named_like_routes(d):
     def set_up(node):
         for name in PREFIXES:
             routes.create_topic(node, name, {'cleanup.policy': 'compact'})
@@ -422,7 +390,7 @@ def test_topics_that_are_named_like_routes(d, release):
     lines = [('GET', rest, None) for rest in ('', '/_search', '/_count', '/_mapping', '/_doc/k1', '/_doc/0-0/value')]
     lines += [('POST', '/_search', '{}'), ('POST', '/_refresh', None), ('PUT', '/_doc/k1', '{"n":7}')]
     lines += [('POST', '/_bulk', '{"index":{"_id":"k2"}}\n{"n":8}\n'), ('DELETE', '/_doc/k0', None)]
-    with Pair(d, release, set_up=set_up) as pair:
+    with Pair(d, set_up=set_up) as pair:
         for name in PREFIXES:
             for path in '/_topics/%s/records?from=start', '/_rest/topics/%s', '/_sql/describe/%s', '/admin/topics/%s':
                 pair.ask('topic', Request('GET', path % name))
@@ -431,8 +399,8 @@ def test_topics_that_are_named_like_routes(d, release):
             pair.ask('topic', Request('DELETE', f'/{name}'))
 
 
-def test_each_documented_route_has_an_example(d, release):
-    with daemons(release)[0](d) as node:
+def test_each_documented_route_has_an_example(d):
+    with daemons()[0](d) as node:
         paths = node.do('GET /openapi.json')['paths']
     documented = {(method.upper(), path) for path in paths for method in paths[path]}
-    assert documented and documented <= {(e.method, e.pattern) for e in examples_of(release)}
+    assert documented and documented <= {(e.method, e.pattern) for e in routes.EXAMPLES}

@@ -98,7 +98,7 @@ def test_routes(d):
             assert {'name': 'n', 'data_type': 'integer', 'nullable': True} in ask(b, f'GET /_sql/describe/{name}').body[
                 'columns'
             ]
-        for name in 'missing', 'a%22b', '':
+        for name in 'missing', 'a%22b':
             assert ask(b, f'GET /_sql/describe/{name}').body['error_type'] == 'TableNotFound'
         assert (
             '_offset'

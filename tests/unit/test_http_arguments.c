@@ -34,7 +34,7 @@ static const char *const unclear[] = {"purge=yes",
                                       "purge=truetruetruetrue"};
 
 static int read_purge(const char *query, bool *ret_on) {
-    static const cnk_http_param table[] = {{"purge", .kind = CNK_HTTP_SWITCH}, {0}};
+    static const cnk_http_param table[] = {{"purge", .kind = CNK_HTTP_FLAG}, {0}};
     char warning[CNK_HTTP_WARNING_BYTES] = "";
     cnk_http_arguments arguments = {0};
     cnk_arena arena = {0};

@@ -6,8 +6,8 @@
 #include "platform/http/text.h"
 
 #define DATA(path, which)                                                                                              \
-    CNK_API_ROUTE("GET", "/_page/" path, MESSAGES, READS, ANY, NONE),                                                  \
-        .handler = &cnk_console_handler, .variant = (which), .flags = CNK_API_LENIENT | CNK_API_COUNTED
+    CNK_API_ROUTE("GET", "/_page/" path, MESSAGES, READS, ANY, NONE), .handler = &cnk_console_handler,                 \
+                                                                      .variant = (which), .flags = CNK_API_COUNTED
 #define LOCK(step, kind)                                                                                               \
     CNK_API_ROUTE("POST", "/_page/lock/{group}/" step, ADMIN_CHANGE, APPENDS, GROUP, READ),                            \
         .handler = &cnk_console_retry_lock, .variant = (kind), .flags = CNK_API_COUNTED
@@ -15,9 +15,9 @@
 #define TEXT(name_)                                                                                                    \
     { .name = (name_) }
 #define NUMBER(name)                                                                                                   \
-    { name, CNK_HTTP_NUMBER, 0, INT32_MAX, .is_lenient = true }
-#define SWITCH(name)                                                                                                   \
-    { name, CNK_HTTP_SWITCH, .is_lenient = true }
+    { name, CNK_HTTP_NUMBER, .max = INT32_MAX }
+#define FLAG(name)                                                                                                     \
+    { name, .kind = CNK_HTTP_FLAG }
 
 static bool wants_page(const cnk_http_request *r, const cnk_api_match *m) {
     (void)m;
@@ -39,18 +39,24 @@ static int refuse_path(cnk_http_request *r) {
                              : 405;
 }
 
-static const cnk_api_route routes[] = {
-    {CNK_API_ROUTE("GET", "/", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file, .applies = wants_page,
-     .flags = CNK_API_LENIENT | CNK_API_BEFORE_READY},
-    {CNK_API_ROUTE("GET", "/_page/{file}", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file,
-     .applies = names_file, .flags = CNK_API_LENIENT | CNK_API_BEFORE_READY},
+#define TABLE .style = style, .other_methods = CNK_API_PASSES_ON, .label = "console", .keeps_label = true
 
-    {CNK_API_ROUTE("GET", "/_page/node", MESSAGES, READS, ANY, NONE), .respond = cnk_console_node,
-     .flags = CNK_API_LENIENT},
+static const cnk_api_route file_routes[] = {
+    {CNK_API_ROUTE("GET", "/", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file, .applies = wants_page},
+    {CNK_API_ROUTE("GET", "/_page/{file}", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file,
+     .applies = names_file},
+    {0}};
+
+/* Links, proxies and caches add parameters of their own to the addresses of files. */
+const cnk_api_table cnk_console_file_routes = {
+    TABLE, .routes = file_routes, .flags = CNK_API_UNLISTED | CNK_API_BEFORE_READY, .input = CNK_API_LENIENT};
+
+static const cnk_api_route routes[] = {
+    {CNK_API_ROUTE("GET", "/_page/node", MESSAGES, READS, ANY, NONE), .respond = cnk_console_node},
     {DATA("topics", PAGE_TOPICS),
-     CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), SWITCH("bytes"), SWITCH("all"), CNK_API_PARTIAL)},
+     CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), FLAG("bytes"), FLAG("all"), CNK_API_PARTIAL)},
     {DATA("groups", PAGE_GROUPS), CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), TEXT("topic"), NUMBER("partition"),
-                                                     SWITCH("members"), CNK_API_PARTIAL)},
+                                                     FLAG("members"), CNK_API_PARTIAL)},
     {DATA("groups/{group*}", PAGE_GROUP),
      CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), TEXT("topic"), NUMBER("partition"), CNK_API_PARTIAL)},
     {DATA("rights", PAGE_RIGHTS), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
@@ -65,10 +71,5 @@ static const cnk_api_route routes[] = {
     {CNK_API_REFUSAL("*", "/_page/*", OPEN, refuse_path)},
     {0}};
 
-const cnk_api_table cnk_console_routes = {.routes = routes,
-                                          .flags = CNK_API_UNLISTED,
-                                          .repeats = CNK_HTTP_LAST_COUNTS,
-                                          .style = style,
-                                          .other_methods = CNK_API_PASSES_ON,
-                                          .label = "console",
-                                          .keeps_label = true};
+const cnk_api_table cnk_console_routes = {TABLE, .routes = routes, .flags = CNK_API_UNLISTED,
+                                          .repeats = CNK_HTTP_EQUAL_REPEATS};

@@ -7,7 +7,7 @@
 
 enum { PAGE_TOPICS, PAGE_GROUPS, PAGE_GROUP, PAGE_RIGHTS, PAGE_HISTORY }; /* the variants of cnk_console_handler */
 
-extern const cnk_api_table cnk_console_routes, cnk_console_login_routes;
+extern const cnk_api_table cnk_console_file_routes, cnk_console_routes, cnk_console_login_routes;
 extern const cnk_api_handler cnk_console_handler;
 extern const cnk_api_handler cnk_console_retry_lock;
 

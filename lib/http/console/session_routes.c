@@ -246,5 +246,4 @@ static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("POST", "/_page/logout", OPEN, CHANGES, ANY, NONE), .handler = &handler, .variant = LOG_OUT},
     {0}};
 
-const cnk_api_table cnk_console_login_routes = {.routes = routes,
-                                                .flags = CNK_API_LENIENT | CNK_API_AUDITS_ITSELF | CNK_API_UNLISTED};
+const cnk_api_table cnk_console_login_routes = {.routes = routes, .flags = CNK_API_AUDITS_ITSELF | CNK_API_UNLISTED};

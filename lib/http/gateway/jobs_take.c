@@ -308,7 +308,8 @@ const cnk_http_param cnk_gateway_take_parameters[] = {
     {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, .description = "How long to wait for a job; 0 by default."},
     {"from", CNK_HTTP_TEXT, .description = "Where a new group begins: start, which is the default, or end."},
     {"dead.letters", CNK_HTTP_TEXT, .description = "The topic that keeps the jobs which the group gives up."},
-    {"raw", CNK_HTTP_FLAG, .description = "Do not decode keys and values by their schemas."},
+    {"raw", CNK_HTTP_FLAG, .words = CNK_HTTP_EMPTY_WORD,
+     .description = "Do not decode keys and values by their schemas."},
     {0}};
 
 const cnk_api_handler cnk_gateway_take_handler = {

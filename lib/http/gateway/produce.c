@@ -57,11 +57,13 @@ const cnk_http_param cnk_gateway_produce_parameters[] = {
     {"idempotency.header", CNK_HTTP_TEXT, .description = "The name of the HTTP header that stands for Idempotency-Key"},
     {"at", CNK_HTTP_TEXT, .description = "Schedules the records for this time: ISO 8601 with a zone, or Unix time"},
     {"in", CNK_HTTP_TEXT, .description = "Schedules the records for so much later, such as 90s or 1h30m"},
-    {"envelope", CNK_HTTP_FLAG, .description = "Each line of the body is an object of the type Envelope"},
+    {"envelope", CNK_HTTP_FLAG, .words = CNK_HTTP_EMPTY_WORD,
+     .description = "Each line of the body is an object of the type Envelope"},
     {"schema", CNK_HTTP_NUMBER, 0, INT32_MAX,
      .description = "The id of the values' schema, instead of the subject TOPIC-value"},
     {"message", CNK_HTTP_TEXT, .description = "The values' Protobuf type, instead of the schema's first"},
-    {"raw", CNK_HTTP_FLAG, .description = "No schema of the topic encodes the records, and lines need not be JSON"},
+    {"raw", CNK_HTTP_FLAG, .words = CNK_HTTP_EMPTY_WORD,
+     .description = "No schema of the topic encodes the records, and lines need not be JSON"},
     {0}};
 
 /* ---- the answer ----------------------------------------------------------------------------------------------------- */

@@ -15,7 +15,8 @@ const cnk_http_param cnk_gateway_read_parameters[] = {
     {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, .description = "how long to wait for a first record; by default 0"},
     {"min", CNK_HTTP_NUMBER, 1, LIMIT_MAX,
      .description = "the wait lasts until there are so many records, and the topic exists"},
-    {"raw", CNK_HTTP_FLAG, .description = "gives the stored bytes, and decodes nothing by a schema"},
+    {"raw", CNK_HTTP_FLAG, .words = CNK_HTTP_EMPTY_WORD,
+     .description = "gives the stored bytes, and decodes nothing by a schema"},
     {0}};
 
 /* An EventSource repeats its first address when it reconnects, so the header wins. */

@@ -20,8 +20,7 @@ static int refuse_path(cnk_http_request *r) {
 
 static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("POST", "/_topics/{topic}/records", WRITING, APPENDS, TOPIC, WRITE),
-     .handler = &cnk_gateway_produce_handler, .flags = CNK_API_RELEASED | PRODUCES,
-     .parameters = cnk_gateway_produce_parameters,
+     .handler = &cnk_gateway_produce_handler, .flags = PRODUCES, .parameters = cnk_gateway_produce_parameters,
      .summary = "Append the body as one record, whatever its type. With application/x-ndjson, each line is a record",
      .body = "{\"example\":{\"id\":7}}", .type = "Produced",
      .example =
@@ -29,8 +28,7 @@ static const cnk_api_route routes[] = {
 
     /* A stream pauses for its quota, and a poll is refused. */
     {CNK_API_ROUTE("GET", "/_topics/{topic}/records", READING, READS, TOPIC, READ),
-     .handler = &cnk_gateway_read_handler, .flags = CNK_API_RELEASED | CNK_API_EVENT_STREAM,
-     .parameters = cnk_gateway_read_parameters,
+     .handler = &cnk_gateway_read_handler, .flags = CNK_API_EVENT_STREAM, .parameters = cnk_gateway_read_parameters,
      .summary = "Reads committed records. With Accept: text/event-stream, they come as server-sent events.",
      .type = "ReadRecords",
      .example =
@@ -38,14 +36,14 @@ static const cnk_api_route routes[] = {
          "\"value\":\"hello\",\"headers\":[]}],\"more\":false,\"next\":\"cAXN2Zm9yZGVyc29yZGVycyEBAQAIJ3cL0A\"}"},
 
     {CNK_API_ROUTE("POST", "/_queues/{group}/take", TAKING, APPENDS, GROUP, READ), .handler = &cnk_gateway_take_handler,
-     .flags = CNK_API_RELEASED | CNK_API_FETCH_QUOTA, .parameters = cnk_gateway_take_parameters,
+     .flags = CNK_API_FETCH_QUOTA, .parameters = cnk_gateway_take_parameters,
      .summary = "Locks jobs of a share group. Each has a receipt for its acknowledgement.", .type = "Jobs",
      .example = "{\"jobs\":[{\"receipt\":\"AW1Zy0vUQkOUq8W1rH0cV6wAAAAAAAAAAAAAAAfJ3n0qYx5R8u2kT4hB\",\"deliveries\":1,"
                 "\"partition\":0,\"offset\":7,\"timestamp\":1798133400250,\"key\":null,\"value\":\"hello\","
                 "\"headers\":[]}],\"lock_ms\":30000}"},
 
     {CNK_API_ROUTE("POST", "/_queues/{group}/ack", WRITING, APPENDS, GROUP, READ), .handler = &cnk_gateway_ack_handler,
-     .flags = CNK_API_RELEASED | CNK_API_PATIENT, .parameters = cnk_gateway_ack_parameters,
+     .flags = CNK_API_PATIENT, .parameters = cnk_gateway_ack_parameters,
      .summary = "Accepts, releases, rejects or renews jobs.", .body = "{\"$ref\":\"#/components/schemas/Receipts\"}",
      .type = "Acknowledged", .example = "{\"acknowledged\":1}"},
 
@@ -89,7 +87,8 @@ static const cnk_api_route proxy_routes[] = {
 
 const cnk_api_table cnk_gateway_proxy_routes = {.routes = proxy_routes,
                                                 .title = "Records",
-                                                .flags = CNK_API_ANY_SHARD | CNK_API_RELEASED,
+                                                .flags = CNK_API_ANY_SHARD,
+                                                .input = CNK_API_STRICT_QUERY,
                                                 .ports = CNK_API_PROXY_PORT,
                                                 .enter = enter_proxy,
                                                 .style = proxy_style,

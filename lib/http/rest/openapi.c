@@ -17,8 +17,8 @@
 
 static const char *type_of(const cnk_http_param *p) {
     if (p->kind == CNK_HTTP_TEXTS) return "array";
-    if (p->words) return "string";
     if (p->kind == CNK_HTTP_FLAG) return "boolean";
+    if (p->words) return "string";
     return p->kind == CNK_HTTP_NUMBER ? "integer" : "string";
 }
 
@@ -174,8 +174,7 @@ static int describe(cnk_http_request *r) {
 }
 
 static const cnk_api_route routes[] = {
-    {CNK_API_ROUTE("GET", "/openapi.json", OPENAPI, READS, ANY, NONE), .respond = describe, .flags = CNK_API_LENIENT},
-    {0}};
+    {CNK_API_ROUTE("GET", "/openapi.json", OPENAPI, READS, ANY, NONE), .respond = describe}, {0}};
 
 const cnk_api_table cnk_rest_openapi_routes = {.routes = routes,
                                                .title = "Administration",

@@ -87,6 +87,7 @@ static const cnk_api_route routes[] = {
 
 const cnk_api_table cnk_rest_probe_routes = {.routes = routes,
                                              .title = "Monitoring",
-                                             .flags = CNK_API_PROBE | CNK_API_BEFORE_READY | CNK_API_LENIENT,
+                                             .flags = CNK_API_PROBE | CNK_API_BEFORE_READY,
+                                             .input = CNK_API_LENIENT,
                                              .ports = CNK_API_METRICS_PORT | CNK_API_PROXY_PORT,
                                              .other_methods = CNK_API_PASSES_ON};

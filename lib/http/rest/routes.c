@@ -16,7 +16,7 @@
 #define IF_ID CNK_API_TEXT("id", "only if the topic has this id")
 #define ALL_NODES                                                                                                      \
     {                                                                                                                  \
-        "nodes", CNK_HTTP_CHOICE, .words = "all", .is_lenient = true,                                                  \
+        "nodes", CNK_HTTP_CHOICE, .words = "all",                                                                      \
                                   .description = "all: every node of the cluster compacts, and counts for `running`"   \
     }
 
@@ -32,8 +32,8 @@ static int refuse_path(cnk_http_request *r) {
 
 static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("GET", "/admin/status", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_admin_status,
-     .flags = CNK_API_LENIENT | CNK_API_PLAIN_TEXT,
-     CNK_API_PARAMETERS({"partitions", CNK_HTTP_CHOICE, .words = "unwell", .is_lenient = true,
+     .flags = CNK_API_PLAIN_TEXT,
+     CNK_API_PARAMETERS({"partitions", CNK_HTTP_CHOICE, .words = "unwell",
                          .description = "unwell: only those with a replica missing or without a leader"}),
      .summary = "The nodes, and who leads which partition", .type = "Status",
      .example = "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
@@ -43,19 +43,17 @@ static const cnk_api_route routes[] = {
      .example = "{\"node_id\":1,\"problems\":[]}"},
 
     {CNK_API_ROUTE("GET", "/admin/may-stop", ADMIN_READ, READS, CLUSTER, DESCRIBE), .handler = &cnk_rest_admin_may_stop,
-     .flags = CNK_API_LENIENT,
      .summary = "Whether the metadata and all partitions keep enough replicas in sync without this node",
      .type = "MayStop",
      .example = "{\"node_id\":1,\"blocking\":[],\"blocking_count\":0,\"metadata_blocks\":false,\"may_stop\":true,"
                 "\"reason\":\"node 1 may stop\"}"},
 
     {CNK_API_ROUTE("GET", "/admin/health", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_admin_health,
-     .flags = CNK_API_LENIENT, .summary = "Whether this node can write, and its place in the cluster", .type = "Health",
+     .summary = "Whether this node can write, and its place in the cluster", .type = "Health",
      .example = "{\"status\":\"ok\",\"node_id\":1,\"is_leader\":true,\"cluster_nodes\":3}"},
 
     {CNK_API_ROUTE("POST", "/admin/add-node", ADMIN_CHANGE, CHANGES_NODES, CLUSTER, ALTER),
-     .handler = &cnk_rest_node_change, .variant = CNK_NODE_ADD, .members = "node_id kafka_addr wal_addr raft_addr",
-     .flags = CNK_API_LENIENT | CNK_API_PATIENT,
+     .handler = &cnk_rest_node_change, .variant = CNK_NODE_ADD, .flags = CNK_API_PATIENT,
      .summary =
          "The same as /admin/nodes?add=ID. The node tells its own addresses, so those in the body have no effect",
      .body = "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
@@ -64,24 +62,22 @@ static const cnk_api_route routes[] = {
      .status = 202, .type = "Progress", .example = "{\"status\":\"node 4 is let in\"}"},
 
     {CNK_API_ROUTE("POST", "/admin/remove-node", ADMIN_CHANGE, CHANGES_NODES, CLUSTER, ALTER),
-     .handler = &cnk_rest_node_change, .variant = CNK_NODE_REMOVE, .members = "node_id force",
-     .flags = CNK_API_LENIENT | CNK_API_PATIENT,
+     .handler = &cnk_rest_node_change, .variant = CNK_NODE_REMOVE, .flags = CNK_API_PATIENT,
      .summary = "The same as /admin/nodes?remove=ID. Other nodes always get its partitions first, also with force",
      .body = "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
              ",\"force\":{\"type\":\"boolean\"}},\"example\":{\"node_id\":4}}",
      .status = 202, .type = "Progress", .example = "{\"status\":\"…\"}"},
 
     {CNK_API_ROUTE("POST", "/admin/rebalance", ADMIN_CHANGE, CHANGES_NODES, CLUSTER, ALTER),
-     .handler = &cnk_rest_node_change, .variant = CNK_NODE_REBALANCE, .flags = CNK_API_LENIENT | CNK_API_PATIENT,
+     .handler = &cnk_rest_node_change, .variant = CNK_NODE_REBALANCE, .flags = CNK_API_PATIENT,
      .summary = "The same as /admin/nodes?rebalance", .status = 202, .type = "Progress",
      .example = "{\"status\":\"…\"}"},
 
     {CNK_API_ROUTE("GET", "/admin/topics", ADMIN_READ, READS, ANY, NONE), .handler = &cnk_rest_topics_get,
-     .flags = CNK_API_LENIENT, CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "All topics but internal ones",
-     .type = "Topics", .example = "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
+     CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "All topics but internal ones", .type = "Topics",
+     .example = "{\"topics\":[{\"topic\":\"orders\",\"partitions\":6,\"messages\":48121}]}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics", ADMIN_CHANGE, CHANGES, ANY, NONE), .handler = &cnk_rest_topic_change,
-     .members = "topic partitions replication_factor config", .flags = CNK_API_LENIENT | CNK_API_TOPIC_OPTIONS,
      .summary = "Make a topic",
      .body = "{\"type\":\"object\",\"required\":[\"topic\"],\"additionalProperties\":false,\"properties\":{\"topic\":{"
              "\"type\":\"string\",\"pattern\":\"^[a-zA-Z0-9._-]{1,249}$\"}," PARTITIONS
@@ -90,14 +86,13 @@ static const cnk_api_route routes[] = {
      .status = 201, .type = "PartitionCount", .example = "{\"partitions\":6}"},
 
     {CNK_API_ROUTE("GET", "/admin/topics/{topic}", ADMIN_READ, READS, TOPIC, DESCRIBE), .handler = &cnk_rest_topics_get,
-     .flags = CNK_API_LENIENT, CNK_API_PARAMETERS(CNK_API_PARTIAL),
-     .summary = "A topic's partitions, and its options as they are in force", .type = "Topic",
+     CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "A topic's partitions, and its options as they are in force",
+     .type = "Topic",
      .example =
          "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"config\":{\"retention.ms\":\"86400000\"}}"},
 
     {CNK_API_ROUTE("PATCH", "/admin/topics/{topic}", ADMIN_CHANGE, CHANGES, ANY, NONE),
-     .handler = &cnk_rest_topic_change, .members = "partitions config",
-     .flags = CNK_API_LENIENT | CNK_API_TOPIC_OPTIONS,
+     .handler = &cnk_rest_topic_change,
      .summary = "Give a topic more partitions, or other options; null takes an option back",
      .body = "{\"type\":\"object\",\"additionalProperties\":false,\"properties\":{" PARTITIONS
              ",\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\",\"nullable\":true}}},"
@@ -105,13 +100,12 @@ static const cnk_api_route routes[] = {
      .type = "PartitionCount", .example = "{\"partitions\":12}"},
 
     {CNK_API_ROUTE("DELETE", "/admin/topics/{topic}", ADMIN_CHANGE, DISCARDS, TOPIC, DELETE),
-     .handler = &cnk_rest_topic_delete, .flags = CNK_API_RELEASED,
-     CNK_API_PARAMETERS(CNK_API_SWITCH("purge", "true: it cannot be restored"), IF_ID),
+     .handler = &cnk_rest_topic_delete, CNK_API_PARAMETERS(CNK_API_FLAG("purge", "true: it cannot be restored"), IF_ID),
      .summary = "Delete a topic with all its messages. The answer says until when it can be restored, or why it cannot",
      .type = "Deletion", .example = "{" TOPIC_ID ",\"restorable_until_ms\":1798192800000}"},
 
     {CNK_API_ROUTE("GET", "/admin/topics/{topic}/partitions", ADMIN_READ, READS, TOPIC, DESCRIBE),
-     .handler = &cnk_rest_partitions_get, .flags = CNK_API_LENIENT,
+     .handler = &cnk_rest_partitions_get,
      CNK_API_PARAMETERS({"at", CNK_HTTP_NUMBER, 0, INT64_MAX, .words = CNK_HTTP_EMPTY_WORD,
                          .description = "milliseconds since 1970: adds offset_at, the first offset from that time on"},
                         CNK_API_PARTIAL),
@@ -120,21 +114,20 @@ static const cnk_api_route routes[] = {
                 "48121,\"newest_ms\":1798106400000,\"stable\":48121,\"stored_end\":-1,\"bytes\":9624200}]}"},
 
     {CNK_API_ROUTE("GET", "/admin/topics/{topic}/options", ADMIN_READ, READS, TOPIC, DESCRIBE_CONFIGS),
-     .respond = cnk_rest_topic_options_get, .flags = CNK_API_LENIENT,
-     .summary = "A topic's options, and whether each is its own or a default", .type = "TopicOptions",
+     .respond = cnk_rest_topic_options_get, .summary = "A topic's options, and whether each is its own or a default",
+     .type = "TopicOptions",
      .example = "{\"options\":[{\"name\":\"retention.ms\",\"value\":\"86400000\",\"default\":\"604800000\",\"own\":"
                 "true,\"description\":null}]}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/records", ADMIN_CHANGE, CHANGES, TOPIC, WRITE),
-     .handler = &cnk_rest_records_post, .flags = CNK_API_LENIENT | CNK_API_PRODUCE_QUOTA,
+     .handler = &cnk_rest_records_post, .flags = CNK_API_PRODUCE_QUOTA | CNK_API_IGNORES_KEY,
      .summary = "Append records. The answer has the first new offset of each partition",
      CNK_API_BODY("Records",
                   "{\"records\":[{\"key\":\"order-1\",\"value\":\"paid\",\"headers\":[[\"source\",\"shop\"]]}]}"),
      .type = "Outcomes", .example = "{\"partitions\":[{\"partition\":0,\"offset\":0}]}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/trim", ADMIN_CHANGE, DISCARDS, TOPIC, DELETE),
-     .handler = &cnk_rest_trim_post, .flags = CNK_API_RELEASED, CNK_API_PARAMETERS(IF_ID),
-     .summary = "Delete the records before these offsets",
+     .handler = &cnk_rest_trim_post, CNK_API_PARAMETERS(IF_ID), .summary = "Delete the records before these offsets",
      CNK_API_BODY("Trim", "{\"offsets\":[{\"partition\":0,\"offset\":0}]}"), .type = "Outcomes",
      .example = "{\"partitions\":[{\"partition\":0,\"offset\":0}]}"},
 
@@ -158,45 +151,42 @@ static const cnk_api_route routes[] = {
      .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/groups", ADMIN_READ, READS, ANY, NONE), .handler = &cnk_rest_groups_get,
-     .flags = CNK_API_LENIENT, CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "All groups", .type = "Groups",
+     CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "All groups", .type = "Groups",
      .example = "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\",\"type\":\"classic\"}]}"},
 
     {CNK_API_ROUTE("GET", "/admin/groups/{group}", ADMIN_READ, READS, GROUP, DESCRIBE), .handler = &cnk_rest_groups_get,
-     .flags = CNK_API_LENIENT, CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "How far a group is", .type = "Group",
+     CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "How far a group is", .type = "Group",
      .example = "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,"
                 "\"offset\":48000,\"end\":48121,\"lag\":121}],\"lag\":121}"},
 
     {CNK_API_ROUTE("DELETE", "/admin/groups/{group}", ADMIN_CHANGE, DISCARDS, GROUP, DELETE),
-     .handler = &cnk_rest_group_delete, .flags = CNK_API_RELEASED,
-     .summary = "Delete a group that has no members, with its offsets", .type = "Empty", .example = "{}"},
+     .handler = &cnk_rest_group_delete, .summary = "Delete a group that has no members, with its offsets",
+     .type = "Empty", .example = "{}"},
 
     {CNK_API_ROUTE("POST", "/admin/groups/{group}/offsets", ADMIN_CHANGE, CHANGES, GROUP, READ),
-     .handler = &cnk_rest_group_offsets_post, .flags = CNK_API_LENIENT,
-     .summary = "Set the offsets of a group that has no members",
+     .handler = &cnk_rest_group_offsets_post, .summary = "Set the offsets of a group that has no members",
      CNK_API_BODY("GroupOffsets", "{\"offsets\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":0}]}"),
      .type = "Empty", .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/clients", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_clients_get,
-     .flags = CNK_API_LENIENT, .summary = "The clients that push their metrics to this node, each with its last push",
-     .type = "Clients",
+     .summary = "The clients that push their metrics to this node, each with its last push", .type = "Clients",
      .example =
          "{\"node_id\":1,\"clients\":[{\"client_instance_id\":\"b0yfQ0mVQ3mzYtDbXh0d5g\",\"interval_ms\":10000,"
          "\"terminated\":false,\"client_id\":\"billing\",\"principal\":\"User:alice\",\"pushed_ms\":1760000000000,"
          "\"metrics\":[{\"name\":\"org.apache.kafka.producer.record.queue.time.avg\",\"labels\":{},\"value\":4.5}]}]}"},
 
     {CNK_API_ROUTE("GET", "/admin/acls", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_acls_get,
-     .flags = CNK_API_LENIENT, .summary = "All ACLs, and whether the node checks them", .type = "Acls",
+     .summary = "All ACLs, and whether the node checks them", .type = "Acls",
      .example = "{\"enforced\":true,\"acls\":[{\"principal\":\"User:alice\",\"operation\":\"READ\",\"resource\":"
                 "\"topic\",\"name\":\"orders\"}]}"},
 
     {CNK_API_ROUTE("PATCH", "/admin/acls", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER), .handler = &cnk_rest_acls_patch,
-     .flags = CNK_API_LENIENT, .summary = "Add and remove ACLs, all at once",
+     .summary = "Add and remove ACLs, all at once",
      CNK_API_BODY("AclChange", "{\"add\":[{\"principal\":\"User:alice\",\"operation\":\"READ\",\"resource\":\"topic\","
                                "\"name\":\"orders\"}]}"),
      .type = "AclsChanged", .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/acls/check", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_acls_check,
-     .flags = CNK_API_LENIENT,
      CNK_API_PARAMETERS(
          CNK_API_TEXT("principal", "User:alice"), CNK_API_TEXT("host", "the client's address; may be left out"),
          CNK_API_TEXT("operation", "READ"), CNK_API_TEXT("resource", "topic"), CNK_API_TEXT("name", "of the resource")),
@@ -204,55 +194,50 @@ static const cnk_api_route routes[] = {
      .example = "{\"allowed\":true,\"reason\":\"an ACL allows it\"}"},
 
     {CNK_API_ROUTE("GET", "/admin/quotas", ADMIN_READ, READS, CLUSTER, DESCRIBE_CONFIGS),
-     .respond = cnk_rest_quotas_get, .flags = CNK_API_LENIENT,
-     .summary = "All quotas. An empty name stands for the default", .type = "Quotas",
+     .respond = cnk_rest_quotas_get, .summary = "All quotas. An empty name stands for the default", .type = "Quotas",
      .example = "{\"quotas\":[{\"user\":\"alice\",\"producer_byte_rate\":1000000}]}"},
 
     {CNK_API_ROUTE("PATCH", "/admin/quotas", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER_CONFIGS),
-     .handler = &cnk_rest_quotas_patch, .flags = CNK_API_LENIENT,
-     .summary = "Set the quotas of a user, a client or both; null removes one",
+     .handler = &cnk_rest_quotas_patch, .summary = "Set the quotas of a user, a client or both; null removes one",
      CNK_API_BODY("QuotaChange", "{\"user\":\"alice\",\"producer_byte_rate\":1000000}"), .type = "QuotaChanged",
      .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/options", ADMIN_READ, READS, CLUSTER, DESCRIBE_CONFIGS),
-     .respond = cnk_rest_options_get, .flags = CNK_API_FIRST_COUNTS | CNK_API_LENIENT | CNK_API_PLAIN_TEXT,
+     .respond = cnk_rest_options_get, .flags = CNK_API_PLAIN_TEXT,
      CNK_API_PARAMETERS(CNK_API_TEXT("prefix", "of their names")), .summary = "The broker's options, as they stand",
      .type = "Options", .example = "{\"log.retention.ms\":\"604800000\"}"},
 
     {CNK_API_ROUTE("POST", "/admin/options", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER_CONFIGS),
-     .handler = &cnk_rest_options_post, .flags = CNK_API_RELEASED | CNK_API_PATIENT, CNK_API_PARAMETERS({.name = "*"}),
+     .handler = &cnk_rest_options_post, .flags = CNK_API_PATIENT, CNK_API_PARAMETERS({.name = "*"}),
      .summary =
          "Change options while the broker runs: the address has name=value for each; an empty value takes it back",
      .type = "Empty", .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/backup", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_backup_get,
-     .flags = CNK_API_LENIENT, .summary = "Of which time the object store has a copy of the data directory",
-     .type = "Backup", .example = "{\"made_ms\":1798101779283,\"failure\":\"\",\"node_id\":1}"},
+     .summary = "Of which time the object store has a copy of the data directory", .type = "Backup",
+     .example = "{\"made_ms\":1798101779283,\"failure\":\"\",\"node_id\":1}"},
 
     {CNK_API_ROUTE("POST", "/admin/backup", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER), .respond = cnk_rest_backup_post,
-     .flags = CNK_API_LENIENT, .summary = "Copy the data directory now", .status = 202, .type = "BackupBegun",
+     .summary = "Copy the data directory now", .status = 202, .type = "BackupBegun",
      .example = "{\"since\":1798101779283}"},
 
     {CNK_API_ROUTE("GET", "/admin/erase", ADMIN_READ, READS, CLUSTER, ALTER), .handler = &cnk_rest_erase,
-     .variant = CNK_ERASE_REPORT, .flags = CNK_API_LENIENT,
-     .summary = "The progress of the last erasure, and what remains", .type = "Erasure",
+     .variant = CNK_ERASE_REPORT, .summary = "The progress of the last erasure, and what remains", .type = "Erasure",
      .example = "{\"state\":\"done\",\"complete\":true,\"nodes\":[{\"node_id\":1,\"step\":\"done\",\"left\":0}],"
                 "\"remains\":[],\"not_covered\":\"…\",\"node_id\":1}"},
 
     {CNK_API_ROUTE("POST", "/admin/erase", ADMIN_CHANGE, DISCARDS, CLUSTER, ALTER), .handler = &cnk_rest_erase,
-     .variant = CNK_ERASE_BEGIN, .flags = CNK_API_RELEASED,
-     .summary = "Remove the bytes of all deleted records, on all nodes", .status = 202, .type = "Progress",
-     .example = "{\"status\":\"erasing\"}"},
+     .variant = CNK_ERASE_BEGIN, .summary = "Remove the bytes of all deleted records, on all nodes", .status = 202,
+     .type = "Progress", .example = "{\"status\":\"erasing\"}"},
 
     {CNK_API_ROUTE("GET", "/admin/compaction", ADMIN_READ, READS, CLUSTER, DESCRIBE), .handler = &cnk_rest_compaction,
-     .flags = CNK_API_LENIENT | CNK_API_PLAIN_TEXT, CNK_API_PARAMETERS(ALL_NODES, CNK_API_PARTIAL),
+     .flags = CNK_API_PLAIN_TEXT, CNK_API_PARAMETERS(ALL_NODES, CNK_API_PARTIAL),
      .summary = "What is still to be compacted on this node", .type = "Compaction",
      .example = "{\"running\":false,\"partitions\":[],\"node_id\":1}"},
 
     {CNK_API_ROUTE("POST", "/admin/compaction", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER), .handler = &cnk_rest_compaction,
-     .variant = true, .flags = CNK_API_LENIENT, CNK_API_PARAMETERS(ALL_NODES, CNK_API_PARTIAL),
-     .summary = "Compact all that there is, now", .status = 202, .type = "Progress",
-     .example = "{\"status\":\"compacting\"}"},
+     .variant = true, CNK_API_PARAMETERS(ALL_NODES, CNK_API_PARTIAL), .summary = "Compact all that there is, now",
+     .status = 202, .type = "Progress", .example = "{\"status\":\"compacting\"}"},
 
     {CNK_API_REFUSAL("GET", "/admin/*", ADMIN_READ, refuse_path), .applies = is_no_search},
     {CNK_API_REFUSAL("*", "/admin/*", ADMIN_CHANGE, refuse_path), .applies = is_no_search},

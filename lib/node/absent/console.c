@@ -11,6 +11,7 @@ static bool wants_page(const cnk_http_request *r, const cnk_api_match *m) {
 
 const cnk_api_table cnk_console_routes =
     CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("/", CONSOLE), .applies = wants_page}, {CNK_ABSENT_ROUTE("/_page/*", CONSOLE)});
+const cnk_api_table cnk_console_file_routes = CNK_ABSENT_NO_ROUTES;
 const cnk_api_table cnk_console_login_routes = CNK_ABSENT_NO_ROUTES;
 
 void cnk_console_close(cnk_console *console) { (void)console; }

@@ -14,6 +14,7 @@
 
 /* Any other path may name an index. */
 const cnk_api_table cnk_elastic_routes = CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("*", SEARCH)});
+const cnk_api_table cnk_elastic_lenient_routes = CNK_ABSENT_NO_ROUTES;
 const cnk_api_table cnk_elastic_bulk_routes = CNK_ABSENT_NO_ROUTES;
 
 /* ---- other nodes ---------------------------------------------------------------------------------------------------- */

@@ -4,14 +4,11 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "node/api/types.h"
 #include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/http/text.h"
 
 #define NO_MEMORY "the node is out of memory; try again"
-
-static bool is_released(const cnk_api_match *m) { return m->flags & (CNK_API_RELEASED | CNK_API_LENIENT); }
 
 /* ---- names ---------------------------------------------------------------------------------------------------------- */
 
@@ -72,23 +69,10 @@ bool cnk_api_input_asks_for_dry_run(const cnk_http_request *r) {
     return false;
 }
 
-/* Returns whether a parameter stands for a member that the request's body lacks. */
-static bool is_misplaced(const cnk_http_request *r, const cnk_api_match *m, const char *name) {
-    const cnk_api_route *route = m->route;
-    const bool is_member = cnk_http_is_among(cnk_text_of(name), route->members) ||
-                           (route->body_type && cnk_api_type_has_member(cnk_text_of(route->body_type), name)) ||
-                           (m->flags & CNK_API_TOPIC_OPTIONS && cnk_topic_option_find(name, strlen(name)));
-    if (!is_member) return false;
-
-    char quoted[128];
-    snprintf(quoted, sizeof quoted, "%.100s\"", name);
-    return !cnk_http_text_has(r->content, cnk_text_of(quoted));
-}
-
-/* Clients add these to all requests below /admin. None narrows a deletion: a dry run that is switched on does not get here. */
-static bool is_habit(const cnk_api_match *m, const char *name) {
-    if (m->table->other_methods != CNK_API_ADMITS_FIRST || !is_released(m)) return false;
-    return !name[0] || cnk_http_is_among(cnk_text_of(name), "_ pretty partial") || names_dry_run(name);
+/* Every read below /admin takes `partial`, even if its response is always complete. */
+static bool has_no_effect(const cnk_api_match *m, const cnk_http_argument *a) {
+    if (m->route->access == API_AREA_ADMIN_READ && strcmp(a->name, "partial") == 0) return true;
+    return m->table->has_no_effect && m->table->has_no_effect(a->name, a->text.p);
 }
 
 static int refuse_unknown(const cnk_api_route *route, const char *name, chronik_error *err) {
@@ -97,27 +81,25 @@ static int refuse_unknown(const cnk_api_route *route, const char *name, chronik_
     for (const cnk_http_param *p = route->parameters; p && p->name && len < sizeof known; p++)
         len += (size_t)snprintf(known + len, sizeof known - len, "%s%s", len ? ", " : "", p->name);
 
+    const bool takes_json = route->body_type || (route->body && !route->parameters);
     return cnk_error(err, CHRONIK_EINVAL, 0, "there is no parameter '%.40s'%s; this route takes %s%s", name,
                      route->effect < CNK_API_APPENDS ? ", so nothing was changed" : "", known,
-                     route->body_type || route->members ? ". Its arguments go as JSON in the body; see /openapi.json"
-                                                        : "");
+                     takes_json ? ". Its arguments go as JSON in the body; see /openapi.json" : "");
 }
 
 static int check_parameters(cnk_http_request *r, const cnk_api_match *m, cnk_arena *arena, chronik_error *err,
                             cnk_http_arguments *arguments) {
-    cnk_http_repeats repeats = m->flags & CNK_API_FIRST_COUNTS ? CNK_HTTP_FIRST_COUNTS : m->table->repeats;
-    if (repeats != CNK_HTTP_NO_REPEATS && (m->route->effect < CNK_API_CHANGES || !is_released(m)))
-        repeats = CNK_HTTP_EQUAL_REPEATS;
+    cnk_http_repeats repeats = m->table->repeats;
+    if (repeats != CNK_HTTP_NO_REPEATS && m->route->effect < CNK_API_CHANGES) repeats = CNK_HTTP_EQUAL_REPEATS;
 
     const int rc = cnk_http_arguments_read(m->route->parameters, repeats, r->query, arena, r->warning, err, arguments);
     if (rc) return rc;
 
     for (size_t i = 0; i < arguments->unknown_count; i++) {
         const cnk_http_argument *a = &arguments->unknown[i];
-        if (m->table->has_no_effect && m->table->has_no_effect(a->name, a->text.p)) continue;
+        if (has_no_effect(m, a)) continue;
 
-        const bool may_ignore = is_habit(m, a->name) || (m->flags & CNK_API_LENIENT && !is_misplaced(r, m, a->name));
-        if (!may_ignore) return refuse_unknown(m->route, a->name, err);
+        if (m->table->input != CNK_API_LENIENT) return refuse_unknown(m->route, a->name, err);
         cnk_http_warn(r->warning, "the unknown parameter '%.40s' is ignored", a->name);
     }
     return 0;
@@ -130,13 +112,14 @@ static int check_headers(cnk_http_request *r, const cnk_api_match *m) {
     static const char *const names[] = {"Idempotency-Key", "If-Match", "If-None-Match", "If-Unmodified-Since"};
     if (m->route->effect == CNK_API_READS || (!strstr(r->head, "\nI") && !strstr(r->head, "\ni"))) return 200;
 
-    for (size_t i = m->flags & CNK_API_IDEMPOTENCY_KEY ? 1 : 0; i < sizeof names / sizeof *names; i++) {
+    const bool takes_key = m->flags & (CNK_API_IDEMPOTENCY_KEY | CNK_API_IGNORES_KEY);
+    for (size_t i = takes_key ? 1 : 0; i < sizeof names / sizeof *names; i++) {
         cnk_text value = {NULL, 0};
         value.len = cnk_http_header(r->head, names[i], &value.p);
         if (!value.p) continue;
 
         const bool is_condition = i > 0, is_false = i == 1 && !cnk_text_is(value, "*");
-        if (is_released(m) && !(is_false && m->route->effect == CNK_API_DISCARDS)) {
+        if (m->table->input != CNK_API_STRICT && !(is_false && m->route->effect == CNK_API_DISCARDS)) {
             cnk_http_warn(r->warning, "the header %s is ignored", names[i]);
             continue;
         }
@@ -162,10 +145,12 @@ static bool has_body(const cnk_http_request *r) {
 static int check_body(cnk_http_request *r, const cnk_api_match *m) {
     if (m->route->body || m->flags & (CNK_API_TAKES_BODY | CNK_API_TAKES_RECORDS) || !has_body(r)) return 200;
 
-    if (m->flags & CNK_API_LENIENT || (is_released(m) && m->route->effect != CNK_API_DISCARDS)) {
+    const cnk_api_input input = m->table->input;
+    if (input == CNK_API_LENIENT || (input == CNK_API_STRICT_QUERY && m->route->effect != CNK_API_DISCARDS)) {
         cnk_http_warn(r->warning, "the body is ignored");
         return 200;
     }
+    if (m->route->effect == CNK_API_READS) return cnk_http_refuse(r, 400, "this request takes no body; leave it out");
     return cnk_http_refuse(
         r, 400,
         "this request takes no body, so nothing was changed. Without one it applies to all that its path names");

@@ -1,5 +1,5 @@
 /* Checks a request's names, parameters, headers and body against its row. Nothing is ignored in silence: input that the row does not
- * declare is refused, or gets a warning on a released route (N22). Any thread. */
+ * declare is refused, or gets a warning if its table is not strict (N22). Any thread. */
 #ifndef CNK_API_INPUT_H
 #define CNK_API_INPUT_H
 

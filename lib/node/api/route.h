@@ -24,22 +24,18 @@ enum {
     CNK_API_TAKES_BODY = 1 << 4,      /* a row with `body` takes one too */
     CNK_API_TAKES_RECORDS = 1 << 5,   /* its body may have CNK_HTTP_RECORDS_MAX bytes, and keeps a byte order mark */
     CNK_API_OPTIONAL_BODY = 1 << 6,   /* an empty body is not checked against `body_type` */
-    CNK_API_TOPIC_OPTIONS = 1 << 7,   /* the names of topics' options count as `members` */
+    CNK_API_IGNORES_KEY = 1 << 7,     /* the handler warns in its body that Idempotency-Key has no effect */
     CNK_API_IDEMPOTENCY_KEY = 1 << 8, /* the handler reads this header */
     CNK_API_PATIENT = 1 << 9,         /* the response is sent even if the client has closed its side */
     CNK_API_AUDITS_ITSELF = 1 << 10,  /* the handler writes its changes to the audit log */
     CNK_API_PRODUCE_QUOTA = 1 << 11,  /* a user who is over this quota gets 429. The handler charges the bytes */
     CNK_API_FETCH_QUOTA = 1 << 12,
-    CNK_API_PLAIN_TEXT = 1 << 13,   /* it answers in columns for people if the client accepts text/plain */
-    CNK_API_CORS = 1 << 14,         /* the pages of http.cors.origins may call it (N20) */
-    CNK_API_HIDDEN = 1 << 15,       /* a client that is not admitted gets the 404 of an unknown path */
-    CNK_API_UNLISTED = 1 << 16,     /* the manual leaves it out */
-    CNK_API_FALLBACK = 1 << 17,     /* it only refuses the paths that the rows before it lack */
-    CNK_API_FIRST_COUNTS = 1 << 18, /* of a repeated parameter, whatever the table says */
-    CNK_API_EVENT_STREAM = 1 << 21, /* it can send server-sent events, and reads Last-Event-ID */
-    /* Only released routes have these two. They answer with a warning where a new route refuses. */
-    CNK_API_RELEASED = 1 << 19, /* a body, or a header such as If-Match, that it does not take */
-    CNK_API_LENIENT = 1 << 20   /* the same, and unknown parameters */
+    CNK_API_PLAIN_TEXT = 1 << 13,  /* it answers in columns for people if the client accepts text/plain */
+    CNK_API_CORS = 1 << 14,        /* the pages of http.cors.origins may call it (N20) */
+    CNK_API_HIDDEN = 1 << 15,      /* a client that is not admitted gets the 404 of an unknown path */
+    CNK_API_UNLISTED = 1 << 16,    /* the manual leaves it out */
+    CNK_API_FALLBACK = 1 << 17,    /* it only refuses the paths that the rows before it lack */
+    CNK_API_EVENT_STREAM = 1 << 18 /* it can send server-sent events, and reads Last-Event-ID */
 };
 
 typedef struct cnk_api_match cnk_api_match;
@@ -61,7 +57,6 @@ typedef struct cnk_api_route {
     const cnk_http_param *parameters;
     bool (*applies)(const cnk_http_request *request, const cnk_api_match *match); /* narrows the pattern; may be NULL */
     const char *body_type; /* of types.c: the body is checked, and becomes the call's `asked` */
-    const char *members;   /* of a body without a type. As parameters they are refused, since they belong in the body */
     /* /openapi.json has the rows with a summary. */
     const char *summary;
     const char *body;    /* the schema of the request's body */
@@ -81,24 +76,29 @@ typedef struct cnk_api_route {
     .body_type = (type), .body = "{\"allOf\":[{\"$ref\":\"#/components/schemas/" type "\"}],\"example\":" example "}"
 #define CNK_API_TEXT(name, text)                                                                                       \
     { name, CNK_HTTP_TEXT, .description = (text) }
-#define CNK_API_SWITCH(name, text)                                                                                     \
-    { name, CNK_HTTP_SWITCH, .description = (text) }
+#define CNK_API_FLAG(name, text)                                                                                       \
+    { name, CNK_HTTP_FLAG, .description = (text) }
 #define CNK_API_PARTIAL                                                                                                \
-    {                                                                                                                  \
-        "partial", CNK_HTTP_SWITCH,                                                                                    \
-            .is_lenient = true,                                                                                        \
-            .description =                                                                                             \
-                "true: an incomplete answer counts as a success, with null for unknown figures and the list `missing`" \
-    }
+    CNK_API_FLAG(                                                                                                      \
+        "partial",                                                                                                     \
+        "true: an incomplete answer counts as a success, with null for unknown figures and the list `missing`")
 
 /* The ports besides http.port, as bits. Each serves only the tables that name it. */
 enum { CNK_API_METRICS_PORT = 1, CNK_API_REGISTRY_PORT = 2, CNK_API_PROXY_PORT = 4 };
+
+/* Says what a table does with input that a row does not declare (N22). Ignored input is named in the header Chronik-Warning. */
+typedef enum cnk_api_input {
+    CNK_API_STRICT,       /* it is refused. This is for Chronik's own API */
+    CNK_API_STRICT_QUERY, /* a parameter is refused. A header is ignored, and so is a body unless the row discards data */
+    CNK_API_LENIENT       /* it is ignored, since clients of other makers add their own */
+} cnk_api_input;
 
 /* Rows that share the conventions of one API. */
 typedef struct cnk_api_table {
     const cnk_api_route *routes; /* they end with a NULL path. The first that fits counts */
     const char *title, *prefix;  /* for the manual; the prefix may be NULL */
     unsigned flags, ports;
+    cnk_api_input input;
     cnk_http_repeats repeats; /* a row that discards data or changes nodes takes no different values */
     /* Takes the API's prefix from match->path. Returns false if the request is not for this table. May be NULL. */
     bool (*enter)(cnk_api_match *match);
@@ -119,7 +119,7 @@ typedef struct cnk_api_table {
 
 /* The conventions of the routes below /admin, which several modules have. */
 #define CNK_API_ADMIN_TABLE                                                                                            \
-    .title = "Administration", .flags = CNK_API_COUNTED, .repeats = CNK_HTTP_LAST_COUNTS, .bad_name_status = 404,      \
+    .title = "Administration", .flags = CNK_API_COUNTED, .repeats = CNK_HTTP_EQUAL_REPEATS, .bad_name_status = 404,    \
     .other_methods = CNK_API_ADMITS_FIRST, .label = "admin"
 
 /* Its texts point into the request's path, and are not decoded. */

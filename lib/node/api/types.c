@@ -339,15 +339,6 @@ static int check_object(const char *type_name, const char *place, const cnk_json
     return rc;
 }
 
-bool cnk_api_type_has_member(cnk_text type_name, const char *name) {
-    const type *t = requests;
-    member m;
-    while (t->name && !cnk_text_is(type_name, t->name)) t++;
-    for (const char *at = t->members; at && next_member(&at, &m);)
-        if (strcmp(m.name, name) == 0 || cnk_api_type_has_member(cnk_text_of(m.type), name)) return true;
-    return false;
-}
-
 int cnk_api_type_check(const char *type_name, const cnk_json_value *value, chronik_error *err) {
     return check_object(type_name, "the request", value, err);
 }

@@ -6,8 +6,6 @@
 
 /* Writes all types as the value of OpenAPI's components.schemas. */
 void cnk_api_types_put(cnk_writer *to);
-/* Returns whether this type of request, or a type within it, has a member of that name. */
-bool cnk_api_type_has_member(cnk_text type_name, const char *name);
 /* Checks a request's body that is parsed already. EINVAL names the member that is wrong. */
 int cnk_api_type_check(const char *type_name, const cnk_json_value *value, chronik_error *err);
 /* Parses a request's body of that type into the arena. EINVAL names the member that is wrong. ENOMEM. */

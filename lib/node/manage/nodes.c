@@ -127,8 +127,6 @@ int cnk_manage_change_nodes(cnk_api_call *call, cnk_node_change what, int32_t id
 static int change_one(cnk_api_call *call, cnk_node_change what, const char *node, unsigned words) {
     const cnk_http_request *r = call->request;
     if (call->rt->peer_count == 0) return refuse_single(r);
-    if (call->arguments.unknown_count > 0)
-        return refuse(r, 400, CHRONIK_EINVAL, "only the parameters force and accept-loss go with a node");
     if (what == CNK_NODE_CANCEL && strcmp(node, "all") == 0) return cnk_manage_change_nodes(call, what, -1, 0);
 
     const long id = id_of(call->rt->broker, node);
@@ -158,7 +156,7 @@ static int nodes_run(cnk_api_call *call, cnk_http_request *r) {
         chosen = c;
         count++;
     }
-    if (count != 1 || (address && a->unknown_count > 0))
+    if (count != 1)
         return refuse(r, 400, CHRONIK_EINVAL,
                       "give one of add=ID, remove=ID, replace=ID, cancel=ID, rebalance, upgrade or begin=ADDRESS");
 
@@ -168,7 +166,7 @@ static int nodes_run(cnk_api_call *call, cnk_http_request *r) {
     if (chosen && chosen->names_node)
         return change_one(call, chosen->what, cnk_http_arg_string(a, chosen->name), words);
 
-    if (words) cnk_http_warn(r->warning, "force and accept-loss are ignored, since they go with a node");
+    if (words) return refuse(r, 400, CHRONIK_EINVAL, "force and accept-loss go with a node, as in remove=ID");
     return chosen ? cnk_manage_change_nodes(call, chosen->what, 0, 0) : begin(r, address);
 }
 

@@ -13,11 +13,24 @@
 #include "testkit/controls/testkit.h"
 
 /* The first table that has a request's path serves it. Any first segment may be the name of an index, so the searches come last. */
-const cnk_api_table *const cnk_node_http_tables[] = {
-    &cnk_rest_probe_routes,   &cnk_gateway_routes,       &cnk_gateway_proxy_routes,  &cnk_elastic_bulk_routes,
-    &cnk_manage_routes,       &cnk_links_routes,         &cnk_schemas_encode_routes, &cnk_rest_admin_routes,
-    &cnk_rest_openapi_routes, &cnk_console_login_routes, &cnk_console_routes,        &cnk_sql_routes,
-    &cnk_schemas_routes,      &cnk_testkit_routes,       &cnk_elastic_routes,        NULL};
+const cnk_api_table *const cnk_node_http_tables[] = {&cnk_rest_probe_routes,
+                                                     &cnk_gateway_routes,
+                                                     &cnk_gateway_proxy_routes,
+                                                     &cnk_elastic_bulk_routes,
+                                                     &cnk_manage_routes,
+                                                     &cnk_links_routes,
+                                                     &cnk_schemas_encode_routes,
+                                                     &cnk_rest_admin_routes,
+                                                     &cnk_rest_openapi_routes,
+                                                     &cnk_console_login_routes,
+                                                     &cnk_console_file_routes,
+                                                     &cnk_console_routes,
+                                                     &cnk_sql_routes,
+                                                     &cnk_schemas_routes,
+                                                     &cnk_testkit_routes,
+                                                     &cnk_elastic_lenient_routes,
+                                                     &cnk_elastic_routes,
+                                                     NULL};
 
 static cnk_net_tls_group *net_of(void *arg, size_t shard) {
     return &((chronik_node *)arg)->transport.shards[shard].tls;

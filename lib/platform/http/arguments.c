@@ -78,17 +78,11 @@ static bool is_word(cnk_text text, const char *word) {
     return text.len == strlen(word) && strcasecmp(text.p, word) == 0;
 }
 
-static bool is_flag(const cnk_http_param *p) {
-    return p->kind == CNK_HTTP_FLAG || p->kind == CNK_HTTP_SWITCH || p->kind == CNK_HTTP_TRUE;
-}
+static bool is_flag(const cnk_http_param *p) { return p->kind == CNK_HTTP_FLAG || p->kind == CNK_HTTP_TRUE; }
 
 static bool read_flag(const cnk_http_param *p, cnk_http_argument *a) {
-    if (p->kind == CNK_HTTP_FLAG) {
-        a->number = a->text.len == 0 || cnk_text_is(a->text, "true") || cnk_http_is_among(a->text, p->words);
-        return a->number || cnk_text_is(a->text, "false");
-    }
-
-    a->number = !a->has_value || is_word(a->text, "true") || cnk_text_is(a->text, "1");
+    a->number =
+        !a->has_value || is_word(a->text, "true") || cnk_text_is(a->text, "1") || cnk_http_is_among(a->text, p->words);
     return a->number || a->text.len == 0 || is_word(a->text, "false") || cnk_text_is(a->text, "0");
 }
 
@@ -130,7 +124,7 @@ static int take_repeat(const cnk_http_param *p, cnk_http_repeats repeats, cnk_ht
     const bool is_equal = is_flag(p) ? earlier->number == later->number : cnk_text_equal(earlier->text, later->text);
     if (is_equal && repeats != CNK_HTTP_NO_REPEATS) return 0;
     if (repeats <= CNK_HTTP_EQUAL_REPEATS || (is_flag(p) && !p->is_lenient))
-        return cnk_error(err, CHRONIK_EINVAL, 0, "give the parameter '%s' only once", p->name);
+        return cnk_error(err, CHRONIK_EINVAL, 0, "give the parameter '%.80s' only once", later->name);
 
     if (repeats == CNK_HTTP_LAST_COUNTS) *earlier = *later;
     cnk_http_warn(warning, "the parameter '%s' is repeated, and only the %s counts", p->name,
@@ -149,7 +143,8 @@ static int take(const cnk_http_param *p, cnk_http_repeats repeats, cnk_http_argu
     }
 
     cnk_http_argument *earlier = p->kind == CNK_HTTP_TEXTS ? NULL : find(to->at, to->count, a.name);
-    if (earlier && p->name[0] != '*') return take_repeat(p, repeats, earlier, &a, warning, err);
+    if (earlier && (p->name[0] != '*' || repeats <= CNK_HTTP_EQUAL_REPEATS))
+        return take_repeat(p, repeats, earlier, &a, warning, err);
     if (earlier && !cnk_text_equal(earlier->text, a.text))
         cnk_http_warn(warning, "the parameter '%.40s' is repeated", a.name);
 

@@ -8,13 +8,11 @@
 #include "platform/base/mem.h"
 #include "platform/http/path.h"
 
-/* The three kinds of yes and no are all released. Their number is 1 or 0. A new parameter is a FLAG. */
 typedef enum cnk_http_param_kind {
-    CNK_HTTP_TEXT,     /* any bytes, or none */
-    CNK_HTTP_TEXTS,    /* the same, and it may come several times */
-    CNK_HTTP_FLAG,     /* true or false. Without a value, or with an empty one, it is true */
-    CNK_HTTP_SWITCH,   /* true, false, 1 or 0, in any case. Without a value it is true; an empty one is false */
-    CNK_HTTP_TRUE,     /* Confluent's: like a SWITCH, but only the word true says yes */
+    CNK_HTTP_TEXT,  /* any bytes, or none */
+    CNK_HTTP_TEXTS, /* the same, and it may come several times */
+    CNK_HTTP_FLAG, /* true, false, 1 or 0, in any case; its number is 1 or 0. Without a value it is true; an empty one is false */
+    CNK_HTTP_TRUE,     /* Confluent's: like a FLAG, but only the word true says yes */
     CNK_HTTP_CHOICE,   /* one of `words`. Its number is 1 */
     CNK_HTTP_NUMBER,   /* a whole number from `min` to `max`, and not negative */
     CNK_HTTP_DURATION, /* 500ms, 30s, 5m, 2h or 0. Its number, `min` and `max` are milliseconds */
@@ -27,7 +25,7 @@ typedef struct cnk_http_param {
     const char *description;
     const char
         *words; /* with blanks between them: a CHOICE's values, a FLAG's other words for yes, or a NUMBER's for none */
-    bool is_lenient; /* a wrong value is left out with a warning, as released */
+    bool is_lenient; /* a wrong value is left out with a warning; for Confluent's API */
 } cnk_http_param;
 
 #define CNK_HTTP_EMPTY_WORD " " /* as `words` */

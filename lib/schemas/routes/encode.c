@@ -208,7 +208,7 @@ static const cnk_api_handler handler = {.size = sizeof(encoding), .run = begin};
 
 static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/encode", ADMIN_CHANGE, READS, TOPIC, WRITE), .handler = &handler,
-     .flags = CNK_API_LENIENT, .summary = "Turn JSON into a key or a value by a schema of the registry; stores nothing",
+     .summary = "Turn JSON into a key or a value by a schema of the registry; stores nothing",
      CNK_API_BODY("Unencoded", "{\"id\":1,\"json\":\"7\"}"), .type = "Encoded",
      .example = "{\"base64\":\"AAAAAAEO\",\"id\":1}"},
 

@@ -133,15 +133,25 @@ static const cnk_http_param any[] = {{.name = "*"}, {0}}, timeout[] = {{.name = 
         .handler = &cnk_elastic_write_handler, .variant = ELASTIC_##which, .parameters = timeout
 #define WRITES (CNK_API_TAKES_BODY | CNK_API_PRODUCE_QUOTA)
 
+#define TABLE                                                                                                          \
+    .title = "Search", .repeats = CNK_HTTP_LAST_COUNTS, .enter = enter, .style = style,                                \
+    .has_no_effect = cnk_query_parameter_has_no_effect, .finish = shape, .other_methods = CNK_API_PASSES_ON,           \
+    .label = "elasticsearch", .keeps_label = true, .audits_inner_path = true
+
+static const cnk_api_route lenient_routes[] = {
+    {SHOW("GET", "/", NONE, cnk_elastic_info)},
+    {SHOW("GET", "/{index}/_settings", READ, cnk_elastic_settings), .applies = is_below_documents,
+     .flags = CNK_API_UNLISTED},
+    {SHOW("*", "/_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_UNLISTED},
+    {SHOW("*", "/{index}/_refresh", NONE, cnk_elastic_refresh)},
+    {0}};
+
+/* These neither search nor write, so an ignored parameter cannot give a wrong result. */
+const cnk_api_table cnk_elastic_lenient_routes = {TABLE, .routes = lenient_routes, .input = CNK_API_LENIENT};
+
 static const cnk_api_route routes[] = {
-    {SHOW("GET", "/", NONE, cnk_elastic_info), .flags = CNK_API_LENIENT},
     {SHOW("GET", "/_cluster/health", NONE, cnk_elastic_health),
      CNK_API_PARAMETERS({"wait_for_status", CNK_HTTP_CHOICE, .words = "green yellow red"}, {.name = "timeout"})},
-    {SHOW("GET", "/{index}/_settings", READ, cnk_elastic_settings), .applies = is_below_documents,
-     .flags = CNK_API_LENIENT | CNK_API_UNLISTED},
-    {SHOW("*", "/_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_LENIENT | CNK_API_UNLISTED},
-    {SHOW("*", "//_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_LENIENT | CNK_API_UNLISTED},
-    {SHOW("*", "/{index}/_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_LENIENT},
 
     {ALIAS("GET POST", "/_search", HITS)},
     {SEARCH("GET POST", "/{index}/_search", HITS)},
@@ -162,6 +172,7 @@ static const cnk_api_route routes[] = {
     {CNK_API_REFUSAL("*", "/{index}/_doc/{id*}", OPEN, refuse_id), .applies = is_no_id},
     {SEARCH("GET", "/{index}/_doc/{id*}", DOCUMENT)},
     {CHANGE("POST", "/{index}/_doc", APPENDS, TOPIC, WRITE, DOCUMENT_PUT), .flags = WRITES},
+    /* Elasticsearch's reference writes this request with the last slash. */
     {CHANGE("POST", "/{index}/_doc/", APPENDS, TOPIC, WRITE, DOCUMENT_PUT), .flags = WRITES | CNK_API_UNLISTED},
     {CHANGE("PUT POST", "/{index}/_doc/{id*}", APPENDS, TOPIC, WRITE, DOCUMENT_PUT), .flags = WRITES},
 
@@ -181,18 +192,7 @@ static const cnk_api_route routes[] = {
     {CNK_API_REFUSAL("*", "*", OPEN, cnk_api_refuse_path), .applies = seems_elastic},
     {0}};
 
-const cnk_api_table cnk_elastic_routes = {.routes = routes,
-                                          .title = "Search",
-                                          .flags = CNK_API_RELEASED,
-                                          .repeats = CNK_HTTP_LAST_COUNTS,
-                                          .enter = enter,
-                                          .style = style,
-                                          .has_no_effect = cnk_query_parameter_has_no_effect,
-                                          .finish = shape,
-                                          .other_methods = CNK_API_PASSES_ON,
-                                          .label = "elasticsearch",
-                                          .keeps_label = true,
-                                          .audits_inner_path = true};
+const cnk_api_table cnk_elastic_routes = {TABLE, .routes = routes, .input = CNK_API_STRICT_QUERY};
 
 /* ---- _bulk ---------------------------------------------------------------------------------------------------------- */
 
@@ -228,9 +228,10 @@ static const cnk_api_route bulk_routes[] = {
 
 const cnk_api_table cnk_elastic_bulk_routes = {.routes = bulk_routes,
                                                .title = "Records",
-                                               .flags = CNK_API_RELEASED | CNK_API_ANY_SHARD | CNK_API_TAKES_RECORDS |
+                                               .flags = CNK_API_ANY_SHARD | CNK_API_TAKES_RECORDS |
                                                         CNK_API_IDEMPOTENCY_KEY | CNK_API_PATIENT |
                                                         CNK_API_PRODUCE_QUOTA,
+                                               .input = CNK_API_STRICT_QUERY,
                                                .enter = enter_bulk,
                                                .style = style,
                                                .bad_name_status = 400};

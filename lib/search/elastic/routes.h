@@ -7,7 +7,7 @@
 /* The variants of cnk_elastic_write_handler. */
 enum { ELASTIC_INDEX_PUT, ELASTIC_INDEX_DELETE, ELASTIC_MAPPING_PUT, ELASTIC_DOCUMENT_PUT, ELASTIC_DOCUMENT_DELETE };
 
-extern const cnk_api_table cnk_elastic_routes, cnk_elastic_bulk_routes;
+extern const cnk_api_table cnk_elastic_routes, cnk_elastic_lenient_routes, cnk_elastic_bulk_routes;
 extern const cnk_api_handler cnk_elastic_write_handler, cnk_elastic_bulk_handler;
 
 /* Returns whether the request's path is below /_documents. */

@@ -15,11 +15,7 @@ static const cnk_api_route routes[] = {{ROW("POST", "/_sql", READ, RUN), STATEME
                                        {ROW("POST", "/_sql/explain", READ, EXPLAIN), STATEMENT},
                                        {ROW("GET", "/_sql/tables", NONE, TABLES)},
                                        {ROW("GET", "/_sql/describe/{table}", READ, DESCRIBE)},
-                                       {ROW("GET", "/_sql/describe/*", READ, DESCRIBE), .flags = CNK_API_UNLISTED},
                                        {0}};
 
-const cnk_api_table cnk_sql_routes = {.routes = routes,
-                                      .title = "SQL",
-                                      .flags = CNK_API_LENIENT | CNK_API_FETCH_QUOTA,
-                                      .repeats = CNK_HTTP_LAST_COUNTS,
-                                      .style = style};
+const cnk_api_table cnk_sql_routes = {
+    .routes = routes, .title = "SQL", .flags = CNK_API_FETCH_QUOTA, .repeats = CNK_HTTP_EQUAL_REPEATS, .style = style};

@@ -133,10 +133,6 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
 
 /* A parameter is read like the member of its name. A text stands there without quotes. */
 static int read_url(rest_sql_request *q, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err) {
-    const char *offset = cnk_http_arg_unknown(url, "offset");
-    if (offset[0] && strcmp(offset, "0") != 0)
-        return wrong(err, "this request has no parameter 'offset': use OFFSET in the statement");
-
     for (size_t i = 0; i < url->count; i++) {
         const cnk_text name = cnk_text_of(url->at[i].name);
         cnk_json_value m = {.type = CNK_JSON_STRING, .text = url->at[i].text};

@@ -8,9 +8,9 @@
 
 static void put_parameters(cnk_writer *w, const cnk_http_param *table) {
     static const char *const kinds[] = {
-        [CNK_HTTP_TEXT] = "text",     [CNK_HTTP_TEXTS] = "texts",      [CNK_HTTP_FLAG] = "flag",
-        [CNK_HTTP_SWITCH] = "switch", [CNK_HTTP_TRUE] = "true",        [CNK_HTTP_CHOICE] = "choice",
-        [CNK_HTTP_NUMBER] = "number", [CNK_HTTP_DURATION] = "duration"};
+        [CNK_HTTP_TEXT] = "text",        [CNK_HTTP_TEXTS] = "texts",   [CNK_HTTP_FLAG] = "flag",
+        [CNK_HTTP_TRUE] = "true",        [CNK_HTTP_CHOICE] = "choice", [CNK_HTTP_NUMBER] = "number",
+        [CNK_HTTP_DURATION] = "duration"};
 
     cnk_json_object(w, "parameters");
     for (const cnk_http_param *p = table; p && p->name; p++) cnk_json_string(w, p->name, kinds[p->kind]);
@@ -23,6 +23,8 @@ static void put_route(cnk_writer *w, const cnk_api_table *table, const cnk_api_r
                                           [CNK_API_CHANGES] = "changes",
                                           [CNK_API_APPENDS] = "appends",
                                           [CNK_API_READS] = "reads"};
+    static const char *const inputs[] = {
+        [CNK_API_STRICT] = "strict", [CNK_API_STRICT_QUERY] = "strict_query", [CNK_API_LENIENT] = "lenient"};
     const unsigned flags = table->flags | route->flags;
 
     cnk_json_object(w, NULL);
@@ -34,10 +36,9 @@ static void put_route(cnk_writer *w, const cnk_api_table *table, const cnk_api_r
     cnk_json_string(w, "resource", route->resource == CNK_RESOURCE_ANY ? NULL : cnk_resource_name(route->resource));
 
     cnk_json_bool(w, "open", route->access == API_AREA_OPEN);
-    cnk_json_bool(w, "released", flags & (CNK_API_RELEASED | CNK_API_LENIENT));
-    cnk_json_bool(w, "lenient", flags & CNK_API_LENIENT);
+    cnk_json_string(w, "input", inputs[table->input]);
     cnk_json_bool(w, "body", route->body || flags & (CNK_API_TAKES_BODY | CNK_API_TAKES_RECORDS));
-    cnk_json_bool(w, "idempotency_key", flags & CNK_API_IDEMPOTENCY_KEY);
+    cnk_json_bool(w, "idempotency_key", flags & (CNK_API_IDEMPOTENCY_KEY | CNK_API_IGNORES_KEY));
     put_parameters(w, route->parameters);
     cnk_json_finish(w);
 }
