@@ -73,7 +73,7 @@ CHRONIK_API int chronik_jobqueue_add_sync(chronik_jobqueue *jobqueue, const chro
  * `ret_offset` gets the offset of the first job with that name. `ret_is_new` gets 1 if this call has added it, and else
  * 0; after a change of the leader, a first call may get 0 too. Both may be NULL.
  *
- * EINVAL: the name is empty. EUNSUPPORTED: the cluster's level or a shared directory's server is too old. */
+ * EINVAL: the name is empty. EUNSUPPORTED: the cluster's level is too low. */
 CHRONIK_API int chronik_jobqueue_add_unique_sync(chronik_jobqueue *jobqueue, const chronik_record *job,
                                                  const char *unique, chronik_error *err, int64_t *ret_offset,
                                                  int *ret_is_new);
@@ -112,7 +112,7 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
  * the call after any error, until the job is due. A job that is due already may run besides the new one.
  *
  * EINVAL: the time is before 2001 or more than ten years ahead, the job's value is NULL, or it has a key other than `id`.
- * EPOLICY: schedule.records.max jobs wait. EUNSUPPORTED: the cluster's level or a shared directory's server is too old. */
+ * EPOLICY: schedule.records.max jobs wait. EUNSUPPORTED: the cluster's level is too low. */
 CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const chronik_record *job, int64_t due_ms,
                                                const char *id, chronik_error *err);
 

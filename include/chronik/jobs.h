@@ -90,8 +90,7 @@ CHRONIK_API int chronik_consumer_ack(chronik_consumer *consumer, chronik_event *
  * the reason in the header __dlq.errors.reason; chronik-queues(7) says when it is left out. The text is copied, and
  * replaces an earlier one. Above 4 KiB, its middle is cut out. Any thread.
  *
- * Returns the errors of chronik_consumer_ack, ENOMEM, or EUNSUPPORTED from an older server of a shared directory. After
- * any of these, acknowledge the job as usual. */
+ * Returns the errors of chronik_consumer_ack, or ENOMEM. After any of these, acknowledge the job as usual. */
 CHRONIK_API int chronik_consumer_explain(chronik_consumer *consumer, chronik_event *event, int64_t offset,
                                          const char *reason, chronik_error *err);
 

@@ -8,9 +8,10 @@ import textwrap
 
 import pytest
 
-from lib import BUILD, PATIENCE_S, ROOT, Daemon, programs, raw, releases, until
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, programs, raw, until
 from lib.clock import Clock
 from lib.ctl import ctl
+from lib.unpacked import unpack
 
 HEAD = """import json, os, time
 from chronik import UNTIL_END, Node, Record
@@ -130,20 +131,9 @@ for _ in range(19):
 
 
 def test_short_runs_keep_the_records_of_an_older_directory(d, run, clock):
-    earlier = [
-        releases.built('6cf6dbc2'),
-        'start',
-        '--data-dir',
-        f'{d}/data',
-        '--bind',
-        '127.0.0.1',
-        '--http-port',
-        '0',
-    ]
-    with Daemon(d, command=earlier) as b:
-        ctl(b.kafka, 'topic', 'create', 'named', '-c', 'retention.ms=1d')
-        for topic in 'named', 'default':
-            ctl(b.kafka, 'produce', topic, '--json', given=b'{"value":"v","timestamp":1000000000000}')
+    """0.1.3 has written a record of the year 2001 to each topic. `named` has retention.ms=1d."""
+    os.mkdir(f'{d}/data')
+    unpack('expired-records-0.1.3.txt', f'{d}/data')
 
     counts = []
     for hours in 0.1, 0.2, 25, 50, 75:

@@ -16,12 +16,12 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from shared_directory import SMALL, end_server, holder, refusal, shared, values
 
-from lib import PATIENCE_S, ROOT, Cluster, bare, clean_env, manual, releases, until
+from lib import PATIENCE_S, ROOT, Cluster, bare, clean_env, manual, until
 from lib.clock import Clock
 from lib.ctl import ctl
 from lib.embedded import chronik
+from lib.unpacked import unpack
 
-RELEASE, LAST_RELEASE = 'b3a3dea3', '19a98ec1'
 OPTIONS = {**SMALL, 'share_coordinator_state_topic_num_partitions': 1}
 ATTEMPTS = 'retention.group.share.delivery.count.limit'
 
@@ -163,9 +163,7 @@ def test_a_job_that_a_close_cuts_off_is_logged(node, caplog):
     assert 'queue q: the job at offset 0 may run again' in caplog.text
 
 
-@pytest.mark.parametrize('is_old', [False, True])
-def test_work_outlasts_its_servers_and_names_each_repeated_job(caplog, is_old):
-    program = {'shared_program': releases.built(RELEASE)} if is_old else {}
+def test_work_outlasts_its_servers_and_names_each_repeated_job(caplog):
     runs, stop = [], threading.Event()
 
     def handle(job):
@@ -173,7 +171,7 @@ def test_work_outlasts_its_servers_and_names_each_repeated_job(caplog, is_old):
         if job.record.value and runs.count(job.record.offset) == 1:
             end_server(signal.SIGKILL)
 
-    with shared(**OPTIONS, **program) as node, ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+    with shared(**OPTIONS) as node, ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
         q = node.queue('q', share_redelivery_delay_ms=0)
         stack.callback(stop.set)
         work = pool.submit(q.work, handle, 8, stop)
@@ -183,7 +181,7 @@ def test_work_outlasts_its_servers_and_names_each_repeated_job(caplog, is_old):
         assert node.settings('q')[ATTEMPTS] == '10'
 
     work.result()
-    assert set(runs) == set(range(120)) and ('until its own worker starts' in caplog.text) == is_old
+    assert set(runs) == set(range(120)) and 'until its own worker starts' not in caplog.text
     assert all(f'offset {offset} may run again' in caplog.text for offset in runs if runs.count(offset) > 1)
 
 
@@ -296,22 +294,6 @@ def test_a_cancel_fails_while_a_restore_would_bring_the_job_back():
         assert q.count_scheduled() == 0
 
 
-def test_the_last_releases_server_takes_no_reasons_and_refuses_new_kinds_of_jobs(caplog):
-    with shared(**OPTIONS, shared_program=releases.built(LAST_RELEASE)) as node:
-        q = node.queue('q', share_delivery_count_limit=2, share_redelivery_delay_ms=0)
-        q.enqueue(b'fails', b'')
-        runs = work_off(q, 3, handler=lambda job: 1 / 0 if job.record.value else job.reject(reason='why'))
-        assert runs == [0, 0, 1] and reasons_of(node, 2) == ['', ''] and caplog.text.count('get no reasons') == 1
-
-        with pytest.raises(chronik.Error, match='Upgrade chronikd') as refused:
-            q.enqueue(b'job', unique='a')
-        assert not chronik.may_have_happened(refused.value) and q.counts()[:4] == (0, 0, 0, 2)
-
-        with pytest.raises(chronik.Error, match='Upgrade all nodes') as refused:
-            q.schedule(b'job', delay=1)
-        assert refused.value.name == 'EUNSUPPORTED' and q.count_scheduled() == 0
-
-
 def test_the_largest_scheduled_job_reaches_its_queue(node):
     q = node.queue('q')
     q.schedule(b'creates the scheduling topic', delay=3600)
@@ -383,19 +365,14 @@ def test_the_manuals_daily_job_follows_the_local_time(node):
     assert ticks == [at(day, 9) for day in range(24, 32)]
 
 
-def test_a_released_program_shares_queues():
-    bare.run('sh', '-c', 'git -C "$0" archive "$1" bindings/python/src | tar -x', ROOT, RELEASE, cwd='.')
-    text = """import threading, chronik
-with chronik.Node('data', shared='attach') as node:
-    stop = threading.Event()
-    node.queue('new').work(lambda job: (node.queue('old').enqueue(job.record.value), stop.set()), 2, stop)"""
+def test_a_stored_queue_without_a_policy_gets_it_from_its_first_worker():
+    """The Python package of 0.1.4 has added one job to the queue."""
+    os.mkdir('data')
+    unpack('queue-without-policy-0.1.4.txt', 'data')
 
     with shared(**OPTIONS) as node:
-        node.queue('new', share_delivery_count_limit=3).enqueue(b'job')
-        run_program(text, PYTHONPATH='bindings/python/src', LIBCHRONIK=releases.built(RELEASE, 'libchronik.so'))
-
         old = node.queue('old')
-        assert node.settings('new')[ATTEMPTS] == '3' and ATTEMPTS not in node.settings('old')
+        assert ATTEMPTS not in node.settings('old')
         assert work_off(old, 1) == [0] and node.settings('old')[ATTEMPTS] == '10'
 
 

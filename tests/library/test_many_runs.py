@@ -1,5 +1,6 @@
 """The README's program runs 10,000 times, and takes over the files that an earlier release has piled up."""
 
+import lzma
 import os
 import pathlib
 import resource
@@ -8,9 +9,11 @@ import subprocess
 
 from short_runs import build_hello, check_files, run_hello
 
-from lib import CHRONIKD, Daemon, raw, releases
+from lib import CHRONIKD, Daemon, raw
+from lib.unpacked import FORMATS, unpack
 
 RUNS = 10_000
+PILED = 'piled-files-0.1.3.txt.xz'
 
 
 def state_bytes(d):
@@ -38,29 +41,13 @@ def test_the_last_run_is_as_fast_as_the_hundredth(d):
     assert statistics.mean(last) < 2 * statistics.mean(hundredth)
 
 
-def pile_up(data, files):
-    """Returns the number of records. Folders take the names of the packs, which is much faster than 1,500 short runs."""
-    command = [releases.built('6cf6dbc2'), 'start', '--data-dir', data, '--bind', '127.0.0.1', '--http-port', '0']
-    folders = [pathlib.Path(data, f'packs/{number:016x}.tmp') for number in range(1, 100)]
-    batch, records = raw.batch([bytes(30_000)]), 0
-    with Daemon(data, '--wal-rotation-size', '100000', command=command) as b:
-        for folder in folders:
-            folder.mkdir()
-
-        c = raw.Connection(b.kafka)
-        assert c.create_topic('greetings') == 0
-        while len(os.listdir(f'{data}/wal')) < files + 5:
-            assert c.produce('greetings', batch) == (0, records)
-            records += 1
-        assert b.stop() == 0
-
-    for folder in folders:
-        folder.rmdir()
-    return records
-
-
 def test_more_files_than_descriptors_are_taken_over(d):
-    records = pile_up(f'{d}/data', files=1100)
+    """0.1.3 has written the records to 1,100 WAL files, and could write no pack."""
+    records = 4402
+    pathlib.Path(d, 'piled.txt').write_bytes(lzma.decompress(pathlib.Path(FORMATS, PILED).read_bytes()))
+    os.mkdir(f'{d}/data')
+    unpack(f'{d}/piled.txt', f'{d}/data')
+    assert len(os.listdir(f'{d}/data/wal')) > 1100
     build_hello(d)
 
     subprocess.run(

@@ -5,18 +5,16 @@ import signal
 from pathlib import Path
 
 import pytest
-from shared_directory import SMALL, holder, program, refusal, restart, server, shared
+from shared_directory import SMALL, program, restart, server, shared, values
 
-from lib import CHRONIKD, PATIENCE_S, releases, until
+from lib import CHRONIKD, PATIENCE_S, releases
 
-RELEASE = 'b3a3dea3'
+RELEASE = '5351545a'
 PATIENCE_MS = int(PATIENCE_S * 1000)
 HOLDS = """
 member = node.consumer('t', group='g'); next(member.records()); member.commit(); node.backup('backup')
 worker = node.worker('w', 't', lock_renew_ms=-1); job = next(worker.jobs()); print('holds'); input()
-try: job.accept()
-except chronik.Error as e: print(e.name); next(worker.jobs()).accept()
-worker.commit(); print('done')"""
+job.accept(); worker.commit(); print('done')"""
 
 
 @pytest.fixture(autouse=True)
@@ -32,67 +30,47 @@ def old_program(text):
     )
 
 
-def begin_stop():
-    pid = server()
-    os.kill(pid, signal.SIGTERM)
-    until(lambda: 'waits for running jobs' in Path('data/shared.log').read_text(), 'the server does not wait')
-    return pid
-
-
-@pytest.mark.parametrize(('is_killed', 'said'), [(False, ['done']), (True, ['ERECORDSTATE', 'done'])])
-def test_an_old_worker_at_a_new_server(is_killed, said):
+@pytest.mark.parametrize('how', [signal.SIGTERM, signal.SIGKILL])
+def test_a_released_worker_keeps_its_job_through_a_restart_of_this_builds_server(how):
     with shared(**SMALL) as node:
         node.produce('t', b'a')
         with old_program(HOLDS) as old:
             assert old.stdout.readline() == 'holds\n'
-            pid = begin_stop()
-            if is_killed:
-                restart(node)
-            assert old.communicate('\n', timeout=PATIENCE_S)[0].split() == said
-        until(lambda: holder() != pid, 'the server goes on')
+            restart(node, how)
+            assert old.communicate('\n', timeout=PATIENCE_S)[0] == 'done\n'
 
 
-def test_a_stop_waits_for_a_new_worker_if_an_old_program_may_start_the_next_server():
-    with shared(**SMALL) as node, old_program("print('open')") as old:
-        assert old.stdout.readline() == 'open\n'
-        node.produce('t', b'a')
-        worker = node.worker('w', 't', lock_renew_ms=-1)
-        job = next(worker.jobs(PATIENCE_MS))
+def test_a_released_program_shares_queues():
+    text = """import threading
+stop = threading.Event()
+node.queue('new').work(lambda job: (node.queue('old').enqueue(job.record.value), stop.set()), 2, stop)"""
 
-        pid = begin_stop()
-        job.accept()
-        until(lambda: holder() != pid, 'the server goes on')
-        worker.commit()
+    with shared(**SMALL, share_coordinator_state_topic_num_partitions=1) as node:
+        node.queue('new', share_delivery_count_limit=3).enqueue(b'job')
+        with old_program(text) as old:
+            old.communicate('', timeout=PATIENCE_S)
+            assert old.returncode == 0
 
-
-def test_a_new_worker_at_an_old_server():
-    with shared(shared_program=releases.built(RELEASE), **SMALL) as node:
-        assert refusal(shared, num_partitions=3, shared_options='apply').name == 'EINVAL'
-        node.produce('t', b'a', b'b')
-        node.backup('backup')
-        worker = node.worker('w', 't', lock_renew_ms=-1)
-        job = next(worker.jobs(PATIENCE_MS))
-
-        pid = begin_stop()
-        job.accept()
-        until(lambda: holder() != pid, 'the server goes on')
-        worker.commit()
-        assert next(worker.jobs(PATIENCE_MS)).record.value == b'b'
+        assert node.settings('new')['retention.group.share.delivery.count.limit'] == '3'
+        assert values(node, 'old') == [b'job']
 
 
-@pytest.mark.parametrize(('step', 'how'), [(1, signal.SIGKILL), (-1, signal.SIGKILL), (-1, signal.SIGTERM)])
-def test_a_worker_hears_of_a_lock_that_the_other_release_cannot_keep(step, how):
-    """Step 1 is an upgrade, and -1 a downgrade."""
+@pytest.mark.parametrize('how', [signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize('step', [1, -1], ids=['upgrade', 'rollback'])
+def test_a_worker_keeps_its_job_while_the_server_changes_its_release(step, how):
     first, second = [releases.built(RELEASE), CHRONIKD][::step]
     os.symlink(first, 'chronikd')
 
     with shared(shared_program=os.path.abspath('chronikd'), **SMALL) as node:
-        node.produce('t', b'a')
-        worker = node.worker('w', 't')
+        node.produce('t', b'a', b'b')
+        worker = node.worker('w', 't', lock_renew_ms=-1)
         job = next(worker.jobs(PATIENCE_MS))
 
         os.remove('chronikd')
         os.symlink(second, 'chronikd')
         restart(node, how)
-        assert refusal(job.accept).name == 'ERECORDSTATE'
-        assert next(worker.jobs(PATIENCE_MS)).deliveries == 2
+        assert os.path.samefile(f'/proc/{server()}/exe', second)
+
+        job.accept()
+        worker.commit()
+        assert next(worker.jobs(PATIENCE_MS)).record.value == b'b'

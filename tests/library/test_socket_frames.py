@@ -11,6 +11,7 @@ import re
 import resource
 import signal
 import socket
+import socketserver
 import struct
 import threading
 import time
@@ -18,9 +19,10 @@ import time
 import pytest
 
 from lib import BUILD, ROOT, Daemon, raw, until
+from lib.embedded import chronik
 from lib.waiting import PATIENCE_S
 
-CHALLENGE, WELCOME, REPLY, STATE = 1, 2, 3, 4
+CHALLENGE, WELCOME, REPLY, STATE, HEARTBEAT = 1, 2, 3, 4, 7
 HELLO, CALL, REMAKE, TAKEN, FREE_EVENT, FREE_HANDLE = range(32, 38)
 CLIENTS_MAX, LOGINS_MAX, CALLS_MAX, OBJECTS_MAX = 1024, 128, 8192, 8192
 ROWS = re.findall(r'^ +X\((\w+),', pathlib.Path(ROOT, 'lib/node/client/proxy.h').read_text(), re.MULTILINE)
@@ -69,7 +71,7 @@ def call(identity, row, *arguments, on=0):
 
 
 class Peer(contextlib.AbstractContextManager):
-    def __init__(self, directory, logs_in=True):
+    def __init__(self, directory, logs_in=True, version=990000):
         self.socket, self.ids = socket.socket(socket.AF_UNIX), itertools.count(10**6)
         self.socket.settimeout(PATIENCE_S)
         self.socket.connect(f'{directory}/shared.socket')
@@ -79,7 +81,7 @@ class Peer(contextlib.AbstractContextManager):
         if logs_in:
             proof = pathlib.Path(directory, f'shared.login.{name}')
             proof.touch()
-            self.send(frame(HELLO, 990000, sized(b'')))
+            self.send(frame(HELLO, version, sized(b'')))
             self.refusal = error_in(self.receive(WELCOME)[1])
             proof.unlink()
 
@@ -149,6 +151,39 @@ def test_malformed_frames_end_their_connection(d, server):
             peer.send(wrong)
             with pytest.raises(ConnectionError):
                 peer.ask('STATS')
+
+
+def test_a_program_before_0_1_6_is_refused(d, server):
+    with Peer(d, version=105) as older, Peer(d, version=106) as oldest:
+        assert (older.refusal, oldest.refusal) == ('EUNSUPPORTED', None)
+        older.expect_the_end()
+
+
+class OldServer(socketserver.StreamRequestHandler):
+    """Like 0.1.5, it tells no version and lacks the calls of 0.1.6."""
+
+    def handle(self):
+        unsupported = number(next(code for code, name in ERRORS.items() if name == 'EUNSUPPORTED'))
+        self.wfile.write(frame(CHALLENGE, os.getpid(), bytes(range(16))))
+
+        while len(head := self.rfile.read(13)) == 13:
+            length, kind, identity = struct.unpack('<IBQ', head)
+            self.rfile.read(length - 9)
+            if kind == HELLO:
+                self.wfile.write(frame(WELCOME, 0, number(0) + sized(b'\0') + b'\0\0') + frame(HEARTBEAT, 0))
+            elif kind == CALL:
+                self.wfile.write(frame(REPLY, identity, b'\0' + unsupported + sized(b'\0') + number(-1) * 2))
+
+
+def test_a_server_before_0_1_6_is_refused(d):
+    with socketserver.ThreadingUnixStreamServer(f'{d}/shared.socket', OldServer) as old:
+        threading.Thread(target=old.serve_forever).start()
+        try:
+            with pytest.raises(chronik.Error, match='older than Chronik 0.1.6. Upgrade chronikd') as refused:
+                chronik.Node(d, shared='attach').close()
+        finally:
+            old.shutdown()
+    assert refused.value.name == 'EUNSUPPORTED'
 
 
 def test_unknown_calls_handles_and_frames_leave_the_connection_open(d, server):

@@ -6,8 +6,7 @@
 
 enum { CNK_POLL_JOBS_MAX = 256, CNK_SCHEDULE_RESTORABLE = -1 };
 
-/* Stores those of the options that the group lacks, in one metadata change. The event is DONE. The server of a shared
- * directory before 0.1.5 responds with EUNSUPPORTED. */
+/* Stores those of the options that the group lacks, in one metadata change. The event is DONE. */
 int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *settings, chronik_queue *queue,
                               void *opaque);
 
@@ -23,7 +22,7 @@ int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t par
 int cnk_client_schedule_count(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque);
 
 /* Polls like chronik_consumer_poll. A positive `jobs_max` replaces a worker's max.poll.records. On a socket it is the
- * upper half of the timeout's number, which a server before 0.1.5 ignores. */
+ * upper half of the timeout's number. */
 int cnk_client_poll_jobs(chronik_consumer *consumer, int timeout_ms, int32_t jobs_max, chronik_queue *queue,
                          void *opaque);
 

@@ -36,7 +36,7 @@ static const char *const worker_defaults[] = {
     "group.protocol",                            "share",
     "lock.renew.ms",                             "-1",
     "max.poll.interval.ms",                      "2147483647",
-    "max.poll.records",                          "1", /* an older server ignores a poll's own limit */
+    "max.poll.records",                          "1",
     "share.auto.offset.reset",                   "earliest",
     "share.renew.acknowledge.enable",            "true",
     "errors.deadletterqueue.copy.record.enable", "true",
@@ -151,10 +151,10 @@ static int create_letters(const chronik_jobqueue *q, const chronik_event *jobs, 
     return rc == CHRONIK_ETOPICEXISTS && repairs ? chronik_topic_alter_sync(q->node, q->letters, &options, err) : rc;
 }
 
-/* A program that only adds jobs must go on with an older server or an invalid value. The worker reports such a value. */
+/* A program that only adds jobs must go on with an invalid value. The worker reports such a value. */
 static int store_policy_or_warn(const chronik_jobqueue *q, chronik_error *err) {
     const int rc = store_policy(q, err);
-    if (rc != CHRONIK_EUNSUPPORTED && rc != CHRONIK_EINVALIDCONFIG && rc != CHRONIK_EPOLICY) return rc;
+    if (rc != CHRONIK_EINVALIDCONFIG && rc != CHRONIK_EPOLICY) return rc;
 
     cnk_runtime_log(cnk_runtime_of(cnk_proxy_here(q->node)), CHRONIK_LOG_WARN,
                     "queue %s has no delays and dead letters until its own worker starts: %s", q->name, err->text);
@@ -431,15 +431,14 @@ static queue_settings absent_defaults(const chronik_event *topic) {
     return absent;
 }
 
-/* Describes the job topic with a whole policy, which a queue of an older release may lack. With an older server, the
- * defaults stay absent. */
+/* Describes the job topic with a whole policy, which a stored queue may lack. */
 static int describe_policy(const chronik_jobqueue *q, chronik_error *err, chronik_event **topic) {
     int rc = chronik_topic_describe_sync(q->node, q->name, err, topic);
     if (rc == CHRONIK_EUNKNOWNTOPIC) return create_jobs(q, err, topic);
     if (rc || absent_defaults(*topic).count == 0) return rc;
 
     rc = store_policy(q, err);
-    if (rc) return rc == CHRONIK_EUNSUPPORTED ? 0 : rc;
+    if (rc) return rc;
 
     chronik_event_free(*topic);
     *topic = NULL;

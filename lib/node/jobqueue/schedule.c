@@ -71,16 +71,10 @@ static int create_topic(const chronik_jobqueue *q, chronik_error *err) {
     char bytes[24];
     snprintf(bytes, sizeof bytes, "%lld", most);
 
-    chronik_error why = CHRONIK_ERROR_INIT;
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
     options.partitions = 1;
     options.settings = (const char *const[]){CNK_SCHEDULE_TARGET, q->name, "max.message.bytes", bytes, NULL};
-    rc = chronik_topic_create_sync(q->node, q->scheduled, &options, &why);
-
-    if (rc == CHRONIK_EINVALIDCONFIG) /* an earlier release does not know the option */
-        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                         "cannot schedule jobs. Upgrade all nodes, or the shared directory's server: %s", why.text);
-    return rc ? cnk_error_because(err, rc, &why) : 0;
+    return chronik_topic_create_sync(q->node, q->scheduled, &options, err);
 }
 
 static int find_topic(const chronik_jobqueue *q, bool creates, chronik_error *err) {
@@ -143,7 +137,7 @@ static int check_missing(const chronik_jobqueue *q, chronik_error *err) {
     const bool is_restorable = !rc && event->a == CNK_SCHEDULE_RESTORABLE;
     chronik_event_free(event);
 
-    if (rc == CHRONIK_EUNKNOWNTOPIC || rc == CHRONIK_EUNSUPPORTED) return CNK_DONE;
+    if (rc == CHRONIK_EUNKNOWNTOPIC) return CNK_DONE;
     if (!is_restorable) return rc;
     return cnk_error(err, CHRONIK_EUNKNOWNTOPIC, 0,
                      "the job is not cancelled: topic %s is deleted, and a restore would bring its jobs back. Restore "

@@ -46,7 +46,6 @@ struct chronik_worker {
     uint64_t warn_ns;      /* when the log tells of that; 0: it has, or need not */
     uint64_t resume_ns;    /* of polls, after an error */
     bool is_stopped;
-    atomic_bool has_warned;     /* of a server that takes no reasons */
     chronik_queue *idle_waiter; /* of an idle round's poll, or NULL; held */
     chronik_event stop;         /* ends that wait */
 };
@@ -282,11 +281,7 @@ void chronik_worker_explain(chronik_worker *w, const chronik_attempt *attempt, c
     CNK_DEFER_CANCEL();
     if (!w || !attempt || check_attempt(w, attempt, CHRONIK_ACK_NONE, NULL)) return;
 
-    chronik_error why = CHRONIK_ERROR_INIT;
-    const int rc = chronik_consumer_explain(attempt->consumer, attempt->event, attempt->record->offset, reason, &why);
-    if (rc == CHRONIK_EUNSUPPORTED && !atomic_exchange(&w->has_warned, true))
-        cnk_runtime_log(w->rt, CHRONIK_LOG_WARN, "the dead letters of queue %s get no reasons: %s", w->queue->name,
-                        why.text);
+    (void)chronik_consumer_explain(attempt->consumer, attempt->event, attempt->record->offset, reason, NULL);
 }
 
 int chronik_worker_new(chronik_jobqueue *q, chronik_error *err, chronik_worker **ret_worker) {

@@ -9,6 +9,7 @@
 
 #include <chronik/node.h>
 
+#include "node/shared/calls.h"
 #include "node/shared/marks.h"
 #include "node/shared/socket.h"
 #include "node/shared/start.h"
@@ -70,7 +71,7 @@ static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_er
     const int proof_errno = cnk_shared_proof_create(directory, &challenge);
     dial->server = cnk_lock_holder_name(dial->path);
     if (!dial->server.text[0]) snprintf(dial->server.text, sizeof dial->server.text, " (pid %ld)", (long)frame.id);
-    if (dial->role == ROLE_PROGRAM) set_mark(dial, directory, &challenge);
+    if (dial->role == ROLE_PROGRAM && !dial->is_probe) set_mark(dial, directory, &challenge);
 
     const size_t at = cnk_shared_frame_begin(&s->out, FRAME_HELLO, CHRONIK_VERSION_NUMBER);
     cnk_write_text(&s->out, dial->options);
@@ -87,6 +88,7 @@ static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_er
     const char *text = cnk_shared_string_read(&frame.body);
     dial->is_on_demand = cnk_read_u8(&frame.body);
     dial->offers = cnk_read_u8(&frame.body);
+    dial->version = cnk_read_varint(&frame.body);
     if (!text) return CHRONIK_EPROTO;
     if (rc) return cnk_error(err, rc, proof_errno, "%s", text);
 
@@ -117,6 +119,45 @@ static int attach(shared_dial *dial, chronik_error *err, shared_stream *s) {
     cnk_descriptors_close(dial->opened, fd);
     cnk_shared_stream_free(s);
     return rc;
+}
+
+/* A server that tells no version is 0.1.6 if it knows SCHEDULE_COUNT. The call goes over a connection of its own, so the program's
+ * connection loses no frame. It names no topic, so 0.1.6 refuses it at once. */
+static bool is_too_old(const shared_dial *dial) {
+    shared_dial probe = {.path = dial->path, .role = ROLE_PROGRAM, .is_probe = true, .opened = dial->opened};
+    shared_stream s;
+    if (dial->version != 0 || dial->role != ROLE_PROGRAM || attach(&probe, NULL, &s)) return false;
+
+    const size_t at = cnk_shared_frame_begin(&s.out, FRAME_CALL, 1);
+    cnk_write_le16(&s.out, CNK_PROXY_SCHEDULE_COUNT);
+    cnk_write_le64(&s.out, 0);
+    cnk_shared_string_write(&s.out, NULL);
+    cnk_shared_frame_end(&s.out, at);
+
+    shared_frame frame = {0};
+    int rc;
+    do {
+        frame.kind = 0;
+        rc = await_frame(&probe, &s, FRAME_REPLY, &frame);
+    } while (rc == CHRONIK_EPROTO && frame.kind != 0);
+
+    (void)cnk_read_u8(&frame.body);
+    const bool lacks_call = rc == 0 && cnk_read_varint(&frame.body) == CHRONIK_EUNSUPPORTED;
+
+    cnk_shared_frame_put(&s.out, FRAME_BYE, 0);
+    cnk_shared_stream_flush(&s);
+    cnk_descriptors_close(dial->opened, s.fd);
+    cnk_shared_stream_free(&s);
+    return lacks_call;
+}
+
+static int refuse_old_server(const shared_dial *dial, shared_stream *s, chronik_error *err) {
+    cnk_descriptors_close(dial->opened, s->fd);
+    cnk_shared_stream_free(s);
+    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                     "the directory's server%s is older than Chronik 0.1.6. Upgrade chronikd and all programs that "
+                     "share the directory, and send the server SIGTERM",
+                     dial->server.text);
 }
 
 /* Returns once the directory is free. The server may first wait for jobs (X9), and sends heartbeats meanwhile. */
@@ -169,7 +210,7 @@ int cnk_shared_dial(shared_dial *dial, chronik_error *err, shared_stream *ret_st
     for (int waited_ms = 0, busy_ms = 0, replacements = 0;; waited_ms += retry_ms) {
         chronik_error why = CHRONIK_ERROR_INIT;
         int rc = attach(dial, &why, ret_stream);
-        if (rc == 0) return 0;
+        if (rc == 0) return is_too_old(dial) ? refuse_old_server(dial, ret_stream, err) : 0;
 
         const bool may_replace = dial->applies_options && (dial->offers & WELCOME_REPLACEABLE);
         if (rc == CHRONIK_EINVAL && may_replace && replacements < REPLACEMENTS_MAX) {

@@ -17,6 +17,7 @@ typedef struct shared_dial {
     bool may_start;
     bool may_create;      /* the directory */
     bool applies_options; /* it replaces a server that has others */
+    bool is_probe;        /* it only asks for the server's age, and sets no mark */
     cnk_descriptors *opened;
     /* Runs between waits, which are short. False ends the attempt with ESHUTDOWN. May be NULL. */
     bool (*goes_on)(struct shared_dial *dial);
@@ -27,13 +28,14 @@ typedef struct shared_dial {
     /* the server that was reached */
     cnk_holder_name server;
     bool is_on_demand;
+    int64_t version;       /* 0: it tells none, like 0.1.6 */
     unsigned offers;       /* WELCOME_… */
     const char *addresses; /* borrowed until the stream receives again */
 } shared_dial;
 
 /* Connects and logs in. The caller closes the stream's descriptor, which is in `opened`.
  * EBUSY: a node that does not share has the directory. ENOTFOUND: there is no server, and none can be started.
- * ETIMEDOUT: the server is silent. Otherwise the error of the server's start, or of the login. */
+ * ETIMEDOUT: the server is silent. EUNSUPPORTED: it is too old. Otherwise the error of the server's start, or of the login. */
 int cnk_shared_dial(shared_dial *dial, chronik_error *err, shared_stream *ret_stream);
 
 /* Waits up to `ms` for the descriptor, which may be -1. Returns 1, 0 if the time is over, or ESHUTDOWN. */

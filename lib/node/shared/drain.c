@@ -14,15 +14,6 @@ static int64_t patience_ms(const cnk_conf *conf, int deadline_ms) {
     return deadline_ms > 0 && is_default && cnk_conf_bool(conf, CNK_CONF_SHARED_ON_DEMAND) ? ON_DEMAND_MS : deadline_ms;
 }
 
-/* A program of 0.1.4 may start its own chronikd, which takes no claims. */
-static bool successor_takes_claims(cnk_shared_server *server) {
-    CNK_LIST_EACH (l, &server->sessions) {
-        const shared_session *s = CNK_CONTAINER(l, shared_session, link);
-        if (s->state == SESSION_OPEN && s->can_start && !s->has_mark) return false;
-    }
-    return cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND);
-}
-
 /* A job's handler may use any node that its program has opened. Equal pids of two containers only make the stop wait. */
 static bool program_needs_this_server(cnk_shared_server *server, long pid) {
     CNK_LIST_EACH (l, &server->sessions) {
@@ -35,7 +26,7 @@ static bool program_needs_this_server(cnk_shared_server *server, long pid) {
 /* Counts the workers that the stop waits for. With `confirms` the wait is over: each session that can reclaim its jobs is handed
  * over, and only the others count. */
 static size_t busy_workers(cnk_shared_server *server, bool confirms) {
-    const bool hands_over = successor_takes_claims(server);
+    const bool hands_over = cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND);
     size_t count = 0;
 
     CNK_LIST_EACH (l, &server->sessions) {
@@ -43,7 +34,7 @@ static size_t busy_workers(cnk_shared_server *server, bool confirms) {
         if (s->state != SESSION_OPEN) continue;
 
         const size_t busy_count = cnk_shared_session_settle(s, confirms);
-        if (!hands_over || (!s->can_start && (busy_count > 0 || !s->has_mark)))
+        if (!hands_over || !s->has_mark || (!s->can_start && busy_count > 0))
             count += busy_count;
         else if (confirms)
             cnk_shared_session_hand_over(s);

@@ -71,6 +71,11 @@ static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err)
 
     if (!cnk_shared_proof_check(server->directory, &s->challenge, s->stream.fd))
         return cnk_error(err, CHRONIK_EIO, 0, "only a user who can write the directory may open it");
+    if (s->version < SHARED_VERSION_MIN)
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                         "this program has Chronik %u.%u.%u, and the directory's server needs 0.1.6 or later. Upgrade "
+                         "the program's library",
+                         s->version / 10000, s->version / 100 % 100, s->version % 100);
     if (role >= ROLE_COUNT || (role != ROLE_PROGRAM && server->rt->peer_count > 0))
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "the directory's server takes this tool only at its ports");
 
@@ -101,6 +106,7 @@ static void welcome(shared_session *s, int error, const char *text, uint64_t mar
     cnk_write_u8(to, is_on_demand);
     cnk_write_u8(
         to, (uint8_t)(s->may_reclaim * WELCOME_RECLAIMS | cnk_shared_session_may_replace(s) * WELCOME_REPLACEABLE));
+    cnk_write_varint(to, CHRONIK_VERSION_NUMBER);
     cnk_shared_frame_end(to, at);
 }
 
@@ -110,6 +116,7 @@ static int log_in(shared_session *s, shared_frame *frame) {
     chronik_error why = CHRONIK_ERROR_INIT;
     if (frame->kind != FRAME_HELLO) return CHRONIK_EPROTO;
 
+    s->version = (unsigned)frame->id;
     const int rc = check_login(s, &frame->body, &why);
     if (rc == CHRONIK_ECLOSED) {
         cnk_shared_frame_put(to, FRAME_GOODBYE, 0);
@@ -128,7 +135,6 @@ static int log_in(shared_session *s, shared_frame *frame) {
     }
 
     s->state = SESSION_OPEN;
-    s->version = (unsigned)frame->id;
     s->stream.frame_bytes_max = FRAME_BYTES_MAX;
     server->clients++;
 

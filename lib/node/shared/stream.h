@@ -10,7 +10,7 @@
 typedef enum shared_frame_kind {
     /* from the server */
     FRAME_CHALLENGE = 1, /* the id is its pid; the name of a file that the client must create */
-    FRAME_WELCOME,       /* an error; its text, or the listeners; whether it runs on demand; WELCOME_… */
+    FRAME_WELCOME,       /* an error; its text, or the listeners; whether it runs on demand; WELCOME_…; its version */
     FRAME_REPLY,         /* the event of the call with this id */
     FRAME_STATE,         /* of the consumer with this id; also from a client, after FRAME_REMAKE */
     FRAME_WITHDRAWN,     /* the event with this id gives no more records */
@@ -52,7 +52,8 @@ enum {
     FRAME_HEAD_BYTES = 13,
     FRAME_LOGIN_BYTES_MAX = 256 << 10,
     FRAME_BYTES_MAX = 256 << 20,
-    SHARED_HEARTBEAT_MS = 5000
+    SHARED_HEARTBEAT_MS = 5000,
+    SHARED_VERSION_MIN = 106 /* the oldest CHRONIK_VERSION_NUMBER that a client or a server may have */
 };
 
 typedef struct shared_frame {
