@@ -16,7 +16,6 @@ static const char *text_of(const cnk_json_value *object, const char *name) {
     return value && (value->type == CNK_JSON_STRING || value->type == CNK_JSON_NUMBER) ? value->text.p : "";
 }
 
-/* Releases before 0.1.2 tell no version, which is "" here. */
 static bool is_earlier(const char *version) {
     static const long own[] = {CHRONIK_VERSION_MAJOR, CHRONIK_VERSION_MINOR, CHRONIK_VERSION_PATCH};
     for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
@@ -35,12 +34,12 @@ static int check_status(const cnk_json_value *status) {
     for (const cnk_json_value *node = nodes ? nodes->first : NULL; node; node = node->next) {
         const char *version = text_of(node, "version");
         if (strcmp(text_of(node, "node_id"), self) != 0) continue;
-        if (cnk_json_member(node, "version") && !*version) return UNKNOWN; /* It is null for a moment after a start. */
+        if (!*version) return UNKNOWN; /* It is null for a moment after a start. */
         if (!is_earlier(version)) return 0;
         snprintf(text, sizeof text,
                  "node %.12s runs %.20s, and this program is %s. Restart all nodes with this release before 'cluster "
                  "upgrade'",
-                 self, *version ? version : "an earlier release", chronik_version());
+                 self, version, chronik_version());
         return program_fail(text, NULL);
     }
     return UNKNOWN;

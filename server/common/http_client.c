@@ -180,7 +180,7 @@ static http_address address_of(const chronik_config *config) {
     return located;
 }
 
-/* An earlier release shows no id, and passes. */
+/* A response without an id passes, since a proxy may drop the header. */
 static bool serves_other_directory(const chronik_config *config, const http_address *at) {
     static const char name[] = "\r\nChronik-Cluster-Id: ";
     static bool is_known, is_other;

@@ -159,15 +159,6 @@ static void put_text(const char *text, size_t len) {
         (void)fwrite(text, 1, len, stdout);
 }
 
-/* A node of an earlier release answers JSON instead of NDJSON. */
-static void put_row_lines(const char *body) {
-    const char *rows = cnk_json_view_member(body, "rows");
-    for (const char *row = NULL; (row = cnk_json_view_next(rows, row));) {
-        put_text(row, (size_t)(cnk_json_view_end(row) - row));
-        if (!isatty(STDOUT_FILENO)) putchar('\n');
-    }
-}
-
 /* ---- streams -------------------------------------------------------------------------------------------------------- */
 
 static bool take_rows(http_stream *http, const char *bytes, size_t len) {
@@ -228,9 +219,7 @@ static int put_whole(const http_response *a, const sql_options *o, const char *s
         char *plan = shown(cnk_json_view_member(a->body, "logical_plan"), true);
         put_lines(plan, strlen(plan));
         free(plan);
-    } else if (o->ndjson) {
-        put_row_lines(a->body);
-    } else if (o->json || o->csv) {
+    } else if (o->json) {
         put_text(a->body, strlen(a->body));
     } else {
         put_table(a->body);
@@ -245,7 +234,7 @@ static int put_notes(const http_response *a, const sql_options *o) {
     put_header_warnings(a);
     if (!header_of(a, "\nChronik-Truncated:")) return DONE;
     program_fail("there are more rows",
-                 o->csv || o->ndjson ? "an answer ends at --limit, and at 15 MiB from a node of an earlier release"
+                 o->csv || o->ndjson ? "an answer ends at --limit"
                                      : "an answer ends at --limit, or at 15 MiB; --csv and --ndjson take any size");
     return o->limit ? DONE : FAILED;
 }
@@ -270,7 +259,6 @@ static char *request_of(const sql_session *s, const char *statement) {
     return text_take(&to);
 }
 
-/* The format stands in the URL, which a node of an earlier release ignores. It refuses unknown members of the body. */
 static const char *target_of(const sql_options *o) {
     if (o->explain) return "/_sql/explain";
     if (o->csv) return "/_sql?format=csv";

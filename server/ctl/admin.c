@@ -21,7 +21,6 @@
 #include "print.h"
 #include "tail.h"
 #include "undo.h"
-#include "validation.h"
 
 /* ---- topics ------------------------------------------------------------------------------------------------------- */
 
@@ -531,8 +530,6 @@ static void try_settings(int32_t controller, ctl_change *const *changes, int cou
     const int32_t node = node_of(s->resource, changes[0]->name);
     cnk_incremental_alter_configs_request q = {0};
     (void)count; /* one */
-    for (int i = 0; i < s->count && s->resource == CTL_RESOURCE_TOPIC; i++)
-        ctl_validation_check_alter(controller, changes[0]->name, &s->settings[i]);
     CTL_PUSH(q.resources, .resource_type = (int8_t)s->resource, .resource_name = ctl_string(changes[0]->name));
     for (int i = 0; i < s->count; i++)
         CTL_PUSH(q.resources.items->configs, .name = ctl_string(s->settings[i].name),

@@ -57,7 +57,7 @@ static void print_finding(FILE *to, const cnk_json_value *finding) {
     fputc('\n', to);
 }
 
-/* Standard output has only the problems, for scripts that compare it. An earlier release sends no notes. */
+/* Standard output has only the problems, for scripts that compare it. */
 static void print_notes(const cnk_json_value *notes) {
     fflush(stdout);
 
@@ -95,7 +95,6 @@ int ctl_check_run(const ctl *c, const chronik_config *config) {
     (void)c;
 
     if (http_request(config, "GET", "/admin/check", &a)) return CTL_FAILED;
-    if (a.status == 404) ctl_die(CTL_FAILED, "the node runs an earlier release; use 'chronik-ctl cluster status'");
     if (a.status != 200) http_print_error(&a);
 
     cnk_arena_init(&arena, ARENA_CHUNK_BYTES, 0);

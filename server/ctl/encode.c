@@ -89,9 +89,7 @@ static void find_schema(ctl_encoder *e, bool is_optional) {
         e->id = strtoll(id, NULL, 10);
     else if (!is_missing || !is_optional)
         ctl_die(CTL_FAILED, "cannot encode %ss: %s%s", e->part, why,
-                is_missing                           ? "; see: chronik-ctl schema list"
-                : a.status == 400 || a.status == 404 ? ". A node of an earlier release needs an upgrade for this"
-                                                     : "");
+                is_missing ? "; see: chronik-ctl schema list" : "");
     free(a.all);
 }
 

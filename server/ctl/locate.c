@@ -26,7 +26,7 @@ enum { TAG_HTTP = 1000, ASK_TIMEOUT_S = 5, URL_BYTES = 300, CLUSTER_ID_BYTES = 6
 typedef struct description {
     char host[URL_BYTES]; /* the one of -b that has answered */
     char cluster[CLUSTER_ID_BYTES];
-    bool tagged;         /* false: an earlier release, or another kind of broker */
+    bool tagged;         /* false: another kind of broker */
     char url[URL_BYTES]; /* "": the node has no HTTP port */
 } description;
 

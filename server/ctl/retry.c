@@ -275,7 +275,7 @@ static bool is_of_topic(const rd_kafka_headers_t *headers, const ctl_spot *sourc
     return header_is(headers, PREFIX "topic.id", text);
 }
 
-/* Letters of Kafka and of earlier releases have no topic id. Their record is older than they are. */
+/* Kafka's letters have no topic id, and stored ones of Chronik may lack it. Their record is older than they are. */
 static void on_original(void *arg, const rd_kafka_message_t *m) {
     retrying *r = arg;
     if (has_topic_id(r->letter) || rd_kafka_message_timestamp(m, NULL) <= rd_kafka_message_timestamp(r->letter, NULL))

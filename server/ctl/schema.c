@@ -56,7 +56,7 @@ static const char *try_ask(const char *method, const char *path, const char *jso
     free(a.all);
     if (a.status == 200) return body;
     if (code != 0 && code == expected) return NULL;
-    if (code == 0 && a.status < 500) ctl_die(CTL_FAILED, "the broker has no schema registry; upgrade it");
+    if (code == 0 && a.status < 500) ctl_die(CTL_FAILED, "the broker has no schema registry");
     fputs("chronik-ctl: ", stderr);
     put_line(stderr, text_of(cnk_json_view_member(body, code ? "message" : "error"), body));
     exit(CTL_FAILED);

@@ -17,7 +17,6 @@
 #include "properties.h"
 #include "retention.h"
 #include "undo.h"
-#include "validation.h"
 #include "common/text.h"
 
 enum { ADMIN_MS = 30000 };
@@ -59,17 +58,10 @@ static void wait_until_served(const ctl *c) {
     }
 }
 
-static cnk_create_topics_request creation_of(ctl_change *const *changes, int count) {
+static void try_create(int32_t node, ctl_change *const *changes, int count) {
     cnk_create_topics_request q = {.timeout_ms = ADMIN_MS};
     for (int i = 0; i < count; i++) add_new_topic(changes[i]->data, &q, changes[i]->name);
-    return q;
-}
 
-/* Sending a request frees its items, so the check gets its own. */
-static void try_create(int32_t node, ctl_change *const *changes, int count) {
-    ctl_validation_check_create(node, creation_of(changes, count));
-
-    const cnk_create_topics_request q = creation_of(changes, count);
     const cnk_create_topics_response *a = CTL_ASK(create_topics, node, &q);
     CTL_EACH (t, a->topics) ctl_topic_result(changes, count, t->name, t->error_code, t->error_message);
 }

@@ -20,7 +20,7 @@
 #include "retention.h"
 
 #define DELETED_PATH "/admin/deleted-topics"
-#define NO_UNDO "this broker keeps no deleted topics; that needs a recent release of chronikd"
+#define NO_UNDO "this broker keeps no deleted topics; that needs chronikd"
 #define SEND_KEY                                                                                                       \
     "Send the key in the variable CHRONIK_ADMIN_API_KEY: it is admin.api.key, or the content of the file admin.key "   \
     "in the data directory"

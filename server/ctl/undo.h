@@ -8,7 +8,7 @@
 
 /* The broker's word on a topic's deletion, before it happens. */
 typedef struct ctl_outlook {
-    bool known;     /* false: the broker is no Chronik, is of an earlier release, or its HTTP port is out of reach */
+    bool known;     /* false: the broker is no Chronik, or its HTTP port is out of reach */
     bool anonymous; /* the command has neither the admin key nor a login */
     char id[32];
     int64_t restorable_for_ms; /* 0: the deletion is final */

@@ -11,7 +11,6 @@
 #include "ctl/partition.h"
 #include "ctl/print.h"
 #include "ctl/topic.h"
-#include "ctl/validation.h"
 #include "platform/base/base64.h"
 #include "tools.h"
 #include "common/text.h"
@@ -151,7 +150,6 @@ static void try_create(int32_t node, ctl_change *const *changes, int count) {
     for (int i = 0; i < settings->count; i++)
         CTL_PUSH(q.topics.items->configs, .name = ctl_string(settings->all[i].name),
                  .value = ctl_string(settings->all[i].value));
-    ctl_validation_check_create(node, q);
     const cnk_create_topics_response *a = CTL_ASK(create_topics, node, &q);
     CTL_EACH (t, a->topics) ctl_topic_result(changes, count, t->name, t->error_code, t->error_message);
 }

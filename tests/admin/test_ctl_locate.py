@@ -92,7 +92,7 @@ def test_no_key_goes_to_a_stranger(d):
 
 
 def test_a_node_of_an_earlier_release_is_not_asked_to_upgrade(d):
-    for version, code in (',"version":"0.1.2"', 1), ('', 1), (',"version":"99.0.0"', 0):
+    for version, code in (',"version":"0.1.2"', 1), (',"version":"99.0.0"', 0):
         with stranger('', '{"node_id":2,"nodes":[{"node_id":1,"version":"99.0.0"},{"node_id":2%s}]}' % version) as (
             port,
             seen,

@@ -111,9 +111,8 @@ static int put_answer(const compaction_call *c, cnk_writer *body) {
 static void note_missing(compaction_call *c, int32_t node, int error) {
     char why[CNK_FORWARD_WHY_BYTES];
     snprintf(why, sizeof why, "node %" PRId32 " %s", node,
-             error == CHRONIK_EPOLICY        ? CLEANER_IS_OFF
-             : error == CHRONIK_EUNSUPPORTED ? "runs an earlier release. The other nodes go on; ask that one directly"
-                                             : "did not answer. The other nodes go on; try again when it is up");
+             error == CHRONIK_EPOLICY ? CLEANER_IS_OFF
+                                      : "did not answer. The other nodes go on; try again when it is up");
     cnk_api_missing_add(&c->call.missing, NULL, -1, node, why);
     c->call.request->text = false;
 }

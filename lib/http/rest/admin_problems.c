@@ -119,8 +119,7 @@ static void put_findings(check_call *c, const question *q, bool of_notes) {
     if (code == 0 && cnk_reader_left(&findings) == 0) return;
 
     p = cnk_problem_of_kind(CNK_PROBLEM_NODE_UNCHECKED);
-    p.cause = code == CHRONIK_EUNSUPPORTED ? "the node runs an earlier release, which has no list of problems"
-                                           : "the node has not sent its problems";
+    p.cause = "the node has not sent its problems";
     p.since_ms = cnk_wall_ms();
     put_json(&l, &p);
 }

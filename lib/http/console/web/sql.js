@@ -116,8 +116,6 @@ async function saveCsv(text) {
   });
   saveFile([rows], 'rows.csv');
   await showWarningsOf(answer);
-  // Only a node of an earlier release cuts the rows.
-  if (answer.headers.has('Chronik-Truncated')) showToast('There are more rows than the file has.');
 }
 
 async function sqlResult(text, signal) {
