@@ -29,7 +29,7 @@ typedef struct split_run {
     uint32_t unreadable;
     uint32_t marks;     /* a bit for each index_mark without a field that one of its records has */
     bool listed;        /* the split lists all schemas that its records name */
-    bool for_documents; /* it marks tombstones and joined words, as those of 0.1.4 do not */
+    bool for_documents; /* it marks tombstones and joined words; those that 0.1.4 stored do not */
 } split_run;
 
 typedef struct split_field {

@@ -6,9 +6,7 @@
  *   question  u8 17 · uuid topic · i32 partition · u64 position · offer
  *   answer    the split's bytes from the position on, COPY_PIECE_BYTES at most
  *
- *   offer     i64 from, to, last offset, newest ms, made ms · u64 text, bytes · u32 last CRC, tail
- *
- * Release 0.1.0 refuses both questions. */
+ *   offer     i64 from, to, last offset, newest ms, made ms · u64 text, bytes · u32 last CRC, tail */
 #ifndef CNK_INDEXER_COPY_WIRE_H
 #define CNK_INDEXER_COPY_WIRE_H
 

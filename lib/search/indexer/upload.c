@@ -3,7 +3,7 @@
  *     segments/TOPIC/PARTITION/index/FROM-TO.TOPIC_ID-LAST_OFFSET-LAST_CRC-TAIL-NEWEST_MS-MADE_MS-TEXT.4.index      all in hexadecimal
  *
  * - An object is a copy of a split's file. Like a file it may be missing or damaged at any time, and counts only once the log has its last batch.
- * - The 4 is the version of the split. Keys of version 3 lack it, and releases that write version 3 ignore keys that have it.
+ * - The 4 is the version of the split. Keys of version 3 lack it.
  * - Only the leader uploads and deletes. Two nodes that both think they lead can waste work, and do no other harm.
  * - A merged split is uploaded before the objects of its parts are deleted.
  * - The objects of a deleted topic go with its segments, whose keys have the same beginning and the same id (housekeeping/archive.c). */

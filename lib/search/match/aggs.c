@@ -32,12 +32,6 @@ static cnk_text name_of_field(const agg *first, unsigned field) {
 
 cnk_text cnk_aggs_name_of_field(const cnk_aggs *a, unsigned bit) { return name_of_field(a->request->first, bit); }
 
-bool cnk_aggs_are_revised(const cnk_aggs *a) {
-    for (uint32_t i = 0; i < a->request->filter_count; i++)
-        if (a->request->filters[i]->revised) return true;
-    return false;
-}
-
 const cnk_query *cnk_aggs_filter(const cnk_aggs *a, uint32_t i) {
     return i < a->request->filter_count ? a->request->filters[i] : NULL;
 }

@@ -320,7 +320,6 @@ static search_node *spellings(search_builder *b, const search_field *field, cnk_
         for (unsigned i = 0; i <= style; i++) is_new &= !cnk_text_equal(known[i], known[style + 1]);
         if (is_new) cnk_search_add(best, phrase(b, LEAF_WORDS, field, known[style + 1], open, 0));
     }
-    b->query->revised |= best && best->count > 1;
     return b->error ? NULL : best->count > 1 ? best : node;
 }
 
@@ -368,7 +367,6 @@ search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_t
 bool cnk_search_least(search_builder *b, cnk_text text, uint32_t count, uint32_t *ret) {
     char copy[16] = "", unit = 0, more = 0;
     long n = 0;
-    b->query->revised |= !cnk_text_is(text, "1") || count == 0;
     if (text.len < sizeof copy) memcpy(copy, text.p, text.len);
     const int got = sscanf(copy, "%9ld%c%c", &n, &unit, &more);
     if (got < 1 || got > 2 || (got == 2 && unit != '%')) {
@@ -397,8 +395,6 @@ static search_node *exact_leaf(search_builder *b, search_kind kind, const search
     for (size_t i = 0; leaf->texts && i < count; i++) leaf->texts[i] = cnk_search_keep(b, texts[i], fold);
     leaf->count = count;
     for (size_t i = 0; leaf->texts && i < count; i++) {
-        for (size_t k = 0; kind != LEAF_CONTAINS && !field->whole && k < texts[i].len; k++)
-            b->query->revised |= (uint8_t)texts[i].p[k] >= 0xe0; /* it may be a compound */
         leaf->dotted |= looks_at_words(kind, field) && (kind == LEAF_GLOB || cnk_dotted_may_be_in(texts[i]));
         if (kind == LEAF_EXACT) add_number(b, leaf, texts[i]);
         if (kind == LEAF_PREFIX || kind == LEAF_GLOB)
@@ -517,22 +513,6 @@ static bool bound_read(search_builder *b, search_leaf *leaf, const search_limits
     return leaf->scale == SCALE_NUMBER ? cnk_decimal_read(ret->text, &ret->number) : is_time;
 }
 
-/* Earlier releases read a time alike if it has no date math behind a date, and is no number other than milliseconds. */
-static bool is_revised_time(cnk_text bound, cnk_text format) {
-    if (bound.len == 0) return false;
-    if (memchr(bound.p, '|', bound.len)) return true;
-    return cnk_decimal_read(bound, &(cnk_decimal){0}) &&
-           (bound.len < 5 || bound.len > 16 || memchr(bound.p, '.', bound.len) ||
-            (format.p && memmem(format.p, format.len, "second", 6)));
-}
-
-static search_node *range_made(search_builder *b, search_node *node, const search_leaf *leaf, cnk_text format) {
-    b->query->revised |= leaf->scale == SCALE_TIME
-                             ? is_revised_time(leaf->low.text, format) || is_revised_time(leaf->high.text, format)
-                             : leaf->scale == SCALE_ADDRESS || (leaf->or_times && leaf->field.part <= PART_HEADER);
-    return node;
-}
-
 search_node *cnk_search_range(search_builder *b, const search_field *field, const search_limits *l) {
     const bool times = field->part == PART_TIMESTAMP || l->format.p;
     const bool is_open = !times && !l->above.p && !l->from.p && !l->below.p && !l->to.p;
@@ -545,7 +525,6 @@ search_node *cnk_search_range(search_builder *b, const search_field *field, cons
         return cnk_search_own_or(b, two, cnk_search_range(b, &two[0], l), cnk_search_range(b, &two[1], &other));
     }
     if (l->zone.p && !cnk_search_zone(b, l->zone, &zone)) return NULL;
-    b->query->revised |= is_open;
     if (is_open) return cnk_search_exists(b, field);
     search_node *node = cnk_search_leaf(b, LEAF_RANGE, field, &leaf);
     if (!node) return NULL;
@@ -565,7 +544,7 @@ search_node *cnk_search_range(search_builder *b, const search_field *field, cons
         leaf->low = leaf->high = (search_bound){0};
         if (bound_read(b, leaf, l, &l->above, zone, &leaf->low) && bound_read(b, leaf, l, &l->from, zone, &leaf->low) &&
             bound_read(b, leaf, l, &l->below, zone, &leaf->high) && bound_read(b, leaf, l, &l->to, zone, &leaf->high))
-            return range_made(b, node, leaf, l->format);
+            return node;
         if (b->error) return NULL;
     }
     if (l->lenient) return cnk_search_some(b, 1);

@@ -336,7 +336,6 @@ static search_node *is_null(search_builder *b, const cnk_json_value *v) {
     if (!check_members(b, v, "is_null", names)) return NULL;
     const cnk_text name = scalar(cnk_json_member(v, "field"));
     if (!name.p) return cnk_search_refuse(b, "is_null needs a field");
-    b->query->revised = true;
     return cnk_search_field_read(b, name, &field) ? cnk_search_exact(b, LEAF_EMPTY, &field, &null, 1, false) : NULL;
 }
 

@@ -130,7 +130,6 @@ static search_node *or_equal(search_builder *b, const search_field *field, const
             cnk_search_add(either, exclusive ? unless_alike(b, field, how, node) : node);
         }
         cnk_search_add(either, within(b, field, how, s));
-        b->query->revised = true;
     }
     return b->error ? NULL : either ? either : node;
 }
@@ -149,7 +148,6 @@ search_node *cnk_search_value(search_builder *b, const search_field *field, cnk_
     if (cnk_search_field_split(field, two))
         return cnk_search_own_or(b, two, cnk_search_value(b, &two[0], text, how),
                                  cnk_search_value(b, &two[1], text, how));
-    b->query->revised |= field->whole;
     if (field->whole && field->part != PART_TIMESTAMP)
         return cnk_search_exact(b, how->open ? LEAF_PREFIX : LEAF_EXACT, field, &text, 1, false);
     search_node *words = cnk_search_text(b, field, text, how);

@@ -157,7 +157,6 @@ static bool take_operator(cnk_lexer *l, const char *name) {
     if ((size_t)(l->end - l->p) <= len || memcmp(l->p, name, len) != 0) return false;
     if (!(cnk_is_blank(l->p[len]) || l->p[len] == '(') || skip_blanks(l, l->p + len) == l->end) return false;
     l->p += len;
-    l->small_operator |= name[0] >= 'a';
     return true;
 }
 

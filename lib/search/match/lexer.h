@@ -25,10 +25,9 @@ typedef struct lexeme { /* borrows the text */
 typedef struct cnk_lexer {
     const char *begin, *p, *end;
     lexeme_kind last;
-    unsigned depth;      /* of parentheses */
-    bool json;           /* commas and brackets end a value */
-    bool small_operator; /* "and" or "or" was an operator */
-    cnk_text list;       /* the name of the JSON list that is open */
+    unsigned depth; /* of parentheses */
+    bool json;      /* commas and brackets end a value */
+    cnk_text list;  /* the name of the JSON list that is open */
 } cnk_lexer;
 
 cnk_lexer cnk_lexer_of(cnk_text text);

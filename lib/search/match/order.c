@@ -96,12 +96,6 @@ cnk_order_kind cnk_order_kind_of(const cnk_order *o) {
     return kind;
 }
 
-bool cnk_order_is_revised(const cnk_order *o) {
-    for (const order_key *key = o->keys; key < o->keys + o->count; key++)
-        if (!key->score && key->field.part <= PART_TOPIC) return true;
-    return false;
-}
-
 unsigned cnk_order_differences(const cnk_order *o) { return atomic_load(&o->names.differences); }
 
 bool cnk_order_fields(const cnk_order *o, search_field_visit *visit, void *arg) {

@@ -105,10 +105,6 @@ int cnk_query_of_conditions(const cnk_condition *conditions, size_t count, chron
     return finish(&b, cnk_search_all(&b, all), ret);
 }
 
-bool cnk_query_has_conditions(const cnk_query *query) { return query->leaf_count > 0; }
-
-bool cnk_query_is_revised(const cnk_query *query) { return query->revised; }
-
 cnk_text cnk_query_reading(const cnk_query *query) { return query->reading; }
 
 cnk_query_times cnk_query_times_of(const cnk_query *query) { return query->times; }

@@ -157,6 +157,5 @@ search_node *cnk_search_plain(search_builder *b, cnk_text text) {
     advance(&p);
     search_node *node = or_whole(&p, read_all(&p, true), text);
     keep_reading(&p);
-    b->query->revised |= p.lexer.small_operator;
     return b->error ? NULL : node ? node : cnk_search_some(b, 1);
 }

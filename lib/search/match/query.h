@@ -165,7 +165,6 @@ struct cnk_query {
     bool numeric_keys;       /* a key that is a binary number may match without a needle */
     bool numerals;           /* a needle may be a piece of a number or a time */
     bool contains;           /* a leaf is LEAF_CONTAINS */
-    bool revised;            /* an earlier release might answer it by other rules */
     cnk_text key;            /* .p not NULL: a match must also have exactly these bytes as its key */
     cnk_text reading;        /* how its typed parts were read, for people */
     unsigned shadowed;       /* a bit for each name of cnk_query_shadowed */

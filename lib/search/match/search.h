@@ -47,15 +47,6 @@ cnk_text cnk_query_reading(const cnk_query *query);
 /* Returns the nth name, from 0, that the query took for a part of the record, though a value may have a field of that
  * name. NULL: no more. */
 const char *cnk_query_shadowed(const cnk_query *query, size_t n);
-/* Returns whether the query has at least one condition on a record. */
-bool cnk_query_has_conditions(const cnk_query *query);
-/* Returns whether a node of an earlier release would accept the query, and might answer it by other rules
- * (query/rpc.c). */
-bool cnk_query_is_revised(const cnk_query *query);
-/* Returns whether cnk_query_is_revised holds for a filter of the aggregations. */
-bool cnk_aggs_are_revised(const cnk_aggs *aggs);
-/* Returns whether a node of an earlier release might sort by other rules. */
-bool cnk_order_is_revised(const cnk_order *order);
 /* Returns whether a query would take this path of a value for a part of the record. */
 bool cnk_query_is_reserved(cnk_text path);
 /* Returns whether the name is one of Elasticsearch's own fields, such as _id. _index does not count. */

@@ -62,7 +62,6 @@ static search_node *unquoted_in(parser *q, cnk_text text, bool open) {
 static search_node *glob_in(parser *q, cnk_text text) {
     search_node *some = cnk_search_best(q->b);
     for (const search_field *f = q->how.fields; some && f < q->how.fields + q->how.field_count; f++) {
-        q->b->query->revised |= f->whole;
         cnk_search_add(some, cnk_search_exact(q->b, LEAF_GLOB, f, &text, 1, !f->whole));
     }
     return q->b->error ? NULL : some;

@@ -258,7 +258,7 @@ typedef struct search_share { /* the partitions that one other node searches */
     uint8_t *answer; /* NULL: there is none */
     size_t answer_len;
 } search_share;
-enum { SHARE_BEGIN_BASIC = 1, SHARE_END, SHARE_BEGIN, SHARE_BEGIN_REVISED, SHARE_BEGIN_DOTTED }; /* rpc.c */
+enum { SHARE_FIRST = 1, SHARE_END = 2, SHARE_BEGIN = 5 }; /* the numbers of questions; rpc.c */
 
 typedef struct search_afar {
     search_share *shares;

@@ -9,14 +9,12 @@
  *             u32 hits, each: u32 target · i64 offset · i64 timestamp · f32 score · i32 value_from · i32 value_size · u32 headers ·
  *             texts: key, value, headers, rank · with flag 32: text decoded (hit_decoded.c)
  *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records · with flag 16: u64 unindexed records
- *             with flag 32, which needs level 7 of the cluster: text note
- *             to question 5: u32 differences · each target: u8 partitioners that are ruled out
- *             if aggregations have skipped values: u64 their fields. Earlier releases neither write nor read it
+ *             with flag 32: text note
+ *             if has_differences holds for the search: u32 differences · each target: u8 partitioners that are ruled out
+ *             if aggregations have skipped values: u64 their fields
  *
- * Release 0.1.0 matches and aggregates by other rules, and knows only question 1. So a search with conditions, an order or aggregations is
- * asked as 3, and refused as 1. Later releases without question 4 have other rules for times, addresses and documents. A search that depends on these is
- * asked as 4, and refused as 1 or 3. Likewise, question 5 is for dotted words and for the warnings about documents.
- * After a refusal the asking node reads the records itself. */
+ * A node asks with 5. Release 0.1.6 also asks with 1, 3 and 4, which mean the same. So the search, and not that number, decides the
+ * answer's fields. After a refusal the asking node reads the records itself. */
 #include "search/query/rpc.h"
 
 #include "platform/base/mem.h"
@@ -33,8 +31,8 @@ enum {
     FLAG_UNINDEXED = 16,
     FLAG_DECODED = 32
 };
-enum { TARGET_HELD = 1, TARGET_STALE = 2 }; /* a cluster has links only if all its nodes know the second */
-enum { TARGET_BYTES = 16 + 4 + 8 + 8 };     /* in a question */
+enum { TARGET_HELD = 1, TARGET_STALE = 2 };
+enum { TARGET_BYTES = 16 + 4 + 8 + 8 }; /* in a question */
 
 static int64_t take_offset(cnk_reader *r) {
     const uint64_t offset = cnk_read_le64(r);
@@ -44,20 +42,8 @@ static int64_t take_offset(cnk_reader *r) {
 
 /* ---- the question ------------------------------------------------------------------------------------------------------- */
 
-uint8_t cnk_query_subquery_type(const query_search *s) {
-    const bool of_records = s->kind != SEARCH_TOPICS && s->kind != SEARCH_FIELDS && s->kind != SEARCH_FIELD_CAPS;
-    if (s->form.documents && of_records && !s->by_key) return SHARE_BEGIN_DOTTED;
-    if (cnk_query_takes_dotted_words(s->query, s->aggs)) return SHARE_BEGIN_DOTTED;
-    if (!s->aggs && !s->page.order && !s->page.mirrored && (s->by_key || !cnk_query_has_conditions(s->query)))
-        return SHARE_BEGIN_BASIC;
-    const bool revised = s->form.documents || cnk_query_is_revised(s->query) ||
-                         (s->aggs && cnk_aggs_are_revised(s->aggs)) ||
-                         (s->page.order && cnk_order_is_revised(s->page.order));
-    return revised ? SHARE_BEGIN_REVISED : SHARE_BEGIN;
-}
-
 void cnk_query_subquery_ask(const query_search *s, const search_share *share, int64_t timeout_ms, cnk_writer *w) {
-    cnk_write_u8(w, cnk_query_subquery_type(s));
+    cnk_write_u8(w, SHARE_BEGIN);
     cnk_write_le64(w, share->number);
     cnk_write_u8(w, (uint8_t)s->kind);
     cnk_write_le64(w, (uint64_t)s->request.now_ms);
@@ -130,6 +116,12 @@ int cnk_query_subquery_read(query_search *s, cnk_reader *r) {
 
 /* ---- the answer --------------------------------------------------------------------------------------------------------- */
 
+/* Returns whether the answer has the fields for warnings. Both nodes decide that, so it is part of the format. */
+static bool has_differences(const query_search *s) {
+    const bool of_records = s->kind != SEARCH_TOPICS && s->kind != SEARCH_FIELDS && s->kind != SEARCH_FIELD_CAPS;
+    return (s->form.documents && of_records && !s->by_key) || cnk_query_takes_dotted_words(s->query, s->aggs);
+}
+
 static void put_hit(const query_search *s, const search_hit *hit, cnk_writer *w) {
     const cnk_record *r = &hit->record;
     uint32_t score;
@@ -167,7 +159,7 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     if (s->unreadable) cnk_write_le64(w, s->unreadable);
     if (s->unindexed) cnk_write_le64(w, s->unindexed);
     if (s->decoding.session.decode) cnk_write_text(w, cnk_text_of(s->decoding.note));
-    if (cnk_query_subquery_type(s) >= SHARE_BEGIN_DOTTED) {
+    if (has_differences(s)) {
         cnk_write_le32(w, cnk_query_differences(s->query, s->aggs, s->page.order));
         for (size_t i = 0; i < s->target_count; i++) cnk_write_u8(w, s->targets[i].ruled_out);
     }
@@ -231,7 +223,7 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
     if (flags & FLAG_UNREADABLE) s->unreadable += cnk_read_le64(r);
     if (flags & FLAG_UNINDEXED) s->unindexed += cnk_read_le64(r);
     if (flags & FLAG_DECODED) take_note(s, cnk_read_text(r));
-    if (cnk_query_subquery_type(s) >= SHARE_BEGIN_DOTTED) {
+    if (has_differences(s)) {
         s->differences |= cnk_read_le32(r);
         for (size_t i = 0; i < share->count; i++) share->targets[i]->ruled_out |= cnk_read_u8(r);
     }

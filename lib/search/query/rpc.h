@@ -10,7 +10,5 @@ int cnk_query_subquery_read(query_search *s, cnk_reader *question);
 void cnk_query_subquery_answer(const query_search *s, cnk_writer *to);
 /* EPROTO, ENOMEM, ETOOLARGE. */
 int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_reader *answer);
-/* The oldest type of question under which every release gives this search the same meaning. */
-uint8_t cnk_query_subquery_type(const query_search *s);
 
 #endif

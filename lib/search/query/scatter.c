@@ -207,14 +207,12 @@ static int name_targets(query_search *s) {
     return 0;
 }
 
-static int begin(cnk_query_service *service, const cnk_asked *asked, uint64_t number, uint8_t type,
-                 cnk_reader *question) {
+static int begin(cnk_query_service *service, const cnk_asked *asked, uint64_t number, cnk_reader *question) {
     cnk_runtime *rt = service->rt;
     if (atomic_load(&rt->state) != CNK_RUNTIME_READY || rt->shards[0].draining) return CHRONIK_ESHUTDOWN;
     query_search *s = cnk_query_search_new(service, NULL, NULL, SEARCH_HITS);
     if (!s) return CHRONIK_ENOMEM;
     int rc = cnk_query_subquery_read(s, question);
-    if (!rc && type < cnk_query_subquery_type(s)) rc = CHRONIK_EUNSUPPORTED;
     if (!rc) rc = name_targets(s);
     if (rc) {
         cnk_query_search_free(s);
@@ -233,8 +231,8 @@ static int begin(cnk_query_service *service, const cnk_asked *asked, uint64_t nu
 int cnk_query_serve_peer(cnk_query_service *service, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const uint64_t number = cnk_read_le64(&question);
-    if ((what == SHARE_BEGIN_BASIC || (what >= SHARE_BEGIN && what <= SHARE_BEGIN_DOTTED)) && number != 0)
-        return begin(service, asked, number, what, &question);
+    if (what >= SHARE_FIRST && what <= SHARE_BEGIN && what != SHARE_END && number != 0)
+        return begin(service, asked, number, &question);
     if (what != SHARE_END) return CHRONIK_EUNSUPPORTED;
     CNK_LIST_EACH (l, &service->for_others) {
         query_search *s = CNK_CONTAINER(l, query_search, link);
