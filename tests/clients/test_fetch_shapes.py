@@ -182,16 +182,15 @@ ENDINGS = {
     'a script with a session': (10, None, {'SessionEpoch': 0}, 'empty'),
     'kafka-go': (10, 0, {}, None),
     'kafka-go without a wait': (10, 0, {'wait_ms': 0}, None),
-    'chronik-ctl of 0.1.4': (10, 0, {'client_id': 'chronik-ctl'}, 'gap'),
+    'chronik-ctl': (11, 0, {'client_id': 'chronik-ctl', 'RackId': 'chronik:stored'}, 'gap'),
     'its librdkafka': (11, 3, {'client_id': 'chronik-ctl'}, 'commit'),
-    'a link of 0.1.4 behind a proxy': (11, 3, {'client_id': 'chronik-link'}, 'gap'),
+    'a link behind a proxy': (10, 3, {'client_id': 'chronik-link'}, 'gap'),
     'aiokafka 0.12': (4, 0, {}, 'empty'),
     'Java 2.1': (10, 2, {'SessionEpoch': 0}, 'empty'),
     'KafkaJS': (11, 2, {}, 'commit'),
     'Java 2.8': (12, 3, {}, 'commit'),
     'a link': (13, 3, {'RackId': 'chronik:stored'}, 'gap'),
-    'a link of 0.1.4 with its own client id': (13, 0, {}, 'gap'),
-    'that link behind a proxy': (13, None, {}, 'gap'),
+    'a client that names no software': (13, 0, {}, 'commit'),
 }
 
 

@@ -1,4 +1,4 @@
-"""Links get the batches as they are stored, which consumers do not (K16). So do the links of 0.1.4, which cannot ask for that."""
+"""Links get the batches as they are stored, which consumers do not (K16)."""
 
 import copy
 
@@ -19,7 +19,7 @@ def essence(topic):
     return [(b.base, b.last, b.records) for b in topic.stored() if kind(b) != 'empty' and b.base >= topic.start]
 
 
-@pytest.mark.parametrize('release', [None, 'b3a3dea3'])
+@pytest.mark.parametrize('release', [None, releases.LAST])
 @pytest.mark.parametrize('client_id', ['chronik-link', 'own'])
 def test_a_mirror_has_the_stored_batches(d, aged, release, client_id):
     program = releases.built(release) if release else CHRONIKD

@@ -5,28 +5,14 @@
 #include "broker/kafka/session.h"
 #include "broker/protocol/stored_form.h"
 
-enum {
-    FETCH_WITH_BATCHES = 4,
-    FETCH_OF_KAFKA_GO = 10, /* and of chronik-ctl up to 0.1.4 */
-    FETCH_WITH_MARKER = 11,
-    FETCH_OF_LINKS_MIN = 12, /* up to 0.1.4 */
-    FETCH_OF_LINKS_MAX = 13
-};
+enum { FETCH_WITH_BATCHES = 4, FETCH_OF_KAFKA_GO = 10, FETCH_WITH_MARKER = 11 };
 
-/* Links and chronik-ctl up to 0.1.4 do not ask for the stored form. With another client id, such a link still stands
- * out: it names no software (KIP-511), although its Fetch is newer than that KIP. */
-static inline bool cnk_kafka_fetch_is_of_earlier_release(const cnk_kafka_request *r) {
-    if (r->version == FETCH_OF_KAFKA_GO) return cnk_text_is(r->context.client_id, "chronik-ctl");
-    if (cnk_text_is(r->context.client_id, "chronik-link")) return true;
-
-    return r->version >= FETCH_OF_LINKS_MIN && r->version <= FETCH_OF_LINKS_MAX && !r->conn->software[0];
-}
-
-/* Returns whether the client is one of Chronik's own, which get each batch as it is stored. */
+/* Returns whether the client is one of Chronik's own, which get each batch as it is stored. A link's default client id
+ * counts too, since a Fetch below version 11 has no rack. */
 static inline bool cnk_kafka_fetch_wants_stored(const cnk_kafka_request *r, const cnk_fetch_request *in) {
     const bool asks_for_stored =
         in->rack_id.len > 0 && cnk_text_is(cnk_kafka_text_of(in->rack_id), CNK_KAFKA_STORED_FORM_RACK);
-    return asks_for_stored || cnk_kafka_fetch_is_of_earlier_release(r);
+    return asks_for_stored || cnk_text_is(r->context.client_id, "chronik-link");
 }
 
 /* Below version 11, some clients hand markers to their application. Two of these also fail on an empty batch: kafka-go,
