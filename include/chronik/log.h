@@ -95,7 +95,7 @@ CHRONIK_API int chronik_log_store_set(chronik_log *log, chronik_store *store, co
  * one segment in memory; other threads may use the log meanwhile. A failure or a crash loses nothing: the next call first completes
  * the interrupted segment.
  * chronik_wal_stream_delete leaves the segments in the store. To delete them, first trim the log to its end, and call this function.
- * An archive is no backup, for the list of segments is in the WAL. Version 0.1.0 refuses a log that has such a list.
+ * An archive is no backup, for the list of segments is in the WAL.
  * EINVAL: no store is set. EOFFSETRANGE: after the durable end. ETOOLARGE: the log has 262,144 segments. Else the store's errors. */
 CHRONIK_API int chronik_log_archive(chronik_log *log, int64_t offset, chronik_error *err);
 

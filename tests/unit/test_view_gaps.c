@@ -23,7 +23,6 @@ START_TEST(no_warning_displaces_a_gap) {
 
         const bool is_cut = strcmp(read.warnings, VIEW_MORE_WARNINGS) == 0;
         bool good = read.query_crc == written.query_crc && (is_cut || strcmp(read.warnings, written.warnings) == 0);
-        good &= is_cut || strlen(text) + sizeof VIEW_MORE_WARNINGS <= sizeof text; /* 0.1.5 may append that line */
         for (view_gap gap = 0; gap < VIEW_GAPS; gap++) good &= strncmp(read.gaps[gap], written.gaps[gap], 100) == 0;
         if (!good) ck_abort_msg("with a warning of %zu bytes: %s", len, text);
     }

@@ -6,7 +6,7 @@
  * The state, big-endian:
  *   0 u8 version = 1   1 u8 skips   2 i64 first   10 i64 from   18 i64 epoch_since   26 i64 caught_up_ms
  *   34 i64 diverged_at   42 i32 epoch   46 i32 previous_epoch   50 i32 leader_epoch
- * Earlier releases end here, and ignore the rest:
+ * A stored state may end here:
  *   54 i64 lost   62 i64 stop_skip_to   70 i64 unverified_end   78 i64 delete_retention_ms
  *   86 u8 stop   87 u8 was_compacted   88 u8 was_missing   89 u8 lacks_marker   90 u8 skips_old
  * A new epoch is stored before its first batch. A crash may keep the state and lose the batch, so the state has both epochs.

@@ -7,8 +7,7 @@
  *     · only once it is known: u64 hash of the target's cluster id
  *     receipt: 16 bytes token · i64 producer id · i16 epoch · i32 partition · i64 offset · u64 nonce
  *
- * The annex follows the transactional id in its text, as ".~" and base64. A release without annexes refuses more bytes
- * anywhere else. It takes the whole text for an id of another edge: it settles a range in doubt, and draws a new id.
+ * The annex follows the transactional id in its text, as ".~" and base64. A state that 0.1.3 has stored lacks it.
  *     u32 name · u32 topic · u32 receipts · i32 partition · i64 end · u64 written
  *     · i64 diverged end · u8 located · u8 schema ids · u64 directory · i64 end of the copied backlog
  *     · only if it is known: u32 origin · only for a lost tail, whose end above is 0: i64 its end

@@ -1,8 +1,8 @@
 /* See frozen_acls.h. Once a promotion waits, operators fence the source's clients with ACLs, which must not come here.
  *
  * A promoted topic has its mark. The option `promoting` also names the topics whose promotion has only begun, each with
- * a comma behind it. Earlier releases copy no ACL while it is set, and store only the patterns of their first promotion.
- * So without the last comma, any copy may be fenced. */
+ * a comma behind it. A value without the last comma was stored by 0.1.4 or earlier, and has only the patterns of the first
+ * promotion. Any copy may then be fenced. */
 #include "links/link/frozen_acls.h"
 
 #include "links/link/follow_mark.h"

@@ -1,11 +1,11 @@
-/* See sync_covered.h. The covered commits of the group G are copied commits of the group __producer.__link.G. Every
- * release with links hides and guards that group, and lets its offsets expire after the promotion.
+/* See sync_covered.h. The covered commits of the group G are copied commits of the group __producer.__link.G. That group
+ * is hidden and guarded, and its offsets expire after the promotion.
  *
  *   no offset, or -1    G's commit is covered
  *   another offset      the lower of this one and G's commit is covered
  *
- * Crash rule: the stored offset holds both for G's present commit and for its next one, and is written first. A release
- * that does not update it leaves it too low, which repeats records and skips none. */
+ * Crash rule: the stored offset holds both for G's present commit and for its next one, and is written first. A stored
+ * offset that is too low repeats records, and skips none. */
 #include "links/link/sync_covered.h"
 
 #include "links/link/sync_hold.h"

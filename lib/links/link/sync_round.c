@@ -302,7 +302,7 @@ static int start(cnk_link_duty *duty) {
     cnk_writer_growing(&s->promotion.waiting, 0);
     cnk_writer_growing(&s->promotion.report, 0);
     duty->own = s;
-    if (s->link->settings.promoting[0]) cnk_sync_pause_acls(s); /* the last leader may run an earlier release */
+    if (s->link->settings.promoting[0]) cnk_sync_pause_acls(s); /* a promotion may have waited at the last leader */
     cnk_sync_continue(s);
     return 0;
 }

@@ -59,10 +59,10 @@ void cnk_decode_metrics_put(cnk_decode *decode, cnk_writer *to);
 typedef struct cnk_decode_session {
     cnk_decode *decode;
     bool confirm;
-    bool is_plain;      /* it decodes as the earlier releases do (U6). May be set after the begin, like the next one */
-    bool is_for_view;   /* it asks an outside registry for each id, however many are unknown */
-    cnk_permit permit;  /* of its user (U13). May be taken before or after the begin; the end releases it */
-    unsigned misses;    /* at the outside registry */
+    bool is_plain;     /* it decodes for a view without a dialect (U6). May be set after the begin, like the next one */
+    bool is_for_view;  /* it asks an outside registry for each id, however many are unknown */
+    cnk_permit permit; /* of its user (U13). May be taken before or after the begin; the end releases it */
+    unsigned misses;   /* at the outside registry */
     atomic_bool synced; /* from then on the next three are constant */
     cnk_registry_image *image;
     int error;

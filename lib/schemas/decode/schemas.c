@@ -57,7 +57,7 @@ static bool is_own_subject(const cnk_decode_name *name) {
     return name->kind == CNK_DECODE_KEY_SUBJECT || name->kind == CNK_DECODE_VALUE_SUBJECT;
 }
 
-/* The plain style has the fingerprints of the earlier releases. JSON reads alike in all styles. */
+/* The plain style keeps the fingerprints that old splits have stored. JSON reads alike in all styles. */
 static uint64_t salt_of(cnk_schema_style style, cnk_schema_type type) {
     if (style == CNK_SCHEMA_PLAIN || type == CNK_SCHEMA_JSON) return 0;
     return style == CNK_SCHEMA_ALL_TYPES && type == CNK_SCHEMA_AVRO ? UINT64_C(2) << 32 : UINT64_C(1) << 32;

@@ -20,8 +20,8 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
 /* Appends the types of a statement's results, except for the entries that `to` has. */
 void cnk_sql_stored_types_put_results(const cnk_sql *sql, bool is_strict, cnk_writer *to);
 
-/* Begins the value of the option view.columns with a checksum of the view's query. An earlier release that replaces the query
- * leaves the option as it is. */
+/* Begins the value of the option view.columns with a checksum of the view's query. A stored view may have another
+ * query's option, since 0.1.3 has replaced queries without it. */
 void cnk_sql_stored_types_begin(const char *query, cnk_writer *to);
 /* Returns the list in that option, or NULL if it belongs to another query. Both may be NULL. */
 const char *cnk_sql_stored_types_of_view(const char *query, const char *option);

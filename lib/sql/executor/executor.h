@@ -32,7 +32,7 @@ struct cnk_execution {                /* borrowed until `done` */
     bool is_budgeted;                 /* it has a query's memory, although it is a view's */
     bool exceeds_budget;              /* answered, on the query thread: it has taken more than a query could */
     bool has_met_holes;               /* likewise: compaction has removed records among those that it has read */
-    bool decodes_plainly;             /* records have the JSON of the earlier releases */
+    bool decodes_plainly;             /* records have the plain JSON, as stored views without a dialect need */
     bool describes_topics;            /* its statements have a session, as sql/engine/session.h has it */
     int64_t timeout_ms;               /* a view's counts neither the wait for its turn nor rests */
     int (*work)(cnk_execution *x, chronik_error *err);

@@ -10,7 +10,7 @@
  *     le32 CRC-32C of all before it
  *
  * A view without windows has caught_up_ms in the place of spoiled_ms, and least_tombstones_ms in that of the oldest open
- * window's end. Earlier releases read and ignore both.
+ * window's end.
  *
  * The crash rule: a checkpoint is good only as long as no batch follows `output_end`. A runner that lost its lead may
  * still commit one to the group. That one either continues the last batch, or is ignored. */

@@ -1,4 +1,4 @@
-/* The file `view-run` has 8 bytes for each concurrent run, little-endian. Releases up to 0.1.4 use only the first entry.
+/* The file `view-run` has 8 bytes for each concurrent run, little-endian. A stored file may have only the first entry.
  *
  *      0  u32  a hash of the view's id and of the run's name
  *      4  u32  how often that run has begun without an end

@@ -11,7 +11,7 @@
 #define VIEW_TABLES                                                                                                    \
     CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types, revised, resolves}], in order */
 #define VIEW_DIALECT "view.dialect"   /* without it, the view runs as in the release that made it (V12) */
-#define VIEW_STRICT " strict"         /* behind the dialect, so that an earlier release cannot run the view (V24) */
+#define VIEW_STRICT " strict"         /* behind the dialect of a strict view (V24) */
 #define VIEW_RESOLVES " resolves"     /* likewise, behind that, if a table resolves (V28) */
 #define VIEW_COLUMNS CNK_VIEW_COLUMNS /* as sql/engine/stored_types.h has it (V25) */
 /* JSON: [{topic, field, had}], the fields that had fractions when the query was stored, or else "dates" or "numbers". */

@@ -4,7 +4,7 @@
  *     LABEL: It TEXT       a gap. The labels are part of the format
  *     RUN: SENTENCE        the warning of a run
  *
- * So 0.1.5 keeps a gap, and shows it as "The view NAME warns since LABEL: It TEXT". Gaps get their space first. */
+ * Gaps get their space first. */
 #include "sql/view/gaps.h"
 
 #include <inttypes.h>
@@ -66,10 +66,10 @@ void cnk_view_gaps_inherit(view_counts *c, const view_counts *earlier) {
 
 /* ---- the stored text ------------------------------------------------------------------------------------------------ */
 
-/* Writes whole lines, as many as fit. 0.1.5 counts on space for VIEW_MORE_WARNINGS behind a text that lacks it. */
+/* Writes whole lines, as many as fit. */
 static void put_warnings(const char *lines, char *to, size_t room) {
     size_t len = strlen(lines);
-    const bool is_cut = len + sizeof VIEW_MORE_WARNINGS > room;
+    const bool is_cut = len >= room;
     CNK_ASSERT(room >= sizeof VIEW_MORE_WARNINGS);
 
     if (is_cut) len = room - sizeof VIEW_MORE_WARNINGS;

@@ -4,7 +4,7 @@
  *
  *     backup/{directory id}/parts/{file}-{position}-{tag}.suspect
  *
- * Sweeps, also those of earlier releases, take the mark for its part.
+ * Sweeps take the mark for its part.
  *
  * The listing only saves requests. If the store does not give it in time, each part and its mark are asked for. */
 #include <stdio.h>

@@ -5,7 +5,7 @@
  * A copy that is held because of damage has the mark held/{name}.
  *
  * The mark is put after the list, and deleted before it. So a list that arrives late has no mark, and a mark that arrives late has either
- * a whole copy or no list. Earlier releases ignore marks, and delete the lists before their parts, like all old ones. */
+ * a whole copy or no list. */
 #include "storage/backup/kept.h"
 
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #include "platform/io/posix.h"
 
 enum { PATH_BYTES = 4300 };
-#define USED_UP "recovered-locally-" /* earlier releases take this for a mark with the number 0 */
+#define USED_UP "recovered-locally-"
 
 /* ---- finding ---------------------------------------------------------------------------------------------------------- */
 

@@ -1,7 +1,6 @@
 /* The segments that a copy counts on, and whether the store has them.
  *
- * A copy has one more file, with a line for each partition that has segments. A restore leaves it out. Its name is one that earlier
- * releases restore, and then ignore.
+ * A copy has one more file, with a line for each partition that has segments. A restore leaves it out.
  *
  *     0 81920 12 segments/orders/0/…segment      first offset, end offset, number of segments, the key of one
  *

@@ -11,13 +11,13 @@
  *           In a chronik_log, the newest batch's timestamp may hold the upper bits of its numbers (sources.c)
  *       u32 count of aborted transactions, then each: i64 producer id · i64 first offset · i64 last offset
  *           · i64 last stable offset at its end
- *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`, which earlier releases refuse anyway
+ *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`
  *       if ARCHIVED: the list of segments (segments.h). Only a chronik_log has one
  *       if KEYED: u32 count of idempotency keys, the oldest first, then each: i64 id · i64 base offset · u32 the leader's clock in
  *           seconds · u32 records · u16 tag. Only with the feature `idempotency-keys`
  *       if LINKED: the LINK state (link.c). Only with the feature `links`
  *
- * Version 1 is written where no transaction has ever been, so that earlier releases read it.
+ * Version 1 is shorter, and is written where no transaction has ever been.
  *
  * Crash rule: none of its own; a state that is older than the log is made up for by replay, since its index is in it.
  */

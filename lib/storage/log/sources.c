@@ -1,5 +1,5 @@
 /* The 64-bit numbers of a chronik_log's sources. A batch has only the lower 31 bits, as Kafka's sequence. The upper bits of a
- * source's next number are stored where releases without this file pass over them:
+ * source's next number are stored in these places:
  *
  *  - If they are 0, the attributes in the batch's row have the bit IS_SMALL.
  *  - Otherwise a command follows the source's first batch. Its aux, le: 0 u16 0, as in a machine's command · 2 u48 the bits ·
@@ -7,7 +7,7 @@
  *  - In the log's state, the timestamp of a source's newest batch is -2 minus these bits. No record has such a timestamp, and
  *    sources never expire.
  *
- * Crash rule: the upper bits are unknown if a crash has taken the command, or if such a release has stored the source. Its numbers
+ * Crash rule: the upper bits are unknown if a crash has taken the command, or if 0.1.5 or earlier has stored the source. Its numbers
  * are then compared by their lower bits, and its next batch gets the command.
  *
  * Owner: the WAL's thread. */

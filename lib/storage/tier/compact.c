@@ -22,7 +22,7 @@
  * A clock that is ahead sets these times too late. Once it is corrected, the broker asks for a round that corrects them.
  *
  * The broker may ask a round to spare the tombstone at the stream's end. That one then gets a horizon of its own, whose time is
- * SPARED_MS. So the broker sees that no other tombstone is due, and an earlier release takes it for an overdue one.
+ * SPARED_MS. So the broker sees that no other tombstone is due.
  *
  * Owner: the home port's thread. */
 #include "platform/base/assert.h"

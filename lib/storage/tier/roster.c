@@ -14,7 +14,7 @@
  *
  * Write order: at the end of each round, NAME.tmp → sync → rename → sync the directory. Only then does the stream count as compacted.
  * A roster is removed once its stream's drop is durable. That is not synced: the next start would remove it again.
- * A start removes rosters that shut nothing out, and those that it cannot read. Older releases ignore the file.
+ * A start removes rosters that shut nothing out, and those that it cannot read.
  *
  * Owner: the job that writes one; who reads them. */
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 /* Keeps a log's directory to one user: a node, a program of chronik/wal.h, or fsck. Each locks the file `lock` in it.
- * Nodes of earlier releases lock only their data directory, so the other two lock that as well. All of it blocks. */
+ * A node locks its data directory first, and an old log lacks that file. So the other two lock that directory as well.
+ * All of it blocks. */
 #ifndef CNK_WAL_LOCK_H
 #define CNK_WAL_LOCK_H
 
