@@ -13,10 +13,9 @@ from typing import Any
 
 import costs
 
-from lib import BUILD, NODES, ROOT, Cluster, bare, leaders, reserve, until
+from lib import BUILD, NODES, ROOT, Cluster, bare, leaders, releases, reserve, until
 
 NATS_VERSION = '2.15.0'
-RELEASE = '19a98ec13a703563ef409875332a9b29d5edd991'
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,13 +41,13 @@ class Build:
 
 
 def released(folder: str | None) -> Build:
-    """The release before, with a fixed cache. Without a folder it is built from the history, once."""
-    make = f'mkdir "$0" && git -C "$1" archive {RELEASE} | tar -x -C "$0" && make -s -C "$0" -j{os.cpu_count()} VARIANT=release WERROR= programs'
+    """The last release. Without a folder it is built from the history, once."""
+    make = f'mkdir "$0" && git -C "$1" archive {releases.LAST} | tar -x -C "$0" && make -s -C "$0" -j{os.cpu_count()} VARIANT=release WERROR= programs'
     folder = (
         folder
-        or bare.installed(f'release-build-{RELEASE[:8]}', lambda to: ('sh', '-c', make, to, ROOT)) + '/build/release'
+        or bare.installed(f'release-build-{releases.LAST}', lambda to: ('sh', '-c', make, to, ROOT)) + '/build/release'
     )
-    return Build(os.path.abspath(folder), ('--wal-cache-bytes', '64MiB'))
+    return Build(os.path.abspath(folder))
 
 
 class Nodes(Cluster):

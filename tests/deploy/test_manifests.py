@@ -225,6 +225,6 @@ pytestmark = kube.isolated()
 @pytest.fixture(scope='module', autouse=True)
 def prepared():
     global k
-    root, released = kube.image_root(), releases.built('d4f61e93')
+    root, released = kube.image_root(), releases.built(releases.LAST)
     with kube.Kubernetes({'chronik': root, 'released': kube.quick_root(released)}) as k:
         yield

@@ -215,7 +215,7 @@ def test_a_backup_outlives_all_volumes(_):
         t.read_back()
 
 
-def test_the_data_format_changes_only_on_request(_):
+def test_it_takes_over_a_cluster_of_the_last_release(_):
     with k.namespace('format') as ns, Operator(ns) as operator:
         manifest = (
             pathlib.Path(ROOT, 'tests/deploy/released/three.yaml')
@@ -228,11 +228,8 @@ def test_the_data_format_changes_only_on_request(_):
         with Traffic('chronik.format.svc:9092'):
             put_secret(ns, 'chronik', {'cluster-secret': nodes.identity(ns, 'cluster.secret')})
             ns.kubectl('delete', '-f-', '--cascade=foreground', input=manifest)
-            cluster = Resource(ns, 'Cluster').create(finalizeUpgrade='released')
-            cluster.wait('Running')
-            assert nodes.status(ns)['upgrade_due'] and not operator.steps
-            cluster.change(finalizeUpgrade='chronik').wait('Running')
-            wait(lambda: not nodes.status(ns)['upgrade_due'], 'the format stays')
+            Resource(ns, 'Cluster').create(finalizeUpgrade='chronik').wait('Running')
+            assert not nodes.status(ns)['upgrade_due'] and not operator.steps
 
 
 pytestmark = kube.isolated(operating.image)
@@ -242,6 +239,6 @@ pytestmark = kube.isolated(operating.image)
 def prepared():
     global k
     IMAGES = dict.fromkeys(('chronik', 'chronik:2'), kube.image_root())
-    IMAGES['released'] = kube.quick_root(releases.built('d4f61e93'))
+    IMAGES['released'] = kube.quick_root(releases.built(releases.LAST))
     with kube.Kubernetes(IMAGES) as k:
         yield

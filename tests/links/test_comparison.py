@@ -363,7 +363,7 @@ def test_a_reset_to_a_time(d, source):
         link.command('reset', 't', 400, timestamp=0, offset=0)
 
 
-def test_the_last_release_skips_the_new_options(d, source):
+def test_the_last_release_goes_on_with_the_link(d, source):
     register(source, 't-value', 'cents')
     run(source, 'topic create t -p 1 -c search.order=score')
     with follower(d, source) as (b, link):
@@ -373,7 +373,16 @@ def test_the_last_release_skips_the_new_options(d, source):
             assert links.alter(c, {'link.old.accept': 'view:*'}) != 0
 
     links.fill(source, 't', 2)
-    start = [releases.built('6cf6dbc2'), 'start', '--data-dir', f'{d}/new', '--bind', '127.0.0.1', '--http-port', '0']
+    start = [
+        releases.built(releases.LAST),
+        'start',
+        '--data-dir',
+        f'{d}/new',
+        '--bind',
+        '127.0.0.1',
+        '--http-port',
+        '0',
+    ]
     with Daemon(f'{d}/new', *links.flags('old', source.kafka, follow='*'), command=start) as b:
         link = links.Link(b, 'old')
         link.set(paused='false')

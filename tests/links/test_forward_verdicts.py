@@ -24,6 +24,7 @@ from lib import (
 )
 from lib.clock import FastClock
 from lib.ctl import ctl
+from lib.unpacked import unpack
 from lib.web import ask
 
 client_python.need()
@@ -163,14 +164,14 @@ def test_an_idle_link_notices_a_deleted_target(d, delivery):
 @single
 @pytest.mark.parametrize('delivery', DELIVERIES)
 @pytest.mark.parametrize('client_id', ['chronik-link', 'own'])
-def test_a_link_of_b3a3dea3_sees_the_gap_that_consumers_do_not(d, delivery, client_id):
+def test_the_last_releases_link_sees_the_gap_that_consumers_do_not(d, delivery, client_id):
     os.mkdir(store := f'{d}/store')
     with (
         Target(d, '--object-store-url', store) as hq,
         Cutter(hq.address) as line,
         Edge(d, line.address, delivery=delivery, client_id=client_id) as edge,
     ):
-        edge.command[0] = releases.built('b3a3dea3')
+        edge.command[0] = releases.built(releases.LAST)
         edge.crash()
         go_back(d, hq, line, edge, recovers=True)
         line.up = True
@@ -221,7 +222,7 @@ def test_a_check_without_its_permission_is_named(d, delivery, state):
 @pytest.mark.parametrize('committed', [True, False])
 def test_the_last_release_goes_on_from_this_state(d, committed):
     with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address) as edge:
-        for program in releases.built('6cf6dbc2'), CHRONIKD:
+        for program in releases.built(releases.LAST), CHRONIKD:
             put_five(edge)
             leave_in_doubt(edge, line, committed)
             edge.command[0] = program
@@ -232,7 +233,21 @@ def test_the_last_release_goes_on_from_this_state(d, committed):
 
 
 @single
-def test_0_1_5_reads_a_state_with_a_lost_tail(d):
+@pytest.mark.parametrize('end', ['committed', 'open'])
+def test_a_stored_range_in_doubt_without_an_annex_is_settled(d, end):
+    """0.1.3 has written both sides. It forwarded the records 0 to 4, and left 5 to 9 in doubt as leave_in_doubt does."""
+    unpack('link-in-doubt-0.1.3.txt', d)
+    with Target(f'{d}/{end}') as hq, Edge(f'{d}/{end}', hq.address) as edge:
+        edge.written = {(0, n): (None, b'%d' % n) for n in range(10)}
+        check(hq, edge)
+
+        put_five(edge)
+        check(hq, edge)
+        assert edge.total('lost') == edge.total('resent') == 0
+
+
+@single
+def test_the_last_release_reads_a_state_with_a_lost_tail(d):
     with Target(d) as hq, Edge(d, hq.address) as edge:
         put_five(edge)
         ctl(hq.address, 'topic', 'delete', 't', '-y')
@@ -240,7 +255,7 @@ def test_0_1_5_reads_a_state_with_a_lost_tail(d):
         edge.reaches('diverged', 'no record from here')
 
         edge.stop()
-        edge.command[0] = releases.built('19a98ec1')
+        edge.command[0] = releases.built(releases.LAST)
         edge.start()
         edge.reaches('diverged', 'no record from here')
         edge.link.command('reset', 't', offset=0)

@@ -91,7 +91,7 @@ def test_a_rewind_stops_at_deleted_records(d):
 
 
 def test_a_rollback_hides_and_keeps_the_covered_commits(d):
-    released = releases.built('b3a3dea3')
+    released = releases.built(releases.LAST)
     with sites(d, sync='groups') as s:
         lag(s)
         commit(s, 5, 'job')

@@ -15,7 +15,6 @@ import real_files
 from lib import BUILD, CHRONIKD, PATIENCE_S, Cluster, Failed, clean_env, namespaces, releases, security
 from lib.clock import Clock, FastClock
 
-LAST_RELEASE = '19a98ec1'
 KEY = 'the-key-of-the-model'
 CHECK_INTERVAL_MS = 100
 TRANSACTION_MS = 900000
@@ -170,7 +169,7 @@ class Brokers(Cluster):
             host = pathlib.Path(__file__).with_name('host_program.py')
             return [sys.executable, host, self.path(node, 'socket'), json.dumps(options)], with_library(env)
 
-        return [releases.built(LAST_RELEASE) if program == 'release' else CHRONIKD, 'start', *flags(options)], env
+        return [releases.built(releases.LAST) if program == 'release' else CHRONIKD, 'start', *flags(options)], env
 
     def restore_backup(self, url):
         """Into node 1's empty directory. Returns the exit code and the messages."""

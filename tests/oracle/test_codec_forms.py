@@ -11,9 +11,10 @@ from pathlib import Path
 import codec_forms as forms
 import pytest
 
-from lib import CHRONIKD, PATIENCE_S, ROOT, Daemon, links, queues, raw, releases, until
+from lib import CHRONIKD, PATIENCE_S, ROOT, Daemon, links, queues, raw, until
 from lib.bare import jars
 from lib.embedded import Embedded, chronik
+from lib.unpacked import unpack
 
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD = 2, 10, 87
 BY_SHARD, BY_JOB, IN_PIECES = 5, 300, 1200  # counts of records, by how the broker checks them
@@ -39,36 +40,36 @@ def read_by_librdkafka(address, topic, count):
 
 def faults_of_forms(address, folder, count, names, configs=(), send=forms.produce):
     """Sends each form to a topic of its own, and returns what is wrong with the stored batches."""
-    send_forms(address, count, names, configs, send)
-    return faults_of_served(address, folder, count, names, configs)
-
-
-def send_forms(address, count, names, configs=(), send=forms.produce):
     c = raw.Connection(address)
     for number, name in enumerate(names):
         assert c.create_topic(f't{number}', replication=-1, configs=configs) == 0
         assert send(c, f't{number}', forms.batch(name, count)) == (0, 0), name
 
+    return faults_of_served(address, folder, {name: forms.batch(name, count) for name in names}, configs)
 
-def faults_of_served(address, folder, count, names, configs=()):
-    c, faults = raw.Connection(address), []
-    values = b''.join(map(forms.value, range(count)))
+
+def faults_of_served(address, folder, batches, configs=()):
+    """batches: each form's name, and the batch that was sent, in the order of their topics."""
+    c, faults, sums = raw.Connection(address), [], {}
     os.mkdir(folder)
 
-    for number, name in enumerate(names):
-        topic, sent = f't{number}', forms.batch(name, count)
+    for number, (name, sent) in enumerate(batches.items()):
+        topic, (first_ms, count) = f't{number}', struct.unpack_from('>q22xi', sent, 27)
+        values = b''.join(map(forms.value, range(count)))
+        sums[name] = f'{count} {zlib.crc32(values)}'
+
         stored = forms.stored(address, topic)
         Path(folder, name).write_bytes(stored)
         if name in forms.PORTABLE and 'compression.type' not in dict(configs) and stored[16:] != sent[16:]:
             faults.append(f'{name}: it is rewritten')
         if read_by_librdkafka(address, topic, count) != values:
             faults.append(f'{name}: librdkafka cannot read it')
-        if any(c.end_offset(topic, at=forms.FIRST_MS + i) != (0, i) for i in (1, count // 2, count - 1)):
+        if any(c.end_offset(topic, at=first_ms + i) != (0, i) for i in (1, count // 2, count - 1)):
             faults.append(f'{name}: a time is not found')
 
     by_java = read_by_java(folder)
     assert sorted(by_java) == sorted(os.listdir(folder))
-    faults += [f'{name}: Java gives {got}' for name, got in by_java.items() if got != f'{count} {zlib.crc32(values)}']
+    faults += [f'{name}: Java gives {got}' for name, got in by_java.items() if got != sums[name]]
     return '\n'.join(faults)
 
 
@@ -109,28 +110,32 @@ def test_trusted_forms_are_readable(d):
 
 
 def test_an_earlier_releases_forms_are_readable(d):
-    """With trust, 0.1.4 stores them all as they are sent. A mirror copies those bytes, and serves them from memory."""
-    mirrored, data = [LINKED, 'gzip in two members', 'lz4'], f'{d}/data'
-    names = list(dict.fromkeys([*mirrored, *forms.REWRITTEN, 'gzip', 'snappy framed', 'zstd']))
-    earlier = [releases.built('b3a3dea3'), 'start', '--data-dir', data, '--bind', '127.0.0.1', '--http-port', '0']
+    """0.1.4 has stored each form as it was sent, with produce.trust.compressed, in a topic of its own.
 
-    with Daemon(data, command=[*earlier, TRUST]) as b:
-        send_forms(b.kafka, BY_JOB, names)
-        b.stop()
-        b.command[0] = CHRONIKD
-        b.start()
+    The mirrored forms have 70 records, which are two blocks of lz4, and the others 5. forms.txt has the topics' order.
+    A mirror copies those bytes, and serves them from memory."""
 
-        faults = faults_of_served(b.kafka, f'{d}/served', BY_JOB, names)
+    def as_stored(broker, topic):
+        return raw.Connection(broker.kafka, client_id='chronik-link').fetch(topic, 0)[2]
+
+    unpack('codec-forms-0.1.4.txt', d)
+    names = Path(d, 'forms.txt').read_text('utf-8').splitlines()
+
+    with Daemon(f'{d}/data', command=[CHRONIKD, 'start', '-d', f'{d}/data', '--bind=127.0.0.1', '--http-port=0']) as b:
+        sent = {name: as_stored(b, f't{number}') for number, name in enumerate(names)}
+        mirrored = {name: sent[name] for name in names[:3]}
+        assert forms.stored(b.kafka, 't0')[16:] != sent[LINKED][16:]
+
+        faults = faults_of_served(b.kafka, f'{d}/served', sent)
         assert not faults, faults
 
         with links.other_side(f'{d}/mirror', *links.flags('old', b.kafka, follow='t0,t1,t2')) as mirror:
             for number in range(len(mirrored)):
-                links.Link(mirror, 'old').caught_up(f't{number}', {0: BY_JOB})
+                links.Link(mirror, 'old').caught_up(f't{number}', {0: 70})
 
-            faults = faults_of_served(mirror.kafka, f'{d}/mirrored', BY_JOB, mirrored)
+            faults = faults_of_served(mirror.kafka, f'{d}/mirrored', mirrored)
             assert not faults, faults
-            copied = raw.Connection(mirror.kafka, client_id='chronik-link').fetch('t0', 0)[2]
-            assert copied[16:] == forms.batch(LINKED, BY_JOB)[16:]
+            assert as_stored(mirror, 't0')[16:] == sent[LINKED][16:]
 
         member = queues.Member(queues.Queue(b.kafka, 't0', exists=True))
         assert until(lambda: shared_records(member))[16:] == forms.stored(b.kafka, 't0')[16:]

@@ -267,21 +267,15 @@ def test_values_without_an_id_warn_of_another_encoding(b, t):
 
 
 @pytest.mark.skipif(setups.NAME != 'single', reason='it starts its own node')
-def test_the_last_release_ignores_the_option_and_pauses_its_views(d):
+def test_the_last_release_goes_on_with_the_option_and_its_views(d):
     with Daemon(d, *WITH_KEY) as b:
         old = payments(b, 't', LATEST)
         views.create(b, 'v', 'SELECT currency FROM t')
         views.expect(b, 'v', [{'currency': 'EUR'}] * 2)
         assert b.stop() == 0
 
-    command = [releases.built('b3a3dea3'), 'start', '-d', d, '--bind=127.0.0.1', '--http-port=0']
+    command = [releases.built(releases.LAST), 'start', '-d', d, '--bind=127.0.0.1', '--http-port=0']
     with Daemon(d, *WITH_KEY, command=command) as b:
         send(b, 't', [framed(old, PAYMENT)])
-        assert options.alter(raw.Connection(b.kafka), options.TOPIC, 't', {'retention.ms': '-1'})[0] == 0
-        assert select(b, 'SELECT count(currency) FROM t')[0] == [(1,)] and 'dialect' in views.reason(b, 'v')
-        assert b.stop() == 0
-
-    with Daemon(d, *WITH_KEY) as b:
         assert select(b, 'SELECT count(currency) FROM t') == ([(3,)], '')
-        views.sql(b, 'ALTER MATERIALIZED VIEW v RESUME')
         views.expect(b, 'v', [{'currency': 'EUR'}] * 3)

@@ -13,6 +13,7 @@ from hits import KEY, WITH_KEY, get
 from lib import CHRONIKD, Daemon, raw, releases, until
 from lib.asking import fill
 from lib.secured import ask
+from lib.unpacked import unpack
 from lib.views import now_ms
 from lib.web import metric
 
@@ -91,8 +92,10 @@ def test_a_tombstone_is_no_document(b):
     assert get(b, '/indexed/_count')['count'] == 2000
 
 
-def test_splits_of_the_last_release(d):
-    """Each release uses the other's splits. Only those that may hide tombstones are built again."""
+def test_stored_splits(d):
+    """Only the splits that may hide tombstones are built again. The last release uses the new ones.
+
+    0.1.4 has indexed both topics: `whole` has 1,000 records with PAD, and `holed` has a tombstone behind each."""
 
     def counts(b, topic):
         response = search(b, topic)
@@ -103,9 +106,7 @@ def test_splits_of_the_last_release(d):
             d, *WITH_KEY, command=[program, 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
         )
 
-    with start(releases.built('b3a3dea3')) as b:
-        fill_indexed(b, 'whole', [('kept', {'pad': PAD})] * 1000)
-        fill_indexed(b, 'holed', [('kept', {'pad': PAD, 'host': 'a.example'}), ('gone', None)] * 1000)
+    unpack('splits-0.1.4.txt', d)
     files = set(Path(d, 'index').iterdir())
 
     with start(CHRONIKD) as b:
@@ -114,7 +115,7 @@ def test_splits_of_the_last_release(d):
         until(lambda: counts(b, 'holed') == (1000, 1000), 'the split is not built again', 200)
     assert files & set(Path(d, 'index').iterdir())
 
-    with start(releases.built('b3a3dea3')) as b:
+    with start(releases.built(releases.LAST)) as b:
         until(lambda: get(b, '/holed/_count?q=example')['_chronik'].get('counted_by_index') == 1000)
         assert metric(b, 'chronik_search_index_damaged_total') == 0
 

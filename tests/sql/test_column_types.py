@@ -13,11 +13,12 @@ import pytest
 from port import PORT, Session, bind, describe, execute, parse
 from postgres import install, postgres
 
-from lib import Daemon, raw, releases, until
+from lib import Daemon, raw, until
 from lib.asking import batch, fill, need_sql, sql
 from lib.embedded import Embedded
 from lib.registry import Registry, record
-from lib.views import AT_ONCE, KEY, WITH_KEY, create, now_ms, reason, rows, shown
+from lib.unpacked import unpack
+from lib.views import AT_ONCE, KEY, WITH_KEY, create, now_ms, rows, shown
 
 LONG = '1234567.123456789012'
 OPTIONS = *PORT, *WITH_KEY, '--offsets-topic-num-partitions', '1'
@@ -598,7 +599,11 @@ def test_a_strict_parameter_beside_whole_numbers_may_be_a_fraction(d):
         assert s.exchange(bind(b'15.5'), execute()).rows == [('1',)]
 
 
-def test_an_earlier_release_writes_no_other_rows(d):
+def test_stored_views_after_a_rollback_to_0_1_3(d):
+    """0.1.6 has made three views of t: `typed` is strict, `loose` is not, and `replaced` had a column of intervals.
+
+    Then 0.1.3 paused the first, gave the last a query of texts without its types, and got one record."""
+
     def add(b):
         assert raw.Connection(b.kafka).produce('t', batch([(None, b'{"n":1.50}', now_ms())]))[0] == 0
 
@@ -606,20 +611,9 @@ def test_an_earlier_release_writes_no_other_rows(d):
         until(lambda: len(rows(b, view)) >= count, f'{view} lacks rows')
         return [row['x'] for row in rows(b, view)]
 
-    with Daemon(f'{d}/data', *OPTIONS) as b:
-        fill(raw.Connection(b.kafka), 't', [])
-        create(b, 'typed', 'SELECT n::text AS x FROM t', "strict='true'")
-        create(b, 'loose', 'SELECT n::text AS x FROM t')
-        create(b, 'replaced', "SELECT INTERVAL '1 day' AS x FROM t")
-
-    start = [releases.built('6cf6dbc2'), 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--http-port', '0']
-    with Daemon(f'{d}/data', *OPTIONS, command=start) as b:
-        assert sql(b, "CREATE OR REPLACE MATERIALIZED VIEW replaced AS SELECT '5' AS x FROM t", KEY).status == 200
-        add(b)
-        assert written(b, 'loose', 1) == ['1.5'] and written(b, 'replaced', 1) == ['5']
-        assert 'dialect' in reason(b, 'typed') and not rows(b, 'typed')
-
+    unpack('view-types-0.1.3.txt', d)
     with Daemon(f'{d}/data', *OPTIONS, '--sql-strict', 'true') as b:
+        assert written(b, 'loose', 1) == ['1.5'] and not rows(b, 'typed')
         assert sql(b, 'ALTER MATERIALIZED VIEW typed RESUME', KEY).status == 200
         add(b)
         assert written(b, 'typed', 2) == ['1.50'] * 2 and written(b, 'loose', 2) == ['1.5'] * 2

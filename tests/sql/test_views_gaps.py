@@ -181,15 +181,18 @@ def test_the_last_release_keeps_and_shows_the_gaps(d):
         tells(b, 'open_orders', 'newest records lack', '"state" of orders')
         before = told(b, 'open_orders')
 
-    start = [releases.built('19a98ec1'), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
+    start = [releases.built(releases.LAST), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
     with Daemon(d, *OPTIONS, command=start) as b:
-        assert raw.Connection(b.kafka).produce('orders', batch([('f', {'state': 'open'}, now_ms())]))[0] == 0
-        until(lambda: sql(b, "SELECT 1 FROM open_orders WHERE _key = 'f'", KEY).body['rows'])
-        tells(b, 'open_orders', '', 'warns since a compaction: It may keep deleted keys')
-
-    with broker(d) as (b, c):
         assert all(words in before[0] for words in ('missed tombstones', 'source that was deleted'))
         until(lambda: told(b, 'open_orders') == before, lambda: told(b, 'open_orders'))
+
+        assert raw.Connection(b.kafka).produce('orders', batch([('f', {'state': 'open'}, now_ms())]))[0] == 0
+        until(lambda: 'newest records lack' not in told(b, 'open_orders')[0])
+        after = told(b, 'open_orders')
+
+    with broker(d) as (b, c):
+        assert all(words in after[0] for words in ('missed tombstones', 'source that was deleted'))
+        until(lambda: told(b, 'open_orders') == after, lambda: told(b, 'open_orders'))
 
 
 @pytest.fixture(scope='module', autouse=True)

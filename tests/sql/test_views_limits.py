@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from lib import CHRONIKD, Daemon, raw, releases, until, views
+from lib import CHRONIKD, Daemon, raw, until, views
 from lib.asking import ENDLESS, batch, fill, need_sql, sql
+from lib.unpacked import unpack
 from lib.views import KEY, WITH_KEY
 
 OPTIONS = *WITH_KEY, '--offsets-topic-num-partitions', '1'
@@ -119,19 +120,15 @@ def test_a_windows_rows_borrow_idle_memory(d):
 
 
 def test_stored_views_keep_their_rows_and_limits(d):
+    """0.1.4 has made `v` and the HUNGRY views. The key k of `orders` is open in one partition, and paid in the other."""
+
     def states_of_a_visit():
         before = len(views.rows(b, 'v'))
         views.send(raw.Connection(b.kafka), 'clicks', {'id': 'k'})
         return until(lambda: [row['state'] for row in views.rows(b, 'v')[before:]])
 
-    now, select = views.now_ms(), 'SELECT o.state FROM clicks s JOIN latest(orders) o ON o._key = s.id'
-    start = [releases.built('b3a3dea3'), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
-    with Daemon(d, *OPTIONS, command=start) as b:
-        c = raw.Connection(b.kafka)
-        fill(c, 'orders', [('k', {'state': 'open'}, now - 1), ('k', {'state': 'paid'}, now)], partitions=2, size=1)
-        fill(c, 'clicks', [])
-        views.create(b, 'v', select)
-        create_hungry(b, *HUNGRY)
+    select = 'SELECT o.state FROM clicks s JOIN latest(orders) o ON o._key = s.id'
+    unpack('view-limits-0.1.4.txt', d)
 
     with Daemon(d, *SMALL) as b:
         feed_hungry(b, 400, *HUNGRY)
@@ -145,9 +142,6 @@ def test_stored_views_keep_their_rows_and_limits(d):
         assert states_of_a_visit() == ['open', 'paid'] and 'a row from each' in warnings(b, 'SHOW VIEWS')
         views.sql(b, f'CREATE OR REPLACE MATERIALIZED VIEW v AS {select} WHERE true')
         assert states_of_a_visit() == ['paid']
-
-    with Daemon(d, *OPTIONS, command=start) as b:
-        assert states_of_a_visit() == ['open', 'paid']
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -9,7 +9,7 @@ import struct
 
 import pytest
 
-from lib import Daemon, raw, releases, run, until
+from lib import Daemon, raw, run, until
 from lib.ctl import ctl
 from lib.losses import (
     ADD_PARTITIONS_TO_TXN,
@@ -21,6 +21,7 @@ from lib.losses import (
     produced,
     stable_and_end,
 )
+from lib.unpacked import unpack
 
 
 def options(d):
@@ -212,19 +213,23 @@ def test_no_backup_is_replaced_by_a_snapshot_older_than_its_store(d):
         assert b'new' in raw.Connection(b.kafka).fetch('t', 0)[2]
 
 
-@pytest.mark.parametrize('release', [None, 'b3a3dea3'])
-def test_a_directory_that_began_without_a_store_is_not_taken_for_a_snapshot(d, release):
-    """It gets its store from this build, or after a rollback."""
+def test_a_directory_that_began_without_a_store_is_not_taken_for_a_snapshot(d):
     with Daemon(f'{d}/data') as node:
         assert raw.Connection(node.kafka).create_topic('t') == 0 and node.stop() == 0
         run_without_store(d, 'data')
 
         node.options = options(d)
-        if release:
-            node.command[0] = releases.built(release)
         node.start()
         assert raw.Connection(node.kafka).produce('t', raw.batch([b'backed up']))[0] == 0 and node.stop() == 0
 
+    run_without_store(d, 'data')
+    with running(d, 'data') as c:
+        assert len(c.read_all('t')) == 9
+
+
+def test_nor_is_one_that_got_its_store_from_0_1_4(d):
+    """0.1.6 has done the steps of the test above, but for the first start with the store."""
+    unpack('late-store-0.1.4.txt', d)
     run_without_store(d, 'data')
     with running(d, 'data') as c:
         assert len(c.read_all('t')) == 9

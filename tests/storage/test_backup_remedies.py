@@ -14,6 +14,7 @@ from lib import CHRONIKD, Daemon, clean_env, raw, releases, run, stores
 from lib.clock import FastClock
 from lib.registry import WITH_KEY
 from lib.store_faults import proxy
+from lib.unpacked import unpack
 
 
 def back_up(b):
@@ -142,26 +143,23 @@ def test_a_slow_listing_stops_no_backup(d):
 
 
 def test_both_releases_restore_a_backup_that_was_marked_and_repaired(d):
+    """0.1.4 has written the first backup, of a topic with one record."""
+
     def start(program, name, option='--object-store-url'):
         command = [program, 'start', '--data-dir', f'{d}/{name}', '--bind', '127.0.0.1', '--http-port', '0']
         return Daemon(f'{d}/{name}', *WITH_KEY, option, f'file://{d}/store', command=command)
 
-    released = releases.built('b3a3dea3')
-    os.mkdir(f'{d}/store')
-    with start(released, 'first') as b:
-        c = raw.Connection(b.kafka)
-        assert c.create_topic('t') == 0 and c.produce('t', raw.batch([b'the value']))[0] == 0 and b.stop() == 0
-
+    unpack('backup-0.1.4.txt', d)
     with start(CHRONIKD, 'second', '--recover-from') as b:
         assert b.stop() == 0
     for part in pathlib.Path(d, 'store').rglob('identity@*'):
         part.write_bytes(part.read_bytes().upper())
     assert run('backup', 'verify', f'{d}/store').returncode != 0
+    assert len(list(pathlib.Path(d, 'store').rglob('*.suspect'))) == 1
 
-    for program, marks in (released, 1), (CHRONIKD, 0):
-        with start(program, 'second') as b:
-            assert back_up(b).returncode == 0 and b.stop() == 0
-        assert len(list(pathlib.Path(d, 'store').rglob('*.suspect'))) == marks
+    with start(CHRONIKD, 'second') as b:
+        assert back_up(b).returncode == 0 and b.stop() == 0
+    assert not list(pathlib.Path(d, 'store').rglob('*.suspect'))
 
-    with start(released, 'third', '--recover-from') as b:
+    with start(releases.built(releases.LAST), 'third', '--recover-from') as b:
         assert raw.Connection(b.kafka).read_all('t') == [b'the value']

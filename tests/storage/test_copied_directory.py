@@ -38,19 +38,19 @@ def copy_and_go_on(d, *options):
     return cursor
 
 
-def log_of_a_run(data, program=CHRONIKD):
-    with Daemon(data, command=[program, 'start', '-d', data, '--bind', '127.0.0.1', '--http-port', '0']) as broker:
+def log_of_a_run(data):
+    with Daemon(data, command=[CHRONIKD, 'start', '-d', data, '--bind', '127.0.0.1', '--http-port', '0']) as broker:
         assert raw.Connection(broker.kafka).read_all('t')[0] == b'a' and broker.stop() == 0
         return broker.logged()
 
 
-def test_a_copy_is_reported_once_also_after_a_rollback(d):
+def test_a_copy_is_reported_once(d):
     if subprocess.check_output(['stat', '-c', '%W', d]).strip() == b'0':
         pytest.skip('the file system has no birth times')
 
     copy_and_go_on(d)
     os.rename(f'{d}/data', f'{d}/renamed')
-    assert WARNING not in log_of_a_run(f'{d}/renamed') + log_of_a_run(f'{d}/older', releases.built('b3a3dea3'))
+    assert WARNING not in log_of_a_run(f'{d}/renamed')
 
     done = run('fsck', '-d', f'{d}/older')
     assert done.returncode == 0
@@ -67,7 +67,7 @@ def test_a_cursor_notices_an_older_directory_whose_loss_is_accepted(d):
         page = ask(broker, f'GET {RECORDS}?from={cursor}', KEY)
         assert page.status in (410, 416) or page.body['records'][0]['value'] == 'x'
 
-        for program in CHRONIKD, releases.built('b3a3dea3'):
+        for program in CHRONIKD, releases.built(releases.LAST):
             assert broker.stop() == 0 and WARNING not in broker.logged()
             broker.command[0] = program
             broker.start()

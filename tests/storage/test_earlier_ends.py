@@ -1,4 +1,4 @@
-"""0.1.5 opens what a spared tombstone and a numbered repair leave behind, and does no worse than with its own."""
+"""The last release opens what a spared tombstone and a numbered repair leave behind."""
 
 import os
 import shutil
@@ -10,10 +10,8 @@ from lib.losses import LEAP
 from lib.marked import holders
 from lib.modelled_topic import Topic
 
-RELEASE = '19a98ec1'
 
-
-def test_a_spared_tombstone_expires_after_a_rollback(d):
+def test_a_spared_tombstone_stays_after_a_rollback(d):
     def await_keys(*expected):
         until(lambda: tuple(r.key for batch in table.stored() for r in batch.records) == expected, b.logged)
 
@@ -35,15 +33,15 @@ def test_a_spared_tombstone_expires_after_a_rollback(d):
         os.remove(f'{d}/clock')  # or expiry would wait for an hour after this jump
         b.env = clean_env()
 
-        for program, keys in (CHRONIKD, (b'a', b'c')), (releases.built(RELEASE), (b'a',)):
+        for program in CHRONIKD, releases.built(releases.LAST):
             b.command[0] = program
             b.start()
-            await_keys(*keys)
+            await_keys(b'a', b'c')
             assert b.stop() == 0
 
 
 def test_a_repaired_directory_and_its_store_go_back(d):
-    data, url, earlier = f'{d}/data', f'file://{d}/store', releases.built(RELEASE)
+    data, url, earlier = f'{d}/data', f'file://{d}/store', releases.built(releases.LAST)
     os.mkdir(f'{d}/store')
     with links.other_side(data, f'--object-store-url={url}', '--object-store-tiering=false') as b:
         assert raw.Connection(b.kafka).create_topic('t') == 0
@@ -65,4 +63,4 @@ def test_a_repaired_directory_and_its_store_go_back(d):
         shutil.rmtree(data)
         b.options = *b.options, f'--recover-from={url}'
         b.start()
-        assert walk.write(raw.Connection(b.kafka), 't', 2) == 2 * LEAP + 1
+        assert walk.write(raw.Connection(b.kafka), 't', 2) == 3 * LEAP + 1  # the repair adds a second gap

@@ -15,6 +15,7 @@ from lib.clock import Clock
 from lib.ctl import ctl
 from lib.deleted import UNDO, hide, restore
 from lib.programs import faulty_disk
+from lib.unpacked import unpack
 
 QUICK = (
     '--log-retention-check-interval-ms=50',
@@ -227,15 +228,14 @@ def test_a_promoted_topic_waits(d):
 
 
 def test_an_upgrade_waits_and_can_be_rolled_back(d):
-    earlier = [releases.built('6cf6dbc2'), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
-    with Daemon(d, FOR_EVER, command=earlier) as b:
-        fill(b, 't')
-
+    """0.1.3 has run fill(b, 't') with FOR_EVER."""
+    unpack('old-records-0.1.3.txt', d)
     with Daemon(d, *QUICK) as b:
         advice(b, 'an upgrade', 't')
         let_retention_run(b)
         assert b.stop() == 0
 
+    earlier = [releases.built(releases.LAST), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
     with Daemon(d, FOR_EVER, command=earlier) as b:
         assert ctl(b.kafka, 'consume', 't').split() == ['v'] * 3
 

@@ -1,4 +1,11 @@
-"""The 64-bit numbers of a log's sources, across a rollback to a release that compares 31 bits, and the next upgrade."""
+"""The 64-bit numbers of a log's sources, in logs that 0.1.5 has stored with 31 bits, and across a rollback.
+
+log-sources-0.1.5.txt has a folder FIRST-FILLER for each case of the test. These calls of append_with have made its logs,
+with numbers relative to FIRST. Each log continues the one before.
+
+    first   0.1.5: 0
+    back    0.1.6: 0, 5 and JUMP; then 0.1.5: 0 and 15
+    again   0.1.6: 0, 25 and JUMP; then 0.1.5: 25"""
 
 import subprocess
 import sys
@@ -7,8 +14,9 @@ from pathlib import Path
 import pytest
 
 from lib import BUILD, PATIENCE_S, ROOT, clean_env, releases
+from lib.unpacked import unpack
 
-OLD, NEW = '19a98ec1', None
+STORED, NEW = 'log-sources-0.1.5.txt', None
 JUMP = 1 << 32
 PROGRAM = """
 import sys
@@ -43,13 +51,13 @@ def append_with(release, directory, numbers, filler=0):
 
 @pytest.mark.parametrize('filler', [0, 20], ids=['replayed', 'from a checkpoint'])
 @pytest.mark.parametrize('first', [0, (3 << 31) - 15])
-def test_both_releases_go_on_with_a_source(d, filler, first):
-    def append(release, *numbers):
-        return append_with(release, d, [first + n for n in numbers], filler)
+def test_a_stored_source_goes_on(d, filler, first):
+    def append(release, log, *numbers):
+        return append_with(release, f'{d}/{first}-{filler}/{log}', [first + n for n in numbers], filler)
 
-    assert append(OLD, 0) == ['10']
-    assert append(NEW, 0, 5, JUMP) == ['EOUTOFORDER', '15']
-    assert append(OLD, 0, 15) == ['25']
-    assert append(NEW, 0, 25, JUMP) == ['EOUTOFORDER', '35']
-    assert append(OLD, 25) == ['35']
-    assert append(NEW, JUMP, 35) == ['EOUTOFORDER', '45']
+    unpack(STORED, d)
+    assert append(NEW, 'first', 0, 5, JUMP) == ['EOUTOFORDER', '15']
+    assert append(NEW, 'back', 0, 25, JUMP) == ['EOUTOFORDER', '35']
+    assert append(NEW, 'again', JUMP, 35) == ['EOUTOFORDER', '45']
+
+    assert append(releases.LAST, 'again', 35, JUMP, 45) == ['EOUTOFORDER', '55']

@@ -44,8 +44,6 @@ def create_topics(s, agenda, config=KEPT, of_both=()):
 
 
 def agenda_of(s):
-    """The last release cannot schedule."""
-    given(s.brokers.program != 'release')
     s.model.agenda = s.model.agenda or create_topics(s, Agenda(DUE), KEPT | {'retention.group': DUE})
     s.model.agenda.lead_ms = s.brokers.lead_s * 1000
     return s.model.agenda
@@ -209,7 +207,6 @@ def check_schedule(s):
 def enqueue_unique(s, name):
     """Each interface has its own names. A name that may be forgotten is not used again."""
     first = s.model.unique.get((s.via, name))
-    given(s.brokers.program != 'release')
     given(not first or now_ms() + s.brokers.lead_s * 1000 < first[1] + REMEMBERED_MS)
     ensure(s, UNIQUE, 2, KEPT | {'retention.group': UNIQUE})
 

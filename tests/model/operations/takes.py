@@ -79,8 +79,8 @@ def reason_for(outcome, *job):
 
 
 def answer(s, topic_id, job, outcome, reason):
-    """The last release takes no reason. A change of the job's leader may leave the outcome open; the worker then repeats."""
-    why = {'reason': reason} if outcome in ('release', 'reject') and s.brokers.program != 'release' else {}
+    """A change of the job's leader may leave the outcome open; the worker then repeats."""
+    why = {'reason': reason} if outcome in ('release', 'reject') else {}
     api = s.client('http', s.api.node, s.user)
 
     try:
