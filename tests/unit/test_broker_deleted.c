@@ -247,6 +247,32 @@ START_TEST(a_replacement_keeps_both_topics_and_raises_the_epochs) {
 }
 END_TEST
 
+static void run_create_and_replace(void) {
+    ck_assert_int_eq(cnk_broker_create_topics(first(), &create), CNK_PENDING);
+    start_restore(first());
+}
+
+/* Both are proposed before either is committed. Only an automatic creation accepts a topic that it has not created. */
+START_TEST(a_restore_replaces_a_topic_that_is_being_created) {
+    const cnk_uuid old = make();
+    put_all("old");
+    delete_topic(false);
+
+    topic = (cnk_create_topic){.name = {"t", 1}, .partitions = -1, .replication = -1};
+    create = (cnk_create_topics){
+        .timeout_ms = 60000, .automatic = _i, .topics = &topic, .topic_count = 1, .done = create_done};
+    restoring = (cnk_restore_topic){.name = {"t", 1}, .replace = true, .timeout_ms = 60000, .done = restore_done};
+    has_restored = false;
+    do_it(run_create_and_replace);
+    ck_assert(sim_world_run_until(w.sim, is, &has_restored, 100 * SIM_SECOND));
+
+    ck_assert_int_eq(restoring.error, 0);
+    ck_assert_int_eq(topic.error, _i ? 0 : CHRONIK_EUNKNOWNTOPIC);
+    if (_i) ck_assert(cnk_uuid_equal(&topic.topic_id, &old) && topic.partitions_made == 0);
+    ck_assert_str_eq(letters(), "old");
+}
+END_TEST
+
 static uint64_t free_bytes;
 static int space(void *arg, uint64_t *ret_total, uint64_t *ret_free) {
     (void)arg;
@@ -413,6 +439,7 @@ int main(void) {
     tcase_add_test(tc, a_purge_leaves_nothing_and_spares_the_newer_topic);
     tcase_add_test(tc, a_purge_misses_a_topic_that_is_being_restored);
     tcase_add_loop_test(tc, a_replacement_keeps_both_topics_and_raises_the_epochs, 0, 2);
+    tcase_add_loop_test(tc, a_restore_replaces_a_topic_that_is_being_created, 0, 2);
     tcase_add_test(tc, a_replacement_that_would_lose_the_newer_topic_is_refused);
     tcase_add_test(tc, a_purged_topics_objects_wait_for_kept_backups);
     tcase_add_loop_test(tc, a_read_only_node_keeps_all_records, 0, 2);

@@ -248,8 +248,24 @@ void cnk_admin_home_everywhere(cnk_admin *admin, int rc) {
     cnk_publisher_when_committed(admin->home->broker->publisher, &admin->wait, admin->version);
 }
 
+/* An automatic creation accepts any topic of that name, and a restore may have replaced the new one. Returns false if
+ * no topic has the name. */
+static bool await_replacement(cnk_admin_item *item) {
+    cnk_publisher *pub = item->admin->home->broker->publisher;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    const cnk_meta_topic *other = cnk_meta_topic_any(head, item->name.p, item->name.len);
+    if (other == NULL) return false;
+
+    item->id = other->id;
+    item->partitions_made = item->replication_made = 0;
+    cnk_publisher_when_online(pub, &item->wait, &item->id, head->version);
+    return true;
+}
+
 static void topic_online(cnk_topic_wait *wait, int code) {
     cnk_admin_item *item = CNK_CONTAINER(wait, cnk_admin_item, wait);
+    if (code == CHRONIK_ENOTFOUND && item->admin->automatic && await_replacement(item)) return;
+
     if (code != 0)
         cnk_admin_refuse(item, code == CHRONIK_ENOTFOUND ? CHRONIK_EUNKNOWNTOPIC : code,
                          "The topic is not available: %s", chronik_strerror(code));
