@@ -46,6 +46,7 @@
 #include "help.h"
 #include "local_cluster.h"
 #include "node/wiring/in_force.h"
+#include "platform/base/utf8.h"
 #include "properties.h"
 #include "shared_server.h"
 #include "signals.h"
@@ -79,27 +80,11 @@ typedef struct daemon {
 static bool json; /* log.format; set before there are other threads */
 static const char *const level_names[] = {"error", "warn", "info", "debug", "trace"};
 
-/* The next character of a text in UTF-8, and *p behind it; -1: a byte that belongs to none. */
-static int32_t next_char(const char **p) {
-    static const int32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    unsigned char lead = (unsigned char)*(*p)++;
-    if (lead < 0x80) return lead;
-    int len = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-    if (lead < 0xc2 || lead > 0xf4) return -1;
-    int32_t c = lead & (0xff >> (len + 1));
-    for (int i = 1; i < len; i++) {
-        if (((unsigned char)(*p)[i - 1] & 0xc0) != 0x80) return -1;
-        c = c << 6 | ((unsigned char)(*p)[i - 1] & 0x3f);
-    }
-    if (c < least[len] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)) return -1;
-    *p += len - 1;
-    return c;
-}
-
 /* Valid UTF-8 on one line, whatever the text is: it may hold names from the network or the disk. JSON: RFC 8259, section 7. */
 static void put_text(FILE *to, const char *text, bool in_json) {
-    for (const char *p = text, *from = text; *p; from = p) {
-        int32_t c = next_char(&p);
+    const uint8_t *p = (const uint8_t *)text, *end = p + strlen(text);
+    for (const uint8_t *from = p; p < end; from = p) {
+        int32_t c = cnk_utf8_next(&p, end);
         if (c < 0)
             fputs("\xef\xbf\xbd", to); /* U+FFFD */
         else if (in_json && (c == '"' || c == '\\'))

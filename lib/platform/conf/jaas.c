@@ -16,7 +16,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
-#include "platform/conf/text.h"
+#include "platform/base/utf8.h"
 
 #define SECURITY "org.apache.kafka.common.security."
 #define MODULE SECURITY "plain.PlainLoginModule"
@@ -80,7 +80,7 @@ static char *put_word(char *to, cnk_text word, char end) {
             const int32_t c = read_octal(word, &i);
             if (c == 0) return NULL; /* PLAIN cannot carry it */
             if (c == ',' || c == ':' || c == '\\') *to++ = '\\';
-            to += cnk_text_put(to, c);
+            to += cnk_utf8_put(c, (uint8_t *)to);
             continue;
         }
         if (strchr(",:\\", word.p[i])) *to++ = '\\';

@@ -13,6 +13,7 @@
 #include "platform/base/mem.h"
 #include "platform/base/port.h"
 #include "platform/base/put.h"
+#include "platform/base/utf8.h"
 #include "platform/conf/fit.h"
 #include "platform/conf/internal.h"
 #include "platform/conf/nodes.h"
@@ -69,7 +70,7 @@ static void read_escape(const char **p, char **to) {
         char digits[5] = {(*p)[1], (*p)[2], (*p)[3], (*p)[4], 0};
         long c = strtol(digits, NULL, 16);
         *p += 5;
-        if (c) *to += cnk_text_put(*to, (int32_t)c);
+        if (c) *to += cnk_utf8_put((int32_t)c, (uint8_t *)*to);
         return;
     }
     if (**p) *(*to)++ = known ? into[known - from] : **p;

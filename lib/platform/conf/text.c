@@ -4,35 +4,8 @@
 
 #include "platform/base/error.h"
 #include "platform/base/text_file.h"
+#include "platform/base/utf8.h"
 #include "platform/conf/text.h"
-
-int32_t cnk_text_char(const char *p, const char *end, size_t *ret_len) {
-    static const int32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    unsigned char lead = (unsigned char)*p;
-    *ret_len = 1;
-    if (lead < 0x80) return lead;
-    size_t len = lead >= 0xf0 && lead < 0xf8 ? 4 : lead >= 0xe0 ? 3 : 2;
-    if (lead < 0xc2 || lead >= 0xf8 || (size_t)(end - p) < len) return -1;
-    int32_t c = lead & (0xff >> (len + 1));
-    for (size_t i = 1; i < len; i++) {
-        if (((unsigned char)p[i] & 0xc0) != 0x80) return -1;
-        c = c << 6 | ((unsigned char)p[i] & 0x3f);
-    }
-    if (c < least[len] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)) return -1;
-    *ret_len = len;
-    return c;
-}
-
-size_t cnk_text_put(char *to, int32_t c) {
-    if (c < 0x80) {
-        to[0] = (char)c;
-        return 1;
-    }
-    size_t len = c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-    for (size_t i = len - 1; i > 0; i--, c >>= 6) to[i] = (char)(0x80 | (c & 0x3f));
-    to[0] = (char)((0xf00 >> len & 0xff) | c);
-    return len;
-}
 
 /* ---- files ----------------------------------------------------------------------------------------------------- */
 
@@ -54,10 +27,11 @@ static bool is_unseen(int32_t c) {
 }
 
 static size_t unseen_at_start(const char *p, const char *end) {
-    size_t len;
     if (p == end) return 0;
-    int32_t c = cnk_text_char(p, end, &len);
-    return c == ' ' || (c >= 0 && is_unseen(c)) ? len : 0;
+
+    const uint8_t *next = (const uint8_t *)p;
+    const int32_t c = cnk_utf8_next(&next, (const uint8_t *)end);
+    return c == ' ' || (c >= 0 && is_unseen(c)) ? (size_t)((const char *)next - p) : 0;
 }
 
 static size_t unseen_at_end(const char *p, const char *end) {
@@ -90,7 +64,9 @@ const char *cnk_text_show(const char *text, size_t len, char buf[CNK_TEXT_SHOWN_
             memcpy(buf + n, "…", sizeof "…");
             return buf;
         }
-        int32_t c = cnk_text_char(p, end, &step);
+        const uint8_t *next = (const uint8_t *)p;
+        const int32_t c = cnk_utf8_next(&next, (const uint8_t *)end);
+        step = (size_t)((const char *)next - p);
         if (c < 0 || (c < 0x80 && is_unseen(c)))
             n += (size_t)snprintf(buf + n, LONGEST + 1, "\\x%02x", (unsigned char)*p);
         else if (is_unseen(c))

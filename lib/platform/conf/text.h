@@ -11,15 +11,7 @@
 
 enum { CNK_TEXT_FILE_BYTES_MAX = 1 << 20, CNK_TEXT_SHOWN_MAX = 100 };
 
-/* The character at p, and its length in bytes; -1 and 1 where the bytes are not UTF-8 (RFC 3629). p < end. */
-int32_t cnk_text_char(const char *p, const char *end, size_t *ret_len);
-
-/* Writes the character in UTF-8, of up to 4 bytes, and returns their number. */
-size_t cnk_text_put(char *to, int32_t c);
-
-/* A file as UTF-8 with '\n' at the ends of lines: a byte-order mark is taken off, UTF-16 is converted, CR and CR LF become
- * '\n'. Bytes that are not UTF-8 are Latin-1 where `latin1` allows it, else EINVAL with the line. The result ends with a
- * NUL that *ret_len does not count; free it with cnk_free. */
+/* Calls cnk_text_file_decode for a file of up to 1 MiB. `latin1` allows that encoding as the fallback. */
 int cnk_text_decode(const char *bytes, size_t len, bool latin1, const char *path, chronik_error *err, char **ret_text,
                     size_t *ret_len);
 

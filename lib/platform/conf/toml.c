@@ -8,6 +8,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/base/utf8.h"
 #include "platform/conf/text.h"
 #include "platform/conf/toml.h"
 
@@ -34,12 +35,13 @@ static int fail(parser *s, const char *what) {
 
 /* As fail, and shows the character at hand, which may be one that is not seen. */
 static int fail_here(parser *s, const char *what) {
-    size_t len;
     char shown[CNK_TEXT_SHOWN_MAX];
     if (s->p == s->end || *s->p == '\n') return fail(s, what);
-    (void)cnk_text_char(s->p, s->end, &len);
+
+    const uint8_t *next = (const uint8_t *)s->p;
+    (void)cnk_utf8_next(&next, (const uint8_t *)s->end);
     return cnk_error(s->err, CHRONIK_EINVAL, 0, "%s:%d: %s, before '%s'", s->path, s->line, what,
-                     cnk_text_show(s->p, len, shown));
+                     cnk_text_show(s->p, (size_t)((const char *)next - s->p), shown));
 }
 
 static int peek(const parser *s) { return s->p < s->end ? (unsigned char)*s->p : -1; }
@@ -72,7 +74,7 @@ static int put(parser *s, text *t, const char *bytes, size_t n) {
 static int put_code_point(parser *s, text *t, unsigned long c) {
     char b[4];
     if (c == 0 || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)) return fail(s, "not a character");
-    return put(s, t, b, cnk_text_put(b, (int32_t)c));
+    return put(s, t, b, cnk_utf8_put((int32_t)c, (uint8_t *)b));
 }
 
 static int read_escape(parser *s, text *t) {
