@@ -19,6 +19,7 @@
 #endif
 
 #include "platform/base/mem.h"
+#include "platform/base/text_file.h"
 #include "platform/tls/store.h"
 
 enum { STORE_BYTES_MAX = 1 << 20 };
@@ -81,8 +82,9 @@ static bool fail(char why[HTTP_WHY_BYTES], const char *what, int rc) {
     return false;
 }
 
-/* Returns a JKS or PKCS #12 file as PEM, for cnk_free. NULL: it is another file, or `err` says why it does not open. */
-static char *pem_of_store(const chronik_config *config, const char *path, bool trust, chronik_error *err) {
+/* Converts JKS, PKCS #12, or text with a byte order mark to plain PEM, for cnk_free. NULL: it is another file, or `err` says why it
+ * does not open. */
+static char *convert_to_pem(const chronik_config *config, const char *path, bool trust, chronik_error *err) {
     const cnk_tls_store_options options = {
         .password = chronik_config_get(config, trust ? "ssl.truststore.password" : "ssl.keystore.password"),
         .key_password = chronik_config_get(config, "ssl.key.password"),
@@ -91,7 +93,10 @@ static char *pem_of_store(const chronik_config *config, const char *path, bool t
     FILE *file = fopen(path, "re");
     char *bytes = file ? cnk_malloc(STORE_BYTES_MAX) : NULL, *pem = NULL;
     const cnk_text content = {bytes, bytes ? fread(bytes, 1, STORE_BYTES_MAX, file) : 0};
-    if (cnk_tls_is_store(content)) (void)cnk_tls_store_read(content, &options, err, &pem);
+    if (cnk_text_file_mark(content))
+        (void)cnk_text_file_decode(content, CNK_TEXT_REFUSED, path, err, &pem, &(size_t){0});
+    else if (cnk_tls_is_store(content))
+        (void)cnk_tls_store_read(content, &options, err, &pem);
     if (file) fclose(file);
     cnk_free(bytes);
     return pem;
@@ -103,7 +108,7 @@ static bool read_certificates(const chronik_config *config, bool trust, mbedtls_
                *path = chronik_config_get(config, option);
     chronik_error err = CHRONIK_ERROR_INIT;
     if (!path[0]) return true;
-    char *pem = pem_of_store(config, path, trust, &err);
+    char *pem = convert_to_pem(config, path, trust, &err);
     const int rc = pem ? mbedtls_x509_crt_parse(to, (const unsigned char *)pem, strlen(pem) + 1)
                        : mbedtls_x509_crt_parse_file(to, path);
     cnk_free(pem);
@@ -118,13 +123,14 @@ static void offer_own(client *c, const chronik_config *config) {
                *password = chronik_config_get(config, "ssl.key.password");
     if (!path[0]) path = chronik_config_get(config, "ssl.keystore.location");
     if (!password[0]) password = NULL;
-    char *pem = pem_of_store(config, path, false, NULL);
-    const unsigned char *key = (const unsigned char *)pem;
+    char *pem = convert_to_pem(config, path, false, NULL);
+    const unsigned char *key = (const unsigned char *)pem, *secret = (const unsigned char *)password;
+    const size_t secret_len = password ? strlen(password) : 0;
 #if MBEDTLS_VERSION_NUMBER >= 0x03000000
-    const int rc = pem ? mbedtls_pk_parse_key(&c->key, key, strlen(pem) + 1, NULL, 0, randomize, NULL)
+    const int rc = pem ? mbedtls_pk_parse_key(&c->key, key, strlen(pem) + 1, secret, secret_len, randomize, NULL)
                        : mbedtls_pk_parse_keyfile(&c->key, path, password, randomize, NULL);
 #else
-    const int rc = pem ? mbedtls_pk_parse_key(&c->key, key, strlen(pem) + 1, NULL, 0)
+    const int rc = pem ? mbedtls_pk_parse_key(&c->key, key, strlen(pem) + 1, secret, secret_len)
                        : mbedtls_pk_parse_keyfile(&c->key, path, password);
 #endif
     cnk_free(pem);

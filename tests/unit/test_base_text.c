@@ -1,4 +1,4 @@
-/* Base64 against RFC 4648 and mbedtls; the edit distance against known pairs; values in JSON text. */
+/* Base64 against RFC 4648 and mbedtls; the edit distance against known pairs; values in JSON text; the encodings of files. */
 #include <check.h>
 #include <string.h>
 
@@ -7,6 +7,8 @@
 #include "platform/base/base64.h"
 #include "platform/base/edit_distance.h"
 #include "platform/base/json_view.h"
+#include "platform/base/mem.h"
+#include "platform/base/text_file.h"
 #include "platform/base/uuid.h"
 
 static void expect_text(cnk_base64_alphabet alphabet, const char *bytes, const char *expected) {
@@ -150,6 +152,62 @@ START_TEST(a_json_view_is_lenient_and_finds_the_mistake) {
 }
 END_TEST
 
+#define BYTES(literal) literal, sizeof literal - 1
+
+typedef struct text_file {
+    const char *bytes;
+    size_t len;
+    cnk_text_fallback fallback;
+    const char *expected; /* the text, or the start of the error */
+} text_file;
+
+START_TEST(a_whole_file_has_one_encoding) {
+    static const text_file files[] = {
+        {NULL, 0, CNK_TEXT_LATIN_1, ""},
+        {BYTES("\xff\xfe"), CNK_TEXT_REFUSED, ""},
+        {BYTES("ü€\r\n\r\n\r"), CNK_TEXT_WINDOWS_1252, "ü€\n\n\n"},
+        {BYTES("\xef\xbb\xbfü"), CNK_TEXT_LATIN_1, "ü"},
+        {BYTES("\xff\xfe\xfc\0\r\0\n\0\x3d\xd8\0\xde"), CNK_TEXT_REFUSED, "ü\n😀"},
+        {BYTES("\xfe\xff\x65\xe5\x67\x2c"), CNK_TEXT_REFUSED, "日本"},
+        {BYTES("\xfc\x80"), CNK_TEXT_LATIN_1, "ü\xc2\x80"},
+        {BYTES("\xfc\x80\x81\x9f"), CNK_TEXT_WINDOWS_1252, "ü€\xc2\x81Ÿ"},
+        {BYTES("\x80\x80\x80"), CNK_TEXT_WINDOWS_1252, "€€€"},
+    };
+    for (const text_file *f = files; f < files + sizeof files / sizeof *files; f++) {
+        char *text = NULL;
+        size_t len = 0;
+        ck_assert_int_eq(cnk_text_file_decode((cnk_text){f->bytes, f->len}, f->fallback, "f", NULL, &text, &len), 0);
+        ck_assert_str_eq(text, f->expected);
+        ck_assert_uint_eq(len, strlen(f->expected));
+        cnk_free(text);
+    }
+}
+END_TEST
+
+START_TEST(another_file_is_refused_with_its_line) {
+    static const text_file files[] = {
+        {BYTES("a\r\n\xfc"), CNK_TEXT_REFUSED, "f:2: the byte 0xfc"},
+        {BYTES("ü\n\n\xc3"), CNK_TEXT_LATIN_1, "f:3: the byte 0xc3"},
+        {BYTES("\xfc\nü"), CNK_TEXT_WINDOWS_1252, "f:1: the byte 0xfc"},
+        {BYTES("\xef\xbb\xbf\r\xfc"), CNK_TEXT_WINDOWS_1252, "f:2: the byte 0xfc"},
+        {BYTES("a\0b\0"), CNK_TEXT_LATIN_1, "f:1: the file holds a NUL"},
+        {BYTES("\0a\0b"), CNK_TEXT_WINDOWS_1252, "f:1: the file holds a NUL"},
+        {BYTES("\xff\xfe\n\0x"), CNK_TEXT_LATIN_1, "f:2: the UTF-16 is damaged"},
+        {BYTES("\xff\xfe\x3d\xd8"), CNK_TEXT_REFUSED, "f:1: the UTF-16 is damaged"},
+        {BYTES("\xff\xfe\x3d\xd8x\0"), CNK_TEXT_REFUSED, "f:1: the UTF-16 is damaged"},
+        {BYTES("\xfe\xff\xde\0\xde\0"), CNK_TEXT_REFUSED, "f:1: the UTF-16 is damaged"},
+        {BYTES("\0\0\xfe\xff\0\0\0a"), CNK_TEXT_LATIN_1, "f:1: the file is UTF-32"},
+    };
+    for (const text_file *f = files; f < files + sizeof files / sizeof *files; f++) {
+        chronik_error err = CHRONIK_ERROR_INIT;
+        char *text = NULL;
+        const int rc = cnk_text_file_decode((cnk_text){f->bytes, f->len}, f->fallback, "f", &err, &text, &(size_t){0});
+        ck_assert(rc == CHRONIK_EINVAL && text == NULL);
+        ck_assert_msg(strstr(err.text, f->expected) == err.text && strstr(err.text, "as UTF-8"), "%s", err.text);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("base_text");
     TCase *t = tcase_create("base_text");
@@ -163,6 +221,8 @@ int main(void) {
     tcase_add_test(t, a_name_that_is_too_long_is_near_nothing);
     tcase_add_test(t, a_json_view_finds_values_as_they_are_written);
     tcase_add_test(t, a_json_view_is_lenient_and_finds_the_mistake);
+    tcase_add_test(t, a_whole_file_has_one_encoding);
+    tcase_add_test(t, another_file_is_refused_with_its_line);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);

@@ -327,8 +327,8 @@ START_TEST(files_are_read_as_editors_save_them) {
         char wide[256];
         again();
         size_t len = widen(saved[2], i & 1, i & 2, wide);
-        ck_assert_msg(cnk_conf_load_file(conf, wide, len, "c.toml", &err) == 0, "%d: %s", i, err.text);
-        ck_assert_str_eq(dir(), "/d");
+        ck_assert_int_eq(cnk_conf_load_file(conf, wide, len, "c.toml", &err), i & 2 ? 0 : CHRONIK_EINVAL);
+        if (i & 2) ck_assert_str_eq(dir(), "/d");
     }
     again();
     ck_assert_int_eq(load("c.toml", ""), 0);

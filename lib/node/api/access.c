@@ -39,12 +39,13 @@
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
 #include "platform/base/ascii.h"
+#include "platform/base/text_file.h"
 #include "platform/conf/listener_options.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
 #include "platform/io/small_file.h"
 
-enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key };
+enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key, KEY_FILE_BYTES_MAX = 4 * ADMIN_KEY_BYTES };
 enum { RECORDS_READ = 1, RECORDS_WRITE = 2, RECORDS_CHANGE = 4 };
 enum { KEY_FRESH_NS = 1000000000, KEY_WAIT_NS = 500000000 };
 
@@ -61,11 +62,25 @@ static cnk_small_file key_file(const cnk_api *rest) {
     return cnk_small_file_of(rest->rt->io, cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR), CNK_FILE_ADMIN_KEY);
 }
 
-static int read_key(const cnk_api *rest, char ret_key[ADMIN_KEY_BYTES]) {
-    const int64_t n = cnk_small_file_read(key_file(rest), ret_key, ADMIN_KEY_BYTES - 1, NULL);
+/* The key is the file's first line. ENOTFOUND: the file is missing, or that line is empty. */
+static int read_key(const cnk_api *rest, chronik_error *err, char ret_key[ADMIN_KEY_BYTES]) {
+    char bytes[KEY_FILE_BYTES_MAX], *text = NULL;
+    const cnk_small_file file = key_file(rest);
+    const int64_t n = cnk_small_file_read(file, bytes, sizeof bytes, err);
     if (n < 0) return (int)n;
-    ret_key[n] = '\0';
-    ret_key[strcspn(ret_key, "\r\n")] = '\0';
+
+    /* A crash may leave zeros in place of the key, since make_key does not fsync. */
+    cnk_text content = {bytes, (size_t)n};
+    while (!cnk_text_file_mark(content) && content.len > 0 && !bytes[content.len - 1]) content.len--;
+
+    size_t len = 0;
+    const int rc = cnk_text_file_decode(content, CNK_TEXT_REFUSED, file.name, err, &text, &len);
+    cnk_wipe(bytes, (size_t)n);
+    if (rc) return rc;
+
+    snprintf(ret_key, ADMIN_KEY_BYTES, "%.*s", (int)strcspn(text, "\n"), text);
+    cnk_wipe(text, len);
+    cnk_free(text);
     return ret_key[0] ? 0 : CHRONIK_ENOTFOUND;
 }
 
@@ -86,7 +101,7 @@ static int make_key(cnk_api *rest, chronik_error *err) {
 /* A key that the option has replaced must not work again when the option is lost. The option may have been read from the file. */
 static void delete_replaced_key(const cnk_api *rest) {
     char key[ADMIN_KEY_BYTES];
-    const int rc = read_key(rest, key);
+    const int rc = read_key(rest, NULL, key);
     const bool replaced = rc != CHRONIK_ENOTFOUND && (rc || strcmp(key, rest->admin_key) != 0);
     cnk_wipe(key, sizeof key);
     if (!replaced) return;
@@ -104,13 +119,13 @@ int cnk_api_admin_key(cnk_api *rest, chronik_error *err) {
         delete_replaced_key(rest);
         return 0;
     }
-    const int rc = read_key(rest, rest->admin_key);
+    const int rc = read_key(rest, err, rest->admin_key);
     return rc == CHRONIK_ENOTFOUND ? make_key(rest, err) : rc;
 }
 
 static int64_t read_again(chronik_job *job) {
     api_key_read *k = CNK_CONTAINER(job, api_key_read, job);
-    k->code = read_key(k->rest, k->key);
+    k->code = read_key(k->rest, NULL, k->key);
     return CHRONIK_JOB_DONE;
 }
 

@@ -8,14 +8,15 @@
 #include <unistd.h>
 
 #include "platform/base/error.h"
+#include "platform/base/mem.h"
 #include "platform/base/put.h"
+#include "platform/base/text_file.h"
 #include "platform/conf/link_options.h"
 #include "platform/conf/listener_options.h"
 #include "platform/conf/scope.h"
 #include "platform/io/system.h"
 
 #define NEW_FILE CNK_SHARED_OPTIONS_FILE ".new"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 enum { FILE_BYTES_MAX = 1 << 20, NAME_BYTES = 512 };
 
@@ -215,9 +216,8 @@ static bool sets_named(const char *line, size_t len, const cnk_conf *named) {
 /* The new lines come first, so that they stand in no table of a file that was edited. */
 static void merge(cnk_text lines, const cnk_conf *named, cnk_text old, cnk_writer *to) {
     if (lines.len > 0) cnk_write_bytes(to, lines.p, lines.len);
-    size_t at = old.len >= 3 && memcmp(old.p, BYTE_ORDER_MARK, 3) == 0 ? 3 : 0;
 
-    for (size_t len; at < old.len; at += len) {
+    for (size_t at = 0, len; at < old.len; at += len) {
         const char *line = old.p + at, *end = memchr(line, '\n', old.len - at);
         len = end ? (size_t)(end + 1 - line) : old.len - at;
         if (!sets_named(line, len, named)) cnk_write_bytes(to, line, len);
@@ -226,13 +226,19 @@ static void merge(cnk_text lines, const cnk_conf *named, cnk_text old, cnk_write
 
 static int rewrite(const char *path, int directory, cnk_text lines, const cnk_conf *named, cnk_text old,
                    chronik_error *err) {
+    char *decoded = NULL;
+    size_t len = 0;
+    int rc = cnk_text_file_decode(old, CNK_TEXT_LATIN_1, CNK_SHARED_OPTIONS_FILE, err, &decoded, &len);
+    if (rc) return rc;
+
     cnk_writer text;
     cnk_conf *merged = NULL;
     cnk_writer_growing(&text, 0);
-    merge(lines, named, old, &text);
+    merge(lines, named, (cnk_text){decoded, len}, &text);
+    cnk_free(decoded);
 
-    int rc = text.error ? cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory")
-                        : cnk_shared_options_parse((cnk_text){(const char *)text.data, text.len}, err, &merged);
+    rc = text.error ? cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory")
+                    : cnk_shared_options_parse((cnk_text){(const char *)text.data, text.len}, err, &merged);
     if (!rc) rc = write_file(path, directory, &text, err);
 
     cnk_conf_free(merged);

@@ -1,4 +1,13 @@
-/* The one reader of text files that a person wrote: byte order marks, encodings and line ends. Pure; any thread. */
+/* The one reader of text files that a person wrote: byte order marks, encodings and line ends. Pure; any thread.
+ *
+ * A whole file has one encoding:
+ *
+ *     the file has                              its encoding
+ *     a byte order mark                         that of the mark: UTF-8 or UTF-16
+ *     a valid multi-byte character of UTF-8     UTF-8
+ *     neither                                   the caller's fallback
+ *
+ * A file is refused if it is invalid in that encoding, or has a NUL. */
 #ifndef CNK_BASE_TEXT_FILE_H
 #define CNK_BASE_TEXT_FILE_H
 
@@ -8,7 +17,7 @@
 
 #define CNK_TEXT_FILE_MARK "\xef\xbb\xbf" /* the byte order mark of UTF-8 */
 
-/* The meaning of a byte that is not UTF-8. */
+/* CNK_TEXT_REFUSED accepts only ASCII as the fallback. */
 typedef enum cnk_text_fallback { CNK_TEXT_REFUSED, CNK_TEXT_LATIN_1, CNK_TEXT_WINDOWS_1252 } cnk_text_fallback;
 
 /* Returns the length of the byte order mark: 3 in UTF-8, 2 in UTF-16, or 0. */

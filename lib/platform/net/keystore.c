@@ -33,7 +33,7 @@ int cnk_net_file_read(const chronik_io *io, const char *path, chronik_error *err
     }
     const cnk_text read = {bytes, (size_t)n};
     if (cnk_text_file_mark(read)) { /* PKCS #12 and DER begin otherwise */
-        const int rc = cnk_text_file_decode(read, CNK_TEXT_WINDOWS_1252, path, err, ret_bytes, ret_len);
+        const int rc = cnk_text_file_decode(read, CNK_TEXT_REFUSED, path, err, ret_bytes, ret_len);
         cnk_wipe(bytes, read.len);
         cnk_free(bytes);
         return rc;

@@ -87,7 +87,7 @@ static int bad_answer(const char *who, chronik_error *err) {
     return cnk_error(err, CHRONIK_EACCES, 0, "%s gives no keys for the bucket: its answer has none", who);
 }
 
-/* Converts a file with a byte order mark in place. Returns its new length, or FILE_MAX if it does not fit, or an error. */
+/* Converts a file to UTF-8 in place. Returns its new length, or FILE_MAX if it does not fit, or an error. */
 static int64_t convert(const char *path, size_t len, chronik_error *err, char text[CNK_KEYS_FILE_MAX]) {
     char *decoded;
     const int rc = cnk_text_file_decode((cnk_text){text, len}, CNK_TEXT_REFUSED, path, err, &decoded, &len);
@@ -105,8 +105,7 @@ int cnk_credentials_read(const char *path, bool one_line, chronik_error *err, ch
     int64_t n = cnk_posix_disk_ops.open(&disk, path, CHRONIK_OPEN_READ, &why, &file);
     if (n == 0) n = cnk_posix_disk_ops.read(&disk, file, ret_text, FILE_MAX, 0, &why);
     cnk_posix_disk_ops.close(&disk, file);
-    if (n > 0 && n < FILE_MAX && cnk_text_file_mark((cnk_text){ret_text, (size_t)n}))
-        n = convert(path, (size_t)n, &why, ret_text);
+    if (n > 0 && n < FILE_MAX) n = convert(path, (size_t)n, &why, ret_text);
     if (n < 0) return cnk_error_because(err, n == CHRONIK_ENOMEM ? CHRONIK_ENOMEM : CHRONIK_EACCES, &why);
     if (n == FILE_MAX)
         return cnk_error(err, CHRONIK_EACCES, 0, "%s: credentials may have %d bytes", path, FILE_MAX - 1);
