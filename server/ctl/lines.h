@@ -8,25 +8,16 @@
 
 #include "platform/base/bytes.h"
 
-/* Each kind of guess that may be wrong gets one warning. */
-typedef enum ctl_lines_doubt {
-    CTL_LINES_WIDE = 1,
-    CTL_LINES_KEPT = 2,
-    CTL_LINES_NOT_UTF8 = 4,
-    CTL_LINES_NOT_UTF8_KEPT = 8
-} ctl_lines_doubt;
-
-/* Start with all zero, except for the first two. */
+/* Start with all zero, except for the first three. */
 typedef struct ctl_lines {
-    bool is_raw;         /* lines lose only their LF */
-    bool needs_utf8;     /* the caller refuses other lines, so they get no warning */
-    bool is_marked;      /* the input began with a byte order mark */
-    unsigned told;       /* a set of ctl_lines_doubt */
-    int64_t number;      /* of the last line */
-    int64_t binary_from; /* the first line that is no text, or 0 */
-    int64_t bytes;       /* read so far */
-    FILE *from;          /* stdin, or `whole` */
-    char *line, *text;   /* `text` is `whole` in UTF-8 */
+    bool is_raw;       /* further lines lose only their LF */
+    bool warns;        /* the next line that is not text gets a warning */
+    bool needs_utf8;   /* the caller refuses other lines, so they get no warning */
+    bool is_marked;    /* the input began with a byte order mark */
+    int64_t number;    /* of the last line */
+    int64_t bytes;     /* read so far */
+    FILE *from;        /* stdin, or `whole` */
+    char *line, *text; /* `text` is `whole` in UTF-8 */
     size_t room;
     cnk_writer whole; /* all input, if it begins like UTF-16 */
 } ctl_lines;

@@ -328,7 +328,7 @@ static void send_last_empty_lines(producing *p) {
 static void read_lines(producing *p, bool is_raw) {
     const bool is_typed = isatty(STDIN_FILENO);
     struct stat st;
-    ctl_lines lines = {.is_raw = is_raw, .needs_utf8 = p->batch != NULL};
+    ctl_lines lines = {.is_raw = is_raw, .warns = true, .needs_utf8 = p->batch != NULL};
     if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode)) p->size = st.st_size;
     if (is_typed) ctl_note("each line is a record; Ctrl-D ends");
     while (!ctl_interrupted && !p->failed && !p->refusal) {

@@ -69,13 +69,17 @@ static const char *pem_of_store(cnk_text file, const char *path, const char *pas
     return text;
 }
 
+/* PEM is ASCII, so the comments of a bundle may have any encodings. */
 static const char *pem_of_text(cnk_text file, const char *path) {
+    chronik_error err = CHRONIK_ERROR_INIT;
     char *decoded = NULL;
-    size_t len = 0;
-    (void)cnk_text_file_decode(file, CNK_TEXT_WINDOWS_1252, path, NULL, &decoded, &len);
-    const char *text = ctl_text("%s", decoded ? decoded : "");
+    if (cnk_text_file_mark(file) && cnk_text_file_decode(file, CNK_TEXT_REFUSED, path, &err, &decoded, &file.len))
+        ctl_die(CTL_USAGE, "%s", err.text);
+
+    const char *text = ctl_text("%.*s", (int)file.len, decoded ? decoded : file.len > 0 ? file.p : "");
     cnk_free(decoded);
-    if (!strstr(text, "-----BEGIN")) ctl_die(CTL_USAGE, "%s is neither PEM, JKS nor PKCS #12", path);
+    if (!strstr(text, "-----BEGIN"))
+        ctl_die(CTL_USAGE, "%s is neither PEM, JKS nor PKCS #12; if it is PEM, save it as UTF-8", path);
     return text;
 }
 

@@ -80,6 +80,8 @@ static char *read_password(const char *question) {
         tcsetattr(STDIN_FILENO, TCSADRAIN, &shown);
         fputc('\n', stderr);
     }
+    if (strlen(read.p) < read.len || !ctl_is_utf8(read))
+        ctl_die(CTL_USAGE, "standard input:1: the password is not UTF-8; save the file as UTF-8");
     char *line = ctl_text("%.*s", (int)strcspn(read.p, "\r"), read.p);
     ctl_lines_free(&lines);
     if (!*line) ctl_die(CTL_USAGE, "the password is missing; give it as the first line of standard input");

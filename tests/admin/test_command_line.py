@@ -115,9 +115,10 @@ def test_lines_of_text_and_of_bytes(d):
         unchanged = [
             (b'\0\0\0\0\1\r\nab\r\n', [], []),
             (b'\x08\r\n', [], []),
-            (b'\xff\xfe\1\0\r\n\xd8\n', [], ['begins like UTF-16']),
-            (b'\xff\xfeabc\n', [], []),
-            (BOM + b'\0\1\r\n', [], ['line 1 keeps its CR']),
+            (b'\xff\xfe\1\0\r\n\n\xd8\1\n', [], ['standard input:1: the UTF-16 is damaged']),
+            (b'\xff\xfeab\n', [], ['sent unchanged']),
+            (b'\xff\xfeabc\n', ['--raw'], []),
+            (BOM + b'\0\1\r\n', [], ['line 1 has a control character']),
             ('Köln\n'.encode('cp1252'), [], ['line 1 is not UTF-8']),
             (BOM + b'a\r\n', ['--raw'], []),
             (b'\xff\xfea\0\n', ['--raw'], []),
@@ -127,7 +128,7 @@ def test_lines_of_text_and_of_bytes(d):
         assert stored(b, 'bytes') == b''.join(given for given, _, _ in unchanged).split(b'\n')[:-1]
 
 
-def test_no_guess_is_silent(d):
+def test_other_input_than_text_gets_one_warning(d):
     text = {
         b'ok\r\n\x1b[31mERROR\x1b[0m\f\r\nnext\r\n': [b'ok', b'\x1b[31mERROR\x1b[0m\f', b'next'],
         BOM + b'8=FIX\x0135=D\r\nb\r\n': [b'8=FIX\x0135=D', b'b'],
@@ -135,20 +136,24 @@ def test_no_guess_is_silent(d):
         BOM + b'K\xf6ln\r\n': [b'K\xf6ln'],
     }
     kept = {
-        b'\1\nb\r\n': 'line 2 keeps its CR, since line 1',
-        b'\1\n' + BOM + b'b\n': 'line 2 keeps its byte order mark',
-        b'a\nK\xf6ln\r\n': 'line 2 is not UTF-8, and keeps its CR',
-        b'a\n' + 'b\r\nc\r\n'.encode('utf-16-le'): 'line 2 looks like UTF-16',
-        'ab\nc\n'.encode('utf-16-be'): 'line 1 looks like UTF-16',
-        'a\r\n'.encode('utf-32'): 'line 1 looks like UTF-16 or UTF-32',
-        'a\r\n'.encode('utf-16') + b'bb\r\ncc\r\n': 'line 2 is in another encoding',
+        b'\1\nb\r\n': 'line 1 has a control character',
+        b'\1\n' + BOM + b'b\n': 'line 1 has a control character',
+        b'a\nK\xf6ln;1,5\r\nM\xfcnchen;2\r\n\1\n': 'line 2 is not UTF-8',
+        b'a\n' + 'b\r\nc\r\n'.encode('utf-16-le'): 'line 2 has a control character',
+        'ab\nc\n'.encode('utf-16-be'): 'line 1 has a control character',
+        'a\r\n'.encode('utf-32'): 'line 1 has a control character',
+        'a\r\n'.encode('utf-16') + b'b\r\n': 'standard input:2: the UTF-16 is damaged',
     }
     with broker(d) as b:
         for given in text:
             ctl(b, 'produce', 'text', given=given)
         assert stored(b, 'text') == [line for lines in text.values() for line in lines]
         for given, warning in kept.items():
-            ctl(b, 'produce', 'kept', given=given, words=[warning])
+            r = subprocess.run(
+                [CTL, 'produce', 'kept'], input=given, capture_output=True, env=environment(b.kafka), check=True
+            )
+            (said,) = (line for line in r.stderr.decode().splitlines() if '--raw' in line)
+            assert warning in said and 'as UTF-8' in said
         assert stored(b, 'kept') == [line for given in kept for line in given.removesuffix(b'\n').split(b'\n')]
         r = subprocess.run(
             [CTL, 'produce', 'kept', '--raw'],
@@ -158,6 +163,16 @@ def test_no_guess_is_silent(d):
             check=False,
         )
         assert (r.returncode, r.stderr) == (0, b''), r
+
+
+def test_exports_of_a_spreadsheet(d):
+    """Excel's "CSV UTF-8" and "Unicode Text". Its plain CSV is Windows-1252, which produce does not convert."""
+    with broker(d) as b:
+        ctl(b, 'produce', 't', '-K', ';', given=BOM + 'Köln;1,5 €\r\n'.encode())
+        ctl(b, 'produce', 't', '-K', '\t', given='日本\t2\r\n'.encode('utf-16'))
+        ctl(b, 'produce', 't', '-K', '、', given='東京、大阪'.encode('utf-16'))
+        assert stored(b, 't', 'key') == [key.encode() for key in ('Köln', '日本', '東京')]
+        assert stored(b, 't') == [value.encode() for value in ('1,5 €', '2', '大阪')]
 
 
 def test_bodies_with_a_mark(d):
@@ -201,6 +216,11 @@ def test_logins(d):
         assert b.says('without a login')
         login = '--command-config', f'{d}/login'
         ctl(b, 'topic', 'list', *login, '-X', 'sasl.password=grün€ ', code=1, words=['ends with a blank'])
+        for content, line in (text.encode() + b'# \xfc\n', 6), (text.encode('utf-16-le'), 1):
+            words = [f'bad:{line}: ', 'save the file as UTF-8']
+            ctl(b, 'topic', 'list', '--command-config', saved(d, 'bad', content), code=2, words=words)
+        for content in 'secret\r\n'.encode('utf-16-le'), 'grün\r\n'.encode('cp1252'):
+            ctl(b, 'user', 'add', 'bob', *login, given=content, code=2, words=['the password is not UTF-8'])
         ctl(b, 'user', 'add', 'bob', *login, given=BOM + b'secret\r\n')
         ctl(
             b,
