@@ -23,6 +23,7 @@
 #include "platform/io/event.h"
 #include "storage/segment/pack.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/space.h"
 #include "storage/wal/internal.h"
 
 enum { STREAMS_MAX = 64, PORTS = 2, ENTRIES_MAX = 100000, FILE_BYTES = 1 << 20 };
@@ -936,6 +937,25 @@ START_TEST(dropped_streams_give_their_space_back) {
     ck_assert_uint_eq(stats().pack_bytes, 0);
     world_reopen();
     ck_assert_uint_eq(stats().packs, 0);
+    world_remove();
+}
+END_TEST
+
+/* Otherwise a node would purge further topics, and make deletions final, for space that it has already freed. */
+START_TEST(dropped_streams_count_as_free_before_their_sections_die) {
+    world_new();
+    for (uint64_t id = 1; id <= 8; id++) stream_new(id);
+    fill(8, 4000);
+    settle();
+    const uint64_t live = stats().live_bytes;
+    ck_assert_uint_lt(cnk_tier_space_account(w.tier).expected_bytes, live);
+
+    drop(1, 8);
+    ck_assert_uint_eq(stats().live_bytes, live);
+    ck_assert_uint_ge(cnk_tier_space_account(w.tier).expected_bytes, live);
+
+    wait_collected(0);
+    ck_assert_uint_lt(cnk_tier_space_account(w.tier).expected_bytes, live);
     world_remove();
 }
 END_TEST
@@ -2789,6 +2809,7 @@ int main(void) {
     tcase_add_test(t, what_is_committed_while_its_pack_is_made_does_not_keep_its_file);
     tcase_add_loop_test(t, packs_make_up_for_a_lost_checkpoint, 0, 4);
     tcase_add_loop_test(t, dropped_streams_give_their_space_back, 0, 2);
+    tcase_add_test(t, dropped_streams_count_as_free_before_their_sections_die);
     tcase_add_loop_test(t, trimmed_logs_give_their_space_back, 0, 2);
     tcase_add_test(t, space_comes_back_while_files_wait);
     tcase_add_loop_test(t, half_trimmed_packs_shrink, 0, 2);

@@ -103,6 +103,17 @@ static uint64_t copy_bytes_max(const cnk_tier *t) {
     return atomic_load(&t->space.free_bytes) + atomic_load(&t->ballast.bytes);
 }
 
+/* Returns the bytes of dropped streams whose sections are still live. They die only after a job on old packs has ended
+ * (side.c), and such a job may take minutes. */
+static uint64_t dropped_bytes_locked(cnk_tier *t) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < t->death_count; i++) {
+        const tier_stream *s = cnk_tier_stream_locked(t, t->deaths[i].stream, false);
+        if (s && t->deaths[i].first_index == UINT64_MAX) bytes += s->bytes;
+    }
+    return bytes;
+}
+
 cnk_space_account cnk_tier_space_account(cnk_tier *t) {
     cnk_space_account a = {0};
     if (t == NULL) return a;
@@ -127,10 +138,11 @@ cnk_space_account cnk_tier_space_account(cnk_tier *t) {
         least_live = p->live_bytes;
         least_copy = cnk_pack_bytes(p->pack) - gain;
     }
+    const uint64_t dropped = dropped_bytes_locked(t);
     cnk_tier_unlock(t);
 
     if (copying == 0 && least_live > fitting) a.lacking_bytes = least_copy;
-    a.expected_bytes = a.held_bytes + copying + (a.lacking_bytes == 0 ? a.reclaimable_bytes : 0);
+    a.expected_bytes = a.held_bytes + copying + (a.lacking_bytes == 0 ? a.reclaimable_bytes + dropped : 0);
     a.is_reclaiming = atomic_load(&t->space.is_reclaiming) && a.lacking_bytes == 0;
     return a;
 }
