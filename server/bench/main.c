@@ -284,14 +284,23 @@ static void settle(const bench_run *run) {
     }
 }
 
+/* A consumer's own end of partition is no proof: it may be older than the last acknowledgement. */
+static bool has_received_all(bench *b, const bench_run *run) {
+    int64_t grown = 0;
+    query_after(b, 0);
+    for (int p = 0; p < run->partitions; p++) grown += b->after[p].end - b->after[p].start;
+    return (int64_t)SUM(run, received) >= grown;
+}
+
 /* Everything acknowledged has come, or no more comes. */
-static void receive_rest(const bench_run *run, progress *p) {
+static void receive_rest(bench *b, const bench_run *run, progress *p) {
     uint64_t received = 0, want = SUM(run, acked);
     for (int64_t since = bench_now_ns(); SUM(run, received_own) < want; tick()) {
         uint64_t now = SUM(run, received);
         if (now != received) received = now, since = bench_now_ns();
         bool at_eof = run->options->acks == BENCH_ACKS_ALL && SUM(run, left_at_eof) == SUM(run, left);
-        if (seconds_since(since) > (at_eof ? EOF_STALL_S : STALL_S)) return;
+        if (seconds_since(since) > STALL_S) return;
+        if (at_eof && seconds_since(since) > EOF_STALL_S && (SUM(run, failed) || has_received_all(b, run))) return;
         look(p);
     }
 }
@@ -339,7 +348,7 @@ static void produce(bench *b) {
     watch(&run, watched);
     r->interrupted = bench_interrupts > 0;
     r->cpu_percent = (own_cpu_s() - cpu) / seconds_since(run.start_ns) * 100;
-    if (round_trip) receive_rest(&run, watched);
+    if (round_trip) receive_rest(b, &run, watched);
     bench_run_join(&run);
     add_counts(&run, r);
     if ((r->failed || r->interrupted) && !bench_broker_answers(b->rk)) {
