@@ -9,11 +9,11 @@ import types
 
 import pytest
 from damage import files
-from pods import AUTO, ISOLATED, SECRET, name_hosts, pods
+from pods import AUTO, ISOLATED, PARTITIONS, SECRET, name_hosts, pods
 
 from lib import Failed, raw, secured, security, until
 from lib.embedded import Admin, chronik
-from lib.waiting import check_settled
+from lib.waiting import check_code, check_settled
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 FOUR, FIVE = (['--cluster-peers', ','.join(f'pod-{n}' for n in range(count))] for count in (4, 5))
@@ -156,6 +156,22 @@ def node_4_stays(c, why):
     c.settled(1, 2, 3, 4, 5)
 
 
+def restart_with_one_mark(c):
+    """Afterwards only the file `older` tells of node 3's loss."""
+    until(lambda: os.path.exists(c.path(3, 'data/older')), 'node 3 does not record its loss')
+
+    # Its log outgrows the lost one, so no other node reports the loss again.
+    for partition in list(range(PARTITIONS)) * 30:
+        c.at_leader('kept', partition, lambda k, p=partition: check_code(k.produce('kept', raw.batch([b'x']), p)[0]))
+    c.kill(3)
+
+    # A kill can find the log's own mark absent, but only just before the replica of `pair` is created.
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(c.path(3, 'data/wal/torn'))
+    c.start(3)
+    until(lambda: c.ready(3), 'node 3 does not get ready again')
+
+
 def older_copy(folder, has_topic, restarts=False):
     with pods(folder, *AUTO) as c:
         c.begin(5)
@@ -174,10 +190,7 @@ def older_copy(folder, has_topic, restarts=False):
         c.said(3, 'has lost synced data')
         until(lambda: c.ready(3), 'node 3 does not get ready')
         if restarts:  # the others compare its next start with this one
-            until(lambda: not os.path.exists(c.path(3, 'data/wal/torn')), 'node 3 stays unsure')
-            c.kill(3)
-            c.start(3)
-            until(lambda: c.ready(3), 'node 3 does not get ready again')
+            restart_with_one_mark(c)
         node_4_stays(c, 'may have lost synced data')
 
 
