@@ -263,10 +263,11 @@ def test_a_time_replaces_the_stored_one_in_any_unit():
 
 
 def open_as(user, *groups):
-    """The last line of that user's program."""
+    """The line with which that user's program gets in, or is refused. A coverage build prints more when the process ends."""
     become = f'import encodings.idna; os.setgroups({list(groups)}); os.setgid({user}); os.setuid({user})'
     with program('node.produce("t", b"a"); print("in")', become, stderr=subprocess.STDOUT) as process:
-        return process.communicate(timeout=PATIENCE_S)[0].splitlines()[-1]
+        lines = process.communicate(timeout=PATIENCE_S)[0].splitlines()
+    return [line for line in lines if not line.startswith(('profiling:', 'libgcov'))][-1]
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason='only root can become other users')
