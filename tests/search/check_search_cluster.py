@@ -12,6 +12,7 @@ import urllib.request
 import pytest
 
 from lib import NODES, Cluster, Failed, raw, until
+from lib.leaders import TOPIC_EXISTS, create_on
 from lib.waiting import check_settled
 
 RECORDS, PARTITIONS = 300, 6
@@ -214,3 +215,14 @@ def test_each_node_searches_all_partitions(d):
 def prepared():
     if not shutil.which('kcat'):
         pytest.skip('kcat is missing')
+
+
+def test_a_partition_that_was_placed_by_hand_is_not_relocating(d):
+    with contextlib.closing(Cluster(d, relayed=False)) as cluster:
+        cluster.start_all()
+        until(lambda: create_on(cluster, 'by-hand', [1, 2], 30000) in (0, TOPIC_EXISTS))
+
+        health = until(
+            lambda: (health := get(cluster, 1, '_documents/_cluster/health'))['active_shards'] == 2 and health
+        )
+        assert health['relocating_shards'] == 0, health

@@ -83,7 +83,7 @@ static health health_of(const cnk_http_request *r) {
             continue;
         for (int32_t i = 0; i < t->partition_count; i++) {
             count_partition(&h, rt->broker, &t->partitions[i]);
-            h.moving += cnk_meta_move_of(t, i) != NULL;
+            h.moving += cnk_meta_move_begin(t, i).previous.count > 0;
         }
     }
     return h;
