@@ -114,6 +114,12 @@ def test_copies_have_the_same_bytes(d):
             assert contents(c, topic) == wanted, f'CHANGED in {topic}, with the seed {SEED}'
 
 
+def test_a_line_names_a_schema_while_the_registry_is_empty(d):
+    with Daemon(d, *WITH_KEY) as b:
+        answer = post(b, 't', [{'partition': 0, 'offset': 0, 'value': '"x"', 'value_schema': {'id': 7}}])
+        assert answer.status == 422 and 'the registry has none' in answer.body['error'], answer
+
+
 def test_edits_and_refusals(d):
     with Daemon(d, *WITH_KEY) as b:
         c, registry = raw.Connection(b.kafka), Registry(b.addresses['http'], headers=KEY)

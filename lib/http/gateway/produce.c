@@ -197,7 +197,7 @@ static void find_named_schema(producing *p) {
     if (cnk_gateway_printer_open(&p->finder, call->rt, &call->caller, call->name, NULL))
         cnk_api_refuse_for_memory(call);
     else if (!p->lines.schemas->topic)
-        cnk_api_refuse(call, 501, "a line names a schema, which needs `chronikd cluster upgrade` first");
+        refuse_misfit(p, 422, "a line names a schema, but the registry has none. Register it first");
     else
         read_on(&call->task);
 }
