@@ -45,7 +45,7 @@ typedef struct chronik_machine chronik_machine;
  *  - EUNKNOWNTOPIC: the machine was deleted.
  *  - EOFFSETRANGE: the host's state has commands that the log lacks. Start again with an empty state.
  *  - ECORRUPT: a command is lost, and no intact snapshot covers it.
- *  - EUNSUPPORTED: the cluster needs `chronikd cluster upgrade`, or a later release wrote the snapshot.
+ *  - EUNSUPPORTED: a later release wrote the snapshot.
  *  - EINVALIDREPLICATION, EINVALIDTOPIC, EPOLICY, ENOMEM: the machine could not be made. The text says why. */
 enum { CHRONIK_EVENT_APPLY = 40, CHRONIK_EVENT_RESTORE = 41, CHRONIK_EVENT_LEADER = 42 };
 

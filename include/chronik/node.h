@@ -401,7 +401,6 @@ typedef struct chronik_record {
  * ones. Readers may find the records of several calls in one batch. The error says whether the call may be repeated:
  *  - ETIMEDOUT, ESTORAGE, ESHUTDOWN: the outcome is open. The records are in the log once at most, and a repeat may double them.
  *  - ELEADERUNAVAILABLE (no leader took them in time), ENOTENOUGHREPLICAS, EAGAIN, ENOMEM: they are not in the log. Repeat later.
- *  - ENOTLEADER: they are not in the log, because the leader runs an earlier release. Upgrade that node, or produce there.
  *  - EUNKNOWNTOPIC, EMESSAGETOOLARGE and all others: they are not in the log. Mend the cause before a repeat.
  *
  * partition -1: each record goes to the partition of its key, the one that Kafka's Java client chooses. The records without a key

@@ -6,10 +6,10 @@ import tempfile
 
 import pytest
 
-from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, bare, clean_env
+from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, bare, clean_env, releases
 from lib.runner import PYTEST
 
-RELEASE = '5351545a'
+RELEASE = releases.LAST
 LIMIT_S = 4 * PATIENCE_S  # for one script
 NOT_RUN = {
     'lint/': "they check the release's sources",

@@ -41,7 +41,7 @@ from lib.clock import Clock
 from lib.ctl import CTL
 from lib.messages import call
 from lib.modelled_topic import Topic
-from lib.unpacked import unpack
+from lib.outdated import outdate
 
 KEY = {'X-API-Key': links.KEY}
 KEY_FLAG = ['--admin-api-key', links.KEY]
@@ -541,14 +541,13 @@ def two_of_three_replicas_removed(w):
     slowly(lambda: ctl(b, 'cluster', 'recover', '--lost', '4,5', '--yes').returncode == 0, b)
 
 
-@case('upgrade-due')
-def a_cluster_of_an_earlier_release(w):
-    unpack('directory-12.txt', w.d)
-    c = w.enter_context(contextlib.closing(Cluster(w.d, False, ['--wal-rotation-size=150000', *KEY_FLAG])))
+@case('upgrade-blocked')
+def nodes_of_a_release_before_0_1_6(w):
+    c = w.enter_context(contextlib.closing(Cluster(w.d, True, KEY_FLAG)))
     c.start_all()
-    b = member(c, 1)
-    yield b
-    slowly(lambda: secured.ask(b, 'POST /admin/nodes?upgrade', KEY).status == 202, b)
+    outdate(c, {2, 3})
+    yield member(c, 1)
+    outdate(c, ())
 
 
 @case('node-unchecked', where='check')

@@ -326,10 +326,9 @@ def test_only_the_deleter_or_an_administrator_restores(d: str) -> None:
         until(lambda: wanted <= changes(), lambda: f'the audit log has only {changes()}')
 
 
-def test_the_log_says_that_undo_needs_the_upgrade(d: str) -> None:
+def test_undo_works_in_a_stored_cluster_of_a_low_level(d: str) -> None:
     unpack('directory-15.txt', d)
     with contextlib.closing(Cluster(d, False, [*KEY, '--undo-ms', '1d'])) as cluster:
         cluster.start_all()
-        cluster.said(1, 'undo.ms has no effect yet')
-        final = until(lambda: ask(f'127.0.0.1:{http_port(cluster, 1)}', 'GET /admin/topics/kept/deletion'))['final']
-        assert 'chronikd cluster upgrade' in final
+        node = f'127.0.0.1:{http_port(cluster, 1)}'
+        assert until(lambda: ask(node, 'DELETE /admin/topics/kept'))['restorable_until_ms'] > 0

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""The data directories of a cluster of each format are opened, read and written on (lib/FORMATS.md lists the formats).
+"""The data directories of a cluster of each format are opened, read and written on, also with a node absent (lib/FORMATS.md lists the formats).
 
     tests/cluster/check_directory.py            opens tests/formats/directory-N.txt, each of which has all three nodes' as text
     tests/cluster/check_directory.py make DIR   fills new ones, and ends with SIGKILL; tests/unit/dump_directory DIR writes them as text
 
 directory-4.txt: the founding, topics with three replicas, a group's offsets, another leader after a node's death.
 directory-6.txt: the same, and node 1 has got another disk after that.
-directory-10.txt: the same, founded with level 2 of the feature `cluster`. The earlier ones take no quota before `cluster upgrade`.
+directory-10.txt: the same, founded with level 2 of the feature `cluster`.
 directory-11.txt: the same, and a copy has replaced node 2's damaged metadata.
 directory-12.txt: the same, with level 3, so that checkpoints have the tags of terms.
 directory-13.txt: the same, and nodes 2 and 3 were lost, and replaced after a recovery.
@@ -37,7 +37,7 @@ from lib.routing import Routed
 from lib.unpacked import FORMATS, RECORDS, SMALL, unpack
 from lib.waiting import check_code
 
-DELETE_RECORDS, ALTER_QUOTAS, OUT_OF_RANGE, UNSUPPORTED_VERSION = 21, 49, 1, 35
+DELETE_RECORDS, ALTER_QUOTAS, OUT_OF_RANGE = 21, 49, 1
 
 
 def recover(cluster):
@@ -142,24 +142,6 @@ def quota_error(cluster):
     return struct.unpack_from('>h', answer, 8)[0]
 
 
-def upgrade(cluster):
-    until(
-        lambda: quota_error(cluster) == UNSUPPORTED_VERSION, 'a quota is taken, which an earlier release would not know'
-    )
-    cluster.kill(3)
-    until(lambda: not status(cluster, 1)['nodes'][2]['up'], 'node 3 is not missed')
-    until(
-        lambda: 'node 3 is down' in command(cluster, 1, 'upgrade').stderr, 'the upgrade is not refused without node 3'
-    )
-    assert 'wait for node 3, which is down\n' in command(cluster, 1, 'status').stdout
-    cluster.start_all()
-    until(
-        lambda: 'chronikd cluster upgrade' in command(cluster, 2, 'status').stdout,
-        'the status does not name the command',
-    )
-    change(cluster, 2, 'upgrade')
-
-
 def delete_records(cluster):
     """They stay deleted under the next leader, though nothing has ever expired in this cluster."""
 
@@ -179,6 +161,10 @@ def delete_records(cluster):
     )
 
 
+def left_out(text):
+    return LEAP * text.endswith(('-13.txt', '-15.txt', '-16.txt', '-20.txt'))
+
+
 def trial(text, folder):
     unpack(text, folder)
     cluster = Cluster(folder, relayed=False, options=SMALL)
@@ -187,15 +173,7 @@ def trial(text, folder):
         if text.endswith('-20.txt'):
             check_consumer_group(cluster)
         check(cluster, RECORDS)
-        append(cluster, RECORDS, 3, left_out=LEAP * text.endswith(('-13.txt', '-15.txt', '-16.txt', '-20.txt')))
-        if text.endswith(('-4.txt', '-6.txt')):
-            upgrade(cluster)
-        elif text.endswith(('-10.txt', '-11.txt', '-12.txt', '-13.txt', '-15.txt', '-16.txt', '-20.txt')):
-            until(
-                lambda: quota_error(cluster) == 0 and status(cluster, 1)['upgrade_due'],
-                'a level from 2 on takes no quota',
-            )
-            change(cluster, 2, 'upgrade')
+        append(cluster, RECORDS, 3, left_out=left_out(text))
         until(lambda: quota_error(cluster) == 0 and not status(cluster, 1)['upgrade_due'], 'no quota is taken')
         until(
             lambda: 'nothing has changed' in command(cluster, 2, 'upgrade').stdout, 'a needless upgrade claims a change'
@@ -208,9 +186,31 @@ def trial(text, folder):
         cluster.close()
 
 
+def trial_without_a_node(text, folder):
+    """The level rises with a majority. The absent node follows when it is back."""
+    unpack(text, folder)
+    with contextlib.closing(Cluster(folder, relayed=False, options=SMALL)) as cluster:
+        absent = 2 + texts.index(text) % 2
+        present = [n for n in NODES if n != absent]
+        for n in present:
+            cluster.start(n)
+        until(lambda: all(cluster.ready(n) for n in present), 'the majority does not get ready')
+
+        check(cluster, RECORDS)
+        append(cluster, RECORDS, 3, left_out=left_out(text))
+        until(lambda: quota_error(cluster) == 0, 'no quota is taken')
+
+        cluster.start_all()
+        until(lambda: whole(cluster, absent, list(NODES)), 'the absent node does not catch up')
+        check(cluster, RECORDS + 3)
+
+
 texts = sorted(glob.glob('directory-*.txt', root_dir=FORMATS))
 assert texts, 'there are no stored directories'
-globals().update({f'test_{text[:-4].replace("-", "_")}': functools.partial(trial, text) for text in texts})
+for stored in texts:
+    name = f'test_{stored[:-4].replace("-", "_")}'
+    globals()[name] = functools.partial(trial, stored)
+    globals()[f'{name}_without_a_node'] = functools.partial(trial_without_a_node, stored)
 
 
 if __name__ == '__main__':

@@ -13,7 +13,6 @@ import time
 import types
 
 import pytest
-from mixed import Mixed
 
 from lib import CHRONIKD, OPTIONS, Cluster, Failed, clean_env, raw, secured, security, until, web
 from lib.embedded import Admin, chronik
@@ -21,6 +20,7 @@ from lib.kept import PARTITIONS, append, check
 from lib.leaders import at_leader, create, create_on, partitions, read_all
 from lib.losses import commits_anew, is_fenced, open_transaction, stable_and_end
 from lib.members import KEY, command, http_port, metric, whole
+from lib.mixed import Mixed
 from lib.waiting import check_code, check_settled
 
 NOT_LEADER, TOPIC_AUTHORIZATION_FAILED, POLICY_VIOLATION, STORAGE_ERROR, ALTER_REASSIGNMENTS = 6, 29, 44, 56, 45
@@ -87,9 +87,9 @@ def be_heard(cluster):
 
 @contextlib.contextmanager
 def outdated(folder, *options, topics=TOPICS, meanwhile=None, at_last=None, earlier=()):
-    """Node 3 is down. Its directory is the older copy, and the right one is aside. earlier: the nodes that run 0.1.5."""
+    """Node 3 is down. Its directory is the older copy, and the right one is aside. earlier: the nodes that run the last release."""
     if earlier:
-        cluster = Mixed(folder, *options, release='19a98ec1')
+        cluster = Mixed(folder, *options)
         cluster.earlier = set(earlier)
     else:
         cluster = Cluster(folder, relayed=False, options=[*OPTIONS, *KEY, *options])

@@ -4,13 +4,13 @@ import contextlib
 import pathlib
 
 import pytest
-from mixed import Mixed
 
 from lib import NODES, Cluster, messages, raw, run, until
 from lib.ctl import ctl
 from lib.leaders import at_leader, create, create_on
 from lib.marked import holders
 from lib.members import command
+from lib.mixed import Mixed
 from lib.waiting import check_code
 
 
@@ -52,7 +52,7 @@ def repair(cluster):
 
 @pytest.mark.parametrize('earlier', [(), (2, 3)], ids=['alike', 'mixed'])
 def test_a_repair_in_a_cluster_reuses_no_offset(d, earlier):
-    with contextlib.closing(Mixed(d, release='b3a3dea3')) as cluster:
+    with contextlib.closing(Mixed(d)) as cluster:
         cluster.earlier = earlier
         lost = lose_the_end(cluster)
         repair(cluster)
@@ -62,15 +62,11 @@ def test_a_repair_in_a_cluster_reuses_no_offset(d, earlier):
         until(lambda: not marks(cluster))
 
 
-@pytest.mark.parametrize('cause', ['rollback', 'halted before'])
-def test_a_repaired_node_waits_for_the_operator(d, cause):
-    with contextlib.closing(Mixed(d, release='b3a3dea3')) as cluster:
+def test_a_repaired_node_that_was_halted_waits_for_the_operator(d):
+    with contextlib.closing(Mixed(d)) as cluster:
         cluster.earlier = ()
         lost = lose_the_end(cluster)
-        if cause == 'rollback':
-            cluster.earlier = (1,)
-        else:
-            pathlib.Path(cluster.path(1, 'data/halted')).touch()
+        pathlib.Path(cluster.path(1, 'data/halted')).touch()
         repair(cluster)
 
         cluster.start_all()

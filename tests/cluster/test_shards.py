@@ -103,7 +103,7 @@ def test_two_disks_are_lost(folder):
             assert at_leader(cluster, topic.NAME, p, lambda c, p=p: read_all(c, topic.NAME, p)) == topic.values(p)
 
 
-def test_one_shard_until_the_upgrade(folder):
+def test_a_stored_cluster_without_shards_has_them_at_once(folder):
     """That also holds for a node that joins with an empty disk."""
     unpack('directory-20.txt', folder)
     with sharded(folder, [4], SMALL, more=[4]) as cluster:
@@ -111,12 +111,6 @@ def test_one_shard_until_the_upgrade(folder):
         cluster.start(4)
         change(cluster, 1, 'add-node', '4')
         in_sync(cluster)
-        topic = Spread(cluster)
-        for node in cluster.processes:
-            assert cluster.loops(node) == 1 and 'this node runs one shard' in cluster.log(node)
-        change(cluster, 1, 'upgrade')
-        for node in 1, 4:
-            cluster.said(node, 'restart this node to use them')
-            restart(cluster, node)
-            assert cluster.loops(node) == 5
-            topic.append()
+
+        assert [cluster.loops(node) for node in cluster.processes] == [5] * 4
+        Spread(cluster).append()

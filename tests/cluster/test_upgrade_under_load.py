@@ -1,4 +1,4 @@
-"""A cluster of an earlier release is upgraded, rolled back and upgraded again, while producers, transactions and groups go on."""
+"""A cluster of the last release is upgraded, rolled back and upgraded again, while producers, transactions and groups go on."""
 
 import contextlib
 import itertools
@@ -10,18 +10,17 @@ from lib import client_python
 
 client_python.need()
 from applications import Applications
-from mixed import SAME_LEVEL, Mixed
 
 from lib import NODES
 from lib.members import change
+from lib.mixed import Mixed
 
 
 @pytest.mark.parametrize('has_store', [False, True])
-@pytest.mark.parametrize('release', SAME_LEVEL)
-def test_no_error_reaches_an_application(d, release, has_store):
+def test_no_error_reaches_an_application(d, has_store):
     os.mkdir(f'{d}/store')
     store = f'--object-store-url={d}/store', '--object-store-local-bytes=1'
-    with contextlib.closing(Mixed(d, '--wal-rotation-ms=1000', *store * has_store, release=release)) as cluster:
+    with contextlib.closing(Mixed(d, '--wal-rotation-ms=1000', *store * has_store)) as cluster:
         cluster.start_all()
         applications = Applications(cluster)
 

@@ -11,7 +11,7 @@ import threading
 import pytest
 
 from lib import NODES, raw, until
-from lib.members import change, whole
+from lib.members import whole
 from lib.properties import Configured, brokers
 from lib.unpacked import SMALL, unpack
 
@@ -163,17 +163,13 @@ def test_nodes_that_advertise_one_address_warn(d):
 
 
 def test_an_upgrade_turns_one_listener_into_two(d):
-    """Earlier releases served OUT alone from this file. On node 3, IN has a port that the node needs itself."""
+    """The stored cluster knows only OUT. On node 3, IN has a port that the node needs itself."""
     unpack('directory-12.txt', d)
     with contextlib.closing(Configured(d, options=SMALL)) as cluster:
         cluster.named[3, 'IN'] = cluster.ports[3][1]
         for n in NODES:
             cluster.listen(n, INNER, **BOTH)
         cluster.start_all()
-        agree(cluster, 'OUT')
-        cluster.said(1, "only the listener OUT is served until 'chronikd cluster upgrade'")
         cluster.said(3, 'the listener IN stays closed')
-        assert not told(cluster, 1, 'IN')
-        change(cluster, 1, 'upgrade')
         agree(cluster, 'IN', (1, 2))
         agree(cluster, 'OUT')

@@ -101,7 +101,7 @@ static void apply_request(cnk_registry_image *draft, cnk_registry_request *q, ch
 }
 
 static cnk_registry_image *next_image(const cnk_registry_image *image, char *line, topic *t) {
-    cnk_registry_request q = {.image = image, .may_import = true, .upgraded = true};
+    cnk_registry_request q = {.image = image, .may_import = true};
     cnk_registry_image *draft = NULL;
     cnk_arena arena = {0};
     CNK_ASSERT(cnk_registry_draft_new(image, &draft) == 0);

@@ -11,7 +11,6 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/..')
 from lib import NODES, OPTIONS, Cluster, Daemon, leaders, main, messages, raw, until
-from lib.members import change
 from lib.unpacked import SMALL, unpack
 from lib.waiting import check_code
 
@@ -128,21 +127,11 @@ def test_a_group_outlives_each_node(d):
         assert offsets(other) == [(-1, -1)] * 20
 
 
-def test_a_cluster_needs_its_upgrade(d):
+def test_a_stored_cluster_of_a_low_level_has_them(d):
     unpack('directory-15.txt', d)
     with contextlib.closing(Cluster(d, False, [*SMALL, *FEW])) as cluster:
         cluster.start_all()
         address = cluster.address_of(1)
-        assert b'cluster upgrade' in set_limit(address, 'kept', '3')['ErrorMessage']
-        answer = until(lambda: beat(address, 0, 'kept'))
-        assert answer['ErrorCode'] == UNSUPPORTED_VERSION and b'cluster upgrade' in answer['ErrorMessage'], answer
-        assert (
-            until(lambda: ask_coordinator(address, 'AlterShareGroupOffsets', 0, GroupId='queue', Topics=[]))[
-                'ErrorCode'
-            ]
-            == UNSUPPORTED_VERSION
-        )
-        change(cluster, 2, 'upgrade')
         until(lambda: set_limit(address, 'kept', '3')['ErrorCode'] == 0)
         join(address, 1, 'kept')
 

@@ -170,7 +170,7 @@ def test_the_released_programs_end_without_a_pause(d):
 
         def run(program, *argv):
             return subprocess.run(
-                [releases.built('5351545a', f'bin/{program}'), *argv],
+                [releases.built(releases.LAST, f'bin/{program}'), *argv],
                 env=env,
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,

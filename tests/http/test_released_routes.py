@@ -22,7 +22,7 @@ from route_host import hosting
 
 from lib import BUILD, ROOT, releases
 
-RELEASE = '5351545a'
+RELEASE = releases.LAST
 
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
 OWN = r' /(admin|_topics|_queues|_sql|_page|openapi\.json)\b'

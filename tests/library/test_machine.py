@@ -200,12 +200,9 @@ def test_acls_do_not_bind_a_host_without_a_replica(d):
             until(lambda: node.stats()['chronik_partitions'] == '0', 'node 1 keeps a replica')
 
 
-def test_a_cluster_needs_its_upgrade(d):
+def test_a_stored_cluster_of_a_low_level_has_them(d):
     unpack('directory-15.txt', d)
     with others(d, SMALL) as cluster, embedded(cluster) as node:
-        assert outcome(Text(node).read) == 'EUNSUPPORTED'
-        until(lambda: cluster.ready(2))
-        change(cluster, 2, 'upgrade')
         until(lambda: Text(node).now() == b'')
 
 

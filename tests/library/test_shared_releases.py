@@ -9,7 +9,7 @@ from shared_directory import SMALL, program, restart, server, shared, values
 
 from lib import CHRONIKD, PATIENCE_S, releases
 
-RELEASE = '5351545a'
+RELEASE = releases.LAST
 PATIENCE_MS = int(PATIENCE_S * 1000)
 HOLDS = """
 member = node.consumer('t', group='g'); next(member.records()); member.commit(); node.backup('backup')

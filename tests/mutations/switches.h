@@ -122,7 +122,6 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_COUNTS_UNSYNCED,      /* the leader's unsynced copy counts for min.insync.replicas */
     CNK_BROKER_BUG_FOLLOWER_RESETS,      /* a follower says that an offset is out of range */
     CNK_BROKER_BUG_STALE_SERVES,         /* a follower that is cut off keeps its readers */
-    CNK_BROKER_BUG_NAMES_EARLIER,        /* readers are sent to a node of an earlier release */
     /* Shards in a cluster. */
     CNK_BROKER_BUG_CONFIRMS_OLD, /* a shard counts as confirmed before it has the confirmed image */
     CNK_BROKER_BUG_FIRST_PORT,   /* only shard 0's writes show that the disk hangs */

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Scheduled records through kills, pauses, clock jumps, promotions and erasure; with ACLs, transactions and earlier releases.
+"""Scheduled records through kills, pauses, clock jumps, promotions and erasure; with ACLs and transactions.
 
 tests/schedule/test_schedule_faults.py make DIR   fills a directory; tests/unit/dump_directory DIR writes schedule-33.txt"""
 
@@ -28,7 +28,6 @@ from lib import (
     members,
     options,
     raw,
-    releases,
     run,
     scheduled,
     secured,
@@ -42,7 +41,7 @@ from lib.unpacked import SMALL, unpack
 from lib.web import ask, metric
 
 TOPIC, TARGET = 'orders.scheduled', [('schedule.target', 'orders')]
-TOPIC_AUTHORIZATION_FAILED, RELEASE = 29, '19a98ec1'
+TOPIC_AUTHORIZATION_FAILED = 29
 ADMIN = {'X-API-Key': members.KEY[1]}
 
 
@@ -373,62 +372,6 @@ def test_a_link_forwards_the_copies_only(d):
         send(c, Job(AT_ONCE, b'x'))
         until(lambda: values(there) == [b'x'])
         assert {row['topic'] for row in links.Link(b, 'hq').rows()} == {'orders'}
-
-
-# ---- releases ----
-
-
-def test_a_cluster_gets_the_feature_node_by_node(d):
-    """Even a cluster that this release has founded and upgraded can go back, until its first scheduling topic."""
-
-    class Mixed(Cluster):
-        earlier = frozenset()
-
-        def command(self, node, *more):
-            argv, env = super().command(node, *more)
-            return [releases.built(RELEASE) if node in self.earlier else argv[0], *argv[1:]], env
-
-    def restart(node, earlier):
-        cluster.earlier = earlier
-        cluster.end(node, signal.SIGTERM)
-        cluster.start_all()
-
-    with contextlib.closing(Mixed(d, False, members.KEY)) as cluster:
-        cluster.start_all()
-        leaders.create(cluster, 'orders', 1, 3)
-        members.change(cluster, 1, 'upgrade')
-        for node, earlier in (3, {3}), (2, {2, 3}), (2, {3}):
-            restart(node, earlier)
-            assert raw.Connection(cluster.address_of(1)).create_topic(TOPIC, 1, 3, TARGET) != 0
-
-        cluster.end(3, signal.SIGTERM)
-        asked = {'topic': TOPIC, 'config': dict(TARGET)}
-        until(lambda: 'upgrade node 3' in str(ask(http(cluster, 1), 'POST /admin/topics', ADMIN, asked)))
-
-        cluster.earlier = set()
-        cluster.start_all()
-        until(lambda: ask(http(cluster, 1), 'POST /admin/topics', ADMIN, asked)[0] in (201, 409))
-        members.change(cluster, 1, 'upgrade')
-        leaders.at_leader(cluster, TOPIC, 0, lambda c: send(c, Job(AT_ONCE, b'x')))
-        until(lambda: leaders.at_leader(cluster, 'orders', 0, values) == [b'x'])
-        until(
-            lambda: all(
-                'chronik-directory=4' in pathlib.Path(cluster.path(n, 'data/identity')).read_text() for n in NODES
-            )
-        )
-
-
-def test_a_single_node_can_go_back_until_it_schedules(d):
-    earlier = [releases.built(RELEASE), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
-    with Daemon(d) as b:
-        links.fill(b, 't', 1)
-    with Daemon(d, command=earlier) as b:
-        assert raw.Connection(b.kafka).read_all('t') == [b'0']
-
-    with Daemon(d) as b:
-        scheduled.create(raw.Connection(b.kafka))
-    with pytest.raises(RuntimeError, match="feature 'schedule'"):
-        Daemon(d, command=earlier)
 
 
 def make(folder):

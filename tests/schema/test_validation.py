@@ -12,7 +12,6 @@ import zlib
 
 from lib import Cluster, Daemon, messages, raw
 from lib.embedded import Embedded, chronik
-from lib.members import change
 from lib.orders import framed, string
 from lib.registry import KEY, WITH_KEY, Registry, record
 from lib.secured import ask, metric, until
@@ -233,15 +232,11 @@ def test_the_c_api(d):
         assert node.stop() == 0
 
 
-def test_a_cluster_needs_its_upgrade(d):
+def test_a_stored_cluster_of_a_low_level_validates(d):
     unpack('directory-15.txt', d)
     with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
         cluster.start_all()
-        for node in 1, 2, 3:
-            c = raw.Connection(cluster.address_of(node))
-            assert c.create_topic('t', 1, -1, [IDS]) == alter(c, 'kept', *PAYLOAD) == INVALID_CONFIG
-        change(cluster, 2, 'upgrade')
-        until(lambda: alter(c, 'kept', *PAYLOAD) == 0, 'the option stays refused')
+        until(lambda: alter(raw.Connection(cluster.address_of(1)), 'kept', *PAYLOAD) == 0, 'the option is refused')
 
 
 def test_options(d):

@@ -17,7 +17,6 @@ import functools
 import operator
 
 from lib import NODES, OPTIONS, Cluster, Daemon, main, raw, security
-from lib.members import change
 from lib.messages import call
 from lib.secured import RIGHTS, USERS, connect, metric, until
 from lib.tokens import SUBSCRIPTION, accepted, configure, delegate, is_closed
@@ -144,11 +143,6 @@ def test_any_node_serves_after_the_upgrade(d):
     unpack('directory-16.txt', d)
     with contextlib.closing(Cluster(d, False, [*SMALL, *USERS, *SECRET, '--debug-lossy-disk'])) as cluster:
         cluster.start_all()
-        assert (
-            create(at(cluster, 1))['ErrorCode'] == UNSUPPORTED_VERSION
-            and configure(at(cluster, 2), SUBSCRIPTION, 's', metrics='*') == INVALID_REQUEST
-        )
-        change(cluster, 2, 'upgrade')
         tokens = {n: created(cluster, n) for n in NODES}
         cluster.kill(*NODES)
         cluster.start_all()

@@ -24,7 +24,6 @@ typedef struct cluster_racks {
     rack_reader all[READERS];
     uint64_t near_bytes, far_bytes;
     bool seeking; /* each fetch begins behind the acknowledged batches, and does not wait */
-    bool earlier; /* the cluster has the level of an earlier release */
 } cluster_racks;
 
 static const char *const racks[] = {"east", "north", "west", "south"};
@@ -73,7 +72,6 @@ static void judge(sim *t, rack_reader *r) {
     } else if (r->part.error != 0) {
         r->at = (int)any_node(t);
     } else if (r->part.redirected) {
-        if (t->racks->earlier) violation(t, "a reader is sent to a node that may not serve it");
         if (r->part.read_replica != r->rack + 1 || r->part.bytes > 0) violation(t, "a reader is sent to another rack");
         r->at = r->rack;
     } else {
@@ -117,7 +115,7 @@ static void run_fetch(void *arg) {
 void cluster_racks_step(sim *t) {
     for (rack_reader *r = t->racks->all; r < readers_end(t); r++) {
         if (r->busy) continue;
-        const bool strays = (!t->calm || t->racks->earlier) && chance(t, 1, 5); /* as with old metadata */
+        const bool strays = !t->calm && chance(t, 1, 5); /* as with old metadata */
         if (strays || !alive(&t->nodes[r->at])) r->at = (int)any_node(t);
         if (awake(t, &t->nodes[r->at]) && t->nodes[r->at].ready)
             sim_world_on(t->nodes[r->at].world, t->nodes[r->at].home, run_fetch, r);
@@ -167,19 +165,9 @@ static void cut_off(sim *t, int n) {
     cluster_until_well(t, -1, "after a node was cut off");
 }
 
-/* No command lowers the level, so it is changed in the images, once no more of them come. */
-static void go_back_a_level(sim *t) {
-    t->filling = true; /* no topic comes and goes */
-    cluster_steps(t, 500);
-    for (int i = 0; i < t->count && !t->failed; i++) shard_of(&t->nodes[i])->image->features[CNK_FEATURE_CLUSTER] = 6;
-    t->racks->earlier = true;
-    cluster_steps(t, 200);
-}
-
 void cluster_racks_end(sim *t) {
     until_read(t, HEALING_STEPS, "at the end");
     seek_beyond_followers(t);
     count_bytes(t);
     cut_off(t, 0); /* only this node's disk may rot */
-    go_back_a_level(t);
 }

@@ -199,14 +199,11 @@ static void on_step(sim *t) {
     if (s.loads && t->step % SEND_STEPS == 0) produce(t);
 }
 
-static bool never_vouches(void *arg) { return (void)arg, false; }
-
-/* The delays stand at the end of a beat. In other seeds, beats end early, like those of earlier releases. */
+/* A beat tells the delays only together with the options that guard the node. */
 static void on_node(node *n, node_event event) {
     if (event != NODE_OPENED) return;
 
     cnk_cluster *cluster = cnk_broker_cluster(n->broker);
-    cluster->options.hooks.vouches = never_vouches;
     cnk_cluster_guards_set(cluster, &(cnk_guards){.told = true});
     sim_world_slow_syncs(n->world, s.machines[n->index].fsync * SIM_MILLISECOND);
 }

@@ -83,7 +83,7 @@ static bool run_seed(sim_run *run) {
     t->scrub_ms = run->seed / 5 % 2 ? 500 : 0;
     if (t->count == REPLICAS && !t->nodes[0].rots && run->seed / 2 % 7 < 2) {
         t->grows.so = true;
-        if (t->secrets == CHANGES) t->secrets = SECRET; /* no earlier release begins so */
+        if (t->secrets == CHANGES) t->secrets = SECRET; /* a cluster that grows from one node has a secret */
         t->grows.at = below(t, CHAOS_STEPS / 2);
         t->grows.nodes = 1;
         for (int i = 1; i < t->count; i++) t->nodes[i].back_at = UINT64_MAX;
@@ -204,7 +204,6 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"counts-unsynced", .broker = CNK_BROKER_BUG_COUNTS_UNSYNCED},
                                {"follower-resets", .broker = CNK_BROKER_BUG_FOLLOWER_RESETS},
                                {"stale-serves", .broker = CNK_BROKER_BUG_STALE_SERVES},
-                               {"names-earlier", .broker = CNK_BROKER_BUG_NAMES_EARLIER},
                                {"ticks-on", .replica = CNK_REPLICA_BUG_TICKS_ON},
                                {"repeats", .replica = CNK_REPLICA_BUG_REPEATS},
                                {"counts-entries", .replica = CNK_REPLICA_BUG_COUNTS_ENTRIES},

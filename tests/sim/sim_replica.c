@@ -357,7 +357,6 @@ static void run_receive(void *arg) {
     cnk_replica *r = t->nodes[p->to].replicas[p->group];
     const producer *w = &t->producers[p->group];
     const uint64_t answers = t->notices.answers;
-    if (p->to == NODES - 1) p->message.flags &= (uint8_t)~CNK_NOTICE_FLAG; /* it runs an earlier release */
     const int rc = cnk_replica_receive(r, &p->message);
     if (t->notices.checked && p->message.type == CHRONIK_RAFT_HEARTBEAT)
         check_answers(t, p, t->notices.answers - answers);

@@ -23,7 +23,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/..')
 from lib import NODES, OPTIONS, SEED, Cluster, Daemon, leaders, main, raw, until
 from lib.asking import need_sql
-from lib.members import change, command, http_port, whole
+from lib.members import command, http_port, whole
+from lib.mixed import Mixed
 from lib.orders import framed, register
 from lib.secured import ask
 from lib.unpacked import SMALL, unpack
@@ -138,19 +139,26 @@ def test_leaders_die_and_stand_still(d):
         goes_on(cluster, 'tumbling')
 
 
-def test_a_cluster_needs_its_upgrade(d):
+def test_a_stored_cluster_of_a_low_level_has_them(d):
     unpack('directory-15.txt', d)
     with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
         cluster.start_all()
-        answer = ask(node(cluster, 1), 'POST /_sql', KEY, {'query': 'CREATE MATERIALIZED VIEW v AS SELECT 1 FROM kept'})
-        assert answer.status == 400 and 'cluster upgrade' in answer.body['error'], answer
-        change(cluster, 2, 'upgrade')
         until(lambda: create(node(cluster, 1), 'v', 'SELECT _offset AS o FROM kept'))
         wanted = canonical(until(lambda: sql(node(cluster, 1), 'SELECT _offset AS o FROM kept')))
         until(lambda: consumed(cluster, 'v') == wanted)
 
 
-def test_a_cluster_of_an_earlier_release_keeps_the_first_format(d):
+@contextlib.contextmanager
+def at_level_6(folder):
+    """There the last release creates views as 0.1.2 did."""
+    unpack('directory-20.txt', folder)
+    with contextlib.closing(Mixed(folder)) as cluster:
+        cluster.options = SMALL
+        cluster.start_all()
+        yield cluster
+
+
+def test_a_stored_view_keeps_the_first_format_until_it_is_altered(d):
     def versions():
         headers = sql(node(cluster, 1), 'SELECT _headers ->> \'$."chronik.view"\' AS h FROM v ORDER BY _offset')
         return [base64.urlsafe_b64decode(r['h'][:4])[0] for r in headers if r['h']]
@@ -158,36 +166,14 @@ def test_a_cluster_of_an_earlier_release_keeps_the_first_format(d):
     def append(*times):
         leaders.at_leader(cluster, 't', 0, lambda c: send(c, 't', *({'ms': ms} for ms in times)))
 
-    unpack('directory-20.txt', d)
-    with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
-        cluster.start_all()
+    with at_level_6(d) as cluster:
         leaders.create(cluster, 't', 1, -1)
         until(lambda: create(node(cluster, 1), 'v', SELECTS['tumbling'], BY_RECORDS))
         append(1, 1001)
         assert until(versions) == [1]
         alter = "ALTER MATERIALIZED VIEW v SET (idle='never')"
-        names = (f'quarters{n}' for n in itertools.count())
-        until(
-            lambda: (
-                'cluster upgrade'
-                in str(
-                    ask(
-                        node(cluster, 1),
-                        'POST /_sql',
-                        KEY,
-                        {'query': f'CREATE MATERIALIZED VIEW {next(names)} AS SELECT ms / 4 AS q FROM t'},
-                    ).body.get('warnings')
-                )
-            ),
-            'CREATE does not warn',
-        )
-        for query in (
-            alter,
-            "CREATE MATERIALIZED VIEW w AS SELECT 1 FROM tumble(t, ms, '1h', '5m')",
-            'CREATE MATERIALIZED VIEW w AS SELECT ms::text FROM t',
-        ):
-            assert 'cluster upgrade' in ask(node(cluster, 1), 'POST /_sql', KEY, {'query': query}).body['error']
-        change(cluster, 2, 'upgrade')
+        for n in NODES:
+            cluster.upgrade(n)
         until(lambda: sql(node(cluster, 1), alter))
         until(lambda: all(shown(node(cluster, n), 'v')['late'] == 0 for n in NODES), 'a node lacks the counts')
         append(2001)
@@ -196,12 +182,11 @@ def test_a_cluster_of_an_earlier_release_keeps_the_first_format(d):
 
 def test_a_view_of_an_earlier_release_gets_no_annotations(d):
     select = 'SELECT _decoded_value AS v FROM t'
-    unpack('directory-20.txt', d)
-    with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
-        cluster.start_all()
+    with at_level_6(d) as cluster:
         leaders.create(cluster, 't', 1, -1)
         until(lambda: create(node(cluster, 1), 'earlier', select))
-        change(cluster, 2, 'upgrade')
+        for n in NODES:
+            cluster.upgrade(n)
         until(
             lambda: (
                 create(node(cluster, 1), 'later', select)

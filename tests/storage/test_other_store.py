@@ -255,16 +255,6 @@ def test_a_node_that_has_missed_the_record_writes_nothing_to_another_store(d):
         assert os.listdir(f'{d}/wrong') == []
 
 
-def test_the_last_node_of_a_cluster_before_its_upgrade_makes_backups(d):
-    unpack('paged-directory.txt', d)
-    with contextlib.closing(Stores(d, 'store', None, None)) as c:
-        c.options = [*SMALL, '--object-store-backup-ms', '100']
-        shutil.rmtree(f'{d}/store/backup', ignore_errors=True)
-        c.start(1)
-        until(lambda: glob.glob(f'{d}/store/backup/*/lists/*'), 'no backup is made')
-        assert not os.path.exists(f'{d}/store/id')
-
-
 def test_a_single_node_knows_its_store_before_the_first_segment(d):
     options = f'{d}/data', '--wal-rotation-size', '2MB', '--object-store-backup-ms', '0'
     with Daemon(*options) as broker:

@@ -149,9 +149,6 @@ def test_pages_from_the_upgrade_to_a_rebuild(folder):
         until(lambda: is_deleted(cluster, 'kept'), 'the old topic stays')
         create(cluster, 'paged', 1, -1)
         append(cluster, 0, 8, long)
-        all_have(cluster, 8, 0)
-        assert not objects(cluster, 'page'), 'an earlier release would not know pages'
-        change(cluster, 1, 'upgrade')
         all_have(cluster, 8, 3)
 
         # The sweep takes an old orphan of an earlier term. It leaves one of a later term, a young one, and a stranger's file.

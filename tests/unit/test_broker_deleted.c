@@ -399,13 +399,9 @@ START_TEST(a_deletion_ends_a_waiting_fetch) {
 }
 END_TEST
 
-static int no_room(void *arg, chronik_error *err) { return (void)arg, (void)err, CHRONIK_ENOSPC; }
-
 START_TEST(a_final_deletion_needs_no_feature) {
-    static const cnk_final reasons[] = {CNK_FINAL_OFF, CNK_FINAL_PURGED, CNK_FINAL_WAITS, CNK_FINAL_NO_ROOM};
+    static const cnk_final reasons[] = {CNK_FINAL_OFF, CNK_FINAL_PURGED};
     const cnk_final why = reasons[_i];
-    w.options.features_from_ms = why == CNK_FINAL_WAITS ? INT64_MAX : 0;
-    w.options.first_feature = no_room;
     w.options.retention_check_ms = 0;
     down(true);
     sim_disk_free(w.disk);
@@ -446,7 +442,7 @@ int main(void) {
     tcase_add_test(tc, a_restore_changes_options_in_the_same_commit);
     tcase_add_test(tc, only_the_deleter_or_an_administrator_restores);
     tcase_add_loop_test(tc, a_deletion_ends_a_waiting_fetch, 0, 2);
-    tcase_add_loop_test(tc, a_final_deletion_needs_no_feature, 0, 4);
+    tcase_add_loop_test(tc, a_final_deletion_needs_no_feature, 0, 2);
     tcase_add_test(tc, only_a_founding_fixes_the_default);
     suite_add_tcase(s, tc);
     SRunner *r = srunner_create(s);

@@ -4,18 +4,8 @@
 #define DAY (24 * HOUR)
 #define DAYS(n) HOURS(24 * (n))
 
-static int marked; /* calls of first_feature */
-
-static int on_first_feature(void *arg, chronik_error *err) {
-    (void)arg, (void)err;
-    marked++;
-    return 0;
-}
-
 static void setup(void) {
     world_new();
-    marked = 0;
-    w.options.first_feature = on_first_feature;
     w.options.data_dir = "wal"; /* the only directory here; the log ignores other names in it */
     boot(1);
 }
@@ -88,7 +78,6 @@ START_TEST(test_age) {
     ck_assert_int_ge(log_start(), start - 2); /* a cut that was not durable may be back */
     sim_world_run(w.sim, DAYS(2));
     ck_assert_int_eq(log_start(), 48);
-    ck_assert_int_eq(marked, 1);
 }
 END_TEST
 

@@ -1,4 +1,4 @@
-/* The link `calls` (E3, E4, E5). Node 1 calls, and node 2 serves. A call's kind is its number in the test. */
+/* The link `calls` (E3, E5). Node 1 calls, and node 2 serves. A call's kind is its number in the test. */
 #include <stdlib.h>
 
 #include "platform/base/mem.h"
@@ -307,8 +307,7 @@ START_TEST(the_first_call_dials) {
 }
 END_TEST
 
-START_TEST(an_earlier_release_differs_from_a_node_that_is_down) {
-    ck_assert_int_eq(cnk_calls_send(w.server.cluster, 1, NULL, &w.calls[1]), CHRONIK_EUNSUPPORTED);
+START_TEST(a_node_that_is_down_is_not_called) {
     pair refused = join(&w.server, &w.caller, CNK_PEER_LINK_CALLS);
     ck_assert(cnk_peer_link_over(refused.in));
     part(&refused), part(&w.back);
@@ -438,7 +437,7 @@ int main(void) {
     tcase_add_test(t, a_payload_larger_than_the_window_goes_alone);
     tcase_add_test(t, the_last_calls_are_for_coordinators);
     tcase_add_test(t, the_first_call_dials);
-    tcase_add_test(t, an_earlier_release_differs_from_a_node_that_is_down);
+    tcase_add_test(t, a_node_that_is_down_is_not_called);
     tcase_add_test(t, a_link_without_a_proof_replaces_nothing);
     tcase_add_test(t, a_new_link_ends_the_old_one_first);
     tcase_add_test(t, a_callback_may_cancel_and_send);

@@ -195,7 +195,7 @@ static cnk_found_say say_of(uint8_t nodes) {
                                       .secret = {{11}}},
                          .place = nodes,
                          .stranger = {.host = "there", .kafka = 1, .wal = 2, .raft = nodes},
-                         .bits = CNK_FOUND_KNOWS_PROOFS,
+                         .bits = CNK_FOUND_ALWAYS,
                          .nonce = {{12}},
                          .key = {{13}},
                          .proofs = {.count = 2, .at = {{14}, {15}}}};
@@ -230,12 +230,10 @@ START_TEST(founding_records) {
         ck_assert(back.founding.proofs && cnk_uuid_equal(&back.founding.secret, &say.founding.secret));
         ck_assert(cnk_uuid_equal(&back.nonce, &say.nonce) && cnk_uuid_equal(&back.key, &say.key));
         ck_assert_mem_eq(&back.proofs, &say.proofs, sizeof say.proofs);
-        const size_t plain = w.len - PROOFS_BYTES,
-                     without = plain - 12 - strlen(say.stranger.host); /* earlier releases */
+        const size_t plain = w.len - PROOFS_BYTES;
         for (size_t len = 0; len < w.len; len++) {
             r = cnk_reader_of(bytes, len);
-            ck_assert_int_eq(cnk_found_read(&r, &back), len == without || len == plain ? 0 : CHRONIK_EPROTO);
-            if (len == without) ck_assert_uint_eq(back.place, 0);
+            ck_assert_int_eq(cnk_found_read(&r, &back), len == plain ? 0 : CHRONIK_EPROTO);
             if (len == plain) ck_assert_uint_eq(back.bits, 0);
         }
     }

@@ -1,4 +1,4 @@
-/* How two nodes get to know each other: with the same secret, another one, none, and as an earlier release says it. Each case has a line on either
+/* How two nodes get to know each other: with the same secret, another one, and none. Each case has a line on either
  * side that says what is wrong. And what becomes of answers when a node has started again,
  * of a second process on a copy of its directory, and of a node that has stood still. */
 #include <check.h>
@@ -14,7 +14,7 @@ static const cnk_secrets none, first = {.at = {{one, sizeof one - 1}}, .count = 
                                second = {.at = {{two, sizeof two - 1}}, .count = 1},
                                both = {.at = {{two, sizeof two - 1}, {one, sizeof one - 1}}, .count = 2};
 
-/* Moves what one side has to say. `old`: it is an earlier release, which leaves out the ends of its greetings, and takes no PROOF. */
+/* Moves what one side has to say. `old`: its greetings lack the incarnation, like those of 0.1.2. */
 static size_t move(cnk_peer_link *from, cnk_peer_link *to, bool old) {
     struct iovec iov[8];
     uint8_t bytes[4096];
@@ -29,8 +29,7 @@ static size_t move(cnk_peer_link *from, cnk_peer_link *to, bool old) {
     if (len > 0 && old && (bytes[4] == CNK_FRAME_HELLO || bytes[4] == CNK_FRAME_WELCOME)) {
         cnk_writer w;
         cnk_writer_fixed(&w, bytes, sizeof bytes);
-        w.len = len - 24;
-        if (bytes[4] == CNK_FRAME_WELCOME) bytes[CNK_FRAME_HEADER_BYTES + 2] &= (uint8_t)~CNK_FRAME_PROVES;
+        w.len = len - 8;
         cnk_frame_end(&w, bytes[4], 1, 0);
         len = w.len;
     }
@@ -104,21 +103,17 @@ START_TEST(who_knows_what) {
 }
 END_TEST
 
-/* An earlier release gets on with this one until proofs are wanted; then it is refused, whoever dials. */
-START_TEST(earlier_releases) {
-    for (int wanted = 0; wanted < 2; wanted++)
-        for (int dials = 0; dials < 2; dials++) {
-            node a, b;
-            node_begin(&a, 1, first, wanted && !dials);
-            node_begin(&b, 2, first, wanted && dials);
-            const pair p = join(&a, &b, dials, !dials);
-            const node *now = dials ? &b : &a;
-            ck_assert_int_eq(cnk_peer_link_over(dials ? p.in : p.out), wanted);
-            ck_assert_int_eq(a.met, !wanted);
-            ck_assert_int_eq(strstr(now->told, "it runs an earlier release") != NULL, wanted);
-            part(p);
-            node_end(&a), node_end(&b);
-        }
+/* The link must get as far as the beat, which shows that the node is outdated. */
+START_TEST(a_greeting_without_an_incarnation_is_read) {
+    for (int dials = 0; dials < 2; dials++) {
+        node a, b;
+        node_begin(&a, 1, none, false);
+        node_begin(&b, 2, none, false);
+        const pair p = join(&a, &b, dials, !dials);
+        ck_assert(a.met && cnk_peer_link_known(p.in) && !cnk_peer_link_over(p.in));
+        part(p);
+        node_end(&a), node_end(&b);
+    }
 }
 END_TEST
 
@@ -219,7 +214,7 @@ static cnk_found_say question_of(int32_t id, uint8_t key) {
                            .founding = {.stage = CNK_FOUND_FRESH},
                            .place = (uint32_t)id + 1,
                            .stranger = {.host = "new"},
-                           .bits = CNK_FOUND_KNOWS_PROOFS,
+                           .bits = CNK_FOUND_ALWAYS,
                            .nonce = {{77}},
                            .key = {{key}}};
 }
@@ -302,7 +297,7 @@ static void begin_and_ask(node *caller, node *asked, pair ret_pairs[2], cnk_clus
     answer_code = 1;
 }
 
-/* The second time, node 2 runs an earlier release, which sends it. */
+/* The second time, node 2 sends it all the same. */
 START_TEST(an_answer_to_the_process_before_is_not_taken) {
     node caller, asked;
     pair pairs[2];
@@ -488,7 +483,6 @@ START_TEST(a_node_below_the_level_is_ignored) {
     couple c;
     cnk_cluster_call calls[2] = {{.done = on_answer}, {.done = on_answer}};
     couple_begin(&c);
-    cnk_cluster_level_set(c.one.cluster, CNK_META_CLUSTER_LEVEL);
     for (int below = 1; below >= 0; below--) {
         c.one.now_ns += CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
         c.one.fire(c.one.fire_arg);
@@ -509,7 +503,7 @@ int main(void) {
     Suite *s = suite_create("cluster_greet");
     TCase *t = tcase_create("cluster_greet");
     tcase_add_loop_test(t, who_knows_what, 0, sizeof cases / sizeof cases[0]);
-    tcase_add_test(t, earlier_releases);
+    tcase_add_test(t, a_greeting_without_an_incarnation_is_read);
     tcase_add_test(t, the_last_node_gets_the_secret);
     tcase_add_test(t, nothing_is_believed_before_the_proof);
     tcase_add_test(t, a_recorded_proof_is_wrong);

@@ -220,17 +220,15 @@ START_TEST(a_final_deletion_says_why) {
     set_for_all("1000");
     ck_assert(make("t", 1) == 0 && make_with("off", 2, false, "undo.ms", "0") == 0);
     ck_assert(make_with("own", 3, true, NULL, NULL) == 0 && make_with("v", 4, false, "view.query", "SELECT 1") == 0);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(1), false), CNK_FINAL_NO);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(1), true), CNK_FINAL_WAITS);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(2), false), CNK_FINAL_OFF);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(3), false), CNK_FINAL_INTERNAL);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(4), false), CNK_FINAL_VIEW);
-    ck_assert_int_eq(feature(CNK_FEATURE_CLUSTER, 7), 0);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(1), false), CNK_FINAL_OLD_NODES);
-    ck_assert(feature(CNK_FEATURE_CLUSTER, 8) == 0 && feature(CNK_FEATURE_UNDO, 1) == 0);
-    ck_assert_int_eq(cnk_meta_deletion_final(now(), held(1), true), CNK_FINAL_NO);
-    for (int why = 0; why <= CNK_FINAL_COUNT; why++)
-        ck_assert((cnk_meta_final_text((cnk_final)why) != NULL) == (why != CNK_FINAL_NO && why != CNK_FINAL_COUNT));
+    ck_assert_int_eq(cnk_meta_deletion_final(held(1)), CNK_FINAL_NO);
+    ck_assert_int_eq(cnk_meta_deletion_final(held(2)), CNK_FINAL_OFF);
+    ck_assert_int_eq(cnk_meta_deletion_final(held(3)), CNK_FINAL_INTERNAL);
+    ck_assert_int_eq(cnk_meta_deletion_final(held(4)), CNK_FINAL_VIEW);
+    for (int why = 0; why <= CNK_FINAL_COUNT; why++) {
+        const bool is_reason =
+            (why > CNK_FINAL_NO && why <= CNK_FINAL_VIEW) || why == CNK_FINAL_NO_ROOM || why == CNK_FINAL_LIMIT;
+        ck_assert((cnk_meta_final_text((cnk_final)why) != NULL) == is_reason);
+    }
 }
 END_TEST
 

@@ -199,22 +199,16 @@ static cnk_meta_node listening(const char *letters) {
     return n;
 }
 
-START_TEST(listeners_wait_for_the_upgrade_and_a_link_for_a_move) {
+START_TEST(a_link_waits_for_a_move) {
     cnk_meta_node known = node_of(1, "host"), says = listening("ABCDEFGS");
-    cnk_meta_command c;
     add_nodes(1);
-    cnk_meta_node_update(now(), &known, &says);
-    ck_assert(known.listener_count == 0 && cnk_meta_node_is_current(now(), &known, &says));
-    cnk_meta_command_init(&c);
-    cnk_meta_command_feature(&c, CNK_FEATURE_CLUSTER, CNK_META_LISTENERS_LEVEL);
-    ck_assert_int_eq(apply(&c), 0);
-    ck_assert(!cnk_meta_node_is_current(now(), &known, &says));
-    cnk_meta_node_update(now(), &known, &says);
+    ck_assert(!cnk_meta_node_is_current(&known, &says));
+    cnk_meta_node_update(&known, &says);
     ck_assert_int_eq(add_node(&known), 0);
-    ck_assert(cnk_meta_node_is_current(now(), cnk_meta_node_find(now(), 1), &says));
+    ck_assert(cnk_meta_node_is_current(cnk_meta_node_find(now(), 1), &says));
     ck_assert_str_eq(known.link.host, "");
     says.own.raft = 3;
-    cnk_meta_node_update(now(), &known, &says);
+    cnk_meta_node_update(&known, &says);
     ck_assert_uint_eq(known.link.raft, 3);
 }
 END_TEST
@@ -311,7 +305,7 @@ int main(void) {
     tcase_add_test(t, what_other_nodes_need_to_know_is_kept);
     tcase_add_test(t, a_node_that_is_gone);
     tcase_add_test(t, a_command_that_is_a_nodes);
-    tcase_add_test(t, listeners_wait_for_the_upgrade_and_a_link_for_a_move);
+    tcase_add_test(t, a_link_waits_for_a_move);
     tcase_add_test(t, a_client_is_told_the_listener_that_matches_its_own);
     tcase_add_test(t, founders_of_partitions);
     tcase_add_test(t, a_single_nodes_topics_have_no_founders);

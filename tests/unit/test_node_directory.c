@@ -231,17 +231,15 @@ static char form_now(void) {
     return line[strlen("chronik-directory=")];
 }
 
-START_TEST(the_form_rises_with_level_8_and_stays) {
+START_TEST(a_new_directory_has_the_form_of_the_base_level_and_keeps_it) {
     cnk_identity id;
     ck_assert_int_eq(take(3, &id), 0);
+    ck_assert_int_eq(form_now(), '4');
+
     const cnk_founding founding = {.stage = CNK_FOUND_BEGUN, .nodes = {1, {{3, id.directory_id}}}};
     ck_assert_int_eq(cnk_directory_found(io, dir, &id, &founding, &err), 0);
-    ck_assert_int_eq(cnk_directory_level_note(io, dir, 7, &err), 0);
-    ck_assert_int_eq(form_now(), '2');
     ck_assert_int_eq(cnk_directory_level_note(io, dir, 8, &err), 0);
-    ck_assert_int_eq(cnk_directory_features_note(io, dir, &err), 0);
-    ck_assert_int_eq(cnk_directory_found(io, dir, &id, &founding, &err), 0);
-    ck_assert_int_eq(form_now(), '3');
+    ck_assert_int_eq(form_now(), '4');
     ck_assert_int_eq(take(3, &id), 0);
 }
 END_TEST
@@ -268,7 +266,7 @@ int main(void) {
     tcase_add_test(t, lines_of_later_versions_stay);
     tcase_add_test(t, a_directory_of_kafkas_is_left_alone);
     tcase_add_test(t, a_later_version_is_left_alone);
-    tcase_add_test(t, the_form_rises_with_level_8_and_stays);
+    tcase_add_test(t, a_new_directory_has_the_form_of_the_base_level_and_keeps_it);
     tcase_add_test(t, what_cannot_be_a_directory_is_refused);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);

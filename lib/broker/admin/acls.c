@@ -3,12 +3,11 @@
 #include "broker/admin/admin.h"
 #include "broker/admin/op_acls.h"
 #include "broker/admin/op_topics.h"
-#include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
 #include "platform/base/principal.h"
 
-static void propose(cnk_wait *wait, int code);
+static void propose(cnk_admin *admin);
 static void answer(cnk_admin *admin, int code);
 
 static int add(cnk_admin *admin, const cnk_acl *acl, bool gone, cnk_text *ret) {
@@ -82,13 +81,11 @@ void cnk_admin_alter_acls(cnk_admin *admin) {
         cnk_admin_home_committed(admin);
         return;
     }
-    admin->wait.run = propose;
-    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
+    propose(admin);
 }
 
 /* The feature comes before the first record that needs it. */
-static void propose(cnk_wait *wait, int code) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+static void propose(cnk_admin *admin) {
     cnk_meta *meta = cnk_publisher_meta(publisher(admin));
     cnk_meta_command command;
     cnk_meta_command_init(&command);
@@ -96,7 +93,7 @@ static void propose(cnk_wait *wait, int code) {
         cnk_meta_command_feature(&command, CNK_FEATURE_SECURITY, 2);
     for (size_t s = 0; s < admin->items[0].setting_count; s++)
         cnk_meta_command_acl(&command, admin->items[0].settings[s].value);
-    if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
+    const int code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, code);
 }

@@ -24,7 +24,6 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "replication/meta/roles.h"
-#include "replication/meta/validation.h"
 #include "storage/backup/read_only.h"
 
 static void run_at_first(chronik_post *post);
@@ -199,18 +198,6 @@ void cnk_admin_end(cnk_admin *admin, int code) {
 
 /* ---- shard 0 ---------------------------------------------------------------------------------------------------- */
 
-/* The leader of the metadata may run an earlier release, which would drop the option and report success. */
-static bool refuse_early_validation(cnk_admin *admin) {
-    const cnk_meta_image *image = admin->home->broker->shards[0].image;
-    chronik_error err = CHRONIK_ERROR_INIT;
-    int rc = 0;
-    for (const cnk_admin_item *item = admin->items; item < admin->items + admin->item_count; item++)
-        for (size_t i = 0; i < item->setting_count && rc == 0; i++)
-            rc = cnk_meta_validation_check_level(image, item->settings[i].name.p, item->settings[i].value.p, &err);
-    for (size_t i = 0; i < admin->item_count && rc != 0; i++) cnk_admin_refuse(&admin->items[i], rc, "%s", err.text);
-    return rc != 0;
-}
-
 /* A caller who has mistaken a read-only node for the live one must not believe that a change is made. Groups need
  * their topics, and a topic that the backup has as deleted has to be restored to be read. */
 static bool refuse_read_only(cnk_admin *admin) {
@@ -225,8 +212,7 @@ static bool refuse_read_only(cnk_admin *admin) {
 static void run_at_first(chronik_post *post) {
     cnk_admin *admin = CNK_CONTAINER(post, cnk_admin, post);
     const cnk_broker *broker = admin->home->broker;
-    if (admin->refused || refuse_read_only(admin) || refuse_early_validation(admin) ||
-        cnk_admin_refuse_missing_parts(admin, broker->shards[0].image))
+    if (admin->refused || refuse_read_only(admin) || cnk_admin_refuse_missing_parts(admin, broker->shards[0].image))
         cnk_admin_home(admin);
     else if (broker->nodes == NULL || !broker->hooks->forward_admin(admin))
         admin->at_first(admin);

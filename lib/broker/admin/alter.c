@@ -210,10 +210,6 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
         item->group = t->group;
         item->subscription = t->subscription;
         item->id = t->view_id;
-        if (t->subscription && !cnk_meta_subscriptions_allowed(shard->image)) rc = CHRONIK_EUNSUPPORTED;
-        /* An earlier release would take the group for a topic. */
-        if (t->group && !cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_GROUP_CONFIGS, 1))
-            rc = CHRONIK_EUNSUPPORTED;
         if (rc == 0) rc = cnk_admin_settings(admin, item, t->settings, t->setting_count);
         if (rc != 0 || t->changes == NULL) continue;
         uint8_t *changes = cnk_arena_alloc(&admin->arena, t->setting_count + 1);
@@ -280,8 +276,7 @@ void cnk_admin_date_change(const cnk_admin *admin, const cnk_admin_item *item, c
         cnk_meta_command_change(command, cnk_shard_wall_ms(&broker->shards[0]), confirmed_limits(admin, item));
 }
 
-static void propose_configs(cnk_wait *wait, int rc) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+void cnk_admin_alter_configs(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     cnk_meta_command command;
@@ -289,6 +284,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
     size_t subscriptions = 0;
     int64_t next_producer = 0;
     size_t proposed = 0;
+    int rc = 0;
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_admin_item *item = &admin->items[i];
@@ -301,7 +297,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
             continue;
         if (item->subscription && check_subscription_room(head, item, count, &subscriptions) != 0) continue;
         if (admin->validate_only) continue;
-        if (item->group && rc == 0) cnk_admin_warn_of_old_letters(admin, item, configs, count);
+        if (item->group) cnk_admin_warn_of_old_letters(admin, item, configs, count);
         if (is_topic(item)) cnk_admin_retention_group_add(admin, item, &command);
         if (admin->link && is_topic(item)) cnk_admin_link_marks_add(admin, configs, count, &next_producer, &command);
         if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
@@ -318,7 +314,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
                                      retention_changed(item, configs, count) || confirmed_limits(admin, item));
         proposed++;
     }
-    if (rc == 0 && proposed > 0)
+    if (proposed > 0)
         rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, rc);
@@ -332,18 +328,6 @@ int cnk_admin_add_topic_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta
     if (rc == 0) cnk_admin_date_change(admin, item, command);
     if (rc == 0) cnk_meta_command_configs(command, &item->id, configs, count, retention_changed(item, configs, count));
     return rc;
-}
-
-void cnk_admin_alter_configs(cnk_admin *admin) {
-    bool needs_feature = false;
-    for (size_t i = 0; i < admin->item_count; i++)
-        needs_feature |= admin->items[i].group || (admin->link && is_topic(&admin->items[i])) ||
-                         cnk_admin_retention_group_is_first(admin, &admin->items[i]);
-    admin->wait.run = propose_configs;
-    if (needs_feature && !admin->validate_only)
-        cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
-    else
-        propose_configs(&admin->wait, 0);
 }
 
 static void alter_answer(cnk_admin *admin, int code) {
@@ -426,9 +410,7 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
         if (change_one(admin, item, i, configs, &count) != 0) return item->error;
     if (is_topic(item) && cnk_admin_schedule_check_change(admin, item, configs, &count) != 0) return item->error;
     if (check_together(admin, item, configs, count) != 0) return item->error;
-    if (admin->link && is_topic(item) && cnk_admin_link_marks_check(admin, item, configs, count) != 0)
-        return item->error;
-    if (is_topic(item) && cnk_admin_retention_group_check(admin, item) != 0) return item->error;
+    if (admin->link && is_topic(item) && cnk_admin_link_marks_check(item, configs, count) != 0) return item->error;
     if (is_topic(item) && cnk_admin_check_letter_topic(admin, item, configs, count) != 0) return item->error;
     if (item->broker && cnk_admin_check_letter_defaults(admin, item, node_of(item), configs, count) != 0)
         return item->error;
@@ -457,13 +439,13 @@ static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cn
     }
     if (item->broker) {
         const int32_t node = node_of(item);
-        if (cnk_meta_link_options_agree(head, configs, count, &err) != 0)
+        if (cnk_meta_link_options_agree(configs, count, &err) != 0)
             return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "%s", err.text);
         const int rc = cnk_broker_options_agree(head, options, node, configs, count, &err);
         if (rc == 0 || cnk_broker_options_agree(head, options, node, now, before, NULL) != 0) return 0;
         return cnk_admin_refuse(item, rc, "%s", err.text);
     }
-    if (cnk_meta_validation_check(head, configs, count, &err) != 0)
+    if (cnk_meta_validation_check(configs, count, &err) != 0)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
     if (cnk_topic_options_agree(head, options, configs, count, &err) == 0 ||
         cnk_topic_options_agree(head, options, now, before, NULL) != 0)

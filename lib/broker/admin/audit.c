@@ -1,7 +1,7 @@
 /* Writes administrative operations to the audit log, whichever port has asked for them. The caller's shard.
  *
  * The lines are written when the result has come home. So they also tell of a change whose caller has timed out or
- * gone. `detail` has the forms of earlier releases, and `change` has the rest. */
+ * gone. `detail` has the documented forms, and `change` has the rest. */
 #include <stdio.h>
 
 #include "broker/admin/admin.h"

@@ -8,7 +8,6 @@
 #include "broker/admin/queue_topics.h"
 #include "broker/admin/topics.h"
 #include "broker/coord/share_state_request.h"
-#include "broker/shard/features.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
 #include "replication/meta/machine_topic.h"
@@ -57,15 +56,9 @@ bool cnk_admin_deletion_exceeds_limit(const cnk_meta_topic *topic, size_t other_
     return other_partitions + (size_t)topic->partition_total > CNK_DELETED_PARTITIONS_MAX;
 }
 
-/* A cluster's level alone decides what its nodes may write. */
-static cnk_final final_by(const cnk_shard *shard, const cnk_meta_image *image, const cnk_meta_topic *topic) {
-    const bool waits = !shard->broker->nodes && cnk_shard_wall_ms(shard) < shard->broker->options.features_from_ms;
-    const cnk_final final = cnk_meta_deletion_final(image, topic, waits);
+cnk_final cnk_broker_deletion_final(const cnk_meta_topic *topic) {
+    const cnk_final final = cnk_meta_deletion_final(topic);
     return final == CNK_FINAL_NO && cnk_admin_deletion_exceeds_limit(topic, 0) ? CNK_FINAL_LIMIT : final;
-}
-
-cnk_final cnk_broker_deletion_final(const cnk_shard *shard, const cnk_meta_topic *topic) {
-    return final_by(shard, shard->image, topic);
 }
 
 static void answer_delete(cnk_admin *admin, int code) {
@@ -121,8 +114,7 @@ static void tell_deletion(const cnk_admin *admin, const cnk_admin_item *item) {
         cnk_shard_notice(admin->home, 0,
                          "topic %s is deleted: 'chronik-ctl topic restore %s' brings it back until undo.ms has passed",
                          item->name_found, item->name_found);
-    if (item->final == CNK_FINAL_NO_ROOM || item->final == CNK_FINAL_LIMIT || item->final == CNK_FINAL_OLD_NODES ||
-        item->final == CNK_FINAL_WAITS)
+    if (item->final == CNK_FINAL_NO_ROOM || item->final == CNK_FINAL_LIMIT)
         cnk_shard_notice(admin->home, 0, "topic %s is deleted for good. %s", item->name_found,
                          cnk_meta_final_text(item->final));
 }
@@ -142,26 +134,21 @@ void cnk_admin_add_purge(const cnk_broker *broker, const cnk_meta_topic *topic, 
 }
 
 static cnk_final final_of(const cnk_admin *admin, const cnk_meta_topic *topic) {
-    const cnk_broker *broker = admin->home->broker;
-    if (admin->undo.purge) return CNK_FINAL_PURGED;
-    return final_by(&broker->shards[0], cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), topic);
+    return admin->undo.purge ? CNK_FINAL_PURGED : cnk_broker_deletion_final(topic);
 }
 
-/* `marked` is the outcome of marking the data directory. On a full disk the deletion is what makes room, so it goes on.
- * `sizes` is NULL unless a disk is short of room. */
-static void propose_deletions(cnk_admin *admin, int marked, const cnk_partition_sizes *sizes) {
+/* `sizes` is NULL unless a disk is short of room. Nothing is proposed unless `rc` is 0. */
+static void propose_deletions(cnk_admin *admin, int rc, const cnk_partition_sizes *sizes) {
     cnk_broker *broker = admin->home->broker;
     cnk_meta_command command;
     const int64_t now_ms = cnk_shard_wall_ms(&broker->shards[0]); /* the purger knows one request's topics by it */
     size_t count = 0, hidden_partitions = 0;
-    int rc = marked == CHRONIK_ENOSPC ? 0 : marked;
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) find_topic(&admin->items[i]);
     for (cnk_admin_item *item = admin->items; item < admin->items + admin->item_count; item++) {
         if (item->error != 0 || cnk_admin_mutate(admin, item, item->topic->partition_total) != 0) continue;
         item->final = final_of(admin, item->topic);
-        if (item->final == CNK_FINAL_NO &&
-            (marked != 0 || (sizes && cnk_admin_disk_room_lacks(broker, item->topic, sizes))))
+        if (item->final == CNK_FINAL_NO && sizes && cnk_admin_disk_room_lacks(broker, item->topic, sizes))
             item->final = CNK_FINAL_NO_ROOM;
         if (item->final == CNK_FINAL_NO && cnk_admin_deletion_exceeds_limit(item->topic, hidden_partitions))
             item->final = CNK_FINAL_LIMIT;
@@ -190,32 +177,23 @@ static void on_surveyed(void *arg, cnk_partition_sizes *sizes) {
     if (sizes) cnk_map_free(&sizes->kib_by_stream);
 }
 
-/* The answer must not promise a restore that a purge for room would take away a moment later. */
-static void on_marked(cnk_wait *wait, int marked) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
-    cnk_broker *broker = admin->home->broker;
-    if (marked != 0 || !cnk_admin_disk_room_is_short(broker) ||
-        cnk_shard_sizes_survey_unstored(broker, on_surveyed, admin) != 0)
-        propose_deletions(admin, marked, NULL);
-}
-
 static const cnk_meta_topic *named_by(const cnk_admin_item *item) {
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(item->admin->home->broker->publisher));
     return item->name.p ? cnk_meta_topic_by_name(head, item->name.p, item->name.len)
                         : cnk_meta_topic_by_id(head, &item->id);
 }
 
+/* The answer must not promise a restore that a purge for room would take away a moment later. */
 static void on_backlogs_checked(cnk_admin *admin) {
+    cnk_broker *broker = admin->home->broker;
     bool hides = false;
     for (size_t i = 0; i < admin->item_count; i++) {
         const cnk_meta_topic *topic = named_by(&admin->items[i]);
         hides |= topic && final_of(admin, topic) == CNK_FINAL_NO;
     }
-    admin->wait.run = on_marked;
-    if (hides && admin->home->broker->options.delete_topics)
-        cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
-    else
-        propose_deletions(admin, 0, NULL);
+
+    const bool surveys = hides && broker->options.delete_topics && cnk_admin_disk_room_is_short(broker);
+    if (!surveys || cnk_shard_sizes_survey_unstored(broker, on_surveyed, admin) != 0) propose_deletions(admin, 0, NULL);
 }
 
 void cnk_admin_delete_topics(cnk_admin *admin) {

@@ -42,13 +42,9 @@ static const char *objection_to(const cnk_meta_topic *old, const char *follow, c
     return NULL;
 }
 
-int cnk_admin_link_marks_check(const cnk_admin *admin, cnk_admin_item *item, const cnk_meta_config *configs,
-                               size_t count) {
+int cnk_admin_link_marks_check(cnk_admin_item *item, const cnk_meta_config *configs, size_t count) {
     const char *follow = value_of(configs, count, CNK_LINK_MARK_FOLLOW);
     const char *forward = value_of(configs, count, CNK_LINK_MARK_FORWARD);
-    if ((follow || forward) && !cnk_meta_feature_allowed(head_of(admin)->features, CNK_FEATURE_LINKS, 1))
-        return cnk_admin_refuse(item, CHRONIK_EUNSUPPORTED,
-                                "Links need this release on all nodes, and 'chronikd cluster upgrade'.");
     if ((follow || forward) && cnk_coord_topic_is_internal(item->name.p, item->name.len))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, "An internal topic cannot have a link.");
     const char *why = objection_to(item->topic, follow, forward, value_of(configs, count, CNK_LINK_MARK_PROMOTED));
@@ -101,8 +97,7 @@ bool cnk_admin_link_awaits(const cnk_admin *admin, const char *topic) {
 const char *cnk_admin_link_forwarder(const cnk_admin *admin, const cnk_admin_item *item) {
     const cnk_link_hooks *hooks = admin->home->broker->links;
     if (hooks == NULL || hooks->forwarder == NULL || admin->link || admin->machine ||
-        cnk_admin_schedule_target(item).p || cnk_coord_topic_is_internal(item->name.p, item->name.len) ||
-        !cnk_meta_feature_allowed(head_of(admin)->features, CNK_FEATURE_LINKS, 1))
+        cnk_admin_schedule_target(item).p || cnk_coord_topic_is_internal(item->name.p, item->name.len))
         return NULL;
     return hooks->forwarder(hooks->arg, item->name.p);
 }

@@ -6,8 +6,7 @@
 #include "replication/meta/link_topic.h"
 
 /* Checks the marks among a topic's new options. item->topic is NULL for a new topic. Returns 0, or refuses the item. */
-int cnk_admin_link_marks_check(const cnk_admin *admin, cnk_admin_item *item, const cnk_meta_config *configs,
-                               size_t count);
+int cnk_admin_link_marks_check(cnk_admin_item *item, const cnk_meta_config *configs, size_t count);
 /* Adds the records that those marks need: the feature, and a promotion's leap of the producer ids. *next_producer is 0
  * before a command's first item. */
 void cnk_admin_link_marks_add(const cnk_admin *admin, const cnk_meta_config *configs, size_t count,

@@ -14,10 +14,8 @@ static void answer(cnk_admin *admin, int code) {
 }
 
 int cnk_broker_log_out(cnk_shard *shard, cnk_log_out *op) {
-    const uint16_t level = shard->image->features[CNK_FEATURE_CLUSTER];
     cnk_admin *admin = NULL;
     cnk_writer bytes;
-    if (level > 0 && level < CNK_META_LOGOUTS_LEVEL) return CHRONIK_EUNSUPPORTED;
     int rc = cnk_admin_new(shard, 1, op->timeout_ms, op, &admin);
     if (rc) return rc;
     admin->kind = CNK_ADMIN_LOGOUT;

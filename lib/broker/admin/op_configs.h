@@ -14,14 +14,14 @@ enum { /* Kafka's AlterConfigOp (KIP-339); the last two for lists only */
        CNK_CHANGE_SUBTRACT = 3
 };
 
-/* Sets an option only if it is absent. Such changes stand last. A metadata leader before 0.1.5 sets it in any case. */
+/* Sets an option only if it is absent. Such changes stand last. */
 enum { CNK_CHANGE_DEFAULT = 4, CNK_CHANGE_DEFAULTS_MAX = 15 };
 
 typedef struct cnk_alter_topic {
     /* asked */
     bool broker; /* options of this node, by its id, or of all brokers, by an empty name; else of a topic */
-    bool group;  /* options of the group with this id. EUNSUPPORTED until the cluster is upgraded */
-    /* Options of the subscription to clients' metrics with this name. EUNSUPPORTED until the cluster is upgraded. */
+    bool group;  /* options of the group with this id */
+    /* Options of the subscription to clients' metrics with this name. */
     bool subscription;
     cnk_text name;
     const cnk_topic_setting *settings; /* each name once */

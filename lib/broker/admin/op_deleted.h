@@ -7,8 +7,8 @@
 #include "broker/admin/op_topics.h"
 #include "replication/meta/deleted.h"
 
-/* Says whether a deletion of the topic would be final now, by this shard's metadata. */
-cnk_final cnk_broker_deletion_final(const cnk_shard *shard, const cnk_meta_topic *topic);
+/* Says whether a deletion of the topic would be final. */
+cnk_final cnk_broker_deletion_final(const cnk_meta_topic *topic);
 
 typedef struct cnk_restore_topic cnk_restore_topic;
 struct cnk_restore_topic {

@@ -18,8 +18,7 @@ struct cnk_log_out {
     struct cnk_admin *admin; /* the broker's */
 };
 
-/* Commits the logout, and is done when all shards of this node know it. Returns CNK_PENDING or an error, which is EUNSUPPORTED until the cluster
- * is upgraded. */
+/* Commits the logout, and is done when all shards of this node know it. Returns CNK_PENDING or an error. */
 int cnk_broker_log_out(cnk_shard *shard, cnk_log_out *op);
 
 #endif

@@ -30,8 +30,7 @@ struct cnk_alter_token {
     struct cnk_admin *admin; /* the broker's */
 };
 
-/* Makes the change, and is done when all shards of this node know the change. EUNSUPPORTED until the cluster is
- * upgraded. */
+/* Makes the change, and is done when all shards of this node know the change. */
 int cnk_broker_alter_token(cnk_shard *shard, cnk_alter_token *op);
 /* Ends the wait with ECANCELED. The change may still take effect. */
 void cnk_broker_alter_token_cancel(cnk_alter_token *op);

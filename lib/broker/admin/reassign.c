@@ -101,7 +101,7 @@ static bool target_of(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_lis
     else
         turn_to(&now, a, ret_move, ret);
     const bool moves = ret->count != now.count || memcmp(ret->node, now.node, now.count * sizeof now.node[0]) != 0;
-    const bool pins = !ret_move->pinned && cnk_meta_has_pins(head) && !admin->machine;
+    const bool pins = !ret_move->pinned && !admin->machine;
     if (!moves) *ret_move = cnk_meta_move_begin(topic, a->partition);
     ret_move->pinned |= pins;
     return moves || pins;

@@ -97,10 +97,7 @@ int cnk_broker_restore_topic(cnk_shard *shard, cnk_restore_topic *op) {
     if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, true);
     if (rc == 0) rc = cnk_admin_undo_asked_by(admin, op->context);
     if (rc == 0) rc = copy_settings(admin, op);
-    /* A leader of an earlier release would not understand the question. Its cluster has no deleted topics. */
-    if (rc == 0 && check_rights(admin, op) == 0 &&
-        !cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_UNDO, 1))
-        refuse_unknown(admin->items);
+    if (rc == 0) (void)check_rights(admin, op);
     if (rc == 0 && admin->items->error == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     admin->refused = admin->items->error != 0;
     if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
@@ -270,7 +267,7 @@ int cnk_broker_purge_topics(cnk_shard *shard, cnk_purge_topics *op) {
         const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(shard->image, &op->topics[i].topic_id);
         item->id = op->topics[i].topic_id;
         item->deleted_ms = op->topics[i].deleted_ms;
-        if (topic == NULL || !cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_UNDO, 1))
+        if (topic == NULL)
             item->error = CHRONIK_EUNKNOWNTOPICID;
         else if (!may(op->context, CNK_RIGHT_DELETE, name_of(topic)))
             item->error = CHRONIK_ETOPICAUTH;

@@ -7,8 +7,6 @@
 #include "replication/meta/option_text.h"
 #include "replication/meta/schedule_topic.h"
 
-enum { SCHEDULE_LEVEL = 9 }; /* of the feature `cluster` */
-
 static const cnk_meta_image *head_of(const cnk_admin *admin) {
     return cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
 }
@@ -45,35 +43,11 @@ static int check_fixed(const cnk_admin *admin, cnk_admin_item *item) {
     return 0;
 }
 
-/* The first scheduling topic raises the cluster's level, which keeps earlier releases out. So each node's last beat must have
- * said that it knows the level. */
-static int check_nodes(const cnk_admin *admin, cnk_admin_item *item) {
-    const cnk_meta_image *head = head_of(admin);
-    const cnk_broker *broker = admin->home->broker;
-    if (cnk_meta_feature_allowed(head->features, CNK_FEATURE_SCHEDULE, 1)) return 0;
-
-    const cnk_cluster *cluster = cnk_shard_cluster(&broker->shards[0]);
-    if (!cluster || head->features[CNK_FEATURE_CLUSTER] < CNK_META_UPGRADE_LEVEL)
-        return cnk_admin_refuse(item, CHRONIK_EUNSUPPORTED,
-                                CNK_SCHEDULE_TARGET
-                                " needs this release on all nodes, and 'chronikd cluster upgrade'.");
-
-    for (size_t i = 0; head->nodes && i < head->nodes->count; i++) {
-        const int32_t node = head->nodes->at[i].who.node;
-        if (node != broker->options.node_id && cnk_cluster_condition(cluster, node).level < SCHEDULE_LEVEL)
-            return cnk_admin_refuse(item, CHRONIK_EUNSUPPORTED,
-                                    "The first use of %s needs this release on all nodes. Start or upgrade node %d.",
-                                    CNK_SCHEDULE_TARGET, (int)node);
-    }
-    return 0;
-}
-
 int cnk_admin_schedule_check_new(const cnk_admin *admin, cnk_admin_item *item) {
     const cnk_text target = cnk_admin_schedule_target(item);
     if (!target.p) return 0;
 
     const cnk_meta_image *head = head_of(admin);
-    if (check_nodes(admin, item) != 0) return item->error;
     if (admin->view || admin->machine || admin->index || cnk_coord_topic_is_internal(item->name.p, item->name.len))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Only an ordinary topic can have " CNK_SCHEDULE_TARGET);
 
@@ -98,8 +72,6 @@ void cnk_admin_schedule_add(const cnk_admin *admin, const cnk_admin_item *item, 
     if (!cnk_admin_schedule_target(item).p) return;
 
     if (admin->letter_owner.len > 0) configs[(*count)++] = config_of(CNK_SCHEDULE_OWNER, admin->letter_owner.p);
-    if (!cnk_meta_feature_allowed(head_of(admin)->features, CNK_FEATURE_SCHEDULE, 1))
-        cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, SCHEDULE_LEVEL);
     for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
         if (head_of(admin)->features[needed[i]] == 0) cnk_meta_command_feature(command, needed[i], 1);
 }

@@ -2,7 +2,6 @@
  * name, in one byte, and the token as its value, in the form of meta/tokens.c. */
 #include "broker/admin/admin.h"
 #include "broker/admin/op_tokens.h"
-#include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/read_index.h"
 
@@ -19,8 +18,6 @@ int cnk_broker_alter_token(cnk_shard *shard, cnk_alter_token *op) {
     const char change = (char)op->change;
     cnk_admin *admin = NULL;
     cnk_writer body;
-    if (!cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_SECURITY, CNK_META_TOKENS_LEVEL))
-        return CHRONIK_EUNSUPPORTED;
     int rc = cnk_admin_new(shard, 1, op->timeout_ms, op, &admin);
     if (rc) return rc;
     admin->kind = CNK_ADMIN_TOKENS;
@@ -110,20 +107,14 @@ static int plan_item(plan *p, const cnk_admin_item *item) {
     }
 }
 
-static void propose(cnk_wait *wait, int code) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+void cnk_admin_alter_token(cnk_admin *admin) {
     cnk_publisher *publisher = admin->home->broker->publisher;
     const chronik_loop *loop = admin->home->broker->shards[0].loop;
     cnk_meta *meta = cnk_publisher_meta(publisher);
     plan p = {.head = cnk_meta_image_head(meta), .now_ms = loop->ops->wall_ms(loop->self)};
     cnk_meta_command_init(&p.command);
-    if (code == 0) code = admin->items[0].error = plan_item(&p, admin->items);
+    int code = admin->items[0].error = plan_item(&p, admin->items);
     if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher), &p.command, &admin->version);
     cnk_meta_command_free(&p.command);
     cnk_admin_home_everywhere(admin, code);
-}
-
-void cnk_admin_alter_token(cnk_admin *admin) {
-    admin->wait.run = propose;
-    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
 }

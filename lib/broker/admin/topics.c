@@ -15,8 +15,8 @@
 #include "broker/admin/schedule_topics.h"
 #include "broker/admin/shares.h"
 #include "broker/coord/share_state_request.h"
-#include "broker/shard/features.h"
 #include "broker/shard/peers.h"
+#include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/refused_topics.h"
 #include "broker/shard/route.h"
@@ -149,9 +149,7 @@ static void watch_refusal(const cnk_admin *admin, const cnk_admin_item *item) {
                          item->name.p, chronik_strerror(refused));
 }
 
-/* `rc` is the outcome of marking the data directory. */
-static void propose_topics(cnk_wait *wait, int rc) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+void cnk_admin_create_topics(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     cnk_meta *meta = cnk_publisher_meta(pub);
     cnk_meta_command command;
@@ -168,7 +166,7 @@ static void propose_topics(cnk_wait *wait, int rc) {
         add_topic(admin, item, &placer, &command, &next_stream);
         proposed += item->error == 0;
     }
-    if (rc == 0 && proposed > 0) rc = cnk_meta_propose(meta, cnk_publisher_replica(pub), &command, &index);
+    const int rc = proposed > 0 ? cnk_meta_propose(meta, cnk_publisher_replica(pub), &command, &index) : 0;
     cnk_meta_command_free(&command);
     admin->open = 1;
     for (size_t i = 0; i < admin->item_count; i++) {
@@ -184,19 +182,6 @@ static void propose_topics(cnk_wait *wait, int rc) {
         cnk_publisher_when_online(pub, &item->wait, &item->id, is_new ? index : existing);
     }
     if (--admin->open == 0) cnk_admin_home_committed(admin);
-}
-
-void cnk_admin_create_topics(cnk_admin *admin) {
-    bool needs_feature = admin->link;
-    for (size_t i = 0; i < admin->item_count; i++)
-        needs_feature |= cnk_admin_link_forwarder(admin, &admin->items[i]) != NULL ||
-                         cnk_admin_retention_group_is_first(admin, &admin->items[i]) ||
-                         cnk_admin_schedule_target(&admin->items[i]).p;
-    admin->wait.run = propose_topics;
-    if (needs_feature && !admin->validate_only)
-        cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
-    else
-        propose_topics(&admin->wait, 0);
 }
 
 static int check_view(const cnk_admin *admin, cnk_admin_item *item) {
@@ -365,11 +350,10 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     if (item->setting_count > 0 &&
         (cnk_topic_options_agree(head, cnk_publisher_meta_options(pub), configs, item->setting_count, &err) != 0 ||
-         cnk_meta_validation_check(head, configs, item->setting_count, &err) != 0))
+         cnk_meta_validation_check(configs, item->setting_count, &err) != 0))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
-    if (cnk_admin_retention_group_check(admin, item) != 0 || cnk_admin_schedule_check_new(admin, item) != 0)
-        return item->error;
-    return admin->link ? cnk_admin_link_marks_check(admin, item, configs, item->setting_count) : 0;
+    if (cnk_admin_schedule_check_new(admin, item) != 0) return item->error;
+    return admin->link ? cnk_admin_link_marks_check(item, configs, item->setting_count) : 0;
 }
 
 static int compare_configs(const void *a, const void *b) {

@@ -1,11 +1,10 @@
 /* Setting the levels of Kafka's features (KIP-584), which are stored with our own (meta/features.c). admin.c shows the steps. */
 #include "broker/admin/admin.h"
 #include "broker/admin/op_configs.h"
-#include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
 
-static void propose(cnk_wait *wait, int code);
+static void propose(cnk_admin *admin);
 static void answer(cnk_admin *admin, int code);
 
 int cnk_broker_set_levels(cnk_shard *shard, cnk_set_levels *op) {
@@ -35,8 +34,7 @@ void cnk_admin_set_levels(cnk_admin *admin) {
     for (size_t i = 0; i < admin->item_count; i++) {
         const cnk_level *l = &admin->items[i].level;
         const int now = level_now(admin, l);
-        const bool known = cnk_meta_feature_allowed(admin->home->broker->shards[0].image->features, l->feature, 1);
-        if (!known || l->level < 0 || l->level > l->newest || (l->level > now && l->change != CNK_LEVEL_UP) ||
+        if (l->level < 0 || l->level > l->newest || (l->level > now && l->change != CNK_LEVEL_UP) ||
             (l->level < now && l->change != CNK_LEVEL_DOWN && l->change != CNK_LEVEL_DOWN_ANYWAY)) {
             admin->items[i].error = CHRONIK_EINVALIDREQUEST;
             refused = true;
@@ -47,12 +45,10 @@ void cnk_admin_set_levels(cnk_admin *admin) {
         cnk_admin_home_committed(admin);
         return;
     }
-    admin->wait.run = propose;
-    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
+    propose(admin);
 }
 
-static void propose(cnk_wait *wait, int code) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+static void propose(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     cnk_meta_command command;
     cnk_meta_command_init(&command);
@@ -60,8 +56,7 @@ static void propose(cnk_wait *wait, int code) {
         const cnk_level *l = &admin->items[i].level;
         cnk_meta_command_feature(&command, l->feature, (uint16_t)(l->level + 1));
     }
-    if (code == 0)
-        code = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
+    const int code = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, code);
 }

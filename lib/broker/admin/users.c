@@ -2,11 +2,10 @@
  * (meta/users.c), in the value of one of the item's settings. */
 #include "broker/admin/admin.h"
 #include "broker/admin/op_users.h"
-#include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
 
-static void propose(cnk_wait *wait, int code);
+static void propose(cnk_admin *admin);
 static void answer(cnk_admin *admin, int code);
 
 static int add_credential(cnk_admin *admin, cnk_text name, const cnk_credential *c, cnk_text *ret) {
@@ -74,13 +73,11 @@ void cnk_admin_alter_users(cnk_admin *admin) {
         cnk_admin_home_committed(admin);
         return;
     }
-    admin->wait.run = propose;
-    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
+    propose(admin);
 }
 
 /* The feature comes before the first record that needs it. */
-static void propose(cnk_wait *wait, int code) {
-    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+static void propose(cnk_admin *admin) {
     cnk_meta *meta = cnk_publisher_meta(publisher(admin));
     cnk_meta_command command;
     cnk_meta_command_init(&command);
@@ -89,7 +86,7 @@ static void propose(cnk_wait *wait, int code) {
     for (size_t i = 0; i < admin->item_count; i++)
         for (size_t s = 0; admin->items[i].error == 0 && s < admin->items[i].setting_count; s++)
             cnk_meta_command_user(&command, admin->items[i].settings[s].value);
-    if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
+    const int code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, code);
 }

@@ -9,7 +9,7 @@
 const uint8_t *cnk_users_password_mark(const cnk_users *users, cnk_text name);
 
 /* The option hides a stored credential of its user, unless that was stored while the option named the user. Such a credential has a mark behind
- * its salt, so the metadata keeps its format. To an earlier release, no password fits it. */
+ * its salt, so the metadata keeps its format. */
 enum { CNK_OVERRIDE_MARK_BYTES = 16 };
 
 /* Adds the mark. The salt must leave room for it. */

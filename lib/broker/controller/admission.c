@@ -66,7 +66,7 @@ static void add_others(cnk_nodes *n) {
     const cnk_controller *c = n->controller;
     cnk_stranger s;
     char reason[CNK_NODE_REASON_BYTES];
-    if (cnk_meta_roles_wait(cnk_nodes_head(n)) || cnk_nodes_head(n)->nodes->count < CNK_META_VOTERS_MAX) return;
+    if (cnk_nodes_head(n)->nodes->count < CNK_META_VOTERS_MAX) return;
     for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++) {
         if (!cnk_cluster_stranger_at(n->cluster, i, &s) || s.since_ns > c->admission.since_ns ||
             cnk_cluster_stranger_heard_ns(n->cluster, s.who.node) < c->admission.round_ns[1] ||

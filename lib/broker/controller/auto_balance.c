@@ -43,7 +43,7 @@ typedef struct offer {
 
 /* No node comes or goes, and no partition moves. */
 static bool is_calm(const cnk_meta_image *image) {
-    if (image->nodes == NULL || !cnk_meta_has_pins(image)) return false;
+    if (image->nodes == NULL) return false;
     for (size_t i = 0; i < image->nodes->count; i++)
         if (image->nodes->at[i].flags != 0) return false;
     for (size_t t = 0; t < image->held_count; t++)

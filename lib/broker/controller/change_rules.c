@@ -16,6 +16,7 @@
 #include "broker/controller/removal.h"
 #include "broker/controller/voters.h"
 #include "platform/base/ascii.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 
 #define CANCELLED_NS UINT64_C(5000000000) /* a waiting shrink asks each second, so it ends within this time */
@@ -125,16 +126,8 @@ static bool has_moved(const facts *f) {
 /* ---- the cluster's size, and other changes ---- */
 
 static bool is_too_large(const facts *f) {
-    const cnk_meta_nodes *all = f->image->nodes;
-    const bool old = cnk_meta_roles_wait(f->image);
-    if (all->count >= cnk_meta_nodes_max(f->image))
-        return object(f, "a cluster has at most %zu nodes%s", cnk_meta_nodes_max(f->image),
-                      old ? " until 'chronikd cluster upgrade'" : "");
-    for (size_t i = 0; old && all->count == CNK_CLUSTER_NODES_EARLIER && i < all->count; i++)
-        if (cnk_cluster_earlier(f->nodes->cluster, all->at[i].who.node))
-            return object(f, "node %d is down, or runs an earlier release, which supports only %d nodes",
-                          (int)all->at[i].who.node, CNK_CLUSTER_NODES_EARLIER);
-    return false;
+    return f->image->nodes->count >= CNK_META_NODES_MAX &&
+           object(f, "a cluster has at most %d nodes", (int)CNK_META_NODES_MAX);
 }
 
 /* A shrink would never end if the nodes that it has removed came back. */
@@ -184,10 +177,16 @@ static bool cannot_cancel(const facts *f) {
         if ((f->known == NULL || f->known == node) &&
             (node->flags & (CNK_NODE_LEAVES | CNK_NODE_MAY_STAY)) == CNK_NODE_LEAVES)
             return object(f,
-                          "the removal of node %d is final: it began before 'chronikd cluster upgrade', or partitions "
+                          "the removal of node %d is final: it began at a low cluster level, or partitions "
                           "had to go on while the node was down. It can join as a new node once it has left",
                           (int)node->who.node);
     return false;
+}
+
+/* `cluster upgrade` would leave out the pins that come with the raise. */
+static bool is_being_raised(const facts *f) {
+    return cnk_meta_level_is_below(f->image, CNK_META_BASE_LEVEL) &&
+           object(f, "the leader is still raising the cluster's level; try again");
 }
 
 static bool lacks_release(const facts *f) {
@@ -344,6 +343,7 @@ static const struct rule {
     {lacks_room, .changes = REMOVE | SHRINK, .lifted_by = CNK_CHANGE_FORCE},
     {other_joins, .changes = ADD | REPLACE, .automatic = true},
     {cannot_cancel, .changes = CANCEL},
+    {is_being_raised, .changes = UPGRADE},
     {lacks_release, .changes = UPGRADE},
 };
 
@@ -354,8 +354,8 @@ static bool applies(const struct rule *rule, const facts *f) {
     return !(rule->lifted_by & c->words) && !(rule->lifted_by && repeated);
 }
 
-static int check(const cnk_nodes *n, const cnk_meta_image *image, const cnk_change *change, bool only_risks,
-                 char reason[CNK_NODE_REASON_BYTES]) {
+int cnk_controller_change_check(const cnk_nodes *n, const cnk_meta_image *image, const cnk_change *change,
+                                char reason[CNK_NODE_REASON_BYTES]) {
     const cnk_node_set storing = cnk_shard_peers_storing(n->broker, image);
     facts f = {.nodes = n, .image = image, .change = change, .id = change->node, .reason = reason};
     f.known = cnk_meta_node_find(image, f.id);
@@ -363,21 +363,11 @@ static int check(const cnk_nodes *n, const cnk_meta_image *image, const cnk_chan
     for (size_t i = 0; i < storing.count; i++)
         if (!goes(&f, storing.voter[i].node)) f.left.voter[f.left.count++] = storing.voter[i];
     for (const struct rule *rule = rules; rule < rules + sizeof rules / sizeof rules[0]; rule++) {
-        if ((only_risks && !(rule->lifted_by && f.known)) || !applies(rule, &f) || !rule->objects(&f)) continue;
+        if (!applies(rule, &f) || !rule->objects(&f)) continue;
         const size_t len = strlen(reason);
         if (rule->lifted_by == CNK_CHANGE_FORCE && change->what == CNK_NODE_REMOVE)
             snprintf(reason + len, CNK_NODE_REASON_BYTES - len, ". With --force the removal begins all the same");
         return rule->passes && change->what == CNK_NODE_SHRINK ? CHRONIK_EBUSY : CHRONIK_EINVAL;
     }
     return 0;
-}
-
-int cnk_controller_change_check(const cnk_nodes *n, const cnk_meta_image *image, const cnk_change *change,
-                                char ret_reason[CNK_NODE_REASON_BYTES]) {
-    return check(n, image, change, false, ret_reason);
-}
-
-int cnk_controller_change_check_risks(const cnk_nodes *n, const cnk_meta_image *image, const cnk_change *change,
-                                      char ret_reason[CNK_NODE_REASON_BYTES]) {
-    return check(n, image, change, true, ret_reason);
 }

@@ -18,8 +18,4 @@ typedef struct cnk_change {
 int cnk_controller_change_check(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_change *change,
                                 char ret_reason[CNK_NODE_REASON_BYTES]);
 
-/* Checks only the rules that a word can lift, which a leader of an earlier release does not know. */
-int cnk_controller_change_check_risks(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_change *change,
-                                      char ret_reason[CNK_NODE_REASON_BYTES]);
-
 #endif

@@ -4,7 +4,7 @@
  *
  * A start: the metadata that was recovered may be old, for others have gone on meanwhile. So streams that it does not know are parked, not
  * dropped; the metadata's leader is asked up to which index all is committed; once that is applied here, what is still parked is garbage, and
- * the node is ready.
+ * the node is ready. A low level of the cluster is raised before that (upgrade.c).
  *
  * Owner: the shard's thread. */
 #include "broker/controller/bulletin.h"
@@ -16,6 +16,7 @@
 #include "broker/controller/op_readiness.h"
 #include "broker/controller/preferred_leader.h"
 #include "broker/controller/snapshot_receive.h"
+#include "broker/controller/upgrade.h"
 #include "broker/request/forward_events.h"
 #include "broker/request/forward_rows.h"
 #include "broker/shard/damage.h"
@@ -36,7 +37,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "replication/meta/addresses.h"
-#include "replication/meta/roles.h"
+#include "replication/meta/features.h"
 #include "replication/replica/blocked.h"
 #include "replication/replica/unsure.h"
 
@@ -169,11 +170,8 @@ static void on_beat(void *arg, int32_t node, uint64_t version) {
 
 static cnk_founding on_founding(void *arg) {
     const cnk_broker_options *o = &((const cnk_nodes *)arg)->broker->options;
-    return (cnk_founding){.stage = CNK_FOUND_BEGUN,
-                          .number = o->founding_number,
-                          .cluster_id = o->cluster_id,
-                          .nodes = o->nodes,
-                          .shards = o->shards_allowed};
+    return (cnk_founding){
+        .stage = CNK_FOUND_BEGUN, .number = o->founding_number, .cluster_id = o->cluster_id, .nodes = o->nodes};
 }
 
 static bool on_names(void *arg, const cnk_voter *who) {
@@ -313,7 +311,7 @@ static void meet_all(cnk_nodes *n) {
 static void note_level(const cnk_nodes *n) {
     const cnk_broker_options *o = &n->broker->options;
     const uint16_t level = first(n)->image->features[CNK_FEATURE_CLUSTER];
-    cnk_cluster_level_set(n->cluster, level);
+    cnk_cluster_level_set(n->cluster, cnk_meta_level_required(first(n)->image));
     if (level <= n->controller->level_noted) return;
     n->controller->level_noted = level;
     if (o->upgraded) o->upgraded(o->hook_arg, level);
@@ -685,34 +683,19 @@ static void warn_of_shared_address(const cnk_nodes *n) {
     cnk_problem_clear(o->problems, CNK_PROBLEM_ADDRESS_SHARED, "");
 }
 
-static void allow_shards(const cnk_nodes *n) {
-    cnk_broker_options *o = &n->broker->options;
-    if (o->shards_allowed || n->shard->image->features[CNK_FEATURE_CLUSTER] < CNK_META_SHARDS_LEVEL) return;
-    o->shards_allowed = true;
-    if (o->allows_shards) o->allows_shards(o->hook_arg);
-}
-
 void cnk_controller_confirm(cnk_nodes *n) {
-    const cnk_meta_node *self = &n->broker->options.self;
     const cnk_replica *meta = cnk_publisher_replica(n->broker->publisher);
     if (n->confirmed || n->current.answered == 0) return;
     /* A log that has diverged may be long enough, but it has no entry of the leader's term. */
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
-    if (!caught_up || cnk_controller_halt_await_peers(n)) return;
+    if (!caught_up || cnk_controller_upgrade_is_awaited(n) || cnk_controller_halt_await_peers(n)) return;
     if (cnk_controller_doubts_are_unmarked(n) || n->renewal.gaps != CNK_GAPS_NONE) return;
     n->confirmed = true;
     meet_all(n);
-    allow_shards(n);
     drop_parked(n);
     cnk_controller_preferred_leader_begin(n);
     cnk_shard_peers_changed(n);
-    if (cnk_meta_listeners_wait(first(n)->image) && self->listener_count > 1)
-        cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED,
-                         "only the listener %s is served until 'chronikd cluster upgrade'", self->listeners[0].name);
-    if (cnk_meta_roles_wait(first(n)->image) && self->role != CNK_NODE_ALL)
-        cnk_shard_notice(first(n), CHRONIK_EUNSUPPORTED, "the role %s has no effect until 'chronikd cluster upgrade'",
-                         cnk_meta_role_name(self->role));
     warn_of_shared_address(n);
     cnk_publisher_look(n->broker->publisher);
 }
@@ -752,7 +735,7 @@ int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret
     if (known == NULL || !cnk_uuid_equal(&known->who.directory, &says->who.directory)) return CHRONIK_ENOTFOUND;
     cnk_meta_node node = *known;
     cnk_meta_command command;
-    cnk_meta_node_update(cnk_meta_image_head(cnk_publisher_meta(pub)), &node, says);
+    cnk_meta_node_update(&node, says);
     cnk_meta_command_init(&command);
     cnk_meta_command_node(&command, &node);
     const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, ret_index);
@@ -763,7 +746,7 @@ int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret
 static bool is_registered(const cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self,
                         *now = cnk_meta_node_find(first(n)->image, n->broker->options.node_id);
-    return now && cnk_meta_node_is_current(first(n)->image, now, self);
+    return now && cnk_meta_node_is_current(now, self);
 }
 
 static void enroll(cnk_nodes *n) {
@@ -837,7 +820,6 @@ static void stand_soon(cnk_nodes *n) {
 
 static void metadata_changed_first(cnk_nodes *n) {
     note_level(n);
-    allow_shards(n);
     meet_all(n);
     take_early(n);
     cnk_cluster_version(n->cluster, cnk_publisher_version(n->broker->publisher));
@@ -867,7 +849,10 @@ bool cnk_controller_retry(cnk_broker *broker) {
     if (n == NULL) return false;
     if (n->current.answered == 0) cnk_shard_read_index_ask(n);
     cnk_controller_confirm(n);
-    if (!n->confirmed) cnk_shard_read_index_tell_wait(n);
-    if (!n->controller->registered) enroll(n);
+    if (!n->confirmed) cnk_controller_upgrade_retry(n);
+
+    char obstacle[CNK_UPGRADE_OBSTACLE_BYTES]; /* the list of problems logs it */
+    if (!n->confirmed && !cnk_broker_upgrade_obstacle(broker, obstacle)) cnk_shard_read_index_tell_wait(n);
+    if (!n->controller->registered && !cnk_controller_upgrade_is_awaited(n)) enroll(n);
     return !n->confirmed || !n->controller->registered;
 }

@@ -3,6 +3,7 @@
 #ifndef CNK_CONTROLLER_CONTROLLER_H
 #define CNK_CONTROLLER_CONTROLLER_H
 
+#include "broker/controller/op_nodes.h"
 #include "broker/controller/room.h"
 #include "broker/controller/rounds.h"
 #include "broker/request/producer_ids.h"
@@ -43,6 +44,12 @@ typedef struct cnk_auto_balance { /* auto_balance.c */
     bool armed;              /* the last look was the first of two */
 } cnk_auto_balance;
 
+typedef struct cnk_upgrade { /* upgrade.c */
+    uint64_t due_ns;
+    bool asks;                           /* the leader, for the raise */
+    char refusal[CNK_NODE_REASON_BYTES]; /* its last one; "": none */
+} cnk_upgrade;
+
 typedef struct cnk_controller {
     cnk_nodes nodes;                                                /* the part that lower modules see */
     void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
@@ -52,6 +59,7 @@ typedef struct cnk_controller {
     bool registering;
     cnk_cluster_call register_call;
     uint16_t level_noted; /* of the feature `cluster`, in the data directory */
+    cnk_upgrade upgrade;
     cnk_list refills;
     size_t refill_count;
     uint64_t told_behind_ns;

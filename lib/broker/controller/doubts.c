@@ -2,7 +2,7 @@
  * Like the free space, this is told only by a broker that tells its release.
  *
  * After a restart the others compare this node with its last life, which was doubtful already. So two files in the data directory
- * keep the doubts. A job syncs each with its directory, and a node that starts waits for that. Earlier releases ignore them.
+ * keep the doubts. A job syncs each with its directory, and a node that starts waits for that.
  *
  *     older    the node has lost synced data, and has not caught up yet. The log's own mark (wal/marks.c) keeps its replicas unsure
  *     halted   the partitions that are only here are halted (halt.c)

@@ -84,7 +84,7 @@ static void halt(cnk_partition *p) {
     cnk_publisher_tell_up(p);
 }
 
-/* Clients may know later terms than this directory does. A controller of an earlier release gives no number: one gap then. */
+/* Clients may know later terms than this directory does. */
 static int leap(cnk_partition *p, const cnk_meta_topic *topic, uint32_t floor) {
     const cnk_wal_state *state = cnk_wal_stream_state(cnk_replica_stream(p->replica));
     const int64_t end = state->next_offset;

@@ -4,7 +4,7 @@
  *
  *   CNK_ASK_LEADERS   i32 node · u8 the asking shard · u8 shards
  *   the response      for each partition of that shard that the node leads: u64 stream · i32 epoch
- *                     ENOTFOUND if the node is not heard; EUNSUPPORTED from releases up to 0.1.4
+ *                     ENOTFOUND if the node is not heard
  *
  * Owner: the shard's thread. */
 #include "broker/controller/leader_relay.h"

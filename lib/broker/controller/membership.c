@@ -20,7 +20,6 @@
 #include "broker/shard/publish.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/mem.h"
-#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 
 typedef struct change {
@@ -104,9 +103,7 @@ static uint8_t leaving_flags(const cnk_nodes *n, const cnk_meta_image *head, con
                              unsigned words) {
     const bool may_change = (node->flags & CNK_NODE_MAY_STAY) && (words & CNK_CHANGE_ACCEPT_LOSS);
     if ((node->flags & CNK_NODE_LEAVES) && !may_change) return node->flags;
-    const bool final =
-        head->features[CNK_FEATURE_CLUSTER] < CNK_META_CANCEL_LEVEL || cnk_controller_removal_is_awaited(n, head, node);
-    return final ? CNK_NODE_LEAVES : CNK_NODE_LEAVES | CNK_NODE_MAY_STAY;
+    return cnk_controller_removal_is_awaited(n, head, node) ? CNK_NODE_LEAVES : CNK_NODE_LEAVES | CNK_NODE_MAY_STAY;
 }
 
 /* The node's record once the directory that waits is let in. */
@@ -115,15 +112,14 @@ static cnk_meta_node admitted(const cnk_nodes *n, const cnk_meta_image *head, in
     cnk_stranger who = {.kafka = 0};
     (void)cnk_cluster_stranger(n->cluster, id, &who);
     cnk_meta_node node = known ? *known : (cnk_meta_node){.port = who.kafka, .flags = CNK_NODE_FILLS};
-    if (known && head->features[CNK_FEATURE_CLUSTER] >= CNK_META_FORMER_LEVEL) node.former = known->who.directory;
+    if (known) node.former = known->who.directory;
     node.who = who.who;
     memcpy(node.link.host, who.host, sizeof node.link.host);
     node.link.wal = who.wal;
     node.link.raft = who.raft;
-    if (known == NULL) memcpy(node.host, who.host, sizeof node.host);
-    if (known == NULL &&
-        !cnk_meta_roles_wait(head)) { /* before it registers, so that no partition goes there in vain */
-        node.role = who.role;
+    if (known == NULL) {
+        memcpy(node.host, who.host, sizeof node.host);
+        node.role = who.role; /* before it registers, so that no partition goes there in vain */
         node.drained = !cnk_meta_node_stores(head, &node);
     }
     return node;
@@ -153,8 +149,7 @@ static void begin_anew(cnk_meta_command *command, const cnk_meta_image *head, in
 static bool write_change(const cnk_nodes *n, const cnk_meta_image *head, const cnk_change *c,
                          cnk_meta_command *command) {
     bool any = c->what != CNK_NODE_CANCEL;
-    if (c->what == CNK_NODE_UPGRADE)
-        cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, cnk_meta_upgraded_level(head));
+    if (c->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
     if (c->what == CNK_NODE_ADD || c->what == CNK_NODE_REPLACE) {
         const cnk_meta_node node = admitted(n, head, c->node);
         cnk_meta_command_node(command, &node);
@@ -219,7 +214,7 @@ static void propose(change *x, const cnk_change *c) {
     if (c->what == CNK_NODE_REPLACE) describe_loss(x, cnk_nodes_head(x->nodes));
     if (c->what == CNK_NODE_REPLACE) (void)cnk_cluster_stranger(x->nodes->cluster, c->node, &x->replacement);
     if (c->what == CNK_NODE_UPGRADE &&
-        cnk_nodes_head(x->nodes)->features[CNK_FEATURE_CLUSTER] >= CNK_META_UPGRADE_LEVEL)
+        cnk_nodes_head(x->nodes)->features[CNK_FEATURE_CLUSTER] >= CNK_META_CLUSTER_LEVEL)
         snprintf(x->text, sizeof x->text, "the cluster already has this release's cluster level; nothing has changed");
     const bool any = write_change(x->nodes, cnk_nodes_head(x->nodes), c, &command);
     const int rc = any ? cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) : 0;
@@ -322,11 +317,11 @@ static void answer_afar(void *arg, int code, const char *text) {
     cnk_cluster_answer(x->nodes->cluster, &x->asked, code, &w);
 }
 
-/* u8 what · i32 node · u8 words, which an earlier release neither sends nor reads. Answered by a sentence. */
+/* u8 what · i32 node · u8 words. Answered by a sentence. */
 int cnk_controller_membership_change(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const int32_t node = (int32_t)cnk_read_le32(&question);
-    const unsigned words = cnk_reader_left(&question) > 0 ? cnk_read_u8(&question) : 0;
+    const unsigned words = cnk_read_u8(&question);
     if (question.error != 0 || what > CNK_NODE_CANCEL || (node < 0 && what != CNK_NODE_CANCEL) ||
         words > (CNK_CHANGE_FORCE | CNK_CHANGE_ACCEPT_LOSS))
         return CHRONIK_EPROTO;
@@ -343,22 +338,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader r) {
     const size_t left = cnk_reader_left(&r), len = left < sizeof x->text ? left : sizeof x->text - 1;
     if (len > 0) memcpy(x->text, r.p, len);
     x->text[len] = 0;
-    if (code == CHRONIK_EPROTO && x->what == CNK_NODE_SHRINK)
-        answer(x, CHRONIK_EINVAL, "the metadata's leader runs an earlier release; upgrade it, or use remove-node");
-    else if (code == CHRONIK_EPROTO && x->what == CNK_NODE_CANCEL)
-        answer(x, CHRONIK_EINVAL, "the metadata's leader runs an earlier release, whose removals are final");
-    else
-        answer(x, code, len > 0 ? x->text : chronik_strerror(code));
-}
-
-/* A leader of an earlier release lacks some rules, and could not say why it refuses an upgrade. */
-static int check_here(change *x, int32_t leader) {
-    const cnk_nodes *n = x->nodes;
-    const cnk_change c = {.what = x->what, .node = x->node, .words = x->words};
-    if (x->what == CNK_NODE_UPGRADE) return cnk_controller_change_check(n, n->shard->image, &c, x->text);
-    if (x->what == CNK_NODE_SHRINK || cnk_cluster_condition(n->cluster, leader).level >= CNK_META_CANCEL_LEVEL)
-        return 0;
-    return cnk_controller_change_check_risks(n, n->shard->image, &c, x->text);
+    answer(x, code, len > 0 ? x->text : chronik_strerror(code));
 }
 
 int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node, unsigned words,
@@ -375,10 +355,6 @@ int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t nod
         .done = done, .arg = arg, .nodes = n, .call.done = on_answer, .what = what, .node = node, .words = words};
     if (leader == broker->options.node_id) {
         begin(x);
-        return 0;
-    }
-    if (check_here(x, leader) != 0) {
-        answer(x, CHRONIK_EINVAL, x->text);
         return 0;
     }
     cnk_writer_fixed(&w, bytes, sizeof bytes);

@@ -4,7 +4,7 @@
  * A partition is safe if a majority of the nodes that have its records can read them, and one of its members leads. Each test alone could
  * mislead: the metadata does not know the voters during a move, and news of a leader may be old.
  *
- * A node that doubts its own replicas (doubts.c) is no proof of a copy. Earlier releases tell no doubts. */
+ * A node that doubts its own replicas (doubts.c) is no proof of a copy. */
 #include "broker/controller/node_loss.h"
 
 static const char only_replica[] = "has its only replica on";

@@ -192,8 +192,7 @@ static void on_due(cnk_deadline *deadline) {
 /* Of three nodes all are to vote, so a new one becomes a learner at once. */
 static bool has_observers(const cnk_nodes *n) {
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
-    if (image->nodes == NULL || image->nodes->count <= CNK_META_JOB_NODES_MIN || cnk_meta_roles_wait(image))
-        return false;
+    if (image->nodes == NULL || image->nodes->count <= CNK_META_JOB_NODES_MIN) return false;
     for (size_t i = 0; i < image->nodes->count; i++)
         if (!cnk_replica_has_member(replica_of(n), cnk_replica_member(&image->nodes->at[i].who))) return true;
     return false;

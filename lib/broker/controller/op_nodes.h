@@ -38,6 +38,12 @@ enum {
 int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node, unsigned words,
                            void (*done)(void *arg, int code, const char *text), void *arg);
 
+enum { CNK_UPGRADE_OBSTACLE_BYTES = CNK_NODE_REASON_BYTES + 200 };
+
+/* Returns whether this node waits for the raise of the cluster's level, or lacks a majority while it ignores a node for its
+ * release. Then it gives the cause and the remedy. Shard 0's thread. */
+bool cnk_broker_upgrade_obstacle(const cnk_broker *broker, char ret_why[CNK_UPGRADE_OBSTACLE_BYTES]);
+
 /* Begins to hand all leadership to other nodes, before a stop. Returns false if there is nothing to wait for. Shard 0's
  * thread. */
 bool cnk_broker_hand_over(cnk_broker *broker);

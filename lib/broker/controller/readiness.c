@@ -66,9 +66,7 @@ static bool takes_part(const cnk_nodes *n, uint64_t stream) {
 static bool has_metadata(const cnk_nodes *n) {
     const cnk_replica *r = cnk_controller_replica(n, CNK_META_STREAM);
     if (takes_part(n, CNK_META_STREAM)) return true;
-    if (r == NULL || cnk_meta_roles_wait(cnk_nodes_shard(n)->image) || cnk_replica_leader(r) < 0 ||
-        !cnk_replica_settled(r))
-        return false;
+    if (r == NULL || cnk_replica_leader(r) < 0 || !cnk_replica_settled(r)) return false;
     const cnk_voters wanted = cnk_controller_voters_wanted(n);
     return !cnk_shard_peers_among(n, &wanted, n->broker->options.node_id);
 }

@@ -2,7 +2,7 @@
  *                                     └────────────── it has no partition and no vote ───────────────┴──► gone
  *
  * One of two voters goes on alone once its partner's removal is final (forced_reconfig.c). The partner must never count as a member again,
- * since it could then do the same with its older log. Below CNK_META_CANCEL_LEVEL every removal is final from its start.
+ * since it could then do the same with its older log.
  * If the other voter may lack records, only an operator who accepts the loss makes the removal final.
  *
  * The reason why a removal waits follows from the metadata, the beats, and the sizes in cnk_room. So every node can tell it.

@@ -102,7 +102,7 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     q->fetch->answered(q->fetch);
 }
 
-/* u64 stream · u32 term · u64 the first one wanted · u64 the last one · u32 bytes at most, which earlier releases neither send nor read */
+/* u64 stream · u32 term · u64 the first one wanted · u64 the last one · u32 bytes at most */
 static void ask(cnk_snapshot_fetch *f, cnk_snapshot_question *q) {
     uint8_t bytes[32];
     cnk_writer w;

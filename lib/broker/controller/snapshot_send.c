@@ -274,7 +274,7 @@ int cnk_controller_snapshot_send_entries(cnk_nodes *n, const cnk_asked *asked, c
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
-    if (cnk_reader_left(&question) > 0) g.bytes_max = cnk_read_le32(&question);
+    g.bytes_max = cnk_read_le32(&question);
     cnk_replica *r = question.error ? NULL : cnk_controller_replica(n, g.stream);
     if (r) cnk_replica_copy_goes_on(r, cnk_shard_peers_member(n, asked->from));
     g.is_paced = cnk_controller_snapshot_throttle(n) == INT64_MAX;

@@ -27,7 +27,6 @@
 #include "storage/backup/backup.h"
 
 #define PAUSE_TICKS 4u
-#define EARLIER "node %d runs an earlier release. Restart it with this one"
 #define AGAIN "Run the command again: it goes on where it stopped"
 
 typedef struct call {
@@ -104,7 +103,6 @@ static void on_answer(cnk_cluster_call *answered, int code, cnk_reader r) {
     const int node = x->question.survivors.voter[survivor].node;
     x->open--;
     if (code != 0 && cnk_reader_left(&r) > 0) fail(x, code, "%.*s", (int)cnk_reader_left(&r), (const char *)r.p);
-    if (code == CHRONIK_EUNSUPPORTED) fail(x, CHRONIK_EINVAL, EARLIER, node);
     if (code == 0) code = take_answer(x, survivor, r);
     if (code != 0) fail(x, code, "node %d has failed in the recovery: %s. " AGAIN, node, chronik_strerror(code));
 }
@@ -393,9 +391,6 @@ int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options) {
     for (size_t i = 0; i < all->count; i++) x->calls[i] = (call){.call.done = on_answer, .of = x};
     x->due.fire = on_due;
     x->end_ns = cnk_shard_now_ns(cnk_nodes_shard(n)) + CNK_UNCLEAN_TIMEOUT_MS * UINT64_C(1000000);
-    for (size_t i = 0; i < all->count; i++) /* the dismissal upgrades the cluster */
-        if (cnk_cluster_condition(n->cluster, all->voter[i].node).level < CNK_META_UPGRADE_LEVEL)
-            fail(x, CHRONIK_EINVAL, EARLIER, (int)all->voter[i].node);
     ask(x, CNK_UNCLEAN_CLAIM, NULL);
     cnk_shard_peers_after(n, &x->due, 1);
     return 0;

@@ -14,6 +14,7 @@
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
+#include "replication/cluster/level.h"
 #include "replication/meta/machine_topic.h"
 
 void cnk_controller_unclean_question_write(cnk_writer *w, const cnk_unclean_question *q) {
@@ -73,6 +74,9 @@ static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wr
         if (cnk_cluster_up(n->cluster, others[i]) && !cnk_node_set_has(&q->survivors, others[i]))
             return refuse(answer, CHRONIK_EINVAL, others[i],
                           "is up, but not all survivors reach it. Repair the network, or stop that node");
+    for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
+        if (cnk_cluster_is_outdated(n->cluster, v->node))
+            return refuse(answer, CHRONIK_EINVAL, v->node, CNK_CLUSTER_OUTDATED_TEXT);
     for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
         if (cnk_cluster_answers(n->cluster, v->node) && !cnk_node_set_has(&q->survivors, v->node))
             return refuse(answer, CHRONIK_EINVAL, v->node,

@@ -83,7 +83,6 @@ cnk_voters cnk_controller_voters_wanted(const cnk_nodes *n) {
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
     const cnk_replica_config *now = cnk_replica_config_of(cnk_publisher_replica(n->broker->publisher));
     cnk_candidate all[CNK_META_NODES_MAX];
-    cnk_voters wanted = {.count = 0};
     size_t count = 0;
     if (image->nodes == NULL) return n->broker->options.nodes;
     for (const cnk_meta_node *node = image->nodes->at; node < image->nodes->at + image->nodes->count; node++)
@@ -91,11 +90,6 @@ cnk_voters cnk_controller_voters_wanted(const cnk_nodes *n) {
             all[count++] = (cnk_candidate){node->who, node->role, cnk_admin_place_rack(image, node->who.node),
                                            standing_of(n, now, node->who.node)};
     if (count == 0) return now->new_;
-    if (cnk_meta_roles_wait(image)) {
-        for (; wanted.count < count && wanted.count < CNK_REPLICA_VOTERS_MAX; wanted.count++)
-            wanted.voter[wanted.count] = all[wanted.count].who;
-        return wanted;
-    }
-    wanted = cnk_controller_voters_choose(all, count);
+    const cnk_voters wanted = cnk_controller_voters_choose(all, count);
     return has_majority(n, &wanted) ? wanted : now->new_; /* else the change would stop the metadata */
 }

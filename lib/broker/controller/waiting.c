@@ -11,7 +11,7 @@ void cnk_controller_waiting_round(cnk_nodes *n) {
     cnk_stranger s;
     cnk_writer w;
     n->controller->admission.relayed_ns = cnk_shard_now_ns(cnk_nodes_shard(n));
-    if (leader < 0 || leader == n->broker->options.node_id || cnk_meta_roles_wait(cnk_nodes_shard(n)->image)) return;
+    if (leader < 0 || leader == n->broker->options.node_id) return;
     cnk_writer_growing(&w, 0);
     for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++)
         if (cnk_cluster_stranger_at(n->cluster, i, &s) && !s.relayed &&

@@ -349,14 +349,6 @@ static int64_t expiry_of(int64_t retention_ms, int64_t now_ms) {
     return now_ms > INT64_MAX - retention_ms ? INT64_MAX : now_ms + retention_ms;
 }
 
-/* Kafka's record of an offset with an expiry has no topic id, so ours has the expiry as a tag. Releases from before the
- * feature `undo` do not read that tag. */
-static bool keeps_id(const cnk_groups *m, const cnk_group_request *call) {
-    if (call->retention_ms < 0 || call->retention_ms == CNK_COORD_COPIED) return true;
-
-    return cnk_meta_feature_allowed(cnk_coord_image(m->instance)->features, CNK_FEATURE_UNDO, 1);
-}
-
 typedef struct parking { /* one batch of parked offsets */
     const cnk_groups *groups;
     const cnk_group *group; /* may be NULL */
@@ -434,14 +426,14 @@ static int park(const cnk_groups *m, const cnk_group *g, const cnk_group_request
     return rc;
 }
 
-static int write_offset(const cnk_groups *m, const cnk_group_request *call, const cnk_coord_topic *topic,
-                        const cnk_coord_offset *o, cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
+static int write_offset(const cnk_group_request *call, const cnk_coord_topic *topic, const cnk_coord_offset *o,
+                        cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
     cnk_coord_offset_value v = {.offset = o->offset,
                                 .leader_epoch = o->leader_epoch,
                                 .metadata = o->metadata,
                                 .commit_ms = o->timestamp_ms >= 0 ? o->timestamp_ms : out->now_ms,
                                 .expire_ms = expiry_of(call->retention_ms, out->now_ms),
-                                .topic_id = keeps_id(m, call) ? topic->id : (cnk_uuid){{0}}};
+                                .topic_id = topic->id};
     key->len = value->len = 0;
     cnk_coord_offset_key_write(key, call->head.key, topic->name, o->partition);
     cnk_coord_offset_value_write(value, &v);
@@ -487,7 +479,7 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
                 o->error = CHRONIK_ECONFLICT;
             if (o->error == 0 && overwrites_restored(g, call, &call->topics[t], o->partition))
                 o->error = cnk_coord_reader_refuse(g, call->topics[t].name, out->now_ns);
-            if (o->error == 0) rc = write_offset(m, call, &call->topics[t], o, out, &key, &value);
+            if (o->error == 0) rc = write_offset(call, &call->topics[t], o, out, &key, &value);
         }
     cnk_writer_free(&key);
     cnk_writer_free(&value);

@@ -6,8 +6,7 @@
  *   key    the group · the topic "late reader/ID" · the partition. ID is the missed topic's id, mixed with the reader's hash
  *   value  offset -1 · as metadata, the missed topic's id in text · as topic id, ID
  *
- * So loads, snapshots and a group's deletion treat it as any offset. No topic has that id, so 0.1.4 shows it to nobody, and
- * lets it expire. A new kind of key would count as damage there.
+ * So loads, snapshots and a group's deletion treat it as any offset. No topic has that id, so no client sees it.
  *
  * Owner: the instance's shard. */
 #include "broker/coord/readers.h"

@@ -174,7 +174,7 @@ static int add(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     cnk_txn *t = cnk_txns_find(m, call->head.key);
     if (t && cnk_txn_ending(t)) return hold(t, call, out);
     int rc = check_claim(t, call);
-    /* Earlier releases gave this epoch out. An abort cannot raise it, so the producer may not know of the abort. */
+    /* A stored transaction may have this epoch. An abort cannot raise it, so the producer may not know of the abort. */
     if (rc == 0 && t->v.state == CNK_TXN_COMPLETE_ABORT && is_used_up(&t->v)) rc = CHRONIK_EPRODUCERFENCED;
     if (rc != 0) return refuse(call, rc, out);
     cnk_txn_value v = t->v;

@@ -5,7 +5,6 @@
 #include "broker/housekeeping/limits.h"
 #include "broker/housekeeping/retention.h"
 #include "broker/housekeeping/store_watch.h"
-#include "broker/shard/features.h"
 #include "broker/shard/problems.h"
 #include "broker/housekeeping/txn_watchdog.h"
 
@@ -17,10 +16,6 @@ bool cnk_broker_first_hold(cnk_shard *first) {
 
 void cnk_broker_first_release(cnk_shard *first) { cnk_shard_release(first); }
 
-void cnk_broker_first_want_feature(cnk_shard *first, cnk_feature feature) {
-    (void)cnk_shard_feature_ready(first, feature);
-}
-
 void cnk_broker_first_survey(cnk_shard *first) {
     cnk_housekeeping_watchdog_survey(first);
     cnk_housekeeping_clock_survey(first);
@@ -30,8 +25,7 @@ void cnk_broker_first_survey(cnk_shard *first) {
 
     if (cnk_broker_upgrade_due(first->broker))
         cnk_shard_problem(first, CNK_PROBLEM_UPGRADE_DUE, "",
-                          "the cluster uses only the features of an earlier release%s",
-                          first->image->features[CNK_FEATURE_CLUSTER] == 1 ? ": no ACLs, quotas or object store" : "");
+                          "the cluster uses only the features of an earlier release");
 }
 
 int64_t cnk_broker_first_trusted_ms(cnk_shard *first) { return cnk_housekeeping_clock_trusted_ms(first, INT64_MAX); }

@@ -8,8 +8,6 @@
 bool cnk_broker_first_hold(cnk_shard *first);
 /* Ends such a hold. */
 void cnk_broker_first_release(cnk_shard *first);
-/* Begins to bring a feature of the metadata into force, if the cluster allows it. */
-void cnk_broker_first_want_feature(cnk_shard *first, cnk_feature feature);
 /* Raises the surveyed problems that only the broker's parts can see. */
 void cnk_broker_first_survey(cnk_shard *first);
 /* Returns the Unix time by which data may be deleted. It is behind a clock that may be wrong. */

@@ -25,7 +25,6 @@
 #include "broker/controller/waiting.h"
 #include "broker/core/remote.h"
 #include "broker/housekeeping/op_compaction.h"
-#include "broker/request/group_rpc.h"
 #include "broker/request/markers.h"
 #include "broker/request/op_txns.h"
 #include "broker/request/producer_ids.h"
@@ -165,7 +164,6 @@ static int read_asker(cnk_reader *r, cnk_admin *admin) {
     return rc ? rc : r->error || !a->client.p ? CHRONIK_EPROTO : 0;
 }
 
-/* Earlier releases ignore these last parts of a question and an answer. */
 static bool has_undo(const cnk_admin *admin) {
     return admin->kind == CNK_ADMIN_DELETE || admin->kind == CNK_ADMIN_RESTORE || admin->kind == CNK_ADMIN_PURGE;
 }
@@ -230,11 +228,10 @@ static int read_answer(cnk_reader *r, cnk_admin *admin) {
         item->replication_made = (int16_t)cnk_read_le16(r);
     }
     if (cnk_reader_left(r) > 0) admin->asker.throttle_ns = cnk_read_le64(r);
-    const bool knows_undo = cnk_reader_left(r) > 0;
     for (cnk_admin_item *item = admin->items; has_undo(admin) && item < admin->items + admin->item_count; item++) {
-        item->until_ms = knows_undo ? (int64_t)cnk_read_le64(r) : 0;
-        item->final = knows_undo ? (cnk_final)cnk_read_u8(r) : CNK_FINAL_OLD_NODES;
-        if (knows_undo) item->other_id = cnk_read_uuid(r);
+        item->until_ms = (int64_t)cnk_read_le64(r);
+        item->final = (cnk_final)cnk_read_u8(r);
+        item->other_id = cnk_read_uuid(r);
     }
     return r->error;
 }
@@ -528,7 +525,6 @@ static int carry_out(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     case CNK_ASK_LEADERS: return cnk_controller_leader_relay_asked(n, asked, r);
     case CNK_ASK_STATE: return cnk_controller_snapshot_send_state(n, asked, r);
     case CNK_ASK_ENTRIES: return cnk_controller_snapshot_send_entries(n, asked, r);
-    case CNK_ASK_GROUP: return cnk_request_group_serve(n, asked, r);
     default: return cnk_nodes_is_first(n) ? carry_out_for_node(n, asked, r) : CHRONIK_EUNSUPPORTED;
     }
 }

@@ -25,15 +25,13 @@ typedef struct cnk_share_ack {
     bool own_delay; /* RELEASE: delay_ms replaces the group's backoff */
     int32_t delay_ms;
     /* UNTAKEN: a program had taken the record, and has closed its worker. The delivery counts, and the attempt is excused
-     * (J8). A leader of an earlier release ignores the flag. RENEW with a claim: the lock is handed over (J9). */
+     * (J8). RENEW with a claim: the lock is handed over (J9). */
     bool begun;
-    /* An offset below the group's start is refused like a lost lock. Otherwise it is ignored, as Kafka does. A leader of an
-     * earlier release ignores the flag. */
+    /* An offset below the group's start is refused like a lost lock. Otherwise it is ignored, as Kafka does. */
     bool strict;
     /* Not 0: the holder got this delivery of the one offset from the node's last process, and reclaims it (J9). */
     int16_t claim;
-    /* RELEASE or REJECT of one offset: a text for the dead letter, if this gives the record up (J10). A leader of an
-     * earlier release ignores it. */
+    /* RELEASE or REJECT of one offset: a text for the dead letter, if this gives the record up (J10). */
     cnk_text reason;
 } cnk_share_ack;
 

@@ -1,6 +1,6 @@
 /* What nodes tell each other of an erasure, and its sum as JSON.
  *
- *     question  u8 order · le64 id · u8 1: send warnings too. 0.1.4 would take them for remains, and lacks the byte
+ *     question  u8 order · le64 id · u8 1, without which 0.1.6 sends no warnings
  *     answer    le64 id · u8 step · u8 backed up · le64 left · le64 remains that are not listed · text waits for · remains
  *     a remain  le32 node, or -1 · text kind · text detail. A warning has this form too
  *
@@ -14,12 +14,14 @@
 static const char *const step_names[] = {"metadata", "replicas", "wal",   "packs", "index",
                                          "files",    "backup",   "nodes", "store", "done"};
 
+static const char no_answer[] = "The node did not answer. Erase again when it is up, or remove it and wipe its disk.";
+
 static void obey(cnk_eraser *e, cnk_erase_order order, uint64_t id) {
     if (id != 0 && id != e->id && (order == CNK_ERASE_BEGIN || (order == CNK_ERASE_JOIN && e->id == 0)))
         cnk_erase_begin(e, id);
 }
 
-static void write_report(const cnk_eraser *e, bool warns, cnk_writer *w) {
+static void write_report(const cnk_eraser *e, cnk_writer *w) {
     static const erase_run begun = {.step = ERASE_METADATA};
     const erase_run *r = e->begins ? &begun : &e->run;
     cnk_writer_growing(w, 0);
@@ -30,7 +32,7 @@ static void write_report(const cnk_eraser *e, bool warns, cnk_writer *w) {
     cnk_write_le64(w, r->remains.error ? r->remain_count : r->unlisted);
     cnk_write_text(w, cnk_text_of(r->waits_for));
     if (!r->remains.error && r->remains.len > 0) cnk_write_bytes(w, r->remains.data, r->remains.len);
-    if (warns && !r->warnings.error && r->warnings.len > 0) cnk_write_bytes(w, r->warnings.data, r->warnings.len);
+    if (!r->warnings.error && r->warnings.len > 0) cnk_write_bytes(w, r->warnings.data, r->warnings.len);
 }
 
 bool cnk_erase_is_question(const cnk_asked *asked) { return asked->kind == CNK_ASK_ERASE; }
@@ -41,7 +43,7 @@ int cnk_erase_serve(cnk_eraser *e, const cnk_asked *asked, cnk_reader question) 
     cnk_writer w;
     if (question.error || order > CNK_ERASE_BEGIN) return CHRONIK_EPROTO;
     obey(e, (cnk_erase_order)order, id);
-    write_report(e, cnk_read_u8(&question) == 1, &w);
+    write_report(e, &w);
     const int rc = w.error;
     if (rc == 0) cnk_cluster_answer(cnk_broker_cluster(e->broker), asked, 0, &w);
     cnk_writer_free(&w);
@@ -49,12 +51,6 @@ int cnk_erase_serve(cnk_eraser *e, const cnk_asked *asked, cnk_reader question) 
 }
 
 /* ---- rounds ---- */
-
-static const char *absence_of(int code) {
-    return code == CHRONIK_EUNSUPPORTED
-               ? "The node runs an earlier release, which cannot erase. Upgrade it, and erase again."
-               : "The node did not answer. Erase again when it is up, or remove it and wipe its disk.";
-}
 
 /* Returns its kind. */
 static cnk_text skip_remain(cnk_reader *r) {
@@ -76,7 +72,7 @@ void cnk_erase_report_read(erase_report *report) {
     report->remains = r;
     while (!r.error && cnk_reader_left(&r) > 0) (void)skip_remain(&r);
     if (report->bytes.error || r.error || step > ERASE_DONE)
-        report->absence = absence_of(CHRONIK_EPROTO);
+        report->absence = no_answer;
     else if (id != report->round->id)
         report->absence = "The node has restarted, or has missed the beginning. Erase again.";
 }
@@ -91,7 +87,7 @@ static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
         cnk_write_bytes(&report->bytes, cnk_read_bytes(&answer, len), len);
         cnk_erase_report_read(report);
     } else {
-        report->absence = absence_of(code);
+        report->absence = no_answer;
     }
     if (--round->open > 0) return;
     round->done(round->arg);
@@ -112,7 +108,7 @@ static void ask(cnk_erase_round *round, int32_t node, cnk_erase_order order) {
     if (rc == 0)
         round->open++;
     else
-        report->absence = absence_of(rc);
+        report->absence = no_answer;
 }
 
 cnk_erase_round *cnk_erase_round_begin(cnk_eraser *e, cnk_erase_order order, void (*done)(void *arg), void *arg) {
@@ -128,7 +124,7 @@ cnk_erase_round *cnk_erase_round_begin(cnk_eraser *e, cnk_erase_order order, voi
     }
     *round = (cnk_erase_round){.eraser = e, .id = e->id, .done = done, .arg = arg, .count = 1};
     round->reports[0] = (erase_report){.round = round, .node = self};
-    write_report(e, true, &round->reports[0].bytes);
+    write_report(e, &round->reports[0].bytes);
     cnk_erase_report_read(&round->reports[0]);
     for (size_t i = 0; i < count && e->id != 0; i++)
         if (nodes->at[i].who.node != self) ask(round, nodes->at[i].who.node, order);

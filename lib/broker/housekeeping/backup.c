@@ -298,7 +298,7 @@ static void set_plan(cnk_backups *c) {
     cnk_backup_plan_set(c->backup, &plan);
 }
 
-/* A node that is unsure of its store waits for the metadata. A cluster before its upgrade records no store, so its last node goes on. */
+/* A node that is unsure of its store waits for the metadata. */
 static void on_due(cnk_deadline *deadline) {
     cnk_backups *c = CNK_CONTAINER(deadline, cnk_backups, deadline);
     const chronik_io *io = c->shard->broker->io;
@@ -309,7 +309,7 @@ static void on_due(cnk_deadline *deadline) {
         return;
     }
     c->target = cnk_shard_store_target(c->shard);
-    if (cnk_uuid_is_zero(&c->target.cluster_id) || (c->target.unsure && !cnk_housekeeping_store_chosen(c->shard))) {
+    if (cnk_uuid_is_zero(&c->target.cluster_id) || c->target.unsure) {
         due_in(c, SOON_MS);
         return;
     }

@@ -38,16 +38,14 @@ static int64_t wanted_ms(const cnk_shard *shard, const cnk_meta_image *head) {
     return ms < CNK_KEEP_BACKUP_MS_MAX ? ms : CNK_KEEP_BACKUP_MS_MAX;
 }
 
-/* An earlier release would leave the record out of its snapshots, so a cluster waits for its upgrade. */
 void cnk_housekeeping_backup_keep_record(const cnk_shard *shard) {
     cnk_publisher *pub = shard->broker->publisher;
     cnk_meta_command command;
     uint64_t index;
     if (cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER) return;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
-    const uint16_t level = head->features[CNK_FEATURE_CLUSTER];
     const int64_t ms = wanted_ms(shard, head);
-    if (ms == head->backup_keep_ms || (level > 0 && level < CNK_META_STORE_LEVEL)) return;
+    if (ms == head->backup_keep_ms) return;
     cnk_meta_command_init(&command);
     cnk_meta_command_backup_keep(&command, ms);
     (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index); /* else later */

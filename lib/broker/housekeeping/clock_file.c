@@ -7,7 +7,7 @@
  *     60  u32  CRC-32C of bytes 20 to 59, continued from the first one
  *
  * Each reading overwrites the last one. The first is synced, and so is one after a jump back. A crash may leave an older one.
- * Earlier releases read and write only the first 20 bytes, which voids the rest. */
+ * A stored file may have only the first 20 bytes, or a rest that does not fit them. */
 #include "broker/housekeeping/clock_file.h"
 
 #include "platform/base/bytes.h"
@@ -34,7 +34,7 @@ static bool read_jumps(const uint8_t bytes[FILE_BYTES], cnk_clock_reading *r) {
     return true;
 }
 
-/* An earlier release does not store the size of a jump, so all of the time is in doubt. */
+/* A file without the rest lacks the size of a jump, so all of the time is in doubt. */
 static void assume_jumps(cnk_clock_reading *r) {
     r->caught_up_ms = r->wall_ms;
     if (r->doubt_ms == 0) return;

@@ -8,9 +8,9 @@
 #include <chronik/io.h>
 
 typedef struct cnk_clock_reading {
-    int64_t wall_ms;                     /* Unix time */
-    int64_t doubt_ms;                    /* for earlier releases: nothing expires by age for so long after it */
-    int64_t lag_ms;                      /* the sum of the jumps that are not trusted yet */
+    int64_t wall_ms;  /* Unix time */
+    int64_t doubt_ms; /* for a file without the sizes of jumps: nothing expires by age for so long after it */
+    int64_t lag_ms;   /* the sum of the jumps that are not trusted yet */
     int64_t first_lag_ms, first_jump_ms; /* the oldest part of that sum, and the clock just after its jump */
     int64_t last_jump_ms;                /* the clock just after the newest jump */
     int64_t caught_up_ms;                /* see clock.h */

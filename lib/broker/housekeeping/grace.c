@@ -97,7 +97,7 @@ cnk_limit_verdict cnk_housekeeping_grace_of_node(cnk_shard *shard, cnk_limit whi
     const cnk_meta_rules *rules = shard->image->rules;
     if (rules) limit = cnk_limit_laxer(limit, cnk_rules_limit(&rules->now, which));
 
-    /* Deleted topics and backups have their limits in the metadata of earlier releases, too. */
+    /* Deleted topics and backups have their limits in metadata without rules, too. */
     const bool is_known = which == CNK_LIMIT_BACKUPS || (which == CNK_LIMIT_DELETED && rules == NULL);
     if (!is_known && cnk_housekeeping_limits_are_unrecorded(shard)) limit = -1;
     if (cnk_broker_only_looks(shard->broker)) limit = -1;

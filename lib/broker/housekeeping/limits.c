@@ -2,7 +2,7 @@
  * the options of another would keep. Beats tell these options (cluster/guards.h).
  *
  *  - A node that is down counts with the options that it has told last.
- *  - A node has told none if it has been down since this one started, or runs an earlier release. Its defaults may keep
+ *  - A node has told none if it has been down since this one started. Its defaults may keep
  *    everything, so only options in the metadata delete or compact then, unless a disk is short of room.
  *  - The recorded rules count like another node's options, until a newer record has begun the grace period (shard/rules.c). */
 #include "broker/housekeeping/limits.h"
@@ -74,7 +74,7 @@ bool cnk_housekeeping_limits_room_is_short(cnk_shard *shard) {
     return shard->limits.room_is_short;
 }
 
-/* A leader of an earlier release never records rules, so the wait is bounded. */
+/* The metadata may have no leader that records the rules, so the wait is bounded. */
 bool cnk_housekeeping_limits_are_unrecorded(cnk_shard *shard) {
     const cnk_broker_options *o = &shard->broker->options;
     const cnk_meta_rules *rules = shard->image->rules;
@@ -168,7 +168,7 @@ void cnk_housekeeping_limits_survey(cnk_shard *first) {
         if (cnk_cluster_guards(cnk_shard_cluster(first), node)->keeps_told) continue;
 
         cnk_shard_problem(first, CNK_PROBLEM_DELETION_DEFERRED, "defaults",
-                          "node %d has not told its retention: it is down, or runs an earlier release. Until it "
+                          "node %d has not told its retention, since it is down. Until it "
                           "does, this node's defaults delete nothing, unless disk space is low",
                           (int)node);
         return;

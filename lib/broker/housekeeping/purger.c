@@ -51,7 +51,6 @@ typedef struct cnk_purger {
     cnk_deleted_use *uses; /* in the order of its by_deletion */
     cnk_purge_room room;
     cnk_purge_limit limit;
-    bool told_upgrade;
 } cnk_purger;
 
 static void on_due(cnk_deadline *deadline);
@@ -111,23 +110,10 @@ static void note_new_topics(cnk_purger *g) {
     cnk_housekeeping_purge_limit_note(&g->limit, head, leads_metadata(g), now_ms(g));
 }
 
-static void tell_if_upgrade_needed(cnk_purger *g) {
-    const cnk_meta_image *image = g->shard->image;
-    if (cnk_meta_feature_allowed(image->features, CNK_FEATURE_UNDO, 1) || !cnk_shard_peers_confirmed(g->shard)) return;
-
-    for (size_t t = 0; t < image->topic_count && !g->told_upgrade; t++) {
-        g->told_upgrade = cnk_meta_deletion_final(image, image->by_name[t], false) == CNK_FINAL_OLD_NODES;
-        if (g->told_upgrade)
-            cnk_shard_notice(g->shard, CHRONIK_EINVALIDCONFIG, "undo.ms has no effect yet, and deletions are final. %s",
-                             cnk_meta_final_text(CNK_FINAL_OLD_NODES));
-    }
-}
-
 void cnk_housekeeping_purger_wake(cnk_shard *shard) {
     cnk_purger *g = shard->index == 0 && shard->image ? state_of(shard->broker)->purger : NULL;
     if (g == NULL) return;
     note_new_topics(g);
-    tell_if_upgrade_needed(g);
 
     g->again = g->busy;
     if (shard->image->deleted_count == 0) {

@@ -25,8 +25,6 @@
  *
  * Data directories of earlier releases
  *  - Topics of a release in which nothing expired keep their records until a retention option is set.
- *  - Before `features_from_ms`, records expire only where such an option is set: earlier releases cannot read
- *    the entry that deletes them.
  *  - The round of a short run (overdue.c) deletes by age only where an option names one.
  *
  * Owner: the shard's thread. A search belongs to its job until `done`. */
@@ -309,7 +307,6 @@ static const cnk_meta_topic *topic_of(const cnk_partition *p) {
 
 static bool spares_old_records(const cnk_retention *r, const cnk_topic_settings *s) {
     const cnk_shard *shard = r->shard;
-    if (!s->retention_asked && cnk_shard_wall_ms(shard) < shard->broker->options.features_from_ms) return true;
     if (!r->catches_up || s->own_ms || (shard->image->rules && shard->image->rules->now.from_birth)) return false;
 
     return !cnk_meta_broker_value(shard->image, cnk_publisher_meta_options(shard->broker->publisher),

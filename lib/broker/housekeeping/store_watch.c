@@ -83,11 +83,7 @@ bool cnk_broker_lacks_store(const cnk_broker *broker) {
     return atomic_load_explicit(&broker->lacks_store, memory_order_relaxed);
 }
 
-/* An earlier release would leave the record out of its snapshots, so a cluster waits for its upgrade. */
-bool cnk_housekeeping_store_chosen(const cnk_shard *shard) {
-    const uint16_t level = shard->image->features[CNK_FEATURE_CLUSTER];
-    return !cnk_uuid_is_zero(&shard->image->store_id) || (level > 0 && level < CNK_META_STORE_LEVEL);
-}
+bool cnk_housekeeping_store_chosen(const cnk_shard *shard) { return !cnk_uuid_is_zero(&shard->image->store_id); }
 
 /* The image of shard 0 may lag behind its confirmation. */
 static bool is_confirmed(const cnk_shard *shard) {

@@ -147,20 +147,11 @@ static bool may_write_letters(const cnk_kafka_request *r, const resource *in) {
 }
 
 static void check_group(const cnk_kafka_request *r, const resource *in, resource_out *out) {
-    if (!cnk_meta_feature_allowed(cnk_kafka_request_view(r).image->features, CNK_FEATURE_GROUP_CONFIGS, 1))
-        out_error(out, CNK_KAFKA_INVALID_REQUEST, "Groups have options after 'chronikd cluster upgrade'.");
-    else if (!may_write_letters(r, in))
+    if (!may_write_letters(r, in))
         out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED,
                   "Setting a dead-letter topic needs WRITE on that topic, and CREATE if the broker is to make it.");
     else
         check_changes(in, out);
-}
-
-static void check_subscription(const cnk_kafka_request *r, const resource *in, resource_out *out) {
-    check_changes(in, out);
-    if (!cnk_meta_subscriptions_allowed(cnk_kafka_request_view(r).image))
-        out_error(out, CNK_KAFKA_INVALID_REQUEST,
-                  "Clients' metrics can be collected after 'chronikd cluster upgrade'.");
 }
 
 static void check_logger(const cnk_kafka_request *r, const resource *in, resource_out *out) {
@@ -197,7 +188,7 @@ static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
     } else if (in->type == RESOURCE_GROUP) {
         check_group(r, in, out);
     } else if (in->type == RESOURCE_SUBSCRIPTION) {
-        check_subscription(r, in, out);
+        check_changes(in, out);
     } else if (in->type == RESOURCE_LOGGER && in->changes) {
         check_logger(r, in, out);
     } else if (in->type != RESOURCE_TOPIC) {

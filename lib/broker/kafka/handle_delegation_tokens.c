@@ -62,7 +62,6 @@ static int16_t error_of(int code) {
     case CHRONIK_ENOTFOUND: return CNK_KAFKA_DELEGATION_TOKEN_NOT_FOUND;
     case CHRONIK_EACCES: return CNK_KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
     case CHRONIK_EFENCED: return CNK_KAFKA_DELEGATION_TOKEN_EXPIRED;
-    case CHRONIK_EUNSUPPORTED: return CNK_KAFKA_UNSUPPORTED_VERSION;
     default: return cnk_kafka_error(code);
     }
 }

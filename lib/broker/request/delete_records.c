@@ -100,8 +100,8 @@ static void run_at_owner(chronik_post *post) {
     if (error != 0) answer(shard, part, error);
 }
 
-/* The part waits in one of the lists, or it is said why not. Whoever uses DeleteRecords alone can still go back to an earlier release:
- * only retention brings the feature into force. In a cluster all replicas have to hear of it, so there it is always an entry. */
+/* The part waits in one of the lists, or it is said why not. On a single node only
+ * retention brings the feature into force. In a cluster all replicas have to hear of it, so there it is always an entry. */
 static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part) {
     const cnk_log *log = cnk_replica_log(p->replica);
     if (part->offset == CNK_DELETE_TO_HIGH_WATERMARK) part->offset = cnk_log_high_watermark(log);

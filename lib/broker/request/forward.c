@@ -131,9 +131,7 @@ static void failed(state *s, int cause) {
 }
 
 static void judge(state *s, int error) {
-    if (error == CHRONIK_EUNSUPPORTED && !s->call->answered) /* E4 */
-        give_up(s, s->call->row->coordinator ? CHRONIK_ENOTCOORDINATOR : CHRONIK_ENOTLEADER);
-    else if (cnk_request_forward_retriable(error))
+    if (cnk_request_forward_retriable(error))
         failed(s, error);
     else
         finish(s, error);

@@ -107,7 +107,6 @@ struct cnk_forward {
  * with a copy of both payloads. `error` is the operation's, a refusal of rights, or
  *  - ETIMEDOUT: the deadline has passed, and a try has no answer;
  *  - ELEADERUNAVAILABLE, ECOORDINATORUNAVAILABLE: no leader took the call before the deadline;
- *  - ENOTLEADER, ENOTCOORDINATOR: route->leader runs an earlier release (E4);
  *  - EUNKNOWNTOPIC, EUNKNOWNTOPICID: current metadata has no such partition (E6);
  *  - ESTORAGE: the deadline has passed, and the last try failed with that;
  *  - EAGAIN: the link has too many open calls (E5);

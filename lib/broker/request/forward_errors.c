@@ -38,9 +38,6 @@ static const char *failure_of(int error) {
     case CHRONIK_ELEADERUNAVAILABLE:
     case CHRONIK_ECOORDINATORUNAVAILABLE:
         return "is not available, and no other node has taken over. Check that a majority of the replicas is up";
-    case CHRONIK_ENOTLEADER:
-    case CHRONIK_ENOTCOORDINATOR:
-        return "leads, but runs an earlier release that takes no forwarded calls. Upgrade it, or ask it directly";
     default: return NULL;
     }
 }

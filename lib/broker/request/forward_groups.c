@@ -6,7 +6,6 @@
  * Owner: the caller's shard; at the leader, the shard that serves the call. */
 #include "broker/request/forward_groups.h"
 
-#include "broker/request/group_rpc.h"
 #include "broker/request/groups.h"
 
 typedef struct group_args {
@@ -137,11 +136,6 @@ static int take(far_group *f) {
     return rc != 0 ? rc : take_members(to, from);
 }
 
-static void over(cnk_group_call *op) {
-    if (op->call.head.error == 0) hide(op->context, &op->call);
-    op->done(op);
-}
-
 static void on_answer(cnk_forward *call) {
     far_group *f = CNK_CONTAINER(call, far_group, call);
     cnk_group_call *op = f->op;
@@ -150,8 +144,8 @@ static void on_answer(cnk_forward *call) {
     op->forward = NULL;
     cnk_request_forward_end(call);
     cnk_free(f);
-    const bool earlier_release = op->call.head.error == CHRONIK_ENOTCOORDINATOR;
-    if (!earlier_release || !cnk_request_group_ask(op->trip.home, op, over)) over(op);
+    if (op->call.head.error == 0) hide(op->context, &op->call);
+    op->done(op);
 }
 
 int cnk_request_forward_group(cnk_shard *shard, cnk_group_call *op) {

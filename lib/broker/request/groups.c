@@ -47,7 +47,7 @@ static bool is_forbidden(const cnk_group_call *op) {
     return !op->by_owner && cnk_coord_group_is_reserved(head->key);
 }
 
-/* Earlier releases would drop a group's offsets when it changes its type. So no record is written before its feature. */
+/* No record of a group is written before the feature of its type is in force. */
 static int check_feature(cnk_shard *shard, const cnk_context *context, cnk_group_request *call) {
     static const struct {
         cnk_feature records, version;
@@ -60,9 +60,7 @@ static int check_feature(cnk_shard *shard, const cnk_context *context, cnk_group
     if (call->head.kind < CNK_GROUP_MEMBER_HEARTBEAT || call->type == CNK_GROUP_CLASSIC) return 0;
     if (cnk_meta_kafka_level(shard->image, features[call->type].version, 1) == 0) {
         call->ret_message =
-            cnk_text_of(cnk_meta_feature_allowed(shard->image->features, records, 1)
-                            ? "This type of group is switched off. Raise its feature with kafka-features.sh."
-                            : "This type of group needs an upgraded cluster. Run 'chronikd cluster upgrade'.");
+            cnk_text_of("This type of group is switched off. Raise its feature with kafka-features.sh.");
         return CHRONIK_EUNSUPPORTEDVERSION;
     }
     if (call->head.kind != CNK_GROUP_MEMBER_HEARTBEAT && call->head.kind != CNK_GROUP_SHARE_RESET) return 0;

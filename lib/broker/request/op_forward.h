@@ -4,8 +4,7 @@
  * A part that could not be served has one of these errors. Its `route.leader.id`, or the `node` of a call to a
  * coordinator, is the node that was asked last; -1: none.
  *  - ETIMEDOUT: the node did not answer. The operation may have run.
- *  - ELEADERUNAVAILABLE, ECOORDINATORUNAVAILABLE: no node took the operation.
- *  - ENOTLEADER, ENOTCOORDINATOR: the node runs an earlier release (E4). */
+ *  - ELEADERUNAVAILABLE, ECOORDINATORUNAVAILABLE: no node took the operation. */
 #ifndef CNK_REQUEST_OP_FORWARD_H
 #define CNK_REQUEST_OP_FORWARD_H
 

@@ -90,8 +90,6 @@ struct cnk_produce {
 };
 
 #define CNK_PRODUCE_VERSION_INTERNAL INT16_MAX
-#define CNK_PRODUCE_KEY_UNSUPPORTED                                                                                    \
-    "Idempotency keys need cluster level 8. Upgrade all nodes, then run 'chronikd cluster upgrade'"
 #define CNK_PRODUCE_FAULTS_MAX 32768u /* records that one operation lists as at fault, shared by its parts */
 
 /* Appends each part's one batch; below version 3 also a message set (record/message_set.h), one without a whole message
@@ -111,9 +109,8 @@ struct cnk_produce {
  * without an error, with the first batch's `base_offset` and `duplicate_count`. The batches are not compared. They must
  * have no producer id and no comparison, and each partition may come once.
  * A part ends with ECONFLICT if the key is remembered with another tag, and with ENOTFOUND if it is unknown and `only_looks` is set.
- * The batches keep no order with other operations. The call returns
- *  - EAGAIN while the first key brings its feature into force: nothing has begun, so call again after a short pause;
- *  - EUNSUPPORTED if the cluster's level is too low for keys, which CNK_PRODUCE_KEY_UNSUPPORTED explains. */
+ * The batches keep no order with other operations. The call returns EAGAIN while the first key brings its feature into force:
+ * nothing has begun, so call again after a short pause. */
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);
 /* Derives cnk_produce.key from a user's name and that user's key. The result is never 0, and evenly spread, so it can
  * also choose a partition. It is the same in every release. Returns 0 or ENOMEM. Any thread. */

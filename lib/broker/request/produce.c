@@ -174,7 +174,6 @@ static int check_key(cnk_shard *shard, const cnk_produce *op) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     for (size_t i = 0; i < op->part_count; i++)
         if (op->parts[i].compares) return CHRONIK_EINVAL;
-    if (!cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_IDEMPOTENCY_KEYS, 1)) return CHRONIK_EUNSUPPORTED;
     return cnk_shard_feature_ready(shard, CNK_FEATURE_IDEMPOTENCY_KEYS) ? 0 : CHRONIK_EAGAIN;
 }
 

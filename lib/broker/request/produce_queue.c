@@ -486,7 +486,6 @@ static bool may_pass(const cnk_flight *flight) {
     case CHRONIK_ETIMEDOUT:
     case CHRONIK_EAGAIN:
     case CHRONIK_ENOMEM: return true;
-    case CHRONIK_ENOTLEADER:                                   /* an earlier release */
     case CHRONIK_ENOTENOUGHREPLICAS: return flight->uncertain; /* waiting may still bring a clear answer */
     default: return false;
     }

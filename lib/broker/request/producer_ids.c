@@ -133,7 +133,7 @@ static void fence_committed(cnk_wait *wait, int code) {
 static void fence_answered(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_producer_fence *fence = CNK_CONTAINER(call, cnk_producer_fence, call);
     (void)cnk_read_le64(&answer);
-    fence->epoch_floor = cnk_reader_left(&answer) > 0 ? cnk_read_le32(&answer) : 0;
+    fence->epoch_floor = cnk_read_le32(&answer);
 
     fence_ended(fence, code);
 }

@@ -5,7 +5,7 @@
 #include "broker/shard/shard.h"
 #include "replication/cluster/cluster.h"
 
-/* Nodes exchange these numbers. A leader of an earlier release knows only the first two. */
+/* Nodes exchange these numbers. */
 typedef enum cnk_block_purpose {
     CNK_BLOCK_PLAIN,
     CNK_BLOCK_FENCES,  /* all earlier ids (meta/producer_floor.h), and numbers a recovery (log/leap.c) */

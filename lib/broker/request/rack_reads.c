@@ -10,7 +10,6 @@
 #include "broker/shard/route.h"
 #include "replication/meta/addresses.h"
 
-#define CLUSTER_LEVEL 7 /* from it on, all nodes serve as followers */
 #define READ_LATELY_NS UINT64_C(1000000000)
 
 static const cnk_meta_partition *meta_of(const cnk_partition *p) {
@@ -64,7 +63,6 @@ int32_t cnk_request_rack_choose(cnk_partition *p, const char *rack, cnk_text lis
     const cnk_shard *shard = p->shard;
     const cnk_broker_options *o = &shard->broker->options;
     if (!o->rack_reads || shard->nodes == NULL || strcmp(rack, o->self.rack) == 0) return -1;
-    if (shard->image->features[CNK_FEATURE_CLUSTER] < CLUSTER_LEVEL) return -1;
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER ||
         offset > cnk_log_high_watermark(cnk_replica_log(p->replica)))
         return -1;

@@ -1,7 +1,6 @@
 /* Brings a feature of the metadata into force when it is first needed. meta/features.c explains features.
  *
- *   any shard: is it in force? ── no ──► shard 0: a job marks the data directory, so that earlier releases refuse it
- *                                        ──► the record is proposed ──► committed: every shard's image has it
+ *   any shard: is it in force? ── no ──► shard 0: the record is proposed ──► committed: every shard's image has it
  *
  * Code that needs a feature asks again later. Asking again repeats a failed attempt.
  *
@@ -24,24 +23,18 @@ struct cnk_features {
     uint64_t logged;         /* the bits whose failure the log has, since the last success */
     atomic_bool busy;        /* asked for, and not in force or refused yet */
     chronik_post post;
-    chronik_job job;
     cnk_wait wait;
-    cnk_list waits; /* cnk_shard_features_when_marked; shard 0's */
     cnk_cluster_call call;
-    int code;
-    chronik_error error;
 };
 
 static void run_at_first(chronik_post *post);
-static int64_t mark(chronik_job *job);
-static void marked(chronik_job *job);
+static void propose(cnk_features *f);
 static void committed(cnk_wait *wait, int code);
 
 int cnk_shard_features_new(cnk_broker *broker) {
     broker->features = cnk_calloc(1, sizeof *broker->features);
     if (broker->features == NULL) return CHRONIK_ENOMEM;
     broker->features->broker = broker;
-    cnk_list_init(&broker->features->waits);
     broker->features->post.run = run_at_first;
     broker->features->wait.run = committed;
     return 0;
@@ -49,7 +42,7 @@ int cnk_shard_features_new(cnk_broker *broker) {
 
 void cnk_shard_features_free(cnk_broker *broker) { cnk_free(broker->features); }
 
-/* Each word of 32 bits has 16 features. Nodes before cluster level 8 send and read only the lower word. */
+/* Each word of 32 bits has 16 features. */
 static uint64_t bit_of(int feature, int level) {
     return UINT64_C(1) << ((feature / LEVEL_BITS * LEVELS + level - 1) * LEVEL_BITS + feature % LEVEL_BITS);
 }
@@ -81,24 +74,9 @@ bool cnk_shard_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16
     return false;
 }
 
-void cnk_shard_features_when_marked(cnk_broker *broker, cnk_wait *wait) {
-    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(broker->publisher));
-    for (int i = 0; i < CNK_FEATURE_COUNT; i++) {
-        if (head->features[i] == 0) continue;
-        wait->run(wait, 0);
-        return;
-    }
-    cnk_list_push_back(&broker->features->waits, &wait->node);
-    (void)cnk_shard_feature_ready(&broker->shards[0], CNK_FEATURE_TRANSACTIONS);
-}
-
-static void over(cnk_features *f, int code, const char *why) {
+static void over(cnk_features *f, int code) {
     cnk_shard *first = &f->broker->shards[0];
     atomic_store(&f->busy, false);
-    for (cnk_list *node; (node = cnk_list_pop_front(&f->waits)) != NULL;) {
-        cnk_wait *wait = CNK_CONTAINER(node, cnk_wait, node);
-        wait->run(wait, code);
-    }
 
     if (code == 0) f->logged = 0;
     if (code == 0 || code == CHRONIK_ENOTCONTROLLER || first->stopping) return;
@@ -108,33 +86,22 @@ static void over(cnk_features *f, int code, const char *why) {
     for (int i = 0; i < CNK_FEATURE_COUNT; i++)
         if (level_of(unlogged, i) > 0)
             cnk_shard_notice(first, code, "the feature '%s' of this release cannot be used yet: %s",
-                             cnk_meta_feature_name((cnk_feature)i), why);
+                             cnk_meta_feature_name((cnk_feature)i), chronik_strerror(code));
 }
 
 static void run_at_first(chronik_post *post) {
     cnk_features *f = CNK_CONTAINER(post, cnk_features, post);
     cnk_shard *first = &f->broker->shards[0];
-    if (first->stopping || first->fenced) {
-        over(f, 0, "");
-        cnk_shard_release(first);
-        return;
-    }
-    f->job = (chronik_job){.loop = first->loop, .step = mark, .done = marked};
-    f->broker->io->jobs_ops->submit(f->broker->io->jobs, CHRONIK_LANE_READ, &f->job);
-}
-
-static int64_t mark(chronik_job *job) {
-    cnk_features *f = CNK_CONTAINER(job, cnk_features, job);
-    const cnk_broker_options *o = &f->broker->options;
-    f->error = (chronik_error)CHRONIK_ERROR_INIT;
-    f->code = o->first_feature ? o->first_feature(o->hook_arg, &f->error) : 0;
-    return CHRONIK_JOB_DONE;
+    if (first->stopping || first->fenced)
+        over(f, 0);
+    else
+        propose(f);
+    cnk_shard_release(first);
 }
 
 static void asked(cnk_cluster_call *call, int code, cnk_reader answer) {
     (void)answer;
-    over(CNK_CONTAINER(call, cnk_features, call), code == CHRONIK_ECLOSED ? CHRONIK_ENOTCONTROLLER : code,
-         chronik_strerror(code));
+    over(CNK_CONTAINER(call, cnk_features, call), code == CHRONIK_ECLOSED ? CHRONIK_ENOTCONTROLLER : code);
 }
 
 static void propose(cnk_features *f) {
@@ -142,11 +109,6 @@ static void propose(cnk_features *f) {
     const uint64_t wanted = f->tried = atomic_exchange(&f->wanted, 0);
     cnk_meta_command command;
     uint64_t index = 0;
-    int rc = f->code;
-    if (rc != 0 || f->broker->shards[0].stopping) {
-        over(f, rc, f->error.text);
-        return;
-    }
     f->call.done = asked;
     if (cnk_shard_rpc_features(f->broker, wanted, &f->call)) return;
     cnk_meta_command_init(&command);
@@ -155,25 +117,16 @@ static void propose(cnk_features *f) {
         const uint16_t level = level_of(wanted, i), has = cnk_meta_image_head(cnk_publisher_meta(pub))->features[i];
         if (level > 0) cnk_meta_command_feature(&command, (cnk_feature)i, level > has ? level : has);
     }
-    rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
+    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
     cnk_meta_command_free(&command);
     if (rc != 0) {
-        over(f, rc, chronik_strerror(rc));
+        over(f, rc);
         return;
     }
     cnk_publisher_when_committed(pub, &f->wait, index);
 }
 
-static void marked(chronik_job *job) {
-    cnk_features *f = CNK_CONTAINER(job, cnk_features, job);
-    propose(f);
-    cnk_shard_release(&f->broker->shards[0]);
-}
-
-static void committed(cnk_wait *wait, int code) {
-    cnk_features *f = CNK_CONTAINER(wait, cnk_features, wait);
-    over(f, code, chronik_strerror(code));
-}
+static void committed(cnk_wait *wait, int code) { over(CNK_CONTAINER(wait, cnk_features, wait), code); }
 
 void cnk_shard_feature_add_members(const cnk_broker *broker, cnk_meta_command *command) {
     if (cnk_meta_image_head(cnk_publisher_meta(broker->publisher))->features[CNK_FEATURE_MEMBERS] == 0)

@@ -1,5 +1,4 @@
-/* Brings a feature of the metadata into force when it is first needed. The data directory is marked before the feature
- * is proposed. Any shard asks, and shard 0 does the work. */
+/* Brings a feature of the metadata into force when it is first needed. Any shard asks, and shard 0 does the work. */
 #ifndef CNK_SHARD_FEATURES_H
 #define CNK_SHARD_FEATURES_H
 
@@ -20,9 +19,5 @@ bool cnk_shard_feature_ready(cnk_shard *shard, cnk_feature feature);
 bool cnk_shard_feature_level_ready(cnk_shard *shard, cnk_feature feature, uint16_t level);
 /* Asks for the features that another node has sent with cnk_shard_rpc_features. */
 void cnk_shard_features_asked(cnk_shard *shard, uint64_t wanted);
-
-/* Runs `wait` once any feature is in force, perhaps at once, so that the next may simply be proposed. If none is, it
- * asks for `transactions`. Shard 0's thread. */
-void cnk_shard_features_when_marked(cnk_broker *broker, cnk_wait *wait);
 
 #endif

@@ -57,7 +57,7 @@ bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *part
 const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node);
 /* Returns whether the cluster's level is below the newest that this release knows. */
 bool cnk_broker_upgrade_due(const cnk_broker *broker);
-/* Returns a node that is down, or runs an earlier release; -1: there is none. */
+/* Returns a node that is down, or lacks this release's cluster level; -1: there is none. */
 int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image);
 
 /* Returns whether a stop should wait: the metadata or a partition has no majority in sync without this node, but will

@@ -37,10 +37,8 @@ typedef struct cnk_broker_options {
         *addresses; /* where they reach all of them at first, as many as nodes; borrowed for the broker's life */
     const chronik_loop *const *loops; /* one for each shard; borrowed for the broker's life */
     size_t shard_count;
-    bool by_range;       /* shards own streams as replica/ranges.h says. A cluster needs this for several shards */
-    bool shards_allowed; /* the cluster is known to allow several */
-    void (*allows_shards)(void *arg); /* shard 0's thread: it does from here on. That should be written down */
-    int32_t num_partitions;           /* defaults for new topics */
+    bool by_range;          /* shards own streams as replica/ranges.h says. A cluster needs this for several shards */
+    int32_t num_partitions; /* defaults for new topics */
     int16_t default_replication_factor;
     bool
         replication_implied; /* nobody has asked for so many: a single node's cluster makes do with one until it has grown */
@@ -74,7 +72,6 @@ typedef struct cnk_broker_options {
     bool embedded;              /* the host is not chronikd */
     bool retention_new;         /* the first start after a release in which nothing expired */
     int64_t retention_since_ms; /* the Unix time of that start; 0: there was none */
-    int64_t features_from_ms;   /* what earlier releases cannot read is written from then on, unless it is asked for */
     bool compaction; /* topics whose cleanup.policy says so are compacted; the next two change while the broker runs */
     int64_t compaction_backoff_ms, compaction_keys_bytes;
     int32_t offsets_partitions; /* of the topic that groups live in, when it is made */
@@ -125,9 +122,7 @@ typedef struct cnk_broker_options {
     /* Any shard's thread, and quick: how large the data directory's file system is, and how much of it can be used. 0, or
      * it is not known. */
     int (*space)(void *hook_arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_bytes);
-    /* In a job: marks the data directory, so that releases without features refuse it. 0, or why not. */
-    int (*first_feature)(void *hook_arg, chronik_error *err);
-    /* On shard 0's thread: the feature `cluster` has this level. Marks the data directory, so that earlier releases refuse it. */
+    /* On shard 0's thread: the feature `cluster` has this level. Marks the data directory, so that releases without it refuse it. */
     void (*upgraded)(void *hook_arg, uint16_t level);
     /* Any shard's thread: something to tell the operator (a lost replica, a dropped stream). */
     void (*notice)(void *hook_arg, int code, const char *text);

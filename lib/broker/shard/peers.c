@@ -218,15 +218,15 @@ const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node) {
 }
 
 bool cnk_broker_upgrade_due(const cnk_broker *broker) {
-    const uint16_t level = broker->shards[0].image->features[CNK_FEATURE_CLUSTER];
-    return broker->nodes && level > 0 && level < CNK_META_UPGRADE_LEVEL;
+    const cnk_meta_image *image = broker->shards[0].image;
+    return broker->nodes && image->nodes && cnk_meta_level_required(image) < CNK_META_CLUSTER_LEVEL;
 }
 
 int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image) {
     for (size_t i = 0; broker->nodes && image->nodes && i < image->nodes->count; i++) {
         const int32_t node = image->nodes->at[i].who.node;
         if (!cnk_broker_node_up(broker, node) ||
-            cnk_cluster_condition(broker->nodes->cluster, node).level < CNK_META_UPGRADE_LEVEL)
+            cnk_cluster_condition(broker->nodes->cluster, node).level < CNK_META_CLUSTER_LEVEL)
             return node;
     }
     return -1;

@@ -74,6 +74,7 @@ static void on_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_k
 static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint32_t term);
 static bool is_founding_due(const cnk_publisher *pub);
 static void propose_founding(cnk_publisher *pub);
+static bool raise_level(cnk_publisher *pub);
 static void online_check(cnk_publisher *pub, const cnk_meta_topic *topic);
 static void run_led(chronik_post *post);
 static void send_image(target *t);
@@ -211,11 +212,12 @@ cnk_replica *cnk_publisher_replica(const cnk_publisher *pub) { return pub->repli
 
 bool cnk_publisher_retry(cnk_publisher *pub) {
     if (is_founding_due(pub)) propose_founding(pub);
+    const bool raise_due = raise_level(pub);
     const bool rules_due = cnk_shard_rules_record(pub->broker);
     pub->online_due = false;
     const cnk_meta_image *now = cnk_meta_image_now(pub->meta);
     for (size_t i = 0; i < now->held_count; i++) cnk_publisher_led(pub, now->by_id[i]);
-    return pub->online_due || rules_due || is_founding_due(pub);
+    return pub->online_due || raise_due || rules_due || is_founding_due(pub);
 }
 
 void cnk_publisher_grown(cnk_publisher *pub) {
@@ -419,16 +421,30 @@ static void propose_founding(cnk_publisher *pub) {
     const bool is_new = cnk_uuid_is_zero(&head->cluster_id);
     if (is_new) cnk_meta_command_cluster(&command, &pub->cluster_id);
     if (is_new && o->undo_founding_ms > 0) cnk_meta_command_undo_default(&command, o->undo_founding_ms);
-    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, cnk_meta_upgraded_level(head));
+    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
     if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_TRIM, 1);
     for (size_t i = 0; i < o->nodes.count; i++) {
         cnk_meta_node node = o->addresses[i];
         node.who = o->nodes.voter[i];
-        if (node.who.node == o->node_id) cnk_meta_node_update(head, &node, &o->self);
+        if (node.who.node == o->node_id) cnk_meta_node_update(&node, &o->self);
         cnk_meta_command_node(&command, &node);
     }
     (void)cnk_meta_propose(pub->meta, pub->replica, &command, &index); /* it stays due if that fails */
     cnk_meta_command_free(&command);
+}
+
+/* It needs only a majority, since nodes that lack the level are ignored. True: it is still due. */
+static bool raise_level(cnk_publisher *pub) {
+    int rc = 0;
+    while (rc == 0 && pub->leads && cnk_meta_level_is_below(cnk_meta_image_head(pub->meta), CNK_META_BASE_LEVEL)) {
+        cnk_meta_command command;
+        uint64_t index;
+        cnk_meta_command_init(&command);
+        cnk_meta_command_raise(&command, cnk_meta_image_head(pub->meta));
+        rc = cnk_meta_propose(pub->meta, pub->replica, &command, &index);
+        cnk_meta_command_free(&command);
+    }
+    return rc != 0;
 }
 
 /* ---- topics on their way ---------------------------------------------------------------------------------------- */
@@ -559,8 +575,7 @@ static bool is_registered(const cnk_broker *broker) {
     const cnk_meta_node *self = cnk_meta_node_find(broker->shards[0].image, broker->options.node_id);
     const cnk_meta_node *says = &broker->options.self;
     if (self == NULL) return true;
-    return says->own.host[0] ? cnk_meta_node_is_current(broker->shards[0].image, self, says)
-                             : strcmp(self->rack, says->rack) == 0;
+    return says->own.host[0] ? cnk_meta_node_is_current(self, says) : strcmp(self->rack, says->rack) == 0;
 }
 
 static void ready_check(cnk_publisher *pub) {

@@ -19,7 +19,7 @@ enum {
     CNK_ASK_ENTRIES,      /* that the state stands on */
     CNK_ASK_MOVED,        /* of the metadata's leader: a partition is where it is to be */
     CNK_ASK_CHANGE,       /* of the metadata's leader: a node is to come, to leave, or to get another disk */
-    CNK_ASK_GROUP,        /* of a coordinator of groups: what it has */
+    CNK_ASK_UNUSED,       /* nodes exchange these numbers, so this one stays free */
     CNK_ASK_SHARED,       /* of a partition's leader: up to which entry do all members have it? */
     CNK_ASK_DISMISS,      /* of a partition's leader: as JOIN, and take this node out, since its replica is damaged */
     CNK_ASK_RENEW,        /* of a member: replace your replica by a copy, since what it lacks is nowhere */

@@ -19,7 +19,7 @@
 #include "replication/meta/rules.h"
 #include "replication/meta/tiering.h"
 
-/* A node may lack the record after its upgrade, since an earlier release leaves it out of its snapshots. */
+/* A stored snapshot may lack the record on one node, although the others have it. */
 #define REPEAT_NS (UINT64_C(86400) * 1000000000)
 
 enum { UNDO = CNK_KEEP_COUNT, REMEMBERED_COUNT, DEFAULTS_MAX = 64 };

@@ -5,7 +5,7 @@
  *     504  u32  CRC-32C of the bytes before it
  *
  * It fits a sector, and is overwritten in place. It only says when and where to read, so a lost or outdated file delays
- * a finding, and never causes one. Earlier releases ignore it. */
+ * a finding, and never causes one. */
 #include "broker/shard/scrub_file.h"
 
 #include "platform/base/bytes.h"

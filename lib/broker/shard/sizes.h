@@ -14,8 +14,8 @@ uint64_t cnk_shard_sizes_get(const cnk_partition_sizes *sizes, uint64_t stream);
 
 typedef void cnk_sizes_done(void *arg, cnk_partition_sizes *sizes);
 
-/* Calls `done` later, which takes the map of `sizes`; that is NULL without memory, and at a stop. Nodes that are down or run an
- * earlier release add nothing. `news` may be NULL, or goes to the other nodes. Fails with ENOMEM or ESHUTDOWN. */
+/* Calls `done` later, which takes the map of `sizes`; that is NULL without memory, and at a stop. Nodes that are down add
+ * nothing. `news` may be NULL, or goes to the other nodes. Fails with ENOMEM or ESHUTDOWN. */
 int cnk_shard_sizes_survey(cnk_broker *broker, const cnk_writer *news, cnk_sizes_done *done, void *arg);
 /* Surveys like cnk_shard_sizes_survey, but leaves out the bytes that the object store has too. */
 int cnk_shard_sizes_survey_unstored(cnk_broker *broker, cnk_sizes_done *done, void *arg);

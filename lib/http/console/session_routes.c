@@ -182,8 +182,6 @@ static void on_logged_out(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     if (!task->error)
         cnk_api_end(call, 0, -1);
-    else if (task->error == CHRONIK_EUNSUPPORTED)
-        cnk_api_refuse(call, 409, COPY_STAYS "the cluster records logouts only after 'chronikd cluster upgrade'");
     else if (task->error == CHRONIK_EPOLICY)
         cnk_api_refuse(call, 409, COPY_STAYS "there were too many logouts. A new password or key ends all copies");
     else

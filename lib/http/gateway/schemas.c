@@ -86,7 +86,7 @@ static void look_up(chronik_post *post) {
         post_to(cnk_shard_loop(s->call->task.shard), post, on_found);
         return;
     }
-    /* Unlike a search, it also needs the schemas in a cluster that does not decode yet (U4). */
+    /* Unlike a search, it also needs the schemas if this shard has not heard of their topic yet. */
     s->session.decode = s->call->rt->decode;
     s->session.confirm = true;
     s->lookup = (cnk_decode_lookup){

@@ -174,7 +174,7 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
     c->questions = cnk_api_array(call, count + 1, sizeof *c->questions);
     if (!c->questions) return cnk_http_refuse(r, 503, "out of memory");
 
-    cnk_manage_findings_write(cnk_api_of(r), true, &add_question(c, rt->identity.node_id)->findings);
+    cnk_manage_findings_write(cnk_api_of(r), &add_question(c, rt->identity.node_id)->findings);
     for (size_t i = 0; i < count; i++)
         if (nodes->at[i].who.node != rt->identity.node_id) ask(c, nodes->at[i].who.node);
     if (c->open == 0) finish(c);

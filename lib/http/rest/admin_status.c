@@ -2,7 +2,7 @@
  *
  *     {"node_id":1,"leader_id":2,"is_leader":false,
  *      "nodes":[{"node_id":1,"address":"node1:9092","is_leader":false,"up":true,"state":"up",
- *                "role":"all","voter":true,"leaving":false,"version":"0.1.2","free_bytes":1000000}, …],
+ *                "role":"all","voter":true,"leaving":false,"version":"0.1.6","free_bytes":1000000}, …],
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
  *      "damaged_replicas":0,"upgrade_due":false,"security_warnings":["node 3 differs from this node in super.users. …"],
@@ -278,12 +278,12 @@ static void put_upgrade(const status *s) {
     for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
         const int32_t id = s->image->nodes->at[i].who.node;
         const cnk_condition c = condition_of(s, id);
-        if (c.level >= CNK_META_UPGRADE_LEVEL) continue;
+        if (c.level >= CNK_META_CLUSTER_LEVEL) continue;
         cnk_putf(w, "New features wait for node %" PRId32 ", which ", id);
         if (c.release)
             cnk_putf(w, "runs %u.%u.%u\n", c.release / 10000, c.release / 100 % 100, c.release % 100);
         else
-            cnk_put(w, cnk_broker_node_up(s->broker, id) ? "runs an earlier release\n" : "is down\n");
+            cnk_put(w, "is down\n");
     }
 }
 

@@ -112,7 +112,7 @@ static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call)
     if (topic->restorable_until_ms > 0)
         cnk_json_int(body, "restorable_until_ms", topic->restorable_until_ms);
     else
-        cnk_json_string(body, "final", topic->final ? topic->final : cnk_meta_final_text(CNK_FINAL_OLD_NODES));
+        cnk_json_string(body, "final", topic->final);
 }
 
 static void put_type(cnk_writer *body, const chronik_event *e, size_t group) {

@@ -5,7 +5,8 @@
  *               start that cannot be read: the status stays, for probes that look for it. The header Chronik-Cluster-Id lets
  *               chronik-ctl see that the port belongs to the broker that it means.
  *     /ready    200 while the node serves producers and consumers; 503 before and after that, while producers are refused
- *               because the disk is full ("full"), while it hangs ("hung"), and once the node is fenced
+ *               because the disk is full ("full"), while it hangs ("hung"), and once the node is fenced. "reason" tells why an
+ *               upgrade waits
  *     /ready/caught-up   200 once all replicas here have been in sync, until the node stops, is fenced or is removed. A full disk
  *               or a lost majority does not end it: clients must still reach the node. 503 while it lacks the object store
  *     /metrics  what telemetry/metrics.c tells, in Prometheus' text format 0.0.4
@@ -37,12 +38,19 @@ static int put_health(cnk_http_request *r) {
     return strcmp(status, "fenced") == 0 ? 503 : 200;
 }
 
-static int put_ready(cnk_http_request *r) {
-    cnk_runtime *rt = cnk_api_of(r)->rt;
-    const char *against = cnk_runtime_why_unready(rt);
-    cnk_json_message(r->body, "status", against ? against : "ready");
+/* `against` is the status, or NULL if the node is ready. */
+static int put_readiness(cnk_http_request *r, const char *against) {
+    char obstacle[CNK_UPGRADE_OBSTACLE_BYTES];
+
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "status", against ? against : "ready");
+    if (against && cnk_broker_upgrade_obstacle(cnk_api_of(r)->rt->broker, obstacle))
+        cnk_json_string(r->body, "reason", obstacle);
+    cnk_json_finish(r->body);
     return against ? 503 : 200;
 }
+
+static int put_ready(cnk_http_request *r) { return put_readiness(r, cnk_runtime_why_unready(cnk_api_of(r)->rt)); }
 
 static const char *why_not_caught_up(cnk_runtime *rt) {
     cnk_wal_stats wal;
@@ -55,11 +63,7 @@ static const char *why_not_caught_up(cnk_runtime *rt) {
     return cnk_broker_caught_up(rt->broker) ? NULL : "catching up";
 }
 
-static int put_caught_up(cnk_http_request *r) {
-    const char *against = why_not_caught_up(cnk_api_of(r)->rt);
-    cnk_json_message(r->body, "status", against ? against : "ready");
-    return against ? 503 : 200;
-}
+static int put_caught_up(cnk_http_request *r) { return put_readiness(r, why_not_caught_up(cnk_api_of(r)->rt)); }
 
 static int put_metrics(cnk_http_request *r) {
     r->type = "text/plain; version=0.0.4; charset=utf-8";

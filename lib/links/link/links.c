@@ -197,8 +197,6 @@ const char *cnk_links_obstacle(const cnk_links *links) {
     const cnk_shard *shard = links->shards[0].shard;
     if (cnk_backup_is_read_only(shard->broker->options.store))
         return "this node is read-only: it serves an older backup, and runs no links";
-    if (!cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_LINKS, 1))
-        return "links need this release on all nodes, and 'chronikd cluster upgrade'";
     return NULL;
 }
 

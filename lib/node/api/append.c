@@ -394,8 +394,7 @@ static void on_produced(cnk_service_task *task) {
         return;
     }
     if (task->refused) {
-        const bool of_key = task->error == CHRONIK_EUNSUPPORTED && run->key;
-        fail_lanes(call, task->error, of_key ? CNK_PRODUCE_KEY_UNSUPPORTED : chronik_strerror(task->error));
+        fail_lanes(call, task->error, chronik_strerror(task->error));
         return;
     }
     for (size_t i = 0; i < run->lane_count; i++) {
@@ -677,7 +676,7 @@ static void on_recalled(cnk_service_task *task) {
     const bool has_moved = !task->error && (run->recall.has_other_tag || !meets_recalled(run));
     const int error = has_moved && count < a->count ? run->recall.left_out : task->error;
 
-    if (error && error != CHRONIK_EUNSUPPORTED) {
+    if (error) {
         a->at_fault = NO_RECORD;
         fail(call, cnk_api_status_of(error) == 403 ? error : CHRONIK_EAGAIN,
              sentence(call, "not all partitions have told what this idempotency key has stored (%s); try again",
@@ -691,8 +690,6 @@ static void on_recalled(cnk_service_task *task) {
                       run->misfit_why, (unsigned long long)count, a->count));
     } else if (run->misfit) {
         fail(call, run->misfit, run->misfit_why);
-    } else if (task->error && a->dry_run) {
-        fail(call, task->error, CNK_PRODUCE_KEY_UNSUPPORTED);
     } else if (has_moved) {
         fail(call, CHRONIK_ECONFLICT, OTHER_OR_MOVED);
     } else {
@@ -823,14 +820,11 @@ static void create(cnk_api_call *call, bool validate_only) {
  * is really missing. So it is asked first, unless any new topic would take the records. */
 static void create_for_records(cnk_api_call *call) {
     const cnk_api_append *a = call->append;
-    const cnk_meta_image *image = cnk_shard_image(call->task.shard);
     const cnk_meta_topic planned = cnk_api_planned_topic(call, a->topic);
     CNK_ASSERT(a->records != NULL);
 
     if (planned.internal)
         fail(call, CHRONIK_EINVALIDTOPIC, INTERNAL_TOPIC);
-    else if (a->run->key && !cnk_meta_feature_allowed(image->features, CNK_FEATURE_IDEMPOTENCY_KEYS, 1))
-        fail(call, CHRONIK_EUNSUPPORTED, CNK_PRODUCE_KEY_UNSUPPORTED);
     else
         create(call, a->dry_run || (!a->schedule_target && !takes_records(call, &planned, wall_ms(call))));
 }

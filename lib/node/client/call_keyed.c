@@ -252,10 +252,7 @@ static void produce(client_call *call, uint32_t partitions) {
     if (!rc) rc = cnk_broker_produce(call->shard->broker, op);
     if (rc == CNK_PENDING && call->u.keyed.appended && !op->data_needed) taken(op);
 
-    if (rc == CHRONIK_EUNSUPPORTED && call->u.keyed.unique)
-        cnk_call_answer(call, rc, CNK_PRODUCE_KEY_UNSUPPORTED);
-    else
-        CNK_CALL_STARTED(call, rc, keyed_done, op);
+    CNK_CALL_STARTED(call, rc, keyed_done, op);
 }
 
 /* Another node sends no text, so a refusal by its disk counts too. */
@@ -302,8 +299,7 @@ const char *cnk_client_produce_why(client_call *call, cnk_produce_part *part) {
     if (!part->error_text && is_backlog_full(part))
         return "The link's backlog is full, or the leader's disk takes no records. See 'chronik-ctl link status'";
     if (part->error == CHRONIK_EMESSAGETOOLARGE) return why_too_large(call, part);
-    const bool too_old = part->error == CHRONIK_ENOTLEADER && part->route.owner == NULL;
-    if (part->error != CHRONIK_ELEADERUNAVAILABLE && !too_old) return part->error_text;
+    if (part->error != CHRONIK_ELEADERUNAVAILABLE) return part->error_text;
     cnk_broker_forward_why(part->error, part->route.leader.id, why);
     return cnk_call_text(call, why, strlen(why));
 }

@@ -3,9 +3,9 @@
  *     lock       held exclusively while a node uses the directory; empty; its contents mean nothing
  *     identity   written before anything else, and once more when there is a log:
  *
- *         chronik-directory=1                       the version of this file's form; 2: the metadata has features, which
- *                                                   releases that know version 1 alone would take for damage; 3: the feature `cluster`
- *                                                   has level 8. Each later level raises the form by one
+ *         chronik-directory=1                       the version of this file's form; a release refuses one that it does not know. 2: the
+ *                                                   metadata has features; 3: the feature `cluster` has level 8. Each later level raises
+ *                                                   the form by one. A single node gets that of CNK_META_BASE_LEVEL at its start
  *         chronik-directory=read-only               in its place: the node serves an older backup, and must not change the store. Earlier
  *                                                   releases refuse it. Then these two follow:
  *         read-only.form=3                          the form that it would have otherwise
@@ -23,7 +23,7 @@
  *         cluster.number=<number of the proposal>
  *         cluster.nodes=1:<directory.id>,2:…        all of them, this one too
  *         cluster.proofs=wanted                     nodes that do not prove who they are are refused (cluster/greet.c)
- *         cluster.shards=allowed                    all nodes know links between shards (cluster/pairs.h)
+ *         cluster.shards=allowed                    without it, 0.1.6 runs one shard
  *         cluster.secret=<22 characters of base64>  that the founding has drawn; the file is its owner's alone then
  *         cluster.self=<host:kafka:wal:raft>        of a node that began its cluster while it ran, and may have no cluster.peers
  *         directory.key=<22 characters of base64>   directory.id is made of it (cluster/proof.h); of a node that has looked for its cluster
@@ -65,6 +65,7 @@
 #include "platform/base/mem.h"
 #include "platform/io/lock_holder.h"
 #include "platform/io/small_file.h"
+#include "replication/meta/features.h"
 
 #define FORM "chronik-directory="
 #define FORM_READ_ONLY FORM "read-only\n"
@@ -76,6 +77,7 @@
 enum {
     FORM_FEATURES = 2,
     FORM_BELOW_LEVEL = 5,
+    FORM_BASE = CNK_META_BASE_LEVEL - FORM_BELOW_LEVEL,
     FORM_NEWEST = CNK_META_CLUSTER_LEVEL - FORM_BELOW_LEVEL,
     LINES_ADDED_MAX = 64,
     PATH_BYTES = 4200,
@@ -172,7 +174,6 @@ static int parse_founding(const char *text, cnk_identity *id) {
     f->stage = strcmp(buf, "begun") == 0 ? CNK_FOUND_BEGUN : CNK_FOUND_AGREED;
     f->cluster_id = id->cluster_id;
     f->proofs = field(text, "cluster.proofs", buf, sizeof buf) != NULL;
-    f->shards = field(text, "cluster.shards", buf, sizeof buf) != NULL;
     if (field(text, "cluster.secret", buf, sizeof buf) && cnk_uuid_parse(buf, &f->secret)) return CHRONIK_ECORRUPT;
     if (!field(text, "cluster.number", buf, sizeof buf)) return CHRONIK_ECORRUPT;
     f->number = strtoull(buf, NULL, 10);
@@ -304,8 +305,8 @@ static int make_identity(const chronik_io *io, const char *dir, const char *path
     cnk_uuid_format(&id.directory_id, directory_id);
     cnk_uuid_format(&id.cluster_id, cluster_id);
     int len = snprintf(text, sizeof text,
-                       FORM "1\nnode.id=%" PRId32 "\ndirectory.id=%s\ncluster.id=%s\nexpiring.since=0\ndefaults=2\n",
-                       id.node_id, directory_id, cluster_id);
+                       FORM "%d\nnode.id=%" PRId32 "\ndirectory.id=%s\ncluster.id=%s\nexpiring.since=0\ndefaults=2\n",
+                       FORM_BASE, id.node_id, directory_id, cluster_id);
     rc = sync_parents(io, dir, err);
     if (!rc) rc = write_identity(io, dir, text, (size_t)len, err);
     if (!rc) *ret = id;
@@ -498,7 +499,8 @@ int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *
     return 0;
 }
 
-static int raise_form(const chronik_io *io, const char *dir, int form, chronik_error *err) {
+int cnk_directory_level_note(const chronik_io *io, const char *dir, uint16_t level, chronik_error *err) {
+    const int form = level - FORM_BELOW_LEVEL;
     char text[IDENTITY_BYTES_MAX + LINES_ADDED_MAX];
     size_t len;
     int rc = read_whole(io, dir, text, &len, err);
@@ -506,14 +508,6 @@ static int raise_form(const chronik_io *io, const char *dir, int form, chronik_e
     if (!line) return rc;
     line[strlen(FORM)] = (char)('0' + form);
     return write_identity(io, dir, text, len, err);
-}
-
-int cnk_directory_features_note(const chronik_io *io, const char *dir, chronik_error *err) {
-    return raise_form(io, dir, FORM_FEATURES, err);
-}
-
-int cnk_directory_level_note(const chronik_io *io, const char *dir, uint16_t level, chronik_error *err) {
-    return raise_form(io, dir, level - FORM_BELOW_LEVEL, err);
 }
 
 /* Lines of these names are written anew, or dropped. */
@@ -561,8 +555,7 @@ int cnk_directory_found(const chronik_io *io, const char *dir, cnk_identity *ide
     }
     if (f->proofs && n < IDENTITY_BYTES_MAX)
         n += (size_t)snprintf(text + n, sizeof text - n, "cluster.proofs=wanted\n");
-    if (f->shards && n < IDENTITY_BYTES_MAX)
-        n += (size_t)snprintf(text + n, sizeof text - n, "cluster.shards=allowed\n");
+    if (n < IDENTITY_BYTES_MAX) n += (size_t)snprintf(text + n, sizeof text - n, "cluster.shards=allowed\n");
     if (!cnk_uuid_is_zero(&f->secret) && n < IDENTITY_BYTES_MAX) {
         cnk_uuid_format(&f->secret, id);
         n += (size_t)snprintf(text + n, sizeof text - n, "cluster.secret=%s\n", id);

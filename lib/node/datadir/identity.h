@@ -27,11 +27,7 @@ int cnk_directory_log_note(const chronik_io *io, const char *path, cnk_identity 
 uint64_t cnk_directory_noted_birth_ns(const chronik_io *io, const char *path);
 /* Records durably the epoch floor of a single node's repair. The founding of a cluster drops it. */
 int cnk_directory_epoch_floor_note(const chronik_io *io, const char *path, uint32_t epoch_floor, chronik_error *err);
-/* Raises the identity's form before the first feature of the metadata (meta/features.c): releases that know none refuse
- * the directory from then on. */
-int cnk_directory_features_note(const chronik_io *io, const char *path, chronik_error *err);
-/* Notes that the feature `cluster` has this level: releases that know only lower ones refuse the directory from then
- * on. */
+/* Marks the directory, so that releases which lack this level of the feature `cluster` refuse it. */
 int cnk_directory_level_note(const chronik_io *io, const char *path, uint16_t level, chronik_error *err);
 /* Writes the founding's state durably to the file, and then updates `identity`. */
 int cnk_directory_found(const chronik_io *io, const char *path, cnk_identity *identity, const cnk_founding *founding,

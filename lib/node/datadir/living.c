@@ -48,7 +48,7 @@ static ssize_t ask_as_client(const chronik_io *io, const cnk_conf_peer *peer) {
 static bool lives(const cnk_recovery *r, const cnk_conf_peer *peer) {
     const chronik_io *io = r->io;
     uint8_t question[TALK_BYTES], answer[TALK_BYTES];
-    cnk_found_say says = {.bits = CNK_FOUND_KNOWS_PROOFS}; /* so that a node with a secret answers, too */
+    cnk_found_say says = {.bits = CNK_FOUND_ALWAYS}; /* so that a node with a secret answers, too */
     cnk_writer w;
     cnk_frame frame;
     size_t needed;

@@ -57,10 +57,5 @@ void cnk_machine_open(machine_op *op) {
                                     .replication = m->replication,
                                     .settings = settings,
                                     .setting_count = sizeof settings / sizeof *settings};
-    if (!cnk_meta_feature_allowed(cnk_shard_image(m->shard)->features, CNK_FEATURE_MACHINES, 1))
-        cnk_machine_fail(
-            m, CHRONIK_EUNSUPPORTED,
-            "the cluster has no state machines yet. Upgrade all nodes, and run 'chronikd cluster upgrade'");
-    else
-        cnk_machine_op_create(op, &topic, on_created);
+    cnk_machine_op_create(op, &topic, on_created);
 }

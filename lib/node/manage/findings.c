@@ -10,7 +10,6 @@
 #include "platform/io/system.h"
 
 enum { DESCRIPTORS_MIN = 10000 };
-enum { NOTES_RELEASE = 105 }; /* 0.1.5; an earlier release takes a note for a broken list */
 
 static void write_finding(void *to, const cnk_problem *p) {
     const char *const texts[] = {p->code, p->subject, p->cause, p->remedy};
@@ -19,10 +18,6 @@ static void write_finding(void *to, const cnk_problem *p) {
     cnk_write_u8(to, (uint8_t)p->scope);
     cnk_write_le64(to, (uint64_t)p->since_ms);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) cnk_write_bytes(to, texts[i], strlen(texts[i]) + 1);
-}
-
-static void write_unless_note(void *to, const cnk_problem *p) {
-    if (p->severity != CNK_SEVERITY_NOTE) write_finding(to, p);
 }
 
 bool cnk_manage_findings_next(cnk_reader *from, cnk_problem *ret_problem) {
@@ -100,12 +95,12 @@ static bool write_single_replicas(const cnk_meta_image *image, bool internal, cn
     return true;
 }
 
-void cnk_manage_findings_write(const cnk_api *rest, bool with_notes, cnk_writer *to) {
+void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
     cnk_runtime *rt = rest->rt;
     struct rlimit files;
 
     rt->survey(rt);
-    cnk_problems_each(rt->problems, with_notes ? write_finding : write_unless_note, to);
+    cnk_problems_each(rt->problems, write_finding, to);
 
     for (size_t i = 0; i < rest->transport->listener_count; i++) {
         const transport_listener *l = &rest->transport->listeners[i];
@@ -138,7 +133,7 @@ int cnk_manage_findings_serve(const cnk_api *rest, const cnk_asked *asked) {
     cnk_writer findings;
 
     cnk_writer_growing(&findings, 0);
-    cnk_manage_findings_write(rest, cnk_cluster_condition(cluster, asked->from).release >= NOTES_RELEASE, &findings);
+    cnk_manage_findings_write(rest, &findings);
 
     const int rc = findings.error;
     if (!rc) cnk_cluster_answer(cluster, asked, 0, &findings);

@@ -11,7 +11,7 @@
 #include "replication/cluster/cluster.h"
 
 /* Surveys this node, and appends its findings. */
-void cnk_manage_findings_write(const cnk_api *rest, bool with_notes, cnk_writer *to);
+void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to);
 /* Reads the next finding, which borrows its texts. Returns false at the end, and for invalid bytes, which it leaves unread. */
 bool cnk_manage_findings_next(cnk_reader *from, cnk_problem *ret_problem);
 /* Sends this node's findings to the node that has asked. Returns 0 or ENOMEM. */

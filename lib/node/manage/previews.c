@@ -23,7 +23,7 @@ typedef struct preview {
 } preview;
 
 static void put_deletion(cnk_writer *w, const cnk_shard *shard, const manage_tally *tally) {
-    cnk_final final = cnk_broker_deletion_final(shard, tally->topic);
+    cnk_final final = cnk_broker_deletion_final(tally->topic);
     if (final == CNK_FINAL_NO && tally->known &&
         cnk_broker_undo_may_lack_room(shard, tally->topic, (uint64_t)tally->bytes))
         final = CNK_FINAL_NO_ROOM;

@@ -133,7 +133,7 @@ static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks
     if (!asks) s.nonce = *nonce;
     if (!asks) measure_disk(f->transport->rt, &s.stranger);
     if (!cnk_uuid_is_zero(&id->key) || f->alone)
-        s.bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | CNK_FOUND_KNOWS_SHARDS | (refuses ? CNK_FOUND_REFUSES : 0u));
+        s.bits = (uint8_t)(CNK_FOUND_ALWAYS | (refuses ? CNK_FOUND_REFUSES : 0u));
     if (s.bits && !asks)
         s.bits |= (uint8_t)(cnk_conf_int(f->transport->rt->conf, CNK_CONF_NODE_ROLE) << CNK_FOUND_ROLE_SHIFT);
     const cnk_conf_peer *p = own_entry(f);
@@ -248,7 +248,8 @@ static void answer(founder *f, const talk *t, const cnk_found_say *asks) {
         has_secret(f->transport) && !cnk_found_proves(asks, &f->transport->secrets, true, &asks->nonce);
     if (refuses) tell_refused(f, true, "refused a node that has another cluster.secret than this one, or none");
     if (!refuses || asks->bits)
-        (void)say(f, t->with, asks, refuses, &asks->nonce, f->own_place); /* earlier releases would believe it */
+        (void)say(f, t->with, asks, refuses, &asks->nonce,
+                  f->own_place); /* a directory without a key would believe it */
 }
 
 static void heard(founder *f, talk *t) {
@@ -455,8 +456,7 @@ int cnk_transport_bootstrap_alone(cnk_transport *transport, cnk_founding *ret, c
         .number = 1,
         .cluster_id = transport->rt->identity.cluster_id,
         .nodes = {.count = 1, .voter = {{transport->rt->identity.node_id, transport->rt->identity.directory_id}}},
-        .proofs = true,
-        .shards = true};
+        .proofs = true};
     if (!has_secret(transport)) ret->secret = any_id(transport);
     return rc;
 }

@@ -1,7 +1,7 @@
 /* Writes the file `in-force`, from which in_force.c takes the values that only a running node knows. Shard 0's thread.
  *
  * Each line is NAME, VALUE and ORIGIN, with tabs between them. A node never reads the file, so it is not synced, and its loss costs
- * nothing. Earlier releases ignore it. */
+ * nothing. */
 #ifndef CNK_NODE_IN_FORCE_FILE_H
 #define CNK_NODE_IN_FORCE_FILE_H
 

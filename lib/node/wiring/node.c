@@ -113,7 +113,6 @@ static void *first_shard_main(void *arg) {
     chronik_error err = CHRONIK_ERROR_INIT;
     name_thread(s);
     int rc = cnk_node_bootstrap(node, &err);
-    if (!rc) cnk_node_shards_settle(node);
     if (!rc) cnk_node_start_watch_begin(node);
     if (!rc) rc = cnk_node_open(node, &err);
     for (size_t i = 1; !rc && i < node->rt.shard_count; i++)

@@ -60,7 +60,6 @@ struct chronik_node {
     struct cnk_shared_server *shared; /* NULL: it serves no other processes */
     struct node_sweep *sweep;         /* tokens.c's; NULL: there are no delegation tokens */
     unsigned missing_uses;            /* a bit for each of parts.c's warnings that holds */
-    unsigned rollback_risks;          /* likewise for rollback.c */
     cnk_in_force_file in_force;
 
     struct node_settling *settling; /* settle.c's; NULL: it waits for nothing */

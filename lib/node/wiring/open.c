@@ -35,7 +35,6 @@
 #include "node/wiring/option_rows.h"
 #include "node/wiring/parts.h"
 #include "node/wiring/read_only.h"
-#include "node/wiring/rollback.h"
 #include "node/wiring/settle.h"
 #include "node/wiring/shards.h"
 #include "node/wiring/start_watch.h"
@@ -51,6 +50,7 @@
 #include "platform/io/system.h"
 #include "platform/net/certificates.h"
 #include "platform/problem/list.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 #include "schemas/decode/decode.h"
 #include "schemas/decode/guard.h"
@@ -230,6 +230,16 @@ static cnk_wal_options wal_options(chronik_node *node) {
     return o;
 }
 
+/* A release that lacks the level would misread the directory, or ignore a security setting in it. */
+static void note_level(void *arg, uint16_t level) {
+    chronik_node *node = arg;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (cnk_directory_level_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), level, &why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "%s: until the next start, releases that cannot read this directory do not refuse it",
+                        why.text);
+}
+
 /* The next start tries again where this fails. */
 static void note_log(chronik_node *node) {
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -249,6 +259,9 @@ static void note_log(chronik_node *node) {
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "cannot record that the write-ahead log exists, so its loss would not be noticed: %s",
                         why.text);
+
+    /* A cluster's node is marked when the level is committed, so a node that was upgraded too early can go back. */
+    if (node->rt.peer_count == 0 && !cnk_node_only_looks(node)) note_level(node, CNK_META_BASE_LEVEL);
 }
 
 static void report_twin(chronik_node *node) {
@@ -391,7 +404,6 @@ static void serve(chronik_node *node) {
     cnk_node_survey(&node->rt);
     if (!cnk_node_only_looks(node)) cnk_node_warn_of_size(node);
     cnk_node_warn_of_parts(node);
-    cnk_node_rollback_guard(node);
     cnk_node_in_force_write(node);
     cnk_runtime_ready_set(&node->rt, 0, NULL);
     cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
@@ -435,7 +447,6 @@ static void on_metadata(void *arg) {
     chronik_node *node = arg;
     update_derived(node);
     cnk_node_warn_of_parts(node);
-    cnk_node_rollback_guard(node);
     cnk_node_in_force_write(node);
 }
 
@@ -479,19 +490,6 @@ static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_b
     return rc;
 }
 
-static int on_first_feature(void *arg, chronik_error *err) {
-    const chronik_node *node = arg;
-    return cnk_directory_features_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), err);
-}
-
-static void on_upgraded(void *arg, uint16_t level) {
-    chronik_node *node = arg;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    if (cnk_directory_level_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), level, &why))
-        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "%s: until the next start, an earlier release would call this directory damaged", why.text);
-}
-
 /* All nodes of a cluster that was founded without a secret have one now. */
 static void on_proved(void *arg) {
     chronik_node *node = arg;
@@ -532,8 +530,6 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     o->secrets = node->transport.secrets;
     o->proofs = f->proofs;
     o->proved = on_proved;
-    o->shards_allowed = f->shards;
-    o->allows_shards = cnk_node_shards_allowed;
     o->addresses = addresses;
     for (size_t p = 0; p < node->rt.peer_count; p++) {
         cnk_meta_node at = {.port = node->transport.peers[p].kafka};
@@ -593,10 +589,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.compaction = cnk_conf_bool(c, CNK_CONF_CLEANER_ENABLE);
     o.compaction_backoff_ms = cnk_conf_int(c, CNK_CONF_CLEANER_BACKOFF);
     o.compaction_keys_bytes = cnk_budget_option(&node->rt.budget, c, CNK_CONF_CLEANER_MEMORY);
-    if (node->rt.identity.expiring_since_ms > 0) {
-        o.retention_since_ms = node->rt.identity.expiring_since_ms;
-        o.features_from_ms = node->rt.identity.expiring_since_ms + cnk_conf_int(c, CNK_CONF_FEATURES_WAIT);
-    }
+    if (node->rt.identity.expiring_since_ms > 0) o.retention_since_ms = node->rt.identity.expiring_since_ms;
     o.offsets_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_OFFSETS_PARTITIONS);
     o.offsets_segment_bytes = cnk_conf_int(c, CNK_CONF_OFFSETS_SEGMENT);
     o.transactions_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_TXN_PARTITIONS);
@@ -643,8 +636,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.writable = on_writable;
     o.metadata = on_metadata;
     o.notice = on_notice;
-    o.first_feature = on_first_feature;
-    o.upgraded = on_upgraded;
+    o.upgraded = note_level;
     o.search = on_search;
     o.authorizer = &node->rt.authorizer;
     o.problems = node->rt.problems;

@@ -1,7 +1,6 @@
 /* See shards.h. */
 #include "node/wiring/shards.h"
 
-#include "node/datadir/identity.h"
 #include "node/runtime/state.h"
 #include "replication/replica/ranges.h"
 
@@ -26,28 +25,6 @@ uint64_t cnk_node_shards_part(const chronik_node *node, uint64_t bytes, uint64_t
     if (bytes <= bytes_min) return bytes;
     const uint64_t part = bytes / cnk_node_shards_dividing(node);
     return part > bytes_min ? part : bytes_min;
-}
-
-/* ---- a cluster that may have nodes of an earlier release ------------------------------------------------------------ */
-
-void cnk_node_shards_settle(chronik_node *node) {
-    if (node->rt.peer_count == 0 || node->rt.shard_count == 1 || node->rt.identity.founding.shards) return;
-    cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                    "this node runs one shard, since others may run an earlier release. It runs more from its first "
-                    "start after 'chronikd cluster upgrade'");
-    node->rt.shard_count = 1;
-}
-
-void cnk_node_shards_allowed(void *arg) {
-    chronik_node *node = arg;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_founding f = node->rt.identity.founding;
-    f.shards = true;
-    if (cnk_directory_found(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, &f, &why))
-        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: the next start has one shard, and tries again", why.text);
-    else if (node->thread_count > 1)
-        cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO,
-                        "the cluster allows several shards; restart this node to use them");
 }
 
 /* ---- the pause ------------------------------------------------------------------------------------------------------ */

@@ -11,8 +11,6 @@ uint64_t cnk_node_shards_part(const chronik_node *node, uint64_t bytes, uint64_t
 size_t cnk_node_shards_dividing(const chronik_node *node);
 
 /* The rest is for shard 0's thread. */
-void cnk_node_shards_settle(chronik_node *node); /* after the bootstrap: one shard, unless the cluster allows more */
-void cnk_node_shards_allowed(void *node);        /* for cnk_broker_options.allows_shards */
 /* Calls `run` while all other shards wait between two events. It may touch their state, but must not wait for them. */
 int cnk_node_shards_paused(chronik_node *node, int (*run)(chronik_node *node, chronik_error *err), chronik_error *err);
 

@@ -178,7 +178,11 @@ static void survey_backup(chronik_node *node) {
 static void survey_nodes(cnk_runtime *rt, const cnk_meta_nodes *nodes) {
     const cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
     cnk_members_stats members;
+    char obstacle[CNK_UPGRADE_OBSTACLE_BYTES];
     int refuser = -1;
+
+    const bool is_blocked = cnk_broker_upgrade_obstacle(rt->broker, obstacle);
+    if (is_blocked) cnk_problem_raise(rt->problems, CNK_PROBLEM_UPGRADE_BLOCKED, "", "%s", obstacle);
     if (!cluster || !nodes) return;
 
     for (size_t i = 0; i < nodes->count; i++) {
@@ -202,7 +206,7 @@ static void survey_nodes(cnk_runtime *rt, const cnk_meta_nodes *nodes) {
         cnk_problem_raise(rt->problems, CNK_PROBLEM_REPLICA_DAMAGED, "",
                           "damaged replicas on this node, which wait for a snapshot: %" PRIu64, members.damaged);
 
-    if (cnk_broker_controller(rt->broker) >= 0 || members.voters_up * 2 > members.voters) return;
+    if (is_blocked || cnk_broker_controller(rt->broker) >= 0 || members.voters_up * 2 > members.voters) return;
     if (refuser >= 0)
         cnk_problem_raise(rt->problems, CNK_PROBLEM_NODE_REFUSED, "",
                           "this node reaches no majority. Node %d runs, but refuses it", refuser);

@@ -55,7 +55,7 @@ static const uint8_t ways[CNK_CONF_COUNT] = {
     [CNK_CONF_LOG_FORMAT] = DROP,
     [CNK_CONF_LOG_LEVEL] = DROP,
     [CNK_CONF_REGISTRY] = DROP,
-/* Earlier releases left these out, so no value of them may stop the start. */
+/* A file of Kafka's may have any of these, so no value of them may stop the start. */
 #define CNK_X(id, ...) [CNK_CONF_##id] = DROP | LEAVE,
     CNK_CONF_TOPIC_OPTIONS(CNK_X)
 #undef CNK_X

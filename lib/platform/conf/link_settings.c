@@ -286,7 +286,7 @@ const char *cnk_link_option_split(const char *name, char ret_link[CNK_LINK_NAME_
     const size_t len = strspn(name, NAME_CHARACTERS);
     if (len == 0 || len > CNK_LINK_NAME_MAX) return NULL;
 
-    /* Earlier releases stop a link that has an unknown option. They skip link.NAME-accept, so that is the stored name. */
+    /* The stored name is link.NAME-accept. */
     if (name[len] != '.' && strcmp(name + len, "-accept") != 0) return NULL;
 
     memcpy(ret_link, name, len);

@@ -75,8 +75,7 @@
       "records are durable in any case. A node of a cluster may spend half of it waiting for another that catches "   \
       "up.")                                                                                                          \
     X(FEATURES_WAIT, NODE, "features.wait.ms", MS, "604800000", 0, CNK_INT64_MAX / 2, "", 0, "",                      \
-      "After an upgrade from the first data format, you can go back for this long, unless a client uses a new "       \
-      "feature. See chronik-upgrade(7).")                                                                             \
+      "Has no effect.")                                                                                                \
     X(EMBEDDED, NODE, "node.embedded", BOOL, "true", 0, 0, "", HIDDEN, "",                                            \
       "The directory remembers this program's retention, and a stop does overdue work. chronikd takes false.")        \
     X(DEBUG_LOSSY_DISK, NODE, "debug.lossy.disk", BOOL, "false", 0, 0, "", HIDDEN, "",                                \

@@ -7,7 +7,7 @@ typedef struct cnk_holder_name {
 } cnk_holder_name;
 
 /* Returns the pid of the process that has locked the directory's file `lock`, as that process sees it. 0: there is none,
- * or the system or an earlier release does not tell. It takes no lock itself. */
+ * or the system or the holder does not tell. It takes no lock itself. */
 long cnk_lock_holder(const char *directory);
 /* Returns that pid, or 0 if it belongs to another pid namespace. */
 long cnk_lock_holder_here(const char *directory);

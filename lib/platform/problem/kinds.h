@@ -100,6 +100,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "Check the network, both disks, and leader.replication.throttled.rate.")                                         \
     X(UPGRADE_DUE, "upgrade-due", NOTE, NODE, CNK_SURVEYED, 0, "the cluster is upgraded",                              \
       "Once all nodes run this release: chronikd cluster upgrade")                                                     \
+    X(UPGRADE_BLOCKED, "upgrade-blocked", ERROR, NODE, CNK_SURVEYED, 5, "the upgrade has stopped waiting",             \
+      "See chronik-upgrade(7). This needs no recovery.")                                                               \
     X(UNDER_REPLICATED, "under-replicated", WARNING, NODE, CNK_SURVEYED, 25, "no leader misses a replica",             \
       "Start their nodes, or fix the problems there. 'chronik-ctl cluster status' lists the partitions.")              \
     X(STORE_FAILING, "store-failing", WARNING, DATA, CNK_UNTIL_CLEARED, 0, "the object store responds again",          \

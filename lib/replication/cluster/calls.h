@@ -51,7 +51,6 @@ typedef struct cnk_calls_call {
 /* Queues the call, and dials the node if there is no link. A payload waits until the window has room. `head` may be
  * NULL. Returns 0, and `done` follows once unless the call is cancelled. Otherwise nothing is sent:
  *  - ECLOSED: the node is down or unknown, or the cluster has stopped;
- *  - EUNSUPPORTED: the node does not offer the link, since it runs an earlier release;
  *  - EAGAIN: too many calls are open;
  *  - ETOOLARGE: the message exceeds a frame;
  *  - ENOMEM, or the head's error. */

@@ -73,7 +73,6 @@ int cnk_calls_send(cnk_cluster *c, int32_t node, const cnk_writer *head, cnk_cal
     call->sent = false;
     call->request = NULL;
     if (p == NULL || c->stopping || (!p->up && p->caller.wire.link == NULL)) return CHRONIK_ECLOSED;
-    if (!p->offers_calls) return CHRONIK_EUNSUPPORTED;
     cnk_calls_caller *k = &p->caller;
     const size_t open = k->by_id.count;
     if (open >= (call->coordinator ? CNK_CALLS_OPEN_MAX : CNK_CALLS_OPEN_ORDINARY_MAX)) return CHRONIK_EAGAIN;

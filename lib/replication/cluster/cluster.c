@@ -2,8 +2,9 @@
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/internal.h"
+#include "replication/meta/features.h"
 
-enum { BEATS_UNCOMPARED = 3, EXCUSED_MS_MAX = 8000 };
+enum { EXCUSED_MS_MAX = 8000 };
 
 static void tick(cnk_cluster *c);
 static void on_timer(void *arg);
@@ -14,6 +15,7 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     if (c == NULL) return CHRONIK_ENOMEM;
     const chronik_loop *loop = options->loop;
     c->options = *options;
+    c->level = CNK_META_BASE_LEVEL;
     c->condition.level = CNK_META_CLUSTER_LEVEL;
     c->condition.has_store = options->has_store;
     c->condition.starting = options->starting;
@@ -172,11 +174,6 @@ size_t cnk_cluster_others(const cnk_cluster *c, int32_t ret_nodes[CNK_CLUSTER_NO
     return count;
 }
 
-bool cnk_cluster_earlier(const cnk_cluster *c, int32_t node) {
-    const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
-    return p && p->incarnation == 0;
-}
-
 bool cnk_cluster_answers(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     return p && p->welcomed_ns != 0 && now_ns(c) - p->welcomed_ns < CNK_CLUSTER_STRANGER_MS * UINT64_C(1000000) &&
@@ -304,7 +301,6 @@ void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_m
     }
     o->stream = stream;
     o->message = sent;
-    if (!p->sleeps) o->message.flags &= (uint8_t)~CHRONIK_RAFT_SLEEP;
     cnk_list_push_back(&p->messages[class_], &o->node);
     p->message_count[class_]++;
     cnk_peer_link_wake(p->out[class_]);
@@ -450,21 +446,16 @@ void cnk_peer_beat(cnk_peer *p) {
     const unsigned bits =
         (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) |
         (own->unwritable ? CNK_FRAME_UNWRITABLE : 0u) | (own->starting ? CNK_FRAME_STARTING : 0u) | own->doubts;
-    if (own->release != 0 || bits != 0 || h->vouches) {
-        cnk_write_le32(&w, own->release);
-        cnk_write_le64(&w, (uint64_t)own->free_bytes);
-        cnk_write_le64(&w, own->disk_bytes);
-    }
-    if (bits != 0 || h->vouches) {
-        cnk_write_u8(&w, (uint8_t)(bits | CNK_FRAME_KNOWS_RETENTION_GROUP));
-        cnk_write_uuid(&w, &own->store_id);
-    }
-    if (h->vouches) {
-        cnk_write_le64(&w, h->vouches(h->arg) ? h->synced(h->arg) : 0);
-        cnk_write_le64(&w, p->incarnation);
-        cnk_write_le64(&w, p->vouched_once);
-    }
-    if (h->vouches && p->cluster->guards.told) {
+    cnk_write_le32(&w, own->release);
+    cnk_write_le64(&w, (uint64_t)own->free_bytes);
+    cnk_write_le64(&w, own->disk_bytes);
+    cnk_write_u8(&w, (uint8_t)(bits | CNK_FRAME_KNOWS_RETENTION_GROUP));
+    cnk_write_uuid(&w, &own->store_id);
+
+    cnk_write_le64(&w, h->vouches && h->vouches(h->arg) ? h->synced(h->arg) : 0);
+    cnk_write_le64(&w, p->incarnation);
+    cnk_write_le64(&w, p->vouched_once);
+    if (p->cluster->guards.told) {
         cnk_guards_write(&p->cluster->guards, &w);
         cnk_write_le32(&w, own->delay.fsync_ms);
         cnk_write_le32(&w, own->delay.pause_ms);
@@ -622,57 +613,50 @@ static void clock_heard(const cnk_cluster *c, uint64_t its_ms, cnk_condition *it
     if (its->has_clock) its->clock_base_ms = (int64_t)its_ms - (int64_t)(now_ns(c) / 1000000);
 }
 
+/* Reads the part of a beat from the headroom to the store's id. */
+static void condition_read(cnk_reader *r, cnk_condition *its) {
+    its->headroom = cnk_read_u8(r);
+    its->release = cnk_read_le32(r);
+    its->free_bytes = (int64_t)cnk_read_le64(r);
+    its->disk_bytes = cnk_read_le64(r);
+
+    const uint8_t bits = cnk_read_u8(r);
+    its->has_store = bits & CNK_FRAME_HAS_STORE;
+    its->lacks_store = bits & CNK_FRAME_LACKS_STORE;
+    its->unwritable = bits & CNK_FRAME_UNWRITABLE;
+    its->starting = bits & CNK_FRAME_STARTING;
+    its->doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
+    its->store_id = cnk_read_uuid(r);
+}
+
 static int beat_heard(cnk_peer *p, cnk_reader r) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const uint64_t version = cnk_read_le64(&r);
-    cnk_condition condition = {0};
-    if (cnk_reader_left(&r) > 0) {
-        condition.disk = cnk_read_u8(&r);
-        condition.level = cnk_read_le16(&r);
-    }
-    uint64_t incarnation = 0, synced = 0, own_once = 0;
-    if (cnk_reader_left(&r) > 0) {
-        incarnation = cnk_read_le64(&r);
-        synced = cnk_read_le64(&r);
-        own_once = cnk_read_le64(&r);
-    }
-    if (cnk_reader_left(&r) > 0) condition.headroom = cnk_read_u8(&r);
-    if (cnk_reader_left(&r) > 0) {
-        condition.release = cnk_read_le32(&r);
-        condition.free_bytes = (int64_t)cnk_read_le64(&r);
-    }
-    if (cnk_reader_left(&r) > 0) condition.disk_bytes = cnk_read_le64(&r);
-    if (cnk_reader_left(&r) > 0) {
-        const uint8_t bits = cnk_read_u8(&r);
-        condition.has_store = bits & CNK_FRAME_HAS_STORE;
-        condition.lacks_store = bits & CNK_FRAME_LACKS_STORE;
-        condition.unwritable = bits & CNK_FRAME_UNWRITABLE;
-        condition.starting = bits & CNK_FRAME_STARTING;
-        condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
-        condition.knows_retention_group = bits & CNK_FRAME_KNOWS_RETENTION_GROUP;
-        condition.store_id = cnk_read_uuid(&r);
-    }
-    /* An earlier release vouches for all that it has synced. Its first beats may be from before it has heard this node. */
-    uint64_t vouched = synced, vouched_once = own_once;
-    bool compared = p->beats_up >= BEATS_UNCOMPARED;
-    if (p->up && !compared) p->beats_up++;
-    if (cnk_reader_left(&r) > 0) {
-        vouched = cnk_read_le64(&r);
-        compared = cnk_read_le64(&r) == p->cluster->incarnation;
-        vouched_once = cnk_read_le64(&r);
-    }
+    cnk_condition condition = {.disk = cnk_read_u8(&r)};
+    condition.level = cnk_read_le16(&r);
+    if (r.error != 0) return CHRONIK_EPROTO;
+    if (!p->of) cnk_peer_level_heard(p, condition.level);
+    if (p->outdated) return 0;
+
+    const uint64_t incarnation = cnk_read_le64(&r);
+    const uint64_t synced = cnk_read_le64(&r);
+    const uint64_t own_once = cnk_read_le64(&r);
+    condition_read(&r, &condition);
+    const uint64_t vouched = cnk_read_le64(&r);
+    const bool compared = cnk_read_le64(&r) == p->cluster->incarnation;
+    const uint64_t vouched_once = cnk_read_le64(&r);
+
     cnk_guards guards = {0};
-    if (cnk_reader_left(&r) > 0) cnk_guards_read(&r, &guards);
     if (cnk_reader_left(&r) > 0) {
+        cnk_guards_read(&r, &guards);
         condition.delay.fsync_ms = cnk_read_le32(&r);
         condition.delay.pause_ms = cnk_read_le32(&r);
+        clock_heard(p->cluster, cnk_read_le64(&r), &condition);
+        condition.reclaim_bytes = cnk_read_le64(&r);
     }
-    if (cnk_reader_left(&r) > 0) clock_heard(p->cluster, cnk_read_le64(&r), &condition);
-    if (cnk_reader_left(&r) > 0) condition.reclaim_bytes = cnk_read_le64(&r);
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
-    cnk_peer_level_heard(p, condition.level);
-    if (p->outdated) return 0;
+
     cnk_peer_guards_heard(p, &guards, incarnation != p->incarnation);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
         condition.headroom != p->condition.headroom || condition.unwritable != p->condition.unwritable)
@@ -696,7 +680,7 @@ static int led_heard(const cnk_peer *p, cnk_reader r) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const uint64_t stream = cnk_read_le64(&r);
     const int32_t epoch = (int32_t)cnk_read_le32(&r);
-    cnk_meta_list out = {.count = cnk_reader_left(&r) > 0 ? cnk_read_u8(&r) : 0};
+    cnk_meta_list out = {.count = cnk_read_u8(&r)};
     if (out.count > CNK_META_REPLICAS_MAX) return CHRONIK_EPROTO;
     for (unsigned i = 0; i < out.count; i++) out.node[i] = (int32_t)cnk_read_le32(&r);
     if (r.error != 0 || !cnk_range_has(p->cluster->options.range, stream)) return CHRONIK_EPROTO;

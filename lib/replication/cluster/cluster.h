@@ -32,7 +32,6 @@
 
 /* Named limits (T8). */
 #define CNK_CLUSTER_NODES_MAX CNK_META_NODES_MAX
-#define CNK_CLUSTER_NODES_EARLIER 7                       /* the limit of releases whose beats have no incarnation */
 #define CNK_CLUSTER_FRAME_BYTES_MAX (UINT32_C(300) << 20) /* one batch, and what stands around it */
 #define CNK_CLUSTER_FRAME_BYTES (1u << 20)                /* of data that are put into one frame */
 #define CNK_CLUSTER_MESSAGES_MAX 100000u                  /* that wait for one connection; more are lost */
@@ -65,8 +64,7 @@ typedef struct cnk_asked {
     uint8_t shard; /* the shard that has asked */
 } cnk_asked;
 
-/* A node's state, as its beats tell it. Nodes tell each other these numbers; earlier releases say nothing, which is
- * 0. */
+/* A node's state, as its beats tell it. Nodes tell each other these numbers. */
 typedef enum cnk_disk_state { CNK_DISK_WELL, CNK_DISK_HUNG, CNK_DISK_FULL, CNK_DISK_FAILED } cnk_disk_state;
 enum {
     CNK_DOUBT_UNSURE = 4,  /* it may have lost synced entries of a partition without a leader, or is still starting */
@@ -74,11 +72,10 @@ enum {
     CNK_DOUBT_OLDER = 16   /* it has lost synced data, so the partitions that are only there are halted */
 };
 typedef struct cnk_condition {
-    uint8_t disk;     /* a cnk_disk_state */
-    uint16_t level;   /* the newest that it knows of the feature `cluster` */
-    uint8_t headroom; /* a cnk_headroom, while the disk is full */
-    bool unwritable;  /* the full disk refuses votes and trims, too */
-    bool knows_retention_group;
+    uint8_t disk;        /* a cnk_disk_state */
+    uint16_t level;      /* the newest that it knows of the feature `cluster` */
+    uint8_t headroom;    /* a cnk_headroom, while the disk is full */
+    bool unwritable;     /* the full disk refuses votes and trims, too */
     uint32_t release;    /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
     int64_t free_bytes;  /* on its disk; -1: unknown */
     uint64_t disk_bytes; /* 0: unknown */
@@ -213,8 +210,7 @@ bool cnk_cluster_answer_is_lost(const cnk_cluster_call *call);
  * has ended. */
 void cnk_cluster_answer(cnk_cluster *cluster, const cnk_asked *asked, int code, const cnk_writer *answer);
 
-/* As an epoch, this says that the node does not lead. Earlier releases ignore it, since it is older than every
- * epoch. */
+/* As an epoch, this says that the node does not lead. */
 #define CNK_CLUSTER_RESIGNED (-2)
 /* Tells `node`, or all nodes with -1, that this node leads the stream since the epoch. Nodes without a connection are
  * skipped. */
@@ -231,8 +227,6 @@ bool cnk_cluster_full(const cnk_cluster *cluster, int32_t node);
 /* Sets the version of the metadata that this node uses, and sends a beat if it has changed. */
 void cnk_cluster_version(cnk_cluster *cluster, uint64_t version);
 
-/* Returns whether the node's beats have no incarnation: it runs an earlier release, or has not been heard. */
-bool cnk_cluster_earlier(const cnk_cluster *cluster, int32_t node);
 /* Returns whether the node is up. This node always is. */
 bool cnk_cluster_up(const cnk_cluster *cluster, int32_t node);
 /* Returns whether clients are told of the node: it is up, or was within CNK_CLUSTER_LISTED_BEATS. */

@@ -74,7 +74,7 @@ bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_fou
     cnk_voters wanted = {.count = (uint8_t)count};
     const cnk_found_say *first = NULL;
     uint64_t greatest = now->number;
-    bool all = now->stage == CNK_FOUND_AGREED, settled = all, prove = true, shards = true;
+    bool all = now->stage == CNK_FOUND_AGREED, settled = all, prove = true;
     int32_t id;
     *ret_why = CNK_FOUND_GOES_ON;
     if (now->stage == CNK_FOUND_BEGUN) return false;
@@ -88,8 +88,7 @@ bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_fou
         if (first == NULL || memcmp(s->directory.bytes, first->directory.bytes, sizeof s->directory.bytes) < 0)
             first = s;
         if (f->number > greatest) greatest = f->number;
-        prove = prove && (s->bits & CNK_FOUND_KNOWS_PROOFS);
-        shards = shards && (s->bits & CNK_FOUND_KNOWS_SHARDS);
+        prove = prove && s->bits != 0; /* a stored directory without a key has none */
         all = all && f->stage == CNK_FOUND_AGREED && same_proposal(f, now);
         settled = settled && (f->number < now->number || same_proposal(f, now));
     }
@@ -104,12 +103,8 @@ bool cnk_found_step(const cnk_uuid *self, const cnk_founding *now, const cnk_fou
                cnk_founding_has(ret, self, &id);
     }
     if (settled && same_nodes(&now->nodes, &wanted)) return false; /* the others have still to agree */
-    *ret = (cnk_founding){.stage = CNK_FOUND_AGREED,
-                          .number = greatest + 1,
-                          .cluster_id = *spare,
-                          .nodes = wanted,
-                          .proofs = prove,
-                          .shards = shards};
+    *ret = (cnk_founding){
+        .stage = CNK_FOUND_AGREED, .number = greatest + 1, .cluster_id = *spare, .nodes = wanted, .proofs = prove};
     return true;
 }
 
@@ -150,7 +145,7 @@ static void write_all_but_proofs(const cnk_found_say *say, cnk_writer *w) {
     cnk_write_le32(w, say->place);
     cnk_stranger_write(&say->stranger, w);
     if (say->bits == 0) return;
-    cnk_write_u8(w, (uint8_t)(say->bits | (f->proofs ? CNK_FOUND_PROOFS : 0u) | (f->shards ? CNK_FOUND_SHARDS : 0u)));
+    cnk_write_u8(w, (uint8_t)(say->bits | (f->proofs ? CNK_FOUND_PROOFS : 0u)));
     cnk_write_uuid(w, &say->nonce);
     cnk_write_uuid(w, &say->key);
     cnk_write_uuid(w, &f->secret);
@@ -239,10 +234,8 @@ int cnk_found_read(cnk_reader *r, cnk_found_say *ret) {
         f->nodes.voter[i].node = (int32_t)cnk_read_le32(r);
         f->nodes.voter[i].directory = cnk_read_uuid(r);
     }
-    if (cnk_reader_left(r) > 0) {
-        ret->place = cnk_read_le32(r);
-        cnk_stranger_read(r, &ret->stranger);
-    }
+    ret->place = cnk_read_le32(r);
+    cnk_stranger_read(r, &ret->stranger);
     if (cnk_reader_left(r) > 0 && r->p[0] != 0) {
         ret->bits = cnk_read_u8(r);
         ret->nonce = cnk_read_uuid(r);
@@ -250,7 +243,6 @@ int cnk_found_read(cnk_reader *r, cnk_found_say *ret) {
         f->secret = cnk_read_uuid(r);
         cnk_proofs_read(r, &ret->proofs);
         f->proofs = ret->bits & CNK_FOUND_PROOFS;
-        f->shards = ret->bits & CNK_FOUND_SHARDS;
     }
     if (ret->bits != 0 && cnk_reader_left(r) >= 2 * sizeof(uint64_t)) {
         ret->stranger.disk_bytes = cnk_read_le64(r);

@@ -25,7 +25,6 @@ typedef struct cnk_founding { /* what a node has written down */
     cnk_voters nodes;
     bool proofs;     /* nodes prove their identity (proof.h), or are refused */
     cnk_uuid secret; /* drawn by the founding; zero: none, or this node is not told */
-    bool shards;     /* all nodes know links between shards, so each may run several */
 } cnk_founding;
 
 typedef struct cnk_stranger { /* a node with an empty directory that wants to join the cluster */
@@ -50,11 +49,10 @@ void cnk_stranger_relay_write(const cnk_stranger *stranger, cnk_writer *w);
 /* Reads such a stranger, and marks it as relayed. Returns 0 or EPROTO. */
 int cnk_stranger_relay_read(cnk_reader *r, cnk_stranger *ret_stranger);
 
-#define CNK_FOUND_KNOWS_PROOFS 1u /* earlier releases have no bits, and nothing that follows them */
-#define CNK_FOUND_PROOFS 2u       /* `proofs` of the founding */
-#define CNK_FOUND_REFUSES 4u      /* the question came without a right proof */
-#define CNK_FOUND_KNOWS_SHARDS 64u
-#define CNK_FOUND_SHARDS 128u  /* `shards` of the founding */
+#define CNK_FOUND_ALWAYS                                                                                               \
+    (1u | 64u | 128u)          /* 0.1.6 reads them: the node knows proofs and shards, and the cluster allows shards */
+#define CNK_FOUND_PROOFS 2u    /* `proofs` of the founding */
+#define CNK_FOUND_REFUSES 4u   /* the question came without a right proof */
 #define CNK_FOUND_ROLE_SHIFT 4 /* two bits: the asker's role */
 
 typedef struct cnk_found_say {
@@ -105,8 +103,8 @@ bool cnk_found_proves(const cnk_found_say *say, const cnk_secrets *secrets, bool
 
 /* Appends a question or an answer: u8 stage · 16 directory · u64 number · 16 cluster · u8 nodes, each: i32 id · 16
  * directory · u32 place · u16 host length · host · u16 Kafka's, WAL, Raft port · u8 bits · 16 nonce · 16 key · 16
- * secret · proofs (proof.h) · u64 size of the asker's disk · u64 its free bytes. From the place on it may be missing, from
- * the bits on, and from the disk on. The proofs leave the disk out, since releases up to 0.1.4 skip it. */
+ * secret · proofs (proof.h) · u64 size of the asker's disk · u64 its free bytes. It ends before the bits if those are 0,
+ * and before the disk if that is unknown. The proofs leave the disk out. */
 void cnk_found_write(const cnk_found_say *say, cnk_writer *w);
 /* Reads a question or an answer, and does not check its proofs. Returns 0 or EPROTO. */
 int cnk_found_read(cnk_reader *r, cnk_found_say *ret_say);

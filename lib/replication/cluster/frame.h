@@ -4,11 +4,11 @@
  *   of the head · 16 head · payloads, each under the CRC that its row has
  *
  *   HELLO    u16 version · u8 class · u8 1 for a pair of shards, else 0 · 16 cluster · i32 node · 16 directory · i32 the node that is meant
- *            · where the sender is reached, as in found.h · 16 random (earlier releases leave both out, or the last)
+ *            · where the sender is reached, as in found.h · 16 random
  *            · for a pair, first of the sender and then of the receiver: u8 shard · u8 shards · u64 incarnation
- *            · else: u64 the sender's incarnation (earlier releases leave it out)
- *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted; 4: it offers the link `calls`; upper byte: its shards − 1) · i32 node · 16 directory
- *            · with the second bit: 16 random · u64 incarnation (earlier releases leave it out)
+ *            · else: u64 the sender's incarnation
+ *   WELCOME  u16 version · u8 7, the bits that 0.1.6 requires · u8 its shards − 1 · i32 node · 16 directory
+ *            · 16 random · u64 incarnation
  *            The answer, also where it is none; who sends it takes what comes, or closes
  *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed; 3: another process
  *            runs on a copy of it) · proofs (proof.h)
@@ -16,16 +16,16 @@
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
  *            16 aux · u32 length · u32 CRC. chronik/raft.h, replica/diverge.c and replica/notices.c say what the fields mean
  *   CALL     u32 id · u16 kind · u16 zero · question        ANSWER  u32 id · i32 code · answer
- *   LED      u64 stream · i32 epoch (-2: the sender does not lead) · u8 replicas that are out of sync, each: i32 node (earlier releases end after the epoch)
+ *   LED      u64 stream · i32 epoch (-2: the sender does not lead) · u8 replicas that are out of sync, each: i32 node
  *            A last node below 0 is the complement of the node whose query replica is in sync.
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
  *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's; 4, 8, 16: CNK_DOUBT_…; 32: its disk is unwritable;
- *              64: its release knows retention.group; 128: it accepts no clients yet) · 16 id of its store
+ *              64: always set, for 0.1.6; 128: it accepts no clients yet) · 16 id of its store
  *            · u64 how far the sender vouches for its log (0: not at all) · u64 the receiver's incarnation, as the sender knows it
- *            · u64 how far the receiver has last vouched in an earlier one · the options that guard the sender (guards.c)
+ *            · u64 how far the receiver has last vouched in an earlier one
+ *            · once it has any: the options that guard the sender (guards.c)
  *            · u32 ms of its fsyncs · u32 ms of its pauses · i64 its Unix time in ms · u64 bytes that it can reclaim
- *            (earlier releases end after the version, after the level, before or after the headroom, the size, the id, the options or the pauses)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *
  * After its greeting, the link `calls` has only these. Their payloads are record batches, which have their own CRCs.
@@ -56,9 +56,7 @@ enum {
     CNK_FRAME_ALIVE
 };
 #define CNK_FRAME_VERSION 1u
-#define CNK_FRAME_SLEEPS 1u /* in WELCOME */
-#define CNK_FRAME_PROVES 2u
-#define CNK_FRAME_OFFERS_CALLS 4u
+#define CNK_FRAME_WELCOME_BITS 7u /* its groups may sleep; it wants PROOFs; it has the link `calls` */
 #define CNK_FRAME_SHARDS_SHIFT 8
 #define CNK_FRAME_DISMISSED 2u /* in PROOF */
 #define CNK_FRAME_TWIN 3u

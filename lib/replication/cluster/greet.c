@@ -10,8 +10,10 @@
  * Who dials proves first: else a stranger could have this node make the proof that he needs elsewhere. Nothing that an unproven node says is
  * believed, or kept.
  *
- * Earlier releases know no PROOF, and nodes of a cluster that they have founded may have no secret. Such nodes are let in until all nodes of the
- * cluster have proved who they are; from then on (`proofs`) they are refused. */
+ * A cluster that was founded at level 1 may have no secret. Its nodes are let in with an empty PROOF until all have proved who they are; from
+ * then on (`proofs`) that is refused.
+ *
+ * A greeting may lack its incarnation. The beat of such a node then shows that it is outdated, which the operator is told (level.c). */
 #include <stdio.h>
 
 #include "replication/cluster/internal.h"
@@ -179,8 +181,6 @@ static int begin(cnk_peer_link *l, bool proven) {
     l->welcomed = true;
     p->welcomed_ns = 0;
     p->proven = proven;
-    p->sleeps = l->bits & CNK_FRAME_SLEEPS;
-    p->offers_calls = l->bits & CNK_FRAME_OFFERS_CALLS;
     put(&p->out[l->class_], l);
     if (l->class_ == CNK_PEER_LINK_CALLS) cnk_calls_caller_open(p, l);
     cnk_peer_check(p);
@@ -213,9 +213,8 @@ static int on_hello(cnk_peer_link *l, cnk_reader r) {
     l->from.who.node = (int32_t)cnk_read_le32(&r);
     l->from.who.directory = cnk_read_uuid(&r);
     l->to = (int32_t)cnk_read_le32(&r);
-    if (cnk_reader_left(&r) > 0) cnk_stranger_read(&r, &l->from);
-    l->proves = cnk_reader_left(&r) > 0;
-    if (l->proves) (void)cnk_read_uuid(&r);
+    cnk_stranger_read(&r, &l->from);
+    (void)cnk_read_uuid(&r);
     if (l->pair.so) {
         l->pair.from_incarnation = read_shard(&r, &l->pair.from);
         l->pair.to_incarnation = read_shard(&r, &l->pair.to);
@@ -226,15 +225,11 @@ static int on_hello(cnk_peer_link *l, cnk_reader r) {
     if (class_ == CNK_PEER_LINK_CALLS && c->calls_hooks.serve == NULL) return CHRONIK_EPROTO;
     if (version != CNK_FRAME_VERSION) return refuse(l, -1, "a node of another version wants to talk to this one");
     if (!cnk_uuid_equal(&cluster, &c->options.cluster_id)) return refuse(l, -1, "a node of another cluster came here");
-    if (!l->proves && c->options.proofs)
-        return refuse(l, l->from.who.node,
-                      "was refused: it runs an earlier release, whose nodes do not prove who they are");
     l->class_ = (cnk_peer_link_class)class_;
-    l->greeted = true;
+    l->greeted = l->proves = true;
     cnk_greet_remember(l, from, len);
     l->wake(l->arg);
-    if (l->to != c->options.self.node) return 0; /* it learns from the answer whom it has reached */
-    return l->proves ? 0 : admit(l, false);
+    return 0; /* if it means another node, the answer tells it whom it has reached */
 }
 
 static int on_welcome(cnk_peer_link *l, cnk_reader r) {
@@ -244,9 +239,8 @@ static int on_welcome(cnk_peer_link *l, cnk_reader r) {
     const uint16_t bits = cnk_read_le16(&r);
     l->from.who.node = (int32_t)cnk_read_le32(&r);
     l->from.who.directory = cnk_read_uuid(&r);
-    l->proves = bits & CNK_FRAME_PROVES;
-    if (l->proves) (void)cnk_read_uuid(&r);
-    if (l->proves && cnk_reader_left(&r) > 0) l->incarnation = cnk_read_le64(&r);
+    (void)cnk_read_uuid(&r);
+    if (cnk_reader_left(&r) > 0) l->incarnation = cnk_read_le64(&r);
     if (r.error != 0 || version != CNK_FRAME_VERSION) return CHRONIK_EPROTO;
     if ((unsigned)bits >> CNK_FRAME_SHARDS_SHIFT >= CNK_RANGE_SHARDS_MAX) return CHRONIK_EPROTO;
     l->bits = bits;
@@ -254,12 +248,8 @@ static int on_welcome(cnk_peer_link *l, cnk_reader r) {
     const chronik_loop *loop = l->cluster->options.loop;
     if (cnk_uuid_equal(&l->from.who.directory, &l->peer->who.directory))
         l->peer->welcomed_ns = loop->ops->now_ns(loop->self);
-    if (!l->proves && l->cluster->options.proofs)
-        return refuse(l, l->peer->who.node,
-                      "is not spoken to: it runs an earlier release, whose nodes do not prove who they are");
-    if (!l->proves) return begin(l, false);
     cnk_greet_remember(l, from, len);
-    l->proof_due = true;
+    l->proves = l->proof_due = true;
     l->wake(l->arg);
     return 0;
 }
@@ -341,7 +331,7 @@ static int on_founding(cnk_peer_link *l, cnk_reader r) {
     cnk_found_say answer = {.directory = c->options.self.directory,
                             .founding = h->founding(h->arg),
                             .place = known ? says.place : 0,
-                            .bits = (uint8_t)(CNK_FOUND_KNOWS_PROOFS | (refused ? CNK_FOUND_REFUSES : 0u))};
+                            .bits = (uint8_t)(CNK_FOUND_ALWAYS | (refused ? CNK_FOUND_REFUSES : 0u))};
     int32_t founder;
     if (who.node >= 0 && !known && !refused && !cnk_founding_has(&answer.founding, &who.directory, &founder))
         cnk_cluster_stranger_heard(c, &says.stranger);

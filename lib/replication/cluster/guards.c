@@ -60,8 +60,8 @@ void cnk_guards_read(cnk_reader *in, cnk_guards *ret) {
     ret->token_secret = cnk_read_le32(in);
     read_set(in, &ret->super_users);
     read_set(in, &ret->users);
-    const size_t count = cnk_reader_left(in) > 0 ? cnk_read_u8(in) : 0;
-    ret->keeps_told = count >= CNK_KEEP_BACKUP_MS;
+    const size_t count = cnk_read_u8(in);
+    ret->keeps_told = count >= CNK_KEEP_COUNT;
     for (size_t i = 0; i < count; i++) {
         const int64_t value = (int64_t)cnk_read_le64(in);
         if (i < CNK_KEEP_COUNT) ret->keeps.value[i] = value;

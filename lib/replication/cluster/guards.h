@@ -17,7 +17,7 @@ typedef struct cnk_name_set {
 } cnk_name_set;
 
 typedef struct cnk_guards {
-    bool told;                         /* false: the node has not been heard, or runs an earlier release */
+    bool told;                         /* false: the node has not been heard */
     bool enforced, open, multi_tenant; /* as in cnk_authorizer */
     uint32_t token_secret;             /* a hash of delegation.token.secret.key */
     cnk_name_set super_users;          /* principals */

@@ -46,13 +46,11 @@ void cnk_greet_hello(cnk_peer_link *l, cnk_writer *w) {
 
 void cnk_greet_welcome(cnk_peer_link *l, cnk_writer *w) {
     const cnk_cluster_options *o = &l->cluster->options;
-    const unsigned offers = l->cluster->calls_hooks.serve ? CNK_FRAME_OFFERS_CALLS : 0u;
     const unsigned shards = (o->range.shards - 1u) << CNK_FRAME_SHARDS_SHIFT;
     cnk_write_le16(w, CNK_FRAME_VERSION);
-    cnk_write_le16(w, (uint16_t)(CNK_FRAME_SLEEPS | offers | shards | (l->proves ? CNK_FRAME_PROVES : 0u)));
+    cnk_write_le16(w, (uint16_t)(CNK_FRAME_WELCOME_BITS | shards));
     cnk_write_le32(w, (uint32_t)o->self.node);
     cnk_write_uuid(w, &o->self.directory);
-    if (!l->proves) return;
     write_random(l, w);
     cnk_write_le64(w, l->cluster->incarnation);
     remember_own(l, w);

@@ -48,15 +48,12 @@ typedef struct cnk_peer {
     uint64_t vouched,
         vouched_once; /* the last length that it has vouched for: in any incarnation, and in an earlier one */
     bool compared;    /* it has said what it knows of this node's earlier incarnations */
-    uint8_t beats_up; /* its first beats since it was up */
     bool up;
     uint64_t welcomed_ns;         /* when its directory last answered a greeting that led to nothing; 0: it has not */
     bool gone;                    /* it has refused a connection, and has not been heard since */
-    bool outdated;                /* its last beat was below the cluster's level */
-    bool sleeps;                  /* it understands groups that sleep; earlier releases do not */
+    bool outdated;                /* its last beat was below the required level */
     bool lost;                    /* something that was sent: replicas are to hear of it */
     bool proven;                  /* it knows the secret */
-    bool offers_calls;            /* as its last WELCOME said */
     struct {                      /* probe.c; of a node, on shard 0 */
         uint32_t after;           /* the last call before the probes */
         bool answered;            /* a later call */
@@ -82,7 +79,7 @@ typedef struct cnk_moment {
 
 struct cnk_cluster {
     cnk_cluster_options options;
-    cnk_calls_hooks calls_hooks; /* zeroed: this node does not offer the link */
+    cnk_calls_hooks calls_hooks; /* zeroed: this node serves no calls */
     void (*dial)(void *arg, int32_t node);
     void *dial_arg;
     cnk_pair_dialler *dial_pair;
@@ -247,7 +244,7 @@ struct cnk_peer_link {
     bool dialled, greeted, welcomed, over;
     cnk_calls_wire *calls; /* NULL unless it is the peer's greeted link of that class */
     /* greet.c's, until it is known who that is */
-    bool proves;          /* the other node knows of proofs */
+    bool proves;          /* the greetings are over, and the proofs follow */
     bool proof_due;       /* is to be sent */
     bool answer_due;      /* to a node that looks for its cluster; it is in `said` */
     uint8_t ends;         /* it is refused, and has to end: CNK_FRAME_DISMISSED or CNK_FRAME_TWIN; else 0 */
@@ -256,7 +253,7 @@ struct cnk_peer_link {
     int32_t to;           /* that HELLO means */
     cnk_stranger from;    /* who the other node says it is, and where */
     cnk_writer said;      /* both greetings */
-    uint64_t incarnation; /* of the other process, as its greeting says; 0: an earlier release */
+    uint64_t incarnation; /* of the other process, as its greeting says; 0: it names none */
     const char *source;   /* the IP that an accepted link comes from; NULL: unknown */
     struct {              /* what the HELLO of a pair says */
         bool so;

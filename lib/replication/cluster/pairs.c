@@ -7,10 +7,9 @@
 #include "platform/base/mem.h"
 #include "replication/cluster/internal.h"
 
-/* No shards: the node can have no pairs yet. An earlier release would take each for a new connection of this node. */
+/* No shards: the node can have no pairs yet. */
 static cnk_range range_at(const cnk_peer *node, unsigned shard) {
-    const bool known = node->incarnation != 0 && node->condition.level >= CNK_META_SHARDS_LEVEL;
-    return (cnk_range){(uint8_t)shard, known ? node->range.shards : 0};
+    return (cnk_range){(uint8_t)shard, node->incarnation != 0 ? node->range.shards : 0};
 }
 
 static void close_pair(cnk_peer *pair) {

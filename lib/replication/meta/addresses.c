@@ -7,10 +7,6 @@
 #include "platform/base/ascii.h"
 #include "replication/meta/roles.h"
 
-bool cnk_meta_listeners_wait(const cnk_meta_image *image) {
-    return image->nodes && image->features[CNK_FEATURE_CLUSTER] < CNK_META_LISTENERS_LEVEL;
-}
-
 /* ---- registering ------------------------------------------------------------------------------------------------- */
 
 static bool same_link(const cnk_meta_link *a, const cnk_meta_link *b) {
@@ -22,11 +18,10 @@ static bool same_listener(const cnk_meta_listener *a, const cnk_meta_listener *b
            strcmp(a->host, b->host) == 0;
 }
 
-bool cnk_meta_node_is_current(const cnk_meta_image *image, const cnk_meta_node *known, const cnk_meta_node *says) {
+bool cnk_meta_node_is_current(const cnk_meta_node *known, const cnk_meta_node *says) {
     if (known->port != says->port || strcmp(known->host, says->host) != 0 || strcmp(known->rack, says->rack) != 0)
         return false;
-    if (cnk_meta_listeners_wait(image)) return true;
-    if (known->role != says->role && !cnk_meta_roles_wait(image)) return false;
+    if (known->role != says->role) return false;
     bool same = same_link(&known->own, &says->own) && known->listener_count == says->listener_count;
     for (size_t i = 0; same && i < says->listener_count; i++)
         same = same_listener(&known->listeners[i], &says->listeners[i]);
@@ -38,16 +33,14 @@ bool cnk_meta_node_has_moved(const cnk_meta_node *known, const cnk_meta_link *ow
 }
 
 /* Others dial a node's own address only after a move. Until then their lists hold, which may lead through a proxy. */
-void cnk_meta_node_update(const cnk_meta_image *image, cnk_meta_node *known, const cnk_meta_node *says) {
+void cnk_meta_node_update(cnk_meta_node *known, const cnk_meta_node *says) {
     memcpy(known->host, says->host, sizeof known->host);
     memcpy(known->rack, says->rack, sizeof known->rack);
     known->port = says->port;
-    if (cnk_meta_listeners_wait(image)) return;
     if (cnk_meta_node_has_moved(known, &says->own)) known->link = says->own;
     known->own = says->own;
     known->listener_count = says->listener_count;
     memcpy(known->listeners, says->listeners, sizeof known->listeners);
-    if (cnk_meta_roles_wait(image)) return;
     if (cnk_meta_role_stores(says->role) && !cnk_meta_role_stores(known->role)) {
         known->flags |= CNK_NODE_FILLS;
         known->drained = false;

@@ -4,13 +4,10 @@
 
 #include "replication/meta/meta.h"
 
-/* Returns whether the cluster keeps one address for each node, until `cluster upgrade`. */
-bool cnk_meta_listeners_wait(const cnk_meta_image *image);
-
-/* Returns whether `known` has the addresses and the rack in `says`, as far as the image can hold them. */
-bool cnk_meta_node_is_current(const cnk_meta_image *image, const cnk_meta_node *known, const cnk_meta_node *says);
+/* Returns whether `known` has the addresses, the rack and the role in `says`. */
+bool cnk_meta_node_is_current(const cnk_meta_node *known, const cnk_meta_node *says);
 /* Changes `known` so that it has them. */
-void cnk_meta_node_update(const cnk_meta_image *image, cnk_meta_node *known, const cnk_meta_node *says);
+void cnk_meta_node_update(cnk_meta_node *known, const cnk_meta_node *says);
 /* Returns whether the node has registered another address for nodes than `own`. */
 bool cnk_meta_node_has_moved(const cnk_meta_node *known, const cnk_meta_link *own);
 

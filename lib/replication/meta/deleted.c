@@ -30,13 +30,10 @@ bool cnk_meta_deleted_last(const cnk_meta_image *image, const cnk_meta_topic *to
     return topic->deleted->deleted_ms == image->by_deletion[image->deleted_count - 1]->deleted->deleted_ms;
 }
 
-cnk_final cnk_meta_deletion_final(const cnk_meta_image *image, const cnk_meta_topic *topic, bool features_wait) {
+cnk_final cnk_meta_deletion_final(const cnk_meta_topic *topic) {
     if (topic->internal) return CNK_FINAL_INTERNAL;
     if (topic->settings.view) return CNK_FINAL_VIEW;
-    if (topic->settings.undo_ms == 0) return CNK_FINAL_OFF;
-    if (image->features[CNK_FEATURE_UNDO] > 0) return CNK_FINAL_NO;
-    if (!cnk_meta_feature_allowed(image->features, CNK_FEATURE_UNDO, 1)) return CNK_FINAL_OLD_NODES;
-    return features_wait ? CNK_FINAL_WAITS : CNK_FINAL_NO;
+    return topic->settings.undo_ms == 0 ? CNK_FINAL_OFF : CNK_FINAL_NO;
 }
 
 const char *cnk_meta_final_text(cnk_final final) {
@@ -45,12 +42,8 @@ const char *cnk_meta_final_text(cnk_final final) {
         [CNK_FINAL_PURGED] = "A purge was asked for.",
         [CNK_FINAL_INTERNAL] = "An internal topic cannot be restored.",
         [CNK_FINAL_VIEW] = "A view cannot be restored. Create it again from its source.",
-        [CNK_FINAL_OLD_NODES] = ("The cluster still admits an earlier release. Upgrade all nodes, and run "
-                                 "'chronikd cluster upgrade' to make deletions restorable."),
         [CNK_FINAL_NO_ROOM] = "A disk is short of room, so the topic's room is freed at once.",
-        [CNK_FINAL_LIMIT] = "The deletion has more than the 10,000 partitions that can be restored.",
-        [CNK_FINAL_WAITS] = ("The data directory stays readable for the earlier release until features.wait.ms has "
-                             "passed. Start with features.wait.ms=0 to make deletions restorable now.")};
+        [CNK_FINAL_LIMIT] = "The deletion has more than the 10,000 partitions that can be restored."};
     return (unsigned) final < CNK_FINAL_COUNT ? texts[final] : NULL;
 }
 

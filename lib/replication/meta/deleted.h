@@ -32,16 +32,13 @@ typedef enum cnk_final {
     CNK_FINAL_PURGED,   /* the caller has asked for a purge */
     CNK_FINAL_INTERNAL, /* the topic is the broker's own, or a state machine's */
     CNK_FINAL_VIEW,
-    CNK_FINAL_OLD_NODES, /* a node of the cluster runs an earlier release */
-    CNK_FINAL_WAITS,     /* features.wait.ms has not passed */
-    CNK_FINAL_NO_ROOM,   /* a disk needs the topic's room, or the data directory could not be marked for the feature */
-    CNK_FINAL_LIMIT,     /* CNK_DELETED_PARTITIONS_MAX */
+    CNK_FINAL_NO_ROOM = 7, /* a disk needs the topic's room */
+    CNK_FINAL_LIMIT,       /* CNK_DELETED_PARTITIONS_MAX */
     CNK_FINAL_COUNT
 } cnk_final;
 
-/* Says whether a deletion of the topic would be final. If not, it is restorable for topic->settings.undo_ms.
- * features_wait: the node still writes only what an earlier release reads. cnk_broker_deletion_final fills that in. */
-cnk_final cnk_meta_deletion_final(const cnk_meta_image *image, const cnk_meta_topic *topic, bool features_wait);
+/* Says whether a deletion of the topic would be final. If not, it is restorable for topic->settings.undo_ms. */
+cnk_final cnk_meta_deletion_final(const cnk_meta_topic *topic);
 /* Returns a constant sentence with the reason and the remedy, or NULL for CNK_FINAL_NO. */
 const char *cnk_meta_final_text(cnk_final final);
 
@@ -51,7 +48,7 @@ void cnk_meta_command_hide(cnk_meta_command *command, const cnk_uuid *topic_id, 
 /* Makes a deleted topic visible again. Its name must be free. Its name_floor becomes at least epoch_floor. */
 void cnk_meta_command_restore(cnk_meta_command *command, const cnk_uuid *topic_id, uint32_t epoch_floor,
                               int64_t now_ms);
-/* Fixes the default of undo.ms, at the founding. An earlier release skips the record. */
+/* Fixes the default of undo.ms, at the founding. */
 void cnk_meta_command_undo_default(cnk_meta_command *command, int64_t undo_ms);
 
 #endif

@@ -7,7 +7,8 @@
  * takes one back.
  *
  * The nodes of a cluster are upgraded one by one. So a feature waits until the level of `cluster` says that all of them know
- * it. A release that adds a feature or a level raises CNK_META_CLUSTER_LEVEL, and adds a column to the table below. */
+ * it. A release that adds a feature or a level raises CNK_META_CLUSTER_LEVEL, and adds a column to the table below.
+ * Stored metadata may have any level. controller/upgrade.c says how a cluster leaves a low one. */
 #include <stdio.h>
 
 #include "platform/base/assert.h"
@@ -29,7 +30,7 @@ static const struct {
     [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1, 1, 1, 2, 2}},
     [CNK_FEATURE_GROUP_CONFIGS] = {"group-configs", {0, 0, 0, 0, 0, 1, 1, 1, 1}},
     [CNK_FEATURE_CONSUMER_GROUPS] = {"consumer-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1}},
-    [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 2, 2}}, /* 2: admin/retention_group.c */
+    [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 2, 2}}, /* 2: retention.group */
     [CNK_FEATURE_STREAMS_GROUPS] = {"streams-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1}},
     [CNK_FEATURE_GROUP_VERSION] = {"group.version", {0, 0, 0, 0, 0, 2, 2, 2, 2}},
     [CNK_FEATURE_SHARE_VERSION] = {"share.version", {0, 0, 0, 0, 0, 3, 3, 3, 3}},

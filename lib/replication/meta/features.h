@@ -1,18 +1,30 @@
-/* The names of the metadata's features, and the level of an upgraded cluster. features.c has their rules. Any thread. */
+/* The names of the metadata's features, and the levels of a cluster. features.c has their rules. Any thread. */
 #ifndef CNK_META_FEATURES_H
 #define CNK_META_FEATURES_H
 
 #include "replication/meta/meta.h"
 
-/* A founding, an upgrade and a recovery give `cluster` this level. Level 9 comes only with the first scheduling topic, so
- * until then nodes can go back to a release of level 8. */
-enum { CNK_META_UPGRADE_LEVEL = 8 };
+/* Levels of the feature `cluster`. The newest is CNK_META_CLUSTER_LEVEL, which a founding and `cluster upgrade` commit. */
+enum {
+    CNK_META_PINS_LEVEL = 7,    /* from this one on, partitions that are placed by hand are pinned */
+    CNK_META_SERVING_LEVEL = 8, /* below it, a node serves no client */
+    CNK_META_BASE_LEVEL = 9     /* 0.1.6's. Nodes that lack it are ignored, so a leader commits it unasked */
+};
 
-/* Returns the level of `cluster` after an upgrade, which never lowers it. */
-static inline uint16_t cnk_meta_upgraded_level(const cnk_meta_image *image) {
-    const uint16_t level = image->features[CNK_FEATURE_CLUSTER];
-    return level > CNK_META_UPGRADE_LEVEL ? level : CNK_META_UPGRADE_LEVEL;
+/* Returns whether the image is a cluster's, and has less than this level. */
+static inline bool cnk_meta_level_is_below(const cnk_meta_image *image, uint16_t level) {
+    return image->features[CNK_FEATURE_CLUSTER] > 0 && image->features[CNK_FEATURE_CLUSTER] < level;
 }
+
+/* Returns the level that every node of the cluster must know. */
+static inline uint16_t cnk_meta_level_required(const cnk_meta_image *image) {
+    const uint16_t level = image->features[CNK_FEATURE_CLUSTER];
+    return level > CNK_META_BASE_LEVEL ? level : CNK_META_BASE_LEVEL;
+}
+
+/* Adds the raise of a cluster to CNK_META_BASE_LEVEL. Below CNK_META_PINS_LEVEL nothing records which partitions were
+ * placed by hand, so all are pinned first. If the pins fill the command, the level is left to a later one. */
+void cnk_meta_command_raise(cnk_meta_command *command, const cnk_meta_image *head);
 
 /* Returns the feature's name, a static string. */
 const char *cnk_meta_feature_name(cnk_feature feature);

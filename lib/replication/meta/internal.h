@@ -84,6 +84,10 @@ void cnk_meta_move_write(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta
 void cnk_meta_founding_write(cnk_writer *w, const cnk_meta_image *head, const cnk_meta_topic_spec *spec, int32_t first,
                              bool pinned);
 void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w);
+/* Returns whether all partitions of the topic are pinned. */
+bool cnk_meta_topic_is_pinned(const cnk_meta_topic *topic);
+/* Writes the body of a TARGET that pins all partitions of the topic, and changes nothing else. */
+void cnk_meta_pins_write(const cnk_meta_topic *topic, cnk_writer *w);
 /* With room for so many more. ENOMEM. */
 int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to);
 int cnk_meta_target_apply(cnk_meta_topic *topic, const cnk_meta_topic *old, uint32_t count, cnk_reader *body);

@@ -99,7 +99,7 @@ const char *cnk_keeps_default_for(cnk_keep keep, const char *named) {
     const int64_t value = laxer(keep, number_of(keep, named), table[keep].otherwise, false);
 
     if (value == table[keep].otherwise || keep == CNK_KEEP_POLICY) return NULL;
-    return keep == CNK_KEEP_MS && value == 0 ? "-1" : named; /* earlier releases delete everything for 0 */
+    return keep == CNK_KEEP_MS && value == 0 ? "-1" : named;
 }
 
 cnk_keeps cnk_keeps_in_force(const cnk_meta_image *image, int32_t node, cnk_keeps keeps) {

@@ -12,7 +12,7 @@ typedef enum cnk_keep { /* Beats have them in this order, so new ones come last.
                         CNK_KEEP_LAG_MS,
                         CNK_KEEP_CLEANER,
                         CNK_KEEP_OFFSETS_MINUTES,
-                        CNK_KEEP_BACKUP_MS, /* earlier releases do not tell it, and have 0 */
+                        CNK_KEEP_BACKUP_MS,
                         CNK_KEEP_COUNT
 } cnk_keep;
 

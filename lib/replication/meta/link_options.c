@@ -25,8 +25,7 @@ int cnk_meta_link_option_check(const char *name, cnk_text value, int32_t node, c
     return cnk_topic_option_check(row, value.p, value.len, err) != 0 ? CHRONIK_EINVALIDREQUEST : 0;
 }
 
-int cnk_meta_link_options_agree(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
-                                chronik_error *err) {
+int cnk_meta_link_options_agree(const cnk_meta_config *configs, size_t count, chronik_error *err) {
     char names[CNK_LINKS_MAX + 1][CNK_LINK_NAME_MAX + 1];
     int directions[CNK_LINKS_MAX] = {0};
     size_t links = 0;
@@ -42,7 +41,5 @@ int cnk_meta_link_options_agree(const cnk_meta_image *image, const cnk_meta_conf
             return REFUSE(err, "link %s cannot both follow and forward; give each direction a link of its own",
                           names[at]);
     }
-    if (links > 0 && !cnk_meta_feature_allowed(image->features, CNK_FEATURE_LINKS, 1))
-        return REFUSE(err, "links need this release on all nodes, and 'chronikd cluster upgrade'");
     return 0;
 }

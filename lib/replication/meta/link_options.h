@@ -8,7 +8,6 @@
  * connection. Returns EINVALIDREQUEST with the remedy. */
 int cnk_meta_link_option_check(const char *name, cnk_text value, int32_t node, chronik_error *err);
 /* Checks the links among the options that all brokers are to have. Returns EINVALIDREQUEST with the remedy. */
-int cnk_meta_link_options_agree(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
-                                chronik_error *err);
+int cnk_meta_link_options_agree(const cnk_meta_config *configs, size_t count, chronik_error *err);
 
 #endif

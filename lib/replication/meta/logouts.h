@@ -4,8 +4,6 @@
 
 #include "replication/meta/meta.h"
 
-#define CNK_META_LOGOUTS_LEVEL 8 /* of the feature `cluster`: from this one on, the metadata's leader takes logouts */
-
 typedef struct cnk_meta_logout {
     cnk_uuid id;       /* of the login */
     int64_t expiry_ms; /* the Unix time at which the login would have ended */

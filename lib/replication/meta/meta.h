@@ -210,11 +210,6 @@ typedef enum cnk_feature {
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
 #define CNK_META_CLUSTER_LEVEL 9
-#define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
-#define CNK_META_SHARDS_LEVEL 7    /* from this one on, a node may have several shards */
-#define CNK_META_CANCEL_LEVEL 8    /* from this one on, a removal can be cancelled */
-#define CNK_META_FORMER_LEVEL 8    /* from this one on, a NODE record names the directory that was replaced */
-#define CNK_META_STORE_LEVEL 8     /* from this one on, the id of the object store is recorded */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
 
@@ -264,7 +259,7 @@ typedef struct cnk_meta_config {
 } cnk_meta_config; /* set on the topic itself, or for a broker */
 
 typedef struct cnk_meta_growth { /* the last addition of partitions, which has moved a topic's keys */
-    bool known;                  /* false: an earlier release has not kept it */
+    bool known;                  /* false: the stored metadata lacks it */
     int32_t from;                /* the partitions before it; 0: the topic has never grown */
     int64_t at_ms;               /* Unix time */
 } cnk_meta_growth;
@@ -330,7 +325,7 @@ typedef struct cnk_meta_node { /* of a cluster */
     bool drained; /* it has no partitions because of its role, and gets none */
     cnk_meta_link
         link; /* where the other nodes reach it since it was let in, or has moved; host "": as cluster.peers says */
-    /* The node registers the rest itself, from CNK_META_LISTENERS_LEVEL on. */
+    /* The node registers the rest itself. */
     cnk_meta_link own; /* its entry in its own cluster.peers; host "": it has not registered */
     uint8_t listener_count;
     cnk_meta_listener listeners[CNK_META_LISTENERS_MAX]; /* the first is the main one, at `host` and `port` */
@@ -540,7 +535,7 @@ typedef struct cnk_meta_image {
     struct cnk_meta_tokens *tokens;               /* tokens.h; NULL: there has never been one */
     struct cnk_meta_subscriptions *subscriptions; /* subscriptions.h; likewise */
     struct cnk_meta_logouts *logouts;             /* logouts.h; likewise */
-    struct cnk_meta_rules *rules;                 /* rules.h; NULL: only earlier releases have led */
+    struct cnk_meta_rules *rules;                 /* rules.h; NULL: no leader has recorded any */
     struct {                                      /* the CHANGE record of the command that is being applied */
         int64_t at_ms;
         unsigned confirmed;
@@ -551,9 +546,8 @@ bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);
 /* True if a recovery has left the id out. Such a stream belongs to a topic whose metadata is lost. */
 bool cnk_meta_stream_left_out(const cnk_meta_image *image, uint64_t stream);
 
-/* The level of one of Kafka's features. It is 0 until all nodes know the feature. */
+/* The level of one of Kafka's features. */
 static inline int cnk_meta_kafka_level(const cnk_meta_image *image, cnk_feature feature, int newest) {
-    if (!cnk_meta_feature_allowed(image->features, feature, 1)) return 0;
     return image->features[feature] > 0 ? image->features[feature] - 1 : newest;
 }
 
@@ -694,7 +688,6 @@ void cnk_meta_command_target(cnk_meta_command *command, const cnk_uuid *topic_id
 /* Pins the partitions of `spec`, which the command has just made; `first` is the number of the first. */
 void cnk_meta_command_pin(cnk_meta_command *command, const cnk_meta_image *head, const cnk_meta_topic_spec *spec,
                           int32_t first);
-bool cnk_meta_has_pins(const cnk_meta_image *image); /* all nodes keep `pinned` and `balanced_ms` */
 cnk_meta_move cnk_meta_move_begin(const cnk_meta_topic *topic, int32_t partition);
 void cnk_meta_move_left(cnk_meta_move *move,
                         const cnk_meta_list *replicas); /* whoever is not among them has not stayed */

@@ -3,9 +3,8 @@
  * NODE, a record of the metadata: i32 node · 16 directory · u16 host length · host · u16 port · u16 rack length · rack. In place of what
  * was known of the node. Then, where one of them is not zero: u8 flags (1, 2, 4: meta.h; 128: it is none any more) · u16 host length · host · u16 WAL port ·
  * u16 Raft port, for the other nodes. Then, once the node has registered them: its own host and ports for other nodes, in the same form ·
- * u8 count · each listener: u16 length · name · u8 protocol · u16 length · host · u16 port. That part waits for CNK_META_LISTENERS_LEVEL, because
- * an earlier release drops it when it rewrites the record. From CNK_META_ROLES_LEVEL on, the flags also have 16 × the role, and 64 if it is drained.
- * From CNK_META_FORMER_LEVEL on, the flag 8 says that the former directory (16) follows the flags.
+ * u8 count · each listener: u16 length · name · u8 protocol · u16 length · host · u16 port.
+ * The flags also have 16 × the role, and 64 if it is drained. The flag 8 says that the former directory (16) follows the flags.
  *
  * Founders stand behind a TOPIC and behind PARTITIONS: u8 count · each: i32 node · 16 directory. They are the same in all replicas, whatever
  * has become of the nodes by then, so all write the same first entry. */
@@ -57,7 +56,7 @@ void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *w) {
     write_text(w, node->host);
     cnk_write_le16(w, node->port);
     write_text(w, node->rack);
-    if (flags == 0 && !node->link.host[0] && !node->own.host[0]) return; /* earlier releases know no more */
+    if (flags == 0 && !node->link.host[0] && !node->own.host[0]) return;
     cnk_write_u8(w, flags);
     if (replaced) cnk_write_uuid(w, &node->former);
     write_link(&node->link, w);

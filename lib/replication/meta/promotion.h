@@ -1,5 +1,5 @@
 /* The value of a promoted topic's mark CNK_LINK_MARK_PROMOTED: the members below, as decimal numbers with spaces between
- * them. Then follow " ends" and the end of each partition, which earlier releases neither write nor read. Any thread. */
+ * them. Then follow " ends" and the end of each partition, which a stored value may lack. Any thread. */
 #ifndef CNK_META_PROMOTION_H
 #define CNK_META_PROMOTION_H
 

@@ -67,6 +67,7 @@
 #define FEATURE_LEVEL 1u
 #define PARTITION_BYTES_MIN 9u
 #define CONFIG_BYTES_MIN 6u
+#define RAISE_BYTES (256u << 10) /* a command takes the pins of no further topic */
 
 static int newer(char *ret_newer, const char *what, unsigned number);
 static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, uint16_t kind, cnk_reader *body,
@@ -184,10 +185,25 @@ static void leave_out_dismissed(cnk_writer *w, const cnk_meta_image *head, const
 
 void cnk_meta_command_pin(cnk_meta_command *command, const cnk_meta_image *head, const cnk_meta_topic_spec *spec,
                           int32_t first) {
-    if (!cnk_meta_has_pins(head)) return;
     size_t at = record_open(&command->bytes, RECORD_TARGET);
     cnk_meta_founding_write(&command->bytes, head, spec, first, true);
     record_close(&command->bytes, at);
+}
+
+void cnk_meta_command_raise(cnk_meta_command *command, const cnk_meta_image *head) {
+    CNK_ASSERT(cnk_meta_level_is_below(head, CNK_META_BASE_LEVEL));
+    const bool lacks_pins = cnk_meta_level_is_below(head, CNK_META_PINS_LEVEL);
+    if (lacks_pins) cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
+
+    for (size_t t = 0; lacks_pins && t < head->held_count; t++) {
+        if (cnk_meta_topic_is_pinned(head->by_id[t])) continue;
+        if (command->bytes.len > RAISE_BYTES) return;
+
+        const size_t at = record_open(&command->bytes, RECORD_TARGET);
+        cnk_meta_pins_write(head->by_id[t], &command->bytes);
+        record_close(&command->bytes, at);
+    }
+    cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_BASE_LEVEL);
 }
 
 void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,
@@ -459,7 +475,6 @@ static void write_dismissed(cnk_writer *out, const cnk_meta_dismissed *dismissed
 void cnk_meta_command_dismiss(cnk_meta_command *command, const cnk_meta_image *head, uint64_t id,
                               const cnk_node_set *lost, uint32_t epoch_floor) {
     const cnk_meta_dismissed dismissed = cnk_meta_dismissed_with(head, id, lost);
-    cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, cnk_meta_upgraded_level(head));
     cnk_meta_command_feature(command, CNK_FEATURE_MEMBERS, 1);
     write_counters(&command->bytes, head, true, epoch_floor);
     write_dismissed(&command->bytes, &dismissed);
@@ -743,13 +758,13 @@ static int read_configs(cnk_reader *body, cnk_meta_config *configs, size_t count
     return 0;
 }
 
-/* A leader of an earlier release adds no GROWTH, so this node's clock dates its change. */
+/* A stored ONLINE may lack its GROWTH. Then this node's clock dates the change. */
 static int apply_online(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body) {
     cnk_meta_topic *topic = NULL;
     cnk_uuid id = cnk_read_uuid(body);
     const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
     if (body->error != 0 || old == NULL) return CHRONIK_ECORRUPT;
-    if (cnk_meta_topic_whole(old)) return 0; /* earlier releases said it once for each partition */
+    if (cnk_meta_topic_whole(old)) return 0; /* stored logs may have one for each partition */
     int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
     if (rc != 0) return rc;
 

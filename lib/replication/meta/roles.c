@@ -8,14 +8,6 @@ const char *cnk_meta_role_name(uint8_t role) {
     return names[role];
 }
 
-bool cnk_meta_roles_wait(const cnk_meta_image *image) {
-    return image->nodes && image->features[CNK_FEATURE_CLUSTER] < CNK_META_ROLES_LEVEL;
-}
-
-size_t cnk_meta_nodes_max(const cnk_meta_image *image) {
-    return cnk_meta_roles_wait(image) ? CNK_REPLICA_VOTERS_MAX : CNK_META_NODES_MAX;
-}
-
 bool cnk_meta_lacks_storing_nodes(const cnk_meta_image *image) {
     size_t count = 0;
     for (size_t i = 0; image->nodes && i < image->nodes->count; i++)

@@ -10,7 +10,6 @@
 typedef enum cnk_node_role { CNK_NODE_ALL, CNK_NODE_CONTROLLER, CNK_NODE_INGEST, CNK_NODE_QUERY } cnk_node_role;
 
 enum {
-    CNK_META_ROLES_LEVEL = 7, /* of the feature `cluster`: roles, observers, and more than 15 nodes */
     CNK_META_JOB_NODES_MIN = 3,
     CNK_META_VOTERS_MAX = 5 /* of the metadata, from that level on */
 };
@@ -19,11 +18,6 @@ enum {
 const char *cnk_meta_role_name(uint8_t role);
 /* Returns whether nodes of this role are meant to hold partitions. */
 static inline bool cnk_meta_role_stores(uint8_t role) { return role == CNK_NODE_ALL || role == CNK_NODE_INGEST; }
-
-/* Returns whether roles wait for `chronikd cluster upgrade`. Until then all nodes count as `all`. */
-bool cnk_meta_roles_wait(const cnk_meta_image *image);
-/* Returns the most nodes that the cluster's level allows. */
-size_t cnk_meta_nodes_max(const cnk_meta_image *image);
 
 /* Returns whether too few nodes have a role that stores, so the others take partitions too. */
 bool cnk_meta_lacks_storing_nodes(const cnk_meta_image *image);

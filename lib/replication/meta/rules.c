@@ -6,7 +6,7 @@
  *   CHANGE  i64 Unix time · u16 confirmed limits; for the CONFIGS, BROKER_CONFIGS or RESTORE that follows in its command
  *   HOLDS   in snapshots: 16 topic id; zero: the broker's · u8 count, each: u8 limit · u8 cause · u8 policy · i64 former · i64 since
  *
- * A hold becomes durable together with its cause, since both come from one record. An earlier release writes no CHANGE, so
+ * A hold becomes durable together with its cause, since both come from one record. A stored command may lack its CHANGE, so
  * the grace period of its change begins when a node applies it. */
 #include "replication/meta/rules.h"
 

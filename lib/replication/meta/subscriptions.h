@@ -9,8 +9,7 @@ enum {
     CNK_SUBSCRIPTIONS_MAX = 100,
     CNK_SUBSCRIPTION_NAME_MAX = 255,
     CNK_SUBSCRIPTION_VALUE_MAX = 16384,
-    CNK_SUBSCRIPTION_INTERVAL_MS = 300000, /* the default */
-    CNK_SUBSCRIPTIONS_CLUSTER_LEVEL = 6
+    CNK_SUBSCRIPTION_INTERVAL_MS = 300000 /* the default */
 };
 
 enum { CNK_SUBSCRIPTION_INTERVAL, CNK_SUBSCRIPTION_MATCH, CNK_SUBSCRIPTION_METRICS, CNK_SUBSCRIPTION_OPTIONS };
@@ -54,12 +53,6 @@ typedef struct cnk_meta_subscriptions { /* immutable */
 /* Returns the number of subscriptions in the image. */
 static inline size_t cnk_meta_subscription_count(const cnk_meta_image *image) {
     return image->subscriptions ? image->subscriptions->count : 0;
-}
-/* Returns whether the cluster's level allows subscriptions. An earlier release would take a change of a subscription
- * for one of a topic. */
-static inline bool cnk_meta_subscriptions_allowed(const cnk_meta_image *image) {
-    return image->features[CNK_FEATURE_CLUSTER] == 0 ||
-           image->features[CNK_FEATURE_CLUSTER] >= CNK_SUBSCRIPTIONS_CLUSTER_LEVEL;
 }
 /* Returns the subscription of this name, borrowed from the image, or NULL. */
 const cnk_meta_subscription *cnk_meta_subscription_find(const cnk_meta_image *image, cnk_text name);

@@ -2,7 +2,7 @@
  *
  * TARGET, a record of the metadata: 16 topic id · u32 partitions, each: i32 partition · four lists, each u8 count · i32 node for each: the replicas ·
  * where they come from, until they are there · who founded the partition · which of these have belonged to it ever since. Then, for each partition, u8 flags
- * (1: it is on its way back; from level 7 on, 2: it is pinned; 4: i64 balanced_ms follows), which may be missing.
+ * (1: it is on its way back; 2: it is pinned; 4: i64 balanced_ms follows), which may be missing.
  * In a snapshot the record follows the topic's own.
  *
  * Who has the partition at a moment is in its own log (replica/members.c), and follows. */
@@ -10,9 +10,6 @@
 #include "replication/meta/internal.h"
 
 enum { BACK = 1, PINNED = 2, BALANCED = 4 };
-enum { PINS_LEVEL = 7 };
-
-bool cnk_meta_has_pins(const cnk_meta_image *image) { return image->features[CNK_FEATURE_CLUSTER] >= PINS_LEVEL; }
 
 /* Where the partition's stands, or would: they are in order. */
 static size_t place_of(const cnk_meta_topic *topic, int32_t partition) {
@@ -133,6 +130,29 @@ void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
         write_move(w, &replicas, &topic->moves[i]);
     }
     for (size_t i = 0; i < topic->move_count; i++) write_flags(w, &topic->moves[i]);
+}
+
+bool cnk_meta_topic_is_pinned(const cnk_meta_topic *topic) {
+    size_t pinned = 0;
+    for (size_t i = 0; i < topic->move_count; i++) pinned += topic->moves[i].pinned;
+    return pinned == (size_t)topic->partition_total;
+}
+
+void cnk_meta_pins_write(const cnk_meta_topic *topic, cnk_writer *w) {
+    cnk_write_uuid(w, &topic->id);
+    cnk_write_le32(w, (uint32_t)topic->partition_total);
+
+    for (int32_t i = 0; i < topic->partition_total; i++) {
+        const cnk_meta_list replicas = cnk_meta_replicas_of(&topic->partitions[i]);
+        const cnk_meta_move move = cnk_meta_move_begin(topic, i);
+        write_move(w, &replicas, &move);
+    }
+
+    for (int32_t i = 0; i < topic->partition_total; i++) {
+        cnk_meta_move move = cnk_meta_move_begin(topic, i);
+        move.pinned = true;
+        write_flags(w, &move);
+    }
 }
 
 int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to) {

@@ -41,22 +41,10 @@ static bool asks_for_validation(const char *name, const char *value) {
     return false;
 }
 
-int cnk_meta_validation_check_level(const cnk_meta_image *image, const char *name, const char *value,
-                                    chronik_error *err) {
-    const uint16_t level = image->features[CNK_FEATURE_CLUSTER];
-    if (level == 0 || level >= CNK_META_VALIDATION_LEVEL || !asks_for_validation(name, value)) return 0;
-    return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
-                     "%s=true needs cluster level %d. Upgrade all nodes, then run 'chronikd cluster upgrade'", name,
-                     CNK_META_VALIDATION_LEVEL);
-}
-
 /* A view's rows have no schema, and dead letters are often the very records that break theirs. Both would wait for ever. */
-int cnk_meta_validation_check(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
-                              chronik_error *err) {
+int cnk_meta_validation_check(const cnk_meta_config *configs, size_t count, chronik_error *err) {
     const char *asked = NULL, *own = NULL;
     for (const cnk_meta_config *c = configs; c < configs + count; c++) {
-        const int rc = cnk_meta_validation_check_level(image, c->name, c->value, err);
-        if (rc != 0) return rc;
         if (asks_for_validation(c->name, c->value)) asked = c->name;
         if (strcmp(c->name, CNK_VIEW_QUERY) == 0) own = "a view's rows. Validate the view's source instead";
         if (strcmp(c->name, CNK_TOPIC_TAKES_LETTERS) == 0 && is_true(c->value))

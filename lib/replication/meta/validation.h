@@ -4,8 +4,6 @@
 
 #include "replication/meta/meta.h"
 
-#define CNK_META_VALIDATION_LEVEL 8 /* of the feature `cluster`: an earlier release would ignore the options */
-
 #define CNK_VALIDATION_STRATEGIES "io.confluent.kafka.serializers.subject."
 
 /* The bits of cnk_topic_settings.validation. Without a strategy's bit, the subject is TOPIC-key or TOPIC-value. */
@@ -19,13 +17,9 @@ enum {
 /* Sets `validation` and `validates` in the topic's settings from its options. */
 void cnk_meta_validation_resolve(cnk_meta_topic *topic);
 
-/* The next three return 0, or EINVALIDCONFIG with a sentence. */
-/* Refuses an option that asks for validation, if the cluster's level is too low. */
-int cnk_meta_validation_check_level(const cnk_meta_image *image, const char *name, const char *value,
-                                    chronik_error *err);
-/* Checks the level for all of a topic's options, and that the broker writes no records of its own to a validated topic. */
-int cnk_meta_validation_check(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
-                              chronik_error *err);
+/* The next two return 0, or EINVALIDCONFIG with a sentence. */
+/* Checks that the broker writes no records of its own to a validated topic. */
+int cnk_meta_validation_check(const cnk_meta_config *configs, size_t count, chronik_error *err);
 /* Refuses to drop an option of Confluent's that guards something. */
 int cnk_meta_validation_check_dropped(const char *name, const char *value, chronik_error *err);
 

@@ -5,8 +5,6 @@
  *   a granted PREVOTE or VOTE    commit, log_term, hint: the voter's last committed entry, its term, and that term's tag
  *   HEARTBEAT_REPLY              the same, until an APPEND of this leader has been accepted
  *
- * Earlier releases send zeros there, and do not read them.
- *
  * Owner: the shard's thread. */
 #include "replication/replica/diverge.h"
 

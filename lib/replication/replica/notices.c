@@ -1,5 +1,5 @@
 /* Notices wait only in groups whose followers have no readers. A follower says so in its APPEND_REPLY, in the field `round`,
- * which Raft's core leaves unused there. Earlier releases send 0, and are told at once. They also ignore CNK_NOTICE_FLAG, and answer.
+ * which Raft's core leaves unused there.
  *
  * A shard has a queue for each member. The queue leaves in one frame: with the next acknowledgement to that member, or when its time is up.
  * Raft allows any message to be late or lost (H3). Elections, reads and sleep rest on the other heartbeats, which are all answered.

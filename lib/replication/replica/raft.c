@@ -348,6 +348,17 @@ void cnk_replica_stand(cnk_replica *r) {
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_CAMPAIGN});
 }
 
+void cnk_replica_take_lead(cnk_replica *r) {
+    const uint64_t self = cnk_replica_member(&r->shard->options.self);
+    chronik_raft_status now = {0};
+    if (r->raft == NULL || r->peers == NULL || r->leader == 0 || r->leader == self) return;
+
+    chronik_raft_status_get(r->raft, &now);
+    const chronik_raft_message order = {
+        .type = CHRONIK_RAFT_TIMEOUT_NOW, .from = r->leader, .to = self, .term = now.term};
+    (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_MESSAGE, .message = &order});
+}
+
 int cnk_replica_match(const cnk_replica *r, uint64_t member, uint64_t *ret_index) {
     chronik_raft_peer peer;
     const int rc = r->raft ? chronik_raft_peer_get(r->raft, member, &peer) : CHRONIK_ENOTLEADER;

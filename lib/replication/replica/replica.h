@@ -94,7 +94,7 @@ typedef struct cnk_replica_shard_options {
     /* The message's sender has a log that contradicts this replica's. The call must not free the replica. May be NULL. */
     void (*differs)(void *arg, cnk_replica *replica, cnk_replica_difference what, const chronik_raft_message *message);
     void (*woken)(void *arg, cnk_replica *replica); /* its group sleeps no more. May be NULL */
-    /* May states have the tags of terms? Earlier releases refuse such states. NULL: no. */
+    /* May states have the tags of terms? NULL: no. */
     bool (*saves_tags)(void *arg);
     /* May deleted entries stay for the member on this node? For the own node: is there room for them? NULL: none stay. */
     bool (*may_spare)(void *arg, int32_t node);
@@ -198,6 +198,8 @@ bool cnk_replica_shard_is_crowded(const cnk_replica_shard *shard);     /* hundre
 uint32_t cnk_replica_shard_election_ms(const cnk_replica_shard *shard);
 /* Stands for election now, where nobody leads, and votes are not under way already. */
 void cnk_replica_stand(cnk_replica *replica);
+/* Stands for election against a leader that is well, as if that had handed over. */
+void cnk_replica_take_lead(cnk_replica *replica);
 /* As the leader sees a member: up to which index it has the log. ENOTLEADER, ENOTFOUND. */
 int cnk_replica_match(const cnk_replica *replica, uint64_t member, uint64_t *ret_index);
 /* As the leader sees it: the member needs entries that the log has no more. */
@@ -408,7 +410,7 @@ int cnk_replica_propose_marker(cnk_replica *replica, const cnk_marker *marker, i
 /* Proposes a COMMAND, copied likewise. */
 int cnk_replica_propose_command(cnk_replica *replica, const void *command, size_t len, uint64_t *ret_index);
 /* Moves this replica's start to the offset, from the start to the high watermark, without asking the other
- * voters: for directories that an earlier release may still open. Gives back what lies before: whole entries in the WAL, whole sections in packs. 0: it holds from
+ * voters: for a single node whose metadata lacks the feature `trim`. Gives back what lies before: whole entries in the WAL, whole sections in packs. 0: it holds from
  * now on, and is durable when cnk_wal_port_durable reaches *ret_rows; EOFFSETRANGE, ENOTLEADER, what the WAL says. */
 int cnk_replica_trim(cnk_replica *replica, int64_t start_offset, uint64_t *ret_rows);
 /* Proposes the same for all replicas. When the entry is committed, which `committed` tells, the start has moved, unless memory was

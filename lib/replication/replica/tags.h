@@ -6,7 +6,7 @@
  *   0 u32 tag · 4 u32 the last tagged term before this one, its parent · 8 u32 the parent's tag
  *
  * So the log itself tells each tag to a follower that has been away for more terms than the leader's table holds.
- * Tag 0 means "unknown": earlier releases and single nodes draw none, and releases up to 0.1.4 name no parent. */
+ * Tag 0 means "unknown": single nodes draw none, and a stored entry may lack its tag or its parent. */
 #ifndef CNK_REPLICA_TAGS_H
 #define CNK_REPLICA_TAGS_H
 

@@ -11,7 +11,6 @@
 #include "replication/meta/foreign_schemas.h"
 #include "schemas/decode/outside.h"
 
-enum { CLUSTER_LEVEL_MIN = 7, CLUSTER_LEVEL_ANNOTATED = 8 };
 enum { LINK_POLL_NS = 50000000 };
 
 const char *cnk_decode_problem_text(cnk_decode_problem problem) {
@@ -75,10 +74,7 @@ void cnk_decode_session_begin(cnk_decode_session *s, cnk_decode *d, bool confirm
 void cnk_decode_session_begin_on(cnk_decode_session *s, cnk_decode *d, const cnk_shard *shard, bool confirm) {
     if (!d) return;
     const cnk_meta_image *image = cnk_shard_image(shard);
-    const uint16_t level = image->features[CNK_FEATURE_CLUSTER];
-    if (level > 0 && level < CLUSTER_LEVEL_MIN) return; /* U4 */
-    s->confirm = confirm && level > 0;
-    s->is_plain = level > 0 && level < CLUSTER_LEVEL_ANNOTATED;
+    s->confirm = confirm && image->features[CNK_FEATURE_CLUSTER] > 0;
     if (d->outside || s->confirm || cnk_meta_topic_by_name(image, CNK_REGISTRY_TOPIC, strlen(CNK_REGISTRY_TOPIC)) ||
         has_deleted_schemas(image))
         s->decode = d;

@@ -91,7 +91,6 @@ static int print_candidate(candidate *c) {
     const bool descriptor = cnk_schema_type_of(c->schema) == CNK_SCHEMA_PROTOBUF && !strpbrk(c->version.text.p, ";{");
     if (descriptor && c->likeness && cnk_registry_likeness(&c->version, c->schema, true, &c->stripped))
         return cnk_registry_fail(c->q, CHRONIK_ENOMEM);
-    if (!c->q->upgraded) (void)cnk_schema_drop_visibility(c->schema);
     int rc = cnk_schema_print(c->schema, c->form, &c->text);
     if (rc == 0 && descriptor && cnk_schema_drop_visibility(c->schema))
         rc = cnk_schema_print(c->schema, c->form, &c->plain);
@@ -422,15 +421,11 @@ static int check_new(candidate *c) {
         (int)c->against, q->subject, cnk_registry_level(q), (int)c->reasons.len - 2, (const char *)c->reasons.data);
 }
 
-/* An earlier release would give a context's ids and references to the default context. */
 static int check_context(const candidate *c) {
     cnk_registry_request *q = c->q;
     if (c->version.context_len == 0 && strncmp(q->subject, ":.", 2) == 0)
         return cnk_registry_refuse(q, REGISTRY_BAD_SUBJECT, "A subject in a context is :.CONTEXT:NAME.");
-    if (c->version.context_len == 0 || q->upgraded) return 0;
-    return cnk_registry_refuse(
-        q, REGISTRY_BAD_SUBJECT,
-        "Contexts need this release on all nodes. Upgrade them, and run: chronikd cluster upgrade");
+    return 0;
 }
 
 static int register_candidate(candidate *c) {

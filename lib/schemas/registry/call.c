@@ -21,7 +21,6 @@
 
 enum { RETRY_MS = 100, REPLICAS = 3 };
 enum { YIELD_EVERY = 8, YIELD_ATTEMPTS = 3, YIELD_MS_MAX = 250 }; /* G6 */
-enum { CONTEXTS_LEVEL = 8 };                                      /* of the feature `cluster` */
 
 #define TEXT(literal)                                                                                                  \
     { literal, sizeof(literal) - 1 }
@@ -299,8 +298,6 @@ static void on_synced(cnk_registry_sync *sync) {
         return;
     }
     const cnk_meta_image *metadata = cnk_shard_image(r->shard);
-    const uint16_t level = metadata->features[CNK_FEATURE_CLUSTER];
-    c->request.upgraded = level == 0 || level >= CONTEXTS_LEVEL;
     cnk_permit_take(&c->request.permit, c->user);
     c->request.denied[0] = '\0';
     c->request.id_leap = id_leap_of(c);

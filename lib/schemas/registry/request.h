@@ -56,7 +56,6 @@ typedef struct cnk_registry_request {
     const bool *hidden; /* for each version of the image: lists leave it out. May be NULL */
     bool may_import;    /* the user may alter the cluster: imported ids concern all subjects */
     bool only_referred; /* the user lacks the route's right, and gets only a version that another refers to */
-    bool upgraded;      /* all nodes know contexts, and Protobuf's `export` and `local` */
     bool old_client;    /* the client refuses members that it does not know */
     int32_t id_leap;    /* for its change */
     cnk_uuid cluster_id;

@@ -187,7 +187,7 @@ bool cnk_indexer_cover(cnk_indexer *x, index_part *part, index_split *split) {
 /* The object of a split that goes is deleted, unless only its file was damaged: then the object takes its place. */
 static void leave(const cnk_indexer *x, index_part *part, const index_split *s) {
     part->list_due |= s->hides_objects && !s->key;
-    if (!s->key || (s->outdated && s->stale && !cnk_indexer_is_upgraded(x))) return;
+    if (!s->key) return;
     const bool sound = s->local && !s->stale && s->place.offsets.to > x->start;
     index_split *object = sound ? NULL : cnk_indexer_object_of(s, s->key);
     if (object) cnk_list_push_back(&part->unwanted, &object->link);

@@ -255,13 +255,6 @@ static inline const cnk_meta_topic *cnk_indexer_topic(const cnk_indexer *x, cons
     return cnk_meta_topic_by_id(cnk_shard_image(x->rt->shards[0].broker), &key->topic);
 }
 
-/* Returns whether all nodes read splits of version 4. Until then none is uploaded, and the objects of version 3
- * stay. */
-static inline bool cnk_indexer_is_upgraded(const cnk_indexer *x) {
-    const uint16_t level = cnk_shard_image(x->rt->shards[0].broker)->features[CNK_FEATURE_CLUSTER];
-    return level == 0 || level >= 5;
-}
-
 /* Counts a partition's offsets in `within` that no split of this version covers. Returns 0 if the topic is not
  * searchable. */
 uint64_t cnk_indexer_unindexed(const cnk_indexer *x, const index_key *key, cnk_offsets within);

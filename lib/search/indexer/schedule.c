@@ -63,7 +63,6 @@ static verdict judge(const cnk_indexer *x, const index_split *split) {
     const cnk_offsets o = split->place.offsets;
     if (o.to <= x->start || atomic_load(&split->damaged) || cnk_indexer_erase_rejects(x, x->now, split)) return REJECT;
     if (o.to > x->end) return !split->local ? FORGET : x->now->leads ? REJECT : LATER;
-    if (split->outdated && !split->local && !cnk_indexer_is_upgraded(x)) return FORGET; /* it serves earlier releases */
     if (split->copied) return COMPARE; /* it was chosen over the splits that it overlaps */
     for (size_t i = cnk_indexer_before(v, o.to); i-- > 0 && v->at[i]->place.offsets.to > o.from;) {
         const cnk_offsets other = v->at[i]->place.offsets;

@@ -270,7 +270,7 @@ static bool is_ripe(const index_view *v, size_t i) {
 bool cnk_indexer_upload(cnk_indexer *x) {
     const index_view *v = x->now->view;
     if (cnk_backup_is_read_only(store_of(x)->ops)) return false;
-    if (x->store_down || x->now->listings == 0 || !cnk_indexer_is_upgraded(x)) return false;
+    if (x->store_down || x->now->listings == 0) return false;
     for (size_t i = v ? v->count : 0; i-- > 0;) {
         if (v->at[i]->place.offsets.from >= x->stored_end || !is_ripe(v, i)) continue;
         if (cnk_indexer_is_claimed(x->now, v->at[i]->place.offsets)) continue; /* it is being merged */

@@ -50,11 +50,6 @@ static const char *set_written(view_command *c, const char *name, cnk_writer *w)
     return value;
 }
 
-static int need_upgrade(chronik_error *err, const char *subject) {
-    return cnk_error(err, CHRONIK_EINVAL, 0,
-                     "%s need this release on all nodes. Upgrade them, then run `chronikd cluster upgrade`", subject);
-}
-
 /* ---- options -------------------------------------------------------------------------------------------------------- */
 
 static bool is_word(cnk_text text, const char *word) {
@@ -70,12 +65,11 @@ static cnk_text settle(view_command *c, const cnk_meta_topic *view, const char *
     return given;
 }
 
-/* A new query has the dialect of its request, and is strict if that is. The nodes of an earlier release know neither. */
+/* A new query has the dialect of its request, and is strict if that is. */
 static int choose_dialect(view_command *c, cnk_text dialect, cnk_text strict, chronik_error *err) {
     const cnk_sql_command *command = &c->asked->command;
     view_definition *d = &c->definition;
     c->binds_anew = has_new_query(c) || dialect.p || strict.p;
-    if (!c->is_extended) return dialect.p || strict.p ? need_upgrade(err, "dialects") : 0;
 
     d->dialect = c->old.dialect;
     d->is_strict = has_new_query(c) ? command->is_strict : c->old.is_strict;
@@ -92,7 +86,7 @@ static int choose_dialect(view_command *c, cnk_text dialect, cnk_text strict, ch
 /* V28. A new query takes each source's sql.reader.schema, and any other change keeps the stored ones. */
 static int set_dialect(view_command *c, const cnk_meta_image *image) {
     view_definition *d = &c->definition;
-    const bool is_new = c->binds_anew && c->is_extended;
+    const bool is_new = c->binds_anew;
     bool resolves = false;
     cnk_writer name;
 
@@ -205,12 +199,12 @@ static void set_definition(view_command *c) {
     cnk_writer_growing(&tables, 0);
     cnk_view_definition_put_tables(&c->definition, &tables);
     bool good = set_written(c, VIEW_TABLES, &tables);
-    if (good && c->is_extended && c->binds_anew) {
+    if (good && c->binds_anew) {
         cnk_writer_growing(&decimals, 0);
         cnk_view_definition_put_decimals(&c->definition, &decimals);
         good = set_written(c, VIEW_DECIMALS, &decimals);
     }
-    if (good && c->is_extended) {
+    if (good) {
         cnk_writer_growing(&number, 0);
         cnk_putf(&number, "%lld", (long long)c->definition.lineage.number);
         good = set_written(c, CNK_VIEW_NUMBER, &number);
@@ -231,7 +225,7 @@ static void on_bounds(view_task *t) {
         in->position = in->cut = c->from_latest ? t->bounds.parts[i].end : t->bounds.parts[i].start;
     }
     c->start.number = lineage->number;
-    c->start.version = c->is_extended ? 2 : 1;
+    c->start.version = 2;
     cnk_writer_growing(&w, 0);
     cnk_view_checkpoint_write(&c->start, &w);
     lineage->start = set_written(c, VIEW_START, &w);
@@ -320,26 +314,11 @@ static void warn_of_key(view_command *c, const cnk_meta_image *image) {
             "The view passes no deletions on, since its _key is not plainly the _key or _decoded_key of its source.");
 }
 
-/* Before `cluster upgrade`, a query may fail or give other rows as a view than as a SELECT on the same node. */
-static void tell_of_earlier_sql(view_command *c) {
-    const chronik_error cause = c->task.err;
-    if (cause.code == 0)
-        cnk_view_command_warn(c, "The view " VIEW_UNTYPED_TEXT " To change that, run `chronikd cluster upgrade`, then "
-                                 "ALTER MATERIALIZED VIEW with SET (dialect='released').");
-    else if (cause.code == CHRONIK_EINVAL || cause.code == CHRONIK_EUNSUPPORTED)
-        (void)cnk_error(&c->task.err, cause.code, 0,
-                        "%s (views have an earlier release's SQL until `chronikd cluster upgrade`)", cause.text);
-}
-
 static void on_inspected(view_task *t) {
     view_command *c = cnk_view_command_of(t);
     const cnk_meta_image *image = cnk_shard_image(t->shard);
-    const view_rules *rules = &c->definition.rules;
     int rc = t->err.code;
     t->bounds.context = &c->reader->context;
-    if (!c->is_extended) tell_of_earlier_sql(c);
-    if (rc == 0 && !c->is_extended && (rules->zone || rules->offset_ms))
-        rc = need_upgrade(&t->err, "windows with an offset or a zone");
     if (rc == 0) rc = find_sources(&c->definition, image, &t->err);
     if (rc == 0) rc = set_dialect(c, image);
     if (rc == 0 && c->alters) rc = cnk_view_alter_compare(c, &t->err);
@@ -405,7 +384,7 @@ static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) 
     return rc;
 }
 
-/* A view of an earlier release has not stored the shapes of its windows. If its query fails, they count as changed. */
+/* A stored view may lack the shapes of its windows. If its query fails, they count as changed. */
 static void find_old_shapes(cnk_execution *x, view_definition *old) {
     view_definition again;
     cnk_view_definition_init(&again);
@@ -430,12 +409,8 @@ static int inspect(cnk_execution *x, chronik_error *err) {
 
 static int read_statement(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
     view_definition *d = &c->definition;
-    const uint16_t *features = cnk_shard_image(c->task.shard)->features;
-    c->is_extended = cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 2);
     int rc = view ? cnk_view_definition_of_topic(&c->old, view, err) : 0;
     if (rc == 0) rc = read_options(c, view, err);
-    if (rc == 0 && !cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 1)) rc = need_upgrade(err, "views");
-    if (rc == 0 && view && !c->is_extended) rc = need_upgrade(err, "changes of a view");
     if (rc == 0 && !has_new_query(c)) rc = cnk_view_alter_choose_owner(c, view, err);
     if (rc == 0 && has_new_owner(c)) rc = cnk_view_owner_check(&c->reader->context, c->name, CHRONIK_ETOPICAUTH, err);
     /* A change is stored in the broker's own name, so the broker cannot check this. */
@@ -449,7 +424,7 @@ static int read_statement(view_command *c, const cnk_meta_topic *view, chronik_e
     if (!d->query) return CHRONIK_ENOMEM;
 
     /* A script may repeat CREATE OR REPLACE, which must change no result. */
-    d->is_revised = c->is_extended && (!view || c->old.is_revised || strcmp(d->query, c->old.query) != 0);
+    d->is_revised = !view || c->old.is_revised || strcmp(d->query, c->old.query) != 0;
     return 0;
 }
 
@@ -462,6 +437,6 @@ void cnk_view_create(view_command *c, const cnk_meta_topic *view) {
     if (view) c->id = view->id;
     if (finish_on_error(c, read_statement(c, view, &t->err))) return;
     t->execution = (cnk_execution){.caller = c->reader, .work = inspect, .field = c->binds_anew ? NULL : old_field};
-    if (!has_new_query(c) || !c->is_extended) t->execution.resolves = resolves_as_before;
+    if (!has_new_query(c)) t->execution.resolves = resolves_as_before;
     cnk_view_task_execute(t, c->views->executor, on_inspected);
 }

@@ -20,7 +20,6 @@ typedef struct view_command { /* a statement that changes a view */
     bool has_start, from_latest; /* the statement has the option `start`; its value */
     bool binds_anew;             /* it has a query, `dialect` or `strict`, so the fields are sampled anew */
     bool has_own_key;            /* without windows, its _key is not that of its source */
-    bool is_extended;            /* it needs level 2 of the feature `views` */
     int64_t until_ms;
     cnk_topic_setting settings[VIEW_SETTINGS_MAX];
     size_t setting_count;

@@ -1,18 +1,17 @@
-"""A cluster that begins with an earlier release."""
+"""A cluster that begins with the last release."""
 
 import signal
 
-from lib import NODES, Cluster, releases, until
-from lib.members import KEY, whole
-
-EARLIER, RELEASED = 'b7b3d20', 'd4f61e93'
-SAME_LEVEL = '6cf6dbc2', 'b3a3dea3', '19a98ec1'  # they have this build's cluster level
+from . import Cluster, releases, until
+from .members import KEY, whole
 
 
 class Mixed(Cluster):
-    def __init__(self, folder, *options, release=EARLIER, **more):
+    """`earlier`: the nodes that run the last release at their next start."""
+
+    def __init__(self, folder, *options, **more):
         super().__init__(folder, relayed=False, options=[*KEY, '--offsets-topic-num-partitions', '3', *options], **more)
-        self.earlier, self.program = set(self.founders), releases.built(release)
+        self.earlier, self.program = set(self.founders), releases.built(releases.LAST)
 
     def command(self, node, *more):
         argv, env = super().command(node, *more)
@@ -29,4 +28,4 @@ class Mixed(Cluster):
     def restart_in_sync(self, node):
         self.end(node, signal.SIGTERM)
         self.start_all()
-        until(lambda: whole(self, node, list(NODES)), f'node {node} does not catch up')
+        until(lambda: whole(self, node, list(self.founders)), f'node {node} does not catch up')
