@@ -211,12 +211,21 @@ static void plan_option(fixture_options *o, const chronik_config *config, const 
     o->ports[o->port_count++] = (fixture_port){.option = name, .fixed = (uint16_t)fixed};
 }
 
+/* The default bind.addr does not cover a listener without a host: a test names one so that its containers reach the broker. */
+static void widen_listeners(fixture_options *o, const chronik_config *config) {
+    if (strcmp(chronik_config_origin(config, "bind.addr"), "CHRONIK_BIND_ADDR") != 0) return;
+
+    for (fixture_port *p = o->ports; p < o->ports + o->port_count; p++)
+        if (!p->host[0]) p->host[0] = '*';
+}
+
 /* The first port is the one for Kafka's clients. */
 static void plan_ports(fixture_options *o, const chronik_config *config) {
     static const char *const optional[] = {"schema.registry.port", "rest.proxy.port", "sql.port", "metrics.port"};
     const bool has_http = !cnk_part_is_left_out(CNK_PART_HTTP);
 
     if (directory_option_is_typed(config, "listeners")) plan_listeners(o, chronik_config_get(config, "listeners"));
+    widen_listeners(o, config);
     if (o->port_count == 0) plan_option(o, config, "kafka.port");
     plan_option(o, config, "wal.port");
     plan_option(o, config, "raft.port");

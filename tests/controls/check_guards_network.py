@@ -23,7 +23,7 @@ def test_the_address_of_all_listeners(d, address):
         Daemon(d, ON, bind=address)
 
 
-@pytest.mark.parametrize('host', ['', OWN])
+@pytest.mark.parametrize('host', ['0.0.0.0', OWN])
 def test_one_listener_of_several(d, host):
     listeners = f'--listeners=A://127.0.0.1:0,B://{host}:0', '--listener-security-protocol-map=A:PLAINTEXT,B:PLAINTEXT'
     check_excluded(d, 'in listeners', *listeners)

@@ -114,6 +114,14 @@ START_TEST(the_inner_listener_comes_last_and_flags_change_the_other) {
 }
 END_TEST
 
+START_TEST(the_host_of_one_listener_in_a_file_does_not_bind_another) {
+    load("s.properties", "listeners=IN://:1,OUT://127.0.0.2:2\ninter.broker.listener.name=IN\n"
+                         "listener.security.protocol.map=IN:PLAINTEXT,OUT:PLAINTEXT\n");
+    ck_assert_int_eq(read_listeners(), 0);
+    ck_assert_str_eq(shown, "OUT PLAINTEXT '127.0.0.2' 2 '' 0; IN PLAINTEXT '*' 1 '' 0");
+}
+END_TEST
+
 START_TEST(a_listener_has_options_of_its_own_in_every_spelling) {
     char variable[] = "CHRONIK_LISTENER_NAME_SASL_SSL_PLAIN_CONNECTIONS_MAX_REAUTH_MS=5s",
          *environment[] = {variable, NULL};
@@ -166,6 +174,7 @@ int main(void) {
     tcase_add_test(t, what_is_wrong_is_told);
     tcase_add_test(t, a_node_of_a_cluster_takes_a_list);
     tcase_add_test(t, the_inner_listener_comes_last_and_flags_change_the_other);
+    tcase_add_test(t, the_host_of_one_listener_in_a_file_does_not_bind_another);
     tcase_add_test(t, a_listener_has_options_of_its_own_in_every_spelling);
     tcase_add_test(t, a_jaas_line_names_users);
     suite_add_tcase(s, t);

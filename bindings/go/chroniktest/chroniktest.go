@@ -117,8 +117,9 @@ func (b *Broker) Log() string { return b.log.String() }
 var withoutControls = regexp.MustCompile(`^0\.1\.[0-5]$`)
 
 func defaults() chronik.Settings {
-	all := chronik.Settings{"kafka.enable": "true", "kafka.port": "0", "bind.addr": "127.0.0.1", "group.initial.rebalance.delay.ms": "0"}
+	all := chronik.Settings{"kafka.enable": "true", "kafka.port": "0", "group.initial.rebalance.delay.ms": "0"}
 	if withoutControls.MatchString(chronik.Version()) {
+		all["bind.addr"] = "127.0.0.1" // otherwise a default of test.controls
 		return all
 	}
 

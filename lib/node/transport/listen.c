@@ -40,7 +40,8 @@ static int listen_on(cnk_transport *transport, const char *name, const char *hos
               : strcmp(name, "raft") == 0 || strcmp(name, "wal") == 0 ? LISTENER_PEERS
               : strcmp(name, TRANSPORT_SQL_LISTENER) == 0             ? LISTENER_SQL
                                                                       : LISTENER_HTTP;
-    const char *shown = host[0] ? reachable(l->local.host) : "127.0.0.1"; /* all addresses, IPv4 among them */
+    const bool is_all = !host[0] || strcmp(host, "*") == 0; /* IPv4 among them */
+    const char *shown = is_all ? "127.0.0.1" : reachable(l->local.host);
     snprintf(l->text, sizeof l->text, strchr(shown, ':') ? "[%s]:%u" : "%s:%u", shown, l->local.port);
     transport->listener_count++;
     return 0;
@@ -61,12 +62,16 @@ static uint16_t port_of(const cnk_transport *transport, cnk_conf_id port) {
     return (uint16_t)cnk_conf_int(transport->rt->conf, port);
 }
 
+/* The address of every port that has no host of its own. Without bind.addr: all, also of IPv6, which `localhost` may mean first. */
+static const char *host_or_default(const cnk_transport *transport, const char *host) {
+    const cnk_conf *c = transport->rt->conf;
+    if (host[0] || cnk_conf_source_of(c, CNK_CONF_BIND_ADDR) == CNK_CONF_FROM_DEFAULT) return host;
+    return cnk_conf_text(c, CNK_CONF_BIND_ADDR);
+}
+
 static int listen_at(cnk_transport *transport, const char *name, cnk_conf_id port, chronik_error *err) {
-    /* Nobody has said where: then by IPv6 too, which `localhost` may mean first. */
-    bool anywhere = cnk_conf_source_of(transport->rt->conf, CNK_CONF_BIND_ADDR) == CNK_CONF_FROM_DEFAULT;
     chronik_error why = CHRONIK_ERROR_INIT;
-    int rc = listen_on(transport, name, anywhere ? "" : cnk_conf_text(transport->rt->conf, CNK_CONF_BIND_ADDR),
-                       port_of(transport, port), &why);
+    int rc = listen_on(transport, name, host_or_default(transport, ""), port_of(transport, port), &why);
     if (!rc || !err) return rc;
     cnk_error(err, rc, 0, "%s (%s: %s)", why.text, cnk_conf_option_at(port)->name,
               cnk_conf_origin(transport->rt->conf, port));
@@ -135,7 +140,7 @@ static bool listen_inner_after_upgrade(cnk_transport *transport, const cnk_conf_
     else if (is_for_other_use(transport, inner->port))
         cnk_error(&why, CHRONIK_EBUSY, 0, "the node needs port %u for another use. Give the listener its own",
                   inner->port);
-    else if (listen_on(transport, "kafka", inner->host, inner->port, &why) == 0)
+    else if (listen_on(transport, "kafka", host_or_default(transport, inner->host), inner->port, &why) == 0)
         return true;
     cnk_runtime_log(transport->rt, CHRONIK_LOG_WARN,
                     "the listener %s stays closed, as in the release that made this data directory: %s", inner->name,
@@ -153,7 +158,7 @@ static int listen_kafka(cnk_transport *transport, chronik_error *err) {
         if (!listed)
             rc = listen_at(transport, "kafka", CNK_CONF_KAFKA_PORT, err);
         else if (!all[i].inner || !transport->rt->identity.earlier)
-            rc = listen_on(transport, "kafka", all[i].host, all[i].port, err);
+            rc = listen_on(transport, "kafka", host_or_default(transport, all[i].host), all[i].port, err);
         else if (!listen_inner_after_upgrade(transport, all, count))
             break;
         if (rc) break;

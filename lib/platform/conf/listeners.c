@@ -122,6 +122,16 @@ static int check_pair(const context *c, const cnk_conf_listener *a, const cnk_co
     return 0;
 }
 
+/* False if a test's defaults have set bind.addr, or if it is only the host of another listener in the same server.properties. */
+static bool bind_addr_covers_list(const cnk_conf *conf) {
+    const cnk_conf_source source = cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR);
+    const char *origin = cnk_conf_origin(conf, CNK_CONF_BIND_ADDR);
+
+    if (strcmp(origin, cnk_conf_option_at(CNK_CONF_TEST_CONTROLS)->name) == 0) return false;
+    return source == CNK_CONF_FROM_DEFAULT || source > CNK_CONF_FROM_FILE ||
+           strcmp(origin, cnk_conf_origin(conf, CNK_CONF_LISTENERS)) != 0;
+}
+
 static int take_list(const context *c, cnk_conf_listener *ret, size_t *ret_count) {
     const char *list = cnk_conf_text(c->conf, CNK_CONF_LISTENERS);
     cnk_conf_entry e;
@@ -135,6 +145,9 @@ static int take_list(const context *c, cnk_conf_listener *ret, size_t *ret_count
         count++;
     }
     if (!rc && !count) rc = cnk_error(c->err, CHRONIK_EINVAL, 0, "%s: no listener is named", c->at);
+
+    for (size_t i = 0; i < count && !bind_addr_covers_list(c->conf); i++)
+        if (!ret[i].host[0]) ret[i].host[0] = '*';
     *ret_count = count;
     return rc;
 }

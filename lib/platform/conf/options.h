@@ -96,7 +96,7 @@
       "names a certificate.")                                                                                         \
     X(LISTENERS, NET, "listeners", TEXT, "", 0, 4000, "NAME://host:port,…", 0, "",                                    \
       "Several ports for Kafka clients, instead of kafka.port. A name is one of the protocols of kafka.protocol, or has "\
-      "one in listener.security.protocol.map. Without a host: all addresses.")                                        \
+      "one in listener.security.protocol.map. Without a host: bind.addr, or else all addresses.")                     \
     X(ADVERTISED_LISTENERS, NET, "advertised.listeners", TEXT, "", 0, 4000, "NAME://host:port,…", 0, "",              \
       "The address that each listener tells its clients to connect to. See advertised.addr.")                         \
     X(PROTOCOL_MAP, NET, "listener.security.protocol.map", TEXT, "", 0, 4000, "NAME:protocol,…", 0, "",               \

@@ -22,9 +22,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::{env, fmt, fs, ops::Deref, thread};
 
-const DEFAULTS: [(&str, &str); 9] = [
+const DEFAULTS: [(&str, &str); 8] = [
+    // This also makes 127.0.0.1 the default of bind.addr.
     ("test.controls", "auto"),
-    ("bind.addr", "127.0.0.1"),
     ("kafka.enable", "true"),
     ("kafka.port", "0"),
     ("http.port", "0"),
