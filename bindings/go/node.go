@@ -21,7 +21,7 @@ type Settings map[string]string
 // Options configure a node. The zero value, like nil, gives the defaults.
 type Options struct {
 	// Settings are the options of chronik.toml(5). A node opens no socket unless they say so: with "kafka.enable"
-	// set to "true", it serves Kafka's clients. Then also set "bind.addr" to "127.0.0.1", or every machine can connect.
+	// set to "true", it serves Kafka's clients on this machine. To admit other machines, see chronik-security(7).
 	// With "shared" set to "true", any number of processes open the directory. That needs chronikd: see chronik-shared(7).
 	Settings Settings
 	// Logger gets the node's log, down to the setting log.level. Without one, warnings and errors go to [slog.Default].

@@ -23,10 +23,10 @@
  *     if (rc < 0) fprintf(stderr, "%s\n", err.text);
  *     chronik_node_free(node);
  *
- * To serve Kafka clients too, pass these settings as the second argument of chronik_node_open. Without bind.addr,
- * every machine that reaches the port can read and write everything.
+ * To serve Kafka clients too, pass these settings as the second argument of chronik_node_open. The node then listens
+ * on loopback. To admit other machines, see chronik-security(7).
  *
- *     const char *settings[] = {"kafka.enable", "true", "bind.addr", "127.0.0.1", "kafka.port", "9092", NULL};
+ *     const char *settings[] = {"kafka.enable", "true", "kafka.port", "9092", NULL};
  *
  * Records are deleted after seven days, read or not. The setting "log.retention.ms", "-1" keeps them.
  *

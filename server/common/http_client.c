@@ -165,7 +165,7 @@ bool http_has_credentials(const chronik_config *config) {
 
 const char *http_bind_address(const chronik_config *config) {
     const char *bind = chronik_config_get(config, "bind.addr");
-    return strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? NULL : bind;
+    return strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || strcmp(bind, "*") == 0 || !bind[0] ? NULL : bind;
 }
 
 static http_address address_of(const chronik_config *config) {

@@ -46,7 +46,7 @@ def test_the_tutorial(d):
     client_python.need()
 
     before, after = PAGE.split('\n## Crash the broker\n')
-    options = re.search(r'\$ chronikd start (.*)', before)[1].split()
+    options = re.search(r'\$ chronikd start(.*)', before)[1].split()
     with Daemon(f'{d}/data', *options, env=clean_env(CHRONIK_GROUP_INITIAL_REBALANCE_DELAY_MS='0')) as broker:
         typed = follow(before, d, broker)
         broker.kill()

@@ -15,7 +15,7 @@ class Image(typing.NamedTuple):
     root: str
     entrypoint: tuple = ('/usr/bin/chronikd',)
     cmd: tuple = ('start',)
-    env: dict = {'CHRONIK_DATA_DIR': '/data', 'CHRONIK_KAFKA_ENVIRONMENT': 'true'}  # noqa: RUF012
+    env: dict = {'CHRONIK_DATA_DIR': '/data', 'CHRONIK_KAFKA_ENVIRONMENT': 'true', 'CHRONIK_BIND_DEFAULT': 'all'}  # noqa: RUF012
 
 
 class Container:

@@ -1,18 +1,24 @@
 """Which ports another machine reaches. The nodes run in a network of their own; the other machine is a namespace beside it."""
 
 import contextlib
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from lib.programs import CHRONIKD, clean_env
+from lib import image
+from lib.embedded import chronik
+from lib.programs import CHRONIKD, clean_env, run
 from lib.waiting import until
 
 pytestmark = pytest.mark.isolated(flags=['--map-root-user', '--net'])
 OWN, OTHER = '192.0.2.1', '192.0.2.2'
 LISTENER = 'PLAINTEXT://:9092'
+OPTIONAL = {'sql.port': 5432, 'schema.registry.port': 8081, 'rest.proxy.port': 8082, 'metrics.port': 9100}
+PORTS = {9092, 6092, 9291, 5001, *OPTIONAL.values()}
+ADVICE = 'To admit other machines'
 PROBE = """
 import socket, sys
 for port in sys.argv[2:]:
@@ -111,3 +117,134 @@ def test_a_container_reaches_a_fixture_at_a_listener_without_a_host(d, reached, 
     command = [CHRONIKD, 'test', f'--listeners={LISTENER}', '--http-port=6092', *flags, '--', *ask]
     found = subprocess.run(command, cwd=d, env=clean_env(), stdout=subprocess.PIPE, check=True, timeout=120)
     assert list(map(int, found.stdout.split())) == expected
+
+
+# ---- the default ----
+
+
+@contextlib.contextmanager
+def embedded(d, options):
+    with chronik.Node(f'{d}/data', kafka_enable=True, http_enable=True, **options):
+        yield
+
+
+def daemon(d, options):
+    return node(d, *give(d, 'flag', options)[0])
+
+
+@contextlib.contextmanager
+def two_peers(d, host):
+    """Runs nodes 2 and 3 of a cluster at this host. Gives the options for node 1, which has the default ports."""
+    peers = f'{host},{host}:9093:9292:5002,{host}:9094:9293:5003'
+    with contextlib.ExitStack() as stack:
+        for n in 2, 3:
+            flags = f'--data-dir={d}/peer{n}', f'--node-id={n}', f'--cluster-peers={peers}', '--http-port=0'
+            peer = stack.enter_context(subprocess.Popen([CHRONIKD, 'start', *flags], env=clean_env()))
+            stack.callback(peer.kill)
+
+        yield {'node.id': '1', 'cluster.peers': peers}
+
+
+@pytest.mark.parametrize('start', [daemon, embedded])
+def test_another_machine_reaches_no_port_of_a_default_node(d, reached, start):
+    with two_peers(d, 'localhost') as of_cluster:
+        options = of_cluster | OPTIONAL
+        with start(d, options):
+            assert probe('127.0.0.1', PORTS) == probe('::1', PORTS) == PORTS
+            assert reached(*PORTS) == set()
+
+        with start(d, options | {'bind.addr': '0.0.0.0'}):
+            assert reached(*PORTS) == PORTS
+
+
+@pytest.mark.parametrize(('host', 'is_open'), [(OWN, True), ('127.0.0.2', False)])
+def test_a_node_listens_at_its_host_in_the_list_of_peers(d, reached, host, is_open):
+    ports = {9092, 6092, 9291, 5001}
+    with two_peers(d, host) as options, daemon(d, options):
+        assert probe(host, ports) == ports
+        assert reached(*ports) == (ports if is_open else set())
+
+
+@pytest.mark.parametrize(
+    'options',
+    [
+        {},
+        {'bind.addr': ''},
+        {'advertised.addr': 'localhost'},
+        {'advertised.listeners': 'PLAINTEXT://[::1]:9092'},
+        {'admin.api.key': 'a key is no login for Kafka'},
+        {'kafka.enable': 'false', 'sasl.users': 'alice:change-me'},
+    ],
+    ids=str,
+)
+def test_a_node_stays_on_loopback_and_says_how_to_leave_it(d, reached, options):
+    with daemon(d, options) as log:
+        assert probe('127.0.0.1', [6092]) and reached(9092, 6092) == set()
+        assert ADVICE in ''.join(log.read_text().splitlines()[:3])
+
+
+@pytest.mark.parametrize(
+    ('source', 'options'),
+    [
+        ('flag', {'sasl.users': 'alice:change-me'}),
+        ('flag', {'listeners': LISTENER}),
+        ('flag', {'listeners': f'PLAINTEXT://{OWN}:9092'}),
+        ('flag', {'advertised.addr': 'broker.example'}),
+        ('flag', {'advertised.listeners': f'PLAINTEXT://{OWN}:9092'}),
+        ('flag', {'advertised.http': f'http://{OWN}:6092'}),
+        ('server.properties', {'listeners': LISTENER, 'advertised.listeners': 'PLAINTEXT://localhost:9092'}),
+        ('chronik.toml', {'bind.kafka': ':9092'}),
+    ],
+    ids=str,
+)
+def test_a_login_or_a_chosen_address_admits_other_machines(d, reached, source, options):
+    with node(d, *give(d, source, options)[0]) as log:
+        assert reached(9092, 6092) == {9092, 6092}
+        assert ADVICE not in log.read_text()
+
+
+def test_a_listener_on_loopback_opens_no_other_port(d, reached):
+    with node(d, '--listeners=PLAINTEXT://127.0.0.1:9092'):
+        assert reached(9092, 6092) == set()
+
+
+def test_a_node_listens_at_the_loopback_address_that_it_advertises(d, reached):
+    with daemon(d, {'advertised.addr': '127.0.0.2'}):
+        assert probe('127.0.0.2', [9092, 6092]) == {9092, 6092}
+        assert reached(9092, 6092) == set()
+
+
+def test_a_port_that_another_process_has_at_the_ipv6_loopback_stops_the_start(d, reached):
+    """Clients of `localhost` would reach that process."""
+    with socket.create_server(('::1', 9092), family=socket.AF_INET6):
+        result = run('start', cwd=d)
+    assert result.returncode == 1 and '::1:9092 is in use' in result.stderr
+
+
+def test_a_node_on_loopback_begins_no_cluster_that_cannot_reach_it(d, reached):
+    with node(d):
+        result = run('cluster', 'add-node', '2', f'--cluster-peers={OWN},{OTHER}', cwd=d)
+        assert result.returncode != 0 and 'bind.addr' in result.stderr
+        assert probe('127.0.0.1', [9092, 9291, 5001]) == {9092}
+
+
+@pytest.mark.parametrize(
+    ('variables', 'expected'),
+    [
+        ({}, {9092, 6092}),
+        ({'CHRONIK_ADVERTISED_ADDR': 'localhost'}, {9092, 6092}),
+        ({'CHRONIK_KAFKA_ENVIRONMENT': 'false'}, {9092, 6092}),
+        ({'KAFKA_ADVERTISED_LISTENERS': 'PLAINTEXT://localhost:9092'}, {9092, 6092}),
+        ({'CHRONIK_LISTENERS': 'PLAINTEXT://127.0.0.1:9092'}, {6092}),
+        ({'KAFKA_LISTENERS': 'PLAINTEXT://127.0.0.2:9092'}, set()),
+        ({'CHRONIK_BIND_ADDR': '127.0.0.1'}, set()),
+    ],
+    ids=str,
+)
+def test_the_image_listens_on_all_addresses(d, reached, variables, expected):
+    of_image = dict(
+        pair.split('=') for word, rest in image.stages()['chronik'] if word == 'ENV' for pair in rest.split()
+    )
+    with node(d, **of_image | {'CHRONIK_DATA_DIR': 'data'} | variables):
+        assert reached(9092, 6092) == expected
+        assert probe('127.0.0.1', [6092])

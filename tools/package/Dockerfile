@@ -30,7 +30,8 @@ RUN if [ "$STORE" = yes ]; then tools/package/with-store /image; fi
 
 FROM scratch AS common
 COPY --from=build /image /
-ENV CHRONIK_DATA_DIR=/data CHRONIK_KAFKA_ENVIRONMENT=true
+# The node listens on all addresses, since other machines reach only the ports that the user publishes.
+ENV CHRONIK_DATA_DIR=/data CHRONIK_KAFKA_ENVIRONMENT=true CHRONIK_BIND_DEFAULT=all
 # Its groups are root and 1000: see tools/package/root.
 USER 1000
 VOLUME /data

@@ -58,7 +58,7 @@ typedef struct founder {
     cnk_uuid expected; /* cluster.expect.id, or zero */
     dial dials[CNK_CONF_PEERS_MAX];
     cnk_transport *transport;
-    int listener;
+    const transport_listener *listener;
     talk talks[TALKS_MAX];
     size_t seeds; /* the first places, too */
     cnk_found_place places[CNK_CONF_SEEDS_MAX];
@@ -74,8 +74,6 @@ static uint64_t now_ms(const founder *f) {
     const chronik_loop *loop = f->transport->rt->shards[0].loop;
     return loop->ops->now_ns(loop->self) / 1000000;
 }
-
-static const chronik_net_ops *net_of(const founder *f) { return f->transport->rt->io->net_ops; }
 
 static void talk_end(const founder *f, talk *t) {
     cnk_transport_rpc_free(f->transport, t->with);
@@ -298,7 +296,7 @@ static void accept_all(founder *f) {
     int fd;
     chronik_address local, peer;
     transport_rpc *with;
-    while (net_of(f)->accept(f->transport->rt->io->net, f->listener, &fd, &local, &peer) == 0)
+    while (cnk_transport_listener_accept(f->listener, f->transport->rt->io, &fd, &local, &peer) == 0)
         if ((with = cnk_transport_rpc_new(f->transport, fd, NULL)) != NULL) talk_begin(f, with, -1, (cnk_uuid){{0}});
 }
 
@@ -465,7 +463,7 @@ static int found(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_err
     founder f = {.transport = transport,
                  .wait = wait,
                  .expected = cnk_datadir_expected_id(transport->rt),
-                 .listener = cnk_transport_listener_fd(transport, "raft")};
+                 .listener = cnk_transport_listener_find(transport, "raft")};
     cnk_founding alone;
     if (transport->rt->identity.log_made && transport->rt->identity.founding.stage == CNK_FOUND_FRESH) f.alone = &alone;
     int rc = f.alone ? cnk_transport_bootstrap_alone(transport, &alone, err) : 0;

@@ -19,6 +19,8 @@
 #include "platform/http/server.h"
 #include "platform/problem/list.h"
 
+enum { FREE_PORT_TRIES = 16 }; /* a port that the kernel picks for one address may be taken at another */
+
 /* ---- binding ----------------------------------------------------------------------------------------------------- */
 
 /* Where a client on this machine finds a socket that is bound to this address. */
@@ -28,12 +30,64 @@ static const char *reachable(const char *host) {
     return host;
 }
 
+static void decide(const cnk_transport *transport, cnk_conf_bind *ret) {
+    cnk_conf_bind_decide(transport->rt->conf, transport->peers, transport->rt->peer_count, ret);
+}
+
+static int add_socket(const cnk_transport *transport, transport_listener *l, const char *host, uint16_t port,
+                      chronik_error *err) {
+    const chronik_io *io = transport->rt->io;
+    chronik_address local;
+    CNK_ASSERT(l->socket_count < CNK_CONF_BIND_HOSTS_MAX);
+
+    const int rc = io->net_ops->listen(io->net, host, port, err, &l->sockets[l->socket_count].fd, &local);
+    if (!rc && l->socket_count++ == 0) l->local = local;
+    return rc;
+}
+
+static void close_listener(const cnk_transport *transport, transport_listener *l) {
+    const chronik_loop *loop = l->retry || l->sockets[0].watch ? transport->rt->shards[0].loop : NULL;
+    if (l->retry) loop->ops->timer_free(loop->self, l->retry);
+    l->retry = NULL;
+
+    for (size_t i = 0; i < l->socket_count; i++) {
+        if (loop && l->sockets[i].watch) loop->ops->watch_free(loop->self, l->sockets[i].watch);
+        l->sockets[i].watch = NULL;
+        transport->rt->io->net_ops->close(transport->rt->io->net, l->sockets[i].fd);
+    }
+    l->socket_count = 0;
+}
+
+/* The machine may lack any address but the first, such as ::1. But if another process has the port there, it would get our clients. */
+static int add_sockets(const cnk_transport *transport, transport_listener *l, const cnk_conf_bind *bind, uint16_t port,
+                       chronik_error *err) {
+    const int rc = add_socket(transport, l, bind->hosts[0], port, err);
+
+    for (size_t i = 1; !rc && i < bind->count; i++) {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        if (add_socket(transport, l, bind->hosts[i], l->local.port, &why) != CHRONIK_EBUSY) continue;
+
+        close_listener(transport, l);
+        if (err) *err = why;
+        return CHRONIK_EBUSY;
+    }
+    return rc;
+}
+
+/* host: the listener's own, or "" for the node's addresses. */
 static int listen_on(cnk_transport *transport, const char *name, const char *host, uint16_t port, chronik_error *err) {
     CNK_ASSERT(transport->listener_count < TRANSPORT_LISTENERS_MAX);
     transport_listener *l = &transport->listeners[transport->listener_count];
+    cnk_conf_bind bind;
     memset(l, 0, sizeof *l);
-    int rc = transport->rt->io->net_ops->listen(transport->rt->io->net, host, port, err, &l->fd, &l->local);
+    decide(transport, &bind);
+
+    int rc = host[0] ? add_socket(transport, l, host, port, err) : add_sockets(transport, l, &bind, port, err);
+    for (int i = 1; rc == CHRONIK_EBUSY && !host[0] && port == 0 && i < FREE_PORT_TRIES; i++)
+        rc = add_sockets(transport, l, &bind, port, err);
     if (rc) return rc;
+
+    if (!host[0]) host = bind.hosts[0];
     l->name = name;
     l->transport = transport;
     l->kind = strcmp(name, "kafka") == 0                              ? LISTENER_KAFKA
@@ -62,16 +116,9 @@ static uint16_t port_of(const cnk_transport *transport, cnk_conf_id port) {
     return (uint16_t)cnk_conf_int(transport->rt->conf, port);
 }
 
-/* The address of every port that has no host of its own. Without bind.addr: all, also of IPv6, which `localhost` may mean first. */
-static const char *host_or_default(const cnk_transport *transport, const char *host) {
-    const cnk_conf *c = transport->rt->conf;
-    if (host[0] || cnk_conf_source_of(c, CNK_CONF_BIND_ADDR) == CNK_CONF_FROM_DEFAULT) return host;
-    return cnk_conf_text(c, CNK_CONF_BIND_ADDR);
-}
-
 static int listen_at(cnk_transport *transport, const char *name, cnk_conf_id port, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    int rc = listen_on(transport, name, host_or_default(transport, ""), port_of(transport, port), &why);
+    int rc = listen_on(transport, name, "", port_of(transport, port), &why);
     if (!rc || !err) return rc;
     cnk_error(err, rc, 0, "%s (%s: %s)", why.text, cnk_conf_option_at(port)->name,
               cnk_conf_origin(transport->rt->conf, port));
@@ -92,13 +139,14 @@ static void advertise_http(cnk_transport *transport) {
 /* Kafka's variables may have bound the node to one host. Health checks in the container ask loopback, so HTTP answers there too. */
 static void listen_http_on_loopback(cnk_transport *transport) {
     const cnk_conf *c = transport->rt->conf;
-    const chronik_address *first = &transport->listeners[transport->listener_count - 1].local;
+    transport_listener *http = &transport->listeners[transport->listener_count - 1];
+    const chronik_address *first = &http->local;
     const bool by_variables = cnk_conf_bool(c, CNK_CONF_KAFKA_ENVIRONMENT) &&
                               cnk_conf_source_of(c, CNK_CONF_BIND_ADDR) == CNK_CONF_FROM_AMBIENT;
     const bool is_there = reachable(first->host) != first->host || strcmp(first->host, "127.0.0.1") == 0;
     chronik_error why = CHRONIK_ERROR_INIT;
-    if (!by_variables || is_there || transport->listener_count > CNK_CONF_LISTENERS_MAX) return;
-    if (listen_on(transport, "http", "127.0.0.1", first->port, &why))
+    if (!by_variables || is_there) return;
+    if (add_socket(transport, http, "127.0.0.1", first->port, &why))
         cnk_runtime_log(transport->rt, CHRONIK_LOG_INFO, "%s; HTTP is served at %s alone", why.text, first->host);
 }
 
@@ -140,7 +188,7 @@ static bool listen_inner_after_upgrade(cnk_transport *transport, const cnk_conf_
     else if (is_for_other_use(transport, inner->port))
         cnk_error(&why, CHRONIK_EBUSY, 0, "the node needs port %u for another use. Give the listener its own",
                   inner->port);
-    else if (listen_on(transport, "kafka", host_or_default(transport, inner->host), inner->port, &why) == 0)
+    else if (listen_on(transport, "kafka", inner->host, inner->port, &why) == 0)
         return true;
     cnk_runtime_log(transport->rt, CHRONIK_LOG_WARN,
                     "the listener %s stays closed, as in the release that made this data directory: %s", inner->name,
@@ -158,7 +206,7 @@ static int listen_kafka(cnk_transport *transport, chronik_error *err) {
         if (!listed)
             rc = listen_at(transport, "kafka", CNK_CONF_KAFKA_PORT, err);
         else if (!all[i].inner || !transport->rt->identity.earlier)
-            rc = listen_on(transport, "kafka", host_or_default(transport, all[i].host), all[i].port, err);
+            rc = listen_on(transport, "kafka", all[i].host, all[i].port, err);
         else if (!listen_inner_after_upgrade(transport, all, count))
             break;
         if (rc) break;
@@ -170,6 +218,17 @@ static int listen_kafka(cnk_transport *transport, chronik_error *err) {
             memcpy(l->listed_host, all[i].host, sizeof l->listed_host);
     }
     return rc;
+}
+
+static void tell_of_loopback(const cnk_transport *transport) {
+    cnk_conf_bind bind;
+    decide(transport, &bind);
+    if (!bind.is_loopback_default || transport->listener_count == 0 || cnk_conf_lists_listeners(transport->rt->conf))
+        return;
+
+    cnk_runtime_log(transport->rt, CHRONIK_LOG_INFO,
+                    "listening on loopback only. To admit other machines, name users in sasl.users, or set "
+                    "bind.addr=0.0.0.0, which admits everybody");
 }
 
 int cnk_transport_listen(cnk_transport *transport, chronik_error *err) {
@@ -185,7 +244,20 @@ int cnk_transport_listen(cnk_transport *transport, chronik_error *err) {
         rc = listen_at(transport, TRANSPORT_PROXY_LISTENER, CNK_CONF_REST_PROXY_PORT, err);
     if (!rc && cnk_conf_is_set(c, CNK_CONF_SQL_PORT))
         rc = listen_at(transport, TRANSPORT_SQL_LISTENER, CNK_CONF_SQL_PORT, err);
-    return !rc && transport->rt->peer_count > 0 ? cnk_transport_peers_listen(transport, err) : rc;
+    if (!rc && transport->rt->peer_count > 0) rc = cnk_transport_peers_listen(transport, err);
+    if (!rc) tell_of_loopback(transport);
+    return rc;
+}
+
+int cnk_transport_check_reachable(const cnk_transport *transport, const char *host, chronik_error *err) {
+    cnk_conf_bind bind;
+    decide(transport, &bind);
+    if (!bind.is_loopback_default || cnk_conf_bind_has(&bind, host)) return 0;
+
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "this node listens on loopback only, so no node reaches it at %s. Restart it with bind.addr or "
+                     "advertised.addr, and try again",
+                     host);
 }
 
 int cnk_transport_peers_listen(cnk_transport *transport, chronik_error *err) {
@@ -193,10 +265,10 @@ int cnk_transport_peers_listen(cnk_transport *transport, chronik_error *err) {
     return rc ? rc : listen_at(transport, "wal", CNK_CONF_WAL_PORT, err);
 }
 
-int cnk_transport_listener_fd(const cnk_transport *transport, const char *name) {
+const transport_listener *cnk_transport_listener_find(const cnk_transport *transport, const char *name) {
     for (size_t i = 0; i < transport->listener_count; i++)
-        if (strcmp(transport->listeners[i].name, name) == 0) return transport->listeners[i].fd;
-    return -1;
+        if (strcmp(transport->listeners[i].name, name) == 0) return &transport->listeners[i];
+    return NULL;
 }
 
 const char *chronik_node_address(const chronik_node *node, const char *listener) {
@@ -237,9 +309,22 @@ void cnk_transport_listeners_describe(const cnk_transport *transport, cnk_meta_n
 
 /* ---- accepting --------------------------------------------------------------------------------------------------- */
 
+int cnk_transport_listener_accept(const transport_listener *l, const chronik_io *io, int *ret_fd,
+                                  chronik_address *ret_local, chronik_address *ret_peer) {
+    int rc = CHRONIK_EAGAIN;
+    for (size_t i = 0; l && rc == CHRONIK_EAGAIN && i < l->socket_count; i++)
+        rc = io->net_ops->accept(io->net, l->sockets[i].fd, ret_fd, ret_local, ret_peer);
+    return rc;
+}
+
+static void watch_sockets(const transport_listener *l, unsigned events) {
+    const chronik_loop *loop = l->transport->rt->shards[0].loop;
+    for (size_t i = 0; i < l->socket_count; i++) loop->ops->watch_set(loop->self, l->sockets[i].watch, events);
+}
+
 static void rest_until(const transport_listener *l, uint64_t ns) {
     const chronik_loop *loop = l->transport->rt->shards[0].loop;
-    loop->ops->watch_set(loop->self, l->watch, 0);
+    watch_sockets(l, 0);
     loop->ops->timer_set(loop->self, l->retry, ns);
 }
 
@@ -271,7 +356,7 @@ static void on_arrival(void *arg, unsigned events) {
     for (int i = 0; i < TRANSPORT_ACCEPTS_MAX; i++) {
         int fd;
         chronik_address local, peer;
-        int rc = transport->rt->io->net_ops->accept(transport->rt->io->net, l->fd, &fd, &local, &peer);
+        int rc = cnk_transport_listener_accept(l, transport->rt->io, &fd, &local, &peer);
         if (rc == CHRONIK_EAGAIN) return;
         if (rc == CHRONIK_ECLOSED) continue; /* it went away while it waited */
         if (rc) {
@@ -292,21 +377,20 @@ static void on_arrival(void *arg, unsigned events) {
     }
 }
 
-static void accept_again(void *arg) {
-    transport_listener *l = arg;
-    const chronik_loop *loop = l->transport->rt->shards[0].loop;
-    loop->ops->watch_set(loop->self, l->watch, CHRONIK_WATCH_READ);
-}
+static void accept_again(void *listener) { watch_sockets(listener, CHRONIK_WATCH_READ); }
 
 static int accept_start(cnk_transport *transport, bool clients, chronik_error *err) {
     const chronik_loop *loop = transport->rt->shards[0].loop;
     for (size_t i = 0; i < transport->listener_count; i++) {
         transport_listener *l = &transport->listeners[i];
-        if (l->watch || ((l->kind == LISTENER_KAFKA || l->kind == LISTENER_SQL) && !clients)) continue;
-        int rc = loop->ops->watch_new(loop->self, l->fd, on_arrival, l, &l->watch);
+        if (l->sockets[0].watch || ((l->kind == LISTENER_KAFKA || l->kind == LISTENER_SQL) && !clients)) continue;
+
+        int rc = 0;
+        for (size_t s = 0; !rc && s < l->socket_count; s++)
+            rc = loop->ops->watch_new(loop->self, l->sockets[s].fd, on_arrival, l, &l->sockets[s].watch);
         if (!rc) rc = loop->ops->timer_new(loop->self, accept_again, l, &l->retry);
         if (rc) return cnk_error(err, rc, 0, "cannot accept connections");
-        loop->ops->watch_set(loop->self, l->watch, CHRONIK_WATCH_READ);
+        watch_sockets(l, CHRONIK_WATCH_READ);
     }
     return 0;
 }
@@ -319,13 +403,9 @@ int cnk_transport_peers_accept_start(cnk_transport *transport, chronik_error *er
     return transport->rt->peer_count > 0 ? accept_start(transport, false, err) : 0;
 }
 
-static void close_listener(const cnk_transport *transport, transport_listener *l) {
-    if (l->watch) transport->rt->shards[0].loop->ops->watch_free(transport->rt->shards[0].loop->self, l->watch);
-    if (l->retry) transport->rt->shards[0].loop->ops->timer_free(transport->rt->shards[0].loop->self, l->retry);
-    if (l->fd >= 0) transport->rt->io->net_ops->close(transport->rt->io->net, l->fd);
-    l->watch = NULL;
-    l->retry = NULL;
-    l->fd = -1;
+void cnk_transport_listeners_cut(cnk_transport *transport, size_t count) {
+    while (transport->listener_count > count)
+        close_listener(transport, &transport->listeners[--transport->listener_count]);
 }
 
 void cnk_transport_kafka_listeners_close(cnk_transport *transport) {

@@ -7,6 +7,7 @@
 #include "node/runtime/runtime.h"
 #include "platform/base/map.h"
 #include "platform/base/metric.h"
+#include "platform/conf/bind.h"
 #include "platform/net/certificates.h"
 #include "platform/net/tls_stream.h"
 
@@ -73,10 +74,13 @@ typedef struct cnk_transport_shard { /* its thread's */
 
 typedef struct transport_listener {
     const char *name;
-    int fd;
-    chronik_address local;
-    chronik_watch *watch;
-    chronik_timer *retry; /* after EMFILE, or too many connections in a second */
+    struct {
+        int fd;
+        chronik_watch *watch;
+    } sockets[CNK_CONF_BIND_HOSTS_MAX]; /* one for each address, all with the same port */
+    size_t socket_count;                /* 0: closed */
+    chronik_address local;              /* of the first socket */
+    chronik_timer *retry;               /* after EMFILE, or too many connections in a second */
     cnk_transport *transport;
     enum { LISTENER_KAFKA, LISTENER_HTTP, LISTENER_PEERS, LISTENER_SQL } kind;
     char text[TRANSPORT_ADDRESS_TEXT];

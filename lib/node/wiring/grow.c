@@ -57,9 +57,8 @@ static int own_entry(const chronik_node *node, const char *list, cnk_conf_peer *
 }
 
 static uint16_t port_of(const chronik_node *node, const char *listener, uint16_t otherwise) {
-    for (size_t i = 0; i < node->transport.listener_count; i++)
-        if (strcmp(node->transport.listeners[i].name, listener) == 0) return node->transport.listeners[i].local.port;
-    return otherwise;
+    const transport_listener *l = cnk_transport_listener_find(&node->transport, listener);
+    return l ? l->local.port : otherwise;
 }
 
 static int write_down(chronik_node *node, chronik_error *err) {
@@ -85,9 +84,7 @@ static int grow(chronik_node *node, chronik_error *err) {
     if (!rc) rc = write_down(node, err);
     if (!rc) rc = cnk_node_broker_grow(node, err);
     if (rc) { /* it can be tried again */
-        while (node->transport.listener_count > listeners)
-            node->rt.io->net_ops->close(node->rt.io->net,
-                                        node->transport.listeners[--node->transport.listener_count].fd);
+        cnk_transport_listeners_cut(&node->transport, listeners);
         node->rt.peer_count = 0;
         return rc;
     }
@@ -103,5 +100,6 @@ static int grow(chronik_node *node, chronik_error *err) {
 int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err) {
     int rc = check(node, err);
     if (!rc) rc = own_entry(node, list, &node->transport.peers[0], err);
+    if (!rc) rc = cnk_transport_check_reachable(&node->transport, node->transport.peers[0].host, err);
     return rc ? rc : cnk_node_shards_paused(node, grow, err);
 }

@@ -387,7 +387,6 @@ static void serve(chronik_node *node) {
     }
     for (size_t i = 0; i < node->transport.listener_count; i++) {
         const char *name = node->transport.listeners[i].name;
-        if (i > 0 && strcmp(name, node->transport.listeners[i - 1].name) == 0) continue; /* HTTP's second address */
         size_t n = strlen(text);
         snprintf(text + n, sizeof text - n, "%s%s=%s", n ? " " : "", name, node->transport.listeners[i].text);
     }

@@ -11,6 +11,7 @@
 #include "node/api/dispatch.h"
 #include "node/runtime/state.h"
 #include "node/transport/bootstrap.h"
+#include "node/transport/listen.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
@@ -92,7 +93,7 @@ static void turn(cnk_bootstrap_wait *wait) {
         for (int i = 0; l->kind == LISTENER_HTTP && i < TRANSPORT_ACCEPTS_MAX; i++) {
             int fd;
             chronik_address local, peer;
-            if (wait->io->net_ops->accept(wait->io->net, l->fd, &fd, &local, &peer) != 0) break;
+            if (cnk_transport_listener_accept(l, wait->io, &fd, &local, &peer) != 0) break;
             cnk_http_accept(&w->http, fd, &peer, l->name);
         }
     run_loop(w);

@@ -152,7 +152,7 @@ const char *cnk_conf_protocol_name(cnk_conf_protocol protocol);
 typedef struct cnk_conf_listener {
     char name[64];
     cnk_conf_protocol protocol;
-    char host[CNK_CONF_HOST_BYTES]; /* to bind to; "": all addresses */
+    char host[CNK_CONF_HOST_BYTES]; /* to bind to; "": the node's (bind.h); "*": all addresses */
     uint16_t port;
     char told_host[CNK_CONF_HOST_BYTES]; /* that its clients are told; "", 0: advertised.listeners has none */
     uint16_t told_port;

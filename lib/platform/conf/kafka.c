@@ -363,6 +363,7 @@ static int take_one(cnk_conf *conf, const properties *f, const char *list, bool 
         snprintf(told, sizeof told, "%.*s", (int)cnk_conf_entry_told_len(&advertised), advertised.value);
     snprintf(name, sizeof name, "%.*s", (int)e.name_len, e.name);
     int rc = set(conf, f, "bind.addr", host, where, err);
+    if (!rc && binds && !host[0]) rc = set(conf, f, "bind.default", "all", where, err);
     if (!rc) rc = set(conf, f, "kafka.listener.name", name, where, err);
     if (!rc) rc = set(conf, f, "kafka.port", port, where, err);
     if (!rc) rc = set(conf, f, "kafka.protocol", cnk_conf_protocol_name((cnk_conf_protocol)protocol), where, err);

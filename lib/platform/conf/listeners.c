@@ -98,10 +98,9 @@ static cnk_conf_protocol own_protocol(const cnk_conf *conf) {
 static int take_own(const context *c, cnk_conf_listener *l) {
     const cnk_conf *conf = c->conf;
     const char *name = cnk_conf_text(conf, CNK_CONF_LISTENER_NAME);
-    const bool anywhere = cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR) == CNK_CONF_FROM_DEFAULT;
     l->protocol = own_protocol(conf);
     snprintf(l->name, sizeof l->name, "%s", name[0] ? name : cnk_conf_protocol_name(l->protocol));
-    snprintf(l->host, sizeof l->host, "%s", anywhere ? "" : cnk_conf_text(conf, CNK_CONF_BIND_ADDR));
+    snprintf(l->host, sizeof l->host, "%s", cnk_conf_text(conf, CNK_CONF_BIND_ADDR));
     l->port = (uint16_t)cnk_conf_int(conf, CNK_CONF_KAFKA_PORT);
     if (cnk_conf_text(conf, CNK_CONF_ADVERTISED_ADDR)[0]) return 0;
     if (name[0]) return read_told(c, l);

@@ -156,7 +156,8 @@ static int set_listener(file_walk *w, const cnk_toml_item *item, const char *whe
                          item->value);
     memcpy(host, item->value, (size_t)(colon - item->value));
     host[colon - item->value] = '\0';
-    int rc = address_option ? cnk_conf_set(w->conf, address_option, host, CNK_CONF_FROM_FILE, where, w->err) : 0;
+    const char *address = host[0] ? host : "*";
+    int rc = address_option ? cnk_conf_set(w->conf, address_option, address, CNK_CONF_FROM_FILE, where, w->err) : 0;
     return rc ? rc : cnk_conf_set(w->conf, port_option, colon + 1, CNK_CONF_FROM_FILE, where, w->err);
 }
 

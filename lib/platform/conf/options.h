@@ -83,8 +83,11 @@
     X(DEBUG_FOLLOWER, NODE, "debug.follower", INT, "-1", -1, CNK_INT32_MAX, "", HIDDEN, "",                           \
       "For tests: new partitions get their leader on another node than this one. Give it to all nodes.")              \
     /* addresses */                                                                                                   \
-    X(BIND_ADDR, NET, "bind.addr", TEXT, "0.0.0.0", 0, 63, "address", 0, "bind",                                      \
-      "The address to listen on. Unset: all addresses, IPv6 included.")                                               \
+    X(BIND_ADDR, NET, "bind.addr", TEXT, "", 0, 63, "address", 0, "bind",                                             \
+      "The address to listen on. Unset: loopback, or all addresses if the node requires authentication, or has a "    \
+      "listener, an advertised address or a peer beyond loopback. The image listens on all addresses.")               \
+    X(BIND_DEFAULT, NET, "bind.default", CHOICE, "auto", 0, 0, "auto|all", HIDDEN, "",                                \
+      "all: without bind.addr, listen on all addresses. The image sets it, as does a server.properties that says so.")\
     X(ADVERTISED_ADDR, NET, "advertised.addr", TEXT, "", 0, 255, "host[:port]", 0, "advertise",                       \
       "The address that clients are told to connect to. Unset: the address that the client has connected to.")        \
     X(KAFKA_ENABLE, NET, "kafka.enable", BOOL, "true", 0, 0, "", 0, "",                                               \

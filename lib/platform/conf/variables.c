@@ -165,8 +165,8 @@ int cnk_conf_variables_note(cnk_conf *conf, char *const *environment, bool tells
 static int complete_listeners(cnk_conf_variables *list, const cnk_conf *conf) {
     const cnk_conf_variable *given = cnk_conf_variables_take(list, "listeners");
     const cnk_conf_variable *from = given ? given : cnk_conf_variables_find(list, "advertised.listeners");
-    const bool bound = cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR) != CNK_CONF_FROM_DEFAULT;
-    const char *host = bound ? cnk_conf_text(conf, CNK_CONF_BIND_ADDR) : "";
+    const char *host = cnk_conf_text(conf, CNK_CONF_BIND_ADDR);
+    const bool bound = host[0] != '\0';
     cnk_conf_entry e;
     cnk_writer w;
     if (!from) return 0;

@@ -12,7 +12,7 @@
 One process at a time can open a directory, unless all say `shared=True`.
 Records are deleted after seven days, unless `retention_ms` says otherwise.
 
-Options are keywords, with `_` for `.`: `Node('data', kafka_enable=True, bind_addr='127.0.0.1')` serves this machine's Kafka clients, too.
+Options are keywords, with `_` for `.`: `Node('data', kafka_enable=True)` serves this machine's Kafka clients, too.
 Threads and event loops may share
 every object, and any of them may close it. A text with a NUL raises ValueError, and a number that is too large raises OverflowError.
 

@@ -99,7 +99,7 @@ class Node(Closing):
     forked child.
 
     The keywords are the options of chronik.toml(5), with `_` for `.`. The node opens no port, unless `kafka_enable` or `http_enable`
-    is true. Then also give `bind_addr='127.0.0.1'`, or every machine can connect.
+    is true. Then it listens on loopback; to admit other machines, see chronik-security(7).
     `store` takes the old records. A thread of the node calls `on_event` with each NodeEvent, and sends the log to the logger
     `chronik`. The constructor returns when the node is ready, so a node of a cluster waits for a majority, unless `wait_ready` is false."""
 

@@ -43,7 +43,7 @@ pub struct Builder {
 
 impl Builder {
     /// Sets an option of chronik.toml(5). The node opens no port unless `kafka.enable` or `http.enable` is true, or it has peers.
-    /// A port is open to every machine, unless `bind.addr` is "127.0.0.1".
+    /// By default it listens on loopback. To admit other machines, see chronik-security(7).
     ///
     /// With `shared` set to true, any number of processes open the directory. That needs chronikd: see chronik-shared(7).
     pub fn option(mut self, name: &str, value: impl ToString) -> Self {
