@@ -107,8 +107,9 @@ def test_a_listener_without_a_host_binds_to_bind_addr(d, reached, of_address, of
 
 
 def test_the_host_of_a_listener_outranks_bind_addr(d, reached):
-    with node(d, '--bind-addr=127.0.0.1', '--listeners=PLAINTEXT://0.0.0.0:9092'):
+    with node(d, '--bind-addr=127.0.0.1', '--listeners=PLAINTEXT://0.0.0.0:9092') as log:
         assert reached(9092, 6092) == {9092}
+        assert "set the listener's host to 127.0.0.1" in log.read_text()
 
 
 @pytest.mark.parametrize(('flags', 'expected'), [([], [9092]), (['--bind-addr=127.0.0.1'], [])])
@@ -201,6 +202,15 @@ def test_a_login_or_a_chosen_address_admits_other_machines(d, reached, source, o
     with node(d, *give(d, source, options)[0]) as log:
         assert reached(9092, 6092) == {9092, 6092}
         assert ADVICE not in log.read_text()
+
+
+@pytest.mark.parametrize(
+    ('options', 'expected'), [({'sasl.users': 'alice:change-me'}, set()), ({'listeners': LISTENER}, {9092})]
+)
+def test_an_embedded_fixture_opens_only_a_listener_without_a_host(d, reached, options, expected):
+    """The fixtures of Go and Rust start their nodes so."""
+    with embedded(d, {'test.controls': 'auto'} | options):
+        assert reached(9092, 6092) == expected
 
 
 def test_a_listener_on_loopback_opens_no_other_port(d, reached):

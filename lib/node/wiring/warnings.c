@@ -37,8 +37,8 @@ static void warn_of_listener(chronik_node *node, const transport_listener *l, co
     else if (strangers && !node->rt.authorizer.enforced)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "any client that reaches %s may read and write everything: name users in sasl.users, or set "
-                        "bind.addr to 127.0.0.1; see chronik-security(7)",
-                        place);
+                        "%s to 127.0.0.1; see chronik-security(7)",
+                        place, cnk_conf_lists_listeners(node->rt.conf) ? "the listener's host" : "bind.addr");
     if (login && !tls)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "clients log in at %s without TLS, so their traffic can be read on the network: give a "
