@@ -13,6 +13,8 @@
  * It uses none of libchronik's code for Kafka's protocol, so that it measures other brokers just as well. The first
  * thread plans and watches; see bench.h for the others. */
 #include "bench.h"
+#include "platform/base/mem.h"
+#include "platform/conf/arguments.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -470,7 +472,7 @@ static int run_bench(const bench_options *o) {
     return code;
 }
 
-int main(int argc, char **argv) {
+static int parse_and_run(int argc, char **argv) {
     bench_options options;
     int code = bench_options_parse(&options, argc, argv);
     if (code >= 0) return code;
@@ -480,4 +482,12 @@ int main(int argc, char **argv) {
     signal(SIGPIPE, SIG_IGN);
     bench_records_init();
     return run_bench(&options);
+}
+
+int main(int argc, char **argv) {
+    char *secrets = cnk_conf_arguments_hide(argc, argv);
+    const int code = secrets ? parse_and_run(argc, argv) : 1;
+
+    cnk_free(secrets);
+    return code;
 }

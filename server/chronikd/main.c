@@ -46,7 +46,9 @@
 #include "help.h"
 #include "local_cluster.h"
 #include "node/wiring/in_force.h"
+#include "platform/base/mem.h"
 #include "platform/base/utf8.h"
+#include "platform/conf/arguments.h"
 #include "properties.h"
 #include "shared_server.h"
 #include "signals.h"
@@ -464,7 +466,7 @@ static bool is_shell(const char *word) {
     return strcmp(name, "sh") == 0 || strcmp(name, "bash") == 0;
 }
 
-int main(int argc, char **argv) {
+static int run_command(int argc, char **argv) {
     daemon_state d = {.signals = -1};
     search_options options;
     sql_options for_sql;
@@ -538,5 +540,13 @@ int main(int argc, char **argv) {
         code = start(&d);
 out:
     daemon_free(&d);
+    return code;
+}
+
+int main(int argc, char **argv) {
+    char *secrets = cnk_conf_arguments_hide(argc, argv);
+    const int code = secrets ? run_command(argc, argv) : usage("out of memory");
+
+    cnk_free(secrets);
     return code;
 }

@@ -21,6 +21,8 @@
 #include "data_dir.h"
 #include "fronts/front.h"
 #include "options.h"
+#include "platform/base/mem.h"
+#include "platform/conf/arguments.h"
 #include "print.h"
 #include "properties.h"
 #include "undo.h"
@@ -45,9 +47,13 @@ static int run(int argc, char **argv) {
 }
 
 int main(int argc, char **argv) {
+    char *secrets = cnk_conf_arguments_hide(argc, argv);
     int code;
+    if (!secrets) ctl_die(CTL_FAILED, "out of memory");
+
     signal(SIGPIPE, SIG_IGN); /* a broker that goes away is told by its name */
     if (!front_main(argc, argv, &code)) code = run(argc, argv);
+    cnk_free(secrets);
     errno = 0;
     if (!fflush(stdout) && !ferror(stdout)) return code;
     struct pollfd output = {.fd = STDOUT_FILENO, .events = POLLOUT};
