@@ -12,8 +12,9 @@ services:
     environment:
       # Where clients find the broker. For clients in other containers of this file: chronik
       CHRONIK_ADVERTISED_ADDR: ${CHRONIK_ADVERTISED_ADDR:-localhost}
-      # http://localhost:6092/ asks for this key. Choose another one before more than this machine reaches the port.
-      CHRONIK_ADMIN_API_KEY: ${CHRONIK_ADMIN_API_KEY:-chronik}
+      # http://localhost:6092/ asks for this key. If you set none, the node draws one. To read it:
+      #     docker compose -f tools/package/compose.yaml exec chronik cat /data/admin.key
+      CHRONIK_ADMIN_API_KEY: ${CHRONIK_ADMIN_API_KEY:-}
     # There are no users and passwords yet, so only this machine reaches the ports.
     ports:
       - 127.0.0.1:9092:9092
