@@ -3,12 +3,15 @@
  * Whoever shows the key may do everything. A user who logs in (login.c) may do what the ACLs allow, by the strictest options of any node
  * (runtime/guards.c). Without either:
  *
- *     paths                       open to                                          until there is
- *     /metrics, /openapi.json     everybody                                        a user, or an authorizer; but see metrics.open
- *     searches, the page's data   this machine, or everybody with http.open=true   a user, an authorizer, or admin.api.key
- *     reading below /admin        this machine                                     a user, or an authorizer
- *     producing, jobs             this machine, or all with http.open.write=true   a user, an authorizer, or admin.api.key
+ *     paths                       open to                                          unless the node
+ *     /metrics, /openapi.json     everybody                                        identifies its clients; but see metrics.open
+ *     searches, the page's data   this machine, or everybody with http.open=true   identifies its clients, or has admin.api.key
+ *     reading below /admin        this machine                                     identifies its clients
+ *     producing, jobs             this machine, or all with http.open.write=true   identifies its clients, or has admin.api.key
+ *     the registry's own port     everybody                                        identifies some of its clients
  *     changes                     nobody
+ *
+ * `identification_of` decides that for every port. http.open and http.open.write end only with a user, an authorizer or admin.api.key.
  *
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
  * `X-API-Key: KEY`, as `Authorization: Bearer KEY`, or as Basic's password, which is all that most log shippers can send.
@@ -236,6 +239,7 @@ bool cnk_api_shows_key(const cnk_http_request *r) {
 
 #define SHOW_KEY                                                                                                       \
     "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
+#define NO_OPEN_LISTENER "no listener of Kafka takes clients without a certificate or a login, so " SHOW_KEY
 
 /* NULL: the request may change something. Sec-Fetch-Site also tells of another site where a proxy has dropped Origin. */
 static const char *why_no_change(const cnk_http_request *r) {
@@ -254,44 +258,18 @@ static bool has_passwords_on(const cnk_api *rest, size_t shard) {
 }
 
 static bool has_tokens(const cnk_api *rest) { return rest->transport->provider_count > 0; }
-bool cnk_api_has_users(const cnk_api *rest) { return has_passwords_on(rest, 0) || has_tokens(rest); }
 bool cnk_api_has_passwords(const cnk_api *rest) { return has_passwords_on(rest, 0); }
 bool cnk_api_meets_users(const cnk_http_request *r) { return cnk_api_meets_passwords(r) || has_tokens(cnk_api_of(r)); }
 bool cnk_api_meets_passwords(const cnk_http_request *r) { return has_passwords_on(cnk_api_of(r), r->shard); }
 
-static int admit_stranger(const cnk_http_request *r, api_area area, const char **ret_why) {
-    const cnk_conf *conf = cnk_api_of(r)->rt->conf;
-    const bool users = cnk_api_meets_users(r);
-    *ret_why = r->login_refused ? r->login_refused
-               : cnk_api_of(r)->transport->provider_count > 0
-                   ? "send a token as Authorization: Bearer, log in, or " SHOW_KEY
-               : users ? "log in (curl -u NAME), or " SHOW_KEY
-                       : SHOW_KEY;
-    if (users || cnk_api_of(r)->rt->authorizer.enforced || area == API_AREA_ADMIN_CHANGE) return 401;
-    if (area == API_AREA_ADMIN_READ) return cnk_api_origin_is_local(r) ? 200 : 401;
-    if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
-    *ret_why = "only clients on this machine may read messages. For other machines, start the broker with a key "
-               "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and send it as X-API-Key; or set http.open=true, which "
-               "admits every client that reaches the port";
-    if (cnk_api_origin_seems_nginx(r))
-        *ret_why = "a request in HTTP/1.0 with Connection: close looks like a proxy's, so it does not count as from "
-                   "this machine. Use HTTP/1.1, leave that header out, send the admin key, or set http.open=true";
-    return cnk_api_origin_is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
-}
+/* How far a node identifies its clients. Each value closes more than the one before. */
+typedef enum identification {
+    IDENTIFIES_NOBODY,
+    IDENTIFIES_SOME, /* a listener of Kafka asks for a certificate or a login, but anonymous clients get in too */
+    IDENTIFIES_ALL,  /* each listener of Kafka requires one */
+    IDENTIFIES_USERS /* the node has users or an authorizer, whatever its listeners require */
+} identification;
 
-static int admit(const cnk_http_request *r, api_area area, const char **ret_why) {
-    const bool is_public = area == API_AREA_METRICS || area == API_AREA_OPENAPI;
-    *ret_why = "cross-origin requests are refused: a page must have this node's origin, and the Origin header must "
-               "match the Host header";
-    if (is_public && !cnk_api_meets_users(r) && !cnk_api_of(r)->rt->authorizer.enforced) return 200;
-    if (cnk_api_origin_is_foreign(r)) return 403;
-    if (area == API_AREA_ADMIN_CHANGE && (*ret_why = why_no_change(r)) != NULL) return 403;
-    *ret_why = "the node is not ready";
-    if (!is_public && atomic_load(&cnk_api_of(r)->rt->state) != CNK_RUNTIME_READY) return 503;
-    return r->principal || cnk_api_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
-}
-
-/* Whether some listener of Kafka lets a client write without a login and without a certificate. */
 static bool kafka_admits_strangers(const cnk_transport *transport) {
     for (size_t i = 0; i < transport->listener_count; i++) {
         const transport_listener *l = &transport->listeners[i];
@@ -301,13 +279,68 @@ static bool kafka_admits_strangers(const cnk_transport *transport) {
     return false;
 }
 
+static identification identification_of(const cnk_api *rest, size_t shard) {
+    if (has_passwords_on(rest, shard) || has_tokens(rest) || rest->rt->authorizer.enforced) return IDENTIFIES_USERS;
+
+    for (size_t i = 0; i < rest->transport->listener_count; i++) {
+        const transport_listener *l = &rest->transport->listeners[i];
+        if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) != CNK_TLS_CLIENTS_NONE))
+            return kafka_admits_strangers(rest->transport) ? IDENTIFIES_SOME : IDENTIFIES_ALL;
+    }
+    return IDENTIFIES_NOBODY;
+}
+
+bool cnk_api_identifies_clients(const cnk_api *rest) { return identification_of(rest, 0) >= IDENTIFIES_SOME; }
+
+static const char *how_to_authenticate(const cnk_http_request *r) {
+    if (r->login_refused) return r->login_refused;
+    if (has_tokens(cnk_api_of(r))) return "send a token as Authorization: Bearer, log in, or " SHOW_KEY;
+    if (cnk_api_meets_passwords(r)) return "log in (curl -u NAME), or " SHOW_KEY;
+    return identification_of(cnk_api_of(r), r->shard) == IDENTIFIES_ALL ? NO_OPEN_LISTENER : SHOW_KEY;
+}
+
+/* `is_opened`: http.open or http.open.write covers the request. */
+static int admit_stranger(const cnk_http_request *r, api_area area, bool is_opened, const char **ret_why) {
+    const identification identifies = identification_of(cnk_api_of(r), r->shard);
+    *ret_why = how_to_authenticate(r);
+    if (identifies >= (is_opened ? IDENTIFIES_USERS : IDENTIFIES_ALL) || area == API_AREA_ADMIN_CHANGE) return 401;
+    if (area == API_AREA_ADMIN_READ) return cnk_api_origin_is_local(r) ? 200 : 401;
+    if (cnk_conf_text(cnk_api_of(r)->rt->conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
+
+    *ret_why = "only clients on this machine may read messages. For other machines, start the broker with a key "
+               "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and send it as X-API-Key; or set http.open=true, which "
+               "admits every client that reaches the port";
+    if (cnk_api_origin_seems_nginx(r))
+        *ret_why = "a request in HTTP/1.0 with Connection: close looks like a proxy's, so it does not count as from "
+                   "this machine. Use HTTP/1.1, leave that header out, send the admin key, or set http.open=true";
+    return is_opened || cnk_api_origin_is_local(r) ? 200 : 403;
+}
+
+static int admit(const cnk_http_request *r, api_area area, const char **ret_why) {
+    const bool is_public = area == API_AREA_METRICS || area == API_AREA_OPENAPI;
+    *ret_why = "cross-origin requests are refused: a page must have this node's origin, and the Origin header must "
+               "match the Host header";
+    if (is_public && identification_of(cnk_api_of(r), r->shard) < IDENTIFIES_ALL) return 200;
+    if (cnk_api_origin_is_foreign(r)) return 403;
+    if (area == API_AREA_ADMIN_CHANGE && (*ret_why = why_no_change(r)) != NULL) return 403;
+    *ret_why = "the node is not ready";
+    if (!is_public && atomic_load(&cnk_api_of(r)->rt->state) != CNK_RUNTIME_READY) return 503;
+    if (r->principal || cnk_api_shows_key(r)) return 200;
+
+    const bool is_opened = area == API_AREA_MESSAGES && cnk_conf_bool(cnk_api_of(r)->rt->conf, CNK_CONF_HTTP_OPEN);
+    return admit_stranger(r, area, is_opened, ret_why);
+}
+
 static int admit_stranger_to_records(const cnk_http_request *r, unsigned access, bool local, const char **ret_why) {
     const cnk_api *rest = cnk_api_of(r);
-    const int status = admit_stranger(r, access & RECORDS_CHANGE ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES, ret_why);
-    if (status == 401) return status;
-    if (access & RECORDS_READ && !local && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN)) return 403;
-    if (!(access & RECORDS_WRITE) || cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE)) return 200;
-    *ret_why = "no listener of Kafka takes clients without a certificate or a login, so " SHOW_KEY;
+    const bool read_is_closed = access & RECORDS_READ && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN);
+    const bool write_is_closed = access & RECORDS_WRITE && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE);
+    const api_area area = access & RECORDS_CHANGE ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES;
+    if (admit_stranger(r, area, !read_is_closed && !write_is_closed, ret_why) == 401) return 401;
+    if (read_is_closed && !local) return 403;
+    if (!write_is_closed) return 200;
+
+    *ret_why = NO_OPEN_LISTENER; /* also where the node has no such listener at all */
     if (!kafka_admits_strangers(rest->transport)) return 401;
     *ret_why =
         "only clients on this machine may write. Other clients send the admin key as X-API-Key, or log in; or set "
@@ -335,14 +368,6 @@ static int admit_to_records(const cnk_http_request *r, unsigned access, const ch
         *ret_why = "a request in HTTP/1.0 may come from a proxy, so it does not count as from this machine. Use "
                    "HTTP/1.1, log in, or set http.open and http.open.write";
     return status;
-}
-
-bool cnk_api_identifies_clients(const cnk_api *rest) {
-    for (size_t i = 0; i < rest->transport->listener_count; i++) {
-        const transport_listener *l = &rest->transport->listeners[i];
-        if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) > 0)) return true;
-    }
-    return cnk_api_has_users(rest) || rest->rt->authorizer.enforced;
 }
 
 /* Serializers register from other machines, so the registry's own port admits everybody, unless the node identifies its clients. */

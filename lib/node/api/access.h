@@ -40,8 +40,6 @@ bool cnk_api_admin_key_is_awaited(const cnk_api *rest, size_t shard);
 bool cnk_api_shows_key(const cnk_http_request *request);
 /* Returns whether the node has users with passwords. Shard 0's thread. */
 bool cnk_api_has_passwords(const cnk_api *rest);
-/* Returns whether the node has any users, with passwords or with tokens. Shard 0's thread. */
-bool cnk_api_has_users(const cnk_api *rest);
 /* Returns whether the node has users with passwords, by the metadata of the request's shard. */
 bool cnk_api_meets_passwords(const cnk_http_request *request);
 /* Returns whether the node has any users, by the metadata of the request's shard. */

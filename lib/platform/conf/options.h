@@ -148,7 +148,7 @@
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
     X(METRICS_OPEN, NET, "metrics.open", BOOL, "false", 0, 0, "", 0, "",                                              \
-      "Whether /metrics stays open without authentication on a node with users or an authorizer.")                    \
+      "Whether /metrics stays open without authentication on a node with users, an authorizer or mTLS.")              \
     X(METRICS_TOPICS, NET, "metrics.topics.max", INT, "100", 0, 10000, "", 0, "",                                     \
       "The number of topics with their own series in /metrics. The metrics of all others are added up.")              \
     X(WAL_PORT, NET, "wal.port", PORT, "9291", 0, 65535, "", 0, "",                                           \
