@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -82,21 +83,31 @@ static bool fail(char why[HTTP_WHY_BYTES], const char *what, int rc) {
     return false;
 }
 
-/* Converts JKS, PKCS #12, or text with a byte order mark to plain PEM, for cnk_free. NULL: it is another file, or `err` says why it
- * does not open. */
-static char *convert_to_pem(const chronik_config *config, const char *path, bool trust, chronik_error *err) {
-    const cnk_tls_store_options options = {
+static bool is_off(const char *value) {
+    return !strcasecmp(value, "false") || !strcasecmp(value, "no") || !strcasecmp(value, "off") || !strcmp(value, "0");
+}
+
+static cnk_tls_store_options store_options(const chronik_config *config, bool trust) {
+    return (cnk_tls_store_options){
         .password = chronik_config_get(config, trust ? "ssl.truststore.password" : "ssl.keystore.password"),
         .key_password = chronik_config_get(config, "ssl.key.password"),
         .trust = trust,
-        .whole_chains = true};
+        .trusts_chains = is_off(chronik_config_get(config, "ssl.truststore.strict"))};
+}
+
+/* Converts JKS, PKCS #12, or PEM in any encoding to plain PEM, for cnk_free. NULL: it is another file, or `err` says why it does not
+ * open. */
+static char *convert_to_pem(const chronik_config *config, const char *path, bool trust, chronik_error *err) {
+    const cnk_tls_store_options options = store_options(config, trust);
     FILE *file = fopen(path, "re");
-    char *bytes = file ? cnk_malloc(STORE_BYTES_MAX) : NULL, *pem = NULL;
+    char *bytes = file ? cnk_calloc(1, STORE_BYTES_MAX + 1) : NULL, *pem = NULL;
     const cnk_text content = {bytes, bytes ? fread(bytes, 1, STORE_BYTES_MAX, file) : 0};
     if (cnk_text_file_mark(content))
         (void)cnk_text_file_decode(content, CNK_TEXT_REFUSED, path, err, &pem, &(size_t){0});
     else if (cnk_tls_is_store(content))
         (void)cnk_tls_store_read(content, &options, err, &pem);
+    else if (bytes && strstr(bytes, "-----BEGIN"))
+        pem = cnk_strdup(bytes);
     if (file) fclose(file);
     cnk_free(bytes);
     return pem;
@@ -106,13 +117,16 @@ static char *convert_to_pem(const chronik_config *config, const char *path, bool
 static bool read_certificates(const chronik_config *config, bool trust, mbedtls_x509_crt *to, char *why) {
     const char *option = trust ? "ssl.truststore.location" : "ssl.keystore.location",
                *path = chronik_config_get(config, option);
+    const cnk_tls_store_options options = store_options(config, trust);
     chronik_error err = CHRONIK_ERROR_INIT;
     if (!path[0]) return true;
+
     char *pem = convert_to_pem(config, path, trust, &err);
-    const int rc = pem ? mbedtls_x509_crt_parse(to, (const unsigned char *)pem, strlen(pem) + 1)
-                       : mbedtls_x509_crt_parse_file(to, path);
+    int rc = pem ? cnk_tls_store_check_pem(pem, &options, &err) : mbedtls_x509_crt_parse_file(to, path);
+    if (pem && rc == 0) rc = mbedtls_x509_crt_parse(to, (const unsigned char *)pem, strlen(pem) + 1);
     cnk_free(pem);
     if (rc >= 0 || !err.text[0]) return rc >= 0 || fail(why, option, rc);
+
     snprintf(why, HTTP_WHY_BYTES, "%s: %.160s", option, err.text);
     return false;
 }
@@ -146,12 +160,25 @@ static bool names_address(const mbedtls_x509_crt *shown, const char *host) {
     return false;
 }
 
+static bool is_same(const mbedtls_x509_crt *a, const mbedtls_x509_crt *b) {
+    return a->raw.len == b->raw.len && memcmp(a->raw.p, b->raw.p, a->raw.len) == 0;
+}
+
+/* mbedtls trusts a server's certificate in the truststore only if it is self-signed. */
+static uint32_t flaws_of(const client *c, const mbedtls_x509_crt *shown) {
+    uint32_t flaws = mbedtls_ssl_get_verify_result(&c->ssl);
+    for (const mbedtls_x509_crt *trusted = &c->authorities; trusted; trusted = trusted->next)
+        if (is_same(shown, trusted)) flaws &= ~(uint32_t)MBEDTLS_X509_BADCERT_NOT_TRUSTED;
+    return flaws;
+}
+
 static bool is_trusted(const client *c, const char *host) {
     const mbedtls_x509_crt *shown = mbedtls_ssl_get_peer_cert(&c->ssl);
-    const uint32_t flaws = mbedtls_ssl_get_verify_result(&c->ssl);
     if (!shown) return false;
+
+    const uint32_t flaws = flaws_of(c, shown);
     if (flaws == 0 || (flaws == MBEDTLS_X509_BADCERT_CN_MISMATCH && names_address(shown, host))) return true;
-    return shown->raw.len == c->own.raw.len && memcmp(shown->raw.p, c->own.raw.p, shown->raw.len) == 0;
+    return is_same(shown, &c->own);
 }
 
 static void list_hosts(const mbedtls_x509_crt *shown, char *to, size_t size) {
@@ -173,8 +200,7 @@ static void list_hosts(const mbedtls_x509_crt *shown, char *to, size_t size) {
 static void explain_distrust(const client *c, char *why) {
     const mbedtls_x509_crt *shown = mbedtls_ssl_get_peer_cert(&c->ssl);
     char hosts[HTTP_WHY_BYTES / 2] = "";
-    if (shown && mbedtls_ssl_get_verify_result(&c->ssl) == MBEDTLS_X509_BADCERT_CN_MISMATCH)
-        list_hosts(shown, hosts, sizeof hosts);
+    if (shown && flaws_of(c, shown) == MBEDTLS_X509_BADCERT_CN_MISMATCH) list_hosts(shown, hosts, sizeof hosts);
 
     snprintf(why, HTTP_WHY_BYTES, "its certificate is not trusted, or not for this host; %s%s",
              hosts[0] ? "connect to a host that it names: " : "--tls-ca-cert FILE names the CA certificates to trust",

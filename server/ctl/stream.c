@@ -55,15 +55,11 @@ static const char *pem_by_openssl(cnk_text file, const char *password) {
 }
 
 /* OpenSSL reads rarer forms of PKCS #12, such as BER. */
-static const char *pem_of_store(cnk_text file, const char *path, const char *password, bool trust) {
-    const cnk_tls_store_options options = {.password = password ? password : "",
-                                           .key_password = ctl_secure.key_password ? ctl_secure.key_password : "",
-                                           .trust = trust,
-                                           .whole_chains = true};
+static const char *pem_of_store(cnk_text file, const char *path, const cnk_tls_store_options *options) {
     chronik_error err = CHRONIK_ERROR_INIT;
     char *pem = NULL;
-    const int rc = cnk_tls_store_read(file, &options, &err, &pem);
-    const char *text = rc ? pem_by_openssl(file, options.password) : ctl_text("%s", pem);
+    const int rc = cnk_tls_store_read(file, options, &err, &pem);
+    const char *text = rc ? pem_by_openssl(file, options->password) : ctl_text("%s", pem);
     cnk_free(pem);
     if (!text) ctl_die(CTL_USAGE, "%s: %s", path, err.text);
     return text;
@@ -91,9 +87,14 @@ const char *ctl_pem_read(const char *path, const char *password, bool trust) {
     BIO_free(file);
     const size_t len = (size_t)BIO_get_mem_data(all, &bytes);
     const cnk_text content = {bytes, len};
-    const char *text =
-        cnk_tls_is_store(content) ? pem_of_store(content, path, password, trust) : pem_of_text(content, path);
+    const cnk_tls_store_options options = {.password = password ? password : "",
+                                           .key_password = ctl_secure.key_password ? ctl_secure.key_password : "",
+                                           .trust = trust};
+    const char *text = cnk_tls_is_store(content) ? pem_of_store(content, path, &options) : pem_of_text(content, path);
     BIO_free(all);
+
+    chronik_error err = CHRONIK_ERROR_INIT;
+    if (cnk_tls_store_check_pem(text, &options, &err)) ctl_die(CTL_USAGE, "%s: %s", path, err.text);
     return text;
 }
 
@@ -108,6 +109,7 @@ static const char *tls_reason(void) {
 static void trust(SSL_CTX *context, const char *pem) {
     BIO *from = BIO_new_mem_buf(pem, -1);
     int count = 0;
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN); /* an anchor need not be a root */
     for (X509 *x; from && (x = PEM_read_bio_X509_AUX(from, NULL, NULL, NULL)); count++) {
         X509_STORE_add_cert(SSL_CTX_get_cert_store(context), x);
         X509_free(x);

@@ -132,6 +132,20 @@ def test_the_host_is_sent_and_must_be_in_the_certificate(d, host, sent):
     assert names == [sent] * 2, names
 
 
+def test_the_chain_of_a_key_is_not_trusted(d):
+    own, other = certificate(d, '127.0.0.1', 'IP'), certificate(d, 'other')
+    export = 'pkcs12', '-export', '-passout', 'pass:pw'
+    tokens.openssl(*export, '-in', other, '-certfile', own, '-out', f'{d}/chain.p12')
+    tokens.openssl(*export, '-in', own, '-nokeys', '-out', f'{d}/list.p12')
+    pathlib.Path(d, 'chain.pem').write_bytes(pathlib.Path(other).read_bytes() + tokens.openssl('x509', '-in', own))
+
+    with Daemon(f'{d}/data', '--tls-cert', own) as b:
+        for library in 'openssl', 'mbedtls':
+            tls = {'bootstrap.servers': b.kafka, 'ssl.provider': library, 'ssl.truststore.password': 'pw'}
+            for store, words in ('list.p12', 'ok 1'), ('chain.p12', 'not trusted'), ('chain.pem', 'without a key'):
+                says(words, d, tls, ssl_truststore_location=f'{d}/{store}')
+
+
 def test_a_renewed_certificate_of_the_client_counts(d):
     own, good, bad = (certificate(d, name) for name in ('localhost', 'good', 'bad'))
     tokens.openssl('pkcs12', '-export', '-in', good, '-out', f'{d}/good.p12', '-passout', 'pass:pw')

@@ -3,7 +3,6 @@
 import contextlib
 import hashlib
 import os
-import re
 import shutil
 import ssl
 import subprocess
@@ -71,6 +70,11 @@ def make_stores():
         f'-importcert -alias authority -file team.crt -keystore trust.p12 -storetype PKCS12 -storepass {STORE} -J-Dkeystore.pkcs12.legacy'
     )
     openssl(f'pkcs12 -export -in other.pem -keypbe camellia-128-cbc -passout pass:{STORE} -out rare.p12')
+    openssl(f'pkcs12 -export -in member.pem -certpbe camellia-128-cbc -passout pass:{STORE} -out rare-chain.p12')
+    openssl(f'pkcs12 -export -nokeys -in root.crt -passout pass:{STORE} -out unmarked.p12')
+    (K / 'alone.pem').write_text((K / 'member.key').read_text() + (K / 'member.crt').read_text())
+    shutil.copy(K / 'new.p12', K / 'imported.p12')
+    keytool(f'-importcert -alias authority -file team.crt -keystore imported.p12 -storepass {STORE}')
 
 
 def served(address, shows=None):
@@ -163,35 +167,63 @@ def test_of_several_keys_a_usable_one_is_served(d):
             assert served(b.kafka) in names
 
 
-def test_whom_a_truststore_admits(d):
-    """In JKS, a key's own certificate is trusted, but not its authorities. In PKCS #12 all count, as in earlier releases."""
-    for store, admitted in (
-        ('trust.jks', {'member', 'other', 'broker'}),
-        ('trust.p12', {'member', 'broker'}),
-        ('member.jks', {'member'}),
-        ('new.p12', {'member', 'other', 'broker'}),
-        ('member.p12', {'member', 'other', 'broker'}),
-    ):
-        with Daemon(d, *stores('keys.jks', store)) as b:
-            assert {name for name in ('member', 'other', 'broker', None) if served(b.kafka, name)} == admitted, store
+def admitted(b):
+    return {name for name in ('member', 'other', 'broker', None) if served(b.kafka, name)}
 
 
-def test_a_ca_that_java_would_not_trust_is_named_or_left_out(d):
-    for store, named, admitted in (
-        ('member.p12', ['root', 'team'], {'member'}),
-        ('new.p12', ['root', 'team'], {'member'}),
+@pytest.mark.parametrize('provider', ['openssl', 'mbedtls'])
+def test_whom_a_truststore_admits(d, provider):
+    """A key's own certificate is trusted. Its chain counts only on request, and never in JKS."""
+    everybody, lax = {'member', 'other', 'broker'}, ['--ssl-truststore-strict=false']
+    for store, options, expected in (
+        ('trust.jks', [], everybody),
+        ('unmarked.p12', [], everybody),
         ('trust.p12', [], {'member', 'broker'}),
+        ('member.jks', [], {'member'}),
+        ('new.p12', [], {'member'}),
+        ('member.p12', [], {'member'}),
+        ('alone.pem', [], {'member'}),
+        ('imported.p12', [], {'member', 'broker'}),
+        ('member.jks', lax, {'member'}),
+        ('member.p12', lax, everybody),
+        ('member.pem', lax, everybody),
+        ('rare-chain.p12', lax, everybody),
     ):
-        with Daemon(d, *stores('keys.jks', store)) as b:
-            assert b.stop() == 0 and sorted(re.findall(r"issued by 'CN=(\w+)'", b.logged())) == named, b.logged()
-        with Daemon(d, *stores('keys.jks', store), '--ssl-truststore-strict=true') as b:
-            assert {name for name in ('member', 'other', 'broker', None) if served(b.kafka, name)} == admitted, store
-            assert 'issued by' not in b.logged()
+        with Daemon(d, *stores('keys.jks', store), f'--tls-provider={provider}', *options) as b:
+            assert admitted(b) == expected, (store, options)
 
-    openssl(f'pkcs12 -export -nokeys -in root.crt -passout pass:{STORE} -out unmarked.p12')
-    assert 'no certificate is marked' in refusal(
-        d, '--kafka-port=0', '--ssl-truststore-strict=true', *stores('keys.jks', 'unmarked.p12')
-    )
+
+def test_a_chain_without_marks_is_refused_as_truststore(d):
+    """PEM has no marks, and OpenSSL drops those of a file that only it can read."""
+    as_text = [*stores('keys.jks'), f'--ssl-truststore-certificates={(K / "member.pem").read_text()}']
+    for options in stores('keys.jks', 'member.pem'), stores('keys.jks', 'rare-chain.p12'), as_text:
+        assert 'into a file without a key' in refusal(d, '--kafka-port=0', *options)
+
+    shutil.copy(K / 'team.crt', f'{d}/trusted')
+    with Daemon(f'{d}/data', *stores('keys.jks', f'{d}/trusted')) as b:
+        os.replace(shutil.copy(K / 'member.pem', f'{d}/next'), f'{d}/trusted')
+        until(lambda: b.says('into a file without a key'))
+        assert admitted(b) == {'member', 'broker'}
+
+
+def test_the_commands_trust_no_chain_of_a_key(d):
+    with Daemon(f'{d}/data', *stores('keys.jks')) as b:
+        node = ['-d', f'{d}/data', '--bind=127.0.0.1', f'--http-port={b.addresses["http"].split(":")[1]}']
+        for store, code, words in (
+            ('broker.p12', 0, ''),
+            ('imported.p12', 0, ''),
+            ('member.p12', 1, 'certificate'),
+            ('member.jks', 1, 'certificate'),
+            ('member.pem', 2, 'without a key'),
+        ):
+            trust = [f'ssl.truststore.location={K / store}', f'ssl.truststore.password={STORE}']
+            ctl(b.kafka, 'topic', 'list', *(f'-X{line}' for line in trust), code=code, words=[words])
+
+            flags = [f'--ssl-truststore-location={K / store}', f'--ssl-truststore-password={STORE}']
+            r = run('cluster', 'status', *node, *flags)
+            assert bool(r.returncode) == bool(code) and words in r.stderr, (store, r.stderr)
+
+        assert run('cluster', 'status', *node, *flags, '--ssl-truststore-strict=no').returncode == 0
 
 
 def test_a_store_that_cannot_be_opened_stops_the_start(d):
@@ -213,8 +245,8 @@ def test_the_commands_read_the_stores(d):
     with Daemon(f'{d}/data', *stores('keys.jks', 'trust.jks')) as b:
         for keystore, truststore, password, code in (
             ('keys.jks', 'trust.jks', '', 0),
-            ('old.p12', 'new.p12', STORE, 0),
-            ('rare.p12', 'member.p12', STORE, 0),
+            ('old.p12', 'trust.p12', STORE, 0),
+            ('rare.p12', 'unmarked.p12', STORE, 0),
             ('new.p12', 'trust.jks', 'wrong', 2),
         ):
             Path(d, 'client').write_text(

@@ -393,9 +393,9 @@
       "#12.")                                                                                                         \
     X(SSL_TRUSTSTORE_PASSWORD, SECURITY, "ssl.truststore.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",     \
       "The password of a truststore in JKS or PKCS #12.")                                                             \
-    X(SSL_TRUSTSTORE_STRICT, SECURITY, "ssl.truststore.strict", BOOL, "false", 0, 0, "", 0, "",                       \
-      "Whether PKCS #12 truststores follow Java's rule: only entries marked as trusted count, and each key's own "    \
-      "certificate. Otherwise all their certificates count.")                                                         \
+    X(SSL_TRUSTSTORE_STRICT, SECURITY, "ssl.truststore.strict", BOOL, "true", 0, 0, "", 0, "",                        \
+      "Whether the chain of a key in a truststore is left untrusted, as in Java. With false, every certificate of a " \
+      "PEM or PKCS #12 truststore is a trust anchor.")                                                                \
     X(SSL_AUTHORITIES, SECURITY, "ssl.truststore.certificates", TEXT, "", 0, 1048575, "PEM", SECRET | LISTENER, "",   \
       "The CA certificates as text, instead of ssl.truststore.location.")                                             \
     X(SSL_CLIENT_AUTH, SECURITY, "ssl.client.auth", CHOICE, "none", 0, 0, "none|requested|required", LISTENER, "",    \

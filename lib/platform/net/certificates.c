@@ -249,25 +249,10 @@ void cnk_net_certificates_survey(cnk_net_certificates *certs) {
     }
 }
 
-typedef struct truststore {
-    const cnk_net_certificates *certs;
-    const char *name;
-} truststore;
-
-static void tell_unmarked(void *arg, const char *subject) {
-    const truststore *t = arg;
-    log_line(t->certs, CHRONIK_LOG_WARN,
-             "%s: certificates issued by '%s' are accepted, but Kafka would not trust that CA. For Kafka's rule, set "
-             "ssl.truststore.strict=true; to keep the CA, add it with keytool -importcert",
-             t->name, subject);
-}
-
 /* Reads the files of `first`, and renews the contexts that were made from other contents. *hash: of the contents; 0: unreadable. */
 static int load(cnk_net_certificates *certs, int first, chronik_error *err, uint64_t *hash) {
-    truststore trusted = {certs, cnk_net_keystore_name(certs->options.of_use[first], CNK_NET_AUTHORITIES)};
-    cnk_net_keystore k = {.arg = &trusted};
+    cnk_net_keystore k = {0};
     int rc = cnk_net_keystore_read(&k, certs->options.io, certs->options.of_use[first], err);
-    if (k.hash != certs->renewals[first].refused) k.on_unmarked = tell_unmarked;
     for (int use = CNK_NET_TLS_USES - 1; !rc && use >= first; use--)
         if (share_files(certs, first, use) && certs->renewals[use].used != k.hash) rc = install(certs, use, &k, err);
     *hash = k.hash;

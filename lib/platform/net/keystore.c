@@ -91,17 +91,10 @@ int cnk_net_keystore_decode(cnk_net_keystore *k, const cnk_conf *conf, chronik_e
         const cnk_tls_store_options o = {.password = cnk_conf_text(conf, options[part].password),
                                          .key_password = cnk_conf_text(conf, CNK_CONF_SSL_KEY_PASSWORD),
                                          .trust = part == CNK_NET_AUTHORITIES,
-                                         .strict = cnk_conf_bool(conf, CNK_CONF_SSL_TRUSTSTORE_STRICT),
-                                         .on_unmarked = k->on_unmarked,
-                                         .arg = k->arg};
+                                         .trusts_chains = !cnk_conf_bool(conf, CNK_CONF_SSL_TRUSTSTORE_STRICT)};
         const int rc = cnk_tls_pem_of_store((cnk_text){k->part[part], k->len[part]}, &o, &why, &pem);
         if (rc) return cnk_error(err, rc, 0, "%s: %s", cnk_net_keystore_name(conf, part), why.text);
         replace(k, part, pem);
-        if (o.trust && o.strict && !pem[0])
-            return cnk_error(
-                err, CHRONIK_EINVAL, 0,
-                "%s: no certificate is marked as trusted (ssl.truststore.strict); add the CA with keytool -importcert",
-                cnk_net_keystore_name(conf, part));
     }
     return 0;
 }

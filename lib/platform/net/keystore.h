@@ -11,9 +11,7 @@ enum { CNK_NET_CHAIN, CNK_NET_KEY, CNK_NET_AUTHORITIES, CNK_NET_PARTS };
 typedef struct cnk_net_keystore {
     char *part[CNK_NET_PARTS]; /* each ends with a NUL; NULL: no option names it */
     size_t len[CNK_NET_PARTS];
-    uint64_t hash;                                       /* of the bytes as they were read */
-    void (*on_unmarked)(void *arg, const char *subject); /* as in cnk_tls_store_options; may be NULL */
-    void *arg;
+    uint64_t hash; /* of the bytes as they were read */
 } cnk_net_keystore;
 
 /* Fills a zeroed keystore. Free it after a failure too. EINVAL, ENOMEM, errors of files. */

@@ -41,6 +41,7 @@ struct cnk_tls_session {
     cnk_tls_wire *wire;
     const cnk_tls_context *context;
     uint64_t authority; /* a hash of the certificate at the top of the other side's chain; 0: none was verified */
+    bool is_untrusted;  /* that chain, as far as it is verified, leads to no trusted certificate */
     uint8_t address[sizeof(struct in6_addr)]; /* that a foreign server's certificate must name */
     size_t address_len;                       /* 0: mbedtls checks a name */
     char address_text[INET6_ADDRSTRLEN];
@@ -245,10 +246,30 @@ static bool names_address(const cnk_tls_session *s, const mbedtls_x509_crt *cert
     return false;
 }
 
+static bool is_in_truststore(const cnk_tls_context *c, const mbedtls_x509_crt *certificate) {
+    for (const mbedtls_x509_crt *a = &c->authorities; a && a->raw.p; a = a->next)
+        if (equals(&a->raw, certificate->raw.p, certificate->raw.len)) return true;
+    return false;
+}
+
+/* The other side's own certificate may be in the truststore without its CA. OpenSSL trusts it then, and mbedtls only if it is self-signed.
+ * So the verdict on the chain waits for that certificate, which comes last. */
+static void settle_trust(cnk_tls_session *s, const mbedtls_x509_crt *certificate, int depth, uint32_t *flaws) {
+    s->is_untrusted |= (*flaws & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0;
+    *flaws &= ~(uint32_t)MBEDTLS_X509_BADCERT_NOT_TRUSTED;
+    if (depth > 0 || !s->is_untrusted) return;
+
+    if (is_in_truststore(s->context, certificate))
+        s->authority = cnk_hash_bytes(certificate->raw.p, certificate->raw.len);
+    else
+        *flaws |= MBEDTLS_X509_BADCERT_NOT_TRUSTED;
+}
+
 /* mbedtls calls it for each certificate of the verified chain, from the top down. */
 static int on_verified(void *arg, mbedtls_x509_crt *certificate, int depth, uint32_t *flaws) {
     cnk_tls_session *s = arg;
     if (depth == 0 && s->address_len && !names_address(s, certificate)) *flaws |= MBEDTLS_X509_BADCERT_CN_MISMATCH;
+    settle_trust(s, certificate, depth, flaws);
     *flaws &= ~s->context->ignored_flaws;
     if (!s->authority) s->authority = cnk_hash_bytes(certificate->raw.p, certificate->raw.len);
     return 0;

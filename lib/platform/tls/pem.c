@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include <mbedtls/platform_util.h>
+
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/port.h"
@@ -17,18 +19,28 @@ static int read_store(cnk_text file, const cnk_tls_store_options *options, chron
     const int rc = cnk_tls_store_read(file, options, &why, ret_pem);
     if (rc == 0) return 0;
     if ((rc == CHRONIK_EINVAL || rc == CHRONIK_EUNSUPPORTED) && file.p[0] == DER_SEQUENCE &&
-        !(options->trust && options->strict) && cnk_tls_pem_of_pkcs12(file, options->password, NULL, ret_pem) == 0) {
-        if (options->trust && options->on_unmarked) options->on_unmarked(options->arg, "any unmarked CA in this file");
+        cnk_tls_pem_of_pkcs12(file, options->password, NULL, ret_pem) == 0)
         return 0;
-    }
     return cnk_error(err, rc, 0, "%s", why.text);
 }
 
 int cnk_tls_pem_of_store(cnk_text file, const cnk_tls_store_options *options, chronik_error *err, char **ret_pem) {
-    if (cnk_tls_is_store(file)) return read_store(file, options, err, ret_pem);
-    char *pem = cnk_calloc(1, file.len + 1);
-    if (!pem) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    memcpy(pem, file.p, file.len);
+    char *pem = NULL;
+    int rc = 0;
+    if (cnk_tls_is_store(file))
+        rc = read_store(file, options, err, &pem);
+    else if ((pem = cnk_calloc(1, file.len + 1)) != NULL)
+        memcpy(pem, file.p, file.len);
+    else
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (!pem) return rc;
+
+    rc = cnk_tls_store_check_pem(pem, options, err);
+    if (rc) {
+        mbedtls_platform_zeroize(pem, strlen(pem));
+        cnk_free(pem);
+        return rc;
+    }
     *ret_pem = pem;
     return 0;
 }

@@ -7,7 +7,7 @@
 #include "platform/tls/store.h"
 
 /* Converts a keystore or truststore, whose form is known by its first bytes. Any other file is copied as it is. The
- * errors are those of cnk_tls_store_read. */
+ * errors are those of cnk_tls_store_read and cnk_tls_store_check_pem. */
 int cnk_tls_pem_of_store(cnk_text file, const cnk_tls_store_options *options, chronik_error *err, char **ret_pem);
 /* Converts a PKCS #12 file with OpenSSL, for cnk_tls_pem_of_store. Returns EUNSUPPORTED without OpenSSL 3. */
 int cnk_tls_pem_of_pkcs12(cnk_text file, const char *secret, chronik_error *err, char **ret_pem);

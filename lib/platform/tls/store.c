@@ -1,12 +1,10 @@
 /* See store.h. jks.c and pkcs12.c list a file's entries, and this file chooses among them. */
 #include "platform/tls/store.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include <mbedtls/base64.h>
 #include <mbedtls/platform_util.h>
-#include <mbedtls/x509_crt.h>
 
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -17,7 +15,7 @@
 #define JCEKS_MAGIC 0xcecececeu
 #define OID_DSA "\x2a\x86\x48\xce\x38\x04\x01"
 
-enum { LINE_BYTES = 48, CHAIN_MAX = 16, ENTRY_TEXT_BYTES = 80, SUBJECT_BYTES = 400 };
+enum { LINE_BYTES = 48, CHAIN_MAX = 16, ENTRY_TEXT_BYTES = 80 };
 
 typedef int key_opener(cnk_text der, const char *password, uint8_t *to, size_t *ret_len);
 
@@ -67,26 +65,11 @@ static void put_certificates(const cnk_tls_store *s, bool as_java, cnk_writer *o
             put_pem(out, "CERTIFICATE", e->der);
 }
 
-/* A CA may stand in a key's chain, and again as a trusted entry. */
-static bool java_trusts(const cnk_tls_store *s, cnk_text der) {
+/* Other programs than Java's mark nothing. Such a file without a key has no other purpose than to list trusted certificates. */
+static bool is_plain_list(const cnk_tls_store *s) {
     for (const cnk_tls_entry *e = s->entries; e < s->entries + s->count; e++)
-        if (cnk_text_equal(e->der, der) && (e->trusted || is_own_certificate(s, e))) return true;
-    return false;
-}
-
-static void name_unmarked(const cnk_tls_store *s, const cnk_tls_store_options *o) {
-    for (const cnk_tls_entry *e = s->entries; e < s->entries + s->count; e++) {
-        char subject[SUBJECT_BYTES];
-        mbedtls_x509_crt certificate;
-        if (e->kind != CNK_TLS_CERTIFICATE || java_trusts(s, e->der)) continue;
-
-        mbedtls_x509_crt_init(&certificate);
-        if (mbedtls_x509_crt_parse_der(&certificate, (const uint8_t *)e->der.p, e->der.len) != 0 ||
-            mbedtls_x509_dn_gets(subject, sizeof subject, &certificate.subject) <= 0)
-            snprintf(subject, sizeof subject, "entry %zu of the file", (size_t)(e - s->entries) + 1);
-        mbedtls_x509_crt_free(&certificate);
-        o->on_unmarked(o->arg, subject);
-    }
+        if (e->kind != CNK_TLS_CERTIFICATE || e->trusted) return false;
+    return true;
 }
 
 static const cnk_tls_entry *issuer_of(const cnk_tls_store *s, const cnk_tls_entry *certificate) {
@@ -188,11 +171,8 @@ static int convert(cnk_tls_store *s, cnk_text file, const cnk_tls_store_options 
     cnk_writer out;
     if (!pem) return explain(CHRONIK_ENOMEM, false, file, o, err);
     cnk_writer_fixed(&out, pem, size);
-    const bool as_java =
-        jks ? !o->whole_chains : o->strict; /* Released clusters rely on all certificates of a PKCS #12 file. */
-    if (o->trust && !as_java && o->on_unmarked) name_unmarked(s, o);
     if (o->trust)
-        put_certificates(s, as_java, &out);
+        put_certificates(s, jks || !(o->trusts_chains || is_plain_list(s)), &out);
     else
         rc = put_identity(s, jks ? cnk_tls_jks_key : cnk_tls_pkcs12_key, o, &out);
     if (!rc && out.error) rc = CHRONIK_EINVAL; /* a chain runs in a circle */
@@ -214,4 +194,21 @@ int cnk_tls_store_read(cnk_text file, const cnk_tls_store_options *options, chro
     mbedtls_platform_zeroize(store + 1, room);
     cnk_free(store);
     return rc;
+}
+
+static size_t occurrences(const char *text, const char *word) {
+    size_t count = 0;
+    for (; (text = strstr(text, word)) != NULL; text++) count++;
+    return count;
+}
+
+int cnk_tls_store_check_pem(const char *pem, const cnk_tls_store_options *options, chronik_error *err) {
+    if (!options->trust || options->trusts_chains) return 0;
+
+    const size_t key_lines = occurrences(pem, "PRIVATE KEY-----");
+    if (key_lines == 0 || occurrences(pem, "CERTIFICATE-----") <= key_lines) return 0;
+
+    return cnk_error(
+        err, CHRONIK_EINVAL, 0,
+        "it has a private key, and a key's chain is no trust anchor; put the trusted CAs into a file without a key");
 }
