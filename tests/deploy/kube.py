@@ -295,6 +295,7 @@ class Kubernetes(contextlib.ExitStack):
 class Namespace:
     def __init__(self, kubernetes, name):
         self.kubernetes, self.api, self.name = kubernetes, kubernetes.api, name
+        self.tls = None  # the client's context for http(), if the nodes have TLS
 
     def kubectl(self, *argv, input=''):
         return self.kubernetes.run('kubectl', '-n', self.name, *argv, input=input)
@@ -370,7 +371,12 @@ class Namespace:
         address = (
             self.pod(host).sandbox.ip if self.get('pods', host) else host if '.' in host else f'{host}.{self.name}.svc'
         )
-        with contextlib.closing(http.client.HTTPConnection(address, port, timeout=30)) as c:
+        c = (
+            http.client.HTTPSConnection(address, port, timeout=30, context=self.tls)
+            if self.tls
+            else http.client.HTTPConnection(address, port, timeout=30)
+        )
+        with contextlib.closing(c):
             c.request(
                 method,
                 path,

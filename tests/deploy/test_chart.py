@@ -84,6 +84,17 @@ def test_a_service_monitor_may_read_the_metrics(_):
     assert options(serviceMonitor=monitor)['METRICS_OPEN'] == 'true' and 'METRICS_OPEN' not in options()
 
 
+def test_the_shrink_job_uses_tls_whenever_a_listener_does(_):
+    plain = {'name': 'plain', 'port': 9092, 'tls': False, 'insecure': True}
+    own = {'name': 'own', 'port': 9093, 'tlsSecret': 'of-listener', 'insecure': True}
+    for values, expected in (
+        ({'listeners': [plain], 'tls': {'secret': 'of-node'}}, []),
+        ({'listeners': [plain, own], 'tls': {'secret': 'of-node'}}, ['CHRONIK_TLS_CA_CERT', 'of-node']),
+        ({'listeners': [plain, own]}, ['CHRONIK_TLS_CERT', 'of-listener']),
+    ):
+        assert re.findall(r'CHRONIK_TLS_\w+|of-node|of-listener', render('shrink', **values)) == expected, values
+
+
 def test_pods_get_labels_and_their_token(_):
     labels = '      labels:\n        app: "release-name"\n        "azure.workload.identity/use": "true"\n'
     for values in recipe('AKS'), {'podLabels': {'azure.workload.identity/use': True}}:

@@ -85,6 +85,9 @@ def test_logins_listeners_and_a_renewed_certificate(d):
     with k.namespace('safe') as ns:
         issue(ns, d, 'inner', names)
         issue(ns, d, 'outer', ','.join(f'IP:{ip}' for ip in network.MACHINES.values()))
+        ns.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        ns.tls.check_hostname = False  # pods are asked by their addresses
+        ns.tls.load_verify_locations(f'{d}/ca.crt')
         helm(
             ns,
             'install',

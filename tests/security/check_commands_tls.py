@@ -84,6 +84,7 @@ def test_chronikd(d):
         said = secret(b, 'chronikd', '127.0.0.2', '--tls-ca-cert', ca, *KEY)
         assert 'not for this host; connect to a host that it names: 127.0.0.1' in said
         assert secret(b, 'chronikd', '127.0.0.2', *own, *KEY) == 'ok'
+        assert secret(b, 'chronikd', '127.0.0.2', '--tls-cert', ca, *KEY) == 'ok'  # as the chart's shrink Job asks
         assert 'not trusted' in secret(b, 'chronikd', '127.0.0.2', *other, *KEY)
         assert 'ssl.truststore.location' in secret(b, 'chronikd', '127.0.0.1', '--tls-ca-cert', f'{d}/none', *KEY)
     with Daemon(f'{d}/data', *own, '--tls-ca-cert', ca, '--tls-require-client-cert', *KEY) as b:

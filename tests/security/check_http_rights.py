@@ -8,11 +8,12 @@ import socket
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import pytest
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
-from lib import Daemon, main, raw
+from lib import CHRONIKD, Daemon, main, raw, run
 from lib.secured import PATIENCE_S, RIGHTS, USERS, ask, basic, connect, until
 from lib.security import allow, certificate
 
@@ -259,18 +260,58 @@ def test_tls(d):
         until(lambda: 'no listener has TLS' in b.logged())
 
 
+ELSEWHERE = '192.0.2.1'  # only in a network namespace of the test's own
+PAGE = {'X-Chronik-Page': '/'}
+
+
+def forms_of_the_key(b):
+    cookie = ask(b, 'POST /_page/login', {**PAGE, **KEY}).headers['Set-Cookie'].split(';')[0]
+    pair = basic('nobody', 'the:key')['Authorization'].split()[1]
+    values = 'Bearer the:key', f'Basic {pair}', 'ApiKey the:key', f'ApiKey {pair}'
+    return [KEY, {**PAGE, 'Cookie': cookie}, *({'Authorization': value} for value in values)]
+
+
 def from_another_address(d):
     options, tls = certificate(d)
-    with Daemon(f'{d}/data', *USERS, *options, *WITH_KEY) as b:
-        answers = [
-            ask(b, 'GET /metrics', h, tls=t, source='192.0.2.1') for h, t in ((BOB, None), (BOB, tls), (KEY, None))
-        ]
-        assert [a.status for a in answers] == [401, 200, 200] and 'https://' in answers[0].body['error']
+    for users, passwords in (USERS, [BOB]), ([], []):
+        with Daemon(f'{d}/data', *users, *options, *WITH_KEY) as b:
+            requests = [('GET /admin/topics', headers) for headers in (*forms_of_the_key(b), *passwords)]
+            requests += [('POST /_page/login', {**PAGE, **KEY}), ('GET /registry/subjects', KEY)]
+            for request in requests:
+                refused = ask(b, *request, source=ELSEWHERE)
+                assert refused.status == 401 and 'https://' in str(refused.body), (request, refused)
+                assert ask(b, *request, tls=tls, source=ELSEWHERE).status == ask(b, *request).status == 200, request
+
+            right, wrong = (ask(b, 'GET /_search', h, source=ELSEWHERE)[:2] for h in (KEY, {'X-API-Key': 'wrong'}))
+            assert right == wrong
+
+    for lenient in [*options, '--http-plaintext-auth=true'], []:
+        with Daemon(f'{d}/data', *USERS, *WITH_KEY, *lenient) as b:
+            for headers in *forms_of_the_key(b), BOB:
+                assert ask(b, 'GET /admin/topics', headers, source=ELSEWHERE).status == 200, (lenient, headers)
+
+    # A command on the node's machine uses no TLS, whichever address the node has. The node is alone, since a set-up's peers are on loopback.
+    alone = [CHRONIKD, 'start', '--data-dir', f'{d}/alone', f'--bind={ELSEWHERE}', '--http-port=0']
+    with Daemon(f'{d}/alone', *USERS, *options, command=alone) as b:
+        port = b.addresses['http'].split(':')[1]
+        result = run('cluster', 'status', '-d', f'{d}/alone', f'--bind={ELSEWHERE}', f'--http-port={port}', *options)
+        assert result.returncode == 0, result
+
+        key = {'X-API-Key': Path(d, 'alone/admin.key').read_text().strip()}
+        for request in 'GET /admin/topics', 'GET /_topics/t/records':
+            assert ask(b, request, key, source='192.0.2.2').status == 401
 
 
 def test_other_machines_log_in_over_tls(d):
-    """In a network namespace, whose loopback device has a second address."""
-    inside = ['unshare', '-n', 'sh', '-c', 'ip link set lo up && ip address add 192.0.2.1 dev lo && exec "$@"', '-']
+    """In a network namespace, whose loopback device has more addresses."""
+    inside = [
+        'unshare',
+        '-n',
+        'sh',
+        '-c',
+        f'ip link set lo up && ip address add {ELSEWHERE}/24 dev lo && exec "$@"',
+        '-',
+    ]
     if (
         not shutil.which('unshare')
         or subprocess.run([*inside, 'openssl', 'version'], capture_output=True, check=False).returncode

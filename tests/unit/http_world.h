@@ -202,7 +202,7 @@ static inline world_client *world_connect(void) {
     c->piece = c->appetite = SIZE_MAX;
     cnk_writer_growing(&c->said, 0);
     cnk_writer_growing(&c->heard, 0);
-    cnk_http_accept(&world.server, (int)world.client_count++, &(chronik_address){.host = "127.0.0.1"}, "http");
+    cnk_http_accept(&world.server, (int)world.client_count++, NULL, &(chronik_address){.host = "127.0.0.1"}, "http");
     return c;
 }
 

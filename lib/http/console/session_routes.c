@@ -164,6 +164,9 @@ static int begin_login(cnk_api_call *call, cnk_http_request *r) {
     session_change *c = (session_change *)call;
     const cnk_text shown = header_of(r, "X-API-Key"), key = cnk_text_of(call->rest->admin_key);
     if (shown.len == 0) return cnk_http_refuse(r, 400, "send name:password, a token or the key as X-API-Key");
+    const char *why = cnk_api_why_no_credentials(r);
+    if (why) return cnk_http_refuse(r, 401, why);
+
     read_page(c, r);
     c->session.expiry_ms = wall_ms(c) + LIFETIME_MS;
     if (shown.len == key.len && cnk_same_secret(shown.p, key.p, key.len)) {

@@ -20,6 +20,8 @@
  *
  * The console's cookie (session.c) counts as the key or the login for which it was given.
  *
+ * If the node has TLS, no credential counts that another machine sends without it; but see http.plaintext.auth. The key is not even compared then.
+ *
  * The host program (chronik/admin.h) counts as showing the key, or as the user that it names.
  *
  * A foreign page is refused whatever it shows (origin.c), so no page that an administrator looks at can use that login.
@@ -47,6 +49,7 @@
 #include "platform/http/server.h"
 #include "platform/http/text.h"
 #include "platform/io/small_file.h"
+#include "platform/net/certificates.h"
 
 enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key, KEY_FILE_BYTES_MAX = 4 * ADMIN_KEY_BYTES };
 enum { RECORDS_READ = 1, RECORDS_WRITE = 2, RECORDS_CHANGE = 4 };
@@ -221,10 +224,23 @@ static bool is_key_as_password(const cnk_http_request *r, cnk_text base64) {
     return shows;
 }
 
+const char *cnk_api_why_no_credentials(const cnk_http_request *r) {
+    const cnk_api *rest = cnk_api_of(r);
+    if (r->over_tls || !cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS)) return NULL;
+    if (r->from_own_address || cnk_api_is_loopback(r->peer)) return NULL;
+    if (cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_PLAINTEXT_AUTH)) return NULL;
+
+    return "a login or the admin key from another machine needs TLS: use https:// with the same port, or give a "
+           "command --tls-ca-cert FILE. For a proxy that terminates TLS, set http.plaintext.auth=true";
+}
+
 bool cnk_api_shows_key(const cnk_http_request *r) {
+    if (r->from_host) return true;
+    if (cnk_api_why_no_credentials(r)) return false;
+
     const char *text = NULL;
     size_t len = cnk_http_header(r->head, "X-API-Key", &text);
-    if (r->from_host || is_key(cnk_api_of(r), text, len)) return true;
+    if (is_key(cnk_api_of(r), text, len)) return true;
     if (cnk_api_session_of(r).kind == API_SESSION_KEY) return true;
     len = cnk_http_header(r->head, "Authorization", &text);
     if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0)
@@ -403,7 +419,7 @@ static int admit_to_recovery(const cnk_http_request *r, const char **ret_why) {
     return cnk_api_shows_key(r) ? 200 : 401;
 }
 
-int cnk_api_admit(const cnk_http_request *r, api_area area, const char **ret_why) {
+static int admit_to_area(const cnk_http_request *r, api_area area, const char **ret_why) {
     switch (area) {
     case API_AREA_OPEN: return 200;
     case API_AREA_METRICS:
@@ -417,6 +433,16 @@ int cnk_api_admit(const cnk_http_request *r, api_area area, const char **ret_why
     case API_AREA_SCHEMAS_CHANGE: return admit_to_schemas(r, true, ret_why);
     default: return admit(r, area, ret_why);
     }
+}
+
+int cnk_api_admit(const cnk_http_request *r, api_area area, const char **ret_why) {
+    const int status = admit_to_area(r, area, ret_why);
+    if (status != 401 && (status != 403 || cnk_api_origin_is_foreign(r))) return status;
+
+    /* A client that has sent a credential learns why it did not count. */
+    const char *why = may_show_key(r->head) || cnk_api_session_is_offered(r) ? cnk_api_why_no_credentials(r) : NULL;
+    if (why) *ret_why = why;
+    return why ? 401 : status;
 }
 
 /* ---- the rights of users ------------------------------------------------------------------------------------------ */

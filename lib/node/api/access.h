@@ -35,6 +35,8 @@ int cnk_api_admin_key(cnk_api *rest, chronik_error *err);
 bool cnk_api_admin_key_refresh(const cnk_http_request *request);
 /* Returns whether requests should wait for that read. They wait only briefly, since the disk may hang. */
 bool cnk_api_admin_key_is_awaited(const cnk_api *rest, size_t shard);
+/* Returns why no credential counts on the request's connection, or NULL: the node has TLS, and another machine asks without it. */
+const char *cnk_api_why_no_credentials(const cnk_http_request *request);
 /* Returns whether the request has the admin key's rights: by a header, by the console's cookie, or because the host
  * program asks. */
 bool cnk_api_shows_key(const cnk_http_request *request);

@@ -28,7 +28,6 @@
 #include "platform/base/utf8.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
-#include "platform/net/certificates.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
 enum { QUEUE_MAX = 4096, KEY_PAUSE_NS = 500000 };
@@ -324,9 +323,8 @@ static const char *obstacle(const cnk_http_request *r, bool by_password) {
     const cnk_api *rest = cnk_api_of(r);
     if (by_password && !(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN))
         return "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: send the key as X-API-Key";
-    if (!r->over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
-        !cnk_api_is_loopback(r->peer))
-        return "a login from another machine needs TLS: use https:// with the same port";
+    const char *why = cnk_api_why_no_credentials(r);
+    if (why) return why;
     if (!r->over_tls && cnk_transport_certified_logins(rest->transport))
         return "a login needs a client certificate, as on Kafka's listeners: use https:// with the same port";
     return NULL;

@@ -366,7 +366,7 @@ static void on_arrival(void *arg, unsigned events) {
         if (l->kind == LISTENER_PEERS)
             cnk_transport_peer_accept(transport, fd, &peer);
         else if (l->kind == LISTENER_HTTP)
-            cnk_http_accept(transport->http, fd, &peer, l->name);
+            cnk_http_accept(transport->http, fd, &local, &peer, l->name);
         else if (l->kind == LISTENER_SQL)
             transport->sql.accept(transport->sql.arg, fd, &peer);
         else if (cnk_transport_listener_is_served(l, transport->shards))

@@ -13,7 +13,7 @@ const char cnk_transport_tool_listener[] = "tool";
 
 void cnk_transport_tool_serve_http(cnk_runtime *rt, int fd) {
     if (rt->io->net_ops == &cnk_posix_net_ops) cnk_descriptors_note(rt->io->net, fd);
-    cnk_http_accept(rt->transport->http, fd, &(chronik_address){.host = "local"}, cnk_transport_tool_listener);
+    cnk_http_accept(rt->transport->http, fd, NULL, &(chronik_address){.host = "local"}, cnk_transport_tool_listener);
 }
 
 void cnk_transport_tool_serve_kafka(cnk_runtime *rt, int fd, const char *address) {

@@ -94,7 +94,7 @@ static void turn(cnk_bootstrap_wait *wait) {
             int fd;
             chronik_address local, peer;
             if (cnk_transport_listener_accept(l, wait->io, &fd, &local, &peer) != 0) break;
-            cnk_http_accept(&w->http, fd, &peer, l->name);
+            cnk_http_accept(&w->http, fd, &local, &peer, l->name);
         }
     run_loop(w);
 }

@@ -348,6 +348,9 @@
     X(ADMIN_API_KEY, SECURITY, "admin.api.key", TEXT, "", 0, 1023, "", SECRET, "",                                    \
       "The API key that gives HTTP requests and the console all permissions. Unset: the first start writes one to "   \
       "admin.key in data.dir.")                                                                                       \
+    X(HTTP_PLAINTEXT_AUTH, SECURITY, "http.plaintext.auth", BOOL, "false", 0, 0, "", 0, "",                           \
+      "Whether a node with TLS accepts the admin key, passwords and tokens from other machines over plain HTTP. It "  \
+      "is for a proxy that terminates TLS.")                                                                          \
     X(SASL_USERS, SECURITY, "sasl.users", TEXT, "", 0, 65535, "user:password,…", SECRET, "",                          \
       "The users and their passwords. With kafka.protocol=auto, clients must then authenticate.")                           \
     X(SASL_MECHANISMS, SECURITY, "sasl.enabled.mechanisms", TEXT, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", 0, 1023,       \

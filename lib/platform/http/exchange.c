@@ -50,6 +50,7 @@ int cnk_http_exchange_begin(http_connection *c, cnk_text text, const cnk_http_he
     r->shard = c->shard->index;
     r->listener = c->listener;
     r->over_tls = c->secure != NULL;
+    r->from_own_address = c->from_own_address;
     r->content_max = CNK_HTTP_CONTENT_MAX;
     r->body = &x->body;
     r->only_reads = cnk_text_is(head->method, "GET");

@@ -210,7 +210,8 @@ void cnk_http_init(cnk_http_server *server, const cnk_http_options *options, con
     *server = (cnk_http_server){.hooks = hooks, .arg = arg, .options = *options};
 }
 
-void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer, const char *listener) {
+void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *own, const chronik_address *peer,
+                     const char *listener) {
     http_connection *c = connection_new(server, peer, listener);
     if (!c) {
         const chronik_io *io = server->hooks->net(server->arg, 0)->io;
@@ -218,6 +219,7 @@ void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *pee
         return;
     }
     c->socket.fd = fd;
+    c->from_own_address = own && strcmp(own->host, peer->host) == 0;
     c->destination = &server->shards[0];
     cnk_counter_add(&c->destination->accepted, 1);
     const size_t count = server->connections;

@@ -36,8 +36,9 @@ typedef struct cnk_http_request {
     size_t shard;          /* the index of the shard whose thread runs the handler and its callbacks */
     const char *listener;  /* the name of the port, such as "http" */
     bool over_tls;
-    size_t content_max; /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
-    bool is_patient;    /* its answer is sent whenever it comes, also if the client has closed its side */
+    bool from_own_address; /* both ends of the connection have the same address, so it stays on this machine */
+    size_t content_max;    /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
+    bool is_patient;       /* its answer is sent whenever it comes, also if the client has closed its side */
     cnk_http_style style;
     /* the response, if a hook returns a status */
     cnk_writer *body;
@@ -174,8 +175,9 @@ typedef struct cnk_http_server {
 
 /* Initializes a server, which borrows the hooks. It takes no memory and no timer before the first connection. */
 void cnk_http_init(cnk_http_server *server, const cnk_http_options *options, const cnk_http_hooks *hooks, void *arg);
-/* Takes the socket. `listener` must outlive it. Shard 0's thread. */
-void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer, const char *listener);
+/* Takes the socket. `own` is the address of its end here, or NULL. `listener` must outlive it. Shard 0's thread. */
+void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *own, const chronik_address *peer,
+                     const char *listener);
 /* Lets the shard's running handlers answer, and ends all else. No connection may be accepted afterwards. The shard's thread. */
 void cnk_http_drain(cnk_http_server *server, size_t shard);
 /* Drains the shard, and aborts all its connections, also those with running handlers. The shard's thread. */

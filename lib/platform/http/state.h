@@ -88,6 +88,7 @@ typedef struct http_connection {
     bool is_reserved; /* a spare that serves an administrator */
     bool served;      /* a request has been answered */
     bool shakes;      /* TLS's handshake is under way */
+    bool from_own_address;
     bool readable;
     bool peer_ended;
     bool closes;  /* after this answer */
