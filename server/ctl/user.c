@@ -197,7 +197,7 @@ int ctl_user_delete(const ctl *c) {
         if (failed == before && has_warning(&change))
             ctl_note("user %s: its stored password is deleted. %s", change.name, change.message);
         else if (failed == before)
-            ctl_note("user %s is deleted, but its ACLs stay and its delegation tokens still log in. 'chronik-ctl acl "
+            ctl_note("user %s is deleted with its delegation tokens, but its ACLs stay. 'chronik-ctl acl "
                      "remove %s' ends the access that these ACLs give",
                      c->words[i], c->words[i]);
     }

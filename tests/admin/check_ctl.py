@@ -332,7 +332,7 @@ def test_logins_and_tls(d):
             'delete',
             'bob',
             '-y',
-            words=['ACLs stay and its delegation tokens', 'acl remove bob'],
+            words=['with its delegation tokens, but its ACLs stay', 'acl remove bob'],
             **java,
         )
         assert {u['user'] for u in listed(b.kafka, 'user', 'list', **java)} == {'alice'}  # whom the configuration names

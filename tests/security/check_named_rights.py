@@ -296,7 +296,8 @@ def test_a_deleted_user_loses_its_idle_connections_and_tokens(d):
 
         assert ask(b, 'DELETE /admin/users/carol', ALICE).status == 200
         set_password(security.PASSWORD)
-        assert is_closed(idle) and not is_closed(connect(b, 'carol'))
+        assert is_closed(idle) and 'Invalid' in delegate(b.kafka, token)
 
+        token = call(connect(b, 'carol'), 'CreateDelegationToken', 3)
         assert expire('bob')['ErrorCode'] == OWNER_MISMATCH and accepted(delegate(b.kafka, token))
         assert expire('alice')['ErrorCode'] == 0 and 'Invalid' in delegate(b.kafka, token)

@@ -12,7 +12,7 @@
 
 /* Nodes tell each other these numbers. */
 typedef enum cnk_token_change {
-    CNK_TOKEN_CREATE,     /* stores `token`. EPOLICY: a limit is reached */
+    CNK_TOKEN_CREATE,     /* stores `token`. EPOLICY: a limit is reached. EACCES: its user is deleted */
     CNK_TOKEN_SET_EXPIRY, /* of the token with that fingerprint; never beyond its max_ms. EFENCED: it has expired */
     CNK_TOKEN_DELETE,     /* the token with that fingerprint */
     CNK_TOKEN_SWEEP       /* deletes some tokens that had expired by token.expiry_ms */

@@ -60,8 +60,18 @@ static bool has_room(const plan *p, const cnk_meta_token *token) {
            all->user_bytes + token->users.len <= CNK_TOKENS_USER_BYTES_MAX;
 }
 
+/* The deletion of a user may overtake its request for a token. */
+static bool has_deleted_user(const plan *p, const cnk_meta_token *token) {
+    for (size_t place = 0; place < CNK_TOKEN_RENEWERS; place++)
+        if (token->sources[place] == CNK_PASSWORD_STORED &&
+            !cnk_meta_user_find(p->head, cnk_meta_token_user(token, place), CNK_PLAIN))
+            return true;
+    return false;
+}
+
 static int plan_creation(plan *p, const cnk_meta_token *token) {
     if (token->users.len == 0 || cnk_meta_token_find(p->head, &token->id)) return CHRONIK_EINVALIDREQUEST;
+    if (has_deleted_user(p, token)) return CHRONIK_EACCES;
     if (!has_room(p, token)) return CHRONIK_EPOLICY;
     if (p->head->features[CNK_FEATURE_SECURITY] < CNK_META_TOKENS_LEVEL)
         cnk_meta_command_feature(&p->command, CNK_FEATURE_SECURITY, CNK_META_TOKENS_LEVEL);

@@ -1,9 +1,15 @@
 /* Making, changing and deleting users that log in. admin.c shows the steps. A credential travels as its record's body does
- * (meta/users.c), in the value of one of the item's settings. */
+ * (meta/users.c), in the value of one of the item's settings.
+ *
+ * A user is deleted with its last credential. The same command deletes the delegation tokens that the user owns or has requested, so a
+ * later user of that name inherits none. */
 #include "broker/admin/admin.h"
 #include "broker/admin/op_users.h"
 #include "broker/shard/publish.h"
+#include "platform/base/assert.h"
+#include "platform/base/map.h"
 #include "platform/base/mem.h"
+#include "replication/meta/tokens.h"
 
 static void propose(cnk_admin *admin);
 static void answer(cnk_admin *admin, int code);
@@ -76,6 +82,58 @@ void cnk_admin_alter_users(cnk_admin *admin) {
     propose(admin);
 }
 
+/* The result of a checked item. */
+typedef struct user_change {
+    cnk_meta_user user;              /* the name */
+    bool has[CNK_SCRAM_SHA_512 + 1]; /* by mechanism: the user has such a credential afterwards */
+} user_change;
+
+static user_change change_of(const cnk_meta_image *head, const cnk_admin_item *item) {
+    user_change change = {0};
+    for (size_t i = 0; i < item->setting_count; i++) {
+        cnk_reader r = cnk_reader_of(item->settings[i].value.p, item->settings[i].value.len);
+        const int rc = cnk_meta_user_read(&r, &change.user);
+        CNK_ASSERT(rc == 0);
+
+        const cnk_text name = {change.user.name, change.user.name_len};
+        for (cnk_mechanism m = CNK_SCRAM_SHA_256; i == 0 && m <= CNK_SCRAM_SHA_512; m++)
+            change.has[m] = cnk_meta_user_find(head, name, m) != NULL;
+        change.has[change.user.credential.mechanism] = change.user.credential.iterations > 0;
+    }
+    return change;
+}
+
+static bool derives_from(const cnk_meta_token *token, const cnk_map *users) {
+    for (size_t place = 0; place < CNK_TOKEN_RENEWERS; place++) {
+        const cnk_text name = cnk_meta_token_user(token, place);
+        if (cnk_map_get_bytes(users, name.p, name.len)) return true;
+    }
+    return false;
+}
+
+/* Returns 0 or ENOMEM. */
+static int delete_tokens(cnk_admin *admin, const cnk_meta_image *head, cnk_meta_command *command) {
+    cnk_map deleted = {0};
+    int rc = 0;
+    for (size_t i = 0; head->tokens && i < admin->item_count && rc == 0; i++) {
+        cnk_admin_item *item = &admin->items[i];
+        if (item->error != 0) continue;
+
+        const user_change change = change_of(head, item);
+        if (change.has[CNK_SCRAM_SHA_256] || change.has[CNK_SCRAM_SHA_512]) continue;
+
+        cnk_text name;
+        rc = cnk_admin_text(admin, (cnk_text){change.user.name, change.user.name_len}, &name);
+        if (rc == 0) rc = cnk_map_put_bytes(&deleted, name.p, name.len, item);
+    }
+
+    for (size_t i = deleted.count > 0 ? head->tokens->count : 0; i-- > 0;)
+        if (derives_from(head->tokens->at[i], &deleted))
+            cnk_meta_command_token(command, &(cnk_meta_token){.id = head->tokens->at[i]->id});
+    cnk_map_free(&deleted);
+    return rc;
+}
+
 /* The feature comes before the first record that needs it. */
 static void propose(cnk_admin *admin) {
     cnk_meta *meta = cnk_publisher_meta(publisher(admin));
@@ -86,7 +144,9 @@ static void propose(cnk_admin *admin) {
     for (size_t i = 0; i < admin->item_count; i++)
         for (size_t s = 0; admin->items[i].error == 0 && s < admin->items[i].setting_count; s++)
             cnk_meta_command_user(&command, admin->items[i].settings[s].value);
-    const int code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
+
+    int code = delete_tokens(admin, cnk_meta_image_head(meta), &command);
+    if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, code);
 }

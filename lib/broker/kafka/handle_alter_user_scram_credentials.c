@@ -5,7 +5,7 @@
  * deleted. A deletion still removes the stored passwords that the option hides, since they would work again without it. It takes those of
  * both mechanisms, because a client stops at the first error. */
 #include "broker/auth/users.h"
-#include "broker/kafka/internal.h"
+#include "broker/kafka/login.h"
 #include "platform/base/map.h"
 
 #define NOT_THERE "Attempt to delete a user credential that does not exist"
@@ -90,9 +90,7 @@ static bool is_salted(const change *c, bool marked) {
 }
 
 static bool is_configured(const cnk_kafka_request *r, cnk_text name) {
-    const cnk_kafka_options *o = &r->conn->kafka->options;
-    return cnk_users_find(o->users, name, CNK_PLAIN) ||
-           (o->cluster_rights.naming_node && o->cluster_rights.naming_node(r->conn->kafka->shard, name) >= 0);
+    return cnk_kafka_user_is_configured(r->conn->kafka, name);
 }
 
 static const cnk_credential *stored(const cnk_kafka_request *r, cnk_text name, cnk_mechanism mechanism) {

@@ -147,6 +147,8 @@ static int token_make(const cnk_kafka_request *r, int64_t lifetime_ms, change *c
     token->issued_ms = cnk_kafka_wall_ms(r->conn->kafka);
     token->max_ms = after(token->issued_ms, lifetime_ms, o->delegation.lifetime_max_ms);
     token->expiry_ms = after(token->issued_ms, o->delegation.expiry_ms, token->max_ms - token->issued_ms);
+    token->sources[CNK_TOKEN_OWNER] = (uint8_t)cnk_kafka_password_source(r->conn->kafka, cnk_kafka_text_of(c->owner));
+    token->sources[CNK_TOKEN_REQUESTER] = (uint8_t)cnk_kafka_password_source(r->conn->kafka, caller_of(r));
     const int code = secrets_make(r, &token->id, &c->secrets);
     memcpy(token->fingerprint, c->secrets.fingerprint, sizeof token->fingerprint);
     return code;
@@ -207,7 +209,7 @@ static int set_expiry(cnk_kafka_request *r, cnk_kafka_bytes hmac, int64_t asked_
     const cnk_meta_token *token = token_of(r, c);
     if (token) cnk_uuid_format(&token->id, c->secrets.id); /* for the audit log */
 
-    /* The owner may be deleted, so a super user of all nodes may delete the token in its name. */
+    /* A super user of all nodes may delete the token in its owner's name. */
     if (cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;
     if (token && c->op.change == CNK_TOKEN_DELETE && is_super_user(r))
         c->op.caller = cnk_meta_token_user(token, CNK_TOKEN_OWNER);

@@ -25,6 +25,17 @@ bool cnk_kafka_login_begin(cnk_kafka_conn *c, cnk_mechanism mechanism, bool bare
 
 /* ---- who it is --------------------------------------------------------------------------------------------------- */
 
+bool cnk_kafka_user_is_configured(const cnk_kafka *k, cnk_text name) {
+    const cnk_kafka_options *o = &k->options;
+    return cnk_users_find(o->users, name, CNK_PLAIN) ||
+           (o->cluster_rights.naming_node && o->cluster_rights.naming_node(k->shard, name) >= 0);
+}
+
+cnk_password_source cnk_kafka_password_source(const cnk_kafka *k, cnk_text name) {
+    if (cnk_meta_user_find(cnk_shard_view_of(k->shard, NULL).image, name, CNK_PLAIN)) return CNK_PASSWORD_STORED;
+    return cnk_kafka_user_is_configured(k, name) ? CNK_PASSWORD_OPTION : CNK_PASSWORD_NONE;
+}
+
 /* A connection keeps the user and the mechanism of its first login. */
 static bool fits_connection(const cnk_kafka_conn *c, const cnk_sasl *s) {
     const size_t type = sizeof "User:" - 1;

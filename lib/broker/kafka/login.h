@@ -22,6 +22,7 @@
 #include "broker/kafka/internal.h"
 #include "broker/oauth/bearer.h"
 #include "broker/oauth/oauth.h"
+#include "replication/meta/tokens.h"
 
 #define CNK_KAFKA_TOKEN_HEAD                                                                                           \
     14u /* the header that a bare token gets: key, version, correlation, no client id, length */
@@ -76,6 +77,11 @@ static inline bool cnk_kafka_login_takes(int16_t api_key) {
 bool cnk_kafka_login_begin(cnk_kafka_conn *c, cnk_mechanism mechanism, bool bare);
 /* Takes a token; the answer follows when its hashes are made. What a handler returns. */
 int cnk_kafka_login_token(cnk_kafka_request *r, cnk_kafka_bytes token);
+
+/* Returns whether sasl.users names the user, on this node or on another. */
+bool cnk_kafka_user_is_configured(const cnk_kafka *k, cnk_text name);
+/* Returns where the user's password is kept. A stored one comes first. */
+cnk_password_source cnk_kafka_password_source(const cnk_kafka *k, cnk_text name);
 
 /* login_withdrawn.c: whether the connection's login is withdrawn. Notes the reason in c->withdrawn. */
 bool cnk_kafka_login_check_withdrawn(cnk_kafka_conn *c);

@@ -24,6 +24,15 @@ static const cnk_meta_token *find_valid(const cnk_kafka *k, const cnk_uuid *id) 
     return token && token->expiry_ms > cnk_kafka_wall_ms(k) ? token : NULL;
 }
 
+/* The metadata's leader deletes such a token only after it has heard all nodes: wiring/tokens.c. */
+static bool has_lost_user(const cnk_kafka *k, const cnk_meta_token *token) {
+    for (size_t place = 0; place < CNK_TOKEN_RENEWERS; place++)
+        if (token->sources[place] != CNK_PASSWORD_NONE &&
+            cnk_kafka_password_source(k, cnk_meta_token_user(token, place)) == CNK_PASSWORD_NONE)
+            return true;
+    return false;
+}
+
 static cnk_login_step refuse(cnk_kafka_login *login, const char *why) {
     login->refused = why;
     login->sasl.state = CNK_SASL_FAILED;
@@ -51,6 +60,7 @@ static cnk_login_step judge(cnk_kafka_login *login) {
         return refuse(login, "the token was made with another delegation.token.secret.key than this node's");
     if (s->state == CNK_SASL_FAILED) return refuse(login, "the delegation token's password is wrong");
     if (!token) return judge_missing(login);
+    if (has_lost_user(k, token)) return refuse(login, "the delegation token's user has been deleted");
     const cnk_text owner = cnk_meta_token_user(token, CNK_TOKEN_OWNER);
     memcpy(s->user, owner.p, owner.len);
     s->user_len = owner.len;

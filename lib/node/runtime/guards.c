@@ -174,3 +174,28 @@ int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user) {
         if (cnk_name_set_lists(&its->users, user)) return node;
     return -1;
 }
+
+bool cnk_runtime_guards_none_names(const cnk_runtime *rt, const cnk_users *users, cnk_text user) {
+    const struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
+    const cnk_meta_nodes *all = cnk_shard_image(first_of(rt))->nodes;
+    if (cnk_users_find(users, user, CNK_PLAIN)) return false;
+
+    for (size_t i = 0; cluster && all && i < all->count; i++) {
+        const cnk_guards *its = cnk_cluster_guards(cluster, all->at[i].who.node);
+        if (!its->told) return false;
+        if (its->users.sum == own_guards(rt)->users.sum) continue;
+        if (its->users.count == CNK_NAME_SET_MAX || cnk_name_set_lists(&its->users, user)) return false;
+    }
+    return true;
+}
+
+uint64_t cnk_runtime_guards_names_sum(const cnk_runtime *rt) {
+    const struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
+    const cnk_meta_nodes *all = cnk_shard_image(first_of(rt))->nodes;
+    uint64_t sum = 0;
+    for (size_t i = 0; cluster && all && i < all->count; i++) {
+        const cnk_guards *its = cnk_cluster_guards(cluster, all->at[i].who.node);
+        sum += (uint64_t)its->told + its->users.sum;
+    }
+    return sum;
+}

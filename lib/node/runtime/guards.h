@@ -26,5 +26,9 @@ void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *s
 bool cnk_runtime_guards_narrow(cnk_asker *asker);
 /* Returns a node whose sasl.users names the user, or -1. This node may be left out. On that shard. */
 int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user);
+/* Returns whether it is certain that no member's sasl.users names the user. Members that are down count too. */
+bool cnk_runtime_guards_none_names(const cnk_runtime *rt, const cnk_users *users, cnk_text user);
+/* Returns a number that changes with the names in any member's sasl.users, and when a member is first heard. */
+uint64_t cnk_runtime_guards_names_sum(const cnk_runtime *rt);
 
 #endif

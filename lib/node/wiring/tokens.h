@@ -1,4 +1,5 @@
-/* The regular work for tokens: providers fetch their keys, and the metadata's leader deletes expired delegation tokens. Shard 0's thread. */
+/* The regular work for tokens: providers fetch their keys, and the metadata's leader deletes the delegation tokens that have expired
+ * or lost their user. Shard 0's thread. */
 #ifndef CNK_NODE_TOKENS_H
 #define CNK_NODE_TOKENS_H
 

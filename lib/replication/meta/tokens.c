@@ -1,7 +1,8 @@
 /* See tokens.h.
  *
- * TOKEN, a record of the metadata: uuid id · 16 fingerprint · i64 issued · i64 expiry · i64 latest expiry · u32 length · users. It replaces the
- * token with that id, and needs level 4 of the feature `security`. A token's password is never written.
+ * TOKEN, a record of the metadata: uuid id · 16 fingerprint · i64 issued · i64 expiry · i64 latest expiry · u32 length · users · u8 source of
+ * the owner's password · u8 that of the requester's. The sources may be missing. It replaces the token with that id, and needs level 4 of the
+ * feature `security`. A token's password is never written.
  *
  * Images share the array, and arrays share the tokens. */
 #include "replication/meta/tokens.h"
@@ -54,6 +55,7 @@ void cnk_meta_token_write(const cnk_meta_token *t, cnk_writer *out) {
     cnk_write_le64(out, (uint64_t)t->expiry_ms);
     cnk_write_le64(out, (uint64_t)t->max_ms);
     cnk_write_text(out, t->users.p ? t->users : cnk_text_of(""));
+    cnk_write_bytes(out, t->sources, sizeof t->sources);
 }
 
 int cnk_meta_token_read(cnk_reader *body, cnk_meta_token *t) {
@@ -63,6 +65,8 @@ int cnk_meta_token_read(cnk_reader *body, cnk_meta_token *t) {
     t->expiry_ms = (int64_t)cnk_read_le64(body);
     t->max_ms = (int64_t)cnk_read_le64(body);
     t->users = cnk_read_text(body);
+    for (size_t place = 0; place < CNK_TOKEN_RENEWERS; place++)
+        t->sources[place] = cnk_reader_left(body) > 0 ? cnk_read_u8(body) : CNK_PASSWORD_NONE;
     if (body->error || !t->users.p) return CHRONIK_ECORRUPT;
     memcpy(t->fingerprint, fingerprint, sizeof t->fingerprint);
     cnk_reader users = cnk_reader_of(t->users.p, t->users.len);

@@ -10,11 +10,15 @@
 
 enum { CNK_TOKEN_OWNER, CNK_TOKEN_REQUESTER, CNK_TOKEN_RENEWERS }; /* places among a token's users */
 
+/* Where a user's password is kept. A user with a JWT, a certificate or a JAAS line has none. These numbers are stored. */
+typedef enum cnk_password_source { CNK_PASSWORD_NONE, CNK_PASSWORD_STORED, CNK_PASSWORD_OPTION } cnk_password_source;
+
 typedef struct cnk_meta_token {
     cnk_uuid id;
     uint8_t fingerprint[CNK_DELEGATION_FINGERPRINT_BYTES];
     int64_t issued_ms, expiry_ms, max_ms; /* Unix times */
     cnk_text users;                       /* each: u8 length · name. Empty, in a record alone: the token is deleted */
+    uint8_t sources[CNK_TOKEN_RENEWERS];  /* cnk_password_source of owner and requester, at the creation */
 } cnk_meta_token;
 
 typedef struct cnk_meta_tokens { /* immutable, once the image is published */
