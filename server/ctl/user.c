@@ -115,8 +115,6 @@ static bool report(ctl_change change) {
     return !change.error;
 }
 
-static bool has_warning(const ctl_change *change) { return !change->error && change->message && change->message[0]; }
-
 static void try_add(int32_t node, ctl_change *const *changes, int count) {
     const new_credential *one = changes[0]->data;
     cnk_alter_user_scram_credentials_request q = {0};
@@ -147,15 +145,11 @@ int ctl_user_add(const ctl *c) {
         ctl_die(CTL_USAGE, "--mechanism takes SCRAM-SHA-256 or SCRAM-SHA-512, and not '%s'", only);
     const char *password = new_password(c->words[0]);
 
-    ctl_change change = {0};
-    for (int i = 1; i <= 2; i++) {
+    /* SCRAM-SHA-256 comes last: the PostgreSQL port has no other mechanism, and takes only the newest password. */
+    for (int i = 2; i >= 1; i--) {
         if (only && strcasecmp(only, mechanisms[i]) != 0) continue;
-
-        change = ctl_user_set(&(ctl_credential){c->words[0], i, ITERATIONS}, password);
-        if (!report(change)) return CTL_FAILED;
+        if (!report(ctl_user_set(&(ctl_credential){c->words[0], i, ITERATIONS}, password))) return CTL_FAILED;
     }
-
-    if (has_warning(&change)) ctl_note("user %s: %s", change.name, change.message);
     return CTL_OK;
 }
 
@@ -186,17 +180,10 @@ int ctl_user_delete(const ctl *c) {
                 c->count == 1 ? ctl_text("user %s", c->words[0]) : ctl_text("these %d users", c->count));
     for (int i = 0; i < c->count; i++) {
         const int before = failed;
-        ctl_change change = {0};
-        for (int k = 0; k < count; k++) {
-            if (strcmp(users[k].user, c->words[i]) != 0) continue;
+        for (int k = 0; k < count && failed == before; k++)
+            if (strcmp(users[k].user, c->words[i]) == 0) failed += !report(ctl_user_unset(&users[k]));
 
-            change = ctl_user_unset(&users[k]);
-            failed += !report(change);
-        }
-
-        if (failed == before && has_warning(&change))
-            ctl_note("user %s: its stored password is deleted. %s", change.name, change.message);
-        else if (failed == before)
+        if (failed == before)
             ctl_note("user %s is deleted with its delegation tokens, but its ACLs stay. 'chronik-ctl acl "
                      "remove %s' ends the access that these ACLs give",
                      c->words[i], c->words[i]);

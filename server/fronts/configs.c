@@ -371,17 +371,21 @@ static const char *read_credential(const ctl_setting *s, int32_t *ret_iterations
     return p + 9;
 }
 
-/* A request takes one change of a user, so all are checked before the first is sent. */
+/* A request takes one change of a user, so all are checked before the first is sent. A new password for SCRAM-SHA-512 goes
+ * first, so that the one for SCRAM-SHA-256 is the newest, as after Kafka's single request. */
 static void alter_credentials(void) {
     ctl_credential one = {.user = names[0]};
     for (int i = 0; i < changed.count; i++)
         if (changed.all[i].value) read_credential(&changed.all[i], &one.iterations);
-    for (const ctl_setting *s = changed.all; s < changed.all + changed.count; s++) {
-        one.mechanism = ctl_user_mechanism(s->name);
-        const char *password = s->value ? read_credential(s, &one.iterations) : NULL;
-        const ctl_change change = password ? ctl_user_set(&one, password) : ctl_user_unset(&one);
-        front_check(change.error, change.message);
-    }
+    for (int round = 0; round < 2; round++)
+        for (const ctl_setting *s = changed.all; s < changed.all + changed.count; s++) {
+            if ((s->value && strcmp(s->name, "SCRAM-SHA-512") == 0) != (round == 0)) continue;
+
+            one.mechanism = ctl_user_mechanism(s->name);
+            const char *password = s->value ? read_credential(s, &one.iterations) : NULL;
+            const ctl_change change = password ? ctl_user_set(&one, password) : ctl_user_unset(&one);
+            front_check(change.error, change.message);
+        }
 }
 
 static bool is_quota(const char *name) {

@@ -1085,13 +1085,16 @@ def change_alice(b, verb, password):
 
 @case('security-gap')
 def a_new_password_beside_the_options(w):
+    """The mark behind the salt is that of release 0.1.6."""
+    first = w.node('--sasl-users', 'bob:secret')
+    assert security.set_password(secured.connect(first, 'bob'), 'alice', 'new', mark=b'\0over sasl.users') == 0
+    assert first.stop() == 0
     b = w.node(*secured.RIGHTS)
-    assert change_alice(b, ['add'], 'secret').count('sasl.users gives this user stays valid for PLAIN') == 1
     yield b
 
-    assert secured.ask(b, 'GET /admin/status', secured.basic('alice')).status == 200 and b.stop() == 0
+    assert secured.ask(b, 'GET /admin/status', secured.basic('alice', 'new')).status == 200 and b.stop() == 0
     b = w.node(*(word.replace('alice:secret', 'alice:new') for word in secured.RIGHTS))
-    assert entries(b, 'security-gap') and 'sasl.users' in change_alice(b, ['delete', '-y'], 'new')
+    assert entries(b, 'security-gap') and change_alice(b, ['add'], 'new') == ''
     assert [secured.ask(b, 'GET /admin/status', secured.basic('alice', p)).status for p in ('secret', 'new')] == [
         401,
         200,

@@ -1,10 +1,12 @@
 """A certificate, logins and ACLs for a secured broker."""
 
+import hashlib
 import ssl
 import struct
 import subprocess
 
 from . import raw
+from .messages import call
 from .waiting import PATIENCE_S
 
 AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
@@ -75,6 +77,19 @@ def connect(address, user=None, tls=None):
             assert log_in(c, user) == 0
 
     return raw.Connection(address, PATIENCE_S, greet=greet)
+
+
+def set_password(c, user, password, bits=256, mark=b''):
+    """Sets it for one SCRAM mechanism, and returns Kafka's error code. `mark` follows the salt."""
+    salt = b'salt' * 4
+    upsertion = {
+        'Name': user.encode(),
+        'Mechanism': bits // 256,
+        'Iterations': 4096,
+        'Salt': salt + mark,
+        'SaltedPassword': hashlib.pbkdf2_hmac(f'sha{bits}', password.encode(), salt, 4096),
+    }
+    return call(c, 'AlterUserScramCredentials', 0, Deletions=[], Upsertions=[upsertion])['Results'][0]['ErrorCode']
 
 
 def allow(c, user, operation, resource, *names, host='*'):

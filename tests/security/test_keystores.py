@@ -22,6 +22,7 @@ keys = tempfile.TemporaryDirectory(prefix='chronik-keys-')
 K = Path(keys.name)
 STORE, KEY = 'store-password-of-more-than-32-letters', 'hunter2'
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
+UNACCEPTABLE_CREDENTIAL = 93
 QUICK = ['--connection-failed-authentication-delay-ms', '1', '--tls-reload-ms', '50']
 
 
@@ -332,30 +333,12 @@ def test_scram_for_a_user_of_the_options(d):
         assert upsert(connect(b, 'alice'), 'bob', 'leaked') == 0
     with Daemon(d, '--sasl-users=alice:secret,bob:secret', *QUICK) as b:
         assert not scram(b.kafka, 256, 'bob', 'leaked') and metric(b, 'chronik_passwords_hidden', basic('alice')) == 1
-        assert upsert(connect(b, 'alice'), 'bob', 'second') == 0
-    with Daemon(d, '--sasl-users=alice:secret,bob:secret', *QUICK) as b:
-        for password, by_option in ('secret', True), ('second', False):
-            assert plain(b.kafka, 'bob', password) == scram(b.kafka, 512, 'bob', password) == by_option
-            assert (ask(b, 'GET /admin/topics', basic('bob', password)).status == 200) == by_option
-            assert scram(b.kafka, 256, 'bob', password) != by_option
-        assert (
-            metric(b, 'chronik_passwords_hidden', basic('alice')) == 0
-            and upsert(connect(b, 'alice'), 'alice', 'third') == 0
-        )
-        deleted = call(
-            connect(b, 'alice'),
-            'AlterUserScramCredentials',
-            0,
-            Deletions=[{'Name': b'alice', 'Mechanism': 1}],
-            Upsertions=[],
-        )
-        assert deleted['Results'][0]['ErrorCode'] == 0 and scram(b.kafka, 256, 'alice', 'secret')
+        assert upsert(connect(b, 'alice'), 'bob', 'second') == UNACCEPTABLE_CREDENTIAL
+        assert upsert(connect(b, 'alice'), 'bob', 'secret') == 0
+        assert metric(b, 'chronik_passwords_hidden', basic('alice')) == 0
+        assert scram(b.kafka, 256, 'bob', 'secret') and not scram(b.kafka, 256, 'bob', 'second')
     with Daemon(d, '--sasl-users=alice:secret', *QUICK) as b:
-        assert (
-            plain(b.kafka, 'bob', 'second')
-            and scram(b.kafka, 256, 'bob', 'second')
-            and not plain(b.kafka, 'bob', 'secret')
-        )
+        assert not any(plain(b.kafka, 'bob', password) for password in ('leaked', 'second', 'secret'))
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -2,7 +2,6 @@
 """The PostgreSQL port has the users, the key, the tokens, the TLS, the rights and the quotas of /_sql, on any node."""
 
 import contextlib
-import hashlib
 import os
 import re
 import shutil
@@ -17,8 +16,9 @@ import pytest
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
 from port import PORT, Session, dial, fill_shop, message, refusal
 
-from lib import NODES, Cluster, Daemon, main, raw, until
+from lib import NODES, Cluster, Daemon, main, raw, security, until
 from lib.asking import batch, fill, need_sql, sql
+from lib.ctl import ctl
 from lib.messages import call
 from lib.secured import RIGHTS, USERS, basic, connect
 from lib.security import allow, certificate
@@ -30,15 +30,7 @@ ELSEWHERE = '192.0.2.1'  # only in a network namespace of the test's own
 
 
 def set_password(c, user, password, bits=256):
-    salted = hashlib.pbkdf2_hmac(f'sha{bits}', password.encode(), b'salt' * 4, 4096)
-    upsertion = {
-        'Name': user.encode(),
-        'Mechanism': bits // 256,
-        'Iterations': 4096,
-        'Salt': b'salt' * 4,
-        'SaltedPassword': salted,
-    }
-    assert call(c, 'AlterUserScramCredentials', 0, Deletions=[], Upsertions=[upsertion])['Results'][0]['ErrorCode'] == 0
+    assert security.set_password(c, user, password, bits) == 0
 
 
 def who(s):
@@ -72,6 +64,28 @@ def test_logins(d):
         with Daemon(f'{d}/{mechanisms}', *PORT, *USERS, '--sasl-enabled-mechanisms', mechanisms) as b:
             assert Session(b, 'bob').asked == asked
             assert asked == PASSWORD or 'PLAIN' in refusal(b, 'bob', options='-c login=password')[1]
+
+
+def test_only_the_newest_password_counts(d):
+    with Daemon(d, *PORT, *USERS) as b:
+        c = connect(b, 'alice')
+        set_password(c, 'carol', 'old')
+        before = Session(b, 'carol', 'old')
+
+        set_password(c, 'carol', 'new', 512)
+        assert before.ask('SELECT 1').error[0] == '28000'
+        assert 'user add' in refusal(b, 'carol', 'old')[1]
+        assert refusal(b, 'carol', 'old', options='-c login=password')[0] == '28P01'
+        assert who(Session(b, 'carol', 'new', options='-c login=password')) == (PASSWORD, 'carol')
+
+        login = '-Xsasl.username=alice', '-Xsasl.password=secret'
+        ctl(b.kafka, 'user', 'add', 'carol', *login, given=b'third\n')
+        last = Session(b, 'carol', 'third')
+        assert who(last) == (SCRAM, 'carol')
+
+        ctl(b.kafka, 'user', 'delete', 'carol', '-y', *login)
+        ctl(b.kafka, 'user', 'add', 'carol', *login, given=b'third\n')
+        assert last.ask('SELECT 1').error[0] == '28000'
 
 
 def test_a_session_ends_with_its_login(d):

@@ -35,7 +35,7 @@ int cnk_broker_log_out(cnk_shard *shard, cnk_log_out *op) {
 static bool has_room(const cnk_meta_logouts *all, uint64_t owner, int64_t forget_ms) {
     size_t kept = 0, owned = 0;
     for (size_t i = 0; all && i < all->count; i++) {
-        if (all->at[i].expiry_ms < forget_ms) continue;
+        if (all->at[i].expiry_ms < forget_ms || all->at[i].expiry_ms == CNK_META_LOGOUT_FOREVER) continue;
         kept++;
         owned += all->at[i].owner == owner;
     }
@@ -51,7 +51,7 @@ static int plan(const cnk_admin *admin, const cnk_meta_image *head, cnk_meta_com
     const cnk_meta_logout logout = cnk_meta_logout_read(&bytes);
     if (bytes.error) return admin->items[0].error = CHRONIK_EINVALIDREQUEST;
     if (!has_room(head->logouts, logout.owner, forget_ms)) return admin->items[0].error = CHRONIK_EPOLICY;
-    cnk_meta_command_logout(command, &logout, forget_ms);
+    cnk_meta_command_logouts(command, &logout, 1, forget_ms);
     return 0;
 }
 

@@ -12,6 +12,7 @@ typedef struct cnk_alter_user {
     cnk_text name;                     /* 1 to CNK_USER_BYTES_MAX bytes */
     const cnk_credential *credentials; /* with iterations 0: the one for this mechanism goes */
     size_t credential_count;           /* at most one for each mechanism */
+    bool stays;                        /* sasl.users keeps the user, so its delegation tokens stay too */
     /* answered: ENOTFOUND: there is none that could go; nothing of this user has changed then */
     int error;
 } cnk_alter_user;

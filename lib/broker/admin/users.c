@@ -1,5 +1,5 @@
 /* Making, changing and deleting users that log in. admin.c shows the steps. A credential travels as its record's body does
- * (meta/users.c), in the value of one of the item's settings.
+ * (meta/users.c), in the value of one of the item's settings. Their name is STAYS if the user outlives its stored credentials.
  *
  * A user is deleted with its last credential. The same command deletes the delegation tokens that the user owns or has requested, so a
  * later user of that name inherits none. */
@@ -10,6 +10,9 @@
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
 #include "replication/meta/tokens.h"
+#include "replication/meta/users.h"
+
+#define STAYS "stays"
 
 static void propose(cnk_admin *admin);
 static void answer(cnk_admin *admin, int code);
@@ -39,7 +42,7 @@ int cnk_broker_alter_users(cnk_shard *shard, cnk_alter_users *op) {
         item->settings = cnk_arena_alloc(&admin->arena, (u->credential_count + 1) * sizeof *item->settings);
         if (item->settings == NULL) rc = CHRONIK_ENOMEM;
         for (size_t c = 0; c < u->credential_count && rc == 0; c++) {
-            item->settings[c].name = (cnk_text){NULL, 0};
+            item->settings[c].name = u->stays ? cnk_text_of(STAYS) : (cnk_text){NULL, 0};
             rc = add_credential(admin, u->name, &u->credentials[c], &item->settings[c].value);
         }
     }
@@ -84,8 +87,10 @@ void cnk_admin_alter_users(cnk_admin *admin) {
 
 /* The result of a checked item. */
 typedef struct user_change {
-    cnk_meta_user user;              /* the name */
-    bool has[CNK_SCRAM_SHA_512 + 1]; /* by mechanism: the user has such a credential afterwards */
+    cnk_meta_user user;                 /* the name */
+    bool has[CNK_SCRAM_SHA_512 + 1];    /* by mechanism: the user has such a credential afterwards */
+    bool is_set[CNK_SCRAM_SHA_512 + 1]; /* the item has stored it */
+    bool stays;
 } user_change;
 
 static user_change change_of(const cnk_meta_image *head, const cnk_admin_item *item) {
@@ -99,6 +104,8 @@ static user_change change_of(const cnk_meta_image *head, const cnk_admin_item *i
         for (cnk_mechanism m = CNK_SCRAM_SHA_256; i == 0 && m <= CNK_SCRAM_SHA_512; m++)
             change.has[m] = cnk_meta_user_find(head, name, m) != NULL;
         change.has[change.user.credential.mechanism] = change.user.credential.iterations > 0;
+        change.is_set[change.user.credential.mechanism] = change.user.credential.iterations > 0;
+        change.stays = cnk_text_is(item->settings[i].name, STAYS);
     }
     return change;
 }
@@ -120,7 +127,7 @@ static int delete_tokens(cnk_admin *admin, const cnk_meta_image *head, cnk_meta_
         if (item->error != 0) continue;
 
         const user_change change = change_of(head, item);
-        if (change.has[CNK_SCRAM_SHA_256] || change.has[CNK_SCRAM_SHA_512]) continue;
+        if (change.stays || change.has[CNK_SCRAM_SHA_256] || change.has[CNK_SCRAM_SHA_512]) continue;
 
         cnk_text name;
         rc = cnk_admin_text(admin, (cnk_text){change.user.name, change.user.name_len}, &name);
@@ -132,6 +139,28 @@ static int delete_tokens(cnk_admin *admin, const cnk_meta_image *head, cnk_meta_
             cnk_meta_command_token(command, &(cnk_meta_token){.id = head->tokens->at[i]->id});
     cnk_map_free(&deleted);
     return rc;
+}
+
+/* Records each password for SCRAM-SHA-512 that is newer than the user's other one. Returns 0 or ENOMEM. */
+static int supersede_passwords(cnk_admin *admin, const cnk_meta_image *head, cnk_meta_command *command) {
+    cnk_meta_logout *superseded = cnk_arena_alloc(&admin->arena, admin->item_count * sizeof *superseded);
+    size_t count = 0;
+    if (superseded == NULL) return CHRONIK_ENOMEM;
+
+    for (size_t i = 0; i < admin->item_count; i++) {
+        if (admin->items[i].error != 0) continue;
+
+        const user_change change = change_of(head, &admin->items[i]);
+        if (!change.is_set[CNK_SCRAM_SHA_512] || change.is_set[CNK_SCRAM_SHA_256] || !change.has[CNK_SCRAM_SHA_256])
+            continue;
+
+        const cnk_text name = {change.user.name, change.user.name_len};
+        superseded[count] = cnk_meta_user_supersession(name, cnk_meta_user_find(head, name, CNK_SCRAM_SHA_256));
+        count += !cnk_meta_is_logged_out(head, &superseded[count].id);
+    }
+
+    if (count > 0) cnk_meta_command_logouts(command, superseded, count, 0);
+    return 0;
 }
 
 /* The feature comes before the first record that needs it. */
@@ -146,6 +175,7 @@ static void propose(cnk_admin *admin) {
             cnk_meta_command_user(&command, admin->items[i].settings[s].value);
 
     int code = delete_tokens(admin, cnk_meta_image_head(meta), &command);
+    if (code == 0) code = supersede_passwords(admin, cnk_meta_image_head(meta), &command);
     if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, code);

@@ -3,7 +3,6 @@
 
 #include "broker/auth/hash.h"
 #include "broker/auth/users.h"
-#include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 
@@ -40,12 +39,6 @@ int cnk_credential_unknown(cnk_credential *ret, cnk_mechanism mechanism, cnk_tex
 
 static const char override_mark[CNK_OVERRIDE_MARK_BYTES + 1] = "\0over sasl.users";
 
-void cnk_credential_mark_override(cnk_credential *c) {
-    CNK_ASSERT(c->salt_len + CNK_OVERRIDE_MARK_BYTES <= sizeof c->salt);
-    memcpy(c->salt + c->salt_len, override_mark, CNK_OVERRIDE_MARK_BYTES);
-    c->salt_len += CNK_OVERRIDE_MARK_BYTES;
-}
-
 bool cnk_credential_overrides(const cnk_credential *c) {
     return c && c->salt_len > CNK_OVERRIDE_MARK_BYTES &&
            memcmp(c->salt + c->salt_len - CNK_OVERRIDE_MARK_BYTES, override_mark, CNK_OVERRIDE_MARK_BYTES) == 0;
@@ -58,8 +51,8 @@ size_t cnk_credential_salt_len(const cnk_credential *c) {
 /* ---- the option's users ------------------------------------------------------------------------------------------ */
 
 typedef struct user {
-    char *name; /* its memory has the password behind it, until that is hashed */
-    size_t name_len;
+    char *name; /* its memory has the password behind it */
+    size_t name_len, password_len;
     cnk_credential credentials[2]; /* SCRAM-SHA-256, SCRAM-SHA-512 */
     uint8_t password_mark[CNK_HMAC_BYTES];
 } user;
@@ -71,7 +64,10 @@ struct cnk_users {
 
 void cnk_users_free(cnk_users *users) {
     if (!users) return;
-    for (size_t i = 0; i < users->count; i++) cnk_free(users->items[i].name);
+    for (size_t i = 0; i < users->count; i++) {
+        cnk_wipe(users->items[i].name, users->items[i].name_len + 1 + users->items[i].password_len);
+        cnk_free(users->items[i].name);
+    }
     if (users->items) cnk_wipe(users->items, users->count * sizeof *users->items);
     cnk_free(users->items);
     cnk_free(users);
@@ -93,9 +89,10 @@ static int add(cnk_users *users, cnk_text name, cnk_text password, cnk_text secr
     if (cnk_array_reserve(&items, &users->capacity, users->count + 1, sizeof *users->items)) return CHRONIK_ENOMEM;
     users->items = items;
     user *u = &users->items[users->count];
-    *u = (user){.name = cnk_malloc(name.len + 1), .name_len = name.len};
+    *u = (user){.name = cnk_malloc(name.len + 1 + password.len), .name_len = name.len, .password_len = password.len};
     if (!u->name) return CHRONIK_ENOMEM;
     memcpy(u->name, name.p, name.len + 1);
+    memcpy(u->name + name.len + 1, password.p, password.len);
     users->count++;
     int rc = cnk_hmac(password, name, u->password_mark);
     for (int i = 0; !rc && i < 2; i++) {
@@ -155,10 +152,16 @@ const cnk_credential *cnk_users_find(const cnk_users *users, cnk_text name, cnk_
     return u ? &u->credentials[mechanism == CNK_SCRAM_SHA_512] : NULL;
 }
 
-const cnk_credential *cnk_users_choose(const cnk_users *users, cnk_text name, cnk_mechanism mechanism,
-                                       const cnk_credential *stored) {
-    const cnk_credential *own = cnk_users_find(users, name, mechanism);
-    return !own || (mechanism != CNK_PLAIN && cnk_credential_overrides(stored)) ? stored : own;
+int cnk_users_check_credential(const cnk_users *users, cnk_text name, const cnk_credential *credential) {
+    const user *u = find(users, name);
+    if (!u) return CHRONIK_EACCES;
+
+    cnk_credential own = *credential;
+    int rc = cnk_credential_hash(&own, (cnk_text){u->name + u->name_len + 1, u->password_len});
+    if (!rc && !cnk_same_secret(own.stored_key, credential->stored_key, cnk_mechanism_bytes(own.mechanism)))
+        rc = CHRONIK_EACCES;
+    cnk_wipe(&own, sizeof own);
+    return rc;
 }
 
 const uint8_t *cnk_users_password_mark(const cnk_users *users, cnk_text name) {

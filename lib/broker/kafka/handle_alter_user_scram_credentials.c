@@ -1,16 +1,15 @@
 /* AlterUserScramCredentials (KIP-554): users get credentials, and lose them. The client has salted the password; what comes of that is
  * kept. Each user is changed as a whole, or not at all.
  *
- * A user that sasl.users names on some node may get credentials, which then count for SCRAM (auth/users.h). The option's password cannot be
- * deleted. A deletion still removes the stored passwords that the option hides, since they would work again without it. It takes those of
- * both mechanisms, because a client stops at the first error. */
+ * A user that sasl.users names on some node has the option's password, which cannot be changed or deleted here. Setting that same password
+ * succeeds, since init jobs do so for the users of a compose file. It removes the user's stored passwords, and so does a refused deletion:
+ * they would work without the option. Both mechanisms go, because a client stops at the first error. */
 #include "broker/auth/users.h"
 #include "broker/kafka/login.h"
 #include "platform/base/map.h"
 
 #define NOT_THERE "Attempt to delete a user credential that does not exist"
 #define CONFIGURED "The option sasl.users of a node names this user: change it there"
-#define STILL_VALID "The password that the option sasl.users gives this user stays valid"
 
 typedef cnk_alter_user_scram_credentials_response_alter_user_scram_credentials_result user_out;
 
@@ -26,7 +25,8 @@ typedef struct user_state {
     cnk_kafka_string name;
     cnk_credential credentials[2];
     size_t count;
-    bool hidden; /* sasl.users names it, and its stored passwords go */
+    bool hidden;   /* sasl.users names it, and its stored passwords go */
+    bool confirms; /* it gets the password that sasl.users gives it */
     int16_t error;
     const char *text;
     cnk_alter_user *op; /* NULL: it is refused already */
@@ -57,7 +57,7 @@ static int answer(cnk_kafka_request *r, users_state *s) {
         take_error(&s->users[i]);
         if (!s->users[i].error && s->users[i].hidden) {
             s->users[i].error = CNK_KAFKA_UNACCEPTABLE_CREDENTIAL;
-            s->users[i].text = CONFIGURED ". The stored password that it was hiding is deleted";
+            s->users[i].text = CONFIGURED ". Its stored password is deleted";
         }
         out.results.items[out.results.count++] =
             (user_out){s->users[i].name, s->users[i].error, cnk_kafka_string_of(s->users[i].text)};
@@ -84,8 +84,8 @@ static void refuse(user_state *u, int16_t error, const char *text) {
 }
 
 /* A salted password has the length of its hash. */
-static bool is_salted(const change *c, bool marked) {
-    return c->salt.len > 0 && c->salt.len <= CNK_SALT_BYTES_MAX - (marked ? CNK_OVERRIDE_MARK_BYTES : 0) &&
+static bool is_salted(const change *c) {
+    return c->salt.len > 0 && c->salt.len <= CNK_SALT_BYTES_MAX &&
            c->salted.len == (int32_t)cnk_mechanism_bytes((cnk_mechanism)c->mechanism);
 }
 
@@ -97,23 +97,16 @@ static const cnk_credential *stored(const cnk_kafka_request *r, cnk_text name, c
     return cnk_meta_user_find(cnk_kafka_request_view(r).image, name, mechanism);
 }
 
-static bool has_hidden(const cnk_kafka_request *r, cnk_text name) {
-    return cnk_credential_is_hidden(stored(r, name, CNK_SCRAM_SHA_256)) ||
-           cnk_credential_is_hidden(stored(r, name, CNK_SCRAM_SHA_512));
-}
-
 static bool deletes_hidden(const cnk_kafka_request *r, const change *c) {
     const cnk_text name = cnk_kafka_text_of(c->name);
     return c->salted.len < 0 && (c->mechanism == CNK_SCRAM_SHA_256 || c->mechanism == CNK_SCRAM_SHA_512) &&
-           is_configured(r, name) && has_hidden(r, name);
+           is_configured(r, name) && stored(r, name, CNK_PLAIN);
 }
 
-static void delete_hidden(const cnk_kafka_request *r, user_state *u) {
-    u->hidden = true;
+static void delete_stored(const cnk_kafka_request *r, user_state *u) {
     u->count = 0;
     for (cnk_mechanism m = CNK_SCRAM_SHA_256; m <= CNK_SCRAM_SHA_512; m++)
-        if (cnk_meta_user_find(cnk_kafka_request_view(r).image, cnk_kafka_text_of(u->name), m))
-            u->credentials[u->count++] = (cnk_credential){.mechanism = m};
+        if (stored(r, cnk_kafka_text_of(u->name), m)) u->credentials[u->count++] = (cnk_credential){.mechanism = m};
 }
 
 /* The first thing that is wrong is told. */
@@ -127,10 +120,7 @@ static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Username must not have more than 255 bytes");
     else if (mechanism != CNK_SCRAM_SHA_256 && mechanism != CNK_SCRAM_SHA_512)
         refuse(u, CNK_KAFKA_UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism");
-    else if (u->hidden)
-        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL,
-               CONFIGURED ". It hides a stored password, which deleting the user removes");
-    else if (goes && !stored(r, name, mechanism) && is_configured(r, name))
+    else if (u->hidden || (goes && is_configured(r, name)))
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, CONFIGURED);
     else if (goes && !stored(r, name, mechanism))
         refuse(u, CNK_KAFKA_RESOURCE_NOT_FOUND, NOT_THERE);
@@ -138,7 +128,7 @@ static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Too few iterations");
     else if (!goes && c->iterations > CNK_SCRAM_ITERATIONS_MAX)
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Too many iterations");
-    else if (!goes && !is_salted(c, is_configured(r, name)))
+    else if (!goes && !is_salted(c))
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "The salt, or the salted password, has no legal length");
     for (size_t i = 0; i < u->count; i++)
         if (u->credentials[i].mechanism == mechanism)
@@ -154,22 +144,26 @@ static int add(cnk_kafka_request *r, users_state *s, const change *c) {
         if (cnk_map_put_bytes(&s->by_name, name.p, name.len, u)) return CHRONIK_ENOMEM;
     }
     if (deletes_hidden(r, c)) {
-        delete_hidden(r, u);
+        u->hidden = true;
+        delete_stored(r, u);
         return 0;
     }
     check(r, u, c);
     if (u->error) return 0;
     cnk_credential *to = &u->credentials[u->count++];
     to->mechanism = (cnk_mechanism)c->mechanism;
-    if (is_configured(r, name)) /* a warning: it goes with a success */
-        u->text =
-            c->salted.len < 0 ? STILL_VALID ": remove it there" : STILL_VALID " for PLAIN and HTTP: change it there";
     if (c->salted.len < 0) return 0;
     to->iterations = (uint32_t)c->iterations;
     to->salt_len = (uint32_t)c->salt.len;
     memcpy(to->salt, c->salt.data, to->salt_len);
-    if (is_configured(r, name)) cnk_credential_mark_override(to);
-    return cnk_credential_of_salted(to, c->salted.data);
+    int code = cnk_credential_of_salted(to, c->salted.data);
+    if (code || !is_configured(r, name)) return code;
+
+    code = cnk_users_check_credential(r->conn->kafka->options.users, name, to);
+    u->confirms = code == 0;
+    if (code != CHRONIK_EACCES) return code;
+    refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, CONFIGURED);
+    return 0;
 }
 
 static int add_all(cnk_kafka_request *r, users_state *s, const cnk_alter_user_scram_credentials_request *in) {
@@ -192,10 +186,13 @@ static int start(cnk_kafka_request *r, users_state *s) {
     if (!s->op.users) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < s->count; i++) {
         user_state *u = &s->users[i];
-        if (u->error) continue;
+        if (u->confirms) delete_stored(r, u);
+        if (u->error || u->count == 0) continue;
         u->op = &s->op.users[s->op.user_count++];
-        *u->op = (cnk_alter_user){
-            .name = cnk_kafka_text_of(u->name), .credentials = u->credentials, .credential_count = u->count};
+        *u->op = (cnk_alter_user){.name = cnk_kafka_text_of(u->name),
+                                  .credentials = u->credentials,
+                                  .credential_count = u->count,
+                                  .stays = u->confirms};
     }
     s->op.context = &r->context;
     s->op.timeout_ms = CNK_KAFKA_ALTER_MS;

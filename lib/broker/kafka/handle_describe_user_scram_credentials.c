@@ -1,8 +1,8 @@
 /* DescribeUserScramCredentials (KIP-554): who may log in, and how the passwords are kept: those of the metadata, and those that the option
  * sasl.users names. */
-#include "broker/auth/users.h"
 #include "broker/kafka/internal.h"
 #include "platform/base/map.h"
+#include "replication/meta/users.h"
 
 typedef cnk_describe_user_scram_credentials_response_describe_user_scram_credentials_result user_out;
 typedef cnk_describe_user_scram_credentials_response_credential_info info_out;
@@ -23,8 +23,7 @@ static bool describe(cnk_kafka_request *r, user_out *user) {
     user->credential_infos.items = cnk_kafka_request_alloc(r, 2, sizeof(info_out));
     if (!user->credential_infos.items) return false;
     for (int m = CNK_SCRAM_SHA_512; m >= CNK_SCRAM_SHA_256; m--) { /* in Kafka's order */
-        const cnk_credential *stored = cnk_meta_user_find(cnk_kafka_request_view(r).image, name, (cnk_mechanism)m);
-        const cnk_credential *c = cnk_users_choose(users, name, (cnk_mechanism)m, stored);
+        const cnk_credential *c = cnk_meta_user_choose(cnk_kafka_request_view(r).image, users, name, (cnk_mechanism)m);
         if (c)
             user->credential_infos.items[user->credential_infos.count++] =
                 (info_out){(int8_t)m, (int32_t)c->iterations};

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/auth/users.h"
+#include "replication/meta/users.h"
 
 /* Kafka's words, the same whatever was wrong. */
 #define FAILED "Authentication failed: Invalid username or password"
@@ -55,32 +55,27 @@ static int64_t valid_ms(const cnk_kafka_conn *c, const cnk_sasl *s) {
     return ms < VALID_MS_MAX ? ms : VALID_MS_MAX;
 }
 
-static const cnk_credential *stored_credential(const cnk_kafka_conn *c, const cnk_sasl *s) {
-    return cnk_meta_user_find(cnk_shard_view_of(c->kafka->shard, NULL).image, (cnk_text){s->user, s->user_len},
-                              s->mechanism);
+/* NULL: there is no such user. */
+static const cnk_credential *credential_of(const cnk_kafka_conn *c, const cnk_sasl *s) {
+    const cnk_text name = {s->user, s->user_len};
+    if (s->mechanism == CNK_PLAIN && c->door->plain_users) return cnk_users_find(c->door->plain_users, name, CNK_PLAIN);
+    return cnk_meta_user_choose(cnk_shard_view_of(c->kafka->shard, NULL).image, c->kafka->options.users, name,
+                                s->mechanism);
 }
 
 /* Whether the password is looked up in the metadata, and not in the options. */
 static bool is_stored_user(const cnk_kafka_conn *c, const cnk_sasl *s) {
     if (s->mechanism == CNK_OAUTHBEARER || s->delegated) return false;
     if (s->mechanism == CNK_PLAIN && c->door->plain_users) return false;
-    const cnk_credential *stored = stored_credential(c, s);
-    return cnk_users_choose(c->kafka->options.users, (cnk_text){s->user, s->user_len}, s->mechanism, stored) == stored;
-}
-
-/* NULL: there is no such user. */
-static const cnk_credential *credential_of(const cnk_kafka_request *r, const cnk_sasl *s) {
-    const cnk_text name = {s->user, s->user_len};
-    const cnk_users *only = s->mechanism == CNK_PLAIN ? r->conn->door->plain_users : NULL;
-    if (is_stored_user(r->conn, s)) return stored_credential(r->conn, s);
-    return cnk_users_find(only ? only : r->conn->kafka->options.users, name, s->mechanism);
+    const cnk_credential *own = cnk_users_find(c->kafka->options.users, (cnk_text){s->user, s->user_len}, s->mechanism);
+    return !own || credential_of(c, s) != own;
 }
 
 /* The unknown get a credential, too, that nothing fits. ENOMEM. */
 static int credential_find(const cnk_kafka_request *r, cnk_sasl *s) {
     const cnk_kafka_options *o = &r->conn->kafka->options;
     const cnk_text name = {s->user, s->user_len};
-    const cnk_credential *found = credential_of(r, s);
+    const cnk_credential *found = credential_of(r->conn, s);
     s->known = found && fits_connection(r->conn, s);
     if (found) s->credential = *found;
     return found ? 0 : cnk_credential_unknown(&s->credential, s->mechanism, o->login_secret, name);
@@ -92,7 +87,7 @@ static int check_password(cnk_kafka_login *login) { return cnk_sasl_answer(&logi
 static cnk_login_step judge_password(cnk_kafka_login *login) {
     cnk_sasl *s = &login->sasl;
     if (s->state != CNK_SASL_DONE) return CNK_LOGIN_ANSWER;
-    const cnk_credential *now = credential_of(login->request, s);
+    const cnk_credential *now = credential_of(login->request->conn, s);
     if (!now || !cnk_same_secret(now->stored_key, s->credential.stored_key, cnk_mechanism_bytes(now->mechanism)))
         s->state = CNK_SASL_FAILED;
     return CNK_LOGIN_ANSWER;

@@ -28,6 +28,7 @@
 #include "platform/base/utf8.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
+#include "replication/meta/users.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
 enum { QUEUE_MAX = 4096, KEY_PAUSE_NS = 500000 };
@@ -216,8 +217,8 @@ static int look_up(login_check *c) {
     cnk_sasl *s = &c->sasl;
     const cnk_text name = {s->user, s->user_len};
     char key[SECRET_BYTES + CNK_HMAC_BYTES];
-    const cnk_credential *found = cnk_users_find(rest->transport->users, name, CNK_PLAIN);
-    if (!found) found = cnk_meta_user_find(cnk_shard_image(rest->rt->shards[c->shard].broker), name, CNK_PLAIN);
+    const cnk_credential *found = cnk_meta_user_choose(cnk_shard_image(rest->rt->shards[c->shard].broker),
+                                                       rest->transport->users, name, CNK_PLAIN);
     s->known = found != NULL;
     if (found) s->credential = *found;
     memcpy(key, c->all->secret, SECRET_BYTES);

@@ -23,6 +23,7 @@
 #include "platform/base/assert.h"
 #include "platform/http/text.h"
 #include "replication/meta/logouts.h"
+#include "replication/meta/users.h"
 
 /* A browser has a cookie of this name for each path prefix under which it has logged in. */
 enum { COOKIES_MAX = 4 };
@@ -35,8 +36,7 @@ static int64_t wall_ms(const cnk_api *rest) {
 }
 
 const cnk_credential *cnk_api_session_credential(const cnk_api *rest, const char *user) {
-    const cnk_credential *found = cnk_users_find(rest->transport->users, cnk_text_of(user), CNK_PLAIN);
-    return found ? found : cnk_meta_user_find(image_of(rest), cnk_text_of(user), CNK_PLAIN);
+    return cnk_meta_user_choose(image_of(rest), rest->transport->users, cnk_text_of(user), CNK_PLAIN);
 }
 
 /* There are two secrets while cluster.secret changes. The first one signs, and both are accepted. */
@@ -50,6 +50,7 @@ static int make_mac(const cnk_api *rest, const api_session *session, cnk_text se
     cnk_text shown = cnk_text_of(session->kind == API_SESSION_KEY ? rest->admin_key : "");
     if (credential) {
         const uint8_t *mark = cnk_users_password_mark(rest->transport->users, cnk_text_of(session->user));
+        if (cnk_credential_overrides(credential)) mark = NULL;
         shown = (cnk_text){(const char *)(mark ? mark : credential->stored_key), CNK_HMAC_BYTES};
     }
     return cnk_api_cookie_mac(session, secret, &rest->rt->identity.cluster_id, shown, ret_mac);

@@ -134,8 +134,8 @@ static void survey_second_passwords(const cnk_runtime *rt, const cnk_users *user
         snprintf(user, sizeof user, "%.*s", (int)name.len, name.p);
         cnk_problem_raise(
             rt->problems, CNK_PROBLEM_SECURITY_GAP, user,
-            "the user '%s' has a new password for SCRAM, but PLAIN and HTTP still take the one in sasl.users. "
-            "Put the new one there, and restart. Then 'chronik-ctl user delete' removes the stored copy",
+            "a stored password of the user '%s' overrides the one in sasl.users. Put the password that should count "
+            "there, and restart. Then set it with 'chronik-ctl user add', which removes the stored one",
             user);
     }
 }
@@ -168,10 +168,11 @@ bool cnk_runtime_guards_narrow(cnk_asker *asker) {
 }
 
 int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user) {
-    const cnk_guards *its;
-    int32_t node;
-    for (size_t it = 0; (its = next_node(shard, &it, &node)) != NULL;)
-        if (cnk_name_set_lists(&its->users, user)) return node;
+    const struct cnk_cluster *cluster = cnk_shard_cluster(shard);
+    const cnk_meta_nodes *all = cnk_shard_image(shard)->nodes;
+    for (size_t i = 0; cluster && all && i < all->count; i++)
+        if (cnk_name_set_lists(&cnk_cluster_guards(cluster, all->at[i].who.node)->users, user))
+            return all->at[i].who.node;
     return -1;
 }
 

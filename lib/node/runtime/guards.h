@@ -24,7 +24,7 @@ void cnk_runtime_guards_survey(cnk_runtime *rt, const cnk_users *users);
 void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *say, void *arg);
 /* Takes from the asker each right that another node's options would refuse. Returns whether it took any. On the asker's shard. */
 bool cnk_runtime_guards_narrow(cnk_asker *asker);
-/* Returns a node whose sasl.users names the user, or -1. This node may be left out. On that shard. */
+/* Returns a node whose sasl.users names the user, also if it is down, or -1. This node may be left out. On that shard. */
 int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user);
 /* Returns whether it is certain that no member's sasl.users names the user. Members that are down count too. */
 bool cnk_runtime_guards_none_names(const cnk_runtime *rt, const cnk_users *users, cnk_text user);

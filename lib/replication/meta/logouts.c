@@ -55,6 +55,21 @@ int cnk_meta_logouts_apply(cnk_meta_image *image, cnk_reader *body) {
     return 0;
 }
 
+int cnk_meta_logouts_drop(cnk_meta_image *image, const cnk_uuid *id) {
+    if (!cnk_meta_is_logged_out(image, id)) return 0;
+
+    const cnk_meta_logouts *old = image->logouts;
+    cnk_meta_logouts *all = cnk_calloc(1, sizeof *all + old->count * sizeof all->at[0]);
+    if (!all) return CHRONIK_ENOMEM;
+
+    atomic_init(&all->refs, 1);
+    for (size_t i = 0; i < old->count; i++)
+        if (!cnk_uuid_equal(&old->at[i].id, id)) all->at[all->count++] = old->at[i];
+    cnk_meta_logouts_unref(image->logouts);
+    image->logouts = all;
+    return 0;
+}
+
 void cnk_meta_logouts_unref(cnk_meta_logouts *logouts) {
     if (logouts && atomic_fetch_sub_explicit(&logouts->refs, 1, memory_order_acq_rel) == 1) cnk_free(logouts);
 }

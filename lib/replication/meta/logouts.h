@@ -1,8 +1,10 @@
-/* The console's logins that were ended before their expiry. Any thread may read a published image. */
+/* The console's logins that were ended before their expiry, and superseded passwords (users.c). Any thread may read a published image. */
 #ifndef CNK_META_LOGOUTS_H
 #define CNK_META_LOGOUTS_H
 
 #include "replication/meta/meta.h"
+
+#define CNK_META_LOGOUT_FOREVER INT64_MAX /* the expiry of a superseded password */
 
 typedef struct cnk_meta_logout {
     cnk_uuid id;       /* of the login */
@@ -22,8 +24,9 @@ bool cnk_meta_is_logged_out(const cnk_meta_image *image, const cnk_uuid *id);
 void cnk_meta_logout_write(const cnk_meta_logout *logout, cnk_writer *out);
 /* Reads one logout. The reader has the error. */
 cnk_meta_logout cnk_meta_logout_read(cnk_reader *from);
-/* Adds a logout to a command. The command also forgets all logouts that expire before `forget_ms`. */
-void cnk_meta_command_logout(cnk_meta_command *command, const cnk_meta_logout *logout, int64_t forget_ms);
+/* Adds logouts to a command. The command also forgets all logouts that expire before `forget_ms`. */
+void cnk_meta_command_logouts(cnk_meta_command *command, const cnk_meta_logout *logouts, size_t count,
+                              int64_t forget_ms);
 
 /* The rest is for this module. */
 
@@ -31,6 +34,8 @@ void cnk_meta_command_logout(cnk_meta_command *command, const cnk_meta_logout *l
 void cnk_meta_logouts_write(const cnk_meta_logout *logouts, size_t count, int64_t forget_ms, cnk_writer *out);
 /* Applies the body of a record. Returns 0, ECORRUPT or ENOMEM. */
 int cnk_meta_logouts_apply(cnk_meta_image *image, cnk_reader *body);
+/* Removes the logout with this id from an unpublished image, if it is there. Returns 0 or ENOMEM. */
+int cnk_meta_logouts_drop(cnk_meta_image *image, const cnk_uuid *id);
 /* Gives a reference back. `logouts` may be NULL. */
 void cnk_meta_logouts_unref(cnk_meta_logouts *logouts);
 

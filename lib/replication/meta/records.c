@@ -337,8 +337,9 @@ static void write_logouts(cnk_writer *w, const cnk_meta_logout *logouts, size_t 
     record_close(w, at);
 }
 
-void cnk_meta_command_logout(cnk_meta_command *command, const cnk_meta_logout *logout, int64_t forget_ms) {
-    write_logouts(&command->bytes, logout, 1, forget_ms);
+void cnk_meta_command_logouts(cnk_meta_command *command, const cnk_meta_logout *logouts, size_t count,
+                              int64_t forget_ms) {
+    write_logouts(&command->bytes, logouts, count, forget_ms);
 }
 
 void cnk_meta_command_user(cnk_meta_command *command, cnk_text body) {

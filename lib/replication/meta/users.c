@@ -4,9 +4,17 @@
  * stored key · server key, of 32 or 64 bytes each. In place of the credential that the user had for the mechanism. It needs the feature
  * `security`. Passwords are never written.
  *
+ * PLAIN follows the credential for SCRAM-SHA-256, unless that is superseded by a newer one for SCRAM-SHA-512. A supersession is recorded as a
+ * logout (logouts.c) whose id is a hash of the name and the older stored key. Release 0.1.6 keeps logouts in its snapshots and drops unknown
+ * fields, so only this form survives a rollback. It names the key, so it cannot apply to a password that 0.1.6 has set since.
+ *
  * An image holds all credentials in one array, which images share that have the same. */
+#include "replication/meta/users.h"
+
+#include "broker/auth/users.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "platform/base/siphash.h"
 #include "replication/meta/internal.h"
 
 void cnk_meta_users_unref(cnk_meta_users *users) {
@@ -77,12 +85,40 @@ static size_t position(const cnk_meta_users *users, const char *name, size_t len
     return low;
 }
 
-const cnk_credential *cnk_meta_user_find(const cnk_meta_image *image, cnk_text name, cnk_mechanism mechanism) {
+static const cnk_credential *find(const cnk_meta_image *image, cnk_text name, cnk_mechanism mechanism) {
     bool found;
-    size_t at =
-        position(image->users, name.p, name.len, mechanism == CNK_PLAIN ? CNK_SCRAM_SHA_256 : mechanism, &found);
-    if (!found && mechanism == CNK_PLAIN) at = position(image->users, name.p, name.len, CNK_SCRAM_SHA_512, &found);
+    const size_t at = position(image->users, name.p, name.len, mechanism, &found);
     return found ? &image->users->at[at].credential : NULL;
+}
+
+cnk_meta_logout cnk_meta_user_supersession(cnk_text name, const cnk_credential *older) {
+    const uint64_t key[2] = {cnk_load_le64(older->stored_key), cnk_load_le64(older->stored_key + 8)};
+    const cnk_siphash hash = cnk_siphash_of(key, name.p, name.len);
+
+    cnk_meta_logout logout = {.expiry_ms = CNK_META_LOGOUT_FOREVER};
+    cnk_store_le64(logout.id.bytes, hash.part[0]);
+    cnk_store_le64(logout.id.bytes + 8, hash.part[1]);
+    return logout;
+}
+
+const cnk_credential *cnk_meta_user_find(const cnk_meta_image *image, cnk_text name, cnk_mechanism mechanism) {
+    if (mechanism != CNK_PLAIN) return find(image, name, mechanism);
+
+    const cnk_credential *sha256 = find(image, name, CNK_SCRAM_SHA_256), *sha512 = find(image, name, CNK_SCRAM_SHA_512);
+    if (!sha256 || !sha512) return sha256 ? sha256 : sha512;
+
+    const cnk_meta_logout supersession = cnk_meta_user_supersession(name, sha256);
+    return cnk_meta_is_logged_out(image, &supersession.id) ? sha512 : sha256;
+}
+
+const cnk_credential *cnk_meta_user_choose(const cnk_meta_image *image, const cnk_users *named, cnk_text name,
+                                           cnk_mechanism mechanism) {
+    const cnk_credential *own = cnk_users_find(named, name, mechanism);
+    const cnk_credential *stored = cnk_meta_user_find(image, name, mechanism);
+    if (!own || cnk_credential_overrides(stored)) return stored;
+
+    stored = mechanism == CNK_PLAIN ? find(image, name, CNK_SCRAM_SHA_512) : NULL;
+    return cnk_credential_overrides(stored) ? stored : own;
 }
 
 uint64_t cnk_meta_user_created(const cnk_meta_image *image, cnk_text name) {
@@ -143,6 +179,12 @@ int cnk_meta_user_apply(cnk_meta_image *image, cnk_reader *body) {
     cnk_meta_users *users = image->users;
     const size_t at = position(users, user.name, user.name_len, user.credential.mechanism, &found);
     cnk_meta_user *here = &users->at[at];
+    if (found && user.credential.mechanism == CNK_SCRAM_SHA_256) {
+        const cnk_meta_logout old = cnk_meta_user_supersession((cnk_text){user.name, user.name_len}, &here->credential);
+        rc = cnk_meta_logouts_drop(image, &old.id);
+        if (rc != 0) return rc;
+    }
+
     if (user.credential.iterations == 0) {
         if (found) memmove(here, here + 1, (--users->count - at) * sizeof *here);
         return 0;

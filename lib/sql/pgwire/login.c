@@ -8,7 +8,6 @@
 
 #include <stdio.h>
 
-#include "broker/auth/users.h"
 #include "node/api/access.h"
 #include "node/api/share.h"
 #include "node/transport/listener_security.h"
@@ -16,6 +15,7 @@
 #include "platform/base/base64.h"
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
+#include "replication/meta/users.h"
 #include "sql/engine/lexer.h"
 #include "sql/executor/executor.h"
 
@@ -29,11 +29,12 @@ static bool has_mechanism(const pgwire_connection *c, cnk_mechanism mechanism) {
     return cnk_conf_mechanisms(cnk_pgwire_runtime(c)->conf) & 1u << mechanism;
 }
 
+/* Only the newest password counts. The protocol has no SCRAM-SHA-512, so such a password works only in the clear. */
 static const cnk_credential *credential_of(const pgwire_connection *c, cnk_mechanism mechanism) {
     const cnk_text name = cnk_text_of(c->login.user);
     const cnk_meta_image *image = cnk_shard_image(cnk_pgwire_runtime(c)->shards[0].broker);
-    return cnk_users_choose(c->port->rest->transport->users, name, mechanism,
-                            cnk_meta_user_find(image, name, mechanism));
+    const cnk_credential *newest = cnk_meta_user_choose(image, c->port->rest->transport->users, name, CNK_PLAIN);
+    return newest && (mechanism == CNK_PLAIN || newest->mechanism == mechanism) ? newest : NULL;
 }
 
 static void note_credential(pgwire_connection *c, cnk_mechanism mechanism, const cnk_credential *credential) {
@@ -142,7 +143,7 @@ static void conclude(pgwire_connection *c) {
     if (l->has_password) forget_secrets(l);
     if (status == 200) {
         c->phase = PGWIRE_READY;
-        l->holds_until_ns = cnk_pgwire_now_ns(c) + HOLDS_MS * PGWIRE_MS_NS;
+        l->holds_until_ns = c->is_session ? cnk_pgwire_now_ns(c) + HOLDS_MS * PGWIRE_MS_NS : 0;
         if (!c->is_session) begin_session(c);
     } else if (status == 503 || l->check.busy) {
         refuse(c, "57P03", l->check.busy ? l->check.refused : "the node is not ready. Try again, or ask another node");
@@ -257,8 +258,9 @@ static void end_scram(pgwire_connection *c, bool is_right) {
     if (is_right) snprintf(l->check.principal, sizeof l->check.principal, "User:%s", l->user);
     cnk_runtime_caller_init(&caller, rt, is_right ? l->check.principal : "User:ANONYMOUS", &c->peer);
     cnk_shard_audit_login(&caller.context, is_right, cnk_text_of(l->user), cnk_text_of(SCRAM_NAME));
-    l->check.refused = "the name or the password is wrong, or the user has no password for " SCRAM_NAME
-                       ". For the admin key, log in as \"key\", and for a token as \"token\"";
+    l->check.refused =
+        "the name or the password is wrong, or the user's newest password is not for " SCRAM_NAME
+        ": set it with 'chronik-ctl user add'. For the admin key, log in as \"key\", and for a token as \"token\"";
     l->holds_until_ns =
         cnk_pgwire_now_ns(c) + (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_SASL_FAILED_DELAY) * PGWIRE_MS_NS;
     c->phase = is_right ? PGWIRE_CHECKED : PGWIRE_DELAYING;
