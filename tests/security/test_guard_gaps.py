@@ -145,6 +145,60 @@ def test_a_weaker_node_changes_nothing_for_the_cluster(d):
         until(lambda: warnings(first) == warnings(weak) == '')
 
 
+def refusals(address):
+    """Returns the error codes of bob's requests to this node."""
+    c = security.connect(address, 'bob')
+    codes = {'fetch': c.fetch('t', 0)[0], 'produce': c.produce('t', raw.batch([b'x']))[0]}
+    codes['create'] = call(c, 'Metadata', 4, Topics=[{'Name': b'new'}], AllowAutoTopicCreation=True)['Topics'][0][
+        'ErrorCode'
+    ]
+    codes['group'] = call(c, 'Heartbeat', 0, GroupId=b'g', GenerationId=1, MemberId=b'm')['ErrorCode']
+    codes['transaction'] = call(c, 'InitProducerId', 0, TransactionalId=b'x', TransactionTimeoutMs=1000)['ErrorCode']
+    return codes
+
+
+REFUSED = {'fetch': 29, 'produce': 29, 'create': 29, 'group': 30, 'transaction': 53}
+
+
+def test_a_node_without_the_authorizer_enforces_the_acls(d):
+    """First there is no ACL, so only the other members' options refuse bob."""
+    with three(d) as ((first, _, weak), restart):
+        assert ask(first, 'POST /admin/topics', ALICE, {'topic': 't'}).status == 201
+        restart({'authorizer.class.name': '', 'super.users': ''})
+        for _ in range(4):  # so that each shard gets a connection
+            assert refusals(weak.kafka) == REFUSED
+        assert connect(weak, 'alice').fetch('t', 0)[0] != TOPIC_AUTHORIZATION_FAILED
+        assert ask(weak, 'GET /t/_search', BOB).status == 403
+
+        bob = connect(weak, 'bob')
+        change_acl(first, 'add', 'bob', 'READ', 't')
+        until(lambda: bob.fetch('t', 0)[0] != TOPIC_AUTHORIZATION_FAILED)
+        assert bob.produce('t', raw.batch([b'x']))[0] == TOPIC_AUTHORIZATION_FAILED
+        assert metric(weak, 'chronik_acls_ignored') == 0
+
+
+def test_a_member_that_is_down_or_unheard_keeps_the_acls_in_force(d):
+    weak = [f'sasl.users={GUARDS["sasl.users"]}']
+    with contextlib.closing(Configured(d, options=['--shards', '2'])) as cluster:
+        cluster.lines.update({1: [f'{name}={value}' for name, value in GUARDS.items()], 2: weak, 3: weak})
+        cluster.start_all()
+        alice = security.connect(cluster.address_of(1), 'alice')
+        assert alice.create_topic('t', replication=-1) == 0
+        security.allow(alice, 'carol', 'READ', 'topic', 't')
+        bob = security.connect(cluster.address_of(2), 'bob')
+
+        cluster.kill(1)
+        cluster.kill(3)
+        cluster.start(3)
+        assert until(lambda: refusals(cluster.address_of(3)), transient=(OSError, EOFError)) == REFUSED
+        assert refusals(cluster.address_of(2)) == REFUSED and bob.fetch('t', 0)[0] == TOPIC_AUTHORIZATION_FAILED
+
+        cluster.lines[1] = weak
+        cluster.start_all()
+        until(lambda: bob.fetch('t', 0)[0] != TOPIC_AUTHORIZATION_FAILED, 'the ACLs outlast the last authorizer')
+        cluster.look()
+
+
 def test_a_user_of_one_node_is_not_changed_through_another(d):
     with three(d) as ((first, _, third), restart):
         assert set_password(first, ALICE, 'svc', 'leaked').status == 201

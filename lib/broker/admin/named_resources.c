@@ -6,6 +6,7 @@
 #include "broker/admin/admin.h"
 #include "broker/admin/schedule_topics.h"
 #include "broker/shard/rights.h"
+#include "broker/shard/standing.h"
 #include "platform/base/error.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/option_text.h"
@@ -105,7 +106,7 @@ static int check_item(const cnk_admin_item *item, const cnk_context *context, bo
 
 static int set_letter_owner(cnk_admin *admin, const cnk_asker *asker) {
     admin->letter_owner = cnk_text_of("");
-    if (!asker || !asker->authorizer->enforced) return 0;
+    if (!asker || (!asker->authorizer->enforced && !cnk_shard_borrows_acls(asker->shard))) return 0;
 
     const size_t size = asker->host.len + asker->principal.len + sizeof " ";
     char *text = cnk_arena_alloc(&admin->arena, size);

@@ -58,6 +58,7 @@
 #include "broker/shard/pauses.h"
 #include "broker/shard/rights.h"
 #include "broker/shard/slowness.h"
+#include "broker/shard/standing.h"
 #include "broker/shard/throttle.h"
 #include "broker/shard/view.h"
 

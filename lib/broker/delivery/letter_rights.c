@@ -5,6 +5,7 @@
 
 #include "broker/shard/rights.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/standing.h"
 #include "broker/shard/throttle.h"
 #include "replication/meta/letter_owner.h"
 
@@ -24,7 +25,7 @@ static cnk_right missing_right(const cnk_shard *shard, cnk_text source, const cn
 bool cnk_delivery_letters_lack_right(const cnk_shard *shard, cnk_text group, cnk_text source,
                                      char ret_clause[CNK_LETTER_LACK_BYTES]) {
     const cnk_authorizer *authorizer = shard->broker->options.authorizer;
-    if (!authorizer || !authorizer->enforced) return false;
+    if (!cnk_shard_checks_acls(shard)) return false;
 
     const cnk_group_settings s = cnk_meta_group_settings(shard->image, group);
     cnk_letter_owner owner;

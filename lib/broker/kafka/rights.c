@@ -24,7 +24,7 @@ bool cnk_kafka_may_ask(const cnk_kafka_request *r) {
     return cnk_kafka_may_all(r, (cnk_right)needs->right);
 }
 
-/* The metadata's leader carries out such a request without knowing who sent it. */
+/* The metadata's leader carries out a change without knowing who sent it. On a node that borrows the ACLs, every request comes here. */
 int cnk_kafka_narrow_rights(cnk_kafka_request *r) {
     cnk_kafka_conn *c = r->conn;
     const cnk_kafka_options *o = &c->kafka->options;

@@ -18,6 +18,7 @@
 #include "broker/shard/features.h"
 #include "broker/shard/holder.h"
 #include "broker/shard/read_index.h"
+#include "broker/shard/standing.h"
 #include "broker/testing/hooks.h"
 #include "replication/meta/deleted.h"
 
@@ -69,10 +70,10 @@ static int check_feature(cnk_shard *shard, const cnk_context *context, cnk_group
 }
 
 static void asker_fill(const cnk_asker *asker, cnk_group_heartbeat *h) {
-    if (asker == NULL || asker->super) return;
+    if (asker == NULL || cnk_shard_standing(asker).super) return;
     h->principal = asker->principal;
     h->host = asker->host;
-    h->open = asker->authorizer->open;
+    h->open = cnk_shard_standing(asker).open;
 }
 
 static uint64_t client_hash_of(const cnk_group_call *op) {

@@ -4,6 +4,7 @@
 
 #include "broker/schedule/runner.h"
 #include "broker/shard/problems.h"
+#include "broker/shard/standing.h"
 #include "platform/base/offset_gap.h"
 #include "replication/meta/promotion.h"
 #include "replication/meta/schedule_topic.h"
@@ -16,7 +17,7 @@ static bool owner_lacks_right(cnk_scheduler *s) {
     const cnk_meta_topic *own = cnk_meta_topic_any_by_id(shard->image, &s->topic_id);
     const char *owner = own ? cnk_meta_topic_config(own, CNK_SCHEDULE_OWNER) : NULL;
     const char *blank = owner ? strchr(owner, ' ') : NULL;
-    if (!authorizer || !authorizer->enforced || !blank) return false;
+    if (!cnk_shard_checks_acls(shard) || !blank) return false;
 
     cnk_asker asker;
     cnk_shard_asker_init(&asker, authorizer, shard, cnk_text_of(blank + 1), (cnk_text){owner, (size_t)(blank - owner)});

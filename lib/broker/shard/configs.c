@@ -7,6 +7,7 @@
 #include "broker/shard/configs.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/rights.h"
+#include "broker/shard/standing.h"
 #include "broker/shard/view.h"
 #include "platform/base/assert.h"
 #include "platform/base/json.h"
@@ -41,7 +42,7 @@ static bool may_describe_sources(const cnk_context *context, const cnk_meta_topi
 }
 
 bool cnk_shard_hides_option(const cnk_context *context, const cnk_meta_topic *topic, const char *option) {
-    if (!context || !context->asker || context->asker->super) return false;
+    if (!context || !context->asker || cnk_shard_standing(context->asker).super) return false;
 
     const bool tells = strcmp(option, CNK_VIEW_TABLES) == 0 || strcmp(option, CNK_VIEW_DECIMALS) == 0 ||
                        strcmp(option, CNK_VIEW_START) == 0 || strcmp(option, CNK_VIEW_COLUMNS) == 0;

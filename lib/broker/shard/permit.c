@@ -2,14 +2,18 @@
 #include "broker/shard/permit.h"
 
 #include "broker/shard/op_shard.h"
+#include "broker/shard/standing.h"
 
 void cnk_permit_take(cnk_permit *permit, const cnk_context *context) {
     const cnk_asker *asker = context->asker;
     cnk_permit_release(permit);
-    if (!asker || asker->super) return;
+    if (!asker) return;
+
+    const cnk_standing standing = cnk_shard_standing(asker);
+    if (standing.super) return;
 
     *permit = (cnk_permit){.limited = true,
-                           .open = asker->open,
+                           .open = standing.open,
                            .confined = cnk_shard_is_confined(context),
                            .principal = asker->principal,
                            .host = asker->host,

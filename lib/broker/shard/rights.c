@@ -7,6 +7,7 @@
 #include "broker/shard/op_peers.h"
 #include "broker/shard/op_shard.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/standing.h"
 #include "replication/cluster/guards.h"
 #include "replication/meta/machine_topic.h"
 
@@ -43,15 +44,18 @@ static cnk_acl question(const cnk_asker *asker, cnk_right right, cnk_resource re
                      .host = asker->host};
 }
 
-static bool ask(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
+static bool ask(const cnk_asker *asker, bool open, cnk_right right, cnk_resource resource, cnk_text name) {
     const cnk_acl who = question(asker, right, resource, name);
     const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, &who);
-    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && asker->open);
+    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && open);
 }
 
 bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
     const cnk_asker *asker = context ? context->asker : NULL;
-    return !asker || asker->super || ask(asker, right, resource, name);
+    if (!asker) return true;
+
+    const cnk_standing standing = cnk_shard_standing(asker);
+    return standing.super || ask(asker, standing.open, right, resource, name);
 }
 
 /* Kafka first asks for a name that no resource has, so that it finds out what holds for all. */
@@ -87,7 +91,7 @@ bool cnk_shard_is_multi_tenant(const cnk_shard *shard) {
 
 bool cnk_shard_is_confined(const cnk_context *context) {
     const cnk_asker *asker = context ? context->asker : NULL;
-    return asker && !asker->super && cnk_shard_is_multi_tenant(asker->shard);
+    return asker && !cnk_shard_standing(asker).super && cnk_shard_is_multi_tenant(asker->shard);
 }
 
 /* A context is ":.NAME:". The default one has no name, and may stand before another. */
@@ -115,7 +119,13 @@ cnk_text cnk_shard_topic_of_subject(cnk_text subject) {
     return name;
 }
 
+/* A borrowed standing changes without the metadata, so its verdicts are not cached. */
 static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *topic) {
+    if (asker->super)
+        return asker->authorizer->enforced ||
+               cnk_shard_may_use(&(cnk_context){.asker = asker}, right, CNK_RESOURCE_TOPIC,
+                                 (cnk_text){topic->name, topic->name_len});
+
     const uint64_t version = cnk_shard_image(asker->shard)->version;
     const size_t at = (uintptr_t)topic / sizeof *topic % CNK_ASKER_TOPICS;
     const uint16_t bit = (uint16_t)(1u << right);
@@ -129,7 +139,7 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
     }
     if (!(asker->known[at].asked & bit)) {
         asker->known[at].asked |= bit;
-        if (ask(asker, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len}))
+        if (ask(asker, asker->open, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len}))
             asker->known[at].allowed |= bit;
     }
     return asker->known[at].allowed & bit;
@@ -138,7 +148,7 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
 /* Internal topics belong to coordinators and state machines: clients read them. */
 int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
     cnk_asker *asker = context ? context->asker : NULL;
-    if (asker && !asker->super && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
+    if (asker && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
     if (topic->settings.view && right == CNK_RIGHT_WRITE) return context && context->view ? 0 : CHRONIK_EINVALIDTOPIC;
     if (!topic->internal || (right != CNK_RIGHT_WRITE && right != CNK_RIGHT_DELETE)) return 0;
     return context && context->machine && cnk_meta_is_machine(topic) ? 0 : CHRONIK_EINVALIDTOPIC;

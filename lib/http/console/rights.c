@@ -6,7 +6,9 @@
 
 enum { PREFIX_BYTES_MAX = 1024 };
 
-static bool is_restricted(const cnk_runtime_caller *user) { return user->context.asker && !user->asker.super; }
+static bool is_restricted(const cnk_runtime_caller *user) {
+    return user->context.asker && !cnk_shard_standing(&user->asker).super;
+}
 
 /* Tries the ACL's own name, and for a prefix a longer name that no other ACL is likely to have. */
 static bool may_all_of(const cnk_runtime_caller *user, cnk_right right, const cnk_acl *acl) {

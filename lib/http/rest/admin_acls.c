@@ -62,13 +62,14 @@ static const char *complete(cnk_acl *acl, const char *operation, const char *res
 }
 
 static const char *reason_for(const cnk_asker *asker, const cnk_acl *question) {
-    if (!asker->authorizer->enforced) return "the node checks no ACLs, since authorizer.class.name is not set";
-    if (asker->super) return "super.users names this user";
+    const cnk_standing standing = cnk_shard_standing(asker);
+    if (!cnk_shard_checks_acls(asker->shard)) return "the node checks no ACLs, since authorizer.class.name is not set";
+    if (standing.super) return "super.users names this user";
     const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, question);
     if (verdict == CNK_VERDICT_ALLOWED) return "an ACL allows it";
     if (verdict == CNK_VERDICT_DENIED) return "no ACL allows it, or one denies it";
-    return asker->authorizer->open ? "the resource has no ACL, and allow.everyone.if.no.acl.found is set"
-                                   : "the resource has no ACL";
+    return standing.open ? "the resource has no ACL, and allow.everyone.if.no.acl.found is set"
+                         : "the resource has no ACL";
 }
 
 int cnk_rest_acls_check(cnk_http_request *r) {

@@ -29,21 +29,13 @@ static const cnk_guards *own_guards(const cnk_runtime *rt) {
     return cnk_cluster_guards(cnk_broker_cluster(rt->broker), rt->identity.node_id);
 }
 
-static cnk_name_set super_users_of(const cnk_authorizer *authorizer) {
-    cnk_name_set set = {0};
-    cnk_text principal;
-    for (const char *list = authorizer->super_users; cnk_shard_super_user_next(&list, &principal);)
-        cnk_name_set_add(&set, principal);
-    return set;
-}
-
 void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users) {
     struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
     cnk_guards own = {.told = true, .enforced = rt->authorizer.enforced, .open = rt->authorizer.open};
     if (!cluster) return;
     own.multi_tenant = rt->authorizer.multi_tenant;
     own.token_secret = cnk_guards_hash(cnk_text_of(cnk_conf_text(rt->conf, CNK_CONF_DELEGATION_SECRET)));
-    own.super_users = super_users_of(&rt->authorizer);
+    own.super_users = cnk_shard_super_users(&rt->authorizer);
     for (size_t i = 0; i < cnk_users_count(users); i++) cnk_name_set_add(&own.users, cnk_users_name(users, i));
     own.keeps = cnk_keeps_started_with(cnk_broker_meta_options(rt->broker));
     own.keeps_told = true;
@@ -73,7 +65,8 @@ void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *s
 
 static cnk_guard_gaps own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
     const cnk_meta_image *image = cnk_shard_image(first_of(rt));
-    cnk_guard_gaps gaps = {.ignored_acls = image->acls && !rt->authorizer.enforced ? image->acls->count : 0};
+    cnk_guard_gaps gaps = {.ignored_acls =
+                               image->acls && !cnk_shard_checks_acls(first_of(rt)) ? image->acls->count : 0};
     char text[CNK_USER_BYTES_MAX + 256], user[CNK_USER_BYTES_MAX + 1];
     if (gaps.ignored_acls > 0 && say)
         say(arg, "", "there are ACLs, but this node does not check them: set authorizer.class.name");
@@ -147,20 +140,16 @@ void cnk_runtime_guards_survey(cnk_runtime *rt, const cnk_users *users) {
     cnk_runtime_guards_keep_differences(rt, raise_difference, rt->problems);
 }
 
-/* A set that is too long to list everybody may still be known to equal this node's. */
-static bool is_super_at(const cnk_guards *its, const cnk_asker *asker) {
-    return cnk_name_set_lists(&its->super_users, asker->principal) ||
-           (cnk_shard_is_super_user(asker->authorizer, asker->principal) &&
-            super_users_of(asker->authorizer).sum == its->super_users.sum);
-}
-
 bool cnk_runtime_guards_narrow(cnk_asker *asker) {
-    asker->open |= asker->super;
-    const bool was_super = asker->super, was_open = asker->open;
+    const bool was_super = asker->super, was_open = asker->open || asker->super;
+    const cnk_standing standing = cnk_shard_standing(asker);
+    asker->super = standing.super;
+    asker->open = standing.open || standing.super;
+
     const cnk_guards *its;
     int32_t node;
     for (size_t it = 0; (its = next_node(asker->shard, &it, &node)) != NULL;) {
-        if (!its->enforced || is_super_at(its, asker)) continue;
+        if (!its->enforced || cnk_shard_is_super_at(its, asker)) continue;
         asker->super = false;
         asker->open &= its->open;
     }

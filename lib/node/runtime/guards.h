@@ -8,7 +8,7 @@
 
 typedef struct cnk_guard_gaps {
     uint64_t differing_nodes;  /* that are up */
-    uint64_t ignored_acls;     /* because this node has no authorizer */
+    uint64_t ignored_acls;     /* because no node has an authorizer */
     uint64_t hidden_passwords; /* users of sasl.users who also have a password in the metadata */
 } cnk_guard_gaps;
 

@@ -74,8 +74,8 @@ bool cnk_guards_differ(const cnk_guards *own, const cnk_guards *its, int32_t nod
     if (!own->told || !its->told) return false;
     snprintf(list, sizeof list, "%s%s%s%s%s%s",
              own->enforced == its->enforced ? ""
-             : own->enforced                ? ", authorizer.class.name (it checks no ACLs)"
-                                            : ", authorizer.class.name (this node checks no ACLs)",
+             : own->enforced                ? ", authorizer.class.name (it has none)"
+                                            : ", authorizer.class.name (this node has none)",
              both && own->super_users.sum != its->super_users.sum ? ", super.users" : "",
              both && own->open != its->open ? ", allow.everyone.if.no.acl.found" : "",
              own->multi_tenant != its->multi_tenant ? ", multi.tenant" : "",

@@ -66,7 +66,7 @@ void cnk_query_subquery_ask(const query_search *s, const search_share *share, in
 
     cnk_write_text(w, s->caller.asker.principal);
     cnk_write_text(w, s->caller.asker.host);
-    cnk_write_u8(w, s->caller.asker.open);
+    cnk_write_u8(w, cnk_shard_standing(&s->caller.asker).open);
 }
 
 static int read_user(query_search *s, cnk_reader *r) {
