@@ -6,7 +6,7 @@ from membership import start_empty
 from sequence import scene
 from test_reclaiming import MB, OPTIONS, VALUE, Topics
 
-from lib import messages, raw
+from lib import messages, raw, until
 
 SHORT, DOWN = 2, 3
 NOT_LEADER, REQUEST_TIMED_OUT = 6, 7
@@ -36,14 +36,17 @@ def trim(t, name, offset):
     return topic['Partitions'][0]['ErrorCode']
 
 
+def trim_at_leader(t, name, offset):
+    """Once an earlier trim has freed the disk, a new leader still has to commit in its term. Returns the response's code."""
+    (code,) = until(lambda: {trim(t, name, offset)} - {NOT_LEADER}, f'no leader takes a trim of {name}')
+    return code
+
+
 def trim_all(t):
     """The first trims may free too little. Returns the new starts."""
     ends = {name: leader_of(t, name).fetch(name, 0)[1] for name in t.names}
     for name, end in ends.items():
-        code = trim(t, name, end)
-        if code == NOT_LEADER:  # An earlier trim has freed the disk, and this leader is about to commit in its term.
-            time.sleep(1)
-            code = trim(t, name, end)
+        code = trim_at_leader(t, name, end)
         assert code in (0, REQUEST_TIMED_OUT), (name, end, code)
     return ends
 
