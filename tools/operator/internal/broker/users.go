@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,37 +19,55 @@ func (k *Kafka) SyncPassword(ctx context.Context, user, mechanism, password stri
 	if mechanism == kadm.ScramSha512.String() {
 		kind = kadm.ScramSha512
 	}
-	exists, err := k.deleteCredentials(ctx, user, kind)
-	if err != nil || exists && !changed {
+
+	stored, err := k.storedMechanisms(ctx, user)
+	if err == nil && (changed || !slices.Contains(stored, kind)) {
+		err = k.alterUser(ctx, user, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kind, Iterations: scramIterations, Password: password}})
+	}
+	if err != nil {
 		return err
 	}
-	return k.alterUser(ctx, user, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kind, Iterations: scramIterations, Password: password}})
+
+	// The other credential goes last, because a user without any loses its delegation tokens.
+	return k.deleteCredentials(ctx, user, slices.DeleteFunc(stored, func(m kadm.ScramMechanism) bool { return m == kind }))
 }
 
 // DeleteUser deletes the user's credentials and ACLs.
 func (k *Kafka) DeleteUser(ctx context.Context, user string) error {
-	if _, err := k.deleteCredentials(ctx, user, 0); err != nil {
+	stored, err := k.storedMechanisms(ctx, user)
+	if err != nil {
 		return err
 	}
+	if err := k.deleteCredentials(ctx, user, stored); err != nil {
+		return err
+	}
+
 	if _, err := k.SyncACLs(ctx, user, nil); !errors.Is(err, kerr.SecurityDisabled) {
 		return err
 	}
 	return nil
 }
 
-func (k *Kafka) deleteCredentials(ctx context.Context, user string, except kadm.ScramMechanism) (kept bool, err error) {
+func (k *Kafka) storedMechanisms(ctx context.Context, user string) ([]kadm.ScramMechanism, error) {
 	users, err := k.admin.DescribeUserSCRAMs(ctx, user)
 	if err = cmp.Or(err, users[user].Err); err != nil && !errors.Is(err, kerr.ResourceNotFound) {
-		return false, err
+		return nil, err
 	}
+
+	var stored []kadm.ScramMechanism
 	for _, credential := range users[user].CredInfos {
-		if credential.Mechanism == except {
-			kept = true
-		} else if err := k.alterUser(ctx, user, []kadm.DeleteSCRAM{{User: user, Mechanism: credential.Mechanism}}, nil); err != nil {
-			return false, err
+		stored = append(stored, credential.Mechanism)
+	}
+	return stored, nil
+}
+
+func (k *Kafka) deleteCredentials(ctx context.Context, user string, mechanisms []kadm.ScramMechanism) error {
+	for _, mechanism := range mechanisms {
+		if err := k.alterUser(ctx, user, []kadm.DeleteSCRAM{{User: user, Mechanism: mechanism}}, nil); err != nil {
+			return err
 		}
 	}
-	return kept, nil
+	return nil
 }
 
 func (k *Kafka) alterUser(ctx context.Context, user string, deletions []kadm.DeleteSCRAM, upserts []kadm.UpsertSCRAM) error {
