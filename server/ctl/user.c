@@ -146,10 +146,14 @@ int ctl_user_add(const ctl *c) {
     const char *password = new_password(c->words[0]);
 
     /* SCRAM-SHA-256 comes last: the PostgreSQL port has no other mechanism, and takes only the newest password. */
+    ctl_change change = {0};
     for (int i = 2; i >= 1; i--) {
         if (only && strcasecmp(only, mechanisms[i]) != 0) continue;
-        if (!report(ctl_user_set(&(ctl_credential){c->words[0], i, ITERATIONS}, password))) return CTL_FAILED;
+        change = ctl_user_set(&(ctl_credential){c->words[0], i, ITERATIONS}, password);
+        if (!report(change)) return CTL_FAILED;
     }
+
+    if (change.message && change.message[0]) ctl_note("user %s is stored, but %s", change.name, change.message);
     return CTL_OK;
 }
 

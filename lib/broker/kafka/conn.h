@@ -46,6 +46,12 @@ typedef struct cnk_kafka_counts {
 /* The API of a row as Kafka names it ("Produce"), *ret_len bytes without a NUL; NULL past the last row. Any thread. */
 const char *cnk_kafka_api_name(size_t row, size_t *ret_len);
 
+/* A listener that admits anonymous clients from other machines. A new user seems to secure such a node, and does not. */
+typedef struct cnk_kafka_open_port {
+    char text[256];  /* names the port and the remedy; "": the node has no such listener */
+    bool bars_users; /* no listener has a login, so no user may be added */
+} cnk_kafka_open_port;
+
 typedef struct cnk_kafka_options {
     uint32_t frame_bytes_max;         /* socket.request.max.bytes; a larger frame closes the connection */
     int32_t fetch_bytes_max;          /* fetch.max.bytes; 0: unset */
@@ -85,6 +91,7 @@ typedef struct cnk_kafka_options {
         bool (*narrow)(cnk_asker *asker); /* Takes the rights that other nodes refuse; false: none. May be NULL. */
         int32_t (*naming_node)(const cnk_shard *shard, cnk_text user); /* in its sasl.users, or -1. May be NULL. */
     } cluster_rights;
+    cnk_kafka_open_port open_port;
     struct cnk_instances *instances; /* clients that push their metrics; borrowed; NULL: none may */
     _Atomic int *log_level;          /* the node's; borrowed; NULL: there is no logger */
     /* Gets the client id of each ApiVersions request, on connections without a login or an authorizer. May be NULL. */

@@ -3,7 +3,9 @@
  *
  * A user that sasl.users names on some node has the option's password, which cannot be changed or deleted here. Setting that same password
  * succeeds, since init jobs do so for the users of a compose file. It removes the user's stored passwords, and so does a refused deletion:
- * they would work without the option. Both mechanisms go, because a client stops at the first error. */
+ * they would work without the option. Both mechanisms go, because a client stops at the first error.
+ *
+ * Beside a port that is open to other machines, a success carries a warning, or a new user is refused: cnk_kafka_open_port. */
 #include "broker/auth/users.h"
 #include "broker/kafka/login.h"
 #include "platform/base/map.h"
@@ -111,6 +113,7 @@ static void delete_stored(const cnk_kafka_request *r, user_state *u) {
 
 /* The first thing that is wrong is told. */
 static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
+    const cnk_kafka_open_port *open = &r->conn->kafka->options.open_port;
     const cnk_text name = cnk_kafka_text_of(c->name);
     const cnk_mechanism mechanism = (cnk_mechanism)c->mechanism;
     const bool goes = c->salted.len < 0;
@@ -130,6 +133,8 @@ static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Too many iterations");
     else if (!goes && !is_salted(c))
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "The salt, or the salted password, has no legal length");
+    else if (!goes && open->bars_users && !stored(r, name, CNK_PLAIN))
+        refuse(u, CNK_KAFKA_POLICY_VIOLATION, open->text);
     for (size_t i = 0; i < u->count; i++)
         if (u->credentials[i].mechanism == mechanism)
             refuse(u, CNK_KAFKA_DUPLICATE_RESOURCE, "A user credential cannot be altered twice in the same request");
@@ -153,6 +158,8 @@ static int add(cnk_kafka_request *r, users_state *s, const change *c) {
     cnk_credential *to = &u->credentials[u->count++];
     to->mechanism = (cnk_mechanism)c->mechanism;
     if (c->salted.len < 0) return 0;
+
+    if (r->conn->kafka->options.open_port.text[0]) u->text = r->conn->kafka->options.open_port.text;
     to->iterations = (uint32_t)c->iterations;
     to->salt_len = (uint32_t)c->salt.len;
     memcpy(to->salt, c->salt.data, to->salt_len);

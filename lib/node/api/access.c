@@ -43,6 +43,7 @@
 #include "node/runtime/guards.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
+#include "node/transport/listener_security.h"
 #include "platform/base/ascii.h"
 #include "platform/base/text_file.h"
 #include "platform/conf/listener_options.h"
@@ -287,11 +288,8 @@ typedef enum identification {
 } identification;
 
 static bool kafka_admits_strangers(const cnk_transport *transport) {
-    for (size_t i = 0; i < transport->listener_count; i++) {
-        const transport_listener *l = &transport->listeners[i];
-        const bool needs_certificate = l->name_rules && cnk_conf_client_auth(l->conf) == CNK_TLS_CLIENTS_REQUIRED;
-        if (l->kind == LISTENER_KAFKA && !l->door.login && !needs_certificate) return true;
-    }
+    for (size_t i = 0; i < transport->listener_count; i++)
+        if (cnk_transport_listener_admits_strangers(&transport->listeners[i])) return true;
     return false;
 }
 

@@ -5,7 +5,7 @@
  *     DELETE /admin/users/{user}
  *
  * A user that sasl.users names on some node can be changed only there, so the answer is 409. DELETE still removes a stored password,
- * which would work again without that option.
+ * which would work again without that option. A new user gets 409 too while other machines need no login: cnk_kafka_open_port.
  *
  * A password becomes a credential for each mechanism, in a job, for that takes milliseconds; then it is wiped.
  *
@@ -140,6 +140,10 @@ static int post_run(cnk_api_call *call, cnk_http_request *r) {
 
     c->user.name.p = c->name;
     if (is_configured(call->rest, c->user.name, false, c->why)) return cnk_http_refuse(r, 409, c->why);
+
+    const cnk_kafka_open_port *open = &call->rest->transport->open_port;
+    if (open->bars_users && !cnk_meta_user_find(cnk_shard_image(call->task.shard), c->user.name, CNK_PLAIN))
+        return cnk_http_refuse(r, 409, open->text);
 
     c->status = 201;
     c->user.credential_count = 2;

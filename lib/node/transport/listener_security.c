@@ -231,10 +231,44 @@ static int open_listener(transport_listener *l, chronik_error *err) {
     return rc || !(l->protocol & CNK_CONF_SSL) ? rc : open_tls(l, err);
 }
 
+bool cnk_transport_listener_is_local(const transport_listener *l) {
+    return strncmp(l->local.host, "127.", 4) == 0 || strcmp(l->local.host, "::1") == 0;
+}
+
+bool cnk_transport_listener_admits_strangers(const transport_listener *l) {
+    return l->kind == LISTENER_KAFKA && !l->door.login && !needs_certificate(l);
+}
+
+static void find_open_port(cnk_transport *transport, bool logins) {
+    cnk_kafka_open_port *open = &transport->open_port;
+    const transport_listener *l = transport->listeners, *end = l + transport->listener_count;
+    while (l < end && (cnk_transport_listener_is_local(l) || !cnk_transport_listener_admits_strangers(l))) l++;
+    if (l == end) return;
+
+    open->bars_users = !logins;
+    snprintf(open->text, sizeof open->text, "port %u admits anonymous clients from other machines%s", l->local.port,
+             logins ? ". Remove its listener once they all log in"
+                    : ", and no listener has a login, so a user would protect nothing. Name the first user in "
+                      "sasl.users, or add a SASL listener; see chronik-security(7)");
+}
+
+/* Kafka's images ignore the users of their variables too, unless a listener has SASL. */
+static int check_users_are_unset(const cnk_transport *transport, chronik_error *err) {
+    const cnk_conf *c = transport->rt->conf;
+    if (!cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE) || !cnk_conf_text(c, CNK_CONF_SASL_USERS)[0] ||
+        cnk_conf_source_of(c, CNK_CONF_SASL_USERS) == CNK_CONF_FROM_AMBIENT)
+        return 0;
+
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "%s: no listener asks for the users of sasl.users. Give a listener the protocol SASL_SSL or "
+                     "SASL_PLAINTEXT, or remove sasl.users",
+                     cnk_conf_origin(c, CNK_CONF_SASL_USERS));
+}
+
 /* An anonymous client has no share, so a tenant could leave its login out. */
 static int check_tenants_are_known(const transport_listener *l, chronik_error *err) {
-    if (l->kind != LISTENER_KAFKA || !cnk_conf_bool(l->transport->rt->conf, CNK_CONF_MULTI_TENANT)) return 0;
-    if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) == CNK_TLS_CLIENTS_REQUIRED)) return 0;
+    if (!cnk_conf_bool(l->transport->rt->conf, CNK_CONF_MULTI_TENANT) || !cnk_transport_listener_admits_strangers(l))
+        return 0;
 
     return cnk_error(err, CHRONIK_EINVAL, 0,
                      "multi.tenant needs authentication on every listener, but %s admits anonymous clients: set "
@@ -250,6 +284,9 @@ int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
         if (!rc) rc = check_tenants_are_known(&transport->listeners[i], err);
         logins |= transport->listeners[i].door.login;
     }
+
+    if (!rc) find_open_port(transport, logins);
+    if (!rc && !logins) rc = check_users_are_unset(transport, err);
     if (!rc && logins)
         rc = users_new(transport, cnk_conf_text(transport->rt->conf, CNK_CONF_SASL_USERS), err, &transport->users);
     if (!rc && transport->provider_count == 0) /* for HTTP alone */

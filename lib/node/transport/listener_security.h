@@ -12,6 +12,10 @@ void cnk_transport_listener_set(const cnk_transport *transport, transport_listen
 int cnk_transport_security_open(cnk_transport *transport, chronik_error *err);
 /* Frees the users, certificates, token issuers and listeners' options, and closes the audit log. */
 void cnk_transport_security_close(cnk_transport *transport);
+/* Returns whether only this machine reaches the listener. */
+bool cnk_transport_listener_is_local(const transport_listener *listener);
+/* Returns whether it is a Kafka listener that needs neither a login nor a certificate. Any thread may ask while the loops run. */
+bool cnk_transport_listener_admits_strangers(const transport_listener *listener);
 /* Returns the first listener that shares its logins with the other ports, if all such listeners require a client
  * certificate; else NULL. Any thread may ask while the loops run. */
 const transport_listener *cnk_transport_certified_logins(const cnk_transport *transport);

@@ -684,6 +684,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.greeted = cnk_transport_waiting_greeted;
     o.greeted_arg = &node->transport;
     o.users = node->transport.users;
+    o.open_port = node->transport.open_port;
     o.delegation.secret = cnk_text_of(cnk_conf_text(c, CNK_CONF_DELEGATION_SECRET));
     o.delegation.expiry_ms = cnk_conf_int(c, CNK_CONF_DELEGATION_EXPIRY);
     o.delegation.lifetime_max_ms = cnk_conf_int(c, CNK_CONF_DELEGATION_LIFETIME);

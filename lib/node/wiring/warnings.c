@@ -6,7 +6,7 @@
 
 #include "broker/auth/auth.h"
 #include "node/runtime/state.h"
-#include "node/transport/transport.h"
+#include "node/transport/listener_security.h"
 #include "node/wiring/node.h"
 #include "platform/conf/kafka_rules.h"
 #include "platform/conf/listener_options.h"
@@ -16,8 +16,6 @@
 
 enum { PLACE_BYTES = 32 };
 enum { KEY_BYTES_MIN = 16 }; /* a wrong key is refused at once, and may be tried again */
-
-static bool is_loopback(const char *host) { return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0; }
 
 /* A listener on all addresses has 127.0.0.1 in its text, which would look harmless in a warning. */
 static const char *place_of(const transport_listener *l, char buf[PLACE_BYTES]) {
@@ -186,7 +184,7 @@ void cnk_node_warn(chronik_node *node) {
         warn_of_mechanisms(node, l);
         warn_of_default_mechanisms(node, l);
         warn_of_key(node, l);
-        if (is_loopback(l->local.host)) continue;
+        if (cnk_transport_listener_is_local(l)) continue;
         char buf[PLACE_BYTES];
         const char *place = place_of(l, buf);
         open = true;
