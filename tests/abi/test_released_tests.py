@@ -13,14 +13,32 @@ RELEASE = releases.LAST
 LIMIT_S = 4 * PATIENCE_S  # for one script
 NOT_RUN = {
     'lint/': "they check the release's sources",
+    'sql/check_configure_sqlite.py': "it checks the release's configure",
     'library/check_examples': "test_abi.py runs it, with the release's examples",
     'http/check_rows.py': "it reads the build's own list of rows; http/test_released_routes.py compares the routes",
+    'cluster/check_directory.py': 'it waits to raise levels that now rise unasked; ours opens the same directories',
 }
-# These tests must fail, with these words: {test: (words, reason)}. An entry needs a reason why no released program breaks.
+# These tests must fail, with these words: {test: (words, reason)}. The reason says why no released program breaks, or names a break in NEWS.
 EXCEPTIONS = {
     'sql/check_sql.py::test_routes': (
         "KeyError: 'error_type'",
         'it describes a table without a name, which is no documented path',
+    ),
+    'admin/check_ctl.py::test_logins_and_tls': (
+        'is deleted with its delegation tokens',
+        "NEWS: a deleted user's tokens expire",
+    ),
+    'security/check_named_rights.py::test_a_deleted_user_loses_its_idle_connections_and_tokens': (
+        'assert (62 == 63)',
+        "NEWS: a deleted user's tokens expire",
+    ),
+    'security/check_http_rights.py::test_other_machines_log_in_over_tls': (
+        '[401, 200, 200]',
+        'NEWS: a node with TLS takes the admin key from other machines only over HTTPS',
+    ),
+    'controls/check_guards_network.py::isolated': (
+        'FAIL test_one_listener_of_several[]',
+        'NEWS: a listener without a host follows bind.addr',
     ),
 }
 
@@ -51,7 +69,8 @@ def test_script(tree, script):
     print(done.stdout, done.stderr)
 
     excepted = {test: words for test, (words, _) in EXCEPTIONS.items() if test.startswith(script)}
-    assert set(re.findall(r'(?m)^(?:FAILED|ERROR) (\S+)', done.stdout)) == set(excepted)
+    failed = re.findall(r'(?m)^(?:FAILED|ERROR) (?!tests/)(\S+)', done.stdout)  # without the inner run of `isolated`
+    assert set(failed) == set(excepted)
     assert all(words in done.stdout for words in excepted.values())
 
     totals = re.search(r'(?m)^(\d+) passed, (\d+) failed.*\n\Z', done.stdout)
