@@ -1,12 +1,11 @@
 """The list of problems: its table, its bound and its ACLs, and the quick cases. test_problems.py has the other cases."""
 
-import pathlib
 import re
 
 import pytest
 from problem_cases import CASES, KEY, SEVERITIES, World, entries, get, play
 
-from lib import ROOT, manual, secured, security, until, web
+from lib import manual, secured, security, until, web
 from lib.messages import call
 
 
@@ -14,9 +13,7 @@ def test_each_code_has_a_case_and_a_row_in_the_manual():
     rows = re.findall(r'(?m)^\| `([\w-]+)` \| (\w+) \|', manual.text('chronik-problems.7', 'Codes'))
     assert rows == list(SEVERITIES.items()) and len(rows) > 30
 
-    # No upgrade is due while 0.1.6 has the newest cluster level.
-    assert '#define CNK_META_CLUSTER_LEVEL 9\n' in pathlib.Path(ROOT, 'lib/replication/meta/meta.h').read_text()
-    assert {code for case in CASES.values() for code in case.codes} == set(SEVERITIES) - {'upgrade-due'}
+    assert {code for case in CASES.values() for code in case.codes} == set(SEVERITIES)
 
 
 @pytest.mark.parametrize('name', [name for name, case in CASES.items() if case.quick])

@@ -40,6 +40,7 @@ from lib import (
 from lib.clock import Clock
 from lib.ctl import CTL
 from lib.messages import call
+from lib.mixed import Mixed
 from lib.modelled_topic import Topic
 from lib.outdated import outdate
 
@@ -579,6 +580,31 @@ def another_secret(w):
     restart(c, (2, 3), '--cluster-secret', 'b' * 32)
     yield member(c, 1)
     restart(c, (2, 3), '--cluster-secret', 'a' * 32)
+
+
+@case('node-key-unknown', where='log')
+def a_lost_key(w):
+    c = w.cluster('--debug-cluster-keys')
+    c.end(2, signal.SIGTERM)
+    os.unlink(c.path(2, 'data/identity.pem'))
+    c.start(2)
+    yield types.SimpleNamespace(logged=lambda: c.log(2))
+
+    members.change(c, 1, 'replace-node', '2')
+    until(lambda: c.ready(2))
+    yield member(c, 2)
+
+
+@case('clear-text', 'upgrade-due')
+def a_node_of_0_1_6(w):
+    c = w.enter_context(contextlib.closing(Mixed(w.d, *KEY_FLAG)))
+    c.own_options = ['--debug-cluster-keys']
+    c.earlier = {3}
+    c.start_all()
+    yield member(c, 1)
+
+    c.upgrade(3)
+    until(lambda: ctl(member(c, 1), 'cluster', 'upgrade').returncode == 0)
 
 
 @case('options-differ')

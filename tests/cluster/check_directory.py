@@ -12,7 +12,8 @@ directory-12.txt: the same, with level 3, so that checkpoints have the tags of t
 directory-13.txt: the same, and nodes 2 and 3 were lost, and replaced after a recovery.
 directory-15.txt: the same, with level 4, so that the nodes have registered their listeners.
 directory-16.txt: the same, with level 5, and with the state machine of examples/kv.c, which tests/library/test_machine.py reads.
-directory-20.txt: the same, with level 6, and with a consumer group in the middle of a hand-over."""
+directory-20.txt: the same, with level 6, and with a consumer group in the middle of a hand-over.
+directory-34.txt: the same, with level 10, and with the keys of the nodes."""
 
 import contextlib
 import functools
@@ -162,19 +163,22 @@ def delete_records(cluster):
 
 
 def left_out(text):
-    return LEAP * text.endswith(('-13.txt', '-15.txt', '-16.txt', '-20.txt'))
+    return LEAP * text.endswith(('-13.txt', '-15.txt', '-16.txt', '-20.txt', '-34.txt'))
 
 
 def trial(text, folder):
     unpack(text, folder)
-    cluster = Cluster(folder, relayed=False, options=SMALL)
+    cluster = Cluster(folder, relayed=False, options=[*SMALL, '--debug-cluster-keys'])
     try:
         cluster.start_all()
-        if text.endswith('-20.txt'):
+        if text.endswith(('-20.txt', '-34.txt')):
             check_consumer_group(cluster)
         check(cluster, RECORDS)
         append(cluster, RECORDS, 3, left_out=left_out(text))
-        until(lambda: quota_error(cluster) == 0 and not status(cluster, 1)['upgrade_due'], 'no quota is taken')
+        until(lambda: quota_error(cluster) == 0, 'no quota is taken')
+        assert status(cluster, 1)['upgrade_due'] != text.endswith('-34.txt')
+        change(cluster, 1, 'upgrade')
+        until(lambda: all(node.get('key') for node in status(cluster, 3)['nodes']), 'the keys are not recorded')
         until(
             lambda: 'nothing has changed' in command(cluster, 2, 'upgrade').stdout, 'a needless upgrade claims a change'
         )

@@ -10,7 +10,7 @@ from spread import restart
 
 from lib import NODES, kept, raw, until, web
 from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, read_all
-from lib.members import KEY, change, command, http_port, status, whole
+from lib.members import KEY, change, http_port, status, whole
 from lib.mixed import Mixed
 from lib.options import TOPIC, alter
 from lib.routing import Routed
@@ -125,14 +125,15 @@ def test_a_cluster_from_both_releases_has_all_features(d, earlier):
         for node in NODES:
             until(lambda: {'on1', 'on2', 'on3'} <= {g['group'] for g in ask(c, node, 'GET /admin/groups')[1]['groups']})
             assert not [p for p in ask(c, node, 'GET /admin/check')[1]['problems'] if p['code'] == 'node-unchecked']
-            assert not status(c, node)['upgrade_due'] and 'nothing has changed' in command(c, node, 'upgrade').stdout
+            assert status(c, node)['upgrade_due'] == (node not in earlier)
 
 
 @pytest.mark.parametrize('earlier', [{1, 2}, {3}])
 def test_a_node_is_replaced_by_one_of_the_other_release(d, earlier):
     with contextlib.closing(Mixed(d)) as c:
-        c.earlier = set(NODES) if 1 in earlier else set()
         c.start_all()
+        for node in () if 1 in earlier else NODES:
+            c.upgrade(node)
         create(c, 'kept', kept.PARTITIONS, 3)
         kept.append(c, 0, 5)
 

@@ -41,8 +41,13 @@ def stored(folder, text, kind=Mixed, **more):
         cluster.options = [*SMALL, '--cluster-balance-interval-ms', '100']
         cluster.start_all()
         until(lambda: whole(cluster, 1, list(cluster.founders)))
-        assert status(cluster, 1)['upgrade_due']
+        assert status(cluster, 1)['upgrade_due'] and not is_raised(cluster, 1)
         yield cluster
+
+
+def is_raised(cluster, node):
+    """The level of 0.1.6 gives `identity` this form."""
+    return form_of(cluster, node) == 'chronik-directory=4'
 
 
 def form_of(cluster, node):
@@ -58,7 +63,7 @@ def test_level_6_is_upgraded_and_rolled_back_under_load(d):
                 for _ in range(5):
                     applications.await_new_records()
                 replace(node)
-                until(lambda: not any(status(cluster, n)['upgrade_due'] for n in NODES))
+                until(lambda: all(is_raised(cluster, n) for n in NODES))
 
         applications.await_new_records()
         applications.finish()
@@ -96,7 +101,7 @@ def test_the_raise_needs_no_node_that_is_down(d):
         cluster.earlier.remove(2)
         cluster.start(2)
 
-        until(lambda: cluster.ready(2) and not status(cluster, 1)['upgrade_due'])
+        until(lambda: cluster.ready(2) and is_raised(cluster, 1))
         kept.append(cluster, RECORDS, 3, left_out=LEAP)
         kept.check(cluster, RECORDS + 3)
 
@@ -109,7 +114,7 @@ def test_a_replaced_node_raises_the_level(d):
         cluster.start(3)
         change(cluster, 1, 'replace-node', '3')
 
-        until(lambda: cluster.ready(3) and whole(cluster, 3, list(NODES)) and not status(cluster, 1)['upgrade_due'])
+        until(lambda: cluster.ready(3) and whole(cluster, 3, list(NODES)) and is_raised(cluster, 1))
         kept.check(cluster, RECORDS)
 
 
@@ -127,5 +132,5 @@ def test_an_observer_asks_for_the_raise(d):
         assert not cluster.ready(5)
 
         cluster.start_all()
-        until(lambda: not any(status(cluster, n)['upgrade_due'] for n in cluster.founders))
+        until(lambda: all(is_raised(cluster, n) for n in cluster.founders))
         kept.check(cluster, 5)

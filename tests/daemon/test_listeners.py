@@ -316,7 +316,6 @@ def test_a_new_cluster_keeps_the_guards_between_nodes(d):
         (
             ('SSL', [], 'CHRONIK_CLUSTER_SECRET'),
             ('SASL_PLAINTEXT', [], 'CHRONIK_CLUSTER_SECRET'),
-            ('SSL', [secret], 'CHRONIK_SECURITY_INTER_BROKER_PROTOCOL'),
         )
     ):
         with nodes_with_controllers(f'{d}/{case}', protocol, *options) as n, contextlib.ExitStack() as stack:
@@ -329,9 +328,12 @@ def test_a_new_cluster_keeps_the_guards_between_nodes(d):
                 stack.callback(p.kill)
             until(lambda started=started: any(p.poll() for p in started), 'no node stops')
             assert words in next(p for p in started if p.poll()).stderr.read().splitlines()[-1]
-    with nodes_with_controllers(f'{d}/guarded', 'SSL', secret, '--security-inter-broker-protocol=SSL') as n:
-        n.start_all()
-        assert 'does not hold between nodes' not in n.log(1)
+    for protocol in 'auto', 'SSL':
+        with nodes_with_controllers(
+            f'{d}/{protocol}', 'SSL', secret, f'--security-inter-broker-protocol={protocol}'
+        ) as n:
+            n.start_all()
+            assert 'does not hold between nodes' not in n.log(1)
 
 
 def test_a_cluster_that_began_unguarded_goes_on(d):

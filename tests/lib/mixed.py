@@ -7,7 +7,9 @@ from .members import KEY, whole
 
 
 class Mixed(Cluster):
-    """`earlier`: the nodes that run the last release at their next start."""
+    """`earlier`: the nodes that run the last release at their next start. `own_options`: those that only this release knows."""
+
+    own_options = ()
 
     def __init__(self, folder, *options, **more):
         super().__init__(folder, relayed=False, options=[*KEY, '--offsets-topic-num-partitions', '3', *options], **more)
@@ -15,7 +17,7 @@ class Mixed(Cluster):
 
     def command(self, node, *more):
         argv, env = super().command(node, *more)
-        return [self.program if node in self.earlier else argv[0], *argv[1:]], env
+        return [self.program, *argv[1:]] if node in self.earlier else [*argv, *self.own_options], env
 
     def upgrade(self, node):
         self.earlier.remove(node)

@@ -79,7 +79,8 @@ class Brokers(Cluster):
     disk: the data directory gets a file system of its own, which needs a mount namespace.
     fast: time runs faster. True, or the FastClock of other brokers.
     shared: the C API is called in other processes, which attach to node 1 and outlive it.
-    large_files: WAL files are large enough to stay beside their packs."""
+    large_files: WAL files are large enough to stay beside their packs.
+    keys: the nodes speak TLS with their own keys, although they are on loopback."""
 
     tool = 'ctl'  # the interface through which the operator orders a backup
     files = real_files
@@ -97,6 +98,7 @@ class Brokers(Cluster):
         fast=False,
         shared=False,
         large_files=False,
+        keys=False,
     ):
         super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
         self.own_disk = disk
@@ -119,6 +121,8 @@ class Brokers(Cluster):
         self.large_files = large_files
         if large_files:
             self.options['wal.rotation.size'] = '10MB'
+        if keys:
+            self.options['debug.cluster.keys'] = 'true'
         if fast:
             self.options |= FAST_OPTIONS
         if users:

@@ -34,6 +34,7 @@ SLICES = {
     'follow': ({'fast': True}, ('links', 'following'), LINKED),
     'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),
     'cluster': ({'nodes': 3}, ('nodes',), CORE + DERIVED),
+    'keys': ({'nodes': 3, 'keys': True}, ('nodes', 'keys'), CORE + DERIVED),
     'upgrade': ({'nodes': 3, 'program': 'release'}, ('nodes', 'upgrade'), CORE + DERIVED),
 }
 

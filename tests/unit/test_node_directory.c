@@ -212,7 +212,7 @@ END_TEST
 START_TEST(a_later_version_is_left_alone) {
     cnk_identity id;
     ck_assert_int_eq(take(3, &id), 0);
-    const char *text = "chronik-directory=5\nnode.id=3\n";
+    const char *text = "chronik-directory=6\nnode.id=3\n";
     char whole[256];
     uint32_t cnk_crc32c(uint32_t crc, const void *p, size_t len);
     snprintf(whole, sizeof whole, "%scrc32c=%08x\n", text, cnk_crc32c(0, text, strlen(text)));

@@ -12,6 +12,7 @@
 #include <strings.h>
 
 #include "broker/controller/controller.h"
+#include "broker/controller/keys.h"
 #include "broker/controller/node_loss.h"
 #include "broker/controller/removal.h"
 #include "broker/controller/voters.h"
@@ -29,6 +30,7 @@ typedef struct facts {
     const cnk_meta_node *known; /* NULL: the cluster has no node with that id */
     bool waits;                 /* an empty directory asks to be let in under that id, */
     cnk_stranger stranger;      /* and this is it */
+    bool has_new_key;           /* it is the member's own directory, so a replacement only records its key */
     cnk_node_set left;          /* the nodes that take partitions after a removal */
     char *reason;
 } facts;
@@ -80,14 +82,14 @@ static bool is_member(const facts *f) {
 }
 
 static bool is_let_in(const facts *f) {
-    return f->waits && cnk_uuid_equal(&f->known->who.directory, &f->stranger.who.directory) &&
+    return f->waits && !f->has_new_key && cnk_uuid_equal(&f->known->who.directory, &f->stranger.who.directory) &&
            object(f, "it has been let in already");
 }
 
 static bool is_up(const facts *f) {
     const bool automatic = f->change->words & CNK_CHANGE_AUTOMATIC;
-    if (!cnk_cluster_up(f->nodes->cluster, f->id) && !(automatic && cnk_cluster_answers(f->nodes->cluster, f->id)))
-        return false;
+    const bool other_answers = automatic && !f->has_new_key && cnk_cluster_answers(f->nodes->cluster, f->id);
+    if (!cnk_cluster_up(f->nodes->cluster, f->id) && !other_answers) return false;
     return automatic
                ? object(f, "a node with this id is up, and has its data; give the new node another id")
                : object(f, "the node is up and still has its data directory; only a node with an empty disk can be "
@@ -245,6 +247,7 @@ static bool loses_records(const facts *f) {
     if (cnk_cluster_up(f->nodes->cluster, f->id)) return false;
 
     const bool replaces = f->change->what == CNK_NODE_REPLACE;
+    if (replaces && f->has_new_key) return false;
     if (!cnk_controller_loss_risks_data(f->nodes, f->image, f->known, &loss) &&
         !(replaces && cnk_controller_loss_doubts_deleted(f->nodes, f->image, f->known, &loss)))
         return false;
@@ -360,6 +363,7 @@ int cnk_controller_change_check(const cnk_nodes *n, const cnk_meta_image *image,
     facts f = {.nodes = n, .image = image, .change = change, .id = change->node, .reason = reason};
     f.known = cnk_meta_node_find(image, f.id);
     f.waits = f.id >= 0 && cnk_cluster_stranger(n->cluster, f.id, &f.stranger);
+    f.has_new_key = f.waits && cnk_controller_key_is_new(f.known, &f.stranger);
     for (size_t i = 0; i < storing.count; i++)
         if (!goes(&f, storing.voter[i].node)) f.left.voter[f.left.count++] = storing.voter[i];
     for (const struct rule *rule = rules; rule < rules + sizeof rules / sizeof rules[0]; rule++) {

@@ -12,6 +12,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/doubts.h"
 #include "broker/controller/halt.h"
+#include "broker/controller/keys.h"
 #include "broker/controller/observers.h"
 #include "broker/controller/op_readiness.h"
 #include "broker/controller/preferred_leader.h"
@@ -164,6 +165,7 @@ static void on_beat(void *arg, int32_t node, uint64_t version) {
     cnk_nodes *n = arg;
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node) n->known[i].version = version;
+    cnk_controller_keys_tell(n, node, version);
     (void)cnk_shard_rules_record(n->broker); /* or with the next beat */
     cnk_publisher_look(n->broker->publisher);
 }
@@ -487,12 +489,15 @@ static int controller_new(cnk_shard *shard) {
                                        on_twin,
                                        on_resumed,
                                        o->release != 0 ? on_vouches : NULL,
-                                       on_lacks},
+                                       on_lacks,
+                                       cnk_controller_keys_are_recorded,
+                                       cnk_controller_key_is_known},
                              .has_store = o->store != NULL,
                              .starting = o->release != 0,
                              .doubts = o->release != 0 ? CNK_DOUBT_UNSURE : 0,
                              .secrets = o->secrets,
-                             .proofs = o->proofs};
+                             .proofs = o->proofs,
+                             .claim = o->claim};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);
     const int rc = cnk_cluster_new(&c, &n->cluster);
     if (rc != 0) {
@@ -692,6 +697,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     if (!caught_up || cnk_controller_upgrade_is_awaited(n) || cnk_controller_halt_await_peers(n)) return;
     if (cnk_controller_doubts_are_unmarked(n) || n->renewal.gaps != CNK_GAPS_NONE) return;
     n->confirmed = true;
+    cnk_controller_keys_update(n);
     meet_all(n);
     drop_parked(n);
     cnk_controller_preferred_leader_begin(n);
@@ -731,11 +737,13 @@ static void on_registered(cnk_cluster_call *call, int code, cnk_reader answer) {
 
 int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret_index) {
     cnk_publisher *pub = n->broker->publisher;
-    const cnk_meta_node *known = cnk_meta_node_find(cnk_meta_image_head(cnk_publisher_meta(pub)), says->who.node);
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    const cnk_meta_node *known = cnk_meta_node_find(head, says->who.node);
     if (known == NULL || !cnk_uuid_equal(&known->who.directory, &says->who.directory)) return CHRONIK_ENOTFOUND;
     cnk_meta_node node = *known;
     cnk_meta_command command;
     cnk_meta_node_update(&node, says);
+    if (cnk_meta_has_keys(head) && !cnk_uuid_is_zero(&says->key)) node.key = says->key;
     cnk_meta_command_init(&command);
     cnk_meta_command_node(&command, &node);
     const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, ret_index);
@@ -746,7 +754,9 @@ int cnk_controller_enroll(cnk_nodes *n, const cnk_meta_node *says, uint64_t *ret
 static bool is_registered(const cnk_nodes *n) {
     const cnk_meta_node *self = &n->broker->options.self,
                         *now = cnk_meta_node_find(first(n)->image, n->broker->options.node_id);
-    return now && cnk_meta_node_is_current(now, self);
+    if (now == NULL || !cnk_meta_node_is_current(now, self)) return false;
+
+    return !cnk_meta_has_keys(first(n)->image) || cnk_uuid_equal(&now->key, &n->broker->options.claim.key);
 }
 
 static void enroll(cnk_nodes *n) {
@@ -757,6 +767,7 @@ static void enroll(cnk_nodes *n) {
     if (n->controller->registered) return;
     cnk_meta_node self = o->self;
     self.who = (cnk_voter){o->node_id, o->directory_id};
+    if (cnk_meta_has_keys(first(n)->image)) self.key = o->claim.key;
     memset(&self.link, 0, sizeof self.link); /* somebody let it in, and knows that */
     cnk_meta_command command;
     cnk_meta_command_init(&command);
@@ -820,6 +831,7 @@ static void stand_soon(cnk_nodes *n) {
 
 static void metadata_changed_first(cnk_nodes *n) {
     note_level(n);
+    cnk_controller_keys_update(n);
     meet_all(n);
     take_early(n);
     cnk_cluster_version(n->cluster, cnk_publisher_version(n->broker->publisher));

@@ -8,6 +8,7 @@
 #include "broker/controller/rounds.h"
 #include "broker/request/producer_ids.h"
 #include "broker/shard/peers.h"
+#include "replication/cluster/keyring.h"
 #include "replication/cluster/roster.h"
 #include "platform/io/file_kinds.h"
 
@@ -50,6 +51,13 @@ typedef struct cnk_upgrade { /* upgrade.c */
     char refusal[CNK_NODE_REASON_BYTES]; /* its last one; "": none */
 } cnk_upgrade;
 
+typedef struct cnk_keys {                   /* keys.c */
+    cnk_keyring told;                       /* by another node, */
+    uint64_t told_version;                  /* whose metadata had this version */
+    uint64_t since_version;                 /* of the metadata: the own keyring has not changed since; 0: unknown */
+    uint64_t due_ns[CNK_CLUSTER_NODES_MAX]; /* when a node may be told again, by its id modulo that size */
+} cnk_keys;
+
 typedef struct cnk_controller {
     cnk_nodes nodes;                                                /* the part that lower modules see */
     void (*acknowledged)(struct cnk_nodes *nodes, uint64_t stream); /* a member has more of it. May be NULL */
@@ -60,6 +68,7 @@ typedef struct cnk_controller {
     cnk_cluster_call register_call;
     uint16_t level_noted; /* of the feature `cluster`, in the data directory */
     cnk_upgrade upgrade;
+    cnk_keys keys;
     cnk_list refills;
     size_t refill_count;
     uint64_t told_behind_ns;

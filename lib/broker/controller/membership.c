@@ -10,6 +10,7 @@
 #include "broker/admin/own_purge.h"
 #include "broker/controller/change_rules.h"
 #include "broker/controller/controller.h"
+#include "broker/controller/keys.h"
 #include "broker/controller/membership.h"
 #include "broker/controller/node_loss.h"
 #include "broker/controller/op_nodes.h"
@@ -20,6 +21,7 @@
 #include "broker/shard/publish.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/mem.h"
+#include "replication/meta/features.h"
 #include "replication/meta/roles.h"
 
 typedef struct change {
@@ -114,6 +116,7 @@ static cnk_meta_node admitted(const cnk_nodes *n, const cnk_meta_image *head, in
     cnk_meta_node node = known ? *known : (cnk_meta_node){.port = who.kafka, .flags = CNK_NODE_FILLS};
     if (known) node.former = known->who.directory;
     node.who = who.who;
+    if (cnk_meta_has_keys(head)) node.key = who.key;
     memcpy(node.link.host, who.host, sizeof node.link.host);
     node.link.wal = who.wal;
     node.link.raft = who.raft;
@@ -150,6 +153,7 @@ static bool write_change(const cnk_nodes *n, const cnk_meta_image *head, const c
                          cnk_meta_command *command) {
     bool any = c->what != CNK_NODE_CANCEL;
     if (c->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    if (c->what == CNK_NODE_UPGRADE && !cnk_meta_has_keys(head)) cnk_controller_keys_record(n, head, command);
     if (c->what == CNK_NODE_ADD || c->what == CNK_NODE_REPLACE) {
         const cnk_meta_node node = admitted(n, head, c->node);
         cnk_meta_command_node(command, &node);
@@ -230,6 +234,33 @@ static void propose(change *x, const cnk_change *c) {
         answer(x, rc, rc ? chronik_strerror(rc) : "no node is being removed");
 }
 
+static void on_key_recorded(cnk_wait *wait, int code) {
+    change *x = CNK_CONTAINER(wait, change, wait);
+    answer(x, code, code ? chronik_strerror(code) : x->text);
+}
+
+/* The node keeps its directory, and so its replicas. */
+static void propose_key(change *x, cnk_meta_node node, const cnk_uuid *key) {
+    cnk_publisher *pub = x->nodes->broker->publisher;
+    char fingerprint[CNK_UUID_TEXT_SIZE];
+    cnk_meta_command command;
+    uint64_t index = 0;
+
+    node.key = *key;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_node(&command, &node);
+    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
+    cnk_meta_command_free(&command);
+
+    cnk_uuid_format(key, fingerprint);
+    snprintf(x->text, sizeof x->text, "the node's new key %s is recorded; it keeps its data", fingerprint);
+    x->wait.run = on_key_recorded;
+    if (rc == 0)
+        cnk_publisher_when_committed(pub, &x->wait, index);
+    else
+        on_key_recorded(&x->wait, rc);
+}
+
 static void on_surveyed(void *arg, cnk_partition_sizes *sizes) {
     change *x = arg;
     if (sizes == NULL) {
@@ -247,7 +278,7 @@ static bool repeats_replacement(const change *x) {
     cnk_stranger waiting;
     return x->what == CNK_NODE_REPLACE && !(x->words & CNK_CHANGE_AUTOMATIC) && known &&
            cnk_cluster_stranger(x->nodes->cluster, x->node, &waiting) &&
-           cnk_uuid_equal(&known->who.directory, &waiting.who.directory);
+           cnk_uuid_equal(&known->who.directory, &waiting.who.directory) && !cnk_controller_key_is_new(known, &waiting);
 }
 
 static void decide(change *x) {
@@ -266,9 +297,18 @@ static void decide(change *x) {
         c.goes = &goes;
         c.node = goes.voter[goes.count - 1].node;
     }
+
+    const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_head(x->nodes), x->node);
+    cnk_stranger waiting;
+    const bool has_new_key = x->what == CNK_NODE_REPLACE &&
+                             cnk_cluster_stranger(x->nodes->cluster, x->node, &waiting) &&
+                             cnk_controller_key_is_new(known, &waiting);
+
     int rc = cnk_controller_change_check(x->nodes, cnk_nodes_head(x->nodes), &c, x->text);
     if (rc != 0)
         answer(x, rc, x->text);
+    else if (has_new_key)
+        propose_key(x, *known, &waiting.key);
     else if (x->surveyed || (x->what != CNK_NODE_REMOVE && x->what != CNK_NODE_SHRINK))
         propose(x, &c);
     else if ((rc = cnk_shard_sizes_survey(x->nodes->broker, NULL, on_surveyed, x)) != 0)
@@ -294,16 +334,18 @@ static void begin(change *x) {
         decide(x);
 }
 
-bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port) {
+bool cnk_broker_waits(const cnk_broker *broker, size_t *it, cnk_stranger *ret_waiting) {
     cnk_stranger s;
     for (; broker->nodes && *it < CNK_CLUSTER_NODES_MAX; ++*it) {
         if (!cnk_cluster_stranger_at(broker->nodes->cluster, *it, &s)) continue;
         const cnk_meta_node *node = cnk_meta_node_find(broker->shards[0].image, s.who.node);
-        if (node && cnk_uuid_equal(&node->who.directory, &s.who.directory)) continue; /* let in a moment ago */
+        if (cnk_controller_key_is_new(node, &s))
+            s.kafka = node->port; /* a member's greeting does not name it */
+        else if (node && cnk_uuid_equal(&node->who.directory, &s.who.directory))
+            continue; /* let in a moment ago */
+
         ++*it;
-        *ret_node = s.who.node;
-        memcpy(ret_host, s.host, sizeof s.host);
-        *ret_port = s.kafka;
+        *ret_waiting = s;
         return true;
     }
     return false;

@@ -2,10 +2,11 @@
 #ifndef CNK_CONTROLLER_OP_NODES_H
 #define CNK_CONTROLLER_OP_NODES_H
 
+#include "replication/cluster/found.h"
 #include "broker/shard/context.h"
 
 /* Gives the next node that waits to be let in, or returns false. Start with *it = 0. Shard 0's thread. */
-bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port);
+bool cnk_broker_waits(const cnk_broker *broker, size_t *it, cnk_stranger *ret_waiting);
 
 enum { CNK_NODE_REASON_BYTES = 640 };
 

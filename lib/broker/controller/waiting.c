@@ -2,6 +2,7 @@
 #include "broker/controller/waiting.h"
 
 #include "broker/controller/controller.h"
+#include "broker/controller/keys.h"
 #include "broker/shard/rpc_client.h"
 #include "replication/meta/roles.h"
 
@@ -25,7 +26,8 @@ void cnk_controller_waiting_round(cnk_nodes *n) {
 static bool is_news(const cnk_nodes *n, const cnk_stranger *s) {
     const cnk_meta_node *known = cnk_meta_node_find(cnk_nodes_head(n), s->who.node);
     cnk_stranger heard;
-    if (known && cnk_uuid_equal(&known->who.directory, &s->who.directory)) return false;
+    if (known && cnk_uuid_equal(&known->who.directory, &s->who.directory) && !cnk_controller_key_is_new(known, s))
+        return false;
     return !cnk_cluster_stranger(n->cluster, s->who.node, &heard) || heard.relayed ||
            cnk_cluster_stranger_heard_ns(n->cluster, s->who.node) < n->controller->admission.round_ns[1];
 }

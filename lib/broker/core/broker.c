@@ -186,6 +186,8 @@ static void take_cluster(cnk_broker_options *o, const cnk_broker_options *from) 
     o->secrets = from->secrets;
     o->proofs = from->proofs;
     o->proved = from->proved;
+    o->claim = from->claim;
+    o->keyring = from->keyring;
     o->self = from->self;
     o->addresses = from->addresses;
     o->default_replication_factor = from->default_replication_factor;

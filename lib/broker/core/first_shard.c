@@ -24,8 +24,9 @@ void cnk_broker_first_survey(cnk_shard *first) {
     cnk_housekeeping_retention_survey(first);
 
     if (cnk_broker_upgrade_due(first->broker))
-        cnk_shard_problem(first, CNK_PROBLEM_UPGRADE_DUE, "",
-                          "the cluster uses only the features of an earlier release");
+        cnk_shard_problem(
+            first, CNK_PROBLEM_UPGRADE_DUE, "",
+            "the cluster has not recorded its nodes' keys, so that 0.1.6 can still join it, in clear text");
 }
 
 int64_t cnk_broker_first_trusted_ms(cnk_shard *first) { return cnk_housekeeping_clock_trusted_ms(first, INT64_MAX); }

@@ -15,6 +15,7 @@
 #include "broker/controller/catch_up.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/disk_full.h"
+#include "broker/controller/keys.h"
 #include "broker/controller/leader_relay.h"
 #include "broker/controller/membership.h"
 #include "broker/controller/reassignment.h"
@@ -501,6 +502,7 @@ static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r
     case CNK_ASK_MOVED: return cnk_controller_reassign_moved(n, asked, r);
     case CNK_ASK_CHANGE: return cnk_controller_membership_change(n, asked, r);
     case CNK_ASK_WAITING: return cnk_controller_waiting_asked(n, asked, r);
+    case CNK_ASK_KEYS: return cnk_controller_keys_asked(n, asked, r);
     case CNK_ASK_OFFER: return cnk_controller_auto_balance_asked(n, asked, r);
     case CNK_ASK_SIZES: return cnk_controller_room_sizes_asked(n, asked, r);
     case CNK_ASK_COMPACT: return on_compact(n, asked, r);

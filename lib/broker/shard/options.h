@@ -3,6 +3,7 @@
 #define CNK_SHARD_OPTIONS_H
 
 #include "broker/shard/context.h"
+#include "replication/cluster/channel.h"
 #include "replication/cluster/proof.h"
 
 typedef struct cnk_broker_config_row {
@@ -30,6 +31,10 @@ typedef struct cnk_broker_options {
     bool proofs;              /* nodes that do not prove their identity are refused */
     /* Shard 0's thread: all nodes prove who they are, so others will be refused. It should be written down. */
     void (*proved)(void *arg);
+    cnk_peer_claim claim; /* this node's key, and its choice of a channel */
+    /* Borrowed for the broker's life. Shard 0's thread updates it, and then calls the hook. NULL: the node has no key. */
+    struct cnk_keyring *keyring;
+    void (*keyring_changed)(void *arg);
     cnk_meta_node self;   /* where clients reach this node; `who` is not looked at */
     uint32_t tick_ms;     /* of elections and heartbeats; 0: CNK_REPLICA_TICK_MS */
     uint16_t sleep_ticks; /* of quiet, after which a partition needs no ticks; 0: CNK_REPLICA_SLEEP_TICKS */

@@ -22,6 +22,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "replication/cluster/keyring.h"
 #include "replication/meta/addresses.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/features.h"
@@ -421,11 +422,15 @@ static void propose_founding(cnk_publisher *pub) {
     const bool is_new = cnk_uuid_is_zero(&head->cluster_id);
     if (is_new) cnk_meta_command_cluster(&command, &pub->cluster_id);
     if (is_new && o->undo_founding_ms > 0) cnk_meta_command_undo_default(&command, o->undo_founding_ms);
-    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    const bool lacks_keys = o->keyring && o->keyring->count == 0; /* a founder ran 0.1.6 */
+    const uint16_t level = lacks_keys ? CNK_META_BASE_LEVEL : CNK_META_CLUSTER_LEVEL;
+    if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, level);
     if (o->nodes.count > 0) cnk_meta_command_feature(&command, CNK_FEATURE_TRIM, 1);
     for (size_t i = 0; i < o->nodes.count; i++) {
         cnk_meta_node node = o->addresses[i];
         node.who = o->nodes.voter[i];
+        const cnk_uuid *key = o->keyring ? cnk_keyring_find(o->keyring, &node.who.directory) : NULL;
+        if (key) node.key = *key;
         if (node.who.node == o->node_id) cnk_meta_node_update(&node, &o->self);
         cnk_meta_command_node(&command, &node);
     }

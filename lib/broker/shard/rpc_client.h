@@ -35,6 +35,7 @@ enum {
     CNK_ASK_FINDINGS,     /* of any node: its problems (manage/findings.h) */
     CNK_ASK_LEADERS,      /* of any node: which partitions does this third node lead? (controller/leader_relay.c) */
     CNK_ASK_TEST,         /* of any node: its part of a control for tests (controls/relay.c) */
+    CNK_ASK_KEYS,         /* of a node with older metadata: these are the nodes' keys (controller/keys.c) */
 };
 
 /* Asks the metadata's leader for a block of producer ids. This and the next three return false if this node has to do

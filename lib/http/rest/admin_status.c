@@ -12,6 +12,7 @@
  * read_only_ms: only on a read-only node, the Unix time of its backup.
  * waiting: nodes that have not been let into the cluster. voter and leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
  * A waiting node has a "reason" if a rule keeps it out. A node that is leaving has "removal": how far that is, or why it waits.
+ * "key" is the fingerprint of a node's key, once the cluster records keys.
  * A node has "halted" while the partitions whose only replica is there are halted.
  * version and free_bytes are null for a node that is down or does not tell them.
  * A partition with a query replica also has "query_node":4,"query_in_sync":true.
@@ -178,6 +179,12 @@ static bool is_outdated(const status *s, int32_t id) {
     return cnk_broker_cluster(s->broker) && cnk_cluster_is_outdated(cnk_broker_cluster(s->broker), id);
 }
 
+static void put_key(const status *s, const cnk_uuid *key) {
+    char fingerprint[CNK_UUID_TEXT_SIZE];
+    cnk_uuid_format(key, fingerprint);
+    if (!cnk_uuid_is_zero(key)) cnk_json_string(s->r->body, "key", fingerprint);
+}
+
 static void put_node_end(const status *s, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(s->image, id);
     const cnk_condition c = condition_of(s, id);
@@ -189,6 +196,7 @@ static void put_node_end(const status *s, int32_t id) {
     cnk_json_bool(w, "voter", cnk_broker_node_votes(s->broker, id));
     cnk_json_bool(w, "leaving", node && (node->flags & CNK_NODE_LEAVES));
     if (is_halted(s, id)) cnk_json_bool(w, "halted", true);
+    if (node) put_key(s, &node->key);
     if (c.release)
         cnk_json_stringf(w, "version", "%u.%u.%u", c.release / 10000, c.release / 100 % 100, c.release % 100);
     else
@@ -234,28 +242,39 @@ static void put_announced(const status *s) {
     }
 }
 
+/* The node logs its fingerprint only if it speaks TLS with its key. */
+static void put_waiting_key(const status *s, const cnk_stranger *waiting, bool is_member) {
+    char fingerprint[CNK_UUID_TEXT_SIZE];
+    if (cnk_uuid_is_zero(&waiting->key) || cnk_api_of(s->r)->transport->claim.choice != CNK_CHANNEL_KEYS) return;
+
+    cnk_uuid_format(&waiting->key, fingerprint);
+    cnk_putf(s->r->body, "     %s has the fingerprint %s. Compare that with the node's log\n",
+             is_member ? "It keeps its data, but its new key" : "Its key", fingerprint);
+}
+
 static void put_waiting(const status *s) {
-    char host[256];
-    int32_t id;
-    uint16_t port;
+    cnk_stranger waiting;
     if (cnk_api_of(s->r)->rt->peer_count == 0) put_announced(s);
-    for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port);) {
-        const bool known = cnk_meta_node_find(s->image, id) != NULL;
+    for (size_t it = 0; cnk_broker_waits(s->broker, &it, &waiting);) {
+        const int32_t id = waiting.who.node;
+        const cnk_meta_node *known = cnk_meta_node_find(s->image, id);
         char reason[CNK_NODE_REASON_BYTES];
         const bool refused = cnk_broker_admission_refused(s->broker, id, reason);
         if (!s->r->text) {
             cnk_json_object(s->r->body, NULL);
             cnk_json_int(s->r->body, "node_id", id);
-            cnk_json_stringf(s->r->body, "address", "%s:%u", host, port);
+            cnk_json_stringf(s->r->body, "address", "%s:%u", waiting.host, waiting.kafka);
+            put_key(s, &waiting.key);
             if (refused) cnk_json_string(s->r->body, "reason", reason);
             cnk_json_object_end(s->r->body);
             continue;
         }
-        cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", id, host, port);
+        cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", id, waiting.host, waiting.kafka);
         if (refused)
             cnk_putf(s->r->body, "%s\n", reason);
         else
             cnk_putf(s->r->body, "chronikd cluster %s-node %" PRId32 "\n", known ? "replace" : "add", id);
+        put_waiting_key(s, &waiting, known && cnk_uuid_equal(&known->who.directory, &waiting.who.directory));
     }
 }
 
@@ -274,7 +293,8 @@ static void put_upgrade(const status *s) {
     cnk_writer *w = s->r->body;
     cnk_put(w, "\n");
     if (cnk_broker_upgrade_lacks(s->broker, s->image) < 0)
-        cnk_put(w, "All nodes run this release. To use its new features: chronikd cluster upgrade\n");
+        cnk_put(w, "All nodes run this release. To refuse clear text between them, and end the rollback to 0.1.6: "
+                   "chronikd cluster upgrade\n");
     for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
         const int32_t id = s->image->nodes->at[i].who.node;
         const cnk_condition c = condition_of(s, id);

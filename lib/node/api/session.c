@@ -8,6 +8,8 @@
  *     token      none                      the issuer still publishes the signing key; the expiry is the token's at most
  *     key        the admin key
  *
+ * 0.1.6 sent a drawn secret in clear text. So once a cluster is upgraded, the MAC covers the metadata's salt in place of the cluster's id.
+ *
  * A user of sasl.users has a mark (auth/users.h), because the stored key may differ between nodes.
  *
  * A browser sends a cookie to all ports of a host, and counts them as one site. So SameSite does not stop a page on another port. The header
@@ -53,7 +55,10 @@ static int make_mac(const cnk_api *rest, const api_session *session, cnk_text se
         if (cnk_credential_overrides(credential)) mark = NULL;
         shown = (cnk_text){(const char *)(mark ? mark : credential->stored_key), CNK_HMAC_BYTES};
     }
-    return cnk_api_cookie_mac(session, secret, &rest->rt->identity.cluster_id, shown, ret_mac);
+
+    const cnk_uuid *salt = &image_of(rest)->salt;
+    return cnk_api_cookie_mac(session, secret, cnk_uuid_is_zero(salt) ? &rest->rt->identity.cluster_id : salt, shown,
+                              ret_mac);
 }
 
 int cnk_api_session_sign(const cnk_api *rest, api_session *session, const cnk_credential *credential) {

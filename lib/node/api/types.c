@@ -74,8 +74,8 @@ static const type answers[] = {
     {"Progress", "status:string done?:boolean" MISSING},
     {"Node", "node_id:integer address:string is_leader:boolean up:boolean state:string leaving:boolean "
              "version:string|null free_bytes:integer|null leads:integer role:string voter:boolean removal?:string "
-             "halted?:boolean"},
-    {"WaitingNode", "node_id:integer address:string reason?:string"},
+             "halted?:boolean key?:string"},
+    {"WaitingNode", "node_id:integer address:string key?:string reason?:string"},
     {"Placement", "topic:string partition:integer" PLACEMENT " query_node?:integer query_in_sync?:boolean"},
     {"Problem",
      "code:string severity:string node_id:integer subject:string since_ms:integer cause:string remedy:string"},

@@ -9,9 +9,11 @@
 #include "node/client/proxy.h"
 
 static bool next_waiting(const cnk_broker *broker, size_t *it, int32_t *ret_node) {
-    char host[256];
-    uint16_t port;
-    return cnk_broker_waits(broker, it, ret_node, host, &port);
+    cnk_stranger waiting;
+    if (!cnk_broker_waits(broker, it, &waiting)) return false;
+
+    *ret_node = waiting.who.node;
+    return true;
 }
 
 /* Each id stands once: a node that waits to replace a lost one has the same id. */

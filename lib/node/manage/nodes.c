@@ -75,16 +75,16 @@ static int refuse(const cnk_http_request *r, int status, int cause, const char *
 
 /* -1: it is neither a number nor the address of a node that waits. */
 static long id_of(const cnk_broker *broker, const char *text) {
-    char *end, host[256];
+    char *end;
     const long id = strtol(text, &end, 10);
     cnk_conf_peer wanted;
     size_t count;
-    int32_t node;
-    uint16_t port;
+    cnk_stranger s;
     if (*end == 0 && end > text) return id <= INT32_MAX ? id : -1;
     const bool read = cnk_conf_peers_read(text, "", &wanted, 1, &count, NULL) == 0 && count == 1;
-    for (size_t it = 0; cnk_broker_waits(broker, &it, &node, host, &port);)
-        if (strcmp(host, text) == 0 || (read && strcmp(host, wanted.host) == 0 && port == wanted.kafka)) return node;
+    for (size_t it = 0; cnk_broker_waits(broker, &it, &s);)
+        if (strcmp(s.host, text) == 0 || (read && strcmp(s.host, wanted.host) == 0 && s.kafka == wanted.kafka))
+            return s.who.node;
     return -1;
 }
 

@@ -3,7 +3,9 @@
  * (cluster/link.c), for nodes that have not heard of it yet.
  *
  * With cluster.peers.pattern, or a list of more than CNK_CONF_SEEDS_MAX nodes, only the first three are founders. Only the seeds, the first of the
- * list, are asked about the cluster; later places are asked until this node has found its own. Jobs look up the names and connect. */
+ * list, are asked about the cluster; later places are asked until this node has found its own. Jobs look up the names and connect.
+ *
+ * This is the first contact: the keys that the listed addresses show become the node's keyring. With cluster.secret, each of them is proved. */
 #include "node/transport/bootstrap.h"
 
 #include <stdio.h>
@@ -15,6 +17,7 @@
 #include "node/transport/announce.h"
 #include "node/transport/bootstrap_rpc.h"
 #include "node/transport/listen.h"
+#include "node/transport/peer_security.h"
 #include "node/transport/transport.h"
 #include "platform/base/error.h"
 #include "platform/conf/nodes.h"
@@ -40,6 +43,7 @@ typedef struct talk {    /* a connection for one question and its answer */
     int place;           /* of the list; -1: the other node asks */
     uint32_t turns;
     cnk_uuid nonce; /* of this node's question */
+    bool is_probe;  /* the question lacks the directory's key, so its answer only tells the channel */
 } talk;
 
 typedef struct dial { /* connects to one place of the list */
@@ -48,6 +52,8 @@ typedef struct dial { /* connects to one place of the list */
     const cnk_conf_peer *to;
     const cnk_conf_peer *announces; /* this node, if a refusal is to be followed by announce.h; else NULL */
     uint64_t due_ms, announce_ms;
+    cnk_channel channel;
+    bool lacks_key; /* its last answer has named no key, as those of 0.1.6 */
     bool busy;
     int code, fd;
 } dial;
@@ -89,13 +95,13 @@ static cnk_uuid any_id(const cnk_transport *transport) {
     return id;
 }
 
-static void talk_begin(founder *f, transport_rpc *with, int place, cnk_uuid nonce) {
+static void talk_begin(founder *f, talk t) {
     int i = 0;
     while (i < TALKS_MAX && f->talks[i].with) i++;
     if (i < TALKS_MAX)
-        f->talks[i] = (talk){.with = with, .place = place, .nonce = nonce};
+        f->talks[i] = t;
     else
-        cnk_transport_rpc_free(f->transport, with);
+        cnk_transport_rpc_free(f->transport, t.with);
 }
 
 /* The secret is for a node of this founding, which shows the key of its directory. */
@@ -122,12 +128,14 @@ static void measure_disk(const cnk_runtime *rt, cnk_stranger *self) {
 }
 
 /* `asks`: the question that this answers; NULL: it is one itself. `place`: as cnk_found_say has it. */
-static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks, bool refuses, const cnk_uuid *nonce,
-                uint32_t place) {
+static bool say(const founder *f, const talk *t, const cnk_found_say *asks, bool refuses, uint32_t place) {
+    const cnk_uuid *nonce = asks ? &asks->nonce : &t->nonce;
     const cnk_identity *id = &f->transport->rt->identity;
     cnk_found_say s = {.directory = id->directory_id, .founding = f->alone ? *f->alone : id->founding, .place = place};
-    if (!asks || !may_know(&s.founding, asks)) s.founding.secret = (cnk_uuid){{0}};
-    if (!asks) s.key = id->key;
+    s.claim = f->transport->claim;
+    s.binds_key = t->with->channel == CNK_CHANNEL_KEYS;
+    if (!asks || refuses || !may_know(&s.founding, asks)) s.founding.secret = (cnk_uuid){{0}};
+    if (!asks && !t->is_probe) s.key = id->key;
     if (!asks) s.nonce = *nonce;
     if (!asks) measure_disk(f->transport->rt, &s.stranger);
     if (!cnk_uuid_is_zero(&id->key) || f->alone)
@@ -148,7 +156,7 @@ static bool say(const founder *f, transport_rpc *with, const cnk_found_say *asks
     cnk_frame_begin(&w);
     cnk_found_write(&s, &w);
     cnk_frame_end(&w, CNK_FRAME_FOUND, 1, 0);
-    return w.error == 0 && cnk_transport_rpc_send(f->transport, with, bytes, w.len);
+    return w.error == 0 && cnk_transport_rpc_send(f->transport, t->with, bytes, w.len);
 }
 
 /* If the port for nodes is closed there, it may be a single node. */
@@ -177,12 +185,16 @@ static void dial_done(chronik_job *job) {
     d->due_ms = now_ms(f) + (place < f->founders ? founder_ms : other_ms);
     if (place < f->seeds) f->places[place].absent = d->code != 0;
     if (d->code != 0) return;
-    const cnk_uuid nonce = any_id(f->transport);
-    transport_rpc *with = cnk_transport_rpc_new(f->transport, d->fd, d->to->host);
-    if (with && say(f, with, NULL, false, &nonce, place < f->seeds ? place_for(f, &f->places[place]) : 0))
-        talk_begin(f, with, (int)place, nonce);
+
+    const bool falls_back = d->channel == CNK_CHANNEL_CLEAR && f->transport->claim.choice != CNK_CHANNEL_CLEAR;
+    const talk t = {.with = cnk_transport_rpc_dialled(f->transport, d->fd, d->to->host, d->channel),
+                    .place = (int)place,
+                    .nonce = any_id(f->transport),
+                    .is_probe = falls_back && !d->lacks_key};
+    if (t.with && say(f, &t, NULL, false, place < f->seeds ? place_for(f, &f->places[place]) : 0))
+        talk_begin(f, t);
     else
-        cnk_transport_rpc_free(f->transport, with);
+        cnk_transport_rpc_free(f->transport, t.with);
 }
 
 static void ask_all(founder *f) {
@@ -241,13 +253,36 @@ static bool check_proofs(founder *f, const talk *t, const cnk_found_say *s) {
     return false;
 }
 
+/* Returns whether the answer has come on the right channel, and chooses that of the next question. */
+static bool check_channel(founder *f, const talk *t, const cnk_found_say *s) {
+    const cnk_peer_claim *own = &f->transport->claim;
+    const cnk_protection protection = cnk_transport_rpc_protection(t->with);
+    dial *d = &f->dials[t->place];
+    char text[400];
+    d->channel = cnk_channel_agreed(own, &s->claim);
+    d->lacks_key = !cnk_peer_claim_has_key(&s->claim);
+    if (cnk_channel_fits_first_contact(own, &s->claim, &protection, true)) return !t->is_probe;
+
+    const bool lacks_certificate = cnk_channel_lacks_certificate(own, &s->claim);
+    snprintf(text, sizeof text, "%s:%u %s", d->to->host, (unsigned)d->to->raft,
+             lacks_certificate ? "has another security.inter.broker.protocol: set SSL on all nodes, or on none"
+                               : "shows another key than it names, so a machine on the way ends its TLS");
+    if (lacks_certificate || d->channel == protection.channel) tell_refused(f, false, text);
+    return false;
+}
+
+/* A refusal names this node's choice, so that the asker finds the right channel. */
 static void answer(founder *f, const talk *t, const cnk_found_say *asks) {
-    const bool refuses =
+    const cnk_protection protection = cnk_transport_rpc_protection(t->with);
+    const bool fits = cnk_channel_fits_first_contact(&f->transport->claim, &asks->claim, &protection, false);
+    const bool is_unproven =
         has_secret(f->transport) && !cnk_found_proves(asks, &f->transport->secrets, true, &asks->nonce);
-    if (refuses) tell_refused(f, true, "refused a node that has another cluster.secret than this one, or none");
-    if (!refuses || asks->bits)
-        (void)say(f, t->with, asks, refuses, &asks->nonce,
-                  f->own_place); /* a directory without a key would believe it */
+    if (fits && is_unproven)
+        tell_refused(f, true, "refused a node that has another cluster.secret than this one, or none");
+
+    const bool refuses = !fits || is_unproven;
+    if (!refuses || asks->bits) /* a directory without a key would believe it */
+        (void)say(f, t, asks, refuses, f->own_place);
 }
 
 static void heard(founder *f, talk *t) {
@@ -257,7 +292,8 @@ static void heard(founder *f, talk *t) {
     const int rc = cnk_frame_read(t->with->bytes, t->with->len, &frame, &needed);
     if (rc == CHRONIK_EAGAIN && needed <= sizeof t->with->bytes) return;
     if (rc == 0 && frame.type == CNK_FRAME_FOUND && cnk_found_read(&frame.head, &s) == 0) {
-        if (t->place >= 0 && check_proofs(f, t, &s)) {
+        s.binds_key = t->with->channel == CNK_CHANNEL_KEYS;
+        if (t->place >= 0 && check_channel(f, t, &s) && check_proofs(f, t, &s)) {
             if (cnk_uuid_equal(&s.directory, &f->transport->rt->identity.directory_id))
                 f->own_place = (uint32_t)f->transport->peers[t->place].id + 1;
             if ((size_t)t->place < f->seeds) {
@@ -285,10 +321,13 @@ static void talk_all(founder *f) {
         chronik_error why = CHRONIK_ERROR_INIT;
         const ssize_t n = cnk_transport_rpc_receive(f->transport, t->with, &why);
         if (why.code) tell_handshake(f, t, &why);
-        if (n > 0)
+        if (n > 0) {
             heard(f, t);
-        else if (n != CHRONIK_EAGAIN || ++t->turns > TALK_TURNS)
+        } else if (n != CHRONIK_EAGAIN || ++t->turns > TALK_TURNS) {
+            if (t->place >= 0)
+                f->dials[t->place].channel = cnk_channel_after_silence(&f->transport->claim, t->with->channel);
             talk_end(f, t);
+        }
     }
 }
 
@@ -297,7 +336,8 @@ static void accept_all(founder *f) {
     chronik_address local, peer;
     transport_rpc *with;
     while (cnk_transport_listener_accept(f->listener, f->transport->rt->io, &fd, &local, &peer) == 0)
-        if ((with = cnk_transport_rpc_new(f->transport, fd, NULL)) != NULL) talk_begin(f, with, -1, (cnk_uuid){{0}});
+        if ((with = cnk_transport_rpc_open(f->transport, fd, NULL, NULL)) != NULL)
+            talk_begin(f, (talk){.with = with, .place = -1});
 }
 
 static void describe(const founder *f, cnk_found_why why, size_t place, char *text, size_t size) {
@@ -389,6 +429,40 @@ static bool decide(const founder *f, const cnk_uuid *spare, cnk_founding *ret_ne
                                                            count, spare, ret_next, ret_why, ret_place);
 }
 
+/* Makes the keyring for `next`, and stores it. It stays empty unless all founders have keys, or the cluster has recorded its
+ * keys. A founder keeps the keys of its agreement, since after a restart one answer may tell it that the cluster has begun. */
+static int settle_keyring(const founder *f, const cnk_founding *next, chronik_error *err) {
+    cnk_transport *transport = f->transport;
+    const cnk_uuid *self = &transport->rt->identity.directory_id;
+    cnk_keyring keyring = {.count = 0};
+    bool is_recorded = false;
+    int32_t id;
+
+    for (const cnk_keyring_row *row = transport->keyring.rows; row < transport->keyring.rows + transport->keyring.count;
+         row++)
+        if (cnk_founding_has(next, &row->directory, &id)) cnk_keyring_set(&keyring, &row->directory, &row->key);
+    cnk_keyring_set(&keyring, self, &transport->claim.key);
+
+    for (const cnk_found_place *p = f->places; p < f->places + f->seeds; p++) {
+        const cnk_found_say *s = &p->says;
+        const bool is_member =
+            s->founding.stage == CNK_FOUND_BEGUN && cnk_uuid_equal(&s->founding.cluster_id, &next->cluster_id);
+        if (!cnk_peer_claim_has_key(&s->claim) || !(is_member || cnk_founding_has(next, &s->directory, &id))) continue;
+
+        cnk_keyring_set(&keyring, &s->directory, &s->claim.key);
+        is_recorded |= is_member && s->claim.has_keyring;
+    }
+
+    bool has_all_founders = cnk_founding_has(next, self, &id);
+    for (size_t i = 0; i < next->nodes.count; i++)
+        has_all_founders &= cnk_keyring_find(&keyring, &next->nodes.voter[i].directory) != NULL;
+    if (!is_recorded && !has_all_founders) keyring.count = 0;
+    if (cnk_keyring_equal(&keyring, &transport->keyring)) return 0;
+
+    transport->keyring = keyring;
+    return cnk_transport_keyring_store(transport, err);
+}
+
 static int step(founder *f, chronik_error *err) {
     cnk_transport *transport = f->transport;
     cnk_founding next;
@@ -409,7 +483,8 @@ static int step(founder *f, chronik_error *err) {
     if (unguarded) return unguarded;
     if (changes) changes = settle_secret(f, &next, cnk_uuid_equal(&next.cluster_id, &spare));
     const int32_t own = f->own_place > 0 ? (int32_t)(f->own_place - 1) : transport->rt->identity.node_id;
-    const int rc = changes ? check_id(f, &next, own, err) : 0;
+    int rc = changes ? check_id(f, &next, own, err) : 0;
+    if (changes && !rc) rc = settle_keyring(f, &next, err);
     if (!changes || rc) return rc;
     transport->rt->identity.node_id = own; /* where it was no founder */
     return cnk_directory_found(transport->rt->io, cnk_conf_text(transport->rt->conf, CNK_CONF_DATA_DIR),
@@ -459,6 +534,12 @@ int cnk_transport_bootstrap_alone(cnk_transport *transport, cnk_founding *ret, c
     return rc;
 }
 
+int cnk_transport_bootstrap_keyring_alone(cnk_transport *transport, chronik_error *err) {
+    transport->keyring.count = 0;
+    cnk_keyring_set(&transport->keyring, &transport->rt->identity.directory_id, &transport->claim.key);
+    return cnk_transport_keyring_store(transport, err);
+}
+
 static int found(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_error *err) {
     founder f = {.transport = transport,
                  .wait = wait,
@@ -476,6 +557,7 @@ static int found(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_err
     f.seeds = is_long ? CNK_CONF_SEEDS_MAX : transport->rt->peer_count;
     f.founders = is_long || cnk_conf_has_pattern(transport->rt->conf) ? CNK_CONF_PATTERN_FOUNDERS : f.seeds;
     for (size_t i = 0; i < f.seeds; i++) f.places[i].id = transport->peers[i].id;
+    for (size_t i = 0; i < transport->rt->peer_count; i++) f.dials[i].channel = transport->claim.choice;
     while (!rc && transport->rt->identity.founding.stage != CNK_FOUND_BEGUN) {
         if (stop_asked(transport)) {
             rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "stopped before the cluster had begun");

@@ -16,5 +16,7 @@ typedef struct cnk_bootstrap_wait {
 int cnk_transport_bootstrap(cnk_transport *transport, cnk_bootstrap_wait *wait, chronik_error *err);
 /* Makes the founding of a cluster that begins with this single node. It draws a secret if none is configured. */
 int cnk_transport_bootstrap_alone(cnk_transport *transport, cnk_founding *ret_founding, chronik_error *err);
+/* Makes and stores the keyring of such a cluster. Call it before the founding is written. */
+int cnk_transport_bootstrap_keyring_alone(cnk_transport *transport, chronik_error *err);
 
 #endif

@@ -2,10 +2,11 @@
 #include "node/transport/bootstrap_rpc.h"
 
 #include "broker/auth/auth.h"
+#include "node/transport/peer_security.h"
 #include "node/transport/transport.h"
 #include "platform/base/mem.h"
 #include "platform/net/certificates.h"
-#include "platform/net/tls_stream.h"
+#include "platform/tls/self_signed.h"
 
 static bool send_whole(const cnk_transport *transport, const transport_rpc *t, const uint8_t *bytes, size_t len) {
     const struct iovec iov = {(void *)(uintptr_t)bytes, len};
@@ -34,10 +35,24 @@ static int shake(const cnk_transport *transport, transport_rpc *t, chronik_error
     return t->say_len == 0 || cnk_transport_rpc_send(transport, t, t->say, t->say_len) ? 0 : CHRONIK_ECLOSED;
 }
 
-transport_rpc *cnk_transport_rpc_new(cnk_transport *transport, int fd, const char *host) {
-    const bool secure = host && cnk_net_tls_has(transport->certificates, CNK_NET_TLS_DIALS);
-    return cnk_transport_rpc_open(transport, fd, host,
-                                  secure ? cnk_net_tls_take(transport->certificates, CNK_NET_TLS_DIALS) : NULL);
+transport_rpc *cnk_transport_rpc_dialled(cnk_transport *transport, int fd, const char *host, cnk_channel channel) {
+    cnk_net_tls *tls = NULL;
+    if (channel != CNK_CHANNEL_CLEAR && cnk_transport_peer_tls_take(transport, channel, true, &tls) != 0) {
+        transport->rt->io->net_ops->close(transport->rt->io->net, fd);
+        return NULL;
+    }
+
+    transport_rpc *t = cnk_transport_rpc_open(transport, fd, cnk_transport_peer_tls_host(channel, host), tls);
+    if (t) t->channel = channel;
+    return t;
+}
+
+cnk_protection cnk_transport_rpc_protection(const transport_rpc *t) {
+    cnk_protection protection = {.channel = t->channel};
+    const uint8_t *der;
+    const ssize_t len = t->channel == CNK_CHANNEL_KEYS ? t->tls->peer(t->session, &der) : 0;
+    if (len > 0) protection.shown = cnk_tls_fingerprint(der, (size_t)len);
+    return protection;
 }
 
 transport_rpc *cnk_transport_rpc_open(cnk_transport *transport, int fd, const char *host, cnk_net_tls *tls) {
@@ -100,15 +115,18 @@ ssize_t cnk_transport_rpc_receive(cnk_transport *transport, transport_rpc *t, ch
     }
     n = receive(transport, t, t->bytes + t->len, sizeof t->bytes - t->len);
     if (n <= 0) return n;
-    if (t->dialled || t->len > 0 || !cnk_net_tls_stream_begins(t->bytes, (size_t)n)) {
+    if (!t->dialled && t->len == 0)
+        t->channel = cnk_transport_peer_channel_of(transport, (cnk_text){(const char *)t->bytes, (size_t)n});
+    if (t->channel == CNK_CHANNEL_CLEAR) {
         t->len += (size_t)n;
         return n;
     }
     memcpy(t->in, t->bytes, (size_t)n);
     t->wire.in = t->in;
     t->wire.in_len = (size_t)n;
-    const int rc = cnk_net_tls_has(transport->certificates, CNK_NET_TLS_NODES)
-                       ? go_secure(t, cnk_net_tls_take(transport->certificates, CNK_NET_TLS_NODES), NULL)
-                       : CHRONIK_EPROTO;
+
+    cnk_net_tls *tls;
+    int rc = cnk_transport_peer_tls_take(transport, t->channel, false, &tls);
+    if (!rc) rc = go_secure(t, tls, NULL);
     return rc ? rc : hear_secure(transport, t, err);
 }

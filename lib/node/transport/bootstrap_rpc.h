@@ -11,7 +11,8 @@ enum { TALK_BYTES = 1024, TALK_WIRE_BYTES = 8192 };
 typedef struct transport_rpc {
     int fd;
     bool dialled;
-    size_t len; /* heard */
+    cnk_channel channel; /* of a connection between nodes */
+    size_t len;          /* heard */
     uint8_t bytes[TALK_BYTES];
     cnk_net_tls *shown;
     const cnk_tls_provider *tls; /* its */
@@ -23,12 +24,15 @@ typedef struct transport_rpc {
     uint8_t in[TALK_WIRE_BYTES];
 } transport_rpc;
 
-/* `host`: this node has dialled it; NULL: it was accepted. Takes the descriptor; NULL: it is closed. */
-transport_rpc *cnk_transport_rpc_new(cnk_transport *transport, int fd, const char *host);
-/* The same with the caller's choice of TLS, or NULL for none. Takes that reference, too. */
+/* Begins a connection to another node. Takes the descriptor; NULL: it is closed. */
+transport_rpc *cnk_transport_rpc_dialled(cnk_transport *transport, int fd, const char *host, cnk_channel channel);
+/* The same with the caller's choice of TLS, or NULL for none. Takes that reference, too. `host` NULL: the connection was
+ * accepted, and its first bytes choose the channel. */
 transport_rpc *cnk_transport_rpc_open(cnk_transport *transport, int fd, const char *host, cnk_net_tls *tls);
 void cnk_transport_rpc_free(const cnk_transport *transport, transport_rpc *talk); /* NULL-safe */
 bool cnk_transport_rpc_send(const cnk_transport *transport, transport_rpc *talk, const uint8_t *bytes, size_t len);
+/* Returns how a connection between nodes is protected. Bytes must have been heard. */
+cnk_protection cnk_transport_rpc_protection(const transport_rpc *talk);
 /* Bytes that have been heard; EAGAIN: none yet; else it is over. *err: why the handshake has failed. */
 ssize_t cnk_transport_rpc_receive(cnk_transport *transport, transport_rpc *talk, chronik_error *err);
 

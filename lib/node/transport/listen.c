@@ -12,6 +12,7 @@
 #include "node/transport/limits.h"
 #include "node/transport/listener_security.h"
 #include "node/transport/peer.h"
+#include "node/transport/peer_security.h"
 #include "node/transport/transport.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
@@ -261,7 +262,8 @@ int cnk_transport_check_reachable(const cnk_transport *transport, const char *ho
 }
 
 int cnk_transport_peers_listen(cnk_transport *transport, chronik_error *err) {
-    const int rc = listen_at(transport, "raft", CNK_CONF_RAFT_PORT, err);
+    int rc = cnk_transport_peer_security_open(transport, err);
+    if (!rc) rc = listen_at(transport, "raft", CNK_CONF_RAFT_PORT, err);
     return rc ? rc : listen_at(transport, "wal", CNK_CONF_WAL_PORT, err);
 }
 

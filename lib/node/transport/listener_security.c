@@ -181,7 +181,7 @@ static int want(cnk_transport *transport, cnk_net_certificates_options *o, cnk_n
     return first ? resolve_tls(transport->rt, transport->tls_conf, err) : 0;
 }
 
-/* Between nodes both sides show certificates. A node that has them takes TLS from others, whatever it speaks itself. */
+/* Between nodes both sides show certificates. A node that has them can take them from others, whatever it has chosen itself. */
 static int want_nodes_tls(cnk_transport *transport, cnk_net_certificates_options *o, chronik_error *err) {
     const bool dials = cnk_conf_int(o->conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL;
     const bool can = cnk_conf_has_keystore(o->conf) && cnk_conf_has_truststore(o->conf);
@@ -299,10 +299,12 @@ int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
 void cnk_transport_security_close(cnk_transport *transport) {
     cnk_runtime_audit_close(transport->rt);
     cnk_net_certificates_close(transport->certificates);
+    cnk_node_key_close(transport->node_key);
     while (transport->provider_count > 0) cnk_oauth_close(transport->providers[--transport->provider_count]);
     cnk_conf_free(transport->tls_conf);
     cnk_users_free(transport->users);
     transport->certificates = NULL;
+    transport->node_key = NULL;
     transport->tls_conf = NULL;
     transport->users = NULL;
     for (transport_listener *l = transport->listeners; l < transport->listeners + CNK_CONF_LISTENERS_MAX; l++) {

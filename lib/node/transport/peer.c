@@ -14,8 +14,8 @@
  * DNS may give a restarted node's old IP for a while. So the source of its own, authenticated connection is tried in turn with the name.
  * The greeting and the certificate's name are checked there as anywhere.
  *
- * With TLS (net/tls_stream.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses; who accepts sees it from the
- * first bytes. */
+ * With TLS (net/tls_stream.c) a connection is the same, with another io and another loop beneath its socket. Who dials chooses the channel, by what the
+ * last try has shown (cluster/channel.h). Who accepts sees it from the first bytes. */
 #include "node/transport/peer.h"
 
 #include <stdio.h>
@@ -24,12 +24,14 @@
 #include "node/runtime/state.h"
 #include "node/transport/peer_conn.h"
 #include "node/transport/peer_pairs.h"
+#include "node/transport/peer_security.h"
 #include "node/transport/transport.h"
 #include "platform/base/backoff.h"
 #include "platform/base/mem.h"
 #include "platform/net/certificates.h"
 #include "platform/net/socket.h"
 #include "platform/net/tls_stream.h"
+#include "platform/tls/self_signed.h"
 #include "replication/cluster/calls.h"
 #include "replication/cluster/memory.h"
 #include "replication/cluster/pairs.h"
@@ -99,7 +101,9 @@ static bool has_two_addresses(const dial *d) {
 static void choose_address(dial *d) {
     if (d->settled) return;
     const bool admitted = !d->listed.host[0] || (has_two_addresses(d) && same_address(&d->at, &d->listed));
+    const cnk_channel channel = d->at.channel;
     d->at = admitted ? d->admitted : d->listed;
+    d->at.channel = channel;
 }
 
 /* The oldest link `fast` on which the node has proved the secret. NULL: none is open. */
@@ -155,6 +159,7 @@ static void conn_close(peer_conn *c) {
     const bool soon = loop->ops->now_ns(loop->self) - c->since_ns < REDIAL_MS * UINT64_C(1000000);
     cnk_list_remove(&c->link);
     cnk_list_remove(&c->woken);
+    if (d) d->at.channel = cnk_peer_link_next_channel(c->to);
     cnk_peer_link_close(c->to);
     cnk_net_socket_close(&c->socket);
     if (d && !c->answered) try_failed(d);
@@ -197,11 +202,19 @@ static bool send_all(peer_conn *c, bool *ret_blocked) {
 static void on_wake(void *arg);
 static void on_socket(void *arg, unsigned events);
 
-/* The descriptor stays the caller's where this fails. */
-static int socket_open_secure(peer_conn *c, int fd, cnk_net_tls_use use, const char *peer, cnk_text first) {
+/* `host`: that was dialled; NULL: the connection was accepted. The descriptor stays the caller's where this fails. */
+static int socket_open_secure(peer_conn *c, int fd, const char *host, cnk_text first) {
     cnk_net_tls_stream *secure;
-    int rc = cnk_net_tls_stream_new(&c->peers->tls, fd, use, peer, first, &secure);
+    cnk_net_tls *context;
+    int rc = cnk_transport_peer_tls_take(c->peers->transport, c->channel, host != NULL, &context);
     if (rc) return rc;
+
+    rc = cnk_net_tls_stream_of_node(&c->peers->tls, fd, context,
+                                    host ? cnk_transport_peer_tls_host(c->channel, host) : NULL,
+                                    host ? host : "another node", first, &secure);
+    cnk_net_tls_drop(context);
+    if (rc) return rc;
+
     rc = cnk_net_socket_open(&c->socket, cnk_net_tls_stream_io(secure), cnk_net_tls_stream_loop(secure), fd, on_socket,
                              c);
     if (rc)
@@ -212,15 +225,24 @@ static int socket_open_secure(peer_conn *c, int fd, cnk_net_tls_use use, const c
 }
 
 /* The first bytes are TLS: they go there. */
-static bool go_secure(peer_conn *c, const void *first, size_t len) {
-    const cnk_transport *transport = c->peers->transport;
+static bool go_secure(peer_conn *c, cnk_text first) {
     cnk_net_socket plain = c->socket;
-    if (!cnk_net_tls_has(transport->certificates, CNK_NET_TLS_NODES)) return false;
     plain.loop->ops->watch_free(plain.loop->self, plain.watch);
-    if (socket_open_secure(c, plain.fd, CNK_NET_TLS_NODES, "another node", (cnk_text){first, len}) == 0) return true;
+    if (socket_open_secure(c, plain.fd, NULL, first) == 0) return true;
     c->socket = plain;
     c->socket.watch = NULL;
     return false;
+}
+
+/* The first plaintext has come, so a handshake is over. A key that cannot be hashed stays zero, which no greeting names. */
+static void protect(peer_conn *c) {
+    cnk_protection protection = {.channel = c->channel};
+    const uint8_t *der;
+    const ssize_t len = c->channel == CNK_CHANNEL_KEYS ? cnk_net_tls_stream_peer(c->secure, &der) : 0;
+    if (len > 0) protection.shown = cnk_tls_fingerprint(der, (size_t)len);
+
+    cnk_peer_link_protection_set(c->to, protection);
+    c->fresh = false;
 }
 
 static void run_moved(chronik_post *post) {
@@ -274,13 +296,13 @@ static void pump(peer_conn *c, bool woken) {
         const ssize_t got = cnk_net_socket_receive(&c->socket, to, room);
         if (got < 0) goto close;
         if (got == 0) break;
-        if (c->fresh) {
-            c->fresh = false;
-            if (cnk_net_tls_stream_begins(to, (size_t)got)) {
-                if (!go_secure(c, to, (size_t)got)) goto close;
-                break;
-            }
+        if (c->fresh && !c->secure && !c->dial && !c->of_pair) {
+            const cnk_text first = {to, (size_t)got};
+            c->channel = cnk_transport_peer_channel_of(c->peers->transport, first);
+            if (c->channel != CNK_CHANNEL_CLEAR && !go_secure(c, first)) goto close;
+            if (c->secure) break;
         }
+        if (c->fresh) protect(c);
         taken += (size_t)got;
         cnk_peer_link_added(c->to, (size_t)got);
         if ((size_t)got < room) break;
@@ -331,8 +353,8 @@ static void on_socket(void *arg, unsigned events) {
 
 /* ---- connections ------------------------------------------------------------------------------------------------------- */
 
-/* `host`: that was dialled, by `d` or for `pair`; NULL: the connection was accepted. */
-static peer_conn *conn_new(transport_peers *p, dial *d, const cnk_pair_target *pair, const char *host, int fd) {
+/* `at`: that was dialled, by `d` or for `pair`; NULL: the connection was accepted. */
+static peer_conn *conn_new(transport_peers *p, dial *d, const cnk_pair_target *pair, const address *at, int fd) {
     peer_conn *c = cnk_calloc(1, sizeof *c);
     int rc = c ? 0 : CHRONIK_ENOMEM;
     if (!rc) {
@@ -341,16 +363,18 @@ static peer_conn *conn_new(transport_peers *p, dial *d, const cnk_pair_target *p
         c->dial = d;
         c->of_pair = pair != NULL;
         c->one_way = d ? d->class_ != CNK_PEER_LINK_CALLS : pair && pair->class_ != CNK_PEER_LINK_CALLS;
-        c->fresh = host == NULL;
+        c->fresh = true;
+        c->channel = at ? at->channel : CNK_CHANNEL_CLEAR;
         c->since_ns = loop->ops->now_ns(loop->self);
         rc = d      ? cnk_peer_link_dialled(p->cluster, d->who.node, d->class_, on_wake, c, &c->to)
              : pair ? cnk_pair_dialled(p->cluster, *pair, on_wake, c, &c->to)
                     : cnk_peer_link_accepted(p->cluster, on_wake, c, &c->to);
     }
     if (!rc) {
-        const bool secure = host && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS);
-        rc = secure ? socket_open_secure(c, fd, CNK_NET_TLS_DIALS, host, (cnk_text){NULL, 0})
-                    : cnk_net_socket_open(&c->socket, p->transport->rt->io, p->loop, fd, on_socket, c);
+        cnk_peer_link_protection_set(c->to, (cnk_protection){.channel = c->channel});
+        rc = c->channel != CNK_CHANNEL_CLEAR
+                 ? socket_open_secure(c, fd, at->host, (cnk_text){NULL, 0})
+                 : cnk_net_socket_open(&c->socket, p->transport->rt->io, p->loop, fd, on_socket, c);
         if (rc) cnk_peer_link_close(c->to);
     }
     if (rc) {
@@ -363,8 +387,8 @@ static peer_conn *conn_new(transport_peers *p, dial *d, const cnk_pair_target *p
     return c;
 }
 
-void cnk_transport_peer_connected(transport_peers *p, cnk_pair_target target, const char *host, int fd) {
-    (void)conn_new(p, NULL, &target, host, fd); /* else the cluster asks again */
+void cnk_transport_peer_connected(transport_peers *p, cnk_pair_target target, const address *at, int fd) {
+    (void)conn_new(p, NULL, &target, at, fd); /* else the cluster asks again */
 }
 
 /* One more takes the place of the oldest. After a start, all links of all other nodes come at once. */
@@ -405,10 +429,10 @@ static void dial_done(chronik_job *job) {
     const bool refused = d->code == CHRONIK_ECLOSED && d->class_ != CNK_PEER_LINK_CALLS;
     d->busy = false;
     p->busy--;
-    if (d->code == 0 && (p->closing || (is_quiet(d) && cnk_net_tls_has(p->transport->certificates, CNK_NET_TLS_DIALS))))
+    if (d->code == 0 && (p->closing || (is_quiet(d) && d->at.channel != CNK_CHANNEL_CLEAR)))
         p->transport->rt->io->net_ops->close(p->transport->rt->io->net, d->fd);
     else if (d->code == 0)
-        d->conn = conn_new(p, d, NULL, d->at.host, d->fd);
+        d->conn = conn_new(p, d, NULL, &d->at, d->fd);
     else if (refused && !p->closing && (d->settled || d->refused || !has_two_addresses(d)))
         cnk_cluster_refused(p->cluster, d->who.node);
     d->refused = refused;
@@ -466,6 +490,7 @@ static dial *dial_take(transport_peers *p, cnk_peer_link_class class_) {
     d->peers = p;
     d->class_ = class_;
     d->who.node = NO_NODE;
+    d->at.channel = p->transport->claim.choice;
     return d;
 }
 
@@ -513,6 +538,7 @@ static void on_calls_wanted(void *arg, int32_t node) {
     d->settled = bulk && bulk->settled;
     d->via = bulk && bulk->failing_ns == 0 ? bulk->via : (chronik_address){.port = 0};
     if (bulk && (d->settled || d->via.host[0])) d->at = bulk->at;
+    if (bulk) d->at.channel = bulk->at.channel;
     loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self));
 }
 

@@ -22,14 +22,16 @@ typedef struct peer_conn {
     chronik_address source; /* of an accepted one */
     bool identified;        /* accepted, and the other node has greeted */
     uint64_t since_ns;
-    bool answered;              /* dialled, and the node that is meant has answered */
-    bool fresh;                 /* accepted, and nothing received yet: it may speak TLS */
+    bool answered; /* dialled, and the node that is meant has answered */
+    bool fresh;    /* nothing has been received for the link. An accepted one may still begin TLS */
+    cnk_channel channel;
     cnk_net_tls_stream *secure; /* NULL: without TLS */
 } peer_conn;
 
 typedef struct address {
     char host[256]; /* "": there is none */
     uint16_t port;
+    cnk_channel channel; /* on which the node is dialled there */
 } address;
 
 struct transport_peers {
@@ -49,8 +51,8 @@ struct transport_peers {
     cnk_list routes; /* shard 0's, for all: peer_pairs.c. Under the runtime's mutex */
 };
 
-/* Takes the socket. With TLS, the certificate must name the host. */
-void cnk_transport_peer_connected(transport_peers *peers, cnk_pair_target target, const char *host, int fd);
+/* Takes the socket. With the operator's certificates, that of the other node must name the host. */
+void cnk_transport_peer_connected(transport_peers *peers, cnk_pair_target target, const address *at, int fd);
 /* After jobs or handshakes have begun or ended. */
 void cnk_transport_peer_hold(transport_peers *peers);
 

@@ -72,7 +72,7 @@ static void dial_done(chronik_job *job) {
     if (d->code == 0 && is_quiet(p, d->target.class_))
         io->net_ops->close(io->net, d->fd);
     else if (d->code == 0)
-        cnk_transport_peer_connected(p, d->target, d->to.at.host, d->fd);
+        cnk_transport_peer_connected(p, d->target, &d->to.at, d->fd);
     cnk_list_remove(&d->link);
     cnk_free(d);
     p->busy--;

@@ -9,7 +9,9 @@
 #include "platform/base/metric.h"
 #include "platform/conf/bind.h"
 #include "platform/net/certificates.h"
+#include "platform/net/node_key.h"
 #include "platform/net/tls_stream.h"
+#include "replication/cluster/keyring.h"
 
 /* Limits. */
 enum {
@@ -146,6 +148,9 @@ struct cnk_transport {
     cnk_conf_peer peers[CNK_CONF_PEERS_MAX]; /* rt->peer_count of them */
     cnk_secrets secrets;                     /* cluster.secret, or the one that the bootstrap has drawn */
     char drawn_secret[CNK_UUID_TEXT_SIZE];
+    cnk_node_key *node_key;        /* NULL: a single node */
+    cnk_peer_claim claim;          /* its fingerprint, and the chosen channel; any thread */
+    cnk_keyring keyring;           /* the keys that count; the broker updates it */
     struct transport_peers *links; /* shard 0's */
     struct {
         cnk_conf_peer peer;

@@ -70,6 +70,7 @@ static int write_down(chronik_node *node, chronik_error *err) {
     int rc = cnk_transport_bootstrap_alone(&node->transport, &alone, err);
     snprintf(node->rt.identity.self, sizeof node->rt.identity.self,
              strchr(self->host, ':') ? "[%s]:%u:%u:%u" : "%s:%u:%u:%u", self->host, self->kafka, self->wal, self->raft);
+    if (!rc) rc = cnk_transport_bootstrap_keyring_alone(&node->transport, err);
     if (!rc)
         rc = cnk_directory_found(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity,
                                  &alone, err);

@@ -26,6 +26,7 @@
 #include "node/transport/limits.h"
 #include "node/transport/listen.h"
 #include "node/transport/peer.h"
+#include "node/transport/peer_security.h"
 #include "node/transport/transport.h"
 #include "node/wiring/links.h"
 #include "node/wiring/look.h"
@@ -502,6 +503,14 @@ static void on_proved(void *arg) {
                     "all nodes of the cluster authenticate; from now on, unauthenticated nodes are refused");
 }
 
+/* The metadata has the same keys, so the next start can do without the file. */
+static void on_keyring_changed(void *arg) {
+    chronik_node *node = arg;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (cnk_transport_keyring_store(&node->transport, &why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "cannot store the keys of the other nodes: %s", why.text);
+}
+
 /* ---- the broker -------------------------------------------------------------------------------------------------- */
 
 /* The directory's absolute name, where it has one: clients are told it. */
@@ -512,7 +521,7 @@ static char *name_of_dir(const chronik_node *node, const char *dir) {
 }
 
 /* Where clients reach the nodes: as each says itself; until then at the names by which the nodes know each other. */
-static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_meta_node *addresses) {
+static void set_cluster(chronik_node *node, cnk_broker_options *o, cnk_meta_node *addresses) {
     const cnk_founding *f = &node->rt.identity.founding;
     o->default_replication_factor = (int16_t)cnk_conf_replicas(node->rt.conf, node->rt.peer_count);
     o->replication_implied = cnk_conf_source_of(node->rt.conf, CNK_CONF_REPLICATION_FACTOR) == CNK_CONF_FROM_DEFAULT;
@@ -529,6 +538,9 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
     o->secrets = node->transport.secrets;
     o->proofs = f->proofs;
     o->proved = on_proved;
+    o->claim = node->transport.claim;
+    o->keyring = node->rt.peer_count > 0 ? &node->transport.keyring : NULL;
+    o->keyring_changed = on_keyring_changed;
     o->addresses = addresses;
     for (size_t p = 0; p < node->rt.peer_count; p++) {
         cnk_meta_node at = {.port = node->transport.peers[p].kafka};

@@ -13,6 +13,7 @@
 #include "node/runtime/placement.h"
 #include "node/telemetry/group_lag.h"
 #include "node/transport/foreign_cluster.h"
+#include "node/transport/peer_security.h"
 #include "node/wiring/node.h"
 #include "node/wiring/restarts.h"
 #include "platform/io/file_system.h"
@@ -214,6 +215,27 @@ static void survey_nodes(cnk_runtime *rt, const cnk_meta_nodes *nodes) {
         cnk_problem_raise(rt->problems, CNK_PROBLEM_NO_MAJORITY, "", "this node reaches no majority");
 }
 
+static void survey_channels(chronik_node *node, const cnk_meta_nodes *nodes) {
+    cnk_runtime *rt = &node->rt;
+    const cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
+    char fingerprint[CNK_UUID_TEXT_SIZE], subject[16];
+    if (!cluster || node->transport.claim.choice == CNK_CHANNEL_CLEAR) return;
+
+    cnk_uuid_format(&node->transport.claim.key, fingerprint);
+    if (cnk_transport_key_is_lost(&node->transport) && atomic_load(&rt->state) != CNK_RUNTIME_READY)
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_KEY_UNKNOWN, "",
+                          "node %d has the new key %s, which its cluster has not recorded", (int)rt->identity.node_id,
+                          fingerprint);
+
+    for (size_t i = 0; nodes && i < nodes->count; i++) {
+        const int id = nodes->at[i].who.node;
+        snprintf(subject, sizeof subject, "%d", id);
+        if (cnk_cluster_speaks_clear_text(cluster, id))
+            cnk_problem_raise(rt->problems, CNK_PROBLEM_CLEAR_TEXT, subject,
+                              "the traffic with node %d is in clear text, since that node runs 0.1.6", id);
+    }
+}
+
 /* Only a replica knows its segments. */
 static void survey_segments(cnk_runtime *rt, const cnk_meta_topic *topic) {
     int count = 0;
@@ -319,6 +341,7 @@ static void survey(chronik_node *node, bool is_asked) {
     survey_jobs(node);
     if (state > CNK_RUNTIME_READY) return;
 
+    survey_channels(node, image->nodes);
     survey_nodes(rt, image->nodes);
     cnk_net_certificates_survey(node->transport.certificates);
     cnk_node_restarts_survey(node);

@@ -107,6 +107,9 @@ static void warn_of_http_passwords(chronik_node *node) {
 
 static void warn_of_nodes(chronik_node *node) {
     const char *wal = cnk_conf_option_at(CNK_CONF_WAL_PORT)->name, *raft = cnk_conf_option_at(CNK_CONF_RAFT_PORT)->name;
+    const bool has_keys = node->transport.claim.choice == CNK_CHANNEL_KEYS && node->transport.keyring.count > 0;
+    if (has_keys) return;
+
     if (node->transport.secrets.count == 0)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "any machine that reaches the ports %s and %s can take part in the cluster: give all nodes the "
@@ -115,11 +118,14 @@ static void warn_of_nodes(chronik_node *node) {
     else if (!node->rt.identity.founding.proofs)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "nodes without a cluster.secret can take part in the cluster until all nodes have it");
-    if (node->transport.has_users && !cnk_net_tls_has(node->transport.certificates, CNK_NET_TLS_DIALS))
-        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "this node speaks to the others without TLS, so their traffic can be read on the network: set "
-                        "security.inter.broker.protocol=SSL, or close their ports %s and %s to all other machines",
-                        wal, raft);
+
+    const bool is_chosen = cnk_conf_int(node->rt.conf, CNK_CONF_INTER_BROKER) != CNK_CONF_NODES_AUTO;
+    if (node->transport.has_users && node->transport.claim.choice == CNK_CHANNEL_CLEAR && is_chosen)
+        cnk_runtime_log(
+            &node->rt, CHRONIK_LOG_WARN,
+            "this node speaks to the others without TLS, so their traffic can be read on the network: remove "
+            "security.inter.broker.protocol, or close their ports %s and %s to all other machines",
+            wal, raft);
 }
 
 /* cluster.peers need not name the nodes that were added later. A single node gives 0. */

@@ -11,19 +11,31 @@
 
 enum { BIND_DEFAULT_ALL = 1 }; /* among the choices of bind.default */
 
+bool cnk_conf_is_loopback(const char *host, size_t len) {
+    char text[INET6_ADDRSTRLEN];
+    struct in_addr v4;
+    struct in6_addr v6;
+    if (len >= sizeof text) return false;
+
+    memcpy(text, host, len);
+    text[len] = '\0';
+    if (inet_pton(AF_INET, text, &v4) == 1) return ntohl(v4.s_addr) >> 24 == 127;
+    if (inet_pton(AF_INET6, text, &v6) == 1)
+        return IN6_IS_ADDR_LOOPBACK(&v6) || (IN6_IS_ADDR_V4MAPPED(&v6) && v6.s6_addr[12] == 127);
+    return strcasecmp(text, "localhost") == 0;
+}
+
 bool cnk_conf_bind_has(const cnk_conf_bind *bind, const char *host) {
     for (size_t i = 0; i < bind->count; i++)
         if (strcmp(bind->hosts[i], host) == 0) return true;
     return strcasecmp(host, "localhost") == 0;
 }
 
-/* Returns false if the host is beyond loopback. Names are not resolved, so all but `localhost` are. */
+/* Returns false if the host is beyond loopback. IPv6 has one such address, which is listed from the start. */
 static bool add_if_loopback(cnk_conf_bind *bind, const char *host) {
-    struct in_addr address;
-    if (cnk_conf_bind_has(bind, host)) return true;
-    if (inet_pton(AF_INET, host, &address) != 1 || ntohl(address.s_addr) >> 24 != 127) return false;
+    if (!cnk_conf_is_loopback(host, strlen(host))) return false;
 
-    if (bind->count < CNK_CONF_BIND_HOSTS_MAX)
+    if (!cnk_conf_bind_has(bind, host) && !strchr(host, ':') && bind->count < CNK_CONF_BIND_HOSTS_MAX)
         snprintf(bind->hosts[bind->count++], CNK_CONF_BIND_HOST_BYTES, "%.15s", host);
     return true;
 }

@@ -22,6 +22,8 @@ typedef struct cnk_conf_bind {
 
 /* Fills in the addresses. peers: the nodes of its cluster, from cluster.peers or from the data directory. */
 void cnk_conf_bind_decide(const cnk_conf *conf, const cnk_conf_peer *peers, size_t peer_count, cnk_conf_bind *ret);
+/* Returns whether the host is `localhost` or a loopback address. Other names are not resolved. */
+bool cnk_conf_is_loopback(const char *host, size_t len);
 /* Returns whether a node with the loopback default listens at this host. */
 bool cnk_conf_bind_has(const cnk_conf_bind *bind, const char *host);
 

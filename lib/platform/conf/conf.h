@@ -147,6 +147,8 @@ typedef enum cnk_conf_protocol { /* bits: TLS, logins */
                                  CNK_CONF_SASL_PLAINTEXT,
                                  CNK_CONF_SASL_SSL
 } cnk_conf_protocol;
+
+enum { CNK_CONF_NODES_AUTO = 4 }; /* the choice of security.inter.broker.protocol that follows those four */
 const char *cnk_conf_protocol_name(cnk_conf_protocol protocol);
 
 typedef struct cnk_conf_listener {

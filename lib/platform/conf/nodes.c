@@ -1,7 +1,7 @@
 /* See nodes.h. Pure.
  *
- * TLS between nodes cannot stand in for client certificates, since nodes accept plain connections too. It is not turned on unasked,
- * since it needs each node's host in its certificate, and Kafka can do without. */
+ * The nodes' own keys stand in for a listener's TLS. They cannot stand in for its login or its client certificates, since without
+ * cluster.secret the first contact trusts the listed addresses. */
 #include "platform/conf/nodes.h"
 
 #include <stdio.h>
@@ -22,12 +22,13 @@ static int check_one(const cnk_conf *conf, const char *listener, chronik_error *
                          "the %s of the listener %.40s does not hold between nodes: give all nodes the same "
                          "CHRONIK_CLUSTER_SECRET, such as from openssl rand -hex 16",
                          protocol & CNK_CONF_SASL_PLAINTEXT ? "login" : "client certificate", name);
+    const int64_t between_nodes = cnk_conf_int(conf, CNK_CONF_INTER_BROKER);
+    const bool is_encrypted = between_nodes == CNK_CONF_NODES_AUTO || (between_nodes & CNK_CONF_SSL);
     const bool chosen = cnk_conf_source_of(conf, CNK_CONF_INTER_BROKER) > CNK_CONF_FROM_FILE;
-    if (!(protocol & CNK_CONF_SSL) || (cnk_conf_int(conf, CNK_CONF_INTER_BROKER) & CNK_CONF_SSL) || chosen) return 0;
+    if (!(protocol & CNK_CONF_SSL) || is_encrypted || chosen) return 0;
     return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                      "the TLS of the listener %.40s does not hold between nodes: set "
-                     "CHRONIK_SECURITY_INTER_BROKER_PROTOCOL to SSL, with each node's host in its certificate, or to "
-                     "PLAINTEXT on a trusted network",
+                     "CHRONIK_SECURITY_INTER_BROKER_PROTOCOL to auto, or to PLAINTEXT on a trusted network",
                      name);
 }
 

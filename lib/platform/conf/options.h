@@ -80,6 +80,8 @@
       "The directory remembers this program's retention, and a stop does overdue work. chronikd takes false.")        \
     X(DEBUG_LOSSY_DISK, NODE, "debug.lossy.disk", BOOL, "false", 0, 0, "", HIDDEN, "",                                \
       "For tests: writes stay in the process until they are fsynced, so that kill -9 loses what was not.")             \
+    X(DEBUG_KEYS, NODE, "debug.cluster.keys", BOOL, "false", 0, 0, "", HIDDEN, "",                                    \
+      "For tests: security.inter.broker.protocol=auto uses TLS on loopback, too.")                                    \
     X(DEBUG_FOLLOWER, NODE, "debug.follower", INT, "-1", -1, CNK_INT32_MAX, "", HIDDEN, "",                           \
       "For tests: new partitions get their leader on another node than this one. Give it to all nodes.")              \
     /* addresses */                                                                                                   \
@@ -447,9 +449,9 @@
     X(SCRUB_MS, CLUSTER, "log.scrub.interval.ms", MS, "7d", 0, CNK_INT64_MAX / 4000000, "", 0, "",                    \
       "The pause between two scrubs. A scrub reads all packs, to find damage while a replica or backup is whole. 0: " \
       "never.")                                                                                                       \
-    X(INTER_BROKER, CLUSTER, "security.inter.broker.protocol", CHOICE, "PLAINTEXT", 0, 0, "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL", 0, "",\
-      "The protocol of this node's connections to other nodes. SSL: TLS, with certificates on both sides. Nodes "     \
-      "authenticate with cluster.secret in any case.")
+    X(INTER_BROKER, CLUSTER, "security.inter.broker.protocol", CHOICE, "auto", 0, 0, "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL|auto", 0, "",\
+      "The protocol between nodes. auto: TLS with keys that the nodes draw, or clear text if all peers are on "       \
+      "loopback. SSL: TLS with your certificates. PLAINTEXT: clear text. SASL makes no difference.")
 /* clang-format on */
 
 #endif

@@ -22,6 +22,9 @@ enum {
 const cnk_file_kind cnk_file_kinds[] = {
     {CNK_FILE_IDENTITY, DURABLE | BACKED_UP, "identity", "ids of the directory, node and cluster", "no start"},
     {CNK_FILE_IDENTITY_COPY, 0, "identity.copy", "a single node's spare for `identity`", ""},
+    {CNK_FILE_NODE_KEY, DURABLE | CNK_FILE_PRIVATE, "identity.pem", "the key for TLS between nodes",
+     "a new key, which needs `replace-node`"},
+    {CNK_FILE_KNOWN_NODES, DURABLE, "known-nodes", "the other nodes' keys", ""},
     {CNK_FILE_CLOCK, CNK_FILE_IN_COPY | CNK_FILE_OPTIONAL | CNK_FILE_AFTER_LOG, "clock", "the last clock reading",
      "a jump can go unnoticed"},
     {CNK_FILE_ADMIN_KEY, CNK_FILE_PRIVATE, "admin.key", "the HTTP key, unless `admin.api.key` is set", "a new key"},

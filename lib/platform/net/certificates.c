@@ -116,10 +116,22 @@ cnk_tls_context *cnk_net_tls_context(const cnk_net_tls *t) { return t->context; 
 /* OpenSSL where it is there, since it is faster. */
 enum { AUTO, OPENSSL, MBEDTLS }; /* tls.provider */
 
-static const cnk_tls_provider *choose_provider(const cnk_conf *c) {
+int cnk_net_tls_provider_choose(const cnk_conf *c, chronik_error *err, const cnk_tls_provider **ret_provider) {
     const int64_t wanted = cnk_conf_int(c, CNK_CONF_TLS_PROVIDER);
     const cnk_tls_provider *openssl = wanted == MBEDTLS ? NULL : cnk_tls_openssl();
-    return openssl || wanted == OPENSSL ? openssl : &cnk_tls_mbedtls;
+    if (!openssl && wanted == OPENSSL)
+        return cnk_error(
+            err, CHRONIK_EUNSUPPORTED, 0,
+            "tls.provider is openssl, and libssl.so.3 cannot be opened; install it, or leave the option out");
+
+    *ret_provider = openssl ? openssl : &cnk_tls_mbedtls;
+    return 0;
+}
+
+cnk_tls_versions cnk_net_tls_versions(const cnk_conf *c) {
+    const unsigned versions = cnk_conf_tls_versions(c);
+    if (versions == CNK_CONF_TLS_1_2) return CNK_TLS_ONLY_1_2;
+    return versions == CNK_CONF_TLS_1_3 ? CNK_TLS_ONLY_1_3 : CNK_TLS_BOTH;
 }
 
 /* Released static programs serve certificates that OpenSSL refuses, such as RSA below 2048 bits. These must keep working. */
@@ -138,15 +150,12 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_
     const cnk_tls_clients clients = use == CNK_NET_TLS_DIALS   ? CNK_TLS_CLIENTS_NONE
                                     : use == CNK_NET_TLS_NODES ? CNK_TLS_CLIENTS_REQUIRED
                                                                : (cnk_tls_clients)cnk_conf_client_auth(c);
-    const unsigned versions = cnk_conf_tls_versions(c);
     const cnk_tls_options o = {.certificates = k->part[CNK_NET_CHAIN],
                                .key = k->part[key],
                                .password = cnk_conf_text(c, CNK_CONF_SSL_KEY_PASSWORD),
                                .authorities = k->part[CNK_NET_AUTHORITIES],
                                .clients = clients,
-                               .versions = versions == CNK_CONF_TLS_1_2   ? CNK_TLS_ONLY_1_2
-                                           : versions == CNK_CONF_TLS_1_3 ? CNK_TLS_ONLY_1_3
-                                                                          : CNK_TLS_BOTH,
+                               .versions = cnk_net_tls_versions(c),
                                .dials = use == CNK_NET_TLS_DIALS,
                                .entropy = certs->options.io->entropy,
                                .entropy_self = certs->options.io->entropy_self};
@@ -154,17 +163,12 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_
     cnk_net_tls *made = cnk_calloc(1, sizeof *made);
     if (!made) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     atomic_init(&made->refs, 1);
-    made->provider = choose_provider(c);
-    int rc = 0;
-    if (!made->provider)
-        rc =
-            cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
-                      "tls.provider is openssl, and libssl.so.3 cannot be opened; install it, or leave the option out");
-    else if (clients != CNK_TLS_CLIENTS_NONE && !o.authorities)
+    int rc = cnk_net_tls_provider_choose(c, err, &made->provider);
+    if (!rc && clients != CNK_TLS_CLIENTS_NONE && !o.authorities)
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "client certificates cannot be verified without a CA; set ssl.truststore.location to the PEM "
                        "file of their authorities");
-    else if ((rc = open_context(c, &o, made, &why, ret_left_s)) != 0)
+    else if (!rc && (rc = open_context(c, &o, made, &why, ret_left_s)) != 0)
         cnk_error(err, rc, 0, "%s: %s", rc == CHRONIK_EUNSUPPORTED ? "TLS" : cnk_net_keystore_name(c, key), why.text);
     if (rc)
         cnk_free(made);

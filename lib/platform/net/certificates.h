@@ -52,6 +52,10 @@ bool cnk_net_tls_has(const cnk_net_certificates *certificates, cnk_net_tls_use u
 cnk_net_tls *cnk_net_tls_take(cnk_net_certificates *certificates, cnk_net_tls_use use);
 /* Returns a number that grows whenever a use gets a new context. It takes no lock. */
 uint64_t cnk_net_certificates_generation(const cnk_net_certificates *certificates);
+/* Gives the provider that tls.provider asks for. Returns EUNSUPPORTED with the remedy if that is missing. */
+int cnk_net_tls_provider_choose(const cnk_conf *conf, chronik_error *err, const cnk_tls_provider **ret_provider);
+/* Returns the versions that ssl.enabled.protocols allows. */
+cnk_tls_versions cnk_net_tls_versions(const cnk_conf *conf);
 /* Makes a context that belongs to no use, with one reference. The errors are those of the provider's `open`. */
 int cnk_net_tls_open(const cnk_tls_provider *provider, const cnk_tls_options *options, chronik_error *err,
                      cnk_net_tls **ret_tls);

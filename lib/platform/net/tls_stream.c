@@ -72,7 +72,7 @@ struct cnk_net_tls_stream {
     bool begins;        /* a client's handshake needs nothing received */
     bool working, posted, held;
     atomic_bool closed; /* the job reads it too */
-    char peer[64];
+    char peer[64];      /* for the log; "": the user names the other side itself */
     uint8_t in[IN_BYTES];
 };
 
@@ -204,7 +204,7 @@ static void shaken(chronik_job *job) {
         s->state = BROKEN;
         char what[sizeof s->why.text + 128];
         snprintf(what, sizeof what, "the TLS handshake with %s has failed: %s", s->peer, s->why.text);
-        s->group->refused(s->group->arg, s->group->certificates ? what : s->why.text);
+        s->group->refused(s->group->arg, s->peer[0] ? what : s->why.text);
     }
     if (s->state != HANDSHAKE) look_again(s);
     watch(s);
@@ -380,8 +380,8 @@ static const chronik_net_ops net_ops = {.size = sizeof net_ops, .recv = receive,
 /* ---- opening ----------------------------------------------------------------------------------------------------- */
 
 /* Without a context it takes that of the use. */
-static int stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, cnk_net_tls *context, const char *peer,
-                      cnk_text first, cnk_net_tls_stream **ret_secure) {
+static int stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, cnk_net_tls *context, const char *host,
+                      const char *peer, cnk_text first, cnk_net_tls_stream **ret_secure) {
     if (first.len > IN_BYTES) return CHRONIK_EPROTO;
     cnk_net_tls_stream *s = cnk_malloc(sizeof *s);
     if (!s) return CHRONIK_ENOMEM;
@@ -399,14 +399,14 @@ static int stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, cnk
     snprintf(s->peer, sizeof s->peer, "%s", peer);
     cnk_writer_growing(&s->wire.out, 0);
     int rc = s->tls->session_new(cnk_net_tls_context(s->shown), &s->wire, &s->session);
-    if (!rc && use == CNK_NET_TLS_DIALS) rc = s->tls->expect(s->session, peer);
+    if (!rc && host) rc = s->tls->expect(s->session, host);
     if (rc) {
         s->tls->session_free(s->session);
         cnk_net_tls_drop(s->shown);
         cnk_free(s);
         return rc;
     }
-    s->begins = use == CNK_NET_TLS_DIALS;
+    s->begins = host != NULL;
     if (first.len > 0) memcpy(s->in, first.p, first.len);
     s->wire.in = s->in;
     s->wire.in_len = first.len;
@@ -417,12 +417,17 @@ static int stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, cnk
 
 int cnk_net_tls_stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, const char *peer, cnk_text first,
                            cnk_net_tls_stream **ret_stream) {
-    return stream_new(group, fd, use, NULL, peer, first, ret_stream);
+    return stream_new(group, fd, use, NULL, NULL, peer, first, ret_stream);
+}
+
+int cnk_net_tls_stream_of_node(cnk_net_tls_group *group, int fd, cnk_net_tls *context, const char *host,
+                               const char *peer, cnk_text first, cnk_net_tls_stream **ret_stream) {
+    return stream_new(group, fd, host ? CNK_NET_TLS_DIALS : CNK_NET_TLS_NODES, context, host, peer, first, ret_stream);
 }
 
 int cnk_net_tls_stream_dial(cnk_net_tls_group *group, int fd, cnk_net_tls *context, const char *host,
                             cnk_net_tls_stream **ret_stream) {
-    return stream_new(group, fd, CNK_NET_TLS_DIALS, context, host, cnk_text_of(NULL), ret_stream);
+    return stream_new(group, fd, CNK_NET_TLS_DIALS, context, host, "", cnk_text_of(NULL), ret_stream);
 }
 
 bool cnk_net_tls_stream_begins(const uint8_t *bytes, size_t len) {

@@ -18,12 +18,15 @@ typedef struct cnk_net_tls_group {
     size_t count; /* streams whose memory is not freed yet: a job may hold a closed one */
 } cnk_net_tls_group;
 
-/* Begins TLS on a socket, which is closed through the stream's io. `peer` names the other side in the log; with CNK_NET_TLS_DIALS its certificate
- * must have that name. `first`: bytes that were received already. ENOMEM; EPROTO: `first` is too long. */
+/* Begins TLS on an accepted socket, which is closed through the stream's io. `peer` names the other side in the log.
+ * `first`: bytes that were received already. ENOMEM; EPROTO: `first` is too long. */
 int cnk_net_tls_stream_new(cnk_net_tls_group *group, int fd, cnk_net_tls_use use, const char *peer, cnk_text first,
                            cnk_net_tls_stream **ret_stream);
-/* Begins TLS for a client with a context of its own, which the stream holds too. Its group has no certificates, and `refused` gets the
- * provider's bare reason. */
+/* Begins TLS with another node, with a context that the stream holds too. `host`: this node has dialled, and asks for that
+ * name; NULL: it has accepted. */
+int cnk_net_tls_stream_of_node(cnk_net_tls_group *group, int fd, cnk_net_tls *context, const char *host,
+                               const char *peer, cnk_text first, cnk_net_tls_stream **ret_stream);
+/* Begins TLS for a client with a context of its own, which the stream holds too. `refused` gets the provider's bare reason. */
 int cnk_net_tls_stream_dial(cnk_net_tls_group *group, int fd, cnk_net_tls *context, const char *host,
                             cnk_net_tls_stream **ret_stream);
 /* Returns whether these are the first bytes of a TLS connection. No node's greeting is so long that it begins like

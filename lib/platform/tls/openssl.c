@@ -44,6 +44,9 @@ enum {
 #define OP_CIPHER_SERVER_PREFERENCE (UINT64_C(1) << 22)
 #define OP_NO_RENEGOTIATION (UINT64_C(1) << 30)
 
+/* For the nodes' own keys. AES-128 is as strong as their P-256, and quicker than OpenSSL's first choice. */
+#define NODE_SUITES "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+
 typedef int password_callback(char *buf, int size, int writes, void *arg);
 
 /* clang-format off */
@@ -57,9 +60,10 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(uint64_t, SSL_CTX_set_options, (void *context, uint64_t options))                                                \
     X(int, SSL_CTX_set_num_tickets, (void *context, size_t count))                                                     \
     X(int, SSL_CTX_set_cipher_list, (void *context, const char *ciphers))                                              \
+    X(int, SSL_CTX_set_ciphersuites, (void *context, const char *suites))                                              \
     X(int, SSL_CTX_use_certificate, (void *context, void *certificate))                                                \
     X(int, SSL_CTX_use_PrivateKey, (void *context, void *key))                                                         \
-    X(void, SSL_CTX_set_verify, (void *context, int mode, void *callback))                                             \
+    X(void, SSL_CTX_set_verify, (void *context, int mode, int (*callback)(int is_valid, void *store)))                 \
     X(void *, SSL_CTX_get_cert_store, (const void *context))                                                           \
     X(int, SSL_CTX_add_client_CA, (void *context, void *certificate))                                                  \
     X(void *, SSL_new, (void *context))                                                                                \
@@ -384,19 +388,27 @@ static void context_close(cnk_tls_context *c) {
     cnk_free(c);
 }
 
+static int accept_certificate(int is_valid, void *store) {
+    (void)is_valid;
+    (void)store;
+    return 1;
+}
+
 static bool configure(void *context, const cnk_tls_options *o) {
     static const int modes[] = {0, VERIFY_PEER, VERIFY_PEER | VERIFY_FAIL_IF_NO_PEER_CERT};
     ssl.SSL_CTX_set_options(context,
                             OP_NO_TICKET | OP_NO_COMPRESSION | OP_CIPHER_SERVER_PREFERENCE | OP_NO_RENEGOTIATION);
     ssl.SSL_CTX_ctrl(context, CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
     ssl.SSL_CTX_ctrl(context, CTRL_SESS_CACHE_MODE, 0, NULL);
-    ssl.SSL_CTX_set_verify(context, o->any_certificate ? 0 : o->dials ? VERIFY_PEER : modes[o->clients], NULL);
+    ssl.SSL_CTX_set_verify(context, o->dials ? VERIFY_PEER : modes[o->clients],
+                           o->any_certificate ? accept_certificate : NULL);
     if (o->versions == CNK_TLS_ONLY_1_2 && !ssl.SSL_CTX_ctrl(context, CTRL_MAX_PROTO_VERSION, TLS1_2, NULL))
         return false;
     return ssl.SSL_CTX_ctrl(context, CTRL_MIN_PROTO_VERSION, o->versions == CNK_TLS_ONLY_1_3 ? TLS1_3 : TLS1_2, NULL) &&
            ssl.X509_STORE_set_flags(ssl.SSL_CTX_get_cert_store(context), V_FLAG_PARTIAL_CHAIN) &&
            ssl.SSL_CTX_set_num_tickets(context, 0) &&
-           (o->foreign || ssl.SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20"));
+           (o->foreign || (ssl.SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") &&
+                           (!o->any_certificate || ssl.SSL_CTX_set_ciphersuites(context, NODE_SUITES))));
 }
 
 static int context_open(const cnk_tls_options *o, chronik_error *err, cnk_tls_context **ret, int64_t *ret_left_s) {
@@ -409,7 +421,8 @@ static int context_open(const cnk_tls_options *o, chronik_error *err, cnk_tls_co
     c->any_certificate = o->any_certificate;
     c->context = ssl.SSL_CTX_new(o->dials ? ssl.TLS_client_method() : ssl.TLS_server_method());
     int rc = c->context && configure(c->context, o) ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    if (!rc && o->foreign && !o->authorities) (void)ssl.SSL_CTX_set_default_verify_paths(c->context);
+    if (!rc && o->foreign && !o->authorities && !o->any_certificate)
+        (void)ssl.SSL_CTX_set_default_verify_paths(c->context);
     if (!rc && o->certificates) rc = read_certificates(c->context, o, err, ret_left_s);
     if (!rc && o->authorities) rc = read_authorities(c, o->authorities, err);
     ssl.ERR_clear_error(); /* the end of a PEM file is one */

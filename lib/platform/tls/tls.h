@@ -41,7 +41,9 @@ typedef struct cnk_tls_options {
     /* With `dials`: the server is no node. `certificates` may be NULL, and the host is sent (RFC 6066). OpenSSL offers its default
      * ciphers, and without `authorities` trusts the system's. */
     bool foreign;
-    bool any_name, any_certificate; /* with `foreign`: checks that are turned off */
+    bool any_name; /* with `foreign`: the certificate may be for another host */
+    /* Nobody need have signed the other side's certificate. A server still insists on one if `clients` says so. */
+    bool any_certificate;
 } cnk_tls_options;
 
 /* A foreign server's flawed certificate fails the handshake with this text, and the flaw. */

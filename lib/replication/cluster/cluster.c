@@ -112,6 +112,7 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
             if (p->dialled[l]) cnk_peer_link_end(p->dialled[l]);
         p->condition = (cnk_condition){0};
         p->guards = (cnk_guards){0};
+        p->claim = (cnk_peer_claim){.choice = CNK_CHANNEL_CLEAR};
         p->missed = 0;
         p->gone = false;
         p->incarnation = p->synced = p->synced_once = p->vouched = p->vouched_once = 0;

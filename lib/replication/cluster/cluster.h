@@ -133,6 +133,9 @@ typedef struct cnk_cluster_hooks {
      * another node knows that it has vouched for a longer log before this start. That is told again and again. */
     bool (*vouches)(void *arg);
     void (*lacks)(void *arg);
+    /* Both may be NULL, and are called on shard 0. Do only recorded keys count? If so: is this the directory's key? */
+    bool (*has_keyring)(void *arg);
+    bool (*knows_key)(void *arg, const cnk_uuid *directory, const cnk_uuid *key);
 } cnk_cluster_hooks;
 
 typedef struct cnk_cluster_options {
@@ -144,7 +147,8 @@ typedef struct cnk_cluster_options {
     cnk_voters nodes; /* with this one */
     cnk_stranger at;  /* where the others reach it; host "": as their lists say */
     cnk_secrets secrets;
-    bool proofs; /* nodes without one are refused */
+    bool proofs;          /* nodes without one are refused */
+    cnk_peer_claim claim; /* this node's key and choice; the hook tells whether it has a keyring */
     bool has_store;
     bool starting;  /* its first beats say so, */
     uint8_t doubts; /* and have these */
@@ -222,6 +226,11 @@ void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);
 void cnk_cluster_delay_set(cnk_cluster *cluster, cnk_delay own);
 /* Returns a node's condition as it was heard last, or zeros for an unknown node. */
 cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node);
+/* Returns this node's claim, or the one with which another node has last answered it. Zeros for an unknown node. Shard
+ * 0's thread. */
+cnk_peer_claim cnk_cluster_claim(const cnk_cluster *cluster, int32_t node);
+/* Returns whether a connection to or from that node is in clear text. Shard 0's thread. */
+bool cnk_cluster_speaks_clear_text(const cnk_cluster *cluster, int32_t node);
 /* Returns whether the node is up and its disk is full. */
 bool cnk_cluster_full(const cnk_cluster *cluster, int32_t node);
 /* Sets the version of the metadata that this node uses, and sends a beat if it has changed. */
@@ -258,6 +267,10 @@ int cnk_peer_link_dialled(cnk_cluster *cluster, int32_t node, cnk_peer_link_clas
 int cnk_peer_link_accepted(cnk_cluster *cluster, void (*wake)(void *arg), void *arg, cnk_peer_link **ret_link);
 /* Sets the address of an accepted link's peer, for the log. It is borrowed until the close. */
 void cnk_peer_link_source_set(cnk_peer_link *link, const char *ip);
+/* Sets how the link's connection is protected; at first it is in clear text. Call it before any byte is added. */
+void cnk_peer_link_protection_set(cnk_peer_link *link, cnk_protection protection);
+/* Returns the channel on which to dial the node after this link, which has ended. Shard 0's thread. */
+cnk_channel cnk_peer_link_next_channel(const cnk_peer_link *link);
 /* Frees the link, and drops the messages that waited for it. The caller closes the socket. */
 void cnk_peer_link_close(cnk_peer_link *link);
 /* Notes that the node refuses connections: no process listens there any more. */

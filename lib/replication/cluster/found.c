@@ -154,13 +154,14 @@ static void write_all_but_proofs(const cnk_found_say *say, cnk_writer *w) {
 void cnk_found_write(const cnk_found_say *say, cnk_writer *w) {
     write_all_but_proofs(say, w);
     if (say->bits != 0) cnk_proofs_write(w, &say->proofs);
-    if (say->bits == 0 || say->stranger.disk_bytes == 0) return;
+    if (say->bits == 0 || (say->stranger.disk_bytes == 0 && !cnk_peer_claim_has_key(&say->claim))) return;
 
     cnk_write_le64(w, say->stranger.disk_bytes);
     cnk_write_le64(w, say->stranger.free_bytes);
+    cnk_peer_claim_write(&say->claim, w);
 }
 
-enum { SAID_BYTES_MAX = 1024 };
+enum { SAID_BYTES_MAX = 1024, RELAY_PROVEN = 1, RELAY_KEY = 2 };
 
 static const char *part_of(bool asks) { return asks ? "asks" : "answers"; }
 
@@ -169,6 +170,7 @@ static cnk_text said(const cnk_found_say *say, const cnk_uuid *nonce, uint8_t by
     cnk_writer_fixed(&w, bytes, SAID_BYTES_MAX);
     cnk_write_uuid(&w, nonce);
     write_all_but_proofs(say, &w);
+    if (say->binds_key) cnk_peer_claim_write(&say->claim, &w);
     return (cnk_text){(const char *)bytes, w.len};
 }
 
@@ -204,19 +206,23 @@ void cnk_stranger_read(cnk_reader *r, cnk_stranger *s) {
 }
 
 void cnk_stranger_relay_write(const cnk_stranger *s, cnk_writer *w) {
+    const bool has_key = !cnk_uuid_is_zero(&s->key);
     cnk_write_le32(w, (uint32_t)s->who.node);
     cnk_write_uuid(w, &s->who.directory);
-    cnk_write_u8(w, s->proven);
+    cnk_write_u8(w, (uint8_t)((s->proven ? RELAY_PROVEN : 0) | (has_key ? RELAY_KEY : 0)));
     cnk_write_u8(w, s->role);
     cnk_stranger_write(s, w);
+    if (has_key) cnk_write_uuid(w, &s->key);
 }
 
 int cnk_stranger_relay_read(cnk_reader *r, cnk_stranger *ret) {
     *ret = (cnk_stranger){.who.node = (int32_t)cnk_read_le32(r), .relayed = true};
     ret->who.directory = cnk_read_uuid(r);
-    ret->proven = cnk_read_u8(r) != 0;
+    const uint8_t bits = cnk_read_u8(r);
+    ret->proven = bits & RELAY_PROVEN;
     ret->role = cnk_read_u8(r);
     cnk_stranger_read(r, ret);
+    if (bits & RELAY_KEY) ret->key = cnk_read_uuid(r);
     return r->error != 0 || ret->who.node < 0 || ret->role > CNK_NODE_QUERY ? CHRONIK_EPROTO : 0;
 }
 
@@ -247,6 +253,7 @@ int cnk_found_read(cnk_reader *r, cnk_found_say *ret) {
     if (ret->bits != 0 && cnk_reader_left(r) >= 2 * sizeof(uint64_t)) {
         ret->stranger.disk_bytes = cnk_read_le64(r);
         ret->stranger.free_bytes = cnk_read_le64(r);
+        ret->claim = cnk_peer_claim_read(r);
     }
     return r->error ? CHRONIK_EPROTO : 0;
 }

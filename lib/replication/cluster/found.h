@@ -13,6 +13,7 @@
 
 #include "platform/base/bytes.h"
 #include "platform/base/uuid.h"
+#include "replication/cluster/channel.h"
 #include "replication/cluster/proof.h"
 #include "replication/replica/replica.h"
 
@@ -27,12 +28,13 @@ typedef struct cnk_founding { /* what a node has written down */
     cnk_uuid secret; /* drawn by the founding; zero: none, or this node is not told */
 } cnk_founding;
 
-typedef struct cnk_stranger { /* a node with an empty directory that wants to join the cluster */
+typedef struct cnk_stranger { /* a node that waits to be let in: with an empty directory, or with a new key */
     cnk_voter who;
     char host[256]; /* where it is reached */
     uint16_t kafka, wal, raft;
     uint64_t disk_bytes, free_bytes; /* no disk: unknown, as for a relayed stranger */
     /* The receiver sets the rest. */
+    cnk_uuid key;      /* its fingerprint; zero: it names none, or the cluster records none */
     bool proven;       /* it has proved cluster.secret */
     bool relayed;      /* it has asked another node, not this one */
     uint8_t role;      /* a cnk_node_role */
@@ -43,8 +45,8 @@ typedef struct cnk_stranger { /* a node with an empty directory that wants to jo
 void cnk_stranger_write(const cnk_stranger *at, cnk_writer *w);
 /* Reads host and ports into a zeroed stranger. Invalid bytes fail the reader. */
 void cnk_stranger_read(cnk_reader *r, cnk_stranger *ret_at);
-/* Appends a stranger for another node than the one that it asked: i32 node · 16 directory · u8 proven · u8 role · host
- * and ports. */
+/* Appends a stranger for another node than the one that it asked: i32 node · 16 directory · u8 bits (1: proven; 2: it has
+ * a key) · u8 role · host and ports · 16 its key, if it has one. */
 void cnk_stranger_relay_write(const cnk_stranger *stranger, cnk_writer *w);
 /* Reads such a stranger, and marks it as relayed. Returns 0 or EPROTO. */
 int cnk_stranger_relay_read(cnk_reader *r, cnk_stranger *ret_stranger);
@@ -66,6 +68,8 @@ typedef struct cnk_found_say {
     cnk_uuid nonce; /* the asker's random number, which the answer's proofs cover */
     cnk_uuid key;   /* the key of the asker's directory; zero: it has none */
     cnk_proofs proofs;
+    cnk_peer_claim claim; /* the speaker's */
+    bool binds_key; /* the channel is CNK_CHANNEL_KEYS, so the proofs cover the claim. Each side sets it for itself */
 } cnk_found_say;
 
 typedef struct cnk_found_place { /* one of the list, in its order */
@@ -103,8 +107,8 @@ bool cnk_found_proves(const cnk_found_say *say, const cnk_secrets *secrets, bool
 
 /* Appends a question or an answer: u8 stage · 16 directory · u64 number · 16 cluster · u8 nodes, each: i32 id · 16
  * directory · u32 place · u16 host length · host · u16 Kafka's, WAL, Raft port · u8 bits · 16 nonce · 16 key · 16
- * secret · proofs (proof.h) · u64 size of the asker's disk · u64 its free bytes. It ends before the bits if those are 0,
- * and before the disk if that is unknown. The proofs leave the disk out. */
+ * secret · proofs (proof.h) · u64 size of the asker's disk · u64 its free bytes · claim (channel.h). It ends before the bits if those
+ * are 0, and before the disk if neither that nor a claim follows. The proofs leave the disk out. */
 void cnk_found_write(const cnk_found_say *say, cnk_writer *w);
 /* Reads a question or an answer, and does not check its proofs. Returns 0 or EPROTO. */
 int cnk_found_read(cnk_reader *r, cnk_found_say *ret_say);

@@ -7,11 +7,12 @@
  *            · where the sender is reached, as in found.h · 16 random
  *            · for a pair, first of the sender and then of the receiver: u8 shard · u8 shards · u64 incarnation
  *            · else: u64 the sender's incarnation
+ *            · the sender's claim (channel.h), which 0.1.6 lacks
  *   WELCOME  u16 version · u8 7, the bits that 0.1.6 requires · u8 its shards − 1 · i32 node · 16 directory
- *            · 16 random · u64 incarnation
+ *            · 16 random · u64 incarnation · the claim
  *            The answer, also where it is none; who sends it takes what comes, or closes
  *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed; 3: another process
- *            runs on a copy of it) · proofs (proof.h)
+ *            runs on a copy of it; 4: its key is not recorded) · proofs (proof.h)
  *   RAFT     messages, each: u64 stream · u8 type · u8 flags · u16 zero · u32 term · u64 index · u64 commit · u64 hint · u32 log term ·
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
  *            16 aux · u32 length · u32 CRC. chronik/raft.h, replica/diverge.c and replica/notices.c say what the fields mean
@@ -60,6 +61,7 @@ enum {
 #define CNK_FRAME_SHARDS_SHIFT 8
 #define CNK_FRAME_DISMISSED 2u /* in PROOF */
 #define CNK_FRAME_TWIN 3u
+#define CNK_FRAME_UNKNOWN_KEY 4u
 #define CNK_FRAME_HAS_STORE 1u /* in BEAT */
 #define CNK_FRAME_UNWRITABLE 32u
 #define CNK_FRAME_KNOWS_RETENTION_GROUP 64u

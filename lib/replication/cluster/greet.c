@@ -10,6 +10,9 @@
  * Who dials proves first: else a stranger could have this node make the proof that he needs elsewhere. Nothing that an unproven node says is
  * believed, or kept.
  *
+ * Each greeting has the sender's claim (channel.h). Who dials gives no proof unless channel and key count (trust.c). Who listens
+ * judges them after the proof, so that a member with a new key can wait to be let in.
+ *
  * A cluster that was founded at level 1 may have no secret. Its nodes are let in with an empty PROOF until all have proved who they are; from
  * then on (`proofs`) that is refused.
  *
@@ -118,13 +121,16 @@ static int admit_pair(cnk_peer_link *l) {
     return 0;
 }
 
+static int refuse_unknown(const cnk_peer_link *l) {
+    return refuse(l, -1, "a node came here that is not in the cluster, or has another data directory than it had");
+}
+
 /* It is believed who has dialled. */
 static int admit(cnk_peer_link *l, bool proven) {
     cnk_cluster *c = l->cluster;
     if (l->pair.so) return admit_pair(l);
     cnk_peer *p = known_as(c, &l->from.who);
-    if (p == NULL)
-        return refuse(l, -1, "a node came here that is not in the cluster, or has another data directory than it had");
+    if (p == NULL) return refuse_unknown(l);
     if (l->from.host[0]) {
         c->options.hooks.says(c->options.hooks.arg, &l->from);
         p = cnk_cluster_peer(c, l->from.who.node);
@@ -170,6 +176,42 @@ static int admit_unless_twin(cnk_peer_link *l, bool proven) {
     return 0;
 }
 
+static int refuse_key(const cnk_peer_link *l) {
+    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
+    if (!h->names(h->arg, &l->from.who)) return l->dialled ? refuse_other(l) : refuse_unknown(l);
+
+    return refuse(
+        l, l->from.who.node,
+        "was refused: its key is not the recorded one. If it has lost its file identity.pem, 'chronikd cluster "
+        "replace-node' records the new key, and keeps the node's data");
+}
+
+static int refuse_old(const cnk_peer_link *l) {
+    return refuse(l, -1, "a node of 0.1.6 or earlier was refused, since this cluster requires TLS: upgrade that node");
+}
+
+/* Two nodes of this release only dial again, on the right channel. */
+static int refuse_channel(const cnk_peer_link *l) {
+    const bool shows_other_key =
+        l->protection.channel == CNK_CHANNEL_KEYS && !cnk_uuid_equal(&l->claim.key, &l->protection.shown);
+    if (shows_other_key)
+        return refuse(l, -1, "a node was refused: a machine on the way ends its TLS, and shows another key");
+    if (cnk_peer_claim_has_key(&l->claim) || !cnk_cluster_own_claim(l->cluster).has_keyring) return CHRONIK_EPROTO;
+
+    return refuse_old(l);
+}
+
+/* A member that has proved the secret waits with its new key, until the operator or cluster.admit lets it in. */
+static void note_new_key(const cnk_peer_link *l, bool proven) {
+    cnk_cluster *c = l->cluster;
+    cnk_stranger waiting = l->from;
+    if (!c->options.hooks.names(c->options.hooks.arg, &l->from.who)) return;
+
+    waiting.key = l->claim.key;
+    waiting.proven = proven && cnk_uuid_is_zero(&c->options.secrets.drawn);
+    cnk_cluster_stranger_heard(c, &waiting);
+}
+
 /* It is believed who has answered: from now on messages are sent. */
 static int begin(cnk_peer_link *l, bool proven) {
     const cnk_cluster_hooks *h = &l->cluster->options.hooks;
@@ -178,6 +220,7 @@ static int begin(cnk_peer_link *l, bool proven) {
     if (p->of && !cnk_uuid_equal(&p->who.directory, &l->from.who.directory)) return CHRONIK_EPROTO;
     if (!p->of && known_as(l->cluster, &l->from.who) != p) return refuse_other(l);
     if (!p->of) p->range.shards = (uint8_t)((l->bits >> CNK_FRAME_SHARDS_SHIFT) + 1);
+    if (!p->of) p->claim = l->claim;
     l->welcomed = true;
     p->welcomed_ns = 0;
     p->proven = proven;
@@ -221,12 +264,13 @@ static int on_hello(cnk_peer_link *l, cnk_reader r) {
     } else if (cnk_reader_left(&r) > 0) {
         l->incarnation = cnk_read_le64(&r);
     }
+    l->claim = cnk_peer_claim_read(&r);
     if (r.error != 0 || class_ >= CNK_PEER_LINK_CLASSES) return CHRONIK_EPROTO;
     if (class_ == CNK_PEER_LINK_CALLS && c->calls_hooks.serve == NULL) return CHRONIK_EPROTO;
     if (version != CNK_FRAME_VERSION) return refuse(l, -1, "a node of another version wants to talk to this one");
     if (!cnk_uuid_equal(&cluster, &c->options.cluster_id)) return refuse(l, -1, "a node of another cluster came here");
     l->class_ = (cnk_peer_link_class)class_;
-    l->greeted = l->proves = true;
+    l->greeted = l->proves = l->has_claimed = true;
     cnk_greet_remember(l, from, len);
     l->wake(l->arg);
     return 0; /* if it means another node, the answer tells it whom it has reached */
@@ -241,13 +285,20 @@ static int on_welcome(cnk_peer_link *l, cnk_reader r) {
     l->from.who.directory = cnk_read_uuid(&r);
     (void)cnk_read_uuid(&r);
     if (cnk_reader_left(&r) > 0) l->incarnation = cnk_read_le64(&r);
+    l->claim = cnk_peer_claim_read(&r);
     if (r.error != 0 || version != CNK_FRAME_VERSION) return CHRONIK_EPROTO;
     if ((unsigned)bits >> CNK_FRAME_SHARDS_SHIFT >= CNK_RANGE_SHARDS_MAX) return CHRONIK_EPROTO;
     l->bits = bits;
+    l->has_claimed = true;
     if (l->from.who.node != l->peer->who.node) return refuse_other(l);
     const chronik_loop *loop = l->cluster->options.loop;
     if (cnk_uuid_equal(&l->from.who.directory, &l->peer->who.directory))
         l->peer->welcomed_ns = loop->ops->now_ns(loop->self);
+
+    if (!cnk_trust_channel(l)) return refuse_channel(l);
+    if (!cnk_trust_key(l))
+        return cnk_cluster_is_dismissed(l->cluster, &l->from.who) ? refuse_dismissed(l) : refuse_key(l);
+
     cnk_greet_remember(l, from, len);
     l->proves = l->proof_due = true;
     l->wake(l->arg);
@@ -256,6 +307,8 @@ static int on_welcome(cnk_peer_link *l, cnk_reader r) {
 
 /* Of who has dialled. What is wrong with it is said before the connection ends. */
 static int on_dialler_proof(cnk_peer_link *l, const cnk_proofs *given) {
+    if (!cnk_trust_channel(l)) return refuse_channel(l);
+
     const verdict v = judge(l, given);
     l->refuses = v == WRONG || (v == MISSING && l->cluster->options.proofs);
     l->proof_due = true;
@@ -266,6 +319,12 @@ static int on_dialler_proof(cnk_peer_link *l, const cnk_proofs *given) {
         l->refuses = true;
         l->ends = CNK_FRAME_DISMISSED;
         (void)refuse_dismissed(l);
+    }
+    if (!l->refuses && !cnk_trust_key(l)) {
+        l->refuses = true;
+        l->ends = CNK_FRAME_UNKNOWN_KEY;
+        note_new_key(l, v == RIGHT);
+        (void)refuse_key(l);
     }
     return l->refuses ? 0 : admit_unless_twin(l, v == RIGHT);
 }
@@ -283,6 +342,8 @@ static int on_listener_proof(cnk_peer_link *l, const cnk_proofs *given, uint8_t 
         h->twin(h->arg, node);
         return CHRONIK_EPROTO;
     }
+    if (refuses == CNK_FRAME_UNKNOWN_KEY && believed)
+        return refuse(l, node, "refuses this one, since it does not know its key");
     if (refuses && l->cluster->options.secrets.count > 0)
         return refuse(l, node, "refuses this one: they have not the same cluster.secret");
     if (refuses) return refuse(l, node, "refuses this one, which has no cluster.secret: give it the one of the others");
@@ -319,24 +380,32 @@ static int on_founding(cnk_peer_link *l, cnk_reader r) {
     const bool given = c->options.secrets.count > 0 && cnk_uuid_is_zero(&c->options.secrets.drawn);
     cnk_found_say says;
     if (cnk_found_read(&r, &says) != 0) return CHRONIK_EPROTO;
-    const bool proven = given && cnk_found_proves(&says, &c->options.secrets, true, &says.nonce);
-    const bool refused = given && c->options.proofs && !proven;
+    const cnk_peer_claim own = cnk_cluster_own_claim(c);
+    says.binds_key = l->protection.channel == CNK_CHANNEL_KEYS;
+    const bool fits = cnk_channel_fits_first_contact(&own, &says.claim, &l->protection, false);
+    const bool proven = given && fits && cnk_found_proves(&says, &c->options.secrets, true, &says.nonce);
+    const bool refused = !fits || (given && c->options.proofs && !proven);
+
     const cnk_voter who = {(int32_t)(says.place - 1), says.directory};
     const bool known = who.node >= 0 && !refused && h->names(h->arg, &who);
     says.stranger.who = who;
     says.stranger.proven = proven;
     says.stranger.role = says.bits >> CNK_FOUND_ROLE_SHIFT & 3;
-    if (refused)
+    if (own.has_keyring) says.stranger.key = says.claim.key;
+    if (!fits && !cnk_peer_claim_has_key(&says.claim) && says.place > 0) (void)refuse_old(l);
+    if (fits && refused)
         (void)refuse(l, -1, "a node that wants to be let in was refused: it has not the cluster.secret of this one");
     cnk_found_say answer = {.directory = c->options.self.directory,
                             .founding = h->founding(h->arg),
                             .place = known ? says.place : 0,
-                            .bits = (uint8_t)(CNK_FOUND_ALWAYS | (refused ? CNK_FOUND_REFUSES : 0u))};
+                            .bits = (uint8_t)(CNK_FOUND_ALWAYS | (refused ? CNK_FOUND_REFUSES : 0u)),
+                            .claim = own,
+                            .binds_key = says.binds_key};
     int32_t founder;
     if (who.node >= 0 && !known && !refused && !cnk_founding_has(&answer.founding, &who.directory, &founder))
         cnk_cluster_stranger_heard(c, &says.stranger);
     answer.founding.proofs = c->options.proofs;
-    if (may_know(c, &says, &answer.founding)) answer.founding.secret = c->options.secrets.drawn;
+    if (fits && may_know(c, &says, &answer.founding)) answer.founding.secret = c->options.secrets.drawn;
     if (proven) cnk_found_prove(&answer, &c->options.secrets, false, &says.nonce);
     l->said.len = 0;
     cnk_found_write(&answer, &l->said);

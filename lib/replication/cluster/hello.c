@@ -13,7 +13,11 @@ void cnk_greet_remember(cnk_peer_link *l, const uint8_t *greeting, size_t len) {
     cnk_write_bytes(&l->said, greeting, len);
 }
 
-static void remember_own(cnk_peer_link *l, const cnk_writer *frame) {
+/* Each greeting ends with the claim. */
+static void end_greeting(cnk_peer_link *l, cnk_writer *frame) {
+    const cnk_peer_claim own = cnk_cluster_own_claim(l->cluster);
+    cnk_peer_claim_write(&own, frame);
+
     if (frame->error == 0)
         cnk_greet_remember(l, frame->data + CNK_FRAME_HEADER_BYTES, frame->len - CNK_FRAME_HEADER_BYTES);
 }
@@ -41,7 +45,7 @@ void cnk_greet_hello(cnk_peer_link *l, cnk_writer *w) {
     } else {
         cnk_write_le64(w, l->cluster->incarnation);
     }
-    remember_own(l, w);
+    end_greeting(l, w);
 }
 
 void cnk_greet_welcome(cnk_peer_link *l, cnk_writer *w) {
@@ -53,7 +57,7 @@ void cnk_greet_welcome(cnk_peer_link *l, cnk_writer *w) {
     cnk_write_uuid(w, &o->self.directory);
     write_random(l, w);
     cnk_write_le64(w, l->cluster->incarnation);
-    remember_own(l, w);
+    end_greeting(l, w);
 }
 
 const char *cnk_greet_part(bool dials) { return dials ? "dials" : "listens"; }

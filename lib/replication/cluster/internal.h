@@ -43,6 +43,7 @@ typedef struct cnk_peer {
     uint32_t timeouts;             /* a pair only: since it last had all its links */
     cnk_condition condition;
     cnk_guards guards;
+    cnk_peer_claim claim;         /* of a node: from its last WELCOME that was believed */
     uint64_t incarnation;         /* of its process; 0: it has said none */
     uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
     uint64_t vouched,
@@ -192,6 +193,14 @@ static inline void cnk_pair_dial(const cnk_peer *pair) {
                          (cnk_pair_target){pair->who.node, pair->range.shard, (cnk_peer_link_class)l});
 }
 
+/* Only shard 0 knows whether there is a keyring. The other shards dial only nodes that it has believed. */
+static inline cnk_peer_claim cnk_cluster_own_claim(const cnk_cluster *c) {
+    const cnk_cluster_hooks *h = &c->options.hooks;
+    cnk_peer_claim own = c->options.claim;
+    own.has_keyring = cnk_peer_claim_has_key(&own) && c->options.range.shard == 0 && h->has_keyring(h->arg);
+    return own;
+}
+
 /* level.c */
 void cnk_peer_level_heard(cnk_peer *node, uint16_t level);
 
@@ -247,11 +256,14 @@ struct cnk_peer_link {
     bool proves;          /* the greetings are over, and the proofs follow */
     bool proof_due;       /* is to be sent */
     bool answer_due;      /* to a node that looks for its cluster; it is in `said` */
-    uint8_t ends;         /* it is refused, and has to end: CNK_FRAME_DISMISSED or CNK_FRAME_TWIN; else 0 */
+    uint8_t ends;         /* why it is refused despite its proof: CNK_FRAME_DISMISSED and the next two; else 0 */
     bool refuses;         /* what was proved was wrong: the other node is told, and the connection ends */
     uint16_t bits;        /* of WELCOME */
     int32_t to;           /* that HELLO means */
     cnk_stranger from;    /* who the other node says it is, and where */
+    cnk_peer_claim claim; /* the other node's */
+    bool has_claimed;     /* its greeting has come, with or without a key */
+    cnk_protection protection;
     cnk_writer said;      /* both greetings */
     uint64_t incarnation; /* of the other process, as its greeting says; 0: it names none */
     const char *source;   /* the IP that an accepted link comes from; NULL: unknown */
@@ -304,6 +316,10 @@ cnk_text cnk_greet_said(const cnk_peer_link *link);
 
 /* greet.c: what the other one says. */
 int cnk_greet_take(cnk_peer_link *link, const cnk_frame *frame); /* 0 or EPROTO */
+
+/* trust.c: whether the other node's channel and key count. */
+bool cnk_trust_channel(const cnk_peer_link *link);
+bool cnk_trust_key(const cnk_peer_link *link);
 
 /* silence.c */
 void cnk_peer_link_heard(cnk_peer_link *link); /* bytes have come, and their whole frames are taken */

@@ -12,6 +12,7 @@ void cnk_roster_get(const cnk_cluster *c, cnk_roster *ret) {
             ret->rows[ret->count++] = (cnk_roster_row){.who = p->who,
                                                        .condition = p->condition,
                                                        .guards = p->guards,
+                                                       .claim = p->claim,
                                                        .incarnation = p->incarnation,
                                                        .synced_once = p->synced_once,
                                                        .heard_ns = p->heard_ns,
@@ -33,6 +34,7 @@ static void take_row(cnk_peer *p, const cnk_roster_row *row) {
     const bool was_up = p->up, was_gone = p->gone, has_restarted = cnk_peer_has_restarted(p, row->incarnation);
     p->condition = row->condition;
     p->guards = row->guards;
+    p->claim = row->claim;
     p->incarnation = row->incarnation;
     p->synced_once = row->synced_once;
     p->heard_ns = row->heard_ns;

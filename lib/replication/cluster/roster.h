@@ -9,6 +9,7 @@ typedef struct cnk_roster_row { /* these members of cnk_peer */
     cnk_voter who;
     cnk_condition condition;
     cnk_guards guards;
+    cnk_peer_claim claim;
     uint64_t incarnation, synced_once, heard_ns;
     uint32_t missed;
     uint8_t shards;

@@ -19,26 +19,26 @@ static const struct {
     const char *name;
     uint16_t newest[CNK_META_CLUSTER_LEVEL]; /* in the releases whose `cluster` has level 1, 2, … */
 } known[CNK_FEATURE_COUNT] = {
-    [CNK_FEATURE_TRIM] = {"trim", {1, 1, 1, 1, 1, 1, 1, 1, 1}},
-    [CNK_FEATURE_TRANSACTIONS] = {"transactions", {1, 1, 1, 1, 1, 1, 1, 1, 1}},
-    [CNK_FEATURE_TRANSACTION_VERSION] = {"transaction.version", {3, 3, 3, 3, 3, 3, 3, 3, 3}},
-    [CNK_FEATURE_CLUSTER] = {"cluster", {1, 2, 3, 4, 5, 6, 7, 8, 9}},
-    [CNK_FEATURE_MEMBERS] = {"members", {1, 1, 1, 1, 1, 1, 1, 1, 1}},
-    [CNK_FEATURE_SECURITY] = {"security", {1, 3, 3, 3, 3, 4, 4, 4, 4}},
-    [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1, 2, 2, 2, 2, 2, 2, 2}},
-    [CNK_FEATURE_MACHINES] = {"machines", {0, 0, 0, 0, 1, 1, 1, 1, 1}},
-    [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1, 1, 1, 2, 2}},
-    [CNK_FEATURE_GROUP_CONFIGS] = {"group-configs", {0, 0, 0, 0, 0, 1, 1, 1, 1}},
-    [CNK_FEATURE_CONSUMER_GROUPS] = {"consumer-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1}},
-    [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 2, 2}}, /* 2: retention.group */
-    [CNK_FEATURE_STREAMS_GROUPS] = {"streams-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1}},
-    [CNK_FEATURE_GROUP_VERSION] = {"group.version", {0, 0, 0, 0, 0, 2, 2, 2, 2}},
-    [CNK_FEATURE_SHARE_VERSION] = {"share.version", {0, 0, 0, 0, 0, 3, 3, 3, 3}},
-    [CNK_FEATURE_STREAMS_VERSION] = {"streams.version", {0, 0, 0, 0, 0, 2, 2, 2, 2}},
-    [CNK_FEATURE_IDEMPOTENCY_KEYS] = {"idempotency-keys", {0, 0, 0, 0, 0, 0, 0, 1, 1}},
-    [CNK_FEATURE_UNDO] = {"undo", {0, 0, 0, 0, 0, 0, 0, 1, 1}},
-    [CNK_FEATURE_LINKS] = {"links", {0, 0, 0, 0, 0, 0, 0, 1, 1}},
-    [CNK_FEATURE_SCHEDULE] = {"schedule", {0, 0, 0, 0, 0, 0, 0, 0, 1}},
+    [CNK_FEATURE_TRIM] = {"trim", {1, 1, 1, 1, 1, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_TRANSACTIONS] = {"transactions", {1, 1, 1, 1, 1, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_TRANSACTION_VERSION] = {"transaction.version", {3, 3, 3, 3, 3, 3, 3, 3, 3, 3}},
+    [CNK_FEATURE_CLUSTER] = {"cluster", {1, 2, 3, 4, 5, 6, 7, 8, 9, 10}},
+    [CNK_FEATURE_MEMBERS] = {"members", {1, 1, 1, 1, 1, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_SECURITY] = {"security", {1, 3, 3, 3, 3, 4, 4, 4, 4, 4}},
+    [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1, 2, 2, 2, 2, 2, 2, 2, 2}},
+    [CNK_FEATURE_MACHINES] = {"machines", {0, 0, 0, 0, 1, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1, 1, 1, 2, 2, 2}},
+    [CNK_FEATURE_GROUP_CONFIGS] = {"group-configs", {0, 0, 0, 0, 0, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_CONSUMER_GROUPS] = {"consumer-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 2, 2, 2}}, /* 2: retention.group */
+    [CNK_FEATURE_STREAMS_GROUPS] = {"streams-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1, 1}},
+    [CNK_FEATURE_GROUP_VERSION] = {"group.version", {0, 0, 0, 0, 0, 2, 2, 2, 2, 2}},
+    [CNK_FEATURE_SHARE_VERSION] = {"share.version", {0, 0, 0, 0, 0, 3, 3, 3, 3, 3}},
+    [CNK_FEATURE_STREAMS_VERSION] = {"streams.version", {0, 0, 0, 0, 0, 2, 2, 2, 2, 2}},
+    [CNK_FEATURE_IDEMPOTENCY_KEYS] = {"idempotency-keys", {0, 0, 0, 0, 0, 0, 0, 1, 1, 1}},
+    [CNK_FEATURE_UNDO] = {"undo", {0, 0, 0, 0, 0, 0, 0, 1, 1, 1}},
+    [CNK_FEATURE_LINKS] = {"links", {0, 0, 0, 0, 0, 0, 0, 1, 1, 1}},
+    [CNK_FEATURE_SCHEDULE] = {"schedule", {0, 0, 0, 0, 0, 0, 0, 0, 1, 1}},
 };
 
 const char *cnk_meta_feature_name(cnk_feature feature) { return known[feature].name; }

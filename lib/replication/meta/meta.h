@@ -209,7 +209,7 @@ typedef enum cnk_feature {
 } cnk_feature;
 
 /* The level of the feature `cluster` says which release all nodes of a cluster have at least. This is the newest. */
-#define CNK_META_CLUSTER_LEVEL 9
+#define CNK_META_CLUSTER_LEVEL 10
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
 
@@ -317,6 +317,7 @@ typedef struct cnk_meta_link {
 typedef struct cnk_meta_node { /* of a cluster */
     cnk_voter who;
     cnk_uuid former; /* the directory that the last replacement gave up; zero: none */
+    cnk_uuid key;    /* the fingerprint of its key for TLS between nodes; zero below CNK_META_KEYS_LEVEL */
     uint16_t port;
     char host[256]; /* where Kafka's clients reach it */
     char rack[64];  /* "": none */
@@ -504,6 +505,7 @@ typedef struct cnk_meta_image {
     atomic_uint refs;
     uint64_t version; /* the index of the last entry applied */
     cnk_uuid cluster_id;
+    cnk_uuid salt;     /* of the console's cookies, since the upgrade to CNK_META_KEYS_LEVEL; zero: none */
     cnk_uuid store_id; /* of the object store that has the segments; zero: none is recorded */
     bool store_tiers;  /* tiering has been on; it is recorded before the id */
     size_t topic_count;

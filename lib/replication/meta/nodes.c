@@ -4,6 +4,7 @@
  * was known of the node. Then, where one of them is not zero: u8 flags (1, 2, 4: meta.h; 128: it is none any more) · u16 host length · host · u16 WAL port ·
  * u16 Raft port, for the other nodes. Then, once the node has registered them: its own host and ports for other nodes, in the same form ·
  * u8 count · each listener: u16 length · name · u8 protocol · u16 length · host · u16 port.
+ * Then, from CNK_META_KEYS_LEVEL on: 16 fingerprint of its key. The own host before it is empty if the node has not registered.
  * The flags also have 16 × the role, and 64 if it is drained. The flag 8 says that the former directory (16) follows the flags.
  *
  * Founders stand behind a TOPIC and behind PARTITIONS: u8 count · each: i32 node · 16 directory. They are the same in all replicas, whatever
@@ -50,17 +51,18 @@ static void write_link(const cnk_meta_link *link, cnk_writer *w) {
 
 void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *w) {
     const bool replaced = !cnk_uuid_is_zero(&node->former);
+    const bool has_key = !cnk_uuid_is_zero(&node->key);
     const uint8_t flags =
         (uint8_t)(node->flags | (replaced ? FORMER : 0) | node->role << ROLE_SHIFT | (node->drained ? DRAINED : 0));
     write_voter(&node->who, w);
     write_text(w, node->host);
     cnk_write_le16(w, node->port);
     write_text(w, node->rack);
-    if (flags == 0 && !node->link.host[0] && !node->own.host[0]) return;
+    if (flags == 0 && !node->link.host[0] && !node->own.host[0] && !has_key) return;
     cnk_write_u8(w, flags);
     if (replaced) cnk_write_uuid(w, &node->former);
     write_link(&node->link, w);
-    if (!node->own.host[0]) return;
+    if (!node->own.host[0] && !has_key) return;
     write_link(&node->own, w);
     cnk_write_u8(w, node->listener_count);
     for (const cnk_meta_listener *l = node->listeners; l < node->listeners + node->listener_count; l++) {
@@ -69,6 +71,7 @@ void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *w) {
         write_text(w, l->host);
         cnk_write_le16(w, l->port);
     }
+    if (has_key) cnk_write_uuid(w, &node->key);
 }
 
 static void read_text(cnk_reader *r, char *to, size_t size) {
@@ -97,7 +100,7 @@ static void read_link(cnk_reader *r, cnk_meta_link *ret) {
 static void read_registered(cnk_reader *r, cnk_meta_node *ret) {
     read_link(r, &ret->own);
     const uint8_t count = cnk_read_u8(r);
-    if (!ret->own.host[0] || count > CNK_META_LISTENERS_MAX) cnk_reader_fail(r);
+    if (count > CNK_META_LISTENERS_MAX) cnk_reader_fail(r);
     while (r->error == 0 && ret->listener_count < count) {
         cnk_meta_listener *l = &ret->listeners[ret->listener_count++];
         read_text(r, l->name, sizeof l->name);
@@ -105,6 +108,9 @@ static void read_registered(cnk_reader *r, cnk_meta_node *ret) {
         read_text(r, l->host, sizeof l->host);
         l->port = cnk_read_le16(r);
     }
+
+    if (cnk_reader_left(r) >= sizeof ret->key) ret->key = cnk_read_uuid(r);
+    if (!ret->own.host[0] && cnk_uuid_is_zero(&ret->key)) cnk_reader_fail(r);
 }
 
 int cnk_meta_node_read(cnk_reader *body, cnk_meta_node *ret, bool *ret_gone) {

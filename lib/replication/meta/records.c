@@ -4,7 +4,7 @@
  *   0 u8 version of the frame (1) · then records, each:
  *     u16 kind; bit 15: a reader that does not know the kind may skip it · u16 version (1) · u32 length of the body ·
  * body
- *   CLUSTER         16 cluster id
+ *   CLUSTER         16 cluster id · 16 salt of the console's cookies, which may be missing
  *   STORE           may be skipped · 16 id of the object store (backup/store_id.c); 0: not known yet · u8 1, only if it is for backups alone
  *   BACKUP_KEEP     may be skipped · i64 ms for which older backups are kept (housekeeping/backup_keep.c)
  *   COUNTERS        u64 next stream · i64 next producer id · u32 epoch floor (none goes back) · u32 feature level
@@ -105,10 +105,19 @@ void cnk_meta_command_init(cnk_meta_command *command) {
 
 void cnk_meta_command_free(cnk_meta_command *command) { cnk_writer_free(&command->bytes); }
 
+static void write_cluster(cnk_writer *w, const cnk_uuid *cluster_id, const cnk_uuid *salt) {
+    size_t at = record_open(w, RECORD_CLUSTER);
+    cnk_write_uuid(w, cluster_id);
+    if (!cnk_uuid_is_zero(salt)) cnk_write_uuid(w, salt);
+    record_close(w, at);
+}
+
 void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster_id) {
-    size_t at = record_open(&command->bytes, RECORD_CLUSTER);
-    cnk_write_uuid(&command->bytes, cluster_id);
-    record_close(&command->bytes, at);
+    write_cluster(&command->bytes, cluster_id, &(cnk_uuid){{0}});
+}
+
+void cnk_meta_command_salt(cnk_meta_command *command, const cnk_uuid *cluster_id, const cnk_uuid *salt) {
+    write_cluster(&command->bytes, cluster_id, salt);
 }
 
 static void write_store(cnk_writer *w, const cnk_uuid *store_id, bool tiers) {
@@ -524,10 +533,9 @@ static void write_whole_topic(cnk_writer *out, const cnk_meta_topic *t) {
 
 void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
     cnk_write_u8(out, FRAME_VERSION);
-    size_t at = record_open(out, RECORD_CLUSTER);
-    cnk_write_uuid(out, &image->cluster_id);
-    record_close(out, at);
+    write_cluster(out, &image->cluster_id, &image->salt);
     write_counters(out, image, false, image->epoch_floor);
+    size_t at;
     bool featured = false;
     for (int i = 0; i < CNK_FEATURE_COUNT; i++) featured |= image->features[i] > 0;
     if (featured) {
@@ -619,7 +627,10 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
                         char *ret_newer) {
     int rc = 0;
     switch (kind) {
-    case RECORD_CLUSTER: image->cluster_id = cnk_read_uuid(body); break;
+    case RECORD_CLUSTER:
+        image->cluster_id = cnk_read_uuid(body);
+        if (cnk_reader_left(body) >= sizeof image->salt) image->salt = cnk_read_uuid(body);
+        break;
     case RECORD_STORE: rc = apply_store(image, options, body); break;
     case RECORD_BACKUP_KEEP:
         image->backup_keep_ms = (int64_t)cnk_read_le64(body);

@@ -1,7 +1,12 @@
-"""One node of a cluster is down for some steps, or gets the new release: chronik-cluster(7), chronik-upgrade(7)."""
+"""One node of a cluster is down for some steps, loses its key, or gets the new release: chronik-cluster(7), chronik-upgrade(7)."""
 
+import os
+
+from brokers import KEY
 from steps import operation
 from verdicts import given
+
+from lib import until, web
 
 
 def may_lack_a_partition(s):
@@ -24,6 +29,23 @@ def stop_node(s, which, how):
 @operation('nodes', blames=8)
 def start_node(s):
     given(len(s.brokers.processes) < len(s.brokers.founders))
+    s.start_nodes()
+
+
+@operation('keys', weight=2, blames=8, which=(2, 3), how=('kill', 'stop'))
+def lose_key(s, which, how):
+    """The node comes back with a new key, and with all its records."""
+    given(len(s.brokers.processes) == 3 and all(map(s.brokers.serves, s.brokers.founders)))
+    s.brokers.stop(how, which)
+    os.unlink(s.brokers.path(which, 'data/identity.pem'))
+    s.brokers.start(which)
+
+    def replace():
+        return 'it keeps its data' in str(
+            web.ask(s.brokers.http(1), f'POST /admin/nodes?replace={which}', {'X-API-Key': KEY})
+        )
+
+    until(lambda: replace() or s.brokers.serves(which), 'the new key is not recorded')
     s.start_nodes()
 
 
