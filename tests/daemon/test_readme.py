@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, client_python, manual, reserve, until
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, client_python, manual, raw, reserve, until
 from lib.ctl import environment
 
 README = Path(ROOT, 'README.md').read_text('utf-8')
@@ -112,21 +112,30 @@ def test_links(d):
 
 
 def test_clusters(d):
-    (line,) = re.findall(r'(?m)^    (chronikd start .*)', README)
+    ((users, line),) = re.findall(r'(?m)^    (CHRONIK_SASL_USERS=\S+) (chronikd start .*)', README)
     with contextlib.ExitStack() as stack:
         ports = {n: [str(stack.enter_context(reserve()).getsockname()[1]) for _ in range(3)] for n in (1, 2, 3)}
         line = re.sub(r'node(\d)', lambda m: ':'.join(['127.0.0.1', *ports[int(m[1])]]), line)
         for n, (kafka, wal, raft) in ports.items():
             own = f'--data-dir {n} --bind 127.0.0.1 --http-port 0 --kafka-port {kafka} --wal-port {wal} --raft-port {raft}'
             node = stack.enter_context(
-                subprocess.Popen(f'exec {BUILD}/bin/{line} {own} >{n}.out 2>&1', shell=True, cwd=d, env=clean_env())
+                subprocess.Popen(
+                    f'{users} exec {BUILD}/bin/{line} {own} >{n}.out 2>&1', shell=True, cwd=d, env=clean_env()
+                )
             )
             stack.callback(node.kill)
         until(
             lambda: sum('ready kafka=' in out.read_text() for out in Path(d).glob('*.out')) == 3,
             'the nodes do not get ready',
         )
-        until(lambda: '3 brokers' in typed(f'kcat -b 127.0.0.1:{ports[1][0]} -L', d), 'the nodes are no cluster')
+
+        user, password = users.split('=')[1].split(':')
+        login = f'-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username={user} -X sasl.password={password}'
+        until(
+            lambda: '3 brokers' in typed(f'kcat -b 127.0.0.1:{ports[1][0]} -L {login}', d), 'the nodes are no cluster'
+        )
+        with pytest.raises(OSError):
+            raw.Connection(f'127.0.0.1:{ports[1][0]}').metadata()
 
 
 def test_security(d):
