@@ -8,14 +8,13 @@
 #include "node/api/api.h"
 #include "node/runtime/state.h"
 #include "platform/base/ascii.h"
+#include "platform/conf/bind.h"
 #include "platform/http/text.h"
 
-static bool is_loopback(const char *host, size_t len) {
-    static const char *const names[] = {"localhost", "::1", "[::1]", "::ffff:127.0.0.1"};
-    if (len > 4 && strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") >= len) return true;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strlen(names[i]) == len && strncasecmp(host, names[i], len) == 0) return true;
-    return false;
+/* In the header Host, an IPv6 address stands in brackets. */
+static bool names_loopback(const char *host, size_t len) {
+    const bool has_brackets = len > 2 && host[0] == '[' && host[len - 1] == ']';
+    return has_brackets ? cnk_conf_is_loopback(host + 1, len - 2) : cnk_conf_is_loopback(host, len);
 }
 
 /* The host of host:port. */
@@ -44,7 +43,7 @@ static bool is_passed_on(const char *head) {
     return false;
 }
 
-bool cnk_api_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
+bool cnk_api_is_loopback(const chronik_address *peer) { return cnk_conf_is_loopback(peer->host, strlen(peer->host)); }
 
 bool cnk_api_origin_is_http_1_0(const cnk_http_request *r) { return is_http_1_0(r->head); }
 
@@ -55,7 +54,7 @@ bool cnk_api_origin_seems_nginx(const cnk_http_request *r) {
 bool cnk_api_origin_is_local(const cnk_http_request *r) {
     const char *text = NULL;
     const size_t len = cnk_http_header(r->head, "Host", &text);
-    return cnk_api_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
+    return cnk_api_is_loopback(r->peer) && len != SIZE_MAX && names_loopback(text, host_of(text, len)) &&
            !is_passed_on(r->head) && !seems_from_nginx(r->head);
 }
 

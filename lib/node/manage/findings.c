@@ -6,6 +6,7 @@
 #include <sys/resource.h>
 
 #include "node/api/access.h"
+#include "node/transport/listener_security.h"
 #include "platform/conf/listener_options.h"
 #include "platform/io/system.h"
 
@@ -59,7 +60,7 @@ static void write_unfit(cnk_writer *to, cnk_problem_kind kind, const char *subje
 /* Returns what a stranger may do at the listener, or NULL. */
 static const char *exposure_of(const cnk_api *rest, const transport_listener *l) {
     const cnk_runtime *rt = rest->rt;
-    if (strncmp(l->local.host, "127.", 4) == 0 || strcmp(l->local.host, "::1") == 0) return NULL;
+    if (cnk_transport_listener_is_local(l)) return NULL;
 
     if (l->kind == LISTENER_KAFKA || l->title[0]) {
         const bool has_rights = !rt->authorizer.enforced || rt->authorizer.open ||

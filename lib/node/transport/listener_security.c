@@ -12,6 +12,7 @@
 #include "node/transport/transport.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/conf/bind.h"
 #include "platform/conf/jaas.h"
 #include "platform/conf/listener_options.h"
 #include "platform/conf/references.h"
@@ -232,11 +233,11 @@ static int open_listener(transport_listener *l, chronik_error *err) {
 }
 
 bool cnk_transport_listener_is_local(const transport_listener *l) {
-    return strncmp(l->local.host, "127.", 4) == 0 || strcmp(l->local.host, "::1") == 0;
+    return cnk_conf_is_loopback(l->local.host, strlen(l->local.host));
 }
 
 bool cnk_transport_listener_admits_strangers(const transport_listener *l) {
-    return l->kind == LISTENER_KAFKA && !l->door.login && !needs_certificate(l);
+    return l->kind == LISTENER_KAFKA && !cnk_conf_listener_authenticates(l->transport->rt->conf, l->title, l->protocol);
 }
 
 static void find_open_port(cnk_transport *transport, bool logins) {
