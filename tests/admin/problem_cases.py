@@ -43,6 +43,7 @@ from lib.messages import call
 from lib.mixed import Mixed
 from lib.modelled_topic import Topic
 from lib.outdated import outdate
+from lib.unpacked import unpack
 
 KEY = {'X-API-Key': links.KEY}
 KEY_FLAG = ['--admin-api-key', links.KEY]
@@ -480,6 +481,26 @@ def a_first_node_without_peers(w):
     c.end(1, signal.SIGTERM)
     c.start_all()
     until(lambda: not entries(member(c, 2), 'node-unchecked', '/admin/check'))
+
+
+@case('old-administrator', quick=True, where='check')
+def a_user_of_an_earlier_release(w):
+    os.mkdir(w.data)
+    unpack(f'{ROOT}/tests/unit/data/directory-7.txt', w.data)
+    first = w.node(*secured.RIGHTS)
+    any_acl = dict.fromkeys(('ResourceTypeFilter', 'PatternTypeFilter', 'Operation', 'PermissionType'), 1)
+    any_acl |= dict.fromkeys(('ResourceNameFilter', 'PrincipalFilter', 'HostFilter'))
+    call(secured.connect(first, 'alice'), 'DeleteAcls', 3, Filters=[any_acl])
+    assert not entries(first, 'old-administrator', '/admin/check') and first.stop() == 0
+
+    b = w.node(*secured.USERS)
+    assert secured.ask(b, 'POST /admin/users', KEY, {'user': 'kept', 'password': 'secret'}).status == 201
+    assert secured.ask(b, 'POST /admin/users', secured.basic('kept'), {'user': 'new', 'password': 'x'}).status == 201
+    assert [p['subject'] for p in entries(b, 'old-administrator', '/admin/check')] == ['User:kept']
+    yield b
+
+    assert b.stop() == 0
+    yield w.node(*secured.USERS, '--super-users', 'User:kept')
 
 
 @case('foreign-cluster')

@@ -72,7 +72,7 @@ def test_the_first_user_closes_the_port(d):
         assert ask(b, 'POST /admin/nodes?rebalance', right).status == 403
         # A remembered login ends with its password, and with its user.
         for user in 'other', 'zoë':
-            assert ask(b, 'POST /admin/users', right, {'user': user, 'password': 'secret'}).status == 201
+            assert ask(b, 'POST /admin/users', key, {'user': user, 'password': 'secret'}).status == 201
         assert [ask(b, 'GET /metrics', h).status for h in (right, basic('zoë'))] == [401, 200]
         assert ask(b, 'DELETE /admin/users/zo%C3%AB', key).status == 200
         assert ask(b, 'GET /metrics', basic('zoë')).status == 401

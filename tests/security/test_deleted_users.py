@@ -39,7 +39,7 @@ def delete_credential(c, user, mechanism):
 
 
 def test_tokens_go_with_the_last_credential(d):
-    with Daemon(d, *USERS, *SECRET) as b:
+    with Daemon(d, *USERS, *SECRET, '--super-users', 'User:carol') as b:
         set_password(b, 'carol')
         alice, carol = connect(b, 'alice'), connect(b, 'carol')
         ending = [

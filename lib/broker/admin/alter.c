@@ -13,6 +13,7 @@
 #include "broker/admin/named_resources.h"
 #include "broker/admin/op_configs.h"
 #include "broker/admin/op_topics.h"
+#include "broker/admin/owners.h"
 #include "broker/admin/placement.h"
 #include "broker/admin/retention_group.h"
 #include "broker/admin/schedule_topics.h"
@@ -201,7 +202,9 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
     admin->link = op->context && op->context->link;
     admin->view = op->context && op->context->view;
     admin->validate_only = op->validate_only;
-    if (cnk_holder_is_tenant(cnk_holder_of(op->context))) rc = cnk_admin_asked_by(admin, op->context, true);
+    const bool is_restricted = op->context && cnk_shard_restricts(shard, op->context->principal);
+    if (is_restricted || cnk_holder_is_tenant(cnk_holder_of(op->context)))
+        rc = cnk_admin_asked_by(admin, op->context, true);
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         const cnk_alter_topic *t = &op->topics[i];
         cnk_admin_item *item = &admin->items[i];
@@ -221,7 +224,11 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
     }
     if (rc == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);
-    return cnk_admin_start(admin, rc, &op->admin);
+    if (rc != 0 || !is_restricted) return cnk_admin_start(admin, rc, &op->admin);
+
+    op->admin = admin;
+    shard->broker->hooks->check_groups(admin, op->context);
+    return CNK_PENDING;
 }
 
 void cnk_broker_alter_configs_cancel(cnk_alter_configs *op) {
@@ -349,6 +356,7 @@ static int find_topic(const cnk_admin *admin, cnk_admin_item *item) {
         return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "The topic '%.*s' does not exist.", (int)item->name.len,
                                 item->name.p);
     if (cnk_meta_is_machine(item->topic)) return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC, CNK_MACHINE_REFUSAL);
+    if (cnk_admin_check_owner(item, item->topic) != 0) return item->error;
     item->id = item->topic->id;
     for (const cnk_admin_item *other = admin->items; other < item; other++)
         if (other->topic == item->topic)

@@ -5,6 +5,7 @@
 
 #include "broker/admin/disk_room.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/admin/owners.h"
 #include "broker/admin/queue_topics.h"
 #include "broker/admin/topics.h"
 #include "broker/coord/share_state_request.h"
@@ -243,6 +244,7 @@ static void find_topic(cnk_admin_item *item) {
         item->constant_text = CNK_MACHINE_REFUSAL;
         return;
     }
+    if (cnk_admin_check_owner(item, topic) != 0) return;
     if (!broker->options.delete_topics) {
         item->error = CHRONIK_EINVALIDREQUEST;
         item->constant_text = "Topic deletion is disabled.";

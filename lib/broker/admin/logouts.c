@@ -3,9 +3,6 @@
 #include "broker/admin/op_logout.h"
 #include "broker/shard/publish.h"
 
-/* A logout is kept this long after its expiry, because another node's clock may be behind. */
-#define CLOCK_SKEW_MS INT64_C(3600000)
-
 static void answer(cnk_admin *admin, int code) {
     cnk_log_out *op = admin->op;
     op->error = code ? code : admin->items[0].error;
@@ -45,7 +42,7 @@ static bool has_room(const cnk_meta_logouts *all, uint64_t owner, int64_t forget
 /* The item may come from another node. */
 static int plan(const cnk_admin *admin, const cnk_meta_image *head, cnk_meta_command *command) {
     const chronik_loop *loop = admin->home->broker->shards[0].loop;
-    const int64_t forget_ms = loop->ops->wall_ms(loop->self) - CLOCK_SKEW_MS;
+    const int64_t forget_ms = loop->ops->wall_ms(loop->self) - CNK_LOGOUT_KEEP_MS;
     if (admin->item_count != 1 || !admin->items[0].name.p) return CHRONIK_EINVALIDREQUEST;
     cnk_reader bytes = cnk_reader_of(admin->items[0].name.p, admin->items[0].name.len);
     const cnk_meta_logout logout = cnk_meta_logout_read(&bytes);

@@ -6,6 +6,7 @@
  * Owner: as admin.c says. */
 #include "broker/admin/admin.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/admin/owners.h"
 #include "broker/shard/holder.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/throttle.h"
@@ -41,7 +42,7 @@ int cnk_admin_mutate(cnk_admin *admin, cnk_admin_item *item, int32_t partitions)
 
 uint64_t cnk_admin_maker(const cnk_admin *admin) {
     const cnk_broker *broker = admin->home->broker;
-    if (broker->options.partitions_per_tenant > 0) return admin->asker.tenant;
+    if (broker->options.partitions_per_tenant > 0 || cnk_admin_is_restricted(admin)) return admin->asker.tenant;
 
     return cnk_holder_of_tenant(broker->options.authorizer, admin->asker.tenant);
 }

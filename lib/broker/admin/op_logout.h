@@ -5,6 +5,8 @@
 #include "broker/shard/context.h"
 #include "replication/meta/logouts.h"
 
+/* A logout is kept this long after its expiry, because another node's clock may be behind. */
+#define CNK_LOGOUT_KEEP_MS INT64_C(3600000)
 #define CNK_LOGOUTS_MAX 20000
 #define CNK_LOGOUTS_OF_OWNER_MAX 500
 

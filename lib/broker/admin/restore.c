@@ -8,6 +8,7 @@
 #include "broker/admin/disk_room.h"
 #include "broker/admin/mutation_quota.h"
 #include "broker/admin/named_resources.h"
+#include "broker/admin/owners.h"
 #include "broker/shard/undo_state.h"
 #include "broker/shard/publish.h"
 
@@ -40,7 +41,8 @@ static int refuse_unknown(cnk_admin_item *item) {
 
 static int refuse_stranger(cnk_admin_item *item) {
     return cnk_admin_refuse(item, CHRONIK_ETOPICAUTH,
-                            "Restoring needs ALTER on the cluster, or CREATE for the user who deleted the topic.");
+                            "Restoring needs ALTER on the cluster, or CREATE for the user who deleted the topic. "
+                            "The users of super.users have both.");
 }
 
 static int check_rights(cnk_admin *admin, const cnk_restore_topic *op) {
@@ -52,9 +54,12 @@ static int check_rights(cnk_admin *admin, const cnk_restore_topic *op) {
         return refuse_stranger(item);
     }
     if (op->replace && !may(op->context, CNK_RIGHT_DELETE, item->name))
-        return cnk_admin_refuse(item, CHRONIK_ETOPICAUTH, "Replacing a topic needs DELETE on it.");
+        return cnk_admin_refuse(item, CHRONIK_ETOPICAUTH, "%s",
+                                cnk_shard_why_refused(op->context, "Replacing a topic needs DELETE on it."));
     if (op->setting_count > 0 && !may(op->context, CNK_RIGHT_ALTER_CONFIGS, item->name))
-        return cnk_admin_refuse(item, CHRONIK_ETOPICAUTH, "Changing a topic's options needs ALTER_CONFIGS on it.");
+        return cnk_admin_refuse(
+            item, CHRONIK_ETOPICAUTH, "%s",
+            cnk_shard_why_refused(op->context, "Changing a topic's options needs ALTER_CONFIGS on it."));
     return 0;
 }
 
@@ -118,6 +123,7 @@ static int find_deleted(const cnk_admin *admin, cnk_admin_item *item) {
     if (topic == NULL || !cnk_text_equal(name_of(topic), item->name)) return refuse_unknown(item);
     const bool is_deleter = topic->deleted->user[0] && cnk_text_is(admin->undo.principal, topic->deleted->user);
     if (!admin->undo.of_anybody && !is_deleter) return refuse_stranger(item);
+    if (item->setting_count > 0 && cnk_admin_check_owner(item, topic) != 0) return item->error;
     item->topic = topic;
     item->id = topic->id;
     item->partitions_made = topic->partition_count;
@@ -131,6 +137,7 @@ static int check_other(const cnk_admin *admin, cnk_admin_item *item, const cnk_m
     item->other_id = other->id;
     if (!admin->undo.replace)
         return cnk_admin_refuse(item, CHRONIK_ETOPICEXISTS, "Another topic has the name '%.150s' now.", other->name);
+    if (cnk_admin_check_owner(item, other) != 0) return item->error;
     if (other->internal || other->settings.view)
         return cnk_admin_refuse(
             item, CHRONIK_EPOLICY,
@@ -269,8 +276,10 @@ int cnk_broker_purge_topics(cnk_shard *shard, cnk_purge_topics *op) {
         item->deleted_ms = op->topics[i].deleted_ms;
         if (topic == NULL)
             item->error = CHRONIK_EUNKNOWNTOPICID;
-        else if (!may(op->context, CNK_RIGHT_DELETE, name_of(topic)))
+        else if (cnk_shard_may(op->context, CNK_RIGHT_DELETE, topic) == CHRONIK_ETOPICAUTH)
             item->error = CHRONIK_ETOPICAUTH;
+        if (item->error == CHRONIK_ETOPICAUTH)
+            cnk_shard_audit_refusal(op->context, CNK_RIGHT_DELETE, CNK_RESOURCE_TOPIC, name_of(topic));
         admin->refused &= item->error != 0;
     }
     if (rc == 0) rc = cnk_admin_audit_begin(admin, op->context);

@@ -2,8 +2,12 @@
  * (meta/users.c), in the value of one of the item's settings. Their name is STAYS if the user outlives its stored credentials.
  *
  * A user is deleted with its last credential. The same command deletes the delegation tokens that the user owns or has requested, so a
- * later user of that name inherits none. */
+ * later user of that name inherits none.
+ *
+ * The command that stores a user's first credential also records that the user is restricted (shard/rights.h). It does so whatever the
+ * node's options are, since those may change. */
 #include "broker/admin/admin.h"
+#include "broker/admin/op_logout.h"
 #include "broker/admin/op_users.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
@@ -163,6 +167,33 @@ static int supersede_passwords(cnk_admin *admin, const cnk_meta_image *head, cnk
     return 0;
 }
 
+/* Restricts the new users. A deleted one stays so for a while, or its open requests would gain all rights. Returns 0 or ENOMEM. */
+static int restrict_users(cnk_admin *admin, const cnk_meta_image *head, cnk_meta_command *command) {
+    const int64_t now_ms = cnk_shard_wall_ms(&admin->home->broker->shards[0]);
+    cnk_meta_logout *marks = cnk_arena_alloc(&admin->arena, admin->item_count * sizeof *marks);
+    size_t count = 0;
+    if (marks == NULL) return CHRONIK_ENOMEM;
+
+    for (size_t i = 0; i < admin->item_count; i++) {
+        if (admin->items[i].error != 0) continue;
+
+        const user_change change = change_of(head, &admin->items[i]);
+        const cnk_text name = {change.user.name, change.user.name_len};
+        const bool existed = cnk_meta_user_find(head, name, CNK_PLAIN) != NULL;
+        const bool exists = change.has[CNK_SCRAM_SHA_256] || change.has[CNK_SCRAM_SHA_512];
+        const bool was_restricted = cnk_meta_user_is_restricted(head, name);
+        if (existed == exists || (existed && !was_restricted)) continue;
+
+        cnk_meta_logout *mark = &marks[count++];
+        *mark = cnk_meta_user_restriction(name);
+        if (!exists) mark->expiry_ms = now_ms;
+        if (was_restricted) cnk_meta_command_logout_gone(command, &mark->id);
+    }
+
+    if (count > 0) cnk_meta_command_logouts(command, marks, count, now_ms - CNK_LOGOUT_KEEP_MS);
+    return 0;
+}
+
 /* The feature comes before the first record that needs it. */
 static void propose(cnk_admin *admin) {
     cnk_meta *meta = cnk_publisher_meta(publisher(admin));
@@ -176,6 +207,7 @@ static void propose(cnk_admin *admin) {
 
     int code = delete_tokens(admin, cnk_meta_image_head(meta), &command);
     if (code == 0) code = supersede_passwords(admin, cnk_meta_image_head(meta), &command);
+    if (code == 0) code = restrict_users(admin, cnk_meta_image_head(meta), &command);
     if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
     cnk_meta_command_free(&command);
     cnk_admin_home_everywhere(admin, code);

@@ -3,6 +3,7 @@
  * Owner: the instance's shard. */
 #include "broker/coord/classic_protocol.h"
 #include "broker/coord/members.h"
+#include "broker/coord/owners.h"
 
 static int copy(cnk_group_request *call, cnk_text from, cnk_text *to) {
     char *p = cnk_arena_alloc(&call->head.arena, from.len + 1);
@@ -110,6 +111,7 @@ int cnk_groups_describe(cnk_groups *m, cnk_group_request *call, cnk_coord_out *o
     out->clean = true;
     call->member_count = 0;
     call->ret_state = CNK_COORD_DEAD;
+    call->ret_is_of_others = cnk_owners_is_of_others(g, call);
     call->protocol_type = call->protocol_name = (cnk_text){"", 0};
     call->type = CNK_GROUP_CLASSIC;
     int rc = g == NULL ? CHRONIK_EGROUPNOTFOUND : g->part ? describe_both_ways(g->part, call) : describe(g, call);

@@ -170,6 +170,8 @@ typedef struct cnk_group_request { /* one call for one group */
     cnk_group_type type; /* MEMBER_*; answered for DESCRIBE */
     cnk_group_heartbeat heartbeat;
     uint64_t tenant;      /* the broker's: the asker's; 0: none */
+    uint64_t user;        /* the broker's: the tenant, on a node that records the owners of groups; else 0 */
+    bool is_restricted;   /* the broker's: it may change only its own groups */
     uint64_t client_hash; /* the broker's, for OFFSET_*: of the asker's client id and address; 0: it is no client */
     void *more;           /* further arguments of share and streams groups; not forwarded */
     /* OFFSET_COMMIT needs no member, and HEARTBEAT starts a rebalance. Only lib/testkit sets it, and it is not forwarded. */
@@ -182,11 +184,16 @@ typedef struct cnk_group_request { /* one call for one group */
     bool ret_skip_assignment;              /* JOIN */
     cnk_text ret_assignment;               /* SYNC */
     cnk_coord_state ret_state;             /* DESCRIBE */
+    bool ret_is_of_others;                 /* DESCRIBE, for a restricted caller: the group is not its own */
     cnk_coord_listed *ret_groups;          /* LIST */
     size_t ret_group_count;
     /* the coordinator's */
     int64_t stamp; /* of the orders that the call has written; 0: none yet */
 } cnk_group_request;
+
+#define CNK_GROUP_OF_OTHERS                                                                                            \
+    "The group is not this user's own, and a user who was added at run time changes only its own groups. Ask an "      \
+    "administrator, or name the user in super.users."
 
 /* A reserved group holds the progress of a part of the broker. Clients may read it, and only that part changes it
  * (cnk_group_call.by_owner). Its id is a prefix, and the id of its owner. */

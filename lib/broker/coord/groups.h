@@ -21,8 +21,9 @@ typedef struct cnk_group_offset { /* what a group has stored for a partition */
     int64_t log_offset;           /* of its record; -1: older than all that follow the snapshot */
     int64_t commit_ms, expire_ms; /* expire_ms -1: the broker's retention */
     cnk_uuid topic_id;
-    bool spared; /* its topic was deleted when the expiry last looked, or has been since */
-    bool missed; /* a client has asked for it since its topic's deletion; only in memory */
+    uint64_t owner; /* owners.h */
+    bool spared;    /* its topic was deleted when the expiry last looked, or has been since */
+    bool missed;    /* a client has asked for it since its topic's deletion; only in memory */
     uint32_t metadata_len;
     char metadata[];
 } cnk_group_offset;

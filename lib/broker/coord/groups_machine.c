@@ -3,6 +3,7 @@
  * Owner: the instance's shard. */
 #include "broker/coord/ids.h"
 #include "broker/coord/members.h"
+#include "broker/coord/owners.h"
 #include "broker/coord/share.h"
 #include "replication/meta/group_settings.h"
 
@@ -143,6 +144,7 @@ static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
     const cnk_group *g = head->key.len > 0 ? cnk_groups_find(machine, head->key) : NULL;
     const cnk_group_step own = g && g->part ? g->part->kind->steps[head->kind] : NULL;
     if (head->steps == 1) call->ret_member_id = call->member_id;
+    if (cnk_owners_refuse(g, call)) return cnk_members_refuse(call, out, CHRONIK_EGROUPAUTH, CNK_GROUP_OF_OTHERS);
 
     cnk_groups *m = machine;
     m->creator = CNK_HOLDER_ANYBODY;

@@ -20,6 +20,7 @@
 
 #include "broker/coord/copied.h"
 #include "broker/coord/members.h"
+#include "broker/coord/owners.h"
 #include "broker/coord/readers.h"
 #include "broker/coord/runtime.h"
 #include "replication/meta/deleted.h"
@@ -169,6 +170,7 @@ static int offset_put(cnk_group *g, const cnk_coord_key *key, const cnk_coord_of
     o->commit_ms = v->commit_ms;
     o->expire_ms = v->expire_ms;
     o->topic_id = v->topic_id;
+    o->owner = v->owner;
     o->spared = o->missed = false;
     o->metadata_len = (uint32_t)v->metadata.len;
     if (v->metadata.len > 0) memcpy(o->metadata, v->metadata.p, v->metadata.len);
@@ -207,7 +209,8 @@ static cnk_coord_offset_value value_of(const cnk_group_offset *o) {
                                     .metadata = {o->metadata, o->metadata_len},
                                     .commit_ms = o->commit_ms,
                                     .expire_ms = o->expire_ms,
-                                    .topic_id = o->topic_id};
+                                    .topic_id = o->topic_id,
+                                    .owner = o->owner};
 }
 
 int cnk_offsets_save(const cnk_group *g, cnk_coord_saver *saver) {
@@ -426,14 +429,15 @@ static int park(const cnk_groups *m, const cnk_group *g, const cnk_group_request
     return rc;
 }
 
-static int write_offset(const cnk_group_request *call, const cnk_coord_topic *topic, const cnk_coord_offset *o,
-                        cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
+static int write_offset(const cnk_group *g, const cnk_group_request *call, const cnk_coord_topic *topic,
+                        const cnk_coord_offset *o, cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
     cnk_coord_offset_value v = {.offset = o->offset,
                                 .leader_epoch = o->leader_epoch,
                                 .metadata = o->metadata,
                                 .commit_ms = o->timestamp_ms >= 0 ? o->timestamp_ms : out->now_ms,
                                 .expire_ms = expiry_of(call->retention_ms, out->now_ms),
-                                .topic_id = topic->id};
+                                .topic_id = topic->id,
+                                .owner = cnk_owners_after_commit(g, call, topic, o->partition)};
     key->len = value->len = 0;
     cnk_coord_offset_key_write(key, call->head.key, topic->name, o->partition);
     cnk_coord_offset_value_write(value, &v);
@@ -479,7 +483,7 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
                 o->error = CHRONIK_ECONFLICT;
             if (o->error == 0 && overwrites_restored(g, call, &call->topics[t], o->partition))
                 o->error = cnk_coord_reader_refuse(g, call->topics[t].name, out->now_ns);
-            if (o->error == 0) rc = write_offset(call, &call->topics[t], o, out, &key, &value);
+            if (o->error == 0) rc = write_offset(g, call, &call->topics[t], o, out, &key, &value);
         }
     cnk_writer_free(&key);
     cnk_writer_free(&value);

@@ -5,8 +5,8 @@
  *     The topic NAME/ID is ours: a parked offset (offsets.c), or a reader's note (readers.c).
  *   offset's value
  *     i64 offset · i32 leaderEpoch (from 3) · text metadata · i64 commitTimestamp · i64 expireTimestamp (1 alone)
- *     version 4 (flexible: compact lengths, tags): tag 0 is the topic's id. Tag 1000 is ours: i64 expireTimestamp.
- *     Written: 1 with an expiry and no topic's id, else 4.
+ *     version 4 (flexible: compact lengths, tags): tag 0 is the topic's id. Ours are tag 1000, i64 expireTimestamp, and tag 1001,
+ *     u64 the owner (owners.h). Written: 1 with an expiry and no topic's id, else 4. Without that id it has no tags.
  *   group's value
  *     text protocolType · i32 generation · text protocol · text leader · i64 currentStateTimestamp (from 2) · i32 count, and
  *     each member: text memberId · text groupInstanceId (from 3) · text clientId · text clientHost ·
@@ -18,6 +18,7 @@
 
 #define VALUE_MAX 4
 #define TAG_EXPIRY 1000
+#define TAG_OWNER 1001
 
 static cnk_text read_text(cnk_reader *r, bool flexible) {
     int64_t len = flexible ? (int64_t)cnk_read_uvarint32(r) - 1 : (int16_t)cnk_read_be16(r);
@@ -55,6 +56,7 @@ static void read_tags(cnk_reader *r, cnk_coord_offset_value *offset) {
         if (p && offset && tag == 0 && len == sizeof offset->topic_id.bytes) memcpy(offset->topic_id.bytes, p, len);
         if (p && offset && tag == TAG_EXPIRY && len == sizeof offset->expire_ms)
             offset->expire_ms = (int64_t)cnk_load_be64(p);
+        if (p && offset && tag == TAG_OWNER && len == sizeof offset->owner) offset->owner = cnk_load_be64(p);
     }
 }
 
@@ -110,6 +112,12 @@ int cnk_coord_offset_value_read(const void *p, size_t len, cnk_coord_offset_valu
     return 0;
 }
 
+static void write_tag(cnk_writer *w, uint32_t tag, uint64_t value) {
+    cnk_write_uvarint(w, tag);
+    cnk_write_uvarint(w, sizeof value);
+    cnk_write_be64(w, value);
+}
+
 void cnk_coord_offset_value_write(cnk_writer *w, const cnk_coord_offset_value *v) {
     cnk_text metadata = v->metadata.p ? v->metadata : (cnk_text){"", 0};
     const bool expires = v->expire_ms >= 0, has_id = !cnk_uuid_is_zero(&v->topic_id);
@@ -125,15 +133,13 @@ void cnk_coord_offset_value_write(cnk_writer *w, const cnk_coord_offset_value *v
     cnk_write_uvarint(w, metadata.len + 1);
     cnk_write_bytes(w, metadata.p, metadata.len);
     cnk_write_be64(w, (uint64_t)v->commit_ms);
-    cnk_write_uvarint(w, (uint64_t)has_id + expires); /* tags */
+    cnk_write_uvarint(w, has_id ? 1u + expires + (v->owner != 0) : 0); /* tags */
     if (!has_id) return;
     cnk_write_uvarint(w, 0);
     cnk_write_uvarint(w, sizeof v->topic_id.bytes);
     cnk_write_bytes(w, v->topic_id.bytes, sizeof v->topic_id.bytes);
-    if (!expires) return;
-    cnk_write_uvarint(w, TAG_EXPIRY);
-    cnk_write_uvarint(w, sizeof v->expire_ms);
-    cnk_write_be64(w, (uint64_t)v->expire_ms);
+    if (expires) write_tag(w, TAG_EXPIRY, (uint64_t)v->expire_ms);
+    if (v->owner != 0) write_tag(w, TAG_OWNER, v->owner);
 }
 
 /* ---- groups ----------------------------------------------------------------------------------------------------- */

@@ -33,6 +33,7 @@ typedef struct cnk_coord_offset_value {
     cnk_text metadata;
     int64_t commit_ms, expire_ms; /* expire_ms -1: the broker's retention */
     cnk_uuid topic_id;            /* zero: unknown */
+    uint64_t owner;               /* owners.h; 0: none */
 } cnk_coord_offset_value;
 
 int cnk_coord_offset_value_read(const void *p, size_t len, cnk_coord_offset_value *ret_value); /* 0, ECORRUPT */

@@ -59,7 +59,7 @@ static void free_group(cnk_part *part) {
 /* A share group never expires, so its maker is stored with it. */
 static bool make_group(cnk_groups *m, cnk_group_request *call, cnk_part_writer *w) {
     const int32_t most = cnk_meta_group_settings(cnk_coord_image(m->instance), call->head.key).share_groups_per_user;
-    if (call->tenant == 0 || most == INT32_MAX) return true;
+    if (call->tenant == 0 || (most == INT32_MAX && !call->is_restricted)) return true;
     if (count_made(m, call->tenant, 0) >= most) {
         w->error =
             cnk_members_refuse(call, w->out, CHRONIK_EGROUPFULL,

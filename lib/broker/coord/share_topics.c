@@ -3,7 +3,7 @@
  *   initializing  topics: 16 id · name · i32 partitions · tag 1000: for each of them i64 stamp, i64 start
  *   initialized   topics: 16 id · name · i32 partitions
  *   deleting      topics: 16 id · name · tag 1000: for each of the topic's partitions i64 stamp (0: done)
- *   tag 1000      u64 the tenant that has made the group; only while a limit counts it
+ *   tag 1000      u64 the tenant that has made the group; only while a limit counts it, or if it is restricted
  *   tag 1001      names of purged topics, each with an i16 length, the oldest first
  *
  * The tags are ours. The first two lists together have a topic's partitions from 0 on, without a gap. */

@@ -26,6 +26,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/events.h"
 #include "broker/core/partition.h"
+#include "broker/core/group_owners.h"
 #include "broker/core/remote.h"
 #include "broker/controller/bulletin.h"
 #include "broker/controller/controller.h"
@@ -87,6 +88,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .metadata_changed = cnk_controller_metadata_changed,
                                       .read_index_answered = cnk_controller_confirm,
                                       .create_internal_topic = cnk_admin_internal_topic_create,
+                                      .check_groups = cnk_core_check_groups,
                                       .forward_admin = cnk_remote_forward_admin,
                                       .check_moves = cnk_controller_manual_moves_check,
                                       .check_backlogs = cnk_broker_backlogs_check,

@@ -171,11 +171,13 @@ static bool is_of_cluster(const resource *in) {
 static int check(cnk_kafka_request *r, const resource *in, resource_out *out) {
     bool failed;
     if (is_of_cluster(in) && !cnk_kafka_may_all(r, CNK_RIGHT_ALTER_CONFIGS)) {
-        out_error(out, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed.");
+        out_error(out, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+                  cnk_shard_why_refused(&r->context, "Cluster authorization failed."));
     } else if (in->type == RESOURCE_BROKER && !may_change_links(r, in)) {
         out_error(out, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, "Changing a link needs ALTER on the cluster.");
     } else if (in->type == RESOURCE_TOPIC && !cnk_kafka_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, in->name)) {
-        out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, "Topic authorization failed.");
+        out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                  cnk_shard_why_refused(&r->context, "Topic authorization failed."));
     } else if (in->type == RESOURCE_GROUP && !cnk_kafka_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_GROUP, in->name)) {
         out_error(out, CNK_KAFKA_GROUP_AUTHORIZATION_FAILED, "Group authorization failed.");
     } else if (option_twice(in, &failed)) {

@@ -83,7 +83,8 @@ static int collect(cnk_kafka_request *r, grow_state *s) {
         topic_out *out = cnk_map_get_bytes(&first, in->name.data ? in->name.data : "", (size_t)in->name.len);
         if (out->error_code) continue;
         if (!cnk_kafka_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, in->name)) {
-            out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, CNK_KAFKA_STRING_NULL);
+            out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                      cnk_kafka_string_of(cnk_shard_why_refused(&r->context, NULL)));
             continue;
         }
         s->answers[s->op.topic_count] = out;

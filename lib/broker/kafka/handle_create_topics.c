@@ -209,7 +209,8 @@ static int collect(cnk_kafka_request *r, create_state *s) {
             continue;
         }
         if (!cnk_kafka_may_create(r, in->name)) {
-            out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, CNK_KAFKA_STRING("Authorization failed."));
+            out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                      cnk_kafka_string_of(cnk_shard_why_refused(&r->context, "Authorization failed.")));
             continue;
         }
         cnk_create_topic *t = &s->op.topics[s->op.topic_count];

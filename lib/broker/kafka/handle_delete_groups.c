@@ -15,7 +15,9 @@ static int answer(cnk_kafka_request *r) {
     for (size_t i = 0; i < g->count; i++)
         out.results.items[i] = (cnk_delete_groups_response_deletable_group_result){
             cnk_kafka_string_from(g->calls[i].call.head.key), cnk_kafka_group_error(g->calls[i].call.head.error),
-            CNK_KAFKA_STRING_NULL};
+            g->calls[i].call.head.error == CHRONIK_EGROUPAUTH
+                ? cnk_kafka_string_of(cnk_shard_why_refused(&r->context, NULL))
+                : CNK_KAFKA_STRING_NULL};
     return cnk_kafka_answer(r, &out);
 }
 

@@ -99,7 +99,8 @@ static bool refused(const cnk_kafka_request *r, topic_out *out) {
         name = (cnk_kafka_string){t->name, t->name_len};
     }
     if (cnk_kafka_may(r, CNK_RIGHT_DELETE, CNK_RESOURCE_TOPIC, name)) return false;
-    out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED, "Topic authorization failed.");
+    out_error(out, CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED,
+              cnk_shard_why_refused(&r->context, "Topic authorization failed."));
     cnk_text copy;
     if (out->name.len < 0 && cnk_kafka_may_see(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, name) &&
         cnk_kafka_request_text((cnk_kafka_request *)(uintptr_t)r, name, &copy))

@@ -3,7 +3,9 @@
 
 #include "broker/kafka/internal.h"
 
-#define REFUSED "Cluster authorization failed."
+static cnk_kafka_string refusal(const cnk_kafka_request *r) {
+    return cnk_kafka_string_of(cnk_shard_why_refused(&r->context, "Cluster authorization failed."));
+}
 
 static const cnk_kafka_field *field_of(const cnk_kafka_struct *s, const char *name, int version) {
     for (int i = 0; i < s->field_count; i++) {
@@ -14,10 +16,10 @@ static const cnk_kafka_field *field_of(const cnk_kafka_struct *s, const char *na
 }
 
 /* Code and text, as far as the structure has them. */
-static void say_why(const cnk_kafka_struct *s, int version, void *value) {
-    const cnk_kafka_field *code = field_of(s, "ErrorCode", version), *text = field_of(s, "ErrorMessage", version);
+static void say_why(const cnk_kafka_request *r, const cnk_kafka_struct *s, void *value) {
+    const cnk_kafka_field *code = field_of(s, "ErrorCode", r->version), *text = field_of(s, "ErrorMessage", r->version);
     if (code) *(int16_t *)(void *)((char *)value + code->offset) = CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    if (text) *(cnk_kafka_string *)(void *)((char *)value + text->offset) = CNK_KAFKA_STRING(REFUSED);
+    if (text) *(cnk_kafka_string *)(void *)((char *)value + text->offset) = refusal(r);
 }
 
 /* Answers without a code of their own: each of what was asked for gets one. */
@@ -29,7 +31,7 @@ static int refuse_each(cnk_kafka_request *r, const char *list, int32_t count, vo
     if (!items) return CHRONIK_ENOMEM;
     for (int32_t i = 0; i < count; i++) {
         cnk_kafka_defaults(f->sub, items + (size_t)i * f->sub->size);
-        say_why(f->sub, r->version, items + (size_t)i * f->sub->size);
+        say_why(r, f->sub, items + (size_t)i * f->sub->size);
     }
     memcpy((char *)out + f->offset, &items, sizeof items);
     memcpy((char *)out + f->offset + sizeof items, &count, sizeof count);
@@ -53,7 +55,7 @@ static int refuse_quotas(cnk_kafka_request *r, const cnk_alter_client_quotas_req
         cnk_alter_client_quotas_response_entry_data *to = &out->entries.items[out->entries.count++];
         const size_t count = (size_t)in->entries.items[i].entity.count;
         to->error_code = CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-        to->error_message = CNK_KAFKA_STRING(REFUSED);
+        to->error_message = refusal(r);
         to->entity.items = cnk_kafka_request_alloc(r, count, sizeof *to->entity.items);
         if (!to->entity.items) return CHRONIK_ENOMEM;
         for (size_t k = 0; k < count; k++) {
@@ -108,7 +110,7 @@ static int refuse_elections(cnk_kafka_request *r, const cnk_elect_leaders_reques
         if (!to->partition_result.items) return CHRONIK_ENOMEM;
         for (int32_t i = 0; i < from->partitions.count; i++)
             to->partition_result.items[to->partition_result.count++] = (cnk_elect_leaders_response_partition_result){
-                from->partitions.items[i], CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, CNK_KAFKA_STRING(REFUSED)};
+                from->partitions.items[i], CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, refusal(r)};
     }
     return 0;
 }
@@ -127,8 +129,7 @@ static int refuse_moves(cnk_kafka_request *r, const cnk_alter_partition_reassign
         for (int32_t i = 0; i < from->partitions.count; i++)
             to->partitions.items[to->partitions.count++] =
                 (cnk_alter_partition_reassignments_response_reassignable_partition_response){
-                    from->partitions.items[i].partition_index, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-                    CNK_KAFKA_STRING(REFUSED)};
+                    from->partitions.items[i].partition_index, CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, refusal(r)};
     }
     return 0;
 }
@@ -147,7 +148,7 @@ int cnk_kafka_handle_denied(cnk_kafka_request *r) {
     if (!out) return CHRONIK_ENOMEM;
     cnk_kafka_defaults(r->api->response->root, out);
     int code = 0;
-    say_why(r->api->response->root, r->version, out);
+    say_why(r, r->api->response->root, out);
     switch (r->api->key) {
     case CNK_KAFKA_API_ALTER_REPLICA_LOG_DIRS: return r->api->handle(r);
     case CNK_KAFKA_API_DESCRIBE_CLIENT_QUOTAS: ((cnk_describe_client_quotas_response *)out)->entries.count = -1; break;

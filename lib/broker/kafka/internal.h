@@ -292,6 +292,8 @@ static inline bool cnk_kafka_may_see(const cnk_kafka_request *r, cnk_right right
     return !r->context.asker ||
            cnk_shard_may_use(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
 }
+/* Gives the connection of a known user an asker if the node restricts users. 0 or ENOMEM. */
+int cnk_kafka_add_asker(cnk_kafka_request *r);
 /* Leaves the request only the rights that all nodes give. 0 or ENOMEM. */
 int cnk_kafka_narrow_rights(cnk_kafka_request *r);
 /* Are there ACLs at all? */
@@ -476,7 +478,7 @@ struct cnk_kafka_conn {
     cnk_text principal;            /* who has logged in; ours */
     uint64_t login_end_ns;         /* when that login expires; 0: never */
     uint64_t tenant;               /* shard/rights.h */
-    cnk_asker *asker;              /* where there is an authorizer; ours */
+    cnk_asker *asker;              /* where rights are checked; ours */
     cnk_asker *cluster_asker;      /* once another node has been stricter; ours */
     bool locked;                   /* until then, where one has to; login.h */
     bool bare;                     /* what comes are tokens without a header */
@@ -549,9 +551,10 @@ static inline cnk_text cnk_kafka_conn_principal(const cnk_kafka_conn *c) {
 /* Rights are this one's from now on. */
 static inline void cnk_kafka_conn_asks(cnk_kafka_conn *c) {
     const cnk_text principal = cnk_kafka_conn_principal(c);
+    const cnk_kafka_options *o = &c->kafka->options;
     if (c->asker)
-        cnk_shard_asker_init(c->asker, c->kafka->options.authorizer, c->kafka->shard, principal,
-                             (cnk_text){c->peer.host, strlen(c->peer.host)});
+        cnk_shard_asker_init(c->asker, o->authorizer ? o->authorizer : o->cluster_rights.own, c->kafka->shard,
+                             principal, (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->tenant = cnk_tenant_of(principal, c->asker);
 }
 

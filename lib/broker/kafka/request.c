@@ -166,6 +166,8 @@ static bool request_open(cnk_kafka_request *r, const uint8_t *frame, size_t len)
 
 /* Rights to the cluster are those to the request as a whole. */
 int cnk_kafka_request_handle(cnk_kafka_request *r) {
+    if (r->conn->tenant && !r->conn->asker && cnk_kafka_add_asker(r)) return CHRONIK_ENOMEM;
+
     const bool narrows = r->api->changes_metadata || cnk_shard_borrows_acls(r->conn->kafka->shard);
     if (narrows && cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;
     if (r->context.asker && !cnk_kafka_may_ask(r)) return r->api->deny(r);

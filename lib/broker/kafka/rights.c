@@ -24,6 +24,20 @@ bool cnk_kafka_may_ask(const cnk_kafka_request *r) {
     return cnk_kafka_may_all(r, (cnk_right)needs->right);
 }
 
+/* Anonymous clients are never restricted, so their requests look nothing up. */
+int cnk_kafka_add_asker(cnk_kafka_request *r) {
+    cnk_kafka_conn *c = r->conn;
+    const cnk_authorizer *own = c->kafka->options.cluster_rights.own;
+    if (!own || !own->restricts) return 0;
+
+    c->asker = cnk_malloc(sizeof *c->asker);
+    if (!c->asker) return CHRONIK_ENOMEM;
+
+    cnk_kafka_conn_asks(c);
+    r->context.asker = c->asker;
+    return 0;
+}
+
 /* The metadata's leader carries out a change without knowing who sent it. On a node that borrows the ACLs, every request comes here. */
 int cnk_kafka_narrow_rights(cnk_kafka_request *r) {
     cnk_kafka_conn *c = r->conn;

@@ -123,6 +123,7 @@ static int take(far_group *f) {
     to->ret_skip_assignment = from->ret_skip_assignment;
     to->ret_assignment = from->ret_assignment;
     to->ret_state = from->ret_state;
+    to->ret_is_of_others = from->ret_is_of_others;
     to->type = from->type;
     to->ret_message = from->ret_message;
     to->ret_description = from->ret_description;
@@ -320,6 +321,7 @@ static const cnk_field answered[] = {
     {CNK_FIELD(20, TEXT, group_args, op.call.ret_description.assignor)},
     {CNK_FIELD_ITEMS(21, group_args, op.call.ret_description.members, op.call.ret_description.member_count,
                      description_fields)},
+    {CNK_FIELD(22, BOOL, group_args, op.call.ret_is_of_others)},
     {0},
 };
 

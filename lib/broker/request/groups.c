@@ -76,6 +76,14 @@ static void asker_fill(const cnk_asker *asker, cnk_group_heartbeat *h) {
     h->open = cnk_shard_standing(asker).open;
 }
 
+/* Administrators' offsets have owners too, since a restricted user may take over an offset without one. */
+static void user_fill(const cnk_shard *shard, const cnk_context *context, cnk_group_request *call) {
+    const cnk_authorizer *own = shard->broker->options.authorizer;
+    call->tenant = context ? context->tenant : 0;
+    call->user = call->tenant != 0 && own && own->restricts && !cnk_shard_checks_acls(shard) ? call->tenant : 0;
+    call->is_restricted = context && call->user != 0 && cnk_shard_restricts(shard, context->principal);
+}
+
 static uint64_t client_hash_of(const cnk_group_call *op) {
     const cnk_context *c = op->context;
     if (op->call.head.kind != CNK_GROUP_OFFSET_FETCH && op->call.head.kind != CNK_GROUP_OFFSET_COMMIT) return 0;
@@ -99,7 +107,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->call.stamp = 0;
     op->call.client_hash = client_hash_of(op);
     head->holder = cnk_holder_of(op->context);
-    op->call.tenant = op->context ? op->context->tenant : 0;
+    user_fill(shard, op->context, &op->call);
     if (head->kind >= CNK_GROUP_SHARE_TOPICS && head->kind <= CNK_GROUP_SHARE_FORGET) op->call.type = CNK_GROUP_SHARE;
     op->forward = NULL;
     op->trip.call = head;

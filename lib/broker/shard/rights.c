@@ -10,6 +10,7 @@
 #include "broker/shard/standing.h"
 #include "replication/cluster/guards.h"
 #include "replication/meta/machine_topic.h"
+#include "replication/meta/users.h"
 
 _Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
 
@@ -36,6 +37,66 @@ void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, co
     asker->open = authorizer->open;
 }
 
+/* ---- restricted users ------------------------------------------------------------------------------------------- */
+
+#define BIT(right) (1u << CNK_RIGHT_##right)
+#define DESCRIBES (BIT(DESCRIBE) | BIT(DESCRIBE_CONFIGS))
+#define OF_OWNER (BIT(DELETE) | BIT(ALTER) | BIT(ALTER_CONFIGS))
+
+/* The rights that a restricted user has to every resource of a kind. */
+static const unsigned common_rights[CNK_RESOURCE_COUNT] = {
+    [CNK_RESOURCE_TOPIC] = DESCRIBES | BIT(READ) | BIT(WRITE) | BIT(CREATE),
+    [CNK_RESOURCE_GROUP] = DESCRIBES | BIT(READ) | OF_OWNER, /* the coordinator refuses the groups of others */
+    [CNK_RESOURCE_CLUSTER] = DESCRIBES | BIT(IDEMPOTENT_WRITE),
+    [CNK_RESOURCE_TXN_ID] = DESCRIBES | BIT(WRITE),
+};
+
+bool cnk_shard_is_exempt(const cnk_shard *shard, cnk_text principal) {
+    const cnk_authorizer *own = shard->broker->options.authorizer;
+    return !own || !own->restricts || cnk_shard_checks_acls(shard) || cnk_shard_is_super_user(own, principal) ||
+           cnk_users_find(own->configured, cnk_user_of(principal), CNK_PLAIN);
+}
+
+bool cnk_shard_restricts(const cnk_shard *shard, cnk_text principal) {
+    const cnk_text user = cnk_user_of(principal);
+    return user.len < principal.len && cnk_meta_user_is_restricted(cnk_shard_image(shard), user) &&
+           !cnk_shard_is_exempt(shard, principal);
+}
+
+bool cnk_shard_is_restricted(const cnk_context *context) {
+    return context && context->asker && cnk_shard_restricts(context->asker->shard, context->asker->principal);
+}
+
+bool cnk_shard_owns(uint64_t tenant, const cnk_meta_topic *topic) {
+    return tenant != 0 && topic->partitions[0].maker == tenant;
+}
+
+const char *cnk_shard_why_refused(const cnk_context *context, const char *otherwise) {
+    return cnk_shard_is_restricted(context) ? CNK_RESTRICTED_REFUSAL : otherwise;
+}
+
+/* The creator of such a topic would own it, and a record in the registry's topic can delete any schema. */
+static bool changes_brokers_topic(cnk_right right, cnk_text name) {
+    if (right != CNK_RIGHT_CREATE && right != CNK_RIGHT_WRITE) return false;
+    return cnk_text_is(name, "_schemas") ||
+           (right == CNK_RIGHT_CREATE && cnk_coord_topic_is_internal(name.p, name.len));
+}
+
+/* Decides where no ACLs apply. `topic` NULL: the one that has the name. A missing topic is reported as missing. If this node has only not
+ * heard of it yet, the metadata's leader checks its owner (admin/owners.h). */
+static bool may_without_acls(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name,
+                             const cnk_meta_topic *topic) {
+    const bool is_topic = resource == CNK_RESOURCE_TOPIC;
+    if (common_rights[resource] & 1u << right && !(is_topic && changes_brokers_topic(right, name))) return true;
+    if (!cnk_shard_restricts(asker->shard, asker->principal)) return true;
+    if (!is_topic || !(OF_OWNER & 1u << right)) return false;
+
+    if (!topic) topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
+    return !topic || cnk_shard_owns(cnk_tenant_of(asker->principal, NULL), topic);
+}
+
+/* ---- questions -------------------------------------------------------------------------------------------------- */
+
 static cnk_acl question(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
     return (cnk_acl){.resource = (uint8_t)resource,
                      .right = (uint8_t)right,
@@ -50,12 +111,15 @@ static bool ask(const cnk_asker *asker, bool open, cnk_right right, cnk_resource
     return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && open);
 }
 
-bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
-    const cnk_asker *asker = context ? context->asker : NULL;
-    if (!asker) return true;
-
+static bool decide(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name,
+                   const cnk_meta_topic *topic) {
     const cnk_standing standing = cnk_shard_standing(asker);
-    return standing.super || ask(asker, standing.open, right, resource, name);
+    return standing.super ? may_without_acls(asker, right, resource, name, topic)
+                          : ask(asker, standing.open, right, resource, name);
+}
+
+bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    return !context || !context->asker || decide(context->asker, right, resource, name, NULL);
 }
 
 /* Kafka first asks for a name that no resource has, so that it finds out what holds for all. */
@@ -123,8 +187,7 @@ cnk_text cnk_shard_topic_of_subject(cnk_text subject) {
 static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *topic) {
     if (asker->super)
         return asker->authorizer->enforced ||
-               cnk_shard_may_use(&(cnk_context){.asker = asker}, right, CNK_RESOURCE_TOPIC,
-                                 (cnk_text){topic->name, topic->name_len});
+               decide(asker, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len}, topic);
 
     const uint64_t version = cnk_shard_image(asker->shard)->version;
     const size_t at = (uintptr_t)topic / sizeof *topic % CNK_ASKER_TOPICS;

@@ -1,5 +1,13 @@
-/* Checks a caller's rights against the ACLs, and writes the audit log. Without an authorizer and an audit log, a
- * context has no asker: everything is allowed, and nothing is looked up. */
+/* Checks a caller's rights, and writes the audit log. A context without an asker may do everything.
+ *
+ * Where ACLs apply (standing.h), they alone decide. Elsewhere everybody may do everything, except a restricted user: one that was added at
+ * run time (meta/users.h), and that neither super.users nor sasl.users names. It may do what applications need:
+ *
+ *     topics              read, write, create, describe; delete and alter those that it has created
+ *     groups              use and describe; delete, reset and alter its own, which their coordinator knows (coord/owners.h)
+ *     transactional ids   everything
+ *     the cluster         describe
+ *     tokens, users       nothing, but a user needs no right to its own tokens */
 #ifndef CNK_SHARD_RIGHTS_H
 #define CNK_SHARD_RIGHTS_H
 
@@ -11,6 +19,9 @@
 
 #define CNK_HOST_PRINCIPAL "Host:program"
 #define CNK_KEY_PRINCIPAL "Key:admin"
+#define CNK_RESTRICTED_REFUSAL                                                                                         \
+    "A user who was added at run time changes only its own topics and groups. Ask an administrator, or name the user " \
+    "in super.users."
 
 enum { CNK_AUDIT_CHANGE_MAX = 2048 }; /* bytes */
 
@@ -31,7 +42,9 @@ typedef struct cnk_authorizer {
     bool enforced;                                    /* ACLs count; else everything is allowed */
     bool open;                                        /* allow.everyone.if.no.acl.found */
     bool multi_tenant;                                /* the option; see cnk_shard_is_multi_tenant */
+    bool restricts;                                   /* added users are restricted while no ACLs apply */
     const char *super_users;                          /* "User:a;User:b" */
+    const cnk_users *configured;                      /* those of sasl.users; may be NULL */
     void (*audit)(void *arg, const cnk_audit *entry); /* any shard's thread; NULL: nobody writes it down */
     void *audit_arg;
 } cnk_authorizer;
@@ -78,6 +91,17 @@ static inline uint64_t cnk_tenant_of(cnk_text principal, const cnk_asker *asker)
     if (cnk_text_equal(cnk_user_of(principal), (cnk_text){"ANONYMOUS", sizeof "ANONYMOUS" - 1})) return 0;
     return cnk_siphash_of(key, principal.p, principal.len).part[0] | 1u;
 }
+
+/* Returns whether the principal would be an administrator because of the node's options, had it been added at run time. */
+bool cnk_shard_is_exempt(const cnk_shard *shard, cnk_text principal);
+/* Returns whether the principal is a restricted user. */
+bool cnk_shard_restricts(const cnk_shard *shard, cnk_text principal);
+/* Returns whether the caller is a restricted user. context NULL: false. */
+bool cnk_shard_is_restricted(const cnk_context *context);
+/* Returns whether this tenant has created the topic. */
+bool cnk_shard_owns(uint64_t tenant, const cnk_meta_topic *topic);
+/* Returns the message for a refused caller: CNK_RESTRICTED_REFUSAL, or else `otherwise`. */
+const char *cnk_shard_why_refused(const cnk_context *context, const char *otherwise);
 
 /* Checks a right to a topic. Returns 0, ETOPICAUTH, or EINVALIDTOPIC for a forbidden change if the topic is a
  * coordinator's, a state machine's or a view's. context NULL: in-process. */

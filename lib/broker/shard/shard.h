@@ -413,6 +413,7 @@ typedef struct cnk_shard_hooks {
     void (*serve_rpc)(struct cnk_nodes *nodes, const struct cnk_asked *asked, cnk_reader question);
     /* On shard 0, and only in a cluster. */
     void (*read_index_answered)(struct cnk_nodes *nodes);
+    void (*check_groups)(struct cnk_admin *admin, const cnk_context *caller); /* core/group_owners.h */
     bool (*forward_admin)(struct cnk_admin *admin); /* to the metadata's leader; false: it is this node */
     void (*check_moves)(struct cnk_admin *admin);   /* controller/manual_moves.h */
     const struct cnk_forward_row *share_row, *schedule_row;

@@ -6,7 +6,7 @@
 
 enum { PREFIX_BYTES_MAX = 1024 };
 
-static bool is_restricted(const cnk_runtime_caller *user) {
+static bool has_acls(const cnk_runtime_caller *user) {
     return user->context.asker && !cnk_shard_standing(&user->asker).super;
 }
 
@@ -21,7 +21,7 @@ static bool may_all_of(const cnk_runtime_caller *user, cnk_right right, const cn
 
 /* The empty name stands for all names that no ACL mentions. */
 bool cnk_console_may_all(const cnk_runtime_caller *user, cnk_right right, cnk_resource resource) {
-    if (!is_restricted(user)) return true;
+    if (!has_acls(user)) return true;
     const cnk_meta_acls *acls = cnk_shard_image(user->shard)->acls;
     bool may = cnk_shard_may_use(&user->context, right, resource, cnk_text_of(""));
     for (size_t i = 0; may && acls && i < acls->count; i++)
@@ -35,7 +35,7 @@ static bool may_cluster(const cnk_runtime_caller *user, cnk_right right) {
 
 void cnk_console_limits_put(const cnk_runtime_caller *user, cnk_writer *to) {
     cnk_json_object(to, "limits");
-    cnk_json_bool(to, "any", is_restricted(user));
+    cnk_json_bool(to, "any", has_acls(user) || cnk_shard_is_restricted(&user->context));
     cnk_json_bool(to, "topics", !cnk_console_may_all(user, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC));
     cnk_json_bool(to, "messages", !cnk_console_may_all(user, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC));
     cnk_json_bool(to, "groups", !cnk_console_may_all(user, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_GROUP));

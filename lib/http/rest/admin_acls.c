@@ -63,6 +63,9 @@ static const char *complete(cnk_acl *acl, const char *operation, const char *res
 
 static const char *reason_for(const cnk_asker *asker, const cnk_acl *question) {
     const cnk_standing standing = cnk_shard_standing(asker);
+    if (cnk_shard_restricts(asker->shard, asker->principal))
+        return "the node checks no ACLs, and this user was added at run time: it may do what applications need, until "
+               "super.users names it";
     if (!cnk_shard_checks_acls(asker->shard)) return "the node checks no ACLs, since authorizer.class.name is not set";
     if (standing.super) return "super.users names this user";
     const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, question);

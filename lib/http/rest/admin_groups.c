@@ -58,7 +58,9 @@ static void changed(cnk_service_task *task) {
         for (size_t i = 0; i < op->call.topics[t].offset_count && !error; i++)
             error = op->call.topics[t].offsets[i].error;
     cnk_broker_group_end(op);
-    if (c->member.p && (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION))
+    if (error == CHRONIK_EGROUPAUTH && cnk_shard_is_restricted(&c->call.caller.context))
+        cnk_api_refuse(&c->call, 403, CNK_GROUP_OF_OTHERS);
+    else if (c->member.p && (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION))
         cnk_api_refuse(&c->call, 409, "the group has no such member in this generation");
     else if (error == CHRONIK_ENONEMPTYGROUP || error == CHRONIK_EUNKNOWNMEMBER)
         cnk_api_refuse(&c->call, 409, "the group has members; stop its consumers first");

@@ -80,7 +80,10 @@ static void purged(cnk_service_task *task) {
     for (const cnk_purge_topic *topic = p->op.topics; topic < end; topic++) {
         count += topic->error == 0;
         if (topic->error == 0 || topic->error == CHRONIK_EUNKNOWNTOPICID) continue;
-        cnk_api_end(call, topic->error, -1);
+        if (topic->error == CHRONIK_ETOPICAUTH && cnk_shard_is_restricted(&call->caller.context))
+            cnk_api_refuse(call, 403, CNK_RESTRICTED_REFUSAL);
+        else
+            cnk_api_end(call, topic->error, -1);
         return;
     }
     if (count == 0) {

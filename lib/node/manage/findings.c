@@ -9,8 +9,9 @@
 #include "node/transport/listener_security.h"
 #include "platform/conf/listener_options.h"
 #include "platform/io/system.h"
+#include "replication/meta/users.h"
 
-enum { DESCRIPTORS_MIN = 10000 };
+enum { DESCRIPTORS_MIN = 10000, NAMED_USERS_MAX = 100 };
 
 static void write_finding(void *to, const cnk_problem *p) {
     const char *const texts[] = {p->code, p->subject, p->cause, p->remedy};
@@ -96,6 +97,29 @@ static bool write_single_replicas(const cnk_meta_image *image, bool internal, cn
     return true;
 }
 
+/* Names the stored users that keep all rights only because an earlier release has added them. */
+static void write_old_administrators(const cnk_shard *shard, cnk_writer *to) {
+    const cnk_meta_image *image = cnk_shard_image(shard);
+    char principal[sizeof "User:" + CNK_USER_BYTES_MAX] = "";
+    size_t count = 0;
+
+    for (size_t i = 0; image->users && i < image->users->count; i++) {
+        const cnk_text name = {image->users->at[i].name, image->users->at[i].name_len};
+        if (cnk_text_equal(cnk_user_of(cnk_text_of(principal)), name)) continue; /* its other mechanism */
+
+        snprintf(principal, sizeof principal, "User:%.*s", (int)name.len, name.p);
+        if (cnk_meta_user_is_restricted(image, name) || cnk_shard_is_exempt(shard, cnk_text_of(principal))) continue;
+
+        if (++count <= NAMED_USERS_MAX)
+            write_unfit(to, CNK_PROBLEM_OLD_ADMINISTRATOR, principal,
+                        "%s may do everything, since a release up to 0.1.6 has added it", principal);
+    }
+
+    if (count > NAMED_USERS_MAX)
+        write_unfit(to, CNK_PROBLEM_OLD_ADMINISTRATOR, "", "%zu further users may do everything, for the same reason",
+                    count - NAMED_USERS_MAX);
+}
+
 void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
     cnk_runtime *rt = rest->rt;
     struct rlimit files;
@@ -110,6 +134,8 @@ void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
             write_unfit(to, CNK_PROBLEM_OPEN_PORT, l->name, "anyone who reaches port %u may %s", l->local.port,
                         exposure);
     }
+
+    write_old_administrators(rt->shards[0].broker, to);
 
     if (!rt->store.ops || cnk_broker_settings(rt->broker)->backup_ms == 0)
         write_unfit(to, CNK_PROBLEM_NO_BACKUP, "", "no backups are made");

@@ -216,6 +216,7 @@ int cnk_runtime_audit_open(cnk_runtime *rt, chronik_error *err) {
     *to = (cnk_authorizer){.enforced = cnk_conf_text(rt->conf, CNK_CONF_AUTHORIZER)[0] != 0,
                            .open = cnk_conf_bool(rt->conf, CNK_CONF_ALLOW_IF_NO_ACL),
                            .multi_tenant = cnk_conf_bool(rt->conf, CNK_CONF_MULTI_TENANT),
+                           .restricts = !cnk_conf_is_of_kafka(rt->conf),
                            .super_users = cnk_conf_text(rt->conf, CNK_CONF_SUPER_USERS)};
     to->audit = to->enforced || path[0] ? on_audit : NULL;
     to->audit_arg = rt;

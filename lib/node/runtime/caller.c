@@ -35,8 +35,9 @@ bool cnk_runtime_caller_may(const cnk_runtime_caller *c, cnk_right right, cnk_re
     const cnk_text text = {name, strlen(name)};
     if (cnk_shard_may_use(&c->context, right, resource, text)) return true;
     cnk_shard_audit_refusal(&c->context, right, resource, text);
-    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES, "%s needs the permission %s on the %s '%.255s'", c->principal,
-             cnk_right_name(right), cnk_resource_name(resource), name);
+    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES, "%s needs the permission %s on the %s '%.255s'%s", c->principal,
+             cnk_right_name(right), cnk_resource_name(resource), name,
+             cnk_shard_is_restricted(&c->context) ? ". " CNK_RESTRICTED_REFUSAL : "");
     return false;
 }
 

@@ -7,7 +7,7 @@
 
 enum {
     CNK_RUNTIME_PRINCIPAL_BYTES = sizeof "User:" + CNK_USER_BYTES_MAX,
-    CNK_RUNTIME_WHY_BYTES = CNK_RUNTIME_PRINCIPAL_BYTES + 400
+    CNK_RUNTIME_WHY_BYTES = CNK_RUNTIME_PRINCIPAL_BYTES + 480
 };
 
 /* It points into itself, so it must not move. */

@@ -649,6 +649,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.notice = on_notice;
     o.upgraded = note_level;
     o.search = on_search;
+    node->rt.authorizer.configured = node->transport.users;
     o.authorizer = &node->rt.authorizer;
     o.problems = node->rt.problems;
     o.hook_arg = node;

@@ -42,11 +42,11 @@ static void warn_of_listener(chronik_node *node, const transport_listener *l, co
                         "clients log in at %s without TLS, so their traffic can be read on the network: give a "
                         "certificate as tls.cert",
                         place);
-    if (login && !node->rt.authorizer.enforced)
+    if (login && !node->rt.authorizer.enforced && (!node->rt.authorizer.restricts || l->door.oauth))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
-                        "any user that logs in at %s may do everything, even create users: set authorizer.class.name, "
-                        "and add ACLs with kafka-acls.sh",
-                        place);
+                        "any user that logs in at %s%s may do everything, even create users: set "
+                        "authorizer.class.name, and add ACLs with kafka-acls.sh",
+                        place, node->rt.authorizer.restricts ? " with a JWT" : "");
 }
 
 /* "": the listener has no key in a file. */

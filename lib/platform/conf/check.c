@@ -109,7 +109,8 @@ static int check_rights(const cnk_conf *c, chronik_error *err) {
                          "%s: there is no authorizer '%s'; the one that there is is called %s",
                          cnk_conf_origin(c, CNK_CONF_AUTHORIZER), cnk_text_show(name, strlen(name), buf), known[1]);
     /* Kafka reads them only with an authorizer, so its files and variables may have anything there. */
-    if (!name[0] && cnk_conf_source_of(c, CNK_CONF_SUPER_USERS) <= CNK_CONF_FROM_FILE) return 0;
+    const cnk_conf_source lenient = cnk_conf_is_of_kafka(c) ? CNK_CONF_FROM_FILE : CNK_CONF_FROM_AMBIENT;
+    if (!name[0] && cnk_conf_source_of(c, CNK_CONF_SUPER_USERS) <= lenient) return 0;
     while (*users) {
         const size_t len = strcspn(users, ";"), blank = strspn(users, " ;");
         if (blank < len && !memchr(users, ':', len))

@@ -50,6 +50,7 @@ struct cnk_conf {
     cnk_conf_scope *scopes;
     size_t scope_count, scope_capacity;
     cnk_conf_links links;
+    bool is_of_kafka;
 };
 
 /* ---- the table ------------------------------------------------------------------------------------------------- */
@@ -157,6 +158,7 @@ int cnk_conf_copy(const cnk_conf *from, cnk_conf **ret_conf) {
     for (size_t i = 0; !rc && i < CNK_CONF_COUNT; i++) rc = cnk_conf_assign(c, (cnk_conf_id)i, from);
     for (size_t i = 0; !rc && i < from->scope_count; i++) rc = scope_add(c, from->scopes[i].name, from->scopes[i].own);
     for (size_t i = 0; !rc && i < from->guard_count; i++) rc = cnk_conf_guard_add(c, &from->guards[i]);
+    c->is_of_kafka = from->is_of_kafka;
     if (!rc) rc = cnk_conf_links_copy(&from->links, &c->links);
     if (!rc) rc = copy_text(from->typed_dir, &c->typed_dir);
     if (!rc) rc = copy_text(from->foreign_dir, &c->foreign_dir);
@@ -353,6 +355,8 @@ int cnk_conf_set_foreign_dir(cnk_conf *c, const char *where) {
     return copy_text(where, &c->foreign_dir);
 }
 
+void cnk_conf_mark_of_kafka(cnk_conf *c) { c->is_of_kafka = true; }
+
 /* ---- reading --------------------------------------------------------------------------------------------------- */
 
 const char *cnk_conf_text(const cnk_conf *c, cnk_conf_id id) {
@@ -362,6 +366,7 @@ int64_t cnk_conf_int(const cnk_conf *c, cnk_conf_id id) { return c->values[id].n
 bool cnk_conf_bool(const cnk_conf *c, cnk_conf_id id) { return c->values[id].number == 1; }
 cnk_conf_source cnk_conf_source_of(const cnk_conf *c, cnk_conf_id id) { return c->values[id].source; }
 const char *cnk_conf_typed_dir(const cnk_conf *c) { return c->typed_dir; }
+bool cnk_conf_is_of_kafka(const cnk_conf *c) { return c->is_of_kafka; }
 const char *cnk_conf_foreign_dir(const cnk_conf *c) { return c->foreign_dir; }
 
 const char *cnk_conf_origin(const cnk_conf *c, cnk_conf_id id) {

@@ -109,6 +109,8 @@ bool cnk_conf_is_set(const cnk_conf *conf, cnk_conf_id id); /* not the default, 
 
 /* Where the value comes from: "default", "program", "--kafka-port", "CHRONIK_KAFKA_PORT", "chronik.toml:3: kafka_port". */
 const char *cnk_conf_origin(const cnk_conf *conf, cnk_conf_id id);
+/* Returns whether the file is a server.properties, or Kafka's variables give the listeners or the users. */
+bool cnk_conf_is_of_kafka(const cnk_conf *conf);
 /* data.dir as it was typed, where blanks, quotes or ~ have been read out of it; else NULL. */
 const char *cnk_conf_typed_dir(const cnk_conf *conf);
 

@@ -26,6 +26,9 @@ int cnk_conf_load_foreign(cnk_conf *conf, char *const *environment);
 int cnk_conf_set_foreign_dir(cnk_conf *conf, const char *where);
 const char *cnk_conf_foreign_dir(const cnk_conf *conf); /* NULL: none */
 
+/* Notes that Kafka's file or variables configure the node. */
+void cnk_conf_mark_of_kafka(cnk_conf *conf);
+
 /* entries.c: an entry of "NAME://value,NAME:value,…". False: there is none, or no further one. */
 typedef struct cnk_conf_entry {
     const char *name, *value;

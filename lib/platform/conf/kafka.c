@@ -539,6 +539,7 @@ static int take_all(cnk_conf *conf, const properties *f, chronik_error *err) {
 
 int cnk_conf_load_kafkas(cnk_conf *conf, const char *text, const char *path, chronik_error *err) {
     properties f = {.path = path, .source = CNK_CONF_FROM_FILE};
+    cnk_conf_mark_of_kafka(conf);
     int rc = read_all(&f, text, err);
     if (!rc) rc = take_all(conf, &f, err);
     properties_free(&f);
@@ -556,6 +557,9 @@ int cnk_conf_load_variables(cnk_conf *conf, const cnk_conf_variables *list, chro
         p->variable = v->name;
         if (strcmp(v->key, "sasl.users") != 0) unescape(p->value, p->value);
     }
+
+    /* A variable that only tunes the node must not change who administers it. */
+    if (find(&f, "listeners") || find(&f, "sasl.users")) cnk_conf_mark_of_kafka(conf);
     if (!rc) rc = take_all(conf, &f, err);
     properties_free(&f);
     return rc;

@@ -368,10 +368,10 @@
       "How long a session is valid. Clients reauthenticate on the same connection before then, or are disconnected. "     \
       "0: as long as the connection.")                                                                                \
     X(AUTHORIZER, SECURITY, "authorizer.class.name", TEXT, "", 0, 255, "", 0, "",                                     \
-      "Set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. Unset: every user has all " \
-      "permissions.")                                                                                                 \
+      "Set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. Unset: users who are " \
+      "added at run time do what applications need, and all others have all permissions.")                            \
     X(SUPER_USERS, SECURITY, "super.users", TEXT, "", 0, 65535, "User:name;…", 0, "",                                 \
-      "The users who have all permissions without an ACL, and can grant them to others.")                             \
+      "The users who have all permissions, with or without an authorizer, and can grant them to others.")             \
     X(MULTI_TENANT, SECURITY, "multi.tenant", BOOL, "false", 0, 0, "", 0, "",                                         \
       "For users who do not trust each other: each gets only a share of the node's pools, and views, dead letters "   \
       "and schemas need the permissions of the user whom they serve. It needs an authorizer.")                        \

@@ -190,6 +190,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "Start or upgrade it, and check again.")                                                                         \
     X(OPEN_PORT, "open-port", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                                   \
       "Set up authentication as in chronik-security(7), or set bind.addr to 127.0.0.1.")                               \
+    X(OLD_ADMINISTRATOR, "old-administrator", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                   \
+      "If it is an application, delete it and add it again. If it administers, name it in super.users.")               \
     X(NO_BACKUP, "no-backup", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                                   \
       "Set object.store.url and object.store.backup.ms; see chronik-recovery(7).")                                     \
     X(ONE_REPLICA, "one-replica", UNFIT, DATA, CNK_UNTIL_CLEARED, 0, "",                                               \

@@ -33,7 +33,8 @@ enum {
     RECORD_DEFAULTS = 0x801a,
     RECORD_STORE = 0x8020,
     RECORD_LOGOUTS = 0x8021, /* logouts.c */
-    RECORD_RATE = 0x8011,    /* quotas.c */
+    RECORD_LOGOUT_GONE = 0x8022,
+    RECORD_RATE = 0x8011, /* quotas.c */
     RECORD_MAKER = 0x8012,
     RECORD_GROWTH = 0x8040,
     RECORD_BACKUP_KEEP = 0x801b,

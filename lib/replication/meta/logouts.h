@@ -1,10 +1,10 @@
-/* The console's logins that were ended before their expiry, and superseded passwords (users.c). Any thread may read a published image. */
+/* The console's logins that were ended before their expiry, and marks of users (users.c). Any thread may read a published image. */
 #ifndef CNK_META_LOGOUTS_H
 #define CNK_META_LOGOUTS_H
 
 #include "replication/meta/meta.h"
 
-#define CNK_META_LOGOUT_FOREVER INT64_MAX /* the expiry of a superseded password */
+#define CNK_META_LOGOUT_FOREVER INT64_MAX /* the expiry of a user's mark */
 
 typedef struct cnk_meta_logout {
     cnk_uuid id;       /* of the login */
@@ -27,6 +27,8 @@ cnk_meta_logout cnk_meta_logout_read(cnk_reader *from);
 /* Adds logouts to a command. The command also forgets all logouts that expire before `forget_ms`. */
 void cnk_meta_command_logouts(cnk_meta_command *command, const cnk_meta_logout *logouts, size_t count,
                               int64_t forget_ms);
+/* Adds a record that removes the logout with this id. Release 0.1.6 skips it. */
+void cnk_meta_command_logout_gone(cnk_meta_command *command, const cnk_uuid *id);
 
 /* The rest is for this module. */
 

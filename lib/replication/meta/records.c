@@ -34,6 +34,7 @@
  *   SCRAM           users.c
  *   TOKEN           tokens.c
  *   LOGOUTS         may be skipped · logouts.c
+ *   LOGOUT_GONE     may be skipped · 16 id of a logout
  *   ACL             acls.c
  *   QUOTA, RATE     quotas.c
  *   MAKER           may be skipped · 16 topic id · u32 first partition · u32 partitions · u64 the tenant that has made them
@@ -351,6 +352,12 @@ void cnk_meta_command_logouts(cnk_meta_command *command, const cnk_meta_logout *
     write_logouts(&command->bytes, logouts, count, forget_ms);
 }
 
+void cnk_meta_command_logout_gone(cnk_meta_command *command, const cnk_uuid *id) {
+    size_t at = record_open(&command->bytes, RECORD_LOGOUT_GONE);
+    cnk_write_uuid(&command->bytes, id);
+    record_close(&command->bytes, at);
+}
+
 void cnk_meta_command_user(cnk_meta_command *command, cnk_text body) {
     size_t at = record_open(&command->bytes, RECORD_SCRAM);
     cnk_write_bytes(&command->bytes, body.p, body.len);
@@ -651,6 +658,11 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_SUBSCRIPTION: rc = apply_subscription(image, body); break;
     case RECORD_TOKEN: rc = cnk_meta_token_apply(image, body); break;
     case RECORD_LOGOUTS: rc = cnk_meta_logouts_apply(image, body); break;
+    case RECORD_LOGOUT_GONE: {
+        const cnk_uuid id = cnk_read_uuid(body);
+        rc = cnk_meta_logouts_drop(image, &id);
+        break;
+    }
     case RECORD_SCRAM: rc = cnk_meta_user_apply(image, body); break;
     case RECORD_REMAINS: rc = cnk_meta_remains_apply(image, body); break;
     case RECORD_ACL: rc = cnk_meta_acl_apply(image, body); break;

@@ -8,6 +8,9 @@
  * logout (logouts.c) whose id is a hash of the name and the older stored key. Release 0.1.6 keeps logouts in its snapshots and drops unknown
  * fields, so only this form survives a rollback. It names the key, so it cannot apply to a password that 0.1.6 has set since.
  *
+ * A user that is no administrator has such a logout too, which expires only after its deletion. The id is a hash of the name alone, so
+ * no change of a password affects it, whichever release makes the change. The users that 0.1.6 has added have none.
+ *
  * An image holds all credentials in one array, which images share that have the same. */
 #include "replication/meta/users.h"
 
@@ -91,14 +94,28 @@ static const cnk_credential *find(const cnk_meta_image *image, cnk_text name, cn
     return found ? &image->users->at[at].credential : NULL;
 }
 
-cnk_meta_logout cnk_meta_user_supersession(cnk_text name, const cnk_credential *older) {
-    const uint64_t key[2] = {cnk_load_le64(older->stored_key), cnk_load_le64(older->stored_key + 8)};
+static cnk_meta_logout lasting_logout(const uint64_t key[2], cnk_text name) {
     const cnk_siphash hash = cnk_siphash_of(key, name.p, name.len);
 
     cnk_meta_logout logout = {.expiry_ms = CNK_META_LOGOUT_FOREVER};
     cnk_store_le64(logout.id.bytes, hash.part[0]);
     cnk_store_le64(logout.id.bytes + 8, hash.part[1]);
     return logout;
+}
+
+cnk_meta_logout cnk_meta_user_supersession(cnk_text name, const cnk_credential *older) {
+    const uint64_t key[2] = {cnk_load_le64(older->stored_key), cnk_load_le64(older->stored_key + 8)};
+    return lasting_logout(key, name);
+}
+
+cnk_meta_logout cnk_meta_user_restriction(cnk_text name) {
+    static const uint64_t key[2] = {0, 1};
+    return lasting_logout(key, name);
+}
+
+bool cnk_meta_user_is_restricted(const cnk_meta_image *image, cnk_text name) {
+    const cnk_meta_logout restriction = cnk_meta_user_restriction(name);
+    return cnk_meta_is_logged_out(image, &restriction.id);
 }
 
 const cnk_credential *cnk_meta_user_find(const cnk_meta_image *image, cnk_text name, cnk_mechanism mechanism) {

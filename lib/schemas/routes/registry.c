@@ -13,8 +13,11 @@ typedef struct registry_call {
     cnk_registry_call call;
 } registry_call;
 
-static cnk_resource resource_of(const cnk_registry_request *q, cnk_text *ret_name) {
-    const cnk_text topic = cnk_registry_topic_of(q->named);
+/* A subject has no owner, and a restricted user could create any missing topic to become one. */
+static cnk_resource resource_of(const registry_call *c, cnk_text *ret_name) {
+    const cnk_registry_request *q = &c->call.request;
+    const bool needs_administrator = q->right == CNK_RIGHT_ALTER && cnk_shard_is_restricted(&c->base.caller.context);
+    const cnk_text topic = needs_administrator ? cnk_text_of("") : cnk_registry_topic_of(q->named);
     *ret_name = topic.len > 0 ? topic : cnk_text_of(CNK_CLUSTER_NAME);
     return topic.len > 0 ? CNK_RESOURCE_TOPIC : CNK_RESOURCE_CLUSTER;
 }
@@ -24,7 +27,7 @@ static int require_right(registry_call *c) {
     cnk_registry_request *q = &c->call.request;
     char name[CNK_REGISTRY_SUBJECT_BYTES_MAX + 1], denial[CNK_RUNTIME_WHY_BYTES];
     cnk_text text;
-    const cnk_resource resource = resource_of(q, &text);
+    const cnk_resource resource = resource_of(c, &text);
     snprintf(name, sizeof name, "%.*s", (int)text.len, text.p);
     if (cnk_runtime_caller_may(&c->base.caller, q->right, resource, name, denial)) return 0;
     return cnk_registry_refuse(q, REGISTRY_DENIED, "%s", denial);
@@ -36,7 +39,7 @@ static int check_rights(registry_call *c) {
     if (q->right == CNK_RIGHT_NONE) return 0;
     if (!cnk_registry_route_may_refer(q)) return require_right(c);
 
-    const cnk_resource resource = resource_of(q, &name);
+    const cnk_resource resource = resource_of(c, &name);
     q->only_referred = !cnk_shard_may_use(&c->base.caller.context, q->right, resource, name);
     return 0;
 }

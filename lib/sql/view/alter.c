@@ -25,8 +25,9 @@ static int name_owner(view_command *c, chronik_error *err) {
     if (!is_caller &&
         !cnk_shard_may_use(&caller->context, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)))
         return cnk_error(err, CHRONIK_ECLUSTERAUTH, 0,
-                         "%s needs the permission ALTER on the cluster to give a view to another user",
-                         caller->principal);
+                         "%s needs the permission ALTER on the cluster to give a view to another user%s",
+                         caller->principal,
+                         cnk_shard_is_restricted(&caller->context) ? ". " CNK_RESTRICTED_REFUSAL : "");
     cnk_view_owner_init(&c->owner, c->task.rt, principal, is_caller ? caller->peer.host : NULL);
     c->reader = &c->owner;
     return 0;
