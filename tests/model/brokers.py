@@ -43,6 +43,7 @@ FAST_OPTIONS = {
     'transaction.max.timeout.ms': TRANSACTION_MS * SPEED,
     'connections.max.idle.ms': 0,
 }
+ADMIN = {'sasl.users': f'admin:{security.PASSWORD}'}
 USERS = {
     'sasl.users': f'admin:{security.PASSWORD},bob:{security.PASSWORD}',
     'super.users': 'User:admin',
@@ -76,6 +77,7 @@ def with_library(env):
 class Brokers(Cluster):
     """program: that of node 1: chronikd, library or release. users, store, clock: whether the nodes have them.
 
+    users='added': there is no authorizer, and bob is added at run time.
     disk: the data directory gets a file system of its own, which needs a mount namespace.
     fast: time runs faster. True, or the FastClock of other brokers.
     shared: the C API is called in other processes, which attach to node 1 and outlive it.
@@ -108,6 +110,7 @@ class Brokers(Cluster):
             subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=16g', 'tmpfs', f'{folder}/disk'], check=True)
 
         self.program, self.users, self.single = program, users, nodes == 1
+        self.acls = bool(users) and users != 'added'
         self.clock = clock and Clock(folder)
         self.fast = FastClock(SPEED) if fast is True else fast
         self.store = store and f'{folder}/store'
@@ -126,7 +129,7 @@ class Brokers(Cluster):
         if fast:
             self.options |= FAST_OPTIONS
         if users:
-            self.options |= USERS
+            self.options |= USERS if self.acls else ADMIN
         if store:
             self.files.make_directory(self.store)
             self.options['object.store.url'] = f'file://{self.store}'

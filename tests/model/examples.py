@@ -26,6 +26,7 @@ LINKED = *(feature for feature in SHARED if feature != 'schedule'), 'backups'
 SLICES = {
     'node': ({}, (), CORE),
     'derived': ({}, (), (*CORE, *DERIVED, 'late', 'overtaking')),
+    'added': ({'users': 'added'}, ('undo', 'groups', 'layout'), (*CORE, 'views')),
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
     'copies': ({'program': 'library'}, ('copies',), CORE + DERIVED),
     'shared': ({'shared': True}, ('sharing', 'restarts'), SHARED),

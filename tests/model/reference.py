@@ -12,6 +12,7 @@ DUE, UNIQUE = 'due', 'unique'  # the target of scheduled records; a queue of uni
 UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED, DUE, f'{DUE}.scheduled', UNIQUE
 UNMODELLED += f'dlq.{DUE}', f'dlq.{UNIQUE}'
 QUEUE = 'q/../r s'
+UNKNOWN = 'unknown'  # an offset's owner, after a member or a transaction may have committed it
 KEYS = {'k1': 1684045097, 'k2': 380483553, 'k3': 1676809936}  # with the hashes of Java's partitioner
 
 
@@ -43,8 +44,10 @@ class Topic:
     partitions: list
     config: dict
     id: bytes | None = None  # read from the broker once
+    creator: str = 'admin'
     records: list = field(default_factory=list)  # in the order of writing, with the trimmed ones
     commits: dict = field(default_factory=dict)  # (group, partition) → offset
+    committers: dict = field(default_factory=dict)  # by the same keys: the offset's owner, None, or UNKNOWN
     commit_counts: Counter = field(default_factory=Counter)  # by the same keys; each commit renews its age
     missed: dict = field(default_factory=dict)  # commit_counts when a reader asked for the deleted topic's offsets
     grown: bool = False
@@ -61,6 +64,9 @@ class Topic:
     def configure(self, config):
         self.config.update(config)
         self.compacted |= 'compact' in config.get('cleanup.policy', '')
+
+    def committer(self, group, partition):
+        return self.committers.get((group, partition), UNKNOWN) if (group, partition) in self.commits else None
 
     def partition_of(self, key):
         return KEYS[key] % len(self.partitions)
@@ -133,6 +139,7 @@ class Model:
     subjects: dict = field(default_factory=dict)  # name → the id of each version
     schemas: dict = field(default_factory=dict)  # id → schema
     denials: set = field(default_factory=set)  # bob's: (operation, topic)
+    restricts: bool = False  # there are no ACLs, and bob was added at run time
     trusts_wrong_clock: bool = False  # a recovered node has no reading from before the clock's jump
     births: dict = field(default_factory=dict)  # where things expire: thing → the time at which it came
     ends: dict = field(default_factory=dict)  # there, (topic id, partition) → the end offsets that it has had
@@ -144,10 +151,27 @@ class Model:
         return [t for t in self.deleted if t.name == name]
 
     def may(self, user, operation, name):
-        return user == 'admin' or not self.denials & {(operation, name), (operation, '*')}
+        """Beside Kafka's operations there are PURGE, and COMMIT, whose name is (topic, group, partition)."""
+        if user == 'admin':
+            return True
+        if self.restricts:
+            return self.owners(operation, name) <= {user}
+        return not self.denials & {(operation.replace('PURGE', 'DELETE'), n) for n in (name, '*')}
 
-    def create(self, name, partitions, config):
-        self.topics[name] = Topic(name, [Partition() for _ in range(partitions)], {})
+    def owners(self, operation, name):
+        """The users to whom the things belong that the operation would delete or reset."""
+        if operation == 'COMMIT':
+            return {name[0].committer(*name[1:])} - {None}
+        if operation not in ('DELETE', 'PURGE'):
+            return set()
+
+        if name == VIEW:
+            return {self.view.owner}
+        live = [self.topics[name]] if name in self.topics else []
+        return {t.creator for t in live + self.deletions(name) * (operation == 'PURGE')}
+
+    def create(self, name, partitions, config, creator='admin'):
+        self.topics[name] = Topic(name, [Partition() for _ in range(partitions)], {}, creator=creator)
         self.topics[name].configure(config)
         return self.topics[name]
 
@@ -181,8 +205,10 @@ class Model:
     def commits(self, group):
         return {(t.name, p): at for t in self.topics.values() for (g, p), at in t.commits.items() if g == group}
 
-    def commit(self, topic, group, partition, offset):
+    def commit(self, topic, group, partition, offset, user=UNKNOWN):
         """As in Kafka, it wins over an earlier commit of an open transaction."""
+        earlier = None if user == UNKNOWN else topic.committer(group, partition)
+        topic.committers[group, partition] = earlier or user
         topic.commits[group, partition] = offset
         topic.commit_counts[group, partition] += 1
         self.pending_commits().pop((topic, group, partition), None)

@@ -2,7 +2,7 @@
 
 # Kafka's error codes, HTTP's statuses, and the C API's errors. chronik-ctl has one exit code for all.
 CODES = {
-    'denied': {29, 403},
+    'denied': {29, 30, 403},
     'missing': {3, 404, 'EUNKNOWNTOPIC', 'ENOTFOUND'},
     'taken': {36, 409, 'ETOPICEXISTS'},
     'name': {17, 400, 'EINVALIDTOPIC'},

@@ -52,8 +52,13 @@ class Session:
     def begin(self):
         self.brokers.start_all()
         self.brokers.last_fault = -math.inf  # the first start is none
-        for resource in ('topic', 'group') * self.brokers.users:
+        for resource in ('topic', 'group') * self.brokers.acls:
             security.allow(security.connect(self.brokers.address_of(1), 'admin'), 'bob', 'ALL', resource, '*')
+
+        if self.brokers.users == 'added':
+            self.model.restricts, bob = True, {'user': 'bob', 'password': security.PASSWORD}
+            self.wait(lambda: self.admin('http').ask('POST /admin/users', body=bob), 'bob cannot be added')
+            self.wait(lambda: self.agreed('http', lambda api: api.ask('GET /admin/users')), 'a node lacks bob')
 
     def __enter__(self):
         try:

@@ -9,6 +9,7 @@ from examples import example
 SEEDS = {
     'node': (1, 3),
     'derived': (2, 3),
+    'added': (1,),
     'store': (1, 2),
     'cluster': (1,),
 }

@@ -1,4 +1,4 @@
-"""bob may use all topics and groups, except where an ACL denies it: chronik-security(7)."""
+"""With ACLs, bob may use all topics and groups, except where one denies it: chronik-security(7)."""
 
 from reference import VIEW
 from steps import TOPICS, check, operation
@@ -15,7 +15,7 @@ VIA = 'kafka', 'kafka', 'library', 'ctl'
     topic=(*TOPICS, VIEW, '*'),
 )
 def deny(s, right, topic):
-    given(s.brokers.users)
+    given(s.brokers.acls)
     s.attempt(lambda: s.api.set_denial(right, topic, True), repeatable=True)
     s.model.denials.add((right, topic))
 
@@ -30,5 +30,5 @@ def allow(s, which):
 
 @check
 def check_acls(s):
-    if s.brokers.users:
+    if s.brokers.acls:
         same(s.agreed('kafka', lambda api: api.denials()), s.model.denials, 10, 'the ACLs differ')

@@ -1,5 +1,6 @@
 """Consumer groups and their committed offsets."""
 
+from reference import UNKNOWN
 from refusals import Doubtful
 from steps import KILLS, ODD_NAMES, TOPICS, USERS, check, operation
 from verdicts import given, require, same
@@ -31,8 +32,12 @@ def commit(s, topic, group, partition, lag):
     offset = max(t.partitions[partition].start, t.partitions[partition].end - lag)
 
     valid = s.via == 'kafka' or bool(s.model.commits(group)) or MAY_BE_GONE  # tools need not create a group
-    if s.attempt(lambda: s.api.commit(group, topic, partition, offset), valid, [('READ', topic)], repeatable=True):
-        s.model.commit(t, group, partition, offset)
+    needs = [('COMMIT', (t, group, partition)) if s.model.restricts else ('READ', topic)]
+    given(not (s.model.restricts and s.user == 'bob' and t.committer(group, partition) == UNKNOWN))
+
+    if s.attempt(lambda: s.api.commit(group, topic, partition, offset), valid, needs, repeatable=True):
+        has_key = s.via == 'http' and s.user == 'admin'
+        s.model.commit(t, group, partition, offset, None if has_key else s.user)
 
 
 @operation('groups', weight=1, via=('ctl', 'library', 'library'), topic=TOPICS, group=ODD_NAMES)
@@ -51,6 +56,7 @@ def consume(s, topic, group):
     later = unread(r.row for r in t.records if r not in visible and r.state != 'aborted' and not t.is_trimmed(r))
     commits = s.wait(lambda: s.admin('kafka').commits(group), 'a group has no coordinator')
     t.commits |= {(group, p): offset for (name, p), offset in commits.items() if name == topic}
+    t.committers |= {(group, p): UNKNOWN for p in range(len(t.partitions))}
     require(unread(rows + later) == later, 6, 'a member commits another position than it has read', (rows, commits))
 
 

@@ -70,7 +70,7 @@ def create(s, topic, partitions, config, anyway):
     valid = unless(name=topic not in TOPICS, taken=topic in s.model.topics, config=config == INVALID)
     if s.attempt(lambda: s.api.create(topic, partitions, config), valid, [('CREATE', topic)]):
         await_partitions(s, topic, partitions, lambda api: api.create(topic, partitions, config, dry_run=True))
-        s.model.create(topic, partitions, config)
+        s.model.create(topic, partitions, config, s.user)
 
 
 @operation('layout', via=EVERYWHERE, kill_ms=KILLS, topic=TOPICS, partitions=(2, 3, 4))
@@ -188,7 +188,10 @@ def restore(s, topic, which, replace, dry_run):
 def purge(s, topic, anyway):
     given(anyway or s.model.deletions(topic))
     valid = unless(name=topic not in TOPICS, missing=not s.model.deletions(topic))
-    if s.attempt(lambda: s.api.purge(topic), valid, [('DELETE', topic)]):
+
+    # bob's purge of a name removes his own topics, and is refused for the others.
+    given(not (s.model.restricts and s.user == 'bob' and len({t.creator for t in s.model.deletions(topic)}) > 1))
+    if s.attempt(lambda: s.api.purge(topic), valid, [('PURGE', topic)]):
         s.model.purge(topic)
 
 
