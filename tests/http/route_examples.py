@@ -123,7 +123,7 @@ def create_topic(node, name, config=None):
 
 
 def create_group(node, name, offset=1):
-    user = 'alice' if node.do('GET /admin/acls')['enforced'] else None
+    user = 'alice' if node.send(Request('GET', '/metrics', caller='anonymous')).status == 401 else None
     with contextlib.closing(security.connect(node.addresses['kafka'], user)) as connection:
         until(lambda: connection.commit(name, 'orders', offset) is None, f'{name} cannot commit')
 

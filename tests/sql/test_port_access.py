@@ -66,6 +66,15 @@ def test_logins(d):
             assert asked == PASSWORD or 'PLAIN' in refusal(b, 'bob', options='-c login=password')[1]
 
 
+def test_an_added_user_only_reads(d):
+    with Daemon(d, *PORT, *USERS) as b:
+        c = connect(b, 'alice')
+        set_password(c, 'carol', 'secret')
+        assert c.create_topic('t') == 0 and c.produce('t', raw.batch([b'{"n":1}']))[0] == 0
+        carol = Session(b, 'carol')
+        assert carol.ask('DROP TABLE t').error and len(carol.rows('SELECT n FROM t')) == 1
+
+
 def test_only_the_newest_password_counts(d):
     with Daemon(d, *PORT, *USERS) as b:
         c = connect(b, 'alice')

@@ -25,20 +25,23 @@ import org.apache.kafka.streams.state.Stores;
 
 public class Streams {
     static final String APP = "word-count", LINES = "lines", COUNTS = "counts", BETWEEN = APP + "-words-repartition";
-    static String broker;
+    static final Map<String, Object> CLIENT = new HashMap<>();  // the broker, and the arguments NAME=VALUE
     static Admin admin;
     static volatile boolean going;
     static CompletableFuture<Integer> gone;
 
     public static void main(String[] args) throws Exception {
-        broker = args[1];
+        CLIENT.put("bootstrap.servers", args[1]);
+        for (String arg : args)
+            if (arg.contains("=")) CLIENT.put(arg.split("=", 2)[0], arg.split("=", 2)[1]);
         if (args[0].equals("count")) count(args[2]);
         else drive();
     }
 
     static void count(String state) {
         Properties p = new Properties();
-        p.putAll(Map.of("application.id", APP, "bootstrap.servers", broker, "state.dir", state, "num.stream.threads", "2",
+        p.putAll(CLIENT);
+        p.putAll(Map.of("application.id", APP, "state.dir", state, "num.stream.threads", "2",
             "commit.interval.ms", "500", "session.timeout.ms", "6000", "heartbeat.interval.ms", "1000", "replication.factor", "1",
             "repartition.purge.interval.ms", "500"));
         p.put("default.key.serde", Serdes.StringSerde.class);
@@ -57,7 +60,7 @@ public class Streams {
     }
 
     static void drive() throws Exception {
-        admin = Admin.create(Map.of("bootstrap.servers", broker));
+        admin = Admin.create(CLIENT);
         Scanner in = new Scanner(System.in);
         while (in.hasNextLine()) {
             String[] words = in.nextLine().split(" ");
@@ -104,7 +107,7 @@ public class Streams {
 
     static int say(String word, int lines) {
         int i = 0;
-        try (KafkaProducer<String, String> p = new KafkaProducer<>(Map.of("bootstrap.servers", broker), new StringSerializer(), new StringSerializer())) {
+        try (KafkaProducer<String, String> p = new KafkaProducer<>(CLIENT, new StringSerializer(), new StringSerializer())) {
             boolean paced = going;
             for (; i < lines && paced == going; i++) {
                 p.send(new ProducerRecord<>(LINES, i % 4, null, word + " " + word + i % 10));
@@ -146,7 +149,7 @@ public class Streams {
 
     static Map<String, Long> counts() {
         Map<String, Long> found = new TreeMap<>();
-        try (KafkaConsumer<String, Long> c = new KafkaConsumer<>(Map.of("bootstrap.servers", broker), new StringDeserializer(), new LongDeserializer())) {
+        try (KafkaConsumer<String, Long> c = new KafkaConsumer<>(CLIENT, new StringDeserializer(), new LongDeserializer())) {
             List<TopicPartition> parts = List.of(new TopicPartition(COUNTS, 0), new TopicPartition(COUNTS, 1));
             c.assign(parts);
             c.seekToBeginning(parts);

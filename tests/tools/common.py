@@ -5,7 +5,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
 from lib.runner import skip
 from lib.waiting import SLOWNESS
-from lib import CACHE, RUN_KAFKA, Daemon
+from lib import CACHE, RUN_KAFKA, Daemon, secured
 
 
 def jars(what='tools'):
@@ -37,6 +37,23 @@ def kind():
     return sys.argv[sys.argv.index('--broker') + 1] if '--broker' in sys.argv else 'chronikd'
 
 
+ADDED = '--added-user' in sys.argv  # the application logs in as a user who was added at run time
+
+
+def login(user):
+    """A Java client's properties for that."""
+    jaas = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{user}" password="secret";'
+    return {'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'SCRAM-SHA-256', 'sasl.jaas.config': jaas} if ADDED else {}
+
+
+def check_rights(check, broker):
+    """The application has lacked no right, and yet is no administrator."""
+    if not ADDED: return
+    refusals = [line for line in broker.logged().splitlines() if '"event":"refused"' in line]
+    check('nothing is refused', not refusals, refusals)
+    check('the user administers nothing', secured.ask(broker, 'DELETE /admin/users/app', secured.basic('app')).status == 403)
+
+
 def java(path):
     """Starts Java with this class path: for programs that run for seconds."""
     return ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', path]
@@ -61,8 +78,10 @@ def broker(kind, options=()):
         skip('the jars of Apache Kafka cannot be had')
     with tempfile.TemporaryDirectory(prefix='chronik-tools.') as folder:
         data = os.path.realpath(folder)
+        options = [*options, *['sasl.users=alice:secret', 'audit.log=log'] * ADDED]
         with Daemon.apache_kafka(f'{data}/broker', *options, port='kept') if kind == 'kafka' else Daemon(f'{data}/broker', *flags(options), port='kept') as made:
             made.data = data
+            if ADDED: assert secured.ask(made, 'POST /admin/users', secured.basic('alice'), {'user': 'app', 'password': 'secret'}).status == 201
             yield made
 
 

@@ -27,7 +27,7 @@ class Connect:
         )
         try:
             with urllib.request.urlopen(request, timeout=30) as answer:
-                return json.load(answer)
+                return json.loads(answer.read() or 'null')
         except OSError:
             return None
 

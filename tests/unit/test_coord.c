@@ -74,6 +74,14 @@ START_TEST(test_bytes) {
     same_bytes(&w, "000400000000000000090000000302650000000000000001"
                    "020010abababababababababababababababab"
                    "e807080000000000000002");
+    v.owner = 5;
+    cnk_writer_growing(&w, 0);
+    cnk_coord_offset_value_write(&w, &v);
+    ck_assert(cnk_coord_offset_value_read(w.data, w.len, &again) == 0 && again.owner == 5 && again.expire_ms == 2);
+    same_bytes(&w, "000400000000000000090000000302650000000000000001"
+                   "030010abababababababababababababababab"
+                   "e807080000000000000002"
+                   "e907080000000000000005");
     v.topic_id = (cnk_uuid){{0}};
     cnk_writer_growing(&w, 0);
     cnk_coord_offset_value_write(&w, &v);

@@ -9,6 +9,8 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 
+#include <chronik/admin.h>
+
 #include "kafka_wire.h"
 #include "node_host.h"
 #include "platform/base/mem.h"
@@ -198,6 +200,24 @@ START_TEST(a_host_has_a_name) {
     const char *const settings[] = {"advertised.addr", "h:1", "principal", "User:alice", NULL};
     ck_assert_int_eq(wire_open(&w, node, _i, settings, &err), 0);
     ck_assert_str_eq(host_of_member(&w), "/local");
+}
+END_TEST
+
+START_TEST(an_added_user_administers_nothing) {
+    static const char *const principals[] = {"User:added", "User:unknown"};
+    static const int16_t expected[] = {CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED, CNK_KAFKA_NONE};
+    cnk_alter_user_scram_credentials_request_scram_credential_deletion deletion = {CNK_KAFKA_STRING("added"), 1};
+    cnk_alter_user_scram_credentials_request in = {.deletions = {&deletion, 1}};
+    cnk_alter_user_scram_credentials_response out;
+    ck_assert_int_eq(chronik_user_set_sync(node, "added", "secret", &err), 0);
+
+    for (size_t i = 0; i < 2; i++) {
+        const char *const settings[] = {"advertised.addr", "h:1", "principal", principals[i], NULL};
+        if (i > 0) wire_close(&w);
+        ck_assert_int_eq(wire_open(&w, node, _i, settings, &err), 0);
+        ck_assert(wire_ask(&w, CNK_KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS, 0, &in, &out));
+        ck_assert_int_eq(out.results.items[0].error_code, expected[i]);
+    }
 }
 END_TEST
 
@@ -769,6 +789,7 @@ int main(void) {
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_loop_test(t, settings_reach_the_client, 0, 2);
     tcase_add_loop_test(t, a_host_has_a_name, 0, 2);
+    tcase_add_loop_test(t, an_added_user_administers_nothing, 0, 2);
     tcase_add_loop_test(t, cut_at_each_place, 0, 2);
     tcase_add_test(t, several_clients_move_much);
     tcase_add_test(t, a_slow_host);
