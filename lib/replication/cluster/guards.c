@@ -76,7 +76,7 @@ bool cnk_guards_differ(const cnk_guards *own, const cnk_guards *its, int32_t nod
              own->enforced == its->enforced ? ""
              : own->enforced                ? ", authorizer.class.name (it has none)"
                                             : ", authorizer.class.name (this node has none)",
-             both && own->super_users.sum != its->super_users.sum ? ", super.users" : "",
+             own->enforced == its->enforced && own->super_users.sum != its->super_users.sum ? ", super.users" : "",
              both && own->open != its->open ? ", allow.everyone.if.no.acl.found" : "",
              own->multi_tenant != its->multi_tenant ? ", multi.tenant" : "",
              own->users.sum != its->users.sum ? ", the names in sasl.users" : "",
