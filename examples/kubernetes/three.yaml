@@ -77,6 +77,7 @@ kind: StatefulSet
 metadata:
   name: chronik
   labels: {app: chronik}
+  annotations: {chronik.io/kept-anonymous: ""} # listeners of 0.1.6 that stay without a login
 spec:
   serviceName: chronik-nodes
   replicas: 3
@@ -120,6 +121,8 @@ spec:
           env:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: PASSWORD_0
+              valueFrom: {secretKeyRef: {name: chronik, key: password-admin}}
             - name: CHRONIK_ADMIN_API_KEY
               valueFrom: {secretKeyRef: {name: chronik, key: admin-key}}
             - name: CHRONIK_CLUSTER_SECRET
@@ -135,9 +138,11 @@ spec:
             - name: CHRONIK_HTTP_PORT
               value: "6092"
             - name: CHRONIK_LISTENER_SECURITY_PROTOCOL_MAP
-              value: "KAFKA:PLAINTEXT"
+              value: "KAFKA:SASL_PLAINTEXT"
             - name: CHRONIK_LISTENERS
               value: "KAFKA://:9092"
+            - name: CHRONIK_SASL_USERS
+              value: "admin:$(PASSWORD_0)"
             - name: CHRONIK_SHUTDOWN_TIMEOUT_MS
               value: "280000"
           ports:

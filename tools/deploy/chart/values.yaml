@@ -30,16 +30,18 @@ existingSecret: ""
 # {name, key} of another Secret with the admin key.
 adminKeySecret: {}
 
-# The names of users. In a password of your own, put a backslash before each comma, colon and backslash. It must not end with a newline.
+# The names of users. Without any, the chart creates the user admin, unless each listener has `insecure` or `sasl`.
+# In a password of your own, put a backslash before each comma, colon and backslash. It must not end with a newline.
 users: []
-# Users who may do everything. Naming one turns on ACLs.
+# Users who may do everything. Naming one turns on ACLs. Without ACLs, all of `users` may do everything.
 superUsers: []
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. A renewal needs no restart.
   # The certificate names NAME.NAMESPACE.svc and *.NAME-nodes.NAMESPACE.svc, for server and client authentication.
   secret: ""
-  # To add TLS to a running cluster, upgrade with false first.
+  # With true, nodes use this certificate between them. With false, or without a certificate, they encrypt with keys that they draw.
+  # To add a certificate to a running cluster, upgrade with false first.
   betweenNodes: true
 
 # name          lowercase letters and digits
@@ -47,8 +49,8 @@ tls:
 # type          internal (the default), nodeport or loadbalancer. The last two make a Service NAME-LISTENER-n for each pod n.
 # tls           default: true if there is a certificate
 # tlsSecret     this listener's own tls.crt and tls.key
-# sasl          default: true if there are users
-# insecure      true allows an external listener without logins
+# sasl          whether clients log in. Default: true, unless the listener is insecure and `users` is empty
+# insecure      true allows a listener without SASL. Every client that reaches it is admitted, unless `config` requires client certificates
 # host          the host that external clients are told, with {n} for the pod's number. Default for nodeport: the machine's IP address
 # nodePortBase  pod n has the node port nodePortBase + n
 # annotations   of those Services, also with {n}

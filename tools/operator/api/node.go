@@ -22,12 +22,12 @@ type NodeSpec struct {
 	UnifiedAPIPort Port `json:"unifiedApiPort,omitempty"`
 	// One more port for /metrics.
 	MetricsPort Port `json:"metricsPort,omitempty"`
-	// The ports for clients. The default is 9092, internal, without TLS and logins.
+	// The ports for clients. The default is 9092, internal, with logins unless insecure is set.
 	// +listType=map
 	// +listMapKey=name
 	Listeners []Listener `json:"listeners,omitempty"`
 	TLS       *TLS       `json:"tls,omitempty"`
-	// Allows access from outside of Kubernetes without a login.
+	// Allows listeners without a login, and takes the login off the default listener.
 	Insecure    bool         `json:"insecure,omitempty"`
 	ObjectStore *ObjectStore `json:"objectStore,omitempty"`
 	// The URL of an object store. A new resource without volumes begins with the backup there.
@@ -104,7 +104,7 @@ type Listener struct {
 	TLS  bool   `json:"tls,omitempty"`
 	// A Secret with tls.crt, tls.key and ca.crt. The default is tls.secret.
 	TLSSecret string `json:"tlsSecret,omitempty"`
-	// Whether clients log in. One such listener turns ACLs on for all listeners.
+	// Whether clients log in. Without it, the spec needs insecure. One such listener turns ACLs on for all listeners.
 	SASL bool `json:"sasl,omitempty"`
 	// Pod n gets this node port plus n.
 	NodePortBase Port `json:"nodePortBase,omitempty"`
@@ -118,7 +118,7 @@ type Listener struct {
 type TLS struct {
 	// A Secret with tls.crt, tls.key and ca.crt. A renewal needs no restart.
 	Secret string `json:"secret"`
-	// Whether nodes encrypt their own traffic. The default is true. In a running cluster, begin with false.
+	// Whether nodes use this certificate between them, in place of keys that they draw. The default is true. In a running cluster, begin with false.
 	BetweenNodes *bool `json:"betweenNodes,omitempty"`
 }
 

@@ -10,10 +10,11 @@
     {{- $_ = set $o "cluster.admit" "auto" }}
   {{- end }}
 
+  {{- $listeners := include "chronik.listeners" . | fromYaml }}
   {{- $bound := list }}
   {{- $advertised := list }}
   {{- $protocols := list }}
-  {{- range (include "chronik.listeners" . | fromYaml).all }}
+  {{- range $listeners.all }}
     {{- $address := printf "%s:%v" (.host | default $host) .port }}
     {{- if eq .type "nodeport" }}
       {{- $address = printf (ternary "%s:{%v+n}" "%s:%v" $cluster) (.host | default "$(HOST_IP)") .nodePortBase }}
@@ -40,7 +41,7 @@
   {{- end }}
 
   {{- $logins := list }}
-  {{- range $i, $user := $v.users }}
+  {{- range $i, $user := $listeners.users }}
     {{- $logins = append $logins (printf "%s:$(PASSWORD_%d)" $user $i) }}
   {{- end }}
   {{- with $logins }}

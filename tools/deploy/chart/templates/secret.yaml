@@ -1,7 +1,8 @@
+{{- $users := (include "chronik.listeners" . | fromYaml).users }}
 {{- if not .Values.existingSecret }}
 {{- $old := lookup "v1" "Secret" .Release.Namespace .Release.Name | dig "data" dict }}
 {{- $keys := list "admin-key" "cluster-secret" }}
-{{- range .Values.users }}{{ $keys = append $keys (print "password-" .) }}{{ end -}}
+{{- range $users }}{{ $keys = append $keys (print "password-" .) }}{{ end -}}
 # Each key is drawn once. The Secret outlives the release, as the volumes do.
 apiVersion: v1
 kind: Secret
@@ -15,7 +16,10 @@ data:
   {{- end }}
 {{- else }}
   {{- $data := lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" dict }}
-  {{- range .Values.users }}
+  {{- if and $data $users (not .Values.users) (not (get $data "password-admin")) }}
+    {{- fail (printf "The Secret %s has no password-admin, which clients log in with. Add that key, name other users, or give each listener insecure: true." .Values.existingSecret) }}
+  {{- end }}
+  {{- range $users }}
     {{- if get $data (print "password-" .) | b64dec | hasSuffix "\n" }}
       {{- fail (printf "password-%s in the Secret %s ends with a newline. Write it without one, as `echo -n` does." . $.Values.existingSecret) }}
     {{- end }}

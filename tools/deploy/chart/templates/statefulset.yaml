@@ -22,6 +22,7 @@
 {{- end }}
 {{- $asks := include "chronik.asks" . }}
 {{- if $asks }}{{ include "chronik.checkUpgrade" . }}{{ end }}
+{{- $listeners := include "chronik.listeners" . | fromYaml }}
 {{- $options := include "chronik.options" . | fromYaml }}
 {{- if pick $options "admin.api.key" "cluster.secret" }}
   {{- fail "admin.api.key and cluster.secret come from a Secret. Take them out of config, and set existingSecret." }}
@@ -35,6 +36,7 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ $labels }}
+  annotations: {chronik.io/kept-anonymous: {{ join "," $listeners.kept | quote }}} # listeners of 0.1.6 that stay without a login
 spec:
   serviceName: {{ $service }}
   replicas: {{ .Values.replicas }}
@@ -91,7 +93,7 @@ spec:
             - name: HOST_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
             {{- end }}
-            {{- range $i, $user := .Values.users }}
+            {{- range $i, $user := $listeners.users }}
             - name: PASSWORD_{{ $i }}
               valueFrom: {secretKeyRef: {name: {{ include "chronik.secret" $ }}, key: password-{{ $user }}}}
             {{- end }}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -128,6 +129,13 @@ func (o *operator) withKafka(ctx context.Context, c *objects.Cluster, task kafka
 	if c.Status.ReadyNodes == 0 {
 		return pending(c.Name + " has no ready node")
 	}
+
+	set := &appsv1.StatefulSet{}
+	if _, err := o.find(ctx, c.Namespace, c.Name, set); err != nil {
+		return err
+	}
+	c.Kept = objects.KeptAnonymous(set)
+
 	listener, err := c.AdminListener()
 	if err != nil {
 		return err

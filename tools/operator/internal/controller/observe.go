@@ -35,7 +35,7 @@ func (p *pass) observe(ctx context.Context) error {
 	} else if found && !p.owns(set) {
 		return fmt.Errorf("StatefulSet %s: %w", p.Name, errForeign)
 	} else if found {
-		p.set = set
+		p.set, p.Kept = set, objects.KeptAnonymous(set)
 	}
 	var pods corev1.PodList
 	var claims corev1.PersistentVolumeClaimList

@@ -23,6 +23,7 @@ type Cluster struct {
 	Spec            api.ClusterSpec
 	Single          *api.StandaloneSpec // nil in a ChronikCluster
 	Status          *api.ClusterStatus  // within Resource
+	Kept            []string            // from KeptAnonymous
 }
 
 // Access says how to reach a node's HTTP port. Each pod carries its own, since the spec may be newer than the pod.
@@ -57,6 +58,7 @@ func (c *Cluster) Listeners() []api.Listener {
 		return listeners
 	}
 	l := api.Listener{Name: "kafka", Port: 9092, Type: "internal", TLS: c.Spec.TLS != nil}
+	l.SASL = !c.Spec.Insecure && !slices.Contains(c.Kept, l.Name)
 	if c.Single != nil {
 		l.Port = cmp.Or(c.Single.KafkaPort, l.Port)
 	}

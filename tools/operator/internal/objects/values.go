@@ -41,8 +41,9 @@ func (c *Cluster) check() error {
 	}
 	exposed := c.Single != nil && cmp.Or(c.Single.ServiceType, "ClusterIP") != "ClusterIP"
 	for _, l := range c.Listeners() {
-		if (exposed || l.Type != "internal") && !l.SASL && !c.Spec.Insecure {
-			return errors.New("listener " + l.Name + " is external and has no logins; give it sasl: true, or set spec.insecure")
+		kept := !exposed && l.Type == "internal" && slices.Contains(c.Kept, l.Name)
+		if !l.SASL && !c.Spec.Insecure && !kept {
+			return errors.New("listener " + l.Name + " has no logins; give it sasl: true, or set insecure: true in the spec")
 		}
 	}
 	return nil
