@@ -31,6 +31,17 @@ func TestBrokerTakesAContainersOptions(t *testing.T) {
 	equal(t, errors.As(err, &refusal) && strings.Contains(refusal.Text, "shards"), true)
 }
 
+func TestBrokerWithoutControlsStaysOnLoopback(t *testing.T) {
+	for _, name := range []string{"test.controls", "--test-controls"} {
+		broker := chroniktest.NewBroker(t, chronik.Settings{name: "false", "sasl.users": "alice:change-me"})
+		is(t, must(net.Dial("tcp", broker.BootstrapServers)).Close())
+
+		// A listener on all addresses would accept this one too.
+		other := strings.Replace(broker.BootstrapServers, "127.0.0.1", "127.0.0.2", 1)
+		equal(t, failure(net.DialTimeout("tcp", other, 5*time.Second)) != nil, true)
+	}
+}
+
 func TestBrokerDecodesRecords(t *testing.T) {
 	ctx, broker := t.Context(), chroniktest.NewBroker(t)
 	schema := strings.NewReader(`{"schema": "\"int\""}`)

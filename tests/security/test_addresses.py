@@ -207,10 +207,19 @@ def test_a_login_or_a_chosen_address_admits_other_machines(d, reached, source, o
 @pytest.mark.parametrize(
     ('options', 'expected'), [({'sasl.users': 'alice:change-me'}, set()), ({'listeners': LISTENER}, {9092})]
 )
-def test_an_embedded_fixture_opens_only_a_listener_without_a_host(d, reached, options, expected):
-    """The fixtures of Go and Rust start their nodes so."""
-    with embedded(d, {'test.controls': 'auto'} | options):
+@pytest.mark.parametrize('controls', ['auto', 'false'])
+def test_an_embedded_fixture_opens_only_a_listener_without_a_host(d, reached, options, expected, controls):
+    """The fixtures of Go and Rust start their nodes so: they set test.controls, and then the test's options."""
+    with embedded(d, {'test.controls': 'auto', 'test_controls': controls} | options):
         assert reached(9092, 6092) == expected
+
+
+def test_chronikd_test_stays_on_loopback_with_a_login_and_without_controls(d, reached):
+    """The fixtures of Python, JUnit and Node.js run this command."""
+    flags = '--sasl-users=alice:change-me', '--test-controls=false', '--kafka-port=9092', '--http-port=6092'
+    for host, expected in ('127.0.0.1', b'9092\n6092\n'), (OWN, b''):
+        command = [CHRONIKD, 'test', *flags, '--', sys.executable, '-ISc', PROBE, host, '9092', '6092']
+        assert subprocess.check_output(command, cwd=d, env=clean_env(), timeout=120) == expected
 
 
 def test_a_listener_on_loopback_opens_no_other_port(d, reached):

@@ -124,8 +124,8 @@ func defaults() chronik.Settings {
 	}
 
 	// Settings apply in sorted order, and this spelling comes first. So the library knows that the others are a test's,
-	// and a test overrides these defaults in any spelling.
-	all["--test-controls"] = "auto"
+	// and stays on loopback if the test turns the controls off. A test overrides these defaults in any spelling.
+	all["--TEST-CONTROLS"] = "auto"
 
 	// The option would lower these to 3. Tests that read the internal topics rely on the usual number.
 	all["--offsets-topic-num-partitions"] = "50"

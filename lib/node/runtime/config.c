@@ -49,7 +49,8 @@ int chronik_config_set(chronik_config *config, const char *name, const char *val
         return 0;
     }
 
-    return cnk_conf_set(config->conf, name, value, CNK_CONF_FROM_PROGRAM, NULL, err);
+    const int rc = cnk_conf_set(config->conf, name, value, CNK_CONF_FROM_PROGRAM, NULL, err);
+    return rc ? rc : cnk_conf_test_address_apply(config->conf, err);
 }
 
 /* The options that hold the value: the node's, or a listener's. NULL: there is no such name. */

@@ -4,8 +4,11 @@
 static const struct {
     cnk_conf_id option;
     const char *value;
-} defaults[] = {{CNK_CONF_BIND_ADDR, "127.0.0.1"},  {CNK_CONF_GROUP_DELAY, "0"},    {CNK_CONF_STREAMS_DELAY, "0"},
-                {CNK_CONF_OFFSETS_PARTITIONS, "3"}, {CNK_CONF_TXN_PARTITIONS, "3"}, {CNK_CONF_SHARE_PARTITIONS, "3"}};
+} defaults[] = {{CNK_CONF_GROUP_DELAY, "0"},
+                {CNK_CONF_STREAMS_DELAY, "0"},
+                {CNK_CONF_OFFSETS_PARTITIONS, "3"},
+                {CNK_CONF_TXN_PARTITIONS, "3"},
+                {CNK_CONF_SHARE_PARTITIONS, "3"}};
 
 static const struct {
     cnk_conf_id interval, interval_min, session;
@@ -23,10 +26,14 @@ static int set_default(cnk_conf *conf, cnk_conf_id option, const char *value, ch
     return cnk_conf_set(conf, cnk_conf_option_at(option)->name, value, CNK_CONF_FROM_AMBIENT, "test.controls", err);
 }
 
+int cnk_conf_test_address_apply(cnk_conf *conf, chronik_error *err) {
+    return cnk_conf_is_for_test(conf) ? set_default(conf, CNK_CONF_BIND_ADDR, "127.0.0.1", err) : 0;
+}
+
 int cnk_conf_test_defaults_apply(cnk_conf *conf, chronik_error *err) {
     if (!cnk_conf_is_for_test(conf)) return 0;
 
-    int rc = 0;
+    int rc = cnk_conf_test_address_apply(conf, err);
     for (size_t i = 0; !rc && i < sizeof defaults / sizeof *defaults; i++)
         rc = set_default(conf, defaults[i].option, defaults[i].value, err);
 

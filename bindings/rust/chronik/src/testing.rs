@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex};
 use std::{env, fmt, fs, ops::Deref, thread};
 
 const DEFAULTS: [(&str, &str); 8] = [
-    // This also makes 127.0.0.1 the default of bind.addr.
+    // This also makes 127.0.0.1 the default of bind.addr, even if the test turns the controls off.
     ("test.controls", "auto"),
     ("kafka.enable", "true"),
     ("kafka.port", "0"),
