@@ -7,7 +7,7 @@ import pathlib
 import network
 from traffic import kafka
 
-from lib import stores
+from lib import ROOT, releases, stores
 from lib.waiting import NotYet
 
 
@@ -36,6 +36,12 @@ def issue(ns, d, secret, names):
     files = {name: pathlib.Path(d, name).read_text() for name in ('ca.crt', 'tls.crt', 'tls.key')}
     put_secret(ns, secret, files)
     return files['tls.crt']
+
+
+def released_chart(d):
+    """Unpacks the chart of the last release."""
+    network.sh(f'git -C {ROOT} archive {releases.LAST} tools/deploy/chart | tar -x -C {d}')
+    return f'{d}/tools/deploy/chart'
 
 
 def s3_server():

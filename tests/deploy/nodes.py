@@ -1,10 +1,12 @@
 """Questions about the StatefulSet `chronik` and its nodes."""
 
+import contextlib
 import json
 
 from kube import wait
 
-from lib import Failed
+from lib import Failed, raw
+from lib.tokens import is_closed
 from lib.waiting import check_status
 
 PODS = 'chronik-0', 'chronik-1', 'chronik-2'
@@ -14,6 +16,22 @@ def status(ns, host='chronik-0'):
     code, text = ns.http(host, '/admin/status', ns.secret('chronik')['admin-key'])
     check_status(code, 200, text)
     return json.loads(text)
+
+
+def login(ns, user='admin'):
+    """librdkafka's options for a user of the cluster's Secret."""
+    return {
+        'security.protocol': 'SASL_PLAINTEXT',
+        'sasl.mechanism': 'SCRAM-SHA-512',
+        'sasl.username': user,
+        'sasl.password': ns.secret('chronik')[f'password-{user}'],
+    }
+
+
+def admits_anonymous(ns):
+    """Whether a client without a login gets the metadata. A listener with SASL closes its connection."""
+    with contextlib.closing(raw.Connection(f'{ns.pod("chronik-0").sandbox.ip}:9092')) as c:
+        return not is_closed(c)
 
 
 def identity(ns, name):

@@ -51,6 +51,30 @@ def test_the_examples_come_from_the_chart(_):
         assert rendered == pathlib.Path(ROOT, path).read_text(), f'run: tools/deploy/render-example {name} >{path}'
 
 
+def test_a_listener_has_a_login_unless_it_is_insecure(_):
+    inside, outside = {'name': 'a', 'port': 1}, {'name': 'b', 'port': 2, 'type': 'nodeport', 'nodePortBase': 30092}
+    insecure = {**inside, 'insecure': True}
+    for values, protocols, user in (
+        ({}, 'KAFKA:SASL_PLAINTEXT', 'admin'),
+        ({'replicas': 1, 'tls': {'secret': 'tls'}}, 'KAFKA:SASL_SSL', 'admin'),
+        ({'users': ['shop']}, 'KAFKA:SASL_PLAINTEXT', 'shop'),
+        ({'listeners': [insecure]}, 'A:PLAINTEXT', None),
+        ({'listeners': [insecure], 'users': ['shop']}, 'A:SASL_PLAINTEXT', 'shop'),
+        ({'listeners': [insecure, outside]}, 'A:PLAINTEXT,B:SASL_PLAINTEXT', 'admin'),
+        ({'listeners': [{**inside, 'sasl': True}]}, 'A:SASL_PLAINTEXT', None),
+    ):
+        found = options(**values)
+        assert found['LISTENER_SECURITY_PROTOCOL_MAP'] == protocols, values
+        assert found.get('SASL_USERS') == (user and f'{user}:$(PASSWORD_0)'), values
+        assert re.findall(r'password-(\w+): "[\w+/=]{44}"', render('secret', **values)) == ([user] if user else [])
+
+
+def test_nodes_share_a_secret_and_never_choose_clear_text(_):
+    for tls, expected in ({}, {}), ({'secret': 'tls', 'betweenNodes': False}, {}), ({'secret': 'tls'}, {'SSL'}):
+        assert {value for name, value in options(tls=tls).items() if 'INTER_BROKER' in name} == set(expected)
+        assert 'CHRONIK_CLUSTER_SECRET' in render('statefulset', tls=tls)
+
+
 def test_config_takes_any_spelling_and_large_numbers(_):
     found = options(
         config={'shutdown_timeout_ms': 0, 'log.retention.bytes': 10**12, 'auto-create-topics-enable': False}
@@ -125,7 +149,8 @@ def test_mistakes_are_refused(_):
         (listener(port=6092), 'in use'),
         (listener(name='http'), 'in use'),
         (listener(tls=True), 'no certificate'),
-        (listener(type='nodeport', nodePortBase=30092), 'insecure: true'),
+        (listener(sasl=False), 'insecure: true'),
+        (listener(type='nodeport', nodePortBase=30092, sasl=False), 'insecure: true'),
         ({**listener(type='nodeport', nodePortBase=30092, sasl=False), 'users': ['shop']}, 'insecure: true'),
         (listener(type='nodeport', insecure=True), 'nodePortBase'),
         (listener(type='loadbalancer', insecure=True, host='one'), 'host for each pod'),

@@ -1,17 +1,23 @@
 """The chart does what its README says, under a producer."""
 
 import json
+import os
 import re
 import ssl
+import subprocess
 
 import kube
 import network
 import nodes
 import pytest
-from fixtures import bucket, issue, put_secret, refusal, s3_server
+from fixtures import bucket, issue, put_secret, refusal, released_chart, s3_server
 from kube import wait
 from nodes import PODS
 from traffic import Traffic, kafka
+
+from lib.bare import need
+
+KAFKA = {'name': 'kafka', 'port': 9092}
 
 
 def helm(ns, action, **values):
@@ -25,11 +31,59 @@ def uninstall(ns):
     wait(lambda: not ns.get('pods'), 'the pods do not stop')
 
 
+def restart_with(ns, **values):
+    """Upgrades a single node, and waits for its next pod."""
+    before = ns.pod('chronik-0')
+    helm(ns, 'upgrade', **values)
+    wait(lambda: ns.pod('chronik-0') is not before, 'the pod does not restart')
+    ns.wait_ready(1)
+
+
+def test_a_new_installation_has_a_login(d):
+    with k.namespace('new') as ns:
+        notes = helm(ns, 'install', replicas=1)
+        ns.wait_ready(1)
+        secret = ns.secret('chronik')
+        assert not nodes.admits_anonymous(ns)
+
+        commands = re.findall(r'(?m)^    (?:password=|kcat |    -X ).*', notes)
+        env = {'PATH': os.environ['PATH'], 'KUBECONFIG': k.kubeconfig, 'HOME': d}
+        assert '1 brokers' in subprocess.check_output(['sh', '-ec', '\n'.join(commands)], env=env, text=True)
+
+        assert ns.http('chronik-0', '/metrics')[0] == 401
+        assert ns.http('chronik-0', '/metrics', secret['admin-key'])[0] == 200
+        restart_with(ns, config={'metrics_open': True})
+        assert ns.http('chronik-0', '/metrics')[0] == 200 and ns.secret('chronik') == secret
+
+
+def test_an_upgrade_keeps_an_anonymous_listener(d):
+    with k.namespace('old') as ns:
+        ns.helm('install', 'chronik', released_chart(d), '--set', 'replicas=1')
+        ns.wait_ready(1)
+        with Traffic('chronik.old.svc:9092') as t:
+            template = ns.get('statefulsets', 'chronik')['spec']['template']
+            for more in ('--reuse-values',), ('--set', 'replicas=1'):
+                assert 'admits anonymous clients' in ns.helm('upgrade', 'chronik', kube.CHART, *more)
+                assert ns.get('statefulsets', 'chronik')['spec']['template'] == template
+            assert nodes.admits_anonymous(ns)
+
+            # Neither another listener nor this one as an external listener is kept.
+            outside = {**KAFKA, 'type': 'nodeport', 'nodePortBase': 30040, 'sasl': False}
+            for listeners in [KAFKA, {'name': 'more', 'port': 9093, 'sasl': False}], [outside]:
+                assert 'insecure: true' in refusal(helm, ns, 'upgrade', listeners=listeners)
+
+        helm(ns, 'upgrade', listeners=[{**KAFKA, 'insecure': True}])
+        restart_with(ns, listeners=[KAFKA])
+        assert not nodes.admits_anonymous(ns)
+        t.options.update(nodes.login(ns))
+        t.read_back()
+
+
 def test_it_grows_and_shrinks(_):
     with k.namespace('size') as ns:
         helm(ns, 'install')
         ns.wait_ready(3)
-        with Traffic('chronik.size.svc:9092') as t:
+        with Traffic('chronik.size.svc:9092', nodes.login(ns)) as t:
             before = nodes.starts(ns)
             helm(ns, 'upgrade', replicas=5)
             nodes.wait_whole(ns, 5)
@@ -56,7 +110,7 @@ def test_records_outlive_images_pods_and_the_release(_):
     with k.namespace('life') as ns:
         helm(ns, 'install')
         ns.wait_ready(3)
-        with Traffic('chronik.life.svc:9092') as t:
+        with Traffic('chronik.life.svc:9092', nodes.login(ns)) as t:
             secret = ns.secret('chronik')
             helm(ns, 'upgrade', image='chronik:2')
             nodes.wait_updated(ns, 'chronik:2')
@@ -73,13 +127,7 @@ def test_records_outlive_images_pods_and_the_release(_):
 
 def test_logins_listeners_and_a_renewed_certificate(d):
     def login(user):
-        return {
-            'security.protocol': 'SASL_SSL',
-            'ssl.ca.location': f'{d}/ca.crt',
-            'sasl.mechanism': 'SCRAM-SHA-512',
-            'sasl.username': user,
-            'sasl.password': ns.secret('chronik')[f'password-{user}'],
-        }
+        return {**nodes.login(ns, user), 'security.protocol': 'SASL_SSL', 'ssl.ca.location': f'{d}/ca.crt'}
 
     names, machine = 'DNS:chronik.safe.svc,DNS:*.chronik-nodes.safe.svc', network.MACHINES['machine-0']
     with k.namespace('safe') as ns:
@@ -172,12 +220,13 @@ def test_an_installation_gives_each_kept_volume_a_pod(_):
         assert 'replicas: 5' in ns.helm(*install, 'replicas=5')
 
 
-def test_a_password_with_a_newline_is_refused(_):
+def test_a_secret_without_a_usable_password_is_refused(_):
     with k.namespace('newline') as ns:
         put_secret(ns, 'mine', {'password-shop': 'from a file\n'})
         assert 'ends with a newline' in refusal(
             ns.helm, 'install', 'chronik', kube.CHART, '--set', 'existingSecret=mine,users={shop}'
         )
+        assert 'no password-admin' in refusal(ns.helm, 'install', 'chronik', kube.CHART, '--set', 'existingSecret=mine')
 
 
 def test_a_bucket_outlives_all_volumes(d):
@@ -190,13 +239,14 @@ def test_a_bucket_outlives_all_volumes(d):
         config = {
             's3.endpoint': bucket(ns, d),
             'object.store.local.bytes': 1,
+            'metrics.open': True,
             'wal.rotation.ms': 2000,
             'wal.rotation.size': 8_000_000,
         }
         helm(ns, 'install', **store, config=config)
         ns.wait_ready(3)
         ns.kubectl('create', 'configmap', 'chronik-id', f'--from-literal=id={nodes.identity(ns, "cluster.id")}')
-        with Traffic('chronik.store.svc:9092') as t:
+        with Traffic('chronik.store.svc:9092', nodes.login(ns)) as t:
             wait(
                 lambda: all(
                     re.search('(?m)^chronik_store_evicted_bytes_total [1-9]', ns.http(pod, '/metrics')[1])
@@ -219,7 +269,7 @@ def test_a_bucket_outlives_all_volumes(d):
         t.read_back()
 
 
-pytestmark = kube.isolated(s3_server)
+pytestmark = kube.isolated(s3_server, lambda: need(kcat='kcat'))
 
 
 @pytest.fixture(scope='module', autouse=True)

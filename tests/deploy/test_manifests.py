@@ -1,8 +1,11 @@
 """examples/kubernetes does what its README says, under a producer."""
 
 import contextlib
+import os
 import pathlib
+import re
 import socket
+import subprocess
 import time
 
 import kube
@@ -14,7 +17,9 @@ from nodes import PODS
 from traffic import Traffic, kafka
 
 from lib import ROOT, raw, releases
+from lib.security import connect
 
+README = 'examples/kubernetes/README.md'
 KEY = 'the-key-of-the-administrators'
 
 
@@ -26,12 +31,24 @@ def make_secret(ns, secret='the-secret-of-the-cluster'):
         'chronik',
         f'--from-literal=admin-key={KEY}',
         f'--from-literal=cluster-secret={secret}',
+        '--from-literal=password-admin=secret',
     )
 
 
-def apply(ns, name, folder='examples/kubernetes', image='chronik', size='20Gi'):
+def manifest(name, folder='examples/kubernetes'):
+    return pathlib.Path(ROOT, folder, f'{name}.yaml').read_text()
+
+
+def without_login(name):
+    """The output of the README's command for an installation that has no login."""
+    command = re.search('tools/deploy/render-example [^|]*', pathlib.Path(ROOT, README).read_text())[0]
+    env = {**os.environ, 'KUBECONFIG': os.devnull}
+    return subprocess.check_output(['sh', '-c', command.replace('three', name)], cwd=ROOT, env=env, text=True)
+
+
+def apply(ns, text, image='chronik', size='20Gi'):
     """Without the pause between restarts, so only the probe guards an update."""
-    text = pathlib.Path(ROOT, folder, f'{name}.yaml').read_text().replace('minReadySeconds: 30', 'minReadySeconds: 0')
+    text = text.replace('minReadySeconds: 30', 'minReadySeconds: 0')
     ns.kubectl(
         'apply',
         '--validate=false',
@@ -44,13 +61,13 @@ def apply(ns, name, folder='examples/kubernetes', image='chronik', size='20Gi'):
 def three(name):
     with k.namespace(name) as ns:
         make_secret(ns)
-        apply(ns, 'three')
+        apply(ns, manifest('three'))
         ns.wait_ready(3)
         yield ns
 
 
 def traffic(ns):
-    return Traffic(f'chronik.{ns.name}.svc:9092')
+    return Traffic(f'chronik.{ns.name}.svc:9092', nodes.login(ns))
 
 
 def may_evict(ns, pod):
@@ -97,7 +114,7 @@ def test_the_first_start_outlasts_a_cached_no_such_name(_):
                 with contextlib.suppress(socket.gaierror):
                     socket.gethostbyname(f'{pod}.chronik-nodes.first.svc')
             make_secret(ns)
-            apply(ns, 'three')
+            apply(ns, manifest('three'))
             wait(lambda: all(ns.http(pod, '/health')[0] == 200 for pod in PODS), 'waiting nodes are not healthy')
             assert ns.http('chronik-0', '/ready')[0] == 503 and not ns.ready()
         finally:
@@ -106,6 +123,7 @@ def test_the_first_start_outlasts_a_cached_no_such_name(_):
         with traffic(ns):
             for host in 'chronik', *PODS:
                 assert ns.http(host, '/admin/status', KEY)[0] == 200 and ns.http(host, '/admin/status')[0] == 401
+            assert not nodes.admits_anonymous(ns)
             assert not any(pod.restarts for pod in ns.history())
 
 
@@ -164,9 +182,9 @@ def test_empty_volumes_begin_no_second_cluster(_):
 def test_one_node_with_a_full_disk_stays_reachable(_):
     with k.namespace('full') as ns:
         make_secret(ns)
-        apply(ns, 'one', size='200Mi')
+        apply(ns, manifest('one'), size='200Mi')
         ns.wait_ready(1)
-        with traffic(ns) as t, contextlib.closing(raw.Connection('chronik.full.svc:9092')) as c:
+        with traffic(ns) as t, contextlib.closing(connect('chronik.full.svc:9092', 'admin')) as c:
             assert c.create_topic('large') == 0
             batch = raw.batch([bytes(500_000)])
             wait(
@@ -186,16 +204,16 @@ def test_one_node_with_a_full_disk_stays_reachable(_):
 def release(ns, name, count):
     """Starts a released manifest, which lacks a seccomp profile."""
     ns.kubectl('label', 'namespace', ns.name, 'pod-security.kubernetes.io/enforce-')
-    apply(ns, name, 'tests/deploy/released', 'released')
+    apply(ns, manifest(name, 'tests/deploy/released'), 'released')
     ns.wait_ready(count)
 
 
 def test_an_update_from_the_released_three(_):
     with k.namespace('three') as ns:
         release(ns, 'three', 3)
-        with traffic(ns) as t:
+        with Traffic('chronik.three.svc:9092') as t:
             make_secret(ns, 'a-secret-that-the-cluster-lacks')
-            apply(ns, 'three')
+            apply(ns, without_login('three'))
             wait(
                 lambda: ns.pod('chronik-2').wanted['image'] == 'chronik' and 'secret' in ns.log('chronik-2'),
                 'the log does not name the secret',
@@ -213,9 +231,9 @@ def test_an_update_from_the_released_three(_):
 def test_an_update_from_the_released_one(_):
     with k.namespace('one') as ns:
         release(ns, 'one', 1)
-        with traffic(ns):
+        with Traffic('chronik.one.svc:9092'):
             make_secret(ns)
-            apply(ns, 'one')
+            apply(ns, without_login('one'))
             nodes.wait_updated(ns, 'chronik', 1)
 
 

@@ -81,7 +81,7 @@ def test_images_volumes_and_pods(d):
     with k.namespace('life') as ns, Operator(ns) as operator:
         cluster = Resource(ns, 'Cluster').create(**QUICK)
         cluster.wait('Running')
-        with Traffic('chronik.life.svc:9092') as t:
+        with Traffic('chronik.life.svc:9092', nodes.login(ns, 'chronik-operator')) as t:
             with one_out_at_most(ns, PODS):
                 update(ns, operator, cluster)
                 t.flows()
@@ -198,7 +198,7 @@ def test_a_backup_outlives_all_volumes(_):
         }
         cluster = Resource(ns, 'Cluster').create(**spec)
         cluster.wait('Running')
-        with Traffic('chronik.store.svc:9092') as t:
+        with Traffic('chronik.store.svc:9092', nodes.login(ns, 'chronik-operator')) as t:
             t.flows()
         for pod in PODS:
             ns.exec(pod, 'chronikd', 'backup', 'now')
@@ -228,8 +228,14 @@ def test_it_takes_over_a_cluster_of_the_last_release(_):
         with Traffic('chronik.format.svc:9092'):
             put_secret(ns, 'chronik', {'cluster-secret': nodes.identity(ns, 'cluster.secret')})
             ns.kubectl('delete', '-f-', '--cascade=foreground', input=manifest)
-            Resource(ns, 'Cluster').create(finalizeUpgrade='chronik').wait('Running')
-            assert not nodes.status(ns)['upgrade_due'] and not operator.steps
+            cluster = Resource(ns, 'Cluster').create(insecure=True)
+            cluster.wait('Running')
+            assert not operator.steps
+
+            was_due = nodes.status(ns)['upgrade_due']
+            cluster.change(finalizeUpgrade='chronik').wait('Running')
+            wait(lambda: not nodes.status(ns)['upgrade_due'], 'the cluster keeps its data format')
+            assert operator.steps == (['Upgrade 0'] if was_due else [])
 
 
 pytestmark = kube.isolated(operating.image)

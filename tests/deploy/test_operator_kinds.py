@@ -1,5 +1,6 @@
 """The operator as a pod of operator.yaml: the example, topics, users, TLS, a single node, specs that are refused, and a second installation."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -15,6 +16,10 @@ from kube import wait
 from nodes import PODS
 from operating import MANIFESTS, Resource, one_out_at_most
 from traffic import Traffic, kafka
+
+from lib.messages import call
+from lib.security import connect
+from lib.tokens import accepted, delegate
 
 CLUSTER, SINGLE = {'name': 'chronik'}, {'name': 'chronik', 'kind': 'ChronikStandalone'}
 
@@ -93,6 +98,54 @@ def test_the_example_and_its_user(_):
         assert ns.secret('bank-credentials') == {'password': 'of another program'}
 
 
+def test_a_new_node_has_a_login_and_a_token_outlives_a_change_of_mechanism(_):
+    def token_works():
+        with contextlib.closing(connect(address)) as c:
+            return accepted(delegate(c, token))
+
+    with k.namespace('token') as ns:
+        Resource(ns, 'Standalone').create(config={'delegation.token.secret.key': 'hush-hush'}).wait('Running')
+        assert not nodes.admits_anonymous(ns)
+        secret, address = ns.secret('chronik'), f'{ns.pod("chronik-0").sandbox.ip}:9092'
+
+        put_secret(ns, 'mine', {'word': 'secret'})
+        authentication = {'type': 'sasl-scram-sha-256', 'passwordSecret': {'name': 'mine', 'key': 'word'}}
+        user = Resource(ns, 'User', 'shop').create(clusterRef=SINGLE, authentication=authentication)
+        user.wait('Ready')
+        with contextlib.closing(connect(address, 'shop')) as c:
+            token = call(c, 'CreateDelegationToken', 3)
+        assert token_works()
+
+        old = login(ns, 'shop')
+        user.change(authentication={'type': 'sasl-scram-sha-512'}).wait('Ready')
+        expect_write(old, 'orders', '_AUTHENTICATION')
+        assert token_works()
+
+        user.delete()
+        assert not token_works() and ns.secret('chronik') == secret
+
+
+def test_a_running_listener_stays_anonymous(_):
+    with k.namespace('kept') as ns:
+        node = Resource(ns, 'Standalone').create(insecure=True)
+        node.wait('Running')
+        pod = ns.pod('chronik-0')
+
+        # The operator of 0.1.6 made these objects without `insecure`, and wrote no annotation.
+        node.change(paused=True, insecure=None).wait('Paused')
+        ns.kubectl('annotate', 'statefulset', 'chronik', 'chronik.io/kept-anonymous-')
+        node.change(paused=False).wait('Running')
+        Resource(ns, 'Topic', 'orders').create(clusterRef=SINGLE).wait('Ready')
+        node.change(serviceType='NodePort').wait('Error', 'has no logins')
+        node.change(serviceType=None).wait('Running')
+        assert ns.pod('chronik-0') is pod and nodes.admits_anonymous(ns)
+
+        node.change(insecure=True).wait('Running')
+        node.change(insecure=None).wait('Running')
+        assert not nodes.admits_anonymous(ns)
+        Resource(ns, 'Topic', 'orders').change(partitions=9).wait('Ready')
+
+
 def test_a_renewed_certificate(d):
     names = 'DNS:*.chronik-nodes.safe.svc,DNS:chronik.safe.svc'
     with k.namespace('safe') as ns:
@@ -136,7 +189,7 @@ def test_topics_on_a_single_node(_):
         )
         early.wait('Pending', 'there is no ChronikStandalone')
         node = Resource(ns, 'Standalone').create(
-            kafkaPort=9000, serviceAnnotations={'team': 'shop'}, walProfile='auto', metricsPort=9100
+            insecure=True, kafkaPort=9000, serviceAnnotations={'team': 'shop'}, walProfile='auto', metricsPort=9100
         )
         node.wait('Running')
         assert ns.get('services', 'chronik')['metadata']['annotations'] == {'team': 'shop'}
@@ -174,8 +227,9 @@ def test_topics_on_a_single_node(_):
             Resource(ns, 'User', 'shop').delete()
 
             Resource(ns, 'Cluster').create().wait('Error', 'does not belong to this resource')
-            node.change(serviceType='NodePort').wait('Error', 'has no logins')
-            node.change(insecure=True, image='chronik:2').wait('Running')
+            listeners = [{'name': 'kafka', 'port': 9000}]
+            node.change(insecure=None, listeners=listeners).wait('Error', 'set insecure: true')
+            node.change(insecure=True, serviceType='NodePort', image='chronik:2').wait('Running')
             assert (
                 ns.pod('chronik-0').wanted['image'] == 'chronik:2'
                 and ns.get('services', 'chronik')['spec']['type'] == 'NodePort'
@@ -202,7 +256,7 @@ def test_a_deleted_topic_is_restored(_):
         Resource(ns, 'Cluster').create(config={'undo.ms': '86400000'}).wait('Running')
         topic = Resource(ns, 'Topic', 'traffic')
         first = apply().wait('Ready')['topicId']
-        with Traffic('chronik.undo.svc:9092') as t:
+        with Traffic('chronik.undo.svc:9092', nodes.login(ns, 'chronik-operator')) as t:
             pass
         topic.delete()
         (old,) = deleted()

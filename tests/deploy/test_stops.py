@@ -5,6 +5,7 @@ import pathlib
 import time
 
 import kube
+import nodes
 import pytest
 from fixtures import issue, put_secret, refusal
 from kube import wait
@@ -40,12 +41,11 @@ def test_an_update_waits_for_a_pod_that_is_down(_):
         ns.kubectl('apply', '-f-', input=text.replace('image: chronik', f'image: {image}'))
 
     with k.namespace('down') as ns:
-        put_secret(
-            ns, 'chronik', {'admin-key': 'the-key-of-the-administrators', 'cluster-secret': 'the-secret-of-the-cluster'}
-        )
+        keys = {'admin-key': 'the-key-of-the-administrators', 'cluster-secret': 'the-secret-of-the-cluster'}
+        put_secret(ns, 'chronik', {**keys, 'password-admin': 'secret'})
         apply('chronik')
         ns.wait_ready(3)
-        with Traffic('chronik.down.svc:9092') as t:
+        with Traffic('chronik.down.svc:9092', nodes.login(ns)) as t:
             hold_down(ns, 'chronik-0')
             others = ns.pod('chronik-1'), ns.pod('chronik-2')
             apply('chronik:2')
@@ -68,7 +68,7 @@ def test_no_pod_waits_in_vain(_):
     with k.namespace('vain') as ns:
         ns.helm('install', 'chronik', kube.CHART)
         ns.wait_ready(3)
-        with Traffic('chronik.vain.svc:9092') as t:
+        with Traffic('chronik.vain.svc:9092', nodes.login(ns)) as t:
             admin = kafka('.admin').AdminClient(t.options)
             admin.create_topics([kafka('.admin').NewTopic('pairs', 3, 2)])['pairs'].result()
             wait(

@@ -272,11 +272,12 @@ spec:
                   type: object
                 type: array
               insecure:
-                description: Allows access from outside of Kubernetes without a login.
+                description: Allows listeners without a login, and takes the login
+                  off the default listener.
                 type: boolean
               listeners:
                 description: The ports for clients. The default is 9092, internal,
-                  without TLS and logins.
+                  with logins unless insecure is set.
                 items:
                   description: Listener is a port for Kafka's clients.
                   properties:
@@ -305,8 +306,8 @@ spec:
                       minimum: 1
                       type: integer
                     sasl:
-                      description: Whether clients log in. One such listener turns
-                        ACLs on for all listeners.
+                      description: Whether clients log in. Without it, the spec needs
+                        insecure. One such listener turns ACLs on for all listeners.
                       type: boolean
                     tls:
                       type: boolean
@@ -500,8 +501,9 @@ spec:
                 description: TLS is the nodes' certificate.
                 properties:
                   betweenNodes:
-                    description: Whether nodes encrypt their own traffic. The default
-                      is true. In a running cluster, begin with false.
+                    description: Whether nodes use this certificate between them,
+                      in place of keys that they draw. The default is true. In a running
+                      cluster, begin with false.
                     type: boolean
                   secret:
                     description: A Secret with tls.crt, tls.key and ca.crt. A renewal
@@ -849,7 +851,8 @@ spec:
                   type: object
                 type: array
               insecure:
-                description: Allows access from outside of Kubernetes without a login.
+                description: Allows listeners without a login, and takes the login
+                  off the default listener.
                 type: boolean
               kafkaPort:
                 description: The port for clients, if there are no listeners. The
@@ -860,7 +863,7 @@ spec:
                 type: integer
               listeners:
                 description: The ports for clients. The default is 9092, internal,
-                  without TLS and logins.
+                  with logins unless insecure is set.
                 items:
                   description: Listener is a port for Kafka's clients.
                   properties:
@@ -889,8 +892,8 @@ spec:
                       minimum: 1
                       type: integer
                     sasl:
-                      description: Whether clients log in. One such listener turns
-                        ACLs on for all listeners.
+                      description: Whether clients log in. Without it, the spec needs
+                        insecure. One such listener turns ACLs on for all listeners.
                       type: boolean
                     tls:
                       type: boolean
@@ -1056,8 +1059,9 @@ spec:
                 description: TLS is the nodes' certificate.
                 properties:
                   betweenNodes:
-                    description: Whether nodes encrypt their own traffic. The default
-                      is true. In a running cluster, begin with false.
+                    description: Whether nodes use this certificate between them,
+                      in place of keys that they draw. The default is true. In a running
+                      cluster, begin with false.
                     type: boolean
                   secret:
                     description: A Secret with tls.crt, tls.key and ca.crt. A renewal

@@ -2,11 +2,13 @@ package objects
 
 import (
 	"bytes"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
@@ -133,11 +135,12 @@ podTemplate:
 
 func TestRefusals(t *testing.T) {
 	for spec, want := range map[string]string{
-		"listeners: [{name: out, port: 1, type: nodeport, nodePortBase: 30000}]": "listener out is external",
-		"listeners: [{name: in, port: 1, type: internal, tls: true}]":            "Listener in has TLS and no certificate",
-		"env: [{name: CHRONIK_SASL_USERS, value: 'a:b'}]":                        "CHRONIK_SASL_USERS cannot be",
-		"config: {http_port: '1'}":                                               "http_port cannot be",
-		"podTemplate: {spec: {containers: [{image: nameless}]}}":                 "podTemplate",
+		"listeners: [{name: out, port: 1, type: nodeport, nodePortBase: 30000}]":  "listener out has no logins",
+		"listeners: [{name: in, port: 1, type: internal}]":                        "listener in has no logins; give it sasl: true, or set insecure: true",
+		"listeners: [{name: in, port: 1, type: internal, tls: true, sasl: true}]": "Listener in has TLS and no certificate",
+		"env: [{name: CHRONIK_SASL_USERS, value: 'a:b'}]":                         "CHRONIK_SASL_USERS cannot be",
+		"config: {http_port: '1'}":                                                "http_port cannot be",
+		"podTemplate: {spec: {containers: [{image: nameless}]}}":                  "podTemplate",
 	} {
 		if _, _, err := cluster(spec).Render(must(chart.Load(chartDirectory)), 3, nothing); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: got %v", spec, err)
@@ -145,20 +148,71 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// Each spec is applied to the StatefulSet that the one before has left.
+func TestOnlyARunningListenerStaysAnonymous(t *testing.T) {
+	const released = `{spec: {template: {spec: {containers: [{env: [
+		{name: CHRONIK_LISTENER_SECURITY_PROTOCOL_MAP, value: "KAFKA:PLAINTEXT,SAFE:SASL_SSL"}]}]}}}}`
+	type step struct{ spec, want string }
+	for before, steps := range map[string][]step{
+		"{}": {
+			{"{}", `"KAFKA:SASL_PLAINTEXT"`},
+			{"insecure: true", `"KAFKA:PLAINTEXT"`},
+			{"listeners: [{name: kafka, port: 1, type: internal}]", "listener kafka has no logins"},
+			{"{}", `"KAFKA:SASL_PLAINTEXT"`},
+		},
+		released: {
+			{"listeners: [{name: safe, port: 1, type: internal}]", "listener safe has no logins"},
+			{"listeners: [{name: kafka, port: 1, type: nodeport, nodePortBase: 30000}]", "listener kafka has no logins"},
+			{"{}", `"KAFKA:PLAINTEXT"`},
+			{"listeners: [{name: kafka, port: 1, type: internal}]", `"KAFKA:PLAINTEXT"`},
+			{"listeners: [{name: kafka, port: 1, type: internal, sasl: true}]", `"KAFKA:SASL_PLAINTEXT"`},
+			{"{}", `"KAFKA:SASL_PLAINTEXT"`},
+		},
+	} {
+		var old fields
+		must(0, yaml.Unmarshal([]byte(strings.ReplaceAll(before, "\t", " ")), &old))
+		lookup := func(_, kind, _, _ string) (fields, error) {
+			if kind != "StatefulSet" {
+				return fields{}, nil
+			}
+			return old, nil
+		}
+
+		for _, s := range steps {
+			c, running := cluster(s.spec), &appsv1.StatefulSet{}
+			must(0, yaml.Unmarshal(asJSON(old), running))
+			c.Kept = KeptAnonymous(running)
+
+			set, _, err := c.Render(must(chart.Load(chartDirectory)), 3, lookup)
+			if err == nil {
+				old = set.Object
+			}
+			if got := fmt.Sprint(err, string(asJSON(set))); !strings.Contains(got, s.want) {
+				t.Errorf("%s: %s is missing in %s", s.spec, s.want, got)
+			}
+		}
+	}
+}
+
 // If one of the two hashes changes, the next release of the operator restarts its users' pods.
 func TestRevision(t *testing.T) {
-	plain := cluster("{}").Revision()
+	running := cluster("{}")
+	running.Kept = []string{"kafka"}
+	plain := running.Revision()
 	if got := plain + " " + cluster(everything).Revision(); got != "a61284ecf822d1b8 33e1d5cd651c2d09" {
 		t.Errorf("the revisions have changed: %s", got)
 	}
 	for spec, restarts := range map[string]bool{
 		"{replicas: 5, storage: {size: 1Ti}, paused: true, finalizeUpgrade: a, updateStrategy: {restartDelaySecs: 1}}": false,
 
+		"insecure: true": false,
 		"image: other":   true,
 		"config: {a: b}": true,
 		"podTemplate: {metadata: {annotations: {restart: '1'}}}": true,
 	} {
-		if (cluster(spec).Revision() != plain) != restarts {
+		changed := cluster(spec)
+		changed.Kept = running.Kept
+		if (changed.Revision() != plain) != restarts {
 			t.Errorf("%s: restarts should be %t", spec, restarts)
 		}
 	}
