@@ -23,7 +23,7 @@ from api import Api, Refused, path_of
 from container import Image
 from kubelet import Kubelet
 
-from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, namespaces, until
+from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, namespaces, releases, until
 from lib.bare import need
 from lib.image import root as dockerfile_root
 from lib.runner import skip
@@ -129,6 +129,12 @@ def quick_root(chronikd=CHRONIKD):
         cp -L --parents $(ldd {chronikd} $opened | grep -o '/[^ ]*[.]so[.0-9]*' | sort -u) {root}
         for name in sh sed cat grep kill sleep timeout wget; do ln -s busybox {root}/bin/$name; done""")
     return root
+
+
+def released_image():
+    """The last release's chronikd, with the variables of that release's Dockerfile."""
+    root = quick_root(releases.built(releases.LAST))
+    return Image(root, env={'CHRONIK_DATA_DIR': '/data', 'CHRONIK_KAFKA_ENVIRONMENT': 'true'})
 
 
 class Kubernetes(contextlib.ExitStack):

@@ -16,7 +16,7 @@ from kube import wait
 from nodes import PODS
 from traffic import Traffic, kafka
 
-from lib import ROOT, raw, releases
+from lib import ROOT, raw
 from lib.security import connect
 
 README = 'examples/kubernetes/README.md'
@@ -243,6 +243,5 @@ pytestmark = kube.isolated()
 @pytest.fixture(scope='module', autouse=True)
 def prepared():
     global k
-    root, released = kube.image_root(), releases.built(releases.LAST)
-    with kube.Kubernetes({'chronik': root, 'released': kube.quick_root(released)}) as k:
+    with kube.Kubernetes({'chronik': kube.image_root(), 'released': kube.released_image()}) as k:
         yield

@@ -13,7 +13,7 @@ from nodes import PODS
 from operating import Operator, Resource, one_out_at_most
 from traffic import Traffic
 
-from lib import ROOT, releases
+from lib import ROOT
 
 QUICK = {'updateStrategy': {'restartDelaySecs': 0}}
 
@@ -245,6 +245,6 @@ pytestmark = kube.isolated(operating.image)
 def prepared():
     global k
     IMAGES = dict.fromkeys(('chronik', 'chronik:2'), kube.image_root())
-    IMAGES['released'] = kube.quick_root(releases.built(releases.LAST))
+    IMAGES['released'] = kube.released_image()
     with kube.Kubernetes(IMAGES) as k:
         yield
