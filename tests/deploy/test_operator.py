@@ -208,7 +208,7 @@ def test_a_backup_outlives_all_volumes(_):
             'the empty nodes do not wait for their cluster',
         )
         cluster.wait('Degraded', 'no leader')
-        cluster.delete()
+        ns.kubectl('delete', 'ccl/chronik', '--cascade=foreground', '--timeout=200s')
         ns.kubectl('delete', 'pvc', '-l', 'app=chronik', '--timeout=200s')
         cluster.create(**spec, recoverFrom='file:///store').wait('Running')
         nodes.wait_whole(ns, 3)
