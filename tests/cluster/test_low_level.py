@@ -46,8 +46,8 @@ def stored(folder, text, kind=Mixed, **more):
 
 
 def is_raised(cluster, node):
-    """The level of 0.1.6 gives `identity` this form."""
-    return form_of(cluster, node) == 'chronik-directory=4'
+    """From level 8 on, each level has its own form of `identity`."""
+    return form_of(cluster, node) > 'chronik-directory=2'
 
 
 def form_of(cluster, node):
