@@ -611,16 +611,15 @@ def a_lost_key(w):
     c.start(2)
     yield types.SimpleNamespace(logged=lambda: c.log(2))
 
-    members.change(c, 1, 'replace-node', '2')
+    until(lambda: ctl(member(c, 1), 'cluster', 'replace-node', '2').returncode == 0)
     until(lambda: c.ready(2))
     yield member(c, 2)
 
 
 @case('clear-text', 'upgrade-due')
 def a_node_of_0_1_6(w):
-    c = w.enter_context(contextlib.closing(Mixed(w.d, *KEY_FLAG)))
-    c.own_options = ['--debug-cluster-keys']
-    c.earlier = {3}
+    c = w.enter_context(contextlib.closing(Mixed(w.d)))
+    c.options, c.own_options, c.earlier = KEY_FLAG, ['--debug-cluster-keys'], {3}
     c.start_all()
     yield member(c, 1)
 
