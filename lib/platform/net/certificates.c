@@ -157,6 +157,7 @@ static int make(cnk_net_certificates *certs, cnk_net_tls_use use, const cnk_net_
                                .clients = clients,
                                .versions = cnk_net_tls_versions(c),
                                .dials = use == CNK_NET_TLS_DIALS,
+                               .is_busy = use == CNK_NET_TLS_DIALS || use == CNK_NET_TLS_NODES,
                                .entropy = certs->options.io->entropy,
                                .entropy_self = certs->options.io->entropy_self};
     chronik_error why = CHRONIK_ERROR_INIT;

@@ -83,6 +83,7 @@ static int make_context(cnk_node_key *key, bool dials, chronik_error *err) {
                                      .dials = dials,
                                      .foreign = dials, /* so that the server name is sent */
                                      .any_certificate = true,
+                                     .is_busy = true,
                                      .entropy = key->entropy,
                                      .entropy_self = key->entropy_self};
     rc = cnk_net_tls_open(provider, &options, err, &key->tls[dials]);

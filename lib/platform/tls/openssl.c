@@ -30,7 +30,7 @@ enum {
     VERIFY_FAIL_IF_NO_PEER_CERT = 2,
     TLS1_2 = 0x0303,
     TLS1_3 = 0x0304,
-    ERROR_WANT_READ = 2,
+    WANT_READING = 3,
     ERROR_ZERO_RETURN = 6,
     BIO_TYPE_SOURCE_SINK = 0x0400,
     BIO_RETRY_READ = 0x01 | 0x08,
@@ -44,8 +44,8 @@ enum {
 #define OP_CIPHER_SERVER_PREFERENCE (UINT64_C(1) << 22)
 #define OP_NO_RENEGOTIATION (UINT64_C(1) << 30)
 
-/* For the nodes' own keys. AES-128 is as strong as their P-256, and quicker than OpenSSL's first choice. */
-#define NODE_SUITES "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+/* AES-128 is as strong as the key exchange, and quicker than OpenSSL's first choice. */
+#define BUSY_SUITES "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 
 typedef int password_callback(char *buf, int size, int writes, void *arg);
 
@@ -84,6 +84,7 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, SSL_read, (void *ssl, void *to, int len))                                                                   \
     X(int, SSL_write, (void *ssl, const void *from, int len))                                                          \
     X(int, SSL_shutdown, (void *ssl))                                                                                  \
+    X(int, SSL_want, (const void *ssl))                                                                                \
     X(int, SSL_get_error, (const void *ssl, int result))                                                               \
     X(void *, SSL_get1_peer_certificate, (const void *ssl))                                                            \
     X(void *, SSL_get0_verified_chain, (const void *ssl))                                                              \
@@ -128,7 +129,6 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, PEM_write_bio_PrivateKey, (void *bio, const void *key, const void *cipher, const unsigned char *secret,     \
                                       int len, password_callback *password, void *arg))                                \
     X(void, ERR_clear_error, (void))                                                                                   \
-    X(unsigned long, ERR_peek_error, (void))                                                                           \
     X(unsigned long, ERR_get_error, (void))                                                                            \
     X(const char *, ERR_reason_error_string, (unsigned long error))
 /* clang-format on */
@@ -143,7 +143,7 @@ static struct {
 struct cnk_tls_context {
     void *context;
     void *authorities; /* a stack of certificates; NULL: none */
-    bool dials, foreign, any_name, any_certificate;
+    bool dials, foreign, any_name, any_certificate, is_busy;
 };
 
 struct cnk_tls_session {
@@ -152,6 +152,7 @@ struct cnk_tls_session {
     cnk_tls_wire *wire;
     uint8_t *peer; /* the other side's certificate, once somebody has asked */
     bool keeps_buffers;
+    bool may_have_more; /* the last read has filled its buffer, so the rest of a record may wait */
     char host[CNK_TLS_HOST_BYTES];
 };
 
@@ -398,7 +399,7 @@ static bool configure(void *context, const cnk_tls_options *o) {
     static const int modes[] = {0, VERIFY_PEER, VERIFY_PEER | VERIFY_FAIL_IF_NO_PEER_CERT};
     ssl.SSL_CTX_set_options(context,
                             OP_NO_TICKET | OP_NO_COMPRESSION | OP_CIPHER_SERVER_PREFERENCE | OP_NO_RENEGOTIATION);
-    ssl.SSL_CTX_ctrl(context, CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
+    if (!o->is_busy) ssl.SSL_CTX_ctrl(context, CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
     ssl.SSL_CTX_ctrl(context, CTRL_SESS_CACHE_MODE, 0, NULL);
     ssl.SSL_CTX_set_verify(context, o->dials ? VERIFY_PEER : modes[o->clients],
                            o->any_certificate ? accept_certificate : NULL);
@@ -408,7 +409,7 @@ static bool configure(void *context, const cnk_tls_options *o) {
            ssl.X509_STORE_set_flags(ssl.SSL_CTX_get_cert_store(context), V_FLAG_PARTIAL_CHAIN) &&
            ssl.SSL_CTX_set_num_tickets(context, 0) &&
            (o->foreign || (ssl.SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") &&
-                           (!o->any_certificate || ssl.SSL_CTX_set_ciphersuites(context, NODE_SUITES))));
+                           (!o->is_busy || ssl.SSL_CTX_set_ciphersuites(context, BUSY_SUITES))));
 }
 
 static int context_open(const cnk_tls_options *o, chronik_error *err, cnk_tls_context **ret, int64_t *ret_left_s) {
@@ -419,6 +420,7 @@ static int context_open(const cnk_tls_options *o, chronik_error *err, cnk_tls_co
     c->foreign = o->foreign;
     c->any_name = o->any_name;
     c->any_certificate = o->any_certificate;
+    c->is_busy = o->is_busy;
     c->context = ssl.SSL_CTX_new(o->dials ? ssl.TLS_client_method() : ssl.TLS_server_method());
     int rc = c->context && configure(c->context, o) ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc && o->foreign && !o->authorities && !o->any_certificate)
@@ -464,14 +466,12 @@ static int session_new(cnk_tls_context *c, cnk_tls_wire *wire, cnk_tls_session *
     return 0;
 }
 
-/* Errors are a thread's, so the last one's are forgotten before each call. */
+/* SSL_get_error would take an older error of this thread for the reason of a call that only wants more bytes. */
 static int code_of(const cnk_tls_session *s, int result) {
     if (s->wire->out.error) return CHRONIK_ENOMEM;
-    switch (ssl.SSL_get_error(s->ssl, result)) {
-    case ERROR_WANT_READ: return CHRONIK_EAGAIN;
-    case ERROR_ZERO_RETURN: return CHRONIK_ECLOSED;
-    default: return CHRONIK_EPROTO;
-    }
+    if (ssl.SSL_want(s->ssl) == WANT_READING && s->wire->in_len == 0) return CHRONIK_EAGAIN;
+
+    return ssl.SSL_get_error(s->ssl, result) == ERROR_ZERO_RETURN ? CHRONIK_ECLOSED : CHRONIK_EPROTO;
 }
 
 static int handshake(cnk_tls_session *s, chronik_error *err) {
@@ -493,15 +493,19 @@ static int handshake(cnk_tls_session *s, chronik_error *err) {
 
 /* OpenSSL would allocate and free a buffer for each record. The read that finds the wire empty frees it. */
 static void keep_buffers(cnk_tls_session *s, bool keeps) {
-    if (keeps != s->keeps_buffers)
-        ssl.SSL_ctrl(s->ssl, keeps ? CTRL_CLEAR_MODE : CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
+    if (s->context->is_busy || keeps == s->keeps_buffers) return;
+
+    ssl.SSL_ctrl(s->ssl, keeps ? CTRL_CLEAR_MODE : CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
     s->keeps_buffers = keeps;
 }
 
 static ssize_t session_read(cnk_tls_session *s, void *to, size_t len) {
+    /* OpenSSL takes one record at a time from the wire. A read that finds none costs as much as a small message. */
+    if (s->context->is_busy && s->wire->in_len == 0 && !s->may_have_more) return CHRONIK_EAGAIN;
+
     keep_buffers(s, s->wire->in_len > 0);
-    if (ssl.ERR_peek_error()) ssl.ERR_clear_error(); /* which visits every slot of the queue */
     const int n = ssl.SSL_read(s->ssl, to, len > INT32_MAX ? INT32_MAX : (int)len);
+    s->may_have_more = n > 0 && (size_t)n == len;
     return n > 0 ? n : code_of(s, n);
 }
 

@@ -44,6 +44,7 @@ typedef struct cnk_tls_options {
     bool any_name; /* with `foreign`: the certificate may be for another host */
     /* Nobody need have signed the other side's certificate. A server still insists on one if `clients` says so. */
     bool any_certificate;
+    bool is_busy; /* sessions are few, and carry many small messages: they spend memory to save time */
 } cnk_tls_options;
 
 /* A foreign server's flawed certificate fails the handshake with this text, and the flaw. */
