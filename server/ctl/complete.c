@@ -13,6 +13,7 @@
 #include "common/text.h"
 #include "admin.h"
 #include "client.h"
+#include "connections.h"
 #include "context.h"
 #include "daemon.h"
 #include "group.h"
@@ -109,6 +110,8 @@ static void offer_names(const char *kind) {
         for (int i = 0; i < CTL_QUOTAS; i++) offer(ctl_quota_names[i], NULL);
     else if (strcmp(kind, "key-type") == 0)
         for (int i = 0; i < CTL_KEY_TYPES; i++) offer(ctl_key_type_names[i], NULL);
+    else if (strcmp(kind, "sort") == 0)
+        for (const char *const *key = ctl_connection_keys; *key; key++) offer(*key, NULL);
     else if (strcmp(kind, "compression") == 0)
         for (const char *const *codec = (const char *const[]){"gzip", "snappy", "lz4", "zstd", NULL}; *codec; codec++)
             offer(*codec, NULL);

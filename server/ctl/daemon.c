@@ -1,4 +1,4 @@
-/* check, cluster, backup, erase, link, schedule, schema, search, sql and undo ask the node over HTTP, with the code in common/. locate.c finds it.
+/* check, connections, cluster, backup, erase, link, schedule, schema, search, sql and undo ask the node over HTTP, with the code in common/. locate.c finds it.
  * TLS and a login follow from the client's properties, as for the other commands. */
 #include "daemon.h"
 
@@ -19,6 +19,7 @@
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/store.h"
+#include "connections.h"
 #include "data_dir.h"
 #include "erase.h"
 #include "link.h"
@@ -189,6 +190,7 @@ static int run_with_node(const ctl *c, int (*run)(const ctl *c, const chronik_co
 }
 
 int ctl_check_nodes(const ctl *c) { return run_with_node(c, ctl_check_run); }
+int ctl_connections(const ctl *c) { return run_with_node(c, ctl_connections_run); }
 int ctl_erase(const ctl *c) { return run_with_node(c, ctl_erase_run); }
 int ctl_link(const ctl *c) { return run_with_node(c, ctl_link_run); }
 

@@ -13,6 +13,7 @@ const char *ctl_node_try_get(const ctl *c, const char *target, int timeout_s);
 int ctl_cluster(const ctl *c);
 int ctl_backup(const ctl *c);
 int ctl_check_nodes(const ctl *c);
+int ctl_connections(const ctl *c);
 int ctl_erase(const ctl *c);
 int ctl_link(const ctl *c);
 int ctl_schedule_list(const ctl *c);

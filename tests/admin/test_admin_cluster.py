@@ -37,6 +37,7 @@ SHARED = {
     '/admin/groups': [],
     '/admin/groups/{group}': [],
     '/admin/users': [],
+    '/admin/connections': ['count', 'connections'],
     '/_page/rights': [],
     '/_page/topics': ['now'],
     '/_page/groups': ['now'],

@@ -387,6 +387,10 @@ ADMIN = [
     example('POST /admin/links/{link}/reset', body={'topics': 'orders', 'to': 'earliest'}, on=link, status=404),
     example('POST /admin/links/{link}/promote', body={'topics': 'orders'}, on=link, status=400),
     example('GET /admin/clients'),
+    example(
+        'GET /admin/connections',
+        'node=1 ip=127.0.0.1 listener=none user=none client-id=none text=none sort=age reverse=true limit=5',
+    ),
     example('GET /admin/users'),
     example('DELETE /admin/users/{user}', on=user),
     example('POST /admin/users', body={'user': 'scratch', 'password': 'secret'}, on=no_user, status=201),

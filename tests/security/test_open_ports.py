@@ -2,26 +2,61 @@
 
 import contextlib
 import subprocess
+import types
 from pathlib import Path
 
 import pytest
 
-from lib import Daemon, clean_env, raw, run
-from lib.ctl import ctl
+from lib import NODES, Cluster, Daemon, clean_env, raw, run, until
+from lib.ctl import OtherOutcome, ctl
 from lib.embedded import chronik
+from lib.members import http_port
 from lib.secured import ask
-from lib.security import certificate, set_password
+from lib.security import AUTHORIZER, allow, certificate, set_password
 
 pytestmark = pytest.mark.isolated(flags=['--map-root-user', '--net'])
-POLICY_VIOLATION = 44
+CLUSTER_AUTHORIZATION_FAILED, POLICY_VIOLATION = 31, 44
 OPEN = '--listeners=PLAINTEXT://0.0.0.0:9092'
 NAMED = 'port 9092 admits anonymous clients'
 USERS = '--sasl-users=alice:change-me'
+REMOTE = '192.0.2.1'  # this network has it on its loopback interface
 
 
 @pytest.fixture(scope='module', autouse=True)
 def loopback():
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+    subprocess.run(['ip', 'address', 'add', REMOTE, 'dev', 'lo'], check=True)
+
+
+class Differing(Cluster):
+    """`listeners`: of some nodes, with {} for the node's Kafka port. The others listen on loopback."""
+
+    def __init__(self, folder, listeners, *options):
+        super().__init__(folder, relayed=False, options=options)
+        self.listeners = listeners
+
+    def command(self, node, *more):
+        argv, env = super().command(node, *more)
+        own = self.listeners.get(node, '')
+        return [*argv, *own.format(self.ports[node][0]).split()], env
+
+    def member(self, node):
+        """What users_route needs of a broker, and its directory."""
+        return types.SimpleNamespace(addresses={'http': f'127.0.0.1:{http_port(self, node)}'}), self.path(node, 'data')
+
+    def post_user(self, node, user):
+        return post_user(*self.member(node), user)
+
+    def start_all(self, *more):
+        """Also waits until all nodes hear each other."""
+        super().start_all(*more)
+        until(lambda: all(users_route(*self.member(n), 'GET /admin/connections').status == 200 for n in NODES))
+
+
+def anonymous(address, client_id):
+    c = raw.Connection(address, client_id=client_id)
+    c.metadata()
+    return c
 
 
 def users_route(b, d, request, body=None):
@@ -42,8 +77,90 @@ def test_no_interface_adds_a_user_beside_an_open_port(d):
 
 
 def test_the_library_adds_none_either(d):
-    with chronik.Node(d, kafka_enable=True, bind_addr='0.0.0.0') as node, pytest.raises(chronik.Error, match=NAMED):
+    with (
+        chronik.Node(d, kafka_enable=True, bind_addr='0.0.0.0') as node,
+        contextlib.closing(anonymous(f'{REMOTE}:9092', 'billing')),
+        pytest.raises(chronik.Error, match=f"{NAMED}.*sasl.users.*'billing' at {REMOTE}"),
+    ):
         chronik.Admin(node).set_user('bob', 'secret')
+
+
+def test_the_refusal_names_the_anonymous_clients(d):
+    with Daemon(d, OPEN, '--shards=3') as b:
+        ctl(b.kafka, 'user', 'add', 'bob', given=b'secret\n', code=1, words=['No other anonymous client'])
+
+        clients = [anonymous(f'{REMOTE}:9092', name) for name in ('billing', 'billing', "\x1b[2J'\n", 'x' * 200)]
+        names = [f"'billing' at {REMOTE}", "'\\x1b[2J\\x27\\x0a' at", f"'{'x' * 40}...' at"]
+        ctl(b.kafka, 'user', 'add', 'bob', given=b'secret\n', code=1, words=names)
+        error = post_user(b, d, 'bob').body['error']
+        assert [error.count(name) for name in names] == [1, 1, 1] and 'more' not in error, error
+
+        for client in clients:
+            client.close()
+        clients = [anonymous(b.kafka, f'app-{n}') for n in range(8)]
+        until(lambda: "and 3 more; see 'chronik-ctl connections" in post_user(b, d, 'bob').body['error'])
+
+
+def test_with_acls_only_those_who_may_describe_the_cluster_learn_the_names(d):
+    acls = [f'--authorizer-class-name={AUTHORIZER}', '--allow-everyone-if-no-acl-found=true']
+    with Daemon(d, OPEN, *acls) as b, contextlib.closing(anonymous(f'{REMOTE}:9092', 'billing')) as c:
+        allow(c, 'ANONYMOUS', 'ALTER', 'cluster', host='127.0.0.1')
+        assert set_password(c, 'bob', 'secret') == CLUSTER_AUTHORIZATION_FAILED
+        ctl(b.kafka, 'user', 'add', 'bob', given=b'secret\n', code=1, words=[NAMED, 'billing'])
+        assert post_user(b, d, 'bob').status == 409
+
+        ctl(b.kafka, 'acl', 'add', 'ANONYMOUS', 'describe', '--cluster', '--deny')
+        with pytest.raises(OtherOutcome, match=f"(?s)'billing' is not in.*{NAMED}"):
+            ctl(b.kafka, 'user', 'add', 'bob', given=b'secret\n', code=1, words=['billing'])
+
+
+@pytest.mark.parametrize('acls', [[], [f'--authorizer-class-name={AUTHORIZER}', '--super-users=User:ANONYMOUS']])
+def test_every_node_refuses_while_one_is_open(d, acls):
+    own = {3: '--listeners=PLAINTEXT://0.0.0.0:{0} --advertised-listeners=PLAINTEXT://127.0.0.1:{0}'}
+    with contextlib.closing(Differing(d, own, '--shards=2', *acls)) as c:
+        c.start_all()
+        client = anonymous(f'{REMOTE}:{c.ports[3][0]}', 'billing')
+        words = [f'port {c.ports[3][0]} of node 3 admits anonymous clients', f"'billing' at {REMOTE}"]
+
+        for node in NODES:
+            assert set_password(raw.Connection(c.address_of(node)), 'bob', 'secret') == POLICY_VIOLATION
+            status, body, _ = c.post_user(node, 'bob')
+            assert status == 409 and all(w in body['error'] for w in words), body
+        ctl(c.address, 'user', 'add', 'bob', given=b'secret\n', code=1, words=words)
+        client.close()
+
+
+def test_a_node_that_is_down_counts_by_its_advertised_listener(d):
+    with contextlib.closing(
+        Differing(d, {3: f'--listeners=PLAINTEXT://:{{0}} --advertised-listeners=PLAINTEXT://{REMOTE}:{{0}}'})
+    ) as c:
+        c.start_all()
+        until(lambda: REMOTE in str(raw.Connection(c.address_of(1)).metadata()))
+        c.kill(3)
+
+        status, body, _ = c.post_user(1, 'bob')
+        assert (
+            status == 409 and 'of node 3 admits' in body['error'] and 'clients of node 3 are unknown' in body['error']
+        )
+
+
+def test_one_node_with_a_login_lets_every_node_add_users(d):
+    own = {
+        1: '--listeners=PLAINTEXT://127.0.0.1:{},SASL_PLAINTEXT://0.0.0.0:9093',
+        3: '--listeners=PLAINTEXT://0.0.0.0:{}',
+    }
+    with contextlib.closing(Differing(d, own)) as c:
+        c.start_all()
+        for node in NODES:
+            until(lambda: c.post_user(node, f'user-{node}').status == 201)  # noqa: B023
+        ctl(
+            c.address,
+            'user',
+            'add',
+            'bob',
+            given=b'secret\n',
+            words=['is stored', 'of node 3 admits anonymous clients'],
+        )
 
 
 def test_an_older_user_gets_a_new_password_and_can_be_deleted(d):

@@ -508,7 +508,8 @@ static int carry_out_for_node(cnk_nodes *n, const cnk_asked *asked, cnk_reader r
     case CNK_ASK_COMPACT: return on_compact(n, asked, r);
     case CNK_ASK_LINKS: return links && links->serve ? links->serve(links->arg, asked, r) : CHRONIK_EUNSUPPORTED;
     case CNK_ASK_TEST: return test ? test->serve(test->kit, asked, r) : CHRONIK_EUNSUPPORTED;
-    case CNK_ASK_FINDINGS: /* services answer these three */
+    case CNK_ASK_FINDINGS: /* services answer these four */
+    case CNK_ASK_CONNECTIONS:
     case CNK_ASK_ERASE:
     case CNK_ASK_SEARCH: return o->search ? o->search(o->hook_arg, asked, r) : CHRONIK_EUNSUPPORTED;
     default: return CHRONIK_EUNSUPPORTED;

@@ -111,6 +111,7 @@ int cnk_kafka_conn_new(cnk_kafka *kafka, const char *listener, const chronik_add
     c->frame_bytes_max = kafka->options.frame_bytes_max;
     c->wake = wake;
     c->wake_arg = arg;
+    c->traffic = cnk_net_traffic_begin(kafka->loop->ops->now_ns(kafka->loop->self));
     cnk_list_init(&c->requests);
     c->id = cnk_broker_connect(kafka->shard, &c->peer);
     cnk_list_push_back(&kafka->conns, &c->node);
@@ -137,6 +138,19 @@ int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name) {
 }
 
 cnk_text cnk_kafka_conn_user(const cnk_kafka_conn *conn) { return conn->principal; }
+
+cnk_net_traffic *cnk_kafka_conn_traffic(cnk_kafka_conn *conn) { return &conn->traffic; }
+
+cnk_net_client cnk_kafka_conn_client(const cnk_kafka_conn *conn) {
+    return (cnk_net_client){.protocol = CNK_NET_KAFKA,
+                            .host = cnk_text_of(conn->peer.host),
+                            .port = conn->peer.port,
+                            .listener = cnk_text_of(conn->listener),
+                            .user = cnk_kafka_conn_principal(conn),
+                            .client_id = cnk_net_label_text(&conn->client_id),
+                            .software = cnk_text_of(conn->software),
+                            .version = cnk_text_of(conn->software_version)};
+}
 
 void cnk_kafka_conn_door(cnk_kafka_conn *conn, const cnk_kafka_door *door) {
     conn->door = door;
@@ -195,6 +209,7 @@ void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c) {
     while (c->share_sessions) cnk_kafka_share_session_end(c, c->share_sessions, c->peer_left);
     cnk_kafka_login_free(c);
     cnk_free((void *)(uintptr_t)c->principal.p);
+    cnk_net_label_free(&c->client_id);
     cnk_free(c->listener);
     cnk_free(c->guest);
     cnk_free(c->asker);

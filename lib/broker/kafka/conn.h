@@ -30,6 +30,7 @@
 #include "broker/auth/auth.h"
 #include "broker/core/broker.h"
 #include "platform/base/metric.h"
+#include "platform/net/client.h"
 
 typedef struct cnk_kafka cnk_kafka;           /* the protocol's part of one shard */
 typedef struct cnk_kafka_conn cnk_kafka_conn; /* one connection */
@@ -46,9 +47,14 @@ typedef struct cnk_kafka_counts {
 /* The API of a row as Kafka names it ("Produce"), *ret_len bytes without a NUL; NULL past the last row. Any thread. */
 const char *cnk_kafka_api_name(size_t row, size_t *ret_len);
 
-/* A listener that admits anonymous clients from other machines. A new user seems to secure such a node, and does not. */
+/* A listener of the cluster that admits anonymous clients from other machines. A new user seems to secure it, and does not. */
 typedef struct cnk_kafka_open_port {
-    char text[256];  /* names the port and the remedy; "": the node has no such listener */
+    chronik_address asker; /* this connection is not named */
+    bool names_clients;    /* the asker may describe the cluster */
+    void (*done)(struct cnk_kafka_open_port *port);
+    /* the result; zeroed at first */
+    int error;
+    char text[1024]; /* names the port, the remedy and the anonymous clients; "": no node has such a listener */
     bool bars_users; /* no listener has a login, so no user may be added */
 } cnk_kafka_open_port;
 
@@ -91,7 +97,9 @@ typedef struct cnk_kafka_options {
         bool (*narrow)(cnk_asker *asker); /* Takes the rights that other nodes refuse; false: none. May be NULL. */
         int32_t (*naming_node)(const cnk_shard *shard, cnk_text user); /* in its sasl.users, or -1. May be NULL. */
     } cluster_rights;
-    cnk_kafka_open_port open_port;
+    /* Returns CNK_DONE if no port can be open, ENOMEM, or CNK_PENDING: `done` follows on the thread of `home`. May be NULL. */
+    int (*find_open_port)(void *arg, cnk_shard *home, cnk_kafka_open_port *port);
+    void *open_port_arg;
     struct cnk_instances *instances; /* clients that push their metrics; borrowed; NULL: none may */
     _Atomic int *log_level;          /* the node's; borrowed; NULL: there is no logger */
     /* Gets the client id of each ApiVersions request, on connections without a login or an authorizer. May be NULL. */
@@ -176,6 +184,11 @@ void cnk_kafka_conn_guest(cnk_kafka_conn *conn, cnk_kafka_guest *guest);
 /* The client has proved who it is: "User:" and this name, once. Without a login: before the first byte is received. ENOMEM. */
 int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name);
 cnk_text cnk_kafka_conn_user(const cnk_kafka_conn *conn); /* that principal; p NULL: none */
+
+/* Returns the connection's traffic. It counts its requests there, and the owner adds the bytes. */
+cnk_net_traffic *cnk_kafka_conn_traffic(cnk_kafka_conn *conn);
+/* Returns the connection as the list of clients shows it, with borrowed texts. The owner knows about TLS, and whether the client is admitted. */
+cnk_net_client cnk_kafka_conn_client(const cnk_kafka_conn *conn);
 
 /* Before the close: the peer has ended the connection, or is gone. Only then do the records that it has locked as a
  * member of a share group use up an attempt. */

@@ -39,6 +39,9 @@ typedef struct users_state {
     user_state *users; /* each name once */
     size_t count;
     cnk_map by_name;
+    cnk_kafka_request *request;
+    cnk_alter_user_scram_credentials_request in;
+    cnk_kafka_open_port open_port;
 } users_state;
 
 /* ---- the answer -------------------------------------------------------------------------------------------------- */
@@ -112,8 +115,7 @@ static void delete_stored(const cnk_kafka_request *r, user_state *u) {
 }
 
 /* The first thing that is wrong is told. */
-static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
-    const cnk_kafka_open_port *open = &r->conn->kafka->options.open_port;
+static void check(const cnk_kafka_request *r, const cnk_kafka_open_port *open, user_state *u, const change *c) {
     const cnk_text name = cnk_kafka_text_of(c->name);
     const cnk_mechanism mechanism = (cnk_mechanism)c->mechanism;
     const bool goes = c->salted.len < 0;
@@ -153,13 +155,13 @@ static int add(cnk_kafka_request *r, users_state *s, const change *c) {
         delete_stored(r, u);
         return 0;
     }
-    check(r, u, c);
+    check(r, &s->open_port, u, c);
     if (u->error) return 0;
     cnk_credential *to = &u->credentials[u->count++];
     to->mechanism = (cnk_mechanism)c->mechanism;
     if (c->salted.len < 0) return 0;
 
-    if (r->conn->kafka->options.open_port.text[0]) u->text = r->conn->kafka->options.open_port.text;
+    if (s->open_port.text[0]) u->text = s->open_port.text;
     to->iterations = (uint32_t)c->iterations;
     to->salt_len = (uint32_t)c->salt.len;
     memcpy(to->salt, c->salt.data, to->salt_len);
@@ -210,20 +212,43 @@ static int start(cnk_kafka_request *r, users_state *s) {
     return s->op.user_count ? cnk_broker_alter_users(cnk_kafka_request_shard(r), &s->op) : CNK_DONE;
 }
 
-int cnk_kafka_handle_alter_user_scram_credentials(cnk_kafka_request *r) {
-    cnk_alter_user_scram_credentials_request in;
-    int code = cnk_kafka_request_decode(r, &in);
-    if (code) return code;
-    const size_t changes = (size_t)in.deletions.count + (size_t)in.upsertions.count;
-    if (changes > CNK_USERS_MAX) return cnk_kafka_too_many(r, CNK_USERS_MAX);
-    users_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
-    if (!s || !(s->users = cnk_kafka_request_alloc(r, changes, sizeof *s->users))) return CHRONIK_ENOMEM;
-    code = add_all(r, s, &in);
+static int change_all(cnk_kafka_request *r, users_state *s) {
+    int code = add_all(r, s, &s->in);
     cnk_map_free(&s->by_name);
     if (code) return code;
+
     code = start(r, s);
     if (code == CNK_PENDING) return CNK_PENDING;
+
     for (size_t i = 0; code < 0 && i < s->op.user_count; i++) s->op.users[i].error = code;
     code = answer(r, s);
     return code ? code : CNK_DONE;
+}
+
+static void on_open_port(cnk_kafka_open_port *port) {
+    users_state *s = CNK_CONTAINER(port, users_state, open_port);
+    cnk_kafka_request *r = s->request;
+
+    const int code = r->conn->closed ? CHRONIK_ECANCELED : port->error ? port->error : change_all(r, s);
+    if (code != CNK_PENDING) cnk_kafka_request_finish(r, code == CNK_DONE ? 0 : code);
+}
+
+int cnk_kafka_handle_alter_user_scram_credentials(cnk_kafka_request *r) {
+    const cnk_kafka_options *o = &r->conn->kafka->options;
+    users_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
+    int code = s ? cnk_kafka_request_decode(r, &s->in) : CHRONIK_ENOMEM;
+    if (code) return code;
+
+    const size_t changes = (size_t)s->in.deletions.count + (size_t)s->in.upsertions.count;
+    if (changes > CNK_USERS_MAX) return cnk_kafka_too_many(r, CNK_USERS_MAX);
+    if (!(s->users = cnk_kafka_request_alloc(r, changes, sizeof *s->users))) return CHRONIK_ENOMEM;
+    if (s->in.upsertions.count == 0 || !o->find_open_port) return change_all(r, s);
+
+    s->request = r;
+    s->open_port.asker = r->conn->peer;
+    s->open_port.names_clients =
+        cnk_shard_may_use(&r->context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME));
+    s->open_port.done = on_open_port;
+    code = o->find_open_port(o->open_port_arg, cnk_kafka_request_shard(r), &s->open_port);
+    return code == CNK_DONE ? change_all(r, s) : code;
 }

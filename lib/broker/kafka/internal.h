@@ -537,6 +537,8 @@ struct cnk_kafka_conn {
     struct cnk_kafka_share_session *share_sessions; /* share_session.h */
     char software[48], software_version[48];        /* as ApiVersions has named them; "": it has not */
     bool has_asked_versions;
+    cnk_net_label client_id; /* of the last request */
+    cnk_net_traffic traffic;
 };
 
 static inline bool cnk_kafka_is_fetch(int key) {

@@ -125,6 +125,9 @@ static void count(const cnk_kafka_request *r) {
     cnk_kafka_counts *counts = r->conn->kafka->options.counts;
     CNK_ASSERT(r->version < CNK_KAFKA_VERSIONS_MAX);
     if (counts) cnk_counter_add(&counts->requests[r->api - cnk_kafka_apis][r->version], 1);
+
+    cnk_net_traffic_add(&r->conn->traffic, CNK_NET_REQUESTS, 1, r->context.begun_ns);
+    cnk_net_label_set(&r->conn->client_id, r->context.client_id);
 }
 
 /* Operations that have looked at the clock at their end say what it was. */

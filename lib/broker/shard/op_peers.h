@@ -29,6 +29,11 @@ int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *qu
 int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, struct cnk_cluster_call *call);
 /* Asks another node for its problems. */
 int cnk_broker_ask_findings(cnk_broker *broker, int32_t node, struct cnk_cluster_call *call);
+/* Asks another node for its clients' connections. EUNSUPPORTED answers it on a node of 0.1.6. */
+int cnk_broker_ask_connections(cnk_broker *broker, int32_t node, const cnk_writer *query,
+                               struct cnk_cluster_call *call);
+/* Returns whether another node's question is that of cnk_broker_ask_connections. */
+bool cnk_broker_is_connections_question(const struct cnk_asked *asked);
 /* Sends a question to the hook `serve` of another node's controls for tests. EUNSUPPORTED answers it where they are off. */
 int cnk_broker_ask_test(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);
 /* Returns whether another node's question is that of cnk_broker_ask_findings. */

@@ -42,6 +42,12 @@ int cnk_broker_ask_findings(cnk_broker *broker, int32_t node, cnk_cluster_call *
     return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_FINDINGS, &(cnk_writer){0}, call);
 }
 
+int cnk_broker_ask_connections(cnk_broker *broker, int32_t node, const cnk_writer *query, cnk_cluster_call *call) {
+    return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_CONNECTIONS, query, call);
+}
+
+bool cnk_broker_is_connections_question(const cnk_asked *asked) { return asked->kind == CNK_ASK_CONNECTIONS; }
+
 int cnk_broker_ask_test(cnk_broker *broker, int32_t node, const cnk_writer *question, cnk_cluster_call *call) {
     return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_TEST, question, call);
 }

@@ -36,6 +36,7 @@ enum {
     CNK_ASK_LEADERS,      /* of any node: which partitions does this third node lead? (controller/leader_relay.c) */
     CNK_ASK_TEST,         /* of any node: its part of a control for tests (controls/relay.c) */
     CNK_ASK_KEYS,         /* of a node with older metadata: these are the nodes' keys (controller/keys.c) */
+    CNK_ASK_CONNECTIONS,  /* of any node: its clients (manage/connection_report.h) */
 };
 
 /* Asks the metadata's leader for a block of producer ids. This and the next three return false if this node has to do

@@ -4,7 +4,8 @@
 
 #include "node/api/call.h"
 
-extern const cnk_api_handler cnk_rest_check_get, cnk_rest_admin_may_stop, cnk_rest_node_change;
+extern const cnk_api_handler cnk_rest_check_get, cnk_rest_connections_get, cnk_rest_admin_may_stop,
+    cnk_rest_node_change;
 extern const cnk_api_handler cnk_rest_topics_get, cnk_rest_topic_change, cnk_rest_topic_delete, cnk_rest_partitions_get;
 extern const cnk_api_handler cnk_rest_records_post, cnk_rest_trim_post, cnk_rest_schedule;
 extern const cnk_api_handler cnk_rest_groups_get, cnk_rest_group_delete, cnk_rest_group_offsets_post;

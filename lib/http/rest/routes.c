@@ -5,6 +5,7 @@
 #include "broker/erase/erase.h"
 #include "broker/schedule/op_schedule.h"
 #include "http/rest/handlers.h"
+#include "node/manage/connection_rows.h"
 #include "platform/http/text.h"
 
 #define CONFIG                                                                                                         \
@@ -167,6 +168,28 @@ static const cnk_api_route routes[] = {
      .handler = &cnk_rest_group_offsets_post, .summary = "Set the offsets of a group that has no members",
      CNK_API_BODY("GroupOffsets", "{\"offsets\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":0}]}"),
      .type = "Empty", .example = "{}"},
+
+    {CNK_API_ROUTE("GET", "/admin/connections", ADMIN_READ, READS, CLUSTER, DESCRIBE),
+     .handler = &cnk_rest_connections_get,
+     CNK_API_PARAMETERS(
+         {"node", CNK_HTTP_NUMBER, 0, INT32_MAX, .description = "only those of this node"},
+         CNK_API_TEXT("ip", "only those from this address, without a port"),
+         CNK_API_TEXT("listener", "only those of this listener"),
+         CNK_API_TEXT("user", "only those of this user, such as alice or ANONYMOUS"),
+         CNK_API_TEXT("client-id", "only those with this client id"),
+         CNK_API_TEXT("text", "only those that have it in any of their texts, in any case"),
+         {"sort", CNK_HTTP_CHOICE, .words = CNK_CONNECTION_KEY_NAMES,
+          .description = "one of: " CNK_CONNECTION_KEY_NAMES ". The first is the default. Rates and the age descend"},
+         CNK_API_FLAG("reverse", "true reverses the order"),
+         {"limit", CNK_HTTP_NUMBER, 0, CNK_CONNECTIONS_LIMIT_MAX,
+          .description = "list only the first so many; `count` includes the others"},
+         CNK_API_PARTIAL),
+     .summary = "The clients' connections on all nodes, with their rates in the last 5 to 10 seconds",
+     .type = "Connections",
+     .example = "{\"count\":1,\"connections\":[{\"node_id\":1,\"address\":\"10.0.0.7:50412\",\"listener\":\"SASL_SSL\","
+                "\"protocol\":\"kafka\",\"tls\":true,\"user\":\"User:alice\",\"client_id\":\"billing\",\"software\":"
+                "\"librdkafka\",\"version\":\"2.6.0\",\"age_ms\":93000,\"received_bytes_per_s\":120400,"
+                "\"sent_bytes_per_s\":2650,\"requests_per_s\":48.2}]}"},
 
     {CNK_API_ROUTE("GET", "/admin/clients", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_rest_clients_get,
      .summary = "The clients that push their metrics to this node, each with its last push", .type = "Clients",

@@ -68,4 +68,7 @@ void cnk_views_close(cnk_views *views) { (void)views; }
 void cnk_views_metrics_put(const cnk_views *views, cnk_writer *to) { (void)views, (void)to; }
 
 void cnk_pgwire_init(cnk_pgwire *port, cnk_api *rest) { (void)port, (void)rest; }
+void cnk_pgwire_each_client(const cnk_pgwire *port, cnk_net_client_visit *visit, void *arg) {
+    (void)port, (void)visit, (void)arg;
+}
 void cnk_pgwire_stop(cnk_pgwire *port) { (void)port; }

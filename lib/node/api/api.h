@@ -21,6 +21,8 @@ typedef struct cnk_api {
     const struct cnk_api_table *const *tables; /* of all routes, in the order in which they are tried; NULL ends them */
     /* Makes a single node the first of a cluster. `list`: its address, or all as in cluster.peers. */
     int (*grow)(chronik_node *node, const char *list, chronik_error *err);
+    /* Visits the shard's connections of all ports but HTTP's, on its thread. */
+    void (*each_client)(struct cnk_api *api, size_t shard, cnk_net_client_visit *visit, void *arg);
 
     /* These three are changed under the runtime's mutex, and other shards read them under it. */
     char admin_key[1024];                /* "": none */

@@ -255,6 +255,7 @@ static int respond(cnk_http_request *r, const cnk_api_match *m) {
     cnk_arena arena = {0};
     const bool has_caller = m->route->access != API_AREA_OPEN;
     if (has_caller) cnk_api_caller_init(&caller, r);
+    if (has_caller) cnk_http_name_user(r->waiter, cnk_api_author(r));
 
     int status = enforce(r, m, has_caller ? &caller : NULL, &arena, &arguments);
     if (status == 200) status = m->route->respond(r);
@@ -272,6 +273,7 @@ static int run_call(cnk_http_request *r, const cnk_api_match *m) {
     cnk_api_dispatch *d = cnk_http_state(r->waiter);
     call->share = d->share;
     d->share = (api_share){0};
+    if (m->route->access != API_AREA_OPEN) cnk_http_name_user(r->waiter, call->author);
 
     const int status = enforce(r, m, &call->caller, &call->arena, &call->arguments);
     if (status == 200) return cnk_api_call_start(call);

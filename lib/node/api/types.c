@@ -166,6 +166,10 @@ static const type answers[] = {
     {"Client", "client_instance_id:string interval_ms:integer terminated:boolean client_id?:string principal?:string "
                "pushed_ms?:integer|null metrics?:ClientMetric[]"},
     {"Clients", "node_id:integer clients:Client[]"},
+    {"Connection", "node_id:integer address:string listener:string protocol:string tls:boolean user:string|null "
+                   "client_id:string|null software:string|null version:string|null age_ms:integer "
+                   "received_bytes_per_s:integer sent_bytes_per_s:integer requests_per_s:number"},
+    {"Connections", "count:integer connections:Connection[]" MISSING},
     {"Users", "users:string[]"},
     {"Acls", "enforced:boolean acls:Acl[]"},
     {"AclsChanged", "not_found?:integer warning?:string"},

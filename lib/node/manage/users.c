@@ -5,7 +5,7 @@
  *     DELETE /admin/users/{user}
  *
  * A user that sasl.users names on some node can be changed only there, so the answer is 409. DELETE still removes a stored password,
- * which would work again without that option. A new user gets 409 too while other machines need no login: cnk_kafka_open_port.
+ * which would work again without that option. A new user gets 409 too while other machines need no login: open_port.h.
  *
  * A password becomes a credential for each mechanism, in a job, for that takes milliseconds; then it is wiped.
  *
@@ -18,6 +18,7 @@
 #include "broker/auth/auth.h"
 #include "node/api/api.h"
 #include "node/api/host_request.h"
+#include "node/manage/open_port.h"
 #include "node/runtime/guards.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
@@ -33,6 +34,7 @@ typedef struct user_change {
     cnk_credential credentials[2];
     cnk_alter_user user;
     cnk_alter_users op;
+    cnk_kafka_open_port open_port;
     int status;          /* of success */
     char why[WHY_BYTES]; /* not empty: the answer is this error, even after a success */
 } user_change;
@@ -126,9 +128,34 @@ static bool take(const cnk_json_value *body, const char *name, char *to, size_t 
     return true;
 }
 
+static void store(user_change *c) {
+    const chronik_io *io = c->call.rt->io;
+
+    c->status = 201;
+    c->user.credential_count = 2;
+    for (size_t i = 0; i < 2; i++) {
+        cnk_credential *to = &c->credentials[i];
+        to->mechanism = i ? CNK_SCRAM_SHA_512 : CNK_SCRAM_SHA_256;
+        to->iterations = ITERATIONS;
+        to->salt_len = SALT_BYTES;
+        io->entropy(io->entropy_self, to->salt, SALT_BYTES);
+    }
+    cnk_service_compute(&c->call.task, io, hash, alter);
+}
+
+static void on_open_port(cnk_kafka_open_port *port) {
+    user_change *c = CNK_CONTAINER(port, user_change, open_port);
+
+    if (port->error)
+        cnk_api_end(&c->call, port->error, -1);
+    else if (port->bars_users)
+        cnk_api_refuse(&c->call, 409, "%s", port->text);
+    else
+        store(c);
+}
+
 static int post_run(cnk_api_call *call, cnk_http_request *r) {
     user_change *c = (user_change *)call;
-    const chronik_io *io = call->rt->io;
     const cnk_json_value *body = NULL;
 
     const int rc = cnk_json_tree(r->content.p, r->content.len, &call->arena, NULL, &body);
@@ -141,20 +168,14 @@ static int post_run(cnk_api_call *call, cnk_http_request *r) {
     c->user.name.p = c->name;
     if (is_configured(call->rest, c->user.name, false, c->why)) return cnk_http_refuse(r, 409, c->why);
 
-    const cnk_kafka_open_port *open = &call->rest->transport->open_port;
-    if (open->bars_users && !cnk_meta_user_find(cnk_shard_image(call->task.shard), c->user.name, CNK_PLAIN))
-        return cnk_http_refuse(r, 409, open->text);
+    c->open_port.names_clients =
+        cnk_runtime_caller_sees(&call->caller, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME));
+    c->open_port.done = on_open_port;
+    const bool is_new = !cnk_meta_user_find(cnk_shard_image(call->task.shard), c->user.name, CNK_PLAIN);
+    const int found = is_new ? cnk_manage_find_open_port(call->rest, call->task.shard, &c->open_port) : CNK_DONE;
+    if (found < 0) return cnk_http_refuse(r, 503, "out of memory");
 
-    c->status = 201;
-    c->user.credential_count = 2;
-    for (size_t i = 0; i < 2; i++) {
-        cnk_credential *to = &c->credentials[i];
-        to->mechanism = i ? CNK_SCRAM_SHA_512 : CNK_SCRAM_SHA_256;
-        to->iterations = ITERATIONS;
-        to->salt_len = SALT_BYTES;
-        io->entropy(io->entropy_self, to->salt, SALT_BYTES);
-    }
-    cnk_service_compute(&call->task, io, hash, alter);
+    if (found == CNK_DONE) store(c);
     return CNK_HTTP_LATER;
 }
 

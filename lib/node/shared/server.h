@@ -3,6 +3,7 @@
 #define CNK_SHARED_SERVER_H
 
 #include "node/runtime/runtime.h"
+#include "platform/net/client.h"
 
 typedef struct cnk_shared_server cnk_shared_server;
 
@@ -20,6 +21,8 @@ int cnk_shared_server_open(cnk_runtime *rt, chronik_error *err, cnk_shared_serve
 const _Atomic bool *cnk_shared_server_grace_begin(cnk_shared_server *server);
 /* Begins to accept clients. `addresses` is the text of the event READY. Returns 0 or ENOMEM. */
 int cnk_shared_server_start(cnk_shared_server *server, const char *addresses);
+/* Calls `visit` for each program that has the directory open. */
+void cnk_shared_server_each_client(const cnk_shared_server *server, cnk_net_client_visit *visit, void *arg);
 /* Returns true if a stop must wait for the clients' jobs. The server then asks for the stop again itself. */
 bool cnk_shared_server_drain(cnk_shared_server *server, int deadline_ms);
 /* Returns whether programs wait for the end of this stop, to go on with the next server. */

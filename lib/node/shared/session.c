@@ -1,6 +1,7 @@
 /* A session's life: its login, its frames and its end. */
 #include "node/shared/session.h"
 
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -162,9 +163,22 @@ static int run_frames(shared_session *s) {
 
         rc = s->state == SESSION_LOGIN ? log_in(s, &frame) : cnk_shared_session_run(s, &frame);
         if (rc) return rc;
-        if (!s->lacks_room) cnk_shared_stream_pass(&s->stream);
+        if (s->lacks_room) continue;
+
+        s->calls += frame.kind == FRAME_CALL;
+        cnk_shared_stream_pass(&s->stream);
     }
     return 0;
+}
+
+static void count_traffic(shared_session *s) {
+    const uint64_t totals[CNK_NET_FLOWS] = {s->stream.received_bytes, s->stream.sent_bytes, s->calls};
+    const uint64_t now_ns = s->server->loop->ops->now_ns(s->server->loop->self);
+
+    for (int flow = 0; flow < CNK_NET_FLOWS; flow++) {
+        cnk_net_traffic_add(&s->traffic, (cnk_net_flow)flow, totals[flow] - s->counted[flow], now_ns);
+        s->counted[flow] = totals[flow];
+    }
 }
 
 void cnk_shared_session_pump(shared_session *s) {
@@ -183,6 +197,7 @@ void cnk_shared_session_pump(shared_session *s) {
         cnk_shared_session_reply(s);
     } while (!rc && was_held_up && takes_frames(s));
 
+    count_traffic(s);
     if (!rc) rc = s->stream.out.error;
     if (rc && rc != CHRONIK_ESHUTDOWN && rc != CHRONIK_ECLOSED && s->state == SESSION_OPEN)
         cnk_runtime_log(s->server->rt, CHRONIK_LOG_WARN, "dropped a client of the shared directory: %s",
@@ -279,6 +294,7 @@ void cnk_shared_session_begin(cnk_shared_server *server, int fd) {
     }
 
     s->server = server;
+    s->traffic = cnk_net_traffic_begin(server->loop->ops->now_ns(server->loop->self));
     cnk_list_init(&s->unanswered);
     server->logins++;
     cnk_list_push_back(&server->sessions, &s->link);
@@ -290,4 +306,25 @@ void cnk_shared_session_begin(cnk_shared_server *server, int fd) {
     cnk_write_uuid(&s->stream.out, &s->challenge);
     cnk_shared_frame_end(&s->stream.out, at);
     cnk_shared_session_pump(s);
+}
+
+void cnk_shared_server_each_client(const cnk_shared_server *server, cnk_net_client_visit *visit, void *arg) {
+    if (!server || !server->loop) return;
+
+    CNK_LIST_EACH (l, &server->sessions) {
+        const shared_session *s = CNK_CONTAINER(l, shared_session, link);
+        char pid[32], version[32];
+        if (s->state != SESSION_OPEN) continue;
+
+        snprintf(pid, sizeof pid, "pid %ld", s->pid);
+        snprintf(version, sizeof version, "%u.%u.%u", s->version / 10000, s->version / 100 % 100, s->version % 100);
+        const cnk_net_client client = {.protocol = CNK_NET_LIBRARY,
+                                       .host = cnk_text_of("local"),
+                                       .listener = cnk_text_of("shared"),
+                                       .user = cnk_text_of(CNK_HOST_PRINCIPAL),
+                                       .client_id = cnk_text_of(pid),
+                                       .software = cnk_text_of("libchronik"),
+                                       .version = cnk_text_of(version)};
+        visit(arg, &client, &s->traffic);
+    }
 }

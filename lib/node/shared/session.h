@@ -75,6 +75,8 @@ typedef struct shared_session {
     int stalled_ticks, silent_ticks;
     long pid; /* as the client sees it */
     cnk_map handles, events;
+    uint64_t calls, counted[CNK_NET_FLOWS]; /* since the start; the totals that `traffic` has got */
+    cnk_net_traffic traffic;
 } shared_session;
 
 /* Returns whether the server begins calls. */

@@ -76,6 +76,7 @@ int cnk_shared_stream_receive(shared_stream *s) {
     if (n <= 0) return CHRONIK_ECLOSED;
 
     s->in.len += (size_t)n;
+    s->received_bytes += (size_t)n;
     return 0;
 }
 

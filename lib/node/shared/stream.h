@@ -67,7 +67,7 @@ typedef struct shared_stream {
     size_t frame_bytes_max;
     cnk_writer in, out; /* after an error of `out`, nothing more is sent */
     size_t in_at, out_at;
-    uint64_t sent_bytes;
+    uint64_t received_bytes, sent_bytes;
 } shared_stream;
 
 /* Appends a frame's head. Returns its place, for cnk_shared_frame_end. */

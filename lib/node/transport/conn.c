@@ -25,6 +25,7 @@
 #include "node/runtime/audit.h"
 #include "node/runtime/state.h"
 #include "node/transport/limits.h"
+#include "node/transport/tool.h"
 #include "node/transport/transport.h"
 
 typedef struct transport_conn {
@@ -35,10 +36,12 @@ typedef struct transport_conn {
     cnk_net_tls_stream *secure;       /* NULL: without TLS */
     const cnk_name_rules *name_rules; /* its listener's, with TLS */
     cnk_kafka_conn *kafka;
+    cnk_net_traffic *traffic;              /* that of `kafka` */
     transport_tally *of_address, *of_user; /* NULL: it has no limit */
     bool named;                            /* by its certificate, if it has shown one; or it logs in */
     bool spare;                            /* it counts in transport->spares */
     bool of_tool;
+    bool of_host; /* the host has accepted it, and has named no listener */
     uint64_t arrived_ns;
     uint64_t active_ns; /* when bytes moved last */
 } transport_conn;
@@ -279,6 +282,12 @@ static bool let_in(transport_conn *c, transport_close *ret_why) {
     return rc == 0;
 }
 
+static void count_bytes(transport_conn *c, size_t received, size_t sent) {
+    c->active_ns = now_ns(c->shard);
+    cnk_net_traffic_add(c->traffic, CNK_NET_RECEIVED, received, c->active_ns);
+    cnk_net_traffic_add(c->traffic, CNK_NET_SENT, sent, c->active_ns);
+}
+
 /* Moves bytes both ways until nothing moves or the turn's share is used up. The connection may be gone afterwards.
  * readable: whether a read may find something; the loop tells as long as it watches. */
 static void pump(transport_conn *c, bool readable) {
@@ -295,13 +304,13 @@ static void pump(transport_conn *c, bool readable) {
             why = protocol_says(c);
             goto close;
         }
-        const size_t before = received + sent;
+        const size_t received_before = received, sent_before = sent;
         if ((wants & CNK_CONN_SEND) && !blocked && !pump_out(c, &blocked, &later, &sent)) goto close;
         if ((wants & CNK_CONN_RECV) && !empty && !s->base->draining && received < TRANSPORT_PUMP_BYTES_MAX &&
             !pump_in(c, &empty, &received))
             goto close;
-        moved = received + sent > before;
-        if (moved) c->active_ns = now_ns(s);
+        moved = received > received_before || sent > sent_before;
+        if (moved) count_bytes(c, received - received_before, sent - sent_before);
     }
     if (can_close_quietly(c)) {
         why = TRANSPORT_CLOSE_SHUTDOWN;
@@ -448,6 +457,8 @@ static int conn_open(const transport_arrival *a, bool spare) {
         cnk_free(c);
         return rc;
     }
+    c->traffic = cnk_kafka_conn_traffic(c->kafka);
+    c->of_host = !a->listener;
     c->of_tool = a->guest && cnk_text_is(a->guest->principal, CNK_TOOL_PRINCIPAL);
     if (a->guest) cnk_kafka_conn_guest(c->kafka, a->guest);
     if (a->listener) cnk_kafka_conn_door(c->kafka, &a->listener->door);
@@ -629,6 +640,18 @@ int cnk_transport_shard_conns_init(cnk_transport_shard *s) {
     s->sweep_ns = UINT64_MAX;
     s->defer_post.run = pump_woken;
     return s->loop->ops->timer_new(s->loop->self, sweep, s, &s->sweep);
+}
+
+void cnk_transport_shard_each_client(const cnk_transport_shard *s, cnk_net_client_visit *visit, void *arg) {
+    CNK_LIST_EACH (l, &s->conns) {
+        const transport_conn *c = CNK_CONTAINER(l, transport_conn, link);
+        cnk_net_client client = cnk_kafka_conn_client(c->kafka);
+
+        client.tls = c->secure != NULL;
+        if (c->of_host) client.listener = cnk_text_of(c->of_tool ? cnk_transport_tool_listener : "host");
+        if (!c->named || !has_shown(c)) client.user = cnk_text_of(NULL);
+        visit(arg, &client, c->traffic);
+    }
 }
 
 void cnk_transport_shard_drain(cnk_transport_shard *s) {

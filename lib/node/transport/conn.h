@@ -59,6 +59,8 @@ bool cnk_transport_listener_is_served(const transport_listener *listener, const 
 int cnk_transport_shard_conns_init(cnk_transport_shard *shard);
 /* Frees the shard's timer and its Kafka protocol. It accepts a half-made shard. */
 void cnk_transport_shard_free(cnk_transport_shard *shard);
+/* Calls `visit` for each of the shard's connections. */
+void cnk_transport_shard_each_client(const cnk_transport_shard *shard, cnk_net_client_visit *visit, void *arg);
 /* Stops reading requests, and closes the idle connections. Requests under way may finish. */
 void cnk_transport_shard_drain(cnk_transport_shard *shard);
 /* Closes all of the shard's connections, at the stop's deadline. */

@@ -240,17 +240,10 @@ bool cnk_transport_listener_admits_strangers(const transport_listener *l) {
     return l->kind == LISTENER_KAFKA && !cnk_conf_listener_authenticates(l->transport->rt->conf, l->title, l->protocol);
 }
 
-static void find_open_port(cnk_transport *transport, bool logins) {
-    cnk_kafka_open_port *open = &transport->open_port;
-    const transport_listener *l = transport->listeners, *end = l + transport->listener_count;
-    while (l < end && (cnk_transport_listener_is_local(l) || !cnk_transport_listener_admits_strangers(l))) l++;
-    if (l == end) return;
-
-    open->bars_users = !logins;
-    snprintf(open->text, sizeof open->text, "port %u admits anonymous clients from other machines%s", l->local.port,
-             logins ? ". Remove its listener once they all log in"
-                    : ", and no listener has a login, so a user would protect nothing. Name the first user in "
-                      "sasl.users, or add a SASL listener; see chronik-security(7)");
+uint16_t cnk_transport_open_port(const cnk_transport *transport) {
+    for (const transport_listener *l = transport->listeners; l < transport->listeners + transport->listener_count; l++)
+        if (cnk_transport_listener_admits_strangers(l) && !cnk_transport_listener_is_local(l)) return l->local.port;
+    return 0;
 }
 
 /* Kafka's images ignore the users of their variables too, unless a listener has SASL. */
@@ -286,7 +279,6 @@ int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
         logins |= transport->listeners[i].door.login;
     }
 
-    if (!rc) find_open_port(transport, logins);
     if (!rc && !logins) rc = check_users_are_unset(transport, err);
     if (!rc && logins)
         rc = users_new(transport, cnk_conf_text(transport->rt->conf, CNK_CONF_SASL_USERS), err, &transport->users);

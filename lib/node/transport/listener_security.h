@@ -16,6 +16,8 @@ void cnk_transport_security_close(cnk_transport *transport);
 bool cnk_transport_listener_is_local(const transport_listener *listener);
 /* Returns whether it is a Kafka listener that needs neither a login nor a certificate. Any thread may ask while the loops run. */
 bool cnk_transport_listener_admits_strangers(const transport_listener *listener);
+/* Returns the port of the first such listener that other machines reach, or 0. Any thread may ask while the loops run. */
+uint16_t cnk_transport_open_port(const cnk_transport *transport);
 /* Returns the first listener that shares its logins with the other ports, if all such listeners require a client
  * certificate; else NULL. Any thread may ask while the loops run. */
 const transport_listener *cnk_transport_certified_logins(const cnk_transport *transport);

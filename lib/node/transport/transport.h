@@ -122,7 +122,6 @@ struct cnk_transport {
     struct cnk_users *users; /* those of sasl.users; NULL: none */
     bool has_users;          /* there are users in sasl.users, or in a JAAS line */
     cnk_conf *tls_conf;      /* the node's options without references, for HTTP and other nodes; NULL: unused */
-    cnk_kafka_open_port open_port;
     cnk_net_certificates *certificates;                      /* NULL: without TLS */
     struct cnk_oauth *providers[CNK_CONF_LISTENERS_MAX + 1]; /* of tokens; the first is HTTP's too */
     size_t provider_count;

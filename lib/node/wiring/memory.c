@@ -122,7 +122,8 @@ static void wire(chronik_node *node) {
                            .console = &node->console,
                            .telemetry = &node->telemetry,
                            .tables = cnk_node_http_tables,
-                           .grow = cnk_node_grow};
+                           .grow = cnk_node_grow,
+                           .each_client = cnk_node_each_client};
     cnk_pgwire_init(&node->pgwire, &node->rest);
 }
 

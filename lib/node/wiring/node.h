@@ -129,6 +129,9 @@ _Static_assert(offsetof(chronik_node, rt) == 0, "cnk_runtime_of casts a node");
 extern const struct cnk_api_table *const cnk_node_http_tables[];
 extern const cnk_http_hooks cnk_node_http_hooks; /* http_routes.c; their argument is the node */
 
+/* Serves as cnk_api.each_client. */
+void cnk_node_each_client(cnk_api *api, size_t shard, cnk_net_client_visit *visit, void *arg);
+
 /* Schedules the freeing of a node that has stopped on a host's only loop, if its owner has left that to the loop. */
 void cnk_node_orphan_end(chronik_node *node);
 /* Opens the store, the storage, the broker and the services, while no loop runs. Call cnk_node_close after a failure

@@ -13,7 +13,9 @@
 #include "node/datadir/foreign.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/test_mark.h"
+#include "node/manage/connection_report.h"
 #include "node/manage/findings.h"
+#include "node/manage/open_port.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
@@ -467,6 +469,7 @@ static int open_eraser(chronik_node *node) {
 static int on_search(void *arg, const cnk_asked *asked, cnk_reader question) {
     chronik_node *node = arg;
     if (cnk_broker_is_findings_question(asked)) return cnk_manage_findings_serve(&node->rest, asked);
+    if (cnk_broker_is_connections_question(asked)) return cnk_connection_report_serve(&node->rest, asked, question);
     if (cnk_erase_is_question(asked)) return cnk_erase_serve(node->rest.eraser, asked, question);
     if (cnk_indexer_is_copy_question(question)) return cnk_indexer_copy_serve(node->searches.indexer, asked, question);
     return cnk_query_serve_peer(&node->searches, asked, question);
@@ -697,7 +700,8 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.greeted = cnk_transport_waiting_greeted;
     o.greeted_arg = &node->transport;
     o.users = node->transport.users;
-    o.open_port = node->transport.open_port;
+    o.find_open_port = cnk_manage_find_open_port;
+    o.open_port_arg = &node->rest;
     o.delegation.secret = cnk_text_of(cnk_conf_text(c, CNK_CONF_DELEGATION_SECRET));
     o.delegation.expiry_ms = cnk_conf_int(c, CNK_CONF_DELEGATION_EXPIRY);
     o.delegation.lifetime_max_ms = cnk_conf_int(c, CNK_CONF_DELEGATION_LIFETIME);

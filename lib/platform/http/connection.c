@@ -71,6 +71,7 @@ static size_t receive(http_connection *c, uint8_t *to, size_t room) {
     c->peer_ended = n < 0;
     c->readable = len == room;
     c->moved += len;
+    if (len > 0) cnk_net_traffic_add(&c->traffic, CNK_NET_RECEIVED, len, cnk_http_now_ns(c->shard));
     return len;
 }
 
@@ -111,6 +112,7 @@ static bool send_output(http_connection *c) {
     if (n < 0) return false;
     c->sent += (size_t)n;
     c->moved += (size_t)n;
+    cnk_net_traffic_add(&c->traffic, CNK_NET_SENT, (size_t)n, cnk_http_now_ns(c->shard));
     if (has_output(c)) return true;
     cnk_writer_free(&c->out);
     cnk_writer_free(&c->content);
@@ -181,6 +183,8 @@ static step begin_request(http_connection *c, cnk_text text) {
     if (refusal) return refuse(c, refusal);
     if (cnk_http_exchange_begin(c, text, &head)) return refuse(c, &no_memory);
     c->used += text.len;
+    cnk_net_traffic_add(&c->traffic, CNK_NET_REQUESTS, 1, c->exchange->begun_ns);
+    cnk_net_label_set(&c->agent, head.agent);
     const unsigned flags = server->hooks->classify ? server->hooks->classify(server->arg, &c->exchange->request) : 0;
     c->exchange->may_be_spare = flags & CNK_HTTP_PROBE;
     c->destination = c->spare ? c->shard : shard_for(c, flags);
@@ -515,6 +519,8 @@ void cnk_http_connection_close(http_connection *c) {
     input_free(c);
     cnk_writer_free(&c->out);
     cnk_writer_free(&c->content);
+    cnk_net_label_free(&c->user);
+    cnk_net_label_free(&c->agent);
     if (c->counted) atomic_fetch_sub(&server->connections, 1);
     cnk_free(c);
     atomic_fetch_sub(&server->unfinished, 1);

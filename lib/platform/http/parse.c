@@ -66,7 +66,7 @@ static bool lists(cnk_text list, const char *word) {
 typedef struct head_facts {
     cnk_http_head head;
     bool is_1_1, is_sloppy, asks_to_close;
-    bool has_host, host_is_localhost, has_agent, has_length, has_unknown_encoding;
+    bool has_host, host_is_localhost, has_length, has_unknown_encoding;
 } head_facts;
 
 size_t cnk_http_head_end(cnk_text bytes, size_t searched) {
@@ -148,7 +148,7 @@ static const cnk_http_refusal *read_header(cnk_text line, head_facts *f) {
         f->has_host = true;
         f->host_is_localhost = cnk_text_is(value, "localhost");
     } else if (is_word(name, "User-Agent")) {
-        f->has_agent = true;
+        f->head.agent = value;
     } else if (is_word(name, "Connection")) {
         f->asks_to_close |= lists(value, "close");
     } else if (is_word(name, "Content-Encoding")) {
@@ -182,7 +182,7 @@ const cnk_http_refusal *cnk_http_head_parse(cnk_text text, cnk_http_head *ret_he
     if (f.head.chunked && !f.is_1_1) return &old_chunks;
     if (has_body && f.has_unknown_encoding) return &bad_encoding;
     /* chronikd and chronik-ctl send exactly this. They read an answer until the connection ends, and know no chunks. */
-    const bool is_own_program = f.host_is_localhost && !f.has_agent;
+    const bool is_own_program = f.host_is_localhost && !f.head.agent.p;
     f.head.takes_chunks = f.is_1_1 && !is_own_program;
     f.head.keeps_alive = f.head.takes_chunks && f.has_host && !f.is_sloppy && !f.asks_to_close;
     *ret_head = f.head;

@@ -27,6 +27,7 @@ typedef struct cnk_http_refusal {
 
 typedef struct cnk_http_head {
     cnk_text method, path, query; /* point into the head; the path has no scheme and no host */
+    cnk_text agent;               /* likewise: User-Agent; null without one */
     uint64_t content_length;      /* UINT64_MAX: that or more */
     bool chunked, gzip, deflate;
     bool expects_continue;

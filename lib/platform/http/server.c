@@ -222,6 +222,8 @@ void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *own
     c->from_own_address = own && strcmp(own->host, peer->host) == 0;
     c->destination = &server->shards[0];
     cnk_counter_add(&c->destination->accepted, 1);
+    c->serial = cnk_counter_get(&c->destination->accepted);
+    c->traffic = cnk_net_traffic_begin(cnk_http_now_ns(c->destination));
     const size_t count = server->connections;
     if (count < server->options.connections_max && (!server->hooks->room || count < server->hooks->room(server->arg)))
         become_counted(server, c);

@@ -8,6 +8,7 @@
 #include "platform/http/arguments.h"
 #include "platform/http/parse.h"
 #include "platform/io/reservation.h"
+#include "platform/net/client.h"
 #include "platform/net/tls_stream.h"
 
 enum { CNK_HTTP_CONTENT_MAX = 1 << 20, CNK_HTTP_RECORDS_MAX = 16 << 20 }; /* of a request's inflated body */
@@ -146,6 +147,8 @@ void cnk_http_resume(cnk_http_conn *waiter);
 /* Counts the request and its memory for a holder, until it is freed. The hook `head` calls it once, after the login. Returns NULL, or
  * the refusal for a tenant whose share is used up. An administrator's request is served beyond the limit of connections. */
 const cnk_http_refusal *cnk_http_claim(cnk_http_conn *waiter, cnk_holder holder);
+/* Names the user of an admitted request, for the list of clients. */
+void cnk_http_name_user(cnk_http_conn *waiter, const char *principal);
 /* Marks the request as a write with a short response, before its claim. A tenant's writes have a reserve of memory. */
 void cnk_http_mark_write(cnk_http_conn *waiter);
 /* Returns whether the client holds its body back until it is asked. */
@@ -188,6 +191,8 @@ bool cnk_http_is_busy(const cnk_http_server *server);
 void cnk_http_free(cnk_http_server *server);
 /* Appends the server's metrics in Prometheus' format. Shard 0's thread. */
 void cnk_http_metrics_put(const cnk_http_server *server, cnk_writer *to);
+/* Calls `visit` for each connection of the shard, on its thread. Shard 0 must have seen before that the server has `shards`. */
+void cnk_http_each_client(const cnk_http_server *server, size_t shard, cnk_net_client_visit *visit, void *arg);
 /* Returns the request's query string, borrowed. */
 const char *cnk_http_query_of(const cnk_http_conn *waiter);
 /* Returns the server of a request. */

@@ -72,6 +72,9 @@ typedef struct http_connection {
     http_exchange *exchange;    /* NULL: between requests */
     const char *listener;
     chronik_address peer;
+    uint64_t serial;
+    cnk_net_label user, agent; /* of the last admitted request; of the last request */
+    cnk_net_traffic traffic;
     http_phase phase;
     uint64_t due_ns;   /* 0: the phase has just begun */
     uint64_t since_ns; /* it is idle, or lingers */

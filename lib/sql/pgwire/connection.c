@@ -36,6 +36,7 @@ static void close_now(pgwire_connection *c) {
         c->socket.io->net_ops->close(c->socket.io->net, c->socket.fd);
     cnk_writer_free(&c->in);
     cnk_writer_free(&c->out);
+    cnk_net_label_free(&c->user);
     if (c->is_spare)
         cnk_transport_spare_leave(transport);
     else
@@ -45,8 +46,11 @@ static void close_now(pgwire_connection *c) {
 
 /* ---- bytes ---------------------------------------------------------------------------------------------------------- */
 
-static void note_activity(pgwire_connection *c) {
-    if (c->is_session) c->active_ns = cnk_pgwire_now_ns(c);
+static void note_activity(pgwire_connection *c, cnk_net_flow flow, size_t bytes) {
+    const uint64_t now_ns = cnk_pgwire_now_ns(c);
+
+    cnk_net_traffic_add(&c->traffic, flow, bytes, now_ns);
+    if (c->is_session) c->active_ns = now_ns;
 }
 
 /* These two return false if the connection is broken. */
@@ -57,7 +61,7 @@ static bool receive(pgwire_connection *c) {
     const ssize_t n = cnk_net_socket_receive(&c->socket, c->in.data + c->in.len, RECEIVE_BYTES);
     if (n <= 0) return n == 0;
     c->in.len += (size_t)n;
-    note_activity(c);
+    note_activity(c, CNK_NET_RECEIVED, (size_t)n);
     return true;
 }
 
@@ -68,7 +72,7 @@ static bool flush(pgwire_connection *c) {
         if (n <= 0) return n == 0;
         c->sent += (size_t)n;
         cnk_counter_add(&cnk_pgwire_counts(c)->sent_bytes, (uint64_t)n);
-        note_activity(c);
+        note_activity(c, CNK_NET_SENT, (size_t)n);
     }
     c->sent = c->out.len = 0;
     return !c->out.error;
@@ -150,6 +154,8 @@ static bool take_message(pgwire_connection *c) {
     const ssize_t n = cnk_pgwire_message_read(input_of(c), c->phase == PGWIRE_STARTING, bytes_max(c), &m);
     if (n < 0) refuse_message(c, n);
     if (n <= 0) return n < 0;
+    if (!c->is_waiting && (m.kind == 'Q' || m.kind == 'E'))
+        cnk_net_traffic_add(&c->traffic, CNK_NET_REQUESTS, 1, cnk_pgwire_now_ns(c));
     c->is_waiting = !handle(c, &m);
     if (c->is_waiting) return false;
     if (m.kind == 'p') cnk_wipe(c->in.data + c->used, (size_t)n);
@@ -238,6 +244,7 @@ static void on_accept(void *arg, int fd, const chronik_address *peer) {
     }
     *c = (pgwire_connection){.port = port, .peer = *peer, .socket = {.fd = fd}, .resume = pump, .is_spare = is_spare};
     c->active_ns = cnk_pgwire_now_ns(c);
+    c->traffic = cnk_net_traffic_begin(c->active_ns);
     cnk_writer_growing(&c->in, 0);
     cnk_writer_growing(&c->out, 0);
     cnk_pgwire_session_init(c);
@@ -255,6 +262,23 @@ void cnk_pgwire_init(cnk_pgwire *port, cnk_api *rest) {
     cnk_list_init(&port->sessions);
     rest->transport->sql.accept = on_accept;
     rest->transport->sql.arg = port;
+}
+
+void cnk_pgwire_each_client(const cnk_pgwire *port, cnk_net_client_visit *visit, void *arg) {
+    const cnk_list *lists[] = {&port->strangers, &port->sessions};
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        CNK_LIST_EACH (l, lists[i]) {
+            const pgwire_connection *c = CNK_CONTAINER(l, pgwire_connection, link);
+            const cnk_net_client client = {.protocol = CNK_NET_POSTGRESQL,
+                                           .host = cnk_text_of(c->peer.host),
+                                           .port = c->peer.port,
+                                           .listener = cnk_text_of(TRANSPORT_SQL_LISTENER),
+                                           .tls = c->secure != NULL,
+                                           .user = cnk_net_label_text(&c->user),
+                                           .client_id = cnk_text_of(c->settings.values[PGWIRE_APPLICATION])};
+            visit(arg, &client, &c->traffic);
+        }
 }
 
 void cnk_pgwire_stop(cnk_pgwire *port) {

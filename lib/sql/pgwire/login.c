@@ -114,6 +114,7 @@ static void begin_session(pgwire_connection *c) {
     counts->sessions++;
     cnk_counter_add(&counts->logins, 1);
     c->is_session = true;
+    cnk_net_label_set(&c->user, cnk_text_of(cnk_api_author(&c->login.request)));
     c->process = c->port->last_process = c->port->last_process % INT32_MAX + 1;
     rt->io->entropy(rt->io->entropy_self, &c->secret, sizeof c->secret);
     put_authentication(c, ADMITTED, cnk_text_of(""));

@@ -15,6 +15,8 @@ typedef struct cnk_pgwire {
 /* Initializes the service, and registers it with the transport for the connections of sql.port. It allocates
  * nothing. */
 void cnk_pgwire_init(cnk_pgwire *port, cnk_api *rest);
+/* Calls `visit` for each connection. */
+void cnk_pgwire_each_client(const cnk_pgwire *port, cnk_net_client_visit *visit, void *arg);
 /* Closes all connections. Their statements end with the executor's stop. */
 void cnk_pgwire_stop(cnk_pgwire *port);
 

@@ -68,6 +68,8 @@ typedef struct pgwire_connection {
         wake_ns;     /* when it was accepted, or a session has last moved bytes; when it wants to go on, or 0 */
     bool is_waiting; /* the first message of the input is under way */
     pgwire_error error;
+    cnk_net_label user; /* of a session. The login's principal is empty while it is checked again */
+    cnk_net_traffic traffic;
 
     pgwire_login login;
     bool is_session;

@@ -80,6 +80,7 @@ const VIEW_MODULES = {
   overview: 'topics',
   deleted: 'topics',
   node: 'node',
+  connections: 'connections',
   users: 'users',
   links: 'links',
   schemas: 'schemas',
