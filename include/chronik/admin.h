@@ -166,8 +166,8 @@ CHRONIK_API int chronik_cluster_recover_sync(chronik_node *node, const int32_t *
 
 /* Makes a user for PLAIN, SCRAM and HTTP, or changes its password. A NULL password deletes the user, and keeps its ACLs.
  * CHRONIK_EVENT_DONE follows when the change is durable. EINVAL: the name must have 1 to 255 bytes of UTF-8, and the
- * password 1 to 1,000; or the user is new, and the node serves other machines without any login. ENOTFOUND: there is no
- * such user to delete. */
+ * password 1 to 1,000; or the user is new, and the cluster serves other machines without any login. Then the text names
+ * the anonymous clients. ENOTFOUND: there is no such user to delete. */
 CHRONIK_API int chronik_user_set(chronik_node *node, const char *user, const char *password, chronik_queue *queue,
                                  void *opaque);
 /* Calls chronik_user_set, and waits. */

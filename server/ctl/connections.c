@@ -13,6 +13,7 @@
 #include "print.h"
 
 enum { ROWS_MAX = 100000, ARENA_CHUNK_BYTES = 1 << 20 };
+enum { ADDRESS_WIDTH = 47 }; /* of IPv6 with a port. A cut address would name nobody */
 #define USER_PREFIX "User:"
 
 const char *const ctl_connection_keys[] = {"bytes",    "received", "sent", "requests",  "age",      "node", "address",
@@ -108,6 +109,7 @@ static int report(const char *body, cnk_arena *arena) {
         text_print(stdout, "%s", body);
     } else {
         ctl_table *t = ctl_table_new("#node|address|listener|user|tls|client id|software|#age|#in B/s|#out B/s|#req/s");
+        ctl_table_keep(t, ADDRESS_WIDTH);
         for (const cnk_json_value *row = rows->first; row; row = row->next) add_row(t, row);
         ctl_table_print(t, NULL);
     }

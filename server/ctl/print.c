@@ -226,6 +226,7 @@ void ctl_json_bytes(const char *name, const char *bytes, size_t len) {
 /* ---- tables ------------------------------------------------------------------------------------------------------- */
 
 struct ctl_table {
+    int cell_least;                                /* a narrow terminal cuts no cell to less */
     char *titles[COLUMNS_MAX], kinds[COLUMNS_MAX]; /* 'a' text, '#' number, '@' list of numbers */
     int columns, cells, room;
     char **cell;
@@ -234,12 +235,15 @@ struct ctl_table {
 ctl_table *ctl_table_new(const char *columns) {
     ctl_table *t = ctl_alloc(1, sizeof *t);
     char *rest = NULL;
+    t->cell_least = CELL_LEAST;
     for (char *title = strtok_r(ctl_text("%s", columns), "|", &rest); title; title = strtok_r(NULL, "|", &rest)) {
         t->kinds[t->columns] = *title == '#' || *title == '@' ? *title++ : 'a';
         t->titles[t->columns++] = title;
     }
     return t;
 }
+
+void ctl_table_keep(ctl_table *t, int width) { t->cell_least = width; }
 
 void ctl_cell(ctl_table *t, const char *format, ...) {
     va_list args;
@@ -304,7 +308,7 @@ static void fit(const ctl_table *t, int *widths) {
         int widest = 0;
         for (int i = 1; i < t->columns; i++)
             if (widths[i] > widths[widest]) widest = i;
-        if (widths[widest] <= CELL_LEAST) return;
+        if (widths[widest] <= t->cell_least) return;
         widths[widest]--;
     }
 }

@@ -45,6 +45,7 @@ void ctl_json_number(const char *name, int64_t value);
 /* Columns have | between them. #Name holds numbers, @Name lists of them. In JSON it is an array of objects. */
 typedef struct ctl_table ctl_table;
 ctl_table *ctl_table_new(const char *columns);
+void ctl_table_keep(ctl_table *t, int width); /* cells up to this width stay whole, even if lines wrap */
 void ctl_cell(ctl_table *t, const char *format, ...) __attribute__((format(printf, 2, 3))); /* "": there is no value */
 void ctl_cell_number(ctl_table *t, bool known, int64_t number);
 void ctl_cell_age(ctl_table *t, int64_t ms);          /* 5m; in JSON, milliseconds. Negative: unknown */

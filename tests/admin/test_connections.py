@@ -203,6 +203,8 @@ def test_filters_and_orders(d):
         ]
         assert listed(b.kafka, 'connections', '--ip', '127.0.0.2', '--node', '1')['count'] == 1
 
+        assert address(reader.socket) in typed(b.kafka, 'chronik-ctl connections', columns=80)[0]
+
         ctl(b.kafka, 'connections', '--sort', 'size', code=2, words=['bytes, received'])
         ctl(b.kafka, 'connections', '--user', 'a', '--user', 'b', code=2, words=['only once'])
         ctl(b.kafka, 'connections', '--users', 'a', code=2)

@@ -2,7 +2,6 @@
 
 import contextlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -97,18 +96,15 @@ def test_clients_produce_while_sasl_is_added(d):
 
 
 def test_the_busiest_client_comes_first(d):
-    if not shutil.which('ss'):
-        pytest.skip('ss is missing')
     (recipe,) = manual.examples('chronik-monitoring.7', 'Find the busiest client')
     with Daemon(d) as b:
         writer, reader = raw.Connection(b.kafka), raw.Connection(b.kafka)
         assert writer.create_topic('t') == 0 and writer.produce('t', raw.batch([bytes(50000)])) == (0, 0)
         assert len(reader.read_all('t')) == 1
 
-        recipe = recipe.replace('9092', b.kafka.split(':')[1])
-        for counter, client in ('bytes_received', writer), ('bytes_sent', reader):
-            count, address, *_ = shell(b, recipe.replace('bytes_received', counter)).split()
-            assert int(count) > 50000 and address == '{}:{}'.format(*client.socket.getsockname())
+        for key, client in ('received', writer), ('sent', reader):
+            _, first, *_ = shell(b, recipe.replace('received', key)).splitlines()
+            assert first.split()[1] == '{}:{}'.format(*client.socket.getsockname())
 
 
 def test_the_example_of_links(d):
