@@ -16,6 +16,7 @@ from lib.ctl import ctl, listed, typed
 from lib.embedded import Admin, chronik
 from lib.members import KEY, http_port
 from lib.secured import RIGHTS, ask, basic
+from lib.typed import client
 
 ADMIN = {'X-API-Key': KEY[1]}
 HOSTILE = '\x1b[2J\0\n\u202e"<b>\\'
@@ -124,6 +125,8 @@ def test_every_port_is_listed(d):
                 assert facts(row := row_of(b, c.sock)) == ('http', listener, user, False, None, 'curl', '8.5.0'), path
                 assert row['requests_per_s'] > 0 and row['received_bytes_per_s'] > 0 and row['sent_bytes_per_s'] > 0
 
+        assert client(b, ADMIN)('GET connections')['count'] >= 5  # its members have the types of /openapi.json
+
         kafka.close()
         until(lambda: not rows(b, 'client-id=billing'))
 
@@ -225,7 +228,7 @@ def test_a_young_connection_has_the_rates_of_its_whole_life(d):
         received = 20 * len(raw.frame(raw.PRODUCE, 3, body, client_id='young'))
 
         for age_ms in 0, 1200:
-            (row,) = until(lambda: [r for r in rows(b, 'client-id=young') if r['age_ms'] >= age_ms])  # noqa: B023
+            (row,) = until(lambda: [r for r in rows(b, 'client-id=young') if r['age_ms'] >= age_ms])
             if row['age_ms'] < 10000:  # on a stalled machine, the traffic is too old by then
                 seconds = max(row['age_ms'], 1000) / 1000
                 assert row['received_bytes_per_s'] == pytest.approx(received / seconds, abs=1)
@@ -288,14 +291,14 @@ def test_all_nodes_and_shards_are_listed_and_a_silent_node_is_named(d):
         c.start_all()
         padding = 'x' * 250  # so that a node's report is large
         clients = [(n, greeted(c.address_of(n), f'app-{i:03}-{n}{padding}')) for n in NODES for i in range(240)]
-        expected = sorted((client.client_id, n, address(client.socket)) for n, client in clients)
+        expected = sorted((one.client_id, n, address(one.socket)) for n, one in clients)
 
         def found(asked, query=''):
             answer = ask(node(c, asked), f'GET /admin/connections?text=app-&sort=client-id&partial=true{query}').body
             return [(r['client_id'], r['node_id'], r['address']) for r in answer['connections']], answer
 
         for n in NODES:
-            until(lambda: found(n)[0] == expected)  # noqa: B023
+            until(lambda: found(n)[0] == expected)
         first, answer = found(2, '&limit=4')
         assert first == expected[:4] and answer['count'] == len(expected)
         assert found(1, '&node=3')[0] == [row for row in expected if row[1] == 3]

@@ -152,7 +152,7 @@ def test_one_node_with_a_login_lets_every_node_add_users(d):
     with contextlib.closing(Differing(d, own)) as c:
         c.start_all()
         for node in NODES:
-            until(lambda: c.post_user(node, f'user-{node}').status == 201)  # noqa: B023
+            until(lambda: c.post_user(node, f'user-{node}').status == 201)
         ctl(
             c.address,
             'user',

@@ -1,5 +1,6 @@
 """The scripts of `in_turn`. Each takes a Trial, and faults strike only within its `failing` block."""
 
+import contextlib
 import json
 import time
 
@@ -8,7 +9,9 @@ import files
 from agenda import PARTITIONS, Agenda, now_ms
 from interfaces.kafka import one
 from operations.schedule import KEPT, compare
+from verdicts import Unknown
 
+from lib import raw
 from lib.registry import record
 from lib.waiting import check_settled
 from lib.web import metric
@@ -412,3 +415,19 @@ def cluster(t):
         t.start()
         t.b.cut_power(leader if leader > 0 else 1)
         t.write()
+
+
+@script(nodes=3)
+def connections(t):
+    def listed():
+        try:
+            with contextlib.closing(raw.Connection(t.b.address_of(2), client_id='idle')) as c:
+                c.metadata()
+                return {row['node_id'] for row in t.http.ask('GET /admin/connections', text='idle')['connections']}
+        except OSError as e:
+            raise Unknown(e) from None
+
+    t.start()
+    with t.failing():
+        t.expect(listed, {2}, lags=True)
+        t.ask('POST /admin/users', body={'user': 'bob', 'password': 'secret'})

@@ -45,5 +45,9 @@ def test_a_purge_frees_its_space_after_a_failed_allocation():
     in_turn('purge', '--fault=memory')
 
 
+def test_the_list_of_connections_survives_each_failed_allocation():
+    in_turn('connections', '--fault=memory')
+
+
 def test_a_node_hears_that_its_answer_is_lost():
     in_turn('cluster', '--fault=memory', '--within=cnk_cluster_answer')

@@ -1,11 +1,11 @@
-/* See connection_report.h. A tour lets each shard write its matching rows, and a job sorts them, so no loop waits for that.
+/* See connection_report.h. The report tours the shards, and each writes its matching rows. A job sorts them, so no
+ * loop waits for that. The open task makes a stop wait for all this.
  *
  * An HTTP connection moves between shard 0 and another shard, perhaps during the tour. So shard 0 is visited first and last,
  * and a connection that was seen before is skipped. */
 #include "node/manage/connection_report.h"
 
 #include "broker/service/task.h"
-#include "broker/shard/messages.h"
 #include "node/manage/connection_rows.h"
 #include "node/transport/listener_security.h"
 #include "platform/base/assert.h"
@@ -15,17 +15,17 @@
 enum { ROWS_BYTES_MAX = 256 << 20, SMALL_REPORT_BYTES = 64 << 10 };
 
 struct cnk_connection_report {
-    cnk_tour tour;
+    chronik_post post;
+    size_t shard; /* that it visits; the number of shards for the last visit */
     cnk_service_task task;
     cnk_api *api;
-    cnk_connection_query query;
+    cnk_connection_query wanted;
     cnk_connection_report_done *done; /* NULL: abandoned */
     void *arg;
     uint16_t open_port;
-    bool with_http;   /* the HTTP server had its shards when the tour began */
-    bool only_movers; /* in the last visit */
-    uint64_t now_ns;  /* on the visited shard */
-    cnk_map seen;     /* by serial */
+    bool with_http;  /* the HTTP server had its shards when the tour began */
+    uint64_t now_ns; /* on the visited shard */
+    cnk_map seen;    /* by serial */
     cnk_writer rows, report;
     uint32_t count; /* of `rows` */
     uint8_t query_bytes[];
@@ -33,7 +33,8 @@ struct cnk_connection_report {
 
 static void on_client(void *arg, const cnk_net_client *client, const cnk_net_traffic *traffic) {
     cnk_connection_report *r = arg;
-    if ((r->only_movers && !client->serial) || !cnk_connection_matches(&r->query, client)) return;
+    const bool is_second_visit = r->shard == r->api->rt->shard_count;
+    if ((is_second_visit && !client->serial) || !cnk_connection_matches(&r->wanted, client)) return;
 
     if (client->serial && r->api->rt->shard_count > 1) {
         if (cnk_map_get(&r->seen, client->serial)) return;
@@ -45,14 +46,12 @@ static void on_client(void *arg, const cnk_net_client *client, const cnk_net_tra
     r->count++;
 }
 
-static void visit(cnk_tour *tour, cnk_shard *shard) {
-    cnk_connection_report *r = CNK_CONTAINER(tour, cnk_connection_report, tour);
-    const chronik_loop *loop = cnk_shard_loop(shard);
-    const size_t index = cnk_shard_index(shard);
+static void visit(cnk_connection_report *r, size_t shard) {
+    const chronik_loop *loop = r->api->rt->shards[shard].loop;
 
     r->now_ns = loop->ops->now_ns(loop->self);
-    r->api->each_client(r->api, index, on_client, r);
-    if (r->with_http) cnk_http_each_client(r->api->transport->http, index, on_client, r);
+    r->api->each_client(r->api, shard, on_client, r);
+    if (r->with_http) cnk_http_each_client(r->api->transport->http, shard, on_client, r);
 }
 
 static int write_report(cnk_service_task *task) {
@@ -65,11 +64,11 @@ static int write_report(cnk_service_task *task) {
     cnk_reader from = cnk_reader_of(r->rows.data, r->rows.len);
     for (uint32_t i = 0; i < r->count; i++) rows[i] = cnk_connection_row_read(&from, 0);
     CNK_ASSERT(!from.error && cnk_reader_left(&from) == 0);
-    const int rc = cnk_connection_rows_sort(&r->query, rows, r->count);
+    const int rc = cnk_connection_rows_sort(&r->wanted, rows, r->count);
 
     cnk_write_le16(&r->report, r->open_port);
     cnk_write_le32(&r->report, r->count);
-    for (uint32_t i = 0; i < r->count && i < r->query.limit; i++) cnk_connection_row_write(&rows[i], &r->report);
+    for (uint32_t i = 0; i < r->count && i < r->wanted.limit; i++) cnk_connection_row_write(&rows[i], &r->report);
 
     cnk_free(rows);
     return rc ? rc : r->report.error;
@@ -86,12 +85,24 @@ static void finish(cnk_service_task *task) {
     cnk_free(r);
 }
 
-static void on_toured(cnk_tour *tour) {
-    cnk_connection_report *r = CNK_CONTAINER(tour, cnk_connection_report, tour);
+static void travel(cnk_connection_report *r) {
+    const chronik_loop *loop = r->api->rt->shards[r->shard % r->api->rt->shard_count].loop;
+    loop->ops->post(loop->self, &r->post);
+}
 
-    r->only_movers = true;
-    if (r->api->rt->shard_count > 1) visit(tour, r->task.shard);
-    cnk_service_compute(&r->task, r->api->rt->io, write_report, finish);
+static void arrive(chronik_post *post) {
+    cnk_connection_report *r = CNK_CONTAINER(post, cnk_connection_report, post);
+    const cnk_runtime *rt = r->api->rt;
+
+    if (r->shard < rt->shard_count) {
+        visit(r, r->shard);
+        r->shard++;
+        travel(r);
+        return;
+    }
+
+    if (rt->shard_count > 1) visit(r, 0);
+    cnk_service_compute(&r->task, rt->io, write_report, finish);
 }
 
 int cnk_connection_report_begin(cnk_api *api, cnk_reader query, cnk_connection_report_done *done, void *arg,
@@ -101,10 +112,10 @@ int cnk_connection_report_begin(cnk_api *api, cnk_reader query, cnk_connection_r
     cnk_connection_report *r = cnk_malloc(sizeof *r + len);
     if (!r) return CHRONIK_ENOMEM;
 
-    *r = (cnk_connection_report){.tour = {.visit = visit, .done = on_toured}, .api = api, .done = done, .arg = arg};
+    *r = (cnk_connection_report){.post.run = arrive, .api = api, .done = done, .arg = arg};
     memcpy(r->query_bytes, query.p, len);
     query = cnk_reader_of(r->query_bytes, len);
-    r->query = cnk_connection_query_read(&query);
+    r->wanted = cnk_connection_query_read(&query);
 
     const int rc = query.error ? query.error : cnk_service_task_open(&r->task, rt->shards[0].broker, &rt->calls_open);
     if (rc) {
@@ -116,7 +127,7 @@ int cnk_connection_report_begin(cnk_api *api, cnk_reader query, cnk_connection_r
     r->with_http = api->transport->http->shards != NULL;
     cnk_writer_growing(&r->rows, ROWS_BYTES_MAX);
     cnk_writer_growing(&r->report, ROWS_BYTES_MAX);
-    cnk_shard_tour(r->task.shard, &r->tour, 0, rt->shard_count);
+    travel(r);
     if (ret_report) *ret_report = r;
     return 0;
 }

@@ -1,4 +1,4 @@
-// The view #connections: the clients of all nodes. The node filters and sorts them, and sends only the rows that are shown.
+// The view #connections: the clients of all nodes. The node filters and sorts them, and sends only the shown rows.
 
 import { currentView } from './address.js';
 import { requestJson } from './api.js';
