@@ -6,7 +6,6 @@ import json
 import os
 import socket
 import struct
-
 import types
 
 import pytest
@@ -72,7 +71,8 @@ def sql_client(where, application, password):
         s.sendall(message)
         received = b''
         while not received.endswith(end):
-            assert (more := s.recv(4096)), received
+            more = s.recv(4096)
+            assert more, received
             received += more
 
     def framed(body):

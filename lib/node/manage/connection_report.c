@@ -1,8 +1,8 @@
 /* See connection_report.h. The report tours the shards, and each writes its matching rows. A job sorts them, so no
  * loop waits for that. The open task makes a stop wait for all this.
  *
- * An HTTP connection moves between shard 0 and another shard, perhaps during the tour. So shard 0 is visited first and last,
- * and a connection that was seen before is skipped. */
+ * An HTTP connection moves between shard 0 and another shard as its requests need, also during the tour. So with several shards
+ * the tour makes further laps for HTTP alone, and skips each connection that it has seen. */
 #include "node/manage/connection_report.h"
 
 #include "broker/service/task.h"
@@ -12,11 +12,11 @@
 #include "platform/base/mem.h"
 #include "replication/cluster/cluster.h"
 
-enum { ROWS_BYTES_MAX = 256 << 20, SMALL_REPORT_BYTES = 64 << 10 };
+enum { ROWS_BYTES_MAX = 256 << 20, SMALL_REPORT_BYTES = 64 << 10, LAPS = 5 };
 
 struct cnk_connection_report {
     chronik_post post;
-    size_t shard; /* that it visits; the number of shards for the last visit */
+    size_t visits; /* so far */
     cnk_service_task task;
     cnk_api *api;
     cnk_connection_query wanted;
@@ -33,8 +33,7 @@ struct cnk_connection_report {
 
 static void on_client(void *arg, const cnk_net_client *client, const cnk_net_traffic *traffic) {
     cnk_connection_report *r = arg;
-    const bool is_second_visit = r->shard == r->api->rt->shard_count;
-    if ((is_second_visit && !client->serial) || !cnk_connection_matches(&r->wanted, client)) return;
+    if (!cnk_connection_matches(&r->wanted, client)) return;
 
     if (client->serial && r->api->rt->shard_count > 1) {
         if (cnk_map_get(&r->seen, client->serial)) return;
@@ -46,12 +45,14 @@ static void on_client(void *arg, const cnk_net_client *client, const cnk_net_tra
     r->count++;
 }
 
-static void visit(cnk_connection_report *r, size_t shard) {
+static void visit(cnk_connection_report *r) {
+    const size_t shard = r->visits % r->api->rt->shard_count;
     const chronik_loop *loop = r->api->rt->shards[shard].loop;
 
     r->now_ns = loop->ops->now_ns(loop->self);
-    r->api->each_client(r->api, shard, on_client, r);
+    if (r->visits == shard) r->api->each_client(r->api, shard, on_client, r);
     if (r->with_http) cnk_http_each_client(r->api->transport->http, shard, on_client, r);
+    r->visits++;
 }
 
 static int write_report(cnk_service_task *task) {
@@ -86,7 +87,7 @@ static void finish(cnk_service_task *task) {
 }
 
 static void travel(cnk_connection_report *r) {
-    const chronik_loop *loop = r->api->rt->shards[r->shard % r->api->rt->shard_count].loop;
+    const chronik_loop *loop = r->api->rt->shards[r->visits % r->api->rt->shard_count].loop;
     loop->ops->post(loop->self, &r->post);
 }
 
@@ -94,15 +95,13 @@ static void arrive(chronik_post *post) {
     cnk_connection_report *r = CNK_CONTAINER(post, cnk_connection_report, post);
     const cnk_runtime *rt = r->api->rt;
 
-    if (r->shard < rt->shard_count) {
-        visit(r, r->shard);
-        r->shard++;
-        travel(r);
+    if (r->visits == (rt->shard_count > 1 ? LAPS * rt->shard_count : 1)) {
+        cnk_service_compute(&r->task, rt->io, write_report, finish);
         return;
     }
 
-    if (rt->shard_count > 1) visit(r, 0);
-    cnk_service_compute(&r->task, rt->io, write_report, finish);
+    visit(r);
+    travel(r);
 }
 
 int cnk_connection_report_begin(cnk_api *api, cnk_reader query, cnk_connection_report_done *done, void *arg,

@@ -48,7 +48,7 @@ export async function fetchNodeStatus(signal) {
   document.body.classList.toggle('writable', !node.read_only);
   document.body.classList.toggle('limited', node.limits.messages);
   byId('new').hidden = node.limits.create;
-  for (const id of ['to-connections', 'to-links', 'to-users']) byId(id).hidden = node.limits.cluster;
+  byId('to-connections').hidden = byId('to-links').hidden = byId('to-users').hidden = node.limits.cluster;
   byId('health').previousSibling.textContent = node.nodes.length ? 'Cluster' : 'Node';
   byId('read-only').hidden = !node.read_only;
   byId('who').hidden = !node.user && !node.login;
