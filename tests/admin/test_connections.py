@@ -236,6 +236,14 @@ def test_a_young_connection_has_the_rates_of_its_whole_life(d):
                 assert row['requests_per_s'] == pytest.approx(20 / seconds, abs=0.01)
 
 
+def test_a_list_may_end_at_any_size(d):
+    """One of them fills its buffer just before the last bracket."""
+    with Daemon(d, *KEY) as b:
+        for size in range(1, 261):
+            with contextlib.closing(greeted(b.kafka, 'x' * size)):
+                assert ids(b, f'client-id={"x" * size}') == ['x' * size]
+
+
 def test_clients_texts_stay_text(d):
     with Daemon(d, *KEY) as b:
         kafka, long = greeted(b.kafka, HOSTILE), greeted(b.kafka, 'x' + 'ü' * 9000)

@@ -78,9 +78,9 @@ static void finish(cnk_service_task *task) {
         for (const cnk_connections_node *n = c->all.nodes; n < c->all.nodes + c->all.node_count; n++)
             if (n->error) cnk_api_missing_add(&call->missing, NULL, -1, n->id, cnk_connections_why(n, why));
 
+        c->list.limit = call->body.limit; /* so that its end always fits */
         cnk_writer_free(&call->body);
         call->body = c->list;
-        call->body.limit = 0;
         c->list = (cnk_writer){0};
         cnk_api_answer(call, cnk_api_missing_close(&call->missing, "missing", 200, &call->body));
     }
