@@ -30,7 +30,7 @@ enum {
     VERIFY_FAIL_IF_NO_PEER_CERT = 2,
     TLS1_2 = 0x0303,
     TLS1_3 = 0x0304,
-    WANT_READING = 3,
+    ERROR_WANT_READ = 2,
     ERROR_ZERO_RETURN = 6,
     BIO_TYPE_SOURCE_SINK = 0x0400,
     BIO_RETRY_READ = 0x01 | 0x08,
@@ -84,7 +84,6 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, SSL_read, (void *ssl, void *to, int len))                                                                   \
     X(int, SSL_write, (void *ssl, const void *from, int len))                                                          \
     X(int, SSL_shutdown, (void *ssl))                                                                                  \
-    X(int, SSL_want, (const void *ssl))                                                                                \
     X(int, SSL_get_error, (const void *ssl, int result))                                                               \
     X(void *, SSL_get1_peer_certificate, (const void *ssl))                                                            \
     X(void *, SSL_get0_verified_chain, (const void *ssl))                                                              \
@@ -129,6 +128,7 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, PEM_write_bio_PrivateKey, (void *bio, const void *key, const void *cipher, const unsigned char *secret,     \
                                       int len, password_callback *password, void *arg))                                \
     X(void, ERR_clear_error, (void))                                                                                   \
+    X(unsigned long, ERR_peek_error, (void))                                                                           \
     X(unsigned long, ERR_get_error, (void))                                                                            \
     X(const char *, ERR_reason_error_string, (unsigned long error))
 /* clang-format on */
@@ -466,12 +466,14 @@ static int session_new(cnk_tls_context *c, cnk_tls_wire *wire, cnk_tls_session *
     return 0;
 }
 
-/* SSL_get_error would take an older error of this thread for the reason of a call that only wants more bytes. */
+/* Errors are a thread's, so the last one's are forgotten before each call. */
 static int code_of(const cnk_tls_session *s, int result) {
     if (s->wire->out.error) return CHRONIK_ENOMEM;
-    if (ssl.SSL_want(s->ssl) == WANT_READING && s->wire->in_len == 0) return CHRONIK_EAGAIN;
-
-    return ssl.SSL_get_error(s->ssl, result) == ERROR_ZERO_RETURN ? CHRONIK_ECLOSED : CHRONIK_EPROTO;
+    switch (ssl.SSL_get_error(s->ssl, result)) {
+    case ERROR_WANT_READ: return CHRONIK_EAGAIN;
+    case ERROR_ZERO_RETURN: return CHRONIK_ECLOSED;
+    default: return CHRONIK_EPROTO;
+    }
 }
 
 static int handshake(cnk_tls_session *s, chronik_error *err) {
@@ -504,6 +506,7 @@ static ssize_t session_read(cnk_tls_session *s, void *to, size_t len) {
     if (s->context->is_busy && s->wire->in_len == 0 && !s->may_have_more) return CHRONIK_EAGAIN;
 
     keep_buffers(s, s->wire->in_len > 0);
+    if (ssl.ERR_peek_error()) ssl.ERR_clear_error(); /* which visits every slot of the queue */
     const int n = ssl.SSL_read(s->ssl, to, len > INT32_MAX ? INT32_MAX : (int)len);
     s->may_have_more = n > 0 && (size_t)n == len;
     return n > 0 ? n : code_of(s, n);
