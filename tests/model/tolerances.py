@@ -16,7 +16,7 @@ TOLERANCES = KNOWN | {
     'unknown_after_a_fault': ('chronik-cluster.7', 'the producer gets `REQUEST_TIMED_OUT`, and the record stays'),
     'election_under_load': ('chronik-failures.7', 'Slow disks, networks or CPUs raise the election timeout'),
     'start_behind_a_cut': ('chronik-failures.7', 'If one leads the metadata, the other cannot finish a start'),
-    'order_comes_too_early': ('chronik-cluster.7', 'Wait until the status lists it as waiting.'),
+    'order_comes_too_early': ('chronik-cluster.7', 'Wait until the status lists it as waiting'),
     'second_node_waits': ('chronik-failures.7', 'Do not stop a second node before the first has caught up.'),
     'pair_needs_both': ('chronik-cluster.7', 'A partition with two replicas always blocks, because it needs both.'),
     'pair_needs_accept_loss': ('chronik-failures.7', 'A move to or from two replicas needs `--accept-loss`.'),

@@ -7,6 +7,7 @@
 
 #include "replication/cluster/frame.h"
 #include "replication/cluster/level.h"
+#include "replication/meta/features.h"
 #include "unit/cluster_node.h"
 
 static const char one[] = "the first secret of all", two[] = "another secret, the 2nd";
@@ -486,7 +487,7 @@ START_TEST(a_node_below_the_level_is_ignored) {
     for (int below = 1; below >= 0; below--) {
         c.one.now_ns += CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
         c.one.fire(c.one.fire_arg);
-        cnk_cluster_condition_set(c.two.cluster, (cnk_condition){.level = (uint16_t)(CNK_META_CLUSTER_LEVEL - below)});
+        cnk_cluster_condition_set(c.two.cluster, (cnk_condition){.level = (uint16_t)(CNK_META_BASE_LEVEL - below)});
         c.two.fire(c.two.fire_arg);
         ck_assert_int_eq(cnk_cluster_ask(c.two.cluster, 1, 7, &(cnk_writer){0}, &calls[below]), 0);
         exchange(&c);
