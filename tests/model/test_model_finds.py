@@ -23,6 +23,14 @@ def test_readers_pass_a_gap_before_an_open_transaction(d):
         s.compact()
 
 
+def test_a_record_is_no_repeat_of_an_aborted_one(d):
+    with Session(d) as s:
+        s.create()
+        s.produce_in_transaction()
+        s.produce_in_transaction()
+        s.abort_and_reuse_sequence()
+
+
 def test_a_restore_splits_no_transaction(d):
     with Session(d) as s:
         s.create()

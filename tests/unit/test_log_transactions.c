@@ -53,6 +53,32 @@ START_TEST(test_a_batch_begins_a_transaction_if_claimed) {
 }
 END_TEST
 
+/* The aborted batch has the sequences 2 to 4. It is looked at before its marker is committed (0), and afterwards (1). */
+START_TEST(test_no_batch_repeats_one_of_an_ended_transaction) {
+    ck_assert_int_eq(put(1, 0, 0, 2, true, true).rc, 0);
+    ck_assert_int_eq(put(1, 0, 2, 3, true, true).rc, 0);
+    ck_assert_int_eq(put(1, 0, 2, 3, true, true).rc, CHRONIK_EDUPLICATE);
+    ck_assert_int_eq(end(1, 0, 5, false).rc, 0);
+    if (_i) commit_all();
+
+    for (int32_t sequence = 0; sequence <= 4; sequence++)
+        for (int count = 1; count <= 5; count++)
+            ck_assert_int_eq(put(1, 0, sequence, count, true, count % 2).rc, CHRONIK_EUNKNOWNPRODUCER);
+    ck_assert_int_eq(put(1, 0, 6, 1, true, true).rc, CHRONIK_EOUTOFORDER);
+
+    /* Within the next transaction, its own retry is a duplicate, and a late one of the aborted batch is not. */
+    const attempt next = put(1, 0, 5, 1, true, true), retry = put(1, 0, 5, 1, true, true);
+    ck_assert_int_eq(next.rc, 0);
+    ck_assert_int_eq(retry.rc, CHRONIK_EDUPLICATE);
+    ck_assert_int_eq(retry.base_offset, next.base_offset);
+    ck_assert_int_eq(put(1, 0, 2, 3, true, true).rc, CHRONIK_EUNKNOWNPRODUCER);
+
+    ck_assert_int_eq(end(1, 0, 5, true).rc, 0);
+    ck_assert_int_eq(put(1, 0, 5, 1, true, true).rc, CHRONIK_EUNKNOWNPRODUCER);
+    ck_assert_int_eq(put(1, 1, 0, 1, true, true).rc, 0);
+}
+END_TEST
+
 START_TEST(test_markers_are_fenced_and_may_be_repeated) {
     cnk_log_aborted rows[8];
     ck_assert_int_eq(put(1, 3, 0, 2, true, true).rc, 0);
@@ -240,6 +266,7 @@ int main(void) {
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_set_timeout(tc, 0);
     tcase_add_test(tc, test_a_batch_begins_a_transaction_if_claimed);
+    tcase_add_loop_test(tc, test_no_batch_repeats_one_of_an_ended_transaction, 0, 2);
     tcase_add_test(tc, test_markers_are_fenced_and_may_be_repeated);
     tcase_add_loop_test(tc, test_a_marker_of_the_highest_epoch_is_never_late, 0, 2);
     tcase_add_test(tc, test_open_transactions_are_not_forgotten);

@@ -670,7 +670,8 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     if (rc == 0)
         rc = part->op->key != 0 ? propose_keyed(p, part, stamp, &place)
                                 : cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
-    if (rc == CHRONIK_EDUPLICATE || rc == CHRONIK_EOUTOFORDER) rc = propose_resumed(p, part, rc, stamp, &place);
+    if (rc == CHRONIK_EDUPLICATE || rc == CHRONIK_EOUTOFORDER || rc == CHRONIK_EUNKNOWNPRODUCER)
+        rc = propose_resumed(p, part, rc, stamp, &place);
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
     if (rc == CHRONIK_EOUTOFORDER) rc = cnk_log_refusal(cnk_replica_log(p->replica), &part->batch);

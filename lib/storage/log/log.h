@@ -141,6 +141,7 @@ typedef struct cnk_log_append {
  *   EDUPLICATE    it is in the log already: *ret_index and *ret_base_offset are the original's (index 0: committed long
  *                 ago), ret_append->append_time_ms its max timestamp; answer when that index is committed (R9)
  *   ECLAIM        it would begin a transaction here, and is not claimed
+ *   EUNKNOWNPRODUCER  it is transactional, and has a sequence of an ended transaction
  *   EOUTOFORDER, EPRODUCEREPOCH, ETXNSTATE (a plain batch within a transaction), EUNSUPPORTED (a control batch), ENOMEM,
  *   EAGAIN (CNK_LOG_PENDING_MAX) */
 int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms, bool claimed,

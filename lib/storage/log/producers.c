@@ -44,6 +44,17 @@ static bool is_later(int32_t sequence, int32_t other) {
     return ahead > 0 && ahead <= INT32_MAX / 2;
 }
 
+/* Returns whether the batch begins with a sequence that an ended transaction has used (K6). Such a batch is no retry:
+ * librdkafka gives the sequences of an aborted, unacknowledged batch to other records, in the same epoch. */
+static bool reuses_ended_sequence(const producer_window *w, const cnk_batch *batch) {
+    if (!cnk_batch_transactional(batch)) return false;
+
+    for (size_t i = w->count; i-- > 0;)
+        if (w->open < 0 || w->batch[i].base_offset < w->open)
+            return !is_later(batch->base_sequence, w->batch[i].last_sequence);
+    return false;
+}
+
 /* 0: append it. EDUPLICATE: *ret_duplicate says which one it is. */
 int cnk_log_producer_check(cnk_log *log, const cnk_batch *batch, bool claimed, const seen_batch **ret_duplicate) {
     drop_tentative(log);
@@ -51,6 +62,8 @@ int cnk_log_producer_check(cnk_log *log, const cnk_batch *batch, bool claimed, c
     if (batch->base_sequence < 0) /* a coordinator's, which repeats nothing */
         return batch->producer_epoch < w->epoch ? CHRONIK_EPRODUCEREPOCH : 0;
     if (w->epoch == batch->producer_epoch) {
+        if (reuses_ended_sequence(w, batch)) return CHRONIK_EUNKNOWNPRODUCER;
+
         int32_t last = cnk_log_sequence_add(batch->base_sequence, batch->last_offset_delta);
         const seen_batch *seen = find_seen(w, batch, last);
         if (seen) {
@@ -89,7 +102,7 @@ static bool may_resume(const producer_window *w, const cnk_batch *batch, bool lo
 int cnk_log_producer_resume(const cnk_log *log, const cnk_batch *batch, int verdict, cnk_log_restore_point restore) {
     const producer_window *w = cnk_log_producer_newest(log, batch->producer_id);
     const int32_t last = cnk_log_sequence_add(batch->base_sequence, batch->last_offset_delta);
-    const seen_batch *seen = verdict == CHRONIK_EDUPLICATE ? find_seen(w, batch, last) : NULL;
+    const seen_batch *seen = verdict != CHRONIK_EOUTOFORDER ? find_seen(w, batch, last) : NULL;
     if (w->epoch == NO_EPOCH || (seen && is_retry(seen, batch, restore.append_time)) ||
         !may_resume(w, batch, seen != NULL, restore))
         return verdict;

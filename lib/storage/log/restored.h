@@ -13,8 +13,8 @@ typedef struct cnk_log_restore_point {
     bool append_time;   /* the topic has LogAppendTime */
 } cnk_log_restore_point;
 
-/* Judges again a batch for which cnk_log_check has returned EDUPLICATE or EOUTOFORDER, the `verdict`. Returns 0 if the
- * batch is new, and its producer's first one since the restore; else one of those two. */
+/* Judges again a batch for which cnk_log_check has returned EDUPLICATE, EOUTOFORDER or EUNKNOWNPRODUCER, the `verdict`.
+ * Returns 0 if the batch is new, and its producer's first one since the restore; else one of those three. */
 int cnk_log_producer_resume(const cnk_log *log, const cnk_batch *batch, int verdict, cnk_log_restore_point restore);
 /* Checks like cnk_log_check, for a batch that has just got 0 there: any sequence will do. */
 int cnk_log_check_resumed(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms, bool claimed,

@@ -83,6 +83,28 @@ def end_transaction(s, how):
         require(not (readable and hidden), 4, 'a transaction commits in part', f'in {readable}, not in {hidden}')
 
 
+@operation('transactions', weight=1, blames=4, via=('kafka',))
+def abort_and_reuse_sequence(s):
+    """librdkafka does this if it aborts before it hears that its last record is stored."""
+    transaction = s.model.transaction
+    given(transaction and transaction.records and not transaction.disturbed)
+    t, last = transaction.records[-1]
+    sequence = sum(other is t and r.partition == last.partition for other, r in transaction.records) - 1
+    values = s.new_values(1)
+
+    def send():
+        added = [{'Name': t.name, 'Partitions': [last.partition]}]
+        s.api.transact('AddPartitionsToTxn', 3, transaction.producer, prefix='V3AndBelow', Topics=added)
+        once = (*transaction.producer, sequence)
+        return s.api.produce(t.name, last.key, values, once, last.partition, transactional_id=TRANSACTIONAL_ID)
+
+    if goes_on(s, lambda: s.api.transact('EndTxn', 4, transaction.producer, Committed=False)):
+        s.model.end_transaction(commit=False)
+        if s.attempt(send, None, repeatable=True):
+            require(s.result > last.offset, 4, 'a record is acknowledged as a repeat of an aborted one', s.result)
+        new_producer(s)
+
+
 @check
 def check_transaction(s):
     """Markers reach the partitions after the response."""
