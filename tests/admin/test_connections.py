@@ -183,13 +183,16 @@ def test_filters_and_orders(d):
             'user=ANONYMOUS': everyone,
             'user=User:ANONYMOUS&node=1': everyone,
             'user=ANONYMOUS&text=zeta': ['writer'],
-            'listener=PLAIN': [],
+            'listener=plaintext&user=nobody': [],
+            'listener=HTTP&user=nobody': [],
         }.items():
             assert ids(b, query) == found, query
 
         for wrong in 'sort=size', 'sort=', 'order=age', 'limit=100001', 'node=x', 'user=a&user=b':
             assert ask(b, f'GET /admin/connections?{wrong}').status == 400, wrong
         assert ask(b, 'GET /admin/connections?node=2')[:2] == (404, {'error': 'the cluster has no node 2'})
+        for wrong in 'PLAIN', 'kafka', 'sql':
+            assert ask(b, f'GET /admin/connections?listener={wrong}').status == 404, wrong
 
         argv = ['connections', '--listener', 'PLAINTEXT', '--sort', 'address', '--reverse', '-n', '1', 'er']
         head, line = ctl(b.kafka, *argv, words=['the first 1 of 3']).splitlines()

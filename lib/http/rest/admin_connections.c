@@ -2,8 +2,11 @@
 #include "http/rest/handlers.h"
 
 #include <inttypes.h>
+#include <strings.h>
 
 #include "node/manage/connections.h"
+#include "node/transport/tool.h"
+#include "node/transport/transport.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 
@@ -62,6 +65,25 @@ static int write_list(cnk_service_task *task) {
     return c->list.error;
 }
 
+static bool is_named(cnk_text wanted, const char *name) {
+    return wanted.len == strlen(name) && strncasecmp(wanted.p, name, wanted.len) == 0;
+}
+
+/* An empty list would say that a port can be closed, although its name was only mistyped. */
+static bool has_listener(const cnk_api_call *call, cnk_text wanted) {
+    const cnk_transport *transport = call->rest->transport;
+    const cnk_meta_nodes *nodes = cnk_shard_image(call->task.shard)->nodes;
+
+    for (const transport_listener *l = transport->listeners; l < transport->listeners + transport->listener_count; l++)
+        if (l->kind != LISTENER_PEERS && is_named(wanted, l->kind == LISTENER_KAFKA ? l->title : l->name)) return true;
+
+    for (size_t n = 0; nodes && n < nodes->count; n++)
+        for (size_t i = 0; i < nodes->at[n].listener_count; i++)
+            if (is_named(wanted, nodes->at[n].listeners[i].name)) return true;
+
+    return is_named(wanted, "host") || is_named(wanted, "shared") || is_named(wanted, cnk_transport_tool_listener);
+}
+
 static void finish(cnk_service_task *task) {
     connections_call *c = cnk_api_call_of(task);
     cnk_api_call *call = &c->call;
@@ -74,6 +96,8 @@ static void finish(cnk_service_task *task) {
                        BODY_BYTES_MAX >> 20);
     } else if (task->error) {
         cnk_api_end(call, task->error, -1);
+    } else if (c->all.match_count == 0 && c->all.query.listener.p && !has_listener(call, c->all.query.listener)) {
+        cnk_api_refuse(call, 404, "no listener has that name; the unfiltered list shows each connection's listener");
     } else {
         for (const cnk_connections_node *n = c->all.nodes; n < c->all.nodes + c->all.node_count; n++)
             if (n->error) cnk_api_missing_add(&call->missing, NULL, -1, n->id, cnk_connections_why(n, why));
