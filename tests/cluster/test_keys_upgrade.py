@@ -80,6 +80,16 @@ def test_clear_text_ends_node_by_node(d, options):
         c.settled(*NODES)
 
 
+def test_an_upgrade_under_a_leader_of_the_last_release_is_refused(d):
+    with machines(d, earlier=NODES) as c:
+        c.begin()
+        node = min(set(NODES) - {c.status()['leader_id']})
+        upgrade(c, node)
+
+        done = c.run(node, 'upgrade')
+        assert done.returncode == 1 and 'runs an earlier release' in done.stderr, done
+
+
 def test_an_empty_node_of_this_release_replaces_one_of_the_last(d):
     with machines(d, earlier=NODES) as c:
         c.begin()

@@ -346,8 +346,8 @@ static const struct rule {
     {lacks_room, .changes = REMOVE | SHRINK, .lifted_by = CNK_CHANGE_FORCE},
     {other_joins, .changes = ADD | REPLACE, .automatic = true},
     {cannot_cancel, .changes = CANCEL},
-    {is_being_raised, .changes = UPGRADE},
     {lacks_release, .changes = UPGRADE},
+    {is_being_raised, .changes = UPGRADE},
 };
 
 static bool applies(const struct rule *rule, const facts *f) {

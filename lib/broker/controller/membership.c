@@ -317,7 +317,9 @@ static void decide(change *x) {
 
 static void on_confirmed(cnk_replica_confirm *confirm, int code) {
     change *x = CNK_CONTAINER(confirm, change, confirm);
-    if (code != 0)
+    if (code == CHRONIK_ENOTLEADER)
+        answer(x, code, "no majority of the nodes confirms the metadata's leader; start more nodes, and try again");
+    else if (code != 0)
         answer(x, code, chronik_strerror(code));
     else
         decide(x);
@@ -395,7 +397,11 @@ int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t nod
     if (x == NULL) return CHRONIK_ENOMEM;
     *x = (change){
         .done = done, .arg = arg, .nodes = n, .call.done = on_answer, .what = what, .node = node, .words = words};
-    if (leader == broker->options.node_id) {
+
+    /* A leader of an earlier release would report its own level as reached. This node's rules refuse the upgrade instead. */
+    const bool is_early =
+        what == CNK_NODE_UPGRADE && cnk_cluster_condition(n->cluster, leader).level < CNK_META_CLUSTER_LEVEL;
+    if (leader == broker->options.node_id || is_early) {
         begin(x);
         return 0;
     }
