@@ -82,7 +82,7 @@ enum { CNK_EACH_CAUSE = -1 };
       "If that node's status does not list this one, it was removed: stop it. Else compare cluster.secret.")           \
     X(KEY_UNKNOWN, "node-key-unknown", ERROR, NODE, CNK_SURVEYED, 0, "the cluster knows this node's key",              \
       "Restore identity.pem in its data directory, or run 'chronikd cluster replace-node ID' on another node. Both "   \
-      "keep its data.")                                                                                                \
+      "keep its data. If a majority has lost its keys, follow 'A lost key' in chronik-cluster(7).")                    \
     X(CLEAR_TEXT, "clear-text", WARNING, NODE, CNK_SURVEYED, 0, "no connection to that node is in clear text",         \
       "Upgrade that node. Once all nodes run this release: chronikd cluster upgrade")                                  \
     X(FOREIGN_CLUSTER, "foreign-cluster", ERROR, NODE, 25, 0, "the other cluster has left the address",                \

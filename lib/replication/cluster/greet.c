@@ -345,7 +345,9 @@ static int on_listener_proof(cnk_peer_link *l, const cnk_proofs *given, uint8_t 
     if (refuses == CNK_FRAME_UNKNOWN_KEY && believed)
         return refuse(l, node, "refuses this one, since it does not know its key");
     if (refuses && l->cluster->options.secrets.count > 0)
-        return refuse(l, node, "refuses this one: they have not the same cluster.secret");
+        return refuse(l, node,
+                      "refuses this one: they have not the same cluster.secret. To set or change it, see 'The first "
+                      "contact' in chronik-cluster(7)");
     if (refuses) return refuse(l, node, "refuses this one, which has no cluster.secret: give it the one of the others");
     if (v == WRONG) return refuse(l, node, "is not spoken to: it has another cluster.secret than this one");
     if (v == MISSING && l->cluster->options.proofs)
