@@ -34,6 +34,7 @@
 #include "node/shared/server.h"
 #include "node/transport/listen.h"
 #include "node/transport/listener_security.h"
+#include "node/transport/own_machine.h"
 #include "node/wiring/look.h"
 #include "node/wiring/read_only.h"
 #include "node/wiring/restarts.h"
@@ -213,7 +214,8 @@ static int take_world(chronik_node *node, chronik_error *err) {
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "the role %s has no effect: a single node does all jobs",
                         cnk_conf_text(c, CNK_CONF_NODE_ROLE));
     if (cnk_node_only_looks(node)) return cnk_transport_security_open(&node->transport, err);
-    rc = cnk_transport_listen(&node->transport, err);
+    rc = cnk_transport_own_machine_check(&node->transport, err);
+    if (!rc) rc = cnk_transport_listen(&node->transport, err);
     if (!rc) rc = cnk_testkit_open(&node->rt, err, &node->rt.testkit);
     const bool needs_key = cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) || cnk_conf_is_set(c, CNK_CONF_SQL_PORT);
     if (!rc && needs_key && cnk_api_admin_key(&node->rest, &why))
