@@ -380,6 +380,12 @@ int ctl_rules_delete(const rules *filters) { return change_rules(try_remove, fil
 
 int ctl_acl_add(const ctl *c) {
     const rules all = rules_of(c, 1);
+    for (const rule *r = all.list; r < all.list + all.count && r->permission == DENY; r++) {
+        const cnk_text topic = cnk_text_of(r->resource == TOPIC ? r->name : "");
+        const char *why = cnk_acl_void_denial(cnk_text_of(r->user), cnk_text_of(r->host), topic);
+        if (why) ctl_die(CTL_USAGE, "%s", why);
+    }
+
     const char *warning = cnk_acl_warning(cnk_text_of(all.list[0].user), cnk_text_of(all.list[0].host));
     if (warning) ctl_note("%s", warning);
     return ctl_rules_create(&all);

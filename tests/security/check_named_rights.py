@@ -258,7 +258,7 @@ def test_rules_that_match_nobody(d):
     login = 'security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=alice', 'sasl.password=secret'
     with node(d) as b:
         for principal in 'user:bob', 'Group:staff', 'User:User:bob', 'User:b*':
-            acl = {'principal': principal, 'operation': 'READ', 'resource': 'topic', 'name': 't', 'deny': True}
+            acl = {'principal': principal, 'operation': 'READ', 'resource': 'topic', 'name': 't'}
             assert 'matches nobody' in ask(b, 'PATCH /admin/acls', ALICE, {'add': [acl]}).body['warning']
             assert ask(b, 'PATCH /admin/acls', ALICE, {'remove': [acl]}).body == {}
         change_acl(b, 'add', '*', 'READ', 't')
@@ -278,6 +278,27 @@ def test_rules_that_match_nobody(d):
         for command in 'acl add user:bob read --topic t', 'quota set --user User:bob producer_byte_rate=1':
             words = [*command.split(), *(word for option in login for word in ('-X', option))]
             ctl(b.kafka, *words, words=['matches nobody'])
+
+
+def test_a_denial_that_cannot_apply_is_refused(d):
+    login = 'security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=alice', 'sasl.password=secret'
+    options = [word for option in login for word in ('-X', option)]
+    with node(d) as b:
+        for principal, name, host in (
+            ('User:bob', '*-pay', '*'),
+            ('User:bob', 'eu-pay,us-pay', '*'),
+            ('User:bob', 't', '::ffff:127.0.0.1'),
+            ('User:bob', 't', '127.0.0.*'),
+            ('user:bob', 't', '*'),
+        ):
+            acl = {'principal': principal, 'operation': 'READ', 'resource': 'topic', 'name': name, 'host': host}
+            assert ask(b, 'PATCH /admin/acls', ALICE, {'add': [{**acl, 'deny': True}]}).status == 400, acl
+            assert ask(b, 'PATCH /admin/acls', ALICE, {'remove': [{**acl, 'deny': True}]}).status == 200, acl
+            ctl(b.kafka, 'acl', 'add', principal, 'read', '--deny', '--topic', name, '--host', host, *options, code=2)
+        assert not any(acl['deny'] for acl in ask(b, 'GET /admin/acls', ALICE).body['acls'])
+
+        for name in '*', 'eu-*', 'eu.pay_1':
+            ctl(b.kafka, 'acl', 'add', 'bob', 'read', '--deny', '--topic', name, '--host', '10.0.0.0/8', *options)
 
 
 def test_a_deleted_user_loses_its_idle_connections_and_tokens(d):

@@ -21,6 +21,13 @@ static int add(cnk_admin *admin, const cnk_acl *acl, bool gone, cnk_text *ret) {
     return w.error;
 }
 
+const char *cnk_acl_why_void(const cnk_acl *acl) {
+    if (acl->permission != CNK_PERMISSION_DENY) return NULL;
+
+    return cnk_acl_void_denial(acl->principal, acl->host,
+                               acl->resource == CNK_RESOURCE_TOPIC ? acl->name : cnk_text_of(""));
+}
+
 const char *cnk_broker_acls_warning(const cnk_alter_acls *op) {
     const char *warning = NULL;
     for (size_t i = 0; i < op->count && !warning; i++)

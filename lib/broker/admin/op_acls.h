@@ -25,6 +25,8 @@ struct cnk_alter_acls {
 int cnk_broker_alter_acls(cnk_shard *shard, cnk_alter_acls *op);
 /* Ends the wait with ECANCELED. The change may still take effect. */
 void cnk_broker_alter_acls_cancel(cnk_alter_acls *op);
+/* Returns a constant sentence if the ACL denies, and can never apply; else NULL. */
+const char *cnk_acl_why_void(const cnk_acl *acl);
 /* Returns a constant sentence if a new ACL seems to match no user, or NULL. The operation logs it. */
 const char *cnk_broker_acls_warning(const cnk_alter_acls *op);
 

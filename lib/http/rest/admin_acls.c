@@ -177,9 +177,11 @@ static int change_begin(cnk_api_call *call, cnk_http_request *r) {
         (cnk_alter_acls){.context = &call->caller.context, .timeout_ms = CNK_API_CHANGE_MS, .acls = acls, .gone = gone};
     for (const cnk_json_value *list = call->asked->first; list; list = list->next)
         for (const cnk_json_value *v = list->first; v; v = v->next) {
+            const bool goes = cnk_text_is(list->name, "remove");
             const char *why = read_acl(v, &acls[c->op.count]);
+            if (!why && !goes) why = cnk_acl_why_void(&acls[c->op.count]);
             if (why) return cnk_http_refuse(r, 400, why);
-            gone[c->op.count++] = cnk_text_is(list->name, "remove");
+            gone[c->op.count++] = goes;
         }
     return cnk_manage_tally_begin(call, alter);
 }

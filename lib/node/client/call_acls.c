@@ -98,13 +98,6 @@ static size_t expand(cnk_acl acl, const char *const names[RESOURCES], const stru
     return count;
 }
 
-/* A list, or a pattern other than a prefix, would be taken for one name. */
-static bool names_no_topic(const char *name) {
-    static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-    const char *rest = name + strspn(name, legal);
-    return rest[0] && strcmp(rest, "*") != 0;
-}
-
 static int prepare(client_call *call, const char *const *fields, bool present, chronik_error *err) {
     const char *values[FIELDS] = {NULL};
     struct role role;
@@ -120,17 +113,18 @@ static int prepare(client_call *call, const char *const *fields, bool present, c
                             .host = cnk_text_of(values[HOST] ? values[HOST] : "*")};
     if (!cnk_acl_host_is_good(common.host))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the host must be *, an address, or a range such as 10.0.0.0/8");
-    if (present && is_true(values[DENY]) && values[TOPIC] && names_no_topic(values[TOPIC]))
-        return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "no topic can be called '%.100s', so this would deny nothing; give one name, a prefix such as "
-                         "orders-*, or *",
-                         values[TOPIC]);
     cnk_acl *acls = cnk_arena_alloc(&call->arena, ACLS_MAX * sizeof *acls);
     bool *gone = cnk_arena_alloc(&call->arena, ACLS_MAX * sizeof *gone);
     if (!acls || !gone) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < ACLS_MAX; i++) gone[i] = !present;
     values[CLUSTER] = is_true(values[CLUSTER]) ? CNK_CLUSTER_NAME : NULL;
     call->u.acls = (cnk_alter_acls){.acls = acls, .gone = gone, .count = expand(common, values, &role, acls)};
+
+    for (const cnk_acl *a = acls; present && a < acls + call->u.acls.count; a++) {
+        const char *why = cnk_acl_why_void(a);
+        if (why) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why);
+    }
+
     if (call->u.acls.count > 0) return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0, "name a resource to which %s applies, such as a topic", values[OPERATION]);
 }
