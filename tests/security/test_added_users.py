@@ -297,7 +297,7 @@ def test_a_deleted_topic_keeps_its_owner(d):
         assert ask(b, 'DELETE /admin/deleted-topics/carol', CAROL).status == 200
 
 
-def test_each_way_to_create_a_topic_records_its_owner(d):
+def test_a_topic_belongs_to_the_user_who_has_asked_for_it(d):
     with Daemon(d, *OPTIONS) as b:
         add(b, 'carol')
         User(b, 'carol').c.metadata('automatic')
@@ -306,11 +306,15 @@ def test_each_way_to_create_a_topic_records_its_owner(d):
             ('POST /_topics/gateway/records', {'n': 1}),
             ('PUT /index', {}),
             ('POST /_bulk', '{"index":{"_index":"bulk"}}\n{"n":1}\n'),
+            ('POST /_topics/admin/records?in=1h', {'n': 1}),
+            ('POST /_topics/gateway/records?in=1h', {'n': 1}),
             ('POST /_queues/q/take?topic=gateway&dead.letters=dlq.q&wait=20s', None),
         ):
             assert ask(b, request, CAROL, body).status in (200, 201), request
 
-        for topic in 'automatic', 'admin', 'gateway', 'index', 'bulk', 'dlq.q':
+        for topic in 'automatic', 'gateway', 'gateway.scheduled', 'bulk':
+            assert ask(b, f'DELETE /admin/topics/{topic}', CAROL).status == 403, topic
+        for topic in 'admin.scheduled', 'admin', 'index', 'dlq.q':
             assert ask(b, f'DELETE /admin/topics/{topic}', CAROL).status == 200, topic
 
 

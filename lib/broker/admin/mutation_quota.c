@@ -7,6 +7,7 @@
 #include "broker/admin/admin.h"
 #include "broker/admin/mutation_quota.h"
 #include "broker/admin/owners.h"
+#include "broker/admin/schedule_topics.h"
 #include "broker/shard/holder.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/throttle.h"
@@ -45,6 +46,18 @@ uint64_t cnk_admin_maker(const cnk_admin *admin) {
     if (broker->options.partitions_per_tenant > 0 || cnk_admin_is_restricted(admin)) return admin->asker.tenant;
 
     return cnk_holder_of_tenant(broker->options.authorizer, admin->asker.tenant);
+}
+
+uint64_t cnk_admin_first_maker(const cnk_admin *admin, const cnk_admin_item *item) {
+    const cnk_broker *broker = admin->home->broker;
+    if (broker->options.partitions_per_tenant > 0 || !cnk_admin_is_restricted(admin)) return cnk_admin_maker(admin);
+
+    const cnk_text name = cnk_admin_schedule_target(item);
+    if (name.len == 0) return admin->automatic ? 0 : cnk_admin_maker(admin);
+
+    const cnk_meta_topic *target =
+        cnk_meta_topic_any(cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), name.p, name.len);
+    return target ? target->partitions[0].maker : 0;
 }
 
 static int64_t made_by(const cnk_meta_image *image, uint64_t maker) {

@@ -430,7 +430,7 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     if (item->assignment_count > 0)
         cnk_meta_command_pin(command, cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), &spec, 0);
     if (!own_topic_of(admin, item))
-        cnk_meta_command_maker(command, &item->id, 0, item->partitions_made, cnk_admin_maker(admin));
+        cnk_meta_command_maker(command, &item->id, 0, item->partitions_made, cnk_admin_first_maker(admin, item));
     if (item->replication_made == 2 && !spec.internal)
         cnk_shard_notice(admin->home, CHRONIK_EINVALIDREPLICATION,
                          "topic %s gets two replicas: a partition has no leader while either is down. Use three to "
