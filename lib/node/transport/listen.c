@@ -35,6 +35,27 @@ static void decide(const cnk_transport *transport, cnk_conf_bind *ret) {
     cnk_conf_bind_decide(transport->rt->conf, transport->peers, transport->rt->peer_count, ret);
 }
 
+static void add_host(cnk_conf_bind *bind, const char *host) {
+    CNK_ASSERT(bind->count < CNK_CONF_BIND_HOSTS_MAX);
+    if (!cnk_conf_bind_has(bind, host)) snprintf(bind->hosts[bind->count++], CNK_CONF_BIND_HOST_BYTES, "%s", host);
+}
+
+/* If each Kafka listener has one address, the other ports for clients get those and loopback. The listeners are open by now. */
+static void follow_listeners(const cnk_transport *transport, cnk_conf_bind *bind) {
+    const transport_listener *l = transport->listeners, *end = l + transport->listener_count;
+    cnk_conf_bind narrow = {.count = 0};
+    if (bind->is_loopback_default || !cnk_conf_bind_follows_listeners(transport->rt->conf)) return;
+
+    for (; l < end && l->kind == LISTENER_KAFKA; l++) {
+        if (reachable(l->local.host) != l->local.host) return;
+        add_host(&narrow, l->local.host);
+    }
+
+    add_host(&narrow, "127.0.0.1");
+    add_host(&narrow, "::1");
+    *bind = narrow;
+}
+
 static int add_socket(const cnk_transport *transport, transport_listener *l, const char *host, uint16_t port,
                       chronik_error *err) {
     const chronik_io *io = transport->rt->io;
@@ -81,7 +102,12 @@ static int listen_on(cnk_transport *transport, const char *name, const char *hos
     transport_listener *l = &transport->listeners[transport->listener_count];
     cnk_conf_bind bind;
     memset(l, 0, sizeof *l);
+    l->kind = strcmp(name, "kafka") == 0                              ? LISTENER_KAFKA
+              : strcmp(name, "raft") == 0 || strcmp(name, "wal") == 0 ? LISTENER_PEERS
+              : strcmp(name, TRANSPORT_SQL_LISTENER) == 0             ? LISTENER_SQL
+                                                                      : LISTENER_HTTP;
     decide(transport, &bind);
+    if (l->kind != LISTENER_KAFKA && l->kind != LISTENER_PEERS) follow_listeners(transport, &bind);
 
     int rc = host[0] ? add_socket(transport, l, host, port, err) : add_sockets(transport, l, &bind, port, err);
     for (int i = 1; rc == CHRONIK_EBUSY && !host[0] && port == 0 && i < FREE_PORT_TRIES; i++)
@@ -91,10 +117,6 @@ static int listen_on(cnk_transport *transport, const char *name, const char *hos
     if (!host[0]) host = bind.hosts[0];
     l->name = name;
     l->transport = transport;
-    l->kind = strcmp(name, "kafka") == 0                              ? LISTENER_KAFKA
-              : strcmp(name, "raft") == 0 || strcmp(name, "wal") == 0 ? LISTENER_PEERS
-              : strcmp(name, TRANSPORT_SQL_LISTENER) == 0             ? LISTENER_SQL
-                                                                      : LISTENER_HTTP;
     const bool is_all = !host[0] || strcmp(host, "*") == 0; /* IPv4 among them */
     const char *shown = is_all ? "127.0.0.1" : reachable(l->local.host);
     snprintf(l->text, sizeof l->text, strchr(shown, ':') ? "[%s]:%u" : "%s:%u", shown, l->local.port);

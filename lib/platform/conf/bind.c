@@ -62,7 +62,13 @@ static bool listeners_stay_on_loopback(const cnk_conf *conf, cnk_conf_bind *bind
         if (l->told_host[0] && !add_if_loopback(bind, l->told_host)) return false;
         admits_anonymous |= !cnk_conf_listener_authenticates(conf, l->name, l->protocol);
     }
-    return admits_anonymous;
+    return admits_anonymous || cnk_conf_lists_listeners(conf);
+}
+
+bool cnk_conf_bind_follows_listeners(const cnk_conf *conf) {
+    return cnk_conf_bool(conf, CNK_CONF_KAFKA_ENABLE) && cnk_conf_lists_listeners(conf) &&
+           !cnk_conf_text(conf, CNK_CONF_BIND_ADDR)[0] && !cnk_conf_text(conf, CNK_CONF_ADVERTISED_HTTP)[0] &&
+           cnk_conf_int(conf, CNK_CONF_BIND_DEFAULT) != BIND_DEFAULT_ALL;
 }
 
 void cnk_conf_bind_decide(const cnk_conf *conf, const cnk_conf_peer *peers, size_t peer_count, cnk_conf_bind *ret) {
