@@ -1,8 +1,9 @@
-"""A node that is started with a forgotten option, or on the wrong volume, stops before it serves a client."""
+"""A node that is started with a forgotten option, or on the wrong volume, opens no more than it was told to."""
 
 import contextlib
 import os
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -10,10 +11,13 @@ from machines import Machines, machines
 from pods import ISOLATED
 
 from lib import NODES, PATIENCE_S, until
+from lib.security import AUTHORIZER, certificate
 
 pytestmark = ISOLATED
 USERS, OPEN = '--sasl-users=alice:change-me', '--kafka-protocol=PLAINTEXT'
-NO_LOGIN = 'would serve other machines without a login'
+NO_LOGIN = 'has run with a login, but port 9092 would serve other machines without it'
+LOCAL = ['--cluster-peers=']
+ALONE = [*LOCAL, '--bind-addr=0.0.0.0']
 
 
 @pytest.fixture
@@ -79,20 +83,60 @@ def test_all_nodes_without_the_users_until_that_is_chosen(c):
     c.restart(1)
 
 
-def test_a_single_node_with_stored_users(c):
-    alone = '--cluster-peers=', '--bind-addr=0.0.0.0'
-    start(c, [1], *alone, USERS)
+def run_alone(c, *options):
+    start(c, [1], *options)
     until(lambda: c.ready(1))
-    assert c.http(1, '/admin/users', 'POST', body={'user': 'bob', 'password': 'secret'})[0] == 201
     stop(c, 1)
 
-    start(c, [1], *alone)
-    check_refused(c, 1, NO_LOGIN)
 
-    for options in [*alone, OPEN], alone[:1]:
-        start(c, [1], *options)
-        until(lambda: c.ready(1))
-        stop(c, 1)
+def test_a_single_node_keeps_its_login_and_tls(c, d):
+    tls, _ = certificate(d)
+    run_alone(c, *ALONE, USERS, *tls)
+    run_alone(c, *LOCAL)
+
+    start(c, [1], *ALONE, *tls)
+    check_refused(c, 1, NO_LOGIN)
+    start(c, [1], *ALONE, USERS)
+    check_refused(c, 1, 'has run with TLS')
+
+    run_alone(c, *ALONE, OPEN)
+    run_alone(c, *ALONE)
+
+
+def test_a_single_node_keeps_its_acls(c):
+    start(c, [1], *ALONE, USERS, f'--authorizer-class-name={AUTHORIZER}')
+    until(lambda: c.ready(1))
+    acl = {'principal': 'User:bob', 'operation': 'READ', 'resource': 'topic', 'name': 't', 'deny': True}
+    assert c.http(1, '/admin/acls', 'PATCH', body={'add': [acl]})[0] == 200
+    stop(c, 1)
+
+    start(c, [1], *ALONE, USERS)
+    check_refused(c, 1, 'has run with an authorizer')
+
+    run_alone(c, *ALONE, USERS, '--authorizer-class-name=')
+    run_alone(c, *ALONE, USERS)
+
+
+@pytest.mark.parametrize('option', ['--ssl-client-auth=required', '--tls-key=key.pem'])
+def test_an_option_of_tls_without_a_certificate(c, option):
+    start(c, [1], *ALONE, '--ssl-truststore-location=ca.pem', option)
+    check_refused(c, 1, 'needs TLS, but the node has no certificate')
+
+
+@pytest.mark.parametrize(
+    ('listener', 'hosts'),
+    [('PLAINTEXT://192.0.2.1:9092', {'192.0.2.1'}), ('SASL_PLAINTEXT://127.0.0.1:9092', set())],
+    ids=['one address', 'loopback'],
+)
+def test_no_port_has_more_addresses_than_the_listeners(c, listener, hosts):
+    ports = '--sql-port=5432', '--schema-registry-port=8081', '--metrics-port=9100'
+    start(c, [1], *LOCAL, f'--listeners={listener}', *ports, *[USERS] * listener.startswith('SASL'))
+    until(lambda: c.ready(1))
+
+    sockets = subprocess.run([*c.enter(1), 'ss', '-Hltn'], capture_output=True, text=True, check=True).stdout
+    bound = [line.split()[3].rsplit(':', 1) for line in sockets.splitlines()]
+    for port in '6092', '5432', '8081', '9100':
+        assert {host for host, at in bound if at == port} - {'[::1]'} == {*hosts, '127.0.0.1'}, sockets
 
 
 def test_swapped_directories(d):

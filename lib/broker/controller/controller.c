@@ -765,10 +765,6 @@ static void enroll(cnk_nodes *n) {
     if (cnk_meta_node_find(first(n)->image, o->node_id) == NULL || n->controller->registering || leader < 0) return;
     n->controller->registered = is_registered(n);
     if (n->controller->registered) return;
-
-    const cnk_meta_image *committed = cnk_meta_image_now(cnk_publisher_meta(n->broker->publisher));
-    if (o->may_register && (!n->confirmed || !o->may_register(o->hook_arg, committed))) return;
-
     cnk_meta_node self = o->self;
     self.who = (cnk_voter){o->node_id, o->directory_id};
     if (cnk_meta_has_keys(first(n)->image)) self.key = o->claim.key;

@@ -31,8 +31,6 @@ typedef struct cnk_broker_options {
     bool proofs;              /* nodes that do not prove their identity are refused */
     /* Shard 0's thread: all nodes prove who they are, so others will be refused. It should be written down. */
     void (*proved)(void *arg);
-    /* Shard 0's thread, with the current metadata: may this node's listeners replace its record? NULL: yes, at once. */
-    bool (*may_register)(void *arg, const cnk_meta_image *image);
     cnk_peer_claim claim; /* this node's key, and its choice of a channel */
     /* Borrowed for the broker's life. Shard 0's thread updates it, and then calls the hook. NULL: the node has no key. */
     struct cnk_keyring *keyring;

@@ -19,6 +19,7 @@
  *         recovered=<how often>                     it was made from a copy in the object store
  *         epoch.floor=<leader epoch>                of a single node's last repair that left out offsets; it numbers them (log/leap.c)
  *         expiring.since=<Unix time, ms>            the first start of a release in which records expire; 0: it made this
+ *         protections=<sum>                         that the node has run with: 1 TLS, 2 a login, 4 an authorizer (wiring/protections.c)
  *         cluster.stage=agreed, or begun            in a cluster, with the next two (cluster/found.h); then the form is 2 or more
  *         cluster.number=<number of the proposal>
  *         cluster.nodes=1:<directory.id>,2:…        all of them, this one too
@@ -71,6 +72,7 @@
 #define FORM_READ_ONLY FORM "read-only\n"
 #define BORN "wal.born"
 #define FLOOR "epoch.floor"
+#define PROTECTIONS "protections"
 #define COPY "identity.copy"
 #define ADVICE "; restore the file"
 
@@ -215,6 +217,7 @@ static int parse_identity(const char *path, const char *text, chronik_error *err
     id.expiring_since_ms = field(text, "expiring.since", buf, sizeof buf) ? strtoll(buf, NULL, 10) : -1;
     id.recoveries = field(text, "recovered", buf, sizeof buf) ? (uint32_t)strtoul(buf, NULL, 10) : 0;
     id.epoch_floor = field(text, FLOOR, buf, sizeof buf) ? (uint32_t)strtoul(buf, NULL, 10) : 0;
+    id.protections = field(text, PROTECTIONS, buf, sizeof buf) ? (uint32_t)strtoul(buf, NULL, 10) : 0;
     if (parse_founding(text, &id)) return corrupt(err, path, "it does not say which nodes the cluster has");
     *ret = id;
     return 0;
@@ -471,6 +474,17 @@ int cnk_directory_epoch_floor_note(const chronik_io *io, const char *dir, uint32
     const int rc = read_whole(io, dir, text, &len, err);
 
     return rc ? rc : write_identity(io, dir, text, set_number(text, len, FLOOR, epoch_floor), err);
+}
+
+int cnk_directory_protections_note(const chronik_io *io, const char *dir, cnk_identity *identity, uint32_t protections,
+                                   chronik_error *err) {
+    char text[IDENTITY_BYTES_MAX + 2 * LINES_ADDED_MAX];
+    size_t len;
+    int rc = read_whole(io, dir, text, &len, err);
+
+    if (!rc) rc = write_identity(io, dir, text, set_number(text, len, PROTECTIONS, protections), err);
+    if (!rc) identity->protections = protections;
+    return rc;
 }
 
 int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *identity, int64_t now_ms,

@@ -27,6 +27,9 @@ int cnk_directory_log_note(const chronik_io *io, const char *path, cnk_identity 
 uint64_t cnk_directory_noted_birth_ns(const chronik_io *io, const char *path);
 /* Records durably the epoch floor of a single node's repair. The founding of a cluster drops it. */
 int cnk_directory_epoch_floor_note(const chronik_io *io, const char *path, uint32_t epoch_floor, chronik_error *err);
+/* Records the node's protections durably, and then updates `identity`. */
+int cnk_directory_protections_note(const chronik_io *io, const char *path, cnk_identity *identity, uint32_t protections,
+                                   chronik_error *err);
 /* Marks the directory, so that releases which lack this level of the feature `cluster` refuse it. */
 int cnk_directory_level_note(const chronik_io *io, const char *path, uint16_t level, chronik_error *err);
 /* Writes the founding's state durably to the file, and then updates `identity`. */

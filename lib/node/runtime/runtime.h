@@ -43,6 +43,7 @@ typedef struct cnk_identity {
     char self[280];        /* its entry of a list of nodes, where it has begun the cluster without one; else empty */
     uint32_t recoveries;   /* from a copy in the object store, so far */
     uint32_t epoch_floor;  /* of a single node's last repair that left out offsets, or 0 */
+    uint32_t protections;  /* that the node has run with (wiring/protections.c) */
 } cnk_identity;
 
 typedef struct cnk_runtime_shard { /* its thread's */

@@ -259,6 +259,26 @@ static int check_users_are_unset(const cnk_transport *transport, chronik_error *
                      cnk_conf_origin(c, CNK_CONF_SASL_USERS));
 }
 
+bool cnk_transport_protocol_is_implied(const cnk_transport *transport) {
+    const cnk_conf *c = transport->rt->conf;
+    return cnk_conf_bool(c, CNK_CONF_KAFKA_ENABLE) && !cnk_conf_lists_listeners(c) &&
+           cnk_conf_int(c, CNK_CONF_KAFKA_PROTOCOL) == 0;
+}
+
+/* Only the certificate turns TLS on, so the other options would be ignored without it. */
+static int check_tls_is_whole(const cnk_transport *transport, chronik_error *err) {
+    const cnk_conf *c = transport->rt->conf;
+    const bool asks_clients = cnk_conf_client_auth(c) != 0;
+    const cnk_conf_id id = asks_clients ? CNK_CONF_SSL_CLIENT_AUTH : CNK_CONF_TLS_KEY;
+    if (!cnk_transport_protocol_is_implied(transport) || transport->listener_count == 0 ||
+        (transport->listeners[0].protocol & CNK_CONF_SSL) || (!asks_clients && !cnk_conf_text(c, id)[0]))
+        return 0;
+
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "%s: %s needs TLS, but the node has no certificate. Set tls.cert, or remove the option",
+                     cnk_conf_origin(c, id), cnk_conf_option_at(id)->name);
+}
+
 /* An anonymous client has no share, so a tenant could leave its login out. */
 static int check_tenants_are_known(const transport_listener *l, chronik_error *err) {
     if (!cnk_conf_bool(l->transport->rt->conf, CNK_CONF_MULTI_TENANT) || !cnk_transport_listener_admits_strangers(l))
@@ -279,6 +299,7 @@ int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
         logins |= transport->listeners[i].door.login;
     }
 
+    if (!rc) rc = check_tls_is_whole(transport, err);
     if (!rc && !logins) rc = check_users_are_unset(transport, err);
     if (!rc && logins)
         rc = users_new(transport, cnk_conf_text(transport->rt->conf, CNK_CONF_SASL_USERS), err, &transport->users);

@@ -12,6 +12,8 @@ void cnk_transport_listener_set(const cnk_transport *transport, transport_listen
 int cnk_transport_security_open(cnk_transport *transport, chronik_error *err);
 /* Frees the users, certificates, token issuers and listeners' options, and closes the audit log. */
 void cnk_transport_security_close(cnk_transport *transport);
+/* Returns whether the Kafka port's protocol follows from the node's users and certificate, since no option names it. */
+bool cnk_transport_protocol_is_implied(const cnk_transport *transport);
 /* Returns whether only this machine reaches the listener. */
 bool cnk_transport_listener_is_local(const transport_listener *listener);
 /* Returns whether it is a Kafka listener that needs neither a login nor a certificate. Any thread may ask while the loops run. */

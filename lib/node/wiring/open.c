@@ -37,7 +37,7 @@
 #include "node/wiring/node.h"
 #include "node/wiring/option_rows.h"
 #include "node/wiring/parts.h"
-#include "node/wiring/protocol_check.h"
+#include "node/wiring/protections.h"
 #include "node/wiring/read_only.h"
 #include "node/wiring/settle.h"
 #include "node/wiring/shards.h"
@@ -350,12 +350,6 @@ static void fail_start(chronik_node *node, int code, const chronik_error *why) {
     chronik_node_stop(node, 0);
 }
 
-/* For a reason that no problem has put into the log. */
-static void refuse_start(chronik_node *node, const chronik_error *why) {
-    cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "cannot start: %s", why->text);
-    fail_start(node, why->code, why);
-}
-
 static void on_sealed(void *arg, uint32_t file_seq) {
     chronik_node *node = arg;
     cnk_tier_sealed(node->rt.tier, file_seq);
@@ -390,10 +384,11 @@ static void serve(chronik_node *node) {
     char text[TRANSPORT_LISTENERS_MAX * (TRANSPORT_ADDRESS_TEXT + 66)] = "";
     if (node->stop_begun || cnk_runtime_ready_known(&node->rt)) return;
     cnk_node_start_watch_end(node);
-    int rc = cnk_node_protocol_check(node, cnk_shard_image(node->rt.shards[0].broker), &err);
+    int rc = cnk_node_protections_keep(node, &err);
     if (!rc) rc = cnk_transport_accept_start(&node->transport, &err);
     if (rc) {
-        refuse_start(node, &err);
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "cannot start: %s", err.text);
+        fail_start(node, rc, &err);
         return;
     }
     for (size_t i = 0; i < node->transport.listener_count; i++) {
@@ -458,17 +453,6 @@ static void on_metadata(void *arg) {
     update_derived(node);
     cnk_node_warn_of_parts(node);
     cnk_node_in_force_write(node);
-}
-
-/* The check concerns the start. A single node that grows has passed it. */
-static bool may_register(void *arg, const cnk_meta_image *image) {
-    chronik_node *node = arg;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    if (atomic_load(&node->rt.state) == CNK_RUNTIME_READY) return true;
-
-    const int rc = cnk_node_protocol_check(node, image, &why);
-    if (rc && !cnk_runtime_ready_known(&node->rt)) refuse_start(node, &why);
-    return rc == 0;
 }
 
 static void on_met(void *arg, const cnk_meta_node *other) {
@@ -555,7 +539,6 @@ static void set_cluster(chronik_node *node, cnk_broker_options *o, cnk_meta_node
     o->voter_timeout_ms = cnk_conf_int(node->rt.conf, CNK_CONF_VOTER_TIMEOUT);
     o->balance_ms = cnk_conf_int(node->rt.conf, CNK_CONF_BALANCE_MS);
     o->met = on_met;
-    o->may_register = cnk_node_protocol_is_implied(node) ? may_register : NULL;
     o->nodes = f->nodes;
     o->founding_number = f->number;
     o->secrets = node->transport.secrets;
