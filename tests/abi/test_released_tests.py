@@ -36,6 +36,14 @@ EXCEPTIONS = {
         '[401, 200, 200]',
         'NEWS: a node with TLS takes the admin key from other machines only over HTTPS',
     ),
+    'security/check_http_rights.py::test_the_first_user_closes_the_port': (
+        'assert 403 == 201',
+        'NEWS: a user who is added at run time is no administrator',
+    ),
+    'security/check_named_rights.py::test_rules_that_match_nobody': (
+        "KeyError: 'warning'",
+        'NEWS: a denial that can never match is refused',
+    ),
     'controls/check_guards_network.py::isolated': (
         'FAIL test_one_listener_of_several[]',
         'NEWS: a listener without a host follows bind.addr',

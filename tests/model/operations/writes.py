@@ -45,7 +45,7 @@ def produce(s, topic, key, count, flaw):
         given(not s.kill_ms and (s.via != 'ctl' or (not flaw and s.user == 'admin')))
 
     def create():
-        return s.model.create(topic, s.brokers.changed.get('num.partitions', 1), {}, s.user)
+        return s.model.create(topic, s.brokers.changed.get('num.partitions', 1), {})
 
     values, is_new = s.new_values(count), not t and creates(s, topic)
     valid = unless(
