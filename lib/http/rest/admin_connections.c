@@ -2,11 +2,11 @@
 #include "http/rest/handlers.h"
 
 #include <inttypes.h>
-#include <strings.h>
 
 #include "node/manage/connections.h"
 #include "node/transport/tool.h"
 #include "node/transport/transport.h"
+#include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/shard/standing.h"
+#include "broker/core/broker.h"
 #include "node/datadir/identity.h"
 #include "node/runtime/state.h"
 #include "node/transport/listener_security.h"

@@ -12,7 +12,7 @@ enum { TYPE_BYTES = sizeof TYPE - 1 };
 static bool has_type(cnk_text name) { return name.len >= TYPE_BYTES && strncasecmp(name.p, TYPE, TYPE_BYTES) == 0; }
 static bool ends_with_star(cnk_text name) { return name.len > 0 && name.p[name.len - 1] == '*'; }
 
-/* A range is checked when its ACL is created. An IPv4 client never has an address of the form ::ffff:a.b.c.d. */
+/* A range is checked when its ACL is created. An IPv4 client never has an address of the form ::ffff:10.0.0.1. */
 static bool is_host(cnk_text host) {
     char text[INET6_ADDRSTRLEN] = "";
     struct in6_addr address;
