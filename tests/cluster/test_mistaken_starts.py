@@ -10,12 +10,12 @@ import pytest
 from machines import Machines, machines
 from pods import ISOLATED
 
-from lib import NODES, PATIENCE_S, until
+from lib import BUILD, NODES, PATIENCE_S, clean_env, until
 from lib.security import AUTHORIZER, certificate
 
 pytestmark = ISOLATED
 USERS, OPEN = '--sasl-users=alice:change-me', '--kafka-protocol=PLAINTEXT'
-NO_LOGIN = 'has run with a login, but port 9092 would serve other machines without it'
+NO_LOGIN = "has run with a login, but this node's port 9092 would serve other machines without it"
 LOCAL = ['--cluster-peers=']
 ALONE = [*LOCAL, '--bind-addr=0.0.0.0']
 
@@ -39,7 +39,7 @@ def stop(c, *nodes):
 
 def check_refused(c, node, text):
     assert c.processes.pop(node).wait(PATIENCE_S) != 0
-    assert text in c.log(node), c.log(node)
+    assert text in c.log(node).rsplit('cannot start', 1)[-1], c.log(node)
     assert not Path(c.path(node, 'ready')).read_text()
 
 
@@ -103,12 +103,32 @@ def test_a_single_node_keeps_its_login_and_tls(c, d):
     run_alone(c, *ALONE)
 
 
-def test_a_single_node_keeps_its_acls(c):
-    start(c, [1], *ALONE, USERS, f'--authorizer-class-name={AUTHORIZER}')
+def test_a_single_node_keeps_its_client_certificates(c, d):
+    tls, _ = certificate(d)
+    run_alone(c, *ALONE, *tls, f'--ssl-truststore-location={d}/cert.pem', '--ssl-client-auth=required')
+
+    for options in [], tls, [*tls, '--kafka-protocol=SSL']:
+        start(c, [1], *ALONE, *options)
+        check_refused(c, 1, 'has required client certificates')
+
+    run_alone(c, *ALONE, *tls, '--ssl-client-auth=none')
+    run_alone(c, *ALONE, *tls)
+
+
+def test_stored_users_need_a_login(c):
+    start(c, [1], *LOCAL)
     until(lambda: c.ready(1))
-    acl = {'principal': 'User:bob', 'operation': 'READ', 'resource': 'topic', 'name': 't', 'deny': True}
-    assert c.http(1, '/admin/acls', 'PATCH', body={'add': [acl]})[0] == 200
+    add = [*c.enter(1), f'{BUILD}/bin/chronik-ctl', 'user', 'add', 'bob']
+    subprocess.run(add, input=b'secret\n', env=clean_env(), check=True)
     stop(c, 1)
+
+    start(c, [1], *ALONE)
+    check_refused(c, 1, 'stored users need a login')
+    run_alone(c, *ALONE, OPEN)
+
+
+def test_a_single_node_keeps_its_authorizer(c):
+    run_alone(c, *ALONE, USERS, f'--authorizer-class-name={AUTHORIZER}')
 
     start(c, [1], *ALONE, USERS)
     check_refused(c, 1, 'has run with an authorizer')
@@ -129,7 +149,12 @@ def test_an_option_of_tls_without_a_certificate(c, option):
     ids=['one address', 'loopback'],
 )
 def test_no_port_has_more_addresses_than_the_listeners(c, listener, hosts):
-    ports = '--sql-port=5432', '--schema-registry-port=8081', '--metrics-port=9100'
+    ports = (
+        '--sql-port=5432',
+        '--schema-registry-port=8081',
+        '--metrics-port=9100',
+        '--advertised-http=https://proxy.example',
+    )
     start(c, [1], *LOCAL, f'--listeners={listener}', *ports, *[USERS] * listener.startswith('SASL'))
     until(lambda: c.ready(1))
 

@@ -192,7 +192,6 @@ def test_a_node_stays_on_loopback_and_says_how_to_leave_it(d, reached, options):
         ('flag', {'listeners': f'PLAINTEXT://{OWN}:9092'}),
         ('flag', {'advertised.addr': 'broker.example'}),
         ('flag', {'advertised.listeners': f'PLAINTEXT://{OWN}:9092'}),
-        ('flag', {'advertised.http': f'http://{OWN}:6092'}),
         ('server.properties', {'listeners': LISTENER, 'advertised.listeners': 'PLAINTEXT://localhost:9092'}),
         ('chronik.toml', {'bind.kafka': ':9092'}),
     ],

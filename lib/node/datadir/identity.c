@@ -19,7 +19,7 @@
  *         recovered=<how often>                     it was made from a copy in the object store
  *         epoch.floor=<leader epoch>                of a single node's last repair that left out offsets; it numbers them (log/leap.c)
  *         expiring.since=<Unix time, ms>            the first start of a release in which records expire; 0: it made this
- *         protections=<sum>                         that the node has run with: 1 TLS, 2 a login, 4 an authorizer (wiring/protections.c)
+ *         protections=<sum>                         that the node has run with: 1 TLS, 2 SASL, 4 an authorizer, 8 mTLS (wiring/protections.c)
  *         cluster.stage=agreed, or begun            in a cluster, with the next two (cluster/found.h); then the form is 2 or more
  *         cluster.number=<number of the proposal>
  *         cluster.nodes=1:<directory.id>,2:…        all of them, this one too

@@ -1,6 +1,6 @@
 /* Keeps a node from serving other machines with less protection because an option was forgotten. Shard 0's thread.
  *
- * The file `identity` records whether the node has run with TLS, a login and an authorizer. The metadata has the other members'
+ * The file `identity` records whether the node has run with TLS, a login, client certificates and an authorizer. The metadata has the other members'
  * listeners. A start may have less than these only on loopback, or if an option says so. */
 #ifndef CNK_NODE_PROTECTIONS_H
 #define CNK_NODE_PROTECTIONS_H

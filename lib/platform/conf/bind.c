@@ -41,8 +41,8 @@ static bool add_if_loopback(cnk_conf_bind *bind, const char *host) {
 }
 
 /* An address that cannot be read opens nothing; cnk_conf_check reports it. */
-static bool advertises_loopback(const cnk_conf *conf, cnk_conf_id id, cnk_conf_bind *bind) {
-    const char *text = cnk_conf_text(conf, id), *scheme_end = strstr(text, "://");
+static bool advertises_loopback(const cnk_conf *conf, cnk_conf_bind *bind) {
+    const char *text = cnk_conf_text(conf, CNK_CONF_ADVERTISED_ADDR), *scheme_end = strstr(text, "://");
     char host[CNK_CONF_HOST_BYTES];
     uint16_t port;
 
@@ -67,8 +67,7 @@ static bool listeners_stay_on_loopback(const cnk_conf *conf, cnk_conf_bind *bind
 
 bool cnk_conf_bind_follows_listeners(const cnk_conf *conf) {
     return cnk_conf_bool(conf, CNK_CONF_KAFKA_ENABLE) && cnk_conf_lists_listeners(conf) &&
-           !cnk_conf_text(conf, CNK_CONF_BIND_ADDR)[0] && !cnk_conf_text(conf, CNK_CONF_ADVERTISED_HTTP)[0] &&
-           cnk_conf_int(conf, CNK_CONF_BIND_DEFAULT) != BIND_DEFAULT_ALL;
+           !cnk_conf_text(conf, CNK_CONF_BIND_ADDR)[0] && cnk_conf_int(conf, CNK_CONF_BIND_DEFAULT) != BIND_DEFAULT_ALL;
 }
 
 void cnk_conf_bind_decide(const cnk_conf *conf, const cnk_conf_peer *peers, size_t peer_count, cnk_conf_bind *ret) {
@@ -76,8 +75,7 @@ void cnk_conf_bind_decide(const cnk_conf *conf, const cnk_conf_peer *peers, size
     *ret = (cnk_conf_bind){.is_loopback_default = true, .count = 2, .hosts = {"127.0.0.1", "::1"}};
 
     bool stays = !chosen[0] && cnk_conf_int(conf, CNK_CONF_BIND_DEFAULT) != BIND_DEFAULT_ALL &&
-                 listeners_stay_on_loopback(conf, ret) && advertises_loopback(conf, CNK_CONF_ADVERTISED_ADDR, ret) &&
-                 advertises_loopback(conf, CNK_CONF_ADVERTISED_HTTP, ret);
+                 listeners_stay_on_loopback(conf, ret) && advertises_loopback(conf, ret);
 
     /* A node may not know yet which peer it is. Where it does, its own address comes first, and so always has room. */
     for (size_t i = 0; stays && i < peer_count; i++)
