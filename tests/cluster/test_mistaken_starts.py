@@ -136,6 +136,9 @@ def test_a_single_node_keeps_its_authorizer(c):
     run_alone(c, *ALONE, USERS, '--authorizer-class-name=')
     run_alone(c, *ALONE, USERS)
 
+    run_alone(c, *ALONE, USERS, f'--authorizer-class-name={AUTHORIZER}')
+    run_alone(c, *ALONE, OPEN)
+
 
 @pytest.mark.parametrize('option', ['--ssl-client-auth=required', '--tls-key=key.pem'])
 def test_an_option_of_tls_without_a_certificate(c, option):

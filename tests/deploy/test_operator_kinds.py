@@ -145,6 +145,9 @@ def test_a_running_listener_stays_anonymous(_):
         assert not nodes.admits_anonymous(ns)
         Resource(ns, 'Topic', 'orders').change(partitions=9).wait('Ready')
 
+        node.change(insecure=True).wait('Running')
+        assert nodes.admits_anonymous(ns)
+
 
 def test_a_renewed_certificate(d):
     names = 'DNS:*.chronik-nodes.safe.svc,DNS:chronik.safe.svc'

@@ -58,13 +58,17 @@ static bool serves_other_machines(const cnk_transport *transport) {
     return false;
 }
 
-/* Returns the protections that no option of this start gives up. */
+/* Returns the protections that no option of this start gives up. The authorizer goes with a login that is given up. */
 static unsigned unmentioned(const chronik_node *node) {
     const transport_listener *first = node->transport.listeners;
     const bool is_implied = cnk_transport_protocol_is_implied(&node->transport);
     unsigned set = is_implied ? TLS | LOGIN : 0;
 
-    if (cnk_conf_source_of(node->rt.conf, CNK_CONF_AUTHORIZER) == CNK_CONF_FROM_DEFAULT) set |= AUTHORIZER;
+    const bool drops_login =
+        !is_implied && (node->rt.identity.protections & LOGIN) && cnk_transport_listener_admits_strangers(first);
+    if (!drops_login && cnk_conf_source_of(node->rt.conf, CNK_CONF_AUTHORIZER) == CNK_CONF_FROM_DEFAULT)
+        set |= AUTHORIZER;
+
     if ((is_implied || first->protocol == CNK_CONF_SSL) && cnk_transport_listener_admits_strangers(first) &&
         cnk_conf_source_of(first->conf, CNK_CONF_SSL_CLIENT_AUTH) == CNK_CONF_FROM_DEFAULT)
         set |= CERTIFICATES;
