@@ -10,6 +10,10 @@
 #include "replication/meta/features.h"
 #include "unit/cluster_node.h"
 
+#define OTHER_SECRET                                                                                                   \
+    "node 2 refuses this one: they have not the same cluster.secret. To set or change it, see 'The first contact' "    \
+    "in chronik-cluster(7)\n"
+
 static const char one[] = "the first secret of all", two[] = "another secret, the 2nd";
 static const cnk_secrets none, first = {.at = {{one, sizeof one - 1}}, .count = 1},
                                second = {.at = {{two, sizeof two - 1}}, .count = 1},
@@ -78,10 +82,8 @@ static const struct {
     {&both, &second, true, true, NULL, NULL},
     {&first, &none, false, false, NULL, NULL}, /* a cluster that gets its first one */
     {&none, &first, false, false, NULL, NULL},
-    {&first, &second, true, true, "node 2 refuses this one: they have not the same cluster.secret\n",
-     "node 1 was refused: it has another cluster.secret than this one\n"},
-    {&first, &second, false, false, "node 2 refuses this one: they have not the same cluster.secret\n",
-     "node 1 was refused: it has another cluster.secret than this one\n"},
+    {&first, &second, true, true, OTHER_SECRET, "node 1 was refused: it has another cluster.secret than this one\n"},
+    {&first, &second, false, false, OTHER_SECRET, "node 1 was refused: it has another cluster.secret than this one\n"},
     {&none, &first, false, true,
      "node 2 refuses this one, which has no cluster.secret: give it the one of the others\n",
      "node 1 was refused: it has no cluster.secret\n"},
