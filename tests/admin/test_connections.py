@@ -194,7 +194,8 @@ def test_filters_and_orders(d):
         for wrong in 'PLAIN', 'kafka', 'sql':
             assert ask(b, f'GET /admin/connections?listener={wrong}').status == 404, wrong
 
-        argv = ['connections', '--listener', 'PLAINTEXT', '--sort', 'address', '--reverse', '-n', '1', 'er']
+        # The version leaves out chronik-ctl's own connection, which the node may not have seen closed yet.
+        argv = ['connections', '--listener', 'PLAINTEXT', '--sort', 'address', '--reverse', '-n', '1', '1.2']
         head, line = ctl(b.kafka, *argv, words=['the first 1 of 3']).splitlines()
         assert head.split()[:5] == ['NODE', 'ADDRESS', 'LISTENER', 'USER', 'TLS']
         assert line.split()[:8] == [
