@@ -181,24 +181,24 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	if n.h.use(func() error { C.chronik_node_stop(n.c, -1); return nil }) == nil {
 		_, err = n.events.await(ctx, EventStopped)
 	}
+	if err != nil {
+		_ = n.h.use(func() error { C.chronik_node_stop(n.c, 0); return nil })
+	}
 	if failed := n.Close(); failed != nil {
 		return failed
 	}
 	return err
 }
 
-// Close stops the node at once, and gives up its directory. Acknowledged records are never lost. An error means that
-// later ones may not have been synced.
+// Close ends all calls at once, and gives up the node's directory. Acknowledged records are never lost. With an object
+// store it makes a last backup, within shutdown.timeout.ms. The error is [ESTORAGE] if the store lacks that backup.
+// Any other error means that unacknowledged records may not have been synced.
 //
 // It closes the node's consumers, workers, producers and machines first. Unanswered jobs lose no attempt, except
 // during a panic. It waits for the disk, for calls of the node's store, and up to 5 s for the logger.
 func (n *Node) Close() error {
-	return n.h.close(func() (err error) {
-		if n.events.started {
-			C.chronik_node_stop(n.c, 0)
-			err = check(C.chronik_node_wait_stopped(n.c, -1), nil)
-		}
-		C.chronik_node_free(n.c)
+	return n.h.close(func() error {
+		err := try(func(e *C.chronik_error) C.int { return C.chronik_node_close(n.c, e) })
 		n.h.queue.close()
 		<-n.h.queue.ended
 		n.events.queue.close()

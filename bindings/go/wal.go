@@ -66,7 +66,9 @@ func (m *memory) wal(o WALOptions) *C.chronik_wal_options {
 	if o.Linger != 0 {
 		to.linger_us = C.uint32_t(m.within("the linger in microseconds", atLeastZero(o.Linger).Microseconds(), 0, math.MaxUint32))
 	}
-	if !o.WaitForTrim {
+	if o.WaitForTrim {
+		to.flags |= C.CHRONIK_WAL_WAIT_FOR_TRIM
+	} else {
 		to.flags |= C.CHRONIK_WAL_SAY_FULL
 	}
 	return to
@@ -75,8 +77,7 @@ func (m *memory) wal(o WALOptions) *C.chronik_wal_options {
 // Close closes the WAL's logs, and syncs. An error means that entries since the last Sync may be lost.
 func (w *WAL) Close() error {
 	return w.h.close(func() error {
-		err := try(func(e *C.chronik_error) C.int { return C.chronik_wal_sync(w.c, e) })
-		C.chronik_wal_close(w.c)
+		err := try(func(e *C.chronik_error) C.int { return C.chronik_wal_close_sync(w.c, e) })
 		w.h.queue.close()
 		<-w.h.queue.ended
 		return err
@@ -170,4 +171,15 @@ func (w *WAL) Trim(stream, first uint64) error {
 	return w.h.do(nil, func(e *C.chronik_error) C.int {
 		return C.chronik_wal_trim(w.c, C.uint64_t(stream), C.uint64_t(first), e)
 	})
+}
+
+// Truncate deletes the entries after an index, and waits until that is durable. The next entry gets the index last + 1.
+func (w *WAL) Truncate(ctx context.Context, stream, last uint64) error {
+	err := w.h.do(nil, func(e *C.chronik_error) C.int {
+		return C.chronik_wal_truncate(w.c, C.uint64_t(stream), C.uint64_t(last), e)
+	})
+	if err != nil {
+		return err
+	}
+	return w.Sync(ctx)
 }

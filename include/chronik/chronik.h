@@ -6,7 +6,7 @@
  *
  * Most programs need this header's functions, and these five from chronik/node.h, which it includes:
  *  - chronik_node_open opens or creates a data directory.
- *  - chronik_node_free closes it.
+ *  - chronik_node_close closes it.
  *  - chronik_produce_sync appends records, and returns when they are on the disk.
  *  - chronik_may_be_stored tells whether repeating a failed write could duplicate it.
  *  - chronik_node_address tells where Kafka clients can connect.
@@ -21,7 +21,9 @@
  *     int rc = chronik_node_open("data", NULL, NULL, &err, &node);
  *     if (rc == 0) rc = chronik_produce_sync(node, "orders", CHRONIK_ANY_PARTITION, &record, 1, &err, NULL);
  *     if (rc < 0) fprintf(stderr, "%s\n", err.text);
- *     chronik_node_free(node);
+ *     if (chronik_node_close(node, &err) < 0) fprintf(stderr, "%s\n", err.text);
+ *
+ * To hear of trouble, such as a disk that fills, give chronik_logger_set a callback before the open.
  *
  * To serve Kafka clients too, pass these settings as the second argument of chronik_node_open. The node then listens
  * on loopback. To admit other machines, see chronik-security(7).
@@ -137,6 +139,10 @@ CHRONIK_API int chronik_reader_open(chronik_node *node, const char *topic, const
 CHRONIK_API int chronik_reader_next_sync(chronik_reader *reader, int timeout_ms, chronik_error *err,
                                          const chronik_message **ret_message);
 
+/* Makes one chronik_reader_next_sync return 0 as if its time were over: the call that waits now, or else the next that would wait.
+ * Another thread may call it while the reader exists, but no signal handler may. NULL-safe. */
+CHRONIK_API void chronik_reader_interrupt(chronik_reader *reader);
+
 /* Commits the records that you have received, including the last one. Call it before you free the reader. It never
  * returns EAGAIN. You may go on after these errors:
  *  - EGENERATION: the group has rebalanced, and the records will be read again.
@@ -180,6 +186,9 @@ CHRONIK_API int chronik_pipe_open(chronik_node *node, const char *topic, const c
  *    aborted, so no record is lost. */
 CHRONIK_API int chronik_pipe_next_sync(chronik_pipe *pipe, int timeout_ms, chronik_error *err,
                                        const chronik_message **ret_message);
+
+/* Works like chronik_reader_interrupt. */
+CHRONIK_API void chronik_pipe_interrupt(chronik_pipe *pipe);
 
 /* Adds results of the current record to the transaction. That is the record which chronik_pipe_next_sync has just
  * returned, until a commit. Call it any number of times for a record, with any topics.

@@ -31,7 +31,9 @@ extern "C" {
  *                    socket, the node's own listener; EINVAL where there is none of them.
  *   principal        who the client is, where the host has checked that: "User:alice"; default "User:ANONYMOUS"
  *   client.host      where the client is, as the descriptions of groups show it, at most 63 bytes; default: the address of a TCP
- *                    socket's peer, or "local"
+ *                    socket's peer, or "local". ACLs see it only if it is an IP address, as of the client behind a proxy; one with a
+ *                    port or brackets is EINVAL. With any other text, they see the socket's peer. Where that has no address, the
+ *                    ACLs that deny for any host apply, and only those that allow for all hosts
  *   listener         the name of one of the node's listeners. The client logs in as on that listener, and is told its addresses, also
  *                    those of other nodes. TLS and certificates remain the host's job: an SSL listener needs a `principal`, and one with
  *                    logins refuses it. Default: no login, and the main listener's addresses */

@@ -42,6 +42,8 @@ CHRONIK_API int chronik_log_open(chronik_wal *wal, uint64_t stream, chronik_erro
 
 /* Closes the log without a sync. Ends the log's waits with ECANCELED, and gives up its store. NULL-safe. */
 CHRONIK_API void chronik_log_close(chronik_log *log);
+/* Syncs the log's WAL, and closes the log, also after an error. Returns as chronik_wal_sync does. NULL-safe. */
+CHRONIK_API int chronik_log_close_sync(chronik_log *log, chronik_error *err);
 
 /* Where a source of records is, so that it may send them again after a crash. */
 typedef struct chronik_log_source {
@@ -51,7 +53,7 @@ typedef struct chronik_log_source {
 
 /* Appends the records as one batch: all or none. They are copied. Waits while the WAL is over its budget, or answers
  * EAGAIN with CHRONIK_WAL_NO_WAIT; chronik_wal_room then announces room. EFULL: only a trim or chronik_log_archive can make room,
- * and the host has no other thread that could call them, or has set CHRONIK_WAL_SAY_FULL.
+ * and no other thread has called one in time: see CHRONIK_WAL_SAY_FULL.
  * source: NULL, or who sends them: records that the log has from this source already are left out. The log remembers the
  * 20,000 sources that were heard last; a new one may begin with any number. EOUTOFORDER: numbers are missing, or lie further back
  * than both 2^30 and the log's length. A source that begins a new series of numbers needs a new id.

@@ -13,7 +13,7 @@
  *
  * What the library promises to its host: it prints nothing, installs no signal handler, never ends the process (but for
  * a broken invariant, see chronik_assert_handler_set), keeps no state outside of its handles, calls no function of the
- * host on a thread of its own, and its threads block all signals. Several nodes may live in one process, each with a
+ * host on a thread of its own (but for chronik_logger_set), and its threads block all signals. Several nodes may live in one process, each with a
  * data directory of its own. A store that the host supplies (chronik/store.h) brings two exceptions: the node calls it on its own
  * threads, and a stop waits for those calls.
  *
@@ -49,9 +49,17 @@ CHRONIK_API const char *chronik_version(void);
 /* The same as a number. A library has all that a program needs if this is at least the program's CHRONIK_VERSION_NUMBER. */
 CHRONIK_API int chronik_version_number(void);
 
-/* Is called when an invariant of the library's own does not hold, before abort(). Process-wide: the one exception to
- * "no state outside of handles". NULL: one line goes to standard error. */
+/* Is called when an invariant of the library's own does not hold, before abort(). Process-wide.
+ * NULL: one line goes to standard error. */
 CHRONIK_API void chronik_assert_handler_set(void (*handler)(const char *expression, const char *file, int line));
+
+/* Gets a line of the log. `level` is a CHRONIK_LOG_*, and `directory` tells whose line it is. The texts are borrowed. It runs on any
+ * thread, also on several at once. The node or WAL waits meanwhile, so it must be quick, and must not call the library. */
+typedef void chronik_logger(void *arg, int level, const char *directory, const char *text);
+
+/* Sets the callback for the lines of WALs, and of nodes that have no queue. A node's option log.level chooses its lines.
+ * Process-wide: call it while no node or WAL is open. NULL: those lines are dropped. */
+CHRONIK_API void chronik_logger_set(chronik_logger *logger, void *arg);
 
 /* ---- configuration ----------------------------------------------------------------------------------------------
  * Options have one name in four spellings: num.partitions, --num-partitions, CHRONIK_NUM_PARTITIONS, num_partitions;
@@ -181,6 +189,10 @@ CHRONIK_API int chronik_queue_fd(const chronik_queue *queue);
  * -1: wait for ever). Several threads may wait at once. */
 CHRONIK_API int chronik_queue_poll(chronik_queue *queue, int timeout_ms, chronik_event **ret_event);
 
+/* Makes one chronik_queue_poll return 0 as if its time were over: one that waits now, or else the next that finds no event. Until
+ * then, the queue's descriptor is readable. Any thread may call it, but no signal handler. NULL-safe. */
+CHRONIK_API void chronik_queue_interrupt(chronik_queue *queue);
+
 /* Gives back the event and what it holds. NULL-safe. */
 CHRONIK_API void chronik_event_free(chronik_event *event);
 
@@ -233,14 +245,15 @@ typedef struct chronik_node chronik_node;
 CHRONIK_API int chronik_node_open(const char *data_dir, const char *const *settings, chronik_queue *queue,
                                   chronik_error *err, chronik_node **ret_node);
 
-/* Copies the config. The queue gets the node's own events. NULL: they are dropped. Touches
- * neither disk nor network. EINVAL, ENOMEM. */
+/* Copies the config. The queue gets the node's own events. NULL: log lines go to chronik_logger_set's callback, and
+ * the others are dropped. Touches neither disk nor network. EINVAL, ENOMEM. */
 CHRONIK_API int chronik_node_new(const chronik_config *config, chronik_queue *queue, chronik_error *err,
                                  chronik_node **ret_node);
 
 /* Takes the data directory, opens the listening sockets and starts the node's threads. READY follows, when what is on
  * the disk has been recovered, or FAILED and STOPPED. Fails at once, and may then be tried again, where the directory
- * is in use (EBUSY) or another node's (EINVAL), where a port is taken or the disk says no (EIO). Once for each node. */
+ * is in use (EBUSY) or another node's (EINVAL), where a port is taken or the disk says no (EIO), or where a
+ * thread cannot start (EAGAIN). Once for each node. */
 CHRONIK_API int chronik_node_start(chronik_node *node, chronik_error *err);
 
 /* Waits until the node is ready: 0; or why it will never be: as FAILED says, ESHUTDOWN; or ETIMEDOUT. timeout_ms -1: for
@@ -250,15 +263,22 @@ CHRONIK_API int chronik_node_wait_ready(chronik_node *node, int timeout_ms, chro
 
 /* Starts to stop: new connections and calls are refused, requests under way may end within deadline_ms (-1: the option
  * shutdown.timeout.ms), everything that was appended is synced, STOPPED follows. Nothing acknowledged is ever lost, whatever the
- * deadline. A second call can only bring the deadline nearer. Before chronik_node_start: nothing happens. */
+ * deadline. With an object store, the last backup may take three quarters of it; 0 leaves that backup out. A second call can only bring the deadline nearer. Before chronik_node_start: nothing happens. */
 CHRONIK_API void chronik_node_stop(chronik_node *node, int deadline_ms);
 
 /* Waits until the node has stopped: STOPPED's error, or ETIMEDOUT; as chronik_node_wait_ready. */
 CHRONIK_API int chronik_node_wait_stopped(chronik_node *node, int timeout_ms);
 
-/* Stops the node with deadline 0 where it runs, waits for it, and frees it. It waits for the disk, for calls of its store, and up to
- * 2 s for workers to give their jobs back. After a short run it first does overdue retention and compaction, for
- * shutdown.timeout.ms at most, unless chronik_node_stop was called. Not on a thread of the node's loops. NULL-safe. */
+/* Stops the node where it runs, waits for it, and frees it, also after an error. Calls under way end at once. It waits for the disk, for
+ * calls of its store, and up to 2 s for workers to give their jobs back. Within shutdown.timeout.ms, it makes the last backup to an
+ * object store, and after a short run it does overdue retention and compaction. An earlier chronik_node_stop decides on both instead.
+ * Not on a thread of the node's loops. NULL-safe.
+ *  - ESTORAGE: the disk has all records, but the object store lacks the last backup. Keep the directory.
+ *  - EBUSY: the node runs on the host's loops, and has not stopped yet. It stops there later.
+ *  - Otherwise the error of STOPPED.
+ * A shared directory's server makes its own last backup, and logs a failure. */
+CHRONIK_API int chronik_node_close(chronik_node *node, chronik_error *err);
+/* Does the same without a result. */
 CHRONIK_API void chronik_node_free(chronik_node *node);
 
 /* Where it listens, once started: "127.0.0.1:9092" for "kafka", "http", "metrics", "registry", or a name of the option
@@ -551,6 +571,10 @@ CHRONIK_API int chronik_consumer_poll(chronik_consumer *consumer, int timeout_ms
 /* 1: an event, to be freed by the caller; 0: the FETCHED without records. */
 CHRONIK_API int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chronik_error *err,
                                            chronik_event **ret_event);
+
+/* Ends the wait of one poll as if its time were over: of the poll under way, or else of the next that finds no record. The consumer goes
+ * on as before. It does not end a poll with CHRONIK_UNTIL_END. Any thread may call it, but no signal handler. NULL-safe. */
+CHRONIK_API void chronik_consumer_interrupt(chronik_consumer *consumer);
 
 /* Commits the offset after the last record that chronik_event_record returned. It commits the offset after the whole
  * event once that function has returned 0 or chronik_event_data was used. It never passes a record that the program has not taken: an

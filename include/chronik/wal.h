@@ -10,7 +10,7 @@
  *     chronik_wal_append(wal, 7, "hello", 5, &err, &index);
  *     chronik_wal_sync(wal, &err);                            // from here on it survives a power cut
  *     chronik_wal_read(wal, 7, index, buf, sizeof buf, &err, &len);
- *     chronik_wal_close(wal);
+ *     chronik_wal_close_sync(wal, &err);
  *
  * On an event loop, open it with CHRONIK_WAL_NO_WAIT, and call chronik_wal_flush in place of chronik_wal_sync. Then only opening,
  * closing and reading wait for the disk.
@@ -36,9 +36,11 @@ typedef struct chronik_wal chronik_wal;
 enum {
     /* Appends answer EAGAIN instead of waiting for room, also those of chronik/log.h. chronik_wal_room announces room. */
     CHRONIK_WAL_NO_WAIT = 1,
-    /* Appends and chronik_wal_room end with EFULL where only a trim can make room. Without this flag they wait for another thread's
-     * trim; an append that would wait gets EFULL only if the host has no other thread (Linux). */
-    CHRONIK_WAL_SAY_FULL = 2
+    /* Appends and chronik_wal_room end with EFULL at once where only a trim can make room. Without this flag they first wait 30 s for
+     * another thread's trim. An append does not wait if the host has no other thread (Linux). */
+    CHRONIK_WAL_SAY_FULL = 2,
+    /* That wait for a trim has no time limit. */
+    CHRONIK_WAL_WAIT_FOR_TRIM = 4
 };
 
 /* Flushes of one WAL that are under way, and waits of one log; beyond it they get EAGAIN. */
@@ -51,7 +53,7 @@ typedef struct chronik_wal_options {
         budget_bytes; /* all files together; at least four files. When it is spent, entries are moved out of files that
                               hold few any more; where that makes no room, appends wait for a trim, or get EFULL. */
     uint32_t linger_us; /* least time between two syncs under many small writers: under a KiB each, 64 KiB in all */
-    uint64_t flags;     /* 0, or CHRONIK_WAL_NO_WAIT and CHRONIK_WAL_SAY_FULL */
+    uint64_t flags;     /* 0, or the flags above */
 } chronik_wal_options;
 
 #define CHRONIK_WAL_OPTIONS_INIT                                                                                       \
@@ -59,11 +61,14 @@ typedef struct chronik_wal_options {
 
 /* Opens the log in a directory (copied), which is made where it is missing, and recovers what is in it. options: copied;
  * NULL: defaults. ECORRUPT: synced data is damaged; err names file, position and remedy, and nothing has been changed.
- * EBUSY: a process or a node has it. EINVAL, also for a stopped node's log. EIO, ENOSPC, ENOMEM. */
+ * EBUSY: a process or a node has it. EINVAL, also for a stopped node's log. EAGAIN: a thread cannot start. EIO, ENOSPC, ENOMEM.
+ * The directory may hold files of the host's own. */
 CHRONIK_API int chronik_wal_open(const char *dir, const chronik_wal_options *options, chronik_error *err,
                                  chronik_wal **ret_wal);
 
-/* Syncs and closes, but cannot report a failure: call chronik_wal_sync first. NULL-safe. No other call may be under way. */
+/* Syncs and closes, also after an error. Returns as chronik_wal_sync does. NULL-safe. No other call may be under way. */
+CHRONIK_API int chronik_wal_close_sync(chronik_wal *wal, chronik_error *err);
+/* Does the same without a result. */
 CHRONIK_API void chronik_wal_close(chronik_wal *wal);
 
 /* A new stream, empty; ids are the caller's, above 0, and never used again once deleted (EEXIST). */
@@ -85,7 +90,7 @@ CHRONIK_API int chronik_wal_append(chronik_wal *wal, uint64_t stream, const void
 
 /* After an append has returned EAGAIN: asks for one CHRONIK_EVENT_ROOM with `opaque`. It comes when an entry of `len` bytes would be
  * taken; for chronik_log_append, give the records' bytes and 32 more for each. Then repeat the append; another thread may have been
- * faster. The event's error is EFULL (with CHRONIK_WAL_SAY_FULL), ENOSPC, EIO, EFENCED, or ECANCELED once the WAL is closed.
+ * faster. The event's error is EFULL, ENOSPC, EIO, EFENCED, or ECANCELED once the WAL is closed.
  * If the call fails, no event comes: EINVAL, ENOMEM, ETOOLARGE, EAGAIN (CHRONIK_WAL_WAITS_MAX). */
 CHRONIK_API int chronik_wal_room(chronik_wal *wal, size_t len, chronik_queue *queue, void *opaque);
 
@@ -106,6 +111,12 @@ CHRONIK_API int chronik_wal_read(chronik_wal *wal, uint64_t stream, uint64_t ind
 /* The entries before `first_index` are not wanted any more; their space is given back. EINVAL: it is past the last durable
  * entry + 1. */
 CHRONIK_API int chronik_wal_trim(chronik_wal *wal, uint64_t stream, uint64_t first_index, chronik_error *err);
+
+/* Drops the entries after `last_index`, as CHRONIK_RAFT_DO_TRUNCATE orders. The next append gets the index last_index + 1. Returns when
+ * the truncation is durable. With CHRONIK_WAL_NO_WAIT it does not wait, and the next sync or flush covers it. A crash before then leaves
+ * the old entries, and never a mixture with later ones. An index at or after the end changes nothing.
+ * EINVAL: it would drop a trimmed entry. EBUSY: the stream holds a log. ENOTFOUND, ENOSPC, EFENCED. */
+CHRONIK_API int chronik_wal_truncate(chronik_wal *wal, uint64_t stream, uint64_t last_index, chronik_error *err);
 
 /* ---- looking at a log that is not open -------------------------------------------------------------------------- */
 

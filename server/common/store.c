@@ -114,7 +114,11 @@ static bool may_take_over(void) {
             "%s: this restore takes the store over. All nodes that still use it will stop, and records newer than the "
             "backup are not restored. To read a backup while they go on, use --at TIME\n",
             program_name);
-    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) return true;
+    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
+        fprintf(stderr, "%s: there is no terminal to ask at. To take the store over, give --yes\n", program_name);
+        return false;
+    }
+
     fputs("Take the store over? [y/N] ", stderr);
     return fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y');
 }

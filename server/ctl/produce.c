@@ -59,8 +59,7 @@ typedef struct producing {
     int64_t sent, failed, size, line; /* size: of the file that is read; 0: it is none */
     const char *refusal;              /* why `line` ends the run; NULL: it does not */
     batch *batch;                     /* NULL: nothing is encoded */
-    int64_t empty;                    /* lines that wait */
-    int64_t tombstones, empty_values; /* of `sent` */
+    int64_t tombstones;               /* of `sent` */
     bool yes;
     ctl_key_type key_type;
     ctl_due due;
@@ -135,9 +134,8 @@ static void send_record(producing *p, const record *r) {
     if (error && r->headers) rd_kafka_headers_destroy(r->headers);
     if (error && error != RD_KAFKA_RESP_ERR__QUEUE_FULL && !p->failed++)
         ctl_note("record %" PRId64 ": %s", p->sent + 1, ctl_error(error, NULL));
-    p->sent += !error;
+    p->sent += error != RD_KAFKA_RESP_ERR__QUEUE_FULL;
     p->tombstones += !error && r->key && !r->value;
-    p->empty_values += !error && r->value && r->value_len == 0;
 }
 
 /* ---- encoding ----------------------------------------------------------------------------------------------------- */
@@ -306,24 +304,8 @@ static void send_json(producing *p, const char *line, size_t len) {
     }
 }
 
-/* With a schema, empty lines wait until the next line shows that they are not the end of the input. */
-static void send_empty_lines(producing *p) {
-    for (p->line -= p->empty; p->empty > 0 && !p->refusal; p->empty--) {
-        p->line++;
-        send_line(p, "", 0);
-    }
-}
-
-/* Editors leave empty lines at the end. They are records only if they fit the schema. */
-static void send_last_empty_lines(producing *p) {
-    send_batch(p);
-    if (p->refusal || p->failed || ctl_interrupted) return;
-    send_empty_lines(p);
-    send_batch(p);
-    if (!p->refusal || strncmp(p->refusal, "has ", 4) != 0) return;
-    ctl_note("the empty lines at the end are no records of the schema, and are left out");
-    p->refusal = NULL;
-}
+/* Editors leave such lines, and their blanks cannot be seen. */
+static bool is_blank(cnk_text line) { return strspn(line.p, " \t\r") == line.len; }
 
 static void read_lines(producing *p, bool is_raw) {
     const bool is_typed = isatty(STDIN_FILENO);
@@ -335,25 +317,19 @@ static void read_lines(producing *p, bool is_raw) {
         cnk_text line;
         const int rc = ctl_lines_next(&lines, &line);
         if (rc == 0 || (rc < 0 && ctl_interrupted)) break;
-        const bool waits = p->batch && !ctl_json && !is_typed && rc > 0 && line.len == 0;
-        if (!waits) send_empty_lines(p);
-        if (p->refusal) break;
         p->line++;
         if (rc < 0) {
             p->refusal = ctl_text("cannot be read: %s", strerror(errno));
             break;
         }
-        if (waits)
-            p->empty++;
-        else if (!ctl_json)
-            send_line(p, line.p, line.len);
-        else
+        if (ctl_json)
             send_json(p, line.p, line.len);
+        else if (is_raw || !is_blank(line))
+            send_line(p, line.p, line.len);
         if (p->batch && !p->size && ctl_lines_may_wait(&lines)) send_batch(p);
         if (p->size) ctl_progress("bytes", lines.bytes, p->size);
         if (is_typed) rd_kafka_flush(p->rk, POLL_MS);
     }
-    if (p->empty > 0) send_last_empty_lines(p);
     ctl_lines_free(&lines);
 }
 
@@ -405,14 +381,6 @@ static void warn_of_tombstones(const producing *p) {
              "wrote the key, or partitions were added, find it with 'chronik-ctl search', and repeat this with -p");
 }
 
-/* With --json or --key-separator, a blank line is no record, and an empty value is meant. */
-static void warn_of_blank_lines(const producing *p) {
-    if (ctl_json || p->separator || p->empty_values == 0) return;
-
-    ctl_note("%s became %s; to leave blank lines out, filter the input with: grep -v '^[[:space:]]*$'",
-             ctl_counted(p->empty_values, "blank line"), p->empty_values == 1 ? "an empty record" : "empty records");
-}
-
 static void tell_success(const producing *p, const char *target) {
     if (p->due.is_given)
         ctl_done("scheduled %s for topic %s, due at %s", ctl_counted(p->sent, "record"), target,
@@ -455,7 +423,6 @@ int ctl_produce(const ctl *c) {
         ctl_note("line %" PRId64 " %s. %" PRId64 " before it were %s", p.line, p.refusal, p.sent - p.failed,
                  p.batch ? "stored" : "sent");
     if (!p.refusal && !p.failed && !ctl_interrupted) tell_success(&p, c->words[0]);
-    if (c->count == 1 && !p.failed) warn_of_blank_lines(&p);
     if (is_partitioned) warn_of_tombstones(&p);
     if (p.headers) rd_kafka_headers_destroy(p.headers);
     rd_kafka_destroy(p.rk);

@@ -78,6 +78,7 @@ typedef struct model_kept {
 
 typedef struct sim {
     cnk_rng rng;
+    uint64_t nonce; /* of the last recovery */
     sim_node node;
     model_log logs[PARTITIONS];
     sender senders[SENDERS];
@@ -580,7 +581,7 @@ static bool recover(sim *t, bool rebuilds) {
     chronik_error err = CHRONIK_ERROR_INIT;
     uint32_t recoveries = 0;
     int rc = cnk_backup_find(store.ops, store.self, &copies, &err);
-    if (!rc) rc = cnk_backup_supersede(store.ops, store.self, copies.at, copies.count, &err, &recoveries);
+    if (!rc) rc = cnk_backup_supersede(store.ops, store.self, copies.at, copies.count, ++t->nonce, &err, &recoveries);
     if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, &err);
     if (!rc)
         rc = rebuilds ? rebuild(t, &store, copies.at, recoveries, &err)

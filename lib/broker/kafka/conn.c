@@ -120,6 +120,10 @@ int cnk_kafka_conn_new(cnk_kafka *kafka, const char *listener, const chronik_add
     return 0;
 }
 
+cnk_text cnk_kafka_conn_source(const cnk_kafka_conn *conn) {
+    return cnk_text_of(conn->guest ? conn->guest->source.host : conn->peer.host);
+}
+
 void cnk_kafka_conn_guest(cnk_kafka_conn *conn, cnk_kafka_guest *guest) {
     CNK_ASSERT(!conn->guest);
     conn->guest = guest;

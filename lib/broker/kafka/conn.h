@@ -176,10 +176,13 @@ typedef struct cnk_kafka_guest {
     cnk_text principal; /* "User:alice" */
     cnk_text host;
     uint16_t port;
+    chronik_address source; /* for ACLs; the connection's peer may be a label */
     char texts[];
 } cnk_kafka_guest;
 /* Takes the guest. Before the first byte is received. */
 void cnk_kafka_conn_guest(cnk_kafka_conn *conn, cnk_kafka_guest *guest);
+/* Returns the client's address as ACLs see it. */
+cnk_text cnk_kafka_conn_source(const cnk_kafka_conn *conn);
 
 /* The client has proved who it is: "User:" and this name, once. Without a login: before the first byte is received. ENOMEM. */
 int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name);

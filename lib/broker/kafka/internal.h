@@ -556,7 +556,7 @@ static inline void cnk_kafka_conn_asks(cnk_kafka_conn *c) {
     const cnk_kafka_options *o = &c->kafka->options;
     if (c->asker)
         cnk_shard_asker_init(c->asker, o->authorizer ? o->authorizer : o->cluster_rights.own, c->kafka->shard,
-                             principal, (cnk_text){c->peer.host, strlen(c->peer.host)});
+                             principal, cnk_kafka_conn_source(c));
     c->tenant = cnk_tenant_of(principal, c->asker);
 }
 

@@ -45,7 +45,7 @@ int cnk_kafka_narrow_rights(cnk_kafka_request *r) {
     if (!o->cluster_rights.narrow) return 0;
     cnk_asker asker;
     cnk_shard_asker_init(&asker, o->cluster_rights.own, c->kafka->shard, r->context.principal,
-                         cnk_text_of(c->peer.host));
+                         cnk_kafka_conn_source(c));
     if (!o->cluster_rights.narrow(&asker)) return 0;
     if (!c->cluster_asker && !(c->cluster_asker = cnk_malloc(sizeof asker))) return CHRONIK_ENOMEM;
     *c->cluster_asker = asker;

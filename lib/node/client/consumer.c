@@ -328,6 +328,7 @@ static void run_wake(chronik_post *post) {
     pthread_mutex_lock(&c->mutex);
     c->waking = false;
     pthread_mutex_unlock(&c->mutex);
+    cnk_client_poll_heed_interrupt(c);
     cnk_client_member_resume(c);
     cnk_client_poll_hurry(c);
     cnk_client_consumer_schedule(c);
@@ -344,6 +345,20 @@ void cnk_client_consumer_wake(chronik_consumer *c) {
     pthread_mutex_lock(&c->mutex);
     if (!c->gone && !c->waking) c->waking = send(c, &c->wake_post, run_wake);
     pthread_mutex_unlock(&c->mutex);
+}
+
+void chronik_consumer_interrupt(chronik_consumer *c) {
+    if (!c || cnk_forked(c->rt->process)) return;
+
+    if (c->rt->proxy) {
+        (void)c->rt->proxy->ask(c, CNK_PROXY_CONSUMER_INTERRUPT, &(const cnk_argument){0}, NULL, NULL);
+    } else if (c->worker) {
+        atomic_store(&c->worker->is_interrupted, true);
+        cnk_client_worker_wake(c->worker);
+    } else {
+        atomic_store(&c->is_interrupted, true);
+        cnk_client_consumer_wake(c);
+    }
 }
 
 static bool is_offset(int64_t offset) {

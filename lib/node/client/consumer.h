@@ -99,6 +99,7 @@ struct chronik_consumer {
     chronik_post attach_post, wake_post, free_post;
     pthread_mutex_t mutex;
     atomic_bool shares, closed; /* subscribed to whole topics; freed by its owner */
+    atomic_bool is_interrupted; /* until a poll has ended for it */
     /* with the mutex */
     cnk_list subscriptions, slots;
     cnk_map slot_of;

@@ -42,6 +42,9 @@ typedef struct poll_look {
 /* The consumer may be gone afterwards. */
 static void finish(client_call *call, int error, const char *text) {
     chronik_consumer *c = call->consumer;
+    const bool is_empty = !error && call->event.type == CHRONIK_EVENT_FETCHED && call->row_count == 0;
+    if (is_empty && c->deadline_ns == 0) atomic_store(&c->is_interrupted, false);
+
     c->call = NULL;
     c->stage = POLL_NONE;
     c->member.polled_ns = cnk_shard_run_ns(c->shard->broker);
@@ -582,6 +585,11 @@ void cnk_client_poll_hurry(chronik_consumer *c) {
     if (c->call && c->stage == POLL_FETCHES) cnk_broker_fetch_hurry(&c->call->u.fetch.op);
 }
 
+/* A poll until the end waits for no new record, and an empty result would tell it that it has reached that end. */
+void cnk_client_poll_heed_interrupt(chronik_consumer *c) {
+    if (c->call && !c->until_end && atomic_load(&c->is_interrupted)) c->deadline_ns = 0;
+}
+
 static void run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     chronik_consumer *c = call->consumer;
@@ -607,6 +615,7 @@ static void run(chronik_post *post) {
                          ? UINT64_MAX
                          : cnk_client_consumer_now(c) +
                                UINT64_C(1000000) * (uint64_t)(c->until_end ? UNTIL_END_WAIT_MS : timeout_ms);
+    cnk_client_poll_heed_interrupt(c);
     cnk_client_poll_go_on(call);
 }
 

@@ -14,5 +14,7 @@ void cnk_client_poll_fail(client_call *call, int error, const char *text);
 void cnk_client_consumer_timer(void *consumer);
 void cnk_client_consumer_schedule(chronik_consumer *c);
 void cnk_client_poll_unpark(chronik_consumer *c); /* what it waited for is there */
+/* Ends the time of the poll under way, if the consumer is interrupted. */
+void cnk_client_poll_heed_interrupt(chronik_consumer *c);
 
 #endif

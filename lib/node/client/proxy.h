@@ -55,7 +55,8 @@
     X(GROUP_DEFAULTS,     NODE,     DONE,      "ts",     0)                                    \
     X(CONSUMER_EXPLAIN,   CONSUMER, DONE,      "ent",    CALL_REPEATS)                         \
     X(PRODUCE_UNIQUE,     NODE,     PRODUCED,  "tnr#t",  0)                                    \
-    X(SCHEDULE_COUNT,     NODE,     DONE,      "t",      CALL_REPEATS | CALL_WAITS)
+    X(SCHEDULE_COUNT,     NODE,     DONE,      "t",      CALL_REPEATS | CALL_WAITS)            \
+    X(CONSUMER_INTERRUPT, CONSUMER, DONE,      "",       CALL_REPEATS)
 /* clang-format on */
 
 typedef enum cnk_proxy_op {

@@ -100,7 +100,7 @@ typedef struct client_worker {
     cnk_topic_setting options[WORKER_OPTIONS_MAX + WORKER_DEFAULTS]; /* of the group */
     size_t option_count;
     chronik_post turn;
-    atomic_bool polling;
+    atomic_bool polling, is_interrupted;
     atomic_bool has_stored;     /* its options, perhaps through an earlier server of a shared directory */
     atomic_bool deserted;       /* freed while its node runs, so its open jobs may have failed */
     atomic_bool is_handed_over; /* its open jobs stay locked for the next server (claims.h) */

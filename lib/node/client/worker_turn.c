@@ -155,6 +155,7 @@ static void turn(client_worker *w) {
     adopt_claims(w);
     if (!w->closed) cnk_run_clock_watch(cnk_shard_run_clock(w->shard->broker), WORKER_TICK_MS * UINT64_C(2));
     if (w->takes.user && !w->closed && cnk_client_takes_have_ceased(w)) begin_close(w, 0);
+    if (w->poll.call && !w->poll.sweeps && atomic_exchange(&w->is_interrupted, false)) w->poll.deadline_ns = 0;
     const bool polls = cnk_client_worker_is_polled(w) && !w->closed, late = now >= w->poll.deadline_ns;
     const char *missing = polls ? cnk_client_sources_update(w) : NULL;
     uint64_t next_ns = earlier(now + WORKER_TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));

@@ -205,12 +205,18 @@ static int remove_consent(const cnk_recovery *r, chronik_error *err) {
     return cnk_small_file_remove(cnk_small_file_of(r->io, r->path, CNK_FILE_ACCEPT_LOSS), err);
 }
 
+static int supersede(cnk_recovery *r, const cnk_backup_copy *copies, size_t count, chronik_error *err) {
+    uint64_t nonce;
+    r->io->entropy(r->io->entropy_self, &nonce, sizeof nonce);
+    return cnk_backup_supersede(r->store.ops, r->store.self, copies, count, nonce, err, &r->recoveries);
+}
+
 static int take_over(directory *d, chronik_error *err, cnk_backup_result *result) {
     cnk_recovery *r = &d->r;
     const chronik_store_ops *store = r->store.ops;
     const uint32_t expected = r->recoveries; /* a rebuilt cluster's files have this number */
     int rc = cnk_backup_find(store, r->store.self, &r->copies, err);
-    if (!rc) rc = cnk_backup_supersede(store, r->store.self, r->copies.at, r->copies.count, err, &r->recoveries);
+    if (!rc) rc = supersede(r, r->copies.at, r->copies.count, err);
     if (rc) return rc;
     d->fenced = true;
 
@@ -356,7 +362,7 @@ static int supersede_self(cnk_recovery *r, const cnk_identity *id, chronik_error
         if (cnk_uuid_equal(&r->copies.at[i].directory_id, &id->directory_id)) own = &r->copies.at[i];
     if (!own || r->copies.count > 1 || id->founding.stage != CNK_FOUND_FRESH || own->superseded < id->recoveries)
         return cnk_error(err, CHRONIK_EINVAL, 0, "it works only for a single node whose store has just its backups");
-    rc = cnk_backup_supersede(r->store.ops, r->store.self, own, 1, err, &r->recoveries);
+    rc = supersede(r, own, 1, err);
     return rc ? rc : cnk_directory_recovered(r->io, r->path, NULL, r->recoveries, err);
 }
 

@@ -128,6 +128,8 @@ int chronik_pipe_next_sync(chronik_pipe *p, int timeout_ms, chronik_error *err, 
     return rc;
 }
 
+void chronik_pipe_interrupt(chronik_pipe *p) { chronik_reader_interrupt(p ? &p->reader : NULL); }
+
 /* The record has lost a result, so its offset must never be committed (F4). */
 static __attribute__((noinline)) int refuse_send(chronik_pipe *p, int code, const char *text, chronik_error *err) {
     const int rc = cnk_front_check(&p->reader.status, err);

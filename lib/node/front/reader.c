@@ -102,7 +102,7 @@ static int poll_group(chronik_reader *r, uint64_t deadline_ns, chronik_error *wh
     const uint64_t until_ns = is_due_first ? r->join_due_ns : deadline_ns;
 
     const int rc = chronik_consumer_poll_sync(r->consumer, ms_until(until_ns), why, &r->event);
-    if (rc == 0) return is_due_first ? tell_of_join(r, why) : 0;
+    if (rc == 0) return is_due_first && cnk_posix_now_ns() >= until_ns ? tell_of_join(r, why) : 0;
 
     const bool is_member = rc == 1 && chronik_event_type(r->event) != CHRONIK_EVENT_REVOKED;
     const bool has_left = rc == 1 ? !is_member : rc == CHRONIK_EUNKNOWNMEMBER || rc == CHRONIK_EGENERATION;
@@ -175,6 +175,10 @@ int chronik_reader_next_sync(chronik_reader *r, int timeout_ms, chronik_error *e
     r->must_commit = true;
     *ret_message = &r->message;
     return 1;
+}
+
+void chronik_reader_interrupt(chronik_reader *r) {
+    if (r) chronik_consumer_interrupt(r->consumer);
 }
 
 /* ---- life --------------------------------------------------------------------------------------------------------- */

@@ -36,6 +36,7 @@ struct chronik_queue {
     cnk_wakeup wake;
     cnk_bell answered; /* a waiter's, which has no descriptors */
     bool waiter;
+    bool is_interrupted; /* until a poll has ended for it; the descriptor is readable meanwhile */
     atomic_bool no_wait;
     void (*notify)(void *arg); /* in place of `wake`; may be NULL */
     void *notify_arg;
@@ -131,7 +132,7 @@ void cnk_queue_notify_set(chronik_queue *q, void (*notify)(void *arg), void *arg
 /* With the mutex held, and the queue open. */
 static void push(chronik_queue *q, chronik_event *event) {
     event->process = q->process;
-    if (!q->waiter && cnk_list_empty(&q->events)) {
+    if (!q->waiter && !q->is_interrupted && cnk_list_empty(&q->events)) {
         if (q->notify)
             q->notify(q->notify_arg);
         else
@@ -217,12 +218,16 @@ void cnk_queue_log_values(chronik_queue *q, int level, int64_t time_ms, const ch
     if (l) release_log(&l->event);
 }
 
-static chronik_event *pop(chronik_queue *q) {
+static chronik_event *pop(chronik_queue *q, bool *ret_is_interrupted) {
     pthread_mutex_lock(&q->mutex);
     cnk_list *l = cnk_list_pop_front(&q->events);
+    *ret_is_interrupted = !l && q->is_interrupted;
+    if (*ret_is_interrupted) q->is_interrupted = false;
+
     chronik_event *event = l ? CNK_CONTAINER(l, chronik_event, link) : NULL;
     if (event && event->type == CHRONIK_EVENT_LOG) q->logs--;
-    if (l && !q->notify && cnk_list_empty(&q->events)) cnk_wakeup_take(&q->wake);
+    if ((l || *ret_is_interrupted) && !q->notify && !q->is_interrupted && cnk_list_empty(&q->events))
+        cnk_wakeup_take(&q->wake);
     pthread_mutex_unlock(&q->mutex);
     return event;
 }
@@ -246,16 +251,26 @@ int chronik_queue_poll(chronik_queue *q, int timeout_ms, chronik_event **ret_eve
     if (cnk_queue_forked(q)) return CHRONIK_EFORKED;
     int64_t until = timeout_ms < 0 ? INT64_MAX : now_ms() + timeout_ms;
     for (;;) {
-        chronik_event *event = pop(q);
+        bool is_interrupted;
+        chronik_event *event = pop(q, &is_interrupted);
         if (event) {
             *ret_event = event;
             return 1;
         }
         int64_t left = timeout_ms < 0 ? -1 : until - now_ms();
-        if (timeout_ms >= 0 && left <= 0) return 0;
+        if (is_interrupted || (timeout_ms >= 0 && left <= 0)) return 0;
         struct pollfd p = {q->wake.read, POLLIN, 0};
         (void)poll(&p, 1, (int)left); /* woken early or in vain: looks again */
     }
+}
+
+void chronik_queue_interrupt(chronik_queue *q) {
+    if (!q || cnk_queue_forked(q)) return;
+
+    pthread_mutex_lock(&q->mutex);
+    if (!q->is_interrupted && cnk_list_empty(&q->events)) cnk_wakeup_send(&q->wake);
+    q->is_interrupted = true;
+    pthread_mutex_unlock(&q->mutex);
 }
 
 /* In a forked child the memory stays: giving it back is the business of the parent's threads. */

@@ -70,6 +70,7 @@ typedef struct cnk_runtime_remote { /* store.c's */
     atomic_bool given_up, reads_given_up; /* the node stops */
     uint64_t last_copy_until_ns;          /* 0: the stop waits for no backup */
     int64_t last_copy_ms;                 /* when it was asked for; 0: not yet */
+    chronik_error last_copy_error; /* why the stop went on without that backup; the host reads it after the stop */
 } cnk_runtime_remote;
 
 typedef struct cnk_runtime_readers { /* over HTTP; all shards count here */

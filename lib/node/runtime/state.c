@@ -7,6 +7,7 @@
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/error.h"
+#include "platform/base/logger.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
@@ -24,6 +25,13 @@ int cnk_runtime_not_shared(const char *function, chronik_error *err) {
                      function);
 }
 
+void cnk_runtime_log_to_host(cnk_runtime *rt, int level, int64_t time_ms, const char *line, const char *const *values) {
+    if (rt->queue)
+        cnk_queue_log_values(rt->queue, level, time_ms, line, values);
+    else
+        cnk_logger_tell(level, cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR), line);
+}
+
 void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...) {
     if (level > atomic_load_explicit(&rt->log_level, memory_order_relaxed)) return;
     char line[LOG_LINE_MAX];
@@ -31,7 +39,7 @@ void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...) {
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    cnk_queue_log(rt->queue, level, cnk_wall_ms(), line);
+    cnk_runtime_log_to_host(rt, level, cnk_wall_ms(), line, NULL);
     if (level <= CHRONIK_LOG_WARN) cnk_queue_log(rt->warnings, level, cnk_wall_ms(), line);
 }
 
@@ -56,7 +64,7 @@ static void log_problem(void *arg, const cnk_problem *p, bool has_ended, const c
                                   "cause",    p->cause,
                                   "remedy",   p->remedy,
                                   NULL};
-    cnk_queue_log_values(rt->queue, has_ended ? CHRONIK_LOG_INFO : level, cnk_wall_ms(), line, values);
+    cnk_runtime_log_to_host(rt, has_ended ? CHRONIK_LOG_INFO : level, cnk_wall_ms(), line, values);
     cnk_queue_log_values(rt->warnings, has_ended ? CHRONIK_LOG_INFO : level, cnk_wall_ms(), line, values);
 }
 

@@ -26,5 +26,7 @@ void cnk_runtime_ready_set(cnk_runtime *rt, int code, const chronik_error *why);
 bool cnk_runtime_ready_known(cnk_runtime *rt);
 /* Returns whether the node has become ready, also if it is stopping since. */
 bool cnk_runtime_was_ready(cnk_runtime *rt);
+/* Gives a finished line to the node's queue, as cnk_queue_log_values does. Without a queue, the host's logger gets it. */
+void cnk_runtime_log_to_host(cnk_runtime *rt, int level, int64_t time_ms, const char *line, const char *const *values);
 
 #endif

@@ -392,21 +392,41 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
     return rc;
 }
 
-/* The last copy may take three quarters of the stop's time. Inline jobs would hold up the loop for longer. */
-void cnk_runtime_store_stop(cnk_runtime *rt, int deadline_ms) {
+static void go_on_without_copy(cnk_runtime *rt, const char *what, const char *why) {
+    cnk_error(&rt->remote.last_copy_error, CHRONIK_ESTORAGE, 0,
+              "the final backup to the object store %s, so keep this disk: %s", what, why);
+    cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s", rt->remote.last_copy_error.text);
+}
+
+static uint64_t copy_deadline_ns(const cnk_runtime *rt, int deadline_ms) {
     const chronik_loop *loop = rt->shards[0].loop;
+    return loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 750000u;
+}
+
+void cnk_runtime_store_stop(cnk_runtime *rt, int deadline_ms) {
     const bool writes =
         rt->store.ops && !cnk_backup_is_read_only(rt->store.ops) && !cnk_conf_bool(rt->conf, CNK_CONF_LOOK);
-    const bool copies = writes && cnk_conf_int(rt->conf, CNK_CONF_STORE_BACKUP) > 0 && deadline_ms > 0 &&
-                        cnk_conf_int(rt->conf, CNK_CONF_JOBS) == 0 && atomic_load(&rt->state) == CNK_RUNTIME_READY;
-    rt->remote.last_copy_until_ns = copies ? loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 750000u : 0;
+    const bool is_due =
+        writes && cnk_conf_int(rt->conf, CNK_CONF_STORE_BACKUP) > 0 && atomic_load(&rt->state) == CNK_RUNTIME_READY;
+    const char *obstacle = deadline_ms == 0                             ? "the stop's deadline is 0"
+                           : cnk_conf_int(rt->conf, CNK_CONF_JOBS) != 0 ? "with jobs=inline, it would block the loop"
+                                                                        : NULL;
+    if (is_due && obstacle) go_on_without_copy(rt, "is left out", obstacle);
+
+    const bool copies = is_due && !obstacle;
+    rt->remote.last_copy_until_ns = copies ? copy_deadline_ns(rt, deadline_ms) : 0;
     rt->remote.last_copy_ms = 0;
     atomic_store(&rt->remote.reads_given_up, true);
     atomic_store(&rt->remote.given_up, !copies);
 }
 
+void cnk_runtime_store_hurry(cnk_runtime *rt, int deadline_ms) {
+    const uint64_t until_ns = copy_deadline_ns(rt, deadline_ms);
+    if (until_ns < rt->remote.last_copy_until_ns) rt->remote.last_copy_until_ns = until_ns;
+}
+
 /* Why the stop goes on without the copy; "": it has the copy; NULL: it waits. */
-static const char *last_copy_outcome(const cnk_runtime *rt, bool overdue) {
+static const char *last_copy_outcome(const cnk_runtime *rt) {
     const chronik_loop *loop = rt->shards[0].loop;
     const char *failure = cnk_broker_copy_failure(rt->broker);
     chronik_error fenced;
@@ -414,22 +434,19 @@ static const char *last_copy_outcome(const cnk_runtime *rt, bool overdue) {
     if (rt->remote.last_copy_ms > 0 && cnk_broker_copied_ms(rt->broker) >= rt->remote.last_copy_ms) return "";
     if (rt->remote.last_copy_ms > 0 && failure[0]) return failure;
     if (fenced.code) return "the node is fenced";
-    const bool late = loop->ops->now_ns(loop->self) >= rt->remote.last_copy_until_ns || overdue;
-    return late ? "shutdown.timeout.ms has expired" : NULL;
+    return loop->ops->now_ns(loop->self) >= rt->remote.last_copy_until_ns ? "shutdown.timeout.ms has expired" : NULL;
 }
 
-bool cnk_runtime_store_await_copy(cnk_runtime *rt, bool quiet, bool overdue) {
+bool cnk_runtime_store_await_copy(cnk_runtime *rt, bool quiet) {
     const chronik_loop *loop = rt->shards[0].loop;
     if (rt->remote.last_copy_until_ns == 0) return false;
-    const char *outcome = last_copy_outcome(rt, overdue);
+    const char *outcome = last_copy_outcome(rt);
     if (!outcome && quiet && rt->remote.last_copy_ms == 0) {
         rt->remote.last_copy_ms = loop->ops->wall_ms(loop->self);
         (void)cnk_broker_copy_now(rt->broker);
     }
     if (!outcome) return true;
-    if (outcome[0])
-        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the final backup to the object store failed, so keep this disk: %s",
-                        outcome);
+    if (outcome[0]) go_on_without_copy(rt, "failed", outcome);
     rt->remote.last_copy_until_ns = 0;
     atomic_store(&rt->remote.given_up, true);
     return false;

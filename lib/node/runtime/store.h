@@ -17,11 +17,13 @@ int cnk_runtime_store_check_first(cnk_runtime *rt, chronik_error *err);
  * superseded or behind its backup. Other failures are only logged. */
 int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err);
 /* Gives up reads of the store when a stop begins, and allows a last backup three quarters of the deadline. Shard 0's
- * thread, like the next. */
+ * thread, like the next two. */
 void cnk_runtime_store_stop(cnk_runtime *rt, int deadline_ms);
-/* Drives that backup, at each tick of a stop. quiet: nothing is acknowledged any more. overdue: the deadline has
- * passed. True: the last copy is not there yet, and has time left. */
-bool cnk_runtime_store_await_copy(cnk_runtime *rt, bool quiet, bool overdue);
+/* Gives that backup a nearer deadline. */
+void cnk_runtime_store_hurry(cnk_runtime *rt, int deadline_ms);
+/* Drives that backup, at each tick of a stop. quiet: nothing is acknowledged any more. True: the last copy is not there
+ * yet, and has time left. */
+bool cnk_runtime_store_await_copy(cnk_runtime *rt, bool quiet);
 /* Closes the store and the io of its objects. It accepts a node without them. */
 void cnk_runtime_store_close(cnk_runtime *rt);
 /* Returns the store's kind as cnk_store_kind names it, or NULL if there is no store. */

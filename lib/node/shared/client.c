@@ -11,6 +11,7 @@
 #include "platform/base/error.h"
 #include "platform/conf/paths.h"
 #include "platform/io/posix.h"
+#include "platform/io/threads.h"
 
 enum { STACK_BYTES = 512 << 10 };
 
@@ -27,7 +28,7 @@ static int start_thread(shared_client *c, int state, chronik_error *err) {
 
     cnk_runtime_state_set(c->rt, CNK_RUNTIME_NEW);
     cnk_wakeup_close(&c->wake);
-    return cnk_error(err, CHRONIK_EAGAIN, 0, "cannot start a thread");
+    return cnk_thread_refusal(err);
 }
 
 /* ---- forked children ------------------------------------------------------------------------------------------------

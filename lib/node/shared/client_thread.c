@@ -196,7 +196,7 @@ static void pass_log_on(shared_client *c, shared_frame *frame) {
 
     /* The end of a problem has the level info, and passes where its beginning does. */
     if (frame->id == CHRONIK_LOG_ERROR || atomic_load(&c->rt->log_level) >= CHRONIK_LOG_WARN)
-        cnk_queue_log_values(c->rt->queue, (int)frame->id, time_ms, text, values);
+        cnk_runtime_log_to_host(c->rt, (int)frame->id, time_ms, text, values);
 }
 
 /* With the mutex. Returns 0, or why the connection ends: ESHUTDOWN after FRAME_GOODBYE. */

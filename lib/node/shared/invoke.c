@@ -113,6 +113,7 @@ int cnk_shared_invoke(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_CONSUMER_RESUME: return chronik_consumer_resume(t, P(0), INT(1), &v->error);
     case CNK_PROXY_CONSUMER_ACK: return chronik_consumer_ack(t, EVENT, N(1), INT(2), N(3), &v->error);
     case CNK_PROXY_CONSUMER_EXPLAIN: return chronik_consumer_explain(t, EVENT, N(1), P(2), &v->error);
+    case CNK_PROXY_CONSUMER_INTERRUPT: chronik_consumer_interrupt(t); return 0;
     case CNK_PROXY_EVENT_RECORD: return take_job(v);
     case CNK_PROXY_EVENT_FREE: return 0;
     default: return begin_call(op, v);

@@ -1,6 +1,7 @@
 /* Kafka clients whose connection the host has accepted: what is special about them, and those that come with a socket. */
 #include "node/transport/serve.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -93,7 +94,43 @@ static int address_find(const cnk_transport *transport, const char *given, const
                      "clients need an address for further connections: give the setting advertised.addr as host:port");
 }
 
-static int guest_new(const char *principal, const told_address *to, chronik_error *err, cnk_kafka_guest **ret_guest) {
+/* An IPv4 address that a dual-stack socket has mapped into IPv6 counts as itself. */
+static bool address_read(const char *text, chronik_address *ret) {
+    struct in6_addr bytes;
+    const int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+    if (inet_pton(family, text, &bytes) != 1) return false;
+
+    if (family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&bytes))
+        return inet_ntop(AF_INET, bytes.s6_addr + 12, ret->host, sizeof ret->host) != NULL;
+    return inet_ntop(family, &bytes, ret->host, sizeof ret->host) != NULL;
+}
+
+/* As "10.0.0.9:4711", "[::1]" or a list from X-Forwarded-For do. */
+static bool holds_address(const char *text) {
+    if (strchr(text, ':') != strrchr(text, ':')) return true;
+
+    for (char last[2]; *text; text++)
+        if (sscanf(text, "%*[0-9].%*[0-9].%*[0-9].%1[0-9]", last) == 1) return true;
+    return false;
+}
+
+/* Only an address replaces the socket's for ACLs. `peer` gets the text that descriptions show. */
+static int source_find(const char *given, chronik_address *peer, chronik_error *err, chronik_address *ret_source) {
+    *ret_source = peer->host[0] ? *peer : (chronik_address){.host = CNK_ACL_HOST_UNKNOWN};
+    if (given && strlen(given) >= sizeof peer->host)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "client.host has more than %zu bytes", sizeof peer->host - 1);
+    if (given && !address_read(given, ret_source) && holds_address(given))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "ACLs cannot read client.host=%s. Give the address alone, without a port or brackets", given);
+
+    if (given) snprintf(peer->host, sizeof peer->host, "%s", given);
+    /* Members of groups without a host are taken for those of the process, which end with it (coord/classic.c). */
+    if (!peer->host[0]) snprintf(peer->host, sizeof peer->host, "local");
+    return 0;
+}
+
+static int guest_new(const char *principal, const chronik_address *source, const told_address *to, chronik_error *err,
+                     cnk_kafka_guest **ret_guest) {
     const size_t principal_len = strlen(principal), host_len = strlen(to->host);
     cnk_kafka_guest *g = cnk_malloc(sizeof *g + principal_len + host_len);
     if (!g) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
@@ -102,6 +139,7 @@ static int guest_new(const char *principal, const told_address *to, chronik_erro
     g->principal = (cnk_text){g->texts, principal_len};
     g->host = (cnk_text){g->texts + principal_len, host_len};
     g->port = to->port;
+    g->source = *source;
     *ret_guest = g;
     return 0;
 }
@@ -110,16 +148,12 @@ static int guest_read(const cnk_transport *transport, const char *const *setting
                       transport_arrival *a) {
     guest_settings given = {.address = NULL};
     told_address to = {.port = 0};
+    chronik_address source;
     int rc = settings_read(settings, err, &given);
     if (!rc && given.listener) rc = listener_find(transport, &given, err, &a->listener);
     if (!rc) rc = address_find(transport, given.address, a, err, &to);
-    if (rc) return rc;
-    if (given.host && strlen(given.host) >= sizeof a->peer.host)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "client.host has more than %zu bytes", sizeof a->peer.host - 1);
-    if (given.host) snprintf(a->peer.host, sizeof a->peer.host, "%s", given.host);
-    /* Members of groups without a host are taken for those of the process, which end with it (coord/classic.c). */
-    if (!a->peer.host[0]) snprintf(a->peer.host, sizeof a->peer.host, "local");
-    return guest_new(given.principal ? given.principal : "User:ANONYMOUS", &to, err, &a->guest);
+    if (!rc) rc = source_find(given.host, &a->peer, err, &source);
+    return rc ? rc : guest_new(given.principal ? given.principal : "User:ANONYMOUS", &source, &to, err, &a->guest);
 }
 
 /* What notes the sockets of an io, for forked children; NULL: that is the host's business. */

@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -53,6 +52,7 @@
 #include "platform/io/lossy.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
+#include "platform/io/threads.h"
 #include "platform/problem/list.h"
 #include "storage/wal/lock.h"
 #include "testkit/controls/testkit.h"
@@ -60,12 +60,7 @@
 /* ---- threads ----------------------------------------------------------------------------------------------------- */
 
 static int start_thread(node_thread *s, void *(*run)(void *), chronik_error *err) {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int e = pthread_create(&s->thread, NULL, run, s);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (e) return cnk_error(err, CHRONIK_EAGAIN, e, "cannot start a thread");
+    if (!cnk_thread_start(&s->thread, CNK_LOOP_STACK_BYTES, run, s)) return cnk_thread_refusal(err);
     s->has_thread = true;
     return 0;
 }
@@ -226,7 +221,9 @@ static int take_world(chronik_node *node, chronik_error *err) {
 /* Puts the world between the node and what it was given; then the timer for the stop. */
 static int enter_world(chronik_node *node, chronik_error *err) {
     bool inline_jobs = cnk_conf_int(node->rt.conf, CNK_CONF_JOBS) != 0;
-    int rc = cnk_io_gate_new(node->rt.io, node->loops, node->rt.shard_count, node->host_loops, inline_jobs, err,
+    int rc = inline_jobs ? 0 : cnk_jobs_reserve(node->rt.io, UINT_MAX, err);
+    if (!rc)
+        rc = cnk_io_gate_new(node->rt.io, node->loops, node->rt.shard_count, node->host_loops, inline_jobs, err,
                              &node->world);
     if (rc) return rc;
     node->rt.io = cnk_io_gate_io(node->world);
@@ -397,32 +394,51 @@ static void leave(chronik_node *node) {
     chronik_io_posix_free(node->own_io);
 }
 
-void chronik_node_free(chronik_node *node) {
+/* The node has stopped. */
+static int outcome_of(chronik_node *node, chronik_error *err) {
+    const chronik_error *backup = &node->rt.remote.last_copy_error;
+    chronik_error fenced = CHRONIK_ERROR_INIT;
+    if (node->stop_code == 0) return cnk_error_if_failed(err, backup->code, backup);
+    if (node->opening_failed) return cnk_error_because(err, node->stop_code, &node->rt.ready_error);
+
+    cnk_wal_fenced_by(node->rt.wal, &fenced);
+    return cnk_error(err, node->stop_code, 0, "the node has stopped, but not everything could be synced: %s",
+                     fenced.code ? fenced.text : chronik_strerror(node->stop_code));
+}
+
+int chronik_node_close(chronik_node *node, chronik_error *err) {
     CNK_DEFER_CANCEL();
-    if (!node) return;
+    if (!node) return 0;
     if (node->rt.proxy) {
         cnk_shared_client_close(&node->rt);
-        return;
+        return 0;
     }
     if (cnk_forked(node->rt.process)) {
         leave(node);
-        return;
+        return cnk_runtime_forked(err);
     }
-    pthread_mutex_lock(&node->rt.mutex);
-    atomic_store(&node->stopper.by_free, !node->rt.stop_asked);
-    pthread_mutex_unlock(&node->rt.mutex);
-    chronik_node_stop(node, 0);
+
+    cnk_node_stop_to_free(node);
     if (node->threads[0].has_thread) {
         pthread_join(node->threads[0].thread, NULL);
         node->threads[0].has_thread = false;
     }
+
     pthread_mutex_lock(&node->rt.mutex);
     const int state = atomic_load(&node->rt.state);
     node->orphaned = state != CNK_RUNTIME_NEW && state != CNK_RUNTIME_STOPPED;
     const bool orphaned = node->orphaned;
     pthread_mutex_unlock(&node->rt.mutex);
-    if (!orphaned) close_all(node);
+    if (orphaned)
+        return cnk_error(err, CHRONIK_EBUSY, 0,
+                         "the node still runs on the host's loops. To learn how it ends, stop it and wait for STOPPED");
+
+    const int rc = outcome_of(node, err);
+    close_all(node);
+    return rc;
 }
+
+void chronik_node_free(chronik_node *node) { (void)chronik_node_close(node, NULL); }
 
 /* ---- a node in one call -------------------------------------------------------------------------------------------- */
 

@@ -39,6 +39,7 @@ typedef struct node_stopper {
     chronik_post post;
     chronik_node *node;
     int deadline_ms;
+    int backup_ms; /* the last backup's deadline; a free does not shorten it */
     bool posted;
     atomic_bool by_free; /* the host has given no deadline */
     uint64_t begun_ns;   /* shard 0's; 0: the node was not ready */
@@ -144,6 +145,8 @@ void cnk_node_close(chronik_node *node);
 int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err);
 /* Gives the running broker the options of a cluster's node, as a step of cnk_node_grow. */
 int cnk_node_broker_grow(chronik_node *node, chronik_error *err);
+/* Stops a node that its owner frees: calls end at once, but the last backup keeps its time. */
+void cnk_node_stop_to_free(chronik_node *node);
 /* Makes the timer that drives a stop, before a stop can be requested. Returns 0 or ENOMEM. */
 int cnk_node_stop_timer_new(chronik_node *node);
 /* Frees that timer, if there is one. */

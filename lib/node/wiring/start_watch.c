@@ -6,6 +6,7 @@
 #include "node/wiring/waiting.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
+#include "platform/io/threads.h"
 #include "platform/problem/list.h"
 
 enum { PATIENCE_S = 8, STACK_BYTES = 1 << 20 };

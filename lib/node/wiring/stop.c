@@ -2,6 +2,8 @@
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
  * closes its connections; when no shard has a connection or a call, a short run does its overdue housekeeping; a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
+#include <limits.h>
+
 #include "broker/erase/erase.h"
 #include "links/link/links.h"
 #include "node/client/call.h"
@@ -202,8 +204,8 @@ static void stop_tick(void *arg) {
                       !cnk_node_settle_stop(node) || cnk_transport_peers_busy(&node->transport) ||
                       node->shards_closed < node->rt.shard_count || atomic_load(&node->transport.connections) ||
                       cnk_http_is_busy(&node->http) || catch_up(node, now);
-    if (cnk_runtime_store_await_copy(&node->rt, !busy, node->stop_deadline_ns == UINT64_MAX) || busy ||
-        !cnk_telemetry_tracing_settled(&node->telemetry) || !cnk_client_lent_wait(&node->rt)) {
+    if (cnk_runtime_store_await_copy(&node->rt, !busy) || busy || !cnk_telemetry_tracing_settled(&node->telemetry) ||
+        !cnk_client_lent_wait(&node->rt)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
         return;
     }
@@ -273,14 +275,16 @@ static void stop_message(chronik_post *post) {
     const chronik_loop *loop = node->rt.shards[0].loop;
     pthread_mutex_lock(&node->rt.mutex);
     node->stopper.posted = false;
-    int deadline_ms = node->stopper.deadline_ms;
+    int deadline_ms = node->stopper.deadline_ms, backup_ms = node->stopper.backup_ms;
     pthread_mutex_unlock(&node->rt.mutex);
     if (!node->stop_begun && cnk_shared_server_drain(node->shared, deadline_ms)) return;
 
     const bool is_replaced = cnk_shared_server_is_replaced(node->shared);
     if (is_replaced && deadline_ms < CNK_SHARED_STOP_MS_MIN) deadline_ms = CNK_SHARED_STOP_MS_MIN;
+    if (backup_ms < deadline_ms) backup_ms = deadline_ms;
     uint64_t until = loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 1000000u;
     if (node->stop_begun) {
+        cnk_runtime_store_hurry(&node->rt, backup_ms);
         if (until < node->stop_deadline_ns && node->stop_deadline_ns != UINT64_MAX) node->stop_deadline_ns = until;
         if (!node->broker_stopping) stop_tick(node);
         return;
@@ -289,7 +293,7 @@ static void stop_message(chronik_post *post) {
     node->stop_begun = true;
     cnk_node_start_watch_end(node);
     if (atomic_load(&node->rt.state) == CNK_RUNTIME_READY) node->stopper.begun_ns = loop->ops->now_ns(loop->self);
-    cnk_runtime_store_stop(&node->rt, deadline_ms);
+    cnk_runtime_store_stop(&node->rt, backup_ms);
     node->stop_deadline_ns = until;
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPING);
     cnk_runtime_ready_set(&node->rt, CHRONIK_ESHUTDOWN, NULL);
@@ -307,21 +311,39 @@ static void stop_message(chronik_post *post) {
     loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
 }
 
-void chronik_node_stop(chronik_node *node, int deadline_ms) {
-    if (node && node->rt.proxy) cnk_shared_client_stop(&node->rt, deadline_ms);
-    if (!node || node->rt.proxy || cnk_forked(node->rt.process)) return;
+static void ask_to_stop(chronik_node *node, int deadline_ms, int backup_ms) {
+    node_stopper *s = &node->stopper;
     pthread_mutex_lock(&node->rt.mutex);
-    int state = atomic_load(&node->rt.state);
+
+    const int state = atomic_load(&node->rt.state);
     if (state != CNK_RUNTIME_NEW && state != CNK_RUNTIME_STOPPED && !node->opening_failed) {
-        if (deadline_ms < 0) deadline_ms = (int)cnk_conf_int(node->rt.conf, CNK_CONF_STOP_TIMEOUT);
-        if (!node->rt.stop_asked || deadline_ms < node->stopper.deadline_ms) node->stopper.deadline_ms = deadline_ms;
+        const int timeout_ms = (int)cnk_conf_int(node->rt.conf, CNK_CONF_STOP_TIMEOUT);
+        if (deadline_ms < 0) deadline_ms = timeout_ms;
+        if (backup_ms < 0) backup_ms = timeout_ms;
+        if (!node->rt.stop_asked || deadline_ms < s->deadline_ms) s->deadline_ms = deadline_ms;
+        if (!node->rt.stop_asked || backup_ms < s->backup_ms) s->backup_ms = backup_ms;
         node->rt.stop_asked = true;
-        if (!node->stopper.posted) {
-            node->stopper.posted = true;
-            node->stopper.node = node;
-            node->stopper.post.run = stop_message;
-            node->rt.shards[0].loop->ops->post(node->rt.shards[0].loop->self, &node->stopper.post);
+
+        if (!s->posted) {
+            s->posted = true;
+            s->node = node;
+            s->post.run = stop_message;
+            node->rt.shards[0].loop->ops->post(node->rt.shards[0].loop->self, &s->post);
         }
     }
     pthread_mutex_unlock(&node->rt.mutex);
+}
+
+void chronik_node_stop(chronik_node *node, int deadline_ms) {
+    if (node && node->rt.proxy) cnk_shared_client_stop(&node->rt, deadline_ms);
+    if (node && !node->rt.proxy && !cnk_forked(node->rt.process)) ask_to_stop(node, deadline_ms, deadline_ms);
+}
+
+void cnk_node_stop_to_free(chronik_node *node) {
+    pthread_mutex_lock(&node->rt.mutex);
+    const bool is_first = !node->rt.stop_asked;
+    atomic_store(&node->stopper.by_free, is_first);
+    pthread_mutex_unlock(&node->rt.mutex);
+
+    ask_to_stop(node, 0, is_first ? -1 : INT_MAX);
 }

@@ -1,4 +1,4 @@
-/* The end of a process whose own invariant does not hold. The handler is the library's one piece of process-wide
+/* The end of a process whose own invariant does not hold. The handler is process-wide
  * mutable state: an atomic pointer, so any thread may set it at any time and a failing thread sees the old one or the
  * new one, whole. */
 #include "platform/base/assert.h"

@@ -10,7 +10,6 @@
  * and the job is touched after a last step only if it has a `done`, which keeps it alive until that ran. */
 #include <pthread.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <time.h>
 #include <unistd.h>
@@ -23,6 +22,7 @@
 #include "platform/io/posix.h"
 #include "platform/io/stalls.h"
 #include "platform/io/system.h"
+#include "platform/io/threads.h"
 
 enum {
     STACK_BYTES = 1 << 20,
@@ -139,25 +139,27 @@ static void submit(void *self, unsigned lane_number, chronik_job *job) {
     ready_push(lane, job);
     /* A thread counts as idle until it has woken, so a burst of jobs may need more. */
     if (lane->ready_count > lane->idle_count && !lane->stopping && lane->thread_count < lane->threads_max) {
-        /* A job must never be refused. With a thread there, a failure to make another one only costs time; without
-         * any, wait for the system to have room for one. */
+        /* A job must never be refused. With a thread there, a failure to make another one only costs time. Nodes and WALs
+         * reserve that thread when they open, so only a host's own job can wait here. */
         CNK_DEFER_CANCEL();
         while (!thread_add(lane) && lane->thread_count == 0) nanosleep(&(struct timespec){0, THREAD_RETRY_NS}, NULL);
     }
     cnk_bell_ring_and_unlock(&lane->wake, &lane->mutex);
 }
 
-bool cnk_thread_start(pthread_t *ret_thread, size_t stack_bytes, void *(*run)(void *arg), void *arg) {
-    sigset_t all, old;
-    sigfillset(&all);
-    pthread_attr_t attributes;
-    if (pthread_attr_init(&attributes) != 0) return false;
-    pthread_attr_setstacksize(&attributes, stack_bytes);
-    pthread_sigmask(SIG_SETMASK, &all, &old); /* the new thread inherits it: signals are the host's */
-    bool ok = pthread_create(ret_thread, &attributes, run, arg) == 0;
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    pthread_attr_destroy(&attributes);
-    return ok;
+int cnk_jobs_reserve(const chronik_io *io, unsigned lanes, chronik_error *err) {
+    if (io->jobs_ops != &cnk_posix_jobs_ops) return 0;
+
+    bool has_threads = true;
+    for (unsigned i = 0; i < CNK_LANE_COUNT && has_threads; i++) {
+        cnk_lane *lane = &((cnk_posix_jobs *)io->jobs)->lanes[i];
+        if (!(lanes >> i & 1)) continue;
+
+        pthread_mutex_lock(&lane->mutex);
+        has_threads = lane->thread_count > 0 || thread_add(lane);
+        pthread_mutex_unlock(&lane->mutex);
+    }
+    return has_threads ? 0 : cnk_thread_refusal(err);
 }
 
 static bool thread_add(cnk_lane *lane) {

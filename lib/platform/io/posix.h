@@ -94,8 +94,9 @@ extern const chronik_jobs_ops cnk_posix_jobs_ops;
 int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_error *err);
 void cnk_posix_jobs_free(cnk_posix_jobs *jobs); /* joins the threads; accepts a half-made one */
 
-/* Starts a thread with all signals blocked: they are the host's. Returns whether it runs. */
-bool cnk_thread_start(pthread_t *ret_thread, size_t stack_bytes, void *(*run)(void *arg), void *arg);
+/* Starts the first thread of each lane whose bit is set, so that no later job needs a new thread. Does nothing for a
+ * host's own jobs. Returns 0, or EAGAIN at the limit on threads. */
+int cnk_jobs_reserve(const chronik_io *io, unsigned lanes, chronik_error *err);
 
 /* CLOCK_MONOTONIC, the clock of jobs and loops. */
 uint64_t cnk_posix_now_ns(void);

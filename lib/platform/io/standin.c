@@ -15,6 +15,7 @@
 #include "platform/io/bell.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
+#include "platform/io/threads.h"
 
 struct cnk_standin {
     void (*duty)(void *arg), (*recall)(void *arg), *arg;
@@ -67,7 +68,7 @@ cnk_standin *cnk_standin_new(void (*duty)(void *arg), void (*recall)(void *arg),
     s->arg = arg;
     const bool has_mutex = pthread_mutex_init(&s->mutex, NULL) == 0;
     const bool has_bell = has_mutex && cnk_bell_init(&s->changed) == 0;
-    if (has_bell && pthread_create(&s->thread, NULL, standin_main, s) == 0) return s;
+    if (has_bell && cnk_thread_start(&s->thread, CNK_LOOP_STACK_BYTES, standin_main, s)) return s;
     if (has_bell) cnk_bell_free(&s->changed);
     if (has_mutex) pthread_mutex_destroy(&s->mutex);
     cnk_free(s);

@@ -2,9 +2,13 @@
  * because a host's threads have the name of their program. */
 #include "platform/io/threads.h"
 
+#include <signal.h>
+
+#include "platform/base/error.h"
+
 #ifdef __linux__
 #include <dirent.h>
-#include <signal.h>
+#include <link.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,6 +54,43 @@ bool cnk_thread_is_alone(void) {
     closedir(threads);
     return found && alone;
 }
+
+static int add_local_bytes(struct dl_phdr_info *module, size_t size, void *sum) {
+    (void)size;
+    for (size_t i = 0; i < module->dlpi_phnum; i++)
+        if (module->dlpi_phdr[i].p_type == PT_TLS)
+            *(size_t *)sum += module->dlpi_phdr[i].p_memsz + module->dlpi_phdr[i].p_align;
+    return 0;
+}
+
+/* glibc takes the thread-local storage of all modules out of each stack. */
+static size_t local_bytes(void) {
+    size_t sum = 0;
+    dl_iterate_phdr(add_local_bytes, &sum);
+    return sum;
+}
 #else
 bool cnk_thread_is_alone(void) { return false; }
+static size_t local_bytes(void) { return 0; }
 #endif
+
+bool cnk_thread_start(pthread_t *ret_thread, size_t stack_bytes, void *(*run)(void *arg), void *arg) {
+    pthread_attr_t attributes;
+    if (pthread_attr_init(&attributes) != 0) return false;
+    pthread_attr_setstacksize(&attributes, stack_bytes + local_bytes());
+
+    sigset_t all, old;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &old); /* the new thread inherits it */
+    const bool runs = pthread_create(ret_thread, &attributes, run, arg) == 0;
+    pthread_sigmask(SIG_SETMASK, &old, NULL);
+
+    pthread_attr_destroy(&attributes);
+    return runs;
+}
+
+int cnk_thread_refusal(chronik_error *err) {
+    return cnk_error(err, CHRONIK_EAGAIN, 0,
+                     "cannot start a thread: the process is at its limit of threads or memory. Raise its cgroup's "
+                     "pids.max (TasksMax in systemd), ulimit -u, or ulimit -v");
+}

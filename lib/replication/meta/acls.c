@@ -188,9 +188,10 @@ bool cnk_acl_host_is_good(cnk_text host) {
     return host.len > 0 && (!memchr(host.p, '/', host.len) || parse_range(host, &family, address, &bits));
 }
 
-/* An address may be written in several ways, and ranges are ranges. */
-static bool host_fits(cnk_text host, cnk_text of_acl) {
-    return cnk_text_equal(of_acl, star) || cnk_text_equal(of_acl, host) || is_in_range(host, of_acl);
+/* An address may be written in several ways, and ranges are ranges. A client without a known address may have any. */
+static bool host_fits(cnk_text host, const cnk_acl *a) {
+    if (a->permission == CNK_PERMISSION_DENY && cnk_text_is(host, CNK_ACL_HOST_UNKNOWN)) return true;
+    return cnk_text_equal(a->host, star) || cnk_text_equal(a->host, host) || is_in_range(host, a->host);
 }
 
 /* Who may do more may look, too. Who may not do more may still look. */
@@ -219,7 +220,7 @@ static void look(const cnk_meta_acls *acls, const cnk_acl *who, uint8_t pattern,
         for (at = position(acls, &key, false); at < acls->count && !f->denied; at++) {
             const cnk_acl *a = &acls->at[at]->acl;
             if (section_order(a, &key) != 0 || !cnk_text_equal(a->principal, key.principal)) break;
-            if (!right_fits(who->right, a) || !host_fits(who->host, a->host)) continue;
+            if (!right_fits(who->right, a) || !host_fits(who->host, a)) continue;
             f->denied |= a->permission == CNK_PERMISSION_DENY;
             f->allowed |= a->permission == CNK_PERMISSION_ALLOW;
         }
@@ -271,7 +272,7 @@ bool cnk_meta_acls_ask_any(const cnk_meta_acls *acls, const cnk_acl *who) {
         cnk_acl one = *who;
         found f = {0};
         if (a->resource != who->resource || a->permission != CNK_PERMISSION_ALLOW || !right_fits(who->right, a) ||
-            !host_fits(who->host, a->host) ||
+            !host_fits(who->host, a) ||
             !(cnk_text_equal(a->principal, who->principal) || cnk_text_equal(a->principal, everybody)))
             continue;
         one.name = a->name;

@@ -463,6 +463,7 @@ typedef enum cnk_verdict {
     CNK_VERDICT_ALLOWED
 } cnk_verdict;
 
+#define CNK_ACL_HOST_UNKNOWN "unknown" /* of a client; the denials of all hosts fit it */
 /* May `who->principal`, at `who->host`, do `who->right` to the resource of that type and name? acls NULL: there are none. */
 cnk_verdict cnk_meta_acls_ask(const cnk_meta_acls *acls, const cnk_acl *who);
 /* To any resource of the type, whatever its name. */

@@ -104,9 +104,9 @@ typedef struct cnk_backup_copies {
  * list. */
 int cnk_backup_find(const chronik_store_ops *store, void *store_self, cnk_backup_copies *copies, chronik_error *err);
 /* Tells the nodes of these directories to store nothing any more. Gives a number that no recovery of them has had. A copy may be
- * finished meanwhile, so find them again afterwards. */
+ * finished meanwhile, so find them again afterwards. `nonce` is a random number, by which the call knows its own marks. */
 int cnk_backup_supersede(const chronik_store_ops *store, void *store_self, const cnk_backup_copy *copies, size_t count,
-                         chronik_error *err, uint32_t *ret_recoveries);
+                         uint64_t nonce, chronik_error *err, uint32_t *ret_recoveries);
 /* Supersedes one directory of a cluster that goes on without it. It may have no copy. To repeat it changes nothing. */
 int cnk_backup_dismiss(const chronik_store_ops *store, void *store_self, const cnk_backup_copies *copies,
                        const cnk_uuid *directory_id, chronik_error *err);

@@ -80,6 +80,8 @@ static void mark_key(const cnk_uuid *directory_id, uint32_t number, char ret_key
 }
 
 /* Returns 1, 0 or the store's error. */
+enum { MARK_BYTES = 64 };
+
 static int has_mark(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number,
                     chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
@@ -90,20 +92,29 @@ static int has_mark(const chronik_store_ops *store, void *self, const cnk_uuid *
     return got == CHRONIK_ENOTFOUND ? 0 : got < 0 ? cnk_error_because(err, (int)got, &why) : 1;
 }
 
-static int mark(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number, int only_new,
-                chronik_error *err) {
-    static const char text[] = "its directory has been recovered\n";
-    char key[BACKUP_KEY_BYTES];
+/* With a `nonce`, the mark must be new. A put that was repeated after a lost response finds its own mark, which the nonce shows. */
+static int mark(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number,
+                const uint64_t *nonce, chronik_error *err) {
+    char key[BACKUP_KEY_BYTES], text[MARK_BYTES], found[MARK_BYTES];
     if (number > CNK_BACKUP_RECOVERIES_MAX)
         return cnk_error(err, CHRONIK_ETOOLARGE, 0, "it has been recovered %u times, which is the limit",
                          CNK_BACKUP_RECOVERIES_MAX);
+
     mark_key(directory_id, number, key);
-    return cnk_backup_put(store, self, key, text, sizeof text - 1, only_new, err, NULL);
+    const int len =
+        snprintf(text, sizeof text, "its directory has been recovered by %016" PRIx64 "\n", nonce ? *nonce : 0);
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_backup_put(store, self, key, text, (size_t)len, nonce != NULL, &why, NULL);
+    if (rc != CHRONIK_EEXIST) return cnk_error_if_failed(err, rc, &why);
+
+    const int64_t got = store->get(self, key, 0, found, sizeof found, err, &(uint64_t){0});
+    if (got < 0) return (int)got;
+    return got == len && memcmp(found, text, (size_t)len) == 0 ? 0 : CHRONIK_EEXIST;
 }
 
 int cnk_backup_announce(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t recoveries,
                         chronik_error *err) {
-    return mark(store, self, directory_id, recoveries, 0, err);
+    return mark(store, self, directory_id, recoveries, NULL, err);
 }
 
 int cnk_backup_dismiss(const chronik_store_ops *store, void *self, const cnk_backup_copies *copies,
@@ -111,7 +122,7 @@ int cnk_backup_dismiss(const chronik_store_ops *store, void *self, const cnk_bac
     uint32_t recoveries = 0;
     for (size_t i = 0; i < copies->listed; i++)
         if (cnk_uuid_equal(&copies->at[i].directory_id, directory_id)) recoveries = copies->at[i].recoveries;
-    return mark(store, self, directory_id, recoveries + 1, 0, err);
+    return mark(store, self, directory_id, recoveries + 1, NULL, err);
 }
 
 int cnk_backup_use_up(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number,
@@ -134,30 +145,30 @@ uint32_t cnk_backup_next_number(const cnk_backup_copy *copies, size_t count) {
 }
 
 /* Marks the first free number from *number on. Somebody who recovers at the same moment takes the next one. */
-static int take_number(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t *number,
-                       chronik_error *err) {
+static int take_number(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint64_t nonce,
+                       uint32_t *number, chronik_error *err) {
     int rc;
-    while ((rc = mark(store, self, directory_id, *number, 1, err)) == CHRONIK_EEXIST) ++*number;
+    while ((rc = mark(store, self, directory_id, *number, &nonce, err)) == CHRONIK_EEXIST) ++*number;
     return rc;
 }
 
 /* A node looks for the number behind its own, so that one is marked even if it is used up. */
 int cnk_backup_supersede(const chronik_store_ops *store, void *self, const cnk_backup_copy *copies, size_t count,
-                         chronik_error *err, uint32_t *ret_recoveries) {
+                         uint64_t nonce, chronik_error *err, uint32_t *ret_recoveries) {
     const cnk_backup_copy *last = copies;
     for (const cnk_backup_copy *c = copies; c < copies + count; c++)
         if (c->superseded > last->superseded) last = c;
 
     const uint32_t least = cnk_backup_next_number(copies, count);
     uint32_t number = last->superseded + 1;
-    int rc = take_number(store, self, &last->directory_id, &number, err);
+    int rc = take_number(store, self, &last->directory_id, nonce, &number, err);
     if (!rc && number < least) {
         number = least;
-        rc = take_number(store, self, &last->directory_id, &number, err);
+        rc = take_number(store, self, &last->directory_id, nonce, &number, err);
     }
 
     for (const cnk_backup_copy *c = copies; !rc && c < copies + count; c++)
-        if (c != last) rc = mark(store, self, &c->directory_id, c->superseded + 1, 0, err);
+        if (c != last) rc = mark(store, self, &c->directory_id, c->superseded + 1, NULL, err);
     if (!rc) *ret_recoveries = number;
     return rc;
 }

@@ -144,6 +144,12 @@ void chronik_log_close(chronik_log *log) {
     cnk_wal_let_go(wal);
 }
 
+int chronik_log_close_sync(chronik_log *log, chronik_error *err) {
+    const int code = log ? chronik_wal_sync(log->wal, err) : 0;
+    chronik_log_close(log);
+    return code;
+}
+
 /* ---- appending ------------------------------------------------------------------------------------------------------ */
 
 typedef struct appending {

@@ -12,6 +12,7 @@
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
 #include "platform/io/stalls.h"
+#include "platform/io/threads.h"
 #include "storage/store/internal.h"
 
 enum { PIECE_BYTES = 1 << 20, ABANDONED_MAX = 16, WAIT_MS = 500, STACK_BYTES = 256 << 10 };

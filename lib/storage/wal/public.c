@@ -5,7 +5,6 @@
 #include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,6 +12,7 @@
 #include "platform/base/cancel.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
+#include "platform/base/logger.h"
 #include "platform/base/mem.h"
 #include "platform/base/process.h"
 #include "platform/io/bell.h"
@@ -27,13 +27,15 @@
 #include "storage/wal/lock.h"
 #include "storage/wal/refusal.h"
 #include "storage/wal/public.h"
+#include "storage/wal/used.h"
 
-enum { WAIT_MS = 50, SMALL_FILES_MAX = 64, SMALL_FILES_KEPT = 16 };
+enum { WAIT_MS = 50, SMALL_FILES_MAX = 64, SMALL_FILES_KEPT = 16, TRIM_PATIENCE_MS = 30000 };
 
 struct chronik_wal {
     uint32_t process;
     chronik_io *io, *lossy;
-    bool no_wait, says_full;
+    bool no_wait;
+    uint64_t trim_patience_ns; /* how long a full log waits for a trim; UINT64_MAX: for ever */
     cnk_event_loop *loop;
     chronik_file *lock;
     cnk_wal *wal;
@@ -48,6 +50,7 @@ struct chronik_wal {
     cnk_wal_fullness fullness; /* the loop's thread */
     cnk_wal_waits rooms;       /* the loop's thread: chronik_wal_room, each until the room that it needs */
     chronik_timer *room_timer; /* the loop's thread; NULL: not needed so far */
+    uint64_t rooms_full_ns;    /* the loop's thread: since when `rooms` waits for a trim; 0: it does not */
     uint64_t room_told_rows;   /* the loop's thread: the rows when room was last announced, plus 1 */
     uint64_t *sorted_ids;      /* the loop's thread: of all streams, and of some deleted ones; NULL: not sorted */
     size_t sorted_count;
@@ -293,6 +296,15 @@ static int say_full(const chronik_wal *w, chronik_error *err) {
                      (unsigned long long)w->wal->options.budget_bytes);
 }
 
+/* Notes an attempt's outcome in *since_ns, and returns whether the wait for a trim has lasted too long. */
+static bool is_out_of_patience(const call *c, uint64_t *since_ns) {
+    const uint64_t now_ns = cnk_posix_now_ns();
+    if (!c->full) return false;
+
+    if (*since_ns == 0) *since_ns = now_ns;
+    return now_ns - *since_ns >= c->wal->trim_patience_ns;
+}
+
 static int run_ask(call *c) {
     const int code = cnk_wal_port_room(c->wal->port, c->index);
     if (code == CHRONIK_EAGAIN) no_room(c->wal);
@@ -312,11 +324,12 @@ static void look_for_room(void *arg) {
         chronik_error why = CHRONIK_ERROR_INIT;
         call c = {.wal = w, .index = wait->until, .append = run_ask, .is_data = true};
         int code = run_attempt(&c);
-        if (code == CHRONIK_EAGAIN && !(c.full && w->says_full)) break;
+        if (code == CHRONIK_EAGAIN && !is_out_of_patience(&c, &w->rooms_full_ns)) break;
         if (code) code = c.full ? say_full(w, &why) : cnk_wal_refusal(w->wal, code, &why);
         w->room_told_rows = cnk_wal_port_appended(w->port) + 1;
         cnk_wal_wait_finish(wait, code, why.text);
     }
+    if (w->rooms.count == 0) w->rooms_full_ns = 0;
     look_for_room_in(w, WAIT_MS);
 }
 
@@ -396,6 +409,7 @@ static int run_trim(call *c) {
     if (!s) return missing(c);
     int code = refuse_log(c, cnk_wal_stream_state(s));
     if (code || c->index <= cnk_wal_stream_state(s)->first_index) return code;
+    if (c->index - 1 <= cnk_wal_stream_state(s)->durable_index) cnk_wal_stream_commit_set(s, c->index - 1);
     code = cnk_wal_trim(s, c->index, (int64_t)c->index - 1);
     if (code == CHRONIK_EINVAL)
         return cnk_error(c->err, code, 0,
@@ -407,12 +421,33 @@ static int run_trim(call *c) {
     return 0;
 }
 
+static int run_truncate(call *c) {
+    cnk_wal_stream *s = stream_of(c);
+    if (!s) return missing(c);
+    const cnk_wal_state *st = cnk_wal_stream_state(s);
+    int code = refuse_log(c, st);
+    if (code || c->index >= st->last_index) return code;
+
+    code = cnk_wal_truncate(s, c->index);
+    if (code == CHRONIK_EINVAL)
+        return cnk_error(c->err, code, 0, "stream %llu: entry %llu is trimmed, so its index cannot be used again",
+                         (unsigned long long)c->stream, (unsigned long long)c->index + 1);
+    if (code) return explain(c, code);
+
+    count_rows(c->wal);
+    cnk_wal_kick(c->wal->port);
+    return 0;
+}
+
 /* ---- what the WAL tells; the loop's thread -------------------------------------------------------------------------- */
 
+/* A committed entry cannot be truncated. So a stream without an owner commits only what it trims. */
 static void on_durable(void *arg, cnk_wal_stream *s, uint64_t index) {
     cnk_wal_owner *owner = cnk_wal_owner_get(arg, cnk_wal_stream_state(s)->id);
+    if (!owner) return;
+
     cnk_wal_stream_commit_set(s, index);
-    if (owner) owner->durable(owner, index);
+    owner->durable(owner, index);
 }
 
 static void on_durable_end(void *arg) {
@@ -428,6 +463,7 @@ static void on_durable_end(void *arg) {
 static void on_fenced(void *arg, const chronik_error *why) {
     chronik_wal *w = arg;
     size_t it = 0;
+    cnk_logger_tell(CHRONIK_LOG_ERROR, w->wal->dir, why->text);
     cnk_wal_waits_fence(&w->flushes, why);
     cnk_wal_waits_fence(&w->rooms, why);
     for (cnk_wal_owner *owner; (owner = cnk_map_next(&w->owners, &it));) cnk_wal_waits_fence(&owner->waits, why);
@@ -522,21 +558,16 @@ static int attach_all(chronik_wal *w) {
         const cnk_wal_state *st = cnk_wal_stream_state(s);
         if (cnk_map_put(&w->streams, st->id, s)) return CHRONIK_ENOMEM;
         cnk_wal_stream_attach(w->port, s, w);
-        cnk_wal_stream_commit_set(s, st->last_index);
+        cnk_wal_stream_commit_set(s, owned(st) ? st->last_index : st->first_index - 1);
         if (!owned(st)) /* there is no state that would need what was trimmed */
             cnk_wal_stream_release(s, st->first_index - 1);
     }
     return 0;
 }
 
-static int start_thread(chronik_wal *w) {
-    sigset_t all, old;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    int failed = pthread_create(&w->thread, NULL, thread_main, w);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    w->thread_runs = !failed;
-    return failed ? CHRONIK_EAGAIN : 0;
+static int start_thread(chronik_wal *w, chronik_error *err) {
+    w->thread_runs = cnk_thread_start(&w->thread, CNK_LOOP_STACK_BYTES, thread_main, w);
+    return w->thread_runs ? 0 : cnk_thread_refusal(err);
 }
 
 /* A program that lowers only the budget gets files that fit into it. */
@@ -554,7 +585,7 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     CNK_DEFER_CANCEL();
     chronik_wal_options o = CHRONIK_WAL_OPTIONS_INIT;
     if (options) memcpy(&o, options, options->size < sizeof o ? options->size : sizeof o);
-    if (o.flags & ~(uint64_t)(CHRONIK_WAL_NO_WAIT | CHRONIK_WAL_SAY_FULL))
+    if (o.flags & ~(uint64_t)(CHRONIK_WAL_NO_WAIT | CHRONIK_WAL_SAY_FULL | CHRONIK_WAL_WAIT_FOR_TRIM))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the options have unknown flags; begin with CHRONIK_WAL_OPTIONS_INIT");
     cnk_wal_options inner = CNK_WAL_OPTIONS_INIT;
     inner.dir = dir;
@@ -572,13 +603,16 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     w->holders = 1;
     w->kick_post.run = run_kick;
     w->no_wait = o.flags & CHRONIK_WAL_NO_WAIT;
-    w->says_full = o.flags & CHRONIK_WAL_SAY_FULL;
+    w->trim_patience_ns = o.flags & CHRONIK_WAL_SAY_FULL        ? 0
+                          : o.flags & CHRONIK_WAL_WAIT_FOR_TRIM ? UINT64_MAX
+                                                                : TRIM_PATIENCE_MS * UINT64_C(1000000);
     w->entry_bytes_max = o.budget_bytes / 4 < CNK_WAL_PAYLOAD_MAX ? o.budget_bytes / 4 : CNK_WAL_PAYLOAD_MAX;
     w->process = cnk_process();
     pthread_mutex_init(&w->mutex, NULL);
     (void)cnk_condition_init(&w->changed); /* fails on no system that we know */
     int code = chronik_io_posix_new(NULL, err, &w->io);
     if (code == 0) cnk_posix_close_at_fork(w->io);
+    if (code == 0) code = cnk_jobs_reserve(w->io, 1u << CHRONIK_LANE_WAL | 1u << CHRONIK_LANE_BACKGROUND, err);
     if (code == 0) code = cnk_event_loop_new(NULL, err, &w->loop);
     if (code == 0) code = take_lock(w->io, dir, err, &w->lock);
     if (code == 0) cnk_wal_waits_init(&w->flushes, cnk_event_loop_get(w->loop), 0);
@@ -587,8 +621,9 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     if (code == 0) code = cnk_wal_open(lossy ? w->lossy : w->io, &inner, NULL, NULL, err, &w->wal);
     if (code == 0 && is_of_a_node(w->wal)) code = refuse_nodes(dir, err);
     if (code == 0) code = cnk_wal_port_open(w->wal, cnk_event_loop_get(w->loop), &events, w, &w->port);
+    if (code == 0 && cnk_wal_end_was_dropped(w->wal)) cnk_logger_tell(CHRONIK_LOG_WARN, dir, CNK_WAL_DROPPED_TEXT);
     if (code == 0) code = attach_all(w);
-    if (code == 0) code = start_thread(w);
+    if (code == 0) code = start_thread(w, err);
     if (code == 0) merge_small_files(w);
     if (code) {
         if (err && err->code != code) (void)cnk_error(err, code, 0, "%s: %s", dir, chronik_strerror(code));
@@ -675,6 +710,12 @@ void chronik_wal_close(chronik_wal *wal) {
     cnk_wal_let_go(wal);
 }
 
+int chronik_wal_close_sync(chronik_wal *wal, chronik_error *err) {
+    const int code = wal ? chronik_wal_sync(wal, err) : 0;
+    chronik_wal_close(wal);
+    return code;
+}
+
 static int refuse(const chronik_wal *wal, chronik_error *err) {
     if (!wal) return cnk_error(err, CHRONIK_EINVAL, 0, "no log is given");
     return cnk_error(err, CHRONIK_EFORKED, 0, "%s: open one here", chronik_strerror(CHRONIK_EFORKED));
@@ -731,17 +772,18 @@ static void wait_writable(chronik_wal *wal, uint64_t seen) {
 /* Another thread may have trimmed just before it ended. So the attempt that counts comes after the look at the threads. */
 static int call_with_room(chronik_wal *wal, call *c, int (*run)(call *)) {
     c->append = run;
-    for (bool may_give_up = wal->says_full;;) {
+    uint64_t full_ns = 0;
+
+    for (bool is_alone = false;;) {
         pthread_mutex_lock(&wal->mutex);
         uint64_t seen = wal->writable;
         pthread_mutex_unlock(&wal->mutex);
         int code = call_wait(wal, c, run_attempt);
         if (code != CHRONIK_EAGAIN) return code;
-        if (c->full && may_give_up) return say_full(wal, c->err);
-        if (c->full && cnk_thread_is_alone())
-            may_give_up = true;
-        else
-            wait_writable(wal, seen);
+        if ((c->full && is_alone) || is_out_of_patience(c, &full_ns)) return say_full(wal, c->err);
+
+        is_alone = c->full && cnk_thread_is_alone();
+        if (!is_alone) wait_writable(wal, seen);
     }
 }
 
@@ -751,7 +793,7 @@ static int call_append(chronik_wal *wal, call *c, int (*run)(call *)) {
     c->append = run;
     const int code = call_wait(wal, c, run_attempt);
     if (code != CHRONIK_EAGAIN) return code;
-    if (c->full && wal->says_full) return say_full(wal, c->err);
+    if (c->full && wal->trim_patience_ns == 0) return say_full(wal, c->err);
     return cnk_error(c->err, code, 0,
                      "the write-ahead log has no room; try again soon, and trim if its budget is spent");
 }
@@ -814,6 +856,14 @@ int chronik_wal_trim(chronik_wal *wal, uint64_t stream, uint64_t first_index, ch
     return call_wait(wal, &c, run_trim);
 }
 
+int chronik_wal_truncate(chronik_wal *wal, uint64_t stream, uint64_t last_index, chronik_error *err) {
+    if (!wal || cnk_forked(wal->process)) return refuse(wal, err);
+
+    call c = {.stream = stream, .index = last_index, .err = err};
+    const int code = call_wait(wal, &c, run_truncate);
+    return code || wal->no_wait ? code : chronik_wal_sync(wal, err);
+}
+
 /* ---- for the modules above: public.h ---------------------------------------------------------------------------------- */
 
 static int run_above(call *c) {
@@ -852,6 +902,7 @@ int cnk_wal_forked(const chronik_wal *wal, chronik_error *err) {
     return cnk_forked(wal->process) ? refuse(wal, err) : 0;
 }
 
+void cnk_wal_trim_patience_set(chronik_wal *wal, uint64_t ms) { wal->trim_patience_ns = ms * 1000000; }
 uint64_t cnk_wal_entry_bytes_max(const chronik_wal *wal) { return wal->entry_bytes_max; }
 cnk_wal *cnk_wal_inside(const chronik_wal *wal) { return wal->wal; }
 const chronik_io *cnk_wal_io_inside(const chronik_wal *wal) { return wal->io; }

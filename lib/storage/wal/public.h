@@ -41,6 +41,8 @@ void cnk_wal_hold(chronik_wal *wal);
 /* Ends a hold; the last one closes the WAL. Any thread. In a forked child it only closes the child's copies of the
  * descriptors, and may be repeated. */
 void cnk_wal_let_go(chronik_wal *wal);
+/* Shortens a full log's wait for a trim, for tests. Call it before the first append. */
+void cnk_wal_trim_patience_set(chronik_wal *wal, uint64_t ms);
 /* Returns the size of the largest entry that the WAL takes. */
 uint64_t cnk_wal_entry_bytes_max(const chronik_wal *wal);
 /* Returns 0, or EFORKED with a message in a forked child, where only cnk_wal_let_go may be called. Any thread. */

@@ -52,9 +52,17 @@ static int note_highest(cnk_wal_names *names, uint64_t *highest, uint64_t number
     return note_stale(names, name);
 }
 
+/* A host may keep its own files beside the log, so only whole names count. Earlier releases also made N.old.tmp. */
+static bool is_temporary(const char *name) {
+    static const char *const suffixes[] = {".checkpoint.tmp", CNK_WAL_TWIN_SUFFIX ".tmp", ".wal.tmp", ".old.tmp"};
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (name_number(name, suffixes[i])) return true;
+    return strcmp(name, "prepare.tmp") == 0;
+}
+
 static int note_name(void *arg, const char *name) {
     cnk_wal_names *names = arg;
-    size_t len = strlen(name);
     uint64_t number = name_number(name, ".wal");
     if (number) return note_number(&names->files, &names->files_count, &names->files_capacity, number);
     number = name_number(name, ".checkpoint");
@@ -66,7 +74,7 @@ static int note_name(void *arg, const char *name) {
     if (number) return note_highest(names, &names->used_lsn, number, CNK_WAL_USED_SUFFIX);
     number = name_number(name, CNK_WAL_TWIN_SUFFIX);
     if (number) return note_highest(names, &names->twin, number, CNK_WAL_TWIN_SUFFIX);
-    if (len > 4 && strcmp(name + len - 4, ".tmp") == 0) return note_stale(names, name);
+    if (is_temporary(name)) return note_stale(names, name);
     return 0; /* other names are not ours: left alone */
 }
 

@@ -7,7 +7,7 @@
  *   - After its last rename, the kernel confirms that it has no other name, and that nobody else has it open.
  *   - No erasure has begun since its last use in the log.
  *
- * Crash rule: every start deletes *.tmp. The old header and first block are zeros before the file has its number, so recovery
+ * Crash rule: every start deletes both .tmp files. The old header and first block are zeros before the file has its number, so recovery
  * takes it for a new file, whatever history it comes from. */
 #include "storage/wal/reuse.h"
 

@@ -179,6 +179,7 @@ class Consumer(Closing):
             0  # the serials of the last poll that is void, without records, and at the end
         )
         self._wanted_timeout: int | None = None  # for the next poll, whoever begins it
+        self._is_interrupted = False  # until a loop has ended for it
         self._has_end = False  # the library remembers the end of a loop with UNTIL_END until that is reached
         node._make(self, self._consumer, lib.chronik_consumer_new, group, pairs(settings))
 
@@ -210,6 +211,13 @@ class Consumer(Closing):
     def resume(self, topic: str | None = None, partition: int = -1) -> None:
         """Ends a pause."""
         self._consumer.checked(lib.chronik_consumer_resume, topic, partition)
+
+    def interrupt(self) -> None:
+        """Ends one loop as if its timeout had passed: the one that waits for records now, or else the next that would wait.
+
+        Any thread may call it. The consumer stays open, so the program can still commit. It does not end a loop with UNTIL_END."""
+        self._is_interrupted = True
+        self._consumer.use(lib.chronik_consumer_interrupt)
 
     def commit(self) -> None:
         """Stores the group's offsets, up to the last record that the program has got. A loop that is left skips nothing."""
@@ -359,6 +367,9 @@ class Consumer(Closing):
         if timeout_ms is not None and (
             self._end > before if timeout_ms == UNTIL_END else self._empty > before and left_ms <= 0
         ):
+            return None
+        if self._is_interrupted and timeout_ms != UNTIL_END and self._empty > before:
+            self._is_interrupted = False
             return None
         if poll := self._poll:
             if timeout_ms == UNTIL_END and poll.timeout_ms != UNTIL_END and self._wanted_timeout is None:

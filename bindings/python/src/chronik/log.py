@@ -27,6 +27,7 @@ from .wal import Wal
 FUNCTIONS = [
     'log_open(pQpp)i',
     'log_close(p)-',
+    'log_close_sync(pp)i',
     'log_append(ppnppp)i',
     'log_read(pqupp)i',
     'log_find(pqpp)i',

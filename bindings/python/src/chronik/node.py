@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import os
 import sys
 import threading
@@ -15,7 +16,7 @@ from ._calls import ROOM_CALLS, ROOM_RECORDS, Calls, Event, ask
 from ._guard import Closing, Guard, Members
 from ._lib import ETIMEDOUT, Error, Failure, check, checked, config, decode, directory_name, lib, number, pairs, text
 from ._node_events import NodeEvent, NodeEvents
-from ._outcome import writing
+from ._outcome import Syncing, writing
 from ._records import Bytes, Given, Record
 from ._times import UNSET, in_ms
 from .consumer import END, START, Consumer
@@ -88,11 +89,20 @@ def _is_failing() -> bool:
     return isinstance(sys.exc_info()[1] or ended_by, Exception)
 
 
+def _close_node(unsynced: list[Error], node: c_void_p) -> None:
+    """The node has logged any failure. Only a missing backup can lose a write that has returned."""
+    try:
+        checked(lib.chronik_node_close, node)
+    except Error as error:
+        if error.name == 'ESTORAGE':
+            unsynced.append(error)
+
+
 # The nodes whose store calls Python. The reference is strong, because a collection within a callback would close a node on its own thread.
 _with_backends: dict[int, Node] = {}
 
 
-class Node(Closing):
+class Node(Syncing):
     """A broker with a data directory of its own, which is made if it is missing.
 
     One process at a time can open a directory, unless all say `shared=True`: see chronik-shared(7). A shared node also works in a
@@ -117,7 +127,8 @@ class Node(Closing):
         self._children = Members[Closing]()
         self._events = NodeEvents(on_event)
         self._first_calls, self._is_shared = Calls(), False
-        self._guard = self._node = Guard(lib.chronik_node_free)
+        self._unsynced = []
+        self._guard = self._node = Guard(functools.partial(_close_node, self._unsynced))
         try:
             self._start(store, {'data.dir': directory_name(data_dir)}, options)
             if wait_ready:
@@ -153,7 +164,13 @@ class Node(Closing):
 
         Loops over records and jobs end, but one with UNTIL_END raises ESHUTDOWN, as do calls that cannot finish. Unanswered jobs lose no
         attempt, unless an exception is under way. A failed sync is only logged, since every write that has returned is on the disk.
-        In a cluster without a majority, closing can take the whole of `shutdown.timeout.ms`."""
+        In a cluster without a majority, closing can take the whole of `shutdown.timeout.ms`.
+
+        With an object store it makes a last backup, and raises ESTORAGE if that fails. While another exception is under way, that one
+        gets a note instead."""
+        self._close_and_report(sys.exc_info()[1])
+
+    def _release(self) -> None:
         failing = _is_failing()
         if not self._node.is_forked():
             self._node.check_caller()

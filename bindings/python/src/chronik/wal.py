@@ -32,6 +32,7 @@ from ._records import Bytes
 FUNCTIONS = [
     'wal_open(sppp)i',
     'wal_close(p)-',
+    'wal_close_sync(pp)i',
     'wal_stream_create(pQp)i',
     'wal_stream_delete(pQp)i',
     'wal_stream_range(pQppp)i',
@@ -42,11 +43,12 @@ FUNCTIONS = [
     'wal_flush(ppp)i',
     'wal_read(pQQpnpp)i',
     'wal_trim(pQQp)i',
+    'wal_truncate(pQQp)i',
     'wal_fsck(suppp)i',
 ]
 declare(FUNCTIONS)
 _NO_WAIT, _SAY_FULL = 1, 2
-_WARN_AFTER_S = 3  # of a wait for a trim
+_WARN_AFTER_S, _GIVE_UP_AFTER_S = 3, 30  # of a wait for a trim
 
 
 class _Options(ctypes.Structure):
@@ -74,25 +76,22 @@ def _cancel_requests() -> int:
 
 
 def _sync_and_close(unsynced: list[Error], wal: c_void_p) -> None:
-    """chronik_wal_close syncs too, but has no result."""
     try:
-        if wal:
-            checked(lib.chronik_wal_sync, wal)
+        checked(lib.chronik_wal_close_sync, wal)
     except Error as error:
         if error.code != EFORKED:
             unsynced.append(
                 Error(error.code, f'the WAL is closed, but the appends since its last sync may be lost: {error}')
             )
             log(logging.ERROR, str(unsynced[0]))
-    finally:
-        lib.chronik_wal_close(wal)
 
 
 class Wal(Syncing):
     """Streams of entries that one sync makes durable. One process at a time can open a directory.
 
     Appends wait for room. When `budget_bytes` is spent, only a trim makes room. They then wait if `wait_for_trim` is true, and else raise
-    EFULL. By default they wait as long as the program has another thread, and log a warning after 3 s. Ctrl-C and a close end the wait.
+    EFULL. By default they wait up to 30 s if the program has another thread. A wait logs a warning after 3 s.
+    Ctrl-C and a close end the wait.
     With `no_wait`, they raise EAGAIN instead of any wait."""
 
     _guard: Guard | None = None  # for a constructor that fails early
@@ -223,16 +222,23 @@ class Wal(Syncing):
         """Deletes the entries before the index. They must be durable."""
         self._wal.checked(lib.chronik_wal_trim, stream, first_index)
 
+    def truncate(self, stream: int, last_index: int) -> None:
+        """Deletes the entries after the index, and returns when that is durable. The next append gets `last_index + 1`."""
+        self._wal.checked(lib.chronik_wal_truncate, stream, last_index)
+        self.sync()
+
     def _with_room(self, length: int, append: Callable[[], None]) -> None:
         """It waits outside of C, so that a close or Ctrl-C ends the wait."""
-        warn_at, cancels = time.monotonic() + _WARN_AFTER_S, None
+        began, cancels = time.monotonic(), None
+        warn_at = began + _WARN_AFTER_S
         while True:
             try:
                 return self._append_or_raise_full(length, append)
             except Error as error:
-                if error.code != EFULL or not (
-                    _has_other_threads() if self._wait_for_trim is None else self._wait_for_trim
-                ):
+                waits = self._wait_for_trim
+                if waits is None:
+                    waits = _has_other_threads() and time.monotonic() < began + _GIVE_UP_AFTER_S
+                if error.code != EFULL or not waits:
                     raise
             cancels = _cancel_requests() if cancels is None else cancels
             if time.monotonic() >= warn_at:

@@ -42,6 +42,7 @@ unsafe extern "C" {
         ret_message: *mut *const chronik_message,
     ) -> c_int;
     pub fn chronik_reader_commit_sync(reader: *mut chronik_reader, err: *mut chronik_error) -> c_int;
+    pub fn chronik_reader_interrupt(reader: *mut chronik_reader);
     pub fn chronik_reader_free(reader: *mut chronik_reader);
     pub fn chronik_pipe_open(
         node: *mut chronik_node,
@@ -66,5 +67,6 @@ unsafe extern "C" {
         err: *mut chronik_error,
     ) -> c_int;
     pub fn chronik_pipe_commit_sync(pipe: *mut chronik_pipe, err: *mut chronik_error) -> c_int;
+    pub fn chronik_pipe_interrupt(pipe: *mut chronik_pipe);
     pub fn chronik_pipe_free(pipe: *mut chronik_pipe);
 }

@@ -13,6 +13,7 @@ pub struct chronik_log_source {
 unsafe extern "C" {
     pub fn chronik_log_open(wal: *mut chronik_wal, stream: u64, err: *mut chronik_error, ret_log: *mut *mut chronik_log) -> c_int;
     pub fn chronik_log_close(log: *mut chronik_log);
+    pub fn chronik_log_close_sync(log: *mut chronik_log, err: *mut chronik_error) -> c_int;
     pub fn chronik_log_append(
         log: *mut chronik_log,
         records: *const chronik_record,

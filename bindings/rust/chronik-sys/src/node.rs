@@ -121,6 +121,10 @@ pub const CHRONIK_FETCH_OPTIONS_INIT: chronik_fetch_options =
 unsafe extern "C" {
     pub fn chronik_version() -> *const c_char;
     pub fn chronik_version_number() -> c_int;
+    pub fn chronik_logger_set(
+        logger: Option<unsafe extern "C" fn(arg: *mut c_void, level: c_int, directory: *const c_char, text: *const c_char)>,
+        arg: *mut c_void,
+    );
     pub fn chronik_assert_handler_set(handler: Option<unsafe extern "C" fn(expression: *const c_char, file: *const c_char, line: c_int)>);
     pub fn chronik_config_new(ret_config: *mut *mut chronik_config) -> c_int;
     pub fn chronik_config_free(config: *mut chronik_config);
@@ -154,6 +158,7 @@ unsafe extern "C" {
     pub fn chronik_queue_free(queue: *mut chronik_queue);
     pub fn chronik_queue_no_wait(queue: *mut chronik_queue);
     pub fn chronik_queue_fd(queue: *const chronik_queue) -> c_int;
+    pub fn chronik_queue_interrupt(queue: *mut chronik_queue);
     pub fn chronik_queue_poll(queue: *mut chronik_queue, timeout_ms: c_int, ret_event: *mut *mut chronik_event) -> c_int;
     pub fn chronik_event_free(event: *mut chronik_event);
     pub fn chronik_event_type(event: *const chronik_event) -> c_int;
@@ -191,6 +196,7 @@ unsafe extern "C" {
     pub fn chronik_node_wait_ready(node: *mut chronik_node, timeout_ms: c_int, err: *mut chronik_error) -> c_int;
     pub fn chronik_node_stop(node: *mut chronik_node, deadline_ms: c_int);
     pub fn chronik_node_wait_stopped(node: *mut chronik_node, timeout_ms: c_int) -> c_int;
+    pub fn chronik_node_close(node: *mut chronik_node, err: *mut chronik_error) -> c_int;
     pub fn chronik_node_free(node: *mut chronik_node);
     pub fn chronik_node_address(node: *const chronik_node, listener: *const c_char) -> *const c_char;
     pub fn chronik_fsck(
@@ -345,5 +351,6 @@ unsafe extern "C" {
         err: *mut chronik_error,
     ) -> c_int;
     pub fn chronik_consumer_pause(consumer: *mut chronik_consumer, topic: *const c_char, partition: i32, err: *mut chronik_error) -> c_int;
+    pub fn chronik_consumer_interrupt(consumer: *mut chronik_consumer);
     pub fn chronik_consumer_resume(consumer: *mut chronik_consumer, topic: *const c_char, partition: i32, err: *mut chronik_error) -> c_int;
 }

@@ -3,6 +3,7 @@ use crate::*;
 
 pub const CHRONIK_WAL_NO_WAIT: u64 = 1;
 pub const CHRONIK_WAL_SAY_FULL: u64 = 2;
+pub const CHRONIK_WAL_WAIT_FOR_TRIM: u64 = 4;
 pub const CHRONIK_WAL_FSCK_CUT: c_uint = 1;
 pub const CHRONIK_WAL_WAITS_MAX: usize = 65536;
 
@@ -28,6 +29,7 @@ unsafe extern "C" {
         err: *mut chronik_error,
         ret_wal: *mut *mut chronik_wal,
     ) -> c_int;
+    pub fn chronik_wal_close_sync(wal: *mut chronik_wal, err: *mut chronik_error) -> c_int;
     pub fn chronik_wal_close(wal: *mut chronik_wal);
     pub fn chronik_wal_stream_create(wal: *mut chronik_wal, stream: u64, err: *mut chronik_error) -> c_int;
     pub fn chronik_wal_stream_delete(wal: *mut chronik_wal, stream: u64, err: *mut chronik_error) -> c_int;
@@ -54,6 +56,7 @@ unsafe extern "C" {
         ret_len: *mut usize,
     ) -> c_int;
     pub fn chronik_wal_trim(wal: *mut chronik_wal, stream: u64, first_index: u64, err: *mut chronik_error) -> c_int;
+    pub fn chronik_wal_truncate(wal: *mut chronik_wal, stream: u64, last_index: u64, err: *mut chronik_error) -> c_int;
     pub fn chronik_wal_fsck(
         dir: *const c_char,
         flags: c_uint,

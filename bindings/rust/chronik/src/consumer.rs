@@ -57,6 +57,8 @@ pub struct Consumer<'node> {
     /// The library keeps the end of a series of `UntilEnd` polls until it is reached, or until a poll of another kind.
     has_end: AtomicBool,
     is_end_stale: Arc<AtomicBool>,
+    /// Until a poll has ended for it.
+    is_interrupted: AtomicBool,
     is_worker: bool,
     polled: fn(RawEvent) -> Result<Polled>,
     _lifetime: PhantomData<&'node ()>,
@@ -89,6 +91,7 @@ impl Node {
             moves: AtomicU64::new(0),
             has_end: AtomicBool::new(false),
             is_end_stale: Arc::default(),
+            is_interrupted: AtomicBool::new(false),
             is_worker,
             polled: if self.is_shared { polled_from_server } else { polled },
             _lifetime: PhantomData,
@@ -146,6 +149,16 @@ impl Consumer<'_> {
         self.poll_in_slices(wait, SLICE, None).await
     }
 
+    /// Makes one poll return `None`: the one that waits now, or else the next that finds no record. Any thread may call it.
+    /// The consumer stays open, so the program can still commit. It does not end a poll with [`Wait::UntilEnd`].
+    pub fn interrupt(&self) -> Result<()> {
+        self.is_interrupted.store(true, Ordering::SeqCst);
+        self.handle.with(|consumer| {
+            unsafe { c::chronik_consumer_interrupt(consumer) };
+            Ok(())
+        })
+    }
+
     /// Stores the offsets behind the records that the program has taken. Nothing is committed by itself.
     /// A worker's commit makes its acknowledgements durable.
     pub fn commit(&self) -> Result<()> {
@@ -201,7 +214,7 @@ impl Consumer<'_> {
         loop {
             let left = time.saturating_sub(began.elapsed());
             let batch = self.poll_once(milliseconds(left.min(slice))?, own_queue).await?;
-            if batch.is_some() || left <= slice {
+            if batch.is_some() || self.is_interrupted.swap(false, Ordering::SeqCst) || left <= slice {
                 return Ok(batch);
             }
         }

@@ -132,6 +132,13 @@ impl<T> Handle<T> {
         *self.pointer.write().unwrap_or_else(PoisonError::into_inner) = None;
         Ok(())
     }
+
+    /// As `close`, but `close` frees the object, and gives the result.
+    pub fn close_with(&self, close: impl FnOnce(*mut T) -> Result<()>) -> Result<()> {
+        self.check()?;
+        let mut pointer = self.pointer.write().unwrap_or_else(PoisonError::into_inner);
+        pointer.take().map_or(Ok(()), |owned| close(mem::ManuallyDrop::new(owned).0))
+    }
 }
 
 impl<T> Drop for Handle<T> {

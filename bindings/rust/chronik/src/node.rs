@@ -15,7 +15,7 @@ use std::{fmt, ptr, sync::Arc, time::Duration};
 
 /// A broker with a data directory of its own. Threads and tasks share it by reference, or in an `Arc`.
 ///
-/// Dropping it stops it at once; [`close`](Self::close) gives requests time to end. Either way no acknowledged record is lost,
+/// Dropping it ends its calls at once; [`close`](Self::close) gives requests time to end. Either way no acknowledged record is lost,
 /// and the open transactions of its producers are aborted.
 /// Its consumers, producers and machines may outlive it. Their calls then fail with `Shutdown`.
 pub struct Node {
@@ -161,7 +161,8 @@ impl Node {
 
     /// Stops the node, and gives up its directory and ports. Any thread may call it, also twice.
     ///
-    /// Polls that wait end at once, and other requests have `shutdown.timeout.ms`. An error says why data may not have been synced.
+    /// Polls that wait end at once, and other requests have `shutdown.timeout.ms`. With an object store it makes a last backup.
+    /// `Storage`: the store lacks that backup. Any other error says why data may not have been synced.
     pub fn close(&self) -> Result<()> {
         self.handle.check()?;
         self.transactions.close();
@@ -169,10 +170,10 @@ impl Node {
             c::chronik_node_stop(node, -1);
             Ok(c::chronik_node_wait_stopped(node, -1))
         };
-        let code = self.handle.with(stop).unwrap_or(0);
-        self.handle.close()?;
+        let _ = self.handle.with(stop);
+        let closed = self.handle.close_with(|node| checked(|error| unsafe { c::chronik_node_close(node, error) }).map(drop));
         self.events.wait();
-        checked(|_| code).map(drop)
+        closed
     }
 
     /// Checks every checksum of a directory that no node uses, and reports each finding. It changes nothing; `chronikd fsck` repairs.

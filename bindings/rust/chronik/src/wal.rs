@@ -55,7 +55,7 @@ impl Wal {
     pub fn open(dir: impl AsRef<Path>, options: &WalOptions) -> Result<Self> {
         let &WalOptions { file_bytes, budget_bytes, linger, wait_for_trim } = options;
         let linger_us = linger.as_micros().try_into().map_err(|_| Error::invalid(format!("a linger of {linger:?} is too long")))?;
-        let flags = c::CHRONIK_WAL_NO_WAIT | if wait_for_trim { 0 } else { c::CHRONIK_WAL_SAY_FULL };
+        let flags = c::CHRONIK_WAL_NO_WAIT | if wait_for_trim { c::CHRONIK_WAL_WAIT_FOR_TRIM } else { c::CHRONIK_WAL_SAY_FULL };
         let options = c::chronik_wal_options { file_bytes, budget_bytes, linger_us, flags, ..c::CHRONIK_WAL_OPTIONS_INIT };
         let dir = Text::path(dir.as_ref())?;
         let wal = output(ptr::null_mut(), |error, wal| unsafe { c::chronik_wal_open(dir.ptr(), &options, error, wal) })?;
@@ -130,6 +130,12 @@ impl Wal {
     /// Gives up a stream's durable entries before `first_index`, and frees their space.
     pub fn trim(&self, stream: u64, first_index: u64) -> Result<()> {
         self.handle.with(|wal| checked(|error| unsafe { c::chronik_wal_trim(wal, stream, first_index, error) })).map(drop)
+    }
+
+    /// Drops a stream's entries after `last_index`, and returns when that is durable. The next entry gets `last_index + 1`.
+    pub fn truncate(&self, stream: u64, last_index: u64) -> Result<()> {
+        self.handle.with(|wal| checked(|error| unsafe { c::chronik_wal_truncate(wal, stream, last_index, error) }))?;
+        self.sync()
     }
 
     /// Syncs, closes the WAL with its logs, and gives up the directory. Calls that wait end with an error. Any thread may call it, also twice.

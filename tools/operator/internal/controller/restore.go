@@ -79,7 +79,7 @@ func (p *pass) createRestoreJob(ctx context.Context) error {
 	}})
 	pod.Containers = slices.DeleteFunc(pod.Containers, func(c corev1.Container) bool { return c.Name != "chronik" })
 	container := &pod.Containers[0]
-	container.Args = []string{"backup", "restore", p.Spec.RecoverFrom}
+	container.Args = []string{"backup", "restore", p.Spec.RecoverFrom, "--yes"}
 	container.StartupProbe, container.LivenessProbe, container.ReadinessProbe = nil, nil, nil
 	job := &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name + "-restore", Labels: p.Labels()},
