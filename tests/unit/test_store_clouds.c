@@ -239,6 +239,17 @@ START_TEST(a_list_goes_on_behind_an_empty_page_but_not_in_a_circle) {
 }
 END_TEST
 
+START_TEST(azure_lists_a_folder_that_has_lost_its_dots) {
+    int count = 0;
+    begin(_i ? ANSWERS(BLOBS("", ""), BLOBS(BLOB("p/b"), "")) : ANSWERS(BLOBS(BLOB("p../b"), "")));
+    open_without_tokens("az://bucket/p..");
+    ck_assert_int_eq(store.ops->list(store.self, "", NULL, count_object, &count, &err), 0);
+    end(1 + _i);
+    ck_assert_int_eq(count, 1);
+    CONTAINS(m.requests[_i], _i ? "&prefix=p%2F&" : "&prefix=p..%2F&");
+}
+END_TEST
+
 START_TEST(azures_clock_counts) {
     const chronik_store_body body = cnk_store_body("abc", 3);
     begin(ANSWERS(
@@ -267,6 +278,7 @@ int main(void) {
     tcase_add_loop_test(tc, an_object_is_missing_only_where_the_store_says_so, 0, 8);
     tcase_add_loop_test(tc, a_list_goes_on_behind_an_empty_page_but_not_in_a_circle, 0, 2);
     tcase_add_test(tc, a_missing_object_ends_the_pause_after_a_refusal);
+    tcase_add_loop_test(tc, azure_lists_a_folder_that_has_lost_its_dots, 0, 2);
     tcase_add_test(tc, azures_clock_counts);
     suite_add_tcase(s, tc);
     SRunner *r = srunner_create(s);

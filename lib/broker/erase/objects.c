@@ -50,7 +50,10 @@ typedef enum fate { STAYS, GOES, GOES_WITH_BACKUPS, HELD } fate;
 static fate judge_of_topic(erase_run *r, const cnk_meta_topic *topic, const char *key) {
     cnk_segment_name name = {.topic_id = topic->id};
     cnk_segment segment;
-    const size_t len = (size_t)snprintf(name.place, sizeof name.place, PREFIX "%s/", topic->name);
+
+    /* Azure drops the dots at the end of the topic's name. The id in the key has found the topic. */
+    const int name_len = (int)strnlen(topic->name, strcspn(key + strlen(PREFIX), "/"));
+    const size_t len = (size_t)snprintf(name.place, sizeof name.place, PREFIX "%.*s/", name_len, topic->name);
     const long number = strncmp(key, name.place, len) == 0 ? strtol(key + len, NULL, 10) : -1;
     erase_log *log = number >= 0 && number < topic->partition_count
                          ? cnk_map_get(&r->log_of, topic->partitions[number].stream)

@@ -148,6 +148,7 @@ static cnk_verdict judge(const cnk_bucket_call *c, const cnk_answer *a, cnk_said
 const cnk_dialect cnk_dialect_azure = {.scheme = "az",
                                        .bucket_variable = "AZURE_CONTAINER",
                                        .name_max = 63,
+                                       .trims_dots = true,
                                        .open = azure_open,
                                        .prepare = prepare,
                                        .sign = sign,

@@ -231,6 +231,15 @@ static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_an
     }
 }
 
+static void trim_dots(char *name) {
+    char *out = name;
+    for (const char *in = name; *in; in++) {
+        while (*in == '/' && out > name && out[-1] == '.') out--;
+        *out++ = *in;
+    }
+    *out = '\0';
+}
+
 /* The answer is to be freed if this returns 0. ret_answer may be NULL. */
 static int run(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_answer *ret_answer) {
     static const char *const methods[] = {
@@ -240,6 +249,7 @@ static int run(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_answer
     cnk_answer answer = {0};
     for (size_t i = 0; i < count; i++) cnk_writer_growing(texts[i], 0);
     snprintf(c->name, sizeof c->name, "%s%s", b->prefix, c->key);
+    if (c->is_trimmed) trim_dots(c->name);
     c->method = methods[c->verb];
     cnk_sign_add(&c->path, b->base);
     int rc = b->dialect->prepare(b, c);
@@ -262,7 +272,9 @@ typedef struct listing {
     const char *after; /* keys up to it are skipped here; "": the store skips them */
     cnk_store_each each;
     void *arg;
-    char last[1100]; /* the name of the last object */
+    char asked[1100];   /* the name's beginning, with the bucket's prefix */
+    size_t trimmed_len; /* the store has that beginning without its dots, in so many bytes; 0: as it is */
+    char last[1100];    /* the name of the last object */
     cnk_list_end end;
     bool moved, disordered;
     bool by_bytes, by_folders; /* all names so far ascend in this order */
@@ -277,8 +289,7 @@ static bool follows_by_folders(const char *name, const char *last) {
     return (unsigned char)*name > (unsigned char)*last;
 }
 
-static int on_object(void *arg, const chronik_store_object *object) {
-    listing *l = arg;
+static int take_object(listing *l, const chronik_store_object *object) {
     const size_t skip = strlen(l->b->prefix);
     l->by_bytes &= strcmp(object->key, l->last) > 0;
     l->by_folders &= follows_by_folders(object->key, l->last);
@@ -292,12 +303,24 @@ static int on_object(void *arg, const chronik_store_object *object) {
     return strcmp(mine.key, l->after) > 0 ? l->each(l->arg, &mine) : 0; /* "" is an object for the folder itself */
 }
 
+static int on_object(void *arg, const chronik_store_object *object) {
+    listing *l = arg;
+    if (l->trimmed_len == 0) return take_object(l, object);
+
+    char key[2 * sizeof l->asked];
+    chronik_store_object renamed = *object;
+    snprintf(key, sizeof key, "%s%s", l->asked, object->key + strnlen(object->key, l->trimmed_len));
+    renamed.key = key;
+    return take_object(l, &renamed);
+}
+
 static int bad_list(const cnk_bucket *b, const char *why, chronik_error *err) {
     return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s://%s: the store's list %s", b->dialect->scheme, b->name, why);
 }
 
 static int list_page(cnk_bucket *b, const char *prefix, listing *l, chronik_error *err) {
     cnk_bucket_call c = {.verb = CNK_BUCKET_LIST, .key = prefix, .after = l->last, .token = l->end.token};
+    c.is_trimmed = l->trimmed_len > 0;
     cnk_list_end end = {0};
     cnk_answer answer;
     int rc = run(b, &c, err, &answer);
@@ -324,6 +347,17 @@ static int bucket_list(void *self, const char *prefix, const char *after, cnk_st
     }
 
     int rc = 0;
+    while (!rc && l.end.more) rc = list_page(b, prefix, &l, err);
+    if (rc || l.last[0] || !b->dialect->trims_dots) return rc;
+
+    /* An emulator keeps the dots, so the trimmed name is only the second choice. */
+    char trimmed[sizeof l.asked];
+    snprintf(l.asked, sizeof l.asked, "%s%s", b->prefix, prefix);
+    memcpy(trimmed, l.asked, sizeof trimmed);
+    trim_dots(trimmed);
+    l.trimmed_len = strlen(trimmed);
+    l.end = (cnk_list_end){.more = l.trimmed_len < strlen(l.asked)};
+
     while (!rc && l.end.more) rc = list_page(b, prefix, &l, err);
     return rc;
 }

@@ -51,6 +51,7 @@ typedef struct cnk_bucket_call {
     int64_t time_ms;           /* of this try, by the store's clock */
     bool keyless;              /* this try has got no keys */
     bool doubtful;             /* it ended with CNK_THEN_LIST */
+    bool is_trimmed;           /* LIST: `name` is without the dots that the dialect trims */
     bool is_slow;              /* LIST: a try has timed out, so the next one gets longer */
     /* The dialect's part */
     const char *method;
@@ -62,6 +63,7 @@ typedef struct cnk_bucket_call {
 struct cnk_dialect {
     const char *scheme, *bucket_variable; /* for messages */
     size_t name_max;
+    bool trims_dots;  /* the store drops the dots at the end of a folder's name, except in a list's prefix */
     bool lists_after; /* a list begins behind `after`; otherwise bucket.c skips names up to it */
     /* Sets the endpoint and the source of keys. */
     int (*open)(cnk_bucket *b, chronik_error *err);
