@@ -214,17 +214,17 @@ def shared_library(tmp_path_factory):
 
 
 @pytest.mark.parametrize(
-    ('libevent', 'locked'),
+    ('libevent', 'words'),
     [
         ('-levent_pthreads -levent_core', 'accepted'),
         (STATIC_LIBEVENT, 'accepted'),
-        (f'{STATIC_LIBEVENT} -Wl,--exclude-libs=ALL', 'EVENT_BASE_FLAG_NOLOCK'),
+        (f'{STATIC_LIBEVENT} -Wl,--exclude-libs=ALL', 'make install'),
     ],
     ids=['shared', 'static', 'hidden'],
 )
-def test_a_base_with_a_lock(shared_library, d, libevent, locked):
+def test_a_base_of_the_host(shared_library, d, libevent, words):
     sources = f'-I{ROOT}/include', f'{USERS}/locked_base.c', str(shared_library)
     run('cc', *sources, *libevent.split(), '-pthread', f'-Wl,-rpath,{shared_library.parent}', '-o', 'host', cwd=d)
 
-    for locks, words in ('none', 'accepted'), ('pthreads', locked), ('debugging', locked), ('custom', locked):
+    for locks in 'none', 'pthreads', 'debugging', 'custom', 'debug-mode':
         assert words in run('timeout', str(PATIENCE_S), './host', locks, cwd=d, env=ENV), locks
