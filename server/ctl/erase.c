@@ -11,6 +11,7 @@
 #include "common/text.h"
 #include "platform/base/json.h"
 #include "link.h"
+#include "platform/base/json_writer.h"
 #include "print.h"
 
 enum { BYTES_REMAIN = 3 }; /* the exit code */
@@ -54,8 +55,6 @@ static void print_result(const cnk_json_value *answer, bool complete) {
          "made.\n"
          "These and their backups may keep names of topics, groups and users, the metadata of commits,\n"
          "and the names of fields that a view has read. See WHEN DELETED BYTES ARE GONE in chronik-erase(7).");
-    puts("A tombstone deletes a key only in its own partition. Where producers choose partitions themselves, "
-         "or hash keys differently, another may still have the key.");
 }
 
 /* Returns the exit code, or -1 while the erasure runs. */
@@ -80,8 +79,24 @@ static int judge(const char *body, cnk_arena *arena, bool tells) {
     return is_complete ? CTL_OK : BYTES_REMAIN;
 }
 
+static bool begin(const ctl *c, const chronik_config *config) {
+    cnk_writer w = ctl_object();
+    cnk_json_array(&w, "keys");
+    for (int i = 0; i < c->count; i++) cnk_json_string(&w, NULL, c->words[i]);
+    cnk_json_array_end(&w);
+
+    char *request = ctl_object_text(&w);
+    http_response a = {0};
+    const bool is_answered = http_send_json(config, "POST", "/admin/erase", c->count ? request : NULL, &a) == 0;
+    if (is_answered && a.status != 202) http_print_error(&a);
+
+    free(request);
+    free(a.all);
+    return is_answered && a.status == 202;
+}
+
 int ctl_erase_run(const ctl *c, const chronik_config *config) {
-    int code = http_show(config, "POST", "/admin/erase", true) ? CTL_FAILED : -1;
+    int code = begin(c, config) ? -1 : CTL_FAILED;
     for (unsigned polls = 1; code < 0; polls++) {
         http_response a = {0};
         cnk_arena arena;

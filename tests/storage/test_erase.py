@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 from lib import PATIENCE_S, Cluster, Daemon, raw, setups, until, web
 from lib.ctl import OtherOutcome, ctl
+from lib.ctl_repairs import open_transaction
 from lib.leaders import at_leader
 from lib.members import KEY, http_port
 
@@ -309,14 +310,13 @@ def test_a_key_in_its_old_partition_is_listed(d: str) -> None:
     keys = [f'key-{n}' for n in range(40)]
     grown = {'many': keys, 'one': keys[:1]}
     with broker(d) as b:
-        for topic in *grown, 'steady', 'manual':
+        for topic in *grown, 'steady':
             b.create(topic, [('cleanup.policy', 'compact'), ('delete.retention.ms', '0')])
             if topic in grown:
                 produce(topic, grown[topic], VALUE.decode())
             b.ctl('topic', 'alter', topic, '-p', '3')
 
         produce('steady', keys, 'live')
-        produce('manual', keys, 'live', '-p', '2')
         for topic in *grown, 'steady':
             produce(topic, keys[:9], None)
 
@@ -343,7 +343,6 @@ def test_a_view_without_rows_is_listed(d: str) -> None:
         b.ctl(*shlex.split(re.findall(r"chronik-ctl (sql '.*?')", detail)[0]), *KEY)
         said = b.ctl('erase', *KEY)
         assert "Not covered: the metadata's history" in said and 'fields that a view has read' in said, said
-        assert 'only in its own partition' in said
         b.check_gone()
 
 
@@ -505,3 +504,35 @@ def test_only_trimmed_segments_of_a_live_topic_leave_the_store(d: str) -> None:
     with Daemon(f'{d}/recovered', '--object-store-url', url, '--recover-from', url) as b.daemon:
         assert b.values('t') == ['beside it', 'behind it']
         b.check_gone()
+
+
+def test_own_partitions_need_the_deleted_keys(d):
+    def send(key, value, partition):
+        b.ctl('produce', 't', '--json', '-p', str(partition), given=json.dumps({'key': key, 'value': value}).encode())
+
+    with broker(d) as b:
+        b.ctl('topic', 'create', 't', '-p', '3', '-c', 'cleanup.policy=compact', '-c', 'delete.retention.ms=0')
+        send('alice', VALUE.decode(), 1)
+        users = [json.dumps({'key': f'user{n}', 'value': 'x'}) for n in range(30)]
+        b.ctl('produce', 't', '--json', '-p', '2', given='\n'.join(users).encode())
+        b.seal_and_compact()
+
+        assert 'chronik-ctl erase KEY' in b.erase('unverified-keys')[0]
+        assert 'partition 1 at offset 0' in b.ctl('erase', 'bob', 'alice', *KEY, code=BYTES_REMAIN)
+
+        send('alice', None, 1)
+        for _ in range(2):
+            b.seal_and_compact()
+        b.ctl('erase', 'alice', *KEY)
+        b.check_gone()
+
+
+def test_aborted_records_are_listed_until_they_are_trimmed(d):
+    with broker(d) as b:
+        b.create('t')
+        assert open_transaction(b.daemon.kafka, 'shop', 't')(commits=False) == 0
+
+        until(lambda: b.ask('GET /admin/topics/t/partitions')['partitions'][0]['stable'] == 2)
+        b.follow_trim(b.erase('aborted')[0])
+        b.erase()
+        assert not holders(*b.folders, marks=(b'\2k\10open',))

@@ -44,10 +44,24 @@ typedef enum cnk_erase_order { /* Nodes tell each other these numbers. */
                                CNK_ERASE_BEGIN /* every node begins a new one, in the place of one that runs */
 } cnk_erase_order;
 
+enum { CNK_ERASE_KEYS_MAX = 500 };
+
+/* The keys that the user has deleted. They are looked for where no partitioner proves that their tombstones have met them. */
+typedef struct cnk_erase_keys {
+    uint32_t count;
+    bool has_binary; /* keys that were typed as text prove nothing about a topic with binary keys */
+    uint64_t hashes[CNK_ERASE_KEYS_MAX];
+} cnk_erase_keys;
+
+/* Adds a key. Returns false if there are too many. Any thread. */
+bool cnk_erase_keys_add(cnk_erase_keys *keys, const void *key, size_t len);
+
 typedef struct cnk_erase_round cnk_erase_round;
 
-/* Gives the order to this node and all others. `done` comes later, unless cnk_erase_round_is_over is true at once. NULL: no memory. */
-cnk_erase_round *cnk_erase_round_begin(cnk_eraser *eraser, cnk_erase_order order, void (*done)(void *arg), void *arg);
+/* Gives the order to this node and all others. Only CNK_ERASE_BEGIN reads the keys.
+ * `done` comes later, unless cnk_erase_round_is_over is true at once. NULL: no memory. */
+cnk_erase_round *cnk_erase_round_begin(cnk_eraser *eraser, cnk_erase_order order, const cnk_erase_keys *keys,
+                                       void (*done)(void *arg), void *arg);
 /* Returns whether no node's answer is outstanding. */
 bool cnk_erase_round_is_over(const cnk_erase_round *round);
 /* Writes the nodes' reports as the JSON of GET /admin/erase. */

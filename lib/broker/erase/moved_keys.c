@@ -6,7 +6,7 @@
  *   many keys, and one partitioner fits all                                       passes
  *   these partitioners have placed the keys, but no single one fits all now       a remain, unless they are few and it never grew
  *   a record is older than the topic's growth                                     a remain
- *   no partitioner fits, or a growth that is not recorded could explain the keys  a warning
+ *   no partitioner fits, or a growth that is not recorded could explain the keys  a remain, unless keys were named, and it has none of them
  *
  * Shard 0 reads, and a job judges. */
 #include <inttypes.h>
@@ -14,7 +14,9 @@
 
 #include "broker/erase/state.h"
 #include "broker/service/scan.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
+#include "platform/base/utf8.h"
 #include "replication/meta/index_topic.h"
 #include "storage/record/client_hashes.h"
 #include "storage/record/key_hash.h"
@@ -44,8 +46,29 @@ typedef struct survey {
     chronik_job job;
     uint64_t keys, foreign; /* foreign to all partitioners */
     placement by[PARTITIONERS];
-    suspects older; /* than the topic's growth */
+    suspects older;         /* than the topic's growth */
+    cnk_erase_keys deleted; /* a copy, since the next erasure may begin during the job */
+    suspects named;         /* have one of those keys */
+    bool has_binary;
 } survey;
+
+static uint64_t hash_of(const void *key, size_t len) {
+    return (uint64_t)cnk_record_key_hash(key, len) << 32 | cnk_crc32c(0, key, len);
+}
+
+static bool is_binary(const uint8_t *key, size_t len) {
+    for (const uint8_t *end = key + len; key < end;)
+        if (cnk_utf8_next(&key, end) < ' ') return true;
+    return false;
+}
+
+bool cnk_erase_keys_add(cnk_erase_keys *keys, const void *key, size_t len) {
+    if (keys->count == CNK_ERASE_KEYS_MAX) return false;
+
+    keys->hashes[keys->count++] = hash_of(key, len);
+    keys->has_binary |= is_binary(key, len);
+    return true;
+}
 
 /* ---- in the job ---- */
 
@@ -85,25 +108,49 @@ static void place_key(survey *s, const cnk_record *r) {
     if (s->partition < growth->from && r->timestamp <= growth->at_ms) add_suspect(&s->older, s->partition, r->offset);
 }
 
+static void seek_key(survey *s, const cnk_record *r) {
+    const uint64_t hash = hash_of(r->key, (size_t)r->key_len);
+    s->has_binary = s->has_binary || is_binary(r->key, (size_t)r->key_len);
+
+    uint32_t i = 0;
+    while (i < s->deleted.count && s->deleted.hashes[i] != hash) i++;
+    if (i < s->deleted.count) add_suspect(&s->named, s->partition, r->offset);
+}
+
 static int64_t place_keys(chronik_job *job) {
     survey *s = CNK_CONTAINER(job, survey, job);
     cnk_record r;
     int rc;
     if (s->error || s->scan.deleted) return CHRONIK_JOB_DONE;
 
-    while ((rc = cnk_log_batch_reader_next(&s->scan.batches, &r)) == 1)
-        if (r.key && r.value && r.offset < s->end) place_key(s, &r);
+    while ((rc = cnk_log_batch_reader_next(&s->scan.batches, &r)) == 1) {
+        if (!r.key || !r.value || r.offset >= s->end) continue;
+
+        place_key(s, &r);
+        if (s->deleted.count > 0) seek_key(s, &r);
+    }
     s->error = rc;
     return CHRONIK_JOB_DONE;
 }
 
 /* ---- on shard 0 ---- */
 
-static void warn(const survey *s, const char *why) {
-    char text[ERASE_TEXT_BYTES];
-    snprintf(text, sizeof text, "The keys of %s cannot be verified, since %s. Search for the deleted keys.",
-             s->topic->name, why);
-    cnk_erase_warn(s->eraser, text);
+static void verify_by_name(const survey *s, const char *why) {
+    const char *name = s->topic->name;
+
+    if (s->named.count > 0)
+        cnk_erase_remain(s->eraser, ERASE_ALL_NODES, "live-key",
+                         "Topic %s still has records with a named key. The first of %" PRIu64
+                         " is in partition %d at offset %" PRId64 ". Send a tombstone to each such partition. "
+                         "Then run 'chronikd compact now', and erase again.",
+                         name, s->named.count, (int)s->named.partition, s->named.offset);
+    else if (s->deleted.count == 0 || (s->has_binary && !s->deleted.has_binary))
+        cnk_erase_remain(s->eraser, ERASE_ALL_NODES, "unverified-keys",
+                         "A tombstone may have missed its key in %s, since the keys cannot be verified: %s. "
+                         "Name the deleted keys, byte for byte: %s",
+                         name, why,
+                         s->has_binary ? "this topic has binary ones, so send them as keys_base64 to POST /admin/erase."
+                                       : "chronik-ctl erase KEY...");
 }
 
 static void tell_moved(const survey *s, const suspects *found, const char *what) {
@@ -140,9 +187,9 @@ static void judge(const survey *s) {
     else if (s->older.count > 0)
         tell_moved(s, &s->older, "are older than its added partitions, so tombstones may miss them");
     else if (!fits)
-        warn(s, "they fit no common partitioner");
+        verify_by_name(s, "they fit no common partitioner");
     else if (fits_growth && !knows_growth(s->topic))
-        warn(s, "they are few, and it is not recorded whether partitions were added");
+        verify_by_name(s, "they are few, and it is not recorded whether partitions were added");
 }
 
 static void tell_unread(cnk_eraser *e, const cnk_meta_topic *topic, int error) {
@@ -224,6 +271,7 @@ bool cnk_erase_find_moved_keys(cnk_eraser *e) {
         }
 
         *s = (survey){.eraser = e, .topic = topic, .index_partitions = cnk_meta_key_partitions(topic), .end = -1};
+        s->deleted = e->keys;
         (void)cnk_erase_wait(e, r->log_count - r->surveyed + 1, "the keys of %s", topic->name);
         e->busy = true;
         atomic_fetch_add(e->of.calls_open, 1); /* a stop waits for it */

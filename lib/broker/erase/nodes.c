@@ -51,7 +51,7 @@ bool cnk_erase_nodes_step(cnk_eraser *e) {
     }
     if (r->stage == ANSWERED && judge(e)) return cnk_erase_tour(e, find_arrivals, CHECKED);
     cnk_erase_round_free(r->round);
-    r->round = cnk_erase_round_begin(e, CNK_ERASE_JOIN, answered, e);
+    r->round = cnk_erase_round_begin(e, CNK_ERASE_JOIN, NULL, answered, e);
     r->stage = r->round ? ANSWERED : ASK;
     e->busy = r->round && !cnk_erase_round_is_over(r->round);
     return false;

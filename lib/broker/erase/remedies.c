@@ -27,6 +27,16 @@ static void tell_batch(cnk_eraser *e, const erase_log *log) {
                      number, name, log->start, name, number, log->border.batch_end);
 }
 
+static void tell_aborted(cnk_eraser *e, const erase_log *log) {
+    const char *name = log->topic->name;
+    const int number = (int)log->number;
+    cnk_erase_remain(e, ERASE_ALL_NODES, "aborted",
+                     "Partition %d of %s has records of aborted transactions, which a search does not show. "
+                     "To delete them and all earlier records, run 'chronik-ctl topic trim %s -p %d --to %" PRId64
+                     "', and erase again. To keep the others, copy the topic, as chronik-erase(7) shows.",
+                     number, name, name, number, log->aborted_end);
+}
+
 static void tell_uncompacted(cnk_eraser *e, const cnk_meta_topic *topic) {
     char lag[PHRASE_BYTES] = "";
     if (topic->settings.lag_min_ms > 0)
@@ -92,6 +102,7 @@ static void tell_log(cnk_eraser *e, const erase_log *log, const cnk_map *letter_
                          "Partition %d of %s may keep deleted records: %s. Erase again later.", (int)log->number, name,
                          obstacle_of(log));
     if (log->border.splits_batch) tell_batch(e, log);
+    if (log->aborted_end > 0) tell_aborted(e, log);
     if (log->uncompacted) tell_uncompacted(e, log->topic);
     if (log->has_tombstones) tell_tombstones(e, log);
     if (log->loses_last && !log->has_spared) tell_last_record(e, log);

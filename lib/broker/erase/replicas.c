@@ -135,11 +135,26 @@ static void note_compaction(erase_log *log, const cnk_partition *p) {
     log->tombstones_ms = dirt.has_spared ? cnk_shard_wall_ms(p->shard) : dirt.tombstones_ms;
 }
 
+/* Compaction removes them, and a topic that awaits it is listed for that. */
+static void note_aborted(erase_log *log, const cnk_partition *p) {
+    const cnk_topic_settings *s = &log->topic->settings;
+    cnk_log_span *spans = NULL;
+    size_t count = 0;
+    if (s->compact || s->view || log->topic->internal) return;
+
+    if (cnk_log_spans(cnk_replica_log(p->replica), log->end, &spans, &count) != 0)
+        log->aborted_end = log->end;
+    else if (count > 0 && spans[count - 1].last > log->start)
+        log->aborted_end = spans[count - 1].last + 1;
+    cnk_free(spans);
+}
+
 static void caught_up(erase_log *log, const cnk_partition *p) {
     const cnk_wal_stream *stream = cnk_replica_stream(p->replica);
     const cnk_wal_state *state = cnk_wal_stream_state(stream);
     cnk_wal_place place;
     note_compaction(log, p);
+    note_aborted(log, p);
     log->has_dead_jobs = cnk_schedule_has_dead(p);
     log->name = state->id;
     log->state = log->start == 0                       ? LOG_TRIMMED

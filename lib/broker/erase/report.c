@@ -1,6 +1,6 @@
 /* What nodes tell each other of an erasure, and its sum as JSON.
  *
- *     question  u8 order · le64 id · u8 1, without which 0.1.6 sends no warnings
+ *     question  u8 order · le64 id · u8 1, without which 0.1.6 sends no warnings · u8 a key is binary · le64 each key's hash
  *     answer    le64 id · u8 step · u8 backed up · le64 left · le64 remains that are not listed · text waits for · remains
  *     a remain  le32 node, or -1 · text kind · text detail. A warning has this form too
  *
@@ -16,9 +16,9 @@ static const char *const step_names[] = {"metadata", "replicas", "wal",   "packs
 
 static const char no_answer[] = "The node did not answer. Erase again when it is up, or remove it and wipe its disk.";
 
-static void obey(cnk_eraser *e, cnk_erase_order order, uint64_t id) {
+static void obey(cnk_eraser *e, cnk_erase_order order, uint64_t id, const cnk_erase_keys *keys) {
     if (id != 0 && id != e->id && (order == CNK_ERASE_BEGIN || (order == CNK_ERASE_JOIN && e->id == 0)))
-        cnk_erase_begin(e, id);
+        cnk_erase_begin(e, id, keys);
 }
 
 static void write_report(const cnk_eraser *e, cnk_writer *w) {
@@ -42,7 +42,13 @@ int cnk_erase_serve(cnk_eraser *e, const cnk_asked *asked, cnk_reader question) 
     const uint64_t id = cnk_read_le64(&question);
     cnk_writer w;
     if (question.error || order > CNK_ERASE_BEGIN) return CHRONIK_EPROTO;
-    obey(e, (cnk_erase_order)order, id);
+
+    (void)cnk_read_u8(&question);
+    cnk_erase_keys keys = {.has_binary = cnk_read_u8(&question) == 1};
+    while (!question.error && cnk_reader_left(&question) >= sizeof *keys.hashes && keys.count < CNK_ERASE_KEYS_MAX)
+        keys.hashes[keys.count++] = cnk_read_le64(&question);
+
+    obey(e, (cnk_erase_order)order, id, &keys);
     write_report(e, &w);
     const int rc = w.error;
     if (rc == 0) cnk_cluster_answer(cnk_broker_cluster(e->broker), asked, 0, &w);
@@ -96,13 +102,17 @@ static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
 
 static void ask(cnk_erase_round *round, int32_t node, cnk_erase_order order) {
     erase_report *report = &round->reports[round->count++];
-    uint8_t bytes[10];
+    const cnk_erase_keys *keys = &round->eraser->keys;
+    uint8_t bytes[11 + sizeof keys->hashes];
     cnk_writer w;
     *report = (erase_report){.call.done = answered, .round = round, .node = node};
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_u8(&w, (uint8_t)order);
     cnk_write_le64(&w, round->id);
     cnk_write_u8(&w, 1);
+    cnk_write_u8(&w, keys->has_binary);
+    for (uint32_t i = 0; order != CNK_ERASE_REPORT && i < keys->count; i++) cnk_write_le64(&w, keys->hashes[i]);
+
     cnk_cluster *cluster = cnk_broker_cluster(round->eraser->broker);
     const int rc = cluster ? cnk_cluster_ask(cluster, node, CNK_ASK_ERASE, &w, &report->call) : CHRONIK_ECLOSED;
     if (rc == 0)
@@ -111,7 +121,8 @@ static void ask(cnk_erase_round *round, int32_t node, cnk_erase_order order) {
         report->absence = no_answer;
 }
 
-cnk_erase_round *cnk_erase_round_begin(cnk_eraser *e, cnk_erase_order order, void (*done)(void *arg), void *arg) {
+cnk_erase_round *cnk_erase_round_begin(cnk_eraser *e, cnk_erase_order order, const cnk_erase_keys *keys,
+                                       void (*done)(void *arg), void *arg) {
     const cnk_meta_nodes *nodes = cnk_erase_shard(e)->image->nodes;
     const size_t count = nodes ? nodes->count : 0;
     const int32_t self = cnk_erase_node(e);
@@ -120,7 +131,7 @@ cnk_erase_round *cnk_erase_round_begin(cnk_eraser *e, cnk_erase_order order, voi
     if (order == CNK_ERASE_BEGIN) {
         uint64_t id;
         e->broker->io->entropy(e->broker->io->entropy_self, &id, sizeof id);
-        cnk_erase_begin(e, id | 1);
+        cnk_erase_begin(e, id | 1, keys);
     }
     *round = (cnk_erase_round){.eraser = e, .id = e->id, .done = done, .arg = arg, .count = 1};
     round->reports[0] = (erase_report){.round = round, .node = self};

@@ -11,8 +11,9 @@ void cnk_erase_tick_soon(cnk_eraser *e) {
     loop->ops->timer_set(loop->self, e->timer, loop->ops->now_ns(loop->self) + TICK_NS);
 }
 
-void cnk_erase_begin(cnk_eraser *e, uint64_t id) {
+void cnk_erase_begin(cnk_eraser *e, uint64_t id, const cnk_erase_keys *keys) {
     e->id = id;
+    e->keys = *keys;
     e->begins = true;
     cnk_erase_tick_soon(e);
 }

@@ -42,6 +42,7 @@ typedef struct erase_log { /* a replica on this node */
     enum { LOG_BEHIND, LOG_NEEDS_BORDER, LOG_HAS_BORDER, LOG_TRIMMED } state;
     cnk_tier_border border;
     bool compacted, uncompacted, has_tombstones;
+    int64_t aborted_end;               /* behind the marker of the last aborted transaction; 0: none has records */
     bool has_dead_jobs;                /* of a scheduling topic */
     bool has_spared;                   /* it waits for the removal of an overdue tombstone that compaction has spared */
     bool loses_last;                   /* that is its last record */
@@ -104,8 +105,9 @@ struct cnk_eraser {
     cnk_erase_options of;
     atomic_bool stopped;
     chronik_timer *timer;
-    uint64_t id;       /* the same on all nodes; 0: there has been no erasure since the start */
-    bool begins, busy; /* begins: `run` is of an earlier one */
+    uint64_t id;         /* the same on all nodes; 0: there has been no erasure since the start */
+    bool begins, busy;   /* begins: `run` is of an earlier one */
+    cnk_erase_keys keys; /* of `id` */
     chronik_job job;
     cnk_tour tour;
     erase_run run;
@@ -124,12 +126,12 @@ static inline cnk_context cnk_erase_context(void) {
 }
 
 /* Begins the erasure with this id at the next tick. */
-void cnk_erase_begin(cnk_eraser *e, uint64_t id);
+void cnk_erase_begin(cnk_eraser *e, uint64_t id, const cnk_erase_keys *keys);
 void cnk_erase_tick_soon(cnk_eraser *e);
 
 /* Notes that bytes remain. The detail says what and where, and names the remedy. */
 void cnk_erase_remain(cnk_eraser *e, int32_t node, const char *kind, const char *format, ...) CHRONIK_PRINTF(4, 5);
-/* Notes a doubt for which there is no evidence. */
+/* Notes a side effect that leaves the erasure complete. */
 void cnk_erase_warn(cnk_eraser *e, const char *detail);
 void cnk_erase_remain_write(cnk_writer *w, int32_t node, const char *kind, const char *detail);
 /* Shows what the step waits for. Returns the milliseconds since `left` has last changed. */

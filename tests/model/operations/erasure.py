@@ -9,7 +9,16 @@ from verdicts import given, require
 from lib.waiting import check_settled
 
 # These remains lie in topics that still exist, so they excuse no record of a purged one.
-IN_OTHER_TOPICS = {'restorable-topic', 'batch', 'uncompacted', 'tombstone', 'moved-keys', 'scheduled'}
+IN_OTHER_TOPICS = {
+    'restorable-topic',
+    'batch',
+    'uncompacted',
+    'tombstone',
+    'moved-keys',
+    'scheduled',
+    'aborted',
+    'unverified-keys',
+}
 
 
 def files(brokers):
@@ -32,6 +41,8 @@ def causes(s):
         'uncompacted': compacted or 'schemas' in s.features,
         'tombstone': any(r.value is None for t in compacted for r in t.records),
         'moved-keys': any(t.grown for t in compacted),
+        'unverified-keys': any(t.grown for t in compacted) or has_gone_back,
+        'aborted': any(name.endswith('in_transaction') for name, _ in s.steps),
         'view': s.model.view,
         'dead-letters': 'queues' in s.features,
         'scheduled': s.model.agenda,
