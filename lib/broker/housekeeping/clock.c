@@ -34,8 +34,7 @@ typedef struct cnk_clock {
     cnk_clock_reading last;
     uint64_t last_ns;
     bool started;
-    bool shortened;       /* the log has said that low disk space ends the wait */
-    uint32_t corrections; /* jumps back that have undone a doubted one */
+    bool shortened; /* the log has said that low disk space ends the wait */
 
     /* shard 0's */
     cnk_deadline deadline;
@@ -86,7 +85,7 @@ static void advance(cnk_clock *c, int64_t wall_ms, int64_t step_ms) {
     }
     if (llabs(step_ms) <= JUMP_MS) return;
 
-    if (step_ms < 0 && r->lag_ms > 0 && r->lag_ms + step_ms >= -JUMP_MS) c->corrections++;
+    if (r->lag_ms + step_ms < -JUMP_MS) r->set_back_ms = wall_ms;
 
     const bool is_first = r->lag_ms == 0 || step_ms < 0;
     r->lag_ms = r->lag_ms + step_ms > JUMP_MS ? r->lag_ms + step_ms : 0;
@@ -185,7 +184,12 @@ int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
     return wall_ms - doubt.lag_ms;
 }
 
-uint32_t cnk_housekeeping_clock_corrections(const cnk_shard *shard) { return shard->clock->corrections; }
+/* If the jump back was a mistake, its correction is a jump forward, and the wait for that one makes up the rest of the span. */
+bool cnk_housekeeping_clock_may_redate(const cnk_shard *shard, int64_t span_ms) {
+    const cnk_clock *c = shard->clock;
+    const int64_t since_ms = c->last.wall_ms - c->last.lag_ms - c->last.set_back_ms;
+    return c->last.set_back_ms == 0 || span_ms - wait_ms(c, span_ms) <= (since_ms > 0 ? since_ms : 0);
+}
 
 /* ---- the stored reading ----------------------------------------------------------------------------------------- */
 
@@ -239,10 +243,7 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
 
     c->started = true;
     c->last_ns = cnk_shard_now_ns(shard);
-    if (shard->index > 0) {
-        c->last = broker->shards[0].clock->last;
-        c->corrections = broker->shards[0].clock->corrections;
-    }
+    if (shard->index > 0) c->last = broker->shards[0].clock->last;
     if (shard->index > 0 || broker->options.retention_check_ms == 0) return;
 
     const int64_t wall_ms = cnk_shard_wall_ms(shard), record_ms = nearest_record_ms(broker, wall_ms);

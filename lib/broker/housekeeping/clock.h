@@ -23,8 +23,9 @@ void cnk_housekeeping_clock_start(cnk_shard *shard);
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt);
 /* Returns the wall clock less that doubt. It is 0 before the start, when nothing is known of the clock. */
 int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms);
-/* Returns how often a jump back has undone a doubted jump, in this run or just before it. */
-uint32_t cnk_housekeeping_clock_corrections(const cnk_shard *shard);
+/* Returns whether a date that is over `span_ms` ahead may be moved to then. What it protects still lasts for the span,
+ * whichever clock was wrong. */
+bool cnk_housekeeping_clock_may_redate(const cnk_shard *shard, int64_t span_ms);
 /* Raises the clock's problems. On shard 0. */
 void cnk_housekeeping_clock_survey(cnk_shard *first);
 /* Sets a function that shard 0 calls every ten minutes, and when the clock has jumped back. */

@@ -13,6 +13,7 @@ typedef struct cnk_clock_reading {
     int64_t lag_ms;   /* the sum of the jumps that are not trusted yet */
     int64_t first_lag_ms, first_jump_ms; /* the oldest part of that sum, and the clock just after its jump */
     int64_t last_jump_ms;                /* the clock just after the newest jump */
+    int64_t set_back_ms;                 /* the clock just after it last jumped behind the trusted time; 0: never */
     int64_t caught_up_ms;                /* see clock.h */
 } cnk_clock_reading;
 

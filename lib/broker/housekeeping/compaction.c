@@ -61,7 +61,6 @@ struct cnk_compactor {
     cnk_tier_compaction round;
     cnk_log_span *aborted; /* the round's */
     int64_t round_lag_ms;
-    uint32_t round_corrections; /* of the clock, when the round began */
     bool busy;
     _Atomic uint32_t asked, done; /* calls for all at once; so many are done */
     uint32_t sealed;              /* for so many of them the log has been told to seal its file */
@@ -141,6 +140,7 @@ typedef struct candidate {
     double ratio;
     int64_t end;
     cnk_limit_verdict lag, tombstones;
+    bool redates;
 } candidate;
 
 /* In the object store older records may have their keys, from before the topic was compacted. */
@@ -204,8 +204,14 @@ static bool has_old_tombstones(const cnk_compactor *c, const cnk_meta_topic *top
     return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(p);
 }
 
-static bool misses_correction(const cnk_partition *p, const cnk_limit_verdict *dead) {
-    return dead->limit >= 0 && p->compaction.corrections != cnk_housekeeping_clock_corrections(p->shard);
+/* A clock that was ahead has dated the tombstones, or their retention has been lowered. */
+static bool has_late_date(const cnk_partition *p, const cnk_tier_dirt *dirt, const cnk_limit_verdict *dead,
+                          int64_t now_ms) {
+    if (dead->limit < 0 || dirt->tombstones_end == 0) return false;
+
+    const cnk_tier_compaction round = {.now_ms = dead->now_ms, .wall_ms = now_ms, .delete_retention_ms = dead->limit};
+    return dirt->tombstones_ms - HOUR_MS > cnk_tier_latest_horizon_ms(&round) &&
+           cnk_housekeeping_clock_may_redate(p->shard, dead->limit);
 }
 
 static bool is_led(const cnk_partition *p) {
@@ -268,8 +274,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
     warn(p, topic, CNK_LIMIT_TOMBSTONES, &dead, !tombstones && has_old_tombstones(c, topic, p, &dirt, now_ms));
     p->compaction.is_erasing &= tombstones;
 
-    if (dirt.tombstones_end == 0) p->compaction.corrections = cnk_housekeeping_clock_corrections(c->shard);
-    const bool for_tombstones = tombstones || misses_correction(p, &dead);
+    const bool redates = has_late_date(p, &dirt, &dead, now_ms), for_tombstones = tombstones || redates;
     if (ratio <= 0 && !for_tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
     const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
@@ -286,7 +291,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
     }
     if (late) ratio += 1;
     if (p->compaction.is_erasing) ratio += 2;
-    if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, lag, dead};
+    if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, lag, dead, redates};
 }
 
 static void look_at_topic(cnk_compactor *c, const cnk_meta_topic *topic, int64_t now_ms, candidate *best) {
@@ -372,7 +377,7 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .now_ms = dead->now_ms,
                                      .wall_ms = now_ms,
                                      .delete_retention_ms = dead->limit >= 0 ? dead->limit : dead->rule,
-                                     .corrects_times = misses_correction(chosen->p, dead),
+                                     .corrects_times = chosen->redates,
                                      .tombstones_end = dead->limit >= 0 ? tombstones_end(chosen->p) : 0,
                                      .spared_end = spared_end(c, chosen->topic, chosen->p),
                                      .aborted = c->aborted,
@@ -384,7 +389,6 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
 
     c->busy = true;
     c->round_lag_ms = lag->limit;
-    c->round_corrections = cnk_housekeeping_clock_corrections(c->shard);
     c->shard->compacting = CNK_STREAM_GROUP(c->round.stream);
     cnk_controller_snapshot_overtake(chosen->p);
     c->round_for = c->sealed;
@@ -488,7 +492,6 @@ static void on_done(cnk_tier_compaction *round) {
     cnk_free(c->aborted);
     c->aborted = NULL;
     if (p) p->compaction.is_erasing = false;
-    if (p && round->corrects_times && round->code == 0) p->compaction.corrections = c->round_corrections;
     if (p && p->replica) cnk_housekeeping_compaction_forget_aborted(p);
     if (p && p->replica && round->code == 0 && round->removed_to == cnk_log_high_watermark(cnk_replica_log(p->replica)))
         cnk_shard_gap_at_end_found(p);

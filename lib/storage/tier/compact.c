@@ -207,8 +207,10 @@ static int64_t horizon_ms_of(const cnk_tier_compaction *c, int64_t keep_ms) {
 }
 
 /* The note does not tell whether a horizon is for markers too. */
+int64_t cnk_tier_latest_horizon_ms(const cnk_tier_compaction *c) { return horizon_ms_of(c, keep_ms_of(c, true)); }
+
 static void horizons_correct(tier_round *r) {
-    const int64_t latest_ms = horizon_ms_of(r->asked, keep_ms_of(r->asked, true));
+    const int64_t latest_ms = cnk_tier_latest_horizon_ms(r->asked);
     for (uint32_t i = 0; i < r->cleaned.horizon_count; i++) {
         if (r->cleaned.horizons[i].at_ms <= latest_ms) continue;
 

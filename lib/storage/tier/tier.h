@@ -199,6 +199,9 @@ typedef struct cnk_tier_compaction {
     cnk_list link;
     cnk_tier_port *port;
 } cnk_tier_compaction;
+
+/* Returns the time to which `corrects_times` moves later horizons. It reads only the round's times. Any thread. */
+int64_t cnk_tier_latest_horizon_ms(const cnk_tier_compaction *c);
 void cnk_tier_compact(cnk_tier_port *port, cnk_tier_compaction *c);
 
 /* ---- segments: what an object store has of a stream ----
