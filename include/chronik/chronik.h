@@ -30,7 +30,7 @@
  *
  *     const char *settings[] = {"kafka.enable", "true", "kafka.port", "9092", NULL};
  *
- * Records are deleted after seven days, read or not. The setting "log.retention.ms", "-1" keeps them.
+ * Records stay until you delete them. With the setting "log.retention.ms", "7d", they go after seven days, read or not.
  *
  * There are three ways to read. They work on a single node, on any node of a cluster, and on a shared directory:
  *  - A chronik_range reads the records between two offsets or times, and ends.

@@ -23,9 +23,8 @@
  * The topic's retention also deletes unfinished jobs, unless its option retention.group names the group. A deleted topic
  * takes its jobs with it, and their acknowledgements have no effect. chronik/jobqueue.h has safe defaults.
  *
- * Set a delay and a topic for dead letters, as above. Without the delay, a short outage uses up a job's five attempts.
- * Without the topic, the job is then dropped, and only a LOG event in the node's queue says so. The first poll makes a
- * missing topic for dead letters, with a retention.ms at least as long as that of the jobs' topics.
+ * Set a delay, as above: without one, a short outage uses up a job's five attempts. The job then becomes a dead letter,
+ * by default in the topic dlq.GROUP. A missing topic for dead letters is created, and keeps them for ever.
  *
  * A job's time (share.record.lock.duration.ms, 30 s) begins when chronik_event_record returns it. Until then the worker
  * renews its lock. If the program takes no job from an event for that time, the waiting jobs go back to the queue, and
@@ -67,7 +66,7 @@ extern "C" {
 enum {
     CHRONIK_ACK_ACCEPT = 1,  /* the job is done */
     CHRONIK_ACK_RELEASE = 2, /* this attempt has failed; after the last one, the job is given up */
-    CHRONIK_ACK_REJECT = 3,  /* the job is given up: it goes to the dead letters, if the group has such a topic */
+    CHRONIK_ACK_REJECT = 3,  /* the job is given up: it goes to the dead letters */
     CHRONIK_ACK_RENEW = 4,   /* the work goes on, and the lock's time begins anew */
     CHRONIK_ACK_RETURN = 5   /* the job has not failed, but the worker ends: it comes again, and loses no attempt */
 };

@@ -55,7 +55,8 @@ typedef struct chronik_log_source {
  * EAGAIN with CHRONIK_WAL_NO_WAIT; chronik_wal_room then announces room. EFULL: only a trim or chronik_log_archive can make room,
  * and no other thread has called one in time: see CHRONIK_WAL_SAY_FULL.
  * source: NULL, or who sends them: records that the log has from this source already are left out. The log remembers the
- * 20,000 sources that were heard last; a new one may begin with any number. EOUTOFORDER: numbers are missing, or lie further back
+ * 20,000 sources that were heard last, and all that it has heard within five minutes; a new one may begin with any number.
+ * EPOLICY: these are 96,000. EOUTOFORDER: numbers are missing, or lie further back
  * than both 2^30 and the log's length. A source that begins a new series of numbers needs a new id.
  * *ret_offset (may be NULL): the first appended record's; the log's end where all are left out. Only the first records of a call
  * can be left out, and the offset is then not that of records[0].

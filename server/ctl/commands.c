@@ -79,7 +79,8 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_IN] = {0, "in", "DELAY", "Schedule the records for so much later: 90s, 1h30m, 2d."},
     [CTL_RECORD_OFFSET] = {0, "offset", "NUMBER", "The record with this offset, as schedule list prints it."},
     [CTL_COMPRESSION] = {'z', "compression", "CODEC", "gzip, snappy, lz4 or zstd."},
-    [CTL_RAW] = {0, "raw", NULL, "Send the bytes of each line unchanged, also a byte order mark or a CR."},
+    [CTL_RAW] = {0, "raw", NULL,
+                 "Send the bytes of each line unchanged, also a byte order mark, a CR or a blank line."},
     [CTL_ENCODE] =
         {0, "encode", NULL,
          "Encode JSON by the latest schema of the subject TOPIC-value, and keys by TOPIC-key if that exists."},
@@ -271,8 +272,9 @@ const ctl_command ctl_commands[] = {
     {"connections", NULL, "[TEXT]", 0, 1,
      O(CTL_WATCH, CTL_COUNT, CTL_USER, CTL_CLIENT_ID, CTL_IP, CTL_LISTENER, CTL_NODE, CTL_SORT, CTL_REVERSE),
      ctl_connections, "List the clients of all nodes, the busiest first. TEXT keeps the rows that contain it.", true},
-    {"erase", NULL, "", 0, 0, NULL, ctl_erase,
-     "Remove the bytes of all deleted records from disks, index, object store and backups, and list what remains.",
+    {"erase", NULL, "[KEY...]", 0, -1, NULL, ctl_erase,
+     "Remove the bytes of all deleted records from disks, index, object store and backups, and list what remains. "
+     "Name the deleted keys if a topic has its own partitioner.",
      true},
     {"search", NULL, "TEXT", 0, -1, NULL, ctl_search, "Find messages, the newest first.", true},
     {"sql", NULL, "[STATEMENT]", 0, -1, NULL, ctl_sql, "Count, group and join topics with SQL.", true},

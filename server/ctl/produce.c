@@ -124,8 +124,6 @@ static rd_kafka_resp_err_t try_record(const producing *p, const record *r) {
 }
 
 static void send_record(producing *p, const record *r) {
-    if (r->time_ms > 0 && !p->due.is_given) ctl_retention_warn_if_expired(p->topic, r->time_ms);
-
     rd_kafka_resp_err_t error;
     do {
         error = try_record(p, r);
@@ -270,6 +268,9 @@ static void send_object(producing *p, const char **at) {
         p->refusal = ctl_text("has the timestamp %" PRId64 ", which looks like seconds. As milliseconds it is in 1970, "
                               "and retention would delete the record. Multiply it by 1000; --yes sends it as it is",
                               found.time_ms);
+    if (!p->refusal && found.time_ms > 0 && !p->due.is_given)
+        p->refusal = ctl_retention_refusal(p->topic, found.time_ms, p->yes);
+
     const record r = {.key = found.key ? found.key : p->key,
                       .key_len = found.key || !p->key ? found.key_len : strlen(p->key),
                       .value = found.value,

@@ -90,19 +90,28 @@ static int64_t age_limit(const ctl_setting *settings, int count, const change *c
     return limit_of(settings, count, c, value_after(settings, count, "retention.ms", c->level, c->ms));
 }
 
-void ctl_retention_warn_if_expired(const char *topic, int64_t time_ms) {
+static bool keeps_expired_records(const ctl_setting *settings, int count) {
+    return strcmp(value_after(settings, count, "message.timestamp.type", "topic", NULL), "LogAppendTime") == 0 ||
+           value_after(settings, count, "retention.group", "topic", NULL)[0];
+}
+
+const char *ctl_retention_refusal(const char *topic, int64_t time_ms, bool yes) {
     static int64_t limit_ms = -1;
     static int count;
+    const int64_t age_ms = ctl_wall_ms() - time_ms;
+    if (age_ms <= CNK_FRESH_RECORD_MS) return NULL;
+
     if (limit_ms < 0) {
         const ctl_setting *settings = ctl_settings_try(CTL_RESOURCE_TOPIC, topic, &count);
-        const char *type = value_after(settings, count, "message.timestamp.type", "topic", NULL);
         limit_ms = count > 0 ? age_limit(settings, count, &(change){.level = "topic"}) : DEFAULT_RETENTION_MS;
-        if (strcmp(type, "LogAppendTime") == 0) limit_ms = INT64_MAX;
+        if (count > 0 ? keeps_expired_records(settings, count) : yes) limit_ms = INT64_MAX;
     }
-    if (ctl_wall_ms() - time_ms <= limit_ms) return;
+    if (age_ms <= limit_ms) return NULL;
 
-    ctl_note("%s" CNK_EXPIRED_WARNING, count > 0 ? "" : "the topic's options cannot be read. If it has the defaults, ");
-    limit_ms = INT64_MAX;
+    return count > 0
+               ? "is refused: " CNK_EXPIRED_REFUSAL
+               : "is older than the default retention.ms, and the topic's options cannot be read. If the topic keeps "
+                 "such records, give --yes";
 }
 
 /* The bytes that each partition keeps; INT64_MAX: all. */

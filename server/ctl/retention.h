@@ -9,7 +9,8 @@ const char *ctl_retention_lacks_unit(const char *word);
 /* Shows which records the new options would delete, and asks. Ends the program without a yes.
  * The words are NAME=VALUE if `set`, else the names of options that go back to their defaults. */
 void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *const *words, int count, bool set);
-/* Warns once if the topic's retention may delete a new record with this timestamp at once. A run writes to one topic. */
-void ctl_retention_warn_if_expired(const char *topic, int64_t time_ms);
+/* Returns why a line is refused if the topic's retention may delete its record at once, else NULL. `yes` counts only if the
+ * topic's options cannot be read. A run writes to one topic. */
+const char *ctl_retention_refusal(const char *topic, int64_t time_ms, bool yes);
 
 #endif

@@ -88,16 +88,15 @@ def test_reading_needs_no_right_on_a_group(d):
         assert ctl(b.kafka, 'consume', 't') == 'hello\n'
 
 
-def test_blank_lines_are_counted(d):
-    def notes(given, *options):
-        command = CTL, 'produce', 't', *options
-        return subprocess.run(command, input=given, env=environment(b.kafka), capture_output=True, check=True).stderr
-
+def test_blank_lines_are_skipped(d):
     with Daemon(f'{d}/data', '--num-partitions', '1') as b:
-        assert b'2 blank lines became empty records' in notes(b'a\n\nb\r\n\r\n')
-        assert ctl(b.kafka, 'consume', 't') == 'a\n\nb\n\n'
-        for arguments in [b'a\n'], [b'', ''], [b'k:\n', '-K', ':'], [b'\n{"value":""}\n', '--json']:
-            assert b'blank' not in notes(*arguments)
+        for topic, options in ('plain', []), ('keyed', ['-k', 'k']), ('split', ['-K', ':']):
+            ctl(b.kafka, 'produce', topic, *options, given=b'k:a\n\nk:b\r\n\r\n')
+            assert [line[-1] for line in ctl(b.kafka, 'consume', topic).splitlines()] == ['a', 'b']
+
+        ctl(b.kafka, 'produce', 't', '--raw', given=b'a\n\n')
+        ctl(b.kafka, 'produce', 't', '')
+        assert ctl(b.kafka, 'consume', 't') == 'a\n\n\n'
 
 
 def test_records_come_back_as_they_were(d):
@@ -112,7 +111,7 @@ def test_records_come_back_as_they_were(d):
         {'key': 'k', 'value': None, 'headers': []},
         {'key_base64': '/w==', 'value': '', 'headers': []},
     ]
-    with Daemon(f'{d}/data') as b:
+    with Daemon(f'{d}/data', '--log-retention-ms=-1') as b:
         ctl(b.kafka, 'produce', 't', '--json', given=''.join(json.dumps(r) + '\n' for r in lines).encode())
         text = ctl(b.kafka, 'consume', 't', '--json')
         read = [json.loads(line) for line in text.splitlines()]
@@ -140,7 +139,7 @@ def test_records_come_back_as_they_were(d):
 
 
 def test_positions(d):
-    with Daemon(f'{d}/data', '--num-partitions', '1') as b:
+    with Daemon(f'{d}/data', '--num-partitions', '1', '--log-retention-ms=-1') as b:
         ctl(
             b.kafka,
             'produce',

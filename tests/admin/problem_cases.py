@@ -902,6 +902,46 @@ def unfinished_jobs_on_a_low_disk(w):
     assert len(worker.take(1)) == 1 and worker.ack((0, 0, queues.ACCEPT)) == 0
 
 
+@case('no-retention')
+def a_topic_without_a_limit_on_a_low_disk(w):
+    b = w.faulty_node('--log-retention-check-interval-ms=500')
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('t', configs=[('retention.ms', '-1')]) == 0
+    assert all(c.produce('t', raw.batch([bytes(900_000)]))[0] == 0 for _ in range(3))
+    w.enter_context(w.fault('used', 'x' * 100))
+    yield b
+
+    kafka_ctl(b, 'config', 'set', 't', 'retention.ms=7d')
+
+
+@case('expired-on-arrival', quick=True, ends_in_log=False)
+def an_import_of_old_records(w):
+    b = w.node('--undo-ms', '0')
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('t') == 0 and c.produce('t', raw.batch([b'old'], ms=1000))[0] == 0
+    yield b
+
+    kafka_ctl(b, 'topic', 'delete', 't', '-y')
+
+
+@case('idempotence-limit')
+def a_producer_for_each_record(w):
+    b = w.node()
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('t') == 0
+    for first in range(0, 80_000, 1000):
+        for producer in range(first, first + 1000):
+            c.send(0, 3, raw.produce_body('t', raw.batch([b'x'], producer=(producer, 0, 0))))
+        for _ in range(1000):
+            c.answer()
+
+    assert c.produce('t', raw.batch([b'x'], producer=(80_000, 0, 0)))[0] == 44  # POLICY_VIOLATION
+    assert c.produce('t', raw.batch([b'x'], producer=(0, 0, 0))) == (0, 0)
+    yield b
+
+    until(lambda: not entries(b, 'idempotence-limit'), patience_s=120)
+
+
 @case('unread-expired')
 def a_dead_group(w):
     b = w.node()
@@ -1067,7 +1107,7 @@ def a_restored_schedule(w):
     scheduled.create(raw.Connection(b.kafka))
     scheduled.send(raw.Connection(b.kafka), scheduled.Job(scheduled.now_ms() + scheduled.HOUR_MS, b'x'))
     assert b.stop() == 0
-    assert run('backup', 'restore', w.store, '--data-dir', f'{w.d}/restored').returncode == 0
+    assert run('backup', 'restore', '--yes', w.store, '--data-dir', f'{w.d}/restored').returncode == 0
     b = w.node(f'--object-store-url=file://{w.store}', data=f'{w.d}/restored')
     yield b
 

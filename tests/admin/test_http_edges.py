@@ -155,14 +155,14 @@ def test_all_routes_agree_on_a_documents_partition(d):
             assert ask(b, 'GET /_documents/t/_count')[1]['count'] == 0, request
 
 
-def test_an_ignored_idempotency_key_gets_a_warning(d):
+def test_a_route_that_cannot_honour_an_idempotency_key_refuses_it(d):
     with Daemon(f'{d}/data', '--admin-api-key', 'secret') as b:
         at, keyed = b.addresses['http'], {**KEY, 'Idempotency-Key': '1'}
         assert ask(at, 'POST /admin/topics', {'topic': 't'})[0] == 201
         status, found = ask(at, 'POST /admin/topics/t/records', {'records': [{'value': 'v'}]}, keyed)
-        assert status == 200 and 'Idempotency-Key' in found['warning'], found
-        assert ask(at, 'POST /t/_doc', {'a': 1}, keyed)[1]['_chronik'] == {'warning': found['warning']}
-        assert '_chronik' not in ask(at, 'POST /t/_doc', {'a': 1})[1]
+        assert status == 400 and 'Idempotency-Key' in found['error'], found
+        assert ask(at, 'POST /t/_doc', {'a': 1}, keyed)[0] == 400
+        assert ask(at, 'GET /_topics/t/records?from=start')[1]['records'] == []
 
 
 def test_a_topic_named_admin_is_searched(d):
@@ -191,17 +191,14 @@ def test_records_that_arrive_expired(d):
             ('stamped', {'message.timestamp.type': 'LogAppendTime'}),
         ):
             assert ask(at, 'POST /admin/topics', {'topic': topic, 'config': config})[0] == 201
-            assert [(status, 'warning' in found) for status, found in send(topic)] == [(200, False)] * 2
-            assert [(status, 'warning' in found) for status, found in send(topic, timestamp=1700000000000)] == [
-                (200, topic == 'week')
-            ] * 2
-        refused, released = send('week', timestamp=1700000000)
-        assert (
-            refused[0] == 400
-            and 'looks like seconds' in refused[1]['error']
-            and released[0] == 200
-            and 'warning' in released[1]
-        )
+            assert [status for status, _ in send(topic)] == [200] * 2
+
+            wanted = (400, True) if topic == 'week' else (200, False)
+            for status, found in send(topic, timestamp=1700000000000):
+                assert (status, 'retention.ms' in found.get('error', '')) == wanted
+
+        refused, of_admin = send('week', timestamp=1700000000)
+        assert refused[0] == of_admin[0] == 400 and 'looks like seconds' in refused[1]['error']
         assert send('endless', timestamp=1700000000, offset=3)[0][0] == 200, 'a copy is refused'
 
 

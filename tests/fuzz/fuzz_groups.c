@@ -39,6 +39,7 @@ static cnk_meta_image image = {.version = 1,
                                .by_id = &topics,
                                .group_defaults = {.consumer.members_max = RECORDS_MAX,
                                                   .consumer_assignors = "uniform,range",
+                                                  .dead_letter_prefix = "",
                                                   .migration = CNK_MIGRATE_UP | CNK_MIGRATE_DOWN}};
 
 static cnk_meta_image *image_of(void *arg) { return arg; }

@@ -62,7 +62,7 @@ def test_locks_and_acknowledgements(d):
             assert one.ack(*acks) == INVALID_REQUEST, acks
         assert one.ack((0, 1, ACCEPT, RELEASE), version=1) == 0 and one.ack((0, 0, ACCEPT)) == 0
         assert two.fetch(0, [(2, 5, ACCEPT), (6, 6, REJECT)]) == {} and two.ack((2, 2, ACCEPT)) == RECORD_STATE
-        assert q.progress() == (1, 6)
+        until(lambda: q.progress() == (1, 6), 'the rejected job is not finished once it has its dead letter')
         crash(b, q)
         last = Member(q)
         assert last.take(6) == {1: 2, **once(7, 12)}, 'DOUBLED or LOST after a kill'

@@ -63,4 +63,9 @@ def test_another_body_is_reported(d, strict, codec):
 
         assert ask(b, 'POST /admin/topics/t/trim', KEY, {'offsets': [{'partition': 0, 'offset': 2}]})[0] == 200
         status, body = post(b, 'a', plain, line)
+        assert status == 200 and 'warning' not in body and post(b, 'a', plain, {**line, 'key': 'l'})[0] == expected
+
+        b.stop()  # the body's hash is only in memory
+        b.start()
+        status, body = post(b, 'a', plain, line)
         assert status == 200 and 'cannot be compared' in body['warning'] and body['partitions'][0]['differs'] is None

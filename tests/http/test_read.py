@@ -36,7 +36,8 @@ def test_the_form_of_records(d):
         c = connect(b)
         put(c, 't', 'a "b"\nü', key=b'k', headers={b'text': b'v', b'bytes': b'\xff'})
         put(c, 't', b'\xff\x00', b'', key=b'\xfe')
-        admin(b, 'POST /admin/topics/t/records', {'records': [{'value': None, 'timestamp': 1700000000000}]})
+        hour_ago_ms = int(time.time() - 3600) * 1000
+        admin(b, 'POST /admin/topics/t/records', {'records': [{'value': None, 'timestamp': hour_ago_ms}]})
         answer = poll(b, 't')
         api = ask(b, 'GET /openapi.json', KEY).body
         typed.conforms(
@@ -47,7 +48,7 @@ def test_the_form_of_records(d):
             answer,
         )
         records, _ = drain(b, 't')
-        assert [r.pop('timestamp') for r in records][3] == 1700000000000
+        assert [r.pop('timestamp') for r in records][3] == hour_ago_ms
         assert records == [
             {
                 'partition': 0,

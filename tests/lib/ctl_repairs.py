@@ -34,7 +34,7 @@ def committed(address, group):
 
 
 def open_transaction(address, name, topic):
-    """Writes a record with the key k to partition 0. Returns a function that commits, and gives the error code."""
+    """Writes a record with the key k to partition 0. Returns a function that commits or aborts, and gives the error code."""
     c, routes = raw.Connection(str(address)), Routed(address)
 
     def ask(api, **fields):
@@ -68,7 +68,7 @@ def open_transaction(address, name, topic):
 
     own = until(begin)
     until(write)
-    return lambda: ask('EndTxn', Committed=True, **own)['ErrorCode']
+    return lambda commits=True: ask('EndTxn', Committed=commits, **own)['ErrorCode']
 
 
 def trimming(a):

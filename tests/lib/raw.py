@@ -57,7 +57,7 @@ def varint(n):
     return uvarint(n << 1 ^ n >> 63)
 
 
-def batch(values, attributes=0, producer=(-1, -1, -1), key=None, headers=()):
+def batch(values, attributes=0, producer=(-1, -1, -1), key=None, headers=(), ms=None):
     """producer: its id, epoch and first sequence. All records get the key, and the dictionary of headers."""
     before = varint(-1) if key is None else varint(len(key)) + key
     behind = varint(len(headers)) + b''.join(varint(len(text)) + text for name in headers for text in (name, headers[name]))
@@ -65,7 +65,7 @@ def batch(values, attributes=0, producer=(-1, -1, -1), key=None, headers=()):
     for i, value in enumerate(values):
         body = b'\0' + varint(0) + varint(i) + before + varint(len(value)) + value + behind
         records += varint(len(body)) + body
-    ms = int(time.time() * 1000)
+    ms = ms or int(time.time() * 1000)
     tail = struct.pack('>hiqqqhii', attributes, len(values) - 1, ms, ms, *producer, len(values)) + records
     return struct.pack('>qiibI', 0, len(tail) + 9, -1, 2, crc32c(tail)) + tail
 

@@ -71,7 +71,7 @@ def test_every_function(d):
 
 def test_records(d):
     with Node(f'{d}/data') as node:
-        node.create_topic('t', partitions=3, retention_ms=1000000000)
+        node.create_topic('t', partitions=3, retention_ms=1000000000000)
         whole = Record(b'a\0b', b'k\0', [('header', b'1\0'), ('null', None), ('', b'')], 1700000000000)
         offset = node.produce('t', whole, Record(None), b'', partition=2)
         assert offset == 0 and node.produce('t', b'later', partition=2) == 3
@@ -80,9 +80,9 @@ def test_records(d):
         assert [r.value for r in found] == [b'a\0b', None, b'', b'later'] and [r.offset for r in found] == [0, 1, 2, 3]
         assert (node.offset('t', 2, START), node.offset('t', 2), node.offset('t', 2, since(1700000000001))) == (0, 4, 1)
         assert [(p.partition, p.start, p.end) for p in node.partitions('t')] == [(0, 0, 0), (1, 0, 0), (2, 0, 4)]
-        assert node.settings('t')['retention.ms'] == '1000000000'
+        assert node.settings('t')['retention.ms'] == '1000000000000'
         node.alter_topic('t', partitions=4, retention_ms='default')
-        assert len(node.partitions()) == 4 and node.settings('t')['retention.ms'] != '1000000000'
+        assert len(node.partitions()) == 4 and node.settings('t')['retention.ms'] != '1000000000000'
         assert node.stats()['chronik_partitions'] == '4' and node.address() is None
         node.delete_topic('t')
         for call, name, word in (

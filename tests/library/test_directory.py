@@ -89,7 +89,7 @@ def test_a_named_value_replaces_the_remembered_one_after_a_day(run, clock):
     counts = []
     for hours in 0.1, 0.2, 25, 50, 50.1:
         clock.set(hours=hours)
-        counts.append(run("print(count(node, 't'))", **({'log_retention_hours': 1} if hours == 0.1 else {})))
+        counts.append(run("print(count(node, 't'))", **({'log_retention_hours': 240} if hours == 0.1 else {})))
     assert counts == [1, 1, 1, 1, 0]
 
 

@@ -261,5 +261,42 @@ def test_a_state_with_lost_commands_is_refused(d):
         cluster.kill(1)
         with embedded(cluster) as node:
             text = Text(node)
-            assert text.propose(b'c').result() == 1 + LEAP and text.now() == b'ac'
+            gaps, offset = divmod(text.propose(b'c').result(), LEAP)
+            assert gaps > 0 and offset == 1 and text.now() == b'ac'
             assert outcome(Text(node, b'ab', 2).read) == 'EOFFSETRANGE'
+
+
+def test_a_state_of_a_deleted_machine_is_refused(d):
+    earlier = None
+    with Node(d) as node:
+        for history in b'old', b'new', b'newer':
+            with Text(node) as m:
+                for letter in history:
+                    m.propose(bytes([letter])).result()
+                assert m.now() == history
+                state = bytes(m.state), m.next_offset
+
+            if earlier:
+                with Text(node, *earlier) as returned:
+                    assert outcome(returned.read) == 'EOFFSETRANGE'
+
+            with Text(node, *state) as own:
+                assert own.now() == history
+            earlier = state
+            node.delete_topic(TOPIC)
+
+
+def test_a_state_of_a_machine_that_a_restore_has_lost_is_refused(d):
+    def write(directory, letters):
+        with Node(directory) as node, Text(node) as m:
+            for letter in letters:
+                m.propose(bytes([letter])).result()
+            return m.now(), m.next_offset
+
+    with Node(f'{d}/data') as node:
+        node.backup(f'{d}/backup')
+    lost = write(f'{d}/data', b'old')
+    write(f'{d}/backup', b'newer')
+
+    with Node(f'{d}/backup') as node, Text(node, *lost) as returned:
+        assert outcome(returned.read) == 'EOFFSETRANGE'

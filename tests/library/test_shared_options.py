@@ -92,7 +92,7 @@ def test_an_open_succeeds_with_exactly_the_values_in_force(d, server):
 
 
 def test_keeping_for_ever_is_refused_until_it_applies():
-    with shared():
+    with shared(log_retention_ms=WEEK_MS):
         assert f"log.retention.ms='{WEEK_MS}', not '-1'" in str(refusal(shared, log_retention_ms=-1))
         assert refusal(shared, shutdown_timeout_ms=10000).name == 'EINVAL'
 

@@ -117,7 +117,7 @@ def test_a_restored_standby_fetches_again(d):
             link.caught_up('t', {0: 1})
             assert standby.stop() == 0
             shutil.rmtree(f'{d}/standby')
-            run('backup', 'restore', f'{d}/store', '--data-dir', f'{d}/standby', timeout=PATIENCE_S)
+            run('backup', 'restore', '--yes', f'{d}/store', '--data-dir', f'{d}/standby', timeout=PATIENCE_S)
             producer.commit_transaction()
             until(lambda: old.values('t') == ['a'])
             assert old.produce('t', b'b') == (0, 2)

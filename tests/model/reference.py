@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from agenda import Agenda
 
-VIEW, DEAD_LETTERS = 'v', 'dlq.jobs'  # topics that the broker writes
+VIEW, DEAD_LETTERS = 'v', 'dlq.q_.._r_s-c61c3fcb'  # topics that the broker writes
 GUARDED, CLEANED, TYPED = 'guarded', 'cleaned', 'typed'  # topics with validation, expiring tombstones, and Avro
 COPIED = 'copied'  # the output of a shared client's transactions
 DUE, UNIQUE = 'due', 'unique'  # the target of scheduled records; a queue of unique jobs

@@ -5,8 +5,11 @@ A tolerance can hide a bug. So add one only if the manual allows that result, an
 # Bugs that are not fixed yet. Only a session that excuses one accepts or avoids its wrong result.
 # Each has a strict expected failure in tests/known. Its fix deletes the line here, and moves that test.
 KNOWN = {
-    'notices_an_older_directory': ('chronik-known-issues.7', 'It reuses offsets, so readers can skip new records'),
-    'skips_an_earlier_gap': ('chronik-known-issues.7', 'so its own gap can end at offsets that were used since'),
+    'notices_an_older_directory': ('chronik-known-issues.7', 'But it reuses offsets in three cases'),
+    'skips_an_earlier_gap': (
+        'chronik-known-issues.7',
+        "The copy's own gap can then end at offsets that were used since",
+    ),
     'misses_a_gap_of_its_source': ('chronik-known-issues.7', 'its own gap can end at offsets that the source has used'),
 }
 
@@ -63,7 +66,10 @@ TOLERANCES = KNOWN | {
     'loss_is_reported': ('chronikd.1', 'Both repairs report the lost offsets'),
     'sole_replica_halts': ('chronik-problems.7', 'Partitions whose only replica is here halt'),
     'leaderless_after_a_halt': ('chronik-problems.7', 'If a partition stays leaderless, `chronikd cluster recover`'),
-    'older_directory_reuses_offsets': ('chronik-known-issues.7', 'cannot see that its disk went back to a snapshot'),
+    'older_directory_reuses_offsets': (
+        'chronik-known-issues.7',
+        'Its disk went back to a snapshot, which looks like a restart',
+    ),
     'newer_than_the_backup': ('chronik-recovery.7', 'A restore from a store loses everything after the backup.'),
     'added_again_after_a_restore': ('chronik-recovery.7', 'If you add them again, they reuse their offsets'),
     'kept_backup_is_damaged': ('chronik-recovery.7', 'They do not reread stored data, so run `backup verify`'),

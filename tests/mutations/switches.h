@@ -289,7 +289,6 @@ enum cnk_log_bug {
     CNK_LOG_BUG_NONE,
     CNK_LOG_BUG_UNCLAIMED,         /* any batch begins a transaction */
     CNK_LOG_BUG_FORGETS_OPEN,      /* an idle producer is forgotten with its open transaction */
-    CNK_LOG_BUG_EVICT_OPEN,        /* at the cap on producers, one is forgotten with its open transaction */
     CNK_LOG_BUG_ABORTED_CUT,       /* a reader is told only of aborted transactions whose markers it reads */
     CNK_LOG_BUG_ABORTED_UNWRITTEN, /* the state is written without aborted transactions */
     CNK_LOG_BUG_KEYS_UNCUT,        /* the key of a truncated batch stays */

@@ -829,7 +829,6 @@ static void settings(sim *t, sim_run *run) {
     t->node.options.transactions_partitions = 1 + (int32_t)below(t, 3);
     t->node.options.groups.snapshot_records = 1 + (uint32_t)below(t, 40);
     t->node.options.groups.offsets_check_ms = 10 + (int64_t)below(t, 500);
-    if (chance(t, 1, 3)) t->node.options.producers_per_partition_max = 2;
     t->node.options.groups.transaction_max_ms = PATIENT_MS;
     t->node.options.producer_check_ms = 100;
     t->node.options.producer_expiration_ms = 1 + (int64_t)below(t, 4000);
@@ -869,7 +868,6 @@ static const sim_bug bugs[] = {{"ack-before-sync", .wal = CNK_WAL_BUG_ACK_BEFORE
                                {"expire-pending", .coord = CNK_COORD_BUG_EXPIRE_PENDING},
                                {"unclaimed", .log = CNK_LOG_BUG_UNCLAIMED},
                                {"forgets-open", .log = CNK_LOG_BUG_FORGETS_OPEN},
-                               {"evict-open", .log = CNK_LOG_BUG_EVICT_OPEN},
                                {"aborted-unwritten", .log = CNK_LOG_BUG_ABORTED_UNWRITTEN},
                                {"aborted-cut", .log = CNK_LOG_BUG_ABORTED_CUT},
                                {"claim-stale", .broker = CNK_BROKER_BUG_CLAIM_STALE},

@@ -2,7 +2,7 @@
  *  - a group is never told an offset of another topic of the name, or of a deleted one;
  *  - it keeps its last offset of each topic through deletions and restores, also if it has committed on another since;
  *  - the groups that have done so are listed, so that their readers are restarted. */
-#include "node/client/group_list.h"
+#include "broker/request/group_list.h"
 #include "sim/undo.h"
 
 enum { COMMITS_MAX = 2000, EVERY_STEPS = 60, DEADLINE_MS = 500 };
@@ -157,7 +157,7 @@ static cnk_arena list_arena;
 static void on_list(cnk_group_list *list) { undo_answer(list->arg); }
 
 static int start_list(cnk_shard *shard, undo_call *call) {
-    const int rc = cnk_client_group_list(shard, &x.fetch.context, &list_arena, call->op);
+    const int rc = cnk_request_group_list(shard, &x.fetch.context, &list_arena, call->op);
     return rc != 0 ? rc : CNK_PENDING;
 }
 
@@ -179,7 +179,7 @@ static int list_to_restart(sim *t, const undo_topic *topic) {
             if (cnk_text_equal(op->call.ret_groups[i / GROUPS].id, cnk_text_of(names[i % GROUPS])))
                 listed |= 1 << i % GROUPS;
     }
-    cnk_client_group_list_end(&list);
+    cnk_request_group_list_end(&list);
     cnk_arena_free(&list_arena);
     return listed;
 }

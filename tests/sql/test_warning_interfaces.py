@@ -26,7 +26,6 @@ from lib.embedded import chronik
 from lib.secured import ask
 
 KEY = {'X-API-Key': links.KEY}
-OLD = {'value': '{}', 'timestamp': views.now_ms() - 10 * 86400_000}
 
 
 def create(b, topic, value=b'{"n":1}', key='k', **options):
@@ -91,7 +90,6 @@ class Cause(NamedTuple):
 
 WARNINGS = {  # by their topics
     'held': Cause("open transaction hides the newest records of 'held'", 'select search get read', hold),
-    'expiring': Cause("older than the topic's retention.ms", 'write', create),
     'mirror': Cause("'mirror' is a copy that may lack records", 'select search get', pause_mirror),
     'undecoded': Cause('are not decoded', 'select search', cut_avro),
     'evolved': Cause('were read with the older schema', 'select', add_field),
@@ -107,10 +105,10 @@ WARNINGS = {  # by their topics
     'micros': Cause(
         'after 9999',
         'select',
-        functools.partial(create, value={'n': OLD['timestamp'] * 1000}),
+        functools.partial(create, value={'n': views.now_ms() * 1000}),
         "SELECT count(*) FROM {} WHERE n > ago('1h')",
     ),
-    'sound': Cause('', 'select search get read write', functools.partial(create, **{'retention.ms': '-1'})),
+    'sound': Cause('', 'select search get read', create),
 }
 
 
@@ -121,9 +119,9 @@ def statement(topic):
 # Each interface returns its warnings as a list.
 
 
-def http(request, body=None):
+def http(request):
     def call(b, topic):
-        response = ask(b, request.format(topic), KEY, body)
+        response = ask(b, request.format(topic), KEY)
         assert response.status == 200, response
         return [*response.body.get('_chronik', {}).get('notes', []), *filter(None, [response.body.get('warning')])]
 
@@ -141,29 +139,15 @@ def port(b, topic):
     return answer.warnings
 
 
-def ctl(*words, given=''):
+def ctl(*words):
     def call(b, topic):
         env = environment(b.kafka, CHRONIK_ADMIN_API_KEY=links.KEY, CHRONIK_HTTP_PORT=b.addresses['http'].split(':')[1])
         argv = [CTL, *(word.format(topic, statement=statement(topic)) for word in words)]
-        done = subprocess.run(argv, input=given, text=True, capture_output=True, env=env, timeout=120, check=False)
+        done = subprocess.run(argv, input='', text=True, capture_output=True, env=env, timeout=120, check=False)
         assert done.returncode == 0, done.stderr
         return done.stderr.splitlines()
 
     return call
-
-
-class Record(ctypes.Structure):
-    _fields_ = (
-        ('size', ctypes.c_size_t),
-        ('offset', ctypes.c_int64),
-        ('timestamp_ms', ctypes.c_int64),
-        ('key', ctypes.c_char_p),
-        ('key_len', ctypes.c_size_t),
-        ('value', ctypes.c_char_p),
-        ('value_len', ctypes.c_size_t),
-        ('headers', ctypes.c_void_p),
-        ('header_count', ctypes.c_size_t),
-    )
 
 
 def library(function, arguments):
@@ -187,11 +171,6 @@ def library(function, arguments):
         return [text.decode() for text in found]
 
     return call
-
-
-def produce(partition):
-    record = Record(size=ctypes.sizeof(Record), value=b'{}', value_len=2, timestamp_ms=OLD['timestamp'])
-    return library('chronik_produce', lambda t: (t, partition, ctypes.byref(record), ctypes.c_size_t(1)))
 
 
 def console(address, result, warnings):
@@ -230,13 +209,6 @@ INTERFACES = {
         'ctl': ctl('consume', '{}', '--json'),
         'ctl_group': ctl('consume', '{}', '--group', '{}'),
         'library': library('chronik_fetch', lambda t: (t, 0, ctypes.c_int64(0), None)),
-    },
-    'write': {
-        'http': http('POST /_topics/{}/records?envelope=true', OLD),
-        'http_admin': http('POST /admin/topics/{}/records', {'records': [OLD]}),
-        'ctl': ctl('produce', '{}', '--json', given=2 * f'{json.dumps(OLD)}\n'),
-        'library': produce(0),
-        'library_keyed': produce(-1),
     },
 }
 

@@ -368,7 +368,7 @@ def test_a_running_node_ends_when_it_has_a_successor(directory):
     os.mkdir(f'{directory}/store')
     with Daemon(f'{directory}/data', *SMALL, '--object-store-url', store) as old:
         wait_copied(old)
-        run('backup', 'restore', store, '--data-dir', f'{directory}/new')
+        run('backup', 'restore', '--yes', store, '--data-dir', f'{directory}/new')
         until(lambda: old.process.poll() is not None, 'the old node goes on')
         assert old.process.returncode > 0 and 'goes on elsewhere' in old.logged(), old.logged()
 
@@ -415,8 +415,8 @@ def test_the_verbs_of_chronik_backup(directory):
         ((), 2, 'restore [URL]'),
         (('list', store), 0, 'newest backup'),
         (('verify', store), 0, 'intact'),
-        (('restore', store, '--data-dir', data), 1, 'has data'),
-        (('restore', store, '--data-dir', new), 0, 'has been recovered'),
+        (('restore', '--yes', store, '--data-dir', data), 1, 'has data'),
+        (('restore', '--yes', store, '--data-dir', new), 0, 'has been recovered'),
     ):
         result = backup(*words)
         assert result[0] == code and said in result[1], (words, result)
@@ -436,7 +436,7 @@ def test_damage_is_found(directory):
         f.write(b'\xff\xff')
     r = run('backup', 'verify', store)
     assert r.returncode == 1 and 'is damaged' in r.stderr, (r.stdout, r.stderr)
-    r = run('backup', 'restore', store, '--data-dir', f'{directory}/new')
+    r = run('backup', 'restore', '--yes', store, '--data-dir', f'{directory}/new')
     assert r.returncode == 1 and 'is damaged' in r.stderr and not glob.glob(f'{store}/backup/*/recovered-1'), (
         r.stdout,
         r.stderr,

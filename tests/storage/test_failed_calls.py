@@ -193,7 +193,7 @@ def test_a_repair_needs_the_identity(shared, d):
 
 
 def restore(work, env):
-    return succeeds('backup', 'restore', f'{work}/store', '-d', f'{work}/data', env=env)
+    return succeeds('backup', 'restore', '--yes', f'{work}/store', '-d', f'{work}/data', env=env)
 
 
 def restore_again(work, env):

@@ -1,6 +1,6 @@
 """A limit that becomes stricter unasked, and a clock that jumps, delete nothing for a day. The log says what to do."""
 
-import json
+import itertools
 import os
 import pathlib
 import re
@@ -24,13 +24,15 @@ QUICK = (
     '--producer-id-expiration-check-interval-ms=50',
 )
 FOR_EVER = '--log-retention-ms=-1'
+PRODUCER_IDS = itertools.count(1)
 
 
 def fill(b, topic, *options, days=(30, 30, 30)):
     ctl(b.kafka, 'topic', 'create', topic, '-p', '1', *(f'--config={option}' for option in options))
     for age in days:
-        line = json.dumps({'key': 'k', 'value': 'v', 'timestamp': int(time.time() - age * 86400) * 1000})
-        ctl(b.kafka, 'produce', topic, '--json', given=line.encode())
+        producer = next(PRODUCER_IDS), 0, 0
+        batch = raw.batch([b'v'], producer=producer, key=b'k', ms=int(time.time() - age * 86400) * 1000)
+        assert raw.Connection(b.kafka).produce(topic, batch)[0] == 0
 
 
 def start_of(b, topic):

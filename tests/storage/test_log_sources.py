@@ -25,9 +25,9 @@ from chronik.log import Log
 from chronik.wal import Wal
 
 with Wal(sys.argv[1], file_bytes=200_000, budget_bytes=1_600_000) as wal, Log(wal, 1) as log, Log(wal, 2) as other:
-    for number in sys.argv[3:]:
+    for number, value in ((word.rstrip('y'), b'y' if word[-1] == 'y' else b'x') for word in sys.argv[3:]):
         try:
-            log.append(*[b'x'] * 10, source=(5, int(number)))
+            log.append(*[value] * 10, source=(5, int(number)))
         except chronik.Error as error:
             print(error.name)
     wal.sync()
@@ -40,7 +40,7 @@ with Wal(sys.argv[1], file_bytes=200_000, budget_bytes=1_600_000) as wal, Log(wa
 
 
 def append_with(release, directory, numbers, filler=0):
-    """Appends ten records from each number on. Returns the errors, and then the count of the log's records."""
+    """Appends ten records from each number on; with a y behind it, other ones. Returns the errors, and then the count of the log's records."""
     library = Path(releases.built(release, 'libchronik.so') if release else f'{BUILD}/libchronik.so').resolve()
     tree = library.parents[2] if release else ROOT
 
@@ -61,3 +61,8 @@ def test_a_stored_source_goes_on(d, filler, first):
     assert append(NEW, 'again', JUMP, 35) == ['EOUTOFORDER', '45']
 
     assert append(releases.LAST, 'again', 35, JUMP, 45) == ['EOUTOFORDER', '55']
+
+
+def test_a_jump_is_no_repeat_of_a_source_without_upper_bits(d):
+    unpack(STORED, d)
+    assert append_with(NEW, f'{d}/0-0/first', [f'{JUMP}y', 0]) == ['EOUTOFORDER', '10']

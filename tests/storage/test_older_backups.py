@@ -364,8 +364,12 @@ def test_a_restore_asks_before_it_takes_the_store_over(d: str) -> None:
     command = f'chronikd backup restore {d}/store --data-dir {d}/new'
     seen, code = typed('', command, 'n\n')
     assert code == 1 and 'will stop' in seen and '--at' in seen, seen
+
+    seen, code = typed('', f'{command} </dev/null', '')
+    assert code == 1 and '--yes' in seen and '--at' in seen, seen
     assert listing(d) == objects and not os.path.exists(f'{d}/new')
-    for n, (rest, answer, warns) in enumerate((('', 'y\n', True), ('--yes', '', False), ('</dev/null', '', True)), 1):
+
+    for n, (rest, answer, warns) in enumerate((('', 'y\n', True), ('--yes', '', False)), 1):
         seen, code = typed('', f'{command}{n} {rest}', answer)
         assert code == 0 and ('--at' in seen) == warns and ('[y/N]' in seen) == bool(answer), seen
         assert glob.glob(f'{d}/store/backup/*/recovered-{n}')

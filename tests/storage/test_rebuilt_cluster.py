@@ -47,6 +47,7 @@ def restore(cluster, store):
                 CHRONIKD,
                 'backup',
                 'restore',
+                '--yes',
                 store,
                 '--data-dir',
                 data,

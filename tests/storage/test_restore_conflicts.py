@@ -30,7 +30,9 @@ def test_backups_during_the_download_are_restored(d, backups):
     with Daemon(f'{d}/old', *options) as old, concurrent.futures.ThreadPoolExecutor() as pool:
         back_up(topics[0])
         hung.touch()
-        restore = pool.submit(run, 'backup', 'restore', str(store), '-d', f'{d}/new', env=faulty_disk(d), timeout=120)
+        restore = pool.submit(
+            run, 'backup', 'restore', '--yes', str(store), '-d', f'{d}/new', env=faulty_disk(d), timeout=120
+        )
         until(lambda: list(pathlib.Path(d).glob('new/*/*')), 'the download does not begin')
 
         for topic in topics[1:]:

@@ -12,7 +12,7 @@ ENDED = 'goes on elsewhere. Keep it'
 
 
 def restore(d):
-    done = run('backup', 'restore', f'file://{d}/store', '--data-dir', f'{d}/restored')
+    done = run('backup', 'restore', '--yes', f'file://{d}/store', '--data-dir', f'{d}/restored')
     assert done.returncode == 0 and 'will stop. Keep' in done.stdout, done
 
 

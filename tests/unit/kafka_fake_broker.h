@@ -175,6 +175,7 @@ static inline void fake_reset(void) {
     atomic_init(&fake.image.refs, 1);
     memset(fake.image.cluster_id.bytes, 9, 16);
     fake.image.version = 42;
+    fake.image.group_defaults.dead_letter_prefix = "";
     fake.image.topic_count = fake.image.held_count = FAKE_TOPICS;
     fake.image.by_name = fake.image.by_id = fake.order;
 }

@@ -73,8 +73,8 @@ START_TEST(test_restarts) {
             ck_assert_int_eq(put(id, 0, p, 0, NULL), 0);
             ck_assert_int_eq(put(id + 1, 0, p, 30 * HOUR, &first), 0);
         }
-        if (i % 2) again(shards[i]); /* before anybody looks; then the first look is enough */
-        sim_world_run(w.sim, i % 2 ? HOURS(3) / 2 : HOURS(3));
+        if (i % 2) again(shards[i]); /* before anybody looks */
+        sim_world_run(w.sim, HOURS(3));
         ck_assert_uint_eq(known(), PARTITIONS * (uint64_t)(i + 1)); /* all with the old timestamps are gone */
         again(shards[i]);
         ck_assert_int_eq(put(id + 1, 7, PARTITIONS - 1, 0, &offset), 0); /* as a new one */

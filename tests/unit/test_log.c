@@ -117,23 +117,19 @@ START_TEST(test_truncate_restores_producers) {
 }
 END_TEST
 
-START_TEST(test_caps_forget_the_longest_idle) {
+START_TEST(test_a_cap_refuses_only_new_producers) {
     w.shard.producers_per_log_max = 3;
-    for (int64_t id = 0; id < 5; id++) {
-        ck_assert_int_eq(try_append(id, 0, 0, 1).rc, 0);
+    for (int64_t id = 0; id < 3 * CNK_LOG_LIMIT_FACTOR; id++) {
+        ck_assert(cnk_log_takes_producer(w.log, id));
+        ck_assert_int_eq(try_append_at(id, 0, 0, 1, 1000 + id).rc, 0);
         commit_all();
     }
-    ck_assert_uint_eq(cnk_log_producer_count(w.log), 3);
-    ck_assert_int_eq(try_append(4, 0, 0, 1).rc, CHRONIK_EDUPLICATE);
-    ck_assert_int_eq(try_append(2, 0, 0, 1).rc, CHRONIK_EDUPLICATE);
-    ck_assert_int_eq(try_append(0, 0, 0, 1).rc, 0); /* forgotten */
-    ck_assert_int_eq(try_append(1, 0, 9, 1).rc, 0);
-    for (int64_t id = 20; id < 30; id++) /* many at once, uncommitted */
-        ck_assert_int_eq(try_append(id, 0, 0, 1).rc, 0);
+    ck_assert(!cnk_log_takes_producer(w.log, 99) && cnk_log_takes_producer(w.log, 0));
+    ck_assert_int_eq(try_append_at(0, 0, 0, 1, 1000).rc, CHRONIK_EDUPLICATE);
+
+    append_expiry(1001, INT64_MAX);
     commit_all();
-    ck_assert_uint_eq(cnk_log_producer_count(w.log), 3);
-    ck_assert_int_eq(try_append(29, 0, 0, 1).rc, CHRONIK_EDUPLICATE);
-    ck_assert_int_eq(try_append(26, 0, 7, 1).rc, 0);
+    ck_assert(cnk_log_takes_producer(w.log, 99));
 }
 END_TEST
 
@@ -176,25 +172,6 @@ START_TEST(test_idle_producers_are_forgotten) {
     ck_assert_uint_eq(cnk_log_producer_count(w.log), 3);
     ck_assert_int_eq(try_append(3, 0, 90, 1).rc, CHRONIK_EDUPLICATE);
     ck_assert_int_eq(try_append(4, 0, 3, 1).rc, 0);
-}
-END_TEST
-
-/* An entry that forgets stands between batches of producers that the cap forgets. */
-START_TEST(test_caps_beside_expiry) {
-    w.shard.producers_per_log_max = 3;
-    for (int64_t id = 0; id < 3; id++) ck_assert_int_eq(try_append_at(id, 0, 0, 1, 1000 + id).rc, 0);
-    commit_all();
-    for (int32_t n = 1; n < 3; n++)
-        for (int64_t id = 0; id < 6; id++) {
-            ck_assert_int_eq(try_append_at(id, 0, id < 3 ? n : n - 1, 1, 1000 + id).rc, 0);
-            append_expiry(1000 + n - 1, INT64_MAX); /* 0, then 0 and 1, again and again */
-            ck_assert_int_eq(try_append_at(0, 0, 70, 1, 1000).rc, 0);
-            append_expiry(1000, INT64_MAX);
-            if (id == 0 || (n == 2 && id == 1)) ck_assert_int_eq(try_append_at(id, 0, n, 1, 1000 + id).rc, 0);
-        }
-    commit_all();
-    ck_assert_uint_le(cnk_log_producer_count(w.log), 3);
-    ck_assert_int_eq(try_append_at(5, 0, 1, 1, 1005).rc, CHRONIK_EDUPLICATE);
 }
 END_TEST
 
@@ -575,9 +552,8 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_refused_sequence);
     tcase_add_test(tc, test_batches_behind_a_refused_one_get_its_code);
     tcase_add_test(tc, test_truncate_restores_producers);
-    tcase_add_test(tc, test_caps_forget_the_longest_idle);
+    tcase_add_test(tc, test_a_cap_refuses_only_new_producers);
     tcase_add_test(tc, test_idle_producers_are_forgotten);
-    tcase_add_test(tc, test_caps_beside_expiry);
     tcase_add_test(tc, test_epochs);
     tcase_add_test(tc, test_the_state_stops_growing_with_epochs);
     tcase_add_test(tc, test_an_epoch_comes_back);

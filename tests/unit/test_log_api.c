@@ -374,16 +374,19 @@ START_TEST(sources_are_remembered_up_to_a_limit) {
     reopen(&log, 1);
     ck_assert_int_eq(append_from(log, 0, 0, 1, &offset), 0); /* left out: all are known */
     ck_assert_int_eq(offset, SOURCES);
-    ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset), 0); /* the one that was heard first makes way */
+    ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset),
+                     0); /* those of the last open that were heard first make way */
     sync_wal();
     ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 1);
-    ck_assert_int_eq(append_from(log, 1, 0, 1, &offset), 0);
-    ck_assert_int_eq(offset, SOURCES + 1);
-    ck_assert_int_eq(append_from(log, 0, 0, 1, &offset), 0);
-    ck_assert_int_eq(offset, SOURCES + 1);
-    ck_assert_int_eq(append_from(log, 0, 1, 1, &offset), 0);
+
+    ck_assert_int_eq(append_from(log, SOURCES / 2, 0, 1, &offset), 0);
+    ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset), 0);
     sync_wal();
-    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 3);
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 1);
+
+    ck_assert_int_eq(append_from(log, 0, 0, 1, &offset), 0);
+    sync_wal();
+    ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 2);
     chronik_log_close(log);
 }
 END_TEST

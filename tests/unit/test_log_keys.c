@@ -157,15 +157,15 @@ START_TEST(test_the_state_and_the_rows_bring_keys_back) {
 }
 END_TEST
 
-/* Commits keys from `first` on in another log of the shard, as a follower would. */
-static cnk_log *flood(uint64_t first, uint64_t count) {
+/* Commits keys from `first` on in another log of the shard, as a follower would. They have come in the last `seconds`. */
+static cnk_log *flood(uint64_t first, uint64_t count, uint64_t seconds) {
     cnk_log *log = cnk_log_new_empty(&w.shard);
     cnk_log_bind(log, w.stream);
     for (uint64_t i = 0; i < count; i++) {
         cnk_wal_entry e = {.kind = CNK_ENTRY_DATA, .index = i + 1, .base_offset = (int64_t)i, .count = 1};
         cnk_store_le64(e.aux, UINT64_C(1) << 63 | cnk_hash_u64(first + i) >> 2);
         cnk_store_le16(e.aux + 8, 1);
-        cnk_store_le32(e.aux + 12, NOW_MS / 1000);
+        cnk_store_le32(e.aux + 12, (uint32_t)(NOW_MS / 1000 - (count - 1 - i) * seconds / count));
         if (cnk_log_ready(log, &e) != 0) abort();
         cnk_log_appended(log, &e);
         cnk_log_committed(log, e.index);
@@ -177,11 +177,25 @@ START_TEST(test_a_full_log_forgets_its_oldest_keys) {
     cnk_counter evicted = {0};
     w.shard.keys_evicted = &evicted;
     cnk_log_free(w.log);
-    w.log = flood(0, CNK_LOG_KEYS_MAX + 5);
+    w.log = flood(0, CNK_LOG_KEYS_MAX + 5, 2 * CNK_LOG_RETRY_S);
     ck_assert_uint_eq(w.shard.keys, CNK_LOG_KEYS_MAX);
     ck_assert_uint_eq(cnk_counter_get(&evicted), 5);
     known_at(5, NOW_MS, 5);
     stored(4, NOW_MS);
+}
+END_TEST
+
+START_TEST(test_no_limit_takes_a_young_key) {
+    w.shard.keys_max = 10;
+    for (uint64_t key = 0; key < 10 * CNK_LOG_LIMIT_FACTOR; key++) {
+        ck_assert(cnk_log_takes_key(w.log, NOW_MS));
+        stored(key, NOW_MS);
+        commit_all();
+    }
+
+    ck_assert(!cnk_log_takes_key(w.log, NOW_MS));
+    known_at(0, NOW_MS, 0);
+    ck_assert(cnk_log_takes_key(w.log, NOW_MS + 1000 * (CNK_LOG_RETRY_S + 1)));
 }
 END_TEST
 
@@ -191,7 +205,7 @@ START_TEST(test_a_full_shard_spares_quiet_logs) {
     w.shard.keys_max = 1000;
     for (uint64_t key = 0; key < 100; key++) stored(key, written_ms);
     commit_all();
-    cnk_log *busy = flood(1000, 5000);
+    cnk_log *busy = flood(1000, 5000, 10 * CNK_LOG_RETRY_S);
     ck_assert(w.shard.keys > 950 && w.shard.keys <= 1000);
     cnk_log_free(busy);
     ck_assert_uint_eq(w.shard.keys, _i == 0 ? 100 : 0);
@@ -220,6 +234,7 @@ int main(void) {
     tcase_add_test(tc, test_a_key_expires_by_the_trusted_time);
     tcase_add_test(tc, test_the_state_and_the_rows_bring_keys_back);
     tcase_add_test(tc, test_a_full_log_forgets_its_oldest_keys);
+    tcase_add_test(tc, test_no_limit_takes_a_young_key);
     tcase_add_loop_test(tc, test_a_full_shard_spares_quiet_logs, 0, 2);
     tcase_add_test(tc, test_the_hash_of_a_key_never_changes);
     suite_add_tcase(s, tc);

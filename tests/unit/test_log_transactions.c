@@ -123,11 +123,10 @@ START_TEST(test_a_marker_of_the_highest_epoch_is_never_late) {
 END_TEST
 
 START_TEST(test_open_transactions_are_not_forgotten) {
-    w.shard.producers_per_log_max = 3;
     ck_assert_int_eq(put(1, 0, 0, 1, true, true).rc, 0);
     for (int64_t id = 2; id < 9; id++) ck_assert_int_eq(put(id, 0, 0, 1, false, false).rc, 0);
     commit_all();
-    ck_assert_uint_eq(cnk_log_producer_count(w.log), 3);
+    ck_assert_uint_eq(cnk_log_producer_count(w.log), 8);
     append_expiry(INT64_C(1) << 40, 1000);
     commit_all();
     ck_assert_uint_eq(cnk_log_producer_count(w.log), 1);

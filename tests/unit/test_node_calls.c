@@ -242,7 +242,7 @@ START_TEST(topics_are_described_altered_and_deleted) {
     ck_assert_str_eq(value_of("b", "retention.ms"), "86400000");
     o.settings = back;
     ck_assert_int_eq(chronik_topic_alter_sync(node, "b", &o, &err), 0); /* as many partitions as there are */
-    ck_assert_str_eq(value_of("b", "retention.ms"), "604800000");
+    ck_assert_str_eq(value_of("b", "retention.ms"), "-1");
     ck_assert_str_eq(value_of("b", "max.message.bytes"), "5000");
     o.partitions = 5;
     o.settings = bad; /* then there are no more partitions either */

@@ -209,6 +209,7 @@ static void call_wal(chronik_store *store, uint64_t stream) {
     CALL(wal_stream_range, NEEDS_OUTPUT, wal, stream, ERR, OUT(index), &(uint64_t){0});
     CALL(wal_stream_range, NEEDS_OUTPUT, wal, stream, ERR, &(uint64_t){0}, OUT(index));
     CALL(wal_stream_next, NEEDS_OUTPUT, wal, 0, ERR, OUT(index));
+    CALL(wal_truncate, SUCCEEDS, wal, stream, 1, ERR);
     if (stream > 1) CALL(wal_trim, SUCCEEDS, wal, stream, 2, ERR);
     if (stream > 1) CALL(wal_stream_delete, SUCCEEDS, wal, stream, ERR);
 
@@ -221,8 +222,9 @@ static void call_wal(chronik_store *store, uint64_t stream) {
     if (stream > 1) CALL(log_trim, SUCCEEDS, log, 1, ERR);
     CALL(log_archive, SUCCEEDS, log, CHRONIK_OFFSET_END, ERR);
 
-    chronik_log_close(log);
-    chronik_wal_close(wal);
+    CALL(log_close_sync, SUCCEEDS, log, ERR);
+    CALL(wal_close_sync, SUCCEEDS, wal, ERR);
+    CALL(node_close, SUCCEEDS, NULL, ERR);
     CALL(wal_fsck, SUCCEEDS, path("wal"), CHRONIK_WAL_FSCK_CUT, on_line, NULL, ERR);
 }
 

@@ -190,6 +190,7 @@ static void use_consumer(chronik_node *n) {
     ASK(consumer_seek, c, "t", 0, 1, &err);
     CALL(consumer_poll, c, -1);
     ASK(consumer_pause, c, NULL, -1, &err);
+    chronik_consumer_interrupt(c);
     CALL(consumer_poll, c, 0);
     ASK(consumer_resume, c, "t", 0, &err);
     ASK(consumer_seek, c, "t", 0, 1, &err);
@@ -339,8 +340,8 @@ static bool is_in(const char *const *names, const char *name) {
 static int check_header(const char *path, const char *const *refused) {
     const char *const *types = LIST("node", "consumer", "producer", "sql_cursor");
     const char *const *own = LIST("node_start", "node_wait_ready", "node_stop", "node_wait_stopped", "node_free",
-                                  "node_address", "node_room", "consumer_free", "producer_free", "sql_cursor_free",
-                                  "jobqueue_open", "range_open", "reader_open", "pipe_open");
+                                  "node_close", "node_address", "node_room", "consumer_free", "producer_free",
+                                  "sql_cursor_free", "jobqueue_open", "range_open", "reader_open", "pipe_open");
     char *text = NULL, name[64], type[64];
     size_t size = 0;
     int count = 0;

@@ -120,8 +120,9 @@ START_TEST(a_consumer_skips_nothing_after_the_log_has_gone_back) {
     ck_assert_int_eq(take_one(c), 0);
     ck_assert_int_eq(take_one(c), 1);
 
+    /* Without its manifest, the copy is like a snapshot of the disk, and gets no gap. */
     server_stop();
-    snprintf(command, sizeof command, "cd '%s' && rm -r data && mv copy data", root);
+    snprintf(command, sizeof command, "cd '%s' && rm -r data copy/backup.files && mv copy data", root);
     OK(system(command));
     server_start();
     OK(chronik_consumer_poll_sync(c, 0, &err, &(chronik_event *){NULL}));

@@ -14,6 +14,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <chronik/node.h>
 #include <chronik/wal.h>
 
 /* The two calls of the system that a commit consists of: they can be told to fail. The writer may commit a row before anybody
@@ -417,7 +418,15 @@ END_TEST
 
 /* A write, or a sync, fails: the log is fenced for good. What was confirmed can be read, and is there after a new opening;
  * what was not confirmed is there as a prefix, if at all. */
+static void count_error(void *count, int level, const char *directory, const char *text) {
+    if (level == CHRONIK_LOG_ERROR && directory[0] && text[0]) atomic_fetch_add((atomic_int *)count, 1);
+}
+
 START_TEST(test_fenced) {
+    static atomic_int logged;
+    logged = 0;
+    chronik_logger_set(count_error, &logged);
+
     atomic_bool *fails[] = {&fail_sync, &fail_write};
     world w;
     uint64_t first, last, index;
@@ -458,6 +467,7 @@ START_TEST(test_fenced) {
     world_reopen(&w);
     verify(&w, 1, 1, last + 1);
     world_free(&w);
+    ck_assert_int_gt(logged, 0);
 }
 END_TEST
 

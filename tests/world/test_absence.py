@@ -9,6 +9,7 @@ from lib import copies, messages, until, web
 from lib.leaders import create, create_on, partitions
 
 RECORDS, DELETED, RECORD_BYTES = 200, 100, 50000
+ROUND_S = 2  # a leader judges its followers so often
 RATE = 500000  # bytes a second
 AHEAD_BYTES = (1 << 20) + RATE // 4  # a copy's last response is not waited for, and a quarter of a second is lent
 COPY_S = ((RECORDS - DELETED) * RECORD_BYTES - AHEAD_BYTES) / RATE
@@ -46,7 +47,10 @@ def test_a_node_gets_a_copy_at_the_throttles_rate(s):
 
 @scene(nodes=3, options={'shutdown.timeout.ms': 60000})
 def test_a_stop_waits_for_the_copy(s):
-    leader, began = fall_behind(s), time.monotonic()
+    leader = fall_behind(s)
+    time.sleep(ROUND_S)
+
+    began = time.monotonic()
     s.start_nodes()
     s.brokers.stop('stop', leader)
 

@@ -359,11 +359,31 @@ def compact_under_a_trusted_clock(s):
 
 
 @scene(aging=True)
-def keep_a_wrong_date(s):
-    """For tests/known."""
+def test_a_tombstone_forgets_a_wrong_date(s):
     compact_under_a_trusted_clock(s)
     time.sleep(2 * DAY)
-    assert len(s.admin('kafka').read('t1')) == 1, 'a tombstone stays'
+    assert len(s.admin('kafka').read('t1')) == 1
+
+
+@scene(aging=True)
+def test_a_clock_that_is_set_back_by_mistake_shortens_no_tombstone(s):
+    s.restart(options={'log.cleaner.delete.retention.ms': 5 * DAY * 1000})
+    s.create(config={'cleanup.policy': 'compact'})
+    for key, count in ('k1', 1), ('k1', 0), ('k2', 1):
+        s.produce(key=key, count=count)
+    s.compact()
+
+    s.brokers.set_clock_error(1, -3650 * DAY)
+    time.sleep(DAY)
+    s.brokers.stop('kill')
+    s.start_nodes()
+    time.sleep(DAY)
+    s.brokers.set_clock_error(1, 0)
+
+    time.sleep(2.9 * DAY)
+    assert len(s.admin('kafka').read('t1')) == 2
+    time.sleep(DAY)
+    assert len(s.admin('kafka').read('t1')) == 1
 
 
 @scene(aging=True)

@@ -6,7 +6,7 @@ import signal
 import time
 
 from membership import settle
-from sequence import scene
+from sequence import Sequence, scene
 from turns import Thread
 from verdicts import Refused, Unknown
 
@@ -108,3 +108,11 @@ def test_a_leader_moves_between_two_batches(s):
 
     settle(s)
     check_letters(s, jobs)
+
+
+def test_no_failed_job_vanishes():
+    with Sequence() as s:
+        s.create()
+        s.take(limit=1)
+        s.produce()
+        s.fail_for_good()

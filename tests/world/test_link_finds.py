@@ -88,6 +88,7 @@ def test_a_forced_promotion_leaps_over_a_gap_that_the_copy_has_yet_to_get(s):
     link = linked(s, s.open_other(), s, {'follow': 't1', 'bytes.per.second': 1})
     until(lambda: any(row['end'] for row in link.status()['partitions']))
     link.proxy.down()
+    link.owner.restart(how='kill')
     assert end_at(link.owner) < GAP < end_at(s)
 
     until(lambda: link.ask('POST', '/promote', body={'topics': 't1', 'force': True})['done'])

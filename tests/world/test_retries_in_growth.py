@@ -2,19 +2,21 @@
 
 import time
 
+import pytest
 from sequence import scene
 
 from lib.leaders import create_on
+from lib.waiting import NotYet
 
 KEYS = [f'key {n}' for n in range(12)]
 
 
 def post(s, node, once, key):
-    """Returns the batch, with the response's warning. A raw write needs no registry."""
+    """Returns the batch. A raw write needs no registry."""
     found = s.client('http', node).ask(
         'POST /_topics/t/records', body='x', headers={'Idempotency-Key': once}, key=key, raw='true'
     )
-    return found['partitions'][0] | {'warning': found.get('warning', '')}
+    return found['partitions'][0]
 
 
 def begin(s, owner):
@@ -25,7 +27,7 @@ def begin(s, owner):
     time.sleep(1)
 
     for key in KEYS:
-        assert not post(s, leader, f'old {key}', key)['warning']
+        post(s, leader, f'old {key}', key)
     return nodes
 
 
@@ -38,42 +40,37 @@ def grow(s, *owners):
     return {post(s, owners[0], f'new {key}', key)['partition']: key for key in KEYS}
 
 
-def retry_without_its_leader(s):
+@scene(nodes=3)
+def test_a_retry_waits_for_the_leader_of_its_first_try(s):
     leader, lost, _ = begin(s, owner=1)
     key = grow(s, leader, leader)[1]
     s.brokers.kill(lost)
-    return post(s, leader, f'old {key}', key)
+    with pytest.raises(NotYet, match='503'):
+        post(s, leader, f'old {key}', key)
+
+    s.start_nodes()
+    retry = s.wait(lambda: post(s, leader, f'old {key}', key), 'a retry stalls')
+    assert (retry['partition'], retry['duplicate']) == (0, True)
 
 
-def retry_at_a_stale_node(s):
+@scene(nodes=3)
+def test_a_stale_node_stores_no_retry(s):
     leader, stale, _ = begin(s, owner=2)
     s.cut(stale, [leader])
     time.sleep(15)
 
     key = grow(s, leader, leader)[1]
-    return post(s, stale, f'new {key}', key)
+    with pytest.raises(NotYet, match='503'):
+        post(s, stale, f'new {key}', key)
 
 
 @scene(nodes=3)
-def test_a_request_needs_only_its_own_leaders(s):
+def test_a_request_needs_only_the_leaders_that_it_could_have_had(s):
     leader, lost, other = begin(s, owner=2)
     keys = grow(s, leader, lost)
     s.brokers.kill(lost)
 
-    began = time.monotonic()
-    assert 'may be stored twice' in post(s, other, 'later', keys[1])['warning']
-    assert time.monotonic() - began < 3
-
-    for key in keys.values():
+    assert post(s, other, 'later', keys[1])['partition'] == 1
+    for key in keys[0], keys[1]:
         retry = post(s, leader, f'old {key}', key)
-        assert (retry['partition'], retry['duplicate'], retry['warning']) == (0, True, '')
-
-
-@scene(nodes=3)
-def test_a_retry_without_its_leader_warns(s):
-    assert 'may be stored twice' in retry_without_its_leader(s)['warning']
-
-
-@scene(nodes=3)
-def test_a_retry_at_a_stale_node_warns(s):
-    assert 'may be stored twice' in retry_at_a_stale_node(s)['warning']
+        assert (retry['partition'], retry['duplicate']) == (0, True)

@@ -21,7 +21,7 @@ _Static_assert(sizeof(mutex) <= sizeof(pthread_mutex_t), "a mutex must fit");
 int WRAP(pthread_create)(pthread_t *ret_thread, const pthread_attr_t *attributes, void *(*run)(void *), void *arg) {
     size_t stack_bytes = 0;
     if (attributes) pthread_attr_getstacksize(attributes, &stack_bytes);
-    CNK_ASSERT(stack_bytes <= STACK_BYTES);
+    CNK_ASSERT(stack_bytes <= STACK_BYTES + STACK_BYTES / 16); /* the rest is for thread-local storage */
     if (call_fails(FALLIBLE_MEMORY, EAGAIN)) return EAGAIN;
 
     *ret_thread = (pthread_t)fiber_new(running->process, run, arg);

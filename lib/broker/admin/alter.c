@@ -25,6 +25,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/link_options.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/option_text.h"
@@ -411,7 +412,8 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
     if (configs == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
     /* The head's texts: borrowed until the command is written, before anything can change it. */
     for (size_t i = 0; i < before; i++)
-        if (item->changes || (is_topic(item) && cnk_meta_is_view_option(now[i].name)) ||
+        if (item->changes ||
+            (is_topic(item) && (cnk_meta_is_view_option(now[i].name) || cnk_meta_letter_source(now[i].name))) ||
             ((is_topic(item) || item->broker) && cnk_meta_is_link_option(now[i].name)))
             configs[count++] = now[i];
     for (size_t i = 0; i < item->setting_count; i++)
@@ -511,9 +513,16 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
         if (change == CNK_CHANGE_SET && at < *count && cnk_text_is(value, configs[at].value)) return 0;
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s is read-only. Change a view with SQL.", name);
     }
-    const bool is_mark = is_topic(item) && cnk_meta_is_link_option(name);
-    if (is_mark && !admin->link)
+    const bool is_of_link = is_topic(item) && cnk_meta_is_link_option(name);
+    if (is_of_link && !admin->link)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%.80s is read-only. Use 'chronik-ctl link'.", name);
+
+    const bool is_source = is_topic(item) && cnk_meta_letter_source(name), is_mark = is_of_link || is_source;
+    if (is_source && (change != CNK_CHANGE_SET || !cnk_text_is(value, "true")))
+        return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
+                                "%.80s stays, since it keeps the jobs from users who may not read them. To choose "
+                                "the readers yourself, give the group another dead-letter topic.",
+                                name);
     if (admin->view && value.p && strcmp(name, CNK_VIEW_NUMBER) == 0 &&
         check_view_number(admin, item, at < *count ? configs[at].value : "0", value.p) != 0)
         return item->error;

@@ -138,6 +138,12 @@ static cnk_final final_of(const cnk_admin *admin, const cnk_meta_topic *topic) {
     return admin->undo.purge ? CNK_FINAL_PURGED : cnk_broker_deletion_final(topic);
 }
 
+/* The machine's end is not known here. Two gaps exceed its commands. */
+static void retire_offsets(const cnk_broker *broker, const cnk_meta_topic *topic, cnk_meta_command *command) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(broker->publisher));
+    cnk_meta_command_machine_gaps(command, head, topic, cnk_meta_machine_gaps(head, topic) + 2);
+}
+
 /* `sizes` is NULL unless a disk is short of room. Nothing is proposed unless `rc` is 0. */
 static void propose_deletions(cnk_admin *admin, int rc, const cnk_partition_sizes *sizes) {
     cnk_broker *broker = admin->home->broker;
@@ -161,6 +167,7 @@ static void propose_deletions(cnk_admin *admin, int rc, const cnk_partition_size
             cnk_admin_add_purge(broker, item->topic, &command);
         }
         cnk_admin_queue_topic_remember(admin, item->topic, &command);
+        if (cnk_meta_is_machine(item->topic)) retire_offsets(broker, item->topic, &command);
         count++;
     }
     if (rc == 0 && count > 0)

@@ -66,7 +66,8 @@ static int check_group_setting(const cnk_shard *shard, const cnk_context *contex
     if (topic.len == 0 || cnk_shard_may_use(context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, topic)) return 0;
 
     *owns = false;
-    if (cnk_text_is(topic, cnk_meta_group_settings(shard->image, group).dead_letter_topic)) return 0;
+    const cnk_group_settings now = cnk_meta_group_settings(shard->image, group);
+    if (now.dead_letter_topic_set && cnk_text_is(topic, now.dead_letter_topic)) return 0;
 
     cnk_shard_audit_refusal(context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, topic);
     return cnk_error(err, CHRONIK_ETOPICAUTH, 0, "Dead letters need the permission WRITE on the topic '%.*s'",

@@ -16,6 +16,7 @@
 
 #include "platform/base/assert.h"
 #include "replication/meta/group_settings.h"
+#include "replication/meta/meta.h"
 
 #define MS UINT64_C(1000000)
 enum { GRACE_CHECK_MS = 50 };
@@ -330,8 +331,9 @@ static bool is_embedded(const cnk_member *m) {
  * A retry of dead letters is its group's only member. */
 static int32_t initial_delay(const cnk_group *g) {
     const cnk_text queue = cnk_coord_retried_queue(cnk_group_id(g));
-    if (queue.len > 0 && cnk_meta_group_settings(cnk_coord_image(g->groups->instance), queue).dead_letter_topic[0])
-        return 0;
+    const cnk_meta_image *image = cnk_coord_image(g->groups->instance);
+    const cnk_group_settings s = cnk_meta_group_settings(image, queue);
+    if (queue.len > 0 && cnk_meta_topic_by_name(image, s.dead_letter_topic, strlen(s.dead_letter_topic))) return 0;
 
     bool local = true;
     CNK_LIST_EACH (node, &g->members) local &= is_embedded(CNK_CONTAINER(node, cnk_member, node));

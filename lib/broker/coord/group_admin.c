@@ -4,6 +4,7 @@
 #include "broker/coord/classic_protocol.h"
 #include "broker/coord/members.h"
 #include "broker/coord/owners.h"
+#include "broker/coord/share.h"
 
 static int copy(cnk_group_request *call, cnk_text from, cnk_text *to) {
     char *p = cnk_arena_alloc(&call->head.arena, from.len + 1);
@@ -129,6 +130,8 @@ static bool is_chosen(const cnk_group *g, const cnk_coord_topic *topic) {
 
 /* Lists the groups of this partition, or those that the call's topic chooses. The caller checks the rights. */
 int cnk_groups_list(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+    if (call->type == CNK_GROUP_SHARE) return cnk_share_list_workers(m, call, out);
+
     int rc = 0;
     out->clean = true;
     call->ret_group_count = 0;

@@ -83,6 +83,7 @@ typedef struct cnk_coord_listed {
     cnk_text id, protocol_type;
     cnk_coord_state state;
     cnk_group_type type;
+    cnk_uuid topic; /* in a list of workers: a topic of the group; zero: it may have any */
 } cnk_coord_listed;
 
 /* ---- members of consumer, share and streams groups -------------------------------------------------------------- */
@@ -167,7 +168,7 @@ typedef struct cnk_group_request { /* one call for one group */
     cnk_coord_member *members; /* SYNC: assignments. LEAVE: who leaves, errors are answered. Answered for JOIN (to the
                                   leader) and DESCRIBE */
     size_t member_count;
-    cnk_group_type type; /* MEMBER_*; answered for DESCRIBE */
+    cnk_group_type type; /* MEMBER_*; answered for DESCRIBE. LIST with SHARE: the workers, see cnk_share_list_workers */
     cnk_group_heartbeat heartbeat;
     uint64_t tenant;      /* the broker's: the asker's; 0: none */
     uint64_t user;        /* the broker's: the tenant, on a node that records the owners of groups; else 0 */

@@ -147,6 +147,35 @@ int cnk_share_list_topics(cnk_groups *m, cnk_group_request *call, cnk_coord_out 
     return memory.error;
 }
 
+/* The last member's leave has written the epoch's record, so that time survives a restart. */
+static cnk_share_topics worked_topics(const cnk_group *g, int64_t since_ms) {
+    const cnk_part *part = g->parts[CNK_GROUP_SHARE];
+    const bool is_active = part && (part->by_id.count > 0 || part->epoch_ms >= since_ms);
+    return is_active ? cnk_share_group_of(part)->topics : (cnk_share_topics){0};
+}
+
+int cnk_share_list_workers(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
+    const int64_t since_ms = out->now_ms - call->retention_ms;
+    cnk_copier memory = {&call->head.arena, 0};
+    size_t most = 0;
+    CNK_LIST_EACH (node, &m->order) most += worked_topics(CNK_CONTAINER(node, cnk_group, node), since_ms).count;
+
+    out->clean = true;
+    call->ret_group_count = 0;
+    call->ret_groups = cnk_copier_array(&memory, most, sizeof *call->ret_groups);
+    CNK_LIST_EACH (node, &m->order) {
+        const cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
+        const cnk_share_topics topics = worked_topics(g, since_ms);
+        for (size_t t = 0; t < topics.count && memory.error == 0; t++)
+            if (!topics.at[t].deleting)
+                call->ret_groups[call->ret_group_count++] = (cnk_coord_listed){
+                    .id = cnk_copier_text(&memory, cnk_group_id(g)), .type = CNK_GROUP_SHARE, .topic = topics.at[t].id};
+    }
+
+    cnk_coord_out_answer(out, &call->head, memory.error);
+    return memory.error;
+}
+
 /* The topic of a job queue names its group. */
 static void warn_of_jobs(const cnk_groups *m, const cnk_meta_image *image, cnk_text group,
                          const cnk_share_draft *draft) {

@@ -11,5 +11,7 @@ int cnk_share_list_topics(cnk_groups *m, cnk_group_request *call, cnk_coord_out 
 int cnk_share_reset(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_share_forget(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 void cnk_share_cancel(const cnk_groups *m, const cnk_group_request *call);
+/* Lists the share groups that have had a member within the call's retention_ms, with a row for each of their topics. */
+int cnk_share_list_workers(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 
 #endif

@@ -40,6 +40,7 @@
 #include "broker/housekeeping/op_backup.h"
 #include "broker/housekeeping/op_compaction.h"
 #include "broker/housekeeping/op_overdue.h"
+#include "broker/request/group_list.h"
 #include "broker/request/op_fetch.h"
 #include "broker/request/op_forward.h"
 #include "broker/request/op_groups.h"

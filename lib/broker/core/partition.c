@@ -48,6 +48,7 @@
 #include "broker/shard/query_replica.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "replication/meta/machine_topic.h"
 #include "replication/replica/term.h"
 
 static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index);
@@ -154,6 +155,7 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     p->epoch_floor = topic->epoch_floor;
     p->deleted = topic->deleted != NULL;
     p->schedules = topic->settings.schedules;
+    p->has_commands = cnk_meta_is_machine(topic) && number == CNK_MACHINE_COMMANDS;
     p->up->broker = shard->broker;
     p->up->topic_id = topic->id;
     p->up->online = topic->partitions[number].state == CNK_PARTITION_ONLINE;
@@ -200,6 +202,7 @@ void cnk_partition_free(cnk_partition *p) {
     cnk_list_remove(&p->link.retry_node);
     cnk_meta_leaders_unref(p->leaders);
     cnk_free(p->up);
+    cnk_housekeeping_retention_unblock(p);
     cnk_free(p);
 }
 

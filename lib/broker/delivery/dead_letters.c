@@ -4,6 +4,8 @@
  *                                                              ▲                     │ a queue's job does not fit
  *                                                              └── raise its limit ◄─┘
  *
+ * The check creates a missing topic. A default topic gets the mark of the jobs' topic before their first letter (meta/letter_sources.h).
+ *
  * After any failure the records stay ARCHIVING, and all steps begin again after a pause. The group may be deleted or
  * reset during that pause, so the next try first checks the state's opener. */
 #include "broker/delivery/dead_letters.h"
@@ -22,6 +24,7 @@
 #include "broker/shard/rights.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/retention_group.h"
 
 #define TEXT(s) s, sizeof(s) - 1
@@ -49,7 +52,8 @@ typedef struct cnk_letters {
     cnk_create_topic created;
     cnk_alter_configs alter;
     cnk_alter_topic altered;
-    cnk_letter_topic options; /* of `created` or `altered` */
+    cnk_letter_topic options;                                   /* of `created` or `altered` */
+    char source[sizeof CNK_LETTER_SOURCE + CNK_TOPIC_NAME_MAX]; /* the mark of the jobs' topic */
 } letters;
 
 /* ---- the end of a batch ----------------------------------------------------------------------------------------- */
@@ -195,15 +199,18 @@ size_t cnk_delivery_letter_topic(const cnk_shard *shard, uint32_t job_bytes_max,
     snprintf(ret->bytes_max, sizeof ret->bytes_max, "%d", needed < INT32_MAX ? (int)needed : INT32_MAX);
     ret->settings[0] = (cnk_topic_setting){{TEXT(CNK_TOPIC_TAKES_LETTERS)}, {TEXT("true")}};
     ret->settings[1] = (cnk_topic_setting){{TEXT("cleanup.policy")}, {TEXT("delete")}};
+    ret->settings[2] = (cnk_topic_setting){{TEXT("retention.ms")}, {TEXT("-1")}};
     ret->settings[LIMIT_SETTING] = (cnk_topic_setting){{TEXT("max.message.bytes")}, cnk_text_of(ret->bytes_max)};
     if (!usual) usual = cnk_topic_option_find("max.message.bytes", strlen("max.message.bytes"))->default_value;
     return CNK_LETTER_TOPIC_SETTINGS - (strtoll(usual, NULL, 10) >= needed);
 }
 
+static void prepare_topic(letters *l);
+
 static void created(cnk_create_topics *op) {
     letters *l = CNK_CONTAINER(op, letters, create);
     if (l->created.error == 0 || l->created.error == CHRONIK_ETOPICEXISTS)
-        try_later(l);
+        prepare_topic(l);
     else
         fail(l, l->created.error, l->created.error_text[0] ? l->created.error_text : NULL);
 }
@@ -230,9 +237,9 @@ static void create_topic(letters *l) {
     if (rc != CNK_PENDING) created(&l->create);
 }
 
-bool cnk_delivery_letter_limit_follows(const cnk_meta_topic *jobs, cnk_text group) {
+bool cnk_delivery_letter_limit_follows(const cnk_meta_image *image, const cnk_meta_topic *jobs, cnk_text group) {
     const char *keeper = cnk_meta_retention_group(jobs);
-    return keeper && cnk_text_is(group, keeper);
+    return (keeper && cnk_text_is(group, keeper)) || !cnk_meta_group_settings(image, group).dead_letter_topic_set;
 }
 
 static void raised(cnk_alter_configs *op) {
@@ -257,7 +264,7 @@ static void raised(cnk_alter_configs *op) {
 static bool is_limit_behind(letters *l) {
     const cnk_share_queue *q = l->queue;
     const cnk_meta_topic *jobs = cnk_meta_topic_any_by_id(q->shard->image, &q->p->topic_id);
-    if (!jobs || !cnk_delivery_letter_limit_follows(jobs, q->group)) return false;
+    if (!jobs || !cnk_delivery_letter_limit_follows(q->shard->image, jobs, q->group)) return false;
 
     const uint32_t most = jobs->settings.max_message_bytes;
     (void)cnk_delivery_letter_topic(q->shard, most > l->batch.uncopied_bytes ? most : l->batch.uncopied_bytes,
@@ -265,9 +272,39 @@ static bool is_limit_behind(letters *l) {
     return strtoll(l->options.bytes_max, NULL, 10) > l->topic_bytes_max;
 }
 
+static void set_option(letters *l, const cnk_topic_setting *option, void (*done)(cnk_alter_configs *op)) {
+    static const uint8_t set = CNK_CHANGE_SET;
+    l->altered =
+        (cnk_alter_topic){.name = cnk_text_of(l->target), .settings = option, .changes = &set, .setting_count = 1};
+    l->alter = (cnk_alter_configs){
+        .context = &as_broker, .timeout_ms = TIMEOUT_MS, .topics = &l->altered, .topic_count = 1, .done = done};
+
+    const int rc = cnk_broker_alter_configs(l->queue->shard, &l->alter);
+    if (rc < 0) l->altered.error = rc;
+    if (rc != CNK_PENDING) done(&l->alter);
+}
+
+static void marked(cnk_alter_configs *op) {
+    letters *l = CNK_CONTAINER(op, letters, alter);
+    char text[CNK_DELIVERY_WHY_BYTES];
+    if (l->altered.error != 0) {
+        fail(l, l->altered.error, l->altered.error_text[0] ? l->altered.error_text : NULL);
+        return;
+    }
+
+    snprintf(text, sizeof text, "failed jobs are kept in topic %s. 'chronik-ctl group retry' runs them again",
+             l->target);
+    if (l->queue->p) cnk_delivery_notice(l->queue, CHRONIK_ERECORDSTATE, text);
+    prepare_topic(l);
+}
+
+static void mark_source(letters *l) {
+    l->options.settings[0] = (cnk_topic_setting){cnk_text_of(l->source), {TEXT("true")}};
+    set_option(l, l->options.settings, marked);
+}
+
 /* The first letter was built without its record. */
 static void raise_limit_or_produce(letters *l) {
-    static const uint8_t set = CNK_CHANGE_SET;
     if (!is_limit_behind(l)) {
         char text[CNK_DELIVERY_WHY_BYTES];
         snprintf(text, sizeof text,
@@ -278,15 +315,7 @@ static void raise_limit_or_produce(letters *l) {
         return;
     }
 
-    l->altered = (cnk_alter_topic){.name = cnk_text_of(l->target),
-                                   .settings = &l->options.settings[LIMIT_SETTING],
-                                   .changes = &set,
-                                   .setting_count = 1};
-    l->alter = (cnk_alter_configs){
-        .context = &as_broker, .timeout_ms = TIMEOUT_MS, .topics = &l->altered, .topic_count = 1, .done = raised};
-    const int rc = cnk_broker_alter_configs(l->queue->shard, &l->alter);
-    if (rc < 0) l->altered.error = rc;
-    if (rc != CNK_PENDING) raised(&l->alter);
+    set_option(l, &l->options.settings[LIMIT_SETTING], raised);
 }
 
 static void send_to(letters *l, const cnk_meta_topic *topic, bool copy) {
@@ -323,12 +352,30 @@ static bool check_owner(cnk_share_queue *q, char ret_lack[CNK_LETTER_LACK_BYTES]
     return true;
 }
 
+/* A stop waits only for the batch under way, so that batch goes on after each change. It tries a change once. */
+static void prepare_topic(letters *l) {
+    const cnk_share_queue *q = l->queue;
+    const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(q->shard->image, l->target, strlen(l->target));
+    const bool lacks_mark = topic && !s.dead_letter_topic_set && !cnk_meta_topic_config(topic, l->source);
+    const bool has_tried = topic ? lacks_mark && l->alter.done : l->create.done != NULL;
+
+    if (!q->p || has_tried || strcmp(s.dead_letter_topic, l->target) != 0 ||
+        cnk_group_letter_topic_check(q->shard->image, &s, &(const char *){NULL}) != 0)
+        try_later(l);
+    else if (topic == NULL)
+        create_topic(l);
+    else if (lacks_mark)
+        mark_source(l);
+    else
+        send_to(l, topic, s.dead_letter_copy);
+}
+
 static void start(letters *l) {
     const cnk_share_queue *q = l->queue;
     const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
-    const cnk_meta_topic *topic =
-        cnk_meta_topic_by_name(q->shard->image, s.dead_letter_topic, strlen(s.dead_letter_topic));
     snprintf(l->target, sizeof l->target, "%s", s.dead_letter_topic);
+    snprintf(l->source, sizeof l->source, CNK_LETTER_SOURCE "%s", cnk_delivery_topic_name(q));
     l->started = true;
     char lack[CNK_LETTER_LACK_BYTES];
     const char *why = NULL;
@@ -343,10 +390,8 @@ static void start(letters *l) {
         await_opener(l);
     else if (!check_owner(l->queue, lack))
         fail(l, CHRONIK_ETOPICAUTH, lack);
-    else if (topic == NULL)
-        create_topic(l);
     else
-        send_to(l, topic, s.dead_letter_copy);
+        prepare_topic(l);
 }
 
 /* ---- the start of a batch --------------------------------------------------------------------------------------- */

@@ -241,28 +241,35 @@ static void raise_wait(cnk_shard *shard, cnk_limit which, const cnk_meta_topic *
                       subject, "%s", line);
 }
 
-static void raise_blocked(cnk_shard *shard, const cnk_meta_topic *topic) {
+static void raise_blocked(cnk_shard *shard, const cnk_meta_topic *topic, const char *group) {
     const bool is_short = cnk_housekeeping_limits_room_is_short(shard);
+    char until[256];
+
+    if (cnk_meta_retention_group_is(topic, group))
+        snprintf(until, sizeof until, "its " CNK_RETENTION_GROUP " has finished them");
+    else if (group[0])
+        snprintf(until, sizeof until, "share group %s has finished them, or retention.ms is set", group);
+    else
+        snprintf(until, sizeof until, "all coordinators of groups have told whether workers need them");
 
     cnk_shard_problem(shard, is_short ? CNK_PROBLEM_RETENTION_BLOCKED : CNK_PROBLEM_DELETION_DEFERRED, topic->name,
-                      "%sretention keeps expired records of topic %s until its " CNK_RETENTION_GROUP
-                      " has finished them",
-                      is_short ? "disk space is low, but " : "", topic->name);
+                      "%sretention keeps expired records of topic %s until %s",
+                      is_short ? "disk space is low, but " : "", topic->name, until);
 }
 
 /* Returns whether a deletion waits. A follower goes on watching, since it would not count its records again as leader. */
 static bool watch_partition(const cnk_partition *p) {
     const unsigned warned = cnk_housekeeping_retention_waits(p) | cnk_housekeeping_compaction_waits(p);
-    const bool is_blocked = cnk_housekeeping_retention_is_blocked(p);
-    if ((warned == 0 && !is_blocked) || !cnk_partition_has_replica(p)) return false;
+    const char *blocker = cnk_housekeeping_retention_blocker(p);
+    if ((warned == 0 && !blocker) || !cnk_partition_has_replica(p)) return false;
 
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
     const cnk_log *log = cnk_replica_log(p->replica);
     if (topic == NULL || cnk_log_start(log) >= cnk_log_end(log)) return false;
 
     const bool leads = cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
-    bool waits = leads && is_blocked && cnk_meta_retention_group(topic);
-    if (waits) raise_blocked(p->shard, topic);
+    bool waits = leads && blocker;
+    if (waits) raise_blocked(p->shard, topic, blocker);
 
     const cnk_topic_settings s = cnk_housekeeping_limits_agreed(p->shard, topic);
     for (cnk_limit which = 0; which < CNK_TOPIC_LIMITS; which++) {

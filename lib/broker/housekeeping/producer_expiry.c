@@ -6,8 +6,11 @@
  *
  * As in Kafka, a producer is as old as the timestamp of its newest batch. The producer sets that timestamp itself,
  * unless the topic uses LogAppendTime. So a producer that copies old messages would be forgotten while it writes. To
- * prevent that, a round spares all producers that have written since the round before it, or since this node became the
- * leader.
+ * prevent that, a round spares all producers that have written since the round before it. A new leader cannot know when they
+ * wrote, so its first round spares all, unless that round ends a short run.
+ *
+ * Beyond the limits on their number, producers go whatever their timestamps, once they have been idle for longer than a
+ * client retries.
  *
  * A round visits every partition of the shard, and a bounded number of producers at a time.
  *
@@ -31,8 +34,6 @@ static void look(cnk_partition *p, const cnk_limit_verdict *verdict);
 static void count(cnk_shard *shard) {
     cnk_counter *c = &shard->stats.producers;
     cnk_counter_add(c, cnk_replica_shard_producers(shard->replicas) - cnk_counter_get(c));
-    c = &shard->stats.producers_evicted;
-    cnk_counter_add(c, cnk_replica_shard_producers_evicted(shard->replicas) - cnk_counter_get(c));
 }
 
 void cnk_expiry_watch(cnk_shard *shard) {
@@ -48,13 +49,20 @@ void cnk_expiry_watch(cnk_shard *shard) {
 void cnk_expiry_catch_up(cnk_shard *shard) {
     if (shard->broker->options.producer_expiration_ms <= 0) return;
 
+    CNK_LIST_EACH (node, &shard->expiry.partitions) {
+        cnk_partition *p = CNK_CONTAINER(node, cnk_partition, expiry.node);
+        if (p->expiry.bound == 0) p->expiry.bound = p->expiry.led_end;
+    }
+
     cnk_shard_deadline_clear(shard, &shard->expiry.deadline);
     shard->expiry.deadline.fire = on_due;
     on_due(&shard->expiry.deadline);
 }
 
 void cnk_expiry_led(cnk_partition *p) {
-    p->expiry.bound = cnk_log_end(cnk_replica_log(p->replica));
+    p->expiry.led_end = p->expiry.mark = cnk_log_end(cnk_replica_log(p->replica));
+    p->expiry.mark_ns = cnk_shard_now_ns(p->shard);
+    p->expiry.bound = 0;
     p->expiry.index = 0;
 }
 
@@ -94,6 +102,28 @@ static bool go_on(cnk_shard *shard) {
     return false;
 }
 
+/* Returns the offset before which all producers have stopped retrying, or 0 if the mark is too young. */
+static int64_t take_mark(cnk_partition *p) {
+    const uint64_t now_ns = cnk_shard_now_ns(p->shard);
+    const int64_t mark = p->expiry.mark;
+    if (now_ns - p->expiry.mark_ns < CNK_LOG_RETRY_S * UINT64_C(1000000000)) return 0;
+
+    p->expiry.mark = cnk_log_end(cnk_replica_log(p->replica));
+    p->expiry.mark_ns = now_ns;
+    return mark;
+}
+
+/* Returns whether it has proposed an entry. */
+static bool evict(cnk_partition *p) {
+    const cnk_log *log = cnk_replica_log(p->replica);
+    const int64_t before = take_mark(p);
+    const uint32_t idle = cnk_log_producers_exceed(log, 1) ? cnk_log_expirable(log, CUTOFF_MAX, before) : 0;
+    if (idle == 0 || cnk_replica_propose_expiry(p->replica, CUTOFF_MAX, before, &p->expiry.index) != 0) return false;
+
+    cnk_counter_add(&p->shard->stats.producers_evicted, idle);
+    return true;
+}
+
 /* A failure (no room in the WAL, no memory) leaves it to the next round. */
 static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
     if (!cnk_partition_has_replica(p) || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
@@ -101,6 +131,7 @@ static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
     int64_t before = p->expiry.bound;
     p->expiry.bound = cnk_log_end(log);
     if (p->expiry.index > cnk_log_commit_index(log)) return; /* the last one is under way */
+    if (evict(p)) return;
 
     int64_t cutoff_ms = cnk_limit_cutoff_ms(verdict->limit, verdict->now_ms);
     if (cutoff_ms > CUTOFF_MAX) cutoff_ms = CUTOFF_MAX;

@@ -21,7 +21,8 @@
  * the time that such topics' records span.
  *
  * A forwarded partition keeps its backlog (L13), unless that is full and its link drops. A following one expires nothing
- * by itself, unless it is an archive (L5). With retention.group, unfinished.c limits the start that a search has found.
+ * by itself, unless it is an archive (L5). For the jobs of share groups, unfinished.c limits the start that a search has found.
+ * If they block the default age, the next search applies a chosen size alone.
  *
  * Data directories of earlier releases
  *  - Topics of a release in which nothing expired keep their records until a retention option is set.
@@ -29,6 +30,8 @@
  *
  * Owner: the shard's thread. A search belongs to its job until `done`. */
 #include "broker/housekeeping/retention.h"
+
+#include <stdio.h>
 
 #include "broker/housekeeping/exact_trim.h"
 #include "broker/housekeeping/expiry_log.h"
@@ -55,7 +58,8 @@
 #define DISK_LOOK_MS INT64_C(5000)           /* low disk space is noticed so soon */
 #define SPACE_STEP_NS UINT64_C(30000000000)  /* the space of deleted records comes back late */
 #define EXACT_TRIM_NS UINT64_C(600000000000) /* between two passes, while the disk has spare space */
-#define FIRST_MS 30000                       /* after a start */
+#define UNBOUNDED_BYTES_MIN 1000000
+#define FIRST_MS 30000 /* after a start */
 
 typedef enum search_purpose { SEARCH_EXPIRE, SEARCH_COUNT, SEARCH_DROP /* of a full backlog */ } search_purpose;
 
@@ -84,6 +88,12 @@ struct cnk_retention {
     _Atomic int64_t last_oldest_ms;
     uint64_t next_step_ns;
 
+    /* The largest partition that no limit bounds: in this round, and the topic that `no-retention` names. */
+    uint64_t unbounded_bytes;
+    cnk_uuid unbounded_id;
+    char unbounded_name[CNK_TOPIC_NAME_MAX + 1];
+
+    cnk_workers workers;
     cnk_unfinished unfinished;
     cnk_unfinished counts[CNK_LIMIT_BYTES + 1]; /* likewise for the count of each limit */
     cnk_exact_trim exact_trim;
@@ -105,18 +115,20 @@ static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *top
 static int64_t step(chronik_job *job);
 static void done(chronik_job *job);
 static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k);
-static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
-static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
-static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked);
+static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker);
+static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker);
+static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker);
 
 int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention = cnk_calloc(1, sizeof *shard->retention);
     if (shard->retention == NULL) return CHRONIK_ENOMEM;
     shard->retention->shard = shard;
     shard->retention->deadline.fire = on_due;
-    shard->retention->unfinished.allowed = trim_finished;
-    shard->retention->counts[CNK_LIMIT_AGE].allowed = warn_of_age;
-    shard->retention->counts[CNK_LIMIT_BYTES].allowed = warn_of_bytes;
+
+    cnk_workers *workers = &shard->retention->workers;
+    shard->retention->unfinished = (cnk_unfinished){.allowed = trim_finished, .workers = workers};
+    shard->retention->counts[CNK_LIMIT_AGE] = (cnk_unfinished){.allowed = warn_of_age, .workers = workers};
+    shard->retention->counts[CNK_LIMIT_BYTES] = (cnk_unfinished){.allowed = warn_of_bytes, .workers = workers};
     shard->retention->shortest_ms = INT64_MAX;
     return 0;
 }
@@ -125,6 +137,7 @@ void cnk_housekeeping_retention_free(cnk_shard *shard) {
     cnk_retention *r = shard->retention;
     if (r == NULL) return;
 
+    cnk_housekeeping_workers_free(&r->workers);
     cnk_map_free(&r->unfinished.calls);
     for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++) cnk_map_free(&r->counts[which].calls);
     cnk_housekeeping_exact_trim_free(&r->exact_trim);
@@ -209,7 +222,7 @@ void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *
         if (p == NULL) continue;
         p->retention.only_warns = only_warns && (p->retention.only_warns || !p->retention.changed);
         p->retention.changed = true;
-        p->retention.is_blocked = false;
+        cnk_housekeeping_retention_unblock(p);
         p->retention.warned = 0;
     }
     cnk_housekeeping_retention_soon(shard);
@@ -252,7 +265,12 @@ void cnk_housekeeping_retention_survey(cnk_shard *first) {
 
 unsigned cnk_housekeeping_retention_waits(const cnk_partition *p) { return p->retention.warned; }
 
-bool cnk_housekeeping_retention_is_blocked(const cnk_partition *p) { return p->retention.is_blocked; }
+const char *cnk_housekeeping_retention_blocker(const cnk_partition *p) { return p->retention.blocker; }
+
+void cnk_housekeeping_retention_unblock(cnk_partition *p) {
+    cnk_free(p->retention.blocker);
+    p->retention.blocker = NULL;
+}
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
 
@@ -272,8 +290,26 @@ static void on_due(cnk_deadline *deadline) {
         round_later(r);
 }
 
+/* Nobody may have chosen to keep these records for ever, as in a program's directory or a dead-letter topic. */
+static void tell_of_unbounded(cnk_retention *r) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(r->shard->image, &r->unbounded_id);
+    const bool is_due =
+        topic && r->unbounded_bytes >= UNBOUNDED_BYTES_MIN && cnk_housekeeping_limits_room_is_short(r->shard);
+
+    if (r->unbounded_name[0] && !(is_due && strcmp(r->unbounded_name, topic->name) == 0))
+        cnk_shard_problem_clear(r->shard, CNK_PROBLEM_NO_RETENTION, r->unbounded_name);
+    snprintf(r->unbounded_name, sizeof r->unbounded_name, "%s", is_due ? topic->name : "");
+
+    if (is_due)
+        cnk_shard_problem(r->shard, CNK_PROBLEM_NO_RETENTION, topic->name,
+                          "disk space is low, and topic %s keeps its records for ever: %llu MB in one partition",
+                          topic->name, (unsigned long long)(r->unbounded_bytes / 1000000));
+    r->unbounded_bytes = 0;
+}
+
 static void round_over(cnk_retention *r) {
     const uint64_t now_ns = cnk_shard_now_ns(r->shard);
+    if (!r->changed_only) tell_of_unbounded(r);
     if (r->changed_only && r->trimmed) cnk_housekeeping_expiry_log_flush(r->shard); /* somebody may be waiting */
 
     if (!r->changed_only && now_ns >= r->next_step_ns) {
@@ -371,13 +407,27 @@ static bool examine(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *to
 
     p->retention.only_warns = false;
     r->purpose = SEARCH_EXPIRE;
-    return search(r, p, topic, allowed_keep(r, plan));
+    cnk_log_keep keep = allowed_keep(r, plan);
+    if (p->retention.blocker && !cnk_meta_retention_group(topic) &&
+        cnk_log_bytes(cnk_replica_log(p->replica)) > keep.bytes)
+        keep.since_ms = 0;
+    return search(r, p, topic, keep);
 }
 
 /* Other nodes may come to agree with this one's retention at any time, so the topic's own settings count. */
 static void note_pace(cnk_retention *r, const cnk_topic_settings *s) {
     const int64_t ms = s->frees_space ? DISK_LOOK_MS * STEPS : s->retention_ms;
     if (s->delete_ && ms >= 0 && ms < r->shortest_ms) r->shortest_ms = ms;
+}
+
+static void note_unbounded(cnk_retention *r, const cnk_partition *p, const cnk_meta_topic *topic) {
+    const cnk_topic_settings *s = &topic->settings;
+    const uint64_t bytes = cnk_log_bytes(cnk_replica_log(p->replica));
+    if (r->changed_only || topic->internal || s->compact || s->stored || s->frees_space) return;
+    if (s->retention_ms >= 0 || s->retention_bytes >= 0 || bytes <= r->unbounded_bytes) return;
+
+    r->unbounded_bytes = bytes;
+    r->unbounded_id = topic->id;
 }
 
 /* Returns whether the wait is over for a limit that has warned. */
@@ -408,6 +458,7 @@ static bool look(cnk_retention *r, cnk_partition *p) {
     const cnk_meta_topic *topic = topic_of(p);
     if (topic == NULL) return false;
     note_unscheduled(p, topic);
+    note_unbounded(r, p, topic);
 
     const retention_plan plan = plan_of(r, p, topic);
     const bool changed = has_wait_ended(p, &plan) || p->retention.changed;
@@ -430,8 +481,9 @@ static bool look(cnk_retention *r, cnk_partition *p) {
 
     const int64_t bytes = plan.of[CNK_LIMIT_BYTES].rule;
     const bool is_large = bytes >= 0 && cnk_log_bytes(log) > (uint64_t)bytes;
-    const bool counts_again = plan.of[CNK_LIMIT_AGE].cause != CNK_HOLD_NONE && cnk_meta_retention_group(topic) &&
-                              !(p->retention.warned & 1u << CNK_LIMIT_AGE);
+    const bool has_jobs = cnk_meta_retention_group(topic) || cnk_housekeeping_age_waits_for_workers(r->shard, topic);
+    const bool counts_again =
+        plan.of[CNK_LIMIT_AGE].cause != CNK_HOLD_NONE && has_jobs && !(p->retention.warned & 1u << CNK_LIMIT_AGE);
     const bool is_due = counts_again || cnk_shard_wall_ms(r->shard) >= p->retention.due_ms;
     const bool is_old = plan.of[CNK_LIMIT_AGE].rule >= 0 && is_due;
     return (is_large || is_old || plan.frees_space) && examine(r, p, topic, &plan, CNK_LIMIT_AGE);
@@ -536,12 +588,13 @@ static bool is_still_allowed(const cnk_retention *r, const retention_plan *plan,
     return k->keep.since_ms <= allowed.since_ms && k->keep.bytes >= allowed.bytes;
 }
 
-static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked) {
+static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker) {
     cnk_retention *r = p->shard->retention;
     const retention_plan plan = plan_of(r, p, topic);
 
-    p->retention.is_blocked = is_blocked;
-    if (is_blocked) {
+    cnk_housekeeping_retention_unblock(p);
+    if (blocker) {
+        p->retention.blocker = cnk_strdup(blocker);
         p->retention.due_ms = 0; /* the next round sees the workers' progress */
         cnk_housekeeping_expiry_log_watch(p->shard);
     }
@@ -568,13 +621,13 @@ static void warn_of_finished(cnk_partition *p, const cnk_meta_topic *topic, cnk_
     if (p->retention.warned) due_in(p->shard->retention, DISK_LOOK_MS * UINT64_C(1000000));
 }
 
-static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked) {
-    (void)is_blocked;
+static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker) {
+    (void)blocker;
     warn_of_finished(p, topic, CNK_LIMIT_AGE, k);
 }
 
-static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, bool is_blocked) {
-    (void)is_blocked;
+static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker) {
+    (void)blocker;
     warn_of_finished(p, topic, CNK_LIMIT_BYTES, k);
 }
 
@@ -587,11 +640,11 @@ static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
 
     const retention_plan plan = plan_of(r, p, topic);
     const int64_t records = k.start - cnk_log_start(cnk_replica_log(p->replica));
-    const char *group = cnk_meta_retention_group(topic);
+    const bool may_be_unfinished = cnk_housekeeping_may_be_unfinished(p, topic, &k);
 
     if (r->purpose == SEARCH_COUNT) {
-        if (group && records > 0)
-            cnk_housekeeping_unfinished_check(&r->counts[r->counted], p, group, &k);
+        if (may_be_unfinished)
+            cnk_housekeeping_unfinished_check(&r->counts[r->counted], p, topic, &k);
         else
             warn(p, topic, r->counted, &k);
         return examine(r, p, topic, &plan, r->counted + 1);
@@ -602,13 +655,13 @@ static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
     if (plan.frees_space && k.oldest_ms > 0 && (r->oldest_ms == 0 || k.oldest_ms < r->oldest_ms))
         r->oldest_ms = k.oldest_ms;
 
-    if (group && records > 0) {
+    if (may_be_unfinished) {
         schedule(p, &plan.of[CNK_LIMIT_AGE], -1); /* expired records may stay */
-        cnk_housekeeping_unfinished_check(&r->unfinished, p, group, &k);
+        cnk_housekeeping_unfinished_check(&r->unfinished, p, topic, &k);
         return false;
     }
 
-    p->retention.is_blocked = false;
+    cnk_housekeeping_retention_unblock(p);
     schedule(p, &plan.of[CNK_LIMIT_AGE], k.oldest_ms);
     if (records > 0) trim(r, p, topic, &plan, &k);
     return false;

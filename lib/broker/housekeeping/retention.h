@@ -30,7 +30,9 @@ void cnk_housekeeping_retention_check_backlog(cnk_partition *p);
 void cnk_housekeeping_retention_survey(cnk_shard *first);
 /* Returns a bit for each cnk_limit whose wait spared records at the last look. */
 unsigned cnk_housekeeping_retention_waits(const cnk_partition *p);
-/* Returns whether retention.group kept expired records at the last look. */
-bool cnk_housekeeping_retention_is_blocked(const cnk_partition *p);
+/* Returns the group that kept expired records at the last look, as in unfinished.h, or NULL. */
+const char *cnk_housekeeping_retention_blocker(const cnk_partition *p);
+/* Forgets that group, as before the partition is freed. */
+void cnk_housekeeping_retention_unblock(cnk_partition *p);
 
 #endif

@@ -388,6 +388,19 @@ static void on_deadline(cnk_deadline *deadline) {
     advance(state);
 }
 
+/* The next fetch would ask anew, so the client would never hear that it is beyond the end. The answer takes a round trip, or
+ * an election's timeout. */
+static bool awaits_leadership(const cnk_fetch_state *state) {
+    for (size_t i = 0; i < state->sub_count; i++)
+        if (state->subs[i].any_doubt) return true;
+    return false;
+}
+
+static bool must_wait(const cnk_fetch_state *state) {
+    if (state->finishing || state->canceled) return false;
+    return (!state->expired && !enough(state, state->op->min_bytes) && !state->hurried) || awaits_leadership(state);
+}
+
 static void advance(cnk_fetch_state *state) {
     if (state->collecting > 0 || state->jobs > 0 || state->done) return;
     if (cnk_list_linked(&state->cold_node)) { /* waits for room for its cold reads */
@@ -395,8 +408,7 @@ static void advance(cnk_fetch_state *state) {
         complete(state);
         return;
     }
-    while (!state->finishing && !state->canceled && !state->expired && !enough(state, state->op->min_bytes) &&
-           !state->hurried) {
+    while (must_wait(state)) {
         if (!state->waiting) cnk_counter_add(&state->home->stats.waiting_fetches, 1);
         state->waiting = true;
         if (!collect_woken(state) || state->collecting > 0) return;

@@ -95,6 +95,7 @@ struct cnk_subfetch {
     uint64_t tenant, counted; /* of the fetch; the bytes in its share of that cap */
     uint64_t bytes;           /* that count toward min_bytes: hot and cold, of all wants */
     bool any_error, any_redirect;
+    bool any_doubt;   /* a want is beyond the end, and its leader has asked whether it still leads */
     bool any_short;   /* a want has more data than one read brings, so waiting would add nothing */
     const char *rack; /* of the fetch */
     cnk_text listener;

@@ -18,7 +18,7 @@
 static void clear(cnk_subfetch *g);
 static void collect_want(cnk_subfetch *g, cnk_fetch_want *w);
 static int list_aborted(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log);
-static int check_want(const cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **ret_partition);
+static int check_want(cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **ret_partition);
 static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log);
 static int add_hot(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piece);
 static int add_file(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piece);
@@ -101,7 +101,7 @@ static void clear(cnk_subfetch *g) {
     cnk_counter_sub(&g->owner->stats.pinned_bytes, g->pinned);
     g->slab_count = g->slice_count = g->piece_count = g->aborted_count = 0;
     g->pinned = g->bytes = 0;
-    g->any_error = g->any_redirect = g->any_short = false;
+    g->any_error = g->any_redirect = g->any_doubt = g->any_short = false;
     g->woken = g->wakes_sent != atomic_load_explicit(&g->wakes_seen, memory_order_relaxed);
 }
 
@@ -173,7 +173,7 @@ static int list_aborted(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) 
     return 0;
 }
 
-static int check_want(const cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **ret_partition) {
+static int check_want(cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **ret_partition) {
     const cnk_shard *shard = g->owner;
     int rc = cnk_shard_route_partition(shard, w->read.stream, ret_partition);
     if (rc == 0 && shard->stopping) rc = CHRONIK_ESHUTDOWN;
@@ -187,7 +187,10 @@ static int check_want(const cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **
     const cnk_log *log = cnk_replica_log((*ret_partition)->replica);
     if (w->read.offset < cnk_log_start(log)) return CHRONIK_EOFFSETRANGE;
     if (w->read.offset <= cnk_log_end(log)) return 0; /* R7: between the watermark and the end is fine */
-    return !g->any_replica && cnk_shard_route_raise_doubt(*ret_partition, &w->doubt) ? 0 : CHRONIK_EOFFSETRANGE;
+    if (g->any_replica || !cnk_shard_route_raise_doubt(*ret_partition, &w->doubt)) return CHRONIK_EOFFSETRANGE;
+
+    g->any_doubt |= (*ret_partition)->confirm.busy;
+    return 0;
 }
 
 /* Small answers that nobody reads hold little, but much of the WAL's memory with it, and that is capped too. The last part of

@@ -230,6 +230,7 @@ static const cnk_field listed_fields[] = {
     {CNK_FIELD(2, TEXT, cnk_coord_listed, protocol_type)},
     {CNK_FIELD(3, UINT, cnk_coord_listed, state), .limit = CNK_COORD_STATES},
     {CNK_FIELD(4, UINT, cnk_coord_listed, type), .limit = CNK_GROUP_TYPES},
+    {CNK_FIELD(5, UUID, cnk_coord_listed, topic)},
     {0},
 };
 

@@ -18,6 +18,8 @@ static const cnk_field asked[] = {{CNK_FIELD(1, TEXT, cnk_produce_args, transact
                                   {CNK_FIELD(5, UINT, cnk_produce_args, key), .must = true},
                                   {CNK_FIELD(6, UINT, cnk_produce_args, key_tag), .must = true},
                                   {CNK_FIELD(7, BOOL, cnk_produce_args, only_looks), .must = true},
+                                  {CNK_FIELD(8, UINT, cnk_produce_args, key_body)},
+                                  {CNK_FIELD(9, INT, cnk_produce_args, key_partitions)},
                                   {0}};
 
 static const cnk_field fault[] = {
@@ -31,6 +33,7 @@ static const cnk_field answered[] = {{CNK_FIELD(1, BOOL, cnk_produce_args, appen
                                      {CNK_FIELD(6, INT, cnk_produce_args, duplicate_count), .must = true},
                                      {CNK_FIELD(7, TEXT, cnk_produce_args, why)},
                                      {CNK_FIELD_ITEMS(8, cnk_produce_args, faults, fault_count, fault)},
+                                     {CNK_FIELD(9, UINT, cnk_produce_args, duplicate_body)},
                                      {0}};
 
 static int may(const cnk_context *context, const cnk_meta_topic *topic, const void *args) {
@@ -61,6 +64,7 @@ static void on_done(cnk_produce *op) {
     s->args.start_offset = part->log_start_offset;
     s->args.end_offset = part->end_offset;
     s->args.duplicate_count = part->duplicate_count;
+    s->args.duplicate_body = part->duplicate_body;
     if (part->faults) list_faults(s);
     cnk_request_forward_answer(op->arg, part->error, NULL, 0);
 }
@@ -87,6 +91,8 @@ static void serve(cnk_forwarded *call) {
                           .transactional_id = s->args.transactional_id,
                           .key = s->args.key,
                           .key_tag = s->args.key_tag,
+                          .key_body = s->args.key_body,
+                          .key_partitions = s->args.key_partitions,
                           .only_looks = s->args.only_looks,
                           .list_faults = true,
                           .forwarded = true,

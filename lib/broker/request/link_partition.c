@@ -59,10 +59,29 @@ const cnk_log_link *cnk_link_partition_state(const cnk_partition *p) {
     return state && state->len > 0 && state->forwards == (p->link.mark == CNK_TOPIC_FORWARDED) ? state : NULL;
 }
 
+static int64_t stored_source_end(const cnk_partition *p) {
+    const cnk_log_link *state = cnk_log_link_newest(cnk_link_partition_log(p));
+    return state && !state->forwards ? state->confirmed : 0;
+}
+
+static int64_t source_end_max(const cnk_partition *p) {
+    const int64_t stored = stored_source_end(p);
+    return stored > p->link.source_end_max ? stored : p->link.source_end_max;
+}
+
+bool cnk_link_partition_hear(cnk_partition *p, int64_t source_end) {
+    p->link.source_end = source_end;
+    if (source_end > p->link.source_end_max) p->link.source_end_max = source_end;
+
+    const int64_t near = source_end - CNK_OFFSET_GAP / 4;
+    return near > cnk_log_end(cnk_link_partition_log(p)) && near > stored_source_end(p);
+}
+
 int cnk_link_partition_store(cnk_partition *p, int64_t confirmed, const void *bytes, size_t len, uint64_t *ret_index) {
     CNK_ASSERT(p->link.led && len <= CNK_LOG_LINK_BYTES_MAX);
     cnk_log_link state = {
         .forwards = p->link.mark == CNK_TOPIC_FORWARDED, .confirmed = confirmed, .len = (uint16_t)len};
+    if (!state.forwards) state.confirmed = source_end_max(p);
     if (len > 0) memcpy(state.bytes, bytes, len);
     if (confirmed < cnk_log_link_held(cnk_link_partition_log(p))) p->link.room = 0;
     return propose_state(p, &state, ret_index);
@@ -120,7 +139,7 @@ static uint32_t leaps_of(const cnk_partition *p) {
 /* The lag may be longer than a leap, as when the source has a gap of its own that is not copied yet. Half a gap is left
  * for the records that the source has got since. */
 static bool is_near_lost_offsets(const cnk_partition *p) {
-    return leaps_of(p) > 0 && cnk_log_end(cnk_link_partition_log(p)) < p->link.source_end_max + CNK_OFFSET_GAP / 2;
+    return leaps_of(p) > 0 && cnk_log_end(cnk_link_partition_log(p)) < source_end_max(p) + CNK_OFFSET_GAP / 2;
 }
 
 /* L7, L8. A refused append brings another turn. */

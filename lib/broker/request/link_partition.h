@@ -26,8 +26,11 @@ const cnk_log_link *cnk_link_partition_state(const cnk_partition *p);
  * entry takes the WAL's reserve, so it is written on a full disk too. */
 int cnk_link_partition_store(cnk_partition *p, int64_t confirmed, const void *bytes, size_t len, uint64_t *ret_index);
 
-/* ---- follow. The worker also keeps p->link.caught_up_ns, .source_end and .source_end_max up to date. ---- */
+/* ---- follow. The worker also keeps p->link.caught_up_ns up to date. ---- */
 
+/* Notes the source's end. Returns true if the state must be stored now: the source has a gap that is not copied yet, and a forced
+ * promotion must leap over it also after a restart. */
+bool cnk_link_partition_hear(cnk_partition *p, int64_t source_end);
 /* Appends a parsed batch or marker of the source. It also returns cnk_log_check_copy's errors, and ETOOLARGE if the WAL
  * takes no such entry. max.message.bytes does not apply. */
 int cnk_link_partition_copy(cnk_partition *p, const cnk_batch *batch);

@@ -25,6 +25,7 @@ typedef struct cnk_produce_part {
     const char *error_text;   /* a sentence, or NULL. It is constant, or lives in `faults` */
     cnk_record_fault *faults; /* with `list_faults`, all records at fault; the caller's to free (cnk_free), or NULL */
     uint32_t fault_count;
+    uint32_t duplicate_body; /* the `key_body` of the first batch; 0: the leader does not know it */
     int32_t duplicate_count; /* with a key: the records of the first batch, which is at `base_offset`; 0: this is it */
     int64_t base_offset, log_append_time_ms, log_start_offset; /* -1: none */
     int64_t end_offset;                                        /* with ECONFLICT: the log's committed end */
@@ -62,8 +63,11 @@ struct cnk_produce {
     int16_t version;           /* of Kafka's Produce; in-process: CNK_PRODUCE_VERSION_INTERNAL */
     cnk_text transactional_id; /* of transactional batches; p NULL: none */
     uint64_t key;              /* an idempotency key from cnk_produce_key; 0: none */
-    uint16_t key_tag;          /* describes the request that has the key; 0: any fits */
-    bool only_looks;           /* for the key: no batch is stored */
+    bool refuses_expired;      /* a batch with a record that is past the topic's retention gets EINVALIDTIMESTAMP */
+    int32_t key_partitions; /* with a key: the topic's partitions when the batches were placed; 0: they do not matter */
+    uint32_t key_body;      /* with a key: a hash of the request's body; 0: none */
+    uint16_t key_tag;       /* describes the request that has the key; 0: any fits */
+    bool only_looks;        /* for the key: no batch is stored */
     bool list_faults;
     bool
         certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop, or ESTORAGE */

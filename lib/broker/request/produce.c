@@ -28,6 +28,7 @@
 #include "broker/request/link_events.h"
 #include "broker/request/op_produce.h"
 #include "broker/request/produce.h"
+#include "broker/request/produce_age.h"
 #include "broker/request/produce_convert.h"
 #include "broker/request/produce_guard.h"
 #include "broker/request/produce_queue.h"
@@ -35,13 +36,20 @@
 #include "broker/shard/early_ack.h"
 #include "broker/shard/features.h"
 #include "broker/shard/isr.h"
+#include "broker/shard/problems.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "platform/base/offset_gap.h"
 #include "replication/meta/deleted.h"
+#include "replication/meta/machine_topic.h"
+#include "replication/meta/producer_floor.h"
 #include "replication/meta/validation.h"
+#include "replication/replica/link.h"
 #include "replication/replica/restored.h"
+#include "storage/backup/backup.h"
 #include "storage/backup/read_only.h"
+#include "storage/log/link.h"
 #include "storage/record/message_set.h"
 #include "storage/record/scan.h"
 
@@ -69,7 +77,7 @@ enum {
 };
 
 static int check_part(cnk_shard *shard, const cnk_produce *op, cnk_produce_part *part);
-static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
+static INLINED int validate(cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
                             cnk_produce_part *part);
 static bool needs_conversion(const cnk_produce_part *part);
 static void run_at_owner(chronik_post *post);
@@ -326,7 +334,7 @@ static __attribute__((noinline)) int scan_or_defer(int rc, const cnk_meta_topic 
     return part->unopened ? cnk_batch_parse(part->data, part->len, &part->batch) : rc;
 }
 
-static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
+static INLINED int validate(cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
                             cnk_produce_part *part) {
     cnk_batch_rules rules = cnk_produce_rules(shard, &topic->settings, op->version);
     cnk_batch_fault fault = {.record = -1};
@@ -361,6 +369,7 @@ static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const
         if (rc == CHRONIK_EINVALIDTIMESTAMP) cnk_shard_problem_timestamp(part->op->shard, topic);
         return rc;
     }
+    if (!op->forwarded && (rc = cnk_produce_check_age(shard, topic, part, rules.now_ms)) != 0) return rc;
     return cnk_batch_transactional(&part->batch) && !op->transactional_id.p ? CHRONIK_ETXNIDAUTH : 0;
 }
 
@@ -589,10 +598,24 @@ static cnk_log_key key_of(cnk_shard *shard, const cnk_produce *op, bool only_loo
     return (cnk_log_key){op->key, now_ms, op->key_tag, only_looks};
 }
 
+/* An earlier try that knew of more partitions has asked this one first, and may then have stored the batch elsewhere (N14). */
+static bool is_placed_by_old_metadata(cnk_partition *p, const cnk_produce *op) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    if (topic && topic->partition_count > p->key_partitions) p->key_partitions = topic->partition_count;
+    if (op->key_partitions > p->key_partitions) p->key_partitions = op->key_partitions;
+
+    return op->key_partitions > 0 && op->key_partitions < p->key_partitions;
+}
+
 static int propose_keyed(cnk_partition *p, cnk_produce_part *part, int64_t stamp, cnk_replica_place *ret_place) {
-    const cnk_log_key key = key_of(p->shard, part->op, part->op->only_looks);
+    const bool is_stale = is_placed_by_old_metadata(p, part->op);
+    const cnk_log_key key = key_of(p->shard, part->op, part->op->only_looks || is_stale);
     part->duplicate_count = 0;
     const int rc = cnk_replica_propose_keyed(p->replica, &part->batch, key, stamp, ret_place, &part->duplicate_count);
+    if (rc == CHRONIK_ENOTFOUND && is_stale) return CHRONIK_EINVALIDPARTITIONS;
+
+    if (rc == 0) cnk_log_key_body_set(cnk_replica_log(p->replica), key.hash, part->op->key_body);
+    if (rc == CHRONIK_EDUPLICATE) part->duplicate_body = cnk_log_key_body(cnk_replica_log(p->replica), key.hash);
     if (rc == CHRONIK_EDUPLICATE) cnk_counter_add(&p->shard->stats.key_duplicates, 1);
     const bool may_be_stale = rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECONFLICT; /* another leader may know better */
     return may_be_stale && cnk_shard_route_raise_doubt(p, &part->doubt) ? CHRONIK_EAGAIN : rc;
@@ -644,6 +667,50 @@ static __attribute__((noinline)) int check_schedule(cnk_partition *p, cnk_produc
     return rc;
 }
 
+/* Nothing that a retry may need is forgotten to make room, so only a new producer or key can be refused. */
+static __attribute__((noinline)) int check_idempotence_limit(cnk_partition *p, cnk_produce_part *part) {
+    cnk_log *log = cnk_replica_log(p->replica);
+    const bool has_key = part->op->key != 0;
+    if (has_key ? cnk_log_takes_key(log, cnk_shard_wall_ms(p->shard))
+                : cnk_log_takes_producer(log, part->batch.producer_id))
+        return 0;
+    if (has_key && adds_nothing(p, part)) return 0;
+
+    part->error_text = has_key ? "The node has reached its limit of recent idempotency keys. Try again later"
+                               : "The node has reached its limit of recent idempotent producers. Try again later, and "
+                                 "reuse producers";
+    cnk_shard_problem(p->shard, CNK_PROBLEM_IDEMPOTENCE_LIMIT, has_key ? "keys" : "producers",
+                      "new %s are refused, since those that may still retry have reached the limit",
+                      has_key ? "idempotency keys" : "idempotent producers");
+    return has_key ? CHRONIK_EBUSY : CHRONIK_EPOLICY;
+}
+
+/* A recovery may have lost machines of this name, or their deletions. Each recovery lets the producer ids leap. */
+static int64_t gaps_of_recoveries(const cnk_shard *shard) {
+    enum { GAPS_EACH = 32, REPAIRS_PER_RESTORE = 8 };
+    const int64_t next =
+        cnk_meta_producer_next(shard->image->next_producer_id, cnk_shard_producer_floor(shard->broker));
+    const int64_t restores = next >> CNK_BACKUP_PRODUCER_BITS;
+    const int64_t repairs = next % CNK_META_PRODUCER_MARK / CNK_META_PRODUCER_LEAP;
+    return (restores * REPAIRS_PER_RESTORE + repairs) * GAPS_EACH;
+}
+
+/* A member whose state is from an earlier machine of this name then stands within a gap, and is refused. */
+static __attribute__((noinline)) int skip_retired_offsets(cnk_partition *p) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    const int64_t gaps = topic ? cnk_meta_machine_gaps(p->shard->image, topic) + gaps_of_recoveries(p->shard) : 0;
+    const int64_t first = gaps * CNK_OFFSET_GAP;
+
+    int rc = 0;
+    for (int64_t end; rc == 0 && (end = cnk_log_end(cnk_replica_log(p->replica))) < first;) {
+        uint8_t bytes[CNK_BATCH_HEADER_BYTES];
+        cnk_batch filler;
+        cnk_log_filler(end, CNK_OFFSET_GAP, bytes, &filler);
+        rc = cnk_replica_propose_copy(p->replica, &filler, 0);
+    }
+    return rc;
+}
+
 /* EAGAIN: it is still the caller's; else it waits for its commit or for a claim, or is answered. */
 static int propose(cnk_partition *p, cnk_produce_part *part) {
     cnk_replica_place place = {0, -1, -1};
@@ -667,6 +734,8 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
         rc = CHRONIK_EOUTOFORDER;
     if (rc == 0 && p->link.mark != CNK_TOPIC_UNLINKED) rc = check_link(p, part);
     if (rc == 0 && p->schedules) rc = check_schedule(p, part);
+    if (rc == 0 && p->has_commands) rc = skip_retired_offsets(p);
+    if (rc == 0 && cnk_log_is_at_idempotence_limit(cnk_replica_log(p->replica))) rc = check_idempotence_limit(p, part);
     if (rc == 0)
         rc = part->op->key != 0 ? propose_keyed(p, part, stamp, &place)
                                 : cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);

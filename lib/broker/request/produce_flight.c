@@ -62,6 +62,8 @@ cnk_flight *cnk_produce_flight_new(cnk_list *waiting) {
                                       .expected_end = first->compares ? first->expected_end : 0,
                                       .key = first->op->key,
                                       .key_tag = first->op->key_tag,
+                                      .key_body = first->op->key_body,
+                                      .key_partitions = first->op->key_partitions,
                                       .only_looks = first->op->only_looks};
     /* All of a caller's bytes go, so that the leader sees a second batch behind the first. */
     const size_t len = flight->batch.data == first->data ? first->len : flight->batch.len;
@@ -131,6 +133,7 @@ void cnk_produce_flight_report(cnk_flight *flight) {
             part->log_append_time_ms = args->append_time_ms;
             part->log_start_offset = args->start_offset;
             part->duplicate_count = args->duplicate_count;
+            part->duplicate_body = args->duplicate_body;
             offset += (uint64_t)part->batch.count;
         } else if (flight->error == CHRONIK_ECONFLICT) {
             part->end_offset = args->end_offset;

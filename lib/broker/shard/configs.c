@@ -13,6 +13,7 @@
 #include "platform/base/json.h"
 #include "replication/meta/extensions.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/view_topic.h"
 
@@ -80,13 +81,16 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         if (rc != 0) return rc;
     }
     for (size_t i = 0; i < t->config_count; i++) {
+        const bool is_source = cnk_meta_letter_source(t->configs[i].name) != NULL;
         const cnk_config_row row = {.name = t->configs[i].name,
                                     .value = t->configs[i].value,
                                     .type = CNK_CONFIG_STRING,
                                     .source = CNK_SOURCE_TOPIC,
                                     .read_only = true,
-                                    .doc = "Part of a materialized view; see chronik-views(7)."};
-        if (!cnk_meta_is_view_option(row.name) || cnk_shard_hides_option(context, t, row.name)) continue;
+                                    .doc = is_source ? "Readers also need READ on this topic of jobs."
+                                                     : "Part of a materialized view; see chronik-views(7)."};
+        if (!is_source && (!cnk_meta_is_view_option(row.name) || cnk_shard_hides_option(context, t, row.name)))
+            continue;
         const int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
@@ -96,9 +100,14 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
 int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
                              void *arg) {
     const cnk_meta_group *own = cnk_meta_group_find(shard->image, group);
+    const cnk_group_settings s = cnk_meta_group_settings(shard->image, group);
     cnk_topic_option o;
     int rc = 0;
     for (size_t it = 0; rc == 0 && cnk_group_option_next(&it, &o);) {
+        if (!s.dead_letter_topic_set && strcmp(o.name, CNK_GROUP_DEAD_LETTER_TOPIC) == 0)
+            o.default_value = s.dead_letter_topic;
+        if (!s.dead_letter_topic_set && strcmp(o.name, CNK_GROUP_DEAD_LETTER_COPY) == 0) o.default_value = "true";
+
         cnk_config_row row = {.name = o.name, .type = o.type, .doc = o.doc};
         for (size_t i = 0; own && i < own->config_count; i++)
             if (strcmp(own->configs[i].name, o.name) == 0)

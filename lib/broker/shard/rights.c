@@ -9,6 +9,7 @@
 #include "broker/shard/shard.h"
 #include "broker/shard/standing.h"
 #include "replication/cluster/guards.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/users.h"
 
@@ -111,11 +112,27 @@ static bool ask(const cnk_asker *asker, bool open, cnk_right right, cnk_resource
     return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && open);
 }
 
+static bool may_read_sources(const cnk_asker *asker, bool open, cnk_text name, const cnk_meta_topic *topic) {
+    if (!topic) topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
+
+    for (size_t i = 0; topic && i < topic->config_count; i++) {
+        const char *source = cnk_meta_letter_source(topic->configs[i].name);
+        if (source && !ask(asker, open, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(source))) return false;
+    }
+    return true;
+}
+
+static bool decide_by_acls(const cnk_asker *asker, bool open, cnk_right right, cnk_resource resource, cnk_text name,
+                           const cnk_meta_topic *topic) {
+    return ask(asker, open, right, resource, name) &&
+           (right != CNK_RIGHT_READ || resource != CNK_RESOURCE_TOPIC || may_read_sources(asker, open, name, topic));
+}
+
 static bool decide(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name,
                    const cnk_meta_topic *topic) {
     const cnk_standing standing = cnk_shard_standing(asker);
     return standing.super ? may_without_acls(asker, right, resource, name, topic)
-                          : ask(asker, standing.open, right, resource, name);
+                          : decide_by_acls(asker, standing.open, right, resource, name, topic);
 }
 
 bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
@@ -202,7 +219,8 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
     }
     if (!(asker->known[at].asked & bit)) {
         asker->known[at].asked |= bit;
-        if (ask(asker, asker->open, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len}))
+        if (decide_by_acls(asker, asker->open, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len},
+                           topic))
             asker->known[at].allowed |= bit;
     }
     return asker->known[at].allowed & bit;

@@ -61,6 +61,11 @@ static const char *named_value(const cnk_meta_options *options, unsigned option)
     return options->broker_value(options->arg, name_of(option));
 }
 
+/* chronikd fixes the default of undo.ms when it founds a directory. */
+static bool is_of_a_daemon(const cnk_meta_image *head, const cnk_rules *rules) {
+    return cnk_meta_broker_config(head, CNK_META_FOUNDED, name_of(UNDO)) && !(rules->remembered & 1u << UNDO);
+}
+
 static void remember_named(const cnk_meta_image *head, const cnk_meta_options *options, cnk_rules *rules,
                            directory_defaults *d) {
     for (unsigned option = 0; option < REMEMBERED_COUNT; option++) {
@@ -69,8 +74,8 @@ static void remember_named(const cnk_meta_image *head, const cnk_meta_options *o
         const uint16_t bit = (uint16_t)(1u << option);
         if (named == NULL) continue;
 
-        /* The default of undo.ms that chronikd has fixed at the founding is never lowered. */
-        const bool is_founders = option == UNDO && stored && !(rules->remembered & bit);
+        /* The founder's default is never lowered. */
+        const bool is_founders = option == UNDO && is_of_a_daemon(head, rules);
         if (is_founders && strtoll(named, NULL, 10) <= strtoll(stored, NULL, 10)) continue;
 
         const char *value = default_for(option, named);
@@ -90,6 +95,21 @@ static void keep_unnamed(const cnk_meta_image *head, const cnk_meta_options *opt
             rules->keeps.value[option] = recorded.value[option];
 }
 
+/* A program's records do not expire unless it says so. In a cluster, one program must not decide that for daemons of an
+ * earlier release, so only a program's founding counts there. */
+static void keep_records(const cnk_broker *broker, const cnk_meta_image *head, const cnk_rules *rules,
+                         directory_defaults *d) {
+    const char *name = name_of(CNK_KEEP_MS);
+    const bool is_founded_by_a_program =
+        head->rules ? cnk_meta_broker_config(head, CNK_META_FOUNDED, name_of(CNK_KEEP_OFFSETS_MINUTES)) != NULL
+                    : rules->from_birth;
+    if (is_of_a_daemon(head, rules) || (broker->nodes && !is_founded_by_a_program)) return;
+
+    if (!named_value(cnk_publisher_meta_options(broker->publisher), CNK_KEEP_MS) &&
+        !cnk_meta_broker_config(head, CNK_META_FOUNDED, name))
+        default_set(d, name, "-1");
+}
+
 static void update_defaults(const cnk_broker *broker, const cnk_meta_image *head, cnk_rules *rules,
                             directory_defaults *d) {
     const cnk_meta_options *options = cnk_publisher_meta_options(broker->publisher);
@@ -104,6 +124,7 @@ static void update_defaults(const cnk_broker *broker, const cnk_meta_image *head
         rules->keeps.value[CNK_KEEP_OFFSETS_MINUTES] = -1;
     }
 
+    keep_records(broker, head, rules, d);
     if (broker->nodes) return;
     if (head->rules) keep_unnamed(head, options, rules);
     remember_named(head, options, rules, d);

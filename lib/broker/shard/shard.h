@@ -75,6 +75,7 @@ typedef struct cnk_partition {
     bool was_lost;          /* its only replica was missing when the node halted (controller/halt.c) */
     bool deleted;           /* the topic can be restored: the replica goes on, and serves no client */
     bool schedules;         /* the topic has schedule.target */
+    bool has_commands;      /* of a state machine */
     bool damaged;           /* in a cluster: its replica is to be replaced */
     bool unwanted;          /* the metadata gives it to other nodes; controller/reassignment.c's */
     uint64_t backup_due;    /* on the leader: the try of a backup that a former member waits for; 0: none */
@@ -132,18 +133,23 @@ typedef struct cnk_partition {
         cnk_list waiting; /* parts whose entry is not committed yet, by index */
     } delete_records;
     struct {
-        cnk_list node;  /* in shard->expiry.partitions */
-        uint32_t round; /* the last that has looked at it */
-        int64_t bound;  /* the log's end at that look */
-        uint64_t index; /* of the entry proposed last in this term: an earlier one may have been cut off */
+        cnk_list node;   /* in shard->expiry.partitions */
+        uint32_t round;  /* the last that has looked at it */
+        int64_t bound;   /* the log's end at that look */
+        uint64_t index;  /* of the entry proposed last in this term: an earlier one may have been cut off */
+        int64_t led_end; /* the log's end when this node became the leader */
+        int64_t mark;    /* the log's end at `mark_ns`, for the limits on producers */
+        uint64_t mark_ns;
     } expiry;
+    int32_t key_partitions; /* the most that the topic is known to have, also from writes with a key */
     struct {
         int64_t due_ms;  /* not looked at for its age before */
         uint64_t index;  /* likewise, of the entry that moves the log's start */
         bool changed;    /* its options have, or it could not be cut yet: looked at before the next round */
         bool only_warns; /* that look deletes nothing */
         uint8_t warned;  /* a bit for each cnk_limit that waits, and whose records the log has counted */
-        bool is_blocked; /* retention.group kept expired records at the last look */
+        char
+            *blocker; /* the group that kept expired records at the last look, as in housekeeping/unfinished.h; owned */
     } retention;
     struct {
         int64_t empty_ms; /* it was empty when the holds up to this time began */
@@ -155,16 +161,15 @@ typedef struct cnk_partition {
         cnk_list offsets; /* parts of ListOffsets that wait for it */
     } confirm;
     struct {
-        int64_t from_ms;      /* not before */
-        uint32_t done_for;    /* the last call for all partitions that this one has had its turn for */
-        int64_t asked_end;    /* the log's end at the newest such call */
-        int64_t round_ms;     /* when its last round began */
-        uint32_t file_seq;    /* the WAL's file with its oldest record there, at the last look */
-        int64_t since_ms;     /* when that record came */
-        uint32_t corrections; /* of the clock, which the times of its tombstones have followed */
-        uint8_t warned;       /* as for retention */
-        bool has_failed;      /* in its last round */
-        bool is_erasing;      /* an erasure has asked for the round that removes its last tombstone */
+        int64_t from_ms;   /* not before */
+        uint32_t done_for; /* the last call for all partitions that this one has had its turn for */
+        int64_t asked_end; /* the log's end at the newest such call */
+        int64_t round_ms;  /* when its last round began */
+        uint32_t file_seq; /* the WAL's file with its oldest record there, at the last look */
+        int64_t since_ms;  /* when that record came */
+        uint8_t warned;    /* as for retention */
+        bool has_failed;   /* in its last round */
+        bool is_erasing;   /* an erasure has asked for the round that removes its last tombstone */
     } compaction;
     struct {
         bool busy;         /* a task of it is under way */
@@ -254,6 +259,10 @@ struct cnk_shard {
     } conversions;
     cnk_rope_pool *read_pool; /* memory of cold reads */
     cnk_deadline gap_at_end_look;
+    struct {
+        cnk_uuid topic_id;
+        int64_t second;
+    } told_expired; /* the last report of records that arrive expired */
     struct {
         cnk_deadline trim; /* set while there may be some to give back */
         chronik_job job;

@@ -9,7 +9,7 @@
  * Every partition of a topic with a commit has a row. Those without a commit and a member are not in the group's lag: "uncommitted" counts the ones with
  * messages, and "uncommitted_messages" their messages. "skipped", if present, is the part of a lag that a recovery has skipped.
  * A share group's rows also have the figures of client/queue_survey.h, and `next` is the oldest unfinished offset.
- * Its "dead_letter_topic" is "" if it has none, and null if the user may not describe that topic. A row has its commit's "metadata", if any.
+ * Its "dead_letter_topic" is "" if it has none or has not needed the default one yet, and null if the user may not describe that topic. A row has its commit's "metadata", if any.
  *
  *     DESCRIBE ─► OFFSET_FETCH ─► the partitions' ends ─► where their newest messages begin
  *
@@ -300,7 +300,11 @@ static void put_why(page_ask *ask) {
 }
 
 static void put_letter_topic(page_ask *ask) {
-    const char *name = cnk_meta_group_settings(cnk_shard_image(cnk_console_shard(ask)), ask->group).dead_letter_topic;
+    const cnk_meta_image *image = cnk_shard_image(cnk_console_shard(ask));
+    const cnk_group_settings s = cnk_meta_group_settings(image, ask->group);
+    const bool is_unused =
+        !s.dead_letter_topic_set && !cnk_meta_topic_by_name(image, s.dead_letter_topic, strlen(s.dead_letter_topic));
+    const char *name = is_unused ? "" : s.dead_letter_topic;
     const bool is_shown = !name[0] || cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_TOPIC, cnk_text_of(name));
     cnk_json_string(&ask->body, "dead_letter_topic", is_shown ? name : NULL);
 }

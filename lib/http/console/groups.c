@@ -15,11 +15,11 @@
 
 #include <stdlib.h>
 
+#include "broker/core/broker.h"
 #include "http/console/console.h"
 #include "http/console/gaps.h"
 #include "http/console/group.h"
 #include "http/console/history.h"
-#include "node/client/group_list.h"
 #include "node/runtime/caller.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
@@ -274,14 +274,14 @@ static void all_listed(cnk_group_list *list) {
         for (size_t i = 0; i < op->call.ret_group_count && !s->error; i++)
             s->error = group_add(ask, op, &op->call.ret_groups[i]);
     }
-    cnk_client_group_list_end(list);
+    cnk_request_group_list_end(list);
     go_on(ask);
 }
 
 void cnk_console_groups(page_ask *ask) {
     groups_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
     if (s) *s = (groups_state){.list = {.done = all_listed, .arg = ask}};
-    if (!s || cnk_client_group_list(cnk_console_shard(ask), cnk_console_step(ask), &ask->arena, &s->list) != 0) {
+    if (!s || cnk_request_group_list(cnk_console_shard(ask), cnk_console_step(ask), &ask->arena, &s->list) != 0) {
         ask->status = 503;
         ask->done(ask);
     }

@@ -64,14 +64,20 @@ static void sent(cnk_service_task *task) {
 
 static void on_drained(void *task) { cnk_service_task_cancel(task); }
 
-/* Returns "" if the group has none. */
-static const char *letter_topic_of(const take_call *t) {
-    return cnk_meta_group_settings(cnk_shard_image(t->call.task.shard), t->owner.group).dead_letter_topic;
+/* Returns whether the group has named a dead-letter topic, or has letters in the default one. */
+static bool has_letter_topic(const take_call *t, const cnk_group_settings *s) {
+    return s->dead_letter_topic_set ? s->dead_letter_topic[0] != 0
+                                    : cnk_api_topic(&t->call, s->dead_letter_topic) != NULL;
+}
+
+static cnk_group_settings settings_of(const take_call *t) {
+    return cnk_meta_group_settings(cnk_shard_image(t->call.task.shard), t->owner.group);
 }
 
 /* A shared worker stores its options once, so a later change of the group wins over its takes. */
 static void warn_of_letters(take_call *t) {
-    if (strcmp(letter_topic_of(t), t->take.letters) != 0)
+    const cnk_group_settings s = settings_of(t);
+    if (strcmp(s.dead_letter_topic, t->take.letters) != 0)
         cnk_json_string(&t->call.body, "warning",
                         "dead.letters is not in force, since another client has changed the group's dead-letter topic");
     else if (t->had_other_letters)
@@ -282,7 +288,8 @@ static void begin(cnk_api_call *call, const cnk_http_request *request) {
                                 .records_max = (int32_t)limit,
                                 .bytes_max = FETCH_BYTES,
                                 .until_ns = loop->ops->now_ns(loop->self) + (uint64_t)wait_ms * 1000000};
-    t->had_other_letters = letters.p && letter_topic_of(t)[0] && !cnk_text_is(letters, letter_topic_of(t));
+    const cnk_group_settings before = settings_of(t);
+    t->had_other_letters = letters.p && has_letter_topic(t, &before) && !cnk_text_is(letters, before.dead_letter_topic);
     cnk_writer_growing(&call->body, ANSWER_BYTES_MAX);
     cnk_json_object(&call->body, NULL);
     cnk_json_array(&call->body, "jobs");

@@ -120,10 +120,7 @@ static void on_appended(cnk_service_task *task) {
         duplicate |= o->duplicate;
     }
     cnk_json_array_end(w);
-    if (p->append.warning)
-        cnk_json_string(w, "warning", p->append.warning);
-    else if (p->append.has_expired)
-        cnk_json_string(w, "warning", CNK_EXPIRED_WARNING);
+    if (p->append.warning) cnk_json_string(w, "warning", p->append.warning);
     if (duplicate) cnk_json_bool(w, "duplicate", true);
     if (p->lines.key.schema && !p->lines.named[CNK_DECODE_KEY] && !duplicate)
         cnk_json_int(w, "key_schema_id", p->lines.key.id);

@@ -43,11 +43,6 @@ static void appended(cnk_service_task *task) {
     cnk_writer *w = &a->call.body;
 
     cnk_json_object(w, NULL);
-    if (a->append.has_expired)
-        cnk_json_string(w, "warning", CNK_EXPIRED_WARNING);
-    else if (cnk_api_header(a->call.request, "Idempotency-Key").p)
-        cnk_json_string(w, "warning", CNK_API_KEY_IGNORED);
-
     cnk_json_array(w, "partitions");
     for (const cnk_api_outcome *o = a->append.outcomes, *last = NULL; o; last = o, o = o->next) {
         const bool goes_on = last && last->partition == o->partition && !last->error == !o->error;

@@ -121,7 +121,7 @@ static const cnk_api_route routes[] = {
                 "true,\"description\":null}]}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/records", ADMIN_CHANGE, CHANGES, TOPIC, WRITE),
-     .handler = &cnk_rest_records_post, .flags = CNK_API_PRODUCE_QUOTA | CNK_API_IGNORES_KEY,
+     .handler = &cnk_rest_records_post, .flags = CNK_API_PRODUCE_QUOTA,
      .summary = "Append records. The answer has the first new offset of each partition",
      CNK_API_BODY("Records",
                   "{\"records\":[{\"key\":\"order-1\",\"value\":\"paid\",\"headers\":[[\"source\",\"shop\"]]}]}"),
@@ -251,7 +251,8 @@ static const cnk_api_route routes[] = {
 
     {CNK_API_ROUTE("POST", "/admin/erase", ADMIN_CHANGE, DISCARDS, CLUSTER, ALTER), .handler = &cnk_rest_erase,
      .variant = CNK_ERASE_BEGIN, .summary = "Remove the bytes of all deleted records, on all nodes", .status = 202,
-     .type = "Progress", .example = "{\"status\":\"erasing\"}"},
+     .flags = CNK_API_OPTIONAL_BODY, CNK_API_BODY("DeletedKeys", "{\"keys\":[\"alice\"]}"), .type = "Progress",
+     .example = "{\"status\":\"erasing\"}"},
 
     {CNK_API_ROUTE("GET", "/admin/compaction", ADMIN_READ, READS, CLUSTER, DESCRIBE), .handler = &cnk_rest_compaction,
      .flags = CNK_API_PLAIN_TEXT, CNK_API_PARAMETERS(ALL_NODES, CNK_API_PARTIAL),

@@ -390,8 +390,7 @@ void cnk_follow_copy_begin(follower *f, int64_t source_start, int64_t source_sta
     note_cleanup(&f->state, topic);
     f->is_stale = !is_empty && is_stale(f);
     f->state.leader_epoch = f->leader_epoch;
-    p->link.source_end = f->fetched.high_watermark;
-    if (p->link.source_end > p->link.source_end_max) p->link.source_end_max = p->link.source_end;
+    if (cnk_link_partition_hear(p, f->fetched.high_watermark)) cnk_follow_copy_save(f);
     cnk_follow_copy_unchanged(f);
     if (f->phase == FOLLOW_HALTED) return;
 

@@ -20,6 +20,7 @@
 #include "node/client/call_keyed.h"
 #include "node/client/client.h"
 #include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
 #include "platform/codec/codec.h"
 #include "replication/meta/features.h"
 #include "replication/meta/index_topic.h"
@@ -31,9 +32,7 @@ enum {
     RECORD_SLACK_BYTES = 14,   /* for the deltas of timestamp and offset, which a record has behind a batch's first */
     FEATURE_PAUSE_MS = 10,
     LEADER_PAUSE_MS = 100,
-    COMPARE_MS = 5000,       /* for the duplicates of one round */
-    RECALL_MOVED_MS = 2000,  /* for a partition's leader, after a recorded change; it covers a failover */
-    RECALL_DOUBTED_MS = 500, /* the same, if nothing shows a change */
+    COMPARE_MS = 5000, /* for the duplicates of one round */
     WHY_BYTES = 600
 };
 #define NO_RECORD CNK_API_NO_RECORD
@@ -43,9 +42,7 @@ enum {
 #define OTHER_REQUEST "this idempotency key has stored another number of records. Give each new request a new key"
 #define OTHER_BODY                                                                                                     \
     "this idempotency key has stored different records, so these are not stored. Give each new request a new key"
-#define NOT_RECALLED                                                                                                   \
-    "not all partitions were asked for this idempotency key. If this is a retry, and partitions were added or a key "  \
-    "schema was deleted, the records may be stored twice"
+#define OLD_METADATA "the topic has got more partitions, and this node has not heard of them yet; try again"
 #define NOT_COMPARED                                                                                                   \
     "this idempotency key has stored records that cannot be compared with these: they are deleted or unreadable, or "  \
     "a schema may have changed. If this request is no retry, send it with a new key"
@@ -74,6 +71,8 @@ typedef struct append_run {
     uint64_t deadline_ns;
     uint64_t key, round;
     uint16_t tag;                /* of the key */
+    uint32_t body;               /* the hash of the request's body, which leaders remember with the key */
+    int32_t partitions;          /* of the topic, if they have chosen where a record with a key goes; else 0 */
     bool is_spread;              /* some record's key chooses its partition */
     uint32_t key_partitions;     /* keys choose among so many */
     int64_t stamp_ms;            /* the timestamp of records that came without one */
@@ -93,7 +92,6 @@ typedef struct append_run {
     cnk_topic_setting target; /* of `topic` */
     cnk_list_offsets list;
     cnk_list_offsets_part end;
-    bool may_miss_earlier; /* an earlier try may be in a partition that was not asked */
 } append_run;
 
 static void find_topic(cnk_service_task *task);
@@ -194,6 +192,9 @@ static void report_differences(cnk_api_call *call) {
     cnk_api_append *a = call->append;
     const bool is_strict = cnk_conf_bool(call->rt->conf, CNK_CONF_HTTP_IDEMPOTENCY_STRICT);
     for (cnk_api_outcome *o = a->run->duplicates; o; o = o->next_duplicate) {
+        if (o->match == CNK_API_NOT_COMPARED && o->body)
+            o->match = o->body == a->run->body ? CNK_API_SAME : CNK_API_DIFFERENT;
+
         if (o->match == CNK_API_DIFFERENT && is_strict) {
             o->duplicate = false;
             set_error(o, CHRONIK_EPROTO, OTHER_BODY);
@@ -342,6 +343,8 @@ static void take_part(cnk_api_call *call, lane *l, const cnk_produce_part *part)
     const int error = is_known ? move_border(call, l->due, (uint32_t)part->duplicate_count) : part->error;
     if (error == CHRONIK_ECONFLICT) {
         fail_other_request(call->append->run, l);
+    } else if (error == CHRONIK_EINVALIDPARTITIONS && call->append->run->partitions) {
+        fail_lane(l, CHRONIK_EAGAIN, OLD_METADATA);
     } else if (part->error && part->fault_count > 0) {
         take_faults(call, l, part);
     } else if (error) {
@@ -351,12 +354,11 @@ static void take_part(cnk_api_call *call, lane *l, const cnk_produce_part *part)
         o->status = 504;
     } else {
         o->duplicate = is_known;
+        o->body = part->duplicate_body;
         o->state = CNK_API_STORED;
         o->status = 200;
         o->offset = part->base_offset;
         if (is_known) add_duplicate(call->append->run, o);
-        if (!is_known && call->append->run->may_miss_earlier && !call->append->warning)
-            call->append->warning = NOT_RECALLED;
         l->stored = l->due;
         l->due = l->due->later;
     }
@@ -438,6 +440,8 @@ static void send_round(cnk_service_task *task) {
                                  .timeout_ms = ms,
                                  .version = CNK_PRODUCE_VERSION_INTERNAL,
                                  .key_tag = run->tag,
+                                 .key_body = run->body,
+                                 .key_partitions = run->partitions,
                                  .list_faults = true,
                                  .joinable = !run->key,
                                  .parts = run->produce.parts,
@@ -493,7 +497,8 @@ static int check_record(cnk_api_call *call, const cnk_meta_topic *topic, const c
         cnk_shard_problem_timestamp(call->caller.shard, topic);
         return CHRONIK_EINVALIDTIMESTAMP;
     }
-    return 0;
+    *ret_why = CNK_EXPIRED_REFUSAL;
+    return cnk_meta_is_expired(s, r->spec.timestamp, now_ms) ? CHRONIK_EINVALIDTIMESTAMP : 0;
 }
 
 static int32_t partition_of(const append_run *run, const cnk_api_record *r, uint64_t turn, size_t partition_count) {
@@ -544,7 +549,6 @@ static int sort(cnk_api_call *call, const cnk_meta_topic *topic, int64_t now_ms,
             *end = &o->next;
             continue;
         }
-        a->has_expired |= cnk_meta_is_expired(&topic->settings, r->spec.timestamp, now_ms);
         const int32_t p = partition_of(a->run, r, turn, (size_t)topic->partition_count);
         if (add_to_lane(call, &all[p], p, i, limit < BATCH_BYTES_MAX ? limit : BATCH_BYTES_MAX)) return CHRONIK_ENOMEM;
     }
@@ -596,20 +600,36 @@ static bool names_all_partitions(const cnk_api_append *a) {
     return true;
 }
 
-/* Returns the recall's `patience_ms`, or -1 if no earlier try can have chosen other partitions. After added partitions or
- * a purged schema, a write still needs only the leaders of its own partitions. */
-static int32_t recall_patience_ms(const cnk_api_call *call, const cnk_meta_topic *topic) {
+/* Where an earlier try can have put its records, beside the partitions that this one chooses. */
+typedef enum earlier_place { NOWHERE_ELSE, BEFORE_GROWTH, ANYWHERE } earlier_place;
+
+static earlier_place earlier_place_of(const cnk_api_call *call, const cnk_meta_topic *topic) {
     const cnk_api_append *a = call->append;
-    const bool keys_choose = a->run->is_spread && topic->partition_count > 1;
-    if (!a->run->key || a->run->misfit == CHRONIK_ENOMEM) return -1;
-    if (a->run->misfit || a->dry_run) return 0;
-    if (keys_choose && (a->key_schema_id || a->had_key_schema_ms == INT64_MAX)) return 0;
+    if (!a->run->key || a->run->misfit == CHRONIK_ENOMEM) return NOWHERE_ELSE;
+    if (a->run->misfit || a->dry_run) return ANYWHERE;
 
     const int64_t since_ms = cnk_broker_keys_kept_since_ms(call->task.shard);
     const bool had_schema = a->had_key_schema_ms > 0 && a->had_key_schema_ms >= since_ms;
-    const bool has_grown = topic->growth.from > 0 && topic->growth.at_ms >= since_ms;
-    if ((keys_choose && had_schema) || (has_grown && !names_all_partitions(a))) return RECALL_MOVED_MS;
-    return keys_choose && a->doubts_key_schema ? RECALL_DOUBTED_MS : -1;
+    const bool keys_choose = a->run->is_spread && topic->partition_count > 1;
+    if (keys_choose && (a->key_schema_id || had_schema || a->doubts_key_schema)) return ANYWHERE;
+
+    const cnk_meta_growth *g = &topic->growth;
+    if (g->from == 0 || g->at_ms < since_ms || a->run->partitions == 0) return NOWHERE_ELSE;
+    return g->earlier_ms > 0 && g->earlier_ms >= since_ms ? ANYWHERE : BEFORE_GROWTH;
+}
+
+/* Marks the partitions of the records, now and before the topic's growth. NULL, without memory, stands for all. */
+static const bool *partitions_around_growth(cnk_api_call *call, const cnk_meta_topic *topic) {
+    const cnk_api_append *a = call->append;
+    bool *marks = cnk_api_array(call, (size_t)topic->partition_count, sizeof *marks);
+    append_run before = *a->run;
+    if (before.key_partitions > (uint32_t)topic->growth.from) before.key_partitions = (uint32_t)topic->growth.from;
+
+    for (const cnk_api_record *r = a->records; marks && r < a->records + a->count; r++) {
+        marks[partition_of(a->run, r, a->run->key, (size_t)topic->partition_count)] = true;
+        if (r->partition < 0) marks[partition_of(&before, r, before.key, (size_t)topic->growth.from)] = true;
+    }
+    return marks;
 }
 
 /* Returns whether the request still goes to all partitions that have a part of it. The tag misses moved keyless records. */
@@ -670,17 +690,15 @@ static void on_recalled(cnk_service_task *task) {
     cnk_api_append *a = call->append;
     append_run *run = a->run;
     const uint64_t count = run->recall.count;
-    run->may_miss_earlier |= run->recall.left_out != 0;
-
-    /* The rest of a retry that has moved may be in a partition that was left out. */
-    const bool has_moved = !task->error && (run->recall.has_other_tag || !meets_recalled(run));
-    const int error = has_moved && count < a->count ? run->recall.left_out : task->error;
+    const int error = task->error;
 
     if (error) {
         a->at_fault = NO_RECORD;
         fail(call, cnk_api_status_of(error) == 403 ? error : CHRONIK_EAGAIN,
-             sentence(call, "not all partitions have told what this idempotency key has stored (%s); try again",
-                      chronik_strerror(error)));
+             error == CHRONIK_EINVALIDPARTITIONS
+                 ? OLD_METADATA
+                 : sentence(call, "a partition that may know this idempotency key has not answered (%s); try again",
+                            chronik_strerror(error)));
     } else if (count == a->count) {
         adopt_recalled(a);
         compare_duplicates(call, on_recall_compared);
@@ -690,7 +708,7 @@ static void on_recalled(cnk_service_task *task) {
                       run->misfit_why, (unsigned long long)count, a->count));
     } else if (run->misfit) {
         fail(call, run->misfit, run->misfit_why);
-    } else if (has_moved) {
+    } else if (run->recall.has_other_tag || !meets_recalled(run)) {
         fail(call, CHRONIK_ECONFLICT, OTHER_OR_MOVED);
     } else {
         start_rounds(call);
@@ -710,15 +728,16 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
         run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
 
     if (run->key) make_tag(a, topic);
-    run->may_miss_earlier = run->key && !cnk_service_metadata_has_leader(call->task.shard) && !names_all_partitions(a);
+    if (run->key) run->body = cnk_crc32c(0, call->content.p, call->content.len) | 1;
+    if (run->key && !names_all_partitions(a)) run->partitions = topic->partition_count;
 
-    const int32_t patience_ms = recall_patience_ms(call, topic);
-    if (patience_ms >= 0) {
+    const earlier_place earlier = earlier_place_of(call, topic);
+    if (earlier != NOWHERE_ELSE) {
         run->recall = (cnk_api_recall){.topic = a->topic,
                                        .partition_count = (size_t)topic->partition_count,
+                                       .only = earlier == BEFORE_GROWTH ? partitions_around_growth(call, topic) : NULL,
                                        .key = run->key,
                                        .deadline_ns = run->deadline_ns,
-                                       .patience_ms = patience_ms,
                                        .tag = run->tag};
         cnk_api_recall_run(call, &run->recall, on_recalled);
     } else if (run->misfit) {

@@ -43,6 +43,7 @@ typedef struct cnk_api_outcome {
     uint32_t count;         /* of its records */
     bool duplicate;         /* the partition knew the idempotency key, and has stored nothing new */
     cnk_api_likeness match; /* of a duplicate */
+    uint32_t body;          /* of a duplicate: the hash of the first request's body; 0: not known */
     uint32_t first;         /* the index of its first record. cnk_api_record.next leads to the others */
     uint32_t adopted;       /* append.c's: so many records of a recalled batch have got their offsets */
     uint32_t last;          /* append.c's: the last of these */
@@ -92,7 +93,6 @@ typedef struct cnk_api_append { /* zeroed at first */
     cnk_api_outcome *outcomes;    /* a list: refused records, then the batches by partition */
     const cnk_api_outcome *worst; /* an unknown one, else one that is not stored; NULL: all records are stored */
     uint32_t at_fault;            /* the record that has kept all from being stored, or CNK_API_NO_RECORD */
-    bool has_expired;             /* a record is older than the topic's retention */
     const char *warning; /* a duplicate differs from the stored records, or a check was not possible; otherwise NULL */
     /* duplicates.c's */
     struct cnk_api_comparison *comparison;

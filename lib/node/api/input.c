@@ -112,14 +112,16 @@ static int check_headers(cnk_http_request *r, const cnk_api_match *m) {
     static const char *const names[] = {"Idempotency-Key", "If-Match", "If-None-Match", "If-Unmodified-Since"};
     if (m->route->effect == CNK_API_READS || (!strstr(r->head, "\nI") && !strstr(r->head, "\ni"))) return 200;
 
-    const bool takes_key = m->flags & (CNK_API_IDEMPOTENCY_KEY | CNK_API_IGNORES_KEY);
+    const bool takes_key = m->flags & CNK_API_IDEMPOTENCY_KEY;
     for (size_t i = takes_key ? 1 : 0; i < sizeof names / sizeof *names; i++) {
         cnk_text value = {NULL, 0};
         value.len = cnk_http_header(r->head, names[i], &value.p);
         if (!value.p) continue;
 
         const bool is_condition = i > 0, is_false = i == 1 && !cnk_text_is(value, "*");
-        if (m->table->input != CNK_API_STRICT && !(is_false && m->route->effect == CNK_API_DISCARDS)) {
+        const bool would_duplicate = !is_condition && (m->flags & (CNK_API_TAKES_RECORDS | CNK_API_PRODUCE_QUOTA));
+        if (m->table->input != CNK_API_STRICT && !would_duplicate &&
+            !(is_false && m->route->effect == CNK_API_DISCARDS)) {
             cnk_http_warn(r->warning, "the header %s is ignored", names[i]);
             continue;
         }

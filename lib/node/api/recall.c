@@ -37,6 +37,7 @@ static int note(cnk_api_call *call, const cnk_produce_part *part) {
                            .offset = part->base_offset,
                            .count = (uint32_t)part->duplicate_count,
                            .duplicate = true,
+                           .body = part->duplicate_body,
                            .first = CNK_API_NO_RECORD};
     r->ends[p] = &o->next;
     r->count += o->count;
@@ -54,10 +55,6 @@ static int take_parts(cnk_api_call *call) {
     }
     for (const cnk_produce_part *part = op->parts; part < op->parts + op->part_count; part++) {
         if (part->error == CHRONIK_ENOTFOUND) continue;
-        if (part->error && r->patience_ms) {
-            r->left_out = part->error;
-            continue;
-        }
 
         const int rc = part->error ? part->error : note(call, part);
         if (rc) return rc;
@@ -96,14 +93,14 @@ static void ask(cnk_service_task *task) {
     cnk_api_recall *r = call->recall;
     const chronik_loop *loop = cnk_shard_loop(task->shard);
     const uint64_t now_ns = loop->ops->now_ns(loop->self);
-    int32_t ms = now_ns < r->deadline_ns ? (int32_t)((r->deadline_ns - now_ns) / 1000000) : 0;
-    if (r->patience_ms && ms > r->patience_ms) ms = r->patience_ms;
+    const int32_t ms = now_ns < r->deadline_ns ? (int32_t)((r->deadline_ns - now_ns) / 1000000) : 0;
 
     r->produce = (cnk_produce){.context = cnk_api_context(call, ms),
                                .acks = -1,
                                .timeout_ms = ms,
                                .version = CNK_PRODUCE_VERSION_INTERNAL,
                                .key_tag = r->has_other_tag ? 0 : r->tag,
+                               .key_partitions = (int32_t)r->partition_count,
                                .only_looks = true,
                                .parts = r->produce.parts,
                                .part_count = r->produce.part_count};
@@ -125,14 +122,14 @@ void cnk_api_recall_run(cnk_api_call *call, cnk_api_recall *r, cnk_service_step 
     cnk_writer_growing(&r->batch, 0);
     r->batches = (cnk_api_outcome **)cnk_api_array(call, r->partition_count, sizeof(cnk_api_outcome *));
     r->ends = (cnk_api_outcome ***)cnk_api_array(call, r->partition_count, sizeof *r->ends);
-    r->produce.parts = cnk_api_array(call, r->produce.part_count = r->partition_count, sizeof *r->produce.parts);
+    r->produce.parts = cnk_api_array(call, r->partition_count, sizeof *r->produce.parts);
     if (!r->batches || !r->ends || !r->produce.parts) {
         end(call, CHRONIK_ENOMEM);
         return;
     }
     for (size_t p = 0; p < r->partition_count; p++) {
         r->ends[p] = &r->batches[p];
-        r->produce.parts[p].route.partition = (int32_t)p;
+        if (!r->only || r->only[p]) r->produce.parts[r->produce.part_count++].route.partition = (int32_t)p;
     }
     ask(&call->task);
 }

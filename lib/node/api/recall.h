@@ -1,4 +1,4 @@
-/* Asks all partitions of a topic what an idempotency key has stored, and stores nothing (N14). The call's shard. */
+/* Asks the partitions of a topic what an idempotency key has stored, and stores nothing (N14). The call's shard. */
 #ifndef CNK_API_RECALL_H
 #define CNK_API_RECALL_H
 
@@ -10,12 +10,11 @@ typedef struct cnk_api_recall { /* zeroed at first */
     size_t partition_count;
     uint64_t key, deadline_ns;
     uint16_t tag;
-    int32_t patience_ms; /* not 0: a partition that fails, or takes longer for one batch, is left out */
+    const bool *only; /* for each partition, whether it is asked; NULL: all are */
     /* answered; in the call's arena */
     cnk_api_outcome **batches; /* a list for each partition, without records */
     uint64_t count;            /* of the records in all lists */
     bool has_other_tag;
-    int left_out; /* the error of such a partition, or 0 */
     /* recall.c's */
     cnk_service_step *next;
     cnk_api_outcome ***ends; /* of the lists */

@@ -19,7 +19,4 @@ int cnk_api_record_read(const cnk_json_value *object, cnk_arena *arena, chronik_
 /* Appends a record's headers to those of `to`, in the arena. Returns 0 or ENOMEM. */
 int cnk_api_headers_add(cnk_record_spec *to, const chronik_record *from, cnk_arena *arena);
 
-#define CNK_API_KEY_IGNORED                                                                                            \
-    "this route ignores Idempotency-Key, so a retry doubles the records; use /_topics/TOPIC/records"
-
 #endif

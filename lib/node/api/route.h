@@ -24,7 +24,6 @@ enum {
     CNK_API_TAKES_BODY = 1 << 4,      /* a row with `body` takes one too */
     CNK_API_TAKES_RECORDS = 1 << 5,   /* its body may have CNK_HTTP_RECORDS_MAX bytes, and keeps a byte order mark */
     CNK_API_OPTIONAL_BODY = 1 << 6,   /* an empty body is not checked against `body_type` */
-    CNK_API_IGNORES_KEY = 1 << 7,     /* the handler warns in its body that Idempotency-Key has no effect */
     CNK_API_IDEMPOTENCY_KEY = 1 << 8, /* the handler reads this header */
     CNK_API_PATIENT = 1 << 9,         /* the response is sent even if the client has closed its side */
     CNK_API_AUDITS_ITSELF = 1 << 10,  /* the handler writes its changes to the audit log */

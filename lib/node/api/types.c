@@ -40,6 +40,7 @@ static const type requests[] = {
     {"PartitionOffset", "partition:index offset:count"},
     {"Trim", "offsets:PartitionOffset[]"},
     {"ScheduleCancel", "offset:count"},
+    {"DeletedKeys", "keys?:string[] keys_base64?:string[]"},
     {"Restore", "id?:string replace?:boolean accept_skips?:boolean config?:any{} dry_run?:boolean"},
     {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
     {"GroupOffsets", "offsets:GroupOffset[] create?:boolean member?:string generation?:index"},

@@ -3,8 +3,8 @@
 #ifndef CNK_CLIENT_CALL_H
 #define CNK_CLIENT_CALL_H
 
+#include "broker/core/broker.h"
 #include "node/client/client.h"
-#include "node/client/group_list.h"
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/mem.h"

@@ -235,14 +235,14 @@ static void all_listed(cnk_group_list *list) {
     call->rows = cnk_arena_alloc(&call->arena, (list->count + 1) * sizeof *call->rows);
     int rc = call->rows ? values_new(call, groups) : CHRONIK_ENOMEM;
     for (size_t i = 0; i < list->count && !rc; i++) rc = take_groups(call, &list->calls[i]);
-    cnk_client_group_list_end(list);
+    cnk_request_group_list_end(list);
     finish(call, rc);
 }
 
 static void list_all(client_call *call) {
     call->u.group.list = (cnk_group_list){.done = all_listed, .arg = call};
     cnk_client_description_step(call);
-    const int rc = cnk_client_group_list(call->shard->broker, &call->context, &call->arena, &call->u.group.list);
+    const int rc = cnk_request_group_list(call->shard->broker, &call->context, &call->arena, &call->u.group.list);
     if (rc) finish(call, rc);
 }
 
@@ -275,7 +275,7 @@ static void run(chronik_post *post) {
 
 static void cancel(client_call *call) {
     if (!call->topic[0])
-        cnk_client_group_list_cancel(&call->u.group.list);
+        cnk_request_group_list_cancel(&call->u.group.list);
     else if (call->values && cnk_client_group_details(call)->queue)
         cnk_client_queue_survey_cancel(cnk_client_group_details(call)->queue);
     else if (call->u.group.ends.done)

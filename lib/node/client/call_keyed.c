@@ -16,7 +16,6 @@
 #include "node/client/call.h"
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
-#include "node/client/warnings.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
 #include "platform/codec/codec.h"
@@ -204,6 +203,7 @@ static int make_batches(client_call *call, uint32_t partitions) {
     call->rows = cnk_arena_alloc(&call->arena, used * sizeof *call->rows + 1);
     if (!heads || !parts || !batches || !call->rows) return CHRONIK_ENOMEM;
     call->u.keyed.op = (cnk_produce){.context = &call->context,
+                                     .refuses_expired = true,
                                      .acks = -1,
                                      .timeout_ms = CALL_TIMEOUT_MS,
                                      .list_faults = true,
@@ -225,7 +225,6 @@ static int make_batches(client_call *call, uint32_t partitions) {
                                       .route.partition = (int32_t)p,
                                       .data = batches[i].data,
                                       .len = (uint32_t)batches[i].len};
-        cnk_call_warn_if_expired(call, &parts[i]);
     }
     return 0;
 }

@@ -6,7 +6,6 @@
 #include "node/client/call.h"
 #include "node/client/call_keyed.h"
 #include "node/client/proxy.h"
-#include "node/client/warnings.h"
 #include "platform/codec/codec.h"
 #include "platform/io/system.h"
 #include "storage/record/forwarded.h"
@@ -29,7 +28,6 @@ static void produce_done(cnk_produce *op) {
 static void produce_run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
-    cnk_call_warn_if_expired(call, &call->u.produce.part);
     CNK_CALL_STARTED(call, cnk_broker_produce(call->shard->broker, &call->u.produce.op), produce_done,
                      &call->u.produce.op);
 }
@@ -45,6 +43,7 @@ static int produce_send(client_call *call, int32_t partition, const void *data, 
     part->data = data;
     part->len = (uint32_t)len;
     call->u.produce.op = (cnk_produce){.context = &call->context,
+                                       .refuses_expired = true,
                                        .acks = -1,
                                        .timeout_ms = CALL_TIMEOUT_MS,
                                        .version = CNK_PRODUCE_VERSION_INTERNAL,

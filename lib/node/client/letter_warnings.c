@@ -28,7 +28,7 @@ static void put_warnings(cnk_writer *out, const cnk_queue_survey *s, const cnk_g
         cnk_put(out, " Dead letters wait for the group's next fetch.");
     if (!letters || !jobs) return;
     if (group->dead_letter_copy && letters->settings.max_message_bytes < jobs->settings.max_message_bytes &&
-        !cnk_delivery_letter_limit_follows(jobs, s->group))
+        !cnk_delivery_letter_limit_follows(image, jobs, s->group))
         cnk_putf(out, " The dead letters of large records get no copy: raise max.message.bytes of topic %s.", name);
     if (expires_sooner(&letters->settings, &jobs->settings))
         cnk_putf(out, " Dead letters expire sooner than their records would: raise the retention of topic %s.", name);

@@ -147,6 +147,7 @@ static void try_round(chronik_producer *p) {
     size_t count = 0;
     CNK_LIST_EACH (l, &p->sends.batches) count++;
     *op = (cnk_produce){.context = &cnk_client_producer_call(p)->context,
+                        .refuses_expired = true,
                         .acks = -1,
                         .timeout_ms = CALL_TIMEOUT_MS,
                         .version = CNK_PRODUCE_VERSION_INTERNAL,

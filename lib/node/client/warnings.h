@@ -7,8 +7,6 @@
 
 /* Gives a copy of the text to a call that has no other values. Without memory, or beyond 64 warnings, it is dropped. */
 void cnk_call_warn(client_call *call, const char *text);
-/* Warns once if retention may delete this batch of the call's topic at once. For the shard's thread. */
-void cnk_call_warn_if_expired(client_call *call, const cnk_produce_part *part);
 /* Returns the nth warning, or NULL. */
 const char *cnk_call_warning(const client_call *call, size_t n);
 

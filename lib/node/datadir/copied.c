@@ -24,12 +24,35 @@
 
 enum { PATH_BYTES = 4300, CONSENT_BYTES_MAX = 256, GAPS_MAX = 60 };
 
+static bool is_single_with_data(const cnk_identity *id) {
+    return id->log_made && id->founding.stage == CNK_FOUND_FRESH;
+}
+
 bool cnk_directory_is_copy(const chronik_io *io, const char *dir) {
     char wal[PATH_BYTES];
     snprintf(wal, sizeof wal, "%s/wal", dir);
 
     const uint64_t birth_ns = cnk_file_birth_ns(wal), noted_ns = cnk_directory_noted_birth_ns(io, dir);
     return birth_ns != 0 && noted_ns != 0 && birth_ns != noted_ns;
+}
+
+bool cnk_directory_is_older(const chronik_io *io, const char *dir) {
+    const bool has_sign =
+        cnk_directory_is_backup(io, dir) ||
+        (cnk_small_file_may_exist(cnk_small_file_of(io, dir, CNK_FILE_RUNNING)) && cnk_directory_is_copy(io, dir));
+
+    cnk_identity id = {0};
+    int64_t read_only_ms = 0;
+    return has_sign && cnk_directory_peek(io, dir, &id) == 0 && is_single_with_data(&id) &&
+           cnk_directory_read_only(io, dir, NULL, &read_only_ms) == 0 && read_only_ms == 0;
+}
+
+int cnk_directory_demand_gap(const chronik_io *io, const char *dir, chronik_error *err) {
+    const cnk_small_file consent = cnk_small_file_of(io, dir, CNK_FILE_ACCEPT_LOSS);
+
+    int rc = cnk_small_file_may_exist(consent) ? 0 : cnk_small_file_mark(consent, true, err);
+    if (!rc) rc = cnk_small_file_remove(cnk_small_file_of(io, dir, CNK_FILE_RUNNING), err);
+    return rc ? rc : cnk_directory_mixed_check(io, dir, true, err);
 }
 
 static void log_line(void *rt, const char *text) { cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s", text); }
@@ -65,7 +88,7 @@ static int read_gaps(cnk_runtime *rt, cnk_small_file consent, chronik_error *err
 
 static int skip_offsets(cnk_runtime *rt, const char *dir, uint32_t gaps, chronik_error *err) {
     cnk_identity id = {0};
-    if (cnk_directory_peek(rt->io, dir, &id) || !id.log_made || id.founding.stage != CNK_FOUND_FRESH)
+    if (cnk_directory_peek(rt->io, dir, &id) || !is_single_with_data(&id))
         return cnk_error(err, CHRONIK_EINVAL, 0, "it needs a single node's directory with data");
 
     int64_t read_only_ms = 0;

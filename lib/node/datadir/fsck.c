@@ -180,7 +180,10 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     }
     if (rc && rc != CHRONIK_ECORRUPT) return rc;
 
-    const int mixed = rc ? 0 : cnk_directory_mixed_check(io, dir, flags != 0, err);
+    const bool is_older = !rc && cnk_directory_is_older(io, dir);
+    const int mixed = rc                  ? 0
+                      : is_older && flags ? cnk_directory_demand_gap(io, dir, err)
+                                          : cnk_directory_mixed_check(io, dir, flags != 0, err);
     if (mixed) {
         say(t, err->text);
         io->disk_ops->close(io->disk, lock);
@@ -200,7 +203,10 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
                          dir);
     }
     say(t, rc ? err->text : "identity: sound");
-    if (cnk_directory_is_copy(io, dir)) say(t, CNK_DIRECTORY_COPY_TEXT);
+    if (is_older)
+        say(t, "this is a backup, or a copy of a running node: its start leaves a gap in the offsets");
+    else if (cnk_directory_is_copy(io, dir))
+        say(t, CNK_DIRECTORY_COPY_TEXT);
     describe_files(io, dir, t);
 
     t->dir = dir;

@@ -122,3 +122,12 @@ int cnk_directory_mixed_check(const chronik_io *io, const char *dir, bool will_w
 
     return will_write ? cnk_small_file_remove(cnk_small_file_of(io, dir, CNK_FILE_MANIFEST), err) : 0;
 }
+
+bool cnk_directory_is_backup(const chronik_io *io, const char *dir) {
+    survey s = {.io = io, .dir = dir, .error = CHRONIK_ERROR_INIT};
+    char *manifest = NULL;
+
+    const bool is_whole = read_manifest(&s, &manifest) == 0 && compare(&s, manifest) == 0;
+    cnk_free(manifest);
+    return is_whole && !was_opened_earlier(&s);
+}

@@ -9,5 +9,7 @@
 /* Returns ECORRUPT for such a mix, and changes nothing then. Otherwise, if the caller `will_write`, it durably deletes
  * the backup's manifest. EIO, ENOMEM. */
 int cnk_directory_mixed_check(const chronik_io *io, const char *dir, bool will_write, chronik_error *err);
+/* Returns whether the directory is a whole backup that no node has opened. */
+bool cnk_directory_is_backup(const chronik_io *io, const char *dir);
 
 #endif

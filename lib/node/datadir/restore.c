@@ -404,6 +404,23 @@ static int accept_loss_if_asked(cnk_runtime *rt, chronik_error *err) {
     return cnk_store_wanted(rt->conf) ? accept_loss(rt, &d.r, err) : cnk_directory_accept_copy(rt, err);
 }
 
+int cnk_datadir_skip_if_older(cnk_runtime *rt, chronik_error *err) {
+    const char *dir = cnk_conf_text(rt->conf, CNK_CONF_DATA_DIR);
+    if (cnk_store_wanted(rt->conf) || !cnk_directory_is_older(rt->io, dir)) return 0;
+
+    chronik_file *lock = NULL;
+    int rc = cnk_directory_lock(rt->io, dir, err, &lock);
+    if (rc) return rc;
+
+    cnk_runtime_log(rt, CHRONIK_LOG_WARN,
+                    "%s is a backup, or a copy of a running node. The original may have used further offsets, so this "
+                    "node continues after a gap",
+                    dir);
+    rc = cnk_directory_demand_gap(rt->io, dir, err);
+    rt->io->disk_ops->close(rt->io->disk, lock);
+    return rc ? rc : cnk_directory_accept_copy(rt, err);
+}
+
 /* With data but no identity, the start says what is wrong. */
 int cnk_datadir_restore(cnk_runtime *rt, chronik_error *err) {
     const char *url = cnk_conf_text(rt->conf, CNK_CONF_RECOVER_FROM);

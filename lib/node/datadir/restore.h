@@ -24,6 +24,9 @@ typedef struct cnk_recovery {
     bool unused_identity; /* the directory has that file, and has never had data */
 } cnk_recovery;
 
+/* Lets a single node without a store continue after a gap, if its directory is an older copy (copied.h). It needs the
+ * system's files. */
+int cnk_datadir_skip_if_older(cnk_runtime *rt, chronik_error *err);
 /* Restores an empty data directory from the newest copy at recover.from, if that is set. It also acts on the file
  * accept-loss. */
 int cnk_datadir_restore(cnk_runtime *rt, chronik_error *err);

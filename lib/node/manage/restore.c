@@ -15,7 +15,6 @@
 
 #include "broker/core/broker.h"
 #include "node/api/host_request.h"
-#include "node/client/group_list.h"
 #include "node/manage/handlers.h"
 #include "node/manage/tally.h"
 #include "platform/base/json_writer.h"
@@ -169,8 +168,8 @@ static void finish(restore *s) {
         answer(s);
 
     for (unsigned i = 0; i < LISTINGS; i++) {
-        cnk_client_group_list_end(&s->to_restart[i]);
-        cnk_client_group_list_end(&s->readers[i]);
+        cnk_request_group_list_end(&s->to_restart[i]);
+        cnk_request_group_list_end(&s->readers[i]);
     }
 }
 
@@ -231,7 +230,7 @@ static void list_groups(restore *s, cnk_group_list *list, cnk_coord_topic *chose
     cnk_api_call *call = &s->counting.call;
     *list = (cnk_group_list){.done = groups_listed, .arg = &call->task, .chosen_by = chosen_by};
     cnk_service_task_begin(&call->task, NULL, next);
-    const int rc = cnk_client_group_list(call->task.shard, as_broker(s), &call->arena, list);
+    const int rc = cnk_request_group_list(call->task.shard, as_broker(s), &call->arena, list);
     if (rc) cnk_service_task_end(&call->task, rc, NULL);
 }
 

@@ -132,7 +132,7 @@ static void *first_shard_main(void *arg) {
     chronik_event *event = node->stopped_event;
     node->stopped_event = NULL;
     int code = node->stop_code;
-    if (code == 0 && cnk_problem_count(node->rt.problems, CNK_PROBLEM_FENCED) == 0) cnk_node_restarts_reset(node);
+    cnk_node_restarts_reset(node);
     cnk_runtime_notify(&node->rt, &event, code, code ? chronik_strerror(code) : "");
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPED);
     return NULL;
@@ -190,7 +190,8 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (rc) return rc;
     if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
     bool named = cnk_conf_source_of(c, CNK_CONF_NODE_ID) != CNK_CONF_FROM_DEFAULT;
-    if (!cnk_node_only_looks(node)) rc = cnk_datadir_restore(&node->rt, err);
+    if (node->own_io) rc = cnk_datadir_skip_if_older(&node->rt, err);
+    if (!rc && !cnk_node_only_looks(node)) rc = cnk_datadir_restore(&node->rt, err);
     if (rc) return rc;
     rc = cnk_directory_take(node->rt.io, cnk_conf_text(c, CNK_CONF_DATA_DIR),
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock,

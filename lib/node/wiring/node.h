@@ -85,6 +85,7 @@ struct chronik_node {
         chronik_job job;
         uint64_t failed_runs, began_ns;
         bool is_counted; /* the file counts this run */
+        bool is_marked;  /* this run has created the file `running` */
     } restarts;
 
     /* threads and I/O */

@@ -7,6 +7,7 @@
 #include "broker/erase/erase.h"
 #include "broker/kafka/instances.h"
 #include "links/link/links.h"
+#include "node/wiring/restarts.h"
 #include "testkit/controls/testkit.h"
 #include "node/api/events.h"
 #include "node/datadir/copied.h"
@@ -256,6 +257,8 @@ static void note_log(chronik_node *node) {
     const bool notes_birth = node->own_io && node->rt.peer_count == 0 && !cnk_node_only_looks(node);
     if (notes_birth && !node->rt.store.ops && cnk_directory_is_copy(node->rt.io, dir))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, CNK_DIRECTORY_COPY_TEXT);
+
+    if (notes_birth) cnk_node_restarts_mark(node);
 
     const uint64_t birth_ns = notes_birth ? cnk_file_birth_ns(node->rt.wal_dir) : 0;
     node->expiring_new = node->rt.identity.expiring_since_ms < 0;

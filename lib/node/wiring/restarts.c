@@ -15,6 +15,13 @@ static cnk_small_file file_of(const chronik_node *node) {
     return cnk_small_file_of(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), CNK_FILE_FAILED_RUNS);
 }
 
+static int mark(const chronik_node *node, bool is_set) {
+    const char *dir = cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR);
+    return cnk_small_file_mark(cnk_small_file_of(node->rt.io, dir, CNK_FILE_RUNNING), is_set, NULL);
+}
+
+void cnk_node_restarts_mark(chronik_node *node) { node->restarts.is_marked = mark(node, true) == 0; }
+
 void cnk_node_restarts_count(chronik_node *node) {
     uint8_t bytes[2];
     if (cnk_conf_bool(node->rt.conf, CNK_CONF_EMBEDDED) || cnk_node_only_looks(node)) return;
@@ -59,6 +66,9 @@ void cnk_node_restarts_survey(chronik_node *node) {
 }
 
 void cnk_node_restarts_reset(chronik_node *node) {
+    if (node->stop_code != 0 || cnk_problem_count(node->rt.problems, CNK_PROBLEM_FENCED) > 0) return;
+
     if (node->restarts.is_counted) (void)remove_file(&node->restarts.job);
-    node->restarts.is_counted = false;
+    if (node->restarts.is_marked) (void)mark(node, false);
+    node->restarts.is_counted = node->restarts.is_marked = false;
 }

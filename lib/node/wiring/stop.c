@@ -21,6 +21,7 @@
 #include "node/transport/peer.h"
 #include "node/transport/transport.h"
 #include "node/wiring/node.h"
+#include "node/wiring/restarts.h"
 #include "node/wiring/settle.h"
 #include "node/wiring/start_watch.h"
 #include "node/wiring/survey.h"
@@ -55,6 +56,7 @@ static void finish_loops(chronik_node *node) {
         chronik_event *event = node->stopped_event;
         node->stopped_event = NULL;
         int code = node->stop_code;
+        cnk_node_restarts_reset(node);
         atomic_fetch_add(&node->rt.holders, CNK_RUNTIME_HOLDER); /* its owner may free it as soon as he knows */
         cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPED);
         cnk_runtime_notify(&node->rt, &event, code, code ? chronik_strerror(code) : "");

@@ -7,8 +7,9 @@
 #define CNK_HELD_WARNING_FORMAT                                                                                        \
     "an open transaction hides the newest records of '%s' until it ends. 'chronik-ctl txn list' names it"
 
-#define CNK_EXPIRED_WARNING                                                                                            \
-    "some timestamps are older than the topic's retention.ms, so these records may be deleted at once. "               \
-    "To keep such records, raise retention.ms before you send them, or leave their timestamps out"
+#define CNK_EXPIRED_REFUSAL                                                                                            \
+    "the timestamp is older than the topic's retention.ms, so the record would be deleted at once. Raise "             \
+    "retention.ms, or leave the timestamp out"
+#define CNK_FRESH_RECORD_MS 60000 /* a younger record may only have waited, so no retention refuses it */
 
 #endif

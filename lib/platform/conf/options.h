@@ -123,7 +123,7 @@
     X(HTTP_OPEN_WRITE, NET, "http.open.write", BOOL, "false", 0, 0, "", 0, "",                                        \
       "Whether other machines may produce records over HTTP unauthenticated, as this machine may. It applies only "   \
       "while there is no admin.api.key, user or authorizer.")                                                         \
-    X(HTTP_IDEMPOTENCY_STRICT, NET, "http.idempotency.strict", BOOL, "false", 0, 0, "", 0, "",                        \
+    X(HTTP_IDEMPOTENCY_STRICT, NET, "http.idempotency.strict", BOOL, "true",  0, 0, "", 0, "",                        \
       "Whether another body under a known Idempotency-Key gets 422. Otherwise it gets 200 with a warning. Neither "   \
       "stores it.")                                                                                                   \
     X(HTTP_CORS_ORIGINS, NET, "http.cors.origins", TEXT, "", 0, 4000, "origin,…", 0, "",                              \

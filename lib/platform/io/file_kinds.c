@@ -32,6 +32,8 @@ const cnk_file_kind cnk_file_kinds[] = {
     {CNK_FILE_IN_FORCE, CNK_FILE_ATOMIC | CNK_FILE_AFTER_LOG, "in-force", "values for `config`", ""},
     {CNK_FILE_VIEW_RUN, CNK_FILE_AFTER_LOG, "view-run", "a view's current window", ""},
     {CNK_FILE_FAILED_RUNS, CNK_FILE_AFTER_LOG, "failed-runs", "a count for `restart-loop`", ""},
+    {CNK_FILE_RUNNING, CNK_FILE_MARK | CNK_FILE_AFTER_LOG, "running", "a single node has not stopped cleanly",
+     "a copy reuses offsets"},
     {CNK_FILE_SCRUB, CNK_FILE_SYNC | CNK_FILE_SYNC_DIR | CNK_FILE_AFTER_LOG, "scrub",
      "the last scrub, and known damage", "damage is reported later"},
     {CNK_FILE_RECOVERING, DURABLE_MARK, "recovering", "a restore is unfinished", "no start"},

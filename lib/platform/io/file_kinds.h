@@ -16,6 +16,7 @@ typedef enum cnk_file_id {
     CNK_FILE_IN_FORCE,
     CNK_FILE_VIEW_RUN,
     CNK_FILE_FAILED_RUNS,
+    CNK_FILE_RUNNING,
     CNK_FILE_SCRUB,
     CNK_FILE_OLDER,
     CNK_FILE_HALTED,

@@ -141,7 +141,15 @@ enum { CNK_EACH_CAUSE = -1 };
     X(DELETION_DEFERRED, "deletion-deferred", NOTE, DATA, 12, 15, "the deletion has stopped waiting",                  \
       "No action is needed.")                                                                                          \
     X(RETENTION_BLOCKED, "retention-blocked", WARNING, TOPIC, 12, 0, "retention goes on, or the disk has space",       \
-      "Run the group's workers, or remove the topic's retention.group.")                                               \
+      "Run the group's workers. To delete the jobs, remove the topic's retention.group, and run: chronik-ctl config "  \
+      "set TOPIC retention.ms=7d")                                                                                     \
+    X(NO_RETENTION, "no-retention", WARNING, TOPIC, CNK_UNTIL_CLEARED, 0, "the disk has space, or the topic a limit",  \
+      "Give the disk more space, or delete old records: chronik-ctl config set TOPIC retention.ms=7d")                 \
+    X(EXPIRED_ON_ARRIVAL, "expired-on-arrival", WARNING, TOPIC, 600, 0, "no such record has come for ten minutes",     \
+      "To keep such records, raise the topic's retention.ms. To refuse them, set its "                                 \
+      "message.timestamp.before.max.ms.")                                                                              \
+    X(IDEMPOTENCE_LIMIT, "idempotence-limit", WARNING, NODE, 60, 0, "no write has been refused for a minute",          \
+      "Reuse producers, put more records into each request with a key, or add shards or nodes.")                       \
     X(UNREAD_EXPIRED, "unread-expired", WARNING, GROUP, CNK_SURVEYED, 0, "the group has moved on",                     \
       "Run its consumers, and raise the retention. If it is unused: chronik-ctl group delete GROUP")                   \
     X(TXN_HANGING, "transaction-hanging", ERROR, TOPIC, CNK_SURVEYED, 0, "no transaction hangs here",                  \

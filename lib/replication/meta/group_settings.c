@@ -8,12 +8,13 @@
 #include <strings.h>
 
 #include "platform/base/ascii.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/conf/conf.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/option_text.h"
 
-typedef enum form { INT, LONG, BOOL, TEXT, LIST, RESET, ISOLATION, MIGRATION } form;
+typedef enum form { INT, LONG, BOOL, TEXT, LIST, TOPIC, RESET, ISOLATION, MIGRATION } form;
 
 typedef struct row {
     const char *name; /* NULL: only the broker has the option */
@@ -46,10 +47,11 @@ static const row table[] = {
     {NULL, LIST, AT(consumer_assignors), .broker = CNK_CONF_CONSUMER_ASSIGNORS},
     {NULL, MIGRATION, AT(migration), .broker = CNK_CONF_CONSUMER_MIGRATION},
     {NULL, INT, AT(regex_refresh_ms), .broker = CNK_CONF_CONSUMER_REGEX},
-    {"errors.deadletterqueue.copy.record.enable", BOOL, AT(dead_letter_copy), NONE, .fallback = "false",
-     .doc = "Whether a dead letter has the key, value and headers of its record."},
-    {CNK_GROUP_DEAD_LETTER_TOPIC, TEXT, AT(dead_letter_topic), NONE, .fallback = "",
-     .doc = "The topic for records that are rejected, or have used up their deliveries. Empty: none."},
+    {CNK_GROUP_DEAD_LETTER_COPY, BOOL, AT(dead_letter_copy), NONE, AT(dead_letter_copy_set), "false",
+     .doc = "Whether a dead letter has the key, value and headers of its record. In the default topic, it has them."},
+    {CNK_GROUP_DEAD_LETTER_TOPIC, TOPIC, AT(dead_letter_topic), NONE, AT(dead_letter_topic_set), "",
+     .doc =
+         "The topic for records that are rejected, or have used up their deliveries. Default: dlq.GROUP. Empty: none."},
     {NULL, BOOL, AT(dead_letter_create), .broker = CNK_CONF_DEAD_LETTER_CREATE},
     {NULL, TEXT, AT(dead_letter_prefix), .broker = CNK_CONF_DEAD_LETTER_PREFIX},
     MEMBER_ROWS(share, SHARE),
@@ -160,6 +162,7 @@ static void store(cnk_group_settings *settings, const row *r, const char *value,
     case BOOL: *(bool *)member = strcasecmp(value, "true") == 0; break;
     case TEXT:
     case LIST: *(const char **)member = value; break;
+    case TOPIC: snprintf(member, CNK_LETTER_TOPIC_BYTES, "%s", value); break;
     case RESET: (void)parse_reset(value, member); break;
     case ISOLATION: *(bool *)member = strcmp(value, isolations[0]) == 0; break;
     case MIGRATION: *(int32_t *)member = migration_of(value); break;
@@ -183,9 +186,33 @@ static cnk_group_settings settings_with(const cnk_meta_image *image, const cnk_m
     return settings;
 }
 
+/* A group's id may have any bytes. If it must change to fit a topic's name, a hash keeps it apart from other groups. Stored
+ * letters are found by this name, so the rule never changes. */
+static void name_default_topic(const char *prefix, cnk_text group, char ret_name[CNK_LETTER_TOPIC_BYTES]) {
+    const size_t most = CNK_LETTER_TOPIC_BYTES - 1, cut = most - strlen("-01234567");
+    size_t len = strnlen(prefix, cut);
+    memcpy(ret_name, prefix, len);
+
+    bool fits = len + group.len <= most;
+    for (size_t i = 0; i < group.len && len < most; i++) {
+        const bool is_legal = isalnum((unsigned char)group.p[i]) || memchr("._-", group.p[i], 3);
+        ret_name[len++] = (char)(is_legal ? group.p[i] : '_');
+        fits &= is_legal;
+    }
+
+    ret_name[len] = 0;
+    if (!fits) sprintf(ret_name + (len < cut ? len : cut), "-%08x", (unsigned)cnk_crc32c(0, group.p, group.len));
+}
+
 cnk_group_settings cnk_meta_group_settings(const cnk_meta_image *image, cnk_text group) {
     const cnk_meta_group *own = cnk_meta_group_find(image, group);
-    return own ? settings_with(image, own->configs, own->config_count) : image->group_defaults;
+    cnk_group_settings s = settings_with(image, own ? own->configs : NULL, own ? own->config_count : 0);
+    if (s.dead_letter_topic_set) return s;
+
+    name_default_topic(s.dead_letter_prefix[0] ? s.dead_letter_prefix : "dlq.", group, s.dead_letter_topic);
+    s.dead_letter_copy |= !s.dead_letter_copy_set;
+    s.dead_letter_create = true;
+    return s;
 }
 
 /* ---- checks ----------------------------------------------------------------------------------------------------- */

@@ -18,6 +18,8 @@ typedef struct cnk_member_settings {
 enum { CNK_MIGRATE_UP = 1, CNK_MIGRATE_DOWN = 2 };
 enum { CNK_SHARE_RESET_LATEST = -1, CNK_SHARE_RESET_EARLIEST = -2 };
 
+enum { CNK_LETTER_TOPIC_BYTES = 250 };
+
 /* Texts are borrowed from the image, and never NULL. Lists have commas. */
 typedef struct cnk_group_settings {
     cnk_member_settings consumer, share, streams;
@@ -30,9 +32,10 @@ typedef struct cnk_group_settings {
     int32_t lock_ms, locks_max, deliveries_max, delay_ms, delay_max_ms, share_sessions_max;
     int32_t share_groups_per_user; /* INT32_MAX: no limit */
     bool read_committed, renew;
-    const char *dead_letter_topic; /* "": none */
+    char dead_letter_topic[CNK_LETTER_TOPIC_BYTES]; /* "": none */
     const char *dead_letter_prefix;
     bool dead_letter_copy, dead_letter_create;
+    bool dead_letter_topic_set, dead_letter_copy_set; /* by a user */
     /* streams groups */
     int32_t initial_delay_ms, standby_replicas, warmup_replicas, task_offset_interval_ms;
     int64_t recovery_lag;

@@ -30,4 +30,11 @@ static inline bool cnk_meta_offsets_are_public(const cnk_meta_topic *topic, int3
     return !topic->internal || (cnk_meta_is_machine(topic) && partition == CNK_MACHINE_COMMANDS);
 }
 
+/* Returns after how many gaps of CNK_OFFSET_GAP the machine's commands begin. Deleted machines of its name have used
+ * offsets before that, and members may still have their states. */
+uint32_t cnk_meta_machine_gaps(const cnk_meta_image *image, const cnk_meta_topic *topic);
+/* Records that number for the next machine of the topic's name. */
+void cnk_meta_command_machine_gaps(cnk_meta_command *command, const cnk_meta_image *head, const cnk_meta_topic *topic,
+                                   uint32_t gaps);
+
 #endif

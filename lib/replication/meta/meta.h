@@ -19,6 +19,7 @@
 #include "broker/auth/auth.h"
 #include "platform/base/metric.h"
 #include "platform/base/uuid.h"
+#include "platform/base/warnings.h"
 #include "replication/meta/group_settings.h"
 #include "replication/replica/replica.h"
 
@@ -69,6 +70,8 @@ typedef struct cnk_topic_settings {
     int32_t min_insync_replicas;
     int64_t retention_ms, retention_bytes; /* negative: for ever, without limit */
     bool retention_asked;                  /* somebody has set it, for the topic or the broker */
+    bool keeps_jobs;                       /* retention_group.h */
+    bool has_default_age;                  /* nobody has chosen retention_ms, so it waits for the topic's workers */
     bool own_ms, own_bytes;                /* the topic itself has retention.ms, retention.bytes */
     bool frees_space;   /* the broker's retention is 0: the oldest records go while a disk is short of space */
     bool retention_old; /* it was set while nothing expired, as far as is known: time to take it back is given */
@@ -91,8 +94,9 @@ typedef struct cnk_topic_settings {
 
 /* Returns whether retention may delete a new record with this timestamp at once. A negative one stands for now. */
 static inline bool cnk_meta_is_expired(const cnk_topic_settings *s, int64_t timestamp_ms, int64_t now_ms) {
-    return s->delete_ && !s->append_time && s->retention_ms >= 0 && timestamp_ms >= 0 &&
-           now_ms - timestamp_ms > s->retention_ms;
+    const int64_t age_ms = now_ms - (timestamp_ms < 0 ? now_ms : timestamp_ms);
+    return age_ms > CNK_FRESH_RECORD_MS && s->retention_ms >= 0 && age_ms > s->retention_ms && s->delete_ &&
+           !s->append_time && !s->keeps_jobs && s->link != CNK_TOPIC_FORWARDED;
 }
 
 /* One row of the table of topic options (topic_config.c), or of brokers' options. */
@@ -262,6 +266,7 @@ typedef struct cnk_meta_growth { /* the last addition of partitions, which has m
     bool known;                  /* false: the stored metadata lacks it */
     int32_t from;                /* the partitions before it; 0: the topic has never grown */
     int64_t at_ms;               /* Unix time */
+    int64_t earlier_ms;          /* of the growth before it; 0: none is known */
 } cnk_meta_growth;
 
 typedef struct cnk_meta_topic {

@@ -428,16 +428,20 @@ void cnk_meta_command_online(cnk_meta_command *command, const cnk_uuid *topic_id
     record_close(&command->bytes, at);
 }
 
-static void write_growth(cnk_writer *w, const cnk_uuid *topic_id, int32_t from, int64_t at_ms) {
+static void write_growth(cnk_writer *w, const cnk_uuid *topic_id, const cnk_meta_growth *growth) {
     size_t at = record_open(w, RECORD_GROWTH);
     cnk_write_uuid(w, topic_id);
-    cnk_write_le32(w, (uint32_t)from);
-    cnk_write_le64(w, (uint64_t)at_ms);
+    cnk_write_le32(w, (uint32_t)growth->from);
+    cnk_write_le64(w, (uint64_t)growth->at_ms);
+    if (growth->earlier_ms > 0) cnk_write_le64(w, (uint64_t)growth->earlier_ms);
     record_close(w, at);
 }
 
 void cnk_meta_command_growth(cnk_meta_command *command, const cnk_meta_topic *topic, int64_t now_ms) {
-    write_growth(&command->bytes, &topic->id, topic->partition_count, now_ms);
+    const cnk_meta_growth growth = {.from = topic->partition_count,
+                                    .at_ms = now_ms,
+                                    .earlier_ms = topic->growth.from > 0 ? topic->growth.at_ms : 0};
+    write_growth(&command->bytes, &topic->id, &growth);
 }
 
 void cnk_meta_command_delete(cnk_meta_command *command, const cnk_uuid *topic_id, uint32_t epoch_floor,
@@ -517,7 +521,7 @@ static void write_whole_topic(cnk_writer *out, const cnk_meta_topic *t) {
         record_close(out, at);
     }
     write_makers(out, t);
-    if (t->growth.known) write_growth(out, &t->id, t->growth.from, t->growth.at_ms);
+    if (t->growth.known) write_growth(out, &t->id, &t->growth);
     if (t->holds) write_holds(out, &t->id, t->holds);
     if (t->move_count > 0) {
         size_t at = record_open(out, RECORD_TARGET);
@@ -807,6 +811,7 @@ static int apply_growth(cnk_meta_image *image, cnk_reader *body) {
     const cnk_uuid id = cnk_read_uuid(body);
     const uint32_t from = cnk_read_le32(body);
     const int64_t at_ms = (int64_t)cnk_read_le64(body);
+    const int64_t earlier_ms = cnk_reader_left(body) > 0 ? (int64_t)cnk_read_le64(body) : 0;
     const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
     if (body->error != 0 || old == NULL || from >= (uint32_t)old->partition_count) return CHRONIK_ECORRUPT;
 
@@ -814,7 +819,7 @@ static int apply_growth(cnk_meta_image *image, cnk_reader *body) {
     int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
     if (rc != 0) return rc;
 
-    topic->growth = (cnk_meta_growth){.known = true, .from = (int32_t)from, .at_ms = at_ms};
+    topic->growth = (cnk_meta_growth){.known = true, .from = (int32_t)from, .at_ms = at_ms, .earlier_ms = earlier_ms};
     rc = cnk_meta_image_replace(image, topic);
     CNK_ASSERT(rc == 0);
     return 0;

@@ -318,6 +318,8 @@ static void resolve_retention(cnk_meta_topic *topic, const sources *from) {
     s->retention_asked = s->own_ms || s->own_bytes ||
                          cnk_meta_broker_value(from->image, from->options, "log.retention.ms") ||
                          cnk_meta_broker_value(from->image, from->options, "log.retention.bytes");
+    s->keeps_jobs = cnk_meta_retention_group(topic) != NULL;
+    s->has_default_age = !s->own_ms && !cnk_meta_broker_value(from->image, from->options, "log.retention.ms");
     s->frees_space = s->retention_ms == 0 && !s->own_ms; /* people write 0 for "no limit" */
     if (s->frees_space) s->retention_ms = -1;
     s->retention_old = s->retention_asked && !topic->expires;

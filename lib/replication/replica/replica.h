@@ -115,7 +115,6 @@ uint32_t cnk_replica_message_bytes(
     const cnk_replica_shard *shard); /* of entries in one APPEND, but for one entry that is larger */
 cnk_wal_port *cnk_replica_shard_port(cnk_replica_shard *shard);
 uint32_t cnk_replica_shard_producers(const cnk_replica_shard *shard);
-uint64_t cnk_replica_shard_producers_evicted(const cnk_replica_shard *shard); /* over a cap, since the start */
 
 /* ---- replicas --------------------------------------------------------------------------------------------------- */
 

@@ -89,10 +89,6 @@ cnk_wal_port *cnk_replica_shard_port(cnk_replica_shard *shard) { return shard->p
 cnk_stages *cnk_replica_shard_stages(cnk_replica_shard *shard) { return &shard->stages; }
 
 uint32_t cnk_replica_shard_producers(const cnk_replica_shard *shard) { return shard->options.log.producers; }
-uint64_t cnk_replica_shard_producers_evicted(const cnk_replica_shard *shard) {
-    return shard->options.log.producers_evicted;
-}
-
 void cnk_replica_kick(cnk_replica_shard *shard) {
     if (shard->kick_waiting) return;
     shard->kick_waiting = true;

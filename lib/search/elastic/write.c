@@ -120,8 +120,6 @@ static void put_document(cnk_service_task *task) {
     else
         cnk_json_stringf(body, "_id", "%" PRId32 "-%" PRId64, o->partition, o->offset);
     cnk_elastic_put_stored(body, c->deletes ? "deleted" : "created", o->offset, c->of_documents);
-    if (cnk_api_header(c->call.request, "Idempotency-Key").p)
-        cnk_json_raw(body, "_chronik", "{\"warning\":\"" CNK_API_KEY_IGNORED "\"}");
     finish(c, c->deletes ? 200 : 201);
 }
 

@@ -187,6 +187,12 @@ struct chronik_log {
     cnk_log_segments segments;
     cnk_log_segment unsynced_row; /* enters the list when its command is durable */
     uint64_t unsynced_row_index;  /* 0: none */
+    struct {
+        int64_t idle_before;      /* a source whose last batch is before this offset has stopped retrying */
+        int64_t mark;             /* the log's end at `mark_ns`; it is the next `idle_before` */
+        uint64_t mark_ns;         /* 0: no source has been added since the open */
+        int64_t forgotten_before; /* no source is left before this `idle_before` */
+    } sources;
     /* for the callers' threads */
     pthread_mutex_t archiving;
     cnk_log_store *_Atomic store; /* NULL: none. Set under `archiving`, and stays until the log is closed */
@@ -206,6 +212,13 @@ void cnk_log_source_record(cnk_log *log, int64_t id, uint64_t next);
 int64_t cnk_log_source_mark(const producer *p);
 /* Takes the number of a restored source from that timestamp. */
 void cnk_log_source_restore(cnk_log *log, int64_t id);
+/* Returns whether `next`, as cnk_log_source_next has given it, does not rest on a guess of its upper bits. */
+bool cnk_log_source_is_sure(const cnk_log *log, int64_t id, uint64_t next);
+/* Makes room for a source that is new. Returns 0, or EPOLICY if too many sources may still retry. */
+int cnk_log_source_admit(chronik_log *log, int64_t id);
+/* repeats.c. Returns 1 if the log has these records from this source and sequence on, as far as their stored batch goes;
+ * 0 if it has others or none; or the error of a read. The caller's thread. */
+int cnk_log_has_repeat(chronik_log *log, int64_t id, int32_t sequence, const cnk_writer *batch, chronik_error *err);
 
 /* snapshot.c */
 int cnk_log_restore(cnk_log *log, const void *blob, size_t len, uint64_t applied_index, uint64_t commit_index,

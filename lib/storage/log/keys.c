@@ -8,9 +8,12 @@
  * Invariants
  *  - Rows are in the order of their offsets. Those from `first` to `committed` are committed; those up to `end` are pending.
  *  - Only a commit forgets keys, and only committed ones. So a truncation just drops the newest rows.
+ *  - No limit takes a key within CNK_LOG_RETRY_S. The leader refuses new keys instead.
  *  - Keys decide only what a leader appends. So replicas that forget different keys still have equal logs.
  *
  * Owner: the thread of the stream's shard. */
+#include <stdlib.h>
+
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "storage/log/internal.h"
@@ -21,6 +24,7 @@ typedef struct key_row {
     int64_t id, base_offset;
     uint64_t previous; /* the number of the bucket's next older row */
     uint32_t time_s, count;
+    uint32_t body; /* only in the memory of the leader that has appended the batch; 0: not known */
     uint16_t tag;
 } key_row;
 
@@ -88,7 +92,7 @@ int cnk_log_key_ready(cnk_log *log) {
     return resize(keys, keys->capacity > 0 ? keys->capacity * 2 : CAPACITY_MIN);
 }
 
-static const key_row *find(const cnk_log_keys *keys, int64_t id) {
+static key_row *find(const cnk_log_keys *keys, int64_t id) {
     if (keys == NULL || keys->capacity == 0) return NULL;
     for (uint64_t n = *bucket_of(keys, id); n >= keys->first; n = row_at(keys, n)->previous)
         if (row_at(keys, n)->id == id) return row_at(keys, n);
@@ -116,6 +120,13 @@ bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret
 
     *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count, row->tag};
     return true;
+}
+
+uint32_t cnk_log_key_body(const cnk_log *log, uint64_t key) { return find(log->keys, id_of(key))->body; }
+
+void cnk_log_key_body_set(cnk_log *log, uint64_t key, uint32_t body) {
+    key_row *row = find(log->keys, id_of(key));
+    if (row) row->body = body;
 }
 
 void cnk_log_key_stamp(cnk_log_key key, cnk_wal_entry *entry) {
@@ -153,13 +164,18 @@ static void count_held(cnk_log_shard *shard, int64_t change) {
     if (shard->keys_gauge) cnk_counter_add(shard->keys_gauge, (uint64_t)change);
 }
 
+/* A clock that was set back must not keep all keys until it has caught up. */
+static bool may_evict(const cnk_log_keys *keys, uint32_t now_s) {
+    return held(keys) > 0 && llabs((int64_t)now_s - row_at(keys, keys->first)->time_s) > CNK_LOG_RETRY_S;
+}
+
 /* Forgets the keys that have expired, and the oldest ones beyond `kept_max`. */
 static void trim(cnk_log_keys *keys, uint64_t kept_max, uint32_t now_s) {
     cnk_log_shard *shard = keys->log->shard;
     const uint64_t first = keys->first;
     for (; held(keys) > 0; keys->first++) {
         if (is_expired(shard, row_at(keys, keys->first), now_s)) continue;
-        if (held(keys) <= kept_max) break;
+        if (held(keys) <= kept_max || !may_evict(keys, now_s)) break;
         if (shard->keys_evicted) cnk_counter_add(shard->keys_evicted, 1);
     }
     if (keys->first == first) return;
@@ -172,15 +188,34 @@ static void trim(cnk_log_keys *keys, uint64_t kept_max, uint32_t now_s) {
 
 /* Expired keys go first, then those of the logs with the most. So a flood in one partition spares the quiet ones. */
 static void trim_shard(cnk_log_shard *shard, uint32_t now_s) {
+    if (shard->keys_stuck_s == now_s) return;
+
     for (uint64_t kept_max = UINT64_MAX; shard->keys > shard->keys_max - shard->keys_max / TRIM_SHARE;) {
         uint64_t most = 0;
         CNK_LIST_EACH (node, &shard->keyed) {
             cnk_log_keys *keys = CNK_CONTAINER(node, cnk_log_keys, node);
             trim(keys, kept_max, now_s);
-            if (held(keys) > most) most = held(keys);
+            if (held(keys) > most && may_evict(keys, now_s)) most = held(keys);
+        }
+        if (most == 0) {
+            shard->keys_stuck_s = now_s;
+            return;
         }
         kept_max = most - (most + TRIM_SHARE - 1) / TRIM_SHARE;
     }
+}
+
+static bool has_room_for_keys(const cnk_log_shard *shard) {
+    return shard->keys_max == 0 || shard->keys < CNK_LOG_LIMIT_FACTOR * shard->keys_max;
+}
+
+bool cnk_log_is_at_idempotence_limit(const cnk_log *log) {
+    return !has_room_for_keys(log->shard) || cnk_log_producers_exceed(log, CNK_LOG_LIMIT_FACTOR);
+}
+
+bool cnk_log_takes_key(cnk_log *log, int64_t now_ms) {
+    if (!has_room_for_keys(log->shard)) trim_shard(log->shard, seconds_of((cnk_log_key){.now_ms = now_ms}));
+    return has_room_for_keys(log->shard);
 }
 
 void cnk_log_keys_committed(cnk_log *log) {

@@ -2,7 +2,7 @@
  *
  * A LINK entry is a command of the log's own. Its payload has the state's bytes, and its aux has the rest, little-endian:
  *   0 u16 LOG_COMMAND_LINK · 2 u8 flags (1: forwards, 2: promoted) · 3 u8 1 if all producers are forgotten · 4 zeros
- *   8 i64 confirmed position
+ *   8 i64 confirmed position; of a mirror, the highest end of its source, or 0
  * In the log's snapshot: u8 flags · i64 confirmed position · u16 length · bytes.
  *
  * Invariant: log->link is a chain from the newest entry back. It has each uncommitted entry, then the last committed one.
@@ -50,8 +50,10 @@ const cnk_log_link *cnk_log_link_newest(const cnk_log *log) { return log->link ?
 
 int64_t cnk_log_link_held(const cnk_log *log) {
     int64_t held = cnk_log_link_committed(log) ? INT64_MAX : 0;
-    for (const link_entry *e = log->link; e; e = e->older)
-        if (e->state.confirmed < held) held = e->state.confirmed;
+    for (const link_entry *e = log->link; e; e = e->older) {
+        const int64_t confirmed = e->state.forwards ? e->state.confirmed : 0;
+        if (confirmed < held) held = confirmed;
+    }
     return held;
 }
 

@@ -11,7 +11,8 @@ enum { CNK_LOG_LINK_BYTES_MAX = 512, CNK_LOG_LINKS_PENDING_MAX = 64 };
 typedef struct cnk_log_link {
     bool forwards;     /* false: it follows */
     bool promoted;     /* it has followed, and takes records from clients. The entry forgets all producers */
-    int64_t confirmed; /* forward: the target has the records below this offset, so they may be deleted here */
+    int64_t confirmed; /* forward: the target has the records below this offset, so they may be deleted here.
+                          follow: the highest end of the source that was heard; 0: none */
     uint16_t len;
     uint8_t bytes[CNK_LOG_LINK_BYTES_MAX]; /* only lib/links/link reads them */
 } cnk_log_link;

@@ -34,7 +34,9 @@ typedef struct cnk_log cnk_log;
 #define CNK_LOG_REFUSAL_REPEATS 16     /* batches that get an earlier one's code; clients have five under way */
 #define CNK_LOG_REFUSED_MAX 1000       /* producers whose refused sequence is remembered, for each log */
 #define CNK_LOG_PENDING_MAX (1u << 20) /* idempotent entries above the commit index, for each log */
-#define CNK_LOG_KEYS_MAX 100000        /* idempotency keys of each log (K15) */
+#define CNK_LOG_RETRY_S 300     /* clients retry for so long by default; no limit takes a younger producer or key */
+#define CNK_LOG_LIMIT_FACTOR 4  /* at so many times a shard's limit, new producers or keys are refused */
+#define CNK_LOG_KEYS_MAX 100000 /* idempotency keys of each log (K15) */
 #define CNK_LOG_SHARD_KEYS_MAX 1000000 /* of a shard */
 #define CNK_LOG_NODE_KEYS_MAX 8000000  /* of a node, whose checkpoint has them all */
 #define CNK_LOG_KEY_KEPT_S 86400       /* an older key counts as new */
@@ -100,13 +102,13 @@ typedef struct cnk_log_cold {
 typedef struct cnk_log_shard {
     cnk_wal *wal;
     const cnk_log_cold *cold;       /* NULL: nothing is cold */
-    uint32_t producers_per_log_max; /* at it, the producer that has been idle longest is forgotten */
+    uint32_t producers_per_log_max; /* from it on, idle producers should be forgotten early */
     uint32_t producers_max;         /* of all logs of the shard; likewise */
     uint32_t producers;             /* in use */
-    uint64_t producers_evicted;     /* forgotten at one of the two limits */
     uint64_t keys_max, keys;        /* committed idempotency keys of all logs; a limit of 0 is none */
     cnk_counter *keys_gauge;        /* follows `keys`; may be NULL */
     cnk_counter *keys_evicted;      /* counts the keys that a limit has taken early; may be NULL */
+    uint32_t keys_stuck_s;          /* in this second, no key was old enough to go */
     cnk_list keyed;                 /* the logs that have had keys */
     int64_t (*trusted_ms)(void *);  /* keys expire by no later Unix time than this; may be NULL */
     void *trusted_arg;
@@ -160,6 +162,20 @@ typedef struct cnk_log_original { /* the first batch of a key */
     int32_t count;
     uint16_t tag;
 } cnk_log_original;
+
+/* Returns the hash of the body that a known key came with, or 0. Only the leader that has appended its batch knows it. */
+uint32_t cnk_log_key_body(const cnk_log *log, uint64_t key);
+/* Remembers that hash for a key that was just appended. */
+void cnk_log_key_body_set(cnk_log *log, uint64_t key, uint32_t body);
+
+/* Returns whether the producers of the log, or of its shard, have reached `factor` times their limit. */
+bool cnk_log_producers_exceed(const cnk_log *log, unsigned factor);
+/* Returns whether the next two functions may refuse anything. */
+bool cnk_log_is_at_idempotence_limit(const cnk_log *log);
+/* Returns whether a leader may append a batch of this producer. -1 is none. */
+bool cnk_log_takes_producer(const cnk_log *log, int64_t id);
+/* Returns whether a leader may append a batch with a new key. It first forgets what it may. */
+bool cnk_log_takes_key(cnk_log *log, int64_t now_ms);
 
 /* Does cnk_log_check's work for a batch with an idempotency key (K15). Returns EDUPLICATE and fills *ret_original if the
  * log remembers the key, or ECONFLICT if with another tag. Returns ENOTFOUND for an unknown key that only looks, and EINVAL if the

@@ -1,10 +1,11 @@
 /* Idempotent producers (KIP-98; K6, R9): which batches a producer has written, so that a retry is recognised.
  *
  * Invariants
- *  - `committed` is a pure function of the committed entries and the caps; checkpoints store it alone.
+ *  - `committed` is a pure function of the committed entries; checkpoints store it alone.
  *  - `head` exists where a producer has pending entries, and is `committed` with those entries put to it in order, an
  *    entry that forgets idle producers among them; `expiring` is the head that such an entry alone has made.
- *  - The list `idle` is in the order of the last committed batch, so that all replicas forget the same producer (R10).
+ *  - The list `idle` is in the order of the last committed batch.
+ *  - Only an entry forgets a producer, so all replicas forget the same (R10).
  *
  * Owner: the thread of the stream's shard. */
 #include <limits.h>
@@ -29,7 +30,6 @@ static const seen_batch *find_seen(const producer_window *w, const cnk_batch *ba
 static void window_put(producer_window *w, const pending_entry *e);
 static int check_sequence(cnk_log *log, const producer_window *w, const cnk_batch *batch);
 static void forget(cnk_log *log, producer *p);
-static void evict(cnk_log *log);
 static void drop_tentative(cnk_log *log);
 static void refused_remove(cnk_log *log, refused *r);
 
@@ -193,7 +193,17 @@ void cnk_log_producer_commit(cnk_log *log, const pending_entry *e) {
         CNK_ASSERT(p->head->epoch == NO_EPOCH || cnk_log_windows_equal(&p->committed, p->head));
         head_settle(p);
     }
-    evict(log);
+}
+
+bool cnk_log_producers_exceed(const cnk_log *log, unsigned factor) {
+    const cnk_log_shard *shard = log->shard;
+    return log->known >= (uint64_t)shard->producers_per_log_max * factor ||
+           shard->producers >= (uint64_t)shard->producers_max * factor;
+}
+
+bool cnk_log_takes_producer(const cnk_log *log, int64_t id) {
+    return id < 0 || cnk_log_producer_newest(log, id)->epoch != NO_EPOCH ||
+           !cnk_log_producers_exceed(log, CNK_LOG_LIMIT_FACTOR);
 }
 
 uint32_t cnk_log_expirable(const cnk_log *log, int64_t cutoff_ms, int64_t before_offset) {
@@ -416,38 +426,6 @@ static void forget(cnk_log *log, producer *p) {
     cnk_map_remove(&log->producers, (uint64_t)p->id);
     if (log->tentative == p) log->tentative = NULL;
     cnk_free(p);
-}
-
-/* The longest idle producer without an open transaction; NULL: there is none but the newest, which stays. */
-static producer *longest_idle(const cnk_log *log) {
-    for (const cnk_list *it = log->idle.next; it != log->idle.prev; it = it->next) {
-        producer *p = CNK_CONTAINER(it, producer, lru);
-        if (p->committed.open < 0) return p;
-    }
-    return NULL;
-}
-
-/* Over a cap: the longest idle producer of this log goes. One with pending entries keeps its place in memory until they
- * commit, and what they leave is all that is known of it then: its head has to forget as well. */
-static void evict(cnk_log *log) {
-    while (log->known > log->shard->producers_per_log_max || log->shard->producers > log->shard->producers_max) {
-        producer *p = longest_idle(log);
-        if (p == NULL) return;
-        uncommit(log, p);
-        log->shard->producers_evicted++;
-        if (p->pending == 0) {
-            cnk_free(p->head); /* a check that was not followed by an append may have left one */
-            p->head = NULL;
-            forget(log, p);
-            continue;
-        }
-        *p->head = nothing;
-        for (size_t i = 0; i < log->pending_count; i++) {
-            const pending_entry *e = pending_at(log, i);
-            if (e->command == LOG_COMMAND_EXPIRE) expire_head(p, e);
-            if (e->producer == p) window_put(p->head, e);
-        }
-    }
 }
 
 static void drop_tentative(cnk_log *log) {

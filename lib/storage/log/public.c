@@ -12,7 +12,7 @@
 #include "storage/log/internal.h"
 #include "storage/record/given.h"
 
-enum { SOURCES_MAX = 20000 }; /* of each log */
+enum { SOURCES_MAX = 24000 }; /* of each log; an eighth goes at once, and 20,000 are promised */
 
 /* ---- the owner of a stream ------------------------------------------------------------------------------------------ */
 
@@ -157,8 +157,9 @@ typedef struct appending {
     const chronik_log_source *source;
     chronik_error *err;
     cnk_writer batch;
-    size_t from;  /* its first record, of those of the call */
-    size_t known; /* so many records from there on the log has already, and nothing was appended */
+    size_t from;   /* its first record, of those of the call */
+    size_t known;  /* so many records from there on the log has already, and nothing was appended */
+    bool is_guess; /* `known` rests on the lower bits of the number alone */
     int64_t offset;
 } appending;
 
@@ -177,6 +178,7 @@ static int compare(appending *a) {
     const uint64_t behind = next - number;
     if (behind <= LOG_SEQUENCES_BEHIND_MAX || behind <= (uint64_t)cnk_log_end(log)) {
         a->known = behind < SIZE_MAX ? (size_t)behind : SIZE_MAX;
+        a->is_guess = !cnk_log_source_is_sure(log, a->source->id, next);
         return 0;
     }
     return cnk_error(a->err, CHRONIK_EOUTOFORDER, 0,
@@ -194,6 +196,11 @@ static int run_append(void *arg) {
     a->offset = cnk_log_end(log);
     int rc = a->source ? compare(a) : 0;
     if (rc || a->known) return rc;
+    if (a->source && (rc = cnk_log_source_admit(a->log, a->source->id)) != 0)
+        return cnk_error(a->err, rc, 0,
+                         "the log has too many sources that may still repeat records. Reuse their ids, or try again in "
+                         "ten minutes");
+
     rc = cnk_batch_parse(a->batch.data, a->batch.len, &batch);
     CNK_ASSERT(rc == 0);
     rc = cnk_log_check(log, &batch, CNK_WAL_TERM_OWNED, -1, false, &append, &index, &a->offset);
@@ -237,6 +244,16 @@ static int build(appending *a, const chronik_record *records, size_t record_coun
     return rc ? cnk_error(a->err, rc, 0, "the records cannot be encoded: %s", chronik_strerror(rc)) : 0;
 }
 
+static int check_guess(const appending *a) {
+    const int rc = cnk_log_has_repeat(a->log, a->source->id, sequence_of(a), &a->batch, a->err);
+    if (rc != 0) return rc < 0 ? rc : 0;
+
+    return cnk_error(a->err, CHRONIK_EOUTOFORDER, 0,
+                     "source %lld sends record %llu, which repeats none of its stored records. Go on behind its last "
+                     "record, or give the source a new id",
+                     (long long)a->source->id, (unsigned long long)number_of(a));
+}
+
 int chronik_log_append(chronik_log *log, const chronik_record *records, size_t record_count,
                        const chronik_log_source *source, chronik_error *err, int64_t *ret_offset) {
     if (!log || !records || record_count == 0)
@@ -253,6 +270,7 @@ int chronik_log_append(chronik_log *log, const chronik_record *records, size_t r
         a.known = 0;
         rc = build(&a, records, record_count, now_ms);
         if (!rc) rc = cnk_wal_run_append(log->wal, run_append, &a, err);
+        if (!rc && a.known && a.is_guess) rc = check_guess(&a);
     } while (!rc && a.known && a.known < record_count - a.from);
     cnk_writer_free(&a.batch);
     if (!rc && ret_offset) *ret_offset = a.offset;

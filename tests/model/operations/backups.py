@@ -107,7 +107,7 @@ def roll_back(s):
 
 @operation('copies', blames=8, via=('library',))
 def go_on_in_a_copy(s):
-    """The copy of chronik_node_backup has all that was acknowledged, so the example goes on there as after a kill."""
+    """The copy of chronik_node_backup has all that was acknowledged, so the example goes on there after a gap."""
     path, data = s.brokers.path(1, 'copy'), s.brokers.path(1, 'data')
     if not s.attempt(lambda: s.api.backup(path), unless(unsupported=s.brokers.store or not s.brokers.single)):
         require(not s.brokers.files.exists(path), 2, 'a refused backup leaves a directory')
@@ -116,4 +116,5 @@ def go_on_in_a_copy(s):
     s.brokers.stop('kill')
     s.brokers.files.remove(data)
     s.brokers.files.rename(path, data)
-    s.start_nodes()
+    s.last_write = None
+    recovered(s)

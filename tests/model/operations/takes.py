@@ -42,7 +42,7 @@ def delivered(s, t, job):
 def take(s, topic, limit):
     def ask():
         query = {'topic': topic, 'limit': limit, 'dead.letters': DEAD_LETTERS}
-        if s.user != 'admin':
+        if s.user != 'admin' or limit == 1:  # it is the default too
             del query['dead.letters']
         jobs = s.api.ask('POST /_queues/{}/take', QUEUE, **query)['jobs']
         check_settled(jobs or not waiting(t), f'these jobs do not come: {waiting(t)}')
@@ -94,6 +94,8 @@ def answer(s, topic_id, job, outcome, reason):
 
 def letters(s):
     """Yields each dead letter's job as a row, and its reason. Only the rejection of that job can have given one."""
+    check_settled(DEAD_LETTERS in s.admin('kafka').topics(), 'the dead-letter topic is missing')
+
     for letter in s.admin('kafka').copies(DEAD_LETTERS):
         said = {name.removeprefix('__dlq.errors.'): text for name, text in letter.headers}
         job, reason = (int(said['partition']), int(said['offset']), letter.key, letter.value), said.get('reason')
@@ -140,6 +142,21 @@ def acknowledge(s, which, outcome):
 
     if done and outcome == 'reject' and exists:
         s.wait(has_letter, 'a rejected job has no dead letter')
+
+
+@operation('queues', weight=1, via=('http',))
+def fail_for_good(s):
+    """A worker releases the only waiting job until it stops coming. Such a job must have a dead letter."""
+    t = next((t for t in s.model.topics.values() if t.queued and len(waiting(t)) == 1), None)
+    given(t and s.brokers.single)
+    (record,) = waiting(t)
+
+    for _ in range(LAST_ATTEMPT):
+        for job in s.api.ask('POST /_queues/{}/take', QUEUE, topic=t.name, limit=1, wait='1s')['jobs']:
+            s.api.ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome='release')
+
+    record.job = 'finished'
+    s.wait(lambda: check_settled(record.row in dict(letters(s)), record), 'a failed job has no dead letter')
 
 
 @operation('queues', via=('http',), which=(0, -1), outcome=('accept', 'release', 'reject', 'renew'))

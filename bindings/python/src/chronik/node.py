@@ -90,11 +90,11 @@ def _is_failing() -> bool:
 
 
 def _close_node(unsynced: list[Error], node: c_void_p) -> None:
-    """The node has logged any failure. Only a missing backup can lose a write that has returned."""
+    """The node has logged any failure."""
     try:
         checked(lib.chronik_node_close, node)
     except Error as error:
-        if error.name == 'ESTORAGE':
+        if error.name != 'EFORKED':
             unsynced.append(error)
 
 
@@ -166,7 +166,8 @@ class Node(Syncing):
         attempt, unless an exception is under way. A failed sync is only logged, since every write that has returned is on the disk.
         In a cluster without a majority, closing can take the whole of `shutdown.timeout.ms`.
 
-        With an object store it makes a last backup, and raises ESTORAGE if that fails. While another exception is under way, that one
+        With an object store it makes a last backup, and raises ESTORAGE if that fails. It also raises if the disk has failed.
+        While another exception is under way, that one
         gets a note instead."""
         self._close_and_report(sys.exc_info()[1])
 

@@ -38,7 +38,7 @@ static void put_route(cnk_writer *w, const cnk_api_table *table, const cnk_api_r
     cnk_json_bool(w, "open", route->access == API_AREA_OPEN);
     cnk_json_string(w, "input", inputs[table->input]);
     cnk_json_bool(w, "body", route->body || flags & (CNK_API_TAKES_BODY | CNK_API_TAKES_RECORDS));
-    cnk_json_bool(w, "idempotency_key", flags & (CNK_API_IDEMPOTENCY_KEY | CNK_API_IGNORES_KEY));
+    cnk_json_bool(w, "idempotency_key", flags & CNK_API_IDEMPOTENCY_KEY);
     put_parameters(w, route->parameters);
     cnk_json_finish(w);
 }
