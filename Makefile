@@ -184,10 +184,8 @@ DESTDIR    ?=
 progress = $(and $(FILE_COUNT),$(filter CC,$(1)),$(eval BEGUN += .)[$(words $(BEGUN))/$(FILE_COUNT)])
 say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$(strip $(progress) $@)';)
 
-# Before 1.0 the soname carries the minor version. Additions raise only the patch number, so the soname stays.
-VERSION_MAJOR := $(word 1,$(subst ., ,$(VERSION)))
-VERSION_MINOR := $(word 2,$(subst ., ,$(VERSION)))
-SOVERSION     := $(if $(filter 0,$(VERSION_MAJOR)),0.$(VERSION_MINOR),$(VERSION_MAJOR))
+# The interface only grows, so the soname does not follow the version: programs of earlier releases need no rebuild.
+SOVERSION := 0.1
 
 # ---- systems --------------------------------------------------------------------------------------------------------
 

@@ -1,5 +1,5 @@
 # Finds out what this machine has, and writes it to build/config.mk. It decides nothing else: the Makefile builds.
-AC_INIT([chronik], [0.1.6], [], [chronik])
+AC_INIT([chronik], [0.2.0], [], [chronik])
 AC_CONFIG_SRCDIR([lib/layers])
 AC_PREREQ([2.69])
 

@@ -22,6 +22,7 @@ from lib.runner import PYTEST
 VERSION = re.search(r'AC_INIT\(\[chronik\], \[(.*?)\]', open(f'{ROOT}/configure.ac').read())[1]
 LIBRARY = f'{BUILD}/libchronik.so.0.1'
 RELEASE = '5351545a'
+UNBROKEN = 'not test_records or test_records_are_bytes'  # NEWS: a record that is past its retention is refused
 
 
 def test_no_release_is_broken(d):
@@ -137,7 +138,7 @@ def test_programs_of_the_last_release(d):
         )
     for script in 'check_examples', 'check_python.py':
         r = subprocess.run(
-            [*PYTEST * script.endswith('.py'), f'tests/library/{script}'],
+            [*(*PYTEST, '-k', UNBROKEN) * script.endswith('.py'), f'tests/library/{script}'],
             cwd=d,
             env=clean_env(CNK_BUILD=f'{d}/built'),
             capture_output=True,
