@@ -29,6 +29,19 @@ def test_a_failed_job_is_kept_whole(d, outcome):
         assert '-1' in ctl(b.kafka, 'config', 'get', 'dlq.jobs', 'retention.ms')
 
 
+def test_a_topic_that_is_created_again_keeps_its_letters(d):
+    with Daemon(d, *queues.OPTIONS) as b:
+        q = Queue(b.kafka)
+        assert q.c.produce('jobs', queues.batch_of(*JOB))[0] == 0
+        fail_for_good(q, REJECT)
+        q.letters(1)
+
+        ctl(b.kafka, 'topic', 'delete', 'dlq.jobs', '--yes')
+        ctl(b.kafka, 'topic', 'create', 'dlq.jobs')
+        assert '-1' in ctl(b.kafka, 'config', 'get', 'dlq.jobs', 'retention.ms')
+        assert 'true' in ctl(b.kafka, 'config', 'get', 'dlq.jobs', 'errors.deadletterqueue.group.enable')
+
+
 def test_a_large_job_is_kept_whole(d):
     with Daemon(d, *queues.OPTIONS) as b:
         assert raw.Connection(b.kafka).create_topic('jobs', configs=[('max.message.bytes', '3000000')]) == 0

@@ -35,9 +35,8 @@ static bool protects(const cnk_meta_config *config) {
     return false;
 }
 
-/* The feature also shows that the directory is marked, and that all nodes know the options of groups. */
 static bool is_of_queue(const cnk_meta_image *head, const cnk_meta_topic *topic) {
-    if (head->features[CNK_FEATURE_SHARE_GROUPS] < CNK_RETENTION_GROUP_LEVEL) return false;
+    if (head->features[CNK_FEATURE_SHARE_GROUPS] == 0) return false;
     return cnk_meta_retention_group(topic) || (topic->settings.dead_letters && topic->settings.retention_ms < 0);
 }
 
