@@ -494,6 +494,7 @@ static int retry_all(const ctl *c, retrying *r) {
     if (r->letters == 0 || ctl_value(c, CTL_DRY_RUN)) return r->denied ? CTL_FAILED : CTL_OK;
     ctl_confirm(c, "Produce these records again, for all readers of their topics");
 
+    const int64_t previewed = r->letters;
     lock_positions(r);
     r->letters = 0;
     r->list_bytes_max = ctl_retry_position_probe(r->positions, r->keeper);
@@ -504,6 +505,10 @@ static int retry_all(const ctl *c, retrying *r) {
 
     rd_kafka_destroy(r->producer);
     if (r->compressor) rd_kafka_destroy(r->compressor);
+
+    if (r->letters != previewed)
+        ctl_note("sent %s in place of the %" PRId64 " above; another retry or a deletion has taken the others",
+                 ctl_counted(r->produced, "letter"), previewed);
     if (r->produced == r->letters) return CTL_OK;
     ctl_note("skipped %s; each retry tries skipped letters again, until --forget-skipped gives them up for good",
              ctl_counted(r->letters - r->produced, "letter"));

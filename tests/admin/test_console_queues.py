@@ -161,7 +161,7 @@ def test_the_command_waits_for_the_page(d):
             assert any('waiting for another retry' in line for line in command.stderr)
             c.page.run('resume()')
             c.sees('Retried 3 jobs')
-            assert command.wait(60) == 0
+            assert 'sent 0 letters' in command.stderr.read() and command.wait(60) == 0
         assert retried(b) == [1, 2, 3]
 
 
