@@ -158,6 +158,7 @@ def test_a_deleted_directory_takes_no_record(d):
         for _ in range(2):
             e = error(lambda: node.produce('t', b'2'))
             assert e.name == 'ESTORAGE' and f'{d}/data/wal' in str(e), e
+        assert 'not everything could be synced' in str(error(node.close))
     assert os.listdir(f'{d}/data/wal') == []
     with Wal(f'{d}/log') as wal, Log(wal, 7) as log:
         log.append(b'1')
