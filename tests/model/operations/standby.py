@@ -457,7 +457,7 @@ def come_back_empty(s):
     given(any(row['state'] == 'following' for row in link.status()['partitions']))
     has_acls, stray = link.other.brokers.users, f'stray{next(s.numbers)}'
 
-    s.brokers.stop('kill')
+    s.brokers.stop('stop')  # the directory of a killed node would return as a copy, with a gap
     files.rename(data, s.brokers.path(1, 'volume'))
     s.start_nodes()
     await_status(lambda status: any(row['state'] == 'gone' for row in status['partitions']))

@@ -148,15 +148,16 @@ def acknowledge(s, which, outcome):
 def fail_for_good(s):
     """A worker releases the only waiting job until it stops coming. Such a job must have a dead letter."""
     t = next((t for t in s.model.topics.values() if t.queued and len(waiting(t)) == 1), None)
-    given(t and s.brokers.single)
+    given(t and s.brokers.single and not s.model.transaction)
     (record,) = waiting(t)
 
-    for _ in range(LAST_ATTEMPT):
+    def fail_again():
         for job in s.api.ask('POST /_queues/{}/take', QUEUE, topic=t.name, limit=1, wait='1s')['jobs']:
             s.api.ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome='release')
+        check_settled(record.row in dict(letters(s)), record)
 
+    s.wait(fail_again, 'a failed job has no dead letter')
     record.job = 'finished'
-    s.wait(lambda: check_settled(record.row in dict(letters(s)), record), 'a failed job has no dead letter')
 
 
 @operation('queues', via=('http',), which=(0, -1), outcome=('accept', 'release', 'reject', 'renew'))
