@@ -366,7 +366,7 @@ START_TEST(opening_costs_less_than_appending) {
 END_TEST
 
 START_TEST(sources_are_remembered_up_to_a_limit) {
-    enum { SOURCES = 20000 };
+    enum { PROMISED = 20000, SOURCES = 24000 };
     chronik_log *log = log_open(1);
     int64_t offset = -1;
     for (int64_t id = 0; id < SOURCES; id++) ck_assert_int_eq(append_from(log, id, 0, 1, &offset), 0);
@@ -374,12 +374,13 @@ START_TEST(sources_are_remembered_up_to_a_limit) {
     reopen(&log, 1);
     ck_assert_int_eq(append_from(log, 0, 0, 1, &offset), 0); /* left out: all are known */
     ck_assert_int_eq(offset, SOURCES);
-    ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset),
-                     0); /* those of the last open that were heard first make way */
+
+    /* Those of the last open that were heard first make way. */
+    ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset), 0);
     sync_wal();
     ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 1);
 
-    ck_assert_int_eq(append_from(log, SOURCES / 2, 0, 1, &offset), 0);
+    ck_assert_int_eq(append_from(log, SOURCES - PROMISED, 0, 1, &offset), 0);
     ck_assert_int_eq(append_from(log, SOURCES, 0, 1, &offset), 0);
     sync_wal();
     ck_assert_int_eq(find(log, CHRONIK_OFFSET_END), SOURCES + 1);

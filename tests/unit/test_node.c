@@ -99,7 +99,7 @@ END_TEST
 
 START_TEST(records_come_back_as_they_went) {
     host h = host_start("a", "1");
-    const char *settings[] = {"max.message.bytes", "2000000", NULL};
+    const char *settings[] = {"max.message.bytes", "2000000", "retention.ms", "-1", NULL};
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     o.partitions = 3;
     o.settings = settings;

@@ -250,7 +250,7 @@ START_TEST(topics_are_described_altered_and_deleted) {
     o.partitions = 2;
     o.settings = day; /* nor is a setting changed where the partitions cannot be */
     ck_assert_int_eq(chronik_topic_alter_sync(node, "b", &o, &err), CHRONIK_EINVALIDPARTITIONS);
-    ck_assert_str_eq(value_of("b", "retention.ms"), "604800000");
+    ck_assert_str_eq(value_of("b", "retention.ms"), "-1");
     ck_assert_int_eq(chronik_topic_describe_sync(node, "b", &err, &e), 0);
     ck_assert_int_eq(chronik_event_a(e), 3);
     chronik_event_free(e);
