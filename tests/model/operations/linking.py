@@ -114,7 +114,7 @@ def reconnect(s):
 @operation('links', weight=1, blames=8)
 def copy_directory(s):
     given(s.brokers.single and not s.brokers.store and 'copy' not in s.saved)
-    s.brokers.stop('kill')
+    s.brokers.stop('stop')  # a copy of a killed node would get a gap
     save(s, 'copy', s.brokers.path(1, 'data'))
     s.start_nodes()
 

@@ -69,7 +69,9 @@ def produce_once(s, topic, key, count):
 
     values = s.new_values(count)
     once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
-    write = {'topic': topic, 'key': key, 'values': values, 'once': once, 'timestamp': int(time.time() * 1000)}
+    write = {'topic': topic, 'key': key, 'values': values, 'once': once}
+    if s.via == 'kafka':  # a retry is the same batch
+        write['timestamp'] = int(time.time() * 1000)
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     append(s, t, key, values)
