@@ -31,7 +31,6 @@ def test_a_copy_of_a_running_node(d):
         s.take()
         s.produce_in_transaction()
         s.go_on_in_a_copy()
-        s.end_transaction()
         s.drain()
 
 

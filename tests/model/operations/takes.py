@@ -150,6 +150,7 @@ def fail_for_good(s):
     t = next((t for t in s.model.topics.values() if t.queued and len(waiting(t)) == 1), None)
     given(t and s.brokers.single and not s.model.transaction)
     (record,) = waiting(t)
+    given(all(r is record or r.job == 'finished' for r in t.visible()))  # a take may get any job whose lock is lost
 
     def fail_again():
         for job in s.api.ask('POST /_queues/{}/take', QUEUE, topic=t.name, limit=1, wait='1s')['jobs']:
