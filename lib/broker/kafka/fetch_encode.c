@@ -12,7 +12,7 @@ static void write_aborted(const cnk_kafka_fetch_answer *a, const cnk_fetch_part 
      * nobody asked. */
     const bool missing = p->error == CHRONIK_EUNKNOWNTOPIC || p->error == CHRONIK_EUNKNOWNTOPICID ||
                          p->error == CHRONIK_EUNSUPPORTEDCODEC || p->error == CHRONIK_ETOPICAUTH;
-    const bool null = p->error ? !missing && !a->refused : !a->read_committed;
+    const bool null = p->error ? !missing && !a->refused : !a->read_committed && !a->lists_keys;
     const int32_t count = null ? -1 : p->error ? 0 : (int32_t)p->aborted_count;
     cnk_kafka_write_length(w, count, flexible, false);
     for (int32_t i = 0; i < count; i++) {

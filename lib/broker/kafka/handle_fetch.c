@@ -3,6 +3,7 @@
 #include "broker/kafka/fetch_reader.h"
 #include "broker/kafka/session.h"
 #include "broker/kafka/spans.h"
+#include "broker/protocol/stored_form.h"
 #include "broker/testing/hooks.h"
 #include "platform/base/crc32c.h"
 
@@ -288,6 +289,7 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     s->op.portable = !wants_stored && r->version >= FETCH_WITH_BATCHES; /* a conversion compresses again anyway */
     if (in.rack_id.len > 0 && (size_t)in.rack_id.len < sizeof s->rack)  /* no node has a longer one */
         memcpy(s->rack, cnk_kafka_text_of(in.rack_id).p, (size_t)in.rack_id.len);
+    s->out.lists_keys = s->op.lists_keys = !s->op.read_committed && strcmp(s->rack, CNK_KAFKA_STORED_FORM_RACK) == 0;
     s->op.rack = s->rack[0] ? s->rack : NULL;
     s->op.done = fetched;
     s->op.arg = r;

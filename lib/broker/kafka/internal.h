@@ -407,7 +407,7 @@ typedef struct cnk_kafka_fetch_topic {
 typedef struct cnk_kafka_fetch_answer {
     int16_t error;
     int32_t session_id; /* 0: none */
-    bool read_committed;
+    bool read_committed, lists_keys;
     bool refused; /* the request as a whole, before anything was read */
     const cnk_kafka_fetch_topic *topics;
     size_t topic_count;

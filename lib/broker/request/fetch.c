@@ -234,6 +234,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
         g->tenant = state->tenant;
         g->bytes_max = op->bytes_max;
         g->read_committed = op->read_committed;
+        g->lists_keys = op->lists_keys;
         g->shape = op->shape;
         g->any_replica = op->any_replica;
         g->portable = op->portable;

@@ -101,7 +101,7 @@ struct cnk_subfetch {
     cnk_text listener;
     cnk_barrier barrier;
     cnk_fetch_shape shape;
-    bool read_committed, any_replica, portable;
+    bool read_committed, lists_keys, any_replica, portable;
     bool continues;      /* another fetch, which has set the wants' `end` */
     bool woken;          /* the owner's: WAKE is out, nothing more to say */
     uint64_t wakes_sent; /* the owner's */

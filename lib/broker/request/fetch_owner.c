@@ -14,6 +14,7 @@
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "storage/log/link.h"
 
 static void clear(cnk_subfetch *g);
 static void collect_want(cnk_subfetch *g, cnk_fetch_want *w);
@@ -134,7 +135,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     if (w->asked_offset < w->read.offset || w->read.offset < p->fetch.gap.end) cnk_fetch_shape_skip_gap(p, w);
     w->read.end = g->read_committed ? w->last_stable : w->high_watermark;
     if (g->continues && w->end < w->read.end) w->read.end = w->end;
-    if (g->read_committed) w->error = list_aborted(g, w, log);
+    if (g->read_committed || g->lists_keys) w->error = list_aborted(g, w, log);
     w->end = w->read.end;
     if (w->error == 0) w->error = gather(g, w, log);
     if ((w->hot_attributes & CNK_BATCH_CODEC_BITS) && g->portable) cnk_fetch_rewrite_check_hot(p, log, w);
@@ -142,12 +143,17 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     cnk_list_push_back(&p->fetch.waiting, &w->armed);
 }
 
+static size_t rows_in(const cnk_subfetch *g, const cnk_log *log, int64_t from, int64_t end, cnk_log_aborted *rows,
+                      size_t max) {
+    return (g->lists_keys ? cnk_log_keys_in : cnk_log_aborted_in)(log, from, end, rows, max);
+}
+
 /* Returns the greatest end that keeps the limit. A transaction begins there, so no batch spans it. */
-static int64_t end_with_fewer_aborted(const cnk_log *log, int64_t offset, int64_t end) {
+static int64_t end_with_fewer_aborted(const cnk_subfetch *g, const cnk_log *log, int64_t offset, int64_t end) {
     int64_t low = offset < end ? offset + 1 : end;
     while (end - low > 1) {
         const int64_t middle = low + (end - low) / 2;
-        if (cnk_log_aborted_in(log, offset, middle, NULL, 0) > CNK_FETCH_ABORTED_MAX)
+        if (rows_in(g, log, offset, middle, NULL, 0) > CNK_FETCH_ABORTED_MAX)
             end = middle;
         else
             low = middle;
@@ -157,17 +163,17 @@ static int64_t end_with_fewer_aborted(const cnk_log *log, int64_t offset, int64_
 
 /* Whoever reads committed records is told which of them are aborted. Where that are too many, the answer ends earlier. */
 static int list_aborted(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
-    size_t count = cnk_log_aborted_in(log, w->read.offset, w->read.end, NULL, 0);
+    size_t count = rows_in(g, log, w->read.offset, w->read.end, NULL, 0);
     if (count > CNK_FETCH_ABORTED_MAX) {
         g->any_short = true;
-        w->read.end = end_with_fewer_aborted(log, w->read.offset, w->read.end);
-        count = cnk_log_aborted_in(log, w->read.offset, w->read.end, NULL, 0);
+        w->read.end = end_with_fewer_aborted(g, log, w->read.offset, w->read.end);
+        count = rows_in(g, log, w->read.offset, w->read.end, NULL, 0);
     }
     w->aborted_first = g->aborted_count;
     if (count == 0) return 0;
     if (cnk_array_reserve((void **)&g->aborted, &g->aborted_capacity, g->aborted_count + count, sizeof *g->aborted))
         return CHRONIK_ENOMEM;
-    (void)cnk_log_aborted_in(log, w->read.offset, w->read.end, g->aborted + g->aborted_count, count);
+    (void)rows_in(g, log, w->read.offset, w->read.end, g->aborted + g->aborted_count, count);
     w->aborted_count = count;
     g->aborted_count += count;
     return 0;

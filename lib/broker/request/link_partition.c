@@ -90,12 +90,17 @@ int cnk_link_partition_store(cnk_partition *p, int64_t confirmed, const void *by
 /* ---- follow ----------------------------------------------------------------------------------------------------- */
 
 int cnk_link_partition_copy(cnk_partition *p, const cnk_batch *batch) {
+    return cnk_link_partition_copy_keyed(p, batch, (cnk_log_key){0});
+}
+
+int cnk_link_partition_copy_keyed(cnk_partition *p, const cnk_batch *batch, cnk_log_key key) {
     CNK_ASSERT(cnk_request_link_is_copy(p));
     cnk_batch b = *batch;
     int rc = cnk_shard_peers_withholds(p) ? CHRONIK_EAGAIN : 0;
     if (rc == 0 && cnk_log_link_newest(cnk_link_partition_log(p)) == NULL)
         rc = propose_state(p, &(cnk_log_link){0}, &(uint64_t){0});
-    if (rc == 0) rc = cnk_replica_propose_copy(p->replica, &b, b.latest < 0 ? cnk_shard_wall_ms(p->shard) : 0);
+    if (b.latest < 0 || key.hash != 0) key.now_ms = cnk_shard_wall_ms(p->shard);
+    if (rc == 0) rc = cnk_replica_propose_keyed_copy(p->replica, &b, key);
     if (rc == 0 && b.count > 0 && !cnk_batch_control(&b)) {
         cnk_counter_add(&p->leader->messages_in, (uint64_t)b.count);
         cnk_counter_add(&p->leader->bytes_in, b.len);

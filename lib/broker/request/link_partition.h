@@ -34,6 +34,8 @@ bool cnk_link_partition_hear(cnk_partition *p, int64_t source_end);
 /* Appends a parsed batch or marker of the source. It also returns cnk_log_check_copy's errors, and ETOOLARGE if the WAL
  * takes no such entry. max.message.bytes does not apply. */
 int cnk_link_partition_copy(cnk_partition *p, const cnk_batch *batch);
+/* Does the same, and remembers the idempotency key that the batch came with at the source. A hash of 0 is none. */
+int cnk_link_partition_copy_keyed(cnk_partition *p, const cnk_batch *batch, cnk_log_key key);
 /* Appends fillers until the log ends at `end`. After an error it may have come part of the way. Returns EOFFSETRANGE
  * for a gap of more than 2^48 offsets. */
 int cnk_link_partition_fill(cnk_partition *p, int64_t end);

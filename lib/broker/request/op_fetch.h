@@ -46,6 +46,7 @@ struct cnk_fetch {
     int32_t max_wait_ms;
     uint32_t min_bytes, bytes_max;
     bool read_committed;
+    bool lists_keys;  /* `aborted` has the rows of cnk_log_keys_in */
     bool any_replica; /* also where another node leads: what has been committed, as far as this one knows */
     const char *rack; /* the reader's: a follower there may serve it (request/rack_reads.h). NULL: none */
     bool local;       /* never forwarded */

@@ -293,11 +293,23 @@ static int store_epoch(follower *f, int64_t end, int32_t epoch) {
     return store(f, state);
 }
 
+/* Passes the keys of earlier batches. */
+static cnk_log_key key_of(follow_fetched *fetched, const cnk_batch *batch) {
+    for (; fetched->key_count > 0; fetched->keys++, fetched->key_count--) {
+        cnk_log_key key;
+        const int64_t offset =
+            cnk_log_key_of_row((cnk_log_aborted){fetched->keys->producer_id, fetched->keys->first_offset}, &key);
+        if (offset == batch->base_offset) return key;
+        if (offset > batch->base_offset) break;
+    }
+    return (cnk_log_key){0};
+}
+
 /* Returns 0 if another step follows, 1 after the last one, or the log's error. */
 static int take_step(follower *f, const follow_copy *copy, const follow_step *step) {
     cnk_partition *p = f->worker->partition;
     switch (step->action) {
-    case FOLLOW_APPEND: return cnk_link_partition_copy(p, &step->batch);
+    case FOLLOW_APPEND: return cnk_link_partition_copy_keyed(p, &step->batch, key_of(&f->fetched, &step->batch));
     case FOLLOW_FILL: return cnk_link_partition_fill(p, step->offset);
     case FOLLOW_EPOCH: return store_epoch(f, copy->end, step->epoch);
     case FOLLOW_ABORT: return cnk_link_partition_abort(p);

@@ -129,7 +129,9 @@ static void take_partition(follower *f, const cnk_fetch_response_partition_data 
                                       .len = p->records.len > 0 ? (size_t)p->records.len : 0,
                                       .high_watermark = p->high_watermark,
                                       .leader_epoch = f->leader_epoch,
-                                      .owes_batch = is_first};
+                                      .owes_batch = is_first,
+                                      .keys = p->aborted_transactions.items,
+                                      .key_count = p->aborted_transactions.count};
         const int64_t position = cnk_follow_next_offset(f);
         cnk_follow_copy_begin(f, p->log_start_offset, p->last_stable_offset);
         if (f->phase == FOLLOW_IN_FETCH && cnk_follow_next_offset(f) == position) cnk_follow_move(f, FOLLOW_IN_SESSION);

@@ -3,6 +3,7 @@
 #ifndef CNK_LINK_FOLLOW_STEP_H
 #define CNK_LINK_FOLLOW_STEP_H
 
+#include "broker/protocol/messages.h"
 #include "storage/record/batch.h"
 
 #define FOLLOW_OFFSET_MAX (INT64_C(1) << 48) /* of a source; it bounds the fillers of one gap */
@@ -59,7 +60,9 @@ typedef struct follow_fetched {
     int64_t high_watermark;
     int32_t leader_epoch; /* that the fetch has named */
     bool owes_batch;      /* these are the response's first bytes, so they begin with a whole batch (KIP-74) */
-    bool after_repeat;    /* the last batch was a repeat */
+    const cnk_fetch_response_aborted_transaction *keys; /* those that are left (L31) */
+    int32_t key_count;
+    bool after_repeat; /* the last batch was a repeat */
 } follow_fetched;
 
 typedef enum follow_action {

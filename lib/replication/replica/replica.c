@@ -283,9 +283,16 @@ int cnk_replica_propose_marker(cnk_replica *r, const cnk_marker *marker, int64_t
 }
 
 int cnk_replica_propose_copy(cnk_replica *r, const cnk_batch *batch, int64_t now_ms) {
+    return cnk_replica_propose_keyed_copy(r, batch, (cnk_log_key){.now_ms = now_ms});
+}
+
+int cnk_replica_propose_keyed_copy(cnk_replica *r, const cnk_batch *batch, cnk_log_key key) {
     if (r->refuse != 0) return r->refuse;
+
     cnk_log_append append;
-    const int rc = cnk_log_check_copy(r->log, batch, r->term, now_ms, &append);
+    const bool has_key = key.hash != 0 && batch->producer_id < 0 && batch->count > 0 && !cnk_batch_control(batch);
+    int rc = cnk_log_check_copy(r->log, batch, r->term, key.now_ms, &append);
+    if (rc == 0 && has_key) rc = cnk_log_copy_add_key(r->log, key, &append);
     return rc != 0 ? rc : append_data(r, &append, &(cnk_replica_place){0});
 }
 

@@ -17,6 +17,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "storage/log/internal.h"
+#include "storage/log/link.h"
 
 enum { CAPACITY_MIN = 4, STORED_ROW_BYTES = 26, TRIM_SHARE = 64 /* a full shard forgets so small a part at once */ };
 
@@ -275,4 +276,42 @@ int cnk_log_keys_read(cnk_log *log, cnk_reader *r) {
     }
     cnk_log_keys_committed(log);
     return 0;
+}
+
+/* ---- for links: a row has the key's id, and the tag above the offset ------------------------------------------- */
+
+enum { OFFSET_BITS = 48 };
+
+size_t cnk_log_keys_in(const cnk_log *log, int64_t from, int64_t end, cnk_log_aborted *rows, size_t max) {
+    const cnk_log_keys *keys = log->keys;
+    if (keys == NULL) return 0;
+
+    uint64_t low = keys->first, high = keys->committed;
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        if (row_at(keys, middle)->base_offset < from)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+
+    size_t count = 0;
+    for (const key_row *r; low < keys->committed && (r = row_at(keys, low))->base_offset < end; low++)
+        if (count++ < max)
+            rows[count - 1] =
+                (cnk_log_aborted){r->id, (int64_t)((uint64_t)r->tag << OFFSET_BITS | (uint64_t)r->base_offset)};
+    return count;
+}
+
+int64_t cnk_log_key_of_row(cnk_log_aborted row, cnk_log_key *ret_key) {
+    const uint64_t hash = (uint64_t)row.producer_id << 2 | 1;
+    *ret_key = (cnk_log_key){.hash = id_of(hash) == row.producer_id ? hash : 0,
+                             .tag = (uint16_t)((uint64_t)row.first_offset >> OFFSET_BITS)};
+    return row.first_offset & ((INT64_C(1) << OFFSET_BITS) - 1);
+}
+
+int cnk_log_copy_add_key(cnk_log *log, cnk_log_key key, cnk_log_append *append) {
+    const int rc = cnk_log_key_ready(log);
+    if (rc == 0) cnk_log_key_stamp(key, &append->entry);
+    return rc;
 }

@@ -34,6 +34,14 @@ int cnk_log_link_ready(cnk_log *log, const cnk_wal_entry *entry, const void *pay
  * A batch without records, and a control batch of no transaction, become fillers. Returns EOFFSETRANGE unless the batch
  * begins at the log's end, EINVALIDRECORD if its header is impossible, ECORRUPTMESSAGE, ENOMEM or EAGAIN. */
 int cnk_log_check_copy(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t now_ms, cnk_log_append *ret_append);
+
+/* Works like cnk_log_aborted_in, for the idempotency keys of the batches that begin in [from, end) (L31). */
+size_t cnk_log_keys_in(const cnk_log *log, int64_t from, int64_t end, cnk_log_aborted *rows, size_t max);
+/* Returns the base offset of such a row's batch, and its key. The hash is 0 if the row names no key. */
+int64_t cnk_log_key_of_row(cnk_log_aborted row, cnk_log_key *ret_key);
+/* Adds a key to a checked copy. Returns 0 or ENOMEM. */
+int cnk_log_copy_add_key(cnk_log *log, cnk_log_key key, cnk_log_append *append);
+
 /* Writes a filler: a batch without records that takes so many offsets. `ret_batch` points into `bytes`. */
 void cnk_log_filler(int64_t base_offset, int32_t offsets, uint8_t bytes[CNK_BATCH_HEADER_BYTES], cnk_batch *ret_batch);
 /* Makes the row of a stored batch again, but for its index and its idempotency key. Any thread. */
