@@ -262,7 +262,7 @@ const ctl_command ctl_commands[] = {
     {"link", "promote", "LINK TOPICS", 2, 2, O(CTL_FORCE), ctl_link,
      "Let following topics take records from clients. It waits until the copies are complete.", true},
     {"link", "skip", "LINK TOPICS", 2, 2, O(CTL_PARTITION), ctl_link,
-     "Leave out the records at which partitions have stopped.", true},
+     "Leave out the records at which partitions have stopped, or accept another cluster as their target.", true},
     {"link", "reset", "LINK TOPICS", 2, 2, O(CTL_PARTITION, CTL_TO), ctl_link,
      "Move the position from which topics are forwarded. Here --to takes start, end, an offset or a time.", true},
     {"link", "remove", "LINK [TOPICS]", 1, 2, O(CTL_FORCE), ctl_link,

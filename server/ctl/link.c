@@ -199,8 +199,11 @@ static void print_link(const cnk_json_value *link) {
 
     for (const cnk_json_value *option = first_of(link, "options"); option; option = option->next)
         options = ctl_text("%s %s=%s", options, option->name.p, element_text(option));
-    print_line(ctl_text("link %s: %s%s", name, text_of(link, "state"),
-                        has_topics ? ctl_text(", lag %s", lag_text(link, is_stale)) : ""));
+
+    const char *failover = text_of(link, "failover"), *lag = lag_text(link, is_stale);
+    const bool shows_lag = has_topics && (!failover[0] || strcmp(lag, "0") != 0 || is_true(link, "failover_is_safe"));
+    print_line(ctl_text("link %s: %s%s%s%s", name, text_of(link, "state"), shows_lag ? ctl_text(", lag %s", lag) : "",
+                        failover[0] ? ". " : "", failover));
     if (options[0]) print_line(ctl_text("options:%s", options));
     for (const cnk_json_value *warning = first_of(link, "warnings"); warning; warning = warning->next)
         print_line(ctl_text("warning: %s", element_text(warning)));
@@ -383,11 +386,17 @@ static const char *tell_waiting(const cnk_json_value *json, const char *told) {
     return all;
 }
 
+static void tell_failover(const ctl *c, const chronik_config *node) {
+    const cnk_json_value *link = first_of(ask(c, node, "GET", "", NULL).json, "links");
+    if (link && text_of(link, "failover")[0]) ctl_note("%s", text_of(link, "failover"));
+}
+
 static int promote(const ctl *c, const chronik_config *node) {
     const bool force = ctl_value(c, CTL_FORCE) != NULL;
     cnk_writer body = selection(c);
     cnk_json_bool(&body, "force", force);
     const char *request = ctl_object_text(&body), *told = "";
+    if (force) tell_failover(c, node);
     if (force) ctl_confirm(c, "Promote %s, and give up the records that are not copied yet", c->words[1]);
     for (int unavailable = 0;; sleep(1)) {
         const answer a = ask(c, node, "POST", "/promote", request);

@@ -202,7 +202,7 @@ def test_a_queues_options_and_finished_jobs(d, source):
         promote(link, '*', "accept='share.isolation.level:jobs'", 'error')
 
         run(b, 'config set --group jobs share.isolation.level=read_committed -y')
-        report = promote(link, '*', 'Share group jobs goes on at its start offset')
+        report = promote(link, '*', 'Topic jobs is promoted')
         assert 'share.auto.offset.reset=earliest' in report and 'isolation' not in report
 
 
@@ -228,6 +228,10 @@ def test_acls(d):
         deny(source, 'CreateAcls')
 
         with follower(d, source) as (b, link):
+            assert difference(link, 'closed:t')['blocks']
+            promote(link, '*', 'accept=open:t', 'error')
+
+            link.set(accept='open:*')
             assert difference(link, 'acls:unenforced')['blocks']
             promote(link, '*', 'authorizer.class.name', 'error')
 
@@ -309,22 +313,6 @@ def test_a_client_does_not_take_a_followed_name(d, source):
 
         links.fill(source, 't', 2)
         link.caught_up('t', {0: 2})
-
-
-def test_a_link_warns_that_an_early_client_keeps_a_topic_from_being_copied(d, source):
-    warning = 'a client can auto-create a topic'
-    with follower(d, source) as (b, link), Side(b.kafka).wire() as c:
-        assert b.says(warning) and warning not in run(b, "link set old follow='first,!test*'")
-        said = run(b, "link set old follow='first,o*'")
-        assert warning in said and 'auto.create.topics.enable=false' in said
-
-        until(lambda: c.metadata('orders', create=True) and option(b, 'orders', 'undo.ms'))
-        for topic in 'first', 'orders':
-            links.fill(source, topic, 1)
-        assert difference(link, 'topic:orders')['blocks'] and not link.rows('orders')
-
-    with follower(d, source, '--auto-create-topics-enable=false') as (b, link):
-        assert warning not in run(b, "link set old follow='*'")
 
 
 def test_one_cause_has_one_line_and_an_outage_has_no_lag(d, source):

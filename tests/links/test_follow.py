@@ -144,6 +144,7 @@ def test_the_source_is_only_read_and_no_topic_is_taken_over(d):
             raw.API_VERSIONS,
             raw.METADATA,
             raw.DESCRIBE_CONFIGS,
+            16,  # ListGroups
             29,  # DescribeAcls
             raw.LIST_OFFSETS,
             raw.FETCH,

@@ -46,8 +46,9 @@ def test_a_commit_waits_for_the_output_and_yields_to_a_local_one(d):
         producer.commit_transaction()
         group_is(link, 'g', 'ready')
         assert new.committed('g', 't') == (2, -1, 'note')
-        new.commit('g', 't', 1)
         old.commit('g', 't', 3)
+        until(lambda: new.committed('g', 't')[0] == 3)
+        new.commit('g', 't', 1)
         until(lambda: 'at 1 here, and at 3 at the source' in group_is(link, 'g', 'moved'), 'the difference is not told')
         assert new.committed('g', 't')[0] == 1
         link.notes('moved groups', 'Group g')

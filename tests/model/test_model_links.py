@@ -45,7 +45,7 @@ def test_a_link_copies_or_names_each_option(d):
 def test_an_archive_keeps_what_its_source_keeps(d):
     with Session(d, fast=True) as s:
         s.create(config={'cleanup.policy': 'compact'})
-        s.follow(sync=None)
+        s.follow(sync='')
         s.standby_status()
         s.configure(config={'cleanup.policy': 'delete'})
         s.produce(count=3)
@@ -116,7 +116,7 @@ def test_a_link_names_a_topic_without_a_copy(d):
 def test_an_archive_keeps_its_schemas(d):
     with Session(d, fast=True) as s:
         s.register()
-        s.follow(sync=None)
+        s.follow(sync='')
         s.standby_status()
         s.purge_subject()
         s.register(subject='a+b')
@@ -136,7 +136,7 @@ def test_the_count_of_lost_records_outlives_a_restart(d):
     with Session(d, fast=True) as s:
         s.create()
         s.produce()
-        s.follow(sync=None)
+        s.follow(sync='')
         s.standby_status()
         s.overtake()
         s.standby_status()

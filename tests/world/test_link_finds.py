@@ -27,7 +27,7 @@ def test_a_promotion_need_not_repeat_what_a_skip_has_lost():
     with Sequence(seeds=1, fast=True) as s:
         s.create()
         s.produce()
-        s.follow(sync=None)
+        s.follow(sync='')
         s.standby_status()
         s.overtake()
         s.standby_status()
@@ -361,7 +361,7 @@ def test_a_promoted_topic_compacts_behind_its_aborted_transaction():
         s.create(config={'cleanup.policy': 'compact'})
         s.produce(key='k3')
         s.produce_in_transaction()
-        s.follow(sync=None)
+        s.follow(sync='')
         s.produce(key='k3')
         s.wave(force=True)
         s.other_side(does='compact')

@@ -514,7 +514,8 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s is read-only. Change a view with SQL.", name);
     }
     const bool is_of_link = is_topic(item) && cnk_meta_is_link_option(name);
-    if (is_of_link && !admin->link)
+    const bool opens = change == CNK_CHANGE_DELETE && strcmp(name, CNK_LINK_MARK_CLOSED) == 0;
+    if (is_of_link && !admin->link && !opens)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%.80s is read-only. Use 'chronik-ctl link'.", name);
 
     const bool is_source = is_topic(item) && cnk_meta_letter_source(name), is_mark = is_of_link || is_source;

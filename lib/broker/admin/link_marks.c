@@ -67,29 +67,39 @@ void cnk_admin_link_marks_add(const cnk_admin *admin, const cnk_meta_config *con
     *next_producer = next;
 }
 
-static bool names_topic(const char *patterns, const char *topic) {
-    for (const char *p = patterns; *(p += strspn(p, ", ")); p += strcspn(p, ", "))
-        if (cnk_text_is((cnk_text){p, strcspn(p, ", ")}, topic)) return cnk_link_matches(patterns, topic);
-    return false;
-}
-
 static const char *stored_option(const cnk_admin *admin, const char *link, const char *option) {
     char name[2 * CNK_LINK_NAME_MAX];
     snprintf(name, sizeof name, "link.%s.%s", link, option);
     return cnk_meta_broker_config(head_of(admin), CNK_META_ALL_BROKERS, name);
 }
 
-/* `discovered` stands in for a `follow` among the node's own options. After a promotion, the source may be gone. */
-bool cnk_admin_link_awaits(const cnk_admin *admin, const char *topic) {
+/* After the promotion of its last mirror, a link's source may be gone. */
+static bool has_ended(const cnk_admin *admin, const char *link) {
+    const cnk_meta_image *head = head_of(admin);
+    bool has_promoted = stored_option(admin, link, "promoting") != NULL;
+
+    for (size_t i = 0; i < head->topic_count; i++) {
+        const char *owner = cnk_meta_topic_config(head->by_name[i], CNK_LINK_MARK_FOLLOW);
+        if (!owner || strcmp(owner, link) != 0) continue;
+
+        if (head->by_name[i]->settings.link == CNK_TOPIC_FOLLOWING) return false;
+        has_promoted = true;
+    }
+    return has_promoted;
+}
+
+/* `discovered` stands in for a `follow` among the node's own options. */
+bool cnk_admin_link_awaits(const cnk_admin *admin, const char *topic, char ret_link[CNK_LINK_NAME_MAX + 1]) {
     const cnk_meta_broker *all = cnk_meta_broker_find(head_of(admin), CNK_META_ALL_BROKERS);
-    char link[CNK_LINK_NAME_MAX + 1];
 
     for (size_t i = 0; all && i < all->config_count; i++) {
-        if (!cnk_link_option_split(all->configs[i].name, link) || stored_option(admin, link, "promoting")) continue;
+        if (!cnk_link_option_split(all->configs[i].name, ret_link)) continue;
 
-        const char *patterns = stored_option(admin, link, "follow");
-        if (patterns == NULL) patterns = stored_option(admin, link, "discovered");
-        if (patterns && names_topic(patterns, topic)) return true;
+        const char *patterns = stored_option(admin, ret_link, "follow");
+        const char *promoting = stored_option(admin, ret_link, "promoting");
+        if (patterns == NULL) patterns = stored_option(admin, ret_link, "discovered");
+        if (!patterns || !cnk_link_matches(patterns, topic)) continue;
+        if (!(promoting && cnk_link_matches(promoting, topic)) && !has_ended(admin, ret_link)) return true;
     }
     return false;
 }

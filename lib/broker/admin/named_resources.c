@@ -9,6 +9,7 @@
 #include "broker/shard/standing.h"
 #include "platform/base/error.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/link_topic.h"
 #include "replication/meta/option_text.h"
 #include "replication/meta/schedule_topic.h"
 
@@ -98,7 +99,14 @@ static int check_item(const cnk_admin_item *item, const cnk_context *context, bo
     if (!item->group && cnk_admin_schedule_target(item).p) rc = check_schedule_target(item, context, owns, err);
 
     for (size_t i = 0; i < item->setting_count && rc == 0; i++) {
-        if (item->changes && item->changes[i] == CNK_CHANGE_DELETE) continue;
+        const bool deletes = item->changes && item->changes[i] == CNK_CHANGE_DELETE;
+        if (deletes && cnk_text_is(item->settings[i].name, CNK_LINK_MARK_CLOSED) &&
+            !cnk_shard_is_administrator(context))
+            return cnk_error(err, CHRONIK_ETOPICAUTH, 0,
+                             "Only one of super.users, or the admin key over HTTP, may open a copy. Or set the link's "
+                             "accept=open:TOPIC.");
+        if (deletes) continue;
+
         rc = item->group ? check_group_setting(shard, context, item->name, &item->settings[i], owns, err)
                          : cnk_admin_check_topic_setting(shard, context, item->name, &item->settings[i], err);
     }

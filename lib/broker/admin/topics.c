@@ -228,9 +228,13 @@ static int check_name(const cnk_admin *admin, cnk_admin_item *item) {
         if (admin->automatic && !admin->coordinator && !admin->home->broker->options.auto_create_topics)
             return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC,
                                     "There is no topic '%s', and auto.create.topics.enable is off.", item->name.p);
-        if (admin->automatic && !admin->coordinator && cnk_admin_link_awaits(admin, item->name.p))
-            return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "There is no topic '%s' yet. A link will copy it.",
-                                    item->name.p);
+
+        char link[CNK_LINK_NAME_MAX + 1];
+        if (admin->automatic && !admin->coordinator && cnk_admin_link_awaits(admin, item->name.p, link))
+            return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC,
+                                    "There is no topic '%.100s' yet. The link %s will copy it. For a local topic, run "
+                                    "'chronik-ctl topic create'.",
+                                    item->name.p, link);
         return 0;
     }
     if (other->name_len != item->name.len || memcmp(other->name, item->name.p, item->name.len) != 0)

@@ -5,7 +5,8 @@
 #include <stdint.h>
 
 /* As the retention_ms of an OFFSET_COMMIT, it marks the offsets as copies; it is stored as their expiry. A copy gets
- * ECONFLICT where the group has an offset of its own. It begins to age when its topic is promoted.
+ * ECONFLICT where the group has an offset of its own, unless the copy is further, and has a later timestamp.
+ * It begins to age when its topic is promoted.
  * An OFFSET_FETCH of all topics with this retention_ms gives -1 for the group's own offsets. */
 #define CNK_COORD_COPIED (INT64_MAX - 1)
 

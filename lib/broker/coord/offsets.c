@@ -444,12 +444,14 @@ static int write_offset(const cnk_group *g, const cnk_group_request *call, const
     return cnk_coord_out_record(out, key, value);
 }
 
-/* Returns whether the group has committed an offset here, or is doing so in a transaction. */
+/* Returns whether the group has committed an offset here that the copy must not replace, or is doing so in a transaction. */
 static bool has_own(const cnk_groups *m, const cnk_group *g, cnk_text group, const cnk_coord_topic *topic,
-                    int32_t partition) {
-    const cnk_group_offset *o = g ? offset_of(g, topic->name, partition) : NULL;
-    return (o && o->expire_ms != CNK_COORD_COPIED && !cnk_coord_other_topic(&topic->id, &o->topic_id)) ||
-           cnk_pending_has(m, group, topic->name, partition);
+                    const cnk_coord_offset *copy) {
+    const cnk_group_offset *o = g ? offset_of(g, topic->name, copy->partition) : NULL;
+    const bool is_overtaken = o && copy->timestamp_ms > o->commit_ms && copy->offset > o->offset;
+    return (o && o->expire_ms != CNK_COORD_COPIED && !cnk_coord_other_topic(&topic->id, &o->topic_id) &&
+            !is_overtaken) ||
+           cnk_pending_has(m, group, topic->name, copy->partition);
 }
 
 int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
@@ -479,7 +481,7 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
         for (size_t i = 0; i < call->topics[t].offset_count && rc == 0; i++) {
             cnk_coord_offset *o = &call->topics[t].offsets[i];
             o->error = o->metadata.len > (size_t)m->shard->settings.offset_metadata_max ? CHRONIK_EMETADATATOOLARGE : 0;
-            if (call->retention_ms == CNK_COORD_COPIED && has_own(m, g, call->head.key, &call->topics[t], o->partition))
+            if (call->retention_ms == CNK_COORD_COPIED && has_own(m, g, call->head.key, &call->topics[t], o))
                 o->error = CHRONIK_ECONFLICT;
             if (o->error == 0 && overwrites_restored(g, call, &call->topics[t], o->partition))
                 o->error = cnk_coord_reader_refuse(g, call->topics[t].name, out->now_ns);

@@ -169,7 +169,8 @@ static bool request_open(cnk_kafka_request *r, const uint8_t *frame, size_t len)
 
 /* Rights to the cluster are those to the request as a whole. */
 int cnk_kafka_request_handle(cnk_kafka_request *r) {
-    if (r->conn->tenant && !r->conn->asker && cnk_kafka_add_asker(r)) return CHRONIK_ENOMEM;
+    const bool has_closed = cnk_shard_has_closed_topics(r->conn->kafka->shard);
+    if ((r->conn->tenant || has_closed) && !r->conn->asker && cnk_kafka_add_asker(r)) return CHRONIK_ENOMEM;
 
     const bool narrows = r->api->changes_metadata || cnk_shard_borrows_acls(r->conn->kafka->shard);
     if (narrows && cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;

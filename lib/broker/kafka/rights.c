@@ -24,11 +24,11 @@ bool cnk_kafka_may_ask(const cnk_kafka_request *r) {
     return cnk_kafka_may_all(r, (cnk_right)needs->right);
 }
 
-/* Anonymous clients are never restricted, so their requests look nothing up. */
+/* Only a closed topic restricts anonymous clients, so their requests usually look nothing up. */
 int cnk_kafka_add_asker(cnk_kafka_request *r) {
     cnk_kafka_conn *c = r->conn;
     const cnk_authorizer *own = c->kafka->options.cluster_rights.own;
-    if (!own || !own->restricts) return 0;
+    if (!own || !(own->restricts || cnk_shard_has_closed_topics(c->kafka->shard))) return 0;
 
     c->asker = cnk_malloc(sizeof *c->asker);
     if (!c->asker) return CHRONIK_ENOMEM;

@@ -45,7 +45,9 @@ static int set_context(cnk_forward_service *s, const cnk_forward_envelope *e) {
     c->machine = e->asker == CNK_ANYWHERE_MACHINE;
     if (e->left_ms != 0) c->deadline_ns = cnk_shard_now_ns(shard) + e->left_ms * UINT64_C(1000000);
     if (e->asker != CNK_ANYWHERE_USER) return 0;
-    if (cnk_shard_checks_acls(shard) || cnk_shard_restricts(shard, e->principal)) {
+
+    const bool has_closed = authorizer && cnk_shard_has_closed_topics(shard);
+    if (has_closed || cnk_shard_checks_acls(shard) || cnk_shard_restricts(shard, e->principal)) {
         c->asker = cnk_arena_alloc(&s->arena, sizeof *c->asker);
         if (c->asker == NULL) return CHRONIK_ENOMEM;
         cnk_shard_asker_init(c->asker, authorizer, shard, e->principal, e->host);

@@ -112,6 +112,19 @@ static bool ask(const cnk_asker *asker, bool open, cnk_right right, cnk_resource
     return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && open);
 }
 
+bool cnk_shard_has_closed_topics(const cnk_shard *shard) { return cnk_shard_image(shard)->closed_count > 0; }
+
+bool cnk_shard_is_administrator(const cnk_context *context) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    return !asker || cnk_shard_is_super_user(asker->authorizer, asker->principal);
+}
+
+static bool is_closed_to(const cnk_asker *asker, cnk_text name) {
+    const cnk_meta_image *image = cnk_shard_image(asker->shard);
+    const cnk_meta_topic *topic = image->closed_count ? cnk_meta_topic_any(image, name.p, name.len) : NULL;
+    return topic && topic->settings.closed && !cnk_shard_is_super_user(asker->authorizer, asker->principal);
+}
+
 static bool may_read_sources(const cnk_asker *asker, bool open, cnk_text name, const cnk_meta_topic *topic) {
     if (!topic) topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
 
@@ -130,6 +143,8 @@ static bool decide_by_acls(const cnk_asker *asker, bool open, cnk_right right, c
 
 static bool decide(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name,
                    const cnk_meta_topic *topic) {
+    if (right == CNK_RIGHT_READ && resource == CNK_RESOURCE_TOPIC && is_closed_to(asker, name)) return false;
+
     const cnk_standing standing = cnk_shard_standing(asker);
     return standing.super ? may_without_acls(asker, right, resource, name, topic)
                           : decide_by_acls(asker, standing.open, right, resource, name, topic);
@@ -230,6 +245,8 @@ static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *t
 int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
     cnk_asker *asker = context ? context->asker : NULL;
     if (asker && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
+    if (topic->settings.closed && right == CNK_RIGHT_READ && !cnk_shard_is_administrator(context))
+        return CHRONIK_ETOPICAUTH;
     if (topic->settings.view && right == CNK_RIGHT_WRITE) return context && context->view ? 0 : CHRONIK_EINVALIDTOPIC;
     if (!topic->internal || (right != CNK_RIGHT_WRITE && right != CNK_RIGHT_DELETE)) return 0;
     return context && context->machine && cnk_meta_is_machine(topic) ? 0 : CHRONIK_EINVALIDTOPIC;

@@ -98,6 +98,10 @@ bool cnk_shard_is_exempt(const cnk_shard *shard, cnk_text principal);
 bool cnk_shard_restricts(const cnk_shard *shard, cnk_text principal);
 /* Returns whether the caller is a restricted user. context NULL: false. */
 bool cnk_shard_is_restricted(const cnk_context *context);
+/* Returns whether a topic exists that only administrators may read. Then every other caller needs an asker. */
+bool cnk_shard_has_closed_topics(const cnk_shard *shard);
+/* Returns whether the context is the broker's, the host's, the admin key's, or that of one of super.users. NULL-safe. */
+bool cnk_shard_is_administrator(const cnk_context *context);
 /* Returns whether this tenant has created the topic. */
 bool cnk_shard_owns(uint64_t tenant, const cnk_meta_topic *topic);
 /* Returns the message for a refused caller: CNK_RESTRICTED_REFUSAL, or else `otherwise`. */

@@ -15,7 +15,5 @@ void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to);
 struct cnk_problems;
 /* Raises a problem for each link that has stopped or waits on this node. `links` may be NULL. */
 void cnk_links_survey(const cnk_links *links, struct cnk_problems *problems);
-/* Returns a warning if clients can take names that these patterns of `follow` match, or NULL. */
-const char *cnk_links_wildcard_warning(const cnk_links *links, const char *follow);
 
 #endif

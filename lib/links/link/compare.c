@@ -41,11 +41,11 @@ static void make_name(const char *kind, const char *subject, char ret_name[NAME_
         if (*c <= ' ' || *c > '~' || strchr(",*?[\\'", *c)) *c = '_';
 }
 
-bool cnk_compare_is_accepted(const cnk_sync *s, const char *kind, const char *subject) {
+bool cnk_compare_is_accepted(const cnk_link *link, const char *kind, const char *subject) {
     char name[NAME_BYTES], pattern[NAME_BYTES];
     make_name(kind, subject, name);
 
-    for (const char *p = cnk_link_option(s->link, "accept"); *(p += strspn(p, ", ")); p += strcspn(p, ", ")) {
+    for (const char *p = cnk_link_option(link, "accept"); *(p += strspn(p, ", ")); p += strcspn(p, ", ")) {
         const int len = snprintf(pattern, sizeof pattern, "%.*s", (int)strcspn(p, ", "), p);
         if (len < NAME_BYTES && (*p == '!') == (*kind == '!') && fnmatch(pattern, name, 0) == 0) return true;
     }
@@ -65,7 +65,7 @@ void cnk_compare_add(cnk_sync *s, cnk_difference_severity severity, const char *
 
     cnk_link_text_clean(reason);
     make_name(kind, subject, name);
-    if (cnk_compare_is_accepted(s, kind, subject)) severity = CNK_DIFFERENCE_ACCEPTED;
+    if (cnk_compare_is_accepted(s->link, kind, subject)) severity = CNK_DIFFERENCE_ACCEPTED;
     if (w->len > CNK_SYNC_ROUND_BYTES) w->error = CHRONIK_ENOMEM;
 
     cnk_write_u8(w, (uint8_t)severity);

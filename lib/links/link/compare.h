@@ -43,7 +43,7 @@ void cnk_compare_begin(struct cnk_sync *s);
 void cnk_compare_add(struct cnk_sync *s, cnk_difference_severity severity, const char *kind, const char *subject,
                      const char *topics, const char *format, ...) CHRONIK_PRINTF(6, 7);
 /* Returns whether the link's option `accept` names a difference. A kind with a ! in front needs a pattern with one. */
-bool cnk_compare_is_accepted(const struct cnk_sync *s, const char *kind, const char *subject);
+bool cnk_compare_is_accepted(const cnk_link *link, const char *kind, const char *subject);
 /* Returns the reason of a difference of the last comparison, or NULL unless that blocks. */
 const char *cnk_compare_blocker(const struct cnk_sync *s, const char *kind, const char *subject);
 /* Replaces the last comparison by the new one. */

@@ -114,7 +114,7 @@ static void compare_topics(const both_sides *b) {
         const char *name = t->meta->name;
         const cnk_acl request = {
             .resource = CNK_RESOURCE_TOPIC, .name = cnk_text_of(name), .principal = {"", 0}, .host = {"", 0}};
-        if (!t->follows || t->is_opened || compare_access(b, t)) continue;
+        if (!t->follows || t->is_opened || t->meta->settings.closed || compare_access(b, t)) continue;
 
         if (b->is_open && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_NONE)
             cnk_compare_add(s, t->source_partitions > 0 ? CNK_DIFFERENCE_ACCEPTED : CNK_DIFFERENCE_NOTED, "open", name,
@@ -224,6 +224,25 @@ static void compare_principals(cnk_sync *s) {
     }
 }
 
+static bool has_open_copy(const cnk_sync *s) {
+    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++)
+        if (t->follows && !t->meta->settings.closed) return true;
+    return false;
+}
+
+static void list_closed(cnk_sync *s) {
+    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+        const char *name = t->meta->name;
+        if (!t->follows || !t->meta->settings.closed) continue;
+
+        cnk_compare_add(s, t->source_partitions > 0 ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_LISTED, "closed", name,
+                        name,
+                        "Only administrators may read the copy of %s, since the source's ACLs for it are not here. Add "
+                        "acls to the link's option sync. Or let the rules here decide, with accept=open:%s.",
+                        name, name);
+    }
+}
+
 static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
     const cnk_authorizer *authorizer = s->link->shard->broker->options.authorizer;
     const bool has_acls =
@@ -231,6 +250,7 @@ static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
 
     if (has_acls) compare_principals(s);
 
+    if (!(authorizer && authorizer->enforced) && !has_open_copy(s)) return;
     if ((has_acls || response->error_code == 0) && !(authorizer && authorizer->enforced))
         cnk_compare_add(s, has_acls ? weakened(s) : CNK_DIFFERENCE_LISTED, "acls", "unenforced", "",
                         "The source enforces ACLs, and this cluster does not, so every client may use the copies. Set "
@@ -245,6 +265,7 @@ static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
 
 static void on_described(cnk_sync *s) {
     const cnk_describe_acls_response *response = s->response;
+    list_closed(s);
 
     if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {
         cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", "unknown", "", "The source cannot list its ACLs.");

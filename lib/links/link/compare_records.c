@@ -113,6 +113,23 @@ static void compare_commits(cnk_sync *s, const cnk_sync_group *g) {
     }
 }
 
+/* Only a share group's start is copied. Its lag shows whether it has finished jobs beyond that. The end is newer than the lag, so
+ * the verdict is final only once the source is quiet. */
+static void compare_jobs(cnk_sync *s, const cnk_sync_group *g) {
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++) {
+        const cnk_sync_partition *p = c->partition;
+        const int64_t beyond = p->source_end - c->offset;
+        if (c->offset < 0 || beyond <= 0 || c->lag >= beyond || c->lag == 0) continue;
+
+        cnk_compare_add(s, s->round.promotes ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_NOTED, "finished", g->id.p,
+                        p->topic->meta->name,
+                        "The share group %.200s %s finished jobs behind its open job at offset %lld in partition %d of "
+                        "%s. They would run again here. Let its workers finish the open jobs at the source.",
+                        g->id.p, c->lag < 0 ? "may have" : "has", (long long)c->offset, (int)p->number,
+                        p->topic->meta->name);
+    }
+}
+
 /* An archive's retention is in force already. */
 static bool will_expire(const cnk_sync_partition *p) {
     const cnk_meta_topic *copy = p->topic->meta;
@@ -151,7 +168,10 @@ static void on_measured(cnk_sync *s) {
         compare_starts(s, t);
     }
 
-    for (const cnk_sync_group *g = r->groups; g; g = g->next) compare_commits(s, g);
+    for (const cnk_sync_group *g = r->groups; g; g = g->next) {
+        compare_commits(s, g);
+        if (g->share && !g->moved) compare_jobs(s, g);
+    }
     cnk_sync_continue(s);
 }
 

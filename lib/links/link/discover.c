@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "links/link/compare.h"
 #include "links/link/discover_options.h"
 #include "links/link/sync_acls.h"
 #include "replication/meta/acl_text.h"
@@ -270,6 +271,7 @@ static int plan(discovery *d, const discover_topic *topic,
         cnk_link_duty_note(d->duty, name.p, "The source answers DescribeConfigs with %s",
                            cnk_kafka_error_name(result->error_code));
     if (result->error_code || !claim(d, topic, o.copy)) return 0;
+    if (!o.copy && d->missing == 0) return 0; /* it was deleted during this round, which has not asked for the ACLs */
     cnk_discover_options(&o, result);
     if (!o.copy)
         d->new_topics[d->create.topic_count++] = (cnk_create_topic){.name = name,
@@ -494,26 +496,57 @@ static void defer_new_copies(discovery *d, const cnk_sync_acl *acls, size_t coun
                            "acls out of `sync`");
 }
 
-static void on_acls(cnk_kclient_call *call) {
-    discovery *d = call->arg;
-    const cnk_describe_acls_response *response = call->response;
-    if (call->status != 0) {
-        end_call(d, call->status);
-        return;
+/* As cnk_closed_source_is_emptied. */
+static bool is_source_emptied(const discovery *d) {
+    const cnk_link *link = d->link;
+    for (const cnk_link_source_topic *source = link->source_topics; source; source = source->next) {
+        const cnk_meta_topic *copy = copy_of(d, source->name);
+        if (copy && cnk_discover_is_copy(link, copy, &source->id) && !cnk_meta_topic_config(copy, FOLLOW_MARK_UNPROVEN))
+            return false;
+    }
+
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
+    for (size_t i = 0; i < image->topic_count; i++) {
+        const cnk_meta_topic *t = image->by_name[i];
+        if (t->settings.link == CNK_TOPIC_FOLLOWING && strcmp(cnk_meta_link_of(t), link->name) == 0 &&
+            !cnk_meta_topic_config(t, FOLLOW_MARK_UNPROVEN))
+            return !cnk_compare_is_accepted(link, "acls", "source");
+    }
+    return false;
+}
+
+/* `response` is NULL if the source has no such request. A new copy whose ACLs will not come is closed (L29). */
+static void guard_new_copies(discovery *d, const cnk_describe_acls_response *response) {
+    const bool has_acls = response && response->error_code != CNK_KAFKA_SECURITY_DISABLED;
+    const bool is_emptied = is_source_emptied(d), gets_acls = d->link->settings.sync_acls && !is_emptied;
+
+    for (discover_topic *t = d->topics; t < d->topics + d->count; t++) {
+        t->is_unproven = is_emptied;
+        t->is_closed = has_acls && !gets_acls && !cnk_compare_is_accepted(d->link, "open", t->name);
     }
 
     size_t count = 0;
-    const cnk_sync_acl *acls = response->error_code ? NULL : cnk_sync_acls_list(d->link, response, &d->round, &count);
     d->link->awaits_acls = false;
-    if (response->error_code != CNK_KAFKA_SECURITY_DISABLED) defer_new_copies(d, acls, count);
-    end_call(d, 0);
+    if (!has_acls || !gets_acls) return;
+
+    const cnk_sync_acl *acls = response->error_code ? NULL : cnk_sync_acls_list(d->link, response, &d->round, &count);
+    defer_new_copies(d, acls, count);
+}
+
+static void on_acls(cnk_kclient_call *call) {
+    discovery *d = call->arg;
+    const bool is_answered =
+        call->status == 0 || (call->status == CHRONIK_EUNSUPPORTEDVERSION && !d->link->settings.sync_acls);
+
+    if (is_answered) guard_new_copies(d, call->status == 0 ? call->response : NULL);
+    end_call(d, is_answered ? 0 : call->status);
 }
 
 static void ask_for_acls(cnk_service_task *t) {
     const cnk_describe_acls_request all = cnk_sync_acls_request();
     discovery *d = discovery_of(t);
     if (end_if_failed(d)) return;
-    if (d->missing == 0 || !d->link->settings.sync_acls) {
+    if (d->missing == 0) {
         d->link->awaits_acls = false;
         ask_for_schemas(t);
         return;

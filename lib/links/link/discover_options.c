@@ -274,6 +274,8 @@ static void set_marks(discover_options *o, bool is_whole) {
     set(o, CNK_LINK_MARK_FOLLOW, link->name);
     if (cnk_kclient_cluster_id(link->client)[0]) set(o, FOLLOW_MARK_CLUSTER, cnk_kclient_cluster_id(link->client));
     if (!cnk_uuid_is_zero(&o->topic->id)) set(o, CNK_LINK_MARK_SOURCE, id);
+    if (o->topic->is_closed) set(o, CNK_LINK_MARK_CLOSED, "true");
+    if (o->topic->is_unproven) set(o, FOLLOW_MARK_UNPROVEN, "true");
     if (!(is_whole || cnk_link_matches(link->settings.discovered, o->topic->name))) set_start(o);
 }
 

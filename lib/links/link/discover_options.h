@@ -7,7 +7,7 @@
 #define DISCOVER_MARK_OPTIONS "link.options" /* the options that the copy has because the source's topic sets them */
 #define DISCOVER_MARK_VIEW "link.view"       /* the query, if the source's topic is a view */
 
-enum { DISCOVER_KEYS = 40, DISCOVER_MARKS_MAX = 8 };
+enum { DISCOVER_KEYS = 40, DISCOVER_MARKS_MAX = 10 };
 enum { DISCOVER_SETTINGS_MAX = DISCOVER_KEYS + CNK_LINK_TOPIC_OPTIONS_MAX + DISCOVER_MARKS_MAX };
 
 /* Where an option of a copy comes from. */
@@ -23,6 +23,7 @@ typedef struct discover_topic { /* of the source */
     cnk_uuid id;
     int32_t partitions;
     bool is_described;
+    bool is_closed, is_unproven; /* the marks of a new copy */
 } discover_topic;
 
 typedef struct discover_options {

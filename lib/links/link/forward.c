@@ -265,7 +265,6 @@ static void turn(void *arg) {
     cnk_forward_store(f);
 
     if (f->state.annex.diverged_end) cnk_forward_say_diverged(f);
-    f->worker->warns = f->state.annex.schema_ids == CNK_FORWARD_IDS_SENT;
 }
 
 /* ---- the direction -------------------------------------------------------------------------------------------------- */

@@ -39,7 +39,7 @@ typedef struct link_local {
     uint64_t lines_since_ns; /* when the minute began whose log lines are counted */
     uint32_t lines;
     cnk_counter counts[CNK_LINK_COUNTS];
-    _Atomic uint64_t partitions[CNK_LINK_STATES], lag, backlog_bytes, warnings;
+    _Atomic uint64_t partitions[CNK_LINK_STATES], lag, backlog_bytes;
 } link_local;
 
 typedef struct link_worker {

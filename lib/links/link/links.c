@@ -59,9 +59,6 @@ static void log_settings(const link_local *local) {
             link, false,
             "has no topics; choose them with 'chronik-ctl link set %s follow=PATTERN', or forward=", link->name);
     cnk_link_settings_warn(local, log_warning, NULL);
-
-    const char *warning = cnk_links_wildcard_warning(link->links, s->follow);
-    if (warning) log_warning(NULL, local, warning);
 }
 
 /* ---- events --------------------------------------------------------------------------------------------------------- */
@@ -198,17 +195,6 @@ const char *cnk_links_obstacle(const cnk_links *links) {
     if (cnk_backup_is_read_only(shard->broker->options.store))
         return "this node is read-only: it serves an older backup, and runs no links";
     return NULL;
-}
-
-const char *cnk_links_wildcard_warning(const cnk_links *links, const char *follow) {
-    bool has_wildcard = false;
-    for (const char *p = follow; *(p += strspn(p, ", ")); p += strcspn(p, ", "))
-        has_wildcard |= *p != '!' && p[strcspn(p, "*, ")] == '*';
-
-    if (!has_wildcard || !links->options.broker->options.auto_create_topics) return NULL;
-    return "a client can auto-create a topic that only a * in `follow` matches, and the source's topic then gets no "
-           "copy. "
-           "Name such topics in `follow`, or set auto.create.topics.enable=false";
 }
 
 void cnk_links_start(cnk_links *links) {

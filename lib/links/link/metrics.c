@@ -29,8 +29,6 @@ static uint64_t value_of(const cnk_links *links, size_t link, size_t family) {
     const link_duty *duties = links->shared[link]->duties;
     uint64_t sum = 0;
     if (family == LATE) return (uint64_t)duties[LINK_PROMOTION].duty.late_records;
-    for (size_t i = 0; family == NOTES && i < links->shard_count; i++)
-        sum += atomic_load(&links->shards[i].locals[link].warnings);
     if (family == NOTES && links->shared[link]->ignored[0]) sum++;
     for (size_t i = 0; family == NOTES && i < LINK_DUTIES; i++) sum += duties[i].by_subject.count;
     for (size_t i = 0; family < NOTES && i < links->shard_count; i++) {
@@ -70,6 +68,13 @@ void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to) {
     }
 }
 
+/* It names a missing permission, and no topic or group. */
+static const char *note_on_groups(const cnk_links *links, size_t link) {
+    const link_duty *d = &links->shared[link]->duties[LINK_PROMOTION];
+    const link_note *note = d->ops ? cnk_map_get_bytes(&d->by_subject, "groups", strlen("groups")) : NULL;
+    return note ? note->text : "";
+}
+
 void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
     for (size_t i = 0; links && i <= links->count; i++) {
         const char *name = i < links->count ? links->shared[i]->name : "(unconfigured)";
@@ -85,7 +90,8 @@ void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
         if (partitions_in(links, i, CNK_LINK_PAUSED) > 0)
             cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s is paused", name);
         else if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + notes > 0)
-            cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s cannot do all its work", name);
+            cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s cannot do all its work%s%s", name,
+                              note_on_groups(links, i)[0] ? ". " : "", note_on_groups(links, i));
 
         const size_t differences = i < links->count ? links->shared[i]->duties[LINK_PROMOTION].duty.differences : 0;
         if (differences == 0) continue;
@@ -93,6 +99,7 @@ void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
         char subject[CNK_LINK_NAME_MAX + sizeof " (differences)"];
         snprintf(subject, sizeof subject, "%s (differences)", name);
         cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, subject,
-                          "a promotion of the link %s would leave differences from its source: %zu", name, differences);
+                          "the link %s has differences from its source: %zu. A failover would %s", name, differences,
+                          links->shared[i]->duties[LINK_PROMOTION].duty.risks);
     }
 }

@@ -550,6 +550,7 @@ static void on_described(cnk_sync *s) {
     }
     cnk_sync_clear(&s->promotion.report);
     s->promotion.report_count = 0;
+    if (s->promotion.force && s->duty->risks[0]) report(s, "Beside any lag, the link expected to %s.", s->duty->risks);
     if (s->promotion.force) report_uncopied(s);
     if (s->promotion.force) report_remembered_groups(s);
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++)
@@ -564,10 +565,6 @@ static void on_described(cnk_sync *s) {
         groups += !g->moved && reads_due_topic(g);
         if (g->moved && reads_due_topic(g)) report_moved(s, g);
         if (reads_due_topic(g)) report_absent(s, g);
-        if (g->share && !g->moved && reads_due_topic(g))
-            report(s,
-                   "Share group %.200s goes on at its start offset. Jobs that it has finished beyond that run again.",
-                   g->id.p);
     }
     report_differences(s);
     if (r->groups_unchecked)

@@ -252,7 +252,7 @@ static void describe_link(collection *c, const link_local *local, const cnk_sync
             add_fact(c, CNK_LINK_FACT_NOTE, name, note->subject, note->text);
         }
     }
-    if (c->json.len > 0) add_json(c, CNK_LINK_FACT_MEMBERS, name, "");
+    if (c->json.len > 0) add_json(c, CNK_LINK_FACT_MEMBERS, name, local->shared->duties[LINK_PROMOTION].duty.risks);
 }
 
 static void visit(cnk_tour *tour, cnk_shard *shard) {

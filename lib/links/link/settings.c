@@ -225,7 +225,7 @@ void cnk_link_settings_warn(const link_local *local, void (*each)(void *arg, con
     if (link->settings.follow[0] && link->links->options.open_to_all &&
         cnk_kclient_config_logs_in(local->shared->config))
         each(arg, local,
-             "the source needs a login, but clients can read the copies here without one; see chronik-security(7)");
+             "the source needs a login, but clients can read open copies here without one; see chronik-security(7)");
     for (option_walk w = own_options(link->links, link->name); next_option(&w);) {
         const char *stored = stored_option(link, w.option);
         if (!stored || strcmp(stored, w.value) == 0) continue;

@@ -86,6 +86,10 @@ typedef enum cnk_link_fact_kind {
     CNK_LINK_FACT_KINDS
 } cnk_link_fact_kind;
 
+/* The subject of the fact with the duties' members is what a failover would do, such as "lose 1 topic". */
+#define CNK_LINK_RISK_NONE "lose, repeat and expose nothing"
+#define CNK_LINK_RISK_UNKNOWN "risk what the link has not compared yet"
+
 typedef struct cnk_link_fact {
     cnk_link_fact_kind kind;
     int32_t node;

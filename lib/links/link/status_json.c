@@ -60,10 +60,27 @@ static void put_row(const cnk_link_row *row, cnk_writer *w) {
     cnk_json_object_end(w);
 }
 
+/* Only a link that follows at this moment knows its lag. */
+static void put_failover(const cnk_link_survey *s, const char *link, bool is_current, int64_t lag, cnk_writer *w) {
+    const cnk_link_fact *duties = find(s, CNK_LINK_FACT_MEMBERS, link, ANY_NODE, NULL);
+    const char *risks = duties && duties->subject[0] ? duties->subject : CNK_LINK_RISK_UNKNOWN;
+    const bool has_risks = strcmp(risks, CNK_LINK_RISK_NONE) != 0;
+
+    char records[80] = "";
+    if (lag > 0)
+        snprintf(records, sizeof records, "lose %s%lld offset%s", is_current ? "" : "at least ", (long long)lag,
+                 lag == 1 ? "" : "s");
+    if (lag <= 0 && !is_current) snprintf(records, sizeof records, "lose any records since the last contact");
+
+    cnk_json_bool(w, "failover_is_safe", !has_risks && !records[0]);
+    cnk_json_stringf(w, "failover", "A failover would %s%s%s.", records, records[0] && has_risks ? ", " : "",
+                     has_risks || !records[0] ? risks : "");
+}
+
 /* The link's state is the worst of its partitions'. */
 static void put_partitions(const cnk_link_survey *s, const char *link, cnk_writer *w) {
     cnk_link_state worst = CNK_LINK_UNKNOWN;
-    bool unknown = false, lag_known = true;
+    bool unknown = false, lag_known = true, follows = false, all_follow = true;
     int64_t lag = 0;
     cnk_json_array(w, "partitions");
     for (size_t i = 0; i < s->row_count; i++) {
@@ -72,10 +89,14 @@ static void put_partitions(const cnk_link_survey *s, const char *link, cnk_write
         put_row(row, w);
         if (row->state > worst) worst = row->state;
         unknown |= row->state == CNK_LINK_UNKNOWN;
+        follows |= !row->forwards;
+        all_follow &= row->state == CNK_LINK_FOLLOWING;
         if (row->lag < 0 || __builtin_add_overflow(lag, row->lag, &lag)) lag_known = false;
     }
     cnk_json_array_end(w);
     cnk_json_int_or_null(w, "lag", lag_known, lag);
+    if (follows) put_failover(s, link, all_follow && lag_known, lag, w);
+
     const char *state = cnk_link_state_name(unknown && worst < CNK_LINK_WAITING ? CNK_LINK_UNKNOWN : worst);
     if (!unknown && worst == CNK_LINK_UNKNOWN)
         state = find(s, CNK_LINK_FACT_NOTE, link, ANY_NODE, NULL) ? "waiting" : "idle";

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "broker/shard/rights.h"
+#include "links/link/closed.h"
 #include "links/link/follow_mark.h"
 #include "links/link/frozen_acls.h"
 #include "links/link/kept_acls.h"
@@ -177,26 +178,41 @@ cnk_sync_acl *cnk_sync_acls_list(const cnk_link *link, const cnk_describe_acls_r
     return all;
 }
 
-static void take_acls(cnk_sync *s, const cnk_describe_acls_response *response) {
-    size_t count, left_out = count_acls(response);
-    cnk_sync_acl *all = cnk_sync_acls_list(s->link, response, &s->arena, &count);
-    if (all) all = cnk_kept_acls_hold_back(s, all, &count);
+static bool is_outdated(const cnk_sync *s) {
+    return !s->link->settings.sync_acls || s->round.image->acls != s->link->shard->image->acls ||
+           cnk_sync_now_ms(s) < s->acls_paused_until_ms;
+}
+
+/* Returns NULL if the round copies no ACLs. */
+static cnk_sync_acl *list_changes(cnk_sync *s, size_t *ret_count) {
+    if (s->round.source_acls == NULL || is_outdated(s) || cnk_closed_source_is_emptied(s)) return NULL;
+
+    cnk_sync_acl *all = cnk_sync_acls_list(s->link, s->round.source_acls, &s->arena, ret_count);
+    if (all == NULL) cnk_link_duty_note(s->duty, "acls", "The ACLs are not copied: memory is short.");
+    return all;
+}
+
+static void take_acls(cnk_sync *s) {
+    size_t count = 0;
+    cnk_sync_acl *all = list_changes(s, &count);
+    if (all == NULL) {
+        cnk_sync_continue(s);
+        return;
+    }
+
+    all = cnk_kept_acls_hold_back(s, all, &count);
     if (all == NULL) {
         fail(s, "memory is short.");
         return;
     }
 
+    size_t left_out = count_acls(s->round.source_acls);
     for (size_t i = 0; i < count; i++) left_out -= all[i].is_at_source;
     if (left_out > 0)
         cnk_link_duty_note(s->duty, "acls",
                            "%zu of the source's ACLs are left out: they are too long, repeated, or of an unknown kind.",
                            left_out);
     reconcile(s, all, count);
-}
-
-static bool is_outdated(const cnk_sync *s) {
-    return !s->link->settings.sync_acls || s->round.image->acls != s->link->shard->image->acls ||
-           cnk_sync_now_ms(s) < s->acls_paused_until_ms;
 }
 
 static bool may_remove(cnk_sync *s) {
@@ -307,23 +323,21 @@ static void note_unfinished_promotion(cnk_sync *s) {
 
 void cnk_sync_read_acls(cnk_sync *s) {
     const cnk_describe_acls_request all = cnk_sync_acls_request();
-    bool is_source = s->link->awaits_acls;
-    for (size_t i = 0; i < s->round.partition_count; i++) is_source |= s->round.partitions[i].leader >= 0;
     note_foreign_principals(s);
     if (s->link->settings.sync_acls) note_unfinished_promotion(s);
 
     if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls) || note_other_cluster(s))
         cnk_sync_continue(s);
-    else if (!is_source)
-        fail(s, "the cluster that answers has none of the followed topics.");
+    else if (cnk_closed_source_is_emptied(s))
+        fail(s, "the cluster that answers has none of the followed topics, as after a loss of its data. If that is "
+                "intended, add acls:source to the link's option accept.");
     else
         cnk_sync_ask(s, (cnk_kclient_call){.node = CNK_KCLIENT_ANY_NODE, .version_min = 1},
                      &cnk_describe_acls_request_message, &all, on_described);
 }
 
 void cnk_sync_copy_acls(cnk_sync *s) {
-    if (s->round.source_acls == NULL || is_outdated(s))
-        cnk_sync_continue(s);
-    else
-        take_acls(s, s->round.source_acls);
+    size_t count = 0;
+    const cnk_sync_acl *all = list_changes(s, &count);
+    cnk_closed_update(s, all, count, take_acls);
 }

@@ -11,7 +11,7 @@ enum { FORGOTTEN_MS = 600000 };
 typedef struct seen_commit {
     cnk_list node; /* in the order of read_ms */
     uint64_t key, metadata_hash;
-    int64_t offset, read_ms, quiet_from_ms;
+    int64_t offset, read_ms, quiet_from_ms, advanced_ms;
     bool has_changed, had_members;
     bool is_reached; /* in a promoted topic: the group has been this far here, so a reset here raises no alarm */
 } seen_commit;
@@ -85,6 +85,8 @@ bool cnk_sync_activity_note(cnk_sync *s, cnk_text topic, int32_t number, cnk_syn
         seen->has_changed = seen->offset >= 0;
         seen->is_reached = false;
     }
+    if (seen->offset >= 0 && c->offset > seen->offset) seen->advanced_ms = cnk_shard_wall_ms(s->link->shard);
+    c->advanced_ms = seen->advanced_ms;
     seen->offset = c->offset;
     seen->metadata_hash = metadata_hash;
     seen->had_members = g->active;

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "broker/coord/copied.h"
+#include "links/link/failover.h"
 #include "links/link/sync_covered.h"
 #include "links/link/sync_hold.h"
 #include "links/link/sync_look.h"
@@ -201,6 +202,7 @@ static void end_writing(cnk_sync *s) {
     show_groups(s);
     note_delays(s);
     for (cnk_sync_group *g = s->round.groups; g; g = g->next) note_moved_back(s, g);
+    cnk_failover_note_groups(s);
 
     const cnk_sync_group *g = group_that_holds_promotion(&s->round);
     if (g == NULL) {
@@ -239,7 +241,7 @@ static void call_group(cnk_sync *s, cnk_group_kind kind, cnk_sync_step *next) {
         *o++ = (cnk_coord_offset){.partition = c->partition->number,
                                   .leader_epoch = c->leader_epoch,
                                   .offset = c->offset,
-                                  .timestamp_ms = -1,
+                                  .timestamp_ms = c->advanced_ms > 0 ? c->advanced_ms : -1,
                                   .metadata = c->metadata};
     }
 
@@ -370,7 +372,7 @@ static void on_producers(cnk_sync *s) {
             found = part->producers[j].open_offset >= 0 || part->producers[j].coordinator_epoch >= 0;
 
         cnk_sync_partition *p = &s->round.partitions[i];
-        p->holds_all = found || cnk_compare_is_accepted(s, "!lag", p->topic->meta->name);
+        p->holds_all = found || cnk_compare_is_accepted(s->link, "!lag", p->topic->meta->name);
     }
 
     cnk_sync_release(s);

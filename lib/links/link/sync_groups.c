@@ -85,7 +85,8 @@ static bool take_starts(cnk_sync *s, const cnk_describe_share_group_offsets_resp
         const cnk_sync_share_topic *t = &answer->topics.items[i];
         for (int32_t j = 0; j < t->partitions.count; j++) {
             const cnk_sync_share_partition *p = &t->partitions.items[j];
-            const cnk_sync_commit c = {.offset = p->start_offset, .leader_epoch = -1};
+            const cnk_sync_commit c = {
+                .offset = p->start_offset, .lag = s->call.version > 0 ? p->lag : -1, .leader_epoch = -1};
             if (!add_commit(s, t->topic_name, p->partition_index, p->error_code, c)) return false;
         }
     }
@@ -253,7 +254,7 @@ bool cnk_sync_tell_absent(const cnk_sync *s, const cnk_sync_group *g, char text[
         if (here && here->settings.link == CNK_TOPIC_PROMOTED) continue;
 
         is_followed |=
-            cnk_link_matches(s->link->settings.follow, t->name) && !cnk_compare_is_accepted(s, "topic", t->name);
+            cnk_link_matches(s->link->settings.follow, t->name) && !cnk_compare_is_accepted(s->link, "topic", t->name);
         has_more = len > NAMES_BYTES;
         if (!has_more)
             len += (size_t)snprintf(text + len, CNK_LINK_REASON_BYTES - len, "%s %.249s",

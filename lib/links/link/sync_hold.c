@@ -60,7 +60,7 @@ static bool uses(const cnk_sync_group *g, const char *topic) {
 static void find_awaited_copies(cnk_sync *s) {
     for (const cnk_sync_uncopied *u = s->round.uncopied; u; u = u->next) {
         const cnk_sync_topic *t = cnk_map_get_bytes(&s->round.by_name, u->name, strlen(u->name));
-        bool holds_all = cnk_compare_is_accepted(s, "!lag", u->name);
+        bool holds_all = cnk_compare_is_accepted(s->link, "!lag", u->name);
         for (int32_t i = 0; t && i < t->meta->partition_count; i++) holds_all |= t->partitions[i].holds_all;
 
         for (cnk_sync_group *g = s->round.groups; g; g = g->next)

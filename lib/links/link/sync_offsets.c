@@ -2,6 +2,7 @@
  * holds back whatever depends on it.
  *
  * Owner: shard 0. */
+#include "links/link/discover_options.h"
 #include "links/link/follow_mark.h"
 #include "links/link/sync_round.h"
 
@@ -41,10 +42,17 @@ static bool note_missing(cnk_sync *s, const char *name, const cnk_uuid *id) {
         cnk_sync_count_unfollowed(r, name);
         return false;
     }
-    if (r->promotes && cnk_link_matches(s->promotion.topics, name) && !cnk_compare_is_accepted(s, "topic", name))
+    if (r->promotes && cnk_link_matches(s->promotion.topics, name) && !cnk_compare_is_accepted(s->link, "topic", name))
         r->left_out = name;
     if (cnk_follow_mark_is_restorable(s->link, name, id)) return false;
     return !cnk_meta_topic_by_name(r->image, name, strlen(name));
+}
+
+/* Returns whether the source's topic gets no copy, since another topic has its name here. */
+static bool is_blocked(const cnk_sync *s, const char *name, const cnk_kclient_topic *source) {
+    const cnk_meta_topic *here = cnk_meta_topic_by_name(s->round.image, name, strlen(name));
+    return here && source->error == 0 && !source->internal && cnk_link_matches(s->link->settings.follow, name) &&
+           !cnk_discover_is_copy(s->link, here, &source->id) && !cnk_compare_is_accepted(s->link, "topic", name);
 }
 
 static void on_topics(cnk_sync *s) {
@@ -69,10 +77,11 @@ static void on_topics(cnk_sync *s) {
         if (t) t->least_in_sync = least_in_sync(&response->topics.items[i]);
         const bool is_uncopied = t ? t->follows && t->matched && t->source_partitions > t->meta->partition_count
                                    : !source->internal && note_missing(s, name, &source->id);
-        if (!is_uncopied || r->has_all_copies) continue;
+        const bool blocked = is_blocked(s, name, source);
+        if (!blocked && (!is_uncopied || r->has_all_copies)) continue;
         cnk_sync_uncopied *u = cnk_sync_array(s, 1, sizeof *u);
         if (u == NULL) return;
-        *u = (cnk_sync_uncopied){r->uncopied, name, source->partition_count};
+        *u = (cnk_sync_uncopied){r->uncopied, name, source->partition_count, blocked};
         r->uncopied = u;
     }
     cnk_sync_continue(s);

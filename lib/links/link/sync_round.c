@@ -7,6 +7,7 @@
  * Owner: shard 0. */
 #include "links/link/sync_round.h"
 
+#include "links/link/failover.h"
 #include "links/link/follow_mark.h"
 #include "links/link/sync_activity.h"
 #include "links/link/sync_history.h"
@@ -178,7 +179,7 @@ static void look_for_copies(cnk_sync *s) {
     const cnk_sync_uncopied *u = r->uncopied;
     for (; u; u = u->next) {
         const cnk_meta_topic *copy = cnk_meta_topic_by_name(s->link->shard->image, u->name, strlen(u->name));
-        if (copy == NULL || !copy->online || copy->partition_count < u->partitions) break;
+        if (!u->is_blocked && (copy == NULL || !copy->online || copy->partition_count < u->partitions)) break;
     }
     if (u == NULL) {
         r->uncopied = NULL;
@@ -193,9 +194,12 @@ static void look_for_copies(cnk_sync *s) {
 }
 
 static void await_copies(cnk_sync *s) {
+    const cnk_sync_uncopied *coming = s->round.uncopied;
+    while (coming && coming->is_blocked) coming = coming->next;
+
     s->round.waits_since_ms = cnk_sync_now_ms(s);
-    s->lacks_copies &= s->round.uncopied != NULL;
-    if (s->round.groups && s->round.uncopied && !s->lacks_copies)
+    s->lacks_copies &= coming != NULL;
+    if (s->round.groups && coming && !s->lacks_copies)
         look_for_copies(s);
     else
         cnk_sync_continue(s);
@@ -222,7 +226,7 @@ static void begin_round(cnk_sync *s) {
     s->promotion.asked = false;
     if (!list_topics(s)) return;
     bool has_work = s->link->awaits_acls || (r->follows && (settings->sync_groups || settings->sync_acls));
-    for (size_t i = 0; i < r->topic_count; i++) has_work |= !r->topics[i].follows;
+    for (size_t i = 0; i < r->topic_count; i++) has_work |= !r->topics[i].follows || r->topics[i].meta->settings.closed;
     if (r->promotes)
         r->steps = s->promotion.force ? forced : planned;
     else if (has_work && !settings->paused && settings->follow[0])
@@ -251,6 +255,7 @@ static void end_round(cnk_sync *s) {
     }
 
     if (!s->interrupted && (!r->given_up || r->only_compares)) cnk_link_duty_sweep(s->duty);
+    if (s->duty) cnk_failover_update(s);
     if (!s->interrupted && !r->groups_shown) cnk_sync_clear(&s->groups); /* no group may move on old news */
     cnk_kclient_response_free(r->kept_acls);
     cnk_kclient_response_free(s->kept);
@@ -310,6 +315,7 @@ static int start(cnk_link_duty *duty) {
 static void stop(cnk_link_duty *duty) {
     cnk_sync *s = duty->own;
     s->duty = NULL;
+    duty->risks[0] = '\0';
     interrupt(s);
 }
 
@@ -327,7 +333,10 @@ static void put_array(cnk_writer *json, const char *name, const cnk_writer *elem
     cnk_json_array_end(json);
 }
 
-static void describe(const cnk_link_duty *duty, cnk_writer *json) { cnk_compare_put(duty->own, json); }
+static void describe(const cnk_link_duty *duty, cnk_writer *json) {
+    cnk_failover_update(duty->own);
+    cnk_compare_put(duty->own, json);
+}
 
 static void answer(cnk_sync *s, cnk_link_order *order) {
     cnk_sync_promotion *p = &s->promotion;

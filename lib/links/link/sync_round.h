@@ -66,6 +66,8 @@ typedef enum cnk_sync_activity { CNK_SYNC_QUIET, CNK_SYNC_NEW, CNK_SYNC_CHANGING
 typedef struct cnk_sync_commit {
     cnk_sync_partition *partition;
     int64_t offset, local; /* -1: none, or a transaction is deciding it */
+    int64_t advanced_ms;   /* the Unix time at which this leader saw it go forward; 0: it has not */
+    int64_t lag;           /* of a share group: its unfinished jobs; -1: the source does not tell */
     int32_t leader_epoch;
     cnk_sync_activity activity;
     cnk_text metadata;
@@ -109,6 +111,7 @@ typedef struct cnk_sync_uncopied {
     const struct cnk_sync_uncopied *next;
     const char *name;
     int32_t partitions; /* at the source */
+    bool is_blocked;    /* another topic has its name here, so no copy will come */
 } cnk_sync_uncopied;
 
 typedef struct cnk_sync_round {
@@ -119,7 +122,7 @@ typedef struct cnk_sync_round {
     cnk_sync_topic *topics;
     cnk_sync_partition *partitions;
     size_t topic_count, partition_count;
-    const cnk_sync_uncopied *uncopied; /* the source's topics whose copy, or a partition of it, is still to be made */
+    const cnk_sync_uncopied *uncopied; /* the source's topics that lack a copy, or a partition of it */
     bool has_all_copies;               /* of the topics that the source had when the commits were read */
     const char *left_out;              /* a topic that the promotion names, and that has no copy */
     const char *groups_hidden;         /* why the list of groups may lack some; NULL: it is whole */
@@ -141,7 +144,7 @@ typedef struct cnk_sync_round {
     int64_t asked_time;             /* of the ListOffsets at hand */
     int64_t begun_ms, waits_since_ms;
     cnk_list_offsets_part *bounds; /* two for each partition */
-    cnk_sync_step *measured, *checked, *after_groups, *after_covered;
+    cnk_sync_step *measured, *checked, *after_groups, *after_covered, *after_marks;
     cnk_coord_topic *call_topics; /* each call of a coordinator reuses both arrays */
     cnk_coord_offset *call_offsets;
     size_t call_capacity;
@@ -184,6 +187,11 @@ struct cnk_sync {
     int64_t behind_since_ms;                               /* some copy has been over a round behind since then; or 0 */
     bool lacks_copies;                                     /* the last wait for new copies was in vain */
     int64_t acls_paused_until_ms;
+
+    struct { /* failover.c */
+        bool knows_groups;
+        size_t late_groups;
+    } failover;
 
     cnk_list seen; /* sync_activity.c's commits */
     cnk_map seen_by_key;

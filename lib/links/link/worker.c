@@ -128,7 +128,7 @@ static void raise_problems(link_worker *w) {
 
 void cnk_link_workers_review(link_local *local, bool measures) {
     const uint64_t now = cnk_shard_now_ns(local->link.shard);
-    uint64_t partitions[CNK_LINK_STATES] = {0}, lag = 0, backlog_bytes = 0, warnings = 0;
+    uint64_t partitions[CNK_LINK_STATES] = {0}, lag = 0, backlog_bytes = 0;
     CNK_LIST_EACH (node, &local->workers) {
         link_worker *w = CNK_CONTAINER(node, link_worker, node);
         const cnk_link_row row = cnk_link_worker_row(w);
@@ -142,12 +142,10 @@ void cnk_link_workers_review(link_local *local, bool measures) {
         if (w->forwards) raise_problems(w);
 
         partitions[row.state]++;
-        warnings += w->worker.warns;
         lag += row.lag > 0 ? (uint64_t)row.lag : 0;
         backlog_bytes += w->backlog_bytes;
     }
     for (size_t i = 0; i < CNK_LINK_STATES; i++) atomic_store(&local->partitions[i], partitions[i]);
-    atomic_store(&local->warnings, warnings);
     atomic_store(&local->lag, lag);
     atomic_store(&local->backlog_bytes, backlog_bytes);
 }

@@ -69,7 +69,6 @@ typedef struct cnk_link_worker {
     const char *topic;
     void *own; /* the direction's */
     cnk_link_state state;
-    bool warns;       /* its row has a warning that belongs among the node's problems */
     bool has_dropped; /* it has left out records without a command, and the problems do not say so yet */
     char reason[CNK_LINK_REASON_BYTES];
 } cnk_link_worker;
@@ -101,8 +100,9 @@ void cnk_link_worker_count(cnk_link_worker *worker, cnk_link_count count, uint64
 typedef struct cnk_link_duty {
     cnk_link *link;
     void *own;
-    int64_t late_records; /* promotion: records that the source has got since; a metric shows them */
-    size_t differences;   /* promotion: those of the last comparison that need a decision */
+    int64_t late_records;              /* promotion: records that the source has got since; a metric shows them */
+    size_t differences;                /* promotion: those of the last comparison that need a decision */
+    char risks[CNK_LINK_REASON_BYTES]; /* promotion: what "a failover would" do beside the lag (L30); "": not known */
 } cnk_link_duty;
 
 /* A promotion that a user asks for. It lives until `done`, which must be called once, at the latest inside `stop`. */

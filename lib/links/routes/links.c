@@ -142,13 +142,6 @@ static bool will_have(const link_request *q, const cnk_json_value *options, cons
     return now[0] != '\0';
 }
 
-static void warn_of_wildcards(const link_request *q, const cnk_json_value *follow) {
-    if (!follow || follow->type != CNK_JSON_STRING) return;
-
-    const char *warning = cnk_links_wildcard_warning(q->links, follow->text.p);
-    if (warning) cnk_http_warn(q->call.request->warning, "%s", warning);
-}
-
 static int set_begin(link_request *q) {
     const cnk_json_value *options = cnk_json_member(q->call.asked, "options");
     const cnk_link_settings *now = cnk_links_settings(q->links, q->call.task.shard, q->call.name);
@@ -169,7 +162,6 @@ static int set_begin(link_request *q) {
         return refuse(q, 400, "link %s cannot both follow and forward; give each direction a link of its own",
                       q->call.name);
 
-    warn_of_wildcards(q, cnk_json_member(options, "follow"));
     alter(q, &q->brokers, 1, on_set);
     return CNK_HTTP_LATER;
 }

@@ -157,7 +157,8 @@ static const type answers[] = {
     {"Link",
      "link:string direction:string|null paused?:boolean options:string{} warnings:string[] notes:LinkNote[] "
      "follows_topic?:boolean managed_options?:string[] compared_ms_ago?:integer|null differences?:LinkDifference[] "
-     "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null state:string"},
+     "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null failover_is_safe?:boolean "
+     "failover?:string state:string"},
     {"Links", "links:Link[] silent_nodes:integer[]"},
     {"LinkRemoval", "released:string[] unsent:integer|null read_only:string[]"},
     {"LinkOutcome", "topic:string partition:integer changed:boolean outcome:string"},

@@ -19,7 +19,8 @@ void cnk_runtime_caller_init_on(cnk_runtime_caller *c, cnk_runtime *rt, size_t s
     if (!peer) return;
     c->peer = *peer;
     c->context.peer = &c->peer;
-    if (!principal && !cnk_shard_borrows_acls(c->shard)) return; /* this node has no ACLs, but a leader may have */
+    if (!principal && !cnk_shard_borrows_acls(c->shard) && !cnk_shard_has_closed_topics(c->shard)) return;
+
     cnk_shard_asker_init(&c->asker, &rt->authorizer, c->shard, c->context.principal,
                          (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->context.asker = &c->asker;

@@ -222,6 +222,7 @@ enum { OPTIONS = sizeof options / sizeof *options, CONNECTING = sizeof connectin
 cnk_link_settings cnk_link_settings_default(void) {
     return (cnk_link_settings){.follow = "",
                                .forward = "",
+                               .sync_groups = true,
                                .discovered = "",
                                .promoting = "",
                                .copied_acls = "",
@@ -302,7 +303,7 @@ bool cnk_link_option_connects(const char *option) {
 
 int cnk_link_option_check_direction(const char *option, bool follows, bool forwards, chronik_error *err) {
     if (follows == forwards ||
-        !cnk_link_matches(follows ? "to,edge,partitioner,delivery,errors,backlog.*" : "start,sync,accept", option))
+        !cnk_link_matches(follows ? "to,edge,partitioner,delivery,errors,backlog.*" : "start,sync", option))
         return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0, "the option %s has no effect on a link that %s; leave it out%s", option,
                      follows ? "follows" : "forwards",

@@ -7,6 +7,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "replication/meta/link_topic.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/logouts.h"
@@ -233,6 +234,10 @@ static void unlist(cnk_meta_image *image, const cnk_meta_topic *topic) {
     }
 }
 
+static size_t is_closed(const cnk_meta_topic *topic) {
+    return cnk_meta_topic_config(topic, CNK_LINK_MARK_CLOSED) != NULL;
+}
+
 int cnk_meta_image_add(cnk_meta_image *image, cnk_meta_topic *topic) {
     bool by_id;
     const size_t d = id_position(image, &topic->id, &by_id);
@@ -241,6 +246,7 @@ int cnk_meta_image_add(cnk_meta_image *image, cnk_meta_topic *topic) {
     insert_at(image->by_id, image->held_count, d, topic);
     insert_at(image->by_stream, image->held_count, stream_position(image, topic->partitions[0].stream), topic);
     image->held_count++;
+    image->closed_count += is_closed(topic);
     image->partition_count += (size_t)topic->partition_total;
     return 0;
 }
@@ -253,6 +259,7 @@ int cnk_meta_image_remove(cnk_meta_image *image, const cnk_uuid *id) {
     unlist(image, topic);
     remove_at(image->by_stream, image->held_count, stream_place(image, topic));
     remove_at(image->by_id, image->held_count--, d);
+    image->closed_count -= is_closed(topic);
     image->partition_count -= (size_t)topic->partition_total;
     cnk_meta_topic_unref(topic);
     return 0;
@@ -272,6 +279,7 @@ int cnk_meta_image_replace(cnk_meta_image *image, cnk_meta_topic *topic) {
         unlist(image, old);
     }
     image->partition_count += (size_t)topic->partition_total - (size_t)old->partition_total;
+    image->closed_count += is_closed(topic) - is_closed(old);
     image->by_stream[stream_place(image, old)] = topic;
     image->by_id[d] = topic;
     cnk_meta_topic_unref(old);

@@ -12,6 +12,7 @@
 #define CNK_LINK_MARK_FORWARD "link.forward" /* the link's name */
 #define CNK_LINK_MARK_ARCHIVE "link.archive" /* with any value: local retention applies to a following topic (L5) */
 #define CNK_LINK_MARK_SOURCE "link.source.topic" /* the id of the followed topic, if it has one */
+#define CNK_LINK_MARK_CLOSED "link.closed"       /* only administrators may read the topic, or remove this mark (L29) */
 #define CNK_LINK_MARK_PROMOTED "link.promoted"   /* a cnk_meta_promotion; it never changes */
 
 /* Returns whether an option's name begins with CNK_LINK_MARK_PREFIX. */

@@ -70,6 +70,7 @@ typedef struct cnk_topic_settings {
     int32_t min_insync_replicas;
     int64_t retention_ms, retention_bytes; /* negative: for ever, without limit */
     bool retention_asked;                  /* somebody has set it, for the topic or the broker */
+    bool closed;                           /* link_topic.h */
     bool keeps_jobs;                       /* retention_group.h */
     bool has_default_age;                  /* nobody has chosen retention_ms, so it waits for the topic's workers */
     bool own_ms, own_bytes;                /* the topic itself has retention.ms, retention.bytes */
@@ -520,6 +521,7 @@ typedef struct cnk_meta_image {
     size_t held_count;      /* topics that have partitions on the nodes: topic_count + deleted_count */
     cnk_meta_topic **by_id; /* held_count, sorted */
     cnk_meta_topic **by_stream; /* held_count, sorted by the stream of partition 0 */
+    size_t closed_count;        /* of the held topics that only administrators may read */
     size_t deleted_count;
     cnk_meta_topic **by_deletion;   /* deleted_count: the topics that can be restored, the oldest deletion first */
     size_t deleted_partition_count; /* of these */

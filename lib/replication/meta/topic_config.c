@@ -352,6 +352,7 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     s->view = cnk_meta_topic_config(topic, CNK_VIEW_QUERY) != NULL;
     s->schedules = schedules(topic->configs, topic->config_count);
     s->link = link_of(topic);
+    s->closed = cnk_meta_topic_config(topic, CNK_LINK_MARK_CLOSED) != NULL;
     s->max_message_bytes = bytes > 0 && bytes <= INT32_MAX ? (uint32_t)bytes : 0;
     s->max_decompressed_bytes = (uint32_t)strtoul(value_of(&from, "max.decompressed.message.bytes"), NULL, 10);
     s->timestamp_before_max_ms = strtoll(value_of(&from, "message.timestamp.before.max.ms"), NULL, 10);

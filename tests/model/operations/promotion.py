@@ -14,9 +14,9 @@ from verdicts import Refused, eventually, given
 
 from lib.waiting import check_settled
 
-from .linking import demand, settle
+from .linking import GOING_BACK, demand, settle
 from .restarts import let_expiry_run, restart
-from .standby import compare, has_cause, has_one_history, standby_of, standby_status, view_complaints
+from .standby import OPEN_COPIES, compare, has_cause, has_one_history, standby_of, standby_status, view_complaints
 from .topics import OPTIONS
 from .transactions import new_producer
 
@@ -64,6 +64,10 @@ def causes(s):
         names |= {option for option in there.keys() & here.keys() if there[option][0] != here[option][0]}
     if any(name == '*' for _, name in (source.denials or set()) - (standby.denials or set())):
         names.add('access:')  # that also covers _schemas, and the copies of deleted topics
+    if s.brokers.acls and (not s.link.syncs('acls') or s.link.has_seen(s, 'set_sync', 'delete', *GOING_BACK)):
+        names.add('closed:')
+    if source.queued:  # the link cannot tell a finished job from a transaction's marker, or from a gap
+        names.add('finished:')
     if s.model.transaction:
         names |= {'transaction', *(t.name for t in s.model.transaction.topics())}
 
@@ -127,7 +131,7 @@ def is_reported(s, d, report):
 
 def is_accepted(s, d):
     """Missing records and commits cannot be accepted."""
-    return s.link.options.get('accept') and d.kind not in ('records', 'foreign-records', 'stale-key', 'commit')
+    return s.link.accepts and d.kind not in ('records', 'foreign-records', 'stale-key', 'commit')
 
 
 def was_skipped(d, rows):
@@ -166,6 +170,25 @@ def judge(s, found, report, force, last, status):
             demand(d.is_in(report), 12, d.kind, 'a planned promotion conceals a difference', (d, report))
 
 
+def check_groups(s, source, standby, topics, force):
+    """With copied commits, no group skips a record. A planned promotion also runs no finished job again."""
+    link = s.link
+    if not (link.works and link.syncs('groups')) or link.accepts:
+        return
+
+    for (group, topic, p), here in standby.commits.items():
+        there = source.commits.get((group, topic, p))
+        if there is None or group in link.moved or topic not in topics or not has_one_history(s, topic):
+            continue
+
+        skipped = [row for row in standby.topics[topic].logs[p].rows if there <= row[1] < here]
+        demand(not skipped, 1, 'skipping-group', 'a group skips records after a promotion', (group, skipped))
+
+        jobs = [r for r in s.model.topics[topic].records if group == QUEUE and r.partition == p and r.offset >= here]
+        again = [r for r in jobs if r.job == 'finished' and r.row in standby.topics[topic].rows]
+        demand(force or not again, 7, 'repeated-job', 'a planned promotion runs a finished job again', again)
+
+
 def origins_of(s, name, copy):
     """The ids of the source's topics that it may be a copy of. Only a record tells topics of one name apart."""
     namesakes = [t for t in (*s.model.all_topics(), *s.model.purged) if t.name == name]
@@ -182,6 +205,7 @@ def tidy(other):
     for topic in {topic for topic, _ in web.deleted()}:
         web.purge(topic)
     for topic, t in read_topics(other).items():
+        web.configure(topic, {'link.closed': None})
         if limits := [name for name in ('retention.ms', 'retention.bytes') if t.options[name] == ('1', True)]:
             web.configure(topic, dict.fromkeys(limits, '-1'))
 
@@ -275,7 +299,7 @@ def accept_differences(s):
     """Those that the status lists."""
     names = [d['name'] for d in standby_of(s).status().get('differences', [])]
     given(names)
-    s.link.set({'accept': ','.join(names)})
+    s.link.set({'accept': ','.join(names + [OPEN_COPIES] * (not s.link.other.brokers.users))})
 
 
 @operation('following', weight=5, force=(False, True), only=(None, None, None, 't2'), overdue=(False,) * 5 + (True,))
@@ -298,7 +322,9 @@ def promote(s, force, only, overdue, thaw=True):
     response = matching and order(s, body)
     if response:
         let_expiry_run()
-        found = [d for d in compared(s)[2] if d.topic not in link.promoted and only in (None, d.topic)]
+        source, standby, found = compared(s)
+        check_groups(s, source, standby, matching, force)
+        found = [d for d in found if d.topic not in link.promoted and only in (None, d.topic)]
         judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force, last, status)
         if link.view:
             settle(s, lambda: view_complaints(s, read_side(link.other)))

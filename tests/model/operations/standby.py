@@ -1,6 +1,7 @@
 """A second broker follows the one that the applications use: "Following" in chronik-links(7)."""
 
 import collections
+import contextlib
 import json
 import math
 import re
@@ -34,8 +35,9 @@ from .linking import GOING_BACK, Link, connect, demand, interrupt, reconnect, re
 from .restarts import let_expiry_run
 from .topics import compact, id_text
 
-SYNCS = 'groups,retention,acls', 'groups,acls', 'groups', 'retention', None
+SYNCS = 'groups,retention,acls', 'groups,acls', 'groups', 'retention', '', None, None
 COPY_VIEW = '_w'
+OPEN_COPIES = 'open:*'  # without it, no Kafka client could read a standby that has no users
 QUICK_CLEANING = {'cleanup.policy': 'compact', 'segment.ms': '500', 'delete.retention.ms': '5000'}
 
 
@@ -75,7 +77,12 @@ class Standby(Link):
         self.had_retention |= self.syncs('retention')
 
     def syncs(self, what):
-        return what in (self.options.get('sync') or '')
+        sync = self.options.get('sync')
+        return what in ('groups' if sync is None else sync)
+
+    @property
+    def accepts(self):
+        return self.options.get('accept') not in (None, OPEN_COPIES)
 
     def other_went_back(self):
         self.copies, self.schemas, self.view = {}, {}, None
@@ -288,6 +295,33 @@ def check_archived_schemas(s, source, standby):
             demand(False, 1, 'archived-schema', 'an archive loses a schema', e)
 
 
+def concealed_risks(link, status, found):
+    """The status may call a failover safe only if it is."""
+    if not status.get('failover_is_safe'):
+        return
+
+    if not link.works:
+        yield 'false-safety', 'a failover is called safe without the source', status['failover']
+    for d in found if not link.accepts else ():
+        if d.grave and d.topic not in link.promoted and d.subject not in link.moved:
+            yield 'false-safety', 'a failover is called safe despite a difference', d
+
+
+def leaks(s, source, status):
+    """bob may read every topic that no ACL denies him. A copy without the source's ACLs must be closed to him."""
+    link = s.link
+    if not (link.works and s.brokers.acls and link.other.brokers.acls) or link.accepts:
+        return
+    if link.has_seen(s, 'set_sync', 'promote', 'wave', *GOING_BACK):  # these stop the copying of ACLs
+        return
+
+    bob = link.other.client('kafka', max(link.other.brokers.processes), 'bob')
+    for topic in sorted({row['topic'] for row in status['partitions'] if row['state'] == 'following'}):
+        if {('READ', topic), ('READ', '*')} & source.denials:
+            with contextlib.suppress(Refused):
+                yield 'leak', 'a user reads more than at the source', (topic, bob.read(topic))
+
+
 def complaints(s):
     link = s.link
     source, standby, found = compare(s)
@@ -298,6 +332,8 @@ def complaints(s):
     yield from held_commits(s, source, status, found)
     yield from late_commits(s, source, standby, status)
     yield from acl_complaints(s, source, standby, status)
+    yield from concealed_risks(link, status, found)
+    yield from leaks(s, source, status)
     if link.view:
         yield from view_complaints(s, standby)
 
@@ -344,7 +380,8 @@ def follow(s, sync, on, start, nodes=1):
             other.wait(lambda: other.admin('kafka').delete(topic), 'a topic is not deleted')
 
     s.link, s.former = Standby(s, other, proxy), None
-    s.link.set({'follow': '*', 'sync': sync, 'start': start, 'paused': 'false'})
+    accept = OPEN_COPIES if s.brokers.users and not other.brokers.users else None
+    s.link.set({'follow': '*', 'sync': sync, 'start': start, 'paused': 'false', 'accept': accept})
 
 
 @operation('standby clusters', weight=10, sync=SYNCS)

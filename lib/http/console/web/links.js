@@ -91,6 +91,7 @@ function linkSection(link) {
     element(
       'p',
       link.direction ? `It ${link.direction}s ${link.options[link.direction]}. ` : 'It has no pattern of topics. ',
+      link.failover && `${link.failover} `,
       rows.length > 0 && `${plural(rows.length, 'partition')}; the lag is ${lagText(link.lag, rows)}. `,
       stopped > 0 && warningText(`Stopped: ${formatCount(stopped)}.`),
     ),

@@ -1,0 +1,82 @@
+/* See failover.h. Only what the link has seen counts as safe: a list that it lacks is a risk too. A difference that the
+ * link's `accept` names is none. */
+#include "links/link/failover.h"
+
+#include "links/link/discover_options.h"
+#include "platform/base/put.h"
+
+static bool is_behind(const cnk_sync_group *g) {
+    bool found = g->obstacle != NULL;
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++)
+        found |= c->offset >= 0 && (c->local < c->offset || (c->is_ahead && !g->moved));
+    return found;
+}
+
+void cnk_failover_note_groups(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    s->failover.knows_groups = r->brokers && !r->groups_hidden;
+    s->failover.late_groups = 0;
+
+    for (const cnk_sync_group *g = r->groups; g; g = g->next) s->failover.late_groups += is_behind(g);
+}
+
+static size_t count_missing_topics(const cnk_link *link) {
+    size_t count = 0;
+
+    for (const cnk_link_source_topic *source = link->source_topics; source; source = source->next) {
+        const char *name = source->name;
+        if (!cnk_link_matches(link->settings.follow, name) || cnk_compare_is_accepted(link, "topic", name)) continue;
+
+        const cnk_meta_topic *copy = cnk_meta_topic_by_name(link->shard->image, name, strlen(name));
+        if (copy && cnk_discover_is_copy(link, copy, &source->id))
+            count += copy->settings.link == CNK_TOPIC_FOLLOWING && copy->partition_count < source->partitions;
+        else
+            count += !cnk_follow_mark_is_restorable(link, name, &source->id);
+    }
+    return count;
+}
+
+typedef enum risk { SKIPS, REPEATS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
+
+static risk risk_of(const cnk_difference *d) {
+    static const struct {
+        const char *names;
+        risk risk;
+    } kinds[] = {{"unread:", SKIPS}, {"commits:", SKIPS},          {"finished:", REPEATS}, {"access:", EXPOSES},
+                 {"closed:", LOCKS}, {"acls:unenforced", EXPOSES}, {"acls:", ACLS},        {"topic:", RISKS}};
+
+    if (d->severity == CNK_DIFFERENCE_ACCEPTED) return RISKS;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (strncmp(d->name, kinds[i].names, strlen(kinds[i].names)) == 0)
+            return d->severity > CNK_DIFFERENCE_NOTED || kinds[i].risk == REPEATS ? kinds[i].risk : RISKS;
+    return d->severity >= CNK_DIFFERENCE_PENDING ? OTHER : RISKS;
+}
+
+static void add(cnk_writer *w, const char *text) { cnk_putf(w, "%s%s", w->len ? ", " : "", text); }
+
+static void add_count(cnk_writer *w, const char *verb, size_t count, const char *noun) {
+    if (count > 0) cnk_putf(w, "%s%s %zu %s%s", w->len ? ", " : "", verb, count, noun, count == 1 ? "" : "s");
+}
+
+void cnk_failover_update(const cnk_sync *s) {
+    const cnk_comparison *c = &s->comparison;
+    size_t counts[RISKS + 1] = {0};
+    cnk_difference d;
+    for (cnk_reader r = cnk_reader_of(c->last.data, c->last.len); cnk_compare_next(&r, &d);) counts[risk_of(&d)]++;
+
+    cnk_writer w;
+    cnk_writer_fixed(&w, s->duty->risks, sizeof s->duty->risks - 1);
+    add_count(&w, "lose", count_missing_topics(s->link), "topic");
+    if (!s->link->settings.sync_groups) add(&w, "lose the commits of all groups");
+    add_count(&w, "skip records for", counts[SKIPS], "commit");
+    add_count(&w, "repeat work of", s->failover.late_groups + counts[REPEATS], "group");
+    add_count(&w, "open", counts[EXPOSES], "topic");
+    add_count(&w, "keep users out of", counts[LOCKS], "topic");
+    if (counts[ACLS] > 0) add(&w, "leave other ACLs");
+    add_count(&w, "leave", counts[OTHER], "other difference");
+
+    const bool lacks_groups = s->link->settings.sync_groups && !s->failover.knows_groups;
+    if (!s->link->listed_cluster || !c->exists || lacks_groups) add(&w, CNK_LINK_RISK_UNKNOWN);
+    if (w.len == 0) add(&w, CNK_LINK_RISK_NONE);
+    s->duty->risks[w.len] = '\0';
+}

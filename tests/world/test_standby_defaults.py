@@ -1,0 +1,246 @@
+"""A standby that sets only `follow` loses, repeats and exposes nothing in silence."""
+
+import time
+
+import pytest
+from operations.backups import put_back, save
+from sequence import scene
+from test_link_status import commit, line, linked, problems, promote
+from verdicts import Refused
+
+from lib import raw, until
+
+SAFE = 'A failover would lose, repeat and expose nothing.'
+ROUNDS_S = 30  # the link has compared both sides by then
+
+
+def standby_of(s, options=(), **setup):
+    for topic in 't1', 't2':
+        s.admin('kafka').create(topic, 1, {})
+        until(lambda topic=topic: s.admin('kafka').produce(topic, 'k1', ['x'] * 10) == 0)
+    until(lambda: commit(s, 4) or True)
+
+    link = linked(s, s.open_other(**setup), s, {'follow': '*', **dict(options)})
+    time.sleep(ROUNDS_S)
+    return link
+
+
+def fail_over(s, link):
+    s.brokers.stop('kill')
+    until(lambda: link.ask('POST', '/promote', body={'topics': '*', 'force': True})['done'])
+    time.sleep(1)
+
+
+def commit_at(side):
+    return side.admin('kafka').commits('g').get(('t1', 0))
+
+
+def ways_to_read(side, topic, user='bob'):
+    """Returns the interfaces through which the user sees a record."""
+    kafka, web = side.client('kafka', 1, user), side.client('http', 1, user)
+    ways = {
+        'kafka': lambda: kafka.read(topic),
+        'http': lambda: web.read(topic),
+        'sql': lambda: web.sql(f'SELECT _value FROM {topic}')[0],
+        'search': lambda: web.ask('GET /{}/_search', topic, q='x')['hits']['hits'],
+        'search of all': lambda: [
+            h for h in web.ask('GET /_search', q='x', size=99)['hits']['hits'] if h['_index'] == topic
+        ],
+    }
+
+    def reads(call):
+        try:
+            return call()
+        except Refused:
+            return False
+
+    return {name for name, call in ways.items() if reads(call)}
+
+
+@scene()
+def test_commits_follow_by_default(s):
+    link = standby_of(s)
+    assert link.status()['failover'] == SAFE and link.status()['failover_is_safe']
+
+    fail_over(s, link)
+    assert commit_at(link.owner) == 4
+
+
+@scene()
+def test_the_status_tells_of_commits_that_are_not_copied(s):
+    link = standby_of(s, {'sync': ''})
+    assert commit_at(link.owner) is None
+    assert 'lose the commits of all groups' in link.status()['failover'] and not link.status()['failover_is_safe']
+
+
+@scene()
+def test_the_status_tells_of_a_missing_topic_and_of_an_outage(s):
+    link = standby_of(s)
+    link.owner.admin('kafka').create('taken', 1, {})
+    s.admin('kafka').create('taken', 1, {})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would lose 1 topic.'
+    assert 'A failover would lose 1 topic' in str(link.owner.admin('http').ask('GET /admin/status')['problems'])
+
+    link.set({'accept': 'topic:taken'})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == SAFE
+
+    link.proxy.down()
+    time.sleep(ROUNDS_S)
+    assert 'since the last contact' in link.status()['failover'] and not link.status()['failover_is_safe']
+
+
+@scene(users=True)
+def test_a_mirror_is_closed_until_its_acls_are_here(s):
+    s.admin('kafka').set_denial('READ', 't1', True)
+    link = standby_of(s)
+    everything = ways_to_read(link.owner, 't1', 'admin')
+    assert len(everything) == 5 and not ways_to_read(link.owner, 't1') | ways_to_read(link.owner, 't2')
+    assert 'keep users out of' in link.status()['failover'] and 'link-waiting' in problems(link)
+
+    with pytest.raises(Refused):
+        link.owner.client('http', 1, 'bob').configure('t1', {'link.closed': None})
+
+    link.set({'sync': 'groups,acls'})
+    time.sleep(ROUNDS_S)
+    assert (ways_to_read(link.owner, 't1'), ways_to_read(link.owner, 't2')) == (set(), everything)
+    assert link.status()['failover'] == SAFE
+
+
+@scene(users=True)
+def test_a_mirror_stays_closed_on_a_node_without_logins(s):
+    def reads(topic):
+        return raw.Connection(link.owner.brokers.address_of(1)).fetch(topic, 0)[0] == 0
+
+    link = standby_of(s, users=False)
+    assert not reads('t1') and link.owner.admin('http').read('t1')
+    with pytest.raises(Refused):
+        deletion = {'Name': 'link.closed', 'ConfigOperation': 1, 'Value': None}
+        resource = {'ResourceType': 2, 'ResourceName': 't1', 'Configs': [deletion]}
+        link.owner.admin('kafka').call('IncrementalAlterConfigs', 1, Resources=[resource])
+
+    link.set({'accept': 'open:t1'})
+    time.sleep(ROUNDS_S)
+    fail_over(s, link)
+    assert reads('t1') and not reads('t2')
+
+    link.owner.admin('http').configure('t2', {'link.closed': None})
+    assert reads('t2')
+
+
+@scene(users=True)
+def test_a_mirror_closes_if_its_denial_goes_before_its_source(s):
+    s.admin('kafka').set_denial('READ', 't1', True)
+    link = standby_of(s, {'sync': 'acls'})
+
+    s.admin('kafka').set_denial('READ', 't1', False)
+    time.sleep(ROUNDS_S)
+    assert ways_to_read(link.owner, 't1')
+
+    link.owner.brokers.stop('kill')
+    link.owner.start_nodes()
+    for topic in 't1', 't2':
+        s.admin('kafka').delete(topic)
+    time.sleep(ROUNDS_S)
+    assert not ways_to_read(link.owner, 't1') and ways_to_read(link.owner, 't2')
+
+
+@scene(users=True)
+def test_an_emptied_source_changes_no_acl(s):
+    s.brokers.stop('stop')
+    save(s, 'empty', s.brokers.path(1, 'data'))
+    s.start_nodes()
+    s.admin('kafka').set_grant('t1', True)
+    link = standby_of(s, {'sync': 'acls'})
+
+    s.brokers.stop('kill')
+    put_back(s, 'empty', s.brokers.path(1, 'data'))
+    s.start_nodes()
+    s.admin('kafka').create('events', 1, {})
+    time.sleep(3 * ROUNDS_S)
+    assert link.owner.admin('kafka').grants() == {'t1'} and 'acls:source' in str(link.status()['notes'])
+
+    link.set({'accept': 'acls:source'})
+    time.sleep(ROUNDS_S)
+    assert link.owner.admin('kafka').grants() == set()
+
+
+@scene()
+def test_no_client_takes_the_name_of_a_mirror(s):
+    link = standby_of(s)
+    raw.Connection(link.owner.brokers.address_of(1)).metadata('later')
+    with pytest.raises(Refused, match=r'The link l will copy it.*topic create'):
+        link.owner.admin('http').produce('later', 'k1', ['x'])
+
+    s.admin('http').produce('later', 'k1', ['theirs'])
+    time.sleep(ROUNDS_S)
+    assert [value for *_, value in link.owner.admin('http').read('later')] == ['theirs']
+
+    fail_over(s, link)
+    link.owner.admin('http').produce('own', 'k1', ['x'])
+
+
+@scene()
+def test_a_failover_rewinds_a_job_whose_output_has_no_mirror(s):
+    link = standby_of(s)
+    s.admin('kafka').delete('t2')
+    s.admin('kafka').create('t2', 1, {})
+    until(lambda: s.admin('kafka').produce('t2', 'k1', ['invoice']) == 0)
+    commit(s, 9)
+    time.sleep(2 * ROUNDS_S)
+
+    fail_over(s, link)
+    assert commit_at(link.owner) == 4
+
+
+@scene()
+def test_a_trial_on_the_standby_does_not_end_the_copying(s):
+    link = standby_of(s)
+    until(lambda: commit(link.owner, 7) or True)
+    commit(s, 6)
+    time.sleep(ROUNDS_S)
+    assert commit_at(link.owner) == 7 and line(link).startswith('moved')
+
+    commit(s, 9)
+    time.sleep(ROUNDS_S)
+    fail_over(s, link)
+    assert commit_at(link.owner) == 9
+
+
+@scene()
+def test_a_planned_promotion_waits_for_an_open_job_before_finished_ones(s):
+    def work(outcomes):
+        web = s.admin('http')
+        jobs = until(lambda: web.ask('POST /_queues/q/take', topic='t2', limit=10, wait='1s')['jobs'])
+        for job, outcome in zip(jobs, outcomes, strict=True):
+            web.ask('POST /_queues/q/ack', body=job['receipt'], outcome=outcome)
+        s.brokers.stop('stop')  # the worker leaves its group
+        s.start_nodes()
+        time.sleep(3 * ROUNDS_S)
+
+    link = standby_of(s, {'accept': 'errors.*:q,share.*:q'})
+    work(['release'] + 9 * ['accept'])
+    assert 'repeat work of 1 group' in link.status()['failover']
+    with pytest.raises(Refused, match='finished jobs behind its open job at offset 0'):
+        until(lambda: promote(link, 't2')[0])
+
+    work(['accept'])
+    until(lambda: promote(link, 't2')[0])
+    assert link.owner.admin('http').commits('q') == {('t2', 0): 10}
+
+
+@scene()
+def test_a_retry_after_a_failover_is_stored_once(s):
+    link = standby_of(s)
+    s.admin('http').produce('t1', 'k1', ['mirrored'], once=1)
+    time.sleep(1)
+    link.proxy.down()
+    s.admin('http').produce('t1', 'k1', ['lost'], once=2)
+
+    fail_over(s, link)
+    link.owner.brokers.stop('kill')
+    link.owner.start_nodes()
+    for once, value in (1, 'mirrored'), (2, 'lost'):
+        link.owner.admin('http').produce('t1', 'k1', [value], once=once)
+    assert [value for *_, value in link.owner.admin('http').read('t1')[10:]] == ['mirrored', 'lost']
