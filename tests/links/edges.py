@@ -286,7 +286,7 @@ def stop_in_a_transaction(d, hq):
 def refuse_records(d, hq):
     """One record is too large, and some lack the key that a compacted topic needs. The others fit only in smaller batches."""
     hq.create('picky', 2, {'max.message.bytes': 20000, 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 86400000})
-    with Edge(d, hq.address, 'picky', paused='true') as edge:
+    with Edge(d, hq.address, 'picky', paused='true', topic_cleanup_policy='compact') as edge:
         for bad, key in (([os.urandom(30000)], b'k'), ([b'x'] * 5000, None), ([os.urandom(30000)], b'k')):
             edge.put([os.urandom(1000) for _ in range(100)], b'k')
             good = dict(edge.written)
@@ -304,35 +304,31 @@ def refuse_records(d, hq):
 
 
 def fit_the_topic(d, hq):
-    """A new topic at the target suits the local one. Where it may delete a record from 1970, the link warns."""
-    for topic, local, link, wanted, warns in (
-        (
-            'table',
-            {'cleanup.policy': 'compact', 'max.message.bytes': '5000000'},
-            {},
-            {'cleanup.policy': 'compact', 'max.message.bytes': '5001024'},
-            False,
-        ),
+    """A new topic at the target suits the local one. Where it would delete a record from 1970, the link stops."""
+    table = {'cleanup.policy': 'compact', 'max.message.bytes': '5000000'}
+    for topic, local, link, wanted, stops in (
+        ('shared', table, {}, {'retention.ms': '-1', 'max.message.bytes': '5001024'}, False),
+        ('own', table, {'to': 'edge.{topic}'}, {'cleanup.policy': 'compact', 'max.message.bytes': '5001024'}, False),
         ('kept', {'retention.ms': '-1'}, {}, {'retention.ms': '-1'}, False),
         ('chosen', {'retention.ms': '-1'}, {'topic_retention_ms': 86400000}, {'retention.ms': '86400000'}, True),
-        ('brief', {'retention.ms': '1000', 'cleanup.policy': 'compact'}, {'to': 'brief'}, {}, True),
+        ('brief', {'retention.ms': '1000'}, {}, {}, True),
     ):
         with Edge(d, hq.address, topic, configs=list(local.items()), **link) as edge:
             edge.drain()
             p = Producer(client_python.common(edge.kafka))
             p.produce(topic, b'old', b'k', timestamp=1)
             p.flush(PATIENCE_S)
-            edge.link.caught_up(topic, {0: 1})
-            edge.drain()
-            configs = hq.call(
-                'DescribeConfigs', 1, Resources=[{'ResourceType': 2, 'ResourceName': topic, 'ConfigurationKeys': None}]
-            )['Results'][0]['Configs']
-            assert (
-                own := {c['Name'].decode(): c['Value'].decode() for c in configs if c['ConfigSource'] == 1}
-            ) == wanted, (topic, own)
-            warning = f"older than the target's retention.ms of {wanted.get('retention.ms', 604800000)}, so"
-            assert bool(reason := edge.rows()[0]['reason']) == warns, reason
-            assert not warns or (warning in reason and edge.says(warning)), reason
+
+            if stops:
+                edge.reaches('refused', f"the target's retention.ms of {wanted.get('retention.ms', 604800000)}")
+            else:
+                edge.link.caught_up(topic, {0: 1})
+
+            name = link.get('to', topic).format(topic=topic)
+            asked = [{'ResourceType': 2, 'ResourceName': name, 'ConfigurationKeys': None}]
+            configs = hq.call('DescribeConfigs', 1, Resources=asked)['Results'][0]['Configs']
+            assert {c['Name'].decode(): c['Value'].decode() for c in configs if c['ConfigSource'] == 1} == wanted, topic
+            assert len(read_stable(hq.address, name)) == (0 if stops else 1)
 
 
 def delete_receipts(hq):

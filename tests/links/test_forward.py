@@ -229,7 +229,6 @@ def test_another_cluster_stops_the_partition(d):
             edge.link.command('reset', edge.topic, to='earliest')
             check(hq, edge, doubles=0 if delivery == 'exactly-once' else None)
             replace_cluster()
-            edge.written.clear()
             edge.write()
             edge.reaches('gone', 'may lack records before offset 20')
             edge.link.command('skip', edge.topic)

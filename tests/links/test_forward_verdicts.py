@@ -288,28 +288,20 @@ def test_a_deleted_topic_stops_the_link(d, habits):
         check(hq, edge)
 
 
-def test_schema_ids_of_the_edge_are_named(d):
-    def warns():
-        edge.drain()
-        return 'schema ids' in edge.rows()[0]['reason']
-
-    with Target(d) as hq, Edge(d, hq.address) as edge:
+def test_a_schema_id_of_the_edge_stops_its_partition(d):
+    with Target(d) as hq, Edge(d, hq.address, errors='skip') as edge:
         registry.Registry(edge.addresses['http'], headers=KEY).add('t-value', registry.record())
         edge.put([b'plain'], key=bytes(7) + b'\1')
-        assert not warns()
-
         edge.put([b'\0\0\0\0\1'])
-        assert warns()
-        edge.crash()
-        edge.link.set(errors='skip')
-        assert warns()
-        if setups.NAME == 'single':  # in a cluster, another node may lead
-            until(lambda: has_problem(edge, 'link-waiting'))
 
-        edge.link.command('skip', 't')
-        edge.crash()
-        edge.put([b'\0\0\0\0\1'])
-        assert not warns()
+        for _ in range(2):
+            edge.reaches('refused', 'offset 1 has a schema id')
+            assert len(read_stable(hq.address, 't')) == 1
+            if setups.NAME == 'single':  # in a cluster, another node may lead
+                until(lambda: has_problem(edge, 'link-stopped'))
+            edge.crash()
+
+        edge.link.set(accept='schemas:ids')
         check(hq, edge)
 
 

@@ -259,6 +259,7 @@ static void play_small_batches(sim *t) {
 static void play_refused_records(sim *t, bool skips) {
     enum { BYTES_MAX = 4000 };
     kafka_topic_new(cnk_text_of(LINK_READINGS), PARTITIONS, true)->batch_bytes_max = BYTES_MAX;
+    link_option("topic.cleanup.policy", "compact");
     if (skips) link_option("errors", "skip");
     link_edge.keyed = true;
     choose_delivery(t);

@@ -117,8 +117,11 @@ static void kafka_describe_configs(kafka_call *call) {
         out->resource_name = asked->resource_name;
         out->error_code = topic ? 0 : CNK_KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         if (topic == NULL) continue;
+
+        const bool is_target =
+            cnk_text_is(cnk_kafka_text_of(asked->resource_name), "readings"); /* it keeps all records */
         const char *const options[][2] = {{"cleanup.policy", topic->compacted ? "compact" : "delete"},
-                                          {"retention.ms", "604800000"},
+                                          {"retention.ms", is_target ? "-1" : "604800000"},
                                           {"min.cleanable.dirty.ratio", "0.01"},
                                           {"delete.retention.ms", decimal(call, topic->delete_retention_ms)},
                                           {"max.message.bytes", decimal(call, topic->batch_bytes_max)}};

@@ -45,7 +45,7 @@ static void end_epoch(cnk_forward *f) {
     f->abandoned |= f->round.open && f->exactly_once;
     f->round = (cnk_forward_round){0};
     f->found_until_ns = f->rest_until_ns = 0;
-    f->failed = f->line_failed = f->probed = f->has_sought_lost = false;
+    f->failed = f->line_failed = f->probed = f->has_sought_lost = f->has_found_move = false;
     f->repeats = 0;
     f->check = CNK_FORWARD_CHECK_END;
     f->search = (cnk_forward_search){0};
@@ -72,7 +72,7 @@ static void recover(cnk_forward *f) {
 /* Also forgets all that the target has acknowledged or refused beyond the confirmed position. */
 static void start_over(cnk_forward *f) {
     end_epoch(f);
-    memset(&f->age, 0, sizeof f->age);
+    memset(&f->fit, 0, sizeof f->fit);
     f->target_count = 0;
     f->refused_count = 0;
     f->failures = f->tail_failures = f->doubt_searches = 0;
@@ -150,7 +150,7 @@ static void continue_round(cnk_forward *f) {
         cnk_forward_chunk *chunk = first_ready(f);
         round->closing |= is_full(f, chunk);
         if (!chunk || round->closing || f->failed || f->sent_count == SENT_MAX) break;
-        if (!cnk_forward_check_age(f, chunk) || !cnk_forward_prepare(f, chunk)) break;
+        if (!cnk_forward_check_fit(f, chunk) || !cnk_forward_prepare(f, chunk)) break;
         CNK_ASSERT(chunk->from == round->end);
         cnk_forward_produce(f, chunk);
     }
@@ -204,7 +204,7 @@ static void begin_round(cnk_forward *f) {
     } else if (chunk->records == 1 && cnk_forward_pace_extend(&f->pace, chunk->plain_bytes)) {
         f->producer.valid = false;
         cnk_forward_wake(f);
-    } else if (cnk_forward_check_age(f, chunk)) {
+    } else if (cnk_forward_check_fit(f, chunk)) {
         open_round(f);
         continue_round(f);
     }
@@ -238,7 +238,7 @@ static void step_between_rounds(cnk_forward *f) {
         cnk_forward_check_receipt(f);
     } else if (f->state.doubt.end || (transacts && !f->may_read)) {
         cnk_forward_settle(f);
-    } else {
+    } else if (cnk_forward_move_step(f) && cnk_forward_move_find_tail(f)) {
         begin_round(f);
     }
 }
@@ -378,18 +378,10 @@ static void describe(const cnk_link_worker *worker, cnk_link_row *row) {
     row->counts[CNK_LINK_RESENT] = (uint64_t)f->state.resent;
 }
 
-/* A range in doubt stays. The new cluster has no receipt for it, so its records there settle it. */
 static int accept_cluster(cnk_forward *f, char *text) {
     start_over(f);
-    cnk_forward_tail_forget(f);
-    f->state.cluster = 0;
-
-    const int len = snprintf(text, CNK_LINK_REASON_BYTES,
-                             "the other cluster gets the records from offset %" PRId64 " on", f->state.confirmed);
-    if (f->state.doubt.end)
-        snprintf(text + len, CNK_LINK_REASON_BYTES - (size_t)len,
-                 ", or from %" PRId64 " if it has those before. The status counts any that may arrive twice as resent",
-                 f->state.doubt.end);
+    cnk_forward_move_begin(f);
+    snprintf(text, CNK_LINK_REASON_BYTES, "the other cluster gets all records that it lacks");
     return 0;
 }
 
@@ -412,13 +404,8 @@ static int accept_loss(cnk_forward *f, char *text) {
         cnk_forward_lose(f, end, "the target has lost them, and an administrator has skipped them");
 
     cnk_forward_converge(f);
+    f->needs_tail = true;
     snprintf(text, CNK_LINK_REASON_BYTES, "the lost records before offset %" PRId64 " are left out", end);
-    return 0;
-}
-
-static int accept_schema_ids(cnk_forward *f, char *text) {
-    f->state.annex.schema_ids = CNK_FORWARD_IDS_ACCEPTED;
-    snprintf(text, CNK_LINK_REASON_BYTES, "the schema ids are accepted, and no record is left out");
     return 0;
 }
 
@@ -427,7 +414,6 @@ static int skip(cnk_forward *f, char *text) {
     if (f->state.annex.diverged_end) return accept_loss(f, text);
     if (f->worker->state == CNK_LINK_GONE) return accept_cluster(f, text);
     if (end <= from || f->state.doubt.end) {
-        if (f->state.annex.schema_ids == CNK_FORWARD_IDS_SENT) return accept_schema_ids(f, text);
         snprintf(text, CNK_LINK_REASON_BYTES, "no record stops this partition");
         return CHRONIK_ENOTFOUND;
     }
@@ -436,7 +422,9 @@ static int skip(cnk_forward *f, char *text) {
     f->next_round_ns = 0;
     cnk_link_worker_set(f->worker, CNK_LINK_STARTING);
     cnk_forward_lose(f, end, "an administrator has skipped them");
-    snprintf(text, CNK_LINK_REASON_BYTES, "offsets %" PRId64 " to %" PRId64 " are left out", from, end - 1);
+    if (end == f->fit.expired_end) f->fit.skips_below = cnk_log_end(cnk_forward_log(f));
+    snprintf(text, CNK_LINK_REASON_BYTES, "offsets %" PRId64 " to %" PRId64 " are left out%s", from, end - 1,
+             end == f->fit.expired_end ? ", and so are the backlog's other expired records" : "");
     return 0;
 }
 
@@ -453,7 +441,8 @@ static int reset(cnk_forward *f, int64_t offset, char *text) {
     start_over(f);
     if (to >= f->state.annex.diverged_end) count_unlocated_loss(f);
     cnk_forward_converge(f);
-    f->repaired_end = 0;
+    f->needs_tail = true;
+    f->repaired_end = f->state.annex.moved_end = 0;
     f->state.doubt = (cnk_forward_range){0};
     if (to > from) cnk_forward_lose(f, to, "an administrator has reset the position");
     if (from >= f->state.recovered_end) f->state.recovered_end = 0;

@@ -75,11 +75,12 @@ typedef struct cnk_forward_search {
     int64_t start, from, next, to;     /* the target's offsets: its log start, and the window */
     int64_t width;                     /* 0: the partition's end is unknown */
     int64_t has_below, all_have_below; /* local offsets: of this partition, and of the earlier ones. 0: none is found */
-    bool seeks_doubt;                  /* false: it locates a loss */
-    int64_t doubt_committed, doubt_written; /* records of the range in doubt; the second counts aborted ones too */
-    cnk_forward_tail found;                 /* the place and the origin of the last record that it seeks */
-    cnk_forward_content content;            /* of the record before `has_below` */
-    cnk_forward_likeness likeness;          /* of that record; after the end, of the last partition's */
+    bool seeks_doubt, seeks_move, seeks_tail; /* none: it locates a loss */
+    bool has_uncompared;                      /* a record that it has found is deleted here */
+    int64_t doubt_committed, doubt_written;   /* records of the range in doubt; the second counts aborted ones too */
+    cnk_forward_tail found;                   /* the place and the origin of the last record that it seeks */
+    cnk_forward_content content;              /* of the record before `has_below` */
+    cnk_forward_likeness likeness;            /* of that record; after the end, of the last partition's */
     uint64_t bytes;
     const char *obstacle; /* it has ended without a result */
 } cnk_forward_search;
@@ -143,13 +144,18 @@ typedef struct cnk_forward {
     /* forward_warning.c */
     char warning[CNK_LINK_REASON_BYTES];
 
-    /* forward_age.c */
+    /* forward_fit.c */
     struct {
         uint64_t known_until_ns;
         int64_t retention_ms; /* of the target topic; negative: a record's time does not matter there */
-        bool assumed, logged;
-        char warning[CNK_LINK_REASON_BYTES]; /* for the status, until a reset or a change of the settings */
-    } age;
+        bool assumed, compacts;
+        int64_t expired_end; /* it equals `stuck_end` while expired records stop the partition */
+        int64_t skips_below; /* expired records before this offset are left out */
+    } fit;
+
+    /* forward_move.c */
+    bool has_found_move; /* in this epoch */
+    bool needs_tail;     /* a command has moved the position since the last search */
 
     /* forward_txn.c and forward_settle.c */
     cnk_kclient_call call; /* all requests but the produces of a round */
@@ -329,17 +335,30 @@ int64_t cnk_forward_take_end(cnk_kclient_call *call);
 
 /* ---- forward_warning.c ---- */
 
-/* Returns whether a record with a schema id would call for a new warning. */
-bool cnk_forward_seeks_schema_ids(const cnk_forward *f);
-/* Stores that such a record is forwarded, and logs it. */
-void cnk_forward_note_schema_ids(cnk_forward *f);
+/* Returns whether a record with a schema id must stop the partition. */
+bool cnk_forward_refuses_schema_ids(const cnk_forward *f);
 /* Returns all warnings about the partition, or "". The text is valid until the next call. */
 const char *cnk_forward_warnings(cnk_forward *f);
 
-/* ---- forward_age.c ---- */
+/* ---- forward_fit.c ---- */
 
-/* Warns if the target's retention may delete the chunk's records. Returns false if it asks for that retention first. */
-bool cnk_forward_check_age(cnk_forward *f, const cnk_forward_chunk *chunk);
+/* Returns whether the chunk may be sent. Otherwise it asks the target, fails, closes the round, or drops the ready chunks. */
+bool cnk_forward_check_fit(cnk_forward *f, const cnk_forward_chunk *chunk);
+/* Returns the time before which the target deletes a record on arrival; 0 if none is known. */
+int64_t cnk_forward_expired_before_ms(const cnk_forward *f);
+/* Stops at such records, from `next` to `end`, unless they are to be skipped. */
+void cnk_forward_refuse_expired(cnk_forward *f, int64_t end);
+/* Returns whether the target's topic is named after this edge. */
+bool cnk_forward_has_own_topic(const cnk_forward *f);
+
+/* ---- forward_move.c ---- */
+
+/* Accepts the cluster that responds now. */
+void cnk_forward_move_begin(cnk_forward *f);
+/* Returns true if a round may begin. Otherwise it takes the next step to find the records that the new cluster has. */
+bool cnk_forward_move_step(cnk_forward *f);
+/* Likewise takes the next step to find a tail, if a command has left an idle partition without one. */
+bool cnk_forward_move_find_tail(cnk_forward *f);
 
 /* ---- forward_txn.c ---- */
 

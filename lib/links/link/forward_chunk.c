@@ -155,10 +155,11 @@ static bool is_framed(const uint8_t *bytes, int32_t len) {
 }
 
 /* A GUID in a header means the same schema in every registry. */
-static bool has_schema_id(const cnk_record *r, const cnk_record_header *headers) {
-    for (const cnk_record_header *h = headers; h < headers + r->header_count; h++) {
-        const cnk_text name = {(const char *)h->key, (size_t)h->key_len};
-        if (is_framed(h->value, h->value_len) &&
+static bool has_schema_id(const cnk_record *r) {
+    cnk_record_header h;
+    for (cnk_reader headers = cnk_record_headers(r); r->header_count && cnk_record_header_next(&headers, &h) == 1;) {
+        const cnk_text name = {(const char *)h.key, (size_t)h.key_len};
+        if (is_framed(h.value, h.value_len) &&
             (cnk_text_is(name, "__key_schema_id") || cnk_text_is(name, "__value_schema_id")))
             return true;
     }
@@ -178,7 +179,6 @@ static int add_record(cutter *c, open_batch *to, const cnk_record *r) {
     to->offsets[index] = r->offset;
     cnk_reader given = cnk_record_headers(r);
     for (size_t i = 0; i < own; i++) (void)cnk_record_header_next(&given, &c->headers[i]);
-    if (c->build->seeks_schema_ids && has_schema_id(r, c->headers)) c->build->has_schema_ids = true;
     c->headers[own] = (cnk_record_header){(const uint8_t *)CNK_FORWARD_ORIGIN_HEADER, c->origin,
                                           sizeof CNK_FORWARD_ORIGIN_HEADER - 1, write_origin(c, r)};
     to->last_origin = cnk_forward_origin_hash(&c->headers[own]);
@@ -226,10 +226,18 @@ static bool has_come_back(const cnk_forward_build *b, const cnk_record *r) {
     return false;
 }
 
-/* Refuses the record at `offset` together with the next ones that have come back, so that one skip passes them all. */
-static int refuse_circle(cnk_forward_build *b, cnk_records *records, int64_t offset, int64_t end) {
+static cnk_forward_refusal refusal_of(const cnk_forward_build *b, const cnk_record *r) {
+    if (has_come_back(b, r)) return CNK_FORWARD_CIRCLE;
+    if (r->timestamp >= 0 && r->timestamp < b->expired_before_ms) return CNK_FORWARD_EXPIRED;
+    return b->refuses_schema_ids && has_schema_id(r) ? CNK_FORWARD_SCHEMA_ID : CNK_FORWARD_SENDS;
+}
+
+/* Refuses the record at `offset` together with the next ones that have the same fault, so that one skip passes them all. */
+static int refuse(cnk_forward_build *b, cnk_records *records, int64_t offset, int64_t end) {
     cnk_record r;
-    while (++offset < end && cnk_records_next(records, &r) == 1 && r.offset == offset && has_come_back(b, &r)) continue;
+    while (++offset < end && cnk_records_next(records, &r) == 1 && r.offset == offset &&
+           refusal_of(b, &r) == b->refusal)
+        continue;
     b->damaged_end = offset;
     return CHRONIK_EPOLICY;
 }
@@ -247,7 +255,8 @@ static int place_batch(cutter *c, const cnk_batch *batch, int64_t limit, int64_t
         if (rc || r.offset >= limit) break;
         least = r.offset + 1;
         if (r.offset < *next) continue;
-        rc = has_come_back(c->build, &r) ? refuse_circle(c->build, &records, r.offset, end) : place_record(c, &r);
+        c->build->refusal = refusal_of(c->build, &r);
+        rc = c->build->refusal ? refuse(c->build, &records, r.offset, end) : place_record(c, &r);
         if (rc || c->chunk_count == CNK_FORWARD_BUILD_CHUNKS_MAX) break;
         *next = least;
     }

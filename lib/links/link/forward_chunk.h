@@ -41,25 +41,33 @@ typedef struct cnk_forward_chunk {
     cnk_forward_batch batches[];
 } cnk_forward_chunk;
 
+typedef enum cnk_forward_refusal {
+    CNK_FORWARD_SENDS,
+    CNK_FORWARD_CIRCLE, /* the record has come back to its topic */
+    CNK_FORWARD_EXPIRED,
+    CNK_FORWARD_SCHEMA_ID
+} cnk_forward_refusal;
+
 typedef struct cnk_forward_build {
     /* asked */
     char origin[CNK_FORWARD_ORIGIN_MAX]; /* the header's value before the offset: "EDGE/TOPIC-ID/PARTITION/" */
     size_t topic_len;                    /* of its part "EDGE/TOPIC-ID/" */
     int32_t partitions, home;            /* of the target; `home` takes the records that no key places */
-    bool by_key, transactional, seeks_schema_ids;
+    bool by_key, transactional, refuses_schema_ids;
+    int64_t expired_before_ms; /* older records are refused; 0: none is */
     unsigned codec;
     uint32_t chunk_bytes, batch_bytes; /* limits before compression, which only a single record exceeds */
     const int64_t *left_out;           /* offsets, ascending */
     size_t left_out_count;
     const int64_t *acknowledged; /* for each partition: it has its records below this offset already. May be NULL */
     /* answered */
-    cnk_list chunks;     /* they follow each other from the reader's first offset; the caller frees them */
-    int64_t damaged_end; /* with an error: the end of the records that cannot be sent; 0 if that is unknown */
-    bool has_schema_ids;
+    cnk_list chunks;             /* they follow each other from the reader's first offset; the caller frees them */
+    int64_t damaged_end;         /* with an error: the end of the records that cannot be sent; 0 if that is unknown */
+    cnk_forward_refusal refusal; /* with EPOLICY */
 } cnk_forward_build;
 
 /* Builds chunks from the reader's records, perhaps not from all. A damaged batch ends them. Returns 0, ENOMEM, or the
- * reader's error if the damage comes first. Records that have come back to their topic end them likewise, with EPOLICY.
+ * reader's error if the damage comes first. Records that must not be sent end them likewise, with EPOLICY.
  * After an error there are no chunks. */
 int cnk_forward_chunks_build(cnk_forward_build *build, cnk_log_batch_reader *reader);
 /* Takes a chunk out of its list, and frees it. */

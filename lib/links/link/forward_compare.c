@@ -66,7 +66,7 @@ static void on_read(cnk_service_task *task) {
 
 void cnk_forward_compare(cnk_forward *f, int64_t offset, cnk_forward_content content) {
     const cnk_partition *p = f->worker->partition;
-    CNK_ASSERT(f->comparison == NULL && offset < f->state.confirmed);
+    CNK_ASSERT(f->comparison == NULL && (offset < f->state.confirmed || offset < f->state.annex.moved_end));
     comparison *c = cnk_calloc(1, sizeof *c);
     if (!c) {
         cnk_forward_fail_memory(f);

@@ -104,6 +104,12 @@ static bool has_found_namesake(const cnk_forward *f) {
     return was_confirmed && f->search.all_have_below == f->state.confirmed && f->search.found.origin != lost->origin;
 }
 
+/* The node may have used that record's offset twice. That does no harm if all records that are left here are sent again. */
+static bool may_be_too_late(const cnk_forward *f) {
+    const cnk_forward_search *s = &f->search;
+    return s->has_uncompared && s->all_have_below > cnk_forward_first_kept(f) && s->all_have_below < f->state.confirmed;
+}
+
 static void locate(cnk_forward *f) {
     const cnk_forward_search *s = &f->search;
     const uint64_t written = f->state.annex.written;
@@ -113,6 +119,8 @@ static void locate(cnk_forward *f) {
         f->search.obstacle = "a partition is missing there";
     } else if (has_found_namesake(f)) {
         f->search.obstacle = CNK_FORWARD_NAMESAKE;
+    } else if (may_be_too_late(f)) {
+        f->search.obstacle = "its last record is compacted here, so the two cannot be compared";
     } else {
         conclude(f, s->all_have_below);
         cnk_forward_wake(f);

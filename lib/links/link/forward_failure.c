@@ -73,8 +73,8 @@ static bool check_cluster(cnk_forward *f) {
     if (f->state.cluster) {
         cnk_forward_fail(f, CNK_LINK_GONE,
                          "another cluster answers, with the id %.100s. It may lack records before offset %" PRId64
-                         ", which went to the earlier one. Correct bootstrap.servers, send them again with "
-                         "'chronik-ctl link reset', or go on from that offset with 'chronik-ctl link skip'",
+                         ", which went to the earlier one. Correct bootstrap.servers, send them all again with "
+                         "'chronik-ctl link reset', or let 'chronik-ctl link skip' send only those that it lacks",
                          id, f->state.confirmed);
         return false;
     }

@@ -62,6 +62,15 @@ static void read_failed(const reading *r, cnk_forward *f, int error) {
         cnk_forward_fail(
             f, error == CHRONIK_ECORRUPT || error == CHRONIK_ECORRUPTMESSAGE ? CNK_LINK_DAMAGED : CNK_LINK_WAITING,
             "offset %" PRId64 " cannot be read here: %s", f->next, chronik_strerror(error));
+    } else if (error == CHRONIK_EPOLICY && r->build.refusal == CNK_FORWARD_EXPIRED) {
+        cnk_forward_refuse_expired(f, damaged_end);
+    } else if (error == CHRONIK_EPOLICY && r->build.refusal == CNK_FORWARD_SCHEMA_ID) {
+        cnk_forward_fail(
+            f, CNK_LINK_REFUSED,
+            "the record at offset %" PRId64 " has a schema id of this cluster's registry, which may name another "
+            "schema at the target. Use the target's registry (schema.registry.url). If both registries have "
+            "the same ids, set the link's accept=schemas:ids",
+            f->next);
     } else if (f->skips && r->build.damaged_end) {
         cnk_forward_lose(f, damaged_end,
                          error == CHRONIK_EPOLICY ? "they have come back in a circle, and the link has errors=skip"
@@ -97,7 +106,6 @@ static void finish(cnk_service_task *task) {
     if (f) {
         f->reading = NULL;
         cnk_forward_wake(f);
-        if (r->build.has_schema_ids) cnk_forward_note_schema_ids(f);
         if (r->gap_end)
             pass_gap(r, f);
         else if (!cnk_list_empty(&r->build.chunks))
@@ -162,13 +170,14 @@ static void plan_build(const cnk_forward *f, reading *r, uint32_t bytes) {
                              .home = cnk_forward_home_partition(&p->topic_id, p->number, f->target_count),
                              .by_key = f->by_key,
                              .transactional = f->exactly_once,
-                             .seeks_schema_ids = cnk_forward_seeks_schema_ids(f),
+                             .refuses_schema_ids = cnk_forward_refuses_schema_ids(f),
+                             .expired_before_ms = cnk_forward_expired_before_ms(f),
                              .codec = f->codec,
                              .chunk_bytes = bytes < CNK_FORWARD_CHUNK_BYTES ? bytes : CNK_FORWARD_CHUNK_BYTES,
                              .batch_bytes = f->next >= f->narrow_from ? f->batch_bytes : f->earlier_bytes,
                              .left_out = r->offsets + f->target_count,
                              .left_out_count = f->skips ? f->refused_count : 0,
-                             .acknowledged = f->exactly_once ? NULL : r->offsets};
+                             .acknowledged = f->exactly_once && !f->state.annex.moved_end ? NULL : r->offsets};
     cnk_list_init(&b->chunks);
     memcpy(r->offsets, f->acknowledged, (size_t)f->target_count * sizeof *r->offsets);
     if (b->left_out_count) memcpy(r->offsets + f->target_count, f->refused, b->left_out_count * sizeof *r->offsets);

@@ -62,7 +62,7 @@ static int read_origins(const cnk_forward *f, const struct iovec *slice, const c
         uint32_t origin = 0;
         cnk_forward_content content = {{0}};
         const int64_t offset = origin_offset(&r, own, &origin, &content);
-        const bool is_confirmed = offset >= 0 && offset < f->state.confirmed;
+        const bool is_confirmed = offset >= 0 && (offset < f->state.confirmed || offset < f->state.annex.moved_end);
         const bool in_doubt = is_in_doubt(f, &reader.batch, offset);
 
         if (is_confirmed) {
@@ -195,7 +195,8 @@ static void end_window(cnk_forward_search *s) {
         if (s->width < INT32_MAX) s->width *= 2;
     } else if (s->has_below && s->likeness == CNK_FORWARD_OTHER) {
         s->obstacle = CNK_FORWARD_NAMESAKE;
-    } else if (s->has_below || s->seeks_doubt) {
+    } else if (s->has_below || s->seeks_doubt || s->seeks_move || s->seeks_tail) {
+        s->has_uncompared |= s->has_below && s->content.text[0] && s->likeness == CNK_FORWARD_UNKNOWN;
         if (!s->all_have_below || s->has_below < s->all_have_below) s->all_have_below = s->has_below;
         s->partition++;
         s->width = s->has_below = 0;
@@ -212,6 +213,7 @@ bool cnk_forward_search_step(cnk_forward *f) {
         return false;
     }
 
+    if (has_read_window && s->seeks_move) f->acknowledged[s->partition] = s->has_below;
     if (has_read_window) end_window(s);
     if (s->bytes > SEARCH_BYTES_MAX) s->obstacle = "too many other records follow it there";
 

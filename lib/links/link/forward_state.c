@@ -12,7 +12,7 @@ enum {
     SIGN_LEN = sizeof ANNEX_SIGN - 1,
     ID_LEN_MAX = CNK_FORWARD_ID_MAX - 1 - SIGN_LEN - (ANNEX_BYTES + 2) / 3 * 4
 };
-enum { VERSION = 1, FIXED_BYTES = 1 + 8 * 8 + 2 * 4 + 2 * 46 };
+enum { VERSION = 1, MOVES = 2, FIXED_BYTES = 1 + 8 * 8 + 2 * 4 + 2 * 46 };
 _Static_assert(FIXED_BYTES + CNK_FORWARD_ID_MAX <= CNK_LOG_LINK_BYTES_MAX, "a state fits a LINK entry");
 
 static void write_receipt(cnk_writer *w, const cnk_link_receipt *receipt) {
@@ -35,8 +35,9 @@ static size_t write_annex(const cnk_forward_state *state, char *ret_text) {
     cnk_write_le32(&w, (uint32_t)annex->tail.partition);
     cnk_write_le64(&w, (uint64_t)annex->tail.end);
     cnk_write_le64(&w, annex->written);
-    cnk_write_le64(&w, (uint64_t)annex->diverged_end);
-    cnk_write_u8(&w, annex->located);
+    const bool moves = annex->moved_end && !annex->diverged_end;
+    cnk_write_le64(&w, (uint64_t)(moves ? annex->moved_end : annex->diverged_end));
+    cnk_write_u8(&w, moves ? MOVES : annex->located);
     cnk_write_u8(&w, annex->schema_ids);
     cnk_write_le64(&w, annex->directory);
     cnk_write_le64(&w, (uint64_t)state->recovered_end);
@@ -106,8 +107,10 @@ static bool read_annex(cnk_forward_state *state) {
     annex->tail.partition = (int32_t)cnk_read_le32(&r);
     annex->tail.end = read_count(&r);
     annex->written = cnk_read_le64(&r);
-    annex->diverged_end = read_count(&r);
-    annex->located = cnk_read_u8(&r);
+    const int64_t end = read_count(&r);
+    const uint8_t located = cnk_read_u8(&r);
+    *(located == MOVES ? &annex->moved_end : &annex->diverged_end) = end;
+    annex->located = located == 1;
     annex->schema_ids = cnk_read_u8(&r);
     annex->directory = cnk_read_le64(&r);
     const int64_t copied_end = read_count(&r);

@@ -12,6 +12,7 @@
  *     · i64 diverged end · u8 located · u8 schema ids · u64 directory · i64 end of the copied backlog
  *     · only if it is known: u32 origin · only for a lost tail, whose end above is 0: i64 its end
  *     · bytes of later releases, which are skipped
+ * If `located` is 2, the diverged end is the moved end.
  *
  * Crash rule: EndTxn leaves only after the entry with its range in doubt is committed. So the target has committed no
  * record beyond that range, and the receipt tells whether it has committed the range. */
@@ -38,8 +39,8 @@ typedef struct cnk_forward_tail {
     int64_t lost_end; /* takes the place of `end` while the target has diverged for want of this tail */
 } cnk_forward_tail;
 
-/* Whether forwarded records have ids of this cluster's registry (L19). */
-enum { CNK_FORWARD_IDS_NONE, CNK_FORWARD_IDS_SENT, CNK_FORWARD_IDS_ACCEPTED };
+/* As `schema_ids`: under 0.1.6, an administrator has accepted the ids of this cluster's registry (L19). */
+enum { CNK_FORWARD_IDS_ACCEPTED = 2 };
 
 typedef struct cnk_forward_annex {
     bool present;
@@ -47,6 +48,7 @@ typedef struct cnk_forward_annex {
     uint64_t written;     /* a bit for each partition of the target that has got records, modulo 64 */
     int64_t diverged_end; /* the target has lost confirmed records below this offset; 0: it has not */
     bool located;         /* the confirmed position has gone back before them */
+    int64_t moved_end;    /* another cluster may lack records below this offset; 0: it has all */
     uint8_t schema_ids;
     uint64_t directory; /* tells a single node's data directory from its copies; 0: unknown */
 } cnk_forward_annex;

@@ -57,7 +57,8 @@ static void set(topic_options *o, const char *name, const char *value) {
     o->items[o->count++].value = cnk_kafka_string_of(value);
 }
 
-/* A short retention suits only the edge's small disk. Compaction would harm the other topics of a shared target. */
+/* A short retention suits only the edge's small disk. Compaction would let topics and edges delete each other's records, so a
+ * shared topic keeps all values instead. */
 static void set_target_options(const cnk_forward *f, topic_options *o) {
     const cnk_link_settings *s = &f->link->settings;
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(f->link->shard->image, &f->worker->partition->topic_id);
@@ -67,8 +68,10 @@ static void set_target_options(const cnk_forward *f, topic_options *o) {
     const int64_t batch_bytes = (int64_t)local->max_message_bytes + ORIGIN_ROOM;
     snprintf(o->retention_ms, NUMBER_BYTES, "%" PRId64, local->retention_ms);
     snprintf(o->batch_bytes, NUMBER_BYTES, "%" PRId64, batch_bytes < INT32_MAX ? batch_bytes : INT32_MAX);
-    if (local->compact && strstr(s->to, "{topic}"))
+    if (local->compact && strstr(s->to, "{topic}") && cnk_forward_has_own_topic(f))
         set(o, "cleanup.policy", local->delete_ ? "compact,delete" : "compact");
+    else if (local->compact && !local->delete_)
+        set(o, "retention.ms", "-1");
     if (local->retention_asked && (local->retention_ms < 0 || local->retention_ms > CNK_FORWARD_RETENTION_MS))
         set(o, "retention.ms", o->retention_ms);
     if (local->max_message_bytes > BATCH_BYTES) set(o, "max.message.bytes", o->batch_bytes);

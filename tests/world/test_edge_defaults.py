@@ -1,0 +1,129 @@
+"""An edge sends no record that its target would delete, and notices each one that the target lacks."""
+
+import time
+
+from operations.linking import connect, restart_with
+from sequence import scene
+from test_link_status import linked
+
+from lib import until
+
+FORWARD = {'forward': 't1', 'topic.compression.type': 'uncompressed'}
+PLAIN = {'compression.type': 'uncompressed'}
+WEEK_MS, SETTLED_S = 7 * 86400_000, 130
+
+
+def edge_of(s, centre, config=(), **options):
+    s.admin('kafka').create('t1', 1, dict(config))
+    return linked(s, s, centre, FORWARD | options)
+
+
+def produce(side, *values, key='k1', **more):
+    for value in values:
+        until(lambda value=value: side.admin('kafka').produce('t1', key, [value], **more) >= 0)
+
+
+def values(side):
+    return sorted(value for *_, value in side.admin('kafka').read('t1'))
+
+
+def settled(link):
+    time.sleep(SETTLED_S)
+    (row,) = link.status()['partitions']
+    return row
+
+
+def old_backlog(s):
+    centre = s.open_other()
+    centre.admin('kafka').create('t1', 1, PLAIN | {'retention.ms': str(WEEK_MS)})
+    link = edge_of(s, centre)
+    produce(s, 'a')
+    produce(s, 'b', 'c', timestamp=int(time.time() * 1000) - 2 * WEEK_MS)
+    produce(s, 'd')
+
+    row = settled(link)
+    assert (row['state'], row['lag'], values(centre)) == ('refused', 3, ['a'])
+    assert 'retention.ms' in row['reason'] and 'link skip' in row['reason']
+    return centre, link
+
+
+@scene()
+def test_an_old_backlog_waits_for_a_longer_retention(s):
+    centre, link = old_backlog(s)
+    centre.admin('kafka').configure('t1', {'retention.ms': '-1'})
+    assert settled(link)['lost'] == 0 and values(centre) == list('abcd')
+
+
+@scene()
+def test_one_skip_leaves_an_old_backlog_out(s):
+    centre, link = old_backlog(s)
+    link.ask('POST', '/skip', body={'topics': 't1'})
+    assert settled(link)['lost'] == 2 and values(centre) == list('ad')
+
+
+@scene()
+def test_edges_share_no_compacted_topic_unasked(s):
+    centre = s.open_other()
+    centre.admin('kafka').create('t1', 1, PLAIN | {'cleanup.policy': 'compact'})
+    link = edge_of(s, centre, {'cleanup.policy': 'compact'})
+    produce(s, 'a')
+    assert 'is compacted' in settled(link)['reason'] and values(centre) == []
+
+    link.set({'topic.cleanup.policy': 'compact'})
+    assert settled(link)['lag'] == 0 and values(centre) == ['a']
+
+
+@scene()
+def test_a_skip_sends_another_cluster_what_it_lacks(s):
+    main, standby = s.open_other(), s.open_other()
+    main.admin('kafka').create('t1', 3, PLAIN)
+    following = linked(s, standby, main, {'follow': 't1'})
+    link = edge_of(s, main)
+
+    for key in 'k1', 'k2', 'k3':
+        produce(s, f'{key}a', f'{key}b', key=key)
+    settled(link)
+    following.proxy.down()
+    for key in 'k3', 'k2':
+        produce(s, f'{key}c', key=key)
+    settled(link)
+
+    until(lambda: following.ask('POST', '/promote', body={'topics': 't1', 'force': True})['done'])
+    restart_with(s, connect(s, standby)[1] | {f'link.l.{name}': value for name, value in FORWARD.items()})
+    assert settled(link)['state'] == 'gone'
+
+    link.ask('POST', '/skip', body={'topics': 't1'})
+    s.brokers.stop('kill')
+    s.start_nodes()
+    assert settled(link)['lost'] == 0 and values(standby) == values(s)
+
+
+@scene()
+def test_a_further_loss_is_noticed_after_a_skip(s):
+    def keep(name):
+        settled(link)
+        centre.brokers.stop('stop')
+        files.copy(path(1, 'data'), path(1, name))
+        centre.start_nodes()
+
+    def go_back(name):
+        centre.brokers.stop('stop')
+        files.remove(path(1, 'data'))
+        files.rename(path(1, name), path(1, 'data'))
+        centre.start_nodes()
+        return settled(link)
+
+    centre = s.open_other()
+    files, path = centre.brokers.files, centre.brokers.path
+    centre.admin('kafka').create('t1', 1, PLAIN)
+    link = edge_of(s, centre)
+    for value in 'abc':
+        produce(s, value)
+        keep(value)
+
+    assert go_back('b')['state'] == 'diverged'
+    link.ask('POST', '/skip', body={'topics': 't1'})
+    assert settled(link)['state'] == 'forwarding'
+
+    row = go_back('a')
+    assert row['state'] == 'diverged' and '--to 1' in row['reason']
