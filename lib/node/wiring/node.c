@@ -222,7 +222,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
 /* Puts the world between the node and what it was given; then the timer for the stop. */
 static int enter_world(chronik_node *node, chronik_error *err) {
     bool inline_jobs = cnk_conf_int(node->rt.conf, CNK_CONF_JOBS) != 0;
-    int rc = inline_jobs ? 0 : cnk_jobs_reserve(node->rt.io, UINT_MAX, err);
+    int rc = inline_jobs ? 0 : cnk_jobs_reserve(node->rt.io, ~(1u << CHRONIK_LANE_QUERY), err);
     if (!rc)
         rc = cnk_io_gate_new(node->rt.io, node->loops, node->rt.shard_count, node->host_loops, inline_jobs, err,
                              &node->world);

@@ -228,6 +228,11 @@ static bool has_query_lane(const chronik_jobs_ops *ops) {
     return ops == &cnk_posix_jobs_ops || (ops->size >= sizeof *ops && ops->lane_count > CHRONIK_LANE_QUERY);
 }
 
+int cnk_io_gate_reserve(const chronik_io *io, unsigned lanes, chronik_error *err) {
+    const bool is_gate = io->jobs_ops == &jobs_ops_with_queries;
+    return is_gate ? cnk_jobs_reserve(((const cnk_io_gate *)io->jobs)->inner, lanes, err) : 0;
+}
+
 /* ---- life --------------------------------------------------------------------------------------------------------- */
 
 int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size_t loop_count, bool host_loops,

@@ -16,6 +16,8 @@ typedef struct cnk_io_gate cnk_io_gate;
 int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size_t loop_count, bool host_loops,
                     bool inline_jobs, chronik_error *err, cnk_io_gate **ret_world);
 const chronik_io *cnk_io_gate_io(cnk_io_gate *world);
+/* Works like cnk_jobs_reserve, for the io of a gate that has the lane of queries. */
+int cnk_io_gate_reserve(const chronik_io *io, unsigned lanes, chronik_error *err);
 const chronik_loop *cnk_io_gate_loop(cnk_io_gate *world, size_t i);
 bool cnk_io_gate_has_packs_lane(const cnk_io_gate *world); /* the jobs run on the library's own threads */
 /* Returns the io that the gate was given. */

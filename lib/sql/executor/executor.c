@@ -3,6 +3,7 @@
 #include "sql/executor/executor.h"
 
 #include "broker/core/broker.h"
+#include "platform/io/gate.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -33,7 +34,8 @@ void cnk_executor_init(cnk_executor *e, cnk_runtime *rt, const struct cnk_query_
 int cnk_executor_check(const cnk_executor *e, chronik_error *err) {
     if (!cnk_conf_bool(e->rt->conf, CNK_CONF_SQL_ENABLE))
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "SQL is turned off on this node: set sql.enable=true");
-    if (e->rt->io->jobs_ops->lane_count > CHRONIK_LANE_QUERY) return 0;
+    if (e->rt->io->jobs_ops->lane_count > CHRONIK_LANE_QUERY)
+        return cnk_io_gate_reserve(e->rt->io, 1u << CHRONIK_LANE_QUERY, err); /* unused, SQL has no thread */
     return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                      "SQL needs threads of its own: set jobs=threads, or give the host's jobs CHRONIK_LANE_QUERY");
 }
