@@ -368,9 +368,15 @@ static ctl_topics letter_topic(const char *group) {
     static const char option[] = CTL_LETTER_OPTION;
     int count;
     const ctl_setting *settings = ctl_settings_of(CTL_RESOURCE_GROUP, group, &count);
-    for (const ctl_setting *s = settings; s < settings + count; s++)
-        if (strcmp(s->name, option) == 0 && s->value && *s->value)
-            return ctl_topics_need((char *[]){ctl_text("%s", s->value)}, 1);
+    for (const ctl_setting *s = settings; s < settings + count; s++) {
+        if (strcmp(s->name, option) != 0 || !s->value || !*s->value) continue;
+
+        char *const names[] = {ctl_text("%s", s->value)};
+        if (ctl_topics_of(names, 1).topics->error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+            ctl_die(CTL_FAILED, "group %s has no dead letters: there is no topic %s, which its option %s names", group,
+                    s->value, option);
+        return ctl_topics_need(names, 1);
+    }
     ctl_die(CTL_FAILED, "group %s has no dead letters: its option %s is not set", group, option);
 }
 
