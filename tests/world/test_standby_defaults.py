@@ -129,6 +129,11 @@ def test_a_mirror_stays_closed_on_a_node_without_logins(s):
     assert reads('t2')
 
 
+@scene(users='added')
+def test_the_status_tells_of_mirrors_that_need_no_login(s):
+    assert 'open 2 topics' in standby_of(s, users=False).status()['failover']
+
+
 @scene(users=True)
 def test_a_mirror_closes_if_its_denial_goes_before_its_source(s):
     s.admin('kafka').set_denial('READ', 't1', True)

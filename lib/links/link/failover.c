@@ -3,7 +3,9 @@
 #include "links/link/failover.h"
 
 #include "links/link/discover_options.h"
+#include "links/link/frame.h"
 #include "platform/base/put.h"
+#include "replication/meta/letter_sources.h"
 
 static bool is_behind(const cnk_sync_group *g) {
     bool found = g->obstacle != NULL;
@@ -36,14 +38,30 @@ static size_t count_missing_topics(const cnk_link *link) {
     return count;
 }
 
+/* The source refuses anonymous clients, and this node serves them. */
+static size_t count_public_copies(const cnk_link *link) {
+    const cnk_meta_image *image = link->shard->image;
+    size_t count = 0;
+    if (!link->links->options.open_to_all || !cnk_kclient_config_logs_in(cnk_link_local_of(link)->shared->config))
+        return 0;
+
+    for (size_t i = 0; i < image->topic_count; i++) {
+        const cnk_meta_topic *t = image->by_name[i];
+        count += t->settings.link == CNK_TOPIC_FOLLOWING && !t->settings.closed &&
+                 strcmp(cnk_meta_link_of(t), link->name) == 0 && !cnk_compare_is_accepted(link, "open", t->name);
+    }
+    return count;
+}
+
 typedef enum risk { SKIPS, REPEATS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
 
 static risk risk_of(const cnk_difference *d) {
     static const struct {
         const char *names;
         risk risk;
-    } kinds[] = {{"unread:", SKIPS}, {"commits:", SKIPS},          {"finished:", REPEATS}, {"access:", EXPOSES},
-                 {"closed:", LOCKS}, {"acls:unenforced", EXPOSES}, {"acls:", ACLS},        {"topic:", RISKS}};
+    } kinds[] = {{"unread:", SKIPS},   {"commits:", SKIPS}, {"finished:", REPEATS},
+                 {"access:", EXPOSES}, {"closed:", LOCKS},  {"acls:unenforced", EXPOSES},
+                 {"acls:", ACLS},      {"topic:", RISKS},   {CNK_LETTER_SOURCE, EXPOSES}};
 
     if (d->severity == CNK_DIFFERENCE_ACCEPTED) return RISKS;
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
@@ -63,6 +81,9 @@ void cnk_failover_update(const cnk_sync *s) {
     size_t counts[RISKS + 1] = {0};
     cnk_difference d;
     for (cnk_reader r = cnk_reader_of(c->last.data, c->last.len); cnk_compare_next(&r, &d);) counts[risk_of(&d)]++;
+
+    const size_t public = count_public_copies(s->link);
+    if (public > counts[EXPOSES]) counts[EXPOSES] = public;
 
     cnk_writer w;
     cnk_writer_fixed(&w, s->duty->risks, sizeof s->duty->risks - 1);
