@@ -111,7 +111,7 @@ def test_lines_of_text_and_of_bytes(d):
         for given in BOM, b'\xff\xfe':
             ctl(b, 'produce', 'text', given=given)
         ctl(b, 'produce', 'text', '--json', given='{"value":"ü"}\r\n'.encode('utf-16'))
-        assert stored(b, 'text') == [line.encode() for line in lines] * 4 + ['ü'.encode()]
+        assert stored(b, 'text') == [line.encode() for line in lines if line] * 4 + ['ü'.encode()]
         unchanged = [
             (b'\0\0\0\0\1\r\nab\r\n', [], []),
             (b'\x08\r\n', [], []),
@@ -125,7 +125,7 @@ def test_lines_of_text_and_of_bytes(d):
         ]
         for given, options, words in unchanged:
             ctl(b, 'produce', 'bytes', *options, given=given, words=words)
-        assert stored(b, 'bytes') == b''.join(given for given, _, _ in unchanged).split(b'\n')[:-1]
+        assert stored(b, 'bytes') == list(filter(None, b''.join(given for given, _, _ in unchanged).split(b'\n')))
 
 
 def test_other_input_than_text_gets_one_warning(d):
@@ -610,20 +610,12 @@ def test_a_misfit_stops_the_command(d):
             code=1,
             words=['consume with --decode'],
         )
-        ctl(
-            b,
-            'produce',
-            'a',
-            '--encode',
-            given=good[0] + b'\n\n\n' + good[0],
-            code=1,
-            words=['line 2 ', '1 before it were stored'],
-        )
-        ctl(b, 'produce', 'a', '--encode', given=good[0] + b'\r\n\r\n\r\n', words=['empty lines at the end'])
-        assert len(stored(b, 'a')) == 1202
+        ctl(b, 'produce', 'a', '--encode', given=good[0] + b'\n\n\n' + good[0])
+        ctl(b, 'produce', 'a', '--encode', given=good[0] + b'\r\n\r\n\r\n')
+        assert len(stored(b, 'a')) == 1203
         orders.register(b, 's-value', '"string"')
         ctl(b, 'produce', 's', '--encode', given=b'\na\n\n')
-        assert [value[5:] for value in stored(b, 's')] == [b'\0', b'\2a', b'\0']
+        assert [value[5:] for value in stored(b, 's')] == [b'\2a']
         orders.register(b, 'u-value', json.dumps(['string', orders.USER]))
         ctl(
             b,

@@ -53,7 +53,9 @@ def test_a_kafka_worker_finishes_a_job_and_keeps_a_failed_one(d):
         ctl(b.kafka, 'produce', 'jobs', '-p', '0', 'poison', 'to anna')
 
         with running(worker.replace('localhost:9092', b.kafka), d):
-            assert ctl(b.kafka, 'consume', 'dlq.jobs', '--from', 'start', '-f', '-n', '1') == 'poison\n'
+            assert (
+                until(lambda: ctl(b.kafka, 'consume', 'dlq.workers', '--from', 'start', '-f', '-n', '1')) == 'poison\n'
+            )
         assert Path(d, 'sent').read_text() == 'to anna'
 
 
@@ -128,7 +130,7 @@ def test_the_example_of_recovery(d):
     with Daemon(f'{d}/lost', *options, '--object-store-backup-ms=1h') as b:
         follow(b, backup)
 
-    shell(b, restore)
+    shell(b, f'{restore.strip()} --yes')  # a terminal would ask
     with Daemon(f'{d}/chronik', *options) as b:
         follow(b, gap)
 

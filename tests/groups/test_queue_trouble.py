@@ -165,7 +165,7 @@ def test_a_lost_segment_is_passed_at_once(d):
 
 def test_a_record_without_a_letter_is_logged_and_counted(d):
     with Daemon(d, *OPTIONS) as b:
-        q = Queue(b.kafka, share_delivery_count_limit=2)
+        q = Queue(b.kafka, share_delivery_count_limit=2, errors_deadletterqueue_topic_name='')
         q.add(1)
         m = reject(q, 0, 1)
         assert b.says(

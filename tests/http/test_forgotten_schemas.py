@@ -46,7 +46,7 @@ def test_a_retry_outlasts_its_key_schema_in_an_external_registry(d):
             check_retry(b, home)
 
 
-def test_another_partition_without_a_leader_only_causes_a_warning(d):
+def test_another_partition_without_a_leader_holds_a_write_back(d):
     with contextlib.closing(Cluster(d, False, list(FORGETS))) as cluster:
         cluster.start_all()
         create(cluster, 't', 6, 1)
@@ -57,6 +57,8 @@ def test_another_partition_without_a_leader_only_causes_a_warning(d):
         ends = [p['end'] for p in ask(nodes[1], 'GET /admin/topics/t', KEY).body['partitions']]
         leader = partitions(cluster, 1, 't')[ends.index(1)][0]
         cluster.kill(leader % 3 + 1)
+        assert post(nodes[leader], 'new').status == 503
+
+        cluster.start(leader % 3 + 1)
         response = until(lambda: (r := post(nodes[leader])).status == 200 and r)
         assert response.body['partitions'][0]['duplicate']
-        assert 'not all partitions were asked' in post(nodes[leader], 'new').body['warning']

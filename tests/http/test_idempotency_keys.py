@@ -50,8 +50,8 @@ def fill(where):
     assert [post(where, name, 60000)[1] for name in NAMES] == list(range(len(NAMES)))
 
 
-def assert_known(where):
-    assert [post(where, name) for name in NAMES] == [(True, n) for n in range(len(NAMES))]
+def assert_known(where, size=60000):
+    assert [post(where, name, size) for name in NAMES] == [(True, n) for n in range(len(NAMES))]
 
 
 def test_kafka_sees_plain_batches(d):
@@ -106,7 +106,7 @@ def test_keys_come_back_from_the_store(d):
 
 
 def test_keys_move_with_their_partition(d):
-    with contextlib.closing(Cluster(d, relayed=False, options=[*SMALL, '--shards', '2'])) as c:
+    with contextlib.closing(Cluster(d, relayed=False, options=[*SMALL, '--shards', '2', '--log-retention-ms=-1'])) as c:
         c.start_all()
         until(lambda: create_on(c, 't', [1], 30000) in (0, TOPIC_EXISTS), 'the topic is not made')
         fill(f'127.0.0.1:{http_port(c, 3)}')

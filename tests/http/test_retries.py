@@ -106,8 +106,8 @@ def test_another_schema(d):
         many, one = post(b, 1, lines), post(b, 2, lines[:1])
         for schema in record(('p', 'string'), ('more', 'string', 'y' * 200)), '"long"':
             registry.add('t-value', schema)
-            repeats(post(b, 1, lines), many, differs=None)
-            repeats(post(b, 2, lines[:1]), one, differs=None)
+            repeats(post(b, 1, lines), many)
+            repeats(post(b, 2, lines[:1]), one)
         assert post(b, 3, lines).status == 422
         other = post(b, 2, lines)
         assert other.status == 409 and 'has stored 1 records' in other.body['error'], other
@@ -124,7 +124,7 @@ def test_another_schema_of_the_keys(d):
         firsts = [post(b, n + 1, some, 'envelope=true') for n, some in enumerate(requests)]
         registry.add('t-key', record(('n', 'int'), ('more', 'int', 7)))
         for n, some in enumerate(requests):
-            repeats(post(b, n + 1, some, 'envelope=true'), firsts[n], differs=None)
+            repeats(post(b, n + 1, some, 'envelope=true'), firsts[n])
         assert count(b, 5) == 25
 
 

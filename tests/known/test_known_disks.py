@@ -19,18 +19,6 @@ def violation(scene, **setup):
     return Sequence(1, scene=f'known.test_known_disks:{scene.__name__}', **setup).violation()
 
 
-@known('a cursor cannot tell that its offsets were used again')
-def test_a_reader_of_the_ledger_notices_an_older_directory():
-    s = Sequence(seeds=1, ledger=1)
-    s.take_snapshot()
-    s.load()
-    s.tail()
-    s.start_on_snapshot()
-    s.load(rounds=12)
-    s.tail()
-    assert 'skips records silently' not in s.violation()
-
-
 def accept_one_copy_twice(s):
     accept_one_copy_again(s, times=2, counts=False)
 

@@ -13,6 +13,7 @@ import pytest
 
 from lib import BUILD, PATIENCE_S, ROOT, clean_env, until
 from lib.embedded import chronik
+from lib.losses import LEAP
 
 SMALL = {'wal_rotation_size': '1MB', 'offsets_topic_num_partitions': 1, 'transaction_state_log_num_partitions': 1}
 EAGER = {'log_retention_check_interval_ms': 20, 'log_cleaner_backoff_ms': 20, 'expiry_grace_ms': 0}
@@ -79,7 +80,7 @@ def check_copy(path, acknowledged):
         kept, expiring, compacted = (numbers(node, topic) for topic in ('kept', 'expiring', 'compacted'))
         position = node.producer('p').start()
         assert numbers(node, 'debits') == numbers(node, 'credits') == list(range(position + 1))
-        assert node.produce('kept', b'more') == len(kept)
+        assert node.produce('kept', b'more') == len(kept) + LEAP
 
     found = {'kept': kept[-1], 'expiring': expiring[-1], 'compacted': compacted[-1], 'transfers': position}
     assert all(found[name] >= n for name, n in acknowledged.items()), (found, acknowledged)

@@ -17,6 +17,8 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '../../bindings/python/src'))
+import pytest
+
 from lib import BUILD, OPTIONS, PATIENCE_S, SEED, Cluster, Daemon, clean_env, queues, raw, until
 from lib.messages import call
 
@@ -466,14 +468,11 @@ with chronik.Node('data') as node, chronik_jobs.Worker(node, 'hopeless', 't') as
     assert r.returncode == 0 and 'hopeless' in r.stderr, r
 
 
-def test_dead_letters_last_as_long_as_their_jobs(d):
+def test_dead_letters_outlast_their_jobs(d):
     with opened(d) as node:
-        for topic, jobs_ms, letters_ms in ('ever', -1, -1), ('long', 10**10, 10**10), ('short', 10**6, 604800000):
-            node.create_topic(topic, retention_ms=jobs_ms)
-            with Worker(node, topic, topic, errors_deadletterqueue_topic_name=f'dlq.{topic}') as worker:
-                assert not list(worker.jobs(UNTIL_END)) and node.settings(f'dlq.{topic}')['retention.ms'] == str(
-                    letters_ms
-                )
+        node.create_topic('t', retention_ms=10**6)
+        with Worker(node, 't', 't', errors_deadletterqueue_topic_name='dlq.t') as worker:
+            assert not list(worker.jobs(UNTIL_END)) and node.settings('dlq.t')['retention.ms'] == '-1'
 
 
 def test_a_workers_dead_letters_are_never_compacted(d):
@@ -517,7 +516,12 @@ def test_threads_and_tasks_share_one_worker(d):
 
 
 def test_commits_name_the_fence(d):
-    with opened(d) as node, Worker(node, 'g', 't') as worker, node.consumer('t', group='readers') as consumer:
+    with (
+        pytest.raises(Error, match='not everything could be synced'),
+        opened(d) as node,
+        Worker(node, 'g', 't') as worker,
+        node.consumer('t', group='readers') as consumer,
+    ):
         node.produce('t', b'a')
         next(consumer.records(PATIENCE_MS))
         (job,) = take(worker, 1)

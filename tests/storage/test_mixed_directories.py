@@ -40,7 +40,7 @@ def test_a_backup_that_replaces_no_file_loses_nothing(d):
     """The node has moved the records of those files into packs."""
     replaced, runs = back_up(d), 2
     go_on(d, runs)
-    while replaced.exists():
+    while min(replaced.parent.glob('*.wal')) <= replaced:
         go_on(d, 1)
         runs += 1
         assert runs < 100

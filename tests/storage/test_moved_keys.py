@@ -39,7 +39,7 @@ def test_erase_lists_a_moved_key_of_a_custom_partitioner(d):
         produce([1], None, 1)
         for _ in range(2):
             assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
-        assert 'or hash keys differently' in ctl(b.kafka, 'erase', *KEY, words=['The keys of t cannot be verified'])
+        assert 'unverified-keys' in ctl(b.kafka, 'erase', *KEY, code=3)
 
 
 def test_erase_passes_a_topic_with_few_keys(d):

@@ -320,7 +320,10 @@ START_TEST(a_flush_reports_a_skipped_record_once) {
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
     options.settings = (const char *[]){"cleanup.policy", "compact", NULL};
     ck_assert_int_eq(chronik_topic_create_sync(hq, "readings", &options, &err), 0);
-    chronik_node *edge = edge_open("link.hq.errors", "skip");
+    chronik_node *edge =
+        open_in("edge", (const char *[]){"link.hq.bootstrap.servers", chronik_node_address(hq, "kafka"),
+                                         "link.hq.forward", "readings", "shards", "2", "link.hq.errors", "skip",
+                                         "link.hq.topic.cleanup.policy", "compact", NULL});
     produce(edge, 1, 77);
     flush_gives(edge, PATIENCE_MS, CHRONIK_EOFFSETRANGE);
     flush_gives(edge, PATIENCE_MS, 0);

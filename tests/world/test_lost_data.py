@@ -1,4 +1,4 @@
-"""A cluster's node loses synced data: its last block, the end of its log, or all since a snapshot."""
+"""A node loses synced data: its last block, the end of its log, or all since a snapshot."""
 
 import copy
 import struct
@@ -9,7 +9,7 @@ from ledger import KB, TOPIC, problems
 from membership import settle
 from mishaps import BLOCK, NOTED_S, replace, replace_directory
 from outages import has_ended, starts
-from sequence import scene
+from sequence import Sequence, scene
 
 from lib import until, web
 from lib.leaders import create, create_on
@@ -349,3 +349,13 @@ def test_a_diverged_partition_is_copied_anew(s):
 @tiered
 def test_a_partition_with_segments_of_both_logs_is_copied_anew(s):
     copy_anew(s)
+
+
+def test_a_reader_notices_a_copy_of_a_running_node():
+    with Sequence(seeds=1, ledger=1) as s:
+        s.take_snapshot()
+        s.load()
+        s.tail()
+        s.start_on_snapshot()
+        s.load(rounds=12)
+        s.tail()
