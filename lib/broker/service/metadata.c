@@ -6,5 +6,3 @@
 bool cnk_service_metadata_is_current(cnk_shard *shard, uint64_t *since) {
     return !shard->broker->nodes || cnk_shard_metadata_current(shard, since);
 }
-
-bool cnk_service_metadata_has_leader(const cnk_shard *shard) { return cnk_shard_controller(shard) >= 0; }

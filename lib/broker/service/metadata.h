@@ -7,7 +7,5 @@
 /* Returns whether the shard's image has all that was committed before the first of these calls. `*since` is 0 at first.
  * After false the node asks the leader of the metadata, and the caller calls again after a pause. */
 bool cnk_service_metadata_is_current(cnk_shard *shard, uint64_t *since);
-/* Returns whether this node reaches a leader of the metadata. If not, it may have missed changes. It asks no node. */
-bool cnk_service_metadata_has_leader(const cnk_shard *shard);
 
 #endif

@@ -148,8 +148,7 @@ typedef struct cnk_partition {
         bool changed;    /* its options have, or it could not be cut yet: looked at before the next round */
         bool only_warns; /* that look deletes nothing */
         uint8_t warned;  /* a bit for each cnk_limit that waits, and whose records the log has counted */
-        char
-            *blocker; /* the group that kept expired records at the last look, as in housekeeping/unfinished.h; owned */
+        char *blocker;   /* owned; see cnk_housekeeping_retention_blocker */
     } retention;
     struct {
         int64_t empty_ms; /* it was empty when the holds up to this time began */

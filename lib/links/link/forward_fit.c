@@ -9,12 +9,13 @@
 
 #include "links/link/forward.h"
 #include "links/link/frame.h"
+#include "platform/base/warnings.h"
 
 #define KNOWN_NS UINT64_C(600000000000)    /* then the target is asked again */
 #define STOPPED_NS UINT64_C(3000000000)    /* the same during a stop */
 #define WALL_MS_MIN INT64_C(1767225600000) /* 2026. An earlier clock was never set, and the target's is ahead of it */
 
-enum { OLD_MS = 60000, ASK_TIMEOUT_MS = 10000, RESOURCE_TOPIC = 2, VALUE_BYTES = 32 };
+enum { ASK_TIMEOUT_MS = 10000, RESOURCE_TOPIC = 2, VALUE_BYTES = 32 };
 enum { RETENTION, POLICY, TIMESTAMP_TYPE, OPTIONS };
 
 static const char *const options[OPTIONS] = {"retention.ms", "cleanup.policy", "message.timestamp.type"};
@@ -73,7 +74,7 @@ static int64_t targets_time_ms(const cnk_forward *f) {
 
 int64_t cnk_forward_expired_before_ms(const cnk_forward *f) {
     if (!is_known(f) || f->fit.retention_ms < 0) return 0;
-    return targets_time_ms(f) - (f->fit.retention_ms > OLD_MS ? f->fit.retention_ms : OLD_MS);
+    return targets_time_ms(f) - (f->fit.retention_ms > CNK_FRESH_RECORD_MS ? f->fit.retention_ms : CNK_FRESH_RECORD_MS);
 }
 
 void cnk_forward_refuse_expired(cnk_forward *f, int64_t end) {
@@ -103,7 +104,7 @@ static bool may_share_keys(const cnk_forward *f) {
 }
 
 bool cnk_forward_check_fit(cnk_forward *f, const cnk_forward_chunk *chunk) {
-    const bool is_young = chunk->oldest_ms > targets_time_ms(f) - OLD_MS;
+    const bool is_young = chunk->oldest_ms > targets_time_ms(f) - CNK_FRESH_RECORD_MS;
     if (is_young && (f->round.open || may_share_keys(f))) return true;
 
     if (!is_known(f)) {

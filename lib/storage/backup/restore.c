@@ -79,9 +79,9 @@ static void mark_key(const cnk_uuid *directory_id, uint32_t number, char ret_key
     snprintf(ret_key, BACKUP_KEY_BYTES, "%srecovered-%" PRIu32, prefix, number);
 }
 
-/* Returns 1, 0 or the store's error. */
 enum { MARK_BYTES = 64 };
 
+/* Returns 1, 0 or the store's error. */
 static int has_mark(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, uint32_t number,
                     chronik_error *err) {
     char key[BACKUP_KEY_BYTES];

@@ -78,11 +78,12 @@ int cnk_log_source_admit(chronik_log *l, int64_t id) {
     /* The longest idle eighth goes at most. */
     const cnk_list *last = log->idle.next;
     for (uint32_t n = log->known / 8; n > 0; n--) last = last->next;
-    const int64_t offset = CNK_CONTAINER(last, producer, lru)->committed.offset;
+    const int64_t eighth_end = CNK_CONTAINER(last, producer, lru)->committed.offset;
+    const int64_t end = eighth_end < before ? eighth_end : before;
 
     cnk_wal_entry entry = command_for(log);
-    cnk_log_expire_aux(TIMESTAMP_MAX, offset < before ? offset : before, entry.aux);
-    if (cnk_log_expirable(log, TIMESTAMP_MAX, offset < before ? offset : before) > 0 && cnk_log_reserve(log) == 0 &&
+    cnk_log_expire_aux(TIMESTAMP_MAX, end, entry.aux);
+    if (cnk_log_expirable(log, TIMESTAMP_MAX, end) > 0 && cnk_log_reserve(log) == 0 &&
         cnk_wal_append(log->stream, &entry, NULL) == 0)
         cnk_log_appended(log, &entry);
     else
