@@ -13,8 +13,8 @@
  *
  * What the library promises to its host: it prints nothing, installs no signal handler, never ends the process (but for
  * a broken invariant, see chronik_assert_handler_set), keeps no state outside of its handles, calls no function of the
- * host on a thread of its own (but for chronik_logger_set), and its threads block all signals. Several nodes may live in one process, each with a
- * data directory of its own. A store that the host supplies (chronik/store.h) brings two exceptions: the node calls it on its own
+ * host on a thread of its own, and its threads block all signals. A logger (chronik_logger_set) is process-wide, and runs on any thread.
+ * Several nodes may live in one process, each with a data directory of its own. A store that the host supplies (chronik/store.h) brings two exceptions: the node calls it on its own
  * threads, and a stop waits for those calls.
  *
  * Errors: 0 or a negative CHRONIK_E* (chronik/error.h); outputs stay untouched on failure.
@@ -572,8 +572,8 @@ CHRONIK_API int chronik_consumer_poll(chronik_consumer *consumer, int timeout_ms
 CHRONIK_API int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chronik_error *err,
                                            chronik_event **ret_event);
 
-/* Ends the wait of one poll as if its time were over: of the poll under way, or else of the next that finds no record. The consumer goes
- * on as before. It does not end a poll with CHRONIK_UNTIL_END. Any thread may call it, but no signal handler. NULL-safe. */
+/* Makes one poll return as if its time were over: the poll that waits now, or else the next that finds no record. The consumer stays
+ * usable. It does not end a poll with CHRONIK_UNTIL_END. Any thread may call it, but no signal handler. NULL-safe. */
 CHRONIK_API void chronik_consumer_interrupt(chronik_consumer *consumer);
 
 /* Commits the offset after the last record that chronik_event_record returned. It commits the offset after the whole

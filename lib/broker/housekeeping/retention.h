@@ -32,7 +32,7 @@ void cnk_housekeeping_retention_survey(cnk_shard *first);
 unsigned cnk_housekeeping_retention_waits(const cnk_partition *p);
 /* Returns the group that kept expired records at the last look, as in unfinished.h, or NULL. */
 const char *cnk_housekeeping_retention_blocker(const cnk_partition *p);
-/* Forgets that group, as before the partition is freed. */
+/* Forgets that group. Call it also before you free the partition. */
 void cnk_housekeeping_retention_unblock(cnk_partition *p);
 
 #endif
