@@ -29,7 +29,7 @@ def test_a_backup(node, tmp_path):
     with raises('EEXIST'):
         node.backup('copy')
     with chronik.Node('copy') as copy:
-        assert copy.offset('t', 0) == 1
+        assert copy.offset('t', 0) == 1 + 2**30  # a backup continues after a gap
 
 
 def test_exist_ok(node):

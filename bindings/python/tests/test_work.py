@@ -278,13 +278,14 @@ def test_many_callers_create_one_queue(node):
 
 
 def test_an_unsafe_topic_is_refused(node):
+    node.create_topic('q', retention_ms=10**9)
     node.produce('q', b'job')
     with pytest.raises(chronik.Error, match=r'topic q could lose jobs.* retention\.group=q$'):
         node.queue('q')
     node.alter_topic('q', retention_group='q')
     assert node.queue('q').counts().waiting == 1
 
-    node.alter_topic('dlq.q', retention_ms='default')
+    node.alter_topic('dlq.q', retention_ms=10**9)
     with pytest.raises(chronik.Error, match=r'topic dlq\.q could lose jobs.* retention\.ms=-1$'):
         node.queue('q')
 
