@@ -101,7 +101,7 @@ def test_the_lost_node_is_replaced(s):
     time.sleep(10)
     s.client('http', 1).ask('POST /admin/nodes', replace=DOWN)
 
-    for disk in t.disks[:2]:
+    for disk in t.disks:
         disk.resize()
     time.sleep(60)
     assert t.write(1) and all(map(t.has_records, t.names))
