@@ -199,11 +199,10 @@ def test_a_queues_options_and_finished_jobs(d, source):
     finish_four_jobs(Side(source.kafka)).configure(share_isolation_level='read_committed')
     with follower(d, source) as (b, link):
         link.caught_up('jobs', {0: 6})
-        promote(link, '*', "accept='share.isolation.level:jobs'", 'error')
+        assert 'share.' not in promote(link, '*', 'Topic jobs is promoted')
 
-        run(b, 'config set --group jobs share.isolation.level=read_committed -y')
-        report = promote(link, '*', 'Topic jobs is promoted')
-        assert 'share.auto.offset.reset=earliest' in report and 'isolation' not in report
+        copied = run(b, 'config get --group jobs')
+        assert 'read_committed' in copied and 'earliest' in copied
 
 
 def deny(broker, api):

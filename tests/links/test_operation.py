@@ -107,15 +107,12 @@ def test_a_password_stays_in_the_node(d):
         options = links.flags('old', source.kafka, config=login, sasl_password=PASSWORD, follow='t')
         with Daemon(f'{d}/copy', *options, '--object-store-url', f'{d}/store', '--log-level', 'debug') as b:
             links.Link(b, 'old').reaches('following', 't')
-            (warning,) = links.Link(b, 'old').status()['warnings']
-            assert 'the source needs a login' in warning and b.says(warning)
+            until(lambda: 'the source needs a login' in str(links.Link(b, 'old').status()['differences']))
             ctl(b.kafka, 'backup', 'now', '--admin-api-key', links.KEY)
             shown = [secured.ask(b, f'GET {path}', KEY).body for path in ('/admin/links', '/admin/options', '/metrics')]
             shown += [subprocess.check_output([CHRONIKD, 'config', *options], env=clean_env()), b.stop(), b.logged()]
             assert PASSWORD not in str(shown)
         assert subprocess.run(['grep', '-rqF', PASSWORD, f'{d}/copy', f'{d}/store'], check=False).returncode == 1
-        with Daemon(f'{d}/copy', *options, *secured.USERS) as b:
-            assert links.Link(b, 'old').status()['warnings'] == []
 
 
 def test_each_change_needs_alter(d):

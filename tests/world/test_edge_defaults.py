@@ -98,32 +98,53 @@ def test_a_skip_sends_another_cluster_what_it_lacks(s):
     assert settled(link)['lost'] == 0 and values(standby) == values(s)
 
 
+def keep(link, centre, name):
+    settled(link)
+    centre.brokers.stop('stop')
+    centre.brokers.files.copy(centre.brokers.path(1, 'data'), centre.brokers.path(1, name))
+    centre.start_nodes()
+
+
+def go_back(link, centre, name):
+    files, path = centre.brokers.files, centre.brokers.path
+    centre.brokers.stop('stop')
+    files.remove(path(1, 'data'))
+    files.rename(path(1, name), path(1, 'data'))
+    centre.start_nodes()
+    return settled(link)
+
+
 @scene()
 def test_a_further_loss_is_noticed_after_a_skip(s):
-    def keep(name):
-        settled(link)
-        centre.brokers.stop('stop')
-        files.copy(path(1, 'data'), path(1, name))
-        centre.start_nodes()
-
-    def go_back(name):
-        centre.brokers.stop('stop')
-        files.remove(path(1, 'data'))
-        files.rename(path(1, name), path(1, 'data'))
-        centre.start_nodes()
-        return settled(link)
-
     centre = s.open_other()
-    files, path = centre.brokers.files, centre.brokers.path
     centre.admin('kafka').create('t1', 1, PLAIN)
     link = edge_of(s, centre)
     for value in 'abc':
         produce(s, value)
-        keep(value)
+        keep(link, centre, value)
 
-    assert go_back('b')['state'] == 'diverged'
+    assert go_back(link, centre, 'b')['state'] == 'diverged'
     link.ask('POST', '/skip', body={'topics': 't1'})
     assert settled(link)['state'] == 'forwarding'
 
-    row = go_back('a')
+    row = go_back(link, centre, 'a')
     assert row['state'] == 'diverged' and '--to 1' in row['reason']
+
+
+@scene()
+def test_a_partial_loss_is_not_located_by_an_offset_alone(s):
+    centre = s.open_other()
+    centre.admin('kafka').create('t1', 1, PLAIN)
+    link = edge_of(s, centre, {'cleanup.policy': 'compact', 'segment.ms': '500', 'min.cleanable.dirty.ratio': '0'})
+    produce(s, 'a', key='k1')
+    produce(s, 'b', key='k2')
+    keep(link, centre, 'b')
+
+    produce(s, 'c', key='k2')
+    settled(link)
+    produce(s, 'd', key='k3')
+    settled(link)
+    assert values(s) == list('acd')
+
+    row = go_back(link, centre, 'b')
+    assert row['state'] == 'diverged' and 'compacted here' in row['reason'] and "--to 0' sends all" in row['reason']

@@ -3,6 +3,7 @@
 import time
 
 import pytest
+from interfaces.kafka import ALLOW
 from operations.backups import put_back, save
 from sequence import scene
 from test_link_status import commit, line, linked, problems, promote
@@ -11,6 +12,7 @@ from verdicts import Refused
 from lib import raw, until
 
 SAFE = 'A failover would lose, repeat and expose nothing.'
+GROUP = 32
 ROUNDS_S = 30  # the link has compared both sides by then
 
 
@@ -130,8 +132,54 @@ def test_a_mirror_stays_closed_on_a_node_without_logins(s):
 
 
 @scene(users='added')
-def test_the_status_tells_of_mirrors_that_need_no_login(s):
-    assert 'open 2 topics' in standby_of(s, users=False).status()['failover']
+def test_a_mirror_is_closed_if_only_its_source_needs_a_login(s):
+    def reads(topic):
+        return raw.Connection(link.owner.brokers.address_of(1)).fetch(topic, 0)[0] == 0
+
+    link = standby_of(s, users=False)
+    assert not reads('t1') and 'clients here need none' in str(link.status()['differences'])
+
+    link.set({'accept': 'open:t1'})
+    time.sleep(ROUNDS_S)
+    assert reads('t1') and not reads('t2')
+
+    link.set({'accept': ''})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would open 1 topic, keep users out of 1 topic.'
+
+
+@scene(users=True)
+def test_a_later_topics_grant_opens_no_old_mirror(s):
+    source = s.admin('kafka')
+    for topic in 't1', 't2':
+        source.set_grant(topic, True)
+    link = standby_of(s, {'sync': 'acls'})
+
+    source.delete('t1')
+    for topic in 't1', 't2':
+        source.set_acl('bob', ALLOW, 'READ', topic, True)
+    source.create('t1', 1, {})
+    time.sleep(ROUNDS_S)
+    assert not ways_to_read(link.owner, 't1') and ways_to_read(link.owner, 't2')
+
+
+@scene(users=True)
+def test_a_mirror_of_dead_letters_has_no_more_readers_than_its_source(s):
+    def reject(topic):
+        web = s.admin('http')
+        job = until(lambda: web.ask('POST /_queues/q/take', topic=topic, limit=1, wait='1s')['jobs'])[0]
+        web.ask('POST /_queues/q/ack', body=job['receipt'], outcome='reject')
+        time.sleep(2 * ROUNDS_S)
+
+    s.admin('kafka').set_denial('READ', 't2', True)
+    link = standby_of(s, {'sync': 'groups,acls'})
+    reject('t1')
+    assert link.owner.client('kafka', 1, 'bob').read('dlq.q')
+
+    reject('t2')
+    with pytest.raises(Refused):
+        link.owner.client('kafka', 1, 'bob').read('dlq.q')
+    assert 'deadletterqueue' not in str(link.status()['differences'])
 
 
 @scene(users=True)
@@ -224,7 +272,7 @@ def test_a_planned_promotion_waits_for_an_open_job_before_finished_ones(s):
         s.start_nodes()
         time.sleep(3 * ROUNDS_S)
 
-    link = standby_of(s, {'accept': 'errors.*:q,share.*:q'})
+    link = standby_of(s)
     work(['release'] + 9 * ['accept'])
     assert 'repeat work of 1 group' in link.status()['failover']
     with pytest.raises(Refused, match='finished jobs behind its open job at offset 0'):
@@ -233,6 +281,67 @@ def test_a_planned_promotion_waits_for_an_open_job_before_finished_ones(s):
     work(['accept'])
     until(lambda: promote(link, 't2')[0])
     assert link.owner.admin('http').commits('q') == {('t2', 0): 10}
+
+
+@scene()
+def test_a_group_keeps_its_options(s):
+    def here():
+        resource = {'ResourceType': GROUP, 'ResourceName': 'q', 'ConfigurationKeys': list(options)}
+        (found,) = link.owner.admin('kafka').call('DescribeConfigs', 1, Resources=[resource])['Results']
+        return {c['Name'].decode(): c['Value'].decode() for c in found['Configs']}
+
+    options = {'share.isolation.level': 'read_committed', 'share.delivery.count.limit': '3'}
+    link = standby_of(s)
+    s.admin('kafka').configure('q', options, GROUP)
+    until(lambda: s.admin('http').ask('POST /_queues/q/take', topic='t2', limit=1, wait='1s')['jobs'])
+    time.sleep(ROUNDS_S)
+    assert here() == options
+
+    link.set({'accept': 'share.delivery.count.limit:q'})
+    s.admin('kafka').configure(
+        'q', {'share.isolation.level': 'read_uncommitted', 'share.delivery.count.limit': '4'}, GROUP
+    )
+    time.sleep(ROUNDS_S)
+    assert here() == options | {'share.isolation.level': 'read_uncommitted'}
+
+
+@scene()
+def test_the_status_tells_of_a_topic_that_the_star_leaves_out(s):
+    s.admin('kafka').create('_orders', 1, {})
+    link = standby_of(s)
+    assert link.status()['failover'] == 'A failover would lose 1 topic.' and '_orders' in str(
+        link.status()['differences']
+    )
+
+    link.set({'follow': '*,!_orders'})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == SAFE
+
+
+@scene()
+def test_the_status_tells_of_a_running_group_that_a_trial_has_put_ahead(s):
+    link = standby_of(s)
+    until(lambda: commit(link.owner, 10) or True)
+    for offset in 5, 6, 7:
+        commit(s, offset)
+        time.sleep(4)
+    assert link.status()['failover'] == 'A failover would skip records for 1 group.'
+
+
+@scene()
+def test_a_retry_is_stored_once_if_the_source_has_grown_before_the_link(s):
+    def write_all(side):
+        for once in range(1, 9):
+            side.admin('http').produce('grown', None, [f'v{once}'], once=once)
+
+    s.admin('kafka').create('grown', 1, {})
+    write_all(s)
+    s.admin('kafka').grow('grown', 4)
+    link = standby_of(s)
+
+    fail_over(s, link)
+    write_all(link.owner)
+    assert len(link.owner.admin('http').read('grown')) == 8
 
 
 @scene()

@@ -23,6 +23,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/option_text.h"
 #include "replication/meta/validation.h"
@@ -339,7 +340,8 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         if (option && s->value.p && !admin->link) s->value = cnk_meta_option_normalize(option, s->value, &admin->arena);
         if (admin->index && s->name.p && strcmp(s->name.p, CNK_TOPIC_MAPPINGS) == 0) option = &cnk_topic_mappings;
         if (admin->view && s->name.p && cnk_meta_is_view_option(s->name.p)) option = &of_view;
-        if (admin->link && s->name.p && cnk_meta_is_link_option(s->name.p)) option = &of_link;
+        if (admin->link && s->name.p && (cnk_meta_is_link_option(s->name.p) || cnk_meta_letter_source(s->name.p)))
+            option = &of_link;
         if (s->name.p && cnk_topic_option_is_foreign(s->name.p)) option = &foreign;
         if (option == NULL) return cnk_admin_refuse_unknown_option(item, s->name.p ? s->name.p : "null");
         if (s->value.p == NULL)

@@ -140,7 +140,7 @@ int cnk_groups_list(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) 
     CNK_LIST_EACH (node, &m->order) {
         if (rc != 0) break;
         const cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
-        if (!cnk_coord_group_is_listed(cnk_group_id(g))) continue;
+        if (!call->all_topics && !cnk_coord_group_is_listed(cnk_group_id(g))) continue;
         if (call->topic_count > 0 ? !is_chosen(g, call->topics) : cnk_offsets_hide_group(g)) continue;
         cnk_coord_listed *to = &call->ret_groups[call->ret_group_count++];
         to->topic = (cnk_uuid){0};

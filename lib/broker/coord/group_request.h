@@ -154,7 +154,7 @@ typedef struct cnk_group_request { /* one call for one group */
     int32_t generation;              /* -1: none */
     cnk_coord_topic *topics;         /* OFFSET_*; answered for OFFSET_FETCH with all_topics */
     size_t topic_count;
-    bool all_topics;        /* OFFSET_FETCH: all that the group has */
+    bool all_topics;        /* OFFSET_FETCH: all that the group has. LIST: also the producers' groups */
     bool stable;            /* OFFSET_FETCH: EUNSTABLEOFFSET where a transaction is not decided */
     bool transactional;     /* OFFSET_COMMIT: they count once the producer's transaction is committed */
     int16_t producer_epoch; /* of the transaction's producer */

@@ -1,10 +1,11 @@
 /* See closed.h. Discovery closes a new mirror; these rules change the marks later:
  *
- *   closed    goes when its ACLs are here, or `accept` has open:TOPIC. It comes when an exposed mirror loses its source
+ *   closed    goes when its ACLs are here, or `accept` has open:TOPIC. It comes when an exposed mirror loses its source,
+ *             and before the link adds a grant that is meant for a later topic of the name
  *   exposed   comes before the link deletes an ACL that protects the mirror, and goes a day later
  *   unproven  goes when no earlier mirror is left, or `accept` has acls:source
  *
- * Write order: exposed → the ACL's deletion. So no crash leaves a retired topic's mirror open. */
+ * Write order: the marks → the ACLs. So no crash leaves a retired topic's mirror open. */
 #include "links/link/closed.h"
 
 #include <inttypes.h>
@@ -13,6 +14,7 @@
 
 #include "broker/shard/rights.h"
 #include "links/link/follow_mark.h"
+#include "links/link/frame.h"
 
 enum { MARKS = 3, EXPOSED_MS = 86400000, RENEWED_MS = 60000 };
 
@@ -24,6 +26,10 @@ typedef struct marking {
 } marking;
 
 static bool has(const cnk_sync_topic *t, const char *mark) { return cnk_meta_topic_config(t->meta, mark) != NULL; }
+
+bool cnk_closed_needs_login(const cnk_link *link) {
+    return link->links->options.open_to_all && cnk_kclient_config_logs_in(cnk_link_local_of(link)->shared->config);
+}
 
 static bool has_earlier_mirror(const cnk_sync *s) {
     if (cnk_compare_is_accepted(s->link, "acls", "source")) return false;
@@ -57,6 +63,17 @@ static bool is_about_to_open(const cnk_sync *s, const char *topic, const cnk_syn
     return loses_any && !keeps_any && authorizer && authorizer->open;
 }
 
+/* A grant for `*` would have covered the deleted topic too. */
+static bool gets_reader(const char *topic, const cnk_sync_acl *acls, size_t count) {
+    for (const cnk_sync_acl *a = acls; a && a < acls + count; a++) {
+        const bool reads = a->acl.right == CNK_RIGHT_READ || a->acl.right == CNK_RIGHT_ALL;
+        if (is_due(a) && !a->is_here && reads && a->acl.permission == CNK_PERMISSION_ALLOW &&
+            !cnk_text_is(a->acl.name, "*") && cnk_sync_acl_covers(&a->acl, topic))
+            return true;
+    }
+    return false;
+}
+
 static bool has_all_acls(const char *topic, const cnk_sync_acl *acls, size_t count) {
     for (const cnk_sync_acl *a = acls; a && a < acls + count; a++)
         if (a->is_changed && cnk_sync_acl_covers(&a->acl, topic)) return false;
@@ -74,11 +91,12 @@ static void decide(const cnk_sync *s, const cnk_sync_topic *t, const cnk_sync_ac
     const int64_t exposed_ms = exposed ? now_ms - strtoll(exposed, NULL, 10) : INT64_MAX;
     const bool has_source = t->source_partitions > 0, is_accepted = cnk_compare_is_accepted(s->link, "open", name);
     const bool is_retired = exposed && !has_source && s->link->settings.sync_acls;
+    const bool is_guarded = has_source && has_all_acls(name, acls, count) && !cnk_closed_needs_login(s->link);
     snprintf(m->time, sizeof m->time, "%" PRId64, now_ms);
 
-    if (t->meta->settings.closed && (is_accepted || (has_source && has_all_acls(name, acls, count))))
+    if (t->meta->settings.closed && (is_accepted || is_guarded))
         change(m, CNK_LINK_MARK_CLOSED, NULL);
-    else if (is_retired && !is_accepted)
+    else if (!is_accepted && (is_retired || (!has_source && gets_reader(name, acls, count))))
         change(m, CNK_LINK_MARK_CLOSED, "true");
 
     if (has_source && exposed_ms > RENEWED_MS && is_about_to_open(s, name, acls, count))

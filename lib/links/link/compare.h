@@ -59,6 +59,8 @@ void cnk_compare_put(const struct cnk_sync *s, cnk_writer *json);
 
 /* Writes what becomes of a view's copy. Returns false if the topic is none. */
 bool cnk_compare_explain_view(const cnk_meta_topic *copy, char ret_text[CNK_DIFFERENCE_BYTES]);
+/* Returns whether `follow` has a pattern for all topics, and misses this one only because its name begins with `_`. */
+bool cnk_compare_is_left_out(const cnk_link *link, const char *topic);
 /* Compares topics, views, schemas and starts, and finds the records that retention will delete. */
 void cnk_compare_records(struct cnk_sync *s);
 /* Finds the copied commits that the source lacks. */

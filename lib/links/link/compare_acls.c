@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "broker/shard/rights.h"
+#include "links/link/closed.h"
 #include "links/link/sync_acls.h"
 #include "links/link/sync_round.h"
 #include "replication/meta/acl_text.h"
@@ -230,16 +231,29 @@ static bool has_open_copy(const cnk_sync *s) {
     return false;
 }
 
-static void list_closed(cnk_sync *s) {
-    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
-        const char *name = t->meta->name;
-        if (!t->follows || !t->meta->settings.closed) continue;
+static const char *why_closed(const cnk_sync *s, const cnk_sync_topic *t) {
+    if (cnk_closed_needs_login(s->link)) return "the source needs a login, and clients here need none. To open it, set";
+    if (t->source_partitions == 0) return "the source's ACLs no longer protect it. To let the rules here decide, set";
+    return "the source's ACLs for it are not here. Add acls to the link's option sync. Or let the rules here decide, "
+           "with";
+}
 
-        cnk_compare_add(s, t->source_partitions > 0 ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_LISTED, "closed", name,
-                        name,
-                        "Only administrators may read the copy of %s, since the source's ACLs for it are not here. Add "
-                        "acls to the link's option sync. Or let the rules here decide, with accept=open:%s.",
-                        name, name);
+static void list_closed(cnk_sync *s) {
+    for (cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+        const char *name = t->meta->name;
+        if (!t->follows) continue;
+
+        if (t->meta->settings.closed) {
+            cnk_compare_add(s, t->source_partitions > 0 ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_LISTED, "closed",
+                            name, name, "Only administrators may read the copy of %s, since %s accept=open:%s.", name,
+                            why_closed(s, t), name);
+        } else if (cnk_closed_needs_login(s->link)) {
+            t->is_opened = true;
+            cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "open", name, name,
+                            "The source needs a login, but clients can read the copy of %s without one. See "
+                            "chronik-security(7).",
+                            name);
+        }
     }
 }
 

@@ -11,6 +11,7 @@
 #include "links/link/sync_round.h"
 #include "platform/base/ascii.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/validation.h"
 #include "replication/meta/view_topic.h"
 
@@ -137,6 +138,13 @@ static void compare_unknown(const subject *x) {
                     : cnk_group_option_find(name, &(cnk_topic_option){0}))
             continue;
 
+        if (x->copy && cnk_meta_letter_source(name)) {
+            if (!cnk_meta_topic_config(x->copy, name))
+                cnk_compare_add(x->sync, CNK_DIFFERENCE_PENDING, name, x->name, x->topics,
+                                "The topic %.249s lacks %s here, so more users may read it.", x->name, name);
+            continue;
+        }
+
         const bool is_guard = cnk_meta_validation_check_dropped(name, string_of(theirs->value, value), NULL) != 0;
         cnk_compare_add(x->sync, is_guard ? CNK_DIFFERENCE_BLOCKS : CNK_DIFFERENCE_LISTED, name, x->name, x->topics,
                         "The %s %.249s has %s=%s at the source. That option does not exist here.",
@@ -222,6 +230,8 @@ static void on_groups(cnk_sync *s) {
     ask_for_groups(s);
 }
 
+static void copy_to_groups(cnk_sync *s) { cnk_sync_copy_group_options(s, on_groups); }
+
 static void ask_for_groups(cnk_sync *s) {
     resource resources[BATCH];
     int32_t count = 0;
@@ -231,7 +241,7 @@ static void ask_for_groups(cnk_sync *s) {
             resources[count++] = (resource){RESOURCE_GROUP, cnk_kafka_string_of(g->id.p), {NULL, -1}};
 
     if (count > 0)
-        ask(s, resources, count, on_groups);
+        ask(s, resources, count, copy_to_groups);
     else
         cnk_sync_continue(s);
 }

@@ -10,16 +10,40 @@
 #include "links/link/discover_options.h"
 #include "links/link/sync_round.h"
 
+bool cnk_compare_is_left_out(const cnk_link *link, const char *topic) {
+    const char *follow = link->settings.follow;
+    char patterns[sizeof "_*," + CNK_LINK_PATTERNS_BYTES_MAX];
+    if (topic[0] != '_' || strcmp(topic, FOLLOW_SCHEMAS) == 0) return false;
+
+    snprintf(patterns, sizeof patterns, "_*,%s", follow);
+    return cnk_link_matches(follow, "?") && !cnk_link_matches(follow, topic) && cnk_link_matches(patterns, topic);
+}
+
 static void compare_names(cnk_sync *s) {
     for (const cnk_link_source_topic *source = s->link->source_topics; source; source = source->next) {
         const char *name = source->name;
         const cnk_meta_topic *here = cnk_meta_topic_by_name(s->round.image, name, strlen(name));
+        if (cnk_compare_is_left_out(s->link, name))
+            cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "topic", name, name,
+                            "The source's topic %s has no copy, since * leaves out names that begin with _. Add it to "
+                            "`follow`, with a ! in front if you do not need it.",
+                            name);
         if (!here || !cnk_link_matches(s->link->settings.follow, name)) continue;
         if (here->settings.link == CNK_TOPIC_FOLLOWING || cnk_discover_is_copy(s->link, here, &source->id)) continue;
 
         cnk_compare_add(s, CNK_DIFFERENCE_BLOCKS, "topic", name, name,
                         "The source's topic %s has no copy, since another topic has that name here.", name);
     }
+}
+
+/* A position is committed with its records, so a copy of it would have to wait for all mirrors, and be rewound with them. */
+static void compare_producers(cnk_sync *s) {
+    for (const cnk_sync_uncopied *p = s->round.producers; p; p = p->next)
+        cnk_compare_add(
+            s, CNK_DIFFERENCE_BLOCKS, "producer", p->name, "",
+            "The position of the producer %.200s is not copied, so it would begin anew here, and repeat its "
+            "records. Let its program commit the position here before it sends anything.",
+            p->name);
 }
 
 /* A partition that has stopped for another reason no longer asks the source, so it never says `gone`. Its state already
@@ -158,6 +182,7 @@ static void on_measured(cnk_sync *s) {
     }
 
     compare_names(s);
+    compare_producers(s);
     if (r->has_foreign_schemas)
         cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "schemas", "ids", "", FOLLOW_FOREIGN_SCHEMAS ".");
 

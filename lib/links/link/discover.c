@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "links/link/closed.h"
 #include "links/link/compare.h"
 #include "links/link/discover_options.h"
 #include "links/link/sync_acls.h"
@@ -311,16 +312,14 @@ static void next_batch(cnk_service_task *t) {
         store_patterns(d);
         return;
     }
-    cnk_kafka_string keys[DISCOVER_KEYS];
     cnk_describe_configs_request_describe_configs_resource resources[BATCH_TOPICS];
     cnk_describe_configs_request request = {.resources.items = resources};
     int64_t partitions = 0;
-    cnk_discover_keys(keys);
     for (d->first = d->end; d->end < d->count && d->end - d->first < BATCH_TOPICS; d->end++) {
         partitions += d->topics[d->end].partitions;
         if (partitions > CNK_CREATE_PARTITIONS_MAX && d->end > d->first) break;
         resources[request.resources.count++] = (cnk_describe_configs_request_describe_configs_resource){
-            RESOURCE_TOPIC, cnk_kafka_string_of(d->topics[d->end].name), {keys, DISCOVER_KEYS}};
+            RESOURCE_TOPIC, cnk_kafka_string_of(d->topics[d->end].name), {NULL, -1}};
     }
     cnk_arena_reset(&d->batch);
     begin_call(d, on_described, create);
@@ -519,10 +518,11 @@ static bool is_source_emptied(const discovery *d) {
 static void guard_new_copies(discovery *d, const cnk_describe_acls_response *response) {
     const bool has_acls = response && response->error_code != CNK_KAFKA_SECURITY_DISABLED;
     const bool is_emptied = is_source_emptied(d), gets_acls = d->link->settings.sync_acls && !is_emptied;
+    const bool is_unguarded = (has_acls && !gets_acls) || cnk_closed_needs_login(d->link);
 
     for (discover_topic *t = d->topics; t < d->topics + d->count; t++) {
         t->is_unproven = is_emptied;
-        t->is_closed = has_acls && !gets_acls && !cnk_compare_is_accepted(d->link, "open", t->name);
+        t->is_closed = is_unguarded && !cnk_compare_is_accepted(d->link, "open", t->name);
     }
 
     size_t count = 0;

@@ -15,6 +15,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/parts.h"
+#include "replication/meta/letter_sources.h"
 #include "replication/meta/promotion.h"
 #include "replication/meta/schedule_topic.h"
 #include "replication/meta/view_topic.h"
@@ -25,7 +26,7 @@
 typedef cnk_describe_configs_response_describe_configs_result source_options;
 typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
 
-enum { VALUE_BYTES = 64 };
+enum { VALUE_BYTES = 64, MARKS_MAX = 11 };
 
 enum {
     IF_SET = 1,  /* the source's default does not count */
@@ -78,12 +79,6 @@ static const struct copied_option {
               {"searchable.enabled", IF_SET | STORAGE | SEARCH}};
 
 enum { COPIED = sizeof copied / sizeof *copied };
-_Static_assert(COPIED + 1 == DISCOVER_KEYS, "the copied options, and a view's query");
-
-void cnk_discover_keys(cnk_kafka_string ret_keys[DISCOVER_KEYS]) {
-    for (size_t i = 0; i < COPIED; i++) ret_keys[i] = cnk_kafka_string_of(copied[i].name);
-    ret_keys[COPIED] = cnk_kafka_string_of(CNK_VIEW_QUERY);
-}
 
 const source_option *cnk_discover_find(const source_options *source, const char *name) {
     const cnk_text wanted = cnk_text_of(name);
@@ -329,6 +324,17 @@ static void set_copied(discover_options *o, const source_options *source, bool i
     set(o, DISCOVER_MARK_VIEW, value_of(o, cnk_discover_find(source, CNK_VIEW_QUERY), CNK_VIEW_QUERY));
 }
 
+/* The copy of a default dead-letter topic has no more readers than its source (meta/letter_sources.h). */
+static void set_letter_sources(discover_options *o, const source_options *source) {
+    char name[sizeof CNK_LETTER_SOURCE + CNK_TOPIC_NAME_MAX];
+
+    for (const source_option *s = source->configs.items; s && s < source->configs.items + source->configs.count; s++) {
+        if (s->name.len <= 0 || (size_t)s->name.len >= sizeof name) continue;
+        snprintf(name, sizeof name, "%.*s", (int)s->name.len, s->name.data);
+        if (cnk_meta_letter_source(name)) set(o, name, "true");
+    }
+}
+
 static void drop_unchanged(discover_options *o) {
     size_t kept = 0;
 
@@ -346,9 +352,10 @@ static void drop_unchanged(discover_options *o) {
 void cnk_discover_options(discover_options *o, const source_options *source) {
     const bool is_schemas = strcmp(o->topic->name, FOLLOW_SCHEMAS) == 0;
     const bool is_archive = counts_as_archive(o->duty->link, o->copy, is_schemas);
+    const size_t most = COPIED + CNK_LINK_TOPIC_OPTIONS_MAX + MARKS_MAX + (size_t)source->configs.count;
 
-    o->settings = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX * sizeof *o->settings);
-    o->changes = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX);
+    o->settings = cnk_arena_alloc(o->arena, most * sizeof *o->settings);
+    o->changes = cnk_arena_alloc(o->arena, most);
     o->error = o->settings && o->changes ? 0 : CHRONIK_ENOMEM;
     if (o->error) return;
 
@@ -357,6 +364,7 @@ void cnk_discover_options(discover_options *o, const source_options *source) {
     else if (is_archive)
         keep_schemas(o);
     set_copied(o, source, is_archive);
+    set_letter_sources(o, source);
 
     if (!o->copy) {
         const char *policy = value_of(o, cnk_discover_find(source, POLICY), POLICY);

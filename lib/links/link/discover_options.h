@@ -7,9 +7,6 @@
 #define DISCOVER_MARK_OPTIONS "link.options" /* the options that the copy has because the source's topic sets them */
 #define DISCOVER_MARK_VIEW "link.view"       /* the query, if the source's topic is a view */
 
-enum { DISCOVER_KEYS = 40, DISCOVER_MARKS_MAX = 10 };
-enum { DISCOVER_SETTINGS_MAX = DISCOVER_KEYS + CNK_LINK_TOPIC_OPTIONS_MAX + DISCOVER_MARKS_MAX };
-
 /* Where an option of a copy comes from. */
 typedef enum discover_origin {
     DISCOVER_LOCAL,  /* the link leaves it alone */
@@ -38,8 +35,6 @@ typedef struct discover_options {
     int error; /* ENOMEM */
 } discover_options;
 
-/* Gives the names of the options that discovery needs from the source. */
-void cnk_discover_keys(cnk_kafka_string ret_keys[DISCOVER_KEYS]);
 /* Returns the source's option of this name, or NULL unless that has a value. */
 const cnk_describe_configs_response_describe_configs_resource_result *
 cnk_discover_find(const cnk_describe_configs_response_describe_configs_result *source, const char *name);

@@ -3,7 +3,6 @@
 #include "links/link/failover.h"
 
 #include "links/link/discover_options.h"
-#include "links/link/frame.h"
 #include "platform/base/put.h"
 #include "replication/meta/letter_sources.h"
 
@@ -14,12 +13,23 @@ static bool is_behind(const cnk_sync_group *g) {
     return found;
 }
 
+/* A group that has left the source is ahead here too, but has read those records. */
+static bool is_ahead(const cnk_sync_group *g) {
+    bool found = false;
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++)
+        found |= c->offset >= 0 && c->local > c->offset;
+    return found && g->moved && (g->active || g->activity == CNK_SYNC_CHANGING);
+}
+
 void cnk_failover_note_groups(cnk_sync *s) {
     const cnk_sync_round *r = &s->round;
     s->failover.knows_groups = r->brokers && !r->groups_hidden;
-    s->failover.late_groups = 0;
+    s->failover.late_groups = s->failover.early_groups = 0;
 
-    for (const cnk_sync_group *g = r->groups; g; g = g->next) s->failover.late_groups += is_behind(g);
+    for (const cnk_sync_group *g = r->groups; g; g = g->next) {
+        s->failover.late_groups += is_behind(g);
+        s->failover.early_groups += is_ahead(g);
+    }
 }
 
 static size_t count_missing_topics(const cnk_link *link) {
@@ -27,7 +37,8 @@ static size_t count_missing_topics(const cnk_link *link) {
 
     for (const cnk_link_source_topic *source = link->source_topics; source; source = source->next) {
         const char *name = source->name;
-        if (!cnk_link_matches(link->settings.follow, name) || cnk_compare_is_accepted(link, "topic", name)) continue;
+        const bool is_wanted = cnk_link_matches(link->settings.follow, name) || cnk_compare_is_left_out(link, name);
+        if (!is_wanted || cnk_compare_is_accepted(link, "topic", name)) continue;
 
         const cnk_meta_topic *copy = cnk_meta_topic_by_name(link->shard->image, name, strlen(name));
         if (copy && cnk_discover_is_copy(link, copy, &source->id))
@@ -38,30 +49,16 @@ static size_t count_missing_topics(const cnk_link *link) {
     return count;
 }
 
-/* The source refuses anonymous clients, and this node serves them. */
-static size_t count_public_copies(const cnk_link *link) {
-    const cnk_meta_image *image = link->shard->image;
-    size_t count = 0;
-    if (!link->links->options.open_to_all || !cnk_kclient_config_logs_in(cnk_link_local_of(link)->shared->config))
-        return 0;
-
-    for (size_t i = 0; i < image->topic_count; i++) {
-        const cnk_meta_topic *t = image->by_name[i];
-        count += t->settings.link == CNK_TOPIC_FOLLOWING && !t->settings.closed &&
-                 strcmp(cnk_meta_link_of(t), link->name) == 0 && !cnk_compare_is_accepted(link, "open", t->name);
-    }
-    return count;
-}
-
-typedef enum risk { SKIPS, REPEATS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
+typedef enum risk { SKIPS, REPEATS, RESENDS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
 
 static risk risk_of(const cnk_difference *d) {
     static const struct {
         const char *names;
         risk risk;
-    } kinds[] = {{"unread:", SKIPS},   {"commits:", SKIPS}, {"finished:", REPEATS},
-                 {"access:", EXPOSES}, {"closed:", LOCKS},  {"acls:unenforced", EXPOSES},
-                 {"acls:", ACLS},      {"topic:", RISKS},   {CNK_LETTER_SOURCE, EXPOSES}};
+    } kinds[] = {{"unread:", SKIPS},   {"commits:", SKIPS},   {"finished:", REPEATS},
+                 {"access:", EXPOSES}, {"closed:", LOCKS},    {"acls:unenforced", EXPOSES},
+                 {"acls:", ACLS},      {"topic:", RISKS},     {CNK_LETTER_SOURCE, EXPOSES},
+                 {"open:", EXPOSES},   {"producer:", RESENDS}};
 
     if (d->severity == CNK_DIFFERENCE_ACCEPTED) return RISKS;
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
@@ -82,22 +79,20 @@ void cnk_failover_update(const cnk_sync *s) {
     cnk_difference d;
     for (cnk_reader r = cnk_reader_of(c->last.data, c->last.len); cnk_compare_next(&r, &d);) counts[risk_of(&d)]++;
 
-    const size_t public = count_public_copies(s->link);
-    if (public > counts[EXPOSES]) counts[EXPOSES] = public;
-
     cnk_writer w;
     cnk_writer_fixed(&w, s->duty->risks, sizeof s->duty->risks - 1);
     add_count(&w, "lose", count_missing_topics(s->link), "topic");
     if (!s->link->settings.sync_groups) add(&w, "lose the commits of all groups");
-    add_count(&w, "skip records for", counts[SKIPS], "commit");
+    add_count(&w, "skip records for", counts[SKIPS] + s->failover.early_groups, "group");
     add_count(&w, "repeat work of", s->failover.late_groups + counts[REPEATS], "group");
+    add_count(&w, "repeat records of", counts[RESENDS], "producer");
     add_count(&w, "open", counts[EXPOSES], "topic");
     add_count(&w, "keep users out of", counts[LOCKS], "topic");
     if (counts[ACLS] > 0) add(&w, "leave other ACLs");
     add_count(&w, "leave", counts[OTHER], "other difference");
 
     const bool lacks_groups = s->link->settings.sync_groups && !s->failover.knows_groups;
-    if (!s->link->listed_cluster || !c->exists || lacks_groups) add(&w, CNK_LINK_RISK_UNKNOWN);
+    if (!s->link->listed_cluster || !c->exists || c->is_outdated || lacks_groups) add(&w, CNK_LINK_RISK_UNKNOWN);
     if (w.len == 0) add(&w, CNK_LINK_RISK_NONE);
     s->duty->risks[w.len] = '\0';
 }

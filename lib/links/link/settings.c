@@ -222,10 +222,6 @@ void cnk_link_settings_warn(const link_local *local, void (*each)(void *arg, con
         while (next_option(w))
             if (cnk_link_option_check_direction(w->option, link->settings.follow[0], link->settings.forward[0], &why))
                 each(arg, local, why.text);
-    if (link->settings.follow[0] && link->links->options.open_to_all &&
-        cnk_kclient_config_logs_in(local->shared->config))
-        each(arg, local,
-             "the source needs a login, but clients can read open copies here without one; see chronik-security(7)");
     for (option_walk w = own_options(link->links, link->name); next_option(&w);) {
         const char *stored = stored_option(link, w.option);
         if (!stored || strcmp(stored, w.value) == 0) continue;

@@ -215,16 +215,16 @@ static void take_acls(cnk_sync *s) {
     reconcile(s, all, count);
 }
 
-static bool may_remove(cnk_sync *s) {
+static bool may_change(cnk_sync *s) {
     size_t count = 0;
     const cnk_sync_acl *all = cnk_sync_acls_list(s->link, s->round.source_acls, &s->arena, &count);
 
     for (size_t i = 0; i < count; i++)
-        if (all[i].is_changed && all[i].is_here && !all[i].is_frozen) return true;
+        if (all[i].is_changed && !all[i].is_frozen) return true;
     return all == NULL;
 }
 
-/* kept_acls.c needs a list of topics that is newer than the list of ACLs. */
+/* kept_acls.c and closed.c need a list of topics that is newer than the list of ACLs. */
 static void keep_acls(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
     CNK_ASSERT(r->kept_acls == NULL);
@@ -233,7 +233,7 @@ static void keep_acls(cnk_sync *s) {
     r->kept_acls = s->kept;
     s->response = s->kept = NULL;
 
-    if (may_remove(s))
+    if (may_change(s))
         cnk_sync_read_topics(s);
     else
         cnk_sync_continue(s);

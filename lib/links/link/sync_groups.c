@@ -148,8 +148,20 @@ static void read_group(cnk_sync *s, cnk_sync_group *g) {
 
 /* ---- groups ----------------------------------------------------------------------------------------------------- */
 
+static bool add_producer(cnk_sync *s, cnk_text id) {
+    cnk_sync_uncopied *p = cnk_sync_array(s, 1, sizeof *p);
+    if (p == NULL || (p->name = cnk_sync_copy(s, id)) == NULL) return false;
+
+    p->next = s->round.producers;
+    s->round.producers = p;
+    return true;
+}
+
 static bool add_group(cnk_sync *s, const cnk_list_groups_response_listed_group *listed) {
     const cnk_text id = cnk_sync_text(listed->group_id), state = cnk_sync_text(listed->group_state);
+    const size_t prefix = strlen(CNK_COORD_PRODUCER_GROUP);
+    if (id.len > prefix && memcmp(id.p, CNK_COORD_PRODUCER_GROUP, prefix) == 0)
+        return add_producer(s, (cnk_text){id.p + prefix, id.len - prefix});
     if (cnk_coord_group_is_reserved(id) || id.len > INT16_MAX || cnk_text_is(state, "Dead")) return true;
     cnk_sync_group *g = cnk_sync_array(s, 1, sizeof *g);
     if (g == NULL) return false;

@@ -55,7 +55,7 @@ typedef struct cnk_sync_topic {
     int64_t producer_id;              /* for its mark */
     bool matched;                     /* the link's patterns still cover it */
     const cnk_sync_partition *unwell; /* the partition in the worst state; NULL: all are following */
-    bool is_opened;                   /* the comparison has named a denial without effect */
+    bool is_opened;                   /* the comparison has named it as open */
 
     const cnk_sync_partition *lagging; /* sync_hold.c's */
 } cnk_sync_topic;
@@ -122,12 +122,13 @@ typedef struct cnk_sync_round {
     cnk_sync_topic *topics;
     cnk_sync_partition *partitions;
     size_t topic_count, partition_count;
-    const cnk_sync_uncopied *uncopied; /* the source's topics that lack a copy, or a partition of it */
-    bool has_all_copies;               /* of the topics that the source had when the commits were read */
-    const char *left_out;              /* a topic that the promotion names, and that has no copy */
-    const char *groups_hidden;         /* why the list of groups may lack some; NULL: it is whole */
-    const cnk_sync_partition *behind;  /* the worst one that is not stable up to the source's end */
-    const char *unfollowed;            /* the first of the source's topics that no pattern matches */
+    const cnk_sync_uncopied *uncopied;  /* the source's topics that lack a copy, or a partition of it */
+    bool has_all_copies;                /* of the topics that the source had when the commits were read */
+    const cnk_sync_uncopied *producers; /* the source's named producers that have a position */
+    const char *left_out;               /* a topic that the promotion names, and that has no copy */
+    const char *groups_hidden;          /* why the list of groups may lack some; NULL: it is whole */
+    const cnk_sync_partition *behind;   /* the worst one that is not stable up to the source's end */
+    const char *unfollowed;             /* the first of the source's topics that no pattern matches */
     size_t unfollowed_count;
     bool has_foreign_schemas; /* the source has _schemas, and the topic here does not follow it */
     bool has_waited;          /* for the copies */
@@ -144,7 +145,7 @@ typedef struct cnk_sync_round {
     int64_t asked_time;             /* of the ListOffsets at hand */
     int64_t begun_ms, waits_since_ms;
     cnk_list_offsets_part *bounds; /* two for each partition */
-    cnk_sync_step *measured, *checked, *after_groups, *after_covered, *after_marks;
+    cnk_sync_step *measured, *checked, *after_groups, *after_covered, *after_marks, *after_options;
     cnk_coord_topic *call_topics; /* each call of a coordinator reuses both arrays */
     cnk_coord_offset *call_offsets;
     size_t call_capacity;
@@ -190,7 +191,7 @@ struct cnk_sync {
 
     struct { /* failover.c */
         bool knows_groups;
-        size_t late_groups;
+        size_t late_groups, early_groups;
     } failover;
 
     cnk_list seen; /* sync_activity.c's commits */
@@ -300,7 +301,7 @@ void cnk_sync_measure(cnk_sync *s, cnk_sync_step *next);
 /* Reads the states of the copies, and then calls `next`, for which `op.survey` has their reasons. */
 void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next);
 
-/* ---- sync_groups.c, sync_commits.c, sync_acls.c: each does nothing unless the settings or a promotion ask for it ---- */
+/* ---- sync_groups.c, sync_commits.c, sync_acls.c, sync_group_options.c: each does nothing unless the settings or a promotion ask for it ---- */
 
 /* Reads the source's groups that have commits in following topics. */
 void cnk_sync_read_groups(cnk_sync *s);
@@ -316,10 +317,13 @@ void cnk_sync_write_commits(cnk_sync *s);
 void cnk_sync_compare_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
 /* Writes the due commits of a list as copies, likewise. */
 void cnk_sync_write_groups(cnk_sync *s, cnk_sync_group *list, cnk_sync_step *next);
-/* Reads the source's ACLs. If one is deleted, it then reads the topics again. */
+/* Reads the source's ACLs. If one has changed, it then reads the topics again. */
 void cnk_sync_read_acls(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);
+
+/* Gives the groups in `response`, of a DescribeConfigs, the options that they have at the source. Then it calls `next`. */
+void cnk_sync_copy_group_options(cnk_sync *s, cnk_sync_step *next);
 
 /* ---- promote.c, promote_rewind.c ---- */
 

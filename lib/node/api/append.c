@@ -22,6 +22,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/crc32c.h"
 #include "platform/codec/codec.h"
+#include "replication/meta/promotion.h"
 #include "replication/meta/features.h"
 #include "replication/meta/index_topic.h"
 #include "replication/meta/schedule_topic.h"
@@ -612,6 +613,10 @@ static earlier_place earlier_place_of(const cnk_api_call *call, const cnk_meta_t
     const bool had_schema = a->had_key_schema_ms > 0 && a->had_key_schema_ms >= since_ms;
     const bool keys_choose = a->run->is_spread && topic->partition_count > 1;
     if (keys_choose && (a->key_schema_id || had_schema || a->doubts_key_schema)) return ANYWHERE;
+
+    /* A mirror does not know when its source has grown, or has had a schema for its keys. */
+    const bool was_mirror = cnk_meta_topic_config(topic, CNK_LINK_MARK_PROMOTED) != NULL;
+    if (was_mirror && a->run->partitions > 1 && cnk_meta_promotion_of(topic).time_ms >= since_ms) return ANYWHERE;
 
     const cnk_meta_growth *g = &topic->growth;
     if (g->from == 0 || g->at_ms < since_ms || a->run->partitions == 0) return NOWHERE_ELSE;
