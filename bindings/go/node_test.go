@@ -347,8 +347,10 @@ func TestSQLAnswersAlikeWithAnyContext(t *testing.T) {
 		"DESCRIBE t", "EXPLAIN SELECT n FROM t", "", "-- a\n/* b */ DROP MATERIALIZED VIEW IF EXISTS v"} {
 		equal(t, fmt.Sprint(n.SQL(t.Context(), statement)), fmt.Sprint(n.SQL(context.Background(), statement)))
 	}
-	r := must(n.SQL(t.Context(), "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT ? FROM c", make([]byte, 1<<20)))
-	equal(t, []any{len(r.Rows), r.Truncated}, []any{14, true})
+	for _, ctx := range []context.Context{t.Context(), context.Background()} {
+		_, err := n.SQL(ctx, "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT ? FROM c", make([]byte, 1<<20))
+		equal(t, errors.Is(err, chronik.ETOOLARGE), true)
+	}
 }
 
 func TestAdministration(t *testing.T) {

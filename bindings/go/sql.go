@@ -22,15 +22,15 @@ import (
 type Rows struct {
 	Columns   []string
 	Rows      [][]any // each value is nil, int64, float64, string or []byte
-	Truncated bool    // the answer has more rows
+	Truncated bool    // another part of SQLParts follows
 	Warnings  []string
 }
 
-// SQL runs one statement of chronik-sql(7). Its answer ends at about 15 MiB. It may run until the context's deadline, but
-// for 10 minutes at most; without a deadline, for 30 s. It waits while too many statements do.
+// SQL runs one statement of chronik-sql(7). Rows beyond about 15 MiB give ETOOLARGE, and need SQLParts. It may run until
+// the context's deadline, but for 10 minutes at most; without a deadline, for 30 s. It waits while too many statements do.
 //
 // The end of the context ends a query. To that end, a query whose context can end runs as a stream: see STREAMS in
-// chronik-sql(7). If its answer is Truncated, that is its only warning.
+// chronik-sql(7).
 //
 // Each parameter is the value of a "?": nil, a bool, an integer, a float, a string, a []byte, a [time.Time], a
 // [driver.Valuer], or a pointer to one of these. A nil pointer or slice is NULL. A time is ISO 8601, with microseconds.
@@ -65,7 +65,7 @@ func (n *Node) query(ctx context.Context, statement string, params []any) (all R
 		all.Columns, all.Warnings, err = part.Columns, part.Warnings, failure
 		for _, row := range part.Rows {
 			if room -= rowBytes(row); room < 0 {
-				all.Truncated, all.Warnings = true, []string{"the answer ends at 15 MiB: select fewer columns or rows, or use SQLParts"}
+				err = newError(ETOOLARGE, "the rows exceed 15 MiB. Select fewer, or read them in parts, with SQLParts")
 				return false
 			}
 			all.Rows = append(all.Rows, row)

@@ -46,11 +46,12 @@ typedef struct chronik_sql_param {
 /* Runs one statement over the committed records. The statement and its parameters are copied. `timeout_ms` is 600000 at
  * most; 0 means 30 s.
  *
- * CHRONIK_EVENT_ROWS follows. `a` counts its rows. `b` is 1 if further rows were left out, because an answer ends at 15 MiB;
- * a cursor has no such limit. If any record cannot be read, the event has an error and no rows. Its text names the cause.
+ * CHRONIK_EVENT_ROWS follows. `a` counts its rows, and `b` is 0.
+ * If any record cannot be read, the event has an error and no rows. Its text names the cause.
  *
  * EINVAL: the statement or an argument is wrong. EUNKNOWNTOPIC. ETIMEDOUT. EAGAIN: too many statements wait for their turn.
- * ETOOLARGE: it needs more than sql.memory.bytes. ENOSPC: there is no room for scratch files. ELEADERUNAVAILABLE: a partition
+ * ETOOLARGE: the rows exceed 15 MiB, and need a cursor; or the statement needs more than sql.memory.bytes.
+ * ENOSPC: there is no room for scratch files. ELEADERUNAVAILABLE: a partition
  * has no leader. EOFFSETRANGE: compaction has overtaken the scan. ESHUTDOWN. EUNSUPPORTED: SQL is not built in, sql.enable is
  * false, jobs is inline, or the host's jobs lack CHRONIK_LANE_QUERY. */
 CHRONIK_API int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params,

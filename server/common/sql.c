@@ -250,7 +250,9 @@ static char *request_of(const sql_session *s, const char *statement) {
     cnk_writer to;
     cnk_writer_growing(&to, 0);
     cnk_json_object(&to, NULL);
-    cnk_json_int(&to, "limit", s->limit);
+    /* On a terminal, the node's default applies, unless the statement has a LIMIT. */
+    if (s->options->limit || s->options->csv || s->options->ndjson || s->limit != TERMINAL_ROWS)
+        cnk_json_int(&to, "limit", s->limit);
     cnk_json_int(&to, "timeout_secs", s->timeout_s);
     if (s->options->dialect) text_put_json(&to, "dialect", s->options->dialect);
     if (s->options->exact) cnk_json_bool(&to, "exact", true);

@@ -115,6 +115,12 @@ def test_routes(d):
                 truncated,
                 [],
             )
+        for own in '{} LIMIT 1100', '{} OFFSET 5 FETCH FIRST 1100 ROWS ONLY', '({} LIMIT 1100) ORDER BY 1':
+            a = sql(b, own.format('SELECT n FROM app_logs')).body
+            assert (a['row_count'], a['truncated']) == (1100, False)
+        assert sql(b, 'SELECT n FROM app_logs LIMIT 1100', limit=5).body['row_count'] == 5
+        assert sql(b, 'SELECT * FROM (SELECT n FROM app_logs LIMIT 1100)').body['truncated']
+        assert '15 MiB' in sql(b, 'SELECT zeroblob(1000000) FROM app_logs LIMIT 20').body['error']
         assert 'absent' in ask(b, 'POST /_sql', body='SELECT max(absent) FROM app_logs').body['warnings'][0]
         assert rows(b, 'SELECT ?, ?, ?, ?, ?', params=[2**63 - 1, 0.1, "'é", True, None]) == [
             (2**63 - 1, 0.1, "'é", 1, None)

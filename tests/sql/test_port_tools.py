@@ -69,12 +69,11 @@ def test_a_set_belongs_to_the_implicit_transaction(s, script, name):
         assert values(s, 'SHOW application_name') == [name] == [s.settings['application_name']]
 
 
-def test_repeatable_read_gets_a_warning(s):
-    s.rows('SET client_min_messages = error')
+def test_the_isolation_level_lasts_for_its_transaction(s):
     for begin in 'BEGIN TRANSACTION', 'START TRANSACTION':
-        a = s.ask(f'{begin} ISOLATION LEVEL REPEATABLE READ READ ONLY; SHOW transaction_isolation; COMMIT')
-        assert a.rows == [('read committed',)] and 'is READ COMMITTED' in a.warnings[0]
-    assert not s.ask('BEGIN ISOLATION LEVEL READ COMMITTED').warnings
+        a = s.ask(f'{begin} ISOLATION LEVEL REPEATABLE READ READ ONLY; RESET ALL; SHOW transaction_isolation; COMMIT')
+        assert a.rows == [('repeatable read',)] and not a.warnings
+    assert values(s, 'SHOW transaction_isolation') == ['read committed']
 
 
 def test_a_search_path_without_topics(s):

@@ -91,6 +91,7 @@ START_TEST(errors_name_their_cause) {
                  {"SELECT ?", {0}, -1, CHRONIK_EINVAL, "timeout"},
                  {"SELECT ? FROM WHERE", {0}, 0, CHRONIK_EINVAL, "WHERE"},
                  {"SELECT ? FROM missing", {0}, 0, CHRONIK_EUNKNOWNTOPIC, "missing"},
+                 {"SELECT zeroblob(1000000), ? FROM generate_series(1, 20)", {0}, 0, CHRONIK_ETOOLARGE, "cursor"},
                  {ENDLESS " WHERE ? IS NULL", {0}, 30, CHRONIK_ETIMEDOUT, "0.03 s"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const int rc = chronik_sql_sync(node, cases[i].statement, &cases[i].param, 1, cases[i].timeout_ms, &err, NULL);

@@ -1,9 +1,11 @@
 /* The aggregates that keep no rows, and the window functions. A sum does not depend on the order of its rows, and a row that
  * leaves a window leaves no error behind. */
 #include <math.h>
+#include <stdlib.h>
 
 #include "sql/engine/arithmetic.h"
 #include "sql/engine/interval.h"
+#include "sql/engine/lexer.h"
 
 /* ---- sums ----------------------------------------------------------------------------------------------------------- */
 
@@ -183,7 +185,36 @@ static void serve_candidates(sql_call *c, candidates *s) {
     if (c->phase == SQL_REMOVE) cnk_sql_buffer_drop(&s->packed, &s->first);
 }
 
-/* The variant is 1 for the greatest, -1 for the least, and 0 for the oldest. Of equals the oldest counts. */
+enum { OF_KEYS = 2 };
+
+/* As SQLite's NOCASE and RTRIM. */
+static int compare_collated(cnk_text a, cnk_text b, cnk_text collation) {
+    const bool folds = cnk_text_is(collation, "nocase"), trims = cnk_text_is(collation, "rtrim");
+    while (trims && a.len > 0 && a.p[a.len - 1] == ' ') a.len--;
+    while (trims && b.len > 0 && b.p[b.len - 1] == ' ') b.len--;
+
+    for (size_t i = 0; i < a.len && i < b.len; i++) {
+        const int order =
+            folds ? (uint8_t)cnk_sql_lower(a.p[i]) - (uint8_t)cnk_sql_lower(b.p[i]) : (uint8_t)a.p[i] - (uint8_t)b.p[i];
+        if (order) return order;
+    }
+    return (a.len > b.len) - (a.len < b.len);
+}
+
+/* Returns whether the row's value comes before the other one. A second argument names a collation. */
+static bool beats(sql_call *c, cnk_sql_value other) {
+    const cnk_sql_value *own = &c->args[0];
+    if (abs(c->variant) != OF_KEYS)
+        return c->variant && cnk_sql_order(c->shared, SQL_TYPE_ANY, false, *own, other) == c->variant;
+
+    const bool is_collated = c->count > 1 && own->type == CNK_SQL_TEXT && other.type == CNK_SQL_TEXT;
+    const int order = is_collated ? compare_collated(own->text, other.text, cnk_sql_text_at(c, 1))
+                                  : cnk_sql_value_compare(own, &other);
+    return c->variant > 0 ? order > 0 : order < 0;
+}
+
+/* The variant is 1 for the greatest, -1 for the least, and 0 for the oldest; times OF_KEYS if the values are their own keys.
+ * Of equals the oldest counts. */
 static void choosing(sql_call *c) {
     candidates *s = c->state;
     size_t end;
@@ -191,13 +222,9 @@ static void choosing(sql_call *c) {
         serve_candidates(c, s);
         return;
     }
-    if (!c->is_window && s->packed.len > 0 &&
-        (!c->variant || cnk_sql_order(c->shared, SQL_TYPE_ANY, false, c->args[0], s->best) != c->variant))
-        return;
+    if (!c->is_window && s->packed.len > 0 && !beats(c, s->best)) return;
     if (!c->is_window) s->packed.len = 0;
-    while (c->variant && s->first < s->packed.len &&
-           cnk_sql_order(c->shared, SQL_TYPE_ANY, false, c->args[0], candidate_at(s, last_candidate(s), &end)) ==
-               c->variant)
+    while (s->first < s->packed.len && beats(c, candidate_at(s, last_candidate(s), &end)))
         s->packed.len = last_candidate(s);
     add_candidate(c, s);
     if (!c->is_window && cnk_sql_ok(c->budget)) s->best = candidate_at(s, 0, &end);
@@ -244,13 +271,13 @@ static const sql_function rows[] = {
     {"avg", "numeric -> fraction", summing, AVERAGE, FAILS, "avg(x * 3)", "7.0", NULL},
     {"avg", "interval -> interval", summing, AVERAGE, FAILS, "avg(x * INTERVAL '1h')", "02:20:00", NULL},
     {"avg", "amount -> amount", summing, AVERAGE, FAILS, "avg(paid - sent)", "1 day 02:00:00", NULL},
-    {"min", "plain -> plain", NULL, 0, GROUPS, "min(x)", "1", "min($1)"},
+    {"min", "plain -> plain", choosing, -OF_KEYS, GROUPS, "min(x)", "1", "min($1)"},
     {"min", "sortable -> sortable", choosing, -1, FAILS, "min(x * 0.5)", "0.5", NULL},
-    {"max", "plain -> plain", NULL, 0, GROUPS, "max(x)", "4", "max($1)"},
+    {"max", "plain -> plain", choosing, OF_KEYS, GROUPS, "max(x)", "4", "max($1)"},
     {"max", "sortable -> sortable", choosing, 1, FAILS, "max(x * INTERVAL '1h')", "04:00:00", NULL},
     {"any_value", "all -> all", choosing, 0, GROUPS, "any_value(x) > 0", "1", NULL},
-    {"bool_and every", "boolean -> boolean", NULL, 0, GROUPS, "bool_and(x > 1)", "0", "min($1)"},
-    {"bool_or", "boolean -> boolean", NULL, 0, GROUPS, "bool_or(x > 1)", "1", "max($1)"},
+    {"bool_and every", "boolean -> boolean", choosing, -OF_KEYS, GROUPS, "bool_and(x > 1)", "0", "min($1)"},
+    {"bool_or", "boolean -> boolean", choosing, OF_KEYS, GROUPS, "bool_or(x > 1)", "1", "max($1)"},
     {"stddev stddev_samp", "numeric -> fraction", spreading, OF_SAMPLE | AS_ROOT, FAILS, "round(stddev(x), 2)", "1.53", NULL},
     {"stddev_pop", "numeric -> fraction", spreading, AS_ROOT, FAILS, "round(stddev_pop(x), 2)", "1.25", NULL},
     {"variance var_samp", "numeric -> fraction", spreading, OF_SAMPLE, FAILS, "variance(x * 3)", "21.0", NULL},

@@ -207,8 +207,9 @@ static void write_text(size_t section, size_t row, unsigned code, size_t count, 
     cnk_writer to;
     cnk_writer_fixed(&to, ret_text, SQL_CALL_TEXT_BYTES);
     cnk_sql_aggregate_name(section, row, is_window, name);
-    if (!f->text && f->flags & SQL_AGGREGATE) cnk_put(&to, name);
-    for (const char *p = f->text ? f->text : to.len ? "($1+)" : count ? "f($0,$1+)" : "f($0)"; *p; p++) {
+    const char *text = is_window && f->run && f->flags & SQL_AGGREGATE ? NULL : f->text;
+    if (!text && f->flags & SQL_AGGREGATE) cnk_put(&to, name);
+    for (const char *p = text ? text : to.len ? "($1+)" : count ? "f($0,$1+)" : "f($0)"; *p; p++) {
         if (p[0] != '$' || (p[1] != '0' && p[1] != '{')) {
             cnk_write_u8(&to, (uint8_t)*p);
             continue;

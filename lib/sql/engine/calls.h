@@ -31,7 +31,9 @@ typedef struct sql_function {
     unsigned flags;
     /* An expression, and its value for the last record of the manual's example. An internal row has no answer. */
     const char *example, *answer;
-    const char *text; /* for SQLite; NULL calls `run`. $0 is this row's code, and ${name} an internal row's */
+    /* For SQLite; NULL calls `run`. $0 is this row's code, and ${name} an internal row's. An aggregate with both calls `run`
+     * before OVER, since SQLite's min() and max() are wrong in large moving frames. */
+    const char *text;
 } sql_function;
 
 typedef struct sql_section {

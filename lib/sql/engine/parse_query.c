@@ -341,6 +341,7 @@ static void parse_offset(sql_parser *p, sql_query *q) {
 
 static void parse_limits(sql_parser *p, sql_query *q) {
     parse_offset(p, q);
+    q->says_limit |= cnk_sql_sees_one_of(p, "LIMIT FETCH");
     if (cnk_sql_take(p, "FETCH FIRST") || cnk_sql_take(p, "FETCH NEXT")) {
         const bool is_one = cnk_sql_sees_one_of(p, "ROW ROWS");
         q->limit = is_one ? cnk_sql_expr(p->tree, EXPR_NUMBER, p->l.begin, "1") : cnk_sql_parse_expr(p);
@@ -387,10 +388,12 @@ sql_query *cnk_sql_parse_query(sql_parser *p) {
     (void)cnk_sql_parser_goes_on(p);
     const bool says_recursive = cnk_sql_take(p, "WITH RECURSIVE");
     sql_with *with = says_recursive || cnk_sql_take(p, "WITH") ? parse_with(p) : NULL;
+    const bool is_enclosed = cnk_sql_sees(p, "(");
     sql_query *q = cnk_sql_query_of(p->tree, parse_part(p));
     q->with = with;
     q->says_recursive = says_recursive;
     parse_combined(p, q->first, false);
+    q->says_limit = is_enclosed && cnk_sql_ok(p->tree->budget) && !q->first->next && q->first->from->query->says_limit;
     if (cnk_sql_take(p, "ORDER BY")) cnk_sql_parse_order(p, &q->order);
     if (q->first->has_no_rows && !q->first->next) q->order.count = 0;
     parse_limits(p, q);
@@ -433,5 +436,6 @@ bool cnk_sql_parse(sql_tree *t) {
         return cnk_sql_refuse(t, NULL, one_select);
     if (cnk_sql_take(&p, ";") && p.l.kind != SQL_END) return cnk_sql_refuse(t, NULL, one_select);
     if (p.l.kind != SQL_END) cnk_sql_syntax_error(&p, NULL);
+    t->says_limit = t->query->says_limit;
     return cnk_sql_ok(t->budget);
 }

@@ -235,6 +235,8 @@ const char *cnk_sql_column_name(const cnk_sql *sql, size_t column);
 /* Returns the type of a table's column by the sample: "integer", "real", "text", "json" or "any". An expression has
  * "any". */
 const char *cnk_sql_column_type(const cnk_sql *sql, size_t column);
+/* Returns whether the statement ends with a LIMIT or a FETCH of its own. */
+bool cnk_sql_has_limit(const cnk_sql *sql);
 /* Returns the current row, with a value for each column. It lives until the next step. */
 const cnk_sql_value *cnk_sql_row(const cnk_sql *sql);
 /* Returns the nth warning about the records that were read; NULL: no more. It lives until the next call. The run of a

@@ -205,6 +205,7 @@ typedef struct sql_select {
 struct sql_query {
     sql_with *with;
     bool says_recursive;
+    bool says_limit;   /* also LIMIT ALL, and a limit inside parentheses around the whole query */
     sql_select *first; /* its results name the query's columns */
     sql_exprs column_names, order;
     sql_expr *limit, *offset;
@@ -235,6 +236,7 @@ typedef struct sql_tree {
     bool has_collations;      /* the statement has a COLLATE */
     unsigned extracted_sorts; /* the sorts by ->> so far */
     struct sql_match *match;  /* room for the typer */
+    bool says_limit;          /* the statement as it was parsed */
     const char *spanning;     /* as cnk_sql_spans_rows */
     bool passes_records;      /* it is the statement of a view without windows */
     cnk_sql_view view;

@@ -8,6 +8,7 @@
 #include "sql/engine/doubts.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
+#include "sql/engine/plan.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
@@ -139,12 +140,13 @@ static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flag
 
 static void add_clauses(const sql_typing *inside, sql_expr *call, const sql_expr *e) {
     call->filter = cnk_sql_type_condition(inside, e->filter);
-    /* In a frame that moves, SQLite's own min() and max() ignore a FILTER. */
-    if (e->over && call->filter && !call->function->run && call->args.count == 1) {
-        call->args.at[0] = cnk_sql_typed(inside->tree, call->type, EXPR_TEMPLATE, "CASE WHEN $2 THEN $1 END",
-                                         call->args.at[0], call->filter);
-        call->filter = NULL;
-    }
+    const bool chooses = e->over && call->function->run && call->function->text;
+    const char *collation = chooses ? cnk_sql_collation_of(inside->tree, call->args.at[0]) : NULL;
+    if (collation)
+        cnk_sql_expr_add(
+            inside->tree, call,
+            cnk_sql_constant(inside->tree, e->at, SQL_TYPE_TEXT, cnk_sql_text(collation, strlen(collation))));
+
     if (e->over) call->over = type_window(inside, e->over);
     if (call->function->flags & SQL_COLLECTS)
         add_order(inside, call, e);
@@ -236,10 +238,10 @@ static sql_typing inside_of(const sql_typing *in, const sql_expr *e, unsigned fl
     return inside;
 }
 
-/* SQLite's own min() and max() are faster, and serve for a field that is its own key. */
+/* The rows for plain values are faster, and serve for a field that is its own key. */
 static sql_expr *plain_extreme(const sql_typing *in, const sql_expr *e, sql_expr *field) {
     sql_expr *stand_in = cnk_sql_constant(in->tree, e->at, SQL_TYPE_FLOAT, cnk_sql_integer(0));
-    sql_expr *call = cnk_sql_call(in, e->at, e->name, stand_in, NULL);
+    sql_expr *call = cnk_sql_call_of(in, e->at, e->name, &(sql_exprs){&stand_in, 1}, e->over != NULL);
     if (!cnk_sql_ok(in->tree->budget)) return call;
     call->args.at[0] = field;
     call->type = field->type;

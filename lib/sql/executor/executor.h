@@ -24,17 +24,18 @@ typedef struct cnk_executor_stock {
     void (*close)(void *reader);
 } cnk_executor_stock;
 
-struct cnk_execution {                /* borrowed until `done` */
-    const cnk_runtime_caller *caller; /* its rights are checked */
-    bool for_view;                    /* these take turns in two slots of their own (Q62) */
-    bool is_slow;                     /* it waits for the slow slot. Answered: it has run for over a second */
-    bool may_yield;                   /* it may be canceled if it turns out slow, and holds up quick views */
-    bool is_budgeted;                 /* it has a query's memory, although it is a view's */
-    bool exceeds_budget;              /* answered, on the query thread: it has taken more than a query could */
-    bool has_met_holes;               /* likewise: compaction has removed records among those that it has read */
-    bool decodes_plainly;             /* records have the plain JSON, as stored views without a dialect need */
-    bool describes_topics;            /* its statements have a session, as sql/engine/session.h has it */
-    int64_t timeout_ms;               /* a view's counts neither the wait for its turn nor rests */
+struct cnk_execution {                      /* borrowed until `done` */
+    const cnk_runtime_caller *caller;       /* its rights are checked */
+    bool for_view;                          /* these take turns in two slots of their own (Q62) */
+    bool is_slow;                           /* it waits for the slow slot. Answered: it has run for over a second */
+    bool may_yield;                         /* it may be canceled if it turns out slow, and holds up quick views */
+    bool is_budgeted;                       /* it has a query's memory, although it is a view's */
+    bool exceeds_budget;                    /* answered, on the query thread: it has taken more than a query could */
+    bool has_met_holes;                     /* likewise: compaction has removed records among those that it has read */
+    bool decodes_plainly;                   /* records have the plain JSON, as stored views without a dialect need */
+    bool describes_topics;                  /* its statements have a session, as sql/engine/session.h has it */
+    struct cnk_executor_snapshot *snapshot; /* borrowed; NULL: it reads the newest records */
+    int64_t timeout_ms;                     /* a view's counts neither the wait for its turn nor rests */
     int (*work)(cnk_execution *x, chronik_error *err);
     void (*done)(
         cnk_execution *x); /* once, never inside a function of this header; it may free `x` or begin it again */

@@ -8,6 +8,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/warnings.h"
+#include "sql/executor/snapshot.h"
 #include "storage/log/leap.h"
 
 typedef struct bounds_call {
@@ -112,13 +113,17 @@ static int note_stale(executor_topic *topic, const cnk_service_bound *parts, siz
 
 int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_error *err) {
     if (topic->bounds) return 0;
+
+    int rc = run->x->snapshot ? cnk_executor_snapshot_take(run, err) : 0;
+    if (rc) return rc;
+
     const size_t count = (size_t)topic->meta->partition_count;
     cnk_service_bound *parts = cnk_calloc(count + 1, sizeof *parts);
     if (!parts) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     for (size_t i = 0; i < count; i++) parts[i].route = route_of(topic, (int32_t)i);
     bounds_call c = {.topic = topic->meta, .session = &topic->session, .op = {.parts = parts, .part_count = count}};
     cnk_executor_call_send(run, &c.call, bounds_begin, cancel);
-    int rc = cnk_executor_call_wait(&c.call, err);
+    rc = cnk_executor_call_wait(&c.call, err);
     if (!rc && c.refusal[0]) rc = cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", c.refusal);
     if (!rc && !run->x->for_view) rc = note_stale(topic, parts, count, err);
     if (!rc && !topic->held_note) rc = note_held(topic, parts, count, err);
@@ -128,6 +133,7 @@ int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_er
     }
     for (size_t i = 0; i < count; i++)
         if (parts[i].unconfirmed) parts[i].error = CHRONIK_ELEADERUNAVAILABLE; /* a replica may be behind */
+    for (size_t i = 0; run->x->snapshot && i < count; i++) cnk_executor_snapshot_apply(run->x->snapshot, &parts[i]);
     topic->bounds = parts;
     run->has_checked_ends = false;
     return 0;
@@ -237,7 +243,7 @@ int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     int rc = cnk_executor_call_wait(&r->call, err);
     if (rc) return rc;
     rc = r->overtaken ? CHRONIK_EOFFSETRANGE : r->call.task.error;
-    if (r->fetch.deleted && r->skips_expired) rc = 0;
+    if (r->fetch.deleted && r->skips_expired && !r->call.run->x->snapshot) rc = 0;
     if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
     if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
     if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;

@@ -22,7 +22,7 @@ typedef struct executor_read {
 
 int cnk_executor_topic_open(executor_run *run, executor_topic *topic,
                             chronik_error *err); /* checks READ; finds its bounds */
-/* Finds the present bounds of these partitions of an open topic. Each part has its route, and gets its own error. */
+/* Finds the present bounds of these partitions. Each part has its route, and gets its own error. */
 int cnk_executor_bounds_find(executor_run *run, cnk_service_bound *parts, size_t count, chronik_error *err);
 /* Raises offsets->from to the first record that is at least so late. */
 int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32_t partition, int64_t timestamp,

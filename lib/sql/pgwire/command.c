@@ -214,7 +214,7 @@ static bool take_all(sql_lexer *l, pgwire_command *c) { return (void)c, cnk_sql_
 
 /* ---- all commands --------------------------------------------------------------------------------------------------- */
 
-#define MODES "Each statement reads the newest records, so the only isolation level is READ COMMITTED"
+#define MODES "The level is READ COMMITTED, unless you write BEGIN ISOLATION LEVEL REPEATABLE READ"
 #define FORWARD "A cursor only goes forward: write FETCH 100 FROM name, or FETCH ALL FROM name"
 
 /* Of two that begin alike, the longer comes first. */

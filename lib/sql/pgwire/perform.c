@@ -1,4 +1,4 @@
-/* The commands of a session. A transaction keeps no snapshot. It only has a status, ends its portals, and undoes its SETs.
+/* The commands of a session. A transaction has a status and perhaps a snapshot, ends its portals, and undoes its SETs.
  * Owner: shard 0's thread. */
 #include "sql/pgwire/perform.h"
 
@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "sql/engine/pg_types.h"
+#include "sql/executor/snapshot.h"
 #include "sql/pgwire/copy.h"
 #include "sql/pgwire/prepared.h"
 #include "sql/pgwire/value.h"
@@ -54,12 +55,14 @@ static bool check_transaction(const pgwire_portal *p) {
 
 static bool begin(pgwire_portal *p) {
     pgwire_connection *c = p->owner;
-    if (p->command.asks_snapshot) /* whatever client_min_messages says */
-        cnk_pgwire_put_warning(&c->out, "REPEATABLE READ is not offered, so this transaction is READ COMMITTED. "
-                                        "Each statement reads the newest records.");
-    if (c->status != 'I') return true;
+    if (c->status != 'I')
+        return !p->command.asks_snapshot || c->snapshot ||
+               cnk_pgwire_fail(&c->error, "25001", "the transaction has begun as READ COMMITTED. End it first");
+    if (p->command.asks_snapshot && (c->snapshot = cnk_executor_snapshot_new()) == NULL)
+        return cnk_pgwire_fail_for_memory(&c->error);
 
     c->on_commit = c->settings;
+    c->settings.has_snapshot = c->snapshot != NULL;
     c->begun_ms = cnk_pgwire_loop(c)->ops->wall_ms(cnk_pgwire_loop(c)->self);
     c->status = 'T';
     return true;
@@ -73,6 +76,8 @@ static bool end(pgwire_portal *p) {
     c->on_rollback = c->settings;
     if (!commits) p->command.tag = "ROLLBACK";
     c->status = 'I';
+    cnk_executor_snapshot_unref(c->snapshot);
+    c->snapshot = NULL;
     cnk_writer_free(&c->savepoints);
     cnk_writer_growing(&c->savepoints, 0);
     cnk_pgwire_portals_close(c, p, false);

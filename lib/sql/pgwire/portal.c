@@ -6,6 +6,7 @@
 
 #include "node/api/quota.h"
 #include "node/runtime/guards.h"
+#include "sql/executor/snapshot.h"
 #include "sql/pgwire/copy.h"
 #include "sql/routes/sql_request.h"
 
@@ -36,6 +37,7 @@ pgwire_portal *cnk_pgwire_portal_new(pgwire_connection *c, const char *name, cnk
     cnk_writer_growing(&p->sources, 0);
     cnk_pgwire_query_init(&p->query);
     p->query.stream.x.sources = &p->sources;
+    p->query.stream.x.snapshot = cnk_executor_snapshot_ref(c->snapshot);
     p->query.request.is_strict = cnk_conf_bool(cnk_pgwire_runtime(c)->conf, CNK_CONF_SQL_STRICT);
     cnk_list_push_back(&c->portals, &p->link);
     c->portal_count += name[0] != '\0';
@@ -54,6 +56,7 @@ pgwire_portal *cnk_pgwire_portal_find(const pgwire_connection *c, const char *na
 }
 
 static void portal_free(pgwire_portal *p) {
+    cnk_executor_snapshot_unref(p->query.stream.x.snapshot);
     cnk_pgwire_query_free(&p->query);
     cnk_writer_free(&p->rows);
     cnk_writer_free(&p->sources);

@@ -2,6 +2,7 @@
  * query each message has one turn. Owner: shard 0's thread. */
 #include "sql/pgwire/session.h"
 
+#include "sql/executor/snapshot.h"
 #include "sql/pgwire/perform.h"
 #include "sql/pgwire/prepared.h"
 
@@ -20,6 +21,7 @@ void cnk_pgwire_session_free(pgwire_connection *c) {
     cnk_pgwire_portals_close(c, NULL, true);
     cnk_pgwire_statements_close(c);
     cnk_writer_free(&c->savepoints);
+    cnk_executor_snapshot_unref(c->snapshot);
 }
 
 static pgwire_outcome answer(pgwire_connection *c, bool ok, char kind) {

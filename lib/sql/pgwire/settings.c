@@ -5,7 +5,7 @@
 
 #include "sql/engine/lexer.h"
 
-#define ONE_LEVEL "Each statement reads the newest records"
+#define ONE_LEVEL "For a snapshot, write BEGIN ISOLATION LEVEL REPEATABLE READ"
 
 static const struct setting {
     const char *name, *value;
@@ -58,6 +58,8 @@ int cnk_pgwire_setting_find(const char *name, pgwire_error *e) {
 
 sql_setting cnk_pgwire_setting_at(const pgwire_settings *s, size_t n) {
     if (n >= COUNT) return (sql_setting){NULL, NULL};
+    if (s->has_snapshot && strcmp(table[n].name, "transaction_isolation") == 0)
+        return (sql_setting){table[n].name, "repeatable read"};
     return (sql_setting){table[n].name, n < PGWIRE_CHANGEABLE ? s->values[n] : table[n].value};
 }
 
@@ -88,7 +90,7 @@ bool cnk_pgwire_setting_change(pgwire_settings *s, const pgwire_settings *initia
                                pgwire_error *e) {
     char cut[PGWIRE_SETTING_BYTES];
     if (!name[0] && !value) {
-        *s = *initial;
+        memcpy(s->values, initial->values, sizeof s->values);
         return true;
     }
     const int n = cnk_pgwire_setting_find(name, e);

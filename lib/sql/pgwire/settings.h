@@ -10,6 +10,7 @@ enum { PGWIRE_SETTINGS_MAX = 32 };
 
 typedef struct pgwire_settings {
     char values[PGWIRE_CHANGEABLE][PGWIRE_SETTING_BYTES];
+    bool has_snapshot; /* for transaction_isolation */
 } pgwire_settings;
 
 void cnk_pgwire_settings_init(pgwire_settings *s);

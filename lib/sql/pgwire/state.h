@@ -78,11 +78,12 @@ typedef struct pgwire_connection {
     uint32_t process, secret; /* for a cancel */
     char database[PGWIRE_NAME_BYTES];
 
-    char status;           /* I: idle; T: in a transaction; E: in a failed one */
-    bool is_skipping;      /* an error has ended the extended query, until Sync */
-    int64_t begun_ms;      /* the transaction's now() */
-    cnk_writer savepoints; /* of the transaction, each a pgwire_savepoint */
-    size_t script_at;      /* the bytes of a simple query that are done */
+    char status;                            /* I: idle; T: in a transaction; E: in a failed one */
+    bool is_skipping;                       /* an error has ended the extended query, until Sync */
+    int64_t begun_ms;                       /* the transaction's now() */
+    struct cnk_executor_snapshot *snapshot; /* of a REPEATABLE READ transaction, or NULL */
+    cnk_writer savepoints;                  /* of the transaction, each a pgwire_savepoint */
+    size_t script_at;                       /* the bytes of a simple query that are done */
     pgwire_turn turn;
     cnk_list statements, portals;
     size_t statement_count, statement_bytes, portal_count;

@@ -25,7 +25,6 @@ void cnk_rest_host_sql_count(const cnk_http_conn *waiter, const cnk_executor_ans
     q->sql->warning_count = answer->warning_count;
     q->sql->warnings_at = answer->body.len - answer->warnings.len;
     q->sql->rows_left = answer->row_count;
-    q->sql->truncated = answer->truncated;
 }
 
 int cnk_rest_host_sql_read(api_host_request *q) {

@@ -52,6 +52,7 @@ struct sql_call {
 /* ---- the query thread ----------------------------------------------------------------------------------------------- */
 
 static int put_rows(sql_call *c, cnk_sql *sql, chronik_error *err) {
+    if (c->request.has_default_limit && cnk_sql_has_limit(sql)) c->answer.limit = UINT64_MAX;
     return cnk_executor_rows(&c->stream.x, sql, &c->answer.sink, err);
 }
 
@@ -152,13 +153,17 @@ static int put_headers(const cnk_executor_answer *a, cnk_writer *to) {
     return to->error;
 }
 
-/* A client that asks for a stream gets all rows or an error, also if it takes no chunks. */
+/* Only a request's limit of rows, or its default, allows a part of the rows. */
 static int end_rows(sql_call *c) {
     const cnk_executor_answer *a = &c->answer;
     if (c->request.format != REST_SQL_JSON && a->truncated && a->row_count < a->limit)
         return cnk_error(&c->stream.x.err, CHRONIK_ETOOLARGE, 0,
                          "rows beyond 15 MiB need a client that reads chunks: use HTTP/1.1, also in a proxy, and send "
                          "a User-Agent");
+    if (a->truncated && a->limit == UINT64_MAX)
+        return cnk_error(&c->stream.x.err, CHRONIK_ETOOLARGE, 0, "the rows exceed 15 MiB. Select fewer, or %s",
+                         a->format == CNK_EXECUTOR_VALUES ? "read them in parts, with a cursor"
+                                                          : "stream them with format=csv or format=ndjson");
 
     const int rc = cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000);
     if (rc || !c->request.has_summary || !cnk_executor_format_is_lines(a->format)) return rc;

@@ -171,7 +171,8 @@ int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_
     if (!rc && body.len > 0) rc = read_body(&q, body, arena, err);
     if (rc) return rc;
     if (q.text.len == 0) return wrong(err, "the request has no statement: send {\"query\":\"SELECT ...\"}");
-    if (q.format == REST_SQL_JSON && q.limit == UINT64_MAX) q.limit = CNK_EXECUTOR_ROWS_DEFAULT;
+    q.has_default_limit = q.format == REST_SQL_JSON && q.limit == UINT64_MAX;
+    if (q.has_default_limit) q.limit = CNK_EXECUTOR_ROWS_DEFAULT;
     if (q.timeout_ms == 0) q.timeout_ms = q.format == REST_SQL_JSON ? REST_SQL_TIMEOUT_MS : REST_SQL_TIMEOUT_MS_MAX;
     *ret = q;
     return 0;

@@ -16,6 +16,7 @@ typedef struct rest_sql_request {
     cnk_sql_param *params;
     size_t param_count;
     uint64_t limit;
+    bool has_default_limit; /* a statement's own replaces it */
     int64_t timeout_ms;
     rest_sql_format format; /* all but JSON are streams */
     bool exact, typed, names_dialect;

@@ -47,7 +47,7 @@ class Rows(NamedTuple):
 
     columns: list[str]
     rows: list[tuple[Any, ...]]  # of None, int, float, str and bytes
-    truncated: bool  # further rows were left out, because an answer ends at 15 MiB
+    truncated: bool  # another part of `sql_parts` follows
     warnings: list[str]
 
 
@@ -57,6 +57,8 @@ class _Param(Structure):
 
 def sql(node: Node, statement: str, *params: float | str | Bytes | None, timeout: float | None = 30) -> Rows:
     """Runs one statement over the committed records. Each parameter is the value of a ?. `timeout` is in seconds, up to 600, which None stands for.
+
+    Rows beyond 15 MiB are an error; `sql_parts` has no such limit.
 
     After Ctrl-C, the statement goes on until its timeout or the node's close. That of `sql_parts` ends at once."""
     return _rows(node._ask_long('sql', *_arguments(statement, params, timeout)))

@@ -33,7 +33,7 @@ pub struct Rows {
     pub columns: Vec<String>,
     /// The rows, each with a value for each column.
     pub rows: Vec<Vec<Value>>,
-    /// There are further rows. An answer ends at 15 MiB; [`Node::sql_parts`] has no limit.
+    /// Another part of [`Node::sql_parts`] follows. In the other calls, rows beyond 15 MiB are an error.
     pub truncated: bool,
     /// Warnings, such as about a field that no record has.
     pub warnings: Vec<String>,
@@ -125,12 +125,14 @@ impl Parts {
         let (began, mut rows, mut bytes) = (Instant::now(), Vec::new(), 0);
         while let Some(part) = self.next_async().await {
             let mut part = part?;
-            rows.extend(part.rows.drain(..).take_while(|row| {
-                bytes += row.iter().map(answer_bytes).sum::<usize>();
-                bytes <= ANSWER_BYTES_MAX
-            }));
-            if !part.truncated || bytes > ANSWER_BYTES_MAX {
-                return Ok(Rows { rows, truncated: bytes > ANSWER_BYTES_MAX, ..part });
+            bytes += part.rows.iter().flatten().map(answer_bytes).sum::<usize>();
+            if bytes > ANSWER_BYTES_MAX {
+                return Err(Error::new(ErrorKind::TooLarge, "the rows exceed 15 MiB. Select fewer, or read them in parts, with sql_parts".to_string()));
+            }
+
+            rows.append(&mut part.rows);
+            if !part.truncated {
+                return Ok(Rows { rows, ..part });
             }
             if began.elapsed() > timeout {
                 break;

@@ -26,8 +26,9 @@ fn a_select_that_may_be_dropped_has_the_same_answer_and_limits() -> Result<()> {
     for statement in [&format!("{COUNTING} SELECT i FROM c LIMIT 50000"), "SELECT *, absent FROM t", "SELECT n FROM t WHERE n = 0", "SHOW TABLES"] {
         assert_eq!(format!("{:?}", node.sql_async(statement, &[]).wait()?), format!("{:?}", node.sql(statement, &[])?));
     }
-    let large = node.sql_async(&format!("{COUNTING} SELECT ? FROM c"), &[Value::Blob(vec![0; 1 << 20])]).wait()?;
-    assert_eq!((large.rows.len(), large.truncated), (14, true));
+    let (endless, large) = (format!("{COUNTING} SELECT ? FROM c"), [Value::Blob(vec![0; 1 << 20])]);
+    assert_eq!(kind(node.sql_async(&endless, &large).wait()), Some(chronik::ErrorKind::TooLarge));
+    assert_eq!(kind(node.sql(&endless, &large)), Some(chronik::ErrorKind::TooLarge));
     assert_eq!(kind(node.sql_within(&format!("{COUNTING} SELECT count(*) FROM c"), &[], Duration::from_millis(20)).wait()), Some(TimedOut));
     Ok(())
 }
