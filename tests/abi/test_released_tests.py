@@ -18,6 +18,9 @@ NOT_RUN = {
     'http/check_rows.py': "it reads the build's own list of rows; http/test_released_routes.py compares the routes",
     'cluster/check_directory.py': 'it waits to raise levels that now rise unasked; ours opens the same directories',
 }
+EXPIRED = "older than the topic's retention.ms", 'NEWS: a record that would expire at once is refused'
+OTHER_BODY = "KeyError: 'warning'", 'NEWS: another body under a used Idempotency-Key gets 422'
+UNASKED = 'NEWS: a restore that takes a store over asks first'
 # These tests must fail, with these words: {test: (words, reason)}. The reason says why no released program breaks, or names a break in NEWS.
 EXCEPTIONS = {
     'sql/check_sql.py::test_routes': (
@@ -48,6 +51,19 @@ EXCEPTIONS = {
         'FAIL test_one_listener_of_several[]',
         'NEWS: a listener without a host follows bind.addr',
     ),
+    'admin/check_ctl.py::test_blank_lines_are_counted': (
+        '2 blank lines became empty records',
+        'NEWS: produce skips blank lines',
+    ),
+    'admin/check_ctl.py::test_records_come_back_as_they_were': EXPIRED,
+    'admin/check_ctl.py::test_positions': EXPIRED,
+    'library/check_python.py::test_records': EXPIRED,
+    'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.6'", 'it expects its own version'),
+    'http/check_other_body.py::test_another_body_is_reported[false-producer]': OTHER_BODY,
+    'http/check_other_body.py::test_another_body_is_reported[true-gzip]': OTHER_BODY,
+    'storage/check_recover.py::test_a_running_node_ends_when_it_has_a_successor': ('the old node goes on', UNASKED),
+    'storage/check_recover.py::test_the_verbs_of_chronik_backup': ('give --yes', UNASKED),
+    'storage/check_recover.py::test_damage_is_found': ('give --yes', UNASKED),
 }
 
 
