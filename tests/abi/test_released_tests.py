@@ -58,6 +58,11 @@ EXCEPTIONS = {
     'admin/check_ctl.py::test_records_come_back_as_they_were': EXPIRED,
     'admin/check_ctl.py::test_positions': EXPIRED,
     'library/check_python.py::test_records': EXPIRED,
+    'bindings/test_python.py::test_package[plain]': ('test_a_backup', 'NEWS: a backup continues after a gap'),
+    'bindings/test_python.py::test_package[shared]': (
+        'test_an_unsafe_topic_is_refused',
+        'NEWS: an embedded node has no default retention',
+    ),
     'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.6'", 'it expects its own version'),
     'http/check_other_body.py::test_another_body_is_reported[false-producer]': OTHER_BODY,
     'http/check_other_body.py::test_another_body_is_reported[true-gzip]': OTHER_BODY,

@@ -143,7 +143,7 @@ def test_the_events_of_a_node():
             fenced.set()
             raise RuntimeError('later events come all the same')
 
-    with Node('data', on_event=listen, **SMALL) as node:
+    with pytest.raises(chronik.Error, match='not everything'), Node('data', on_event=listen, **SMALL) as node:
         node.produce('t', b'')
         assert node.fenced is None
         os.system('rm -r data')
