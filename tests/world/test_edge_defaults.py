@@ -98,6 +98,29 @@ def test_a_skip_sends_another_cluster_what_it_lacks(s):
     assert settled(link)['lost'] == 0 and values(standby) == values(s)
 
 
+@scene()
+def test_a_skip_sends_no_records_that_the_target_has_consumed_and_deleted(s):
+    main, standby = s.open_other(), s.open_other()
+    main.admin('kafka').create('t1', 1, PLAIN)
+    following = linked(s, standby, main, {'follow': 't1', 'sync': 'retention'})
+    link = edge_of(s, main)
+    produce(s, 'a', 'b')
+    settled(link)
+    main.admin('kafka').trim('t1', 0, -1)
+    settled(link)
+
+    until(lambda: following.ask('POST', '/promote', body={'topics': 't1', 'force': True})['done'])
+    restart_with(s, connect(s, standby)[1] | {f'link.l.{name}': value for name, value in FORWARD.items()})
+    settled(link)
+    link.ask('POST', '/skip', body={'topics': 't1'})
+    row = settled(link)
+    assert row['state'] == 'diverged' and values(standby) == [], row
+
+    link.ask('POST', '/skip', body={'topics': 't1'})
+    produce(s, 'c')
+    assert settled(link)['state'] == 'forwarding' and values(standby) == ['c']
+
+
 def keep(link, centre, name):
     settled(link)
     centre.brokers.stop('stop')

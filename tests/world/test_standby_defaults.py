@@ -149,6 +149,46 @@ def test_a_mirror_is_closed_if_only_its_source_needs_a_login(s):
 
 
 @scene(users=True)
+def test_the_status_tells_of_a_grant_that_was_made_here(s):
+    link = standby_of(s, {'sync': 'groups,acls'})
+    link.owner.admin('kafka').set_grant('t1', True)
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would open 1 topic.'
+
+
+@scene(users=True)
+def test_a_topic_that_is_open_only_here_blocks_a_planned_move(s):
+    link = standby_of(s, {'sync': 'groups,acls'})
+    link.owner.brokers.stop('stop')
+    link.owner.brokers.options['allow.everyone.if.no.acl.found'] = 'true'
+    link.owner.start_nodes()
+    for side in s, link.owner:
+        side.admin('kafka').set_acl('bob', ALLOW, 'ALL', '*', False)
+    time.sleep(ROUNDS_S)
+
+    assert link.status()['failover'] == 'A failover would open 2 topics.'
+    with pytest.raises(Refused, match='The source refuses them'):
+        until(lambda: promote(link, 't2')[0])
+
+
+@scene(users=True)
+def test_a_promoted_scheduling_topic_keeps_its_owner(s):
+    link = standby_of(s, {'sync': 'groups,acls'})
+    s.client('kafka', 1, 'bob').create('later', 1, {'schedule.target': 't1'})
+    s.admin('kafka').set_denial('WRITE', 't1', True)
+    time.sleep(ROUNDS_S)
+
+    fail_over(s, link)
+    link.owner.client('kafka', 1, 'bob').produce('later', 'k1', ['due'])
+    time.sleep(ROUNDS_S)
+    assert len(link.owner.admin('kafka').read('t1')) == 10
+
+    link.owner.admin('kafka').set_denial('WRITE', 't1', False)
+    time.sleep(ROUNDS_S)
+    assert len(link.owner.admin('kafka').read('t1')) == 11
+
+
+@scene(users=True)
 def test_a_later_topics_grant_opens_no_old_mirror(s):
     source = s.admin('kafka')
     for topic in 't1', 't2':
@@ -293,16 +333,23 @@ def test_a_group_keeps_its_options(s):
     options = {'share.isolation.level': 'read_committed', 'share.delivery.count.limit': '3'}
     link = standby_of(s)
     s.admin('kafka').configure('q', options, GROUP)
-    until(lambda: s.admin('http').ask('POST /_queues/q/take', topic='t2', limit=1, wait='1s')['jobs'])
     time.sleep(ROUNDS_S)
-    assert here() == options
+    assert here() == options  # before its first worker
 
+    until(lambda: s.admin('http').ask('POST /_queues/q/take', topic='t2', limit=1, wait='1s')['jobs'])
     link.set({'accept': 'share.delivery.count.limit:q'})
     s.admin('kafka').configure(
         'q', {'share.isolation.level': 'read_uncommitted', 'share.delivery.count.limit': '4'}, GROUP
     )
     time.sleep(ROUNDS_S)
     assert here() == options | {'share.isolation.level': 'read_uncommitted'}
+
+    link.set({'accept': ''})
+    deletion = {'Name': 'share.delivery.count.limit', 'ConfigOperation': 1, 'Value': None}
+    resource = {'ResourceType': GROUP, 'ResourceName': 'q', 'Configs': [deletion]}
+    s.admin('kafka').call('IncrementalAlterConfigs', 1, Resources=[resource])
+    time.sleep(ROUNDS_S)
+    assert here()['share.delivery.count.limit'] == '5'
 
 
 @scene()

@@ -80,11 +80,14 @@ int cnk_admin_schedule_check_change(const cnk_admin *admin, cnk_admin_item *item
                                     size_t *count) {
     const char *before = item->topic->settings.schedules ? cnk_meta_topic_config(item->topic, CNK_SCHEDULE_TARGET) : "";
     const char *after = item->changes ? "" : before; /* a request that replaces all options may leave it out */
+    const char *owner = admin->link ? NULL : cnk_meta_topic_config(item->topic, CNK_SCHEDULE_OWNER);
 
     for (size_t i = *count; i-- > 0;) {
         const bool is_target = strcmp(configs[i].name, CNK_SCHEDULE_TARGET) == 0;
+        const bool is_owner = strcmp(configs[i].name, CNK_SCHEDULE_OWNER) == 0;
         if (is_target) after = configs[i].value;
-        if (is_target || strcmp(configs[i].name, CNK_SCHEDULE_OWNER) == 0) configs[i] = configs[--*count];
+        if (is_owner && admin->link) owner = configs[i].value; /* it copies the source's */
+        if (is_target || is_owner) configs[i] = configs[--*count];
     }
     if (strcmp(before, after) != 0)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
@@ -92,8 +95,7 @@ int cnk_admin_schedule_check_change(const cnk_admin *admin, cnk_admin_item *item
                                                     "another topic, or delete this one first.");
     if (!before[0]) return 0;
 
-    const bool takes_over = cnk_admin_schedule_target(item).p && admin->letter_owner.p;
-    const char *owner = takes_over ? admin->letter_owner.p : cnk_meta_topic_config(item->topic, CNK_SCHEDULE_OWNER);
+    if (cnk_admin_schedule_target(item).p && admin->letter_owner.p && !admin->link) owner = admin->letter_owner.p;
     configs[(*count)++] = config_of(CNK_SCHEDULE_TARGET, before);
     if (owner && owner[0]) configs[(*count)++] = config_of(CNK_SCHEDULE_OWNER, owner);
     return check_fixed(admin, item);

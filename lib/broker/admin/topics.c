@@ -24,6 +24,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "replication/meta/letter_sources.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/option_text.h"
 #include "replication/meta/validation.h"
@@ -342,6 +343,7 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         if (admin->view && s->name.p && cnk_meta_is_view_option(s->name.p)) option = &of_view;
         if (admin->link && s->name.p && (cnk_meta_is_link_option(s->name.p) || cnk_meta_letter_source(s->name.p)))
             option = &of_link;
+        if (admin->link && cnk_text_is(s->name, CNK_SCHEDULE_OWNER)) option = &of_link;
         if (s->name.p && cnk_topic_option_is_foreign(s->name.p)) option = &foreign;
         if (option == NULL) return cnk_admin_refuse_unknown_option(item, s->name.p ? s->name.p : "null");
         if (s->value.p == NULL)

@@ -3,8 +3,8 @@
 #include <strings.h>
 
 #include "broker/kafka/internal.h"
-#include "broker/protocol/stored_form.h"
 #include "platform/base/ascii.h"
+#include "replication/meta/link_topic.h"
 
 typedef struct list_state {
     cnk_kafka_groups groups;
@@ -65,7 +65,7 @@ int cnk_kafka_handle_list_groups(cnk_kafka_request *r) {
     for (int32_t i = 0; i < partitions; i++) {
         s->groups.calls[i].call.head.kind = CNK_GROUP_LIST;
         s->groups.calls[i].call.head.key = (cnk_text){"", 0};
-        s->groups.calls[i].call.all_topics = cnk_text_is(r->context.client_id, CNK_KAFKA_LINK_CLIENT_ID);
+        s->groups.calls[i].call.all_topics = cnk_text_is(r->context.client_id, CNK_LINK_CLIENT_ID);
         s->groups.calls[i].partition = i;
     }
     return cnk_kafka_groups_start(r, &s->groups);

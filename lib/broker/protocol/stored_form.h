@@ -7,9 +7,6 @@
 /* The RackId of such a Fetch. Proxies pass it on, and other brokers find no replica in that rack. */
 #define CNK_KAFKA_STORED_FORM_RACK "chronik:stored"
 
-/* The client id of a link. Its ListGroups also gets the groups that hold the positions of producers. */
-#define CNK_KAFKA_LINK_CLIENT_ID "chronik-link"
-
 /* Gives a Fetch request its defaults, and that rack. */
 static inline void cnk_kafka_stored_fetch_init(cnk_fetch_request *ret_request) {
     cnk_kafka_defaults(cnk_fetch_request_message.root, ret_request);

@@ -14,6 +14,7 @@
 #include "replication/meta/extensions.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/letter_sources.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/view_topic.h"
 
@@ -80,8 +81,10 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
+    const bool is_link = context && cnk_text_is(context->client_id, CNK_LINK_CLIENT_ID);
     for (size_t i = 0; i < t->config_count; i++) {
         const bool is_source = cnk_meta_letter_source(t->configs[i].name) != NULL;
+        const bool is_owner = is_link && strcmp(t->configs[i].name, CNK_SCHEDULE_OWNER) == 0;
         const cnk_config_row row = {.name = t->configs[i].name,
                                     .value = t->configs[i].value,
                                     .type = CNK_CONFIG_STRING,
@@ -89,7 +92,8 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
                                     .read_only = true,
                                     .doc = is_source ? "Readers also need READ on this topic of jobs."
                                                      : "Part of a materialized view; see chronik-views(7)."};
-        if (!is_source && (!cnk_meta_is_view_option(row.name) || cnk_shard_hides_option(context, t, row.name)))
+        if (!is_source && !is_owner &&
+            (!cnk_meta_is_view_option(row.name) || cnk_shard_hides_option(context, t, row.name)))
             continue;
         const int rc = each(arg, &row);
         if (rc != 0) return rc;

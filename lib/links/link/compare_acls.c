@@ -109,6 +109,41 @@ static bool compare_access(const both_sides *b, const cnk_sync_topic *mirror) {
     return blocks;
 }
 
+/* Returns a grant that was made here, and lets a user read the topic whom the source refuses. NULL: there is none. */
+static const cnk_acl *local_reader(const both_sides *b, const char *topic) {
+    for (const cnk_sync_acl *a = b->different; a < b->different + b->count; a++) {
+        cnk_acl request = a->acl;
+        if (!a->is_here || a->is_copied || request.permission != CNK_PERMISSION_ALLOW) continue;
+        if ((request.right != CNK_RIGHT_READ && request.right != CNK_RIGHT_ALL) || !cnk_sync_acl_covers(&a->acl, topic))
+            continue;
+
+        request.name = cnk_text_of(topic);
+        request.pattern = CNK_PATTERN_LITERAL;
+        request.right = CNK_RIGHT_READ;
+        const cnk_verdict there = cnk_meta_acls_ask(b->theirs, &request);
+        const bool reads_there =
+            there == CNK_VERDICT_ALLOWED || (there == CNK_VERDICT_NONE && b->sync->round.without_acls == CNK_SYNC_OPEN);
+        if (!reads_there && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_ALLOWED) return &a->acl;
+    }
+    return NULL;
+}
+
+static void compare_without_acls(cnk_sync *s, const cnk_sync_topic *t) {
+    const char *name = t->meta->name;
+    const int there = s->round.without_acls;
+    if (t->source_partitions > 0 && there == CNK_SYNC_OPEN) return;
+
+    cnk_compare_add(s,
+                    t->source_partitions == 0  ? CNK_DIFFERENCE_NOTED
+                    : there == CNK_SYNC_CLOSED ? weakened(s)
+                                               : CNK_DIFFERENCE_LISTED,
+                    "open", name, name,
+                    "The topic %s has no ACL, so allow.everyone.if.no.acl.found opens it to all users here.%s", name,
+                    there == CNK_SYNC_CLOSED    ? " The source refuses them."
+                    : there == CNK_SYNC_UNKNOWN ? " The source does not tell its option."
+                                                : "");
+}
+
 static void compare_topics(const both_sides *b) {
     cnk_sync *s = b->sync;
     for (cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
@@ -117,12 +152,13 @@ static void compare_topics(const both_sides *b) {
             .resource = CNK_RESOURCE_TOPIC, .name = cnk_text_of(name), .principal = {"", 0}, .host = {"", 0}};
         if (!t->follows || t->is_opened || t->meta->settings.closed || compare_access(b, t)) continue;
 
-        if (b->is_open && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_NONE)
-            cnk_compare_add(s, t->source_partitions > 0 ? CNK_DIFFERENCE_ACCEPTED : CNK_DIFFERENCE_NOTED, "open", name,
-                            name,
-                            "The topic %s has no ACL, so allow.everyone.if.no.acl.found opens it to all users here. "
-                            "The source's option is not compared.",
-                            name);
+        const cnk_acl *grant = t->source_partitions > 0 ? local_reader(b, name) : NULL;
+        if (grant)
+            cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "open", name, name,
+                            "A grant that was made here lets %.*s read %s, whom the source's ACLs refuse.",
+                            (int)grant->principal.len, grant->principal.p, name);
+        else if (b->is_open && cnk_meta_acls_ask(b->ours, &request) == CNK_VERDICT_NONE)
+            compare_without_acls(s, t);
     }
 }
 

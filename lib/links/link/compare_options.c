@@ -12,6 +12,7 @@
 #include "platform/base/ascii.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/letter_sources.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/validation.h"
 #include "replication/meta/view_topic.h"
 
@@ -138,10 +139,10 @@ static void compare_unknown(const subject *x) {
                     : cnk_group_option_find(name, &(cnk_topic_option){0}))
             continue;
 
-        if (x->copy && cnk_meta_letter_source(name)) {
-            if (!cnk_meta_topic_config(x->copy, name))
+        if (x->copy && (cnk_meta_letter_source(name) || strcmp(name, CNK_SCHEDULE_OWNER) == 0)) {
+            if (!cnk_meta_topic_config(x->copy, name) && (cnk_meta_letter_source(name) || x->copy->settings.schedules))
                 cnk_compare_add(x->sync, CNK_DIFFERENCE_PENDING, name, x->name, x->topics,
-                                "The topic %.249s lacks %s here, so more users may read it.", x->name, name);
+                                "The topic %.249s lacks %s here, so it has fewer checks of rights.", x->name, name);
             continue;
         }
 
@@ -180,6 +181,7 @@ static void ask(cnk_sync *s, resource *resources, int32_t count, cnk_sync_step *
 /* ---- groups ----------------------------------------------------------------------------------------------------- */
 
 static bool has_options(const cnk_sync *s, const cnk_sync_group *g) {
+    if (g->has_options) return true;
     return g->commit_count > 0 && g->id.len > 0 && (g->share || !s->comparison.lacks_group_options);
 }
 
@@ -311,6 +313,8 @@ void cnk_compare_options(cnk_sync *s) {
 
 /* ---- brokers ---------------------------------------------------------------------------------------------------- */
 
+#define ALLOW_EVERYONE "allow.everyone.if.no.acl.found"
+
 enum { OFFSETS_MINUTES, RETENTION_MS, RETENTION_MINUTES, RETENTION_HOURS };
 
 /* Only the first concerns data that the link has copied: mirrors have options of their own. */
@@ -356,6 +360,10 @@ static void convert_retention(broker_values *values) {
 }
 
 static void compare_broker(cnk_sync *s, const resource_options *source) {
+    const source_option *everyone = cnk_discover_find(source, ALLOW_EVERYONE);
+    if (everyone)
+        s->round.without_acls = cnk_text_is(cnk_sync_text(everyone->value), "true") ? CNK_SYNC_OPEN : CNK_SYNC_CLOSED;
+
     broker_values here = {0}, there = {0};
     (void)cnk_broker_node_configs(s->link->shard, take_broker_row, &here); /* the callback never fails */
     for (size_t i = 0; i < BROKER_GUARDS; i++) {
@@ -412,11 +420,11 @@ void cnk_compare_brokers(cnk_sync *s) {
     }
 
     char name[TEXT_BYTES];
-    cnk_kafka_string keys[BROKER_GUARDS];
+    cnk_kafka_string keys[BROKER_GUARDS + 1] = {[BROKER_GUARDS] = CNK_KAFKA_STRING(ALLOW_EVERYONE)};
     snprintf(name, sizeof name, "%d", (int)node);
     for (size_t i = 0; i < BROKER_GUARDS; i++) keys[i] = cnk_kafka_string_of(broker_guards[i].name);
 
-    resource broker = {RESOURCE_BROKER, cnk_kafka_string_of(name), {keys, BROKER_GUARDS}};
+    resource broker = {RESOURCE_BROKER, cnk_kafka_string_of(name), {keys, BROKER_GUARDS + 1}};
     const cnk_describe_configs_request request = {.resources = {&broker, 1}};
     cnk_sync_ask(s, (cnk_kclient_call){.node = node}, &cnk_describe_configs_request_message, &request, on_broker);
 }

@@ -26,7 +26,7 @@
 typedef cnk_describe_configs_response_describe_configs_result source_options;
 typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
 
-enum { VALUE_BYTES = 64, MARKS_MAX = 11 };
+enum { VALUE_BYTES = 64, MARKS_MAX = 12 };
 
 enum {
     IF_SET = 1,  /* the source's default does not count */
@@ -335,6 +335,13 @@ static void set_letter_sources(discover_options *o, const source_options *source
     }
 }
 
+/* After a promotion, the owner's rights decide whether the due records reach their target. */
+static void set_owner(discover_options *o, const source_options *source) {
+    for (size_t i = 0; i < o->count; i++)
+        if (cnk_text_is(o->settings[i].name, CNK_SCHEDULE_TARGET) && o->settings[i].value.p)
+            set(o, CNK_SCHEDULE_OWNER, value_of(o, cnk_discover_find(source, CNK_SCHEDULE_OWNER), CNK_SCHEDULE_OWNER));
+}
+
 static void drop_unchanged(discover_options *o) {
     size_t kept = 0;
 
@@ -365,6 +372,7 @@ void cnk_discover_options(discover_options *o, const source_options *source) {
         keep_schemas(o);
     set_copied(o, source, is_archive);
     set_letter_sources(o, source);
+    set_owner(o, source);
 
     if (!o->copy) {
         const char *policy = value_of(o, cnk_discover_find(source, POLICY), POLICY);

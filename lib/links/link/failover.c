@@ -92,7 +92,7 @@ void cnk_failover_update(const cnk_sync *s) {
     add_count(&w, "leave", counts[OTHER], "other difference");
 
     const bool lacks_groups = s->link->settings.sync_groups && !s->failover.knows_groups;
-    if (!s->link->listed_cluster || !c->exists || c->is_outdated || lacks_groups) add(&w, CNK_LINK_RISK_UNKNOWN);
+    if (!s->link->listed_cluster || !c->exists || lacks_groups) add(&w, CNK_LINK_RISK_UNKNOWN);
     if (w.len == 0) add(&w, CNK_LINK_RISK_NONE);
     s->duty->risks[w.len] = '\0';
 }

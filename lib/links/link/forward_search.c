@@ -195,6 +195,8 @@ static void end_window(cnk_forward_search *s) {
         if (s->width < INT32_MAX) s->width *= 2;
     } else if (s->has_below && s->likeness == CNK_FORWARD_OTHER) {
         s->obstacle = CNK_FORWARD_NAMESAKE;
+    } else if (!s->has_below && s->seeks_move && s->start > 0) {
+        s->obstacle = "the other cluster has deleted its older records, which may have been these";
     } else if (s->has_below || s->seeks_doubt || s->seeks_move || s->seeks_tail) {
         s->has_uncompared |= s->has_below && s->content.text[0] && s->likeness == CNK_FORWARD_UNKNOWN;
         if (!s->all_have_below || s->has_below < s->all_have_below) s->all_have_below = s->has_below;

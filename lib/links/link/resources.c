@@ -3,9 +3,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "broker/protocol/stored_form.h"
 #include "links/link/frame.h"
 #include "platform/base/assert.h"
+#include "replication/meta/link_topic.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 
@@ -14,7 +14,7 @@ enum { LINES_PER_MINUTE_MAX = 30 };
 int cnk_link_client_open(link_local *local) {
     cnk_link *link = &local->link;
     const cnk_kclient_options options = {
-        .io = link->io, .loop = link->loop, .config = local->shared->config, .client_id = CNK_KAFKA_LINK_CLIENT_ID};
+        .io = link->io, .loop = link->loop, .config = local->shared->config, .client_id = CNK_LINK_CLIENT_ID};
     return link->client ? 0 : cnk_kclient_new(&options, &link->client);
 }
 

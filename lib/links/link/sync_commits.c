@@ -290,7 +290,6 @@ static void go_on(cnk_sync *s, int error, void (*from)(cnk_sync *s, cnk_sync_gro
 
 static int take_written(cnk_sync *s, cnk_sync_commit *c, const cnk_coord_offset *o) {
     c->due = false;
-    if (o->error == 0 && c->local < 0 && s->round.group->share) s->comparison.is_outdated = true; /* for its options */
     if (o->error == 0) c->local = c->offset;
     if (o->error == 0 && c->whole) {
         c->whole->local = c->offset;

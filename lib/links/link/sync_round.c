@@ -40,8 +40,8 @@ static void identify_source(cnk_sync *s) {
 
 /* The copy's starts are read before the source's, so a trim between the two is no difference. */
 #define COMPARE                                                                                                        \
-    cnk_compare_begin, cnk_sync_read_starts, cnk_compare_records, cnk_compare_commits, cnk_compare_options,            \
-        cnk_compare_brokers, cnk_compare_acls, cnk_compare_end
+    cnk_compare_begin, cnk_sync_read_starts, cnk_compare_records, cnk_compare_commits, cnk_sync_list_group_options,    \
+        cnk_compare_options, cnk_compare_brokers, cnk_compare_acls, cnk_compare_end
 
 static cnk_sync_step *const idle[] = {end_round, NULL};
 static cnk_sync_step *const listing[] = {cnk_sync_read_topics, end_round, NULL};

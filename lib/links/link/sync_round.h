@@ -94,6 +94,7 @@ typedef struct cnk_sync_group {
     struct cnk_sync_group *whole;      /* if the commits are floors: the group that they stand in for */
     struct cnk_sync_group *reserved;   /* has its covered commits, in the same order; may be NULL */
     const cnk_sync_partition *awaited; /* by its due commits */
+    bool has_options;                  /* the source has listed it for its options */
     bool lacks_state;                  /* the source's ListGroups does not tell it */
     uint64_t digest;                   /* of the response with its commits, which has this version */
     int fetch_version;
@@ -135,6 +136,7 @@ typedef struct cnk_sync_round {
     bool commits_unknown;     /* a coordinator on either side has failed */
     bool groups_unchecked;    /* the source does not tell whether the link may list all groups */
     bool groups_shown, given_up;
+    enum { CNK_SYNC_UNKNOWN, CNK_SYNC_OPEN, CNK_SYNC_CLOSED } without_acls; /* a resource of the source */
     int32_t *brokers, broker_count; /* those whose groups are still to be listed */
     cnk_sync_group *groups, *group; /* all, and the one at hand */
     cnk_sync_group *reserved;       /* those that hold their covered commits */
@@ -322,6 +324,8 @@ void cnk_sync_read_acls(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);
 
+/* Adds the groups that have options at the source and may come to read the copies. */
+void cnk_sync_list_group_options(cnk_sync *s);
 /* Gives the groups in `response`, of a DescribeConfigs, the options that they have at the source. Then it calls `next`. */
 void cnk_sync_copy_group_options(cnk_sync *s, cnk_sync_step *next);
 

@@ -15,6 +15,9 @@
 #define CNK_LINK_MARK_CLOSED "link.closed"       /* only administrators may read the topic, or remove this mark (L29) */
 #define CNK_LINK_MARK_PROMOTED "link.promoted"   /* a cnk_meta_promotion; it never changes */
 
+/* The client id of a link. It also gets the owners of scheduling topics, and the groups with producers' positions. */
+#define CNK_LINK_CLIENT_ID "chronik-link"
+
 /* Returns whether an option's name begins with CNK_LINK_MARK_PREFIX. */
 static inline bool cnk_meta_is_link_option(const char *name) {
     return strncmp(name, CNK_LINK_MARK_PREFIX, sizeof CNK_LINK_MARK_PREFIX - 1) == 0;
