@@ -1,5 +1,6 @@
 """An edge sends no record that its target would delete, and notices each one that the target lacks."""
 
+import re
 import time
 
 from operations.linking import connect, restart_with
@@ -171,3 +172,21 @@ def test_a_partial_loss_is_not_located_by_an_offset_alone(s):
 
     row = go_back(link, centre, 'b')
     assert row['state'] == 'diverged' and 'compacted here' in row['reason'] and "--to 0' sends all" in row['reason']
+
+
+@scene()
+def test_the_advised_reset_sends_only_what_is_missing(s):
+    centre = s.open_other()
+    centre.admin('kafka').create('t1', 3, PLAIN)
+    link = edge_of(s, centre)
+    for key in 'k1', 'k2', 'k3':
+        produce(s, f'{key}a', f'{key}b', key=key)
+    keep(link, centre, 'older')
+
+    for key in 'k1', 'k2', 'k3':
+        produce(s, f'{key}c', key=key)
+    settled(link)
+
+    offset = int(re.search(r'--to (\d+)', go_back(link, centre, 'older')['reason'])[1])
+    link.ask('POST', '/reset', body={'topics': 't1', 'partition': 0, 'offset': offset})
+    assert offset < 6 and settled(link)['lag'] == 0 and values(centre) == values(s)

@@ -1,15 +1,17 @@
 """A standby that sets only `follow` loses, repeats and exposes nothing in silence."""
 
+import random
 import time
 
 import pytest
 from interfaces.kafka import ALLOW
 from operations.backups import put_back, save
+from operations.linking import restart_with
 from sequence import scene
 from test_link_status import commit, line, linked, problems, promote
 from verdicts import Refused
 
-from lib import raw, until
+from lib import raw, security, until
 
 SAFE = 'A failover would lose, repeat and expose nothing.'
 GROUP = 32
@@ -169,6 +171,49 @@ def test_a_topic_that_is_open_only_here_blocks_a_planned_move(s):
     assert link.status()['failover'] == 'A failover would open 2 topics.'
     with pytest.raises(Refused, match='The source refuses them'):
         until(lambda: promote(link, 't2')[0])
+
+
+@scene()
+def test_a_throttled_link_calls_no_failover_safe(s):
+    link = standby_of(s, {'bytes.per.second': '1000'})
+    s.admin('kafka').produce('t1', 'k1', [random.Random(0).randbytes(100_000).hex()])
+    time.sleep(3)
+    s.admin('kafka').produce('t1', 'k1', ['behind'])
+    time.sleep(10)
+    assert link.status()['lag'] != 0 and not link.status()['failover_is_safe']
+
+
+@scene(users=True)
+def test_the_status_tells_of_topics_that_the_link_may_not_see(s):
+    link = standby_of(s, {'sync': 'groups,acls', 'accept': 'acls:*,open:*'})
+    for right in 'READ', 'DESCRIBE_CONFIGS':
+        s.admin('kafka').set_acl('bob', ALLOW, right, 't1', True)
+    s.admin('kafka').set_acl('bob', ALLOW, 'ALL', '*', False)
+    options = link.owner.brokers.options
+    restart_with(
+        link.owner, {name: options[name] for name in options if 'link.' in name} | {'link.l.sasl.username': 'bob'}
+    )
+    time.sleep(ROUNDS_S)
+    assert "any topics that the link's user may not see" in link.status()['failover']
+
+    link.set({'follow': 't1'})
+    time.sleep(ROUNDS_S)
+    assert 'hidden:' not in str(link.status()['differences'])
+
+
+@scene()
+def test_a_mirror_closes_when_its_source_gets_an_authorizer(s):
+    def reads():
+        return raw.Connection(link.owner.brokers.address_of(1)).fetch('t1', 0)[0] == 0
+
+    link = standby_of(s, {'sync': ''})
+    assert reads()
+
+    s.brokers.stop('stop')
+    s.brokers.options |= {'authorizer.class.name': security.AUTHORIZER, 'super.users': 'User:ANONYMOUS'}
+    s.start_nodes()
+    time.sleep(ROUNDS_S)
+    assert not reads()
 
 
 @scene(users=True)

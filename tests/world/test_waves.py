@@ -261,7 +261,7 @@ def test_a_mirror_keeps_its_acls_when_its_topic_is_retired(s):
 
     kept = [named, 'allow ann READ topic prefixed', 'allow eve READ topic shared']
     assert w.settled(*kept, retired, shared, revoked, 'allow eve READ topic sealed') == kept
-    assert 'acls:kept' in w.differences() and not w.blockers()
+    assert 'acls:kept' in w.differences() and w.blockers() == {'open:second'}  # only the source refuses all
 
     w.new.kafka.delete('named')
     assert not w.settled(named), 'a later topic of that name would inherit the grant'

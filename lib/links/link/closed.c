@@ -3,6 +3,7 @@
  *   closed    goes when its ACLs are here, or `accept` has open:TOPIC. It comes when an exposed mirror loses its source,
  *             and before the link adds a grant that is meant for a later topic of the name
  *   exposed   comes before the link deletes an ACL that protects the mirror, and goes a day later
+ *   unguarded goes when the source gets an authorizer. The mirror is then closed, as a new one would be
  *   unproven  goes when no earlier mirror is left, or `accept` has acls:source
  *
  * Write order: the marks → the ACLs. So no crash leaves a retired topic's mirror open. */
@@ -16,7 +17,7 @@
 #include "links/link/follow_mark.h"
 #include "links/link/frame.h"
 
-enum { MARKS = 3, EXPOSED_MS = 86400000, RENEWED_MS = 60000 };
+enum { MARKS = 4, EXPOSED_MS = 86400000, RENEWED_MS = 60000 };
 
 typedef struct marking {
     cnk_topic_setting settings[MARKS];
@@ -94,9 +95,13 @@ static void decide(const cnk_sync *s, const cnk_sync_topic *t, const cnk_sync_ac
     const bool is_guarded = has_source && has_all_acls(name, acls, count) && !cnk_closed_needs_login(s->link);
     snprintf(m->time, sizeof m->time, "%" PRId64, now_ms);
 
+    const bool gets_guard = s->comparison.source_has_acls && has(t, FOLLOW_MARK_UNGUARDED);
+    if (gets_guard) change(m, FOLLOW_MARK_UNGUARDED, NULL);
+
     if (t->meta->settings.closed && (is_accepted || is_guarded))
         change(m, CNK_LINK_MARK_CLOSED, NULL);
-    else if (!is_accepted && (is_retired || (!has_source && gets_reader(name, acls, count))))
+    else if (!is_accepted &&
+             (is_retired || (gets_guard && !is_guarded) || (!has_source && gets_reader(name, acls, count))))
         change(m, CNK_LINK_MARK_CLOSED, "true");
 
     if (has_source && exposed_ms > RENEWED_MS && is_about_to_open(s, name, acls, count))

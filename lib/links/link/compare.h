@@ -30,6 +30,7 @@ typedef struct cnk_comparison {
     int64_t made_ms;
     uint64_t image_version;
     bool lacks_group_options; /* the source does */
+    bool source_has_acls;     /* it has an authorizer */
     size_t next_topic;
 } cnk_comparison;
 
@@ -55,7 +56,7 @@ bool cnk_compare_next(cnk_reader *differences, cnk_difference *ret_difference);
 /* Writes the members "compared_ms_ago" and "differences". */
 void cnk_compare_put(const struct cnk_sync *s, cnk_writer *json);
 
-/* ---- compare_records.c, compare_commits.c, compare_options.c, compare_acls.c ---- */
+/* ---- compare_records.c, compare_commits.c, compare_options.c, compare_hidden.c, compare_acls.c ---- */
 
 /* Writes what becomes of a view's copy. Returns false if the topic is none. */
 bool cnk_compare_explain_view(const cnk_meta_topic *copy, char ret_text[CNK_DIFFERENCE_BYTES]);
@@ -69,6 +70,8 @@ void cnk_compare_commits(struct cnk_sync *s);
 void cnk_compare_options(struct cnk_sync *s);
 /* Compares the brokers' retention and guards. */
 void cnk_compare_brokers(struct cnk_sync *s);
+/* Finds the patterns of `follow` whose topics the source may hide from the link. */
+void cnk_compare_hidden(struct cnk_sync *s);
 /* Compares the ACLs. */
 void cnk_compare_acls(struct cnk_sync *s);
 

@@ -315,6 +315,9 @@ static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
 
 static void on_described(cnk_sync *s) {
     const cnk_describe_acls_response *response = s->response;
+    if (response)
+        s->comparison.source_has_acls =
+            response->error_code == 0 || response->error_code == CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     list_closed(s);
 
     if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {

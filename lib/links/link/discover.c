@@ -518,11 +518,12 @@ static bool is_source_emptied(const discovery *d) {
 static void guard_new_copies(discovery *d, const cnk_describe_acls_response *response) {
     const bool has_acls = response && response->error_code != CNK_KAFKA_SECURITY_DISABLED;
     const bool is_emptied = is_source_emptied(d), gets_acls = d->link->settings.sync_acls && !is_emptied;
-    const bool is_unguarded = (has_acls && !gets_acls) || cnk_closed_needs_login(d->link);
+    const bool must_close = (has_acls && !gets_acls) || cnk_closed_needs_login(d->link);
 
     for (discover_topic *t = d->topics; t < d->topics + d->count; t++) {
         t->is_unproven = is_emptied;
-        t->is_closed = is_unguarded && !cnk_compare_is_accepted(d->link, "open", t->name);
+        t->is_unguarded = !has_acls;
+        t->is_closed = must_close && !cnk_compare_is_accepted(d->link, "open", t->name);
     }
 
     size_t count = 0;

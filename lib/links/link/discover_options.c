@@ -26,7 +26,7 @@
 typedef cnk_describe_configs_response_describe_configs_result source_options;
 typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
 
-enum { VALUE_BYTES = 64, MARKS_MAX = 12 };
+enum { VALUE_BYTES = 64, MARKS_MAX = 13 };
 
 enum {
     IF_SET = 1,  /* the source's default does not count */
@@ -270,6 +270,7 @@ static void set_marks(discover_options *o, bool is_whole) {
     if (cnk_kclient_cluster_id(link->client)[0]) set(o, FOLLOW_MARK_CLUSTER, cnk_kclient_cluster_id(link->client));
     if (!cnk_uuid_is_zero(&o->topic->id)) set(o, CNK_LINK_MARK_SOURCE, id);
     if (o->topic->is_closed) set(o, CNK_LINK_MARK_CLOSED, "true");
+    if (o->topic->is_unguarded) set(o, FOLLOW_MARK_UNGUARDED, "true");
     if (o->topic->is_unproven) set(o, FOLLOW_MARK_UNPROVEN, "true");
     if (!(is_whole || cnk_link_matches(link->settings.discovered, o->topic->name))) set_start(o);
 }

@@ -20,7 +20,7 @@ typedef struct discover_topic { /* of the source */
     cnk_uuid id;
     int32_t partitions;
     bool is_described;
-    bool is_closed, is_unproven; /* the marks of a new copy */
+    bool is_closed, is_unproven, is_unguarded; /* the marks of a new copy */
 } discover_topic;
 
 typedef struct discover_options {

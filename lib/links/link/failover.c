@@ -49,16 +49,16 @@ static size_t count_missing_topics(const cnk_link *link) {
     return count;
 }
 
-typedef enum risk { SKIPS, REPEATS, RESENDS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
+typedef enum risk { HIDES, SKIPS, REPEATS, RESENDS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
 
 static risk risk_of(const cnk_difference *d) {
     static const struct {
         const char *names;
         risk risk;
-    } kinds[] = {{"unread:", SKIPS},   {"commits:", SKIPS},   {"finished:", REPEATS},
-                 {"access:", EXPOSES}, {"closed:", LOCKS},    {"acls:unenforced", EXPOSES},
-                 {"acls:", ACLS},      {"topic:", RISKS},     {CNK_LETTER_SOURCE, EXPOSES},
-                 {"open:", EXPOSES},   {"producer:", RESENDS}};
+    } kinds[] = {{"unread:", SKIPS},   {"commits:", SKIPS},    {"finished:", REPEATS},
+                 {"access:", EXPOSES}, {"closed:", LOCKS},     {"acls:unenforced", EXPOSES},
+                 {"acls:", ACLS},      {"topic:", RISKS},      {CNK_LETTER_SOURCE, EXPOSES},
+                 {"open:", EXPOSES},   {"producer:", RESENDS}, {"hidden:", HIDES}};
 
     if (d->severity == CNK_DIFFERENCE_ACCEPTED) return RISKS;
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
@@ -82,6 +82,7 @@ void cnk_failover_update(const cnk_sync *s) {
     cnk_writer w;
     cnk_writer_fixed(&w, s->duty->risks, sizeof s->duty->risks - 1);
     add_count(&w, "lose", count_missing_topics(s->link), "topic");
+    if (counts[HIDES] > 0) add(&w, "lose any topics that the link's user may not see");
     if (!s->link->settings.sync_groups) add(&w, "lose the commits of all groups");
     add_count(&w, "skip records for", counts[SKIPS] + s->failover.early_groups, "group");
     add_count(&w, "repeat work of", s->failover.late_groups + counts[REPEATS], "group");

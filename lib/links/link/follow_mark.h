@@ -8,9 +8,10 @@
 #define FOLLOW_MARK_CLUSTER "link.source.cluster"
 #define FOLLOW_MARK_START_MS "link.start.ms"                 /* the copy begins at this Unix time */
 #define FOLLOW_MARK_START_PARTITIONS "link.start.partitions" /* in so many partitions; later ones are copied whole */
-/* These two marks change; see closed.c. */
-#define FOLLOW_MARK_EXPOSED "link.exposed.ms"       /* the link deleted a protecting ACL at this Unix time */
-#define FOLLOW_MARK_UNPROVEN "link.source.unproven" /* the source had lost the topics of all earlier mirrors */
+/* These three marks change; see closed.c. */
+#define FOLLOW_MARK_UNGUARDED "link.source.unguarded" /* the source had no authorizer */
+#define FOLLOW_MARK_EXPOSED "link.exposed.ms"         /* the link deleted a protecting ACL at this Unix time */
+#define FOLLOW_MARK_UNPROVEN "link.source.unproven"   /* the source had lost the topics of all earlier mirrors */
 #define FOLLOW_SCHEMAS "_schemas"
 #define FOLLOW_FOREIGN_SCHEMAS                                                                                         \
     "The schemas here do not follow the source's, so a copied record's schema id may be unknown or name another "      \

@@ -381,7 +381,8 @@ static void describe(const cnk_link_worker *worker, cnk_link_row *row) {
 static int accept_cluster(cnk_forward *f, char *text) {
     start_over(f);
     cnk_forward_move_begin(f);
-    snprintf(text, CNK_LINK_REASON_BYTES, "the other cluster gets all records that it lacks");
+    snprintf(text, CNK_LINK_REASON_BYTES,
+             "the other cluster gets the records that it lacks. Those that are deleted here count as lost");
     return 0;
 }
 
@@ -438,18 +439,26 @@ static int reset(cnk_forward *f, int64_t offset, char *text) {
         snprintf(text, CNK_LINK_REASON_BYTES, "%" PRId64 " is not within %" PRId64 " to %" PRId64, to, first, last);
         return CHRONIK_EOFFSETRANGE;
     }
+
+    /* Some of the target's partitions may have later records of a located loss. The search of a move finds them. */
+    const int64_t lost_end = f->state.annex.located && to == from ? f->state.annex.diverged_end : 0;
     start_over(f);
     if (to >= f->state.annex.diverged_end) count_unlocated_loss(f);
     cnk_forward_converge(f);
     f->needs_tail = true;
-    f->repaired_end = f->state.annex.moved_end = 0;
+    f->repaired_end = 0;
+    f->state.annex.moved_end = lost_end;
     f->state.doubt = (cnk_forward_range){0};
     if (to > from) cnk_forward_lose(f, to, "an administrator has reset the position");
     if (from >= f->state.recovered_end) f->state.recovered_end = 0;
     f->state.confirmed = f->next = to;
     f->state.cluster = 0;
     f->unreadable = false;
-    snprintf(text, CNK_LINK_REASON_BYTES, "the position has moved from %" PRId64 " to %" PRId64, from, to);
+    if (lost_end)
+        snprintf(text, CNK_LINK_REASON_BYTES, "the target gets the records from offset %" PRId64 " on that it lacks",
+                 to);
+    else
+        snprintf(text, CNK_LINK_REASON_BYTES, "the position has moved from %" PRId64 " to %" PRId64, from, to);
     return 0;
 }
 

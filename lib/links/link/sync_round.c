@@ -41,7 +41,7 @@ static void identify_source(cnk_sync *s) {
 /* The copy's starts are read before the source's, so a trim between the two is no difference. */
 #define COMPARE                                                                                                        \
     cnk_compare_begin, cnk_sync_read_starts, cnk_compare_records, cnk_compare_commits, cnk_sync_list_group_options,    \
-        cnk_compare_options, cnk_compare_brokers, cnk_compare_acls, cnk_compare_end
+        cnk_compare_options, cnk_compare_brokers, cnk_compare_acls, cnk_compare_hidden, cnk_compare_end
 
 static cnk_sync_step *const idle[] = {end_round, NULL};
 static cnk_sync_step *const listing[] = {cnk_sync_read_topics, end_round, NULL};
@@ -217,6 +217,12 @@ static void plan_comparison(cnk_sync *s) {
     if (r->only_compares) r->steps = listing;
 }
 
+static bool has_unguarded(const cnk_sync_round *r) {
+    for (size_t i = 0; i < r->topic_count; i++)
+        if (r->topics[i].follows && cnk_meta_topic_config(r->topics[i].meta, FOLLOW_MARK_UNGUARDED)) return true;
+    return false;
+}
+
 static void begin_round(cnk_sync *s) {
     const cnk_link_settings *settings = &s->link->settings;
     cnk_sync_round *r = &s->round;
@@ -225,7 +231,8 @@ static void begin_round(cnk_sync *s) {
     r->promotes = s->promotion.asked && !s->promotion.done;
     s->promotion.asked = false;
     if (!list_topics(s)) return;
-    bool has_work = s->link->awaits_acls || (r->follows && (settings->sync_groups || settings->sync_acls));
+    bool has_work = s->link->awaits_acls || (r->follows && s->comparison.source_has_acls && has_unguarded(r)) ||
+                    (r->follows && (settings->sync_groups || settings->sync_acls));
     for (size_t i = 0; i < r->topic_count; i++) has_work |= !r->topics[i].follows || r->topics[i].meta->settings.closed;
     if (r->promotes)
         r->steps = s->promotion.force ? forced : planned;
