@@ -928,8 +928,9 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
     if (topic.len == 7 && memcmp(topic.p, "missing", 7) == 0) return CHRONIK_EUNKNOWNTOPIC;
     return fake_rows(each, arg, CNK_SOURCE_TOPIC);
 }
-int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
-                             void *arg) {
+int cnk_broker_group_configs(cnk_shard *shard, const cnk_context *context, cnk_text group,
+                             int (*each)(void *arg, const cnk_config_row *row), void *arg) {
+    (void)context;
     (void)group;
     return cnk_broker_node_configs(shard, each, arg);
 }

@@ -268,6 +268,23 @@ def test_a_mirror_of_dead_letters_has_no_more_readers_than_its_source(s):
 
 
 @scene(users=True)
+def test_a_promoted_queue_keeps_the_owner_of_its_dead_letters(s):
+    def take(side):
+        return until(lambda: side.admin('http').ask('POST /_queues/q/take', topic='t2', limit=1, wait='1s')['jobs'])[0]
+
+    s.admin('kafka').create('dlq.failed', 1, {'errors.deadletterqueue.group.enable': 'true'})
+    s.client('kafka', 1, 'bob').configure('q', {'errors.deadletterqueue.topic.name': 'dlq.failed'}, GROUP)
+    s.admin('kafka').set_denial('WRITE', 'dlq.failed', True)
+    link = standby_of(s, {'sync': 'groups,acls'})
+    assert 'deadletterqueue' not in str(link.status()['differences'])
+
+    fail_over(s, link)
+    link.owner.admin('http').ask('POST /_queues/q/ack', body=take(link.owner)['receipt'], outcome='reject')
+    time.sleep(ROUNDS_S)
+    assert 'User:bob lacks the permission WRITE' in str(link.owner.admin('http').ask('GET /admin/groups/q'))
+
+
+@scene(users=True)
 def test_a_mirror_closes_if_its_denial_goes_before_its_source(s):
     s.admin('kafka').set_denial('READ', 't1', True)
     link = standby_of(s, {'sync': 'acls'})

@@ -25,6 +25,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_owner.h"
 #include "replication/meta/letter_sources.h"
 #include "replication/meta/schedule_topic.h"
 #include "replication/meta/link_options.h"
@@ -520,7 +521,8 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%.80s is read-only. Use 'chronik-ctl link'.", name);
 
     const bool is_source = is_topic(item) && cnk_meta_letter_source(name),
-               is_mark = is_of_link || is_source || (admin->link && strcmp(name, CNK_SCHEDULE_OWNER) == 0);
+               is_owner = strcmp(name, item->group ? CNK_GROUP_LETTER_OWNER : CNK_SCHEDULE_OWNER) == 0,
+               is_mark = is_of_link || is_source || (admin->link && is_owner);
     if (is_source && (change != CNK_CHANGE_SET || !cnk_text_is(value, "true")))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
                                 "%.80s stays, since it keeps the jobs from users who may not read them. To choose "

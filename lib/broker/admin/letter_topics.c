@@ -93,22 +93,24 @@ int cnk_admin_check_letter_defaults(const cnk_admin *admin, cnk_admin_item *brok
     return 0;
 }
 
-static bool names_letter_topic(const cnk_admin_item *group) {
+static bool names_option(const cnk_admin_item *group, const char *name) {
     for (const cnk_topic_setting *s = group->settings; s < group->settings + group->setting_count; s++)
-        if (s->name.p && strcmp(s->name.p, CNK_GROUP_DEAD_LETTER_TOPIC) == 0) return true;
+        if (s->name.p && strcmp(s->name.p, name) == 0) return true;
     return false;
 }
 
-/* The owner never comes from `configs`, since a request may have deleted it there. */
+/* The owner comes from `configs` only if a link copies it, since another request may have deleted it there. */
 int cnk_admin_put_letter_owner(cnk_admin *admin, cnk_admin_item *group, cnk_meta_config *configs, size_t *count) {
     const char *name = CNK_GROUP_LETTER_OWNER;
+    if (admin->link && names_option(group, name)) return 0;
+
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
     const char *topic = value_among(configs, *count, CNK_GROUP_DEAD_LETTER_TOPIC);
     for (size_t i = *count; i-- > 0;)
         if (strcmp(configs[i].name, name) == 0) configs[i] = configs[--*count];
     if (!topic || !topic[0]) return 0;
 
-    cnk_text owner = names_letter_topic(group) ? admin->letter_owner : (cnk_text){0};
+    cnk_text owner = names_option(group, CNK_GROUP_DEAD_LETTER_TOPIC) ? admin->letter_owner : (cnk_text){0};
     cnk_letter_owner before;
     if (!owner.p && cnk_meta_letter_owner(head, group->name, topic, &before)) owner = before.both;
     if (owner.len == 0) return 0;

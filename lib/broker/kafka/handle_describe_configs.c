@@ -137,7 +137,8 @@ static int walk(gather *g) {
         return each_row(g, &row);
     }
     if (g->resource->resource_type == RESOURCE_GROUP)
-        return cnk_broker_group_configs(shard, cnk_kafka_text_of(g->resource->resource_name), each_row, g);
+        return cnk_broker_group_configs(shard, &g->r->context, cnk_kafka_text_of(g->resource->resource_name), each_row,
+                                        g);
     return cnk_broker_topic_configs(shard, &g->r->context, cnk_kafka_text_of(g->resource->resource_name), each_row, g);
 }
 

@@ -15,6 +15,7 @@
 #include "replication/meta/group_config.h"
 #include "replication/meta/letter_sources.h"
 #include "replication/meta/schedule_topic.h"
+#include "replication/meta/letter_owner.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/view_topic.h"
 
@@ -51,6 +52,11 @@ bool cnk_shard_hides_option(const cnk_context *context, const cnk_meta_topic *to
     return tells && !may_describe_sources(context, topic);
 }
 
+/* A link also copies the owners, which are hidden options. */
+static bool is_link(const cnk_context *context) {
+    return context && cnk_text_is(context->client_id, CNK_LINK_CLIENT_ID);
+}
+
 int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
                              int (*each)(void *arg, const cnk_config_row *row), void *arg) {
     const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
@@ -81,10 +87,9 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
-    const bool is_link = context && cnk_text_is(context->client_id, CNK_LINK_CLIENT_ID);
     for (size_t i = 0; i < t->config_count; i++) {
         const bool is_source = cnk_meta_letter_source(t->configs[i].name) != NULL;
-        const bool is_owner = is_link && strcmp(t->configs[i].name, CNK_SCHEDULE_OWNER) == 0;
+        const bool is_owner = is_link(context) && strcmp(t->configs[i].name, CNK_SCHEDULE_OWNER) == 0;
         const cnk_config_row row = {.name = t->configs[i].name,
                                     .value = t->configs[i].value,
                                     .type = CNK_CONFIG_STRING,
@@ -101,8 +106,8 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
     return 0;
 }
 
-int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
-                             void *arg) {
+int cnk_broker_group_configs(cnk_shard *shard, const cnk_context *context, cnk_text group,
+                             int (*each)(void *arg, const cnk_config_row *row), void *arg) {
     const cnk_meta_group *own = cnk_meta_group_find(shard->image, group);
     const cnk_group_settings s = cnk_meta_group_settings(shard->image, group);
     cnk_topic_option o;
@@ -123,6 +128,14 @@ int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void 
         row.source = row.synonyms[0].source;
         rc = each(arg, &row);
     }
+
+    for (size_t i = 0; rc == 0 && own && is_link(context) && i < own->config_count; i++)
+        if (strcmp(own->configs[i].name, CNK_GROUP_LETTER_OWNER) == 0)
+            rc = each(arg, &(cnk_config_row){.name = CNK_GROUP_LETTER_OWNER,
+                                             .value = own->configs[i].value,
+                                             .type = CNK_CONFIG_STRING,
+                                             .source = CNK_SOURCE_GROUP,
+                                             .read_only = true});
     return rc;
 }
 

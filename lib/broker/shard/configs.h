@@ -56,8 +56,8 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
 /* Returns whether the option tells of a view's source that the caller may not describe. Lists leave it out. */
 bool cnk_shard_hides_option(const cnk_context *context, const cnk_meta_topic *topic, const char *option);
 /* Calls back in the same way for each option of a group, which need not exist. */
-int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
-                             void *arg);
+int cnk_broker_group_configs(cnk_shard *shard, const cnk_context *context, cnk_text group,
+                             int (*each)(void *arg, const cnk_config_row *row), void *arg);
 /* Calls back in the same way for each option of this node and its listeners. Sensitive values are NULL. */
 int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg);
 /* Gives a topic that is in no image the settings that it would have. */

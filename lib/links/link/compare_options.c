@@ -11,6 +11,7 @@
 #include "links/link/sync_round.h"
 #include "platform/base/ascii.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_owner.h"
 #include "replication/meta/letter_sources.h"
 #include "replication/meta/schedule_topic.h"
 #include "replication/meta/validation.h"
@@ -136,7 +137,7 @@ static void compare_unknown(const subject *x) {
         const source_option *theirs = &x->source->configs.items[i];
         if (!is_own(theirs->config_source) || cnk_meta_is_view_option(string_of(theirs->name, name))) continue;
         if (x->copy ? cnk_topic_option_find(name, strlen(name)) != NULL
-                    : cnk_group_option_find(name, &(cnk_topic_option){0}))
+                    : cnk_group_option_find(name, &(cnk_topic_option){0}) || strcmp(name, CNK_GROUP_LETTER_OWNER) == 0)
             continue;
 
         if (x->copy && (cnk_meta_letter_source(name) || strcmp(name, CNK_SCHEDULE_OWNER) == 0)) {
@@ -167,7 +168,7 @@ static int16_t compare(subject *x) {
     if (x->copy)
         (void)cnk_broker_topic_configs(shard, NULL, cnk_text_of(x->name), compare_row, x); /* it may be deleted */
     else
-        (void)cnk_broker_group_configs(shard, cnk_text_of(x->name), compare_row, x);
+        (void)cnk_broker_group_configs(shard, NULL, cnk_text_of(x->name), compare_row, x);
     compare_unknown(x);
     return 0;
 }

@@ -6,6 +6,7 @@
 #include "links/link/discover_options.h"
 #include "links/link/sync_round.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/letter_owner.h"
 
 typedef cnk_describe_configs_response_describe_configs_result group_options;
 typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
@@ -66,14 +67,17 @@ static const char *value_here(const cnk_meta_group *here, const char *name) {
 }
 
 /* `value` is NULL if the source's group does not set the option. A group without copied commits may be another one here, so
- * it keeps what it has. */
+ * it keeps what it has. The owner of the dead letters goes with the name of their topic. */
 static bool is_due(const cnk_sync *s, const cnk_sync_group *g, const char *name, const char *value) {
     const cnk_shard *shard = s->link->shard;
     const char *own = value_here(cnk_meta_group_find(shard->image, g->id), name);
     if (own && value ? strcmp(own, value) == 0 : own == value) return false;
-    if ((own && g->commit_count == 0) || cnk_compare_is_accepted(s->link, name, g->id.p)) return false;
 
-    return !value ||
+    const bool is_owner = strcmp(name, CNK_GROUP_LETTER_OWNER) == 0;
+    if (own && g->commit_count == 0) return false;
+    if (cnk_compare_is_accepted(s->link, is_owner ? CNK_GROUP_DEAD_LETTER_TOPIC : name, g->id.p)) return false;
+
+    return !value || is_owner ||
            cnk_group_option_check(shard->image, cnk_broker_meta_options(shard->broker), name, value, NULL) == 0;
 }
 
@@ -85,16 +89,15 @@ static bool add_group(cnk_sync *s, const cnk_sync_group *g, const group_options 
     size_t count = 0;
     if (changes == NULL) return false;
 
-    cnk_topic_option option;
-    for (size_t it = 0; count < most && cnk_group_option_next(&it, &option);) {
-        const source_option *theirs = cnk_discover_find(source, option.name);
-        const bool is_set = theirs && theirs->config_source == CNK_SOURCE_GROUP;
-        const char *value = is_set ? cnk_sync_copy(s, cnk_sync_text(theirs->value)) : NULL;
-        if (is_set && value == NULL) return false;
-        if (!theirs || !is_due(s, g, option.name, value)) continue;
+    for (const source_option *theirs = source->configs.items; theirs < source->configs.items + most; theirs++) {
+        const bool is_set = theirs->config_source == CNK_SOURCE_GROUP;
+        const char *name = cnk_sync_copy(s, cnk_sync_text(theirs->name));
+        const char *value = name && is_set ? cnk_sync_copy(s, cnk_sync_text(theirs->value)) : NULL;
+        if (name == NULL || (is_set && value == NULL)) return false;
+        if (!is_due(s, g, name, value)) continue;
 
         changes[count] = value ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
-        settings[count++] = (cnk_topic_setting){cnk_text_of(option.name), cnk_text_of(value ? value : "")};
+        settings[count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value ? value : "")};
     }
 
     if (count > 0)
