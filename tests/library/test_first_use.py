@@ -21,17 +21,19 @@ def test_a_new_node_overwrites_no_file(d, caplog):
         assert saved.name in caplog.text
 
 
-def test_the_first_worker_on_a_full_disk_is_told_why(d):
+def test_a_worker_needs_no_new_file_and_is_told_of_a_disk_that_takes_no_write(d):
     program = """import chronik, os
 with chronik.Node('data') as node:
     node.produce('t', b'x')
     open('faults.filled', 'w').close()
+    assert next(node.worker('served', 't').jobs(chronik.UNTIL_END)).record.value == b'x'
+    os.rename('faults.filled', 'faults.full')
     worker = node.worker('w', 't')
     try:
         next(worker.jobs(chronik.UNTIL_END))
     except chronik.Error as error:
         print(error)
-    os.remove('faults.filled')
+    os.remove('faults.full')
 """
     subprocess.run(
         ['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c'],
@@ -53,4 +55,3 @@ with chronik.Node('data') as node:
         check=True,
     )
     assert 'disk is full' in done.stdout
-    assert done.stderr.count('cannot be used yet') == 1

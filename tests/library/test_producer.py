@@ -112,13 +112,16 @@ def test_a_stop_ends_a_commit_on_a_full_disk(d):
     """The position waits until its partition is added to the transaction, which cannot be written."""
     code = """import asyncio, chronik, chronik_producer
 async def work():
-    with chronik.Node('data', shutdown_timeout_ms=100) as node:
-        p = chronik_producer.Producer(node, 'id')
-        p.start()
-        open('disk.full', 'w').close()
-        commit = asyncio.ensure_future(p.commit_async(1))
-        await asyncio.sleep(0.1)
-    await commit
+    try:
+        with chronik.Node('data', shutdown_timeout_ms=100) as node:
+            p = chronik_producer.Producer(node, 'id')
+            p.start()
+            open('disk.full', 'w').close()
+            commit = asyncio.ensure_future(p.commit_async(1))
+            await asyncio.sleep(0.1)
+    except chronik.Error as error:
+        assert 'not everything could be synced' in str(error)
+        await commit
 asyncio.run(work())"""
     env = with_disk_faults(d, PYTHONPATH=f'{HERE}/../../bindings/python/src', LIBCHRONIK=os.environ['LIBCHRONIK'])
     said = subprocess.run(

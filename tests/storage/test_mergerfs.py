@@ -40,7 +40,8 @@ def test_acknowledged_records_stay(d):
 
 
 def test_pool_and_branch_keep_each_other_out(d):
-    with mergerfs(f'{d}/below', f'{d}/above'):
+    # With a cache, the pool reports a file's old size for a second after a write to the branch.
+    with mergerfs(f'{d}/below', f'{d}/above', '-o', 'cache.attr=0'):
         for first, second in ('above', 'below'), ('below', 'above'), ('above', 'below'):
             with Daemon(f'{d}/{first}/data') as broker:
                 with pytest.raises(RuntimeError, match='in use by another node'), Daemon(f'{d}/{second}/data'):

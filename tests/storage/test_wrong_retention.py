@@ -101,7 +101,8 @@ def test_new_nodes_keep_what_the_first_keeps(d):
         def kept_at(node, witness):
             """Retention is at work, since a topic with an option of its own loses its records."""
             address = cluster.address_of(node)
-            fill(address, witness, 'retention.ms=1d', partitions=6)
+            fill(address, witness, 'retention.ms=-1', partitions=6)
+            ctl(address, 'config', 'set', witness, 'retention.ms=1d', '-y')
             until(lambda: count(address, witness) == 0, "a topic's own retention does not apply")
             return count(address, 'old')
 

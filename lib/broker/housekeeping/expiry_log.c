@@ -154,7 +154,7 @@ static void describe_wait(const expiry_note *n, const char *amount, const char *
     else
         advise_on_node(n, advice);
 
-    const long long minutes = n->verdict.left_ms / 60000 + 1;
+    const long long minutes = (n->verdict.left_ms - 1) / 60000 + 1;
     const bool in_hours = minutes >= 120;
 
     snprintf(ret, LINE_BYTES, "after %s, %s will delete %s %s%s in %lld %s. %s", causes[n->verdict.cause],

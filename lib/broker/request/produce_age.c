@@ -35,6 +35,11 @@ static void tell_of_expired(cnk_shard *shard, const cnk_meta_topic *topic, int64
 }
 
 int cnk_produce_check_age(cnk_shard *shard, const cnk_meta_topic *topic, cnk_produce_part *part, int64_t now_ms) {
+    if (!cnk_meta_is_expired(&topic->settings, part->batch.latest, now_ms) &&
+        !(part->op->refuses_expired && has_expired_record(&topic->settings, &part->batch, now_ms)))
+        return 0;
+
+    now_ms = shard->broker->hooks->majority_ms(shard); /* retention does not follow a clock that is ahead */
     if (part->op->refuses_expired && has_expired_record(&topic->settings, &part->batch, now_ms)) {
         part->error_text = CNK_EXPIRED_REFUSAL;
         return CHRONIK_EINVALIDTIMESTAMP;
