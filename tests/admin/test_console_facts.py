@@ -26,7 +26,8 @@ def b64(data):
 
 
 def fill_topic(c, topic, counts, **more):
-    c.call('POST topics', {'topic': topic, 'partitions': len(counts)}, 201)
+    config = {'retention.ms': '-1'} if 'timestamp' in more else {}
+    c.call('POST topics', {'topic': topic, 'partitions': len(counts), 'config': config}, 201)
     for partition, count in enumerate(counts):
         records = [{'value': f'{topic} {partition} {n}', **more} for n in range(count)]
         if records:

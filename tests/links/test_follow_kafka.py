@@ -132,7 +132,11 @@ def check_one_broker(d, version):
         logins.update(
             clear=kafka.login('SCRAM-SHA-256', tls=False), wrong={**kafka.login(), 'sasl.password': 'mistyped'}
         )
-        more = [word for link, login in logins.items() for word in flags({**login, 'follow': f'login-{link}'}, link)]
+        more = [
+            word
+            for link, login in logins.items()
+            for word in flags({**login, 'follow': f'login-{link}', 'accept': 'open:*'}, link)
+        ]
         with Follower(d, kafka.address, *more) as copy:
             check_logins(kafka, copy, logins)
         with Follower(d, kafka.address, sync='retention') as copy:

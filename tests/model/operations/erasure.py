@@ -44,7 +44,7 @@ def causes(s):
         'unverified-keys': any(t.grown for t in compacted) or has_gone_back,
         'aborted': any(name.endswith('in_transaction') for name, _ in s.steps),
         'view': s.model.view,
-        'dead-letters': 'queues' in s.features,
+        'dead-letters': 'queues' in s.features or 'schedule' in s.features,
         'scheduled': s.model.agenda,
         'backup': has_gone_back,
         'orphan': has_gone_back,
