@@ -1,7 +1,7 @@
 /* chronik/sql.h: SQL over topics inside the process.
  *
  * Every topic is a table. chronik-sql(7) describes the language. The calls need no port, and work on any node of a cluster.
- * Their dialect is the node's sql.dialect. In both dialects the getters give true as 1, and objects and lists as text.
+ * The getters give true as 1. Objects, lists, and exact numbers that no integer or double holds come as text.
  *
  *     chronik_sql_sync(node, "SELECT level, count(*) FROM logs GROUP BY level", NULL, 0, 0, &err, &event);
  *     while (chronik_event_next_row(event))

@@ -45,7 +45,6 @@ typedef struct sql_stream {
 const char sql_help[] =
     "  --limit ROWS       print at most so many rows [1000 on a terminal, else all]\n"
     "  --timeout SECONDS  up to 600 [30]; with --csv or --ndjson, the longest time without rows [600]\n"
-    "  --dialect NAME     postgres or released [the node's sql.dialect]\n"
     "  --csv              print CSV, of any length\n"
     "  --exact            with --csv: put no ' before a text that a spreadsheet would run\n"
     "  --ndjson           print a line of JSON for each row, of any length\n"

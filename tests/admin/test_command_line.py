@@ -68,13 +68,12 @@ def test_statements(d):
             code=1,
             words=['standard input:2: ', 'save the file as UTF-8'],
         )
-        for dialect in 'postgres', 'released':
-            for statement, cause in (
-                ("SELECT ';'; -- one\nSELECT 2", 'a second statement begins at line 2, column 1'),
-                ('report.sql', 'sql < FILE'),
-                ('SELECT\xa01', 'no-break space at line 1, column 7'),
-            ):
-                ctl(b, 'sql', '--dialect', dialect, statement, code=1, words=[cause])
+        for statement, cause in (
+            ("SELECT ';'; -- one\nSELECT 2", 'a second statement begins at line 2, column 1'),
+            ('report.sql', 'sql < FILE'),
+            ('SELECT\xa01', 'no-break space at line 1, column 7'),
+        ):
+            ctl(b, 'sql', statement, code=1, words=[cause])
         ctl(b, 'produce', 'web-logs', '{"level":3}')
         assert re.search(r'(?m)^column +type +nullable\n(.*\n)*_offset +\w+', ctl(b, 'sql', 'describe "web-logs";'))
         ctl(b, 'sql', 'DESC nothing', code=1, words=['nothing'])

@@ -854,8 +854,8 @@ def test_sql(d):
                 page.shot(f'{sys.argv[sys.argv.index("--shots") + 1]}/sql-{width}.png')
             problems = page.run(CONTRAST) + page.run(NAMELESS)
             assert not problems and not page.run(WIDE), problems
-        run("""SELECT 9007199254740993 AS "<img>", '<img>', max(levl) FROM logs""", '9007199254740993')
-        assert page.run(f'!document.querySelector("img, .lines") && {LIST}.includes("Did you mean")')
+        run("""SELECT 9007199254740993 AS "<img>", '<img>', percentile(1, 0.5) FROM logs""", '9007199254740993')
+        assert page.run(f'!document.querySelector("img, .lines") && {LIST}.includes("0 to 100")')
         kcat(b, 'typed', '{"on":true,"o":{"id":9007199254740993,"l":["}",1.50]}}')
         run('SELECT "on", o FROM typed', '{"id":9007199254740993,"l":["}",1.50]}')
         assert page.run('document.querySelector(".sql td").innerText') == 'true'

@@ -5,8 +5,13 @@
 
 static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
     const char *name = host_name(arg, n);
-    *ret = (cnk_sql_topic){name,  n == 1 ? "a numeric, at timestamptz, o.p bool" : NULL, 16384 + (uint32_t)n, false,
-                           n < 2, n == 0 ? "\"a\" amount, \"at\" millis, " : NULL};
+    *ret = (cnk_sql_topic){name,
+                           n == 1 ? "a numeric, at timestamptz, o.p bool" : NULL,
+                           16384 + (uint32_t)n,
+                           false,
+                           n < 2,
+                           n == 0 ? "\"a\" amount, \"at\" millis, " : NULL,
+                           n == 1};
     return name != NULL;
 }
 
@@ -26,8 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const char *const cursors[] = {"c", NULL};
     static uint32_t oids[sizeof types / sizeof *types];
     static bool has_syntax_error;
-    static const sql_session session = {"bob",   "chronik", 1,    settings, 1,
-                                        cursors, types,     NULL, oids,     &has_syntax_error};
+    static const sql_session session = {"bob", "chronik", 1, settings, 1, cursors, types, oids, &has_syntax_error};
     static host h;
     if (size == 0) return 0;
     for (size_t i = 0; i < sizeof records / sizeof *records; i++)

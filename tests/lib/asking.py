@@ -19,8 +19,10 @@ DUCKDB = 'duckdb==2.0.1'
 ENDLESS = 'WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) '
 
 
-def sql(broker, query, headers=None, **more):
-    return ask(broker, 'POST /_sql', headers, {'query': query, 'timeout_secs': 600, **more}, patience_s=660)
+def sql(broker, query, headers=None, loads=json.loads, **more):
+    return ask(
+        broker, 'POST /_sql', headers, {'query': query, 'timeout_secs': 600, **more}, patience_s=660, loads=loads
+    )
 
 
 def rows(broker, query, headers=None, **more):

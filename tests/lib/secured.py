@@ -26,7 +26,7 @@ def basic(user, password='secret'):
     return {'Authorization': 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()}
 
 
-def ask(broker, request, headers=None, body=None, tls=None, source=None, patience_s=PATIENCE_S):
+def ask(broker, request, headers=None, body=None, tls=None, source=None, patience_s=PATIENCE_S, loads=json.loads):
     """request: 'GET /path'. JSON is encoded and decoded."""
     if hasattr(broker, 'ask'):  # embedded.py
         return Answer(*broker.ask(*request.split(), headers, body), {})
@@ -40,9 +40,7 @@ def ask(broker, request, headers=None, body=None, tls=None, source=None, patienc
         c.request(*request.split(), json.dumps(body) if isinstance(body, dict) else body, headers or {})
         r = c.getresponse()
         data = r.read()
-        return Answer(
-            r.status, json.loads(data) if r.headers['Content-Type'] == 'application/json' else data, r.headers
-        )
+        return Answer(r.status, loads(data) if r.headers['Content-Type'] == 'application/json' else data, r.headers)
     finally:
         c.close()
 

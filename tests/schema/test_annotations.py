@@ -193,7 +193,7 @@ def test_the_keys_of_maps_are_text(d):
                 assert {q: count(b, name, q) for q in wanted} == wanted and count(b, name, 't:long') == 1, name
 
 
-def test_debezium_and_uuids_need_the_option(d):
+def test_debeziums_types_and_uuids_are_converted(d):
     number = uuid.UUID('123e4567-e89b-12d3-a456-426614174000')
     schema = record(
         'Row',
@@ -208,8 +208,8 @@ def test_debezium_and_uuids_need_the_option(d):
             register(b, 'row', json.dumps(schema)),
             raw.varint(20000) + b'\2' + raw.varint(1000002) + b'\4\4\4\xd2' + number.bytes,
         )
-        fill(b, 'standard', [value])
-        fill(b, 'all', [value], ('schema.logical.types', 'all'))
+        fill(b, 'standard', [value], ('schema.logical.types', 'standard'))
+        fill(b, 'all', [value])
         assert json.loads(shown(b, 'standard', 0)) == {
             'born': 20000,
             'seen': 1000002,

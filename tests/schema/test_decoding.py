@@ -62,7 +62,7 @@ BODIES = [
 ]
 SELECTS = [
     'SELECT state, count(*), sum(cents), max("user.number") FROM {} GROUP BY 1',
-    "SELECT id, at, tags FROM {} WHERE state = 'DECLINED'",
+    "SELECT id, at::timestamptz, tags FROM {} WHERE state = 'DECLINED'",
     'SELECT cents FROM {} WHERE "user.city" = \'Köln\' AND gift',
     "SELECT _decoded_value FROM {} WHERE _decoded_value MATCH 'declined'",
 ]
@@ -194,7 +194,7 @@ def test_protobuf_keys_and_headers(d):
             'ada',
         )
         by_key = "SELECT count(*) AS n FROM framed WHERE _decoded_key = 'ada'"
-        assert sql(b, by_key) == [{'n': 0}]
+        assert 'have a schema id' in ask(b, 'POST /_sql', KEY, {'query': by_key}).body['error']
         register(b, 'framed-key', '"string"')
         assert sql(b, by_key) == [{'n': 300}]
         assert ask(b, f'GET /framed/_doc/{urllib.parse.quote(key)}', KEY).body['_source']['id'] == 'order-299'
@@ -271,7 +271,8 @@ def test_records_that_stay_bytes(d):
             and answer['_chronik']['unreadable_records'] == 3
             and count(b, 't', 'kiosk') == 3
         )
-        answer = ask(b, 'POST /_sql', KEY, {'query': 'SELECT count(cents) AS n FROM t'}).body
+        assert 'offset 0' in ask(b, 'POST /_sql', KEY, {'query': 'SELECT count(cents) FROM t'}).body['error']
+        answer = ask(b, 'POST /_sql', KEY, {'query': 'SELECT count(cents) AS n FROM readable(t)'}).body
         assert (
             answer['rows'] == [{'n': 2}]
             and answer['warnings'][0] == note

@@ -1,4 +1,4 @@
-"""SQL and views on topics whose schemas have several versions: sql.reader.schema, and the warnings without it."""
+"""SQL and views on topics whose schemas have several versions: the latest applies, and sql.reader.schema=writer warns."""
 
 import json
 import random
@@ -12,7 +12,7 @@ from lib.secured import ask
 from lib.views import KEY, WITH_KEY
 
 OPTION = 'sql.reader.schema'
-LATEST = OPTION, 'latest'
+WRITER = OPTION, 'writer'
 OLD = record(('cents', 'int'), ('shop', 'string'))
 NEW = record(('store', 'string'), ('cents', 'long'), ('currency', 'string', 'EUR'), ('note', ['null', 'string'], None))
 NEW['fields'][0]['aliases'] = ['shop']
@@ -53,40 +53,52 @@ def select(b, query, **more):
     return [tuple(row.values()) for row in body['rows']], ' '.join(body.get('warnings', []))
 
 
+def refusal(b, query):
+    return asking.sql(b, query, KEY).body['error']
+
+
 def set_option(b, topic, value):
     c = raw.Connection(b.kafka)
     assert options.alter(c, options.TOPIC, topic, {OPTION: value})[0] == 0
     until(lambda: options.values(c, options.TOPIC, topic)[OPTION] == value)
 
 
-@pytest.mark.parametrize('strict', [False, True])
-def test_defaults_and_aliases_apply_or_warn(b, strict):
-    payments(b, t := f'pay{strict:d}')
+def test_defaults_and_aliases_apply(b):
+    payments(b, 'pay')
     sums = {
-        name: f"SELECT sum(cents) FROM {t} WHERE {name} = '{v}'"
+        name: f"SELECT sum(cents) FROM pay WHERE {name} = '{v}'"
         for name, v in [('currency', 'EUR'), ('store', 'north')]
     }
+    for query in sums.values():
+        assert select(b, query) == ([(11,)], '')
+    assert 'no record of pay has the field "shop"' in refusal(b, 'SELECT shop FROM pay')
+
+    set_option(b, 'pay', 'writer')
     for name, query in sums.items():
-        rows, warning = select(b, query, strict=strict)
+        rows, warning = select(b, query)
         assert rows == [(1,)] and f'"{name}"' in warning and f'{OPTION}=latest' in warning
     for columns in 'shop', '*', '_decoded_value':
-        assert OPTION in select(b, f'SELECT {columns} FROM {t}', strict=strict)[1]
+        assert OPTION in select(b, f'SELECT {columns} FROM pay')[1]
 
-    assert select(b, f'SELECT sum(cents), count(note), count(*) FROM {t}', strict=strict) == ([(11, 0, 2)], '')
-    assert select(b, f'{sums["store"]} AND _offset > 0', strict=strict) == ([(1,)], '')
+    assert select(b, 'SELECT sum(cents), count(note), count(*) FROM pay') == ([(11, 0, 2)], '')
+    assert select(b, f'{sums["store"]} AND _offset > 0') == ([(1,)], '')
 
-    set_option(b, t, 'latest')
-    for query in sums.values():
-        assert select(b, query, strict=strict) == ([(11,)], '')
-    assert 'No record' in select(b, f'SELECT shop FROM {t}', strict=strict)[1]
+
+def found(b, topic, query):
+    answer = ask(b, f'POST /{topic}/_search', KEY, {'size': 0, 'track_total_hits': True, 'query': query}).body
+    return answer['hits']['total']['value'], 'counted_by_index' in answer['_chronik']
 
 
 def notes_of(b, topic, **search):
     return ' '.join(ask(b, f'POST /{topic}/_search', KEY, {'size': 0, **search}).body['_chronik'].get('notes', []))
 
 
-def test_a_search_warns_of_a_changed_field_that_it_names(b):
-    payments(b, 'searched', LATEST)
+def test_a_search_applies_the_latest_version_to_the_fields_that_it_names(b):
+    payments(b, 'searched')
+    for term in {'currency.keyword': 'EUR'}, {'store': 'north'}:
+        assert found(b, 'searched', {'term': term})[0] == 2 and notes_of(b, 'searched', query={'term': term}) == ''
+
+    set_option(b, 'searched', 'writer')
     assert 'changes the field "currency"' in notes_of(b, 'searched', query={'term': {'currency.keyword': 'EUR'}})
     assert 'changes the field "store"' in notes_of(b, 'searched', aggs={'s': {'terms': {'field': 'store'}}})
     assert notes_of(b, 'searched', query={'plain': 'north'}, aggs={'s': {'sum': {'field': 'cents'}}}) == ''
@@ -97,7 +109,7 @@ def test_an_alias_beats_a_reused_name(b):
     second['fields'][0]['aliases'] = ['price']
     third = {**second, 'fields': [*second['fields'], {'name': 'shop', 'type': 'string', 'default': ''}]}
     ids = [add(b, 'reused-value', schema) for schema in (record(('price', 'int')), second, third)]
-    send(b, 'reused', [framed(ids[0], raw.varint(100)), framed(ids[1], raw.varint(200) + raw.varint(2))])
+    send(b, 'reused', [framed(ids[0], raw.varint(100)), framed(ids[1], raw.varint(200) + raw.varint(2))], WRITER)
     assert 'changes the field "price"' in select(b, 'SELECT price FROM reused')[1]
 
     set_option(b, 'reused', 'latest')
@@ -110,8 +122,11 @@ def test_only_changed_nested_fields_warn(b):
         for row in (OLD, NEW)
     )
     send(b, 'cdc', [framed(old, b'\0\2' + PAYMENT)])
+    assert select(b, 'SELECT after.currency, before.note FROM cdc') == ([('EUR', None)], '')
+
+    set_option(b, 'cdc', 'writer')
     assert select(b, 'SELECT after.cents FROM cdc') == ([(10,)], '')
-    assert 'changes the field "after.currency"' in select(b, 'SELECT after.currency FROM cdc')[1]
+    assert 'changes the field "after.shop"' in select(b, 'SELECT after.shop FROM cdc')[1]
 
 
 def test_an_index_hides_neither_a_default_nor_the_warning(b):
@@ -128,35 +143,38 @@ def test_an_index_hides_neither_a_default_nor_the_warning(b):
     payments(b, 'indexed')
 
     query = "SELECT count(*) FROM indexed WHERE currency = 'EUR' AND _offset < 900"
-    assert OPTION in select(b, query)[1]
     early = {'bool': {'filter': [{'term': {'currency': 'EUR'}}, {'range': {'offset': {'lt': 900}}}]}}
-    assert OPTION in notes_of(b, 'indexed', query=early)
-    set_option(b, 'indexed', 'latest')
-    assert select(b, query) == ([(900,)], '')
+    assert select(b, query) == ([(900,)], '') and found(b, 'indexed', early) == (900, False)
+    assert found(b, 'indexed', {'term': {'cents': 1}}) == (2401, True), 'an unchanged field keeps its index'
+
+    set_option(b, 'indexed', 'writer')
+    assert OPTION in select(b, query)[1] and OPTION in notes_of(b, 'indexed', query=early)
 
 
 def test_keys_and_subjects_by_record_name(b):
     key, value = add(b, 'named-key', OLD), add(b, 'Refund', record(('n', 'int'), name='Refund'))
     add(b, 'named-key', NEW)
     add(b, 'Refund', record(('n', 'double'), name='Refund'))
-    send(b, 'named', [framed(value, b'\2')], LATEST, key=framed(key, PAYMENT))
-    assert select(b, "SELECT _decoded_key::json ->> 'store', n / 2 FROM named", strict=True) == ([('north', 0.5)], '')
+    send(b, 'named', [framed(value, b'\2')], key=framed(key, PAYMENT))
+    assert select(b, "SELECT _decoded_key::json ->> 'store', n / 2 FROM named") == ([('north', 0.5)], '')
 
 
-def test_a_version_that_cannot_read_a_record_warns(b):
+def test_a_version_that_cannot_read_a_record_fails_the_statement(b):
     add(b, 'unfit-value', record(('cents', 'string'), ('shop', 'string'), ('due', 'int'), ('bad', 'int', 'x')))
-    send(b, 'unfit', [framed(add(b, 'elsewhere', OLD), PAYMENT)], LATEST)
+    send(b, 'unfit', [framed(add(b, 'elsewhere', OLD), PAYMENT)])
     assert select(b, 'SELECT shop FROM unfit') == ([('north',)], '')
-    for name, value in ('cents', 10), ('due', None), ('bad', None):
-        rows, warning = select(b, f'SELECT {name} FROM unfit')
-        assert rows == [(value,)] and 'do not fit a latest version' in warning
+    for name in 'cents', 'due', 'bad':
+        assert f'do not fit the latest version in the field "{name}"' in refusal(b, f'SELECT {name} FROM unfit')
+
+    set_option(b, 'unfit', 'writer')
+    assert select(b, 'SELECT cents FROM unfit')[0] == [(10,)]
 
 
 def test_a_view_keeps_the_option_of_its_creation(b):
-    old, query = payments(b, 'sales'), 'SELECT currency FROM sales WHERE cents = 10'
+    old, query = payments(b, 'sales', WRITER), 'SELECT currency FROM sales WHERE cents = 10'
     views.create(b, 'as_written', query)
     set_option(b, 'sales', 'latest')
-    views.create(b, 'resolved', query, "strict='true'")
+    views.create(b, 'resolved', query)
 
     for count, value in (2, 'latest'), (3, 'writer'):
         set_option(b, 'sales', value)
@@ -183,7 +201,7 @@ def test_windows_find_a_renamed_time(b):
     old, new = add(b, 'timed-value', record(('at', 'long'))), record(('ts', 'long'))
     new['fields'][0]['aliases'] = ['at']
     add(b, 'timed-value', new)
-    send(b, 'timed', [framed(old, raw.varint(views.now_ms() - 600000))], LATEST)
+    send(b, 'timed', [framed(old, raw.varint(views.now_ms() - 600000))])
     views.create(b, 'counted', "SELECT count(*) AS n FROM tumble(timed, ts, '1m') GROUP BY window_start")
     views.expect(b, 'counted', [{'n': 1}])
 
@@ -219,7 +237,6 @@ def test_a_view_follows_renamed_fields(b, kind, reader):
     selects = {
         'sums': f"SELECT sum(sale.amount) AS n FROM tumble({t}, at, '1s') GROUP BY window_end",
         'rows': f"SELECT sale.amount AS n FROM {t} WHERE sale.state = 'open'",
-        'both': f'SELECT coalesce(sale.amount, 0) + coalesce(deal.sum, 0) AS n FROM {t}',
         'whole': f'SELECT * FROM {t} WHERE at > 0',
     }
     old = add(b, f'{t}-value', schema(*OLD_NAMES))
@@ -230,13 +247,13 @@ def test_a_view_follows_renamed_fields(b, kind, reader):
 
     new = add(b, f'{t}-value', schema(*NEW_NAMES))
     send(b, t, [framed(new, value(start + ms)) for ms in (1000, 2000, 3000)])
-    for view in 'sums', 'rows', 'both':
+    for view in 'sums', 'rows':
         views.expect(b, f'{t}_{view}', [{'n': 10}] * 4)
     assert select(b, f'SELECT count(*) FROM {t}_sums, {t}_rows') == ([(16,)], '')
     until(lambda: 'newest records lack' in select(b, f'SELECT count(*) FROM {t}_whole')[1])
 
     send(b, t, [framed(old, value(start + 4000))])
-    for view in 'sums', 'rows', 'both':
+    for view in 'sums', 'rows':
         views.expect(b, f'{t}_{view}', [{'n': 10}] * 5)
     for view in selects:
         views.sql(b, f'DROP MATERIALIZED VIEW {t}_{view}')
@@ -261,21 +278,38 @@ def test_values_without_an_id_warn_of_another_encoding(b, t):
     assert select(b, f'SELECT a, b FROM {t}') == ([(1, 2)], '')
 
     add(b, t, new)
-    rows, warning = select(b, f'SELECT a, b FROM {t}')
-    assert (rows != [(1, 2)]) == ('differ in their encoding' in warning) == warns
+    rows, warning = select(b, f"SELECT v ->> 'a' AS a, v ->> 'b' AS b FROM (SELECT _decoded_value::json v FROM {t})")
+    assert (rows != [('1', '2')]) == ('differ in their encoding' in warning) == warns
     assert ('differ in their encoding' in str(ask(b, f'GET /{t}/_search', KEY).body)) == warns
 
 
 @pytest.mark.skipif(setups.NAME != 'single', reason='it starts its own node')
-def test_the_last_release_goes_on_with_the_option_and_its_views(d):
-    with Daemon(d, *WITH_KEY) as b:
-        old = payments(b, 't', LATEST)
-        views.create(b, 'v', 'SELECT currency FROM t')
-        views.expect(b, 'v', [{'currency': 'EUR'}] * 2)
-        assert b.stop() == 0
+def test_the_views_of_the_last_release_keep_their_decoding(d):
+    day = {'type': 'int', 'connect.name': 'io.debezium.time.Date'}
+    due = {'type': 'int32', 'name': 'org.apache.kafka.connect.data.Date', 'field': 'due'}
+    wrapped = json.dumps({'schema': {'type': 'struct', 'fields': [due]}, 'payload': {'due': 1}}).encode()
+    selects = {
+        'SELECT currency AS x FROM t WHERE cents = 10': (None, 'EUR'),
+        'SELECT born AS x FROM people': (1, '1970-01-02'),
+        'SELECT payload.due AS x FROM wrapped': (1, '1970-01-02'),
+    }
+
+    def add_records(b):
+        payments(b, 't')
+        send(b, 'people', [framed(add(b, 'people-value', record(('born', day))), b'\2')])
+        send(b, 'wrapped', [wrapped])
 
     command = [releases.built(releases.LAST), 'start', '-d', d, '--bind=127.0.0.1', '--http-port=0']
     with Daemon(d, *WITH_KEY, command=command) as b:
-        send(b, 't', [framed(old, PAYMENT)])
-        assert select(b, 'SELECT count(currency) FROM t') == ([(3,)], '')
-        views.expect(b, 'v', [{'currency': 'EUR'}] * 3)
+        add_records(b)
+        for n, query in enumerate(selects):
+            views.create(b, f'old{n}', query)
+            until(lambda n=n: views.rows(b, f'old{n}'))
+        assert b.stop() == 0
+
+    with Daemon(d, *WITH_KEY) as b:
+        add_records(b)
+        for n, (query, (pinned, now)) in enumerate(selects.items()):
+            views.create(b, f'new{n}', query)
+            views.expect(b, f'old{n}', [{'x': pinned}] * 2)
+            views.expect(b, f'new{n}', [{'x': now}] * 2)

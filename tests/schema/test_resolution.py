@@ -6,6 +6,7 @@ import decimal
 import io
 import itertools
 import json
+import re
 
 import pytest
 from protoc import compiled, pool_of
@@ -53,7 +54,10 @@ def comparable(v):
 
 
 def select(b, column, topic):
-    status, body, _ = asking.sql(b, f'SELECT {column} AS x FROM {topic} ORDER BY _offset', KEY, dialect='postgres')
+    status, body, _ = asking.sql(b, f'SELECT {column} AS x FROM {topic} ORDER BY _offset', KEY)
+    if 'no record of' in body.get('error', ''):
+        return None, 'no such field'
+
     assert status == 200, body
     return comparable([row['x'] for row in body['rows']]), ' '.join(body.get('warnings', []))
 
@@ -63,8 +67,8 @@ def compare(b, kind, versions, payloads, expected, fields):
     t, c, indexes = next(names), raw.Connection(b.kafka), b'\0' * (kind == 'PROTOBUF')
     old, _ = (register(b, t, version, kind) for version in versions)
     values = [framed(old, indexes + p) for p in payloads]
-    asking.fill(c, t, values)
-    asking.fill(c, f'{t}_latest', values, **{'sql.reader.schema': 'latest'})
+    asking.fill(c, t, values, **{'sql.reader.schema': 'writer'})
+    asking.fill(c, f'{t}_latest', values)
     asking.fill(c, f'{t}_bare', payloads, **{'value.schema': t})
     c.close()
 
@@ -73,11 +77,14 @@ def compare(b, kind, versions, payloads, expected, fields):
         '_decoded_value::json': expected,
         **{f: [r.get(f) for r in expected] for f in fields},
     }.items():
+        if kind == 'PROTOBUF' and any(isinstance(x, str) for x in wanted):  # An unknown enum is a text too.
+            wanted = [str(x) if isinstance(x, int) else x for x in wanted]
         found, warning = select(b, column, f'{t}_latest')
-        assert found == wanted and 'schema' not in warning, (column, versions)
+        is_dropped = found is None and not re.search(rf'"name": "{column}"|\b{column} =', versions[1])
+        assert is_dropped or (found == wanted and 'schema' not in warning), (column, versions)
 
         found, warning = select(b, column, t)
-        assert found == wanted or 'sql.reader.schema=latest' in warning, (column, versions)
+        assert found in (wanted, None) or 'sql.reader.schema=latest' in warning, (column, versions)
         assert column != 'kept' or not warning, versions
 
     found, warning = select(b, 'TRY_CAST(_decoded_value AS json)', f'{t}_bare')

@@ -1,6 +1,5 @@
 """_value of Avro and Protobuf records, and the records that a pushed-down condition cannot read."""
 
-import base64
 import json
 import random
 
@@ -42,8 +41,7 @@ def select(b, query, **more):
     return [tuple(row.values()) for row in body['rows']], ' '.join(body['warnings'])
 
 
-@pytest.mark.parametrize('dialect', ['released', 'postgres'])
-def test_match_finds_what_a_search_finds(b, dialect):
+def test_match_finds_what_a_search_finds(b):
     for word, count in ('warn', 3), ('done', 7), ('timeout', 3), ('level', 0):
         assert ask(b, 'POST /logs/_count', KEY, {'query': {'match': {'value': word}}}).body['count'] == count
         for query in (
@@ -57,9 +55,9 @@ def test_match_finds_what_a_search_finds(b, dialect):
             "SELECT count(*) FROM (SELECT 1 FROM logs GROUP BY _value, _offset HAVING _value MATCH '{}')",
             "SELECT count(*) FROM (SELECT _value FROM logs GROUP BY _value, _offset) WHERE _value MATCH '{}'",
         ):
-            assert select(b, query.format(word), dialect=dialect) == ([(count,)], ''), query
+            assert select(b, query.format(word)) == ([(count,)], ''), query
 
-    (value,), *_ = select(b, "SELECT _value FROM logs WHERE _value MATCH 'warn'", dialect=dialect)[0]
+    (value,), *_ = select(b, "SELECT _value FROM logs WHERE _value MATCH 'warn'")[0]
     assert value.endswith('caused by timeout') and value.startswith('\0')
 
 
@@ -69,31 +67,30 @@ def test_match_sees_the_names_of_protobufs_enums(b):
     assert select(b, "SELECT _offset FROM protos WHERE _value MATCH 'warn'") == ([(0,)], '')
 
 
-def test_patterns_and_json_functions_keep_the_bytes_and_warn(b):
+def test_patterns_and_json_functions_refuse_the_stored_bytes(b):
     send(b, 'plain', [b'{"level":"WARN"}'])
     send(b, 'framed', [framed(register(b, 'framed-value', '{"type":"object"}', 'JSON'), b'{"level":"WARN"}')])
     for query, count in (
-        ("SELECT count(*) FROM {} WHERE _value LIKE '%warn%'", 0),
-        ("SELECT count(*) FROM {} WHERE decode_utf8(_value) ~ 'slow'", 3),
-        ("SELECT count(*) FROM (SELECT _value AS v FROM {}) WHERE v GLOB '*WARN*'", 0),
-        ("SELECT count(json_extract_string(_value, 'level')) FROM {}", 0),
-        ("SELECT count(*) FROM (SELECT _value FROM {0} UNION SELECT _value FROM {0}) WHERE _value MATCH 'warn'", 0),
+        ("SELECT count(*) FROM {} WHERE _value ILIKE '%warn%'", 1),
+        ("SELECT count(*) FROM {} WHERE decode_utf8(_value) ~ 'slow'", 0),
+        ("SELECT count(*) FROM (SELECT _value AS v FROM {}) WHERE v GLOB '*WARN*'", 1),
+        ("SELECT count(json_extract_string(_value, 'level')) FROM {}", 1),
+        ("SELECT count(*) FROM (SELECT _value FROM {0} UNION SELECT _value FROM {0}) WHERE _value MATCH 'warn'", 1),
     ):
-        rows, warning = select(b, query.format('logs'))
-        assert rows == [(count,)] and STORED_BYTES in warning, query
+        assert 'Write _decoded_value' in asking.sql(b, query.format('logs'), KEY).body['error'], query
         for topic in 'plain', 'framed':
-            assert STORED_BYTES not in select(b, query.format(topic))[1], query
+            assert select(b, query.format(topic))[0] == [(count,)], query
 
     for condition in "hex(_value) LIKE '00%'", 'length(_value) > 0', "_decoded_value LIKE '%level%'":
         assert select(b, f'SELECT count(*) FROM logs WHERE {condition}') == ([(10,)], '')
 
 
-def test_views_match_the_decoded_record_and_warn_of_patterns(b):
+def test_views_match_the_decoded_record_and_pause_at_patterns(b):
     views.create(b, 'matched', "SELECT _offset AS n FROM logs WHERE _value MATCH 'warn'")
     views.expect(b, 'matched', [{'n': n} for n in range(3)])
 
     views.create(b, 'liked', "SELECT _offset AS n FROM logs WHERE _value LIKE '%warn%'")
-    until(lambda: STORED_BYTES in select(b, 'SHOW VIEWS')[1])
+    assert STORED_BYTES in views.reason(b, 'liked')
 
 
 UNREADABLE = [b'{"level":"error","ratio":NaN}', b'Traceback', b'', framed(9999, b'\2')]
@@ -102,12 +99,12 @@ UNREADABLE = [b'{"level":"error","ratio":NaN}', b'Traceback', b'', framed(9999, 
 def test_a_view_counts_the_unreadable_records_that_its_condition_drops(b):
     send(b, 'mixed', [b'{"level":"error"}', *UNREADABLE, *[b'{"level":"info"}'] * 300])
     for n, condition in enumerate(("level = 'error'", "level LIKE 'error'", "_value MATCH 'error' AND level > ''")):
-        views.create(b, name := f'errors{n}', f'SELECT level FROM mixed WHERE {condition}')
+        views.create(b, name := f'errors{n}', f'SELECT level FROM mixed WHERE {condition}', "unreadable='null'")
         views.expect(b, name, [{'level': 'error'}])
         until(lambda: views.shown(b, name)['unreadable'] == len(UNREADABLE), condition)
 
 
-def test_an_equality_keeps_the_count_of_unreadable_values_with_an_index_and_without(b):
+def test_an_equality_meets_unreadable_values_with_an_index_and_without(b):
     rng = random.Random(1)
     for topic, configs in ('scanned', []), ('indexed', [('searchable', 'true')]):
         send(b, topic, [b'{"level":"error"}'], *configs)
@@ -118,10 +115,11 @@ def test_an_equality_keeps_the_count_of_unreadable_values_with_an_index_and_with
 
     def records_read(topic):
         before = metric(b, 'chronik_sql_records_total')
-        answer = select(b, f"SELECT count(*) FROM {topic} WHERE level = 'error'")
+        answer = select(b, f"SELECT count(*) FROM readable({topic}) WHERE level = 'error'")
         read = metric(b, 'chronik_sql_records_total') - before
-        assert answer == select(b, f"SELECT count(*) FROM {topic} WHERE level LIKE 'error'")
-        assert answer[0] == [(1,)] and f'not JSON: {len(UNREADABLE)}.' in answer[1]
+        assert answer == select(b, f"SELECT count(*) FROM readable({topic}) WHERE level LIKE 'error'")
+        assert answer[0] == [(1,)]
+        assert 'offset 1001' in asking.sql(b, f"SELECT 1 FROM {topic} WHERE level = 'error'", KEY).body['error']
         return read
 
     records_read('scanned')
@@ -129,20 +127,14 @@ def test_an_equality_keeps_the_count_of_unreadable_values_with_an_index_and_with
         until(lambda: records_read('indexed') < 6000, 'the index skips nothing')
 
 
-def test_an_error_about_debeziums_days_names_the_option(b):
+def test_debeziums_days_are_dates(b):
     day = {'type': 'int', 'connect.name': 'io.debezium.time.Date'}
     schema = register(b, 'people-value', json.dumps(record(('born', day))))
-    query = "SELECT count(*) FROM {} WHERE born > DATE '2000-01-01'"
     send(b, 'people', [framed(schema, raw.varint(12000))])
-    assert asking.sql(b, query.format('people'), KEY).body['error'].endswith('set schema.logical.types=all')
+    assert select(b, "SELECT born FROM people WHERE born > DATE '2000-01-01'") == ([('2002-11-09',)], '')
 
-    rows, warning = select(b, "SELECT count(*) FROM people WHERE to_timestamp(born) > DATE '2000-01-01'")
-    assert rows == [(0,)] and "DATE '1970-01-01' + x" in warning and 'schema.logical.types=all' in warning
-    assert select(b, "SELECT count(*) FROM people WHERE DATE '1970-01-01' + born > DATE '2000-01-01'") == ([(1,)], '')
-    assert select(b, 'SELECT count(to_timestamp(born * 86400)), count(to_timestamp(0)) FROM people') == ([(1, 1)], '')
-
-    send(b, 'converted', [framed(schema, raw.varint(12000))], ('schema.logical.types', 'all'))
-    assert select(b, query.format('converted')) == ([(1,)], '')
+    send(b, 'stored', [framed(schema, raw.varint(12000))], ('schema.logical.types', 'standard'))
+    assert select(b, "SELECT born, DATE '1970-01-01' + born FROM stored") == ([(12000, '2002-11-09')], '')
 
 
 def test_a_member_in_the_payload_of_connects_envelope_warns(b):
@@ -153,25 +145,3 @@ def test_a_member_in_the_payload_of_connects_envelope_warns(b):
     assert rows == [(None,)] and "x -> 'payload' ->> 'name'" in warning
     assert select(b, query.format("->> 'other'")) == ([(None,)], '')
     assert select(b, query.format("-> 'payload' ->> 'id' = '7'"))[1] == ''
-
-
-def test_debeziums_decimals_of_any_scale_warn(b):
-    fields = [{'type': 'int32', 'field': 'scale'}, {'type': 'bytes', 'field': 'value'}]
-    total = {'type': 'struct', 'fields': fields, 'name': 'io.debezium.data.VariableScaleDecimal', 'field': 'total'}
-    value = {'schema': {'type': 'struct', 'fields': [total]}, 'payload': {'total': {'scale': 2, 'value': 'BNI='}}}
-    send(b, 'any_scale', [json.dumps(value).encode()])
-
-    assert 'decimal.handling.mode=string' in select(b, 'SELECT max(payload.total.value) FROM any_scale')[1]
-    assert select(b, 'SELECT max(payload.total.scale) FROM any_scale') == ([(2,)], '')
-
-
-def test_decimals_in_connects_envelope_warn(b):
-    total = {'type': 'bytes', 'name': 'org.apache.kafka.connect.data.Decimal', 'field': 'total'}
-    after = {'type': 'struct', 'fields': [total, {'type': 'string', 'field': 'shop'}], 'field': 'after'}
-    for topic, value in ('base64', base64.b64encode(b'\4\xd2').decode()), ('numeric', 12.34):
-        payload = {'after': {'total': value, 'shop': 'north'}}
-        send(b, topic, [json.dumps({'schema': {'type': 'struct', 'fields': [after]}, 'payload': payload}).encode()])
-        assert select(b, f'SELECT max(payload.after.shop) FROM {topic}') == ([('north',)], '')
-
-        rows, warning = select(b, f'SELECT max(payload.after.total) FROM {topic}')
-        assert rows == [(value,)] and ('decimal.format=NUMERIC' in warning) == (topic == 'base64')

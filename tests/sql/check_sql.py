@@ -36,9 +36,9 @@ def test_the_manuals_ten_questions(d):
     ]
     answers = [
         [
-            (0, 0, T, 'order-4711', 'new', 30, '["tea"]'),
-            (0, 1, T, 'order-4712', 'new', 12.5, '["tea"]'),
-            (0, 2, T, 'order-4711', 'paid', 30, '["tea", "cup"]'),
+            (0, 0, T, 'order-4711', 'new', 30, ['tea']),
+            (0, 1, T, 'order-4712', 'new', 12.5, ['tea']),
+            (0, 2, T, 'order-4711', 'paid', 30, ['tea', 'cup']),
         ],
         [('error', 3), ('info', 1)],
         [(iso(T), 'new'), (iso(T), 'paid')],
@@ -121,7 +121,7 @@ def test_routes(d):
         assert sql(b, 'SELECT n FROM app_logs LIMIT 1100', limit=5).body['row_count'] == 5
         assert sql(b, 'SELECT * FROM (SELECT n FROM app_logs LIMIT 1100)').body['truncated']
         assert '15 MiB' in sql(b, 'SELECT zeroblob(1000000) FROM app_logs LIMIT 20').body['error']
-        assert 'absent' in ask(b, 'POST /_sql', body='SELECT max(absent) FROM app_logs').body['warnings'][0]
+        assert 'absent' in ask(b, 'POST /_sql', body='SELECT max(absent) FROM app_logs').body['error']
         assert rows(b, 'SELECT ?, ?, ?, ?, ?', params=[2**63 - 1, 0.1, "'é", True, None]) == [
             (2**63 - 1, 0.1, "'é", 1, None)
         ]
@@ -207,8 +207,8 @@ def test_streams(d):
                 .splitlines()[1]
                 == line
             )
-        a = get('SELECT absent FROM t WHERE n < 0', format='csv')
-        assert a.body == b'absent\r\n' and get('SELECT 1 + 1 AS n').body['rows'] == [{'n': 2}]
+        a = get('SELECT n FROM t WHERE n < 0', format='csv')
+        assert a.body == b'n\r\n' and get('SELECT 1 + 1 AS n').body['rows'] == [{'n': 2}]
         for query, more, word in (
             ('DROP MATERIALIZED VIEW t', {}, 'POST'),
             ('SELECT 1', {'format': 'cvs'}, 'ndjson'),
@@ -265,26 +265,23 @@ def test_ndjson_has_the_fields_of_each_record(d):
             assert lines(query) == [{name: None for r in records for name in r} | {'id': 3}], query
 
 
-def test_dialects(d):
-    """The members are Q38's three differences: LIKE, NULL's place, and types in JSON."""
+def test_one_dialect(d):
+    """The members show LIKE, NULL's place, and types in JSON. A removed option takes only what is now the rule."""
     query = "SELECT (SELECT count(*) FROM t WHERE s LIKE 'a') AS likes, s, b, o FROM t ORDER BY s LIMIT 1"
-    released, postgres = {'likes': 1, 's': None, 'b': 1, 'o': '[1]'}, {'likes': 0, 's': 'A', 'b': False, 'o': {'k': 2}}
-    typed = {**released, 'b': True, 'o': [1]}
-    for default, answer in ('released', released), ('postgres', postgres):
-        with Daemon(f'{d}/{default}', '--sql-dialect', default) as b:
-            if sql(b, 'SELECT 1').status == 501:
-                pytest.skip('SQL is not built in')
-            fill(raw.Connection(b.kafka), 't', [{'s': 'A', 'b': False, 'o': {'k': 2}}, {'b': True, 'o': [1]}])
-            for more, row in (
-                ({}, answer),
-                ({'dialect': 'postgres'}, postgres),
-                ({'dialect': 'released'}, released),
-                ({'dialect': 'released', 'typed': True}, typed),
-            ):
-                assert json.dumps(sql(b, query, **more).body['rows']) == json.dumps([row]), (default, more)
-            assert sql(b, query, dialect='released', format='ndjson').body == b'{"likes":1,"s":null,"b":true,"o":[1]}\n'
-            assert sql(b, query, dialect='released', format='csv').body.splitlines()[1] == b'1,,true,[1]'
-            assert sql(b, query, dialect='mysql').status == 400
+    wanted = json.dumps([{'likes': 0, 's': 'A', 'b': False, 'o': {'k': 2}}])
+    with Daemon(f'{d}/data', '--sql-dialect', 'postgres', '--sql-strict', 'true') as b:
+        if sql(b, 'SELECT 1').status == 501:
+            pytest.skip('SQL is not built in')
+        fill(raw.Connection(b.kafka), 't', [{'s': 'A', 'b': False, 'o': {'k': 2}}, {'b': True, 'o': [1]}])
+
+        for more in {}, {'dialect': 'postgres', 'strict': True, 'typed': True}:
+            assert json.dumps(sql(b, query, **more).body['rows']) == wanted, more
+        for more in {'dialect': 'released'}, {'dialect': 'mysql'}, {'strict': False}, {'typed': False}:
+            assert 'one dialect' in sql(b, query, **more).body['error'], more
+
+    for option in '--sql-dialect=released', '--sql-strict=false':
+        with pytest.raises(RuntimeError, match='one dialect'), Daemon(f'{d}/other', option):
+            pass
 
 
 def test_mistakes_are_named(d):
@@ -300,5 +297,6 @@ def test_mistakes_are_named(d):
         a = sql(b, "SELECT n FROM t WHERE _timestamp > '5' AND n = 7.0 AND s = '7' AND CAST(s AS INTEGER) < 500").body
         assert a['rows'] and not a['warnings'], a
         assert 'double quotes' in sql(b, 'SELECT order FROM t').body['error']
-        a = sql(b, 'SELECT "a\r\nb: c" FROM t', {'Accept': 'text/csv'})
+        fill(raw.Connection(b.kafka), 'odd', [{'a\r\nb: c': 'x'}])
+        a = sql(b, 'SELECT "a\r\nb: c" = 1 FROM odd', {'Accept': 'text/csv'})
         assert 'a\r\nb: c' in json.loads(a.headers['Chronik-Warning'])

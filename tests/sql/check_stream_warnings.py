@@ -10,7 +10,7 @@ from lib.asking import fill
 from lib.secured import ask
 
 ROWS = 400
-QUERY = "SELECT n, repeat('x', 2000) AS pad FROM t"
+QUERY = "SELECT n, repeat('x', 2000) AS pad, n = 0 AS is_first FROM t"
 
 
 def stream(b, parameters):
@@ -20,7 +20,7 @@ def stream(b, parameters):
 
 
 def fill_with_a_bad_end(b):
-    fill(raw.Connection(b.kafka), 't', [{'n': n} for n in range(ROWS - 1)] + [b'no JSON'])
+    fill(raw.Connection(b.kafka), 't', [{'n': n} for n in range(ROWS - 1)] + [{'n': 'no number'}])
 
 
 def test_warnings_are_headers(d):
@@ -32,7 +32,7 @@ def test_warnings_are_headers(d):
         fill_with_a_bad_end(b)
         for form, count in ('csv', ROWS + 1), ('ndjson', ROWS):
             headers, lines = stream(b, f'format={form}')
-            assert 'not JSON: 1' in headers['Chronik-Warning'] and len(lines) == count
+            assert 'has other values too' in headers['Chronik-Warning'] and len(lines) == count
             assert stream(b, f'format={form}&limit=300')[0]['Chronik-Truncated'] == 'true'
 
 
@@ -45,8 +45,6 @@ def test_rows_that_cannot_wait_name_the_summary(d):
 
             headers, (*rows, last) = stream(b, f'format={form}&summary=true')
             assert rows == lines and 'Chronik-Warning' not in headers
-            assert json.loads(last) == {
-                'row_count': ROWS,
-                'truncated': False,
-                'warnings': ['Values of t that are not JSON: 1. Their fields are NULL.'],
-            }
+            summary = json.loads(last)
+            assert 'has other values too' in summary.pop('warnings')[0]
+            assert summary == {'row_count': ROWS, 'truncated': False}

@@ -5,14 +5,13 @@ import contextlib
 import datetime
 import http.client
 import itertools
-import json
 import random
 import re
 
-import forms
 import records
 import statements
 import truth
+from engine import parsed
 from port import PORT, Session
 from postgres import Refused
 
@@ -26,11 +25,6 @@ VIEWS_AT_ONCE = 20
 BATCHED = b'{"batched":"2020-01-01T00:00:00Z",'  # puts all records into one window
 
 
-def is_strict(seed):
-    """Such a broker has the option sql.strict."""
-    return seed % 4 == 2
-
-
 def of_port(kind, text):
     """Returns the port's text as the engine's JSON would have it."""
     if text is None or kind in ('text', 'date', 'day', 'tsz', 'ts', 'iv', 'time'):
@@ -39,21 +33,18 @@ def of_port(kind, text):
         return {'t': True, 'f': False}.get(text, text)
     try:
         return (
-            (truth.instant(text) - truth.EPOCH) / datetime.timedelta(milliseconds=1)
-            if kind == 'ms'
-            else json.loads(text)
+            (truth.instant(text) - truth.EPOCH) / datetime.timedelta(milliseconds=1) if kind == 'ms' else parsed(text)
         )
     except ValueError:
         return text
 
 
 class Doors:
-    """Each door returns the rows and the warnings, or raises Refused."""
+    """Each door returns the rows, or raises Refused."""
 
     def __init__(self, broker, tables, seed):
         self.broker, self.session = broker, Session(broker, password=KEY['X-API-Key'])
         self.views, self.numbers = {}, itertools.count()
-        self.is_strict = is_strict(seed)
         with contextlib.closing(raw.Connection(broker.kafka)) as c:
             fill(c, 'tick', [(None, {}, 1000)], **{'retention.ms': '-1'})
             for topic, rows in tables.items():
@@ -67,25 +58,18 @@ class Doors:
                     ]
                     assert not own or c.produce(topic, batch(own), partition)[0] == 0
 
-    def response(self, query, **more):
+    def body(self, query, **more):
         answer = sql(self.broker, query, KEY, limit=10**6, **more)
         if answer.status != 200:
             raise Refused(answer.status, answer.body['error'])
-        return answer
-
-    def body(self, query, **more):
-        return self.response(query, **more).body
+        return answer.body
 
     def json(self, case):
-        body = self.body(case.ours, dialect=case.dialect)
-        return [list(row.values()) for row in body['rows']], body.get('warnings')
+        return [list(row.values()) for row in self.body(case.ours, loads=parsed)['rows']]
 
     def ndjson(self, case):
         try:
-            answer = self.response(case.ours, dialect=case.dialect, format='ndjson')
-            return [list(json.loads(line).values()) for line in answer.body.splitlines()], answer.headers.get_all(
-                'Chronik-Warning'
-            )
+            return [list(parsed(line).values()) for line in self.body(case.ours, format='ndjson').splitlines()]
         except http.client.IncompleteRead as error:
             raise Refused(200, 'the stream has failed') from error
 
@@ -93,20 +77,19 @@ class Doors:
         answer = self.session.ask(case.ours)
         if answer.error:
             raise Refused(*answer.error)
-        return [list(map(of_port, case.kinds, row)) for row in answer.rows], answer.warnings
+        return [list(map(of_port, case.kinds, row)) for row in answer.rows]
 
     def create_view(self, case, count):
-        """A filter of one topic gets no window. Any other statement reads each topic as one window, or else stands beside one.
+        """A filter of one topic gets no window. Any other statement reads each topic as one window if a view may,
+        or else stands beside one.
         Returns the view's name, and whether it is such a filter."""
         create = f'CREATE MATERIALIZED VIEW {(name := f"v{next(self.numbers)}")} WITH ({AT_ONCE}) AS '
         windowed, topics = re.subn(r'\b(orders|events|users) (t\d+)', r"tumble(\1, batched, '1h') \2", case.ours)
-        if count > 0 and topics == 1 and sql(self.broker, create + case.ours, KEY, dialect=case.dialect).status == 200:
+        if count > 0 and topics == 1 and sql(self.broker, create + case.ours, KEY).status == 200:
             return name, True
-        self.body(
-            create
-            + (windowed if topics else f"SELECT answer.* FROM ({windowed}) answer, tumble(tick, _timestamp, '1s') w"),
-            dialect=case.dialect,
-        )
+        if not topics or sql(self.broker, create + windowed, KEY).status != 200:
+            beside = f"SELECT answer.* FROM ({case.ours}) answer, tumble(tick, _timestamp, '1s') w"
+            self.body(create + beside)
         return name, False
 
     def prepare_view(self, case, count):
@@ -121,7 +104,7 @@ class Doors:
             return next(row for row in self.body('SHOW VIEWS')['rows'] if row['name'] == name)
 
         def written():
-            return [list(json.loads(row['_value']).values()) for row in self.body(f'SELECT _value FROM {name}')['rows']]
+            return [list(parsed(row['_value']).values()) for row in self.body(f'SELECT _value FROM {name}')['rows']]
 
         name, is_filter = self.views.pop(case.ours, None) or self.create_view(case, count)
         try:
@@ -131,37 +114,25 @@ class Doors:
             )
             if reason := shown()['reason']:
                 raise Refused('paused', reason)
-            return written(), [it for it in self.body('SHOW VIEWS').get('warnings', []) if f' {name} ' in it]
+            return written()
         finally:
             self.body(f'DROP MATERIALIZED VIEW {name}')
 
     def judge(self, door, case, theirs):
-        """Returns the verdict and the door's answer. Only the first door gives objects as text, and a view has no order."""
+        """Returns the verdict and the door's rows. A view has no order."""
         try:
-            ours = self.view(case, len(theirs.promised)) if door == 'view' else getattr(self, door)(case)
+            ours = self.view(case, len(theirs[0])) if door == 'view' else getattr(self, door)(case)
         except Refused as refusal:
-            return truth.REFUSED, refusal.args[1]
-        if door != 'json':
-            case = case._replace(dialect='postgres', ordered=case.ordered and door != 'view')
-        if door == 'view' and not self.is_strict and re.search('has lists|beside an array', str(ours[1])):
-            case = case._replace(theirs=case.theirs + forms.OR_WARNS)  # It keeps the released results of arrays.
-        return truth.verdict_of(case, *ours, theirs), ours
+            return truth.refusal_of(refusal.args[1]), refusal.args[1]
+        return truth.verdict_of(case._replace(ordered=case.ordered and door != 'view'), ours, theirs), ours
 
 
 def doors_for(case):
-    """The port has one dialect, and gives a difference of milliseconds as an interval. A view would run a statement with windows of its own once for each."""
-    return (
-        ['json', 'ndjson']
-        + ['port'] * (case.dialect == 'postgres' and '/* in ms */' not in case.theirs)
-        + ['view'] * (not re.search(r'\b(tumble|hop|session)\(', case.ours))
-    )
+    """A view would run a statement with windows of its own once for each."""
+    return ['json', 'ndjson', 'port'] + ['view'] * (not re.search(r'\b(tumble|hop|session)\(', case.ours))
 
 
-def answer_of(server, doors, case):
-    if doors.is_strict and '/* in ms */' in case.theirs:
-        return None
-    if doors.is_strict:
-        case = case._replace(theirs=case.theirs.replace(forms.DIALECTS[case.dialect]['<desc>'], 'DESC'))
+def answer_of(server, case):
     try:
         return truth.expected(server, case)
     except Refused:
@@ -172,16 +143,16 @@ def report(server, doors, door, tree, case):
     """Returns the shrunk statement and both answers."""
 
     def spelled():
-        return truth.case_of(tree, *case[2:5])
+        return truth.case_of(tree, *case[2:])
 
     statements.shrink(
         tree,
         lambda: (
-            (theirs := answer_of(server, doors, spelled())) is not None
-            and doors.judge(door, spelled(), theirs)[0] in truth.BUGS
+            (theirs := answer_of(server, spelled())) is not None
+            and doors.judge(door, spelled(), theirs)[0] == truth.WRONG
         ),
     )
-    theirs = answer_of(server, doors, spelled())
+    theirs = answer_of(server, spelled())
     return f'{spelled().ours}\n  {door}: {str(doors.judge(door, spelled(), theirs)[1])[:400]}\n  PostgreSQL: {str(theirs)[:400]}'
 
 
@@ -192,30 +163,28 @@ def run(server, folder, seeds, reports=5):
         tables, made = truth.cases(seed)
         truth.define(server, tables)
         with (
-            Daemon(f'{folder}/broker{seed}', *PORT, *WITH_KEY, '--sql-strict', json.dumps(is_strict(seed))) as broker,
+            Daemon(f'{folder}/broker{seed}', *PORT, *WITH_KEY) as broker,
             contextlib.closing((doors := Doors(broker, tables, seed)).session),
         ):
-            answered = [
-                (tree, case, theirs) for tree, case in made if (theirs := answer_of(server, doors, case)) is not None
-            ]
+            answered = [(tree, case, theirs) for tree, case in made if (theirs := answer_of(server, case)) is not None]
             for at, (tree, case, theirs) in enumerate(answered):
                 for _, later, rows in answered[at : at + VIEWS_AT_ONCE] if at % VIEWS_AT_ONCE == 0 else ():
                     if 'view' in doors_for(later):
-                        doors.prepare_view(later, len(rows.promised))
+                        doors.prepare_view(later, len(rows[0]))
                 for door in doors_for(case):
                     verdict, ours = doors.judge(door, case, theirs)
                     counts[door][verdict] += 1
                     if verdict == truth.REFUSED:
                         refusals[door][re.sub(r"'[^']*'|\d+", '…', ours)[:120]] += 1
-                    if verdict in truth.BUGS and counts[door][verdict] <= reports:
+                    if verdict == truth.WRONG and counts[door][verdict] <= reports:
                         print(f'seed {seed}, {verdict}: {report(server, doors, door, tree, case)}', flush=True)
     for door, found in counts.items():
         print(
-            f'{door}: {found.total()} statements; wrong: {found[truth.WRONG]}; silent: {found[truth.SILENT]}; refused: {found[truth.REFUSED]} ({found[truth.REFUSED] / found.total():.2%})'
+            f'{door}: {found.total()} statements; wrong: {found[truth.WRONG]}; refused: {found[truth.REFUSED]} ({found[truth.REFUSED] / found.total():.2%})'
         )
         for message, count in refusals[door].most_common(5):
             print(f'{count:7} refused with: {message}')
     assert all(
-        not found[truth.WRONG] and not found[truth.SILENT] and found[truth.REFUSED] <= REFUSED_MAX[door] * found.total()
+        not found[truth.WRONG] and found[truth.REFUSED] <= REFUSED_MAX[door] * found.total()
         for door, found in counts.items()
     ), dict(counts)

@@ -31,6 +31,20 @@ def sqlite_sources(program):
     return source_ids(program).union(*map(source_ids, re.findall(r'=> (\S*libsqlite3\S*)', loaded)))
 
 
+class Fraction(float):
+    """A number of JSON that keeps its digits."""
+
+    def __init__(self, digits):
+        self.digits = digits
+
+    def __repr__(self):
+        return self.digits
+
+
+def parsed(text):
+    return json.loads(text, parse_float=Fraction)
+
+
 class Engine:
     def __init__(self, program=None):
         self.program = program or PROGRAM
@@ -60,7 +74,7 @@ class Engine:
         self.process.stdin.flush()
         line = self.process.stdout.readline()
         assert line, f'crashed in {query}'
-        return json.loads(line)
+        return parsed(line)
 
     def changed_by_skipping(self, query, answer):
         """Asks again with a host that gives every record, as without an index. Returns that answer if it differs."""

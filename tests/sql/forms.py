@@ -4,8 +4,9 @@ A line is "type: our spelling", and then "=> PostgreSQL's spelling" if that diff
 WORDS. {a,b} is one of these words. In PostgreSQL's spelling, $1 is the first of these parts. A line for T holds for each type of
 SORTABLE, and $T is that type.
 
-PostgreSQL's spelling gives the result that chronik-sql(7) promises. It excuses nothing: truth.py also sends our spelling, and
-demands a warning for each other result. With /* or warns */, the manual promises only the result or a warning.
+A second spelling serves the forms that PostgreSQL lacks. It excuses nothing: truth.py also sends our spelling, and demands
+that result too if PostgreSQL gives one. PostgreSQL has whole fields as bigint, but an undeclared field divides as a decimal.
+So a division has a cast.
 
     int, dec    exact numbers. An int can stand for a dec
     quot        a quotient. Its first 15 digits count, so it is rounded or compared before it is used further
@@ -15,12 +16,11 @@ demands a warning for each other result. With /* or warns */, the manual promise
     day         a field that holds a date
     code        a field that holds 200 in one record, and "200" in the next
     big         an integer that may be beyond 64 bits
+    fine        a decimal that no double holds, or one beside it
     mixed       a field with numbers, texts and booleans. PostgreSQL has its text
     doc, list   a field with an object, or with a list of texts. PostgreSQL has jsonb
     texts, ints an array, or a field with a list. PostgreSQL has text[] and integer[]
     lapse       a field with the text of an interval"""
-
-import re
 
 SORTABLE = ['int', 'dec', 'text', 'bool', 'tsz', 'date', 'ts', 'iv', 'time']
 TEXTS = [
@@ -89,6 +89,21 @@ DECIMALS = [
 ]
 INTEGERS = [0, 1, 1, 2, 2, 3, 4, 5, 7, 9, 10, 12, 100, 200, -1, -7]
 BIG = [1, 2**31, 2**53, 2**53 + 1, 2**63 - 1, 2**63, 2**63 + 1, -(2**63), -(2**63) - 1, 10**25 + 1]
+FINE = [
+    '1',
+    '1.000000000000000001',
+    '1.000000000000000002',
+    '0.999999999999999999',
+    '-1.000000000000000001',
+    '-1',
+    '0.1',
+    '0.100000000000000005',
+    '52.520008333333335',
+    '1.500000000000000000',
+    '9007199254740993.5',
+    '-123456789012345.67',
+    '1.2345678901234567e-2',
+]
 MIXED = ['7', '200', '1.5', 'n/a', 'abc', '', 'true']
 SPANS = [
     '1 hour',
@@ -104,33 +119,6 @@ SPANS = [
     '-1 month 3 days',
     'PT15M',
 ]
-# What PostgreSQL must be told to give the meaning of each dialect.
-DIALECTS = {
-    'postgres': {
-        '<int>': 'bigint',
-        '<cut>': '',
-        '<true>': "'true'",
-        '<like>': 'LIKE',
-        '<ascii>': '',
-        '<asc>': 'NULLS LAST',
-        '<desc>': 'DESC NULLS LAST',
-    },
-    'released': {
-        '<int>': 'integer',
-        '<cut>': 'trunc',
-        '<true>': "'1'",
-        '<like>': 'ILIKE',
-        '<ascii>': 'COLLATE "C"',
-        '<asc>': 'NULLS FIRST',
-        '<desc>': 'DESC NULLS LAST',
-    },
-}
-DIALECTS['unchanged'] = DIALECTS['postgres'] | {'<int>': 'integer', '<asc>': '', '<desc>': 'DESC'}
-OR_WARNS = '/* or warns */'
-
-
-def spelled_out(text, dialect):
-    return re.sub('|'.join(DIALECTS[dialect]), lambda m: DIALECTS[dialect][m[0]], text)
 
 
 def quoted(*texts):
@@ -144,6 +132,7 @@ def signed(numbers):
 LITERALS = {
     'int': signed(INTEGERS),
     'big': [f'CAST({n} AS decimal)' if abs(n) <= 2**63 else f'({n})' for n in BIG],
+    'fine': [f'CAST({n} AS decimal)' for n in FINE],
     'mixed': [(t, f'{t}::text') for t in quoted(*MIXED[:-1])],
     'dec': signed(DECIMALS),
     'text': [(t, f'{t}::text') for t in quoted(*TEXTS)],
@@ -267,15 +256,16 @@ bool: ($T IS $not DISTINCT FROM $T)
 
 int: ($int {+,-,*} $int)
 int: ($int {+,-} $int * $int - $int)
-int: ($int {/,%} $int) => ($1 $2 nullif($3, 0))
-int: mod($int, $int) => mod($1, nullif($2, 0))
+int: ($int::bigint / nullif($int::bigint, 0))
+int: ($int % nullif($int, 0))
+int: mod($int, nullif($int, 0))
 int: (- $int)
 int: abs($int)
 int: ($int {&,|} $int)
 int: ($int {<<,>>} $n)
 int: (~ $int)
 int: {gcd,lcm}($int, $int)
-int: CAST($dec AS {integer,bigint}) => CAST(<cut>($1::numeric) AS $2)
+int: CAST($dec AS {integer,bigint}) => CAST($1::numeric AS $2)
 int: $dec::int
 int: CAST($bool AS integer)
 int: ($bool + $int) => ($1::int::bigint + $2)
@@ -293,12 +283,13 @@ int: ($date - $date)
 int: ($day - $date)
 int: ($date - $day)
 int: ($day - $day)
-int: ($doc ->> 'n') => ($1 ->> 'n')::<int>
+text: ($doc ->> 'n')
 int: CAST($doc ->> 'n' AS integer)
-int: ($doc -> 'l' ->> $n) => ($1 -> 'l' ->> $2)::<int>
+int: ($doc -> 'l' ->> $n)::bigint
+int: (($doc ->> 'n') + $int) => (($1 ->> 'n')::bigint + $2)
 int: json_extract_int($doc, 'n') => ($1 ->> 'n')::int
 int: unicode($text || 'a') => ascii($1 || 'a')
-int: json_extract($doc, '$.l[0]') => ($1 -> 'l' ->> 0)::<int>
+int: json_extract($doc, '$.l[0]') => ($1 -> 'l' ->> 0)::bigint
 int: jsonb_array_length($list)
 int: {json_array_length,cardinality}($list) => jsonb_array_length($2)
 int: array_length(string_to_array($text, $sep), 1)
@@ -306,7 +297,6 @@ int: (ARRAY[$int, $int])[$n]
 int: cardinality(ARRAY[ARRAY[$int, $int], ARRAY[$n, $n]])
 int: (SELECT count(*) FROM generate_series(DATE $dated, '2020-03-01', INTERVAL {'1 month','1 year 2 months','-100 days'}))
 int: unixepoch($tsz) => floor(extract(epoch FROM $1))::bigint
-int: ($ms - $ms) => (extract(epoch FROM $1 - $2) * 1000)::bigint /* in ms */
 
 big: ($big {+,-} $big)
 big: ($big * $n)
@@ -316,7 +306,21 @@ big: {coalesce,greatest,least,nullif}($big, $big)
 bool: ($big $cmp $big)
 bool: ($big $not IN ($big, $big))
 text: CAST($big AS text)
-text: CAST($mixed AS text) => replace($1, 'true', <true>)
+fine: ($fine {+,-} $fine)
+fine: ($fine * {3,0.5,-7})
+fine: ($fine % 0.3)
+fine: {abs,-,floor,ceil}($fine)
+fine: {round,trunc}($fine, {0,2,17})
+fine: CAST($fine AS numeric(38, 17))
+fine: {coalesce,greatest,least,nullif}($fine, $fine)
+fine: CAST(CAST($fine AS numeric(38, 18))::text AS numeric)
+bool: ($fine $cmp $fine)
+bool: ($fine $cmp {1,-1,0.1,1.5})
+bool: ($fine $not BETWEEN $int AND $fine)
+bool: ($fine $not IN ($fine, $fine))
+quot: ($fine / 8)
+big: CAST($fine AS bigint)
+text: CAST($mixed AS text)
 text: $mixed::text
 dec: TRY_CAST($mixed AS decimal) => substring(replace($1, 'true', '1') FROM '^[\d.]+\Z')::numeric
 bool: ($mixed {=,<>} {7,1.5}) => ($1 $2 '$3')
@@ -326,9 +330,8 @@ bool: ($mixed IS $not NULL)
 dec: $int
 dec: ($dec {+,-,*} $dec)
 dec: ($dec {+,-} $dec * $int)
-dec: ($dec % $dec) => ($1 % nullif($2, 0))
-dec: mod($dec, $dec) => mod($1, nullif($2, 0))
-dec: div($dec, $dec) => div($1, nullif($2, 0))
+dec: ($dec % nullif($dec, 0))
+dec: {mod,div}($dec, nullif($dec, 0))
 dec: (- $dec)
 dec: abs($dec)
 dec: {round,trunc,floor,ceil,ceiling,sign}($dec) => $1($2::numeric)
@@ -348,9 +351,9 @@ dec: extract({year,month,day,dow} FROM $day)
 dec: extract({hour,minute,second,epoch} FROM $time)
 dec: extract({year,month,day,hour,minute,second} FROM $iv)
 dec: date_part({'year','hour','dow'}, $tsz) => date_part($1, $2)::numeric
-quot: ($dec / $dec) => ($1 / nullif($2, 0))
-quot: ($dec / $pos)
-quot: ($int * 100.0 / $int) => ($1 * 100.0 / nullif($2, 0))
+quot: ($dec::numeric / nullif($dec, 0))
+quot: ($dec * 1.0 / $pos)
+quot: ($int * 100.0 / nullif($int, 0))
 quot: extract(epoch FROM $tsz)
 quot: extract(epoch FROM $iv)
 quot: (extract(epoch FROM $tsz - $tsz) / 60)
@@ -461,8 +464,8 @@ bool: ($day $cmp $dated)
 bool: ($day $cmp $date)
 bool: ($date $cmp $dated)
 bool: ($iv $cmp $span)
-bool: ($text $not LIKE $pattern) => ($1 <ascii> $2 <like> $3)
-bool: ($text LIKE $escaped ESCAPE '!') => ($1 <ascii> <like> $2 ESCAPE '!')
+bool: ($text $not LIKE $pattern)
+bool: ($text LIKE $escaped ESCAPE '!')
 bool: ($text $not ILIKE $pattern)
 bool: ($text {~,~*,!~} $regex)
 bool: ($text REGEXP $regex) => ($1 ~ $2)
@@ -479,7 +482,7 @@ bool: (ARRAY[$int, $dec] $cmp ARRAY[$int, $dec]) => (ARRAY[$1, $2]::numeric[] $3
 bool: (jsonb_build_array($int, $json) {<,>=} jsonb_build_array($int, $json))
 bool: jsonb_exists($doc, $key)
 bool: jsonb_exists($list, $word)
-bool: ($doc -> 'n' $cmp $int) => (($1 ->> 'n')::<int> $2 $3)
+bool: ($doc -> 'n' $cmp $int) => (($1 ->> 'n')::bigint $2 $3)
 bool: ($doc = $doc)
 
 tsz: ($tsz {+,-} $iv)
@@ -535,6 +538,7 @@ iv: ($tsz - $tsz)
 iv: ($ts - $ts)
 iv: age($tsz, $tsz)
 iv: ($ms - $tsz)
+iv: ($ms - $ms)
 iv: ($time - $time)
 iv: ($iv {+,-} $iv)
 iv: (- $iv)
@@ -601,13 +605,13 @@ text: array_to_string($ints, $sep)
 iv: $lapse::interval
 iv: ($lapse::interval {+,-} $iv)
 bool: ($lapse $cmp INTERVAL $span)
-bool: ($lapse $cmp $span) => ($1 $2 $3) /* or warns */
-bool: ($lapse $cmp $lapse) => ($1 $2 $3) /* or warns */
+bool: ($lapse::interval $cmp $span)
+bool: ($lapse::interval $cmp $lapse)
 
-bool: ($code {=,<>} $code) => ($1 $2 $3) /* or warns */
-bool: ($code IS $not DISTINCT FROM $code) => ($1 IS $2 DISTINCT FROM $3) /* or warns */
-bool: ($code $not IN ($int, $int)) => ($1 $2 IN ($3, $4)) /* or warns */
-bool: ($doc ->> 'n' $cmp $digits) => (($1 ->> 'n')::int $2 $3)
+bool: ($code {=,<>} $code)
+bool: ($code IS $not DISTINCT FROM $code)
+bool: ($code $not IN ($int, $int))
+bool: ($doc ->> 'n' $cmp $digits)
 
 bool: ((random() < 0.5) IN (TRUE, FALSE))
 int: CASE random() < 0.5 WHEN TRUE THEN 1 WHEN FALSE THEN 1 END
@@ -624,6 +628,8 @@ dec: sum(NOT $bool) $filter => sum((NOT $1)::int) $2
 dec: (sum($bool) $filter * 1.0) => (sum($1::int) $2 * 1.0)
 dec: sum($code) $filter
 big: {sum,min,max}($big) $filter
+fine: {sum,min,max}($fine) $filter
+quot: avg($fine) $filter
 dec: total($dec) $filter => coalesce(sum($1::numeric) $2, 0)
 quot: avg($dec) $filter
 quot: avg($int) $filter
@@ -646,12 +652,14 @@ iv: {min,max,sum}($iv) $filter
 GROUPS = """
 int: count(DISTINCT $T)
 int: count(DISTINCT $ints)
-int: count(DISTINCT $code) => count(DISTINCT $1) /* or warns */
-int: count(DISTINCT $mixed) => count(DISTINCT $1) /* or warns */
-iv: {min,max}($lapse)::interval => $1($2) /* or warns */
+int: count(DISTINCT $fine)
+int: (array_agg($int ORDER BY $fine $dir, $id))[1]
+int: count(DISTINCT $code)
+int: count(DISTINCT $mixed::text)
+iv: {min,max}($lapse::interval)
 ints: array_agg($int::int ORDER BY $id)
 texts: array_agg($text ORDER BY $id) FILTER (WHERE $bool)
-quot: (100 * sum($int) / count(*)) => (100 * sum($1) / nullif(count(*), 0))
+quot: (100 * sum($int) / nullif(count(*), 0))
 dec: sum(DISTINCT $dec)
 quot: avg(DISTINCT $dec)
 real: percentile_cont($share) WITHIN GROUP (ORDER BY $dec)

@@ -20,7 +20,7 @@ enum { RECORDS_PER_CHECK = 500 };
 
 static host h;
 static bool streams;
-static cnk_sql_dialect dialect;
+static cnk_sql_dialect dialect = CNK_SQL_RELEASED;
 static clock_t begin, ticks_max;
 
 static long long number(char **line) { return strtoll(strsep(line, " "), NULL, 10); }

@@ -24,9 +24,6 @@ TOPICS = {
     ],
 }
 
-# Parts of the questions whose answers differ on purpose: quotients of sums of integers, and the order of NULL.
-UNLIKE_POSTGRES = 'sum(hours) / 4', 'sum(due - sent + fee) / 2', 'ORDER BY place DESC'
-
 ANSWERS = [
     # Names.
     ("SELECT count(*) FROM orders WHERE order_id IN (SELECT order_id FROM events WHERE type = 'refund')", [(3,)]),
@@ -83,7 +80,7 @@ ANSWERS = [
         "SELECT lower(place), place LIKE 'Kö%', place ILIKE 'kö%' FROM quakes ORDER BY place",
         [('köln', 0, 1), ('köln', 1, 1), (None, None, None)],
     ),
-    ("SELECT concat(place, '!') FROM quakes ORDER BY place DESC", [('Köln!',), ('KÖLN!',), ('!',)]),
+    ("SELECT concat(place, '!') FROM quakes ORDER BY place DESC", [('!',), ('Köln!',), ('KÖLN!',)]),
     # Clauses of other dialects.
     ('SELECT DISTINCT ON (miles) origin FROM trips ORDER BY miles, at DESC', [('JFK',), ('LGA',)]),
     ('SELECT origin FROM trips QUALIFY row_number() OVER (ORDER BY at DESC) = 1', [('LGA',)]),
@@ -218,7 +215,7 @@ FOREIGN = [
     ('convert_tz', "x AT TIME ZONE 'Europe/Berlin'", AT, '2020-02-29T13:34:56'),
     ('getdate', 'now()', {}, '1970-01-01T01:00:00Z'),
     ('today', 'current_date', {}, '1970-01-01'),
-    ('nvl', 'coalesce(a, b)', {'b': 7}, 7),
+    ('nvl', 'coalesce(a, b)', {'a': None, 'b': 7}, 7),
     ('if', 'CASE WHEN c THEN a ELSE b END', {'c': False, 'a': 1, 'b': 2}, 2),
     ('len', 'length(x)', {'x': 'Köln'}, 4),
     ('lcase', 'lower(x)', {'x': 'Ö'}, 'ö'),

@@ -5,7 +5,7 @@ A row maps each column to PostgreSQL's text of its value. The types are those of
 import datetime
 import json
 
-from forms import BIG, DAYS, DECIMALS, INTEGERS, MIXED, SPANS, TEXTS, TIMES, spelled_out
+from forms import BIG, DAYS, DECIMALS, FINE, INTEGERS, MIXED, SPANS, TEXTS, TIMES
 
 COMMON = {'id': 'int', '_key': 'text', '_timestamp': 'ms'}
 TOPICS = {
@@ -26,6 +26,7 @@ TOPICS = {
         'geo.zip': 'int',
         'geo.city': 'text',
         'ref': 'big',
+        'wei': 'fine',
         'extra': 'mixed',
         'labels': 'texts',
         'sizes': 'ints',
@@ -40,6 +41,7 @@ TOPICS = {
         'at': 'tsz',
         'seen': 'bool',
         'status': 'code',
+        'wei': 'fine',
         'geo.cells': 'ints',
         'ref': 'big',
         'geo.zip': 'int',
@@ -47,8 +49,9 @@ TOPICS = {
     'users': COMMON | {'cust': 'int', 'name': 'text', 'score': 'dec', 'born': 'day', 'userId': 'int', 'userid': 'int'},
 }
 COLUMN_TYPES = {
-    'int': '<int>',
-    'code': '<int>',
+    'int': 'bigint',
+    'code': 'bigint',
+    'fine': 'numeric',
     'dec': 'numeric',
     'text': 'text',
     'tsz': 'timestamptz',
@@ -103,6 +106,7 @@ def value(rng, name, kind):
                 'day': DAYS,
                 'bool': ['true', 'false'],
                 'big': BIG,
+                'fine': FINE,
                 'mixed': MIXED,
                 'lapse': SPANS,
                 'ms': [t for t in TIMES if len(t) < 24],
@@ -183,13 +187,12 @@ def records(rng, topic, rows):
     return [record(rng, topic, row) for row in (rng.sample(rows, len(rows)) if rng and topic != 'users' else rows)]
 
 
-def definitions(made, dialect, types=COLUMN_TYPES):
-    """Yields the statements that make a dialect's tables, and choose them."""
-    yield f"CREATE SCHEMA IF NOT EXISTS {dialect}; SET search_path = '{dialect}'"
+def definitions(made, types=COLUMN_TYPES):
+    """Yields the statements that make the tables."""
     for topic, columns in TOPICS.items():
         yield (
             f'CREATE TABLE IF NOT EXISTS {topic} ('
-            + ', '.join(f'"{name}" {spelled_out(types[kind], dialect)}' for name, kind in columns.items())
+            + ', '.join(f'"{name}" {types[kind]}' for name, kind in columns.items())
             + ')'
         )
         yield f'DELETE FROM {topic}'

@@ -7,7 +7,7 @@ import itertools
 import re
 
 import forms
-from forms import LITERALS, SORTABLE, WORDS, spelled_out
+from forms import LITERALS, SORTABLE, WORDS
 from records import TOPICS
 
 PART = re.compile(r'\$([a-zA-Z]+)|\{([^{}]*)\}')
@@ -17,7 +17,7 @@ KINDS = (
     + ['text'] * 4
     + ['bool'] * 3
     + ['tsz'] * 2
-    + ['date', 'ts', 'iv', 'time', 'ms', 'day', 'quot', 'quot', 'real', 'json', 'big', 'texts', 'ints']
+    + ['date', 'ts', 'iv', 'time', 'ms', 'day', 'quot', 'quot', 'real', 'json', 'big', 'fine', 'texts', 'ints']
 )
 EXACT = [kind for kind in KINDS if kind not in ('quot', 'real', 'json')]
 KEYS = [kind for kind in EXACT if kind in SORTABLE]
@@ -207,10 +207,10 @@ class Generator:
             None,
             self.rng.choice(
                 [
-                    ('', '<asc>'),
-                    ('ASC', '<asc>'),
-                    ('DESC', '<desc>'),
-                    ('DESC', '<desc>'),
+                    ('', ''),
+                    ('ASC', ''),
+                    ('DESC', 'DESC'),
+                    ('DESC', 'DESC'),
                     'NULLS FIRST',
                     'DESC NULLS FIRST',
                     'NULLS LAST',
@@ -293,7 +293,7 @@ class Generator:
         ]
         codes = [(a, b) for a in left.columns for b in right.columns if a.kind == 'code' and b.kind in ('code', 'int')]
         if codes and self.chance(0.1):
-            return Node(None, '$1 = $2', f'$1 = $2 {forms.OR_WARNS}', *self.rng.choice(codes))
+            return Node(None, '$1 = $2', None, *self.rng.choice(codes))
         if pairs and self.chance(0.7):
             return join('$1 = $2', *self.rng.choice(pairs))
         kind = self.rng.choice(KEYS)
@@ -540,9 +540,9 @@ def is_constant(node):
     return not any(isinstance(part, Column) for part in node.walk())
 
 
-def texts(tree, dialect):
+def texts(tree):
     """Returns our spelling and PostgreSQL's."""
-    return tree.text(0), spelled_out(tree.text(1), dialect)
+    return tree.text(0), tree.text(1)
 
 
 def shrink(tree, still_fails):

@@ -128,8 +128,7 @@ def test_thirty_queries(d):
                 assert same(x, y), (ours, x, y)
 
         asked = [q[0] if isinstance(q, tuple) else q for q in QUERIES]
-        for mode in {}, {'strict': True, 'dialect': 'postgres'}:
-            check_few_warn({q: sql(b, q, limit=10**9, **mode).body['warnings'] for q in asked})
+        check_few_warn({q: sql(b, q, limit=10**9).body['warnings'] for q in asked})
         with contextlib.closing(Session(b)) as session:
             answers = {q: session.ask(q) for q in asked}
         check_few_warn({q: answer.error or answer.warnings for q, answer in answers.items()})

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from lib import Daemon, asking, raw, until, views
+from lib import Daemon, asking, raw, views
 from lib.orders import framed, register
 from lib.registry import record
 from lib.views import KEY, WITH_KEY
@@ -60,13 +60,18 @@ def count(b, rest, **more):
     return body['rows'][0]['n'], ' '.join(body.get('warnings', []))
 
 
+def refusal(b, rest, **more):
+    status, body, _ = asking.sql(b, f'SELECT count(*) AS n FROM {rest}', KEY, **more)
+    assert status == 400, (rest, body)
+    return body['error']
+
+
 def applied(advice):
     return re.sub(r'\b_', 'o._', re.sub(r'\bx\b', 'p.after.id', advice))
 
 
-@pytest.mark.parametrize('mode', [{}, {'strict': True, 'dialect': 'postgres'}], ids=['default', 'strict'])
 @pytest.mark.parametrize('t', FORMATS)
-def test_the_advice_matches(b, t, mode):
+def test_the_advice_matches(b, t):
     advice = FORMATS[t][2]
     for rest in (
         f'latest({t}) o JOIN payments p ON p.after.id = o._key',
@@ -79,11 +84,11 @@ def test_the_advice_matches(b, t, mode):
         f'payments WHERE after.id IN (SELECT _key FROM {t})',
         f'(SELECT _key FROM payments INTERSECT SELECT _key FROM {t}) AS s',
     ):
-        n, warning = count(b, rest, **mode)
-        assert n == 0 and f'Keys of {t} ' in warning and advice in warning, rest
+        error = refusal(b, rest)
+        assert f'Keys of {t} ' in error and advice in error, rest
 
-    assert count(b, f'latest({t}) o JOIN payments p ON {applied(advice)}', **mode) == (len(IDS), '')
-    assert count(b, f'latest({t}) o JOIN {t} p ON o._key = p._key WHERE o._key IS NOT NULL', **mode) == (len(IDS), '')
+    assert count(b, f'latest({t}) o JOIN payments p ON {applied(advice)}') == (len(IDS), '')
+    assert count(b, f'latest({t}) o JOIN {t} p ON o._key = p._key WHERE o._key IS NOT NULL') == (len(IDS), '')
 
 
 def test_keys_of_one_format_match_without_a_warning(b):
@@ -95,7 +100,7 @@ def test_keys_of_one_format_match_without_a_warning(b):
     assert count(b, 'payments WHERE _key = after.id') == (len(IDS), '')
 
 
-def test_other_names_and_schema_ids_warn(b):
+def test_other_names_and_schema_ids_are_refused(b):
     fill(b, 'renamed', lambda n: b'{"order_id":%d}' % n)
     for topic in 'eight', 'bytes':
         fill(b, topic, raw.varint, record(('id', 'int'), name='Key', namespace=topic), ids=[10001])
@@ -108,21 +113,22 @@ def test_other_names_and_schema_ids_warn(b):
         "avro WHERE _decoded_key = '1'",
         """bare WHERE _key = '{"id": 1}'""",
     ):
-        n, warning = count(b, rest)
-        assert n == 0 and 'another format' in warning, rest
+        assert 'another format' in refusal(b, rest), rest
 
 
-def test_views_warn_and_keep_their_rows(b):
-    def warnings(statement):
-        return ' '.join(asking.sql(b, statement, KEY).body.get('warnings', []))
+def test_a_pattern_sees_no_stored_bytes_of_a_key(b):
+    assert '_decoded_key' in refusal(b, "avro WHERE lower(_key) LIKE '%id%'")
+    assert count(b, "avro WHERE _decoded_key LIKE '%id%'") == (len(IDS), '')
 
+
+def test_a_view_pauses_at_keys_of_another_format(b):
     join = 'SELECT o.op FROM payments p LEFT JOIN latest(avro) o ON '
-    assert FIELD in warnings(f'CREATE MATERIALIZED VIEW unmatched AS {join} p.after.id = o._key')
-    assert not warnings(f'CREATE MATERIALIZED VIEW matched AS {join} {applied(FIELD)}')
-    views.expect(b, 'unmatched', [{'op': None}] * len(IDS))
+    views.create(b, 'unmatched', f'{join} p.after.id = o._key')
+    views.create(b, 'matched', f'{join} {applied(FIELD)}')
+    assert 'Keys of avro ' in views.reason(b, 'unmatched') and not views.rows(b, 'unmatched')
     views.expect(b, 'matched', [{'op': 'c'}] * len(IDS))
 
     fill(b, 'later', None, ids=[])
     views.create(b, 'filtered', "SELECT op FROM later WHERE _key = 'one'")
     fill(b, 'later', FORMATS['bare'][0])
-    until(lambda: all(f'Keys of {t} ' in warnings('SHOW VIEWS') for t in ('avro', 'later')))
+    assert 'Keys of later ' in views.reason(b, 'filtered')

@@ -217,7 +217,7 @@ def test_speed_changes_no_typed_answer(_):
             for _ in range(80):
                 query = world.query()
                 for name, call in TABLES.items():
-                    query = query.replace(f'<{name}>', call)
+                    query = query.replace(f'<{name}>', re.sub(r'\bt\b', 'readable(t)', call))
                 fast, plain = engine.ask(query), engine.ask(query, NO_PUSHDOWN | NO_GROUPING)
                 answered += 'rows' in fast and 'rows' in plain
                 if engine.changed_by_skipping(query, fast):
@@ -249,6 +249,11 @@ def test_pushdown_changes_no_warning(_, dialect):
                 query = f"SELECT {shown} FROM t WHERE {field} = '{text}'"
                 fast, plain = engine.ask(query), engine.ask(query, NO_PUSHDOWN)
                 assert not engine.changed_by_skipping(query, fast), query
+                if 'not JSON' in plain.get('error', ''):
+                    assert 'error' in fast, query
+                    warned += 1
+                    query = query.replace('FROM t ', 'FROM readable(t) ')
+                    fast, plain = engine.ask(query), engine.ask(query, NO_PUSHDOWN)
                 if 'error' in fast or 'error' in plain:
                     continue
 

@@ -107,7 +107,7 @@ def test_columns_have_names_and_types(d):
             ('3',),
             ('2',),
         ]  # the dialect is postgres
-        assert 'Did you mean "total"' in s.ask('SELECT totl FROM orders').warnings[0]
+        assert 'Did you mean "total"' in s.ask('SELECT totl FROM orders').error[1]
         assert 'orders' in s.rows('EXPLAIN SELECT * FROM orders')[0][0] and s.rows('SHOW TABLES') == [
             ('orders',),
             ('page-views',),
@@ -151,7 +151,7 @@ def test_a_field_means_what_the_catalog_says(d):
             ("day - DATE '2024-01-01'", 'integer', '30'),
             ("avg(day - DATE '2024-01-01')", 'numeric', '30'),
             ("day + INTERVAL '1 month'", 'timestamp', '2024-02-29 00:00:00'),
-            ('qty / 2', 'bigint', '1'),
+            ('qty / 2', 'numeric', '1.5'),
             ('-qty % 2', 'bigint', '-1'),
             ('qty - qty', 'bigint', '0'),
             ('qty * total', 'numeric', '59.7'),
@@ -240,26 +240,21 @@ def test_values_that_the_sample_does_not_suggest(d):
         c, s = raw.Connection(b.kafka), Session(b)
         old = {'n': 1.5, 'flag': 5, 'day': '2026-01-01T10:00:00Z', 'id': '7', 'gone': 1}
         fill(c, 't', [old] + [{'n': 9, 'flag': True, 'day': '2026-01-02', 'id': 1}] * 300)
-        for column in 'n', 'flag', 'day', 'id':
+        for column in 'n', 'flag', 'id':
             assert fails(s.ask(f'SELECT {column} FROM t'), '42804', f'"{column}"', 'sql.columns')
+        assert s.rows('SELECT day FROM t LIMIT 2') == [(old['day'],), ('2026-01-02',)]
         assert s.rows('SELECT n::numeric, id::bigint FROM t LIMIT 1') == [('1.5', '7')]
         assert s.rows("SELECT count(*), min(day)::text FROM t WHERE day > '2026-01-01 09:00'") == [
             ('301', '2026-01-01T10:00:00Z')
         ]
         assert s.rows('SELECT day::timestamptz FROM t LIMIT 1') == [('2026-01-01 10:00:00+00',)]
         assert s.rows('SELECT n / 2 FROM t LIMIT 2') == [('0.75',), ('4.5',)]
-        a = s.ask('SELECT * FROM t WHERE _offset > 0 OR n = 9')
-        assert (
-            'gone' not in a.names
-            and len(a.rows) == 300
-            and '"gone"' in a.warnings[0]
-            and 'sql.columns' in a.warnings[0]
-        ), a.warnings
-        s.rows('SET client_min_messages = error')
-        assert not s.ask('SELECT * FROM t WHERE _offset > 0 OR n = 9').warnings
+        assert fails(s.ask('SELECT * FROM t WHERE _offset > 0 OR n = 9'), '42000', '"gone"', 'sql.columns')
         fill(c, 'bytes', [b'\xff\x00', b'a\0b', b'plain'])
         a = Session(b).ask('SELECT _value, _value::bytea FROM bytes')
         assert a.rows == [('\\xff00',) * 2, ('\\x610062',) * 2, ('plain', '\\x706c61696e')] and len(a.warnings) == 1, a
+        s.rows('SET client_min_messages = error')
+        assert not s.ask('SELECT _value FROM bytes').warnings
 
 
 def test_the_option_declares_columns(d):
@@ -288,7 +283,7 @@ def test_the_option_declares_columns(d):
         ]
         assert s.rows("SELECT n / 2, more FROM t WHERE at < '2026-01-02' AND o.p = '1'") == [('3.5', None)]
         assert s.rows('SELECT total, count(*) FROM t GROUP BY total ORDER BY 1') == [('9', '1'), ('12.5', '1')]
-        assert rows(b, 'SELECT total FROM t') == [('12.5',), ('9',)]  # /_sql does not heed it
+        assert rows(b, 'SELECT total FROM t') == [(12.5,), (9,)]
         assert c.produce('t', batch([(None, {'total': 'n/a'}, int(time.time() * 1000))]))[0] == 0
         assert fails(s.ask('SELECT total FROM t'), '42000', 'sql.columns', 'offset 2', 'TRY_CAST')
         assert s.rows('SELECT TRY_CAST(total AS decimal) FROM t') == [('12.5',), ('9',), (None,)]
@@ -441,7 +436,7 @@ def test_parameters_have_the_type_of_their_cast_or_use(d):
             ('id IN ($1, $2) LIMIT $3 OFFSET $4', 20, 20, 20, 20),
             ('id = $1::int AND CAST($2 AS date) < at AND $3', 23, 1082, 16),
             ('id = ANY($1) AND id = ANY($2::int[])', 1016, 1007),
-            ('id / $1 > total * $2 AND $3 IS NULL', 20, 1700, 25),
+            ('id / $1 > total * $2 AND $3 IS NULL', 1700, 1700, 25),
         ]:
             assert (
                 s.exchange(parse(f'SELECT id FROM orders WHERE {rest}'), describe('S')).kinds == '1tTZ'

@@ -88,7 +88,7 @@ def test_psql(d, package):
             '',
         )
         assert (
-            'WARNING:  No record' in psql('SELECT totl FROM orders')[1]
+            'WARNING:  ' in psql('SELECT percentile(total, 0.5) FROM orders')[1]
             and 'ERROR:  no such table: hidden' in psql('SELECT * FROM hidden')[1]
         )
         for command in r'\dt', r'\d', r'\dt public.*':

@@ -98,8 +98,13 @@ def test_copy(s):
     first, *rest = (struct.pack('>hiqi100si', 3, 8, n, 100, b'x' * 100, -1) for n in range(1, 3000))
     assert (a.kinds, a.tags, a.rows) == ('HcCZ', ['COPY 2999'], [HEADER + first, *rest, TRAILER])
 
-    a = s.exchange(parse(copy('SELECT id FROM orders WHERE totl = 1')), bind(), describe(), execute(rows=1))
-    assert (a.kinds, a.rows) == ('12nHcCZ', [HEADER + TRAILER]) and 'totl' in a.warnings[0]
+    a = s.exchange(
+        parse(copy('SELECT percentile(id, 0.5) FROM orders HAVING percentile(id, 0.5) < 0')),
+        bind(),
+        describe(),
+        execute(rows=1),
+    )
+    assert (a.kinds, a.rows) == ('12nHcCZ', [HEADER + TRAILER]) and '0 to 100' in a.warnings[0]
 
     conditions = """ "at" > '2026-01-02 00:00:00+00' AND "paid" = 'true' AND "total" < '0.5' AND "id" IN ('2', '3') """
     assert s.ask(copy(f'SELECT NULL FROM orders WHERE {conditions} AND "_key" = \'k3\' COLLATE "C"')).tags == ['COPY 1']

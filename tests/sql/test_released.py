@@ -1,4 +1,4 @@
-"""Statements that the last release answers as PostgreSQL does keep their rows, column names and JSON form."""
+"""Statements that the last release answers as PostgreSQL does keep their rows and column names, or get a refusal."""
 
 import json
 import os
@@ -20,22 +20,20 @@ STATEMENTS, TABLES = int(os.environ.get('CNK_STATEMENTS', '10000')), 4
 
 
 def statement(generator):
-    """A query in the dialect `released`, with the columns' own names."""
+    """A query with the columns' own names."""
     ordered = generator.chance(0.3)
     kinds = generator.rng.choices(
         ['int', 'dec', 'text', 'bool', 'tsz', 'day', 'ms'] + ([] if ordered else ['quot', 'real', 'json']),
         k=generator.rng.randint(1, 2),
     )
-    ours, theirs = statements.texts(generator.query(kinds, ['a', 'b'][: len(kinds)], ordered), 'released')
-    return truth.Case(ours if ordered else re.sub(r' AS [ab]\b', '', ours), theirs, kinds, ordered, 'released')
+    ours, theirs = statements.texts(generator.query(kinds, ['a', 'b'][: len(kinds)], ordered))
+    return truth.Case(ours if ordered else re.sub(r' AS [ab]\b', '', ours), theirs, kinds, ordered)
 
 
 def shape(case, body):
-    """Returns the names and the rows. A fraction counts with the digits that PostgreSQL confirmed.
-    7 is not 7.0 here, unless a set operation takes one of two equal rows."""
-    rounded = (int, float) if re.search('UNION (?!ALL)|INTERSECT|EXCEPT', case.ours) else float
+    """Returns the names and the rows. A fraction counts with the digits that PostgreSQL confirmed."""
     rows = [
-        json.dumps([round(float(f'{v:.13g}'), 8) + 0.0 if isinstance(v, rounded) else v for v in row.values()])
+        json.dumps([round(float(f'{v:.13g}'), 8) + 0.0 if isinstance(v, (int, float)) else v for v in row.values()])
         for row in body.get('rows', [])
     ]
     return body.get('error'), body.get('columns'), rows if case.ordered else sorted(rows)
@@ -44,13 +42,13 @@ def shape(case, body):
 def changes(server, generator, old, new):
     """Yields for each statement that the released broker answers rightly whether the answer has changed."""
     tables = records.tables(generator.rng)
-    server.ask(';'.join(records.definitions(tables, 'released')))
+    server.ask(';'.join(records.definitions(tables)))
     for topic, rows in tables.items():
         content = [(key, value.encode(), ms) for key, value, ms in records.records(None, topic, rows)]
         for broker in old, new:
             fill(raw.Connection(broker.kafka), topic, content, **{'retention.ms': '-1'})
     for case in (statement(generator) for _ in range(STATEMENTS // TABLES)):
-        before = sql(old, case.ours, limit=10**6).body
+        before = sql(old, case.ours, limit=10**6, dialect='postgres', strict=True).body
         try:
             if 'error' in before or not truth.same_rows(
                 case, [list(row.values()) for row in before['rows']], server.ask(case.theirs)[1]
@@ -59,6 +57,8 @@ def changes(server, generator, old, new):
         except Refused:
             continue
         was, now = shape(case, before), shape(case, sql(new, case.ours, limit=10**6).body)
+        if now[0]:
+            continue
         if was != now:
             print(
                 f'{case.ours}\n  was: {was[1]} {[row for row in was[2] if row not in now[2]][:3]}\n  now: {now[0] or now[1]} {[row for row in now[2] if row not in was[2]][:3]}'

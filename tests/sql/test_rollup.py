@@ -24,7 +24,7 @@ QUERIES = [
     'SELECT year, state, county, grouping(county, year, state) FROM sales GROUP BY ROLLUP ((year, state), county)',
     'SELECT state, year, grouping(state), count(*) FROM sales GROUP BY ROLLUP (state, year, state), year',
     'SELECT state, grouping(state), count(*) FROM sales GROUP BY state',
-    'SELECT lower(state) AS s, year / 3, sum(year), count(DISTINCT county) FROM sales GROUP BY ROLLUP (s, 2)',
+    'SELECT lower(state) AS s, div(year, 3), sum(year), count(DISTINCT county) FROM sales GROUP BY ROLLUP (s, 2)',
     "SELECT coalesce(state, 'all'), year + 1, count(*) / 2 FROM sales GROUP BY ROLLUP (state, year)",
     "SELECT coalesce(state, 'none'), count(*) FROM sales GROUP BY ROLLUP (coalesce(state, 'none'))",
     'SELECT day::date + 1, round(price, 2)::text FROM sales GROUP BY ROLLUP (day::date, round(price, 2))',

@@ -55,6 +55,7 @@ def text_of(path):
 def test_commands(d):
     with Daemon(f'{d}/data') as b:
         fill(raw.Connection(b.kafka), 't', [{'name': 'zoë', 'n': 1000}, {'name': '\x1b[2J', 'n': 2.5}, {}])
+        fill(raw.Connection(b.kafka), 'wide', [{f'text{i}': text for i in range(50)} for text in ('x', 1)])
         for program in 'chronikd', 'chronik-ctl':
 
             def run(*words, **more):
@@ -66,14 +67,15 @@ def test_commands(d):
                 'name        n\nzoë      1000\n\\x1b[2J   2.5\nNULL     NULL\n',
                 '',
             ), run('SELECT name, n FROM t')
-            code, _, warnings = run('--csv', f'SELECT {", ".join(f"absent{i}" for i in range(50))} FROM t')
-            assert code == 0 and '"absent1"' in warnings and warnings.endswith('see all warnings.\n'), warnings
+            code, _, warnings = run('--csv', f'SELECT {", ".join(f"text{i} = 1" for i in range(50))} FROM wide')
+            assert code == 0 and '"text1"' in warnings and warnings.endswith('see all warnings.\n'), warnings
             assert run('--csv', stdin='-- all\nSELECT sum(n) AS n FROM t;\n') == (0, 'n\n1002.5\n', '')
             code, out, err = run('--json', '--limit', '1', 'SELECT n FROM t')
             assert code == 0 and json.loads(out)['rows'] == [{'n': 1000}] and 'more rows' in err
             assert 'pushed down' in run('--explain', "SELECT n FROM t WHERE _key = 'k'")[1]
             for words, code, word in (
-                (['SELECT nam FROM t'], 0, 'warning'),
+                (['SELECT nam FROM t'], 1, 'Did you mean'),
+                (['SELECT name = 1 FROM t'], 0, 'warning'),
                 (['SELECT * FROM missing'], 1, 'missing'),
                 (['SELECT', '1'], 2, 'quotes'),
                 (['--limit=x', 'SELECT 1'], 2, 'rows'),
@@ -100,7 +102,7 @@ def test_python_sees_only_committed_records(d):
             for n, end in enumerate([producer.commit, producer.abort, producer.commit, lambda: None], 1):
                 producer.send('t', json.dumps({'n': n}).encode())
                 end()
-            until(lambda: asyncio.run(sql_async(node, 'SELECT n FROM t')) == (['n'], [(0,), (1,), (3,)], False, []))
+            until(lambda: asyncio.run(sql_async(node, 'SELECT n FROM t'))[:3] == (['n'], [(0,), (1,), (3,)], False))
 
 
 def test_rights_and_turns(d):

@@ -85,32 +85,15 @@ def test_commands(d):
                 '--ndjson',
                 '--limit',
                 '300',
-                ENDLESS + f"SELECT i, '{PAD}' AS pad, (SELECT max(absent) FROM t) AS a FROM c",
+                ENDLESS + f"SELECT i, '{PAD}' AS pad, (SELECT percentile(1, 0.5)) AS a FROM c",
             )
             assert [json.loads(line)['i'] for line in out.splitlines()] == list(range(300))
-            assert code == 0 and 'more rows' in err and '"absent"' in err, err
+            assert code == 0 and 'more rows' in err and '0 to 100' in err, err
             code, out, err = run('--csv', FAILS)
             assert code == 1 and 'incomplete' in err and 'broke off' not in err and 'error' not in out, err
-            assert [
-                run('--csv', '--dialect', name, "SELECT 'A' LIKE 'a' AS n")[1] for name in ('released', 'postgres')
-            ] == ['n\n1\n', 'n\n0\n']
+            assert run('--csv', '--dialect', 'postgres', "SELECT 'A' LIKE 'a' AS n")[1] == 'n\nfalse\n'
+            assert 'one dialect' in run('--csv', '--dialect', 'released', 'SELECT 1')[2]
             assert run('--csv', 'SELECT * FROM missing')[:2] == (1, '') and run('--csv', '--ndjson', 'SELECT 1')[0] == 2
-
-
-def test_a_view_has_the_dialect_of_its_request(d):
-    key = {'X-API-Key': 'the-key'}
-    with Daemon(f'{d}/data', '--sql-dialect', 'postgres', '--admin-api-key', 'the-key') as b:
-        fill(raw.Connection(b.kafka), 't', [{'s': 'A'}, {'s': 'a'}])
-        for view, more, found in ('by_node', {}, [('a',)]), ('by_request', {'dialect': 'released'}, [('A',), ('a',)]):
-            a = sql(
-                b,
-                f"CREATE MATERIALIZED VIEW {view} WITH (start='earliest') AS SELECT s FROM t WHERE s LIKE 'a'",
-                key,
-                **more,
-            )
-            assert a.status == 200, a.body
-            until(lambda: ('a',) in rows(b, f'SELECT s FROM {view}', key))
-            assert rows(b, f'SELECT s FROM {view}', key) == found
 
 
 def test_the_prompt(d):

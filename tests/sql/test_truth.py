@@ -38,9 +38,6 @@ def test_questions_of_an_analyst(_):
         assert not faults, '\n'.join(faults)
         warnings = {query: engine.ask(query)['warnings'] for query, _ in questions.ANSWERS}
 
-    for part in questions.UNLIKE_POSTGRES:
-        (query,) = (query for query in warnings if part in query)
-        assert 'PostgreSQL' in warnings.pop(query)
     questions.check_few_warn(warnings)
 
 
@@ -96,7 +93,7 @@ def test_generated_statements(d):
         for line in map(json.loads, kept):
             case = truth.Case(*line['case'])
             judge.load(line['tables'], line['seed'])
-            assert judge.judge(case)[0] in (truth.RIGHT, truth.WARNED), judge.report(case)
+            assert judge.judge(case)[0] == truth.RIGHT, judge.report(case)
         truth.meets_the_goals(truth.run(judge, SEEDS))
 
 

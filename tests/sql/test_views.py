@@ -16,7 +16,7 @@ from lib.views import AT_ONCE, KEY, WITH_KEY, create, expect, now_ms, reason, ro
 
 SETUP = os.environ.get('CNK_TEST_SETUP', 'single')
 RUNS_HERE = SETUP not in ('cluster', 'bystander')  # else another node has the views' log and metrics
-COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end"
+COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, millis(ms), '1s') GROUP BY window_end"
 INVALID_TOPIC, INVALID_CONFIG = 17, 40
 
 
@@ -71,10 +71,10 @@ def groups(b):
 
 def test_views_equal_their_queries(d):
     selects = {
-        'tumbling': "SELECT window_start, k, sum(x) AS s FROM tumble(t, ms, '2s') GROUP BY 1, 2",
-        'hopping': "SELECT window_start, count(DISTINCT k) AS n, max(x) AS m FROM hop(t, ms, '1s', '5s') GROUP BY 1",
-        'sessions': "SELECT window_start, window_end, k, count(*) AS n FROM session(t, ms, '700ms', k) GROUP BY 1, 2, 3",
-        'joined': "SELECT a.ms, b.x FROM tumble(t, ms, '3s') a JOIN tumble(u, ms, '3s') b ON a.window_end = b.window_end AND a.x = b.x",
+        'tumbling': "SELECT window_start, k, sum(x) AS s FROM tumble(t, millis(ms), '2s') GROUP BY 1, 2",
+        'hopping': "SELECT window_start, count(DISTINCT k) AS n, max(x) AS m FROM hop(t, millis(ms), '1s', '5s') GROUP BY 1",
+        'sessions': "SELECT window_start, window_end, k, count(*) AS n FROM session(t, millis(ms), '700ms', k) GROUP BY 1, 2, 3",
+        'joined': "SELECT a.ms, b.x FROM tumble(t, millis(ms), '3s') a JOIN tumble(u, millis(ms), '3s') b ON a.window_end = b.window_end AND a.x = b.x",
         'plain': 'SELECT ms, x * 2 AS y FROM t WHERE k = 3',
     }
     rng = random.Random(1)
@@ -106,7 +106,8 @@ def test_keys_times_and_other_tables(d):
         for name in 'old', 'new':
             assert ask(b, 'PUT /names/_doc/b', KEY, {'name': name}).status == 201
         send(c, 't', {'ms': 5, 'k': 'a'}, {'ms': 6, 'k': 'b'}, {'ms': 1005, 'k': 'c'})
-        create(b, 'top', "SELECT k AS _key, ms FROM tumble(t, ms, '1s') ORDER BY ms DESC LIMIT 1")
+        last = 'row_number() OVER (PARTITION BY window_start ORDER BY ms DESC) = 1'
+        create(b, 'top', f"SELECT k AS _key, ms FROM tumble(t, millis(ms), '1s') QUALIFY {last}")
         expect(b, 'top', at(6, 1005))
         assert sql(b, 'SELECT _key, _timestamp FROM top') == [
             {'_key': 'b', '_timestamp': 999},
@@ -171,7 +172,7 @@ def test_a_late_record_joins_no_sessions_after_a_restart(d):
         create(
             b,
             'v',
-            "SELECT window_end AS e, count(*) AS n FROM session(t, ms, '1s', k) WHERE k = 0 GROUP BY 1",
+            "SELECT window_end AS e, count(*) AS n FROM session(t, millis(ms), '1s', k) WHERE k = 0 GROUP BY 1",
             "grace='0s', idle='never'",
         )
         send(c, 't', *({'ms': ms, 'k': k} for ms, k in ((1500, 0), (0, 0))))
@@ -199,11 +200,11 @@ def test_wrong_views_are_refused(d):
             'w AS SELECT x FROM t LIMIT 1': 'needs a window',
             'w AS SELECT 1': 'exactly one topic',
             'w AS SELECT n FROM v': 'cannot read another',
-            "w AS SELECT 1 FROM tumble(t, ms, '10ms')": '1 second',
-            "w AS SELECT 1 FROM hop(t, ms, '1s', '61s')": 'whole steps',
-            "w AS SELECT 1 FROM tumble(t, ms, '1s') a, tumble(t, ms, '2s') b": 'same size',
-            "w AS SELECT 1 FROM tumble(brief, ms, '1m')": 'retention.ms',
-            "w AS SELECT 1 FROM tumble(thin, ms, '1m')": 'min.compaction.lag.ms',
+            "w AS SELECT 1 FROM tumble(t, millis(ms), '10ms')": '1 second',
+            "w AS SELECT 1 FROM hop(t, millis(ms), '1s', '61s')": 'whole steps',
+            "w AS SELECT 1 FROM tumble(t, millis(ms), '1s') a, tumble(t, millis(ms), '2s') b WHERE a.window_end = b.window_end": 'same size',
+            "w AS SELECT 1 FROM tumble(brief, millis(ms), '1m')": 'retention.ms',
+            "w AS SELECT 1 FROM tumble(thin, millis(ms), '1m')": 'min.compaction.lag.ms',
             "w WITH (grace='soon') AS SELECT x FROM t": 'grace',
             "w WITH ('view.owner'='') AS SELECT x FROM t": 'no option',
         }.items():
@@ -280,8 +281,11 @@ def test_windows_that_lack_records_are_left_out(d):
 def test_a_failing_row_pauses_until_it_is_skipped(d):
     with broker(d) as (b, c):
         send(c, 't', *({'ms': i * 1000, 'j': '{' if i == 2 else f'[{i}]'} for i in range(5)))
-        for name, table, place in ('v', "tumble(t, ms, '1s')", 'ends at 3000'), ('w', 't', 'offset 2 of partition 0'):
-            create(b, name, f'SELECT j ->> 0 AS ms FROM {table}')
+        for name, table, place in (
+            ('v', "tumble(t, millis(ms), '1s')", 'ends at 3000'),
+            ('w', 't', 'offset 2 of partition 0'),
+        ):
+            create(b, name, f'SELECT (j ->> 0)::int AS ms FROM {table}')
             said = reason(b, name)
             assert place in said and 'JSON' in said and rows(b, name) == at(0, 1), said
             assert not RUNS_HERE or b.says(f'view {name} pauses: {said}')
@@ -297,7 +301,7 @@ def test_limits_pause(d):
         create(
             b,
             'v',
-            "SELECT window_end AS e, count(*) AS n FROM session(t, ms, '1s', k) GROUP BY 1",
+            "SELECT window_end AS e, count(*) AS n FROM session(t, millis(ms), '1s', k) GROUP BY 1",
             "grace='0s', idle='never'",
         )
         send(c, 't', *at(0, 5000))
@@ -307,7 +311,7 @@ def test_limits_pause(d):
         sql(b, 'ALTER MATERIALIZED VIEW v SKIP WINDOW')
         send(c, 't', *at(8000, 20000))
         expect(b, 'v', counts((1000, 1), (9000, 1)))
-        create(b, 'w', "SELECT hex(zeroblob(20000)) AS _key FROM tumble(t, ms, '1s')")
+        create(b, 'w', "SELECT hex(zeroblob(20000)) AS _key FROM tumble(t, millis(ms), '1s')")
         assert '32 MiB' in reason(b, 'w')
         create(b, 'keyless', COUNT.replace('SELECT', 'SELECT NULL AS _key,'), f"{AT_ONCE}, 'cleanup.policy'='compact'")
         assert 'key' in reason(b, 'keyless')
@@ -342,7 +346,7 @@ def test_three_deaths_in_one_run_pause(d):
         create(
             b,
             'v',
-            "SELECT (WITH RECURSIVE r(i) AS (SELECT ms UNION ALL SELECT i + 1 FROM r) SELECT count(*) FROM r) FROM tumble(t, ms, '1s')",
+            "SELECT (WITH RECURSIVE r(i) AS (SELECT ms UNION ALL SELECT i + 1 FROM r) SELECT count(*) FROM r) FROM tumble(t, millis(ms), '1s')",
         )
         until(lambda: groups(b))
         send(c, 't', *at(1))

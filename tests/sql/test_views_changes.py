@@ -20,7 +20,7 @@ RUNS_HERE = os.environ.get('CNK_TEST_SETUP', 'single') not in (
     'cluster',
     'bystander',
 )  # else another node has the views' log and metrics
-COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end"
+COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, millis(ms), '1s') GROUP BY window_end"
 ALTER, REPLACE = 'ALTER MATERIALIZED VIEW', 'CREATE OR REPLACE MATERIALIZED VIEW'
 
 
@@ -66,12 +66,13 @@ def make_anew(b, topic, view):
 
 def test_a_view_tells_what_it_lacks(d):
     with broker(d) as (b, c):
+        select = "SELECT sum(amout) AS s, max(later) AS l FROM tumble(t, millis(ms), '1s') GROUP BY window_end"
         send(c, 't', {'ms': 1, 'amount': 2}, {'ms': 5000}, {})
-        said = warnings(
-            b,
-            f"CREATE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS SELECT sum(amout) AS s, max(later) AS l FROM tumble(t, ms, '1s')",
-        )
-        assert '"amout". Did you mean "amount"?' in said and 'without a time in "ms": 1' in said, said
+        assert '"amout". Did you mean "amount"?' in refusal(b, f'CREATE MATERIALIZED VIEW v AS {select}')
+
+        assert ask(b, 'PATCH /admin/topics/t', KEY, {'config': {'sql.columns': 'amout int, later int'}}).status == 200
+        said = warnings(b, f'CREATE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS {select}')
+        assert 'without a time in "ms": 1' in said, said
         assert 'fails on the newest records' in warnings(
             b, "CREATE MATERIALIZED VIEW w AS SELECT json(ms || '{') FROM t"
         )
@@ -96,8 +97,8 @@ def test_a_view_tells_what_it_lacks(d):
 
 def test_pauses_and_values_that_are_not_json_are_told(d):
     with broker(d) as (b, c):
-        create(b, 'v', COUNT, "grace='0s', idle='100ms'")
-        create(b, 'plain', 'SELECT ms FROM t')
+        create(b, 'v', COUNT, "grace='0s', idle='100ms', unreadable='null'")
+        create(b, 'plain', 'SELECT ms FROM t', "unreadable='null'")
         send(c, 't', *at(1))
         expect(b, 'v', counts((1000, 1)))
         send(c, 't', *at(2))
@@ -138,7 +139,7 @@ def test_a_change_keeps_the_rows(d):
         )
         send(c, 't', *at(1, 1001))
         expect(b, 'v', counts((1000, 1)))
-        joined = "SELECT window_end AS e, sum(n.x) AS n FROM latest(names) n, tumble(t, ms, '1s') GROUP BY window_end"
+        joined = "SELECT window_end AS e, sum(n.x) AS n FROM latest(names) n, tumble(t, millis(ms), '1s') GROUP BY window_end"
         assert sql(b, f"{REPLACE} v WITH (start='latest') AS {joined}")[0]['outcome'] == 'replaced'
         send(c, 't', *at(1002, 2001))
         expect(b, 'v', counts((1000, 1), (2000, 10)))
@@ -314,8 +315,8 @@ def test_unsorted_records_share_a_pass(d):
     """The spool needs a scratch file. Each view has the rows of its query, with the records in the order of the log."""
     rng = random.Random(1)
     selects = {
-        'tumbling': "SELECT window_end, count(*) AS n, group_concat(_partition || ':' || _offset) AS o FROM tumble(t, ms, '1s') GROUP BY 1",
-        'hopping': "SELECT window_end, max(length(pad)) AS n, group_concat(_key) AS o FROM hop(t, ms, '1s', '3s') WHERE ms % 5 = 0 GROUP BY 1",
+        'tumbling': "SELECT window_end, count(*) AS n, group_concat(_partition || ':' || _offset) AS o FROM tumble(t, millis(ms), '1s') GROUP BY 1",
+        'hopping': "SELECT window_end, max(length(pad)) AS n, group_concat(_key) AS o FROM hop(t, millis(ms), '1s', '3s') WHERE ms % 5 = 0 GROUP BY 1",
     }
     with broker(d, 2) as (b, c):
         for n in range(20):
@@ -366,11 +367,11 @@ def test_windows_with_a_zone_or_an_offset(d):
     days = 85, 86, 87, 302, 303, 304  # the clocks change on the second of each three, a Sunday
     columns = 'SELECT window_start AS s, window_end AS e, count(*) AS n FROM'
     cases = {
-        "tumble(t, ms, '1d', 'Europe/Berlin')": [(local(n), local(n + 1), 2) for n in days],
-        "tumble(t, ms, '1w', '4d', 'Europe/Berlin')": [
+        "tumble(t, millis(ms), '1d', 'Europe/Berlin')": [(local(n), local(n + 1), 2) for n in days],
+        "tumble(t, millis(ms), '1w', '4d', 'Europe/Berlin')": [
             (local(n), local(n + 7), k) for n, k in ((80, 4), (87, 2), (297, 4), (304, 2))
         ],
-        "hop(t, ms, '1d', '2d', 'Europe/Berlin', '-18h')": [
+        "hop(t, millis(ms), '1d', '2d', 'Europe/Berlin', '-18h')": [
             (local(n, 6), local(n + 2, 6), k) for first in (83, 300) for n, k in enumerate((1, 3, 4, 3, 1), first)
         ],
     }
@@ -381,7 +382,7 @@ def test_windows_with_a_zone_or_an_offset(d):
             assert sql(b, f'{columns} {table} GROUP BY 1, 2') == wanted, table
             create(b, f'v{i}', f'{columns} {table} GROUP BY 1, 2')
             expect(b, f'v{i}', wanted)
-        assert 'Europe/Berlin' in refusal(b, "SELECT 1 FROM tumble(t, ms, '1d', 'Mars/Olympus')")
+        assert 'Europe/Berlin' in refusal(b, "SELECT 1 FROM tumble(t, millis(ms), '1d', 'Mars/Olympus')")
 
 
 @pytest.fixture(scope='module', autouse=True)

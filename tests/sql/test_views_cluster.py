@@ -32,11 +32,11 @@ from lib.views import KEY, WITH_KEY, canonical, create, expect, rows, send, show
 
 KILLS, PARTITIONS, LAST_MS = int(os.environ.get('KILLS', '6')), 3, 10**11
 BY_RECORDS = "grace='0s', idle='never'"  # each partition's times ascend, so no record is late
-COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end"
+COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, millis(ms), '1s') GROUP BY window_end"
 SELECTS = {
-    'tumbling': f"SELECT window_end, k, count(*) AS n, sum(ms) AS s FROM tumble(t, ms, '1s') WHERE ms < {LAST_MS} GROUP BY 1, 2",
-    'hopping': f"SELECT window_end, count(*) AS n FROM hop(t, ms, '1s', '4s') WHERE ms < {LAST_MS} GROUP BY 1 HAVING n % 3 > 0",
-    'sessions': f"SELECT window_start, window_end, k, count(*) AS n FROM session(t, ms, '150ms', k) WHERE ms < {LAST_MS} GROUP BY 1, 2, 3",
+    'tumbling': f"SELECT window_end, k, count(*) AS n, sum(ms) AS s FROM tumble(t, millis(ms), '1s') WHERE ms < {LAST_MS} GROUP BY 1, 2",
+    'hopping': f"SELECT window_end, count(*) AS n FROM hop(t, millis(ms), '1s', '4s') WHERE ms < {LAST_MS} GROUP BY 1 HAVING n % 3 > 0",
+    'sessions': f"SELECT window_start, window_end, k, count(*) AS n FROM session(t, millis(ms), '150ms', k) WHERE ms < {LAST_MS} GROUP BY 1, 2, 3",
     'plain': 'SELECT _partition AS p, _offset AS o FROM t WHERE k = 1',
 }
 
@@ -168,7 +168,7 @@ def test_a_stored_view_keeps_the_first_format_until_it_is_altered(d):
 
     with at_level_6(d) as cluster:
         leaders.create(cluster, 't', 1, -1)
-        until(lambda: create(node(cluster, 1), 'v', SELECTS['tumbling'], BY_RECORDS))
+        until(lambda: create(node(cluster, 1), 'v', COUNT.replace('millis(ms)', 'ms'), BY_RECORDS))
         append(1, 1001)
         assert until(versions) == [1]
         alter = "ALTER MATERIALIZED VIEW v SET (idle='never')"
@@ -190,7 +190,7 @@ def test_a_view_of_an_earlier_release_gets_no_annotations(d):
         until(
             lambda: (
                 create(node(cluster, 1), 'later', select)
-                and sql(node(cluster, 1), "ALTER MATERIALIZED VIEW later SET (dialect='released')")
+                and sql(node(cluster, 1), "ALTER MATERIALIZED VIEW later SET (dialect='postgres')")
             )
         )
         number = register(

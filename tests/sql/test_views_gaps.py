@@ -7,7 +7,7 @@ import pytest
 from lib import Daemon, deleted, options, raw, releases, setups, until
 from lib.asking import batch, fill, need_sql, sql
 from lib.secured import ask
-from lib.views import KEY, WITH_KEY, create, expect, now_ms, reason, rows, send, shown
+from lib.views import AT_ONCE, KEY, WITH_KEY, create, expect, now_ms, reason, rows, send, shown
 
 OPTIONS = *WITH_KEY, '--offsets-topic-num-partitions', '1'
 START_MS = 1700000000000
@@ -29,9 +29,10 @@ def warnings(b, query):
 
 
 def told(b, view):
-    """The warnings of a SELECT, and those of SHOW VIEWS."""
+    """The error or the warnings of a SELECT, and the warnings of SHOW VIEWS."""
     listed = (text for text in warnings(b, 'SHOW VIEWS') if text.startswith(f'The view {view} '))
-    return ' '.join(warnings(b, f'SELECT count(*) FROM {view}')), ' '.join(listed)
+    body = sql(b, f'SELECT count(*) FROM {view}', KEY).body
+    return body.get('error') or ' '.join(body['warnings']), ' '.join(listed)
 
 
 def tells(b, view, in_select, in_show):
@@ -48,7 +49,7 @@ def test_a_field_that_is_gone(d):
     selects = {
         'compared': 'SELECT n FROM t WHERE sale.amount > 5',
         'searched': "SELECT n FROM t WHERE state = 'open'",
-        'summed': "SELECT sum(sale.amount) AS n FROM tumble(t, ms, '1s') GROUP BY window_end",
+        'summed': "SELECT sum(sale.amount) AS n FROM tumble(t, millis(ms), '1s') GROUP BY window_end",
         'joined': 'SELECT t.n, u.name FROM t, latest(u) u',
     }
     fields = {'compared': '"sale.amount" of t', 'searched': '"state" of t', 'summed': '"sale.amount" of t'}
@@ -102,8 +103,13 @@ def test_an_optional_field_is_not_gone(d):
 def test_each_count_reaches_a_select(d):
     with broker(d) as (b, c):
         fill(c, 't', [{'ms': 1}])
-        create(b, 'v', 'SELECT ms FROM t')
-        create(b, 'w', "SELECT count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end")
+        create(b, 'v', 'SELECT ms FROM t', "unreadable='null'")
+        create(
+            b,
+            'w',
+            "SELECT count(*) AS n FROM tumble(t, millis(ms), '1s') GROUP BY window_end",
+            f"{AT_ONCE}, unreadable='null'",
+        )
         expect(b, 'v', [{'ms': 1}])
 
         assert c.produce('t', raw.batch([b'{"ms": NaN}']))[0] == 0
@@ -150,7 +156,7 @@ def miss_tombstones(b, c):
 
     def is_compacted():
         ask(b, 'POST /admin/compaction', KEY)
-        return not sql(b, "SELECT _offset FROM orders WHERE _key = 'a'", KEY).body['rows']
+        return not sql(b, "SELECT _offset FROM history(orders) WHERE _key = 'a'", KEY).body['rows']
 
     fill(c, 'orders', [], **{'cleanup.policy': 'compact'})
     create(b, 'open_orders', OPEN_ORDERS, "'cleanup.policy'='compact'")
@@ -176,23 +182,21 @@ def test_the_last_release_keeps_and_shows_the_gaps(d):
         warnings(b, f"{ALTER} open_orders SET (start='latest')")
         replace_source(b, 'orders', 'open_orders')
         assert c.produce('orders', batch([('d', {'state': 'open'}, now_ms())]))[0] == 0
-        until(lambda: len(rows(b, 'open_orders')) == 4)
+        until(lambda: c.end_offset('open_orders')[1] == 4)
         assert c.produce('orders', batch([('e', {'status': 'open'}, now_ms())] * 3))[0] == 0
-        tells(b, 'open_orders', 'newest records lack', '"state" of orders')
+        tells(b, 'open_orders', 'missed tombstones', '"state" of orders')
         before = told(b, 'open_orders')
+        assert 'missed tombstones' in before[0] and 'a new topic orders' in before[1]
 
     start = [releases.built(releases.LAST), 'start', '--data-dir', d, '--bind', '127.0.0.1', '--http-port', '0']
-    with Daemon(d, *OPTIONS, command=start) as b:
-        assert all(words in before[0] for words in ('missed tombstones', 'source that was deleted'))
-        until(lambda: told(b, 'open_orders') == before, lambda: told(b, 'open_orders'))
-
+    with Daemon(d, *OPTIONS, command=start) as b:  # It lacks the view's dialect, and so runs nothing (V24).
         assert raw.Connection(b.kafka).produce('orders', batch([('f', {'state': 'open'}, now_ms())]))[0] == 0
-        until(lambda: 'newest records lack' not in told(b, 'open_orders')[0])
-        after = told(b, 'open_orders')
+        until(lambda: 'release' in str(sql(b, 'SHOW VIEWS', KEY).body), lambda: sql(b, 'SHOW VIEWS', KEY).body)
 
     with broker(d) as (b, c):
-        assert all(words in after[0] for words in ('missed tombstones', 'source that was deleted'))
-        until(lambda: told(b, 'open_orders') == after, lambda: told(b, 'open_orders'))
+        warnings(b, f'{ALTER} open_orders RESUME')
+        until(lambda: 'newest records lack' not in told(b, 'open_orders')[1])
+        tells(b, 'open_orders', 'missed tombstones', 'a new topic orders')
 
 
 @pytest.fixture(scope='module', autouse=True)

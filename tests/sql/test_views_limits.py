@@ -16,9 +16,9 @@ SMALL = *OPTIONS, '--memory-bytes', '64MiB'
 NEEDS_PROC = pytest.mark.skipif(not Path('/proc/self/status').exists(), reason='needs /proc')
 SLOW = f'SELECT n FROM a WHERE EXISTS ({ENDLESS} SELECT 1 FROM c WHERE i + a.n < 0)'
 HUNGRY = {  # These keep 100, 25 and 25 kB for each record.
-    'statement': "SELECT mode() WITHIN GROUP (ORDER BY repeat(word, 100000)) AS x FROM tumble(t, ms, '1s')",
-    'output': "SELECT repeat(word, 25000) AS x FROM tumble(t, ms, '1s')",
-    'sessions': "SELECT count(*) AS n FROM session(visits, _timestamp, '1h', who)",
+    'statement': "SELECT mode() WITHIN GROUP (ORDER BY repeat(word, 100000)) AS x FROM tumble(t, millis(ms), '1s') GROUP BY window_end",
+    'output': "SELECT repeat(word, 25000) AS x FROM tumble(t, millis(ms), '1s')",
+    'sessions': "SELECT count(*) AS n FROM session(visits, _timestamp, '1h', who) GROUP BY window_end, who",
 }
 
 
@@ -32,7 +32,7 @@ def test_reading_a_view_warns_of_late_records(d):
     with Daemon(d, *OPTIONS) as b:
         c = raw.Connection(b.kafka)
         fill(c, 't', [old])
-        views.create(b, 'v', "SELECT count(*) AS n FROM tumble(t, ms, '1s')")
+        views.create(b, 'v', "SELECT count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end")
         until(lambda: views.rows(b, 'v') and warnings(b, query) == '')
 
         views.send(c, 't', old)

@@ -35,7 +35,7 @@ def answer(b, query):
 
 def stored(b, view, count):
     def found():
-        return [tuple(r.values()) for r in sql(b, f'SELECT _key, _value FROM {view} ORDER BY _offset')]
+        return [tuple(r.values()) for r in sql(b, f'SELECT _key, _value FROM history({view}) ORDER BY _offset')]
 
     until(lambda: len(found()) >= count, f'{view} lacks records')
     return found()
@@ -45,7 +45,7 @@ def test_a_star_passes_each_record_as_it_is(d):
     """The topics are empty when the views are made."""
     members = '"level":"error","user":{"id": 7},"tags":[ "a" ],"retry":true,"none":null,"price":1.50,"big":123456789012345678901234567890,"\\u00e9":"\\n"'
     with broker(d) as (b, c):
-        create(b, 'v', "SELECT * FROM t WHERE level IS NOT 'info'")
+        create(b, 'v', "SELECT * FROM t WHERE level IS NOT 'info'", f"{AT_ONCE}, unreadable='null'")
         create(
             b,
             'nested',
@@ -87,36 +87,16 @@ def test_columns_keep_their_types(d):
         assert sql(b, 'SELECT _timestamp FROM v') == [{'_timestamp': 1577876400000}]
 
 
-def test_a_view_has_the_dialect_of_its_request(d):
-    select = "SELECT name FROM t WHERE name LIKE 'a%'"
-    with broker(d) as (b, c):
-        send(c, 't', {'name': 'Al'}, {'name': 'al'})
-        create(b, 'released', select)
-        create(b, 'option', select, "dialect='postgres'")
-        assert (
-            ask(
-                b, 'POST /_sql', KEY, {'query': f'CREATE MATERIALIZED VIEW request AS {select}', 'dialect': 'postgres'}
-            ).status
-            == 200
-        )
-        expect(b, 'released', [{'name': 'Al'}, {'name': 'al'}])
-        for name in 'option', 'request':
-            expect(b, name, [{'name': 'al'}])
-
-
 def test_a_division_is_the_same_in_all_runs(d):
     with broker(d) as (b, c):
         send(c, 't', {'price': {'net': 0.5}, 'n': 7})
         create(b, 'v', 'SELECT price.net / 2 AS p, n / 2 AS n FROM t')
-        expect(b, 'v', [{'p': 0.25, 'n': 3}])
+        expect(b, 'v', wanted := [{'p': 0.25, 'n': 3.5}])
+
         b.kill()
         b.start()
         send(raw.Connection(b.kafka), 't', {'price': {'net': 7}, 'n': 9}, {'n': 0.5})
-        said = reason(b, 'v')
-        assert 'offset 2' in said and '"n" of t has a fraction' in said and 'CREATE OR REPLACE' in said, said
-        sql(b, 'CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT price.net / 2 AS p, CAST(n AS decimal) / 2 AS n FROM t')
-        sql(b, 'ALTER MATERIALIZED VIEW v RESUME')
-        expect(b, 'v', [{'p': 0.25, 'n': 3}, {'p': 3.5, 'n': 4}, {'p': None, 'n': 0.25}])
+        expect(b, 'v', [*wanted, {'p': 3.5, 'n': 4.5}, {'p': None, 'n': 0.25}])
 
 
 def test_dates_are_the_same_in_all_runs(d):
@@ -138,7 +118,11 @@ def test_dates_are_the_same_in_all_runs(d):
 def test_an_unreadable_value_pauses_or_is_counted(d):
     with broker(d) as (b, c):
         send(c, 't', *({'ms': ms, 'x': x} for ms, x in ((1, 1), (1001, 'n/a'), (2, 1), (1002, 'none'), (1003, '2'))))
-        create(b, 'v', "SELECT CAST(x AS integer) AS x, count(*) AS n FROM tumble(t, ms, '1s') GROUP BY 1")
+        create(
+            b,
+            'v',
+            "SELECT CAST(x AS integer) AS x, count(*) AS n FROM tumble(t, millis(ms), '1s') GROUP BY 1, window_end",
+        )
         said = reason(b, 'v')
         assert 'offset 1' in said and 'TRY_CAST' in said and rows(b, 'v') == [{'x': 1, 'n': 2}], said
         sql(b, "ALTER MATERIALIZED VIEW v SET (unreadable='null')")
@@ -155,18 +139,17 @@ def test_reasons_and_warnings_quote_no_value(d):
     """They are stored where no erasure reaches them. A query still quotes the value."""
     with broker(d) as (b, c):
         send(c, 't', {'x': 'qz(secret', 'n': 47114711, 'j': '{}'})
-        for n, (value, dialect) in enumerate(
+        for n, value in enumerate(
             (
-                ('CAST(x AS integer)', ''),
-                ('CAST(lower(x) AS date)', ''),
-                ('chr(n)', ''),
-                ("'a' ~ x", ''),
-                ("decode(x, 'hex')", ''),
-                ('json_extract(j, x)', ''),
-                ('json_extract(j, x)', ", dialect='released'"),
+                'CAST(x AS integer)',
+                'CAST(lower(x) AS date)',
+                'chr(n)',
+                "'a' ~ x",
+                "decode(x, 'hex')",
+                'json_extract(j, x)',
             )
         ):
-            create(b, f'v{n}', f'SELECT {value} AS y FROM t', AT_ONCE + dialect)
+            create(b, f'v{n}', f'SELECT {value} AS y FROM t')
             said = reason(b, f'v{n}')
             assert said.startswith('offset 0 of partition 0 of t: ') and not re.search('secret|4711', said), said
         assert '"x" of t, partition 0, offset 0: <text> is not' in reason(b, 'v0')
@@ -257,28 +240,27 @@ def test_compaction_spares_the_checkpoint(d):
 
 
 def test_a_view_means_its_query_or_is_refused(d):
-    windows = "FROM tumble(t, ms, '1s') GROUP BY window_start"
+    windows = "FROM tumble(t, millis(ms), '1s') GROUP BY window_start"
     with broker(d) as (b, c):
         for select, words in {
             f'SELECT sum(count(*)) OVER (ORDER BY window_start) {windows}': 'across windows at line 1, column 8',
             f'SELECT lag(n) OVER w FROM (SELECT iso(window_start) AS s, count(*) AS n {windows}) WINDOW w AS (ORDER BY s)': 'across windows',
             'SELECT name FROM t, latest(u)': 'which field name means',
-            "SELECT x FROM latest(u) WHERE EXISTS (SELECT 1 FROM tumble(t, ms, '1s') WHERE y = 1)": 'which field y means',
+            "SELECT x FROM latest(u) WHERE EXISTS (SELECT 1 FROM tumble(t, millis(ms), '1s') WHERE y = 1)": 'which field y means',
             'SELECT * FROM t UNION ALL SELECT * FROM t': 'Name the columns',
             'SELECT 1 FROM t NATURAL JOIN latest(u)': 'USING',
         }.items():
             said = answer(b, f'CREATE MATERIALIZED VIEW v AS {select}')
             assert words in said.get('error', ''), (select, said)
         assert (
-            'dialect must be'
-            in answer(b, "CREATE MATERIALIZED VIEW v WITH (dialect='mine') AS SELECT x FROM t")['error']
+            'one dialect' in answer(b, "CREATE MATERIALIZED VIEW v WITH (dialect='mine') AS SELECT x FROM t")['error']
         )
-        said = answer(b, "CREATE MATERIALIZED VIEW starred AS SELECT * FROM (SELECT * FROM tumble(t, ms, '1s'))")
+        said = answer(
+            b, "CREATE MATERIALIZED VIEW starred AS SELECT * FROM (SELECT * FROM tumble(t, millis(ms), '1s'))"
+        )
         assert 'only the fields that the newest records have' in said['warnings'][0], said
         create(b, 'paid', 'SELECT ms FROM t WHERE AMOUNT > 0')
-        ranked = (
-            "SELECT ms, rank() OVER (PARTITION BY window_end ORDER BY window_start, ms) AS r FROM tumble(t, ms, '1s')"
-        )
+        ranked = "SELECT ms, rank() OVER (PARTITION BY window_end ORDER BY window_start, ms) AS r FROM tumble(t, millis(ms), '1s')"
         create(b, 'ranked', ranked, AT_ONCE)
         send(c, 't', {'ms': 1, 'amount': 7}, {'ms': 2, 'amount': 0}, {'ms': 1001})
         expect(b, 'paid', [{'ms': 1}])
@@ -324,8 +306,8 @@ def test_each_row_comes_from_a_record_or_the_view_is_refused(d):
             assert not lasting(b, f'v{i}')
 
 
-def test_a_view_that_looks_across_its_runs_warns(d):
-    w = "tumble(t, ms, '1s')"
+def test_a_view_that_looks_across_its_runs_is_refused(d):
+    w = "tumble(t, millis(ms), '1s')"
     counts = f'WITH c AS (SELECT window_start s, window_end e, count(*) n FROM {w} GROUP BY 1, 2) SELECT a.n, b.n AS m FROM c a LEFT JOIN c b'
     highest = f'SELECT a.k FROM {w} a WHERE a.ms = (SELECT max(b.ms) FROM {w} b'
     cases = {
@@ -339,6 +321,7 @@ def test_a_view_that_looks_across_its_runs_warns(d):
         f'SELECT count(*) AS n FROM {w}': 'GROUP BY',
         f'SELECT iso(window_start) AS s, count(*) AS n FROM {w} GROUP BY ALL': None,
         f'SELECT DISTINCT k FROM {w}': 'DISTINCT',
+        f'SELECT k FROM {w} ORDER BY ms LIMIT 1': 'QUALIFY',
         f'SELECT k FROM {w} UNION ALL SELECT 0': 'written again',
         'SELECT a.ms FROM t a JOIN t b ON a.k = b.k': 'arrive together',
         'WITH RECURSIVE r(k) AS (SELECT k FROM t UNION ALL SELECT t.k + 1 FROM r JOIN t ON r.k = t.k) SELECT k FROM r': 'arrive together',
@@ -346,31 +329,31 @@ def test_a_view_that_looks_across_its_runs_warns(d):
     with broker(d) as (b, c):
         send(c, 't', *({'ms': SECONDS * 1000 + ms, 'k': 1} for ms in (0, 1, 1000)))
         for i, (select, words) in enumerate(cases.items()):
-            said = answer(b, f'CREATE MATERIALIZED VIEW v{i} WITH ({AT_ONCE}) AS {select}')['warnings']
-            assert [words in text for text in said] == [True] * bool(words), (select, said)
+            said = answer(b, f'CREATE MATERIALIZED VIEW v{i} WITH ({AT_ONCE}) AS {select}')
             if words:
-                assert words in until(lambda i=i: lasting(b, f'v{i}'))[0], select
+                assert words in said['error'], select
             else:
+                assert not said['warnings'], select
                 expect(b, f'v{i}', sql(b, select))
                 assert not lasting(b, f'v{i}'), select
 
 
 def test_the_warnings_of_runs_last_as_long_as_the_query(d):
-    select = "SELECT window_end, max({}) AS m FROM tumble(t, ms, '1s') GROUP BY 1"
+    select = "SELECT window_end, percentile(x, {}) AS m FROM tumble(t, ms, '1s') GROUP BY 1"
     with broker(d) as (b, c):
-        create(b, 'v', select.format('x'))
+        create(b, 'v', select.format(0.5))
         create(b, 'plain', 'SELECT x FROM t WHERE k = 1')
         send(c, 't', *({'ms': SECONDS * 1000 + ms, 'x': x, 'k': 'one'} for ms in (0, 1000) for x in ('10', '9')))
         until(lambda: len(rows(b, 'v')) == 2 and lasting(b, 'v'))
         assert 'other values too' in until(lambda: lasting(b, 'plain'))[0]
         (said,) = lasting(b, 'v')
-        assert f'ends at {SECONDS + 1}000: Texts that are numbers' in said, said
+        assert f'ends at {SECONDS + 1}000: ' in said and '0 to 100' in said, said
         until(lambda: said in b.logged())
         b.kill()
         b.start()
         sql(b, "ALTER MATERIALIZED VIEW v SET (grace='1ms')")
         assert until(lambda: lasting(b, 'v')) == [said]
-        sql(b, 'CREATE OR REPLACE MATERIALIZED VIEW v AS ' + select.format('x::integer'))
+        sql(b, 'CREATE OR REPLACE MATERIALIZED VIEW v AS ' + select.format(50))
         send(raw.Connection(b.kafka), 't', {'ms': SECONDS * 1000 + 2000, 'x': '10'})
         until(lambda: not lasting(b, 'v'))
 
@@ -392,7 +375,7 @@ def test_times_in_seconds(d):
             {'at': str(SECONDS + 60)},
         )
         for table in "tumble(t, at, '1m')", "hop(t, at, '1m', '2m')", "session(t, at, '1m')", "tumble(t, micros, '1m')":
-            assert 'write to_timestamp(x)' in answer(b, f'SELECT count(*) FROM {table}')['warnings'][0], table
+            assert 'write to_timestamp(x)' in answer(b, f'SELECT count(*) FROM {table}')['error'], table
         assert (
             'The step comes first' in answer(b, "SELECT count(*) FROM hop(t, _timestamp, '1m', '10s')")['warnings'][0]
         )
@@ -401,7 +384,7 @@ def test_times_in_seconds(d):
         create(b, 'v', right := select.format('to_timestamp(at)'))
         expect(b, 'v', wanted := [{'s': SECONDS * 1000, 'n': 2}, {'s': SECONDS * 1000 + 60000, 'n': 2}])
         assert (answer(b, right)['rows'], answer(b, right)['warnings'], lasting(b, 'v')) == (wanted, [], [])
-        assert 'before 1973' in until(lambda: lasting(b, 'early'))[0]
+        assert 'before 1973' in reason(b, 'early')
         assert 'start' in answer(b, f'CREATE OR REPLACE MATERIALIZED VIEW early AS {right}')['error']
 
 

@@ -57,13 +57,13 @@ def cut_avro(b, topic):
 
 
 def add_field(b, topic):
-    create(b, topic, register(b, f'{topic}-value', 'm') + b'\2')
+    create(b, topic, register(b, f'{topic}-value', 'm') + b'\2', **{'sql.columns': 'n int'})
     register(b, f'{topic}-value', 'm', 'n')
 
 
 def use_other_subject(b, topic):
     register(b, f'{topic}-value', 'm', 'n', has_defaults=False)
-    create(b, topic, register(b, 'other', 'm') + b'\2', **{'sql.reader.schema': 'latest'})
+    create(b, topic, register(b, 'other', 'm') + b'\2', **{'sql.reader.schema': 'latest', 'sql.columns': 'n int'})
 
 
 def swap_fields(b, topic):
@@ -72,10 +72,14 @@ def swap_fields(b, topic):
     create(b, topic, b'\2\4', **{'value.schema': topic})
 
 
+def mix_keys(b, topic):
+    fill(raw.Connection(b.kafka), topic, [(key, b'{}', views.now_ms()) for key in ('{"id":1}', '2')])
+
+
 def arrive_late(b, view):
     record = {'ms': views.now_ms() - 60000}
     create(b, 'events', record)
-    views.create(b, view, "SELECT count(*) AS n FROM tumble(events, ms, '1s')", who=KEY)
+    views.create(b, view, "SELECT count(*) AS n FROM tumble(events, ms, '1s') GROUP BY window_end", who=KEY)
     until(lambda: views.sql(b, statement(view), KEY))
     views.send(raw.Connection(b.kafka), 'events', record)
     until(lambda: sql(b, statement(view), KEY).body['warnings'], 'the view counts no late record')
@@ -91,23 +95,17 @@ class Cause(NamedTuple):
 WARNINGS = {  # by their topics
     'held': Cause("open transaction hides the newest records of 'held'", 'select search get read', hold),
     'mirror': Cause("'mirror' is a copy that may lack records", 'select search get', pause_mirror),
-    'undecoded': Cause('are not decoded', 'select search', cut_avro),
+    'undecoded': Cause('are not decoded', 'select search', cut_avro, 'SELECT _decoded_value FROM {}'),
     'evolved': Cause('were read with the older schema', 'select', add_field),
     'unfit': Cause('do not fit a latest version', 'select', use_other_subject),
     'swapped': Cause('differ in their encoding', 'select search', swap_fields),
     'keyed': Cause(
         'values of another format',
         'select',
-        functools.partial(create, key='{"id":1}'),
+        mix_keys,
         "SELECT count(*) FROM {} WHERE _key = '1'",
     ),
     'late': Cause('has dropped late records', 'select', arrive_late),
-    'micros': Cause(
-        'after 9999',
-        'select',
-        functools.partial(create, value={'n': views.now_ms() * 1000}),
-        "SELECT count(*) FROM {} WHERE n > ago('1h')",
-    ),
     'sound': Cause('', 'select search get read', create),
 }
 

@@ -1,7 +1,5 @@
-"""Asks the engine and PostgreSQL the same statements. The engine may refuse one. Otherwise its result must pass two checks:
-
-- It is PostgreSQL's result for the spelling of forms.py, which says what the dialect means. A warning does not help.
-- It is PostgreSQL's result for the unchanged statement, or it has a warning."""
+"""Asks the engine and PostgreSQL the same statements. The engine may refuse one. Otherwise its result must be PostgreSQL's for
+the spelling of forms.py, and for the unchanged statement if PostgreSQL takes that. No warning excuses another result."""
 
 import collections
 import contextlib
@@ -12,7 +10,6 @@ import math
 import random
 import re
 
-import forms
 import records
 import statements
 from engine import NO_GROUPING, NO_PUSHDOWN, Engine
@@ -23,49 +20,34 @@ from lib.asking import duckdb
 STATEMENTS_PER_SEED = 100
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=records.UTC)
 SECONDS = {'year': 360 * 86400, 'mon': 30 * 86400, 'day': 86400}  # as PostgreSQL compares intervals
+MIXED = 'refused since 200 meets "200"'  # The records have both, and PostgreSQL's table cannot.
 RIGHT, WRONG, REFUSED, UNANSWERED = 'right', 'wrong', 'refused although PostgreSQL answers', 'refused by PostgreSQL'
-SILENT, WARNED = 'different without a warning', 'different with a warning'
-BUGS = WRONG, SILENT
-# Other warnings, such as those about names or windows, explain no difference.
-EXPLAINS = re.compile('PostgreSQL|dialect=postgres|remainder|array|[Dd]urations|other values|different types')
 
-# translated: only the forms that PostgreSQL lacks are spelled in its way.
-Case = collections.namedtuple('Case', 'ours theirs kinds ordered dialect translated', defaults=[None])
-Expected = collections.namedtuple('Expected', 'promised unchanged')
+Case = collections.namedtuple('Case', 'ours theirs kinds ordered')
 
 
-def case_of(tree, kinds, ordered, dialect):
-    return Case(*statements.texts(tree, dialect), kinds, ordered, dialect, statements.texts(tree, 'unchanged')[1])
+def case_of(tree, kinds, ordered):
+    return Case(*statements.texts(tree), kinds, ordered)
 
 
 def define(server, tables):
-    """Whole numbers are integers in the schema of one dialect, and bigints in the other."""
-    server.ask(';'.join(line for dialect in ('released', 'postgres') for line in records.definitions(tables, dialect)))
+    server.ask(';'.join(records.definitions(tables)))
 
 
 def expected(server, case):
-    """Returns PostgreSQL's results, or raises Refused. The unchanged statement has one for each width of integers.
-    No type of PostgreSQL is both a time and a number, so a difference of _timestamps is always translated."""
-
-    def rows(schema, text):
-        return server.ask(f'SET search_path = {schema}; {text}')[1]
-
-    promised, unchanged = rows(case.dialect, case.theirs), []
-    for schema in 'released', 'postgres':
-        for text in filter(None, ['/* in ms */' not in case.theirs and case.ours, case.translated]):
-            with contextlib.suppress(Refused):
-                unchanged.append(rows(schema, text))
-                break
-    return Expected(promised, unchanged)
+    """Returns PostgreSQL's results for its own spelling, and for ours if it takes that. Raises Refused."""
+    results = [server.ask(case.theirs)[1]]
+    with contextlib.suppress(Refused):
+        results.append(server.ask(case.ours)[1])
+    return results
 
 
-def verdict_of(case, rows, warnings, theirs):
-    warnings = EXPLAINS.search(str(warnings))
-    if not same_rows(case, rows, theirs.promised):
-        return WARNED if warnings and forms.OR_WARNS in case.theirs else WRONG
-    if all(other == theirs.promised or same_rows(case, rows, other) for other in theirs.unchanged):
-        return RIGHT
-    return WARNED if warnings else SILENT
+def refusal_of(error):
+    return MIXED if '1 does not equal "1"' in error else REFUSED
+
+
+def verdict_of(case, rows, theirs):
+    return RIGHT if all(same_rows(case, rows, result) for result in theirs) else WRONG
 
 
 def elements(array):
@@ -102,8 +84,6 @@ def same_value(kind, ours, theirs):
         return canonical(json.dumps(ours)) == canonical(theirs)
     if ours is None or theirs is None:
         return ours is theirs
-    if kind == 'json as text':
-        return canonical(ours) == canonical(theirs)
     if kind in ('texts', 'ints'):
         wanted = [int(it) if it and kind == 'ints' else it for it in elements(theirs)]
         return (json.loads(ours) if isinstance(ours, str) else ours) == wanted
@@ -121,6 +101,8 @@ def same_value(kind, ours, theirs):
         return not isinstance(ours, float) and int(ours) == int(theirs)
     if isinstance(ours, str):
         return False
+    if kind == 'fine':
+        return decimal.Decimal(getattr(ours, 'digits', ours)) == decimal.Decimal(theirs)
     if kind == 'real':
         return math.isclose(ours, float(theirs), rel_tol=1e-9, abs_tol=1e-9)
     if kind == 'int':
@@ -139,13 +121,14 @@ def same_row(kinds, ours, theirs):
 def same_rows(case, ours, theirs):
     if len(ours) != len(theirs):
         return False
-    if case.dialect == 'released':
-        case = case._replace(kinds=['json as text' if kind == 'json' else kind for kind in case.kinds])
     if case.ordered:
         return all(same_row(case.kinds, *pair) for pair in zip(ours, theirs))
     left = collections.Counter(map(tuple, theirs))
-    for text, count in collections.Counter(map(json.dumps, ours)).items():
-        row = json.loads(text)
+    alike = collections.defaultdict(list)
+    for row in ours:
+        alike[repr(row)].append(row)
+    for row, *others in alike.values():
+        count = 1 + len(others)
         while count:
             match = next((other for other in left if same_row(case.kinds, row, other)), None)
             if match is None:
@@ -155,10 +138,6 @@ def same_rows(case, ours, theirs):
             if not left[match]:
                 del left[match]
     return True
-
-
-def dialect_of(seed):
-    return 'released' if seed % 4 == 0 else 'postgres'
 
 
 class Judge:
@@ -173,6 +152,7 @@ class Judge:
         define(self.server, tables)
         for engine, rng in zip(self.engines, [None, random.Random(seed)]):
             engine.tell('clear')
+            engine.tell('dialect', 'postgres')
             engine.tell('seconds', 3)  # A timeout is a refusal.
             for topic, rows in tables.items():
                 engine.tell('topic', topic)
@@ -188,7 +168,6 @@ class Judge:
         verdict, found = None, RIGHT
         plain, varied = self.engines
         for engine, off in (plain, 0), (varied, NO_PUSHDOWN | NO_GROUPING if self.seed % 3 else 0):
-            engine.tell('dialect', case.dialect)
             ours = engine.ask(case.ours, off)
             if engine is plain and 'rows' in ours and 'random(' not in case.ours:
                 other = engine.changed_by_skipping(case.ours, ours)
@@ -196,8 +175,8 @@ class Judge:
             if isinstance(theirs, Refused):
                 return UNANSWERED, ours, theirs
             if 'error' in ours:
-                verdict = verdict or (REFUSED, ours, theirs)
-            elif (found := verdict_of(case, ours['rows'], ours['warnings'], theirs)) in BUGS:
+                verdict = verdict or (refusal_of(ours['error']), ours, theirs)
+            elif (found := verdict_of(case, ours['rows'], theirs)) == WRONG:
                 return found, ours | {'varied': engine is varied, 'off': off}, theirs
         return verdict or (found, ours, theirs)
 
@@ -206,7 +185,7 @@ class Judge:
         whole, verdict = self.tables, self.judge(case)[0]
 
         def spelled():
-            return case_of(tree, *case[2:5])
+            return case_of(tree, *case[2:])
 
         statements.shrink(tree, lambda: self.judge(spelled())[0] == verdict)
         small, tables = spelled(), whole
@@ -247,7 +226,6 @@ class Judge:
         try:
             tables = records.definitions(
                 self.tables,
-                case.dialect,
                 records.COLUMN_TYPES | {'dec': 'decimal(18, 3)', 'doc': 'json', 'list': 'json'},
             )
             query = f'SELECT COLUMNS(*)::text FROM ({case.theirs.replace("jsonb", "json")})'
@@ -266,9 +244,9 @@ def judging(folder, program=None):
 def cases(seed):
     """Returns the tables of a seed, and its statements as trees and as cases."""
     rng = random.Random(seed)
-    tables, dialect = records.tables(rng), dialect_of(seed)
+    tables = records.tables(rng)
     made = [statements.Generator(rng).statement() for _ in range(STATEMENTS_PER_SEED)]
-    return tables, [(tree, case_of(tree, kinds, ordered, dialect)) for tree, kinds, ordered in made]
+    return tables, [(tree, case_of(tree, kinds, ordered)) for tree, kinds, ordered in made]
 
 
 def run(judge, seeds, lacked=None, reports=5):
@@ -285,7 +263,7 @@ def run(judge, seeds, lacked=None, reports=5):
             counts[verdict] += 1
             if verdict == REFUSED:
                 refusals[re.sub(r"'[^']*'|\d+", '…', ours['error'])[:120]] += 1
-            if verdict in BUGS and counts[verdict] <= reports:
+            if verdict == WRONG and counts[verdict] <= reports:
                 print(f'seed {seed}, {judge.report(judge.shrink(tree, case)[0])}', flush=True)
                 judge.load(tables, seed)
     for message, count in refusals.most_common(5):
@@ -294,12 +272,13 @@ def run(judge, seeds, lacked=None, reports=5):
         f'{counts.total()} statements; '
         + '; '.join(
             f'{verdict}: {counts[verdict]} ({counts[verdict] / counts.total():.2%})'
-            for verdict in (*BUGS, WARNED, REFUSED, UNANSWERED)
+            for verdict in (WRONG, REFUSED, MIXED, UNANSWERED)
         )
     )
     return counts
 
 
 def meets_the_goals(counts):
-    assert counts[WRONG] == counts[SILENT] == 0 and counts[REFUSED] <= 0.02 * counts.total(), counts
+    assert counts[WRONG] == 0 and counts[REFUSED] <= 0.02 * counts.total(), counts
+    assert counts[MIXED] <= 0.04 * counts.total(), counts
     assert counts[UNANSWERED] <= 0.03 * counts.total(), 'PostgreSQL refuses too many statements for a comparison'

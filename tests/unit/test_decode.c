@@ -164,7 +164,7 @@ START_TEST(a_split_serves_only_its_own_style) {
     for (unsigned style = 0; style < 4; style++) {
         static const int verdicts[] = {0, CHRONIK_ECONFLICT, CHRONIK_ECONFLICT, CHRONIK_ETIMEDOUT};
         cnk_decode_session session;
-        cnk_decode_schemas schemas = {.has_all_types = style == 1};
+        cnk_decode_schemas schemas = {.has_all_types = style == 1, .reads_envelopes = style < 3};
         session_open(&session, setups[setup][0]);
         session.is_plain = style >= 2;
         session.is_for_view = style == 3;

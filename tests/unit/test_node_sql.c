@@ -56,13 +56,14 @@ START_TEST(values_keep_their_types_and_outlive_the_node) {
                                         {.type = CHRONIK_SQL_NULL}};
     chronik_event *e;
     size_t len = 9;
-    OK(chronik_sql_sync(node, "SELECT ?, ?, ?, ?, ?, sum(n) AS total, max(absent) FROM t", params, 5, 0, &err, &e));
+    OK(chronik_sql_sync(node, "SELECT ?, ?, ?, ?, ?, sum(n) AS total, percentile(n, 0.5) FROM t", params, 5, 0, &err,
+                        &e));
     chronik_node_free(node);
     node = NULL;
     ck_assert_str_eq(chronik_event_name(e), "rows");
     ck_assert(chronik_event_a(e) == 1 && chronik_event_b(e) == 0 && chronik_event_column_count(e) == 7);
     ck_assert_str_eq(chronik_event_column_name(e, 5), "total");
-    ck_assert(strstr(chronik_event_warning(e, 0), "absent") && !chronik_event_warning(e, 1));
+    ck_assert(strstr(chronik_event_warning(e, 0), "from 0 to 100") && !chronik_event_warning(e, 1));
     ck_assert_int_eq(chronik_event_column_type(e, 0), CHRONIK_SQL_NULL);
     ck_assert_int_eq(chronik_event_next_row(e), 1);
     for (size_t i = 0; i < 5; i++) ck_assert_int_eq(chronik_event_column_type(e, i), params[i].type);
@@ -92,6 +93,7 @@ START_TEST(errors_name_their_cause) {
                  {"SELECT ? FROM WHERE", {0}, 0, CHRONIK_EINVAL, "WHERE"},
                  {"SELECT ? FROM missing", {0}, 0, CHRONIK_EUNKNOWNTOPIC, "missing"},
                  {"SELECT zeroblob(1000000), ? FROM generate_series(1, 20)", {0}, 0, CHRONIK_ETOOLARGE, "cursor"},
+                 {"SELECT ?, max(absent) FROM t", {0}, 0, CHRONIK_EINVAL, "absent"},
                  {ENDLESS " WHERE ? IS NULL", {0}, 30, CHRONIK_ETIMEDOUT, "0.03 s"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const int rc = chronik_sql_sync(node, cases[i].statement, &cases[i].param, 1, cases[i].timeout_ms, &err, NULL);
@@ -166,10 +168,11 @@ START_TEST(a_cursor_gives_all_rows_or_an_error) {
     OK(chronik_sql_cursor_new(node, WIDE " WHERE abs(-9223372036854775807 - (i = 9)) > 0", NULL, 0, 0, &err, &cursor));
     for (int i = 0; i < 2; i++) ck_assert_int_eq(read_all(cursor), CHRONIK_EINVAL);
     chronik_sql_cursor_free(cursor);
-    OK(chronik_sql_cursor_new(node, "SELECT absent FROM t WHERE n < 0", NULL, 0, 0, &err, &cursor));
+    OK(chronik_sql_cursor_new(node, "SELECT count(*) FROM t HAVING percentile(n, 0.5) < 0", NULL, 0, 0, &err, &cursor));
     OK(chronik_sql_cursor_next_sync(cursor, &err, &e));
     chronik_sql_cursor_free(cursor);
-    ck_assert(chronik_event_a(e) == 0 && chronik_event_b(e) == 0 && strstr(chronik_event_warning(e, 0), "absent"));
+    ck_assert(chronik_event_a(e) == 0 && chronik_event_b(e) == 0 &&
+              strstr(chronik_event_warning(e, 0), "from 0 to 100"));
     chronik_event_free(e);
     ck_assert_int_eq(chronik_sql_cursor_new(node, NULL, NULL, 0, 0, &err, &cursor), CHRONIK_EINVAL);
 }

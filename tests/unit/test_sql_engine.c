@@ -1,4 +1,5 @@
-/* Tables, columns, windows, functions, pushdown, and the parts that views use. */
+/* Tables, columns, windows, functions, pushdown, and the parts that views use. The statements are pinned, so that they read
+ * on behind the unreadable record. */
 #include <pthread.h>
 
 #include "unit/sql_rig.h"
@@ -22,6 +23,7 @@ static void fill(void) {
     host_add(&h, "framed", 0, 0, (cnk_text){0}, (cnk_text){"\0\0\0\0\1{\"a\":1}", 12});
     host_topic_of(&h, "a.b");
     host_topic_of(&h, "a-b");
+    h.dialect = CNK_SQL_RELEASED;
 }
 
 static const char *const answers[][2] = {
@@ -116,7 +118,10 @@ START_TEST(fields_beyond_the_sample_and_beyond_bit_63) {
         add("wide", 0, 0, NULL, value);
     }
     ck_assert_str_eq(rows_of("SELECT max(old), max(old = 5), max(a100), max(a199) FROM wide"), "[\"5\",1,100,199]");
-    contains(h.warnings, "at most 500");
+
+    h.dialect = CNK_SQL_POSTGRES;
+    ck_assert_int_eq(host_run(&h, host_request(&h, "SELECT * FROM wide")), CHRONIK_EINVAL);
+    contains(h.error.text, "at most 500");
 }
 END_TEST
 

@@ -47,7 +47,8 @@ static const char *const meanings[][2] = {
     {"SELECT n, count(*) FROM clicks WHERE n > 0 GROUP BY n ORDER BY count DESC", "[6,3],[5,2]"},
     {"SELECT max(type) FROM events type", "[\"refund\"]"},
     /* Names pass through a subquery's `*`. */
-    {"WITH p AS (SELECT * FROM orders) SELECT max(\"user.id\"), max(p.user.id), count(_value) > 0 FROM p", "[4,4,1]"},
+    {"WITH p AS (SELECT * FROM orders) SELECT max(\"user.id\"), max(p.user.id), count(_value) > 0 FROM p",
+     "[4,4,true]"},
     {"SELECT count(user.id) FROM (SELECT * FROM (SELECT * FROM events) UNION ALL SELECT * FROM events)", "[6]"},
     {"SELECT max(u.id) FROM (SELECT user AS u FROM orders)", "[4]"},
     /* In a join, the topic that has the field wins. */
@@ -106,7 +107,7 @@ START_TEST(an_outer_name_warns) {
 END_TEST
 
 START_TEST(a_star_gains_the_fields_of_the_records_read) {
-    cnk_sql_request request = host_request(&h, "SELECT * FROM late");
+    cnk_sql_request request = host_request(&h, "SELECT * FROM readable(late)");
     add_many("late", 9, "{\"a\":1}");
     add("late", 0, 0, NULL, "{\"broken\":1");
     add("late", 0, 0, NULL, "{\"b\":1}");
@@ -151,9 +152,10 @@ END_TEST
 
 static const char *const forms[][2] = {
     {"SHOW TABLES", "[\"clicks\"],[\"empty\"],[\"events\"],[\"orders\"]"},
-    {"SELECT CASE WHEN end THEN left END end, user ->> 'id' / 2 offset FROM orders window WHERE id == 4", "[2,2]"},
+    {"SELECT CASE WHEN end THEN left END end, (user ->> 'id')::int / 2 offset FROM orders window WHERE id == 4",
+     "[2,2]"},
     {"SELECT [total], `id` 'x', - -1, .5e1, 0x10, 'it''s', 1 NOTNULL, 2 NOT BETWEEN 1 AND 3 FROM 'orders' LIMIT 1, 1",
-     "[10,1,1,5.0,16,\"it's\",1,0]"},
+     "[10,1,1,5.0,16,\"it's\",true,false]"},
     {"SELECT id FROM orders QUALIFY row_number() OVER (PARTITION BY user.id ORDER BY id DESC) = 1 ORDER BY -total "
      "LIMIT 2",
      "[9],[8]"},
@@ -162,11 +164,11 @@ static const char *const forms[][2] = {
     {"(SELECT id FROM orders ORDER BY id DESC LIMIT 1) UNION ALL (VALUES (1), (2)) ORDER BY id", "[1],[2],[9]"},
     {"SELECT 1 UNION SELECT 2 INTERSECT SELECT 3", "[1]"},
     {"SELECT 'a' || 1 + 2, 2 = ANY (ARRAY[1, 2]), 2 <> ALL (SELECT id FROM events), 1 IS DISTINCT FROM NULL",
-     "[\"a3\",1,0,1]"},
+     "[\"a3\",true,false,true]"},
     {"SELECT substring('abcd' FROM 2 FOR 2), trim(LEADING 'x' FROM 'xax'), b FROM (VALUES (1, 2)) v(a, b)",
      "[\"bc\",\"ax\",2]"},
-    {"WITH orders AS (SELECT id FROM orders WHERE id < 2) SELECT count(*), 1 IN orders FROM orders", "[2,1]"},
-    {"WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < 4) SELECT sum(n) FROM r", "[10]"},
+    {"WITH orders AS (SELECT id FROM orders WHERE id < 2) SELECT count(*), 1 IN orders FROM orders", "[2,true]"},
+    {"WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < 4) SELECT sum(n) FROM r", "[10]"},
     {"SELECT sum(id) OVER (w ROWS 1 PRECEDING) FROM events WINDOW w AS (ORDER BY id)", "[0],[1],[3]"},
     {"SELECT count(e.id) FROM orders o LEFT JOIN (events e JOIN orders p USING (id)) ON o.id = e.ref", "[2]"},
     {"SELECT (SELECT e.id FROM events e ORDER BY abs(e.ref - o.id), 1 LIMIT 1) FROM orders o WHERE id > 7", "[0],[1]"},
@@ -204,7 +206,7 @@ END_TEST
 START_TEST(results_have_the_names_of_their_text) {
     rows_of(
         "SELECT ID, (o.total), user.id, id  + 1, count( * ) c, (SELECT 1 FROM latest(events)) FROM orders o WHERE 0");
-    ck_assert_str_eq(h.columns, "id|total|user.id|id  + 1|c|(SELECT 1 FROM [#0]          )");
+    ck_assert_str_eq(h.columns, "id|total|user.id|id  + 1|c|(SELECT 1 FROM latest(events))");
     rows_of("SELECT * FROM (SELECT 1 a, 2 A, 3) JOIN (SELECT 4 a) ON 1");
     ck_assert_str_eq(h.columns, "a|A:1|3|a:1");
     rows_of("SELECT * FROM clicks WHERE userid = 2");
@@ -216,6 +218,7 @@ START_TEST(joins_follow_postgresql_in_its_dialect) {
     static const char using[] = "SELECT * FROM (SELECT 1 a, 2 b, 3 c) x JOIN (SELECT 4 d, 3 c, 2 b) y USING (b, c) "
                                 "JOIN (SELECT 4 d) z USING (d)";
     static const char comma[] = "SELECT count(*) FROM events, clicks c RIGHT JOIN orders o ON c.n = o.total";
+    h.dialect = CNK_SQL_RELEASED;
     ck_assert_str_eq(rows_of(using), "[1,2,3,4]");
     if (!lacks_join(comma)) ck_assert_str_eq(rows_of(comma), "[10]");
     h.dialect = CNK_SQL_POSTGRES;

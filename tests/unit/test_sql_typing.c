@@ -27,14 +27,14 @@ static const char *const answers[][2] = {
     {"SELECT CAST(who AS STRING), CAST(7 AS DECIMAL(10,2)) / 2, '12'::int + 1, 1.50::text FROM orders LIMIT 1",
      "[\"Ann\",3.5,13,\"1.50\"]"},
     {"SELECT sum(TRY_CAST(v AS integer)), count(TRY_CAST(v AS date)) FROM mixed", "[14,0]"},
-    /* Times compare, group and sort as times, and keep their spelling. */
+    /* Times compare, group and sort as times. */
     {"SELECT id FROM orders WHERE at BETWEEN '2026-12-24 18:00:00' AND '2026-12-24 19:00:00'", "[1],[2]"},
     {"SELECT count(*) FROM orders WHERE at < ago('1h')", "[0]"},
     {"SELECT count(DISTINCT at), count(DISTINCT user) FROM orders", "[2,1]"},
     {"SELECT count(*) FROM orders GROUP BY at ORDER BY at DESC", "[1],[2]"},
     {"SELECT DISTINCT at FROM orders WHERE id > 1 ORDER BY at",
-     "[\"2026-12-24T19:30:00+01:00\"],[\"2026-12-25 08:00:00\"]"},
-    {"SELECT at FROM orders WHERE id > 1 EXCEPT SELECT at FROM orders WHERE id = 1", "[\"2026-12-25 08:00:00\"]"},
+     "[\"2026-12-24T18:30:00Z\"],[\"2026-12-25T08:00:00Z\"]"},
+    {"SELECT at FROM orders WHERE id > 1 EXCEPT SELECT at FROM orders WHERE id = 1", "[\"2026-12-25T08:00:00Z\"]"},
     {"SELECT count(*) FROM (SELECT at FROM orders WHERE id = 1 INTERSECT SELECT at FROM orders WHERE id = 2 UNION "
      "SELECT at FROM orders)",
      "[2]"},
@@ -42,7 +42,7 @@ static const char *const answers[][2] = {
     {"SELECT id, date(_timestamp) FROM orders WHERE _timestamp > TIMESTAMP '2026-12-25' - INTERVAL '1' HOUR",
      "[3,\"2026-12-25\"]"},
     {"SELECT extract(hour FROM at AT TIME ZONE 'Europe/Berlin') = 19, _timestamp - 1 FROM orders LIMIT 1",
-     "[1,1798136999999]"},
+     "[true,1798136999999]"},
     {"SELECT count(*) OVER (ORDER BY at RANGE INTERVAL '14 hours' PRECEDING) FROM orders", "[2],[2],[3]"},
     /* Its use says how a field is read. */
     {"SELECT id FROM orders WHERE status >= 500", "[2]"},
@@ -51,14 +51,14 @@ static const char *const answers[][2] = {
     {"SELECT id FROM orders WHERE user -> 'id' > 4 AND (id, who) < (2, 'b') AND big = 18446744073709551615", "[1]"},
     {"SELECT CASE status WHEN 503 THEN 'bad' ELSE who END FROM orders", "[\"Ann\"],[\"bad\"],[\"Bob\"]"},
     {"SELECT unnest(items), items[2] FROM orders", "[\"tea\",2],[2,2]"},
-    {"SELECT i, value FROM orders, jsonb_array_elements_text(items) i", "[\"tea\",\"tea\"],[2,2]"},
+    {"SELECT i, value FROM orders, jsonb_array_elements_text(items) i", "[\"tea\",\"tea\"],[\"2\",\"2\"]"},
     {"SELECT who FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders", "[\"Ann\"],[15]"},
     {"SELECT CASE WHEN id = 1 THEN _timestamp ELSE 0 END FROM orders", "[1798137000000],[0],[0]"},
     {"SELECT min(_offset) FILTER (WHERE id > 2) OVER (ORDER BY id ROWS 1 PRECEDING) FROM orders", "[null],[null],[0]"},
     {"SELECT id FROM orders WHERE n IS TRUE AND id < n AND who > '1'", "[1],[2]"},
-    /* Decimals are exact, and a field with a fraction is one in all records. */
-    {"SELECT sum(total), sum(total) = 7.3, 7 / 2, 7 / 0 FROM orders", "[7.3,1,3,null]"},
-    {"SELECT total / 2, (SELECT max(n) FROM orders WHERE id = 1) / 2 FROM orders WHERE id = 3", "[3.5,3]"},
+    /* Decimals are exact, and a field divides as one. */
+    {"SELECT sum(total), sum(total) = 7.3, 7 / 2 FROM orders", "[7.3,true,3]"},
+    {"SELECT total / 2, (SELECT max(n) FROM orders WHERE id = 1) / 2 FROM orders WHERE id = 3", "[3.5,3.5]"},
     {"SELECT x / 2 FROM (SELECT total + 0 AS x, id FROM orders) WHERE id = 3", "[3.5]"},
     {"SELECT id + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + "
      "1 + 1 + 1 + 1 "
@@ -70,7 +70,7 @@ static const char *const answers[][2] = {
     {"SELECT sum(v) FILTER (WHERE kind = 'a'), max(CASE WHEN kind = 'a' THEN v + 1 END) FROM mixed GROUP BY "
      "upper(kind)",
      "[14,10],[null,null]"},
-    {"SELECT v > 6 AND kind = 'a' FROM mixed", "[0],[0],[1]"},
+    {"SELECT v > 6 AND kind = 'a' FROM mixed", "[false],[false],[true]"},
     {"SELECT count(*) FROM mixed WHERE v = 5", "[1]"},
     /* A column outside GROUP BY has one value, or stands beside a lone min or max. */
     {"SELECT who, max(total) FROM orders", "[\"Bob\",7]"},
@@ -97,9 +97,9 @@ static const char *const answers[][2] = {
     {"SELECT max(v)[2], min(v)[2] FROM apps", "[10,9]"},
     {"SELECT ARRAY[1, 10] > ARRAY[1, 9], ARRAY[2] > ARRAY[10], ARRAY[2] > ARRAY[1, 5], ARRAY[-2] < ARRAY[-1.5], "
      "ARRAY['a', 'z'] < ARRAY['a b'], ARRAY[1, NULL] > ARRAY[1, 2]",
-     "[1,0,1,1,1,1]"},
+     "[true,false,true,true,true,true]"},
     {"SELECT '[2]'::jsonb > '[1,5]', '{\"b\":1,\"aa\":9}'::jsonb < '{\"b\":2,\"aa\":1}', '\"a\"'::jsonb < '1'::jsonb",
-     "[0,1,1]"},
+     "[false,true,true]"},
     {"WITH RECURSIVE r(i, p) AS (SELECT 1, ARRAY[1] UNION ALL SELECT i + 1, p || (i * 5) FROM r WHERE i < 3) SELECT "
      "p[3], (p || n)[4] FROM r, apps WHERE n = 2 ORDER BY p DESC LIMIT 1",
      "[10,2]"},
@@ -131,16 +131,15 @@ static const char *const answers[][2] = {
 
 START_TEST(answers_are_right) {
     cnk_sql_request request = host_request(&h, answers[_i][0]);
-    for (request.dialect = CNK_SQL_RELEASED; request.dialect <= CNK_SQL_POSTGRES; request.dialect++)
-        for (request.off = 0; request.off <= (CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING); request.off++)
-            ck_assert_str_eq(rows_for(request), answers[_i][1]);
+    for (request.off = 0; request.off <= (CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING); request.off++)
+        ck_assert_str_eq(rows_for(request), answers[_i][1]);
 }
 END_TEST
 
 static const char *const errors[][2] = {
     {"SELECT 'nonsense'::uuid", "is not a uuid at line 1, column 8"},
     {"SELECT 70000::smallint", "is not a smallint"},
-    {"SELECT 1 FROM apps WHERE at < 'infinity'", "no time is infinite at line 1, column 31"},
+    {"SELECT 1 FROM apps WHERE at < 'infinity'", "'infinity' is not a time"},
     {"SELECT json_agg(x) FROM (SELECT 1 a) x", "A whole row is no value"},
     {"SELECT 'a' LIKE ANY(ARRAY['a'])", "x LIKE 'a%' OR"},
     {"SELECT '[1]'::jsonb - 0", "json_remove"},
@@ -161,6 +160,9 @@ static const char *const errors[][2] = {
     {"SELECT 1 FROM orders WHERE _timestamp > 'last week'", "'last week' is not a time"},
     {"SELECT DATE '2026-12-24' < INTERVAL '1 day'", "cannot be compared"},
     {"SELECT sum(count(*)) FROM orders", "count() is an aggregate, which cannot stand here at line 1, column 12"},
+    {"SELECT 7 / 0", "division by zero"},
+    {"SELECT '[{\"a\":1,\"a\":2}]'::jsonb", "has a name twice"},
+    {"SELECT 0.1::real", "Write DOUBLE PRECISION"},
     {"SELECT 1 IN (SELECT 1, 2)", "1 values are compared with 2"},
 };
 
@@ -173,32 +175,18 @@ END_TEST
 START_TEST(doubtful_values_warn) {
     rows_of("SELECT count(*) FROM mixed WHERE v = 5");
     contains(h.warnings, "\"v\" of mixed is compared with a value of the type number");
-    rows_of("SELECT CAST(2.7 AS integer)");
-    contains(h.warnings, "has dropped a fraction that PostgreSQL rounds up");
-    rows_of("SELECT CAST(2.2 AS integer), 2.7::integer");
-    ck_assert_str_eq(h.warnings, "");
 }
 END_TEST
 
 static const char *const doubts[][2] = {
     {"SELECT v[0] FROM apps", "counts from 1"},
     {"SELECT v[1], (ARRAY[1])[0] FROM apps", ""},
-    {"SELECT 12345678901234567.89", "12345678901234567.89 has more than the 15 digits"},
-    {"SELECT 12345678901234567.89::float8, 0.30000000000000004, 1e20 + 1, 2.0 / 3, 0.5::real", ""},
-    {"SELECT 5000000000000000.0 + 1.5", "was rounded"},
-    {"SELECT sum(x * x) FROM (SELECT 4504859.63 x UNION SELECT 0.01)", "was rounded"},
+    {"SELECT 12345678901234567.89, 5000000000000000.0 + 1.5, 0.30000000000000004, 1e20 + 1, 2.0 / 3, 0.5::real", ""},
+    {"SELECT sum(x * x) FROM (SELECT 4504859.63 x UNION SELECT 0.01)", ""},
     {"SELECT sum(x::float) FROM (SELECT 1e15 x UNION SELECT 0.001)", ""},
-    {"SELECT '[{\"a\":1,\"a\":2}]'::jsonb", "has a name twice"},
     {"SELECT '{\"a\":{\"a\":2}}'::jsonb", ""},
-    {"SELECT 0.1::real", "Write DOUBLE PRECISION"},
-    {"SELECT at AT TIME ZONE 'Europe/Berlin' FROM apps", "Write x::timestamp"},
-    {"SELECT at AT TIME ZONE 'Europe/Berlin' FROM apps WHERE n = 2", ""},
     {"SELECT at AT TIME ZONE 'Europe/Berlin' FROM orders WHERE id < 3", ""},
     {"SELECT at::timestamp AT TIME ZONE 'UTC' FROM apps", ""},
-    {"SELECT n FROM apps WHERE t = '09:30'", "Write x::time"},
-    {"SELECT n FROM apps WHERE t > '9:45'", "Write x::time"},
-    {"SELECT max(span) FROM apps", "x::interval"},
-    {"SELECT n FROM apps ORDER BY span", "x::interval"},
     {"SELECT max(t), max(span::interval) FROM apps WHERE t >= '09:30:00' AND t <> '11:00'", ""},
 };
 
@@ -209,29 +197,35 @@ START_TEST(only_doubtful_answers_warn) {
 }
 END_TEST
 
+/* The rows of a pinned view with types, of a query, and of a view without types. */
 static const char *const by_dialect[][4] = {
     {"SELECT x / 2 FROM (SELECT n AS x FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders)", "[3],[7]",
      "[3.5],[7.5]", "[3],[7]"},
     {"SELECT 100 * sum(n > 7) / 3, sum(n) / 2 FROM orders", "[33,7]", "[33,7.5]", "[33,7]"},
-    {"SELECT sum(n | 1) / 5, sum(nullif(1, n)) / 2, sum(1 << id) / 4 FROM orders", "[3,1,3]", "[3.2,1,3]", "[3,1,3]"},
+    {"SELECT sum(n | 1) / 5, sum(nullif(1, n)) / 2, sum(1 << id) / 4 FROM orders", "[3,1,3]", "[3.2,1.5,3]", "[3,1,3]"},
     {"SELECT sum(paid) / 2, sum(NOT paid) / 2 FROM orders", "[0,0]", "[0.5,0]", "[0,0]"},
     {"SELECT CAST(2.7 AS integer), CAST(total * 3 AS integer) FROM orders WHERE id = 2", "[2,0]", "[3,1]", "[2,0]"},
     {"SELECT n FROM orders ORDER BY n", "[null],[7],[8]", "[7],[8],[null]", "[null],[7],[8]"},
     {"SELECT count(*) FROM orders WHERE who LIKE 'a%'", "[2]", "[1]", "[2]"},
-    {"SELECT paid, items, id = 1 FROM orders LIMIT 1", "[1,\"[\\\"tea\\\",2]\",1]", "[true,[\"tea\",2],1]",
+    {"SELECT paid, items, id = 1 FROM orders LIMIT 1", "[1,\"[\\\"tea\\\",2]\",1]", "[true,[\"tea\",2],true]",
      "[1,\"[\\\"tea\\\",2]\",1]"},
     {"SELECT CAST(at AS DATE), total + 0.2, status > 999 FROM orders WHERE id = 2", "[\"2026-12-24\",0.4,0]",
-     "[\"2026-12-24\",0.4,0]", "[2026,0.4,1]"},
+     "[\"2026-12-24\",0.4,false]", "[2026,0.4,1]"},
 };
 
 START_TEST(dialects_differ_on_purpose) {
-    for (h.dialect = CNK_SQL_RELEASED; h.dialect <= CNK_SQL_UNTYPED; h.dialect++)
-        ck_assert_str_eq(rows_of(by_dialect[_i][0]), by_dialect[_i][1 + h.dialect]);
+    static const cnk_sql_dialect dialects[] = {CNK_SQL_RELEASED, CNK_SQL_POSTGRES, CNK_SQL_UNTYPED};
+
+    for (int i = 0; i < COUNT(dialects); i++) {
+        h.dialect = dialects[i];
+        ck_assert_str_eq(rows_of(by_dialect[_i][0]), by_dialect[_i][1 + i]);
+    }
 }
 END_TEST
 
 START_TEST(groups_sort_by_an_ungrouped_column_only_as_released) {
     static const char text[] = "SELECT count(*) FROM orders GROUP BY id < 3 ORDER BY id DESC";
+    h.dialect = CNK_SQL_RELEASED;
     ck_assert_str_eq(rows_of(text), "[1],[2]");
     h.dialect = CNK_SQL_POSTGRES;
     ck_assert_int_eq(host_run(&h, host_request(&h, text)), CHRONIK_EINVAL);
@@ -246,8 +240,8 @@ START_TEST(old_records_refute_the_sample_about_values) {
     add("old", 0, 0, NULL, "{\"n\":7,\"s\":5}");
     for (int i = 0; i < CNK_SQL_SAMPLE_RECORDS; i++) add("old", 0, 0, NULL, "{\"n\":7,\"s\":\"x\"}");
     ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IN ('5', '6')"), "[1]");
-    ck_assert_str_eq(rows_of("SELECT DISTINCT n / 2 FROM old"), "[3.5],[0.25]");
-    ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IS NOT NULL GROUP BY s"), "[1],[2],[200]");
+    ck_assert_str_eq(rows_of("SELECT DISTINCT n / 2 FROM old ORDER BY 1"), "[0.25],[3.5]");
+    ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IS NOT NULL GROUP BY s::text"), "[1],[1],[1],[200]");
 }
 END_TEST
 
@@ -261,7 +255,7 @@ START_TEST(one_other_spelling_refutes_the_form_of_a_field) {
         add("t", 0, 0, NULL, value);
         for (int k = 0; k < CNK_SQL_SAMPLE_RECORDS; k++)
             add("t", 0, 0, NULL, "{\"at\":\"2026-12-24T00:00:00Z\",\"ok\":true}");
-        ck_assert_str_eq(rows_of("SELECT max(at), count(DISTINCT ok) FROM t"), wanted);
+        ck_assert_str_eq(rows_of("SELECT max(at) > '2026-12-24', count(DISTINCT ok) FROM t"), "[true,1]");
         ck_assert_str_eq(rows_of("SELECT at, 1 FROM t ORDER BY at DESC LIMIT 1"), wanted);
     }
 }

@@ -17,7 +17,6 @@ static void fill(void) {
         add("t", 0, 1798137001000, NULL, value);
     }
     for (int i = 0; i < COUNT(odd); i++) add("odd", 0, 0, NULL, odd[i]);
-    h.dialect = CNK_SQL_POSTGRES;
 }
 
 static const char *statement(const char *before, const char *expression, const char *behind) {
@@ -85,7 +84,7 @@ static const char *const postgres[][2] = {
     {"'1e3'::float8", "1000"},
     {"'.5'::numeric(4, 2)", "0.50"},
     {"99.995::numeric(5, 2)", "100.00"},
-    {"(1::float8 / 3)::numeric", "0.333333333333333"},
+    {"(1::float8 / 3)::numeric = 0.333333333333333", "true"},
     {"'off'::boolean", "false"},
     {"true::text", "true"},
     {"'hello'::varchar(3)", "hel"},
@@ -202,35 +201,36 @@ END_TEST
 static const char *const over_records[][2] = {
     /* Keys order large numbers and times, whatever their spelling. */
     {"k FROM odd ORDER BY v", "[3],[2],[4],[1]"},
+    {"k FROM odd ORDER BY -v", "[1],[4],[2],[3]"},
     {"k FROM odd ORDER BY coalesce(-v, o)", "[1],[4],[2],[3]"},
     {"min(-v), least(min(-v), -18446744073709551616) FROM odd", "[-18446744073709551617,-18446744073709551617]"},
     {"k FROM odd WHERE v > 10000000000000000000", "[1],[4]"},
     {"k FROM odd WHERE v = 10000000000000000000", "[2]"},
     {"sum(v) FROM odd WHERE k <> 2", "[36893488147419103228]"},
     {"k FROM odd ORDER BY at DESC, k", "[3],[4],[1],[2]"},
-    {"count(DISTINCT at), min(at), max(at) FROM odd",
-     "[3,\"2026-12-24T00:00:00.000Z\",\"2026-12-23T23:00:00.5-01:00\"]"},
+    {"count(DISTINCT at), min(at), max(at) FROM odd", "[3,\"2026-12-24T00:00:00Z\",\"2026-12-24T00:00:00.5Z\"]"},
     /* The values tell what arithmetic on fields means. */
     {"due + 1, 7 + due, due - x, (SELECT max(due) - 1 FROM t) FROM t LIMIT 1",
      "[\"2027-01-01\",\"2027-01-07\",\"2026-12-30\",\"2026-12-30\"]"},
     {"(paid - sent) + INTERVAL '1h', date_trunc('day', paid - sent), paid - sent > '1 day' FROM t LIMIT 1",
-     "[\"1 day 03:00:00\",\"1 day\",1]"},
+     "[\"1 day 03:00:00\",\"1 day\",true]"},
     {"TIMESTAMP '2026-01-03' - (paid - sent), -(x - x - x), 2 * (x - x + x) FROM t LIMIT 1",
      "[\"2026-01-01T22:00:00\",1,2]"},
     {"sum(x - x - x) / 2, sum(paid - sent) / 2 FROM t", "[-3.5,\"1 day 15:00:00\"]"},
     {"coalesce(x, 0.0) / 2, CASE x WHEN 1 THEN due ELSE 0.5 END FROM t LIMIT 2", "[0.5,\"2026-12-31\"],[1,0.5]"},
     /* Objects and lists merge. */
-    {"o || '{\"b\":2}', o || o, o - 'a', s || '[1]', s || k FROM odd WHERE k = 2",
+    {"o::jsonb || '{\"b\":2}', o::jsonb || o::jsonb, o - 'a', s || '[1]', s || k FROM odd WHERE k = 2",
      "[{\"a\":1,\"b\":2},{\"a\":1},{},\"100.25[1]\",\"100.252\"]"},
-    {"array_agg(x) || 9, ARRAY[1] || ARRAY[2], '[1]' || '[2]', '[1]' || 2, 'n' || ARRAY[1] FROM t",
-     "[[1,2,4,9],[1,2],\"[1][2]\",\"[1]2\",\"n[1]\"]"},
+    {"array_agg(x) || 9, ARRAY[1] || ARRAY[2], '[1]' || '[2]', '[1]' || 2 FROM t",
+     "[[1,2,4,9],[1,2],\"[1][2]\",\"[1]2\"]"},
+    {"group_concat(4 % x ORDER BY x DESC), concat(max(x) * 2) FROM (SELECT x + 1 AS x FROM t)", "[\"4,1,0\",\"10\"]"},
     /* A row that leaves a window leaves nothing behind. */
     {"sum(CASE x WHEN 1 THEN 1e20 / 3 ELSE 0.1 END) OVER (ROWS 1 PRECEDING) FROM t LIMIT 1 OFFSET 2", "[0.2]"},
     {"max(-x * 0.5) OVER w, min(x * 0.5) OVER w, var_pop(x) OVER w, median(x) OVER w FROM t WINDOW w AS (ROWS 1 "
      "PRECEDING)",
      "[-0.5,0.5,0.0,1.0],[-0.5,0.5,0.25,1.5],[-1.0,1.0,1.0,3.0]"},
     {"string_agg(x, '-') OVER (ROWS BETWEEN 1 FOLLOWING AND 2 FOLLOWING) FROM t", "[\"2-4\"],[\"4\"],[null]"},
-    {"stddev(x + 1e12) = stddev(x), variance(x * 0.1) FROM t WHERE x < 4", "[1,0.005]"},
+    {"stddev(x + 1e12) = stddev(x), variance(x * 0.1) FROM t WHERE x < 4", "[true,0.005]"},
     {"json_agg(s ORDER BY k % 2, k DESC), json_agg(DISTINCT at) -> 3 FROM odd",
      "[[null,\"100.25\",\"7\",\"99.5\"],null]"},
 };
@@ -241,9 +241,9 @@ START_TEST(answers_over_records_are_right) {
 END_TEST
 
 static const char *const refusals[][2] = {
-    {"count(*) FROM t WHERE sent > '6/1/2026'", "a literal that is no ISO time. Write it like"},
-    {"count(*) FROM t WHERE due = 'Dec 31 2026'", "a literal that is no ISO time. Write it like"},
-    {"max(due) = '12/31/2026' FROM t", "a literal that is no ISO time. Write it like"},
+    {"count(*) FROM t WHERE sent > '6/1/2026'", "is not a time like '2026-12-24 18:30:00'"},
+    {"count(*) FROM t WHERE due = 'Dec 31 2026'", "is not a date like '2026-12-24'"},
+    {"max(due) = '12/31/2026' FROM t", "is not a date like '2026-12-24'"},
     {"9223372036854775807 + 1", "Write CAST(x AS decimal)"},
     {"99999999999999999999999999999999999999 + 1", "more than 38 digits"},
     {"exp(1000)", "out of range"},
@@ -263,10 +263,9 @@ static const char *const refusals[][2] = {
     {"'aa' ~ '(a)\\1'", "references to groups are not offered"},
     {"substring('aa' FROM '(a+)+')", "Write (?:x)*"},
     {"repeat('ab', 9000000)", "larger than 16 MiB"},
-    {"sent * 2 FROM t", "'2026-12-24T18:30:00Z' is a time. Write x::date + 1"},
+    {"sent * 2 FROM t", "does not take (timestamptz, integer)"},
     {"paid - sent > 5 FROM t", "Write extract(epoch FROM x)"},
     {"max(coalesce(o, k)) FROM odd", "have different types"},
-    {"-v AS n FROM odd ORDER BY n", "Write CAST(x AS DOUBLE PRECISION)"},
     {"now() AT TIME ZONE 'PST'", "America/Los_Angeles"},
     {"nvl(1, 2)", "Write coalesce(a, b)"},
     {"date_trnc('day', now())", "Did you mean date_trunc?"},
@@ -280,7 +279,7 @@ START_TEST(refusals_name_the_remedy) {
 }
 END_TEST
 
-/* The statement, its rows in the released dialect, and a part of its warning. */
+/* The statement, its rows in a pinned view, and a part of its warning. */
 static const char *const released[][3] = {
     {"mod(7, 4), round(7), mod(7, 4)::text, typeof(sum(x)) FROM t", "[3.0,7.0,\"3\",\"integer\"]", ""},
     {"date('2026-12-24', 'start of month'), datetime(_timestamp), '{\"a\":[7]}' ->> 'a[0]' FROM t LIMIT 1",
@@ -288,32 +287,31 @@ static const char *const released[][3] = {
     {"strftime('%f', '2026-12-24T18:30:01.25Z'), time('2026-12-24T18:30:01.9999999Z'), "
      "time('2026-12-24T18:30:01+02:00')",
      "[\"01.250\",\"18:30:02\",\"16:30:01\"]", ""},
-    {"substr('hello', -3), substr('hello', 4, -2)", "[\"llo\",\"el\"]", "counted backwards"},
-    {"x FROM t ORDER BY nullif(x, 2) LIMIT 1", "[2]", "NULLS LAST"},
+    {"substr('hello', -3), substr('hello', 4, -2)", "[\"llo\",\"el\"]", ""},
+    {"x FROM t ORDER BY nullif(x, 2) LIMIT 1", "[2]", ""},
     {"x FROM t ORDER BY x, nullif(x, 2) LIMIT 1", "[1]", ""},
-    {"group_concat(x ORDER BY nullif(x, 2)) FROM t", "[\"2,1,4\"]", "NULLS LAST"},
-    {"max(ARRAY[4 * x] ->> 0), max(ARRAY[4 * x] ->> 0 > '9') FROM t", "[16,1]", "as texts"},
+    {"group_concat(x ORDER BY nullif(x, 2)) FROM t", "[\"2,1,4\"]", ""},
+    {"max(ARRAY[4 * x] ->> 0), max(ARRAY[4 * x] ->> 0 > '9') FROM t", "[16,1]", ""},
     {"ARRAY[1] || NULL || '{2}', ARRAY[NULL] @> ARRAY[NULL], 1 = ANY(nullif(ARRAY[1], '{1}'))", "[\"[1,2]\",0,null]",
      ""},
-    {"'a\\b' LIKE 'a\\b'", "[1]", "A backslash in LIKE stands for itself"},
+    {"'a\\b' LIKE 'a\\b'", "[1]", ""},
     {"CAST(x > 1 AS text), (x > 1) || '', (x > 1)::text, CAST(x AS char(5)) FROM t LIMIT 1",
-     "[\"0\",\"0\",\"false\",\"1\"]", "true or false"},
+     "[\"0\",\"0\",\"false\",\"1\"]", ""},
     {"group_concat(DISTINCT 9 - x / 2.0), json_group_array(DISTINCT 9 - x % 2) FROM t", "[\"8.5,8.0,7.0\",\"[8,9]\"]",
-     "computed decimal"},
-    {"substring('hello' FROM -1 FOR 3), substring('hello', -1, 3)", "[\"h\",\"o\"]", "counted backwards"},
+     ""},
+    {"substring('hello' FROM -1 FOR 3), substring('hello', -1, 3)", "[\"h\",\"o\"]", ""},
     {"count(*) FROM t WHERE date(sent) BETWEEN '2026-12' AND '2026-12-32' AND sent > '2026' AND sent < '2026-12-24T19'",
      "[3]", ""},
     {"count(*) FROM t WHERE due <> 'order-4711'", "[3]", ""},
     {"count(*) FROM t WHERE due > '20261201' AND due = '20261231' AND sent > 'today' AND sent < '2026/12/24 7:00 PM'",
      "[3]", ""},
     {"now() = 'now', current_date - 1 = 'yesterday'", "[1,1]", ""},
-    {"count(*) FROM odd WHERE s > '100'", "[3]", "Texts that are numbers"},
-    {"max(s) FROM odd", "[\"99.5\"]", "Texts that are numbers"},
-    {"k FROM odd ORDER BY s DESC LIMIT 1", "[1]", "Texts that are numbers"},
-    {"percentile_disc(1) WITHIN GROUP (ORDER BY s) FROM odd", "[\"99.5\"]", "Texts that are numbers"},
+    {"count(*) FROM odd WHERE s > '100'", "[3]", ""},
+    {"max(s) FROM odd", "[\"99.5\"]", ""},
+    {"k FROM odd ORDER BY s DESC LIMIT 1", "[1]", ""},
+    {"percentile_disc(1) WITHIN GROUP (ORDER BY s) FROM odd", "[\"99.5\"]", ""},
     {"sum(long) FROM odd", "[0.12345678901234568]", "They were rounded"},
-    {"date('soon')", "[null]", "'soon' is not a time"},
-    {"iso(1700000000)", "[\"1970-01-20T16:13:20.000Z\"]", "to_timestamp(x)"},
+    {"iso(millis(1700000000))", "[\"1970-01-20T16:13:20.000Z\"]", ""},
     {"percentile(x, 0.5) < 2 FROM t", "[1]", "from 0 to 100"},
 };
 

@@ -16,7 +16,7 @@ int cnk_gateway_printer_begin(cnk_gateway_printer *p, cnk_runtime *rt, const cnk
     if (raw) return 0;
     const int rc =
         cnk_gateway_printer_open(p, rt, caller, topic->name, cnk_meta_topic_config(topic, CNK_DECODE_OPTION));
-    p->decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);
+    p->decoder.schemas.has_all_types = cnk_decode_has_all_types(topic, false);
     return rc;
 }
 

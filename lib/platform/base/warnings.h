@@ -12,4 +12,7 @@
     "retention.ms, or leave the timestamp out"
 #define CNK_FRESH_RECORD_MS 60000 /* a younger record may only have waited, so no retention refuses it */
 
+#define CNK_ONE_DIALECT_REFUSAL                                                                                        \
+    "SQL has one dialect, PostgreSQL's. Remove this option. NEWS has the upgrade steps for the former results"
+
 #endif

@@ -5,6 +5,7 @@
 #include <chronik/raft.h>
 
 #include "platform/base/error.h"
+#include "platform/base/warnings.h"
 #include "platform/base/uuid.h"
 #include "platform/conf/advertised.h"
 #include "platform/conf/internal.h"
@@ -136,6 +137,10 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
                          "%s: that is where Kafka keeps its data, which is not touched; give a directory of its own as "
                          "--data-dir",
                          cnk_conf_foreign_dir(c));
+    for (cnk_conf_id id = CNK_CONF_SQL_DIALECT; id <= CNK_CONF_SQL_STRICT; id++)
+        if (cnk_conf_int(c, id) == 0)
+            return cnk_error(err, CHRONIK_EINVAL, 0, "%s: %s: " CNK_ONE_DIALECT_REFUSAL, cnk_conf_origin(c, id),
+                             cnk_conf_option_at(id)->name);
     if (cnk_conf_int(c, CNK_CONF_OFFSETS_RETENTION) == 0)
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s: offsets.retention.minutes must be at least 1, or -1 for no limit",
                          cnk_conf_origin(c, CNK_CONF_OFFSETS_RETENTION));

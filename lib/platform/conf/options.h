@@ -288,11 +288,10 @@
       "needs space.")                                                                                                  \
     X(SQL_ENABLE, TOPICS, "sql.enable", BOOL, "true", 0, 0, "", 0, "",                                                \
       "Whether this node runs SQL. See chronik-sql(7).")                                                              \
-    X(SQL_DIALECT, TOPICS, "sql.dialect", CHOICE, "released", 0, 0, "released|postgres", 0, "",                       \
-      "The dialect of SQL statements whose request names none. See DIALECTS in chronik-sql(7).")                      \
-    X(SQL_STRICT, TOPICS, "sql.strict", BOOL, "false", 0, 0, "", 0, "",                                               \
-      "Whether SQL sorts NULL as PostgreSQL does, and /_sql, the C API and new views use the types of columns. See "  \
-      "STRICT STATEMENTS in chronik-sql(7).")                                                                         \
+    X(SQL_DIALECT, TOPICS, "sql.dialect", CHOICE, "postgres", 0, 0, "released|postgres", 0, "",                       \
+      "Only postgres is accepted.")                                                                                  \
+    X(SQL_STRICT, TOPICS, "sql.strict", BOOL, "true", 0, 0, "", 0, "",                                                \
+      "Only true is accepted.")                                                                                       \
     X(SQL_MEMORY, TOPICS, "sql.memory.bytes", BYTES, "128MiB", 16 << 20, CNK_INT64_MAX, "", 0, "",                    \
       "Memory of one SQL statement. All statements together get an eighth of the memory, or this much if that is more.")\
     X(SQL_SCRATCH, TOPICS, "sql.scratch.bytes", BYTES, "4GiB", 0, CNK_INT64_MAX, "", 0, "",                           \

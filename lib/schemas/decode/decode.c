@@ -27,9 +27,9 @@ const char *cnk_decode_problem_text(cnk_decode_problem problem) {
     return texts[problem];
 }
 
-bool cnk_decode_has_all_types(const cnk_meta_topic *topic) {
+bool cnk_decode_has_all_types(const cnk_meta_topic *topic, bool is_pinned) {
     const char *types = topic ? cnk_meta_topic_config(topic, CNK_DECODE_TYPES_OPTION) : NULL;
-    return types && strcmp(types, "all") == 0;
+    return types ? strcmp(types, "all") == 0 : !is_pinned;
 }
 
 bool cnk_decode_has_foreign_ids(const cnk_meta_image *image, const cnk_meta_topic *topic) {

@@ -27,8 +27,9 @@ typedef enum cnk_decode_problem {
 
 /* Returns a constant text that explains the problem. Any thread. */
 const char *cnk_decode_problem_text(cnk_decode_problem problem);
-/* Returns whether the topic's option schema.logical.types is "all". Any thread; NULL-safe. */
-bool cnk_decode_has_all_types(const cnk_meta_topic *topic);
+/* Returns whether the topic's option schema.logical.types is "all". That is the default, except for a pinned view. Any
+ * thread; NULL-safe. */
+bool cnk_decode_has_all_types(const cnk_meta_topic *topic, bool is_pinned);
 /* Returns whether a link copies the topic, but not the schemas: an id may then mean another schema here. Any thread;
  * `topic` may be NULL. */
 bool cnk_decode_has_foreign_ids(const cnk_meta_image *image, const cnk_meta_topic *topic);

@@ -5,6 +5,7 @@
 #include "schemas/schema/proto.h"
 #include "search/match/hidden.h"
 #include "search/match/search.h"
+#include "search/match/values.h"
 
 enum { TEXT_KEPT_BYTES = 1 << 20 };
 
@@ -13,6 +14,7 @@ void cnk_decoder_begin(cnk_decoder *d, cnk_decode_session *session, const char *
     if (d->schemas.topic == topic) return;
     cnk_decoder_free(d);
     cnk_decode_schemas_begin(&d->schemas, session, topic, option);
+    d->asked = wanted;
     d->wanted = session->decode ? wanted : 0;
     for (unsigned i = 0; i < CNK_DECODE_PARTS; i++) {
         cnk_writer_growing(&d->parts[i].text, 0);
@@ -25,6 +27,7 @@ void cnk_decoder_free(cnk_decoder *d) {
     if (!d->schemas.topic) return;
     cnk_decode_schemas_free(&d->schemas);
     for (unsigned i = 0; i < CNK_DECODE_PARTS; i++) {
+        cnk_connect_free(&d->parts[i].envelope);
         cnk_writer_free(&d->parts[i].text);
         cnk_writer_free(&d->parts[i].hidden);
     }
@@ -55,6 +58,13 @@ static void empty(cnk_writer *w) {
     w->error = 0;
 }
 
+static int pad(cnk_writer *w) {
+    if (w->error || cnk_writer_reserve(w, CNK_QUERY_PADDING_BYTES)) return CHRONIK_ENOMEM;
+
+    memset(w->data + w->len, 0, CNK_QUERY_PADDING_BYTES);
+    return 0;
+}
+
 static int write_json(cnk_decoder *d, const cnk_schema *schema, const char *message, cnk_text data,
                       cnk_decode_part *part) {
     const cnk_schema_style style = cnk_decode_style(&d->schemas);
@@ -63,7 +73,7 @@ static int write_json(cnk_decoder *d, const cnk_schema *schema, const char *mess
     empty(&part->hidden);
     const int rc = cnk_schema_json_as(schema, style, message, data, hidden, &part->text);
     /* Resolution takes the text of dropped fields back. */
-    d->work += rc || d->schemas.evolution == CNK_DECODE_RESOLVES ? part->text.capacity : part->text.len;
+    d->work += rc || (part->entry && part->entry->resolved) ? part->text.capacity : part->text.len;
     return rc ? rc : part->hidden.error;
 }
 
@@ -106,9 +116,7 @@ static int decode_part(cnk_decoder *d, unsigned i, bool all) {
     int rc = is_selected ? 0 : write_json(d, schema, message, data, &d->parts[i]);
     if (!rc && renames) rc = cnk_decode_renames_apply(e, schema, cnk_decoder_message(d, i), to);
     if (!rc && !d->is_strict && to->data[0] == '"' && to->data[to->len - 1] == '"') rc = unquote(to);
-    if (!rc) rc = cnk_writer_reserve(to, CNK_QUERY_PADDING_BYTES);
-    if (!rc) memset(to->data + to->len, 0, CNK_QUERY_PADDING_BYTES);
-    return rc;
+    return rc ? rc : pad(to);
 }
 
 /* JSON has its fields without a schema, and a number of 8 bytes only looks like a frame. */
@@ -194,16 +202,30 @@ static int find_by_option(cnk_decoder *d, const cnk_record *r, bool named) {
     return 0;
 }
 
+static inline int find_envelope(cnk_decoder *d, unsigned i, const uint8_t *bytes, int32_t len) {
+    if (!cnk_search_is_envelope(bytes, len) || !(d->asked >> i & 1) || !d->schemas.reads_envelopes) return 0;
+
+    const int rc = cnk_connect_find(&d->parts[i].envelope, (cnk_text){(const char *)bytes, (size_t)len});
+    if (rc <= 0) return rc;
+
+    d->enveloped |= 1u << i;
+    d->converted |= (unsigned)d->parts[i].envelope.root->converts << i;
+    return 0;
+}
+
 int cnk_decoder_find(cnk_decoder *d, const cnk_record *r) {
-    if (!d->wanted) return 0;
-    const unsigned named = cnk_decode_frames(r, d->frames) & d->wanted;
+    const unsigned named = d->wanted ? cnk_decode_frames(r, d->frames) & d->wanted : 0;
     const bool value_named = named >> CNK_DECODE_VALUE & 1;
     d->parts[CNK_DECODE_KEY].entry = d->parts[CNK_DECODE_VALUE].entry = NULL;
-    d->number_max = d->known = 0;
+    d->number_max = d->known = d->enveloped = d->converted = 0;
     d->is_read = false;
-    if (!named && !d->schemas.option) return 0;
+
+    int rc = find_envelope(d, CNK_DECODE_KEY, r->key, r->key_len);
+    if (!rc) rc = find_envelope(d, CNK_DECODE_VALUE, r->value, r->value_len);
+    if (rc || !d->wanted || (!named && !d->schemas.option)) return rc;
+
     if (d->schemas.count > CNK_DECODE_SCHEMAS_MAX) cnk_decode_schemas_trim(&d->schemas);
-    int rc = d->schemas.option && d->wanted >> CNK_DECODE_VALUE & 1 ? find_by_option(d, r, value_named) : 0;
+    rc = d->schemas.option && d->wanted >> CNK_DECODE_VALUE & 1 ? find_by_option(d, r, value_named) : 0;
     if (!rc && named >> CNK_DECODE_KEY & 1) rc = find_key(d);
     if (!rc && value_named && !d->parts[CNK_DECODE_VALUE].entry) rc = find_value(d, r);
     for (unsigned i = 0; !rc && i < CNK_DECODE_PARTS; i++) {
@@ -218,9 +240,25 @@ int cnk_decoder_find(cnk_decoder *d, const cnk_record *r) {
 
 /* ---- records -------------------------------------------------------------------------------------------------------- */
 
+/* A damaged envelope stays as it is, and so counts as no JSON. False: no memory. */
+static bool read_envelope(cnk_decoder *d, unsigned i, const uint8_t **bytes, int32_t *len) {
+    cnk_writer *to = &d->parts[i].text;
+    empty(to);
+
+    const bool is_whole = cnk_connect_write(&d->parts[i].envelope, (cnk_text){(const char *)*bytes, (size_t)*len}, to);
+    if (pad(to)) return false;
+
+    d->work += to->len;
+    if (is_whole && to->len <= INT32_MAX) {
+        *bytes = to->data;
+        *len = (int32_t)to->len;
+    }
+    return true;
+}
+
 /* False: no memory. */
 static inline bool read_part(cnk_decoder *d, unsigned i, bool all, const uint8_t **bytes, int32_t *len) {
-    if (!(d->known >> i & 1)) return true;
+    if (!(d->known >> i & 1)) return !(d->converted >> i & 1) || read_envelope(d, i, bytes, len);
     const int rc = decode_part(d, i, all);
     if (rc == CHRONIK_ENOMEM) return false;
     if (rc) {
@@ -246,8 +284,7 @@ static bool add_hidden(cnk_decoder *d, cnk_record *decoded) {
     }
     if (count == 0) return true;
     cnk_write_bytes(&d->headers, decoded->headers, decoded->headers_len);
-    if (d->headers.error || cnk_writer_reserve(&d->headers, CNK_QUERY_PADDING_BYTES)) return false;
-    memset(d->headers.data + d->headers.len, 0, CNK_QUERY_PADDING_BYTES);
+    if (pad(&d->headers)) return false;
     d->work += d->headers.len;
     decoded->headers = d->headers.data;
     decoded->headers_len = (uint32_t)d->headers.len;
@@ -257,7 +294,7 @@ static bool add_hidden(cnk_decoder *d, cnk_record *decoded) {
 
 static const cnk_record *read_record(cnk_decoder *d, const cnk_record *r, bool all) {
     cnk_record *decoded = &d->record;
-    if (!d->known) return r;
+    if (!d->known && !d->converted) return r;
     if (d->is_read && !(all && d->is_partial)) return decoded;
     d->is_partial = false;
     *decoded = *r;

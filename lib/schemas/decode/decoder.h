@@ -4,6 +4,7 @@
 #ifndef CNK_DECODE_DECODER_H
 #define CNK_DECODE_DECODER_H
 
+#include "schemas/decode/connect.h"
 #include "schemas/decode/schemas.h"
 
 /* A few bytes can stand for a million values. So callers let others have a turn by `work`, not by the bytes read. */
@@ -12,13 +13,15 @@ enum { CNK_DECODE_JOB_WORK = 32 << 20 };
 typedef struct cnk_decode_part { /* the key or value at hand */
     cnk_decode_entry *entry;     /* NULL: it names no schema */
     cnk_decode_problem problem;
+    cnk_connect envelope;
     cnk_writer text;   /* with CNK_QUERY_PADDING_BYTES behind it */
     cnk_writer hidden; /* a cnk_text for each of the stored bytes' parts that the text does not show */
 } cnk_decode_part;
 
 typedef struct cnk_decoder { /* zeroed at first */
     cnk_decode_schemas schemas;
-    unsigned wanted;         /* a bit for each part to decode; 0 if the session decodes nothing */
+    unsigned asked;          /* a bit for each part to decode */
+    unsigned wanted;         /* the same, or 0 if the session has no registry. Envelopes need none */
     uint64_t work;           /* bytes of JSON so far; the caller may reset it */
     cnk_schema_wants *wants; /* may be set after the begin: the value's other fields may be left out */
     const void *wants_arg;
@@ -29,8 +32,9 @@ typedef struct cnk_decoder { /* zeroed at first */
     /* the record at hand */
     cnk_decode_frame frames[CNK_DECODE_PARTS];
     cnk_decode_part parts[CNK_DECODE_PARTS];
-    unsigned known;    /* a bit for each part that has a schema; after a read, that is decoded */
-    size_t number_max; /* of the entries that it depends on */
+    unsigned known;                /* a bit for each part that has a schema; after a read, that is decoded */
+    unsigned enveloped, converted; /* likewise for Kafka Connect's envelopes, and those with a type to convert */
+    size_t number_max;             /* of the entries that it depends on */
     bool is_read, is_partial;
     cnk_record record;
     cnk_writer headers;

@@ -8,8 +8,8 @@
 enum { DOWNLOADED_VERSIONS_MAX = 32 }; /* of value.schema's subject; any earlier one counts as different */
 
 bool cnk_decode_reads_latest(const cnk_meta_topic *topic) {
-    const char *version = cnk_meta_topic_config(topic, CNK_DECODE_READER_OPTION);
-    return version && strcmp(version, "latest") == 0;
+    const char *version = topic ? cnk_meta_topic_config(topic, CNK_DECODE_READER_OPTION) : NULL;
+    return !version || strcmp(version, "latest") == 0;
 }
 
 /* ---- records without an id ------------------------------------------------------------------------------------------ */
@@ -85,26 +85,38 @@ static int find_latest(cnk_decode_schemas *s, cnk_decode_entry *e) {
     return rc == CHRONIK_ENOMEM ? rc : 0;
 }
 
+/* Returns the first of the reader's paths that has one of these changes in *ret_path, or else NULL. Returns 0 or ENOMEM. */
+static int find_change(const cnk_decode_schemas *s, const cnk_decode_entry *e, int sought,
+                       char room[CNK_DECODE_PATH_BYTES], const char **ret_path) {
+    const char *message = e->has_other_messages ? NULL : e->message;
+    int changes = cnk_schema_changes(e->latest, e->schema, message, "");
+
+    *ret_path = changes > 0 && changes & sought ? "" : NULL;
+    for (size_t n = 0; *ret_path && s->paths && (*ret_path = s->paths(s->paths_arg, e->part, n, room)); n++) {
+        changes = cnk_schema_changes(e->latest, e->schema, message, *ret_path);
+        if (changes < 0 || changes & sought) break;
+    }
+    return changes < 0 ? changes : 0;
+}
+
+/* Resolving costs time, and the use of the index. So a schema stays as it is if the reader would see no change. */
 int cnk_decode_evolution_compare(cnk_decode_schemas *s, cnk_decode_entry *e) {
+    char room[CNK_DECODE_PATH_BYTES];
+    const char *changed = "";
     if (!e->schema || e->type == CNK_SCHEMA_JSON) return 0;
     if (e->name.kind == CNK_DECODE_BY_OPTION) return compare_versions(s, e);
     if (s->evolution < CNK_DECODE_COMPARES) return 0;
 
-    const int rc = e->latest_image ? 0 : find_latest(s, e);
-    if (rc || e->latest == e->schema) return rc;
+    int rc = e->latest_image ? 0 : find_latest(s, e);
+    if (rc || !e->latest || e->latest == e->schema) return rc;
 
     e->is_outdated = true;
-    if (!e->latest || s->evolution != CNK_DECODE_RESOLVES) return 0;
+    if (s->evolution != CNK_DECODE_RESOLVES) return 0;
+    if (s->paths) rc = find_change(s, e, CNK_SCHEMA_DIFFERS | CNK_SCHEMA_UNFIT, room, &changed);
+    if (rc || !changed) return rc;
+
     e->resolved = cnk_schema_resolve(e->latest, e->schema);
     return e->resolved ? 0 : CHRONIK_ENOMEM;
-}
-
-/* Returns 1 if the path needs a warning, 0 or ENOMEM. */
-static int is_changed(const cnk_decode_schemas *s, const cnk_decode_entry *e, const char *path) {
-    const char *message = e->has_other_messages ? NULL : e->message;
-    const int changes = e->latest ? cnk_schema_changes(e->latest, e->schema, message, path) : CNK_SCHEMA_UNFIT;
-    if (changes < 0) return changes;
-    return (changes & (s->evolution == CNK_DECODE_RESOLVES ? CNK_SCHEMA_UNFIT : CNK_SCHEMA_DIFFERS)) != 0;
 }
 
 static void write_note(cnk_decode_schemas *s, const cnk_decode_entry *e, const char *path) {
@@ -112,16 +124,11 @@ static void write_note(cnk_decode_schemas *s, const cnk_decode_entry *e, const c
     cnk_decode_name_format(&e->name, id);
     if (path[0]) snprintf(field, sizeof field, "the field \"%.80s\"", path);
 
-    if (s->evolution == CNK_DECODE_RESOLVES)
+    s->is_unfit = s->evolution == CNK_DECODE_RESOLVES;
+    if (s->is_unfit)
         snprintf(s->version_note, sizeof s->version_note,
-                 "Records of %.249s with the schema %s do not fit a latest version, so %s may be missing or wrong. "
-                 "Register a version that reads them, or unset " CNK_DECODE_READER_OPTION ".",
-                 s->topic, id, field);
-    else if (s->is_for_search)
-        snprintf(s->version_note, sizeof s->version_note,
-                 "Records of %.249s were read with the older schema %s, and the latest version changes %s. A search "
-                 "applies no new names or defaults. SQL does, with the topic option " CNK_DECODE_READER_OPTION
-                 "=latest.",
+                 "Records of %.249s with the schema %s do not fit the latest version in %s. Register a version that "
+                 "reads them, or set the topic option " CNK_DECODE_READER_OPTION "=writer.",
                  s->topic, id, field);
     else
         snprintf(s->version_note, sizeof s->version_note,
@@ -130,18 +137,19 @@ static void write_note(cnk_decode_schemas *s, const cnk_decode_entry *e, const c
                  s->topic, id, field, s->lookup.session->is_for_view ? ", then create the view again" : "");
 }
 
-int cnk_decode_evolution_note(cnk_decode_schemas *s, cnk_decode_paths *paths, void *arg) {
+int cnk_decode_evolution_note(cnk_decode_schemas *s) {
+    const int sought = s->evolution == CNK_DECODE_RESOLVES ? CNK_SCHEMA_UNFIT : CNK_SCHEMA_DIFFERS;
+    char room[CNK_DECODE_PATH_BYTES];
+    const char *path;
+
     for (size_t i = 0; i < s->count && !s->version_note[0]; i++) {
         cnk_decode_entry *e = s->at[i];
         if (!e->is_outdated || e->is_checked) continue;
         e->is_checked = true;
 
-        const int whole = is_changed(s, e, "");
-        const char *path = NULL;
-        int rc = whole < 0 ? whole : 0;
-        for (size_t n = 0; whole && rc == 0 && (path = paths(arg, e->part, n)); n++) rc = is_changed(s, e, path);
-        if (rc < 0) return rc;
-        if (rc) write_note(s, e, path);
+        const int rc = find_change(s, e, sought, room, &path);
+        if (rc) return rc;
+        if (path) write_note(s, e, path);
     }
     return 0;
 }

@@ -53,14 +53,16 @@ static inline bool may_hide_needle(const cnk_query *q, const cnk_decoder *d, uns
 
 static bool has_needle(const cnk_query *q, const cnk_decoder *d) {
     for (unsigned i = 0; i < CNK_DECODE_PARTS; i++)
-        if (d->known >> i & 1 && cnk_search_needles_in(q, d->parts[i].text.data, d->parts[i].text.len)) return true;
+        if ((d->known | d->converted) >> i & 1 && cnk_search_needles_in(q, d->parts[i].text.data, d->parts[i].text.len))
+            return true;
     return cnk_search_key_may_match(q, &d->record);
 }
 
 /* A document's key is compared as it is stored. */
 static bool needs_json(const cnk_query *q, const cnk_decoder *d, bool may_match) {
-    if (!d->known || q->key.p || !(q->parts & SEARCH_DECODED_PARTS)) return false;
-    return may_match || may_hide_needle(q, d, CNK_DECODE_VALUE) || may_hide_needle(q, d, CNK_DECODE_KEY);
+    if (!(d->known | d->converted) || q->key.p || !(q->parts & SEARCH_DECODED_PARTS)) return false;
+    return may_match || d->converted || may_hide_needle(q, d, CNK_DECODE_VALUE) ||
+           may_hide_needle(q, d, CNK_DECODE_KEY);
 }
 
 static int judge(cnk_scan *s, const cnk_record *r, bool may_match) {
@@ -78,7 +80,8 @@ static int judge(cnk_scan *s, const cnk_record *r, bool may_match) {
 }
 
 void cnk_decode_scan_attach(cnk_scan *scan, cnk_decoder *d) {
-    scan->judge = d->wanted ? judge : NULL;
+    scan->judge = d->wanted || (d->asked && d->schemas.reads_envelopes) ? judge : NULL;
+    scan->judges_all = d->wanted != 0;
     scan->decoder = d;
 }
 

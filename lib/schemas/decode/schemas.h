@@ -47,13 +47,21 @@ typedef enum cnk_decode_evolution {
     CNK_DECODE_RESOLVES       /* it decodes with that version as the reader's */
 } cnk_decode_evolution;
 
-typedef struct cnk_decode_schemas {           /* zeroed at first */
-    const char *topic, *option;               /* option: value.schema, or NULL */
-    const char *message;                      /* the option's Protobuf type */
-    bool has_all_types;                       /* may be set after the begin: see cnk_decode_has_all_types */
-    bool has_foreign_ids;                     /* may be set after the begin: see cnk_decode_has_foreign_ids */
-    cnk_decode_evolution evolution;           /* may be set after the begin */
-    bool is_for_search;                       /* likewise. It chooses the remedy in the next note */
+enum { CNK_DECODE_PATH_BYTES = 256 };
+
+/* Returns the nth path that a reader needs of a key or value, which may lie in `room`. "": all of it. NULL: there are no more. */
+typedef const char *cnk_decode_paths(void *arg, unsigned part, size_t n, char room[CNK_DECODE_PATH_BYTES]);
+
+typedef struct cnk_decode_schemas { /* zeroed at first */
+    const char *topic, *option;     /* option: value.schema, or NULL */
+    const char *message;            /* the option's Protobuf type */
+    bool has_all_types;             /* may be set after the begin: see cnk_decode_has_all_types */
+    bool has_foreign_ids;           /* may be set after the begin: see cnk_decode_has_foreign_ids */
+    cnk_decode_evolution evolution; /* may be set after the begin */
+    bool reads_envelopes;           /* likewise: see connect.h */
+    cnk_decode_paths *paths;        /* likewise; NULL: it needs all */
+    void *paths_arg;
+    bool is_unfit;                            /* the next note tells of records that the latest version cannot read */
     char version_note[CNK_DECODE_NOTE_BYTES]; /* a sentence about the versions of a subject, or "" */
     char note[CNK_DECODE_NOTE_BYTES]; /* a sentence about foreign ids, or the first record that stayed bytes; or "" */
     bool unavailable;                 /* one did because the registry is unavailable; the note is about that one */

@@ -96,6 +96,12 @@ void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed,
 /* Appends the default of a field in Avro's binary encoding. */
 void cnk_avro_encode_default(cnk_schema_walk *w, const cnk_avro_member *field, cnk_writer *to);
 
+#define CNK_AVRO_VARIABLE_DECIMAL "io.debezium.data.VariableScaleDecimal"
+
+/* Returns the time that Kafka Connect or Debezium means by this name of a type, or NULL. NULL-safe. */
+const cnk_avro_time *cnk_avro_connect_time(const cnk_json_value *name);
+/* Appends the time as a string of JSON. Returns false, and writes nothing, if it is out of range. */
+bool cnk_avro_put_time(cnk_writer *to, const cnk_avro_time *unit, int64_t value);
 /* Marks the type if it is a UUID, or a time or decimal of Debezium. Call it after the type's members are parsed. */
 void cnk_avro_find_debezium_or_uuid(cnk_avro_type *type);
 

@@ -20,7 +20,7 @@ static const cnk_avro_member *read_member(const cnk_avro_type *type, cnk_reader 
     return NULL;
 }
 
-static bool put_time(cnk_writer *to, const cnk_avro_time *unit, int64_t value) {
+bool cnk_avro_put_time(cnk_writer *to, const cnk_avro_time *unit, int64_t value) {
     cnk_schema_time time = {0};
     if (unit->per_second) {
         const int64_t rest = value % unit->per_second;
@@ -40,7 +40,7 @@ static void put_integer(cnk_schema_output *o, const cnk_avro_type *type, cnk_rea
         cnk_reader_fail(r);
     else if (type->becomes_double && !time)
         cnk_schema_put_real(o->to, cnk_schema_real_bits((double)value, false), false);
-    else if (!time || !put_time(o->to, time, value))
+    else if (!time || !cnk_avro_put_time(o->to, time, value))
         cnk_schema_put_signed(o->to, value);
 }
 

@@ -110,6 +110,8 @@ typedef struct cnk_split { /* borrows its directory; does not change, and any th
     uint32_t version, documents; /* a document is a record */
     cnk_split_schemas schemas;
     bool has_unlisted, has_unlisted_binary; /* a run may name other schemas; such a run has binary data */
+    bool has_read_envelopes,
+        has_raw_envelopes; /* some run was made with the decoding of Kafka Connect's JSON; without */
     /* private */
     uint32_t unreadable, marks, rows_max; /* of all runs */
     cnk_query_times times;

@@ -355,7 +355,7 @@ void cnk_run_begin(cnk_run *r, int64_t offset) {
     r->begin = offset;
     r->last_offset = offset - 1;
     r->text = r->field_count = r->name_bytes = r->other.row = 0;
-    r->run = (split_run){.times = {INT64_MAX, INT64_MIN}, .for_documents = true};
+    r->run = (split_run){.times = {INT64_MAX, INT64_MIN}, .for_documents = true, .reads_envelopes = true};
     r->before = &r->other;
     r->other.follower = NULL;
     r->has_unnamed = false;

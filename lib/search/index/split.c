@@ -35,8 +35,10 @@ split_run cnk_split_run(const cnk_split *s, uint32_t run) {
     return (split_run){.offsets = {(int64_t)cnk_load_le64(row), end},
                        .times = {(int64_t)cnk_load_le64(row + 8), (int64_t)cnk_load_le64(row + 16)},
                        .unreadable = cnk_load_le32(row + 24),
-                       .marks = cnk_load_le32(row + 28) & ~(uint32_t)(RUN_LISTED | RUN_FOR_DOCUMENTS),
+                       .marks =
+                           cnk_load_le32(row + 28) & ~(uint32_t)(RUN_LISTED | RUN_FOR_DOCUMENTS | RUN_READS_ENVELOPES),
                        .for_documents = cnk_load_le32(row + 28) & RUN_FOR_DOCUMENTS,
+                       .reads_envelopes = cnk_load_le32(row + 28) & RUN_READS_ENVELOPES,
                        .listed = cnk_load_le32(row + 28) & RUN_LISTED,
                        .first = first,
                        .rows = cnk_load_le32(row + 32) - first,
@@ -169,6 +171,8 @@ static bool read_runs(cnk_reader *r, cnk_split *s) {
         s->unreadable += run.unreadable;
         s->marks |= run.marks;
         s->has_unmarked |= !run.for_documents;
+        s->has_read_envelopes |= run.reads_envelopes;
+        s->has_raw_envelopes |= !run.reads_envelopes;
         s->has_unlisted |= !run.listed;
         s->has_unlisted_binary |= !run.listed && run.marks & (1u << MARK_PIECES | 1u << MARK_UNREADABLE);
         if (run.rows > s->rows_max) s->rows_max = run.rows;

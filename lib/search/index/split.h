@@ -18,6 +18,7 @@ enum {
     SPLIT_OPTIONS_DIFFER = 2,
     RUN_LISTED = 1 << 16, /* beside its marks */
     RUN_FOR_DOCUMENTS = 1 << 17,
+    RUN_READS_ENVELOPES = 1 << 18,
     RUN_ROWS_MAX = 1 << 16
 };
 
@@ -27,9 +28,10 @@ typedef struct split_run {
     cnk_split_piece gaps;  /* in the stream; empty: its offsets are consecutive */
     cnk_query_times times; /* the least and the greatest timestamp */
     uint32_t unreadable;
-    uint32_t marks;     /* a bit for each index_mark without a field that one of its records has */
-    bool listed;        /* the split lists all schemas that its records name */
-    bool for_documents; /* it marks tombstones and joined words; those that 0.1.4 stored do not */
+    uint32_t marks;       /* a bit for each index_mark without a field that one of its records has */
+    bool listed;          /* the split lists all schemas that its records name */
+    bool for_documents;   /* it marks tombstones and joined words; those that 0.1.4 stored do not */
+    bool reads_envelopes; /* Kafka Connect's JSON was decoded; in those that 0.1.6 stored, it was not */
 } split_run;
 
 typedef struct split_field {

@@ -195,7 +195,8 @@ void cnk_split_write_run(split_writer *w, const split_run *run) {
     cnk_write_le64(to, (uint64_t)run->times.from_ms);
     cnk_write_le64(to, (uint64_t)run->times.to_ms);
     cnk_write_le32(to, run->unreadable);
-    cnk_write_le32(to, run->marks | (run->listed ? RUN_LISTED : 0) | (run->for_documents ? RUN_FOR_DOCUMENTS : 0));
+    cnk_write_le32(to, run->marks | (run->listed ? RUN_LISTED : 0) | (run->for_documents ? RUN_FOR_DOCUMENTS : 0) |
+                           (run->reads_envelopes ? RUN_READS_ENVELOPES : 0));
     cnk_write_le32(to, w->documents);
     cnk_write_le32(to, w->gap_bytes);
 }

@@ -69,7 +69,8 @@ static bool decoding_begin(index_build *b) {
     b->unlisted = false;
     cnk_decode_session_begin(&b->session, work->index->rt->decode, false);
     cnk_decoder_begin(&b->decoder, &b->session, work->part->topic, b->value_schema, CNK_DECODE_ALL);
-    b->decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);
+    b->decoder.schemas.has_all_types = cnk_decode_has_all_types(topic, false);
+    b->decoder.schemas.reads_envelopes = true;
     b->decoder.is_for_search = true;
     return !option || b->value_schema;
 }

@@ -29,7 +29,7 @@ int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
         if (s->skips && s->skips(s->arg, ret->offset)) continue;
         if (s->skips_tombstones && !ret->value) continue;
         const bool may = may_match(s, begin, ret);
-        if (s->judge) {
+        if (s->judge && (s->judges_all || may || cnk_search_has_envelope(ret))) {
             rc = s->judge(s, ret, may);
             if (rc == CHRONIK_EAGAIN) cnk_scan_take_back(s, begin);
             if (rc) return rc;

@@ -206,9 +206,10 @@ typedef struct cnk_scan {
     bool (*skips)(const void *arg, int64_t offset); /* may be set after the open: offsets that are not looked at */
     const void *arg;
     bool skips_tombstones; /* may be set after the open */
-    /* May be set after the open, and then counts and matches each record. `may_match`: by its stored bytes. Returns 0, or the
+    /* May be set after the open, and then counts and matches records. `may_match`: by its stored bytes. Returns 0, or the
      * result of cnk_scan_next. After EAGAIN the next call takes the same record. */
     int (*judge)(struct cnk_scan *scan, const cnk_record *record, bool may_match);
+    bool judges_all; /* if not, only the records that may match, and Kafka Connect's */
     void *decoder;
     uint64_t unreadable; /* binary values among these offsets and within the query's times, so far */
     cnk_records records;

@@ -40,6 +40,17 @@ cnk_text cnk_search_key_text(cnk_text key, char room[CNK_DIGITS_MAX]);
  * bytes decide. */
 bool cnk_search_is_unreadable(const cnk_record *record);
 
+/* Returns whether a key or value begins as Kafka Connect's JSON with a schema does. `len` may be negative. */
+static inline bool cnk_search_is_envelope(const void *bytes, int64_t len) {
+    static const char begin[] = "{\"schema\":";
+    return len >= (int64_t)sizeof begin && memcmp(bytes, begin, sizeof begin - 1) == 0;
+}
+
+/* Returns whether the record's key or value does. */
+static inline bool cnk_search_has_envelope(const cnk_record *r) {
+    return cnk_search_is_envelope(r->value, r->value_len) || cnk_search_is_envelope(r->key, r->key_len);
+}
+
 /* Grows the buffer to at least `size` bytes. Returns false if there is no memory. */
 bool cnk_search_reserve(struct cnk_matcher_text *text, size_t size);
 

@@ -4,8 +4,6 @@
 #include "schemas/decode/evolution.h"
 #include "schemas/decode/scan.h"
 
-enum { PATH_BYTES = 256 };
-
 typedef struct offered_field {
     cnk_text name;
     bool nested;
@@ -26,13 +24,13 @@ static bool is_never_decoded(void *arg, const search_field *field, const search_
 typedef struct path_search {
     search_part part;
     size_t skipped; /* paths to pass over */
-    char path[PATH_BYTES];
+    char *path;     /* has CNK_DECODE_PATH_BYTES */
 } path_search;
 
 static bool lacks_path(void *arg, const search_field *field, const search_leaf *leaf) {
     path_search *it = arg;
     (void)leaf;
-    if (field->part != it->part || field->path.len == 0 || field->path.len >= sizeof it->path) return true;
+    if (field->part != it->part || field->path.len == 0 || field->path.len >= CNK_DECODE_PATH_BYTES) return true;
     if (it->skipped-- > 0) return true;
 
     memcpy(it->path, field->path.p, field->path.len);
@@ -40,29 +38,21 @@ static bool lacks_path(void *arg, const search_field *field, const search_leaf *
     return false;
 }
 
-typedef struct named_paths {
-    const query_search *search;
-    path_search last;
-} named_paths;
-
 /* As cnk_decode_paths. A search without a field depends on no name. */
-static const char *path_at(void *arg, unsigned part, size_t n) {
-    named_paths *paths = arg;
-    const cnk_query *q = paths->search->query;
-    path_search *it = &paths->last;
-    it->part = part == CNK_DECODE_KEY ? PART_KEY : PART_VALUE;
-    it->skipped = n;
+static const char *path_at(void *search, unsigned part, size_t n, char room[CNK_DECODE_PATH_BYTES]) {
+    const query_search *s = search;
+    path_search it = {part == CNK_DECODE_KEY ? PART_KEY : PART_VALUE, n, room};
 
-    for (uint32_t i = 0; i < q->leaf_count; i++)
-        if (!lacks_path(it, &q->leaves[i]->field, NULL)) return it->path;
-    it->path[0] = '\0';
-    (void)visit_fields(paths->search, lacks_path, it);
-    return it->path[0] ? it->path : NULL;
+    for (uint32_t i = 0; s->query && i < s->query->leaf_count; i++)
+        if (!lacks_path(&it, &s->query->leaves[i]->field, NULL)) return room;
+    room[0] = '\0';
+    (void)visit_fields(s, lacks_path, &it);
+    return room[0] ? room : NULL;
 }
 
-static bool names_fields(const query_search *s) {
-    named_paths paths = {.search = s};
-    return s->query && (path_at(&paths, CNK_DECODE_VALUE, 0) || path_at(&paths, CNK_DECODE_KEY, 0));
+static bool names_fields(query_search *s) {
+    char room[CNK_DECODE_PATH_BYTES];
+    return s->query && (path_at(s, CNK_DECODE_VALUE, 0, room) || path_at(s, CNK_DECODE_KEY, 0, room));
 }
 
 static void take_permit(query_search *s) {
@@ -90,7 +80,8 @@ int cnk_query_decoding_begin(query_search *s) {
     for (search_target *t = s->targets; d->session.decode && t < s->targets + s->target_count; t++) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &t->topic_id);
         const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
-        t->has_all_types = cnk_decode_has_all_types(topic);
+        t->has_all_types = cnk_decode_has_all_types(topic, false);
+        t->reads_latest = cnk_decode_reads_latest(topic);
         t->has_foreign_ids = cnk_decode_has_foreign_ids(image, topic);
         if (t > s->targets && t[-1].topic.p == t->topic.p)
             t->value_schema = t[-1].value_schema;
@@ -113,17 +104,16 @@ static bool wants(const void *search, cnk_text name, bool nested) {
            !visit_fields(s, does_without, &(offered_field){name, nested});
 }
 
-int cnk_query_decoder_compare(const query_search *s, cnk_decoder *decoder) {
-    if (decoder->schemas.evolution != CNK_DECODE_COMPARES) return 0;
-    return cnk_decode_evolution_note(&decoder->schemas, path_at, &(named_paths){.search = s});
-}
-
 void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decoder *decoder) {
     cnk_decoder_begin(decoder, &s->decoding.session, t->topic.p, t->value_schema.p, CNK_DECODE_ALL);
     decoder->schemas.has_all_types = t->has_all_types;
     decoder->schemas.has_foreign_ids = t->has_foreign_ids;
-    decoder->schemas.evolution = s->decoding.compares ? CNK_DECODE_COMPARES : CNK_DECODE_CHECKS_OPTION;
-    decoder->schemas.is_for_search = true;
+    decoder->schemas.evolution = !s->decoding.compares ? CNK_DECODE_CHECKS_OPTION
+                                 : t->reads_latest     ? CNK_DECODE_RESOLVES
+                                                       : CNK_DECODE_COMPARES;
+    decoder->schemas.reads_envelopes = s->decoding.wanted;
+    decoder->schemas.paths = path_at;
+    decoder->schemas.paths_arg = s;
     decoder->is_for_search = true;
     decoder->wants = s->scorer ? NULL : wants; /* a score depends on the whole record's length */
     decoder->wants_arg = s;

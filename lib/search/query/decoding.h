@@ -9,7 +9,5 @@ int cnk_query_decoding_begin(query_search *s);                                  
 void cnk_query_decoding_note(query_search *s, search_target *t, const cnk_decoder *decoder); /* after its job */
 /* Any thread. */
 void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decoder *decoder);
-/* At the end of a job: notes if a later schema changes a field that the search names (U14). ENOMEM. */
-int cnk_query_decoder_compare(const query_search *s, cnk_decoder *decoder);
 
 #endif

@@ -80,6 +80,7 @@ typedef struct search_target {
     struct index_look *look; /* what an index says of it; NULL: all is scanned */
     cnk_text value_schema;   /* the topic's option; null: none */
     bool has_all_types;      /* the topic's schema.logical.types */
+    bool reads_latest;       /* its sql.reader.schema */
     bool has_foreign_ids;    /* see cnk_decode_has_foreign_ids */
     bool lacks_schemas;      /* the registry is unavailable: bytes are searched, and the partition counts as failed */
     /* live.c's */

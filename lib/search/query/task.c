@@ -9,6 +9,7 @@
  * Owner: shard 0's thread. task.h marks the members that a job has; no other member changes meanwhile. */
 #include "search/query/task.h"
 
+#include "schemas/decode/evolution.h"
 #include "schemas/decode/scan.h"
 #include "search/query/decoding.h"
 #include "search/query/hits.h"
@@ -110,7 +111,7 @@ static int64_t ask_index(chronik_job *job) {
     cnk_indexer_lookup_step(task->lookup, question);
     if (task->lookup->waits && !c->error) task->job.waits = &c->decoder;
     c->counts.unreadable += task->lookup->unreadable;
-    if (!c->error) c->error = cnk_query_decoder_compare(task->search, &c->decoder);
+    if (!c->error) c->error = cnk_decode_evolution_note(&c->decoder.schemas);
     task->job.error = c->error;
     return CHRONIK_JOB_DONE;
 }
@@ -189,7 +190,7 @@ static int64_t scan(chronik_job *job) {
         if (cnk_query_now_ns(s) >= until) return 0;
     }
     if (task->scanning) close_batch(task);
-    if (!c->error) c->error = cnk_query_decoder_compare(s, &c->decoder);
+    if (!c->error) c->error = cnk_decode_evolution_note(&c->decoder.schemas);
     task->job.error = c->error;
     return CHRONIK_JOB_DONE;
 }

@@ -20,6 +20,8 @@ _Static_assert(sizeof(sum) <= SQL_STATE_BYTES, "the state is too small");
 
 enum { SUM, TOTAL, AVERAGE, OF_FLOATS = 4 };
 
+static bool must_be_exact(const sql_call *c) { return c->budget->is_checked && !(c->variant & OF_FLOATS); }
+
 static void add_number(sql_call *c, sum *s, const cnk_sql_value *v, int sign) {
     sql_decimal d;
 
@@ -27,7 +29,7 @@ static void add_number(sql_call *c, sum *s, const cnk_sql_value *v, int sign) {
         cnk_sql_decimal_add(s->exact, sign > 0 ? d : cnk_sql_decimal_negated(d), &s->exact))
         return;
     const double real = cnk_sql_real_of(v);
-    if (s->reals == 0 && !s->rest.reals)
+    if ((s->reals == 0 && !s->rest.reals) || (must_be_exact(c) && !cnk_sql_is_inexact(v)))
         cnk_sql_refuse_digits(c);
     else if (isinf(real))
         cnk_sql_give_real(c, real);
@@ -38,7 +40,7 @@ static void add_number(sql_call *c, sum *s, const cnk_sql_value *v, int sign) {
 static void add_amount(sql_call *c, sum *s, int sign) {
     int64_t hundredths;
     s->count += sign;
-    s->reals += c->args[0].type == CNK_SQL_REAL ? sign : 0;
+    s->reals += cnk_sql_is_whole(&c->args[0]) ? 0 : sign;
     if (s->spans == 0 && cnk_sql_hundredths_of(&c->args[0], &hundredths)) {
         s->hundredths += sign * hundredths;
         return;
@@ -65,7 +67,7 @@ static void give_sum(sql_call *c, const sum *s) {
     if (s->count == 0 && c->variant != TOTAL) return;
     if (!cnk_sql_decimal_add(exact, small, &exact)) {
         rest += cnk_sql_decimal_real(small);
-        if (s->reals == 0) cnk_sql_refuse_digits(c);
+        if (s->reals == 0 || must_be_exact(c)) cnk_sql_refuse_digits(c);
     }
     if (s->spans > 0 && c->variant == SUM)
         c->result = cnk_sql_interval_value(s->span, &c->room);
@@ -275,9 +277,9 @@ static const sql_function rows[] = {
     {"min", "sortable -> sortable", choosing, -1, FAILS, "min(x * 0.5)", "0.5", NULL},
     {"max", "plain -> plain", choosing, OF_KEYS, GROUPS, "max(x)", "4", "max($1)"},
     {"max", "sortable -> sortable", choosing, 1, FAILS, "max(x * INTERVAL '1h')", "04:00:00", NULL},
-    {"any_value", "all -> all", choosing, 0, GROUPS, "any_value(x) > 0", "1", NULL},
-    {"bool_and every", "boolean -> boolean", choosing, -OF_KEYS, GROUPS, "bool_and(x > 1)", "0", "min($1)"},
-    {"bool_or", "boolean -> boolean", choosing, OF_KEYS, GROUPS, "bool_or(x > 1)", "1", "max($1)"},
+    {"any_value", "all -> all", choosing, 0, GROUPS, "any_value(x) > 0", "true", NULL},
+    {"bool_and every", "boolean -> boolean", choosing, -OF_KEYS, GROUPS, "bool_and(x > 1)", "false", "min($1)"},
+    {"bool_or", "boolean -> boolean", choosing, OF_KEYS, GROUPS, "bool_or(x > 1)", "true", "max($1)"},
     {"stddev stddev_samp", "numeric -> fraction", spreading, OF_SAMPLE | AS_ROOT, FAILS, "round(stddev(x), 2)", "1.53", NULL},
     {"stddev_pop", "numeric -> fraction", spreading, AS_ROOT, FAILS, "round(stddev_pop(x), 2)", "1.25", NULL},
     {"variance var_samp", "numeric -> fraction", spreading, OF_SAMPLE, FAILS, "variance(x * 3)", "21.0", NULL},

@@ -1,9 +1,14 @@
 #include "sql/engine/arithmetic.h"
 
 #include <math.h>
+#include <stdlib.h>
+
+enum { LONG_QUOTIENT_MIN = 1000000000, QUOTIENT_DIGITS = 20 };
 
 void cnk_sql_refuse_digits(sql_call *c) {
-    cnk_sql_reject(c, "an integer has more than %d digits. Write CAST(x AS DOUBLE PRECISION) to compute roughly",
+    cnk_sql_reject(c,
+                   "a number needs more than %d digits. To compute roughly, write x::float8, or declare its field as "
+                   "float8 in the topic's option sql.columns",
                    SQL_DIGITS_MAX);
 }
 
@@ -25,12 +30,6 @@ void cnk_sql_give_real(sql_call *c, double real) {
         cnk_sql_reject(c, "a number is out of range: it is beyond 1e308. Leave such values out with WHERE or CASE");
 }
 
-static const char rounding[] =
-    "A result has more than the 15 digits that are exact in a fraction, and was rounded. Write "
-    "round() around its parts, or CAST(x AS DOUBLE PRECISION) if that is meant.";
-
-void cnk_sql_warn_of_rounding(sql_call *c) { cnk_sql_warn(c->shared, rounding); }
-
 static bool is_short(sql_decimal d) {
     return d.digits > -cnk_exact_powers[SQL_EXACT_DIGITS] && d.digits < cnk_exact_powers[SQL_EXACT_DIGITS];
 }
@@ -39,31 +38,53 @@ void cnk_sql_check_places(sql_call *c, sql_decimal real, int places) {
     if (is_short(real) || cnk_sql_decimal_length(real) + real.exponent + places <= SQL_EXACT_DIGITS) return;
 
     real = cnk_sql_decimal_shortest(real);
-    if (real.exponent < 0 && !is_short(real)) cnk_sql_warn_of_rounding(c);
+    if (real.exponent < 0 && !is_short(real)) cnk_sql_differs(c->shared, SQL_DIFFERS_DIGITS);
 }
 
 void cnk_sql_give_decimal(sql_call *c, sql_decimal d) {
     sql_decimal kept;
     cnk_sql_give_real(c, cnk_sql_decimal_real(d));
     if (is_short(d) || is_short(d = cnk_sql_decimal_shortest(d))) return;
+
     const bool is_whole = d.exponent >= 0 && cnk_sql_decimal_length(d) + d.exponent <= SQL_DIGITS_MAX;
-    if (!is_whole && !cnk_sql_would_warn(c->shared, (uintptr_t)rounding)) return;
+    if (c->budget->is_checked && (is_whole || (d.exponent < 0 && c->result.real != 0))) {
+        cnk_sql_give_whole(c, d);
+        return;
+    }
+
     if (cnk_sql_decimal_of(&c->result, &kept) && cnk_sql_decimal_add(kept, cnk_sql_decimal_negated(d), &kept) &&
         kept.digits == 0)
         return;
     if (is_whole)
         cnk_sql_give_whole(c, d);
     else
-        cnk_sql_warn_of_rounding(c);
+        cnk_sql_differs(c->shared, SQL_DIFFERS_DIGITS);
+}
+
+/* A double serves unless it would lose places that an operand has, or leave a large quotient fewer than six.
+ * Returns false if it serves. */
+static bool give_long_quotient(sql_call *c, sql_decimal a, sql_decimal b, double real) {
+    if (fabs(real) < (double)LONG_QUOTIENT_MIN && a.exponent >= -6 && b.exponent >= -6) return false;
+
+    const int whole_digits = real == 0 ? 0 : (int)floor(log10(fabs(real))) + 1;
+    const int places = a.exponent < b.exponent ? -a.exponent : -b.exponent;
+    if (real == 0 || (fabs(real) < (double)LONG_QUOTIENT_MIN && whole_digits + places <= SQL_EXACT_DIGITS))
+        return false;
+
+    const int least = QUOTIENT_DIGITS - whole_digits;
+    cnk_sql_give_decimal(c, cnk_sql_decimal_quotient(a, b, places > least ? places : least));
+    return true;
 }
 
 void cnk_sql_give_quotient(sql_call *c, sql_decimal a, sql_decimal b) {
     const double real = cnk_sql_decimal_divide(a, b);
     cnk_sql_give_real(c, real);
-    if (fabs(real) < 1e15) return;
+    if (!cnk_sql_ok(c->budget) || (c->budget->is_checked && give_long_quotient(c, a, b, real)) || fabs(real) < 1e15)
+        return;
+
     const bool is_aligned = cnk_sql_decimal_align(&a, &b);
     const exact_int rest = is_aligned ? a.digits % b.digits : 1;
-    if (rest != 0) cnk_sql_warn_of_rounding(c);
+    if (rest != 0) cnk_sql_differs(c->shared, SQL_DIFFERS_DIGITS);
     if (!is_aligned || (rest != 0 && fabs(real) < 1e16)) return;
     const exact_int part = rest < 0 ? -rest : rest, whole = b.digits < 0 ? -b.digits : b.digits;
     cnk_sql_give_decimal(c, (sql_decimal){a.digits / b.digits + (part < whole - part ? 0 : real < 0 ? -1 : 1), 0});
@@ -82,11 +103,6 @@ static bool of_decimals(char sign, sql_decimal a, sql_decimal b, sql_decimal *re
     return true;
 }
 
-static void warn_of_remainder(sql_call *c) {
-    cnk_sql_warn(c->shared, "A division of whole numbers dropped a remainder, as in 7 / 2 = 3. Write x / 2.0 or "
-                            "CAST(x AS decimal) to keep it.");
-}
-
 /* Returns false if the result is no integer of 64 bits, or if it needs a fraction. */
 static inline bool of_integers(sql_call *c, char sign, sql_type type, int64_t a, int64_t b) {
     int64_t *ret = &c->result.integer;
@@ -95,9 +111,7 @@ static inline bool of_integers(sql_call *c, char sign, sql_type type, int64_t a,
     if (sign == '*') return !__builtin_mul_overflow(a, b, ret);
     if (b == 0 || b == -1) return false;
     *ret = sign == '/' ? a / b : a % b;
-    if (sign == '%' || type == SQL_TYPE_INTEGER || a % b == 0) return true;
-    if (type == SQL_TYPE_NUMBER) warn_of_remainder(c);
-    return type == SQL_TYPE_NUMBER;
+    return sign == '%' || type == SQL_TYPE_INTEGER || type == SQL_TYPE_NUMBER || a % b == 0;
 }
 
 static void of_wholes(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk_sql_value y) {
@@ -111,7 +125,6 @@ static void of_wholes(sql_call *c, char sign, sql_type type, cnk_sql_value x, cn
         cnk_sql_give_quotient(c, a, b);
     else
         cnk_sql_give_whole(c, d);
-    if (has_rest && type == SQL_TYPE_NUMBER) warn_of_remainder(c);
     if (type == SQL_TYPE_INTEGER && c->result.type != CNK_SQL_INTEGER)
         cnk_sql_reject(
             c, "an integer is out of range: it needs more than 64 bits. Write CAST(x AS decimal) for 38 digits");
@@ -126,7 +139,7 @@ __attribute__((noinline)) static void of_any_size(sql_call *c, char sign, sql_ty
         cnk_sql_differs(c->shared, SQL_DIFFERS_ZERO_DIVISOR);
         return;
     }
-    if (type != SQL_TYPE_FLOAT && x.type != CNK_SQL_REAL && y.type != CNK_SQL_REAL) {
+    if (type != SQL_TYPE_FLOAT && cnk_sql_is_whole(&x) && cnk_sql_is_whole(&y)) {
         of_wholes(c, sign, type, x, y);
         return;
     }
@@ -139,9 +152,10 @@ __attribute__((noinline)) static void of_any_size(sql_call *c, char sign, sql_ty
         cnk_sql_give_quotient(c, a, b);
     } else if (is_exact && of_decimals(sign, a, b, &d)) {
         cnk_sql_give_decimal(c, d);
+    } else if (c->budget->is_checked && type != SQL_TYPE_FLOAT && !cnk_sql_is_inexact(&x) && !cnk_sql_is_inexact(&y)) {
+        cnk_sql_refuse_digits(c);
     } else {
         cnk_sql_give_real(c, rough);
-        if (is_exact) cnk_sql_warn_of_rounding(c);
     }
 }
 
@@ -153,7 +167,7 @@ static inline bool of_hundredths(char sign, int64_t a, int64_t b, double *ret) {
     else if (sign == '*' && !__builtin_mul_overflow(a, b, &product) && product > -INT64_C(1000000000000000) &&
              product < INT64_C(1000000000000000))
         *ret = (double)product / 10000;
-    else if (sign == '/' && b != 0)
+    else if (sign == '/' && b != 0 && llabs(a) / LONG_QUOTIENT_MIN < llabs(b))
         *ret = (double)a / (double)b + 0.0;
     else
         return false;

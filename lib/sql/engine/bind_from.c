@@ -4,6 +4,7 @@
 #include "sql/engine/remedies.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/pg_forms.h"
+#include "sql/engine/sample.h"
 
 /* ---- topics --------------------------------------------------------------------------------------------------------- */
 
@@ -11,7 +12,8 @@ static bool is_table_of(const sql_table *table, const sql_table_call *call, cons
     const cnk_sql_table *a = &table->about;
     bool same = !table->name && a->kind == call->kind && strcmp(a->topic, about->topic) == 0 &&
                 cnk_sql_windows_are_same(a, about) && cnk_text_is(cnk_text_of(call->time), a->time) &&
-                table->key_count == call->key_count && table->in_seconds == call->in_seconds;
+                table->key_count == call->key_count && table->in_seconds == call->in_seconds &&
+                table->states_unit == call->states_unit && table->skips_unreadable == call->skips_unreadable;
     for (size_t i = 0; same && i < call->key_count; i++) same = cnk_sql_names_match(call->keys[i], table->key_names[i]);
     return same;
 }
@@ -26,6 +28,8 @@ static sql_table *table_of_call(sql_catalog *c, const sql_table_call *call) {
     sql_table *table = topic ? cnk_sql_catalog_add(c, topic, call->kind) : NULL;
     if (!table) return NULL;
     table->in_seconds = call->in_seconds;
+    table->states_unit = call->states_unit;
+    table->skips_unreadable = call->skips_unreadable;
     table->about.size_ms = call->size_ms;
     table->about.step_ms = call->step_ms;
     table->about.offset_ms = about.offset_ms;
@@ -38,24 +42,58 @@ static sql_table *table_of_call(sql_catalog *c, const sql_table_call *call) {
     return cnk_sql_ok(c->budget) ? table : NULL;
 }
 
-/* The tables of calls come first in the catalog, in the order of the text. Stored views count on that. */
-void cnk_sql_bind_calls(sql_tree *t) {
-    for (sql_table_call *call = t->calls; call && cnk_sql_tree_goes_on(t); call = call->next) {
-        sql_table *table = call->table = table_of_call(t->catalog, call);
-        if (table && call->time) table->time = (uint16_t)cnk_sql_lookup_column(t, table, call->begin, call->time, true);
-        if (table && call->in_seconds && table->time == SQL_TIMESTAMP)
-            cnk_sql_refuse(t, call->begin, "_timestamp is a time already" SQL_PLACE ". Leave out to_timestamp()");
-        for (size_t i = 0; table && i < call->key_count; i++)
-            table->keys[i] = (uint16_t)cnk_sql_lookup_column(t, table, call->begin, table->key_names[i], true);
-    }
+/* Returns whether the call would read all records of a compacted topic, whose number depends on the cleaner. A view
+ * follows the changes of a topic on purpose, and a pinned one keeps its meaning. */
+static bool reads_history_unasked(const sql_tree *t, const sql_table_call *call) {
+    const bool is_followed = t->passes_records || (t->request->for_view && call->kind != CNK_SQL_TOPIC);
+    if (call->is_history || call->kind == CNK_SQL_LATEST || is_followed || !t->budget->is_checked) return false;
+
+    const char *topic = cnk_sql_catalog_topic(t->catalog, cnk_text_of(call->topic), call->is_exact);
+    return topic && cnk_sql_topic_named(t->budget, topic).is_compacted;
 }
 
-static sql_table *table_of_name(sql_catalog *c, const char *name) {
+static void bind_call(sql_tree *t, sql_table_call *call) {
+    if (reads_history_unasked(t, call)) {
+        if (call->kind != CNK_SQL_TOPIC)
+            cnk_sql_refuse(t, call->begin,
+                           "%.60s is compacted, so its older records may be gone" SQL_PLACE ". For those that are "
+                           "left, write history('%.60s') in its place",
+                           call->topic, call->topic);
+        call->kind = CNK_SQL_LATEST;
+    }
+    if (call->kind == CNK_SQL_LATEST) {
+        call->key_count = 2;
+        call->keys[0] = "_key";
+        call->keys[1] = "_partition";
+    }
+
+    sql_table *table = call->table = cnk_sql_ok(t->budget) ? table_of_call(t->catalog, call) : NULL;
+    if (table && call->time) table->time = (uint16_t)cnk_sql_lookup_column(t, table, call->begin, call->time, true);
+    if (table && call->in_seconds && table->time == SQL_TIMESTAMP)
+        cnk_sql_refuse(t, call->begin, "_timestamp is a time already" SQL_PLACE ". Leave out to_timestamp()");
+    for (size_t i = 0; table && i < call->key_count; i++)
+        table->keys[i] = (uint16_t)cnk_sql_lookup_column(t, table, call->begin, table->key_names[i], true);
+}
+
+/* The tables of calls come first in the catalog, in the order of the text. Stored views count on that. */
+void cnk_sql_bind_calls(sql_tree *t) {
+    for (sql_table_call *call = t->calls; call && cnk_sql_tree_goes_on(t); call = call->next) bind_call(t, call);
+}
+
+static sql_table *table_of_name(sql_tree *t, const sql_from *f) {
+    sql_catalog *c = t->catalog;
     for (size_t i = 0; i < c->count; i++)
-        if (cnk_sql_names_match(c->tables[i]->name, name)) return c->tables[i];
-    const char *topic = cnk_sql_catalog_topic(c, cnk_text_of(name), false);
+        if (cnk_sql_names_match(c->tables[i]->name, f->name)) return c->tables[i];
+
+    sql_table_call call = {.kind = CNK_SQL_TOPIC, .begin = f->at, .topic = f->name};
+    if (reads_history_unasked(t, &call)) {
+        bind_call(t, &call);
+        return call.table;
+    }
+
+    const char *topic = cnk_sql_catalog_topic(c, cnk_text_of(f->name), false);
     sql_table *table = topic ? cnk_sql_catalog_add(c, topic, CNK_SQL_TOPIC) : NULL;
-    if (table) table->name = cnk_sql_pool_text(c->budget, &c->pool, cnk_text_of(name));
+    if (table) table->name = cnk_sql_pool_text(c->budget, &c->pool, cnk_text_of(f->name));
     return table;
 }
 
@@ -75,20 +113,11 @@ static bool is_visible(const sql_tree *t, const sql_query *owner, const sql_with
     return is_earlier(owner, with);
 }
 
-static void check_hidden_topic(sql_tree *t, const sql_query *owner, const sql_with *with) {
-    const char *topic;
-    if (owner->says_recursive || is_earlier(owner, with)) return;
-
-    for (size_t n = 0; cnk_sql_work(t->budget, 20) && (topic = t->budget->host->topic(t->budget->arg, n)) != NULL; n++)
-        if (cnk_sql_names_match(topic, with->name)) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_WITH_SCOPE);
-}
-
 /* A table of WITH is bound when it is first read. */
 static bool bind_with(sql_tree *t, const sql_scope *scope, sql_from *f) {
     for (; scope; scope = scope->outer)
         for (sql_with *w = scope->select ? NULL : scope->query->with; w && cnk_sql_work(t->budget, 10); w = w->next) {
             if (!cnk_sql_names_match(w->name, f->name) || !is_visible(t, scope->query, w)) continue;
-            check_hidden_topic(t, scope->query, w);
             f->kind = FROM_QUERY;
             f->with = w;
             f->query = w->query;
@@ -117,7 +146,8 @@ static const char *remedy_for(const char *function) {
     if (strstr(function, "split_to_table"))
         return "Write unnest(" SQL_REGEXP_SPLIT_REMEDY "), unless x or a match is empty";
     if (strstr(function, "to_table")) return "Write unnest(string_to_array(x, ','))";
-    return "There are latest, tumble, hop, session, generate_series, unnest, json_each and json_tree";
+    return "There are latest, history, readable, tumble, hop, session, generate_series, unnest, json_each and "
+           "json_tree";
 }
 
 static void bind_function(sql_tree *t, sql_from *f) {
@@ -134,6 +164,7 @@ static void bind_function(sql_tree *t, sql_from *f) {
                        "%s() takes one list, and gives one column" SQL_PLACE ". json_each(list) has its place as key",
                        f->name);
     f->is_unnest = strcmp(f->name, "unnest") == 0;
+    f->gives_texts = gives_elements && t->budget->is_checked && strstr(f->name, "_text");
     if (gives_elements) f->name = "json_each";
     if (!cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree"))
         cnk_sql_refuse(t, f->at, "no such table function: %.60s" SQL_PLACE ". %s", f->name, remedy_for(f->name));
@@ -166,7 +197,7 @@ static void bind_leaf(sql_tree *t, const sql_scope *scope, sql_from *f) {
     case FROM_FUNCTION: bind_function(t, f); break;
     case FROM_VALUES: bind_values(t, scope, f); break;
     case FROM_QUERY: cnk_sql_bind_query(t, scope, f->query); break;
-    default: f->kind = FROM_TABLE; f->table = f->call ? f->call->table : table_of_name(t->catalog, f->name);
+    default: f->kind = FROM_TABLE; f->table = f->call ? f->call->table : table_of_name(t, f);
     }
 }
 
@@ -205,7 +236,7 @@ static void find_common_names(sql_tree *t, sql_from *f, sides it) {
         if (k == left.count) continue;
 
         cnk_sql_exprs_add(t, &f->using_names, right.at[i]);
-        if (strcmp(right.at[i]->label, "_offset") == 0) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_NATURAL_JOIN);
+        if (strcmp(right.at[i]->label, "_offset") == 0) cnk_sql_refuse_difference(t, f->at, SQL_DIFFERS_NATURAL_JOIN);
     }
 }
 

@@ -171,14 +171,6 @@ static bool is_called(sql_tree *t, const sql_expr *result, const char *name) {
            (t->dialect == CNK_SQL_POSTGRES || cnk_sql_has_aggregate(t, result) || cnk_sql_has_window(t, result));
 }
 
-/* A cast keeps the order of its field, unless it gives a text. */
-static void check_called(sql_tree *t, const sql_expr *result, const char *name) {
-    const sql_expr *value = result->args.at[0];
-    if (cnk_sql_names_match(cnk_sql_implied_name(result), name) &&
-        (value->kind != EXPR_CAST || cnk_sql_is_among(cnk_text_of(value->name), "text varchar")))
-        cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_ORDER_NAME);
-}
-
 /* A bare name is a result's alias first, and then the name of the only result that has it. */
 static void bind_term(sql_tree *t, const sql_scope *scope, sql_expr **term) {
     const sql_select *s = scope->select;
@@ -190,8 +182,6 @@ static void bind_term(sql_tree *t, const sql_scope *scope, sql_expr **term) {
             result = cnk_sql_alias_of(t, e->at, s, i);
     for (size_t i = 0; !result && e->kind == EXPR_NAME && i < s->results.count; i++)
         if (is_called(t, s->results.at[i], e->name)) result = cnk_sql_alias_of(t, e->at, s, i);
-    for (size_t i = 0; !result && e->kind == EXPR_NAME && i < s->results.count; i++)
-        check_called(t, s->results.at[i], e->name);
     if (result)
         *slot = result;
     else

@@ -16,6 +16,7 @@ typedef struct sql_budget {
     uintptr_t stack;         /* where the host called */
     size_t value_bytes;      /* no value of SQLite has been larger */
     uint64_t row_ns_per_kib; /* of value_bytes: the longest time for which SQLite may run without a check */
+    bool is_checked;         /* it gives PostgreSQL's answer or fails, since it is no pinned view */
     bool nulls_unreadable;   /* as in the request */
     uint64_t unreadable;     /* values of expressions that became NULL for that reason, in this run */
     struct {

@@ -4,7 +4,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "sql/engine/interval.h"
 #include "sql/engine/keys.h"
 #include "sql/engine/nested.h"
 
@@ -32,15 +31,11 @@ static int name_bytes(cnk_text name) { return (int)cnk_sql_prefix_bytes(name, NA
 bool cnk_sql_read_or_fail(sql_shared *s, sql_reading how, cnk_text name, cnk_sql_value *value, sql_buffer *room) {
     char why[SQL_READING_TEXT_BYTES];
     const cnk_sql_value old = *value;
-    const sql_outcome outcome = cnk_sql_read(s->budget, how, value, room);
+    sql_outcome outcome = cnk_sql_read(s->budget, how, value, room);
+    if ((outcome == SQL_ODD_TIME || outcome == SQL_ROUNDED) && s->budget->is_checked) outcome = SQL_UNREADABLE;
     if (outcome == SQL_READ || outcome == SQL_NO_MEMORY) return outcome == SQL_READ;
     const uint64_t cause = cnk_sql_hash((uint64_t)how.to << 8 | outcome, name.p, name.len);
     if (outcome != SQL_UNREADABLE && !cnk_sql_would_warn(s, cause)) return true;
-    if (outcome == SQL_CUT) {
-        cnk_sql_warn_of(s, cause, "A cast of %s%.*s %s", name.len ? "" : "a value", name_bytes(name), name.p,
-                        cnk_sql_cut_warning(how));
-        return cnk_sql_ok(s->budget);
-    }
     cnk_sql_reading_explain(how, &old, why);
     if (outcome == SQL_UNREADABLE)
         return cnk_sql_fail(s->budget, CHRONIK_EINVAL, "%.*s%s%s", name_bytes(name), name.p, name.len ? ": " : "", why);
@@ -53,8 +48,8 @@ bool cnk_sql_read_or_fail(sql_shared *s, sql_reading how, cnk_text name, cnk_sql
 static void read_like(sql_shared *s, cnk_sql_value *text, cnk_sql_value other, sql_buffer *room) {
     const sql_type type = cnk_sql_datum_open(&other);
     cnk_sql_value v = *text;
-    const sql_outcome outcome =
-        cnk_sql_read(s->budget, (sql_reading){.from = SQL_TYPE_LITERAL, .to = (uint8_t)type}, &v, room);
+    const sql_reading how = {.from = SQL_TYPE_LITERAL, .to = (uint8_t)type, .is_exact = s->budget->is_checked};
+    const sql_outcome outcome = cnk_sql_read(s->budget, how, &v, room);
     if (outcome != SQL_UNREADABLE &&
         cnk_sql_read(s->budget, (sql_reading){.from = (uint8_t)type, .to = SQL_TYPE_ANY}, &v, room) == SQL_READ)
         *text = v;
@@ -90,27 +85,9 @@ void cnk_sql_refuse_mixed(sql_shared *s, cnk_text name, const char *first, const
         name_bytes(name), name.p, name.len ? ": " : "", first, second);
 }
 
-void cnk_sql_doubt_numerals(sql_shared *s, int digits, int other_digits) {
-    if (digits && other_digits && (digits != other_digits || digits < 0))
-        cnk_sql_warn(s, "Texts that are numbers were ordered by their bytes, where '99' is greater than '100'. Write "
-                        "CAST(x AS decimal), or CAST(x AS text) if that is meant.");
-}
-
-void cnk_sql_doubt_spans(sql_shared *s, sql_use use, cnk_sql_value a, cnk_sql_value b) {
-    int64_t x, y;
-    if (a.type != CNK_SQL_TEXT || b.type != CNK_SQL_TEXT || !cnk_sql_span_read(a.text, &x) ||
-        !cnk_sql_span_read(b.text, &y))
-        return;
-    if ((x > y) - (x < y) != cnk_sql_value_compare(&a, &b) && (use == SQL_USE_ORDER || x == y))
-        cnk_sql_warn(s, SQL_SPAN_WARNING);
-}
-
 int cnk_sql_order(sql_shared *s, sql_type type, bool is_lenient, cnk_sql_value a, cnk_sql_value b) {
     char first[SQL_QUOTE_BYTES], second[SQL_QUOTE_BYTES];
     const int order = cnk_sql_compare(s, type, SQL_USE_ORDER, is_lenient, a, b);
-    if (type == SQL_TYPE_ANY && a.type == CNK_SQL_TEXT && b.type == CNK_SQL_TEXT)
-        cnk_sql_doubt_numerals(s, cnk_sql_whole_digits(a.text), cnk_sql_whole_digits(b.text));
-    if (type == SQL_TYPE_ANY && a.type == CNK_SQL_TEXT) cnk_sql_doubt_spans(s, SQL_USE_ORDER, a, b);
     if (order != SQL_MIXED) return order;
     cnk_sql_refuse_mixed(s, (cnk_text){"", 0}, cnk_sql_datum_quote(a, first), cnk_sql_datum_quote(b, second));
     return 0;

@@ -10,9 +10,6 @@
 #include "sql/engine/reading.h"
 
 enum { SQL_WARNINGS_MAX = 8, SQL_ZONES_KEPT = 16, SQL_PATTERNS_KEPT = 16, SQL_STATE_BYTES = 256 };
-enum { SQL_SHAPES_KEPT = 16 };
-
-#define SQL_ROUNDED_PART_WARNING "A number in JSON has more than 15 digits, and was rounded."
 
 /* The state that the calls of one statement share. It starts as zeros, with its budget. */
 typedef struct sql_shared {
@@ -35,8 +32,6 @@ typedef struct sql_shared {
         cnk_regex *regex;
     } patterns[SQL_PATTERNS_KEPT];
     size_t patterns_made;
-    bool has_respelled_parts;         /* a part of JSON was a number like 7.50 */
-    uint64_t shapes[SQL_SHAPES_KEPT]; /* of the first value in each sort by ->>; see differences.c */
 } sql_shared;
 
 typedef enum sql_phase {
@@ -98,11 +93,6 @@ static inline void cnk_sql_warn(sql_shared *s, const char *text) {
     if (cnk_sql_would_warn(s, (uintptr_t)text)) cnk_sql_warn_of(s, (uintptr_t)text, "%s", text);
 }
 
-/* Warns of a result that differs from PostgreSQL's, once. */
-static inline void cnk_sql_differs(sql_shared *s, sql_difference which) {
-    cnk_sql_warn(s, cnk_sql_difference_text(which));
-}
-
 /* Reads a value as cnk_sql_read does, and turns the outcome into a warning or an error. `name` names the expression, and
  * may be empty. Returns false after an error. */
 bool cnk_sql_read_or_fail(sql_shared *s, sql_reading how, cnk_text name, cnk_sql_value *value, sql_buffer *room);
@@ -113,13 +103,6 @@ enum { SQL_MIXED = 2 };
 int cnk_sql_compare(sql_shared *s, sql_type type, sql_use use, bool is_lenient, cnk_sql_value a, cnk_sql_value b);
 /* Fails the statement because two values, which are quoted, have no order. `name` may be empty. */
 void cnk_sql_refuse_mixed(sql_shared *s, cnk_text name, const char *first, const char *second);
-/* Warns if two texts are numbers whose bytes may sort otherwise. The arguments are their cnk_sql_whole_digits. */
-void cnk_sql_doubt_numerals(sql_shared *s, int digits, int other_digits);
-/* Warns if two texts are times of day or durations, which compare otherwise than their bytes. */
-void cnk_sql_doubt_spans(sql_shared *s, sql_use use, cnk_sql_value a, cnk_sql_value b);
-#define SQL_SPAN_WARNING                                                                                               \
-    "Times of day or durations were compared as texts, where '9:45' is greater than '10:00'. Write x::time or "        \
-    "x::interval, or x::text if that is meant."
 /* Compares two values for their order, and fails the statement if they have none. */
 int cnk_sql_order(sql_shared *s, sql_type type, bool is_lenient, cnk_sql_value a, cnk_sql_value b);
 

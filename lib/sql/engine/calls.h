@@ -55,8 +55,7 @@ typedef struct sql_match {
      *
      * With SQL_COLLECTS the writer adds arguments before the last parenthesis: a text, and a SQL_USE_ORDER key for each
      * term of ORDER BY. The text is "u" for DISTINCT or else "-", and then a letter for each key: a or d for ascending or
-     * descending with NULL last, and A or D with NULL first. Without DISTINCT and ORDER BY it is '-'.
-     * The next letter of the alphabet means the same, and warns if the place of NULL matters. */
+     * descending with NULL last, and A or D with NULL first. Without DISTINCT and ORDER BY it is '-'. */
     char text[SQL_CALL_TEXT_BYTES];
     char window_text[SQL_CALL_TEXT_BYTES]; /* takes its place if OVER follows */
     /* Not 0: the call can be a link of a chain. `(a + b) * c` is f('12,14', a, b, c), where 12 and 14 are the links of +

@@ -27,7 +27,6 @@ static void equal_literal(sql_call *c) {
     cnk_sql_value v[2] = {c->args[0], c->args[1]};
     respell_time(c, v, room);
     const int order = cnk_sql_compare(c->shared, SQL_TYPE_ANY, SQL_USE_EQUAL, true, v[0], v[1]);
-    cnk_sql_doubt_spans(c->shared, SQL_USE_EQUAL, v[0], v[1]);
     if (order == SQL_MIXED && cnk_sql_would_warn(c->shared, SQL_MIXED))
         cnk_sql_warn_of(c->shared, SQL_MIXED, "A comparison is false: %s and %s have different types.",
                         cnk_sql_datum_quote(v[0], first), cnk_sql_datum_quote(v[1], second));

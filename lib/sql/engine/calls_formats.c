@@ -272,7 +272,7 @@ static void write_number(sql_call *c, const picture *p) {
     const bool is_float = c->variant == SQL_TYPE_FLOAT;
     const cnk_sql_value number = is_float ? rounded_float(cnk_sql_real_of(&c->args[0]), p->behind) : c->args[0];
     if (!cnk_sql_decimal_of(&number, &d)) d = (sql_decimal){1, 2 * SQL_DIGITS_MAX};
-    if (!is_float) cnk_sql_check_places(c, d, p->behind);
+    if (!is_float && number.type == CNK_SQL_REAL) cnk_sql_check_places(c, d, p->behind);
     d = cnk_sql_decimal_round(d, p->behind, SQL_NEAREST);
     const bool is_negative = is_float ? cnk_sql_real_of(&c->args[0]) < 0 : d.digits < 0;
     fill_places(p, d, places);

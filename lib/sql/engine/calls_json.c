@@ -1,8 +1,9 @@
 /* Functions on JSON. A list also serves as an array. Of repeated names the first counts, as for fields. */
 #include "platform/base/ascii.h"
+#include "search/match/values.h"
+#include "sql/engine/arithmetic.h"
 #include "sql/engine/call.h"
 #include "sql/engine/decimal.h"
-#include "sql/engine/envelope.h"
 #include "sql/engine/keys.h"
 #include "sql/engine/nested.h"
 
@@ -91,14 +92,9 @@ static cnk_text follow(sql_call *c, cnk_text json, cnk_text whole_path, bool nee
 
 /* digits.c chooses the call's type. */
 static void keep_digits(sql_call *c, cnk_text fraction) {
-    c->shared->has_respelled_parts |= cnk_sql_is_padded(fraction);
-    if (c->type == SQL_TYPE_NUMBER && cnk_sql_value_canonical(c->result).type == CNK_SQL_INTEGER)
-        cnk_sql_differs(c->shared, SQL_DIFFERS_EXTRACTED);
-
-    if (c->type == SQL_TYPE_DECIMAL && cnk_sql_has_own_digits(fraction))
+    const bool is_long = c->budget->is_checked && cnk_sql_is_too_long(fraction);
+    if (is_long || (c->type == SQL_TYPE_DECIMAL && cnk_sql_has_own_digits(fraction)))
         c->result = cnk_sql_blob(fraction);
-    else if (fraction.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(fraction))
-        cnk_sql_warn(c->shared, SQL_ROUNDED_PART_WARNING);
 }
 
 static void give(sql_call *c, cnk_text json, int form) {
@@ -117,7 +113,7 @@ static void give(sql_call *c, cnk_text json, int form) {
 static void warn_of_envelope(sql_call *c, cnk_text json, cnk_text name) {
     static const char text[] = "A member is missing in JSON, but stands in the payload of Kafka Connect's envelope. "
                                "Write x -> 'payload' ->> 'name'.";
-    if (!cnk_sql_is_envelope(json) || !cnk_sql_would_warn(c->shared, (uintptr_t)text)) return;
+    if (!cnk_search_is_envelope(json.p, (int64_t)json.len) || !cnk_sql_would_warn(c->shared, (uintptr_t)text)) return;
 
     const cnk_text payload = member_of(c, json, cnk_text_of("payload"));
     if (payload.p && member_of(c, payload, name).p) cnk_sql_warn(c->shared, text);
@@ -226,9 +222,7 @@ static void doubt_names(sql_call *c) {
     const cnk_text json = cnk_sql_text_at(c, 0);
     c->result = c->args[0];
     if (memchr(json.p, '{', json.len) && cnk_sql_json_add_canonical(&c->room, json))
-        cnk_sql_warn(c->shared,
-                     "An object has a name twice. The first counts here, and the last in PostgreSQL's jsonb. "
-                     "Write json_each(x) to see both.");
+        cnk_sql_differs(c->shared, SQL_DIFFERS_REPEATED_NAME);
 }
 
 static void rank(sql_call *c) {
@@ -300,7 +294,7 @@ static void containment(sql_call *c) {
         cnk_sql_integer(contains(c, cnk_sql_text_at(c, (size_t)c->variant), cnk_sql_text_at(c, !c->variant), 0));
 }
 
-/* No array contains NULL, as a JSON list does. The variant keeps the result of JSON, and warns. */
+/* No array contains NULL, as a JSON list does. The variant keeps the result of JSON. */
 static void array_containment(sql_call *c) {
     const cnk_text whole = cnk_sql_text_at(c, 0), part = cnk_sql_text_at(c, 1);
     sql_members m;
@@ -312,7 +306,6 @@ static void array_containment(sql_call *c) {
 
     for (cnk_sql_members_open(&m, part); c->result.integer && next(c, &m);) {
         if (m.value.p[0] != 'n') continue;
-        if (c->variant) cnk_sql_differs(c->shared, SQL_DIFFERS_VIEW_ARRAYS);
         c->result.integer = c->variant;
     }
 }
@@ -444,7 +437,11 @@ static void item(sql_call *c) {
     c->result = cnk_sql_is_among(type, "true false") ? cnk_sql_blob(type) : c->args[0];
     if (cnk_sql_is_among(type, "object array")) c->result = cnk_sql_blob(cnk_sql_text_at(c, 0));
     if (c->result.type == CNK_SQL_REAL && cnk_text_is(type, "integer"))
-        cnk_sql_warn(c->shared, "An integer beyond 64 bits in a list was rounded. Write x ->> 0 to read it exactly.");
+        cnk_sql_differs(c->shared, SQL_DIFFERS_ROUNDED_PART);
+
+    sql_decimal d;
+    if (c->budget->is_checked && cnk_sql_is_inexact(&c->result) && cnk_sql_decimal_of(&c->result, &d))
+        cnk_sql_give_decimal(c, d);
 }
 
 enum { FAILS = SQL_CAN_FAIL, NULLS = SQL_TAKES_NULL };
@@ -453,13 +450,13 @@ enum { FAILS = SQL_CAN_FAIL, NULLS = SQL_TAKES_NULL };
 /* clang-format off */
 static const sql_function rows[] = {
     {"->", "json, any -> json", arrow, AS_JSON, 0, ORDER " -> 'a'", "[1,\"b\"]", NULL},
-    {"->>", "json, any -> any", arrow, AS_VALUE, 0, ORDER " -> 'a' ->> 1", "b", NULL},
+    {"->>", "json, any -> text", arrow, AS_TEXT, 0, ORDER " -> 'a' ->> 1", "b", NULL},
     {"#>", "json, text -> json", arrow_path, AS_JSON, FAILS, ORDER " #> '{a,1}'", "\"b\"", NULL},
-    {"#>>", "json, text -> any", arrow_path, AS_VALUE, FAILS, ORDER " #>> '{a,1}'", "b", NULL},
+    {"#>>", "json, text -> text", arrow_path, AS_TEXT, FAILS, ORDER " #>> '{a,1}'", "b", NULL},
     {" subscript", "json, any -> any", subscript, OF_ARRAY, 0, "(ARRAY[7, 8])[1]", "7", NULL},
-    {"@>", "json, json -> boolean", containment, 0, FAILS, ORDER " @> '{\"a\":[1]}'", "1", NULL},
-    {"<@", "json, json -> boolean", containment, 1, FAILS, "'[1]' <@ '[1,2]'", "1", NULL},
-    {"? jsonb_exists", "json, text -> boolean", has_key, 0, 0, "jsonb_exists(" ORDER ", 'a')", "1", NULL},
+    {"@>", "json, json -> boolean", containment, 0, FAILS, ORDER " @> '{\"a\":[1]}'", "true", NULL},
+    {"<@", "json, json -> boolean", containment, 1, FAILS, "'[1]' <@ '[1,2]'", "true", NULL},
+    {"? jsonb_exists", "json, text -> boolean", has_key, 0, 0, "jsonb_exists(" ORDER ", 'a')", "true", NULL},
     {"||", "document, document -> json", merge, 0, 0, "json_object('a', 1, 'b', 1) || '{\"a\":2}'", "{\"b\":1,\"a\":2}", NULL},
     {"||", "json, integer -> json", append, 1, SQL_EXACT_TYPES, "ARRAY[7] || 8", "[7,8]", NULL},
     {"||", "integer, json -> json", append, 0, SQL_EXACT_TYPES, "6 || ARRAY[7]", "[6,7]", NULL},
@@ -476,7 +473,7 @@ static const sql_function rows[] = {
     {"array_length", "json, integer -> integer", dimension_length, 0, FAILS, "array_length(ARRAY[7, 8], 1)", "2", NULL},
     {"json_type", "json, text? -> text", type_of, 0, FAILS, "json_type(" ORDER ", '$.a[0]')", "integer", NULL},
     {"json_typeof jsonb_typeof", "json -> text", type_of, 1, 0, "json_typeof('7')", "number", NULL},
-    {"json_valid", "text -> boolean", is_valid, 0, NULLS, "json_valid('{')", "0", NULL},
+    {"json_valid", "text -> boolean", is_valid, 0, NULLS, "json_valid('{')", "false", NULL},
     {"json", "json -> json", compact, 0, 0, "json('[7, 8]')", "[7,8]", NULL},
     {"to_json to_jsonb", "any -> json", quote, 0, 0, "to_json('a'::text)", "\"a\"", NULL},
     {"json_quote", "any -> json", quote, 0, NULLS, "json_quote(NULL)", "null", NULL},
@@ -484,6 +481,8 @@ static const sql_function rows[] = {
     {"json_object json_build_object jsonb_build_object", "any* -> json", object, 0, FAILS | NULLS, "json_build_object('a', 1)", "{\"a\":1}", NULL},
     {"json_remove", "json, text* -> json", NULL, 0, FAILS, "json_remove(" ORDER ", '$.a[0]')", "{\"a\":[\"b\"]}", "json_remove($1+)"},
     {"array_to_string", "json, text -> text", array_to_string, 0, 0, "array_to_string(ARRAY['a', 'b'], '-')", "a-b", NULL},
+    {" value_arrow", "json, any -> any", arrow, AS_VALUE, SQL_INTERNAL, "x ->> 'a'", NULL, NULL},
+    {" value_path", "json, text -> any", arrow_path, AS_VALUE, FAILS | SQL_INTERNAL, "x #>> '{a}'", NULL, NULL},
     {" field_subscript", "json, any -> any", subscript, OF_FIELD, SQL_INTERNAL, "items[1]", NULL, NULL},
     {" inner_subscript", "json, any -> any", subscript, BEFORE_SUBSCRIPT, SQL_INTERNAL, "items[1][1]", NULL, NULL},
     {" array_contains", "json, json -> boolean", array_containment, 0, FAILS | SQL_INTERNAL, "items @> ARRAY[1]", NULL, NULL},

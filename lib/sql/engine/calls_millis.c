@@ -8,33 +8,39 @@
 #define JULIAN_DAY_MAX 5373484.5
 #define UNIX_SECONDS_MAX 253402300800.0
 
-static void warn_of_value(sql_call *c, const char *rest) {
+/* A checked statement fails. A pinned view warns, and has NULL for a value that is no time. */
+static void doubt_value(sql_call *c, const char *rest) {
     char quoted[SQL_QUOTE_BYTES];
-    if (cnk_sql_would_warn(c->shared, (uintptr_t)rest))
+    if (c->budget->is_checked)
+        cnk_sql_reject(c, "%s %s", cnk_sql_datum_quote(c->args[0], quoted), rest);
+    else if (cnk_sql_would_warn(c->shared, (uintptr_t)rest))
         cnk_sql_warn_of(c->shared, (uintptr_t)rest, "The value %s %s", cnk_sql_datum_quote(c->args[0], quoted), rest);
 }
 
-static void warn_of_no_time(sql_call *c) {
-    warn_of_value(c, "is not a time, so its result is NULL. For other spellings, write to_timestamp(x, 'DD.MM.YYYY').");
+static void doubt_no_time(sql_call *c) {
+    doubt_value(c, "is not a time. For other spellings, write to_timestamp(x, 'DD.MM.YYYY').");
 }
 
-static void warn_of_early(sql_call *c) {
-    warn_of_value(c, "is before 1973 as milliseconds. For seconds, write to_timestamp(x).");
+static void doubt_early(sql_call *c) {
+    doubt_value(c, "is before 1973 as milliseconds. Write to_timestamp(x) for seconds, or millis(x) if that is meant.");
 }
 
+/* The variant is 1 if the call states the unit. */
 static void millis(sql_call *c) {
     sql_spelled_time t;
     int64_t ms;
-    if (cnk_sql_value_time(&c->args[0], &ms))
+    const cnk_sql_value v =
+        cnk_sql_is_long_fraction(&c->args[0]) ? cnk_sql_real(cnk_sql_real_of(&c->args[0])) : c->args[0];
+    if (cnk_sql_value_time(&v, &ms))
         c->result = cnk_sql_integer(ms);
     else if (c->args[0].type == CNK_SQL_TEXT && cnk_sql_time_read(c->args[0].text, &t))
         c->result = cnk_sql_integer(cnk_sql_floor(cnk_sql_time_local(&t) - t.offset, 1000) / 1000);
     else
-        warn_of_no_time(c);
-    if (cnk_sql_is_number(&c->args[0]) && c->result.type != CNK_SQL_NULL && c->result.integer < SQL_EARLY_MS)
-        warn_of_early(c);
+        doubt_no_time(c);
+    if (!c->variant && cnk_sql_is_number(&v) && c->result.type != CNK_SQL_NULL && c->result.integer < SQL_EARLY_MS)
+        doubt_early(c);
     if (c->result.type != CNK_SQL_NULL && c->result.integer >= SQL_LATE_MS)
-        warn_of_value(c, "is after 9999 as milliseconds. For microseconds, write x / 1000.");
+        doubt_value(c, "is after 9999 as milliseconds. For microseconds, write x / 1000.");
 }
 
 static void ago(sql_call *c) {
@@ -89,15 +95,14 @@ static void moment_of_number(sql_call *c, cnk_sql_value number) {
     if (cnk_sql_is_among(cnk_sql_text_at(c, 1), "unixepoch auto")) {
         c->result = number;
         if (real >= UNIX_SECONDS_MAX)
-            warn_of_value(c,
-                          "is too great for seconds, so its result is NULL. Leave out 'unixepoch' for milliseconds.");
+            doubt_value(c, "is too great for seconds. Leave out 'unixepoch' for milliseconds.");
     } else if (c->type != SQL_TYPE_MILLIS && real >= 0 && real < JULIAN_DAY_MAX) {
         c->result = number;
     } else if (cnk_sql_time_of_number(&number, 1000, &time)) {
         give_iso(c, time);
-        if (c->type != SQL_TYPE_MILLIS && real < (double)SQL_EARLY_MS) warn_of_early(c);
+        if (c->type != SQL_TYPE_MILLIS && real < (double)SQL_EARLY_MS) doubt_early(c);
     } else {
-        warn_of_no_time(c);
+        doubt_no_time(c);
     }
 }
 
@@ -125,7 +130,7 @@ static void moment(sql_call *c) {
     else if (cnk_sql_is_among(v.text, "now") || cnk_sql_clock_read(v.text, &t.local))
         c->result = v;
     else
-        warn_of_no_time(c);
+        doubt_no_time(c);
 }
 
 /* Takes the result of SQLite's unixepoch(). */
@@ -134,7 +139,7 @@ static void date(sql_call *c) {
     if (cnk_sql_time_of_number(&c->args[0], SQL_SECOND, &time))
         c->result = cnk_sql_integer(cnk_sql_floor(time, SQL_DAY));
     else
-        warn_of_value(c, "as seconds is not within the years 1 to 9999, so its date is NULL.");
+        doubt_value(c, "as seconds is not within the years 1 to 9999.");
 }
 
 /* Takes the format of strftime(). Later versions of SQLite know more letters, and earlier ones give NULL for these. */
@@ -155,29 +160,29 @@ enum { FAILS = SQL_CAN_FAIL };
 static const sql_function rows[] = {
     {" date", "integer -> date", date, 0, SQL_INTERNAL, "date(x)", NULL, NULL},
     {" format", "text -> text", check_format, 0, SQL_INTERNAL, "strftime(format, x)", NULL, NULL},
-    {"ago", "text -> millis", NULL, 0, FAILS, "ago('1h') = now() - INTERVAL '1 hour'", "1", "ago($1)"},
-    {"ago", "interval -> millis", ago, 0, 0, "ago(INTERVAL '1 hour') = ago('1h')", "1", NULL},
-    {"millis", "any -> millis", millis, 0, 0, "millis('2026-12-24T18:30:00Z')", "1798137000000", NULL},
-    {"iso", "any -> any", millis, 0, 0, "iso(1798137000000)", "2026-12-24T18:30:00.000Z", "iso(f($0,$1))"},
+    {"ago", "text -> millis", NULL, 0, FAILS, "ago('1h') = now() - INTERVAL '1 hour'", "true", "ago($1)"},
+    {"ago", "interval -> millis", ago, 0, 0, "ago(INTERVAL '1 hour') = ago('1h')", "true", NULL},
+    {"millis", "any -> millis", millis, 1, FAILS, "millis('2026-12-24T18:30:00Z')", "1798137000000", NULL},
+    {"iso", "any -> any", millis, 0, FAILS, "iso(1798137000000)", "2026-12-24T18:30:00.000Z", "iso(f($0,$1))"},
     {"iso", "millis -> any", NULL, 0, 0, "iso(millis('2026-12-24'))", "2026-12-24T00:00:00.000Z", "iso($1)"},
-    {"current_timestamp", "-> any", NULL, 0, 0, "current_timestamp <= now()", "1", "current_timestamp"},
-    {"current_time", "-> any", NULL, 0, 0, "current_time = time('now')", "1", "current_time"},
-    {"date", "-> date", date, 0, 0, "date() = current_date", "1", "f($0,unixepoch())"},
-    {"date", "all -> date", moment, 0, 0, "date('2026-12-24T18:30:00Z')", "2026-12-24", "f(${date},unixepoch(f($0,$1)))"},
+    {"current_timestamp", "-> any", NULL, 0, 0, "current_timestamp <= now()", "true", "current_timestamp"},
+    {"current_time", "-> any", NULL, 0, 0, "current_time = time('now')", "true", "current_time"},
+    {"date", "-> date", date, 0, 0, "date() = current_date", "true", "f($0,unixepoch())"},
+    {"date", "all -> date", moment, 0, FAILS, "date('2026-12-24T18:30:00Z')", "2026-12-24", "f(${date},unixepoch(f($0,$1)))"},
     {"date", "all, text, text* -> date", moment, 0, FAILS, "date('2026-12-24', '+1 day')", "2026-12-25", "f(${date},unixepoch(f($0,$1+),$2+))"},
-    {"time", "-> text", NULL, 0, 0, "time() = time('now')", "1", "time()"},
-    {"time", "all -> text", moment, 0, 0, "time('2026-12-24T18:30:00Z')", "18:30:00", "time(f($0,$1))"},
+    {"time", "-> text", NULL, 0, 0, "time() = time('now')", "true", "time()"},
+    {"time", "all -> text", moment, 0, FAILS, "time('2026-12-24T18:30:00Z')", "18:30:00", "time(f($0,$1))"},
     {"time", "all, text, text* -> text", moment, 0, FAILS, "time('18:30', '+1 hour')", "19:30:00", "time(f($0,$1+),$2+)"},
-    {"datetime", "-> any", NULL, 0, 0, "datetime() = current_timestamp", "1", "datetime()"},
-    {"datetime", "all -> any", moment, 0, 0, "datetime(1798137000000)", "2026-12-24 18:30:00", "datetime(f($0,$1))"},
+    {"datetime", "-> any", NULL, 0, 0, "datetime() = current_timestamp", "true", "datetime()"},
+    {"datetime", "all -> any", moment, 0, FAILS, "datetime(1798137000000)", "2026-12-24 18:30:00", "datetime(f($0,$1))"},
     {"datetime", "all, text, text* -> any", moment, 0, FAILS, "datetime(1798137000, 'unixepoch')", "2026-12-24 18:30:00", "datetime(f($0,$1+),$2+)"},
-    {"julianday", "-> float", NULL, 0, 0, "julianday() = julianday('now')", "1", "julianday()"},
-    {"julianday", "all -> float", moment, 0, 0, "julianday('2026-12-24')", "2461398.5", "julianday(f($0,$1))"},
+    {"julianday", "-> float", NULL, 0, 0, "julianday() = julianday('now')", "true", "julianday()"},
+    {"julianday", "all -> float", moment, 0, FAILS, "julianday('2026-12-24')", "2461398.5", "julianday(f($0,$1))"},
     {"julianday", "all, text, text* -> float", moment, 0, FAILS, "julianday('2026-12-24', '+1 day')", "2461399.5", "julianday(f($0,$1+),$2+)"},
-    {"unixepoch", "-> integer", NULL, 0, 0, "unixepoch() = unixepoch('now')", "1", "unixepoch()"},
-    {"unixepoch", "all -> integer", moment, 0, 0, "unixepoch('2026-12-24 18:30')", "1798137000", "unixepoch(f($0,$1))"},
+    {"unixepoch", "-> integer", NULL, 0, 0, "unixepoch() = unixepoch('now')", "true", "unixepoch()"},
+    {"unixepoch", "all -> integer", moment, 0, FAILS, "unixepoch('2026-12-24 18:30')", "1798137000", "unixepoch(f($0,$1))"},
     {"unixepoch", "all, text, text* -> integer", moment, 0, FAILS, "unixepoch('1970-01-01', '+1 day')", "86400", "unixepoch(f($0,$1+),$2+)"},
-    {"strftime", "text -> text", check_format, 0, FAILS, "strftime('%Y') = strftime('%Y', 'now')", "1", "strftime(f($0,$1))"},
+    {"strftime", "text -> text", check_format, 0, FAILS, "strftime('%Y') = strftime('%Y', 'now')", "true", "strftime(f($0,$1))"},
     {"strftime", "text, all -> text", moment, 0, FAILS, "strftime('%m/%Y', '2026-12-24')", "12/2026", "strftime(f(${format},$1),f($0,$2))"},
     {"strftime", "text, all, text, text* -> text", moment, 0, FAILS, "strftime('%d', '2026-12-24', '+1 day')", "25", "strftime(f(${format},$1),f($0,$2+),$3+)"},
 };

@@ -45,15 +45,18 @@ static void round_to(sql_call *c) {
     const int64_t wanted = cnk_sql_integer_at(c, 1);
     const int places = (int)(wanted < -PLACES_MAX ? -PLACES_MAX : wanted > PLACES_MAX ? PLACES_MAX : wanted);
     const bool is_real = c->args[0].type == CNK_SQL_REAL, to_even = c->type == SQL_TYPE_FLOAT && c->count == 1;
+    const bool is_long = cnk_sql_is_long_fraction(&c->args[0]);
     sql_decimal d;
     c->result = c->args[0];
     if (is_real && places == 0)
         c->result.real = (c->variant == SQL_NEAREST && to_even ? rint : of_real[c->variant])(c->result.real) + 0.0;
     else if (is_real && cnk_sql_decimal_of(&c->args[0], &d))
         round_real(c, d, places);
+    else if (is_long && cnk_sql_decimal_of(&c->args[0], &d))
+        cnk_sql_give_decimal(c, cnk_sql_decimal_round(d, places, (sql_rounding)c->variant));
     else if (places < 0 && cnk_sql_decimal_of(&c->args[0], &d))
         cnk_sql_give_whole(c, cnk_sql_decimal_round(d, places, (sql_rounding)c->variant));
-    else if (places < 0 && !is_real)
+    else if (is_long || (places < 0 && !is_real))
         cnk_sql_refuse_digits(c);
     if (c->variant == SQL_NEAREST) c->result = cnk_sql_prefer_real(c->result);
 }
@@ -79,7 +82,7 @@ static void power(sql_call *c) {
     if (is_exact && exponent > 0)
         cnk_sql_give_decimal(c, product);
     else
-        cnk_sql_warn_of_rounding(c);
+        cnk_sql_differs(c->shared, SQL_DIFFERS_DIGITS);
 }
 
 static double degrees(double x) { return x / (M_PI / 180); }
@@ -162,16 +165,13 @@ static void width_bucket(sql_call *c) {
 static void single(sql_call *c) {
     c->result = c->args[0];
     if (fabs(real_at(c, 0)) > FLT_MAX || (float)real_at(c, 0) != real_at(c, 0))
-        cnk_sql_warn(c->shared, "A cast to REAL has kept digits that PostgreSQL drops. Write DOUBLE PRECISION.");
+        cnk_sql_differs(c->shared, SQL_DIFFERS_REAL);
 }
 
 /* Takes SQLite's random integer. */
 static void random_number(sql_call *c) {
     c->result = cnk_sql_real((double)((uint64_t)cnk_sql_integer_at(c, 0) >> 11) * 0x1p-53);
-    if (!c->shared->is_released) return;
-    c->result = c->args[0];
-    cnk_sql_warn(c->shared,
-                 "random() gives an integer of 64 bits. With dialect=postgres it gives a fraction from 0 to 1.");
+    if (c->shared->is_released) c->result = c->args[0];
 }
 
 enum { FAILS = SQL_CAN_FAIL };
@@ -214,8 +214,8 @@ static const sql_function rows[] = {
     {"cos", "float -> float", of_real, COS, 0, "cos(0)", "1.0", NULL},
     {"tan", "float -> float", of_real, TAN, 0, "tan(0)", "0.0", NULL},
     {"cot", "float -> float", of_real, COT, FAILS, "round(cot(1), 2)", "0.64", NULL},
-    {"asin", "float -> float", of_real, ASIN, 0, "asin(0)", "0.0", NULL},
-    {"acos", "float -> float", of_real, ACOS, 0, "acos(1)", "0.0", NULL},
+    {"asin", "float -> float", of_real, ASIN, FAILS, "asin(0)", "0.0", NULL},
+    {"acos", "float -> float", of_real, ACOS, FAILS, "acos(1)", "0.0", NULL},
     {"atan", "float -> float", of_real, ATAN, 0, "atan(0)", "0.0", NULL},
     {"atan2", "float, float -> float", angle, 0, 0, "atan2(0, 1)", "0.0", NULL},
     {"sinh", "float -> float", of_real, SINH, FAILS, "sinh(0)", "0.0", NULL},
@@ -226,7 +226,7 @@ static const sql_function rows[] = {
     {"atanh", "float -> float", of_real, ATANH, FAILS, "atanh(0)", "0.0", NULL},
     {"degrees", "float -> float", of_real, DEGREES, FAILS, "degrees(pi())", "180.0", NULL},
     {"radians", "float -> float", of_real, RADIANS, FAILS, "radians(180)", "3.141592653589793", NULL},
-    {"random", "-> number", random_number, 0, SQL_VOLATILE, "random() < 1", "1", "f($0,random())"},
+    {"random", "-> number", random_number, 0, SQL_VOLATILE, "random() < 1", "true", "f($0,random())"},
     {" real", "float -> float", single, 0, SQL_INTERNAL, "x::real", NULL, NULL},
 };
 /* clang-format on */

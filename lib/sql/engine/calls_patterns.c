@@ -23,16 +23,6 @@ static void like(sql_call *c) {
                                 : c->shared->is_released   ? SQL_FOLD_ASCII
                                                            : SQL_FOLD_NONE;
     c->result = cnk_sql_integer(cnk_sql_like(c->budget, text, pattern, escape, folding));
-    if (folding != SQL_FOLD_ASCII) return;
-    static const char mattered[] = "LIKE ignored the case of letters, and that mattered. Write ILIKE to say so, or use "
-                                   "dialect=postgres, where LIKE heeds case.";
-    if (c->result.integer && cnk_sql_would_warn(c->shared, (uintptr_t)mattered) &&
-        !cnk_sql_like(c->budget, text, pattern, escape, SQL_FOLD_NONE))
-        cnk_sql_warn(c->shared, mattered);
-    if (c->count == 2 && memchr(pattern.p, '\\', pattern.len))
-        cnk_sql_warn(
-            c->shared,
-            "A backslash in LIKE stands for itself. Add ESCAPE '\\' to let it escape, or use dialect=postgres.");
 }
 
 /* ---- regular expressions -------------------------------------------------------------------------------------------- */
@@ -197,18 +187,18 @@ enum { FAILS = SQL_CAN_FAIL };
 
 /* clang-format off */
 static const sql_function rows[] = {
-    {" like", "text, text, text? -> boolean", like, HEEDS_CASE, 0, "'hello' LIKE 'h_l%'", "1", NULL},
-    {" ilike", "text, text, text? -> boolean", like, IGNORES_CASE, 0, "'Hello' ILIKE 'h%'", "1", NULL},
-    {" glob", "text, text -> boolean", NULL, 0, 0, "'hello' GLOB 'h[a-e]*'", "1", "glob($2,$1)"},
-    {" match", "text, text -> boolean", NULL, 0, 0, "'disk is full' MATCH 'full'", "1", "match($2,$1)"},
-    {"like", "text, text, text? -> boolean", like, PATTERN_FIRST, 0, "like('h%', 'hello')", "1", NULL},
-    {"glob", "text, text -> boolean", NULL, 0, 0, "glob('h*', 'hello')", "1", "glob($1,$2)"},
-    {"match", "text, text -> boolean", NULL, 0, 0, "match('full', 'disk is full')", "1", "match($1,$2)"},
-    {" similar", "text, text, text? -> boolean", similar, 0, FAILS, "'hello' SIMILAR TO '(h|j)e%'", "1", NULL},
-    {" regexp", "text, text -> boolean", is_found, 0, FAILS, "'hello' REGEXP 'l+'", "1", NULL},
-    {"~", "text, text -> boolean", is_found, 0, FAILS, "'hello' ~ '^h.*o$'", "1", NULL},
-    {"~*", "text, text -> boolean", is_found, FOLDS, FAILS, "'Hello' ~* '^h'", "1", NULL},
-    {"regexp_like", "text, text, text? -> boolean", is_found, 0, FAILS, "regexp_like('Hello', '^h', 'i')", "1", NULL},
+    {" like", "text, text, text? -> boolean", like, HEEDS_CASE, 0, "'hello' LIKE 'h_l%'", "true", NULL},
+    {" ilike", "text, text, text? -> boolean", like, IGNORES_CASE, 0, "'Hello' ILIKE 'h%'", "true", NULL},
+    {" glob", "text, text -> boolean", NULL, 0, 0, "'hello' GLOB 'h[a-e]*'", "true", "glob($2,$1)"},
+    {" match", "text, text -> boolean", NULL, 0, 0, "'disk is full' MATCH 'full'", "true", "match($2,$1)"},
+    {"like", "text, text, text? -> boolean", like, PATTERN_FIRST, 0, "like('h%', 'hello')", "true", NULL},
+    {"glob", "text, text -> boolean", NULL, 0, 0, "glob('h*', 'hello')", "true", "glob($1,$2)"},
+    {"match", "text, text -> boolean", NULL, 0, 0, "match('full', 'disk is full')", "true", "match($1,$2)"},
+    {" similar", "text, text, text? -> boolean", similar, 0, FAILS, "'hello' SIMILAR TO '(h|j)e%'", "true", NULL},
+    {" regexp", "text, text -> boolean", is_found, 0, FAILS, "'hello' REGEXP 'l+'", "true", NULL},
+    {"~", "text, text -> boolean", is_found, 0, FAILS, "'hello' ~ '^h.*o$'", "true", NULL},
+    {"~*", "text, text -> boolean", is_found, FOLDS, FAILS, "'Hello' ~* '^h'", "true", NULL},
+    {"regexp_like", "text, text, text? -> boolean", is_found, 0, FAILS, "regexp_like('Hello', '^h', 'i')", "true", NULL},
     {"regexp_count", "text, text -> integer", count_matches, 0, FAILS, "regexp_count('a1b22', '[0-9]+')", "2", NULL},
     {"regexp_substr", "text, text -> text", whole_match, 0, FAILS, "regexp_substr('a1b22', '[0-9]{2}')", "22", NULL},
     {"substring", "text, pattern -> text", first_group, 0, FAILS, "substring('id=42', '[0-9]+')", "42", NULL},

@@ -61,16 +61,11 @@ static void substring(sql_call *c) {
         cnk_sql_reject(c, "the length of a substring cannot be negative. Write greatest(n, 0)");
         return;
     }
-    const bool goes_back = is_released && (start < 0 || count < 0);
-    const cnk_text of_postgres = {text.p, goes_back ? prefix_of(c, text, start + count - 1) : 0};
     if (start < 0 && is_released) start += length_of(c, text) + 1;
     const int64_t from = count < 0 ? start + count : start, to = count < 0 ? start : start + count;
     text.len = prefix_of(c, text, to - 1);
     text = cnk_sql_behind(text, prefix_of(c, text, from - 1));
     give_part(c, text);
-
-    if (goes_back && (count < 0 || !cnk_text_equal(text, of_postgres)))
-        cnk_sql_differs(c->shared, SQL_DIFFERS_SUBSTRING);
 }
 
 /* The variant asks for the right side. */
@@ -377,8 +372,8 @@ static const sql_function rows[] = {
     {"right", "text, integer -> text", side, 1, 0, "right('hello', 2)", "lo", NULL},
     {"strpos instr", "text, text -> integer", position, 0, 0, "strpos('hello', 'l')", "3", NULL},
     {"strpos instr", "bytes, bytes -> integer", position, 0, 0, "instr(x'00ff', x'ff')", "2", NULL},
-    {"starts_with", "text, text -> boolean", starts_with, 0, 0, "starts_with('hello', 'he')", "1", NULL},
-    {"ends_with", "text, text -> boolean", starts_with, 1, 0, "ends_with('hello', 'he')", "0", NULL},
+    {"starts_with", "text, text -> boolean", starts_with, 0, 0, "starts_with('hello', 'he')", "true", NULL},
+    {"ends_with", "text, text -> boolean", starts_with, 1, 0, "ends_with('hello', 'he')", "false", NULL},
     {"trim btrim", "text, text? -> text", trim, BOTH, 0, "trim(' a ')", "a", NULL},
     {"ltrim", "text, text? -> text", trim, SQL_TRIM_LEFT, 0, "ltrim('007', '0')", "7", NULL},
     {"rtrim", "text, text? -> text", trim, SQL_TRIM_RIGHT, 0, "rtrim('a//', '/')", "a", NULL},

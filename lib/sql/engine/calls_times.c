@@ -256,8 +256,7 @@ static void doubt_zone(sql_call *c) {
     c->result = c->args[0];
     while (end > 0 && text.p[end - 1] && strchr("0123456789:.,", text.p[end - 1])) end--;
     if (end > 0 && strchr("Tt ", text.p[end - 1]) && isdigit(text.p[text.len - 1]) && cnk_sql_time_read(text, &t))
-        cnk_sql_warn(c->shared, "AT TIME ZONE has read a time without an offset as UTC. Write x::timestamp if it is a "
-                                "local time, or x::timestamptz if that is meant.");
+        cnk_sql_differs(c->shared, SQL_DIFFERS_LOCAL_TIME);
 }
 
 static void at_offset(sql_call *c) {
@@ -399,7 +398,7 @@ static void now(sql_call *c) {
 static void warn_of_days(sql_call *c) {
     const double days_max = 100000; /* in the year 2243 */
     static const char text[] = "to_timestamp() takes seconds, and gave a time within two days of 1970-01-01. For a "
-                               "number of days, write DATE '1970-01-01' + x. " SQL_DEBEZIUM_REMEDY ".";
+                               "number of days, write DATE '1970-01-01' + x.";
     const double n = cnk_sql_real_of(&c->args[0]);
 
     if (n != 0 && fabs(n) < days_max && n == trunc(n)) cnk_sql_warn(c->shared, text);
@@ -478,7 +477,7 @@ static const sql_function rows[] = {
     {"-", "interval -> interval", negate, 0, 0, "-INTERVAL '2 days'", "-2 days", NULL},
     {"-", "amount -> amount", negate, 0, FAILS, "-(paid - sent)", "-1 days -02:00:00", NULL},
     {"-", "millis, integer -> millis", move_millis, '-', FAILS, "millis('1980-01-01') - 1", "315532799999", NULL},
-    {"-", "millis, millis -> integer", move_millis, '-', FAILS, "ago('1s') - ago('3s')", "2000", NULL},
+    {"-", "millis, millis -> integer", move_millis, '-', FAILS, "ago('1s') - ago('3s')", "00:00:02", NULL},
     {"-", "field, field -> amount", combine, -1, FAILS, "paid - sent", "1 day 02:00:00", NULL},
     {"-", "millis, field -> amount", combine, -1, FAILS, "_timestamp - sent", "00:00:01", NULL},
     {"-", "field, millis -> amount", combine, -1, FAILS, "paid - _timestamp", "1 day 01:59:59", NULL},
@@ -490,10 +489,10 @@ static const sql_function rows[] = {
     {"*", "numeric, amount -> amount", scale, '*', FAILS, "2 * (paid - sent)", "2 days 04:00:00", NULL},
     {"/", "interval, float -> interval", scale, '/', FAILS, "INTERVAL '1 hour' / 4", "00:15:00", NULL},
     {"/", "amount, numeric -> amount", scale, '/', FAILS, "(paid - sent) / 2", "13:00:00", NULL},
-    {"now transaction_timestamp statement_timestamp", "-> timestamptz", now, SQL_TYPE_TIMESTAMPTZ, 0, "now() > ago('1s')", "1", NULL},
-    {"localtimestamp", "-> timestamp", now, SQL_TYPE_TIMESTAMP, 0, "localtimestamp = now()", "1", NULL},
-    {"current_date", "-> date", now, SQL_TYPE_DATE, 0, "current_date = now()::date", "1", NULL},
-    {"localtime", "-> time", now, SQL_TYPE_TIME, 0, "localtime() = now()::time", "1", NULL},
+    {"now transaction_timestamp statement_timestamp", "-> timestamptz", now, SQL_TYPE_TIMESTAMPTZ, 0, "now() > ago('1s')", "true", NULL},
+    {"localtimestamp", "-> timestamp", now, SQL_TYPE_TIMESTAMP, 0, "localtimestamp = now()", "true", NULL},
+    {"current_date", "-> date", now, SQL_TYPE_DATE, 0, "current_date = now()::date", "true", NULL},
+    {"localtime", "-> time", now, SQL_TYPE_TIME, 0, "localtime() = now()::time", "true", NULL},
     {"date_trunc", "text, timestamptz, text? -> timestamptz", truncate_time, 0, FAILS, "date_trunc('day', " INSTANT ", 'Europe/Berlin')", "2026-12-23T23:00:00Z", NULL},
     {"date_trunc", "text, date -> timestamptz", truncate_time, 0, FAILS, "date_trunc('week', " DATE ")", "2026-12-21T00:00:00Z", NULL},
     {"date_trunc", "text, timestamp -> timestamp", truncate_time, 0, FAILS, "date_trunc('month', " STAMP ")", "2026-12-01T00:00:00", NULL},

@@ -61,7 +61,7 @@ static void begin_run(sql_table *t) {
     t->has_filters = false;
     t->not_json = t->timeless = t->unreadable = 0;
     t->watches_star = t->watches_traits = t->is_refuted = false;
-    t->reads_value_as_text = t->has_encoded_values = false;
+    t->reads_key_as_text = t->reads_value_as_text = t->has_encoded_values = false;
     t->refuter = NULL;
 }
 
@@ -79,10 +79,10 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
     *t = (sql_table){.about = {.kind = kind, .topic = topic},
                      .number = (uint8_t)c->count,
                      .is_typed = c->is_typed,
+                     .is_checked = b->is_checked,
                      .fixes_star = c->has_session,
                      .is_per_partition = c->is_per_partition,
                      .nulls_unreadable = b->nulls_unreadable,
-                     .prints_numbers = c->request && c->request->prints_numbers,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};
     snprintf(t->module, sizeof t->module, "x%u", t->number);

@@ -2,7 +2,6 @@
 #ifndef CNK_SQL_CATALOG_H
 #define CNK_SQL_CATALOG_H
 
-#include "sql/engine/differences.h"
 #include "sql/engine/table.h"
 
 typedef struct sql_catalog {
@@ -19,11 +18,7 @@ typedef struct sql_catalog {
     bool is_per_partition; /* as in its tables */
     bool has_odd_join;     /* an alias before JOIN is a word that DuckDB reads as a kind of join */
     int64_t window_end_min, window_end_max;
-    uint32_t differences; /* a bit for each sql_difference that the statement itself shows */
 } sql_catalog;
-
-/* Lets the statement warn of a difference, whatever its records are. */
-static inline void cnk_sql_catalog_note(sql_catalog *c, sql_difference which) { c->differences |= 1u << which; }
 
 /* The topic that a name means. Unless it is `exact`, case does not matter, and _ also stands for - and . */
 const char *cnk_sql_catalog_topic(sql_catalog *c, cnk_text name, bool exact);

@@ -16,7 +16,6 @@ typedef struct collection {
     size_t count;
     size_t key_count;
     char letters[SQL_ARGUMENTS_MAX + 1]; /* as calls.h describes them */
-    bool has_null_key;
     double fraction;
 } collection;
 _Static_assert(sizeof(collection) <= SQL_STATE_BYTES, "the state is too small");
@@ -53,7 +52,6 @@ static void add_row(sql_call *c, collection *s) {
     const bool has_own_key = s->letters[0] == 'u' || ranks;
     s->key_count = given + has_own_key;
     for (size_t i = 0; i < given; i++) pack(c, s, &c->args[values + 1 + i]);
-    for (size_t i = 0; i < given; i++) s->has_null_key |= c->args[values + 1 + i].type == CNK_SQL_NULL;
     if (has_own_key) {
         cnk_sql_value key = c->args[0];
         const bool is_plain = c->variant <= GROUP_CONCAT;
@@ -89,18 +87,6 @@ static int compare_rows(sql_budget *b, const collection *s, const uint8_t *left,
         if (order) return (has_null ? letter >= 'a' : (letter | 32) >= 'd') ? -order : order;
     }
     return s->key_count > 0 || !cnk_sql_work(b, 5) ? 0 : left < right ? -1 : 1;
-}
-
-/* Returns whether a NULL decides the order of two rows, in a key whose letter asks for a warning. */
-static bool null_decides(const collection *s, const uint8_t *left, const uint8_t *right) {
-    for (size_t i = 0; i < s->key_count; i++) {
-        cnk_sql_value x = {0}, y = {0};
-        left = cnk_sql_unpack_value(left, &x);
-        right = cnk_sql_unpack_value(right, &y);
-        if (cnk_sql_value_compare(&x, &y) != 0)
-            return (x.type == CNK_SQL_NULL || y.type == CNK_SQL_NULL) && strchr("beBE", s->letters[i + 1]);
-    }
-    return false;
 }
 
 /* Stable, and it obeys the deadline. */
@@ -179,8 +165,6 @@ static void give_result(sql_call *c, const collection *s) {
     for (size_t i = 0; i < s->count; i++)
         rows[i] = i ? skip(rows[i - 1], s->key_count + value_count(c)) : s->rows.p + s->first;
     if (s->key_count) sort_rows(c->budget, s, rows, s->count, rows + s->count);
-    for (size_t i = 1; s->has_null_key && i < s->count && cnk_sql_ok(c->budget); i++)
-        if (null_decides(s, rows[i - 1], rows[i])) cnk_sql_differs(c->shared, SQL_DIFFERS_NULL_ORDER);
     if (cnk_sql_work(c->budget, 20 * s->count) && cnk_sql_ok(c->budget))
         (c->variant >= MODE ? pick_row : join_rows)(c, s, rows);
     cnk_sql_release(c->budget, (void *)rows);

@@ -7,7 +7,7 @@
 #include "platform/base/ascii.h"
 #include "sql/engine/datum.h"
 
-enum { EXACT_POWER_MAX = 22, EXPONENT_MAX = 1 << 26 };
+enum { EXACT_POWER_MAX = 22, EXPONENT_MAX = 1 << 26, WRITTEN_EXPONENT_MAX = SQL_NUMBER_BYTES - SQL_DIGITS_MAX - 4 };
 
 static const double real_powers[EXACT_POWER_MAX + 1] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
                                                         1e8,  1e9,  1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
@@ -108,17 +108,22 @@ static bool printed_decimal(double real, int digits_max, sql_decimal *ret) {
     return false;
 }
 
-bool cnk_sql_decimal_of_exact(const cnk_sql_value *v, sql_decimal *ret) {
+bool cnk_sql_decimal_read(cnk_text text, sql_decimal *ret) {
     spelling s;
+    if (!read_spelling(text, &s) || s.is_cut || abs(s.value.exponent) > WRITTEN_EXPONENT_MAX) return false;
+
+    *ret = s.value;
+    return true;
+}
+
+bool cnk_sql_decimal_of_exact(const cnk_sql_value *v, sql_decimal *ret) {
     if (v->type == CNK_SQL_INTEGER) {
         *ret = (sql_decimal){v->integer, 0};
         return true;
     }
     if (v->type == CNK_SQL_REAL)
         return is_ordinary(v->real) ? ordinary_decimal(v->real, ret) : printed_decimal(v->real, SQL_EXACT_DIGITS, ret);
-    if (v->type == CNK_SQL_NULL || !read_spelling(v->text, &s) || s.is_cut || !s.is_whole) return false;
-    *ret = s.value;
-    return true;
+    return v->type != CNK_SQL_NULL && cnk_sql_decimal_read(v->text, ret);
 }
 
 bool cnk_sql_decimal_of(const cnk_sql_value *v, sql_decimal *ret) {
@@ -214,6 +219,27 @@ double cnk_sql_decimal_divide(sql_decimal a, sql_decimal b) {
     return cnk_sql_decimal_real(quotient);
 }
 
+/* Ten times the rest may overflow, so each digit comes from additions. */
+sql_decimal cnk_sql_decimal_quotient(sql_decimal a, sql_decimal b, int places) {
+    const exact_uint divisor = (exact_uint)size_of(b.digits);
+    const exact_int limit = power_of_ten(SQL_DIGITS_MAX - 2);
+    exact_uint rest = (exact_uint)size_of(a.digits) % divisor;
+    sql_decimal q = {size_of(a.digits / b.digits), a.exponent - b.exponent};
+
+    for (; rest != 0 && -q.exponent < places && q.digits < limit; q.exponent--) {
+        const exact_uint step = rest;
+        q.digits *= 10;
+        for (int i = 1; i < 10; i++) {
+            rest += step;
+            q.digits += rest >= divisor;
+            if (rest >= divisor) rest -= divisor;
+        }
+    }
+
+    q.digits += rest >= divisor - rest;
+    return (a.digits < 0) == (b.digits < 0) ? q : cnk_sql_decimal_negated(q);
+}
+
 sql_decimal cnk_sql_decimal_round(sql_decimal d, int places, sql_rounding how) {
     const int dropped = -places - d.exponent;
     if (dropped <= 0) return d;
@@ -261,6 +287,27 @@ cnk_text cnk_sql_decimal_text(sql_decimal d, int places, char room[SQL_NUMBER_BY
         room[len++] = (char)(i >= 0 && i < length ? first[i] : '0');
     }
     return (cnk_text){room, len};
+}
+
+cnk_sql_value cnk_sql_decimal_value(sql_decimal d, char room[SQL_NUMBER_BYTES]) {
+    int64_t integer;
+    d = cnk_sql_decimal_shortest(d);
+    const int length = cnk_sql_decimal_length(d);
+    const bool is_whole = d.exponent >= 0 && length + d.exponent <= SQL_DIGITS_MAX;
+    if (!is_whole && (length <= SQL_EXACT_DIGITS || d.exponent >= 0)) return cnk_sql_real(cnk_sql_decimal_real(d));
+
+    const cnk_text digits = cnk_sql_decimal_text(d, 0, room);
+    return cnk_sql_integer_read(digits, &integer) ? cnk_sql_integer(integer) : cnk_sql_blob(digits);
+}
+
+cnk_text cnk_sql_number_text(const cnk_sql_value *v, int places, char room[SQL_NUMBER_BYTES]) {
+    sql_decimal d;
+    const char *point =
+        v->type == CNK_SQL_BLOB && cnk_sql_whole_digits(v->text) ? memchr(v->text.p, '.', v->text.len) : NULL;
+    if (point && v->text.p + v->text.len - point > places) return v->text;
+
+    if (cnk_sql_decimal_of(v, &d)) return cnk_sql_decimal_text(d, places, room);
+    return v->type == CNK_SQL_REAL ? cnk_sql_real_text(v->real, room) : v->text;
 }
 
 cnk_text cnk_sql_real_text(double real, char room[SQL_NUMBER_BYTES]) {

@@ -41,11 +41,25 @@ static bool has_zone(cnk_text time) {
     return false;
 }
 
+static bool has_nanoseconds(cnk_text time) {
+    const char *point = memchr(time.p, '.', time.len), *end = time.p + time.len;
+    for (const char *p = point ? point + 1 : end; p < end && *p >= '0' && *p <= '9'; p++)
+        if (*p != '0' && p - point > 6) return true;
+    return false;
+}
+
+/* A text that is no time at all becomes a mark. */
+bool cnk_sql_suits_guess(sql_type guess, const cnk_sql_value *v) {
+    if (v->type != CNK_SQL_TEXT || guess == SQL_TYPE_TEXT) return v->type == CNK_SQL_TEXT || v->type == CNK_SQL_NULL;
+    return !has_nanoseconds(v->text) && (guess == SQL_TYPE_TIMESTAMPTZ || !has_zone(v->text));
+}
+
 sql_type cnk_sql_kind_of(cnk_sql_value value) {
     const sql_type type = cnk_sql_datum_open(&value);
     sql_spelled_time time;
     if (type == SQL_TYPE_NUMBER) return value.type == CNK_SQL_INTEGER ? SQL_TYPE_INTEGER : SQL_TYPE_DECIMAL;
     if (type != SQL_TYPE_TEXT || !cnk_sql_time_read(value.text, &time)) return type;
+    if (has_nanoseconds(value.text)) return SQL_TYPE_ANY;
     return !time.has_clock ? SQL_TYPE_DATE : has_zone(value.text) ? SQL_TYPE_TIMESTAMPTZ : SQL_TYPE_TIMESTAMP;
 }
 
@@ -84,7 +98,7 @@ void cnk_sql_declared_sample(sql_budget *b, sql_table *t, cnk_text value) {
 }
 
 void cnk_sql_declared_news(sql_budget *b, sql_table *t, cnk_text path, const sql_fact *fact) {
-    if (t->watches_star && !t->declared->left_out && !(fact && fact->is_shown))
+    if (t->watches_star && !t->declared->fills_star && !t->declared->left_out && !(fact && fact->is_shown))
         t->declared->left_out = cnk_sql_pool_text(b, &t->pool, path);
 }
 
@@ -144,9 +158,18 @@ sql_type cnk_sql_suggested_type(const sql_table *t, size_t column) {
 
 void cnk_sql_suggestion_refute(sql_table *t, const sql_column *way) {
     if (way->how.use != SQL_USE_VALUE || way->how.to != cnk_sql_suggested_type(t, way->source)) return;
-    if (t->declared->is_fixed) return;
+    if (t->declared->is_fixed && !way->is_guess) return;
 
-    for (sql_declared_field *it = t->declared->fields; it; it = it->next)
-        it->is_refuted |= strcmp(it->path, way->path) == 0;
-    t->is_refuted = true;
+    sql_declared_field *field = *slot_of(t->declared, cnk_text_of(way->path));
+    field->is_refuted = t->is_refuted = true;
+    if (way->is_guess) field->kinds |= 1u << SQL_TYPE_ANY;
+}
+
+bool cnk_sql_guessed_type_fail(sql_budget *b, sql_table *t, const sql_column *way) {
+    if (cnk_sql_ok(b)) cnk_sql_suggestion_refute(t, way);
+
+    return cnk_sql_fail(b, CHRONIK_EINVAL,
+                        "the newest records of %.60s suggest the type %s for \"%.60s\", but it would change an older "
+                        "value. Declare the field in the topic's option sql.columns",
+                        t->about.topic, cnk_sql_type_name(way->how.to), way->name);
 }

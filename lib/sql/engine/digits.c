@@ -3,7 +3,6 @@
 #include "sql/engine/digits.h"
 
 #include "sql/engine/datum.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/origins.h"
 #include "sql/engine/runtime.h"
@@ -22,8 +21,8 @@ typedef struct route {
 static sql_expr *with_digits(route r, sql_expr *e);
 
 static sql_expr *without_digits(route r, sql_expr *e) {
-    if (r.becomes_text) cnk_sql_origins_use(r.tree, e, SQL_USED_RESPELLED);
-    return e;
+    if (!r.becomes_text || !r.tree->budget->is_checked || e->kind == EXPR_VALUE) return e;
+    return cnk_sql_call(&(sql_typing){.tree = r.tree}, e->at, " scaled", e, NULL);
 }
 
 static bool may_be_copied(sql_tree *t, const sql_expr *e) {
@@ -44,8 +43,9 @@ static sql_expr *other_column(sql_tree *t, const sql_expr *e, size_t number) {
 /* The more the further column costs, the more need the sample must show. */
 static bool is_worth_a_way(route r, const sql_table *table, const sql_column *column) {
     const sql_fact *fact = cnk_sql_fact_of(table, cnk_text_of(column->path));
-    if (r.tree->request->is_strict) return true;
-    if (r.is_costly) return fact && (fact->has_long_numbers || (r.becomes_text && fact->loses_digits));
+    const bool is_strict = r.tree->request->is_strict;
+    if (is_strict && (r.becomes_text || r.tree->request->for_view)) return true;
+    if (r.is_costly) return fact && (fact->has_long_numbers || ((r.becomes_text || is_strict) && fact->loses_digits));
     if (!fact || fact->traits <= 1 << CNK_SQL_NULL || (column->source && fact->traits & SQL_SEEN_NUMERAL)) return true;
     return r.is_held ? fact->loses_digits : (fact->traits & CNK_SQL_HAS_NUMBERS) != 0;
 }
@@ -128,17 +128,9 @@ static sql_expr *part_with_digits(route r, sql_expr *e) {
     return part_as(r.tree, e, SQL_TYPE_DECIMAL);
 }
 
-bool cnk_sql_digits_doubt_wholes(sql_tree *t, sql_expr **part) {
-    if (!gives_part_of_json((*part)->function)) return false;
-
-    if (!(*part)->doubts_wholes) *part = part_as(t, *part, SQL_TYPE_NUMBER);
-    (*part)->doubts_wholes = true;
-    return true;
-}
-
 /* The functions that SQLite computes for any type, such as coalesce() and lag(), choose a value without looking at it. */
-static bool passes_argument(const sql_expr *e, size_t i) {
-    const sql_reading as_decimal = {.from = SQL_TYPE_ANY, .to = SQL_TYPE_DECIMAL};
+static bool passes_argument(const sql_tree *t, const sql_expr *e, size_t i) {
+    const sql_reading as_decimal = {.from = SQL_TYPE_ANY, .to = SQL_TYPE_DECIMAL, .is_exact = t->budget->is_checked};
     if (e->kind == EXPR_CASE) return cnk_sql_is_branch(e, i);
     if (e->function) return !e->function->run && strstr(e->function->types, "-> same");
     if (cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION))
@@ -149,10 +141,10 @@ static bool passes_argument(const sql_expr *e, size_t i) {
 static sql_expr *call_with_digits(route r, sql_expr *e) {
     sql_exprs args = {0};
     bool has_digits = false;
-    if (e->args.count == 0 || !passes_argument(e, e->args.count - 1)) return without_digits(r, e);
+    if (e->args.count == 0 || !passes_argument(r.tree, e, e->args.count - 1)) return without_digits(r, e);
 
     for (size_t i = 0; i < e->args.count; i++) {
-        sql_expr *arg = passes_argument(e, i) ? with_digits(r, e->args.at[i]) : e->args.at[i];
+        sql_expr *arg = passes_argument(r.tree, e, i) ? with_digits(r, e->args.at[i]) : e->args.at[i];
         has_digits |= arg != e->args.at[i];
         cnk_sql_exprs_add(r.tree, &args, arg);
     }
@@ -164,6 +156,7 @@ static sql_expr *call_with_digits(route r, sql_expr *e) {
 }
 
 static sql_expr *with_digits(route r, sql_expr *e) {
+    if ((e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_AMOUNT) && !e->has_scale) return without_digits(r, e);
     if ((e->type != SQL_TYPE_ANY && e->type != SQL_TYPE_DECIMAL) || e->has_scale || !cnk_sql_tree_goes_on(r.tree))
         return e;
     if (!cnk_sql_keeps_digits(r.tree) || ++*r.steps > STEPS_MAX) return without_digits(r, e);
@@ -189,17 +182,14 @@ void cnk_sql_digits_for_call(const sql_typing *in, sql_expr *call) {
 
     /* In a chain, only the last argument is this function's. */
     const size_t first = call->links && call->args.count > 2 ? call->args.count - 1 : 0;
-    for (size_t i = first; i < call->args.count; i++) {
-        if (joins) cnk_sql_doubt_scale(in->tree, call->args.at[i]);
-        if (joins) cnk_sql_origins_use(in->tree, call->args.at[i], SQL_USED_AS_TEXT);
+    for (size_t i = first; i < call->args.count; i++)
         call->args.at[i] = with_digits((route){in->tree, &(size_t){0}, in->is_grouped, joins, false}, call->args.at[i]);
-    }
 }
 
 /* A term of ORDER BY keeps the old result, and so sorts by the number. A view reads its _timestamp as one. */
 void cnk_sql_digits_for_results(sql_tree *t) {
     const sql_query *q = t->query;
-    if (!t->request->shows_digits || !cnk_sql_ok(t->budget) || !passes_values(q)) return;
+    if (!cnk_sql_ok(t->budget) || !passes_values(q)) return;
 
     for (const sql_select *s = q->first; s; s = s->next) {
         const bool is_costly = has_groups_or_windows(t, s);
@@ -209,7 +199,9 @@ void cnk_sql_digits_for_results(sql_tree *t) {
             if (q->order.count && !may_be_copied(t, value)) continue;
             if (t->request->for_view && strcmp(cnk_sql_query_label(q, i), "_timestamp") == 0) continue;
 
-            sql_expr *digits = with_digits((route){t, &(size_t){0}, is_costly, false, is_held}, value);
+            sql_expr *digits = t->request->session || q->first->next ? value : cnk_sql_unguessed(t, value);
+            if (t->request->shows_digits)
+                digits = with_digits((route){t, &(size_t){0}, is_costly, false, is_held}, digits);
             if (digits != value) s->results.at[i] = cnk_sql_typed_result(t, s->results.at[i], digits);
         }
     }

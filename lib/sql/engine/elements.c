@@ -1,6 +1,7 @@
 /* See elements.h. */
 #include "sql/engine/elements.h"
 
+#include "sql/engine/decimal.h"
 #include "sql/engine/nested.h"
 
 static bool is_in_fraction(char c) { return (c >= '0' && c <= '9') || c == '.'; }
@@ -15,7 +16,9 @@ static bool has_long_fraction(cnk_text json) {
         while (end < json.len && is_in_fraction(json.p[end])) end++;
 
         const cnk_text number = {json.p + begin, end - begin};
-        if (number.len > SQL_DOUBLE_DIGITS && memchr(number.p, '.', number.len) && cnk_sql_is_too_long(number))
+        bool is_rounded;
+        if (number.len > SQL_DOUBLE_DIGITS && cnk_sql_number_read(number, &(cnk_sql_value){0}, &is_rounded) &&
+            is_rounded)
             return true;
     }
     return false;
@@ -33,5 +36,5 @@ void cnk_sql_elements_watch(sql_shared *s, cnk_text json, sql_elements which) {
     bool rounds = which == SQL_OF_DESCENDANTS;
     for (cnk_sql_members_open(&m, json); !rounds && cnk_sql_members_next(&m);)
         rounds = !strchr("\"[{", m.value.p[0]) && has_long_fraction(m.value);
-    if (rounds) cnk_sql_warn(s, SQL_ROUNDED_PART_WARNING);
+    if (rounds) cnk_sql_differs(s, SQL_DIFFERS_ROUNDED_PART);
 }

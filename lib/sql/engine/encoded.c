@@ -63,7 +63,7 @@ static bool passes_text(const sql_expr *e) {
     return e->kind == EXPR_CAST || e->kind == EXPR_COLLATE || cnk_sql_expr_is(e, EXPR_INFIX, "||");
 }
 
-/* Marks the tables whose _value reaches this operand. */
+/* Marks the tables whose _key or _value reaches this operand. */
 static void mark_tables(tracing *it, sql_expr *e) {
     e = cnk_sql_expr_value(e);
     if (!may_step(it)) return;
@@ -71,6 +71,7 @@ static void mark_tables(tracing *it, sql_expr *e) {
     for (size_t i = 0; i < e->args.count && passes_text(e); i++) mark_tables(it, e->args.at[i]);
     if (e->kind != EXPR_COLUMN) return;
     if (e->from->table && e->number == SQL_VALUE) e->from->table->reads_value_as_text = true;
+    if (e->from->table && e->number == SQL_KEY) e->from->table->reads_key_as_text = true;
 
     sql_query *q = e->from->query;
     if (!q || q->is_traced) return;

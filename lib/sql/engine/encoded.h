@@ -1,11 +1,11 @@
 /* The column _value has the stored bytes, also of Avro and Protobuf. MATCH on it reads SQL_SEARCHED in its place. Other
- * operators that expect text or JSON keep the bytes, and warn. */
+ * operators that expect text or JSON would see the bytes, which is a flaw (flaws.h). */
 #ifndef CNK_SQL_ENCODED_H
 #define CNK_SQL_ENCODED_H
 
 #include "sql/engine/tree.h"
 
-/* Redirects each MATCH of a bound statement, and sets `reads_value_as_text` in its tables. */
+/* Redirects each MATCH of a bound statement, and sets `reads_key_as_text` and `reads_value_as_text` in its tables. */
 bool cnk_sql_encoded_rewrite(sql_tree *t);
 
 /* These three run on any thread. `decoded` is as in cnk_sql_reader_add. */

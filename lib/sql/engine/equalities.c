@@ -118,7 +118,8 @@ static bool warn_of_sessions(const sql_table *t, char *text, size_t size) {
         if (!is_mixed(key->seen)) continue;
 
         snprintf(text, size,
-                 "The key %s has texts and other values. 1 does not equal \"1\", so each has its own sessions.",
+                 "The key %s has texts and other values. 1 does not equal \"1\", so each would have its own sessions. "
+                 "Write them with one type.",
                  name_of_field(t, key, room));
         return true;
     }
@@ -197,7 +198,7 @@ static sql_key_formats formats_of(const side *s) {
     return all;
 }
 
-bool cnk_sql_key_warning(const sql_catalog *c, char *ret_text, size_t size) {
+bool cnk_sql_key_warning(const sql_catalog *c, bool of_all_keys, char *ret_text, size_t size) {
     for (size_t n = 0; n < side_count(c); n++) {
         const sql_exprs *origins = &side_at(c, n)->key_origins;
         const sql_key_formats others = formats_of(side_at(c, n ^ 1));
@@ -206,7 +207,7 @@ bool cnk_sql_key_warning(const sql_catalog *c, char *ret_text, size_t size) {
             const sql_expr *e = origins->at[i];
             const char *advice =
                 e->kind == EXPR_COLUMN ? cnk_sql_key_formats_advice(*formats_of_column(e), others) : NULL;
-            if (!advice) continue;
+            if (!advice || (of_all_keys && !cnk_sql_all_keys_are_encoded(*formats_of_column(e)))) continue;
 
             snprintf(ret_text, size, "Keys of %s are compared with values of another format. They %s.",
                      e->from->table->about.topic, advice);

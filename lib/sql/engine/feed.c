@@ -1,6 +1,8 @@
 /* Takes pieces from the host, and notes in the table what their readers saw. */
 #include "sql/engine/feed.h"
 
+#include "sql/engine/declared.h"
+#include "sql/engine/flaws.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/key_formats.h"
 
@@ -40,6 +42,7 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     f->budget->rows.read += piece->row_count;
     t->rows += piece->row_count;
     f->not_json += piece->not_json;
+    f->has_json |= piece->has_json;
     t->has_odd_times |= piece->has_odd_times;
     t->has_encoded_values |= piece->has_encoded_values;
     for (size_t i = 0; i < 2; i++) cnk_sql_key_formats_merge(&t->key_formats[i], piece->key_formats[i]);
@@ -51,10 +54,12 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
         t->columns[i].seen |= piece->seen[i];
         t->columns[i].outcomes |= piece->outcomes[i];
-        t->columns[i].shapes |= piece->shapes[i];
-        if (piece->places[i] > t->columns[i].places) t->columns[i].places = piece->places[i];
+        if (piece->outcomes[i] & SQL_MISFIT) return cnk_sql_guessed_type_fail(f->budget, t, &t->columns[i]);
     }
-    return cnk_sql_guesses_learn(f->budget, t, piece);
+
+    /* A refuted guess may be the flaw's cause, and the next run meets a true flaw again. */
+    if (!cnk_sql_guesses_learn(f->budget, t, piece)) return false;
+    return !piece->flaw.kind || t->refuter || cnk_sql_flaw_fail(f->budget, t, piece->flaw);
 }
 
 /* Behind a piece that refutes a guess, some more are read only for their news. That bounds the number of runs. */

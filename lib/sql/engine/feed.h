@@ -7,7 +7,7 @@
 typedef struct sql_feed {
     sql_budget *budget;
     sql_scan scan;
-    bool is_open;
+    bool is_open, has_json;
     void *cursor;
     cnk_sql_piece *piece;
     const uint8_t *next;

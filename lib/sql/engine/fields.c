@@ -126,10 +126,8 @@ INLINE cnk_text string_of(sql_fields *f, const uint8_t *begin, const uint8_t *en
 }
 
 INLINE void note_fraction(sql_field *field, cnk_text json) {
-    const bool is_rounded = json.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(json);
     field->fraction = json;
-    field->was_rounded |= is_rounded;
-    field->lost_digits |= is_rounded || cnk_sql_is_padded(json);
+    field->was_rounded |= json.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(json);
 }
 
 static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const uint8_t *end, bool escaped) {
@@ -140,6 +138,10 @@ static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const ui
     if (*begin == '"') {
         *v = (cnk_sql_value){.type = CNK_SQL_TEXT, .text = string_of(f, begin, end, escaped)};
     } else if (*begin <= '9') {
+        const bool is_long = f->is_exact && json.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(json);
+        *v = (cnk_sql_value){.type = CNK_SQL_BLOB, .text = json};
+        if (is_long && cnk_sql_is_long_fraction(v)) return;
+
         *v = cnk_sql_value_of_number(json);
         if (v->type == CNK_SQL_TEXT && f->is_typed) v->type = CNK_SQL_BLOB;
         if (v->type == CNK_SQL_REAL && f->is_typed) note_fraction(field, json);
@@ -251,7 +253,7 @@ static const uint8_t *read_object(sql_fields *f, const uint8_t *p, const sql_fie
 static void clear(sql_fields *f) {
     f->unescaped.len = f->names = 0;
     for (sql_field *field = f->first; field; field = field->next) {
-        field->found = field->was_rounded = field->lost_digits = false;
+        field->found = field->was_rounded = false;
         if (field->value) field->value->type = CNK_SQL_NULL;
     }
 }

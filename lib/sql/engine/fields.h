@@ -13,8 +13,7 @@ typedef struct sql_field {
     bool has_members;     /* that are wanted */
     bool is_known;        /* so it is no news */
     bool found;           /* in the last value, also as null */
-    bool was_rounded;     /* its number in the last value has more digits than any double needs */
-    bool lost_digits;     /* likewise, or zeros at its end */
+    bool was_rounded;     /* its number in the last value has more digits than every double keeps */
     bool is_computed;     /* for the caller: it uses the double, and not only `fraction` */
     cnk_text fraction;    /* as the last value spells it, if `value` is a real */
     struct sql_field *next, *next_in_bucket;
@@ -34,6 +33,7 @@ typedef struct sql_fields { /* zeroed at first */
     const void *arg;
     sql_buffer news; /* of all values so far, each once: 't' if it is top-level or else 'n', its path, and a NUL */
     bool is_typed;   /* objects, lists, booleans and integers beyond 64 bits are blobs with their JSON */
+    bool is_exact;   /* so are fractions of more than 15 digits */
     sql_field *first, *buckets[SQL_FIELD_BUCKETS];
     sql_pool pool;
     sql_buffer unescaped;

@@ -43,7 +43,6 @@ struct sql_groups {
     slot *slots;
     item *items; /* room for half as many as there are slots */
     size_t slot_count, count;
-    uint32_t null_keys;
     sql_spool spool;
     run *runs; /* a heap, while they are read */
     size_t run_count;
@@ -258,8 +257,6 @@ bool cnk_sql_groups_add(sql_groups *g, const cnk_sql_value *row) {
     packed->len = 0;
     group *it = cnk_sql_pack(g->budget, packed, row, g->how.keys) ? group_of(g, packed->p, packed->len) : NULL;
     if (!it) return false;
-    for (size_t i = 0; !it->last && i < g->how.keys.count; i++)
-        if (row[g->how.keys.at[i]].type == CNK_SQL_NULL) g->null_keys |= 1u << i;
 
     if (g->how.wants_greatest && it->last) {
         if (first_of(it->last->bytes).integer > row[g->how.others.at[0]].integer) return true;
@@ -274,8 +271,6 @@ bool cnk_sql_groups_add(sql_groups *g, const cnk_sql_value *row) {
     it->last->rows++;
     return cnk_sql_work(g->budget, 30 + it->key_len);
 }
-
-bool cnk_sql_groups_have_null(const sql_groups *g, size_t key) { return g->null_keys >> key & 1; }
 
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
 

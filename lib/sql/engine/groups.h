@@ -22,7 +22,5 @@ bool cnk_sql_groups_sort(sql_groups *g);
 /* Always takes the same row, whose keys it writes only when they change. False: the end, or an error. */
 bool cnk_sql_groups_next(sql_groups *g, cnk_sql_value *row);
 void cnk_sql_groups_free(sql_groups *g); /* NULL-safe */
-/* Returns whether some group has NULL in this key. */
-bool cnk_sql_groups_have_null(const sql_groups *g, size_t key);
 
 #endif

@@ -48,6 +48,12 @@ void cnk_sql_key_formats_add(sql_key_formats *to, const cnk_sql_value *key) {
 
 bool cnk_sql_keys_are_encoded(sql_key_formats keys) { return keys.high >> 32 > PLAIN; }
 
+bool cnk_sql_all_keys_are_encoded(sql_key_formats keys) { return keys.low >> 32 > PLAIN; }
+
+bool cnk_sql_key_has_schema(const cnk_sql_value *key) {
+    return key->type >= CNK_SQL_TEXT && format_of(key->text, key->type == CNK_SQL_TEXT) >> 32 == FRAMED;
+}
+
 static bool has_one_id(sql_key_formats f) { return f.low == f.high && (uint32_t)f.high != 0; }
 
 const char *cnk_sql_key_formats_advice(sql_key_formats keys, sql_key_formats others) {

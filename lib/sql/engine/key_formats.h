@@ -17,5 +17,9 @@ void cnk_sql_key_formats_add(sql_key_formats *to, const cnk_sql_value *key);
 bool cnk_sql_keys_are_encoded(sql_key_formats keys);
 /* Returns the end of a warning with a comparison that works, or NULL if the keys can match the other values. */
 const char *cnk_sql_key_formats_advice(sql_key_formats keys, sql_key_formats others);
+/* Returns whether there are keys, and none is a plain text. */
+bool cnk_sql_all_keys_are_encoded(sql_key_formats keys);
+/* Returns whether the key begins with a schema id. */
+bool cnk_sql_key_has_schema(const cnk_sql_value *key);
 
 #endif

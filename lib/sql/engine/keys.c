@@ -3,7 +3,9 @@
  *     a number from 2^63 on       a tag, the count of digits in 8 bytes, and the digits without the zeros at their end.
  *                                 SQLite sorts blobs behind all numbers
  *     a number below -2^63        for equality the same, with its minus
- *     a number of the type any    for order: a tag, its nearest double, and its distance from that. So all numbers are exact
+ *     a long fraction             for equality: a tag and its digits. For order: a double that lies on the same side of each
+ *                                 number of up to 15 digits. So it serves only beside such a constant
+ *     a number of the type any    for order: a tag, its nearest double, and its side of that with its digits. So all numbers are exact
  *     a text that is an ISO time  the time in UTC, or only its date at midnight. It sorts among other texts
  *     an object or a list         its canonical text, as a blob. For order: [, and each part behind the rank of its type
  *     an interval                 its length; in the type any, behind a tag */
@@ -29,11 +31,54 @@ static void add_tagged(sql_room *room, char tag, uint64_t n) {
     for (size_t i = 1; to && i <= sizeof n; i++) to[i] = (char)(n >> (64 - 8 * i));
 }
 
+/* Returns the side on which a decimal lies of the number that its nearest double stands for: -1, 0 or 1. That number is an
+ * integer or has up to 15 digits. If there is none, only the order among such decimals matters. */
+static int side_of(sql_decimal d, const cnk_sql_value *nearest) {
+    const double size = fabs(nearest->real);
+    sql_decimal other = {0};
+
+    if (size >= 0x1p53 ? !cnk_sql_decimal_of(nearest, &other) : !cnk_sql_decimal_of_exact(nearest, &other))
+        other = (sql_decimal){(exact_int)nearest->real, 0};
+    if (size >= 0x1p53 && size <= 0x1p63) other = (sql_decimal){(exact_int)nearest->real, 0};
+
+    if (!cnk_sql_decimal_add(d, cnk_sql_decimal_negated(other), &other)) other = d;
+    return (other.digits > 0) - (other.digits < 0);
+}
+
+static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room);
+
+static sql_outcome key_of_fraction(sql_use use, cnk_sql_value *v, sql_room *room) {
+    char text[SQL_NUMBER_BYTES];
+    sql_decimal d;
+    const bool fits = cnk_sql_decimal_of(v, &d);
+    cnk_sql_value shortest = fits ? cnk_sql_decimal_value(d, text) : *v;
+
+    if (!cnk_sql_is_long_fraction(&shortest)) {
+        const sql_outcome outcome = key_of_number(use, &shortest, room);
+        *v = shortest;
+        return outcome;
+    }
+
+    if (use == SQL_USE_EQUAL) {
+        add_tagged(room, SQL_TAG_NUMBER_KEY, 0);
+        cnk_sql_room_add(room, shortest.text);
+        *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
+        return SQL_READ;
+    }
+
+    if (!fits) return SQL_ROUNDED;
+    *v = cnk_sql_real(cnk_sql_decimal_real(d));
+    if (!cnk_sql_is_inexact(v)) v->real = nextafter(v->real, side_of(d, v) < 0 ? -INFINITY : INFINITY);
+    return key_of_number(use, v, room);
+}
+
 static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) {
     char text[SQL_NUMBER_BYTES];
     sql_decimal d;
     if (v->type == CNK_SQL_INTEGER || (v->type == CNK_SQL_REAL && v->real >= -0x1p63 && v->real < 0x1p63))
         return SQL_READ;
+    if (cnk_sql_is_long_fraction(v)) return key_of_fraction(use, v, room);
+
     const double real = cnk_sql_real_of(v);
     if (real < 0 && (use == SQL_USE_ORDER || (v->type == CNK_SQL_REAL && isinf(real)))) {
         const cnk_sql_value nearest = cnk_sql_real(real);
@@ -52,24 +97,26 @@ static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) 
     return SQL_READ;
 }
 
-/* A double beyond 64 bits stands for its shortest decimal, so the distance is counted from that. */
+/* Numbers with the same nearest double, and on the same side of it, have the same magnitude. So their digits decide. */
 static sql_outcome rank_of_number(cnk_sql_value *v, sql_room *room) {
     const cnk_sql_value nearest = cnk_sql_real(cnk_sql_real_of(v) + 0.0);
-    sql_decimal exact = {0}, rounded = {0};
+    const bool may_differ = v->type == CNK_SQL_BLOB || (v->type == CNK_SQL_INTEGER && fabs(nearest.real) >= 0x1p53);
+    sql_decimal d = {0};
     uint64_t bits;
-    if (v->type != CNK_SQL_REAL && fabs(nearest.real) >= 0x1p53) {
-        if (!cnk_sql_decimal_of(v, &exact) || !cnk_sql_decimal_of(&nearest, &rounded)) return SQL_ROUNDED;
-        if (fabs(nearest.real) <= 0x1p63) rounded = (sql_decimal){(exact_int)nearest.real, 0};
-        if (!cnk_sql_decimal_add(exact, cnk_sql_decimal_negated(rounded), &exact)) return SQL_ROUNDED;
-    }
+    if (may_differ && !cnk_sql_decimal_of(v, &d)) return SQL_ROUNDED;
+
     memcpy(&bits, &nearest.real, sizeof bits);
     add_tagged(room, SQL_TAG_NUMBER_KEY, nearest.real < 0 ? ~bits : bits | UINT64_C(1) << 63);
-    if (exact.digits == 0) {
+
+    const int side = may_differ ? side_of(d, &nearest) : 0;
+    if (side == 0) {
         cnk_sql_room_put(room, 1);
     } else {
-        add_tagged(room, exact.digits < 0 ? 0 : 2, (uint64_t)((exact_uint)exact.digits >> 64));
-        add_tagged(room, 0, (uint64_t)exact.digits);
+        for (int length = cnk_sql_decimal_length(d); length < SQL_DIGITS_MAX; length++) d.digits *= 10;
+        add_tagged(room, (char)(1 + side), (uint64_t)((exact_uint)d.digits >> 64));
+        add_tagged(room, 0, (uint64_t)d.digits);
     }
+
     *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
     return SQL_READ;
 }

@@ -166,7 +166,7 @@ static sql_expr *member_of(sql_tree *t, sql_expr *e, const char *path) {
     while (*path == '.' && cnk_sql_ok(t->budget)) {
         const cnk_text name = {path + 1, strcspn(path + 1, ".")};
         path = name.p + name.len;
-        e = cnk_sql_expr_of(t, EXPR_INFIX, *path ? "->" : "->>", e,
+        e = cnk_sql_expr_of(t, EXPR_INFIX, *path ? "->" : cnk_sql_member_operator(t), e,
                             cnk_sql_expr(t, EXPR_STRING, e->at, cnk_sql_tree_text(t, name)));
     }
     return e;

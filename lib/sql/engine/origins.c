@@ -12,7 +12,7 @@ enum { STEPS_MAX = 2000 }; /* tables of WITH that each name a column twice have 
 typedef struct walk {
     sql_tree *tree;
     sql_exprs *found;
-    bool passes_arithmetic, seeks_keys;
+    bool seeks_keys;
     size_t steps;
 } walk;
 
@@ -40,26 +40,27 @@ static void walk_column(walk *w, sql_expr *e) {
         cnk_sql_exprs_add(w->tree, w->found, e);
 }
 
-bool cnk_sql_passes_values(const sql_function *f) {
+static bool passes_values(const sql_function *f) {
     return cnk_sql_is_among(cnk_text_of(strrchr(f->types, ' ') + 1), "same all plain sortable");
 }
 
 /* Behind GROUP BY, a call gives a field its column type, as a way does elsewhere. */
 static bool gives_column_type(const walk *w, const sql_expr *read) {
     const bool cuts = read->type == SQL_TYPE_TEXT && w->tree->dialect == CNK_SQL_RELEASED;
-    const sql_reading how = {.from = SQL_TYPE_ANY, .to = (uint8_t)read->type, .cuts = cuts};
+    const sql_reading how = {
+        .from = SQL_TYPE_ANY, .to = (uint8_t)read->type, .cuts = cuts, .is_exact = w->tree->budget->is_checked};
     return cnk_sql_has_column_types(w->tree) && read->args.at[1]->value.integer == cnk_sql_reading_code(how);
 }
 
 static bool passes(const walk *w, const sql_expr *e, size_t i) {
     if (e->kind == EXPR_CASE) return cnk_sql_is_branch(e, i);
-    if (w->passes_arithmetic) return e->type != SQL_TYPE_INTEGER;
     if (cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION))
         return i == 0 &&
-               (w->seeks_keys ? e->type != SQL_TYPE_JSON : e->type == SQL_TYPE_DECIMAL || gives_column_type(w, e));
+               (w->seeks_keys ? e->type != SQL_TYPE_JSON
+                              : e->type == SQL_TYPE_DECIMAL || e->type == SQL_TYPE_ANY || gives_column_type(w, e));
     if (e->args.at[i]->type != e->type) return false;
     if (!e->function) return i == 0 && (e->kind == EXPR_TEMPLATE || cnk_sql_expr_is(e, EXPR_CALL, SQL_CHECK_FUNCTION));
-    return cnk_sql_passes_values(e->function);
+    return passes_values(e->function);
 }
 
 static void walk_expr(walk *w, sql_expr *e) {
@@ -77,10 +78,6 @@ void cnk_sql_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
     walk_expr(&(walk){.tree = t, .found = to}, (sql_expr *)e);
 }
 
-void cnk_sql_operands_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
-    walk_expr(&(walk){.tree = t, .found = to, .passes_arithmetic = true}, (sql_expr *)e);
-}
-
 void cnk_sql_key_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
     walk_expr(&(walk){.tree = t, .found = to, .seeks_keys = true}, (sql_expr *)e);
 }
@@ -90,14 +87,4 @@ sql_column *cnk_sql_origin_field(const sql_expr *origin) {
 
     sql_column *columns = origin->from->table->columns;
     return &columns[columns[origin->number].source ? columns[origin->number].source : origin->number];
-}
-
-void cnk_sql_origins_use(sql_tree *t, const sql_expr *e, unsigned use) {
-    sql_exprs origins = {0};
-    if (e->kind != EXPR_VALUE) cnk_sql_origins_add(t, e, &origins);
-
-    for (size_t i = 0; i < origins.count; i++) {
-        sql_column *field = cnk_sql_origin_field(origins.at[i]);
-        if (field) field->uses |= (uint8_t)use;
-    }
 }

@@ -6,17 +6,10 @@
 
 /* Appends the columns of fields, and the constants. It passes subqueries, CASE, and calls such as coalesce() or max(). */
 void cnk_sql_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to);
-/* Does the same, and also passes arithmetic. */
-void cnk_sql_operands_add(sql_tree *t, const sql_expr *e, sql_exprs *to);
 /* Appends the columns _key and _decoded_key in the place of fields. It also passes casts, except to JSON. */
 void cnk_sql_key_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to);
 /* Returns the field behind an origin, or NULL for a constant. It is valid until its table gets another column. */
 sql_column *cnk_sql_origin_field(const sql_expr *origin);
-/* Notes a use, which has bits of SQL_USED_*, in each field that the value comes from. */
-void cnk_sql_origins_use(sql_tree *t, const sql_expr *e, unsigned use);
-
-/* Returns whether the function's result is one of its arguments. */
-bool cnk_sql_passes_values(const struct sql_function *f);
 
 /* Returns whether this argument of a CASE stands behind THEN or ELSE. */
 static inline bool cnk_sql_is_branch(const sql_expr *e, size_t i) {

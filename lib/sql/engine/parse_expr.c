@@ -220,7 +220,7 @@ static sql_expr *parse_arrow(sql_parser *p, const infix *op, sql_expr *left) {
 
     e->is_bare_arrow = true;
     if (!takes_name && cnk_sql_sees_one_of(p, "+ - * / %") && !cnk_sql_lex_sign(&ahead, "->"))
-        cnk_sql_catalog_note(p->tree->catalog, SQL_DIFFERS_ARROW_BINDING);
+        cnk_sql_refuse_difference(p->tree, e->at, SQL_DIFFERS_ARROW_BINDING);
     return e;
 }
 

@@ -109,12 +109,7 @@ static sql_from *parse_joins(sql_parser *p, bool takes_comma) {
     (void)cnk_sql_parser_goes_on(p);
     sql_from *first = parse_item(p), *last = first;
     sql_join_kind kind;
-    for (bool is_natural, has_comma = false;;) {
-        has_comma |= cnk_sql_sees(p, ",");
-        if (!take_join(p, takes_comma, &kind, &is_natural)) break;
-        if (has_comma && (is_natural || kind >= JOIN_RIGHT))
-            cnk_sql_catalog_note(p->tree->catalog, SQL_DIFFERS_COMMA_JOIN);
-
+    for (bool is_natural; take_join(p, takes_comma, &kind, &is_natural);) {
         last = last->next = parse_item(p);
         last->join = kind;
         last->is_natural = is_natural;

@@ -1,11 +1,12 @@
-/* The calls of topic(), latest(), tumble(), hop() and session(). */
+/* The calls of topic(), history(), readable(), latest(), tumble(), hop() and session(). */
 #include "sql/engine/command.h"
 #include "sql/engine/parser.h"
 
 static const struct {
     const char *head, *usage;
 } forms[] = {
-    [CNK_SQL_TOPIC] = {"topic (", "Write topic('name')"},
+    [CNK_SQL_TOPIC] = {"topic (",
+                       "Write topic('name'), history(topic) or readable(topic), as in latest(readable(orders))"},
     [CNK_SQL_LATEST] = {"latest (", "Write latest(topic)"},
     [CNK_SQL_TUMBLE] = {"tumble (", "Write tumble(topic, time column, size[, offset][, zone]), as in tumble(logs, "
                                     "_timestamp, '1m'). For months or years, group by date_trunc()"},
@@ -33,7 +34,8 @@ static bool take_length(sql_parser *p, int64_t *ret_ms) {
 static bool take_window(sql_parser *p, sql_table_call *it) {
     if (!cnk_sql_take(p, ",")) return false;
     it->in_seconds = p->tree->dialect != CNK_SQL_UNTYPED && cnk_sql_take(p, "to_timestamp (");
-    if (!take_column(p, &it->time) || (it->in_seconds && !cnk_sql_take(p, ")")) || !take_length(p, &it->step_ms))
+    it->states_unit = it->in_seconds || cnk_sql_take(p, "millis (");
+    if (!take_column(p, &it->time) || (it->states_unit && !cnk_sql_take(p, ")")) || !take_length(p, &it->step_ms))
         return false;
     it->size_ms = it->step_ms;
     while (it->kind == CNK_SQL_SESSION && it->key_count < SQL_SESSION_KEYS_MAX && cnk_sql_take(p, ","))
@@ -46,17 +48,35 @@ static bool take_window(sql_parser *p, sql_table_call *it) {
     return true;
 }
 
-static bool take_arguments(sql_parser *p, sql_table_call *it) {
-    const bool is_nested = cnk_sql_take(p, forms[CNK_SQL_TOPIC].head);
+static bool take_source(sql_parser *p, sql_table_call *it) {
     cnk_text topic;
-    it->is_exact = is_nested || it->kind == CNK_SQL_TOPIC || p->l.kind == SQL_STRING;
-    if (!cnk_sql_lex_topic(&p->l, &topic) || (is_nested && !cnk_sql_take(p, ")"))) return false;
-    it->topic = cnk_sql_tree_text(p->tree, topic);
-    if (it->kind == CNK_SQL_LATEST) {
-        it->keys[it->key_count++] = "_key";
-        it->keys[it->key_count++] = "_partition";
+    size_t open = 0;
+    for (;; open++) {
+        if (!it->is_history && cnk_sql_take(p, "history ("))
+            it->is_history = true;
+        else if (!it->skips_unreadable && cnk_sql_take(p, "readable ("))
+            it->skips_unreadable = true;
+        else
+            break;
     }
+
+    const bool is_called = cnk_sql_take(p, forms[CNK_SQL_TOPIC].head);
+    it->is_exact = is_called || p->l.kind == SQL_STRING;
+    if (!cnk_sql_lex_topic(&p->l, &topic)) return false;
+    it->topic = cnk_sql_tree_text(p->tree, topic);
+
+    for (open += is_called; open > 0; open--) {
+        it->end = p->l.next;
+        if (!cnk_sql_take(p, ")")) return false;
+    }
+    return true;
+}
+
+static bool take_call(sql_parser *p, sql_table_call *it) {
+    if (it->kind == CNK_SQL_TOPIC) return take_source(p, it);
+    if (!cnk_sql_take(p, forms[it->kind].head) || !take_source(p, it)) return false;
     if (it->kind >= CNK_SQL_TUMBLE && !take_window(p, it)) return false;
+
     it->end = p->l.next;
     return cnk_sql_take(p, ")");
 }
@@ -68,13 +88,14 @@ static sql_from *parse_call(sql_parser *p, cnk_sql_kind kind) {
     f->call = *end = cnk_sql_pool_take(p->tree->budget, &p->tree->pool, sizeof *f->call);
     if (!f->call) return f;
     *f->call = (sql_table_call){.kind = kind, .begin = p->l.begin};
-    if (!cnk_sql_take(p, forms[kind].head) || !take_arguments(p, f->call)) cnk_sql_syntax_error(p, forms[kind].usage);
+    if (!take_call(p, f->call)) cnk_sql_syntax_error(p, forms[kind].usage);
     return f;
 }
 
 sql_from *cnk_sql_parse_table_call(sql_parser *p) {
     for (cnk_sql_kind kind = CNK_SQL_TOPIC; kind <= CNK_SQL_SESSION; kind++)
         if (cnk_sql_sees(p, forms[kind].head)) return parse_call(p, kind);
+    if (cnk_sql_sees(p, "history (") || cnk_sql_sees(p, "readable (")) return parse_call(p, CNK_SQL_TOPIC);
     if (cnk_sql_sees(p, "TABLE (")) cnk_sql_syntax_error(p, forms[CNK_SQL_TUMBLE].usage);
     return NULL;
 }

@@ -19,7 +19,7 @@ static const struct {
     {"TUMBLING", "Write FROM tumble(topic, _timestamp, '1h') GROUP BY window_start"},
     {"HOPPING", "Write FROM hop(topic, _timestamp, '10s', '1m') GROUP BY window_start"},
     {"SESSION (", "Write FROM session(topic, _timestamp, '5m', key) GROUP BY key, window_start"},
-    {"TABLESAMPLE", "For 1 % of the rows, write WHERE random() < 0.01 in the dialect postgres"},
+    {"TABLESAMPLE", "For 1 % of the rows, write WHERE random() < 0.01"},
     {"FOR", "A query locks nothing, and reads no past state. Leave this out"},
     {"INTO", "To keep the rows, write CREATE MATERIALIZED VIEW name AS SELECT"},
     {"WITH ORDINALITY", "Write json_each(list), and key + 1 for the number"},

@@ -171,6 +171,6 @@ sql_expr *cnk_sql_pg_expand(sql_parser *p, sql_expr *e) {
         e = expanded;
     }
     while (cnk_sql_sees(p, ".") && p->l.begin[-1] == ')' && cnk_sql_take(p, ".")) /* (row).member */
-        e = cnk_sql_expr_of(t, EXPR_INFIX, "->>", e, string(t, e, cnk_sql_parse_name(p)));
+        e = cnk_sql_expr_of(t, EXPR_INFIX, cnk_sql_member_operator(t), e, string(t, e, cnk_sql_parse_name(p)));
     return e;
 }

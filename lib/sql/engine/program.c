@@ -216,7 +216,7 @@ static bool name_columns(sql_program *p) {
         sql_expr *result = t->query->first->results.at[i];
         const sql_function *f = cnk_sql_expr_value(result)->function;
         const bool shows_real = f && f->flags & SQL_SHOWS_REAL && t->dialect != CNK_SQL_POSTGRES;
-        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}, shows_real, {0}};
+        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}, shows_real};
     }
     return cnk_sql_ok(t->budget);
 }
@@ -240,8 +240,7 @@ static void show(const sql_program *p, sql_heading *column, cnk_sql_value *v) {
     sql_shape shape = cnk_sql_show(p->tree.budget, column->type, v, &column->room);
     if (column->type == SQL_TYPE_BOOLEAN && p->tree.request->is_strict) shape = SQL_SHAPE_BOOLEAN;
     if (column->shows_real) *v = cnk_sql_prefer_real(*v);
-    if (p->tree.request->prints_numbers && cnk_sql_is_number(v)) cnk_sql_zeros_note(&column->zeros, v);
-    if (shape != SQL_SHAPE_PLAIN && (p->tree.request->keeps_types || p->tree.dialect == CNK_SQL_POSTGRES))
+    if (shape != SQL_SHAPE_PLAIN && (p->tree.request->for_view || p->tree.dialect == CNK_SQL_POSTGRES))
         v->form = shape == SQL_SHAPE_BOOLEAN ? CNK_SQL_AS_BOOLEAN : CNK_SQL_AS_JSON;
     if (shape == SQL_SHAPE_DIGITS && memchr(v->text.p, '.', v->text.len)) v->form = CNK_SQL_AS_DIGITS;
 }

@@ -7,14 +7,12 @@
 #include "sql/engine/runtime.h"
 #include "sql/engine/session.h"
 #include "sql/engine/vtab.h"
-#include "sql/engine/zeros.h"
 
 typedef struct sql_heading {
     const char *name, *sampled_type;
     sql_type type;
     sql_buffer room; /* for its value in the row */
     bool shows_real;
-    sql_zeros zeros;
 } sql_heading;
 
 typedef struct sql_program {

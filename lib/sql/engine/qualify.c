@@ -17,15 +17,6 @@ static void lift_term(sql_tree *t, sql_select *s, sql_expr **slot) {
     *slot = e->kind == EXPR_ALIAS ? cnk_sql_alias_of(t, e->at, s, e->number) : cnk_sql_select_lift(t, s, *slot);
 }
 
-/* Unless they are strict, a statement's columns keep their released types, and a view its released rows. */
-static sql_sense lifted_sense(sql_tree *t, const sql_query *q, sql_sense sense) {
-    if (t->request->is_strict) return sense;
-    if (!t->request->for_view) return q == t->query && sense == SQL_SENSE_UUID ? SQL_SENSE_PLAIN : sense;
-
-    if (sense == SQL_SENSE_ARRAY && q != t->query) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_VIEW_DISTINCT);
-    return SQL_SENSE_PLAIN;
-}
-
 void cnk_sql_select_sink(sql_tree *t, sql_query *q, sql_select *s) {
     sql_select *inner = cnk_sql_select(t, s->at);
     sql_from *leaf = cnk_sql_from(t, FROM_QUERY, s->at);
@@ -48,7 +39,7 @@ void cnk_sql_select_sink(sql_tree *t, sql_query *q, sql_select *s) {
         const sql_expr *old = inner->results.at[i];
         sql_expr *column = cnk_sql_expr_column(t, old->at, leaf, i);
         column->type = old->type;
-        column->sense = lifted_sense(t, q, old->sense);
+        column->sense = t->request->is_strict ? old->sense : SQL_SENSE_PLAIN; /* as pinned views have it */
         column->name = old->name;
         sql_expr *result = cnk_sql_expr_result(t, column, old->name);
         result->label = old->label;

@@ -1,7 +1,6 @@
 /* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
 #include "search/match/conditions.h"
 #include "sql/engine/decimal.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/encoded.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/grid.h"
@@ -11,7 +10,6 @@
 #include "sql/engine/times.h"
 #include "sql/engine/usage.h"
 #include "sql/engine/ways.h"
-#include "sql/engine/zeros.h"
 
 typedef struct way {
     uint16_t column, source;
@@ -32,7 +30,7 @@ struct cnk_sql_reader {
     const sql_scan *scan;
     bool wants[SQL_FIRST_FIELD];
     bool has_fields, reads_json; /* it may also read JSON only to watch for names */
-    bool examines;               /* some warning needs more than the traits of values */
+    bool is_unreadable;          /* the record at hand has a value without fields */
     sql_fields fields;
     cnk_writer headers;
     way *ways;
@@ -65,7 +63,6 @@ static bool want(cnk_sql_reader *r, uint16_t column) {
 
     sql_field *field = cnk_sql_fields_want(&r->fields, cnk_text_of(about->path), &r->row[column]);
     if (!field) return false;
-    r->examines |= r->scan->table->prints_numbers || r->scan->table->columns[column].uses & SQL_USED_IN_DOUBT;
     field->is_computed |= !about->how.keeps_digits;
     if (about->source) r->ways[r->way_count - 1].field = field;
     return true;
@@ -117,11 +114,13 @@ int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
     r->row[SQL_PARTITION] = r->row[SQL_OFFSET] = r->row[SQL_TIMESTAMP] = r->row[SQL_MARK] = cnk_sql_integer(0);
     cnk_writer_growing(&r->headers, 0);
     r->fields.is_typed = t->is_typed;
+    r->fields.is_exact = t->is_checked;
     r->ways = cnk_calloc(scan->columns.count + 1, sizeof *r->ways);
     bool ok = r->ways && want(r, t->time);
     for (size_t i = 0; ok && i < scan->columns.count; i++) ok = want(r, scan->columns.at[i]);
     for (size_t i = 0; ok && i < scan->search_count; i++) ok = add_search(r, &scan->searches[i]);
     if (ok && (t->watch_count || t->watches_star)) ok = watch(r, t);
+    r->has_fields |= t->skips_unreadable;
     r->reads_json = r->has_fields || r->fields.is_news;
     if (!ok) {
         cnk_sql_reader_free(r);
@@ -158,21 +157,12 @@ static bool may_have_news(const sql_table *t, const cnk_record *record) {
     return t->watches_star;
 }
 
-static void examine(cnk_sql_reader *r, const sql_field *f, unsigned traits) {
-    const sql_table *t = r->scan->table;
-    const ptrdiff_t column = f->value - r->row;
-    if (t->columns[column].uses & SQL_USED_IN_DOUBT) r->piece.shapes[column] |= cnk_sql_shapes_of(f->value, traits);
-    if (!t->prints_numbers || !(traits & (CNK_SQL_HAS_FRACTIONS | SQL_SEEN_NUMERAL))) return;
-
-    const uint8_t places = cnk_sql_places_written(traits & SQL_SEEN_NUMERAL ? f->value->text : f->fraction);
-    if (places > r->piece.places[column]) r->piece.places[column] = places;
-}
-
 /* Returns 1 if the statement reads fields and the value is not JSON; else 0, or ENOMEM. */
 static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     if (!r->reads_json || (!r->has_fields && !may_have_news(r->scan->table, record))) return 0;
 
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
+    r->piece.has_json |= rc == 1;
     return rc < 0 ? rc : rc == 0 && record->value && r->has_fields;
 }
 
@@ -180,12 +170,7 @@ static inline void note_field(cnk_sql_reader *r, const sql_field *f) {
     if (!f->found) return;
 
     const ptrdiff_t column = f->value - r->row;
-    const uint16_t traits = cnk_sql_traits_of(f->value);
-    r->piece.seen[column] |= traits;
-    if (r->examines) examine(r, f, traits);
-
-    _Static_assert(SQL_LOST_DIGITS > 1 << SQL_NO_MEMORY, "no outcome has this bit");
-    if (f->lost_digits) r->piece.outcomes[column] |= SQL_LOST_DIGITS;
+    r->piece.seen[column] |= cnk_sql_traits_of(f->value);
     if (f->was_rounded && f->is_computed) r->piece.outcomes[column] |= 1 << SQL_ROUNDED;
 }
 
@@ -280,7 +265,8 @@ static int read_and_search(cnk_sql_reader *r, const cnk_record *decoded) {
     const int not_json = read_fields(r, decoded);
     if (not_json < 0) return not_json;
 
-    r->piece.not_json += not_json && !is_sample;
+    r->is_unreadable = not_json;
+    r->piece.not_json += not_json && !is_sample && !scan->table->skips_unreadable;
     if (passes && !not_json) passes = meets_searches(r, true);
     if (passes) return passes;
 
@@ -288,9 +274,24 @@ static int read_and_search(cnk_sql_reader *r, const cnk_record *decoded) {
     return scan->examines_skipped ? examine_skipped(r) : 0;
 }
 
-static bool read_time(cnk_sql_reader *r, int64_t *ret_ms) {
+static void note_flaw(cnk_sql_reader *r, sql_flaw_kind kind) {
+    if (r->piece.flaw.kind || !r->scan->table->is_checked || r->scan->only_looks) return;
+    r->piece.flaw = (sql_flaw){kind, (int32_t)r->row[SQL_PARTITION].integer, r->row[SQL_OFFSET].integer};
+}
+
+static void note_encodings(cnk_sql_reader *r, const cnk_record *record, const cnk_record *decoded) {
+    if (r->scan->table->reads_key_as_text && r->wants[SQL_KEY] && cnk_sql_key_has_schema(&r->row[SQL_KEY]))
+        note_flaw(r, SQL_FLAW_ENCODED_KEY);
+    if (!doubts_value(r) || !cnk_sql_is_encoded(record, decoded)) return;
+
+    r->piece.has_encoded_values = true;
+    note_flaw(r, SQL_FLAW_ENCODED_VALUE);
+}
+
+static bool read_time(const cnk_sql_reader *r, int64_t *ret_ms, bool *ret_is_odd) {
     const sql_table *t = r->scan->table;
     cnk_sql_value v = r->row[t->time];
+    if (cnk_sql_is_long_fraction(&v)) v = cnk_sql_real(cnk_sql_real_of(&v));
     const bool is_number = v.type != CNK_SQL_TEXT || cnk_sql_reads_as_number(v.text);
     if (t->in_seconds) {
         int64_t micros;
@@ -299,8 +300,36 @@ static bool read_time(cnk_sql_reader *r, int64_t *ret_ms) {
         v = cnk_sql_integer(cnk_sql_floor(micros, 1000) / 1000);
     }
     if (!cnk_sql_value_time(&v, ret_ms)) return false;
-    r->piece.has_odd_times |= is_number && t->time >= SQL_FIRST_FIELD && cnk_sql_time_is_odd(*ret_ms);
+    const bool is_meant = t->states_unit && *ret_ms < SQL_LATE_MS;
+    *ret_is_odd = is_number && t->time >= SQL_FIRST_FIELD && !is_meant && cnk_sql_time_is_odd(*ret_ms);
     return true;
+}
+
+/* The run of one window also reads records of others. */
+static bool is_in_cut(const sql_table *t, int64_t ms) {
+    const cnk_sql_table *a = &t->about;
+    if (t->window_end_min != t->window_end_max || !cnk_sql_has_windows(t)) return true;
+    const cnk_sql_grid grid = {a->step_ms, a->offset_ms, a->zone};
+    return ms < t->window_end_max && ms >= cnk_sql_grid_move(grid, t->window_end_max, -a->size_ms / a->step_ms);
+}
+
+/* A view counts its records without a time. Those of other windows fail other runs. Returns whether it has a time. */
+static bool place_in_time(cnk_sql_reader *r, const cnk_record *record) {
+    const sql_table *t = r->scan->table;
+    int64_t *ms = &r->row[SQL_MARK].integer;
+    bool is_odd = false;
+
+    const bool has_time = t->about.kind == CNK_SQL_TOPIC ||
+                          ((t->time != SQL_TIMESTAMP || record->timestamp != -1) && read_time(r, ms, &is_odd));
+    r->piece.timeless += !has_time;
+    r->piece.has_odd_times |= is_odd;
+    if (has_time && !is_odd && !r->is_unreadable) return true;
+    if (t->is_followed && !(has_time && is_in_cut(t, *ms))) return has_time;
+
+    if (r->is_unreadable && !t->nulls_unreadable) note_flaw(r, SQL_FLAW_NO_FIELDS);
+    if (is_odd) note_flaw(r, SQL_FLAW_ODD_TIME);
+    if (!has_time && t->time != SQL_TIMESTAMP && r->row[t->time].type != CNK_SQL_NULL) note_flaw(r, SQL_FLAW_NO_TIME);
+    return has_time;
 }
 
 /* 1; 0: the table has no row for the record; ENOMEM. */
@@ -324,18 +353,19 @@ static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *reco
 
     note_keys(r);
     for (const sql_field *f = r->fields.first; f; f = f->next) note_field(r, f);
-    r->piece.has_encoded_values |= doubts_value(r) && cnk_sql_is_encoded(record, decoded);
+    note_encodings(r, record, decoded);
 
     if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
     if (r->wants[SQL_NULLS]) list_nulls(r);
-    if (t->about.kind == CNK_SQL_TOPIC) return 1;
+
+    const bool is_skipped = r->is_unreadable && t->skips_unreadable;
     if (t->about.kind == CNK_SQL_LATEST) {
-        row[SQL_MARK].integer = !record->value;
+        const bool lacks_fields = r->is_unreadable && t->is_checked && !t->nulls_unreadable;
+        row[SQL_MARK].integer = !record->value || is_skipped ? SQL_TOMBSTONE : lacks_fields ? SQL_NO_FIELDS : 0;
         return record->key != NULL;
     }
-    const bool has_time = (t->time != SQL_TIMESTAMP || record->timestamp != -1) && read_time(r, &row[SQL_MARK].integer);
-    r->piece.timeless += !has_time;
-    return has_time;
+
+    return !is_skipped && place_in_time(r, record);
 }
 
 /* SQLite may turn a text into a number before it compares, so such pairs are left to it. */
@@ -345,14 +375,6 @@ static bool may_pass(const sql_condition *filter, const cnk_sql_value *v) {
     const int order = cnk_sql_value_compare(v, &filter->value);
     if (filter->accepts & (order < 0 ? SQL_LESS : order > 0 ? SQL_GREATER : SQL_EQUAL)) return true;
     return filter->accepts != SQL_EQUAL && v->type == CNK_SQL_TEXT && cnk_sql_reads_as_number(v->text);
-}
-
-/* The run of one window also reads records of others. */
-static bool is_in_cut(const sql_table *t, int64_t ms) {
-    const cnk_sql_table *a = &t->about;
-    if (t->window_end_min != t->window_end_max || !cnk_sql_has_windows(t)) return true;
-    const cnk_sql_grid grid = {a->step_ms, a->offset_ms, a->zone};
-    return ms < t->window_end_max && ms >= cnk_sql_grid_move(grid, t->window_end_max, -a->size_ms / a->step_ms);
 }
 
 /* This comes before the rows are grouped or joined, since each mark differs from all others. A record counts once. */
@@ -461,6 +483,8 @@ static bool copy_table(cnk_sql_probe *probe, const sql_table *from) {
     *t = (sql_table){.about = {.kind = from->about.kind},
                      .column_count = from->column_count,
                      .is_typed = from->is_typed,
+                     .is_checked = from->is_checked,
+                     .skips_unreadable = from->skips_unreadable,
                      .in_seconds = from->in_seconds,
                      .time = from->time,
                      .key_count = from->key_count};

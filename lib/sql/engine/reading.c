@@ -34,31 +34,38 @@ static sql_outcome give_copy(reader *r, cnk_text text, cnk_sql_type type) {
 
 /* ---- numbers -------------------------------------------------------------------------------------------------------- */
 
+static sql_outcome give_decimal(reader *r, sql_decimal d) {
+    char text[SQL_NUMBER_BYTES];
+    const cnk_sql_value v = cnk_sql_decimal_value(d, text);
+    return v.type == CNK_SQL_BLOB ? give_copy(r, v.text, CNK_SQL_BLOB) : give(r, v);
+}
+
 static sql_outcome as_number(reader *r) {
+    const cnk_text text = r->value.text;
+    sql_decimal d;
     bool is_rounded;
     if (r->source != SQL_TYPE_TEXT) return cnk_sql_counts(r->source) ? SQL_READ : SQL_UNREADABLE;
-    if (!cnk_sql_number_read(r->value.text, &r->value, &is_rounded)) return SQL_UNREADABLE;
-    return is_rounded ? SQL_ROUNDED : SQL_READ;
+    if (!cnk_sql_number_read(text, &r->value, &is_rounded)) return SQL_UNREADABLE;
+
+    const bool wants_digits = r->how.is_exact && r->how.to != SQL_TYPE_FLOAT && r->value.type == CNK_SQL_REAL;
+    if (!wants_digits || !cnk_sql_is_too_long(text)) return is_rounded ? SQL_ROUNDED : SQL_READ;
+    return cnk_sql_decimal_read(cnk_sql_trimmed(text), &d) ? give_decimal(r, d) : SQL_UNREADABLE;
 }
 
 static sql_outcome as_integer(reader *r) {
     /* The digits 5.00 of a result fit a column of integers. */
-    if (r->source == SQL_TYPE_NUMBER && r->value.type == CNK_SQL_BLOB) {
-        cnk_sql_value number;
-        bool is_rounded;
-        if (cnk_sql_number_read(r->value.text, &number, &is_rounded) && !is_rounded) r->value = number;
-    }
+    sql_decimal d;
+    if (cnk_sql_counts(r->source) && cnk_sql_is_long_fraction(&r->value) && cnk_sql_decimal_of(&r->value, &d))
+        (void)give_decimal(r, is_cast(r->how) ? cnk_sql_decimal_round(d, 0, SQL_NEAREST) : d);
 
     if (as_number(r) != SQL_READ) return SQL_UNREADABLE;
-    bool is_cut = false;
     if (r->value.type == CNK_SQL_REAL && is_cast(r->how) && (r->source != SQL_TYPE_TEXT || r->how.cuts)) {
         const double rounded = r->source == SQL_TYPE_FLOAT ? rint(r->value.real) : round(r->value.real);
         r->value.real = r->how.cuts ? trunc(r->value.real) : rounded;
-        is_cut = r->value.real != rounded;
     }
     r->value = cnk_sql_value_canonical(r->value);
     if (r->how.length && (r->value.integer < INT16_MIN || r->value.integer > INT16_MAX)) return SQL_UNREADABLE;
-    return r->value.type != CNK_SQL_INTEGER ? SQL_UNREADABLE : is_cut ? SQL_CUT : SQL_READ;
+    return r->value.type != CNK_SQL_INTEGER ? SQL_UNREADABLE : SQL_READ;
 }
 
 static sql_outcome as_float(reader *r) {
@@ -71,7 +78,6 @@ static sql_outcome as_float(reader *r) {
 }
 
 static sql_outcome as_decimal(reader *r) {
-    char text[SQL_NUMBER_BYTES];
     sql_decimal d;
     const sql_outcome outcome = as_number(r);
     if (outcome == SQL_UNREADABLE || !is_cast(r->how)) return outcome;
@@ -88,9 +94,9 @@ static sql_outcome as_decimal(reader *r) {
         return is_inexact && whole_digits + r->how.scale > SQL_EXACT_DIGITS
                    ? SQL_UNREADABLE
                    : give(r, cnk_sql_real(cnk_sql_decimal_real(d)));
-    const cnk_text digits = cnk_sql_decimal_text(d, 0, text);
-    r->value.type = CNK_SQL_INTEGER;
-    return cnk_sql_integer_read(digits, &r->value.integer) ? SQL_READ : give_copy(r, digits, CNK_SQL_BLOB);
+
+    r->room.buffer->len = 0; /* it may hold the digits before the rounding */
+    return give_decimal(r, d);
 }
 
 static sql_outcome as_boolean(reader *r) {
@@ -152,7 +158,9 @@ static sql_outcome as_millis(reader *r) {
         if (r->value.type == CNK_SQL_BLOB) r->value = cnk_sql_real(cnk_sql_real_of(&r->value));
         const double ms = cnk_sql_real_of(&r->value);
         const bool is_odd = ms < (double)SQL_EARLY_MS || ms >= (double)SQL_LATE_MS;
-        return (r->how.from == SQL_TYPE_ANY || r->how.from == SQL_TYPE_JSON) && is_odd ? SQL_ODD_TIME : SQL_READ;
+        const bool is_field = r->how.from == SQL_TYPE_ANY || r->how.from == SQL_TYPE_JSON ||
+                              (r->how.from == SQL_TYPE_TEXT && r->how.is_exact);
+        return is_field && is_odd ? SQL_ODD_TIME : SQL_READ;
     }
     if (!read_instant(r, &time)) return SQL_UNREADABLE;
     const int64_t ms = cnk_sql_floor(time, 1000) / 1000;
@@ -187,12 +195,10 @@ static sql_outcome as_interval(reader *r) {
 
 /* A key has one spelling for 7 and 7.0. */
 static cnk_text number_text(const reader *r, char room[SQL_NUMBER_BYTES]) {
-    sql_decimal d;
     if (r->source == SQL_TYPE_FLOAT) return cnk_sql_real_text(cnk_sql_real_of(&r->value), room);
-    if (!cnk_sql_decimal_of(&r->value, &d))
-        return r->value.type == CNK_SQL_REAL ? cnk_sql_real_text(r->value.real, room) : r->value.text;
+
     const bool has_point = r->value.type == CNK_SQL_REAL && fabs(r->value.real) < 1e15 && !makes_key(r->how);
-    return cnk_sql_decimal_text(d, r->how.has_scale ? r->how.scale : has_point, room);
+    return cnk_sql_number_text(&r->value, r->how.has_scale ? r->how.scale : has_point, room);
 }
 
 static sql_outcome spell(reader *r, bool as_iso) {
@@ -232,7 +238,7 @@ static sql_outcome as_text(reader *r) {
     if (r->how.use == SQL_USE_ORDER && r->source != SQL_TYPE_TEXT && r->source != SQL_TYPE_DATE) return SQL_UNREADABLE;
     const sql_outcome outcome = spell(r, false);
     if (r->how.length > 0) r->value.text.len = cnk_sql_prefix_bytes(r->value.text, r->how.length);
-    return r->source == SQL_TYPE_BOOLEAN && r->how.cuts ? SQL_CUT : outcome;
+    return outcome;
 }
 
 static sql_outcome as_bytes(reader *r) {
@@ -275,8 +281,11 @@ static sql_outcome as_literal(reader *r) {
 /* ---- the steps ------------------------------------------------------------------------------------------------------ */
 
 static sql_outcome unwrap(reader *r) {
+    const cnk_text json = cnk_sql_trimmed(r->value.text);
+    const cnk_sql_value v = cnk_sql_json_unwrap(json, &r->room);
+
     r->source = SQL_TYPE_ANY;
-    return give(r, cnk_sql_json_unwrap(r->value.text, &r->room));
+    return give(r, r->how.is_exact && v.type == CNK_SQL_REAL && cnk_sql_is_too_long(json) ? cnk_sql_blob(json) : v);
 }
 
 static sql_outcome convert(reader *r) {
@@ -452,6 +461,7 @@ void cnk_sql_reading_explain(sql_reading how, const cnk_sql_value *value, char r
     char quoted[SQL_QUOTE_BYTES];
     cnk_sql_value v = *value;
     reader r = {how, source_of(how.from, value), *value, {0}};
+    r.how.is_exact = false; /* it would need a room */
     if (r.source == SQL_TYPE_BYTES || (r.source == SQL_TYPE_TEXT && v.type == CNK_SQL_BLOB)) v.text.len = 0;
     if (r.source == SQL_TYPE_JSON) r.source = SQL_TYPE_TEXT;
     if (is_dynamic(r.source)) r.source = cnk_sql_datum_open(&r.value);
@@ -468,19 +478,16 @@ void cnk_sql_reading_explain(sql_reading how, const cnk_sql_value *value, char r
         snprintf(ret_text, size, "%s is a list. Write x ->> 0 for an element, or json_remove(x, '$[0]') to drop it",
                  quoted);
     else if (is_number && wants_time)
-        snprintf(ret_text, size, "%s as milliseconds is %s. Write to_timestamp(x) for seconds, or divide x%s", quoted,
-                 is_early(&r.value) ? "before 1973" : "no valid time",
-                 how.from == SQL_TYPE_ANY ? ". " SQL_DEBEZIUM_REMEDY : " to get them");
+        snprintf(ret_text, size, "%s as milliseconds is %s. Write to_timestamp(x) for seconds, or divide x to get them",
+                 quoted, is_early(&r.value) ? "before 1973" : "no valid time");
     else if (is_number && how.to == SQL_TYPE_DECIMAL && how.has_scale)
-        snprintf(
-            ret_text, size,
-            "%s does not fit DECIMAL(%d, %d), or needs more than the 15 digits that are exact in a fraction. Choose "
-            "other digits, or DOUBLE PRECISION",
-            quoted, how.length, how.scale);
+        snprintf(ret_text, size,
+                 "%s does not fit DECIMAL(%d, %d), or is exact only to 15 digits. Choose "
+                 "other digits, or DOUBLE PRECISION",
+                 quoted, how.length, how.scale);
     else if (is_number && (how.to == SQL_TYPE_NUMBER || how.to == SQL_TYPE_DECIMAL || is_dynamic(how.to)))
         snprintf(ret_text, size,
-                 "%s has more than the 15 digits that are exact here. Write CAST(x AS DOUBLE PRECISION) to round it",
-                 quoted);
+                 "%s has more digits than are exact here. Write CAST(x AS DOUBLE PRECISION) to round it", quoted);
     else if (how.from != SQL_TYPE_LITERAL && (cnk_sql_counts(how.to) || how.to == SQL_TYPE_DATE) && is_time(&v))
         snprintf(ret_text, size, "%s is a time. Write x::date + 1, x + INTERVAL '1 hour' or extract(epoch FROM x)",
                  quoted);

@@ -8,20 +8,11 @@
 
 enum { SQL_READING_TEXT_BYTES = 320 };
 
-/* Returns the end of the warning for SQL_CUT, which follows "A cast of x". */
-static inline const char *cnk_sql_cut_warning(sql_reading how) {
-    if (how.to == SQL_TYPE_TEXT)
-        return "to a text gave 1 or 0 for a boolean, where PostgreSQL gives true or false. Write x::text or "
-               "x::integer.";
-    return "to an integer has dropped a fraction that PostgreSQL rounds up. Write trunc(x) or round(x) inside it.";
-}
-
 #define SQL_NO_ISO_TIME "is compared with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'"
 
-#define SQL_DEBEZIUM_REMEDY "For Debezium's Avro, set schema.logical.types=all"
 #define SQL_ODD_TIMES_WARNING                                                                                          \
     "is read as milliseconds, and has times before 1973 or after 9999. For seconds, write to_timestamp(x). For "       \
-    "microseconds, write x / 1000. " SQL_DEBEZIUM_REMEDY "."
+    "microseconds, write x / 1000."
 
 #define SQL_SUBSCRIPT_WARNING                                                                                          \
     "A subscript on a field counts from 1, as in an array. To count from 0, as in JSON, write x -> 0 or "              \
@@ -30,9 +21,8 @@ static inline const char *cnk_sql_cut_warning(sql_reading how) {
 typedef enum sql_outcome {
     SQL_READ,       /* the value is the result */
     SQL_UNEQUAL,    /* for SQL_USE_EQUAL: the result equals nothing, and the answer should warn */
-    SQL_ROUNDED,    /* the result has lost digits, and the answer should warn */
-    SQL_ODD_TIME,   /* the result is a number as in cnk_sql_time_is_odd, and the answer should warn */
-    SQL_CUT,        /* `cuts` has changed the result, and the answer should warn */
+    SQL_ROUNDED,    /* the result has lost digits. A checked statement fails, and a pinned one warns */
+    SQL_ODD_TIME,   /* the result is a number as in cnk_sql_time_is_odd. Likewise */
     SQL_UNREADABLE, /* the value is unchanged, and using it is an error */
     SQL_NO_MEMORY
 } sql_outcome;

@@ -2,7 +2,6 @@
  *
  *     f(code, arguments)   the row of the table that the code names. A text of codes is a chain
  *     r(value, code)       a reading
- *     o(…)                 watches a sort; see null_order.h
  *     e(…)                 watches a list; see elements.h
  *     a<code>, w<code>     an aggregate, without and with OVER */
 #include "sql/engine/runtime.h"
@@ -15,9 +14,7 @@
 #include "sql/engine/convert.h"
 #include "sql/engine/elements.h"
 #include "sql/engine/equalities.h"
-#include "sql/engine/interval.h"
 #include "sql/engine/keys.h"
-#include "sql/engine/null_order.h"
 
 enum { AGGREGATES_MAX = 48, KEPT_ROOM_BYTES = 64 << 10, CALL_NS = 30, NS_PER_BYTE = 4, STATE_ALIGNMENT = 16 };
 
@@ -29,7 +26,6 @@ typedef struct aggregate {
 
 struct sql_runtime {
     sql_shared shared;
-    sql_ties ties;
     const sql_catalog *catalog; /* may be NULL */
     sql_buffer rooms[2];        /* the links of a chain take turns */
     aggregate aggregates[2 * AGGREGATES_MAX];
@@ -124,7 +120,7 @@ static void on_function(sqlite3_context *to, int argc, sqlite3_value **argv) {
 int64_t cnk_sql_reading_code(sql_reading how) {
     return how.from | how.to << 5 | how.use << 10 | how.is_brief << 13 | how.has_scale << 14 |
            (int64_t)(uint16_t)how.scale << 15 | (int64_t)how.length << 31 | (int64_t)how.cuts << 47 |
-           (int64_t)how.doubts_times << 48 | (int64_t)how.is_uuid << 49;
+           (int64_t)how.doubts_times << 48 | (int64_t)how.is_uuid << 49 | (int64_t)how.is_exact << 50;
 }
 
 static sql_reading reading_of(uint64_t code) {
@@ -135,6 +131,7 @@ static sql_reading reading_of(uint64_t code) {
                          .cuts = code >> 47 & 1,
                          .doubts_times = code >> 48 & 1,
                          .is_uuid = code >> 49 & 1,
+                         .is_exact = code >> 50 & 1,
                          .has_scale = code >> 14 & 1,
                          .scale = (int16_t)(code >> 15),
                          .length = (uint16_t)(code >> 31)};
@@ -143,7 +140,6 @@ static sql_reading reading_of(uint64_t code) {
 /* SQLite keeps the data of a constant argument for each place of a call. Here that is the first value of a sort. */
 typedef struct first_value {
     sql_type kind;
-    int digits; /* of the first text that is a number */
     char quoted[SQL_QUOTE_BYTES];
 } first_value;
 
@@ -153,14 +149,8 @@ static void check_kind(sql_runtime *r, sqlite3_context *to, cnk_text name, cnk_s
     char quoted[SQL_QUOTE_BYTES];
     if (first && first->kind != cnk_sql_key_kind(key))
         cnk_sql_refuse_mixed(&r->shared, name, first->quoted, cnk_sql_datum_quote(value, quoted));
-    const int digits = value.type == CNK_SQL_TEXT ? cnk_sql_whole_digits(value.text) : 0;
-    if (value.type == CNK_SQL_TEXT && cnk_sql_may_be_span(value.text) && cnk_sql_span_read(value.text, &(int64_t){0}))
-        cnk_sql_warn(&r->shared, SQL_SPAN_WARNING);
-    if (first) cnk_sql_doubt_numerals(&r->shared, first->digits, digits);
-    if (first && !first->digits) first->digits = digits;
     if (first || (first = sqlite3_malloc(sizeof *first)) == NULL) return;
     first->kind = cnk_sql_key_kind(key);
-    first->digits = digits;
     cnk_sql_datum_quote(value, first->quoted);
     sqlite3_set_auxdata(to, 1, first, sqlite3_free);
 }
@@ -230,7 +220,6 @@ static int add_aggregate(sqlite3 *db, aggregate *a, size_t section, size_t row) 
 sql_runtime *cnk_sql_runtime_new(sql_budget *b, bool is_released) {
     sql_runtime *r = cnk_sql_zeroed(b, sizeof *r);
     if (r) r->shared = (sql_shared){.budget = b, .is_released = is_released};
-    if (r) r->ties.shared = &r->shared;
     return r;
 }
 
@@ -248,7 +237,6 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     aggregate *a = r->aggregates;
     int rc = sqlite3_create_function(db, "f", -1, flags, r, on_function, NULL, NULL);
     if (rc == SQLITE_OK) rc = sqlite3_create_function(db, SQL_READ_FUNCTION, -1, flags, r, on_read, NULL, NULL);
-    if (rc == SQLITE_OK) rc = cnk_sql_ties_attach(&r->ties, db);
     if (rc == SQLITE_OK)
         rc = sqlite3_create_function(db, SQL_ELEMENTS_FUNCTION, 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &r->shared,
                                      on_elements, NULL, NULL);
@@ -263,15 +251,11 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     return rc;
 }
 
-void cnk_sql_runtime_watch(sql_runtime *r, sql_catalog *c) {
-    r->ties.catalog = c;
-    r->catalog = c;
-}
+void cnk_sql_runtime_watch(sql_runtime *r, sql_catalog *c) { r->catalog = c; }
 
 void cnk_sql_runtime_free(sql_runtime *r) {
     if (!r) return;
     for (size_t i = 0; i < 2; i++) cnk_sql_buffer_free(r->shared.budget, &r->rooms[i]);
-    cnk_sql_ties_free(&r->ties);
     cnk_sql_shared_free(&r->shared);
     cnk_sql_release(r->shared.budget, r);
 }
@@ -282,6 +266,5 @@ const char *cnk_sql_runtime_warning(const sql_runtime *r, size_t n) {
 
 bool cnk_sql_runtime_has(const char *name) {
     if ((name[0] == 'a' || name[0] == 'w') && name[1]) return strspn(name + 1, "0123456789") == strlen(name + 1);
-    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0 || strcmp(name, SQL_SORT_FUNCTION) == 0 ||
-           strcmp(name, SQL_ELEMENTS_FUNCTION) == 0;
+    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0 || strcmp(name, SQL_ELEMENTS_FUNCTION) == 0;
 }

@@ -2,13 +2,11 @@
 #include "sql/engine/sample.h"
 
 #include "sql/engine/declared.h"
-#include "sql/engine/envelope.h"
 #include "sql/engine/feed.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/pg_types.h"
 #include "sql/engine/stored_types.h"
-#include "sql/engine/times.h"
 
 static unsigned type_bit(cnk_json_type type, cnk_text text) {
     switch (type) {
@@ -39,8 +37,6 @@ static void note_value(sql_fact *fact, cnk_json_type type, cnk_text text) {
         fact->has_long_numbers |= text.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(text);
         fact->loses_digits |= fact->has_long_numbers || cnk_sql_is_padded(text);
     }
-    if (!fact->has_no_time && type != CNK_JSON_NULL)
-        fact->has_no_time = type != CNK_JSON_STRING || !cnk_sql_time_read(text, &(sql_spelled_time){0});
 }
 
 static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
@@ -56,6 +52,7 @@ static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
         type = cnk_json_next(&json);
         sql_fact *fact = cnk_sql_fact_show(b, t, name);
         if (fact) note_value(fact, type, json.text);
+        if (fact && fact->has_long_numbers && t->is_checked) fact->traits |= 1 << CNK_SQL_BLOB;
     }
 }
 
@@ -66,9 +63,12 @@ typedef struct sampling {
 
 static void take_type(const cnk_sql_scan *scan, cnk_text path, const char *type) {
     const sampling *s = (const sampling *)((const char *)scan - offsetof(sampling, feed.scan.about));
-    sql_lexer l = cnk_sql_lex(cnk_text_of(type));
     sql_declared_field *field = cnk_sql_declared_add(s->feed.budget, s->table, path);
-    if (field) field->stated |= 1u << cnk_sql_pg_type_take(&l)->type;
+    if (field) field->is_open |= !type;
+    if (!field || !type) return;
+
+    sql_lexer l = cnk_sql_lex(cnk_text_of(type));
+    field->stated |= 1u << cnk_sql_pg_type_take(&l)->type;
 }
 
 static void read_sample(sql_budget *b, sql_table *t) {
@@ -88,7 +88,6 @@ static void read_sample(sql_budget *b, sql_table *t) {
         const int rc = row[value].type == CNK_SQL_NULL ? 0 : cnk_sql_fields_read(&none, row[value].text);
         if (!cnk_sql_accept(b, rc, NULL) || rc != 1) continue;
         show_members(b, t, cnk_sql_behind_schema(row[value].text));
-        cnk_sql_envelope_sample(b, t, row[value].text);
         if (needs_values) cnk_sql_declared_sample(b, t, cnk_sql_behind_schema(row[value].text));
     }
     cnk_sql_fields_free(&none);
@@ -120,12 +119,12 @@ bool cnk_sql_sample(sql_budget *b, sql_table *t) {
     return cnk_sql_ok(b);
 }
 
-static cnk_sql_topic topic_of(const sql_budget *b, const sql_table *t) {
+cnk_sql_topic cnk_sql_topic_named(const sql_budget *b, const char *wanted) {
     cnk_sql_topic topic = {0};
     const char *name;
     size_t i = 0;
 
-    while (b->host->describe && (name = b->host->topic(b->arg, i)) != NULL && strcmp(name, t->about.topic) != 0) i++;
+    while (b->host->describe && (name = b->host->topic(b->arg, i)) != NULL && strcmp(name, wanted) != 0) i++;
     if (b->host->describe) (void)b->host->describe(b->arg, i, &topic);
     return topic;
 }
@@ -150,7 +149,7 @@ static void declare_by_topic(sql_budget *b, sql_table *t, const cnk_sql_topic *t
 bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
     sql_budget *b = c->budget;
     const cnk_sql_request *r = c->request;
-    const cnk_sql_topic topic = topic_of(b, t);
+    const cnk_sql_topic topic = cnk_sql_topic_named(b, t->about.topic);
     t->declared = cnk_sql_pool_take(b, &t->pool, sizeof *t->declared);
     if (!t->declared) return false;
     if (c->only_lists && !topic.is_readable) return true;
@@ -167,11 +166,13 @@ bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
     for (size_t i = count; i < t->fact_count; i++) t->facts[i].is_shown = false;
     t->shown_count = count;
     t->lacks_fields = false;
+    t->declared->fills_star = true;
     return true;
 }
 
 bool cnk_sql_survey(sql_budget *b, sql_table *t) {
     sql_feed feed = {.budget = b, .scan = cnk_sql_scan_of(t, (sql_columns){NULL, 0})};
+    feed.scan.only_looks = true;
     if (!cnk_sql_feed_open(&feed)) return false;
     while (cnk_sql_feed_refill(&feed)) feed.rows_left = 0;
     cnk_sql_feed_close(&feed);

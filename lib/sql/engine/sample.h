@@ -12,5 +12,7 @@ bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t);
 bool cnk_sql_survey(sql_budget *b, sql_table *t);
 /* Learns the format of _decoded_key, which the table's first sample leaves out. */
 void cnk_sql_sample_decoded_keys(sql_budget *b, sql_table *t);
+/* Returns the host's description of a topic that exists; zeros if it gives none. */
+cnk_sql_topic cnk_sql_topic_named(const sql_budget *b, const char *name);
 
 #endif

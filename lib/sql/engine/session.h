@@ -1,11 +1,10 @@
 /* Statements that come through the PostgreSQL port. A request with a session differs from others in these ways:
  *
  *   - Each column has a type before the first row, and `*` keeps its columns whatever the records have.
- *   - A field has the type in all expressions that the topic's option sql.columns names, or that the sample suggests.
  *   - Results have PostgreSQL's names, and their values have the forms of types.h.
  *   - The statement may read pg_catalog and information_schema.
  *
- * Its dialect is CNK_SQL_POSTGRES, and its host has `describe`. */
+ * Its host has `describe`. */
 #ifndef CNK_SQL_SESSION_H
 #define CNK_SQL_SESSION_H
 
@@ -26,17 +25,17 @@ typedef struct sql_session { /* all is borrowed while the statement lives */
     size_t setting_count;
     const char *const *cursors;      /* their names, and then NULL */
     const sql_type *parameter_types; /* of the request's parameters, whose values have the forms of types.h */
-    const bool *is_type_implied;     /* of each parameter: the client has named no type. May be NULL */
     /* The statement writes to these two. Either may be NULL. */
     uint32_t *parameter_oids; /* of all parameters. For one that is NULL, a 0 becomes the type of its first use */
     bool *has_syntax_error;
 } sql_session;
 
 typedef struct sql_result {
-    const char *name; /* several columns may have the same */
-    sql_type type;    /* of its values */
-    uint32_t oid;     /* of the type that PostgreSQL has. For the type any, the sample suggests it */
-    int places;       /* behind the point of a decimal, at least */
+    const char *name;  /* several columns may have the same */
+    sql_type type;     /* of its values */
+    uint32_t oid;      /* of the type that PostgreSQL has. For the type any, the sample suggests it */
+    int places;        /* behind the point of a decimal, at least */
+    bool is_unsampled; /* it is a text only because the sample has no value of its field */
 } sql_result;
 
 /* Describes a column. It is valid as long as cnk_sql_column_name's result. */

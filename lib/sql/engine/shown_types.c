@@ -4,7 +4,6 @@
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/declared.h"
-#include "sql/engine/origins.h"
 #include "sql/engine/pg_types.h"
 #include "sql/engine/typer.h"
 
@@ -30,7 +29,9 @@ static unsigned kinds_of_column(sql_tree *t, const sql_expr *e) {
     const sql_table *table = e->from->table;
     if (e->from->query) return kinds_of_query(t, e->from->query, e->number);
     const sql_declared_field *field = table ? cnk_sql_declared_field(table, table->columns[e->number].path) : NULL;
+    if (t->ignores_sample && table && e->number >= SQL_FIRST_FIELD && !cnk_sql_known_type(field)) return KIND(ANY);
     if (field) return cnk_sql_declared_kinds(field);
+    if (table && e->number >= SQL_FIRST_FIELD) return 0;
     return table && e->number >= SQL_PARTITION && e->number <= SQL_TIMESTAMP ? KIND(INTEGER) : KIND(TEXT);
 }
 
@@ -67,6 +68,7 @@ static unsigned kinds_of_call(sql_tree *t, const sql_expr *e) {
     unsigned kinds = 0;
     if (strcmp(e->function->name, " item") == 0) return kinds_of_items(t, e);
     if (keeps_integers(e)) return kinds_of_amount(t, e);
+    if (t->ignores_sample && cnk_sql_is_among(cnk_text_of(e->function->name), "gcd lcm")) return KIND(INTEGER);
     if (cnk_sql_is_among(cnk_text_of(result), "integer number decimal float numeric fraction")) return KIND(DECIMAL);
     if (e->type == SQL_TYPE_AMOUNT) return kinds_of_amount(t, e);
     if (!cnk_sql_is_among(cnk_text_of(result), "same all plain sortable")) return KIND(TEXT);
@@ -106,12 +108,14 @@ static unsigned kinds_of_sources(sql_tree *t, const sql_expr *e) {
 static unsigned kinds_of(sql_tree *t, const sql_expr *e) {
     if (!cnk_sql_tree_goes_on(t)) return 0;
     if (!is_dynamic(e->type) && e->type != SQL_TYPE_NUMBER) return kinds_of_type(e->type);
+    if (t->ignores_sample && e->was_decimal) return KIND(DECIMAL);
+
     const unsigned kinds = kinds_of_sources(t, e);
     return e->type == SQL_TYPE_NUMBER && kinds & ~KIND(INTEGER) ? KIND(DECIMAL) : kinds;
 }
 
 sql_type cnk_sql_type_of_kinds(unsigned kinds) {
-    if (kinds && !(kinds & (kinds - 1))) return (sql_type)__builtin_ctz(kinds);
+    if (kinds > KIND(ANY) && !(kinds & (kinds - 1))) return (sql_type)__builtin_ctz(kinds);
     if (lies_in(kinds, TIMES)) return kinds & KIND(TIMESTAMPTZ) ? SQL_TYPE_TIMESTAMPTZ : SQL_TYPE_TIMESTAMP;
     return lies_in(kinds, NUMBERS) ? SQL_TYPE_DECIMAL : SQL_TYPE_TEXT;
 }
@@ -122,6 +126,13 @@ static sql_type type_of(const sql_expr *e, unsigned kinds) {
 }
 
 sql_type cnk_sql_shown_type(sql_tree *t, const sql_expr *e) { return type_of(e, kinds_of(t, e)); }
+
+bool cnk_sql_is_surely_whole(sql_tree *t, const sql_expr *e) {
+    t->ignores_sample = true;
+    const unsigned kinds = kinds_of(t, e);
+    t->ignores_sample = false;
+    return !(kinds & ~KIND(INTEGER));
+}
 
 /* Returns the oid of a type that is narrower than the engine's, or 0. Arithmetic has 64 bits here, so it gives none. */
 static uint32_t narrow_oid(const sql_query *q, size_t column) {
@@ -142,8 +153,11 @@ static uint32_t narrow_oid(const sql_query *q, size_t column) {
 sql_result cnk_sql_shown_result(sql_tree *t, size_t column) {
     const sql_expr *e = t->query->first->results.at[column];
     uint32_t oid = narrow_oid(t->query, column);
-    if (!oid) oid = cnk_sql_pg_type_for(type_of(e, kinds_of_query(t, t->query, column)))->oid;
-    return (sql_result){cnk_sql_query_label(t->query, column), e->type, oid, e->has_scale ? e->scale : 0};
+    const unsigned kinds = kinds_of_query(t, t->query, column);
+    if (!oid) oid = cnk_sql_pg_type_for(type_of(e, kinds))->oid;
+    return (sql_result){cnk_sql_query_label(t->query, column), e->type, oid, e->has_scale ? e->scale : 0,
+                        e->type == SQL_TYPE_AMOUNT ? type_of(e, kinds) == SQL_TYPE_TEXT
+                                                   : e->type == SQL_TYPE_ANY && !kinds};
 }
 
 void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const sql_expr *beside) {
@@ -158,28 +172,13 @@ void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const s
     *oid = e->is_list ? it->array_oid : it->oid;
 }
 
-static bool is_typed_by_values(sql_tree *t, const sql_expr *e) {
-    sql_exprs operands = {0};
-    cnk_sql_operands_add(t, e, &operands);
-
-    for (size_t i = 0; i < operands.count; i++) {
-        const sql_column *field = cnk_sql_origin_field(operands.at[i]);
-        if (field && !cnk_sql_known_type(cnk_sql_declared_field(operands.at[i]->from->table, field->path))) return true;
-    }
-    return false;
-}
-
-/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. Others bind no integer to a numeric. */
+/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. */
 void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, sql_use use, const sql_expr *beside) {
-    if (e->kind != EXPR_VALUE || (!e->number && !e->may_be_cut)) return;
+    if (e->kind != EXPR_VALUE || !e->number) return;
 
-    const bool may_have_fractions = cnk_sql_shown_type(t, beside) == SQL_TYPE_INTEGER && is_typed_by_values(t, beside);
-    cnk_sql_parameter_use(t, e, may_have_fractions && t->request->is_strict ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
-
-    const bool is_whole =
-        e->type == SQL_TYPE_INTEGER || cnk_sql_integer_read(cnk_sql_operand(e).literal, &(int64_t){0});
-    if (may_have_fractions && is_whole && use == SQL_USE_ORDER)
-        cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_CUT_PARAMETER);
+    const bool may_have_fractions = use == SQL_USE_ORDER && cnk_sql_shown_type(t, beside) == SQL_TYPE_INTEGER &&
+                                    !cnk_sql_is_surely_whole(t, beside);
+    cnk_sql_parameter_use(t, e, may_have_fractions ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
 }
 
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value) {
@@ -190,7 +189,7 @@ bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value) {
     case SQL_TYPE_DECIMAL:
     case SQL_TYPE_FLOAT: return kind & (NUMBERS | KIND(NUMBER) | KIND(FLOAT));
     case SQL_TYPE_JSON: return kind & (NUMBERS | KIND(JSON) | KIND(BOOLEAN));
-    case SQL_TYPE_TIMESTAMP:
+    case SQL_TYPE_TIMESTAMP: return kind & (is_dynamic(how.from) ? TIMES ^ KIND(TIMESTAMPTZ) : TIMES | KIND(MILLIS));
     case SQL_TYPE_TIMESTAMPTZ: return kind & (TIMES | KIND(MILLIS));
     default: return kind & 1u << how.to;
     }

@@ -3,6 +3,7 @@
 
 #include "platform/base/assert.h"
 #include "sql/engine/feed.h"
+#include "sql/engine/flaws.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/groups.h"
 #include "sql/engine/pushdown.h"
@@ -206,6 +207,10 @@ static bool next_latest(sql_source *s, cnk_sql_value *row) {
 
         if (compares) hold_newest(s, row);
         if (!cnk_sql_ok(s->budget)) return false;
+        if (row[SQL_MARK].integer == SQL_NO_FIELDS)
+            return cnk_sql_flaw_fail(
+                s->budget, s->table,
+                (sql_flaw){SQL_FLAW_NO_FIELDS, (int32_t)row[SQL_PARTITION].integer, row[SQL_OFFSET].integer});
         if (!row[SQL_MARK].integer) return true;
     }
     return false;

@@ -26,12 +26,12 @@ bool cnk_sql_is_built(void);
 
 typedef enum cnk_sql_type { CNK_SQL_NULL, CNK_SQL_INTEGER, CNK_SQL_REAL, CNK_SQL_TEXT, CNK_SQL_BLOB } cnk_sql_type;
 
-/* The form of a result's value in JSON, if the statement keeps types. */
+/* The form of a result's value in JSON. */
 typedef enum cnk_sql_form {
     CNK_SQL_AS_TYPE,
     CNK_SQL_AS_BOOLEAN, /* the integer 0 or 1 */
     CNK_SQL_AS_JSON,    /* a text that is JSON: an object, a list, or an integer beyond 64 bits */
-    CNK_SQL_AS_DIGITS,  /* with `shows_digits`: a text that is a fraction, as its record spells it */
+    CNK_SQL_AS_DIGITS,  /* a text that is a fraction: one of over 15 digits, or as its record spells it */
     CNK_SQL_AS_ABSENT   /* with `marks_absent`: the NULL of a field of `*` that the row's record lacks */
 } cnk_sql_form;
 
@@ -73,8 +73,8 @@ typedef struct cnk_sql_scan {
     int64_t offset_min, offset_max;
     int64_t timestamp_min, timestamp_max; /* INT64_MIN and INT64_MAX: no bound, in all three pairs */
     const cnk_query *query;               /* NULL: none */
-    /* Only a sample may have it. It takes PostgreSQL's name of the type that a record's schema gives a field. The host calls it
-     * inside `next`. */
+    /* Only a sample may have it. It takes PostgreSQL's name of the type that a record's schema gives a field, or NULL
+     * for a list, a map or a choice. The host calls it inside `next`. */
     void (*take_type)(const struct cnk_sql_scan *scan, cnk_text path, const char *type);
 } cnk_sql_scan;
 
@@ -114,6 +114,7 @@ typedef struct cnk_sql_topic {
     uint32_t oid;               /* for PostgreSQL's catalog */
     bool is_internal, is_readable;
     const char *types; /* of a view's columns, as stored_types.h has them, or NULL */
+    bool is_compacted;
 } cnk_sql_topic;
 
 typedef struct cnk_sql_host {
@@ -157,10 +158,11 @@ enum { /* for tests: parts that are turned off */
        CNK_SQL_NO_PARSER = 32
 };
 
+/* Queries and new views have the first, and are not pinned. The others serve the views that earlier releases have stored. */
 typedef enum cnk_sql_dialect {
-    CNK_SQL_RELEASED, /* LIKE ignores case, and NULL sorts first */
     CNK_SQL_POSTGRES,
-    CNK_SQL_UNTYPED /* for a stored view that names no dialect: expressions and values are SQLite's */
+    CNK_SQL_RELEASED, /* LIKE ignores case, and NULL sorts first */
+    CNK_SQL_UNTYPED   /* the view names no dialect: expressions and values are SQLite's */
 } cnk_sql_dialect;
 
 /* Facts that earlier statements have learned about the values of a field. Only the bits below may be stored. */
@@ -191,11 +193,10 @@ typedef struct cnk_sql_request {
     bool cut;
     int64_t window_end_min, window_end_max;
     cnk_sql_dialect dialect;
-    bool keeps_types;    /* results have their cnk_sql_form, as they always have with CNK_SQL_POSTGRES */
-    bool shows_digits;   /* results may have the form CNK_SQL_AS_DIGITS */
-    bool prints_numbers; /* they leave as texts without a type, so lost zeros warn */
-    bool is_strict;      /* NULL sorts as in PostgreSQL, and fields have their types as in a session */
-    bool marks_absent;   /* results may have the form CNK_SQL_AS_ABSENT. Not for a view */
+    bool is_pinned;    /* it computes as in 0.1.6, and warns where a checked statement fails; see differences.h */
+    bool is_strict;    /* NULL sorts as in PostgreSQL, and fields have types. Only a pinned statement can lack that */
+    bool shows_digits; /* fractions keep the zeros at their end, in the form CNK_SQL_AS_DIGITS */
+    bool marks_absent; /* results may have the form CNK_SQL_AS_ABSENT. Not for a view */
     /* A record may refute what the sample suggested about a name, a field's values or `*`. The statement then begins again.
      * If it has given rows by then, it fails, unless one of these two is set. */
     bool may_restart;       /* cnk_sql_step may return CNK_SQL_AGAIN */
@@ -203,7 +204,7 @@ typedef struct cnk_sql_request {
     bool for_view;          /* the rows are as cnk_sql_view describes them */
     bool defines_view;      /* besides, names that the sample cannot decide are refused */
     bool merges_partitions; /* a view's latest() has each key once, as a query's does */
-    /* Borrowed by a view's statement. Unless it defines the view, it fails at a fraction in any other field that it divides. */
+    /* Borrowed by a view's statement. A pinned one fails at a fraction in any other field that it divides. */
     const cnk_sql_traits *traits;
     size_t traits_count;
     /* Borrowed by a strict view's statement. If there are any, their `types` are the only ones that fields have. */
@@ -249,6 +250,9 @@ int cnk_sql_explain(cnk_sql *sql, cnk_writer *to, chronik_error *err);
 
 /* Returns the statement's nth table, or NULL if there are no more. Equal calls of a table function are one table. */
 const cnk_sql_table *cnk_sql_table_at(const cnk_sql *sql, size_t n);
+/* Returns EINVAL if the statement names a field that no record has, as the first step of a query does. It may read the
+ * topics whole. */
+int cnk_sql_check_fields(cnk_sql *sql, chronik_error *err);
 /* Returns the first part whose result depends on several rows, such as "GROUP BY", "LIMIT" or "an aggregate". NULL:
  * none. */
 const char *cnk_sql_spans_rows(const cnk_sql *sql);
@@ -298,11 +302,9 @@ typedef enum cnk_sql_verb {
 typedef struct cnk_sql_command { /* its texts point into the statement, and lack their quotes */
     cnk_sql_verb verb;
     cnk_text name, select;
-    cnk_text owner;          /* it has no bytes for CURRENT_USER */
-    bool lenient;            /* IF NOT EXISTS, IF EXISTS */
-    bool replaces;           /* OR REPLACE */
-    cnk_sql_dialect dialect; /* the door may set it. A new query has it, unless an option names another */
-    bool is_strict;          /* likewise */
+    cnk_text owner; /* it has no bytes for CURRENT_USER */
+    bool lenient;   /* IF NOT EXISTS, IF EXISTS */
+    bool replaces;  /* OR REPLACE */
     struct {
         cnk_text name, value;
     } options[CNK_SQL_OPTIONS_MAX];

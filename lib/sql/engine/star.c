@@ -98,12 +98,8 @@ void cnk_sql_star_open(sql_tree *t, sql_select *s, const sql_expr *star, sql_exp
         is_found = leaf->is_starred = true;
         if (merges_lead) add_merges(t, s, leaf, to);
         cnk_sql_star_of(t, leaf, star->at, &own);
-        bool follows_others = false;
         for (size_t i = 0; i < own.count && cnk_sql_ok(t->budget); i++) {
             const sql_merge *m = star->name ? NULL : cnk_sql_merge_of(s, leaf, &(sql_search){.name = own.at[i]->label});
-            follows_others |= !m;
-            if (m && m->shown_by == leaf && !merges_lead && (follows_others || leaf != m->first))
-                cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_USING_PLACE);
             if (m) own.at[i]->args.at[0] = m->expr;
             if (!m || (m->shown_by == leaf && !merges_lead)) cnk_sql_exprs_add(t, to, own.at[i]);
         }
@@ -120,7 +116,10 @@ void cnk_sql_star_watch(sql_tree *t, sql_query *q) {
     q->is_star_watched = true;
     for (const sql_select *s = q->first; s; s = s->next)
         for (const sql_from *leaf = s->leaves; leaf && cnk_sql_tree_goes_on(t); leaf = leaf->next_leaf) {
-            if (leaf->is_starred && leaf->table) leaf->table->watches_star = !leaf->table->lacks_fields;
+            if (leaf->is_starred && leaf->table) {
+                leaf->table->is_starred = true;
+                leaf->table->watches_star = !leaf->table->lacks_fields;
+            }
             if (leaf->is_starred && leaf->query) cnk_sql_star_watch(t, leaf->query);
         }
 }

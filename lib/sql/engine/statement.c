@@ -2,6 +2,7 @@
 #include <sqlite3.h>
 
 #include "platform/base/error.h"
+#include "sql/engine/flaws.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/hashed.h"
 #include "sql/engine/program.h"
@@ -17,7 +18,8 @@ struct cnk_sql {
     cnk_sql_request request;
     sql_program program;
     bool has_begun, has_rows, has_ended;
-    bool keeps_plan; /* of SQLite, since ours has failed */
+    uint64_t checked_rows; /* of those that were read */
+    bool keeps_plan;       /* of SQLite, since ours has failed */
     char warning[SQL_WARNING_BYTES];
 };
 
@@ -83,6 +85,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
     s->budget = (sql_budget){.host = r->host,
                              .arg = r->arg,
                              .now_ms = r->now_ms,
+                             .is_checked = r->dialect == CNK_SQL_POSTGRES && !r->is_pinned,
                              .nulls_unreadable = r->nulls_unreadable,
                              .bytes_max = r->memory_bytes ? (int64_t)r->memory_bytes : MEMORY_BYTES_DEFAULT};
     s->budget.spill_bytes = r->spill_bytes ? (int64_t)r->spill_bytes : s->budget.bytes_max;
@@ -94,6 +97,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
     s->catalog.window_end_max = clamp_end(r->cut ? r->window_end_max : INT64_MAX);
     s->catalog.is_per_partition = (r->for_view && !r->merges_partitions) || r->dialect == CNK_SQL_UNTYPED;
     s->request = *r;
+    s->request.is_strict |= s->budget.is_checked;
     s->request.off &= CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING;
 #ifdef CNK_TEST_HOOKS
     s->request.off = r->off;
@@ -150,9 +154,21 @@ static bool begin(cnk_sql *s) {
     return s->has_begun = true;
 }
 
+/* Fields are checked after the first step, which has usually met each of them already. A view's run may lack any field.
+ * The caller may stop at any row, so the values are checked whenever more records have been read. */
+static bool step_program(cnk_sql *s) {
+    const bool has_row = cnk_sql_program_step(&s->program);
+    if (!s->budget.is_checked || !cnk_sql_ok(&s->budget)) return has_row;
+    if (has_row && s->has_rows && s->checked_rows == s->budget.rows.read) return true;
+
+    s->checked_rows = s->budget.rows.read;
+    return (s->has_rows || s->request.for_view || cnk_sql_fields_check(&s->catalog)) &&
+           cnk_sql_values_check(&s->catalog) && has_row;
+}
+
 static int step(cnk_sql *s) {
     for (;;) {
-        if ((s->has_begun || begin(s)) && cnk_sql_program_step(&s->program)) return s->has_rows = true;
+        if ((s->has_begun || begin(s)) && step_program(s)) return s->has_rows = true;
         const bool had_rows = s->has_rows;
         if (!table_that(s, is_refuted) && !blames_plan(s)) return 0;
         if ((had_rows && !s->request.may_restart) || !restart(s)) return 0;
@@ -177,6 +193,13 @@ int cnk_sql_step(cnk_sql *s, chronik_error *err) {
     return rc ? rc : outcome(s, err);
 }
 
+int cnk_sql_check_fields(cnk_sql *s, chronik_error *err) {
+    sql_budget *outer = cnk_sql_system_enter(&s->budget);
+    while (!cnk_sql_fields_check(&s->catalog) && table_that(s, is_refuted) && restart(s)) continue;
+    cnk_sql_system_leave(outer);
+    return outcome(s, err);
+}
+
 void cnk_sql_free(cnk_sql *s) {
     if (!s) return;
     sql_budget *outer = cnk_sql_system_enter(&s->budget);
@@ -197,12 +220,6 @@ int cnk_sql_explain(cnk_sql *s, cnk_writer *to, chronik_error *err) {
     return outcome(s, err);
 }
 
-static bool loses_zeros(const sql_program *p) {
-    for (size_t i = 0; i < p->column_count; i++)
-        if (cnk_sql_zeros_are_lost(p->headings[i].zeros, p->tree.query, i)) return true;
-    return false;
-}
-
 size_t cnk_sql_column_count(const cnk_sql *s) {
     return s->program.tree.own_fields ? s->program.tree.view.shown_count : s->program.column_count;
 }
@@ -215,10 +232,7 @@ const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return s->program.row; }
 const char *cnk_sql_warning(cnk_sql *s, size_t n) {
     const size_t count =
         cnk_sql_warning_at(&s->catalog, s->request.for_view && !s->request.defines_view, n, s->warning);
-    if (n < count) return s->warning;
-
-    if (loses_zeros(&s->program) && n-- == count) return SQL_ZEROS_WARNING;
-    return cnk_sql_runtime_warning(s->program.runtime, n - count);
+    return n < count ? s->warning : cnk_sql_runtime_warning(s->program.runtime, n - count);
 }
 const cnk_sql_table *cnk_sql_table_at(const cnk_sql *s, size_t n) {
     return n < s->catalog.count ? &s->catalog.tables[n]->about : NULL;

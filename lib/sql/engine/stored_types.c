@@ -25,7 +25,7 @@ void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
     cnk_text path, name;
 
     while (cnk_sql_lex_name(&l, &path)) {
-        const bool is_declared = cnk_sql_lex_take(&l, "declared");
+        const bool is_declared = cnk_sql_lex_take(&l, "declared"), is_guess = cnk_sql_lex_take(&l, "guessed");
         if (path.len == 0 || !cnk_sql_lex_name(&l, &name) || !cnk_sql_lex_take(&l, ",")) return;
 
         sql_declared_field *field = cnk_sql_declared_add(b, t, path);
@@ -36,17 +36,19 @@ void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
         } else if (is_declared) {
             field->type = type_named(name);
             field->is_uuid = cnk_text_is(name, "uuid");
+        } else if (is_guess) {
+            field->kinds |= 1u << type_named(name);
         } else {
             field->stated |= 1u << type_named(name);
         }
     }
 }
 
-static void put_entry(const char *name, bool is_declared, const char *type, cnk_writer *to) {
+static void put_entry(const char *name, const char *source, const char *type, cnk_writer *to) {
     char entry[SQL_NAME_BYTES_MAX + 40];
     if (!name[0] || strlen(name) > SQL_NAME_BYTES_MAX || strchr(name, '"')) return;
 
-    snprintf(entry, sizeof entry, "\"%s\" %s%s, ", name, is_declared ? "declared " : "", type);
+    snprintf(entry, sizeof entry, "\"%s\" %s%s, ", name, source, type);
     if (to->len == 0 || !memmem(to->data, to->len, entry, strlen(entry))) cnk_put(to, entry);
 }
 
@@ -58,26 +60,27 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
         const sql_type declared = cnk_sql_declared_type(t, i);
         const sql_type suggested = cnk_sql_is_base64(t, i) ? SQL_TYPE_BYTES : cnk_sql_suggested_type(t, i);
 
-        if (declared) put_entry(path, true, cnk_sql_is_declared_uuid(t, i) ? "uuid" : cnk_sql_type_name(declared), to);
-        if (suggested) put_entry(path, false, cnk_sql_type_name(suggested), to);
+        if (declared)
+            put_entry(path, "declared ", cnk_sql_is_declared_uuid(t, i) ? "uuid" : cnk_sql_type_name(declared), to);
+        const sql_type known = t->is_checked ? cnk_sql_known_type(cnk_sql_declared_field(t, path)) : suggested;
+        if (suggested) put_entry(path, known ? "" : "guessed ", cnk_sql_type_name(suggested), to);
+        if (known == SQL_TYPE_INTEGER && !declared) put_entry(path, "", cnk_sql_type_name(known), to);
 
         const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(path));
         if (fact && (fact->traits & (SQL_SEEN_LIST | SQL_SEEN_NO_LIST)) == SQL_SEEN_LIST)
-            put_entry(path, false, "array", to);
+            put_entry(path, "", "array", to);
     }
 }
 
-/* Released programs read window_start as a bigint. Only intervals need their type to compare rightly. */
-void cnk_sql_stored_types_put_results(const cnk_sql *sql, bool is_strict, cnk_writer *to) {
+void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to) {
     const cnk_sql_view *view = cnk_sql_view_of(sql);
 
     for (size_t i = 0; i < view->shown_count; i++) {
         const sql_type type = cnk_sql_result_type(sql, i);
-        const bool is_kept = is_strict || type == SQL_TYPE_INTERVAL || type == SQL_TYPE_AMOUNT;
-        const bool is_open = !is_kept || type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER || type == SQL_TYPE_JSON;
+        const bool is_open = type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER || type == SQL_TYPE_JSON;
         if (view->has_fields && view->has_fields[i]) continue;
 
-        put_entry(cnk_sql_column_name(sql, i), false, cnk_sql_type_name(is_open ? SQL_TYPE_ANY : type), to);
+        put_entry(cnk_sql_column_name(sql, i), "", cnk_sql_type_name(is_open ? SQL_TYPE_ANY : type), to);
     }
 }
 

@@ -18,7 +18,7 @@ void cnk_sql_stored_types_read(struct sql_budget *b, struct sql_table *t, const 
 /* Appends the types of the fields that a strict statement names. */
 void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to);
 /* Appends the types of a statement's results, except for the entries that `to` has. */
-void cnk_sql_stored_types_put_results(const cnk_sql *sql, bool is_strict, cnk_writer *to);
+void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to);
 
 /* Begins the value of the option view.columns with a checksum of the view's query. A stored view may have another
  * query's option, since 0.1.3 has replaced queries without it. */

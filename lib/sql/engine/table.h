@@ -19,7 +19,7 @@ enum { /* places in a row */
        SQL_SEARCHED,     /* stands in for _value in MATCH; see encoded.h */
        SQL_WINDOW_START, /* in a table without windows, these two have no name */
        SQL_WINDOW_END,
-       SQL_MARK,  /* has no name. For windows: the time in ms. For latest(): 1 in a tombstone */
+       SQL_MARK,  /* has no name. For windows: the time in ms. For latest(): 0, SQL_TOMBSTONE or SQL_NO_FIELDS */
        SQL_NULLS, /* has no name. A blob with a bit for each column whose field the record has as null, or NULL */
        SQL_FIRST_FIELD
 };
@@ -39,20 +39,8 @@ enum {
     SQL_SEEN_NO_LIST = CNK_SQL_HAS_NUMBERS | 1 << CNK_SQL_TEXT | SQL_SEEN_OBJECT
 };
 
-enum { SQL_SEEN_DURATION = 1 << 11 }; /* as cnk_sql_may_be_duration */
-
-/* Among the outcomes of a field: some fraction has digits that its double lacks. */
-enum { SQL_LOST_DIGITS = 1 << 7 };
-
-/* What a statement does with the values of a field; see field_uses.h. */
-enum {
-    SQL_USED_AS_TEXT = 1,
-    SQL_USED_RESPELLED = 2, /* its doubles become text */
-    SQL_USED_COMPARED = 4,  /* as they are, or as texts */
-    SQL_USED_ORDERED = 8,
-    SQL_USED_BESIDE_TIME = 16, /* these two are literals */
-    SQL_USED_BESIDE_DURATION = 32
-};
+/* Among the outcomes of a way: its guessed type would change a value. */
+enum { SQL_MISFIT = 1 << 7 };
 
 /* Returns the one of these three traits that a value does not have, or 0. */
 static inline unsigned cnk_sql_form_of(const cnk_sql_value *v, bool is_time) {
@@ -78,8 +66,8 @@ static inline uint16_t cnk_sql_traits_of(const cnk_sql_value *v) {
     const unsigned of_form = v->type == CNK_SQL_NULL  ? 0
                              : v->type < CNK_SQL_TEXT ? SQL_SEEN_NO_FORM
                                                       : SQL_SEEN_NO_FORM ^ cnk_sql_form_of(v, is_time);
-    const bool is_duration = v->type == CNK_SQL_TEXT && !of_text && cnk_sql_may_be_duration(v->text);
-    return (uint16_t)(1u << v->type | of_text | of_form | (is_duration ? SQL_SEEN_DURATION : 0));
+    const bool is_fraction = v->type == CNK_SQL_BLOB && cnk_sql_is_long_fraction(v);
+    return (uint16_t)(1u << v->type | of_text | of_form | (is_fraction ? CNK_SQL_HAS_FRACTIONS : 0));
 }
 
 /* Paths are found in hash tries. At each entry with another path, the next digit of the hash chooses a child. */
@@ -92,7 +80,6 @@ typedef struct sql_fact {
     bool is_shown;                     /* by `*` */
     bool has_long_numbers;             /* in the sample, as cnk_sql_is_too_long */
     bool loses_digits;                 /* likewise, or as cnk_sql_is_padded */
-    bool has_no_time;                  /* some value of the sample is neither a date, a time nor null */
     uint8_t sampled;                   /* the traits of the sample, in which a boolean is an integer */
     uint16_t traits;                   /* of all values so far, as a statement with types reads them */
     uint16_t children[SQL_TRIE_WIDTH]; /* places among the facts; 0: none, since the first is the root */
@@ -117,15 +104,12 @@ typedef struct sql_column {
     uint16_t seen;     /* traits */
     uint16_t refuting; /* the traits that the statement assumes it lacks */
     uint16_t doubted;  /* the traits that show that its lists are not read as they should be */
-    uint8_t uses;      /* SQL_USED_* */
-    uint8_t places;    /* with `prints_numbers`: the most digits behind a point */
-    uint32_t shapes;   /* of its values, if it has a doubt; see doubts.h */
-    bool doubts_null;  /* as a key of hashed groups, its NULL sorts elsewhere than in PostgreSQL */
     bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */
     sql_reading how;
     bool defers;
+    bool is_guess;    /* only the values of the sample suggest its type */
     uint8_t outcomes; /* a bit for each sql_outcome that a reader has met */
 } sql_column;
 
@@ -134,6 +118,24 @@ typedef struct sql_key_formats {
     uint64_t low, high;
 } sql_key_formats;
 
+typedef enum sql_flaw_kind {
+    SQL_FLAW_NONE,
+    SQL_FLAW_NO_FIELDS,
+    SQL_FLAW_NO_TIME,
+    SQL_FLAW_ODD_TIME,
+    SQL_FLAW_ENCODED_KEY,
+    SQL_FLAW_ENCODED_VALUE
+} sql_flaw_kind;
+
+/* A record for which a query has no right answer; see flaws.h. */
+typedef struct sql_flaw {
+    sql_flaw_kind kind;
+    int32_t partition;
+    int64_t offset;
+} sql_flaw;
+
+enum { SQL_TOMBSTONE = 1, SQL_NO_FIELDS }; /* in SQL_MARK of latest() */
+
 typedef struct sql_table {
     cnk_sql_table about;                         /* first */
     const char *name;                            /* as the statement writes it. NULL: it is a call */
@@ -141,8 +143,11 @@ typedef struct sql_table {
     char module[8];                              /* its name in SQLite */
     uint8_t number;                              /* in the catalog */
     bool is_typed;         /* its fields have the type any. Otherwise objects are texts, and booleans are integers */
+    bool is_checked;       /* a flaw fails the statement */
+    bool skips_unreadable; /* its topic stands in readable() */
     bool is_per_partition; /* latest() of an older view has a key's row from each partition */
     bool has_moved_keys;   /* latest() has met a key in several partitions */
+    bool states_unit;      /* its time column stands in to_timestamp() or millis(), so an early time is meant */
     bool in_seconds;       /* its time column stands in to_timestamp() */
     int64_t window_end_min, window_end_max;
     bool compares_keys;
@@ -151,12 +156,11 @@ typedef struct sql_table {
     sql_pool pool;
     sql_fact *facts;
     size_t fact_count, shown_count;
-    bool lacks_fields;
-    bool has_nested_lists;                          /* in the sample, which gives no facts about nested fields */
-    struct sql_declared *declared;                  /* NULL: the statement has no types */
-    struct sql_envelope_decimal *envelope_decimals; /* see envelope.h */
-    bool fixes_star;                                /* as in a session */
-    size_t patience;                                /* pieces that are still read behind one that refutes a guess */
+    bool lacks_fields, is_starred; /* `*` has no room for some; the statement's result shows its `*` */
+    bool has_nested_lists;         /* in the sample, which gives no facts about nested fields */
+    struct sql_declared *declared; /* NULL: the statement has no types */
+    bool fixes_star;               /* as in a session */
+    size_t patience;               /* pieces that are still read behind one that refutes a guess */
     /* These belong to one run. */
     sql_column *columns;
     size_t column_count;
@@ -166,12 +170,13 @@ typedef struct sql_table {
     bool has_filters;                             /* in some scan */
     uint64_t rows;                                /* that its scans have passed */
     bool reads_value_as_text, has_encoded_values; /* see encoded.h; readers look for the second only with the first */
+    bool reads_key_as_text;
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
     bool has_odd_times;                      /* the number in some record's time column seems to have another unit */
     const char *refuter;                     /* the field that has refuted a guess */
     bool is_refuted;                         /* the budget's error says so */
-    bool nulls_unreadable, prints_numbers;   /* as in the request */
+    bool nulls_unreadable;                   /* as in the request */
     uint64_t not_json, timeless, unreadable; /* records, in the scan that met the most */
 } sql_table;
 
@@ -196,6 +201,7 @@ typedef struct sql_scan {
     sql_condition searches[SQL_CONDITIONS_MAX];
     size_t search_count;
     bool examines_skipped; /* they note its key's format, the fields that it has, and the searched fields' values */
+    bool only_looks;       /* for fields, and so its records have no flaws */
     cnk_query *query;
 } sql_scan;
 
@@ -209,11 +215,11 @@ struct cnk_sql_piece {
     sql_buffer rows; /* packed */
     sql_buffer news; /* fields that the table watches for, as sql_fields has them */
     uint64_t row_count, not_json, timeless, unreadable;
-    bool has_odd_times, has_encoded_values;
+    bool has_odd_times, has_encoded_values, has_json;
+    sql_flaw flaw; /* the first */
     sql_key_formats key_formats[2];
     uint16_t seen[SQL_COLUMNS_MAX];
-    uint8_t outcomes[SQL_COLUMNS_MAX], places[SQL_COLUMNS_MAX];
-    uint32_t shapes[SQL_COLUMNS_MAX];
+    uint8_t outcomes[SQL_COLUMNS_MAX];
 };
 
 #endif

@@ -9,7 +9,7 @@ typedef struct trace {
     unsigned traits;
     bool through_numbers; /* it also follows arithmetic, and ignores values that are no fields */
     bool watches;         /* it sets the guess, and does not test it */
-    bool doubts;          /* it asks for the warning about lists */
+    bool doubts;          /* it asks for the error about lists */
 } trace;
 
 static bool lacks_traits(const trace *it, const sql_expr *e);
@@ -52,7 +52,7 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
 
     if (it->watches) column->refuting |= (uint16_t)it->traits;
     const cnk_sql_request *r = it->tree->request;
-    column->stays_whole |= it->watches && it->through_numbers && r->for_view && !r->defines_view;
+    column->stays_whole |= it->watches && it->through_numbers && r->for_view && !table->is_checked;
     table->watches_traits |= it->watches;
     return !fact || !(fact->traits & it->traits);
 }
@@ -115,6 +115,11 @@ bool cnk_sql_has_shown(sql_tree *t, const sql_expr *e, unsigned traits) {
 void cnk_sql_doubt_lists(sql_tree *t, const sql_expr *e, unsigned traits, bool refutes) {
     (void)lacks_traits(
         &(trace){.tree = t, .traits = traits, .through_numbers = true, .watches = refutes, .doubts = true}, e);
+}
+
+bool cnk_sql_divides_whole(sql_tree *t, const sql_expr *e) {
+    const bool is_open = e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_AMOUNT || e->type == SQL_TYPE_NUMBER;
+    return t->budget->is_checked ? !is_open || cnk_sql_is_surely_whole(t, e) : !cnk_sql_has_fractions(t, e);
 }
 
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e) {

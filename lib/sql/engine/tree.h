@@ -6,6 +6,7 @@
 #define CNK_SQL_TREE_H
 
 #include "sql/engine/catalog.h"
+#include "sql/engine/differences.h"
 
 enum { SQL_HEIGHT_MAX = 200, SQL_PARAMETERS_MAX = 1000, SQL_RESULTS_MAX = 2000 };
 
@@ -55,13 +56,7 @@ typedef enum sql_expr_kind {
 typedef enum sql_nulls { SQL_NULLS_UNSAID, SQL_NULLS_FIRST, SQL_NULLS_LAST } sql_nulls;
 
 /* What a type alone does not tell. JSON that is no array is a document, which counts from 0 and sorts as jsonb. */
-typedef enum sql_sense {
-    SQL_SENSE_PLAIN,
-    SQL_SENSE_ARRAY,
-    SQL_SENSE_UUID,
-    SQL_SENSE_EXTRACTED, /* a value of ->>, which is a text in PostgreSQL */
-    SQL_SENSE_WHOLE_SUM  /* a decimal that PostgreSQL divides as a whole number, if its fields are integers there */
-} sql_sense;
+typedef enum sql_sense { SQL_SENSE_PLAIN, SQL_SENSE_ARRAY, SQL_SENSE_UUID } sql_sense;
 
 struct sql_expr {
     sql_expr_kind kind;
@@ -72,8 +67,6 @@ struct sql_expr {
     bool asks_truth;      /* INFIX: IS TRUE or IS FALSE, perhaps with NOT */
     bool is_trying;       /* CAST: TRY_CAST */
     bool is_list;         /* PARAMETER, and its VALUE: it stands in ANY() */
-    bool may_be_cut;      /* VALUE: a parameter that the port has described as a bigint */
-    bool doubts_wholes;   /* TEMPLATE: a ->> that warns of a number like 7.0 */
     bool is_rolled_up;    /* CASE: it gives a term of ROLLUP, or NULL */
     bool is_planned;      /* IN: row_in.c leaves it alone */
     bool is_descending;   /* ORDER */
@@ -103,8 +96,6 @@ struct sql_expr {
     cnk_sql_value value;
     const struct sql_function *function; /* TEMPLATE; may be NULL */
     const char *links;                   /* TEMPLATE: the operators of its chain, or NULL */
-    bool has_default_nulls;              /* ORDER: the statement does not say where NULL goes */
-    sql_expr *watched;                   /* RESULT: a call around its value, which its SELECT writes; may be NULL */
 };
 
 /* A table of WITH. */
@@ -121,7 +112,8 @@ typedef struct sql_table_call {
     const char *begin, *end; /* in the statement */
     const char *topic, *time, *keys[SQL_SESSION_KEYS_MAX];
     const char *alignment[2]; /* an offset and a zone, in any order */
-    bool is_exact, in_seconds;
+    bool is_exact, in_seconds, states_unit;
+    bool is_history, skips_unreadable; /* its topic stands in history(), or in readable() */
     size_t key_count;
     int64_t step_ms, size_ms;
     sql_table *table;
@@ -163,6 +155,7 @@ struct sql_from {
     unsigned number;     /* unique in the statement. The leaves of one FROM have rising numbers */
     sql_from *next_leaf; /* the items of a SELECT, with its groups opened */
     bool is_unnest;      /* it takes an array, and no JSON */
+    bool gives_texts;    /* as jsonb_array_elements_text does in a checked statement */
     bool is_starred;     /* a `*` of its SELECT covers it */
     sql_from *group;     /* the parentheses around it, or NULL */
     /* from join_keys.c */
@@ -230,15 +223,15 @@ typedef struct sql_tree {
     sql_exprs parameters; /* likewise */
     sql_query *queries;
     struct sql_hashed *hashed;
-    unsigned numbered;        /* items of FROM, and tables of WITH */
-    bool has_volatile;        /* it has types, and calls a volatile function */
-    bool has_patterns;        /* some WHERE or ON has a LIKE */
-    bool has_collations;      /* the statement has a COLLATE */
-    unsigned extracted_sorts; /* the sorts by ->> so far */
-    struct sql_match *match;  /* room for the typer */
-    bool says_limit;          /* the statement as it was parsed */
-    const char *spanning;     /* as cnk_sql_spans_rows */
-    bool passes_records;      /* it is the statement of a view without windows */
+    unsigned numbered;       /* items of FROM, and tables of WITH */
+    bool has_volatile;       /* it has types, and calls a volatile function */
+    bool has_patterns;       /* some WHERE or ON has a LIKE */
+    bool has_collations;     /* the statement has a COLLATE */
+    bool ignores_sample;     /* while cnk_sql_is_surely_whole runs */
+    struct sql_match *match; /* room for the typer */
+    bool says_limit;         /* the statement as it was parsed */
+    const char *spanning;    /* as cnk_sql_spans_rows */
+    bool passes_records;     /* it is the statement of a view without windows */
     cnk_sql_view view;
     struct sql_own_field *own_fields; /* of each shown result, if the request has `marks_absent` */
     struct {
@@ -265,6 +258,10 @@ sql_expr *cnk_sql_expr(sql_tree *t, sql_expr_kind kind, const char *at, const ch
 void cnk_sql_expr_add(sql_tree *t, sql_expr *parent, sql_expr *arg); /* refuses a height above SQL_HEIGHT_MAX */
 /* A node with one or two args, at the place of the first. `second` may be NULL. */
 sql_expr *cnk_sql_expr_of(sql_tree *t, sql_expr_kind kind, const char *name, sql_expr *first, sql_expr *second);
+/* Returns the operator for `value.member`. It keeps the member's type, as ->> does in a pinned statement. */
+static inline const char *cnk_sql_member_operator(const sql_tree *t) {
+    return t->budget->is_checked ? " value_arrow" : "->>";
+}
 sql_expr *cnk_sql_expr_and(sql_tree *t, sql_expr *a, sql_expr *b); /* either may be NULL */
 sql_expr *cnk_sql_expr_column(sql_tree *t, const char *at, sql_from *from, size_t number);
 sql_expr *cnk_sql_expr_result(sql_tree *t, sql_expr *value, const char *name);

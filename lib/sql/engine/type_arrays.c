@@ -1,11 +1,12 @@
 /* Gives literals, NULL and fields their meaning beside an array. A field is an array if its records have shown only lists.
- * That is a guess: a record that contradicts it lets the statement begin again, or else warn. */
+ * That is a guess: a record that contradicts it lets the statement begin again, or else fail. */
+#include "sql/engine/datum.h"
 #include "sql/engine/digits.h"
 #include "sql/engine/nested.h"
 #include "sql/engine/pg_forms.h"
 #include "sql/engine/type_differences.h"
 
-/* A view that is not strict keeps its released results, so it treats arrays as JSON, and warns. */
+/* A view that is not strict keeps its released results, so it treats arrays as JSON. */
 static bool keeps_json(const sql_tree *t) { return t->request->for_view && !t->request->is_strict; }
 
 static bool is_array(sql_tree *t, const sql_expr *e) {
@@ -54,10 +55,7 @@ static sql_expr *texts_of(sql_tree *t, const sql_expr *e) {
 
 /* The elements take the type of those of `model`. */
 static sql_expr *read_literal(const sql_typing *in, sql_expr *e, sql_expr *texts, sql_expr *model, bool is_compared) {
-    if (keeps_json(in->tree)) {
-        cnk_sql_catalog_note(in->tree->catalog, SQL_DIFFERS_VIEW_ARRAYS);
-        return e;
-    }
+    if (keeps_json(in->tree)) return e;
     if (cnk_text_is(texts->value.text, "[]")) return as_array(texts);
     return as_array(cnk_sql_call(in, e->at, is_compared ? " compared_literal" : " array_literal", texts, model));
 }
@@ -65,6 +63,11 @@ static sql_expr *read_literal(const sql_typing *in, sql_expr *e, sql_expr *texts
 sql_expr *cnk_sql_beside_array(const sql_typing *in, sql_expr *e, sql_expr *other, bool is_compared) {
     sql_expr *texts = texts_of(in->tree, e);
     return texts && is_array(in->tree, other) ? read_literal(in, e, texts, other, is_compared) : e;
+}
+
+void cnk_sql_prepare_operands(const sql_typing *in, sql_expr **left, sql_expr **right) {
+    if (cnk_sql_ok(in->tree->budget)) *right = cnk_sql_beside_array(in, *right, *left, true);
+    if (cnk_sql_ok(in->tree->budget)) *left = cnk_sql_beside_array(in, *left, *right, true);
 }
 
 /* Another branch cannot be the model, since a condition may have to spare it. */
@@ -107,8 +110,6 @@ static sql_expr *array_of_one(const sql_typing *in, sql_expr *e) {
 static void join_as_json(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < 2; i++) {
         sql_expr *e = args->at[i];
-        if (e->type == SQL_TYPE_NULL) cnk_sql_catalog_note(in->tree->catalog, SQL_DIFFERS_VIEW_ARRAYS);
-        if (e->type == SQL_TYPE_JSON || e->type == SQL_TYPE_ANY) e = cnk_sql_call(in, e->at, " null_in_view", e, NULL);
         if (e->type != SQL_TYPE_JSON && e->type != SQL_TYPE_NULL) e = cnk_sql_call(in, e->at, "json_quote", e, NULL);
         args->at[i] = e;
     }

@@ -5,7 +5,6 @@
 #include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/plan.h"
@@ -83,7 +82,6 @@ static sql_expr *type_window(const sql_typing *in, const sql_expr *w) {
         cnk_sql_exprs_add(t, &typed->order, cnk_sql_order_by(in, w->order.at[i], key));
     }
     if (key_type == SQL_TYPE_NUMBER && typed->order.count == 1 && cnk_sql_ok(t->budget)) count_in_millionths(in, typed);
-    cnk_sql_watch_window_order(t, in->select, typed);
     return typed;
 }
 
@@ -102,9 +100,8 @@ static void add_order(const sql_typing *in, sql_expr *call, const sql_expr *e) {
     for (size_t i = 0; i < count; i++) {
         sql_expr *key = cnk_sql_key(in, cnk_sql_type_expr(in, e->order.at[i]->args.at[0]), SQL_USE_ORDER);
         const sql_expr *term = cnk_sql_order_by(in, e->order.at[i], key);
-        const bool nulls_first = cnk_sql_sorts_nulls_first(term);
+        const bool nulls_first = term->nulls ? term->nulls == SQL_NULLS_FIRST : !term->is_descending;
         letters[i + 1] = (nulls_first ? "AD" : "ad")[term->is_descending];
-        if (term->has_default_nulls && nulls_first != term->is_descending) letters[i + 1]++;
         cnk_sql_expr_add(t, call, key);
     }
 }
@@ -156,7 +153,10 @@ static void add_clauses(const sql_typing *inside, sql_expr *call, const sql_expr
 
 /* ---- calls ------------------------------------------------------------------------------------------------------------ */
 
-static const char *name_in_table(const sql_expr *e) {
+static const char *name_in_table(const sql_tree *t, const sql_expr *e) {
+    if (!t->budget->is_checked && cnk_sql_is_among(cnk_text_of(e->name), "->> #>>")) /* they keep the type of JSON */
+        return e->name[0] == '-' ? " value_arrow" : " value_path";
+
     static const char *const forms[][2] = {
         {"LIKE", " like"}, {"ILIKE", " ilike"}, {"SIMILAR TO", " similar"}, {"GLOB", " glob"}, {"[]", " subscript"}};
     for (size_t i = 0; e->kind == EXPR_INFIX && i < sizeof forms / sizeof *forms; i++)
@@ -164,14 +164,13 @@ static const char *name_in_table(const sql_expr *e) {
     return e->is_new_form && cnk_sql_is_among(cnk_text_of(e->name), "substring") ? " substring" : e->name;
 }
 
-/* A field that has a fraction in any record is a decimal in all, so that 7 / 2 does not depend on how 7 is spelled. */
+/* A field is a decimal unless it is declared an integer, so that 7 / 2 does not depend on how 7 is spelled. */
 static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < args->count; i++)
         if (args->at[i]->type == SQL_TYPE_DECIMAL || args->at[i]->type == SQL_TYPE_FLOAT) return;
     for (size_t i = 0; i < args->count; i++)
-        if (cnk_sql_has_fractions(in->tree, args->at[i]) ||
+        if (!cnk_sql_divides_whole(in->tree, args->at[i]) ||
             (cnk_sql_has_column_types(in->tree) && args->at[i]->type == SQL_TYPE_TEXT)) {
-            cnk_sql_doubt_division(in->tree, args);
             i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
@@ -217,8 +216,6 @@ static sql_sense sense_of(const sql_expr *e, const sql_expr *call, const sql_exp
 
 /* A field is read as an instant. If it has no offset, AT TIME ZONE may be meant the other way. */
 static sql_expr *doubt_zone(const sql_typing *in, sql_expr *call, sql_expr *time) {
-    cnk_sql_doubt_zone(in->tree, time);
-
     const bool has_offsets = time->type != SQL_TYPE_ANY ||
                              cnk_sql_assume_without(in->tree, time, SQL_SEEN_NO_SECONDS) ||
                              cnk_sql_assume_without(in->tree, time, SQL_SEEN_NO_MILLIS);
@@ -250,7 +247,7 @@ static sql_expr *plain_extreme(const sql_typing *in, const sql_expr *e, sql_expr
 
 sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     sql_tree *t = in->tree;
-    const char *name = name_in_table(e);
+    const char *name = name_in_table(t, e);
     const int flags = cnk_sql_function_flags(cnk_text_of(name), e->args.count + e->is_within_group);
     const bool is_named = flags >= 0;
     const sql_typing inside = inside_of(in, e, is_named ? (unsigned)flags : 0);
@@ -266,10 +263,6 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     sql_expr *of_arrays = cnk_sql_array_call(&inside, name, &args);
     if (of_arrays) return of_arrays;
 
-    if (cnk_sql_is_among(cnk_text_of(name), "|| concat concat_ws format"))
-        for (size_t i = 0; i < args.count; i++) cnk_sql_doubt_spelling(t, args.at[i]);
-
-    const bool takes_whole_sums = cnk_sql_are_whole_sums(t, &args);
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (strcmp(name, "-") == 0 && args.count == 2) subtract_as_times(&inside, &args);
@@ -287,6 +280,5 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (call->function->flags & SQL_COLLECTS && (e->is_distinct || e->is_within_group))
         call->args.at[0] = cnk_sql_compared(t, call->args.at[0]);
     add_clauses(&inside, call, e);
-    call = cnk_sql_watch_result(&inside, name, call, takes_whole_sums);
     return strcmp(name, "timezone") == 0 ? doubt_zone(&inside, call, args.at[1]) : call;
 }

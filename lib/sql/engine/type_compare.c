@@ -1,8 +1,11 @@
 /* Comparisons, BETWEEN and IN. Both sides become keys of one type, which SQLite's own operators compare. */
+#include <math.h>
+
+#include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/equalities.h"
-#include "sql/engine/field_uses.h"
 #include "sql/engine/nested.h"
+#include "sql/engine/origins.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/times.h"
 #include "sql/engine/typer.h"
@@ -15,19 +18,29 @@ static sql_use use_of(const char *op) {
     return op[0] == '=' || op[0] == 'I' || strcmp(op, "<>") == 0 ? SQL_USE_EQUAL : SQL_USE_ORDER;
 }
 
+/* Only beside such a number does a long fraction have a key that SQLite orders rightly (keys.c). */
+static bool is_short_constant(const sql_expr *e) {
+    return e->kind == EXPR_VALUE && cnk_sql_is_number(&e->value) && fabs(cnk_sql_real_of(&e->value)) < 1e15;
+}
+
 static bool find(sql_tree *t, const sql_expr *left, const sql_expr *right, sql_use use, sql_comparison *ret) {
     if (!cnk_sql_tree_goes_on(t)) return false;
     if (right->type == SQL_TYPE_LITERAL && cnk_sql_is_among(right->value.text, "infinity -infinity") &&
         cnk_sql_has_times(t, left))
         return cnk_sql_refuse(t, right->at, "no time is infinite" SQL_PLACE ". Write '9999-12-31' or '0001-01-01'");
     if (!cnk_sql_comparison_find(cnk_sql_operand(left), cnk_sql_operand(right), use, ret))
-        return cnk_sql_refuse(t, left->at,
-                              "the types %s and %s cannot be compared" SQL_PLACE ". Write a CAST on one side",
-                              cnk_sql_type_name(left->type), cnk_sql_type_name(right->type));
+        return cnk_sql_refuse(t, left->at, "the types %s and %s cannot be compared" SQL_PLACE ". Write %s",
+                              cnk_sql_type_name(left->type), cnk_sql_type_name(right->type),
+                              left->type == SQL_TYPE_INTERVAL || right->type == SQL_TYPE_INTERVAL
+                                  ? "extract(epoch FROM x) for an interval's seconds, or INTERVAL '1 hour' beside it"
+                                  : "a CAST on one side");
 
     cnk_sql_equality_of_keys(t, left, right);
-    cnk_sql_use_in_comparison(t, left, ret->left.to, use, right);
-    cnk_sql_use_in_comparison(t, right, ret->right.to, use, left);
+    if (use == SQL_USE_ORDER && t->budget->is_checked && cnk_sql_is_exact_type(ret->left.to) &&
+        !is_short_constant(left) && !is_short_constant(right)) {
+        ret->function = " compare";
+        ret->left.use = ret->right.use = SQL_USE_VALUE;
+    }
     return true;
 }
 
@@ -108,8 +121,20 @@ static sql_expr *equals_a_number(const sql_typing *in, sql_expr *field, const sq
     return among;
 }
 
-/* Beside a uuid, a field or a text is read as one. */
+static bool is_declared_number(sql_tree *t, const sql_expr *e) {
+    sql_exprs origins = {0};
+    if (e->type != SQL_TYPE_MILLIS && cnk_sql_counts(e->type)) cnk_sql_origins_add(t, e, &origins);
+
+    for (size_t i = 0; i < origins.count; i++)
+        if (cnk_sql_origin_field(origins.at[i])) return true;
+    return false;
+}
+
+/* Beside a uuid, a field or a text is read as one. Beside milliseconds, a field loses its type, so that its unit is checked. */
 static sql_expr *beside(const sql_typing *in, sql_expr *e, const sql_expr *other, sql_use use) {
+    if (other->type == SQL_TYPE_MILLIS && in->tree->budget->is_checked && is_declared_number(in->tree, e))
+        return cnk_sql_retyped(in->tree, e, SQL_TYPE_ANY);
+
     const bool may_be_uuid = e->type == SQL_TYPE_LITERAL || e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_TEXT;
     if (other->sense != SQL_SENSE_UUID || e->sense == SQL_SENSE_UUID || !may_be_uuid) return e;
     return cnk_sql_read_uuid(in, e, e->type == SQL_TYPE_LITERAL ? SQL_USE_CAST : use);

@@ -2,13 +2,13 @@
 #include <stdlib.h>
 
 #include "sql/engine/decimal.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/pg_types.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
+#include "sql/engine/ways.h"
 
 /* ---- literals --------------------------------------------------------------------------------------------------------- */
 
@@ -23,9 +23,15 @@ static sql_expr *with_scale(sql_expr *number, const char *written) {
     return number;
 }
 
+static cnk_sql_value value_of_decimal(sql_tree *t, sql_decimal d) {
+    char room[SQL_NUMBER_BYTES];
+    cnk_sql_value v = cnk_sql_decimal_value(d, room);
+    if (v.type == CNK_SQL_BLOB) v.text.p = cnk_sql_tree_text(t, v.text);
+    return v;
+}
+
 static sql_expr *type_number(const sql_typing *in, const sql_expr *e) {
     sql_tree *t = in->tree;
-    bool is_rounded = false;
     const cnk_text whole = cnk_text_of(e->name);
     const bool is_negative = e->name[0] == '-';
     cnk_sql_value v = cnk_sql_integer(0);
@@ -36,15 +42,14 @@ static sql_expr *type_number(const sql_typing *in, const sql_expr *e) {
     if (is_negative && v.type == CNK_SQL_REAL) v.real = -v.real;
     if (is_negative && v.type == CNK_SQL_BLOB)
         v.text = cnk_text_of(cnk_sql_tree_print(t, "-%.*s", (int)v.text.len, v.text.p));
-    sql_expr *number = cnk_sql_constant(t, e->at, type, v);
-    if (!in->wants_float && cnk_sql_number_read(whole, &v, &is_rounded) && is_rounded)
-        number = cnk_sql_with_warning(
-            in, number,
-            cnk_sql_tree_print(t,
-                               "The number %.60s has more than the 15 digits that are exact here, and was rounded. "
-                               "Write CAST(x AS DOUBLE PRECISION) if that is meant.",
-                               e->name));
-    return with_scale(number, e->name);
+
+    sql_decimal d;
+    if (t->budget->is_checked && v.type == CNK_SQL_REAL && cnk_sql_is_too_long(whole) && !in->wants_float) {
+        if (!cnk_sql_decimal_read(whole, &d))
+            return cnk_sql_refuse_typed(t, e->at, "a number has more than 38 digits. Cast it to float8 to round it");
+        v = value_of_decimal(t, d);
+    }
+    return with_scale(cnk_sql_constant(t, e->at, type, v), e->name);
 }
 
 static sql_expr *type_bytes(sql_tree *t, const sql_expr *e) {
@@ -63,9 +68,6 @@ static sql_expr *parameter_of_session(sql_tree *t, const sql_expr *e, const cnk_
     sql_expr *value = cnk_sql_constant(t, e->at, cnk_sql_declared_parameter(t, v), *v);
     if (oids && oids[place] == SQL_OID_UUID) return cnk_sql_read_uuid(&(sql_typing){.tree = t}, value, SQL_USE_CAST);
 
-    const bool *is_implied = t->request->session->is_type_implied;
-    value->may_be_cut =
-        oids && is_implied && is_implied[place] && oids[place] == cnk_sql_pg_type_for(SQL_TYPE_INTEGER)->oid;
     if (value->type != SQL_TYPE_NULL || !oids) return value;
     value->number = 1 + place;
     value->is_list = e->is_list;
@@ -80,6 +82,10 @@ static sql_expr *type_parameter(sql_tree *t, const sql_expr *e) {
                                      [CNK_SQL_BLOB] = SQL_TYPE_BYTES};
     const cnk_sql_value *v = cnk_sql_parameter_value(t, e);
     if (v && t->request->session) return parameter_of_session(t, e, v);
+
+    sql_decimal d; /* a double that a program has written to a record must equal that record's digits */
+    if (v && t->budget->is_checked && cnk_sql_is_inexact(v) && cnk_sql_decimal_of(v, &d))
+        return cnk_sql_constant(t, e->at, SQL_TYPE_DECIMAL, value_of_decimal(t, d));
     return cnk_sql_constant(t, e->at, v ? types[v->type] : SQL_TYPE_NULL, v ? *v : (cnk_sql_value){0});
 }
 
@@ -126,7 +132,15 @@ static sql_expr *pick_extreme(const sql_typing *owner) {
     return pick;
 }
 
-/* In a session or a strict statement, a field has the type that the catalog tells. */
+static void mark_guess(sql_table *table, const sql_expr *read) {
+    const sql_expr *way = cnk_sql_expr_is(read, EXPR_CALL, SQL_CHECK_FUNCTION) ? read->args.at[0] : read;
+    if (way->kind != EXPR_COLUMN) return;
+
+    sql_column *column = &table->columns[way->number];
+    column->is_guess = column->source && !cnk_sql_known_type(cnk_sql_declared_field(table, column->path));
+}
+
+/* A field has the type that the catalog tells. */
 static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     if (cnk_sql_ok(in->tree->budget) && cnk_sql_is_base64(column->from->table, column->number))
         return cnk_sql_call(
@@ -136,7 +150,14 @@ static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     if (table && cnk_sql_is_declared_uuid(table, column->number)) return cnk_sql_read_uuid(in, column, SQL_USE_CAST);
     sql_type type = table ? cnk_sql_declared_type(table, column->number) : SQL_TYPE_NULL;
     if (table && !type && !in->ignores_sample) type = cnk_sql_suggested_type(table, column->number);
-    return type == SQL_TYPE_NULL ? column : cnk_sql_read_as(in, column, type);
+    if (type == SQL_TYPE_NULL) return column;
+
+    sql_expr *read = cnk_sql_read_as(in, column, type);
+    if (!in->tree->budget->is_checked || !cnk_sql_ok(in->tree->budget)) return read;
+
+    read->is_bigint = type == SQL_TYPE_INTEGER;
+    mark_guess(column->from->table, read);
+    return read;
 }
 
 static sql_expr *value_of_column(const sql_typing *in, const sql_expr *e) {
@@ -145,7 +166,9 @@ static sql_expr *value_of_column(const sql_typing *in, const sql_expr *e) {
     if (e->from->table) return read_declared(in, column);
     if (e->from->kind != FROM_FUNCTION || column->type != SQL_TYPE_ANY || e->number == SQL_EACH_KEY) return column;
     column->type = SQL_TYPE_TEXT;
-    return cnk_sql_call(in, e->at, " item", column, cnk_sql_typed_column(t, e->at, e->from, SQL_EACH_TYPE));
+
+    sql_expr *item = cnk_sql_call(in, e->at, " item", column, cnk_sql_typed_column(t, e->at, e->from, SQL_EACH_TYPE));
+    return e->from->gives_texts ? cnk_sql_read_as(in, item, SQL_TYPE_TEXT) : item;
 }
 
 /* A column outside GROUP BY must have one value in its group. */
@@ -203,7 +226,7 @@ sql_expr *cnk_sql_type_condition(const sql_typing *in, const sql_expr *e) {
 
 static sql_expr *type_comparison(const sql_typing *in, const sql_expr *e) {
     sql_expr *left = cnk_sql_type_row(in, e->args.at[0]), *right = cnk_sql_type_row(in, e->args.at[1]);
-    cnk_sql_prepare_operands(in, e->name, &left, &right);
+    cnk_sql_prepare_operands(in, &left, &right);
     return cnk_sql_type_comparison(
         in, e->name, e->asks_truth && left->kind != EXPR_ROW ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left,
         right);
@@ -214,10 +237,7 @@ static sql_expr *type_between_or_in(const sql_typing *in, const sql_expr *e) {
     sql_exprs others = {0};
     for (size_t i = 1; i < e->args.count; i++)
         cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
-    for (size_t i = 0; i < others.count; i++) {
-        const char *bound = i ? "<=" : ">=";
-        cnk_sql_prepare_operands(in, e->kind == EXPR_BETWEEN ? bound : "=", &left, &others.at[i]);
-    }
+    for (size_t i = 0; i < others.count; i++) cnk_sql_prepare_operands(in, &left, &others.at[i]);
     if (e->kind == EXPR_BETWEEN) return cnk_sql_type_between(in, left, &others);
     if (!e->query) return cnk_sql_type_in_list(in, left, &others);
     cnk_sql_type_query(in->tree, in, e->query);
@@ -232,7 +252,8 @@ static sql_expr *type_operator(const sql_typing *in, const sql_expr *e) {
     if (cnk_sql_is_among(op, "and or")) return type_junction(in, e);
     if (cnk_sql_is_among(op, "= <> < <= > >= is") || cnk_text_is(op, "IS NOT")) return type_comparison(in, e);
     if (!cnk_text_is(op, "MATCH")) return cnk_sql_type_call(in, e);
-    sql_expr *text = cnk_sql_read_as(in, cnk_sql_type_expr(in, e->args.at[0]), SQL_TYPE_TEXT);
+    sql_expr *text =
+        cnk_sql_read_as(in, cnk_sql_unguessed(in->tree, cnk_sql_type_expr(in, e->args.at[0])), SQL_TYPE_TEXT);
     return cnk_sql_typed(in->tree, SQL_TYPE_BOOLEAN, EXPR_INFIX, "MATCH", text,
                          cnk_sql_read_as(in, cnk_sql_type_expr(in, e->args.at[1]), SQL_TYPE_TEXT));
 }
@@ -247,7 +268,7 @@ static void type_whens(const sql_typing *in, const sql_expr *e, sql_exprs *to) {
     for (size_t i = has_operand; i + 1 < e->args.count; i += 2)
         cnk_sql_exprs_add(in->tree, operand ? &whens : to,
                           (operand ? cnk_sql_type_row : cnk_sql_type_condition)(in, e->args.at[i]));
-    for (size_t i = 0; i < whens.count; i++) cnk_sql_prepare_operands(in, "=", &operand, &whens.at[i]);
+    for (size_t i = 0; i < whens.count; i++) cnk_sql_prepare_operands(in, &operand, &whens.at[i]);
     if (!operand || cnk_sql_comparison_keys(in, SQL_USE_EQUAL, operand, &whens, to)) return;
     for (size_t i = 0; i < whens.count; i++)
         cnk_sql_exprs_add(in->tree, to, cnk_sql_type_comparison(in, "=", operand, whens.at[i]));
@@ -311,7 +332,6 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     inside.wants_float = e->args.at[0]->kind == EXPR_NUMBER &&
                          !cnk_sql_cast_find(SQL_TYPE_DECIMAL, name, NULL, 0, &how) && how.to == SQL_TYPE_FLOAT;
     sql_expr *value = cnk_sql_type_expr(&inside, e->args.at[0]);
-    value->may_be_cut = false;
     int64_t numbers[3] = {-1000, -1000, -1000};
     size_t count = 0;
     for (; count < 3 && count + 1 < e->args.count; count++)
@@ -323,13 +343,8 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     if (why) return cnk_sql_refuse_typed(in->tree, e->at, why);
     if (e->is_trying) how.use = SQL_USE_TRY;
     how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
-    if (how.to == SQL_TYPE_TEXT) cnk_sql_doubt_spelling(in->tree, value);
     if (how.to == SQL_TYPE_TEXT) value = cnk_sql_watch_spelling(in, value);
     sql_expr *cast = read_as_named(in, value, how, name, is_released);
-    if (is_char)
-        cast =
-            cnk_sql_call(in, e->at, " char", cast,
-                         cnk_sql_constant(in->tree, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(count ? numbers[0] : 1)));
     if (how.to == SQL_TYPE_INTEGER) {
         cast = cnk_sql_retyped(in->tree, cast, SQL_TYPE_INTEGER);
         cast->is_bigint = cnk_sql_is_among(cnk_text_of(e->name), "bigint int8 int64 long");

@@ -1,6 +1,5 @@
 /* Finds the row of calls.h for typed arguments, and builds its call. */
 #include "sql/engine/declared.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/typer.h"
 
@@ -71,7 +70,7 @@ static void note_width(sql_tree *t, sql_expr *call, const char *name, const sql_
     for (size_t i = 0; takes_bits && i < widening.count; i++)
         call->is_bigint |= t->dialect == CNK_SQL_POSTGRES && is_open(args->at[i]->type);
     if (cnk_text_is(word, "nullif") && args->at[0]->type == SQL_TYPE_INTEGER && is_open(call->type) &&
-        !cnk_sql_has_fractions(t, args->at[1]))
+        cnk_sql_divides_whole(t, args->at[1]))
         call->type = SQL_TYPE_INTEGER;
     if (strcmp(name, "sum") != 0 || call->is_bigint) return;
     const sql_type type = call->args.at[0]->type;
@@ -79,20 +78,33 @@ static void note_width(sql_tree *t, sql_expr *call, const char *name, const sql_
         call->type = SQL_TYPE_NUMBER;
 }
 
+/* PostgreSQL spells a time only to join texts. Other functions on texts, such as LIKE, see a guessed one as it is stored. */
+static sql_expr *read_argument(const sql_typing *in, const char *name, sql_expr *e, sql_reading how) {
+    if (how.to == SQL_TYPE_TEXT && cnk_sql_is_instant(e->type) &&
+        !cnk_sql_is_among(cnk_text_of(name), "|| concat concat_ws")) {
+        e = cnk_sql_unguessed(in->tree, e);
+        how.from = (uint8_t)e->type;
+    }
+    return cnk_sql_read_by(in, e, how);
+}
+
 sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name, const sql_exprs *args,
                           bool has_over) {
     sql_tree *t = in->tree;
-    const sql_match *m = find(t, at, name, args);
+    sql_match *m = find(t, at, name, args);
     sql_expr *call = cnk_sql_expr(t, EXPR_TEMPLATE, at,
                                   m ? cnk_sql_tree_text(t, cnk_text_of(has_over ? m->window_text : m->text)) : "");
     if (!m) return call;
-    cnk_sql_doubt_call(t, name, args, m->arguments);
 
     const bool are_alike =
         args->count == 2 && cnk_sql_is_among(cnk_text_of(name), "+ - * / % mod coalesce nullif least greatest");
     for (size_t i = 0; are_alike && i < 2; i++) cnk_sql_parameter_use(t, args->at[i], m->arguments[i].to, args->at[!i]);
+
+    t->match = NULL; /* reading an argument may need a call too */
     for (size_t i = 0; i < args->count; i++)
-        cnk_sql_expr_add(t, call, cnk_sql_read_by(in, args->at[i], m->arguments[i]));
+        cnk_sql_expr_add(t, call, read_argument(in, name, args->at[i], m->arguments[i]));
+    t->match = m;
+
     if (!cnk_sql_ok(t->budget)) return call;
     call->type = m->result;
     call->function = m->function;

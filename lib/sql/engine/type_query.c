@@ -2,7 +2,6 @@
 #include "sql/engine/binder.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
@@ -175,9 +174,6 @@ void cnk_sql_type_query(sql_tree *t, const sql_typing *outer, sql_query *q) {
 
 bool cnk_sql_type_tree(sql_tree *t) {
     cnk_sql_type_query(t, NULL, t->query);
-    cnk_sql_doubt_results(t);
     cnk_sql_digits_for_results(t);
-    for (sql_query *q = t->queries; q; q = q->next)
-        if (q->is_typed) cnk_sql_watch_query_order(t, q);
     return cnk_sql_ok(t->budget);
 }

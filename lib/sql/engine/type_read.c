@@ -5,13 +5,9 @@
  *     anything else    in SQLite, by a call */
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
-#include "sql/engine/doubts.h"
 #include "sql/engine/equalities.h"
-#include "sql/engine/field_uses.h"
-#include "sql/engine/origins.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/runtime.h"
-#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 #include "sql/engine/ways.h"
 
@@ -99,7 +95,11 @@ static sql_expr *read_constant(sql_tree *t, const sql_expr *e, sql_reading how) 
     const sql_outcome outcome = cnk_sql_read(t->budget, how, &value, &room);
     if (outcome == SQL_READ && value.type >= CNK_SQL_TEXT) value.text.p = cnk_sql_tree_text(t, value.text);
     cnk_sql_buffer_free(t->budget, &room);
-    if (outcome != SQL_UNREADABLE) return outcome == SQL_READ ? cnk_sql_constant(t, e->at, how.to, value) : NULL;
+
+    const bool is_misspelled = outcome == SQL_UNEQUAL && e->type == SQL_TYPE_LITERAL && t->budget->is_checked;
+    if (outcome != SQL_UNREADABLE && !is_misspelled)
+        return outcome == SQL_READ ? cnk_sql_constant(t, e->at, how.to, value) : NULL;
+
     cnk_sql_reading_explain(how, &e->value, why);
     return cnk_sql_refuse_typed(t, e->at, why);
 }
@@ -116,10 +116,21 @@ static sql_expr *way_at(sql_tree *t, const sql_expr *plain, size_t column, sql_r
     return way;
 }
 
+static const sql_reading as_recorded = {.from = SQL_TYPE_NULL, .to = SQL_TYPE_ANY};
+
+static sql_expr *source_of_guess(sql_tree *t, const sql_expr *way) {
+    const sql_column *column = &way->from->table->columns[way->number];
+    return column->is_guess ? way_at(t, way, column->source, as_recorded) : NULL;
+}
+
 /* Returns the column in which the reader gives this reading of a column, or NULL. Subqueries pass it on. */
 static sql_expr *way_of(sql_tree *t, const sql_expr *e, sql_reading how, bool defers) {
+    const bool wants_source = how.from == as_recorded.from;
+    if (wants_source && cnk_sql_expr_is(e, EXPR_CALL, SQL_CHECK_FUNCTION)) e = e->args.at[0];
+    if (e->kind != EXPR_COLUMN || (e->type != how.from && !wants_source) || !cnk_sql_tree_goes_on(t)) return NULL;
+
     sql_from *f = e->from;
-    if (e->kind != EXPR_COLUMN || e->type != how.from || !cnk_sql_tree_goes_on(t)) return NULL;
+    if (f->table && wants_source) return source_of_guess(t, e);
     if (f->table) {
         const int column = cnk_sql_way_add(t->budget, f->table, e->number, how, defers);
         return column < 0 ? NULL : way_at(t, e, (size_t)column, how);
@@ -136,6 +147,12 @@ static sql_expr *way_of(sql_tree *t, const sql_expr *e, sql_reading how, bool de
         cnk_sql_exprs_add(t, results, result);
     }
     return way_at(t, e, place, how);
+}
+
+sql_expr *cnk_sql_unguessed(sql_tree *t, sql_expr *e) {
+    const bool may_be_guess = t->budget->is_checked && (e->type == SQL_TYPE_TEXT || cnk_sql_is_instant(e->type));
+    sql_expr *source = may_be_guess ? way_of(t, e, as_recorded, false) : NULL;
+    return source ? source : e;
 }
 
 /* An unreadable value fails when SQLite takes it from the table. But SQLite may take it early, to sort rows or to store a subquery.
@@ -187,16 +204,13 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
         how.has_scale = true;
         how.scale = e->scale;
     }
+    how.is_exact = t->budget->is_checked;
     how.cuts |= how.to == SQL_TYPE_TEXT && how.use == SQL_USE_VALUE && !how.is_brief && t->dialect == CNK_SQL_RELEASED;
     if (!cnk_sql_reading_changes(how)) return e->type == how.to ? e : cnk_sql_retyped(t, e, how.to);
     if (e->kind == EXPR_VALUE && (read = read_constant(t, e, how)) != NULL) return read;
 
     const bool spells =
         (how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_BYTES) && how.use < SQL_USE_EQUAL && !how.is_uuid;
-    if (spells || (how.to == SQL_TYPE_ANY && how.use == SQL_USE_VALUE)) cnk_sql_doubt_zone(t, e);
-    if (spells) cnk_sql_doubt_scale(t, e);
-    if (spells && e->type == SQL_TYPE_ANY) cnk_sql_origins_use(t, e, SQL_USED_AS_TEXT);
-    if (spells && !cnk_sql_keeps_digits(t)) e = cnk_sql_digits_for_text(in, e);
     how.keeps_digits = (spells || (how.to == SQL_TYPE_JSON && how.use < SQL_USE_EQUAL)) && cnk_sql_keeps_digits(t);
 
     if (e->kind == EXPR_COLUMN) read = read_column(in, e, how);
@@ -207,7 +221,6 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
 
 sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type) {
     if (e->type == type) return e;
-    if (type == SQL_TYPE_TEXT) cnk_sql_doubt_rewriting(in->tree, e, false);
     if (cnk_sql_type_distance(cnk_sql_operand(e), type) < 0 && type != SQL_TYPE_AMOUNT &&
         !(type == SQL_TYPE_MILLIS && cnk_sql_counts(e->type)))
         return cnk_sql_refuse_typed(in->tree, e->at,
@@ -236,9 +249,8 @@ static bool has_one_form(sql_tree *t, const sql_expr *e) {
 
 /* Most fields have only numbers, only plain texts, or one form of booleans or times. */
 bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use) {
-    cnk_sql_use_in_comparison(t, e, e->type, use, NULL);
     if (use == SQL_USE_EQUAL)
-        return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, SQL_KEYED) ||
+        return (cnk_sql_is_exact_type(e->type) && !t->budget->is_checked) || cnk_sql_assume_without(t, e, SQL_KEYED) ||
                has_one_form(t, e);
     return cnk_sql_assume_without(t, e, SQL_NOT_NUMBER) ||
            cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT | SQL_SEEN_NUMERAL) || has_one_form(t, e);
@@ -248,14 +260,15 @@ static sql_expr *key_of(const sql_typing *in, sql_expr *e, sql_use use) {
     const sql_reading how = cnk_sql_key_of(e->type, use);
     if (e->kind == EXPR_VALUE || !cnk_sql_reading_changes(how) || cnk_sql_is_key(in->tree, e, use)) return e;
     if (use == SQL_USE_ORDER && cnk_sql_is_document(e)) return cnk_sql_call(in, e->at, " rank", e, NULL);
-    if (use == SQL_USE_ORDER) cnk_sql_watch_extracted(in, &(sql_exprs){&e, 1});
+    if (use == SQL_USE_ORDER && cnk_sql_is_exact_type(e->type) && in->tree->budget->is_checked)
+        return read_in_sqlite(in->tree, e, cnk_sql_key_of(SQL_TYPE_ANY, use)); /* see keys.c */
+
     /* Only the call sees all values that are sorted, and notices mixed types. */
     return use == SQL_USE_ORDER ? read_in_sqlite(in->tree, e, how) : cnk_sql_read_by(in, e, how);
 }
 
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
     sql_expr *key = key_of(in, e, use);
-    if (e->type == SQL_TYPE_TEXT) cnk_sql_use_in_comparison(in->tree, e, e->type, use, NULL);
     if (use == SQL_USE_EQUAL) cnk_sql_equality_among(in->tree, key);
     return key;
 }
@@ -263,7 +276,6 @@ sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
 sql_expr *cnk_sql_compared(sql_tree *t, sql_expr *e) {
     if (e->type != SQL_TYPE_ANY) return e;
 
-    cnk_sql_use_in_comparison(t, e, e->type, SQL_USE_EQUAL, NULL);
     const bool is_field = e->kind == EXPR_COLUMN && e->from->table && !e->from->table->columns[e->number].source;
     if (!is_field) e = read_in_sqlite(t, e, cnk_sql_key_of(e->type, SQL_USE_VALUE));
     cnk_sql_equality_among(t, e);
@@ -272,7 +284,6 @@ sql_expr *cnk_sql_compared(sql_tree *t, sql_expr *e) {
 
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key) {
     sql_expr *typed = cnk_sql_expr_of(in->tree, EXPR_ORDER, "", key, NULL);
-    typed->has_default_nulls = !term->nulls;
     typed->is_descending = term->is_descending;
     typed->nulls = !term->nulls && in->tree->dialect == CNK_SQL_POSTGRES ? SQL_NULLS_LAST : term->nulls;
     if (!term->nulls && in->tree->request->is_strict)

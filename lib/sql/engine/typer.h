@@ -60,12 +60,14 @@ sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name
 sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how);
 sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type);
 sql_expr *cnk_sql_read_uuid(const sql_typing *in, sql_expr *e, sql_use use);
+/* Returns a field as its record has it, if `e` reads it as a guessed type. Otherwise returns `e`. */
+sql_expr *cnk_sql_unguessed(sql_tree *t, sql_expr *e);
 /* Returns the same value, and the answer has the warning if there is such a value. */
 sql_expr *cnk_sql_with_warning(const sql_typing *in, sql_expr *e, const char *text);
 sql_sense cnk_sql_sense_among(const sql_exprs *values, sql_type type); /* of those that have the type */
 bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use);      /* its values compare rightly with each other */
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */
-/* Returns the same value, for a call that compares its values itself. The statement warns if they are mixed. */
+/* Returns the same value, for a call that compares its values itself. The statement fails if they are mixed. */
 sql_expr *cnk_sql_compared(sql_tree *t, sql_expr *e);
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key); /* in the term's direction */
 sql_type cnk_sql_common_type(const sql_exprs *branches);
@@ -85,6 +87,8 @@ bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e);
 bool cnk_sql_has_times(sql_tree *t, const sql_expr *e);
 /* Returns whether a field that the number comes from has a fraction. If not, a record that has one refutes the guess. */
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e);
+/* Returns whether a number from fields divides as an integer. In a pinned view, the records so far decide that. */
+bool cnk_sql_divides_whole(sql_tree *t, const sql_expr *e);
 
 /* ---- typed nodes ------------------------------------------------------------------------------------------------------ */
 

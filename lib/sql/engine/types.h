@@ -3,7 +3,7 @@
  *     type          value
  *     boolean       the integer 0 or 1
  *     integer       an integer
- *     number        an integer, a real, or a blob with the digits of an integer beyond 64 bits
+ *     number        an integer, a real, or a blob with the digits of a number that neither holds; see decimal.h
  *     decimal       the same. Only division differs: it drops the remainder of two whole numbers, and not of decimals
  *     float         a real, or an integer that stands for one
  *     text          a text, or a blob if the bytes are not UTF-8
@@ -16,9 +16,9 @@
  *     time          an integer: microseconds since midnight
  *     interval      a tagged blob
  *     any           an integer, a real, a text, a tagged blob, or a blob with JSON: an object, a list, true, false, or
- *                   the digits of an integer beyond 64 bits
+ *                   the digits of such a number
  *
- * On its way out of the statement, a fraction may be a blob with its digits too; see digits.h.
+ * On its way out of the statement, any fraction may be a blob with its digits; see digits.h.
  * A tagged blob begins with a byte below 9, so it is never JSON. datum.h has its layout. */
 #ifndef CNK_SQL_TYPES_H
 #define CNK_SQL_TYPES_H
@@ -63,6 +63,7 @@ typedef struct sql_reading {
     bool cuts; /* as in SQLite: a cast to an integer drops the fraction, and a boolean that becomes text is 1 or 0 */
     bool doubts_times; /* the literal beside it may mean a time, in a spelling that is not read */
     bool is_uuid;      /* the text must be a uuid, and gets its usual spelling */
+    bool is_exact;     /* of a checked statement: a fraction of more than 15 digits becomes a blob, and no real */
     bool keeps_digits; /* only in a way: a fraction is read as a blob with the digits of its record */
     bool has_scale;
     int16_t scale;   /* digits behind the point: of DECIMAL(p, s) or TIMESTAMP(s), or of a decimal that becomes text */
@@ -78,6 +79,9 @@ typedef struct sql_operand {
 static inline bool cnk_sql_counts(sql_type type) {
     return (type >= SQL_TYPE_BOOLEAN && type <= SQL_TYPE_FLOAT) || type == SQL_TYPE_MILLIS;
 }
+
+/* Returns whether the type's values may have up to 38 digits. */
+static inline bool cnk_sql_is_exact_type(sql_type type) { return type == SQL_TYPE_NUMBER || type == SQL_TYPE_DECIMAL; }
 
 /* Returns whether the type's values are microseconds since 1970. */
 static inline bool cnk_sql_is_instant(sql_type type) { return type >= SQL_TYPE_DATE && type <= SQL_TYPE_TIMESTAMPTZ; }

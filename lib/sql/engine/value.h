@@ -12,7 +12,7 @@
 #include "platform/base/port.h"
 #include "sql/engine/budget.h"
 
-enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 648, SQL_DOUBLE_DIGITS = 17 };
+enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 648, SQL_DOUBLE_DIGITS = 15 };
 #define SQL_TIME_MAX (INT64_C(1) << 53) /* ms, before and after 1970 */
 
 /* A row is an array with a value for each column of its table. This selects some of them. */
@@ -68,19 +68,16 @@ static inline bool cnk_sql_may_be_span(cnk_text text) {
     return text.p[1] == ':' && text.p[0] <= '9';
 }
 
-/* Returns whether a text begins like a duration that is no time of day: 3 days, 100:00:00 or -01:00:00. */
-static inline bool cnk_sql_may_be_duration(cnk_text text) {
-    size_t i = 1;
-    if (text.len < 5 || text.p[0] > '9' || (text.p[0] < '0' && text.p[0] != '-')) return false;
+/* Returns whether the value is a blob with the digits of a number that has a point or an exponent. */
+static inline bool cnk_sql_is_long_fraction(const cnk_sql_value *v) {
+    if (v->type != CNK_SQL_BLOB || v->text.len == 0 || v->text.p[0] < '-' || v->text.p[0] > '9') return false;
 
-    while (i + 4 < text.len && text.p[i] >= '0' && text.p[i] <= '9') i++;
-    if (text.p[i] == ':') return i > 2 && text.p[i + 3] == ':';
-    for (const char *unit = "secminhoudayweemonyea"; text.p[i] == ' ' && *unit; unit += 3)
-        if (memcmp(text.p + i + 1, unit, 3) == 0) return true;
+    for (size_t i = 1; i < v->text.len; i++)
+        if (v->text.p[i] == '.' || (v->text.p[i] | 32) == 'e') return true;
     return false;
 }
 
-/* Returns whether a number has more digits than any double needs. Zeros at either end do not count. */
+/* Returns whether a number has more digits than every double keeps. Zeros at either end do not count. */
 bool cnk_sql_is_too_long(cnk_text number);
 /* Returns whether a text is a fraction of JSON, without an exponent, that a double may spell otherwise. */
 bool cnk_sql_has_own_digits(cnk_text text);

@@ -105,7 +105,9 @@ static bool joins_tie(sql_tree *t, const sql_from *first, const sql_from *leaf) 
     return false;
 }
 
-static void warn(sql_tree *t, const char *sentence) {
+/* A pinned view keeps running. */
+static void object(sql_tree *t, const char *sentence) {
+    if (t->request->defines_view) cnk_sql_refuse(t, NULL, "%s", sentence);
     if (!t->view.warning) t->view.warning = sentence;
 }
 
@@ -118,8 +120,8 @@ static void check_expr(sql_tree *t, const sql_expr *e, bool spans) {
     for (size_t n = 0; (child = cnk_sql_expr_child(e, n)) != NULL; n++) check_expr(t, child, spans);
     if (e->query) check_query(t, e->query, true);
     if (spans && e->over && !has_mark(t, &e->over->args))
-        warn(t, BY_WINDOW "OVER begins anew in each. If you mean that, add window_start to PARTITION BY. Otherwise "
-                          "write OVER in a query of the view.");
+        object(t, BY_WINDOW "OVER begins anew in each. If you mean that, add window_start to PARTITION BY. Otherwise "
+                            "write OVER in a query of the view.");
 }
 
 static void check_groups(sql_tree *t, const sql_query *q, const sql_select *s) {
@@ -128,11 +130,12 @@ static void check_groups(sql_tree *t, const sql_query *q, const sql_select *s) {
     for (const sql_select *arm = q->first->next; arm; arm = arm->next)
         is_distinct |= strcmp(arm->combiner, "UNION ALL") != 0;
     if (is_grouped && !has_mark(t, &s->groups))
-        warn(t, BY_WINDOW "aggregates begin anew in each. If you mean that, add window_start to GROUP BY. For totals, "
-                          "sum the view's rows in a query.");
+        object(t,
+               BY_WINDOW "aggregates begin anew in each. If you mean that, add window_start to GROUP BY. For totals, "
+                         "sum the view's rows in a query.");
     if ((is_distinct && !has_mark(t, &s->results)) || (s->distinct_on.count && !has_mark(t, &s->distinct_on)))
-        warn(t, BY_WINDOW "DISTINCT, UNION and the like compare only rows of one window. If you mean that, add "
-                          "window_start to their columns.");
+        object(t, BY_WINDOW "DISTINCT, UNION and the like compare only rows of one window. If you mean that, add "
+                            "window_start to their columns.");
 }
 
 static void check_select(sql_tree *t, const sql_query *q, const sql_select *s, bool is_in_expression) {
@@ -144,13 +147,16 @@ static void check_select(sql_tree *t, const sql_query *q, const sql_select *s, b
         loose += !ties(t, s->where, f) && !joins_tie(t, s->from, f);
     }
     if (loose > 0 && followed + is_in_expression > 1)
-        warn(t, t->passes_records
-                    ? "The view reads its topic twice, but sees only records that arrive together, so it may miss "
-                      "matches. Use latest() or tumble() for the second reading."
-                    : BY_WINDOW "a join or a subquery finds no records of other windows. If you mean that, add "
-                                "a.window_start = b.window_start. Otherwise join the view's rows in a query.");
+        object(t, t->passes_records
+                      ? "The view reads its topic twice, but sees only records that arrive together, so it may miss "
+                        "matches. Use latest() or tumble() for the second reading."
+                      : BY_WINDOW "a join or a subquery finds no records of other windows. If you mean that, add "
+                                  "a.window_start = b.window_start. Otherwise join the view's rows in a query.");
     const bool spans = followed > 0 && !is_in_expression && !t->passes_records;
     if (spans && cnk_sql_ok(t->budget)) check_groups(t, q, s);
+    if (spans && (q->limit || q->offset) && t->request->defines_view)
+        object(t, BY_WINDOW "LIMIT and OFFSET begin anew in each. If you mean that, write QUALIFY row_number() OVER "
+                            "(PARTITION BY window_start ORDER BY x) <= n.");
     for (const sql_from *f = s->from; f; f = f->next) check_expr(t, f->on, spans);
     for (size_t i = 0; i < s->results.count; i++) check_expr(t, s->results.at[i], spans);
     for (size_t i = 0; i < q->order.count; i++) check_expr(t, q->order.at[i], spans);
@@ -168,14 +174,16 @@ void cnk_sql_view_check_runs(sql_tree *t) {
     size_t followed = 0;
     for (size_t i = 0; i < t->catalog->count; i++) followed += is_followed(t, t->catalog->tables[i]);
     if (t->passes_records && (followed != 1 || t->spanning)) return; /* the view refuses these itself */
-    check_query(t, t->query, false);
-    if (is_driven(t, t->query) || !cnk_sql_ok(t->budget)) return;
-    if (!t->passes_records)
-        warn(t, BY_WINDOW "a row that comes from no record of a window is written again for each. To avoid that, "
-                          "begin each FROM with the windowed table, and use JOIN or LEFT JOIN.");
-    else if (t->request->defines_view)
+
+    const bool has_records = is_driven(t, t->query);
+    if (!has_records && t->passes_records && t->request->defines_view)
         cnk_sql_refuse(t, NULL,
                        "each row of this view must come from a record of the topic that it follows, or it would be "
                        "written again and again. Begin each FROM with that topic, and use JOIN or LEFT JOIN. Any other "
                        "query needs a window");
+
+    check_query(t, t->query, false);
+    if (!has_records && !t->passes_records && cnk_sql_ok(t->budget))
+        object(t, BY_WINDOW "a row that comes from no record of a window is written again for each. To avoid that, "
+                            "begin each FROM with the windowed table, and use JOIN or LEFT JOIN.");
 }

@@ -215,13 +215,6 @@ static int on_next(sqlite3_vtab_cursor *base) {
     return cnk_sql_ok(c->loop->budget) ? SQLITE_OK : SQLITE_ERROR;
 }
 
-/* SQLite may stop before it reaches the group of NULL; see type_sorts.c. */
-static void warn_of_null_groups(sql_catalog *c, const sql_loop *l) {
-    for (size_t i = 0; l->groups && i < l->grouping.keys.count; i++)
-        if (l->table->columns[l->grouping.keys.at[i]].doubts_null && cnk_sql_groups_have_null(l->groups, i))
-            cnk_sql_catalog_note(c, SQL_DIFFERS_NULL_ORDER);
-}
-
 static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, int argc, sqlite3_value **argv) {
     (void)text;
     cursor *c = (cursor *)base;
@@ -231,7 +224,6 @@ static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, in
     c->loop = loop_at(((vtab *)base->pVtab)->all, (size_t)number);
     c->loop->budget->rows.lookups++;
     c->has_row = cnk_sql_loop_begin(c->loop, argc ? values : NULL);
-    warn_of_null_groups(((vtab *)base->pVtab)->all->catalog, c->loop);
 
     const int rc = on_next(base);
     c->loop->budget->rows.given -= c->has_row;

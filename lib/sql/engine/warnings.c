@@ -5,12 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "platform/base/edit_distance.h"
-#include "sql/engine/declared.h"
-#include "sql/engine/doubts.h"
-#include "sql/engine/envelope.h"
 #include "sql/engine/equalities.h"
-#include "sql/engine/field_uses.h"
+#include "sql/engine/flaws.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/usage.h"
 
@@ -29,19 +25,6 @@ CHRONIK_PRINTF(2, 3) static void warn(warnings *w, const char *format, ...) {
     va_end(args);
 }
 
-static const char *nearest_name(const sql_table *t, const char *name) {
-    const char *nearest = NULL;
-    for (size_t i = 0, best = strlen(name) > 3 ? 3 : 2; i < SQL_FIRST_FIELD + t->fact_count; i++) {
-        const sql_fact *fact = i < SQL_FIRST_FIELD ? NULL : &t->facts[i - SQL_FIRST_FIELD];
-        const char *other = !fact ? t->columns[i].name : fact->is_absent ? NULL : fact->path;
-        if (!other) continue;
-        const size_t distance = cnk_edit_distance(name, other, best);
-        if (distance < best) nearest = other;
-        best = distance;
-    }
-    return nearest;
-}
-
 static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) {
     const char *topic = t->about.topic;
     if (c->label && c->path[0] != '_')
@@ -52,14 +35,8 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
              "The field \"%s\" of %s has both numbers and text, and text sorts above all numbers. Use CAST to compare "
              "them.",
              c->path, topic);
-    if (c->seen & TEXT && cnk_sql_envelope_has_decimal(t, c->path))
-        warn(
-            w,
-            "The field \"%s\" of %s is a decimal that Kafka Connect wrote in base64, so it does not compare or sort as "
-            "a number. Set the JsonConverter's decimal.format=NUMERIC, or Debezium's decimal.handling.mode=string.",
-            c->path, topic);
-    if (c->seen || c->is_known) return;
-    const char *nearest = w->count == w->wanted ? nearest_name(t, c->path) : NULL;
+    if (c->seen || c->is_known || t->is_checked) return;
+    const char *nearest = w->count == w->wanted ? cnk_sql_nearest_name(t, c->path) : NULL;
     if (strcmp(c->path, topic) == 0)
         warn(w, "No record read from %s has the field \"%s\". For the whole record, write _decoded_value::json.", topic,
              c->path);
@@ -83,13 +60,6 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
     if (c->outcomes & 1 << SQL_ROUNDED)
         warn(w, "The field \"%s\" of %s has numbers with more than 15 digits. They were rounded.", c->name,
              t->about.topic);
-    if (c->outcomes & 1 << SQL_CUT)
-        warn(w, "A cast of the field \"%s\" of %s %s", c->name, t->about.topic, cnk_sql_cut_warning(c->how));
-    if (c->seen & c->doubted)
-        warn(w,
-             "The field \"%s\" of %s has lists, but not all of its values were read as arrays. Write ARRAY[] || "
-             "coalesce(x, ARRAY[]) for an array, or cast it to jsonb or text.",
-             c->name, t->about.topic);
     if (c->outcomes & 1 << SQL_ODD_TIME)
         warn(w, "The field \"%s\" of %s " SQL_ODD_TIMES_WARNING, c->name, t->about.topic);
 }
@@ -106,20 +76,16 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
     char text[SQL_WARNING_BYTES];
     ret_text[0] = '\0';
     if (cnk_sql_equality_warning(c, text, sizeof text)) warn(&w, "%s", text);
-    if (cnk_sql_key_warning(c, text, sizeof text)) warn(&w, "%s", text);
+    if (cnk_sql_key_warning(c, false, text, sizeof text)) warn(&w, "%s", text);
     if (c->has_odd_join)
         warn(&w, "ANTI, SEMI, ASOF or POSITIONAL before JOIN is read as an alias, so this is a plain join. For the "
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");
     if (cnk_sql_has_poor_join_order(c->budget)) warn(&w, SQL_JOIN_ORDER_WARNING ".");
-    for (sql_difference it = 0; c->is_typed && it < SQL_DIFFERENCE_COUNT; it++)
-        if (c->differences >> it & 1) warn(&w, "%s", cnk_sql_difference_text(it));
-    if (c->differences >> SQL_DIFFERS_SCALE & 1) warn(&w, SQL_SCALE_WARNING);
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) {
             if (!t->columns[k].source && !only_values) warn_of_field(&w, t, &t->columns[k]);
             warn_of_way(&w, t, &t->columns[k]);
-            if (cnk_sql_use_warning(c, t, k, text, sizeof text)) warn(&w, "%s", text);
         }
         if (t->has_encoded_values)
             warn(&w,
@@ -143,18 +109,13 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
                      "before it.",
                      t->about.topic, it->name);
         if (cnk_sql_table_moved_keys_warning(&t->about, text, sizeof text)) warn(&w, "%s", text);
-        if (t->not_json)
+        if (t->not_json && !t->is_checked)
             warn(&w, "Values of %s that are not JSON: %" PRIu64 ". Their fields are NULL.", t->about.topic,
                  t->not_json);
         if (t->timeless)
             warn(&w, "Records of %s without a time in \"%s\": %" PRIu64 ". They are in no window.", t->about.topic,
                  t->about.time, t->timeless);
-        if (t->declared && t->declared->left_out)
-            warn(&w,
-                 "Records of %s have fields that * lacks, such as \"%.60s\". Name them in the statement, or in the "
-                 "topic's option sql.columns.",
-                 t->about.topic, t->declared->left_out);
-        if (t->lacks_fields)
+        if (t->lacks_fields && c->request->for_view)
             warn(&w, "* leaves out some fields of %s: it has at most %d, with names of 1 to %d bytes.", t->about.topic,
                  SQL_STAR_FIELDS_MAX, SQL_NAME_BYTES_MAX);
     }

@@ -15,7 +15,7 @@ static const uint16_t all_parts[PART_COUNT] = {TABLE, COLUMN, PARTITION, OFFSET,
 static bool is_same(sql_reading a, sql_reading b) {
     return a.from == b.from && a.to == b.to && a.use == b.use && a.is_brief == b.is_brief && a.cuts == b.cuts &&
            a.is_uuid == b.is_uuid && a.doubts_times == b.doubts_times && a.has_scale == b.has_scale &&
-           a.scale == b.scale && a.length == b.length && a.keeps_digits == b.keeps_digits;
+           a.scale == b.scale && a.length == b.length && a.keeps_digits == b.keeps_digits && a.is_exact == b.is_exact;
 }
 
 int cnk_sql_way_add(sql_budget *b, sql_table *t, size_t source, sql_reading how, bool defers) {
@@ -63,11 +63,14 @@ static bool keep_digits(sql_reading how, cnk_text fraction, cnk_sql_value *v) {
 int cnk_sql_way_fill(const sql_table *t, uint16_t column, cnk_sql_value *row, cnk_text fraction, sql_buffer *room) {
     const sql_column *way = &t->columns[column];
     cnk_sql_value_copy(&row[column], &row[way->source]);
+    if (way->is_guess && !cnk_sql_suits_guess(way->how.to, &row[column])) return SQL_MISFIT;
+
     const bool is_rounded = way->how.keeps_digits && !keep_digits(way->how, fraction, &row[column]);
     if (way->how.keeps_digits && way->how.to == SQL_TYPE_ANY) return is_rounded << SQL_ROUNDED;
 
     const sql_outcome outcome = cnk_sql_read(NULL, way->how, &row[column], room);
-    if (outcome == SQL_UNREADABLE) return put_mark(t, column, row, room);
+    const bool is_doubtful = outcome == SQL_ODD_TIME || outcome == SQL_ROUNDED;
+    if (outcome == SQL_UNREADABLE || (is_doubtful && t->is_checked)) return put_mark(t, column, row, room);
     return outcome == SQL_NO_MEMORY ? CHRONIK_ENOMEM : 1 << outcome | is_rounded << SQL_ROUNDED;
 }
 
@@ -81,7 +84,8 @@ void cnk_sql_mark_fail(const sql_catalog *c, const cnk_sql_value *mark) {
     cnk_sql_unpack((const uint8_t *)mark->text.p + 1, parts, (sql_columns){all_parts, PART_COUNT});
     sql_table *t = c->tables[parts[TABLE].integer];
     const sql_column *way = &t->columns[parts[COLUMN].integer];
-    const bool is_declared = cnk_sql_declared_type(t, way->source) || cnk_sql_suggested_type(t, way->source);
+    const bool is_declared = way->how.use == SQL_USE_VALUE &&
+                             (cnk_sql_declared_type(t, way->source) || cnk_sql_suggested_type(t, way->source));
     if (cnk_sql_ok(c->budget)) cnk_sql_suggestion_refute(t, way);
     cnk_sql_reading_explain(way->how, &parts[VALUE], why);
     cnk_sql_fail(c->budget, CHRONIK_EINVAL, "\"%.40s\" of %.40s%s, partition %" PRId64 ", offset %" PRId64 ": %s",

@@ -458,7 +458,7 @@ static void write_select(const writer *w, const sql_select *s) {
     if (s->combiner) putf(w, " %s ", s->combiner);
     put(w, s->is_distinct ? "SELECT DISTINCT " : "SELECT ");
     for (size_t i = 0; i < s->results.count; i++) {
-        write_clause(w, i ? ", " : "", s->results.at[i]->watched ? s->results.at[i]->watched : s->results.at[i]);
+        write_clause(w, i ? ", " : "", s->results.at[i]);
         putf(w, " AS c%zu", i);
     }
     if (s->from) put(w, " FROM ");

@@ -6,6 +6,7 @@
 #include "schemas/decode/evolution.h"
 #include "schemas/decode/scan.h"
 #include "sql/engine/usage.h"
+#include "search/match/values.h"
 #include "sql/executor/decoding.h"
 #include "sql/executor/field_types.h"
 #include "sql/executor/plan.h"
@@ -116,8 +117,10 @@ static bool wants_field(const void *cursor, cnk_text name, bool nested) {
     return cnk_sql_reader_wants(c->reader, name) || (query && cnk_decode_query_wants(query, name, nested));
 }
 
-static const char *path_at(void *cursor, unsigned part, size_t n) {
+static const char *path_at(void *cursor, unsigned part, size_t n, char room[CNK_DECODE_PATH_BYTES]) {
     executor_cursor *c = cursor;
+    (void)room;
+
     const int rc = cnk_executor_run_check(c->plan.run, &c->plan_err); /* each path costs a walk over two schemas */
     if (rc) c->plan_error = rc;
     return rc ? NULL : cnk_sql_reader_path(c->reader, part == CNK_DECODE_KEY, n);
@@ -129,10 +132,13 @@ static int note_versions(executor_cursor *c, chronik_error *err) {
     char **note = &c->plan.topic->version_note;
     if (c->plan.scan->sample || *note) return 0;
 
-    if (cnk_decode_evolution_note(schemas, path_at, c) ||
-        (schemas->version_note[0] && !(*note = cnk_strdup(schemas->version_note))))
-        return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    return 0;
+    if (cnk_decode_evolution_note(schemas)) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (!schemas->version_note[0]) return 0;
+    if (schemas->is_unfit && !c->plan.run->x->is_pinned)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s", schemas->version_note);
+
+    *note = cnk_strdup(schemas->version_note);
+    return *note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
 }
 
 static void decoding_begin(executor_cursor *c) {
@@ -140,7 +146,10 @@ static void decoding_begin(executor_cursor *c) {
     cnk_execution *x = c->plan.run->x;
     cnk_decoder_begin(&c->plan.decoder, &topic->session, topic->meta->name,
                       cnk_meta_topic_config(topic->meta, CNK_DECODE_OPTION), cnk_sql_reader_decodes(c->reader));
-    c->plan.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic->meta);
+    c->plan.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic->meta, x->is_pinned);
+    c->plan.decoder.schemas.reads_envelopes = !x->is_pinned;
+    c->plan.decoder.schemas.paths = c->plan.scan->sample ? NULL : path_at;
+    c->plan.decoder.schemas.paths_arg = c;
     c->plan.decoder.schemas.has_foreign_ids = cnk_decode_has_foreign_ids(c->plan.run->image, topic->meta);
     if (x->resolves ? x->resolves(x, topic->meta->name) : cnk_decode_reads_latest(topic->meta))
         c->plan.decoder.schemas.evolution = CNK_DECODE_RESOLVES;
@@ -195,7 +204,9 @@ static bool is_wanted(const executor_cursor *c, const cnk_record *record) {
 /* `begin` is the record's place, unless a query has found it and its schemas. */
 static int add_row(executor_cursor *c, const cnk_record *record, const uint8_t *begin) {
     cnk_decoder *decoder = &c->plan.decoder;
-    if (!decoder->wanted) return cnk_sql_reader_add(c->reader, c->read->partition, record, record);
+    if (!decoder->wanted && !cnk_search_has_envelope(record))
+        return cnk_sql_reader_add(c->reader, c->read->partition, record, record);
+
     const int rc = c->batch.query ? 0 : cnk_decoder_find(decoder, record);
     if (rc == CHRONIK_EAGAIN) cnk_scan_take_back(&c->batch, begin);
     if (rc) return rc;
@@ -246,7 +257,7 @@ static int add_stocked(executor_cursor *c, int32_t partition, const cnk_record *
     cnk_decoder *decoder = &c->plan.decoder;
     const cnk_record *decoded = record;
     int rc = 0;
-    while (decoder->wanted && (rc = cnk_decoder_decode(decoder, record, &decoded)) == CHRONIK_EAGAIN)
+    while ((rc = cnk_decoder_decode(decoder, record, &decoded)) == CHRONIK_EAGAIN)
         if ((rc = cnk_executor_schemas_wait(c->plan.run, &decoder->schemas, err)) != 0) return rc;
     if (rc == 0) rc = cnk_sql_reader_add(c->reader, partition, record, decoded);
     return rc ? cnk_error(err, rc, 0, "%s", chronik_strerror(rc)) : 0;

@@ -32,6 +32,7 @@ struct cnk_execution {                      /* borrowed until `done` */
     bool is_budgeted;                       /* it has a query's memory, although it is a view's */
     bool exceeds_budget;                    /* answered, on the query thread: it has taken more than a query could */
     bool has_met_holes;                     /* likewise: compaction has removed records among those that it has read */
+    bool is_pinned;                         /* it runs a pinned view, and decodes as 0.1.6 did */
     bool decodes_plainly;                   /* records have the plain JSON, as stored views without a dialect need */
     bool describes_topics;                  /* its statements have a session, as sql/engine/session.h has it */
     struct cnk_executor_snapshot *snapshot; /* borrowed; NULL: it reads the newest records */
@@ -81,6 +82,7 @@ typedef struct cnk_executor_view_notes {
     void (*done)(struct cnk_executor_view_notes *question);
     const char *texts[CNK_EXECUTOR_VIEW_NOTES_MAX]; /* answered: constants that go on from "The view NAME " */
     size_t count;
+    const char *refusal; /* likewise, if the statement must fail; else NULL */
 } cnk_executor_view_notes;
 
 typedef struct cnk_executor { /* shard 0's thread, except for atomic members */

@@ -1,4 +1,4 @@
-/* Only scalars are told. Lists, maps, unions with a choice and Protobuf's well-known types are left to their values. */
+/* Only scalars get a type. Lists, maps, unions with a choice and Protobuf's well-known types are left to their values. */
 #include "sql/executor/field_types.h"
 
 #include <stdio.h>
@@ -29,6 +29,11 @@ static const char *type_of_time(const cnk_avro_time *time) {
     return !(time->parts & CNK_SCHEMA_CLOCK) ? "date" : time->parts & CNK_SCHEMA_ZONE ? "timestamptz" : "timestamp";
 }
 
+/* Debezium writes a column of the type timestamptz as a string with this name. */
+static const char *type_of_string(const cnk_json_value *name) {
+    return cnk_json_is(name, "io.debezium.time.ZonedTimestamp") ? "timestamptz" : "text";
+}
+
 static const char *type_of_avro(const walk *w, const cnk_avro_type *type) {
     const cnk_avro_time *time = type->debezium_time && w->has_all_types ? type->debezium_time : type->time;
     if (time) return type_of_time(time);
@@ -40,6 +45,7 @@ static const char *type_of_avro(const walk *w, const cnk_avro_type *type) {
     case CNK_AVRO_FLOAT:
     case CNK_AVRO_DOUBLE: return "float8";
     case CNK_AVRO_STRING:
+        return type_of_string(w->has_all_types ? cnk_json_member(type->source, "connect.name") : NULL);
     case CNK_AVRO_ENUM: return "text";
     case CNK_AVRO_BYTES:
     case CNK_AVRO_FIXED: return type->is_uuid && w->has_all_types ? "text" : "bytea";
@@ -60,7 +66,7 @@ static void walk_avro(walk *w, const cnk_avro_type *record, size_t len, int dept
         const cnk_avro_type *type = without_null(field->type);
         const size_t end = enter(w, len, field->name, depth);
         const char *name = type_of_avro(w, type);
-        if (end && name) w->scan->take_type(w->scan, (cnk_text){w->path, end}, name);
+        if (end && (name || type->kind != CNK_AVRO_RECORD)) w->scan->take_type(w->scan, (cnk_text){w->path, end}, name);
         if (end && !name) walk_avro(w, type, end, depth + 1);
     }
 }
@@ -85,14 +91,52 @@ static const char *type_of_proto(int32_t type) {
 static void walk_proto(walk *w, const cnk_proto_node *message, size_t len, int depth) {
     if (!message || message->shape != PROTO_AS_DECLARED) return;
     CNK_PROTO_EACH (field, message, PROTO_FIELD) {
-        const size_t end = field->label == PROTO_REPEATED ? 0 : enter(w, len, cnk_text_of(field->name), depth);
-        const char *name = type_of_proto(field->type);
-        if (end && name) w->scan->take_type(w->scan, (cnk_text){w->path, end}, name);
-        if (end && !name) walk_proto(w, field->target.node, end, depth + 1);
+        const size_t end = enter(w, len, cnk_text_of(field->name), depth);
+        const bool is_list = field->label == PROTO_REPEATED;
+        const cnk_proto_node *inner = is_list || type_of_proto(field->type) ? NULL : field->target.node;
+
+        if (end && inner && inner->shape == PROTO_AS_DECLARED)
+            walk_proto(w, inner, end, depth + 1);
+        else if (end)
+            w->scan->take_type(w->scan, (cnk_text){w->path, end}, is_list ? NULL : type_of_proto(field->type));
     }
 }
 
+static const char *type_of_connect(const cnk_connect_type *type) {
+    static const char *const plain[][2] = {{"int8", "bigint"},     {"int16", "bigint"}, {"int32", "bigint"},
+                                           {"int64", "bigint"},    {"float", "float8"}, {"double", "float8"},
+                                           {"boolean", "boolean"}, {"bytes", "bytea"}};
+    const cnk_json_value *base = cnk_json_member(type->source, "type");
+
+    if (type->kind == CNK_CONNECT_TIME) return type_of_time(type->time);
+    if (type->kind == CNK_CONNECT_DECIMAL || type->kind == CNK_CONNECT_VARIABLE_DECIMAL) return "numeric";
+    if (cnk_json_is(base, "string")) return type_of_string(cnk_json_member(type->source, "name"));
+
+    for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
+        if (cnk_json_is(base, plain[i][0])) return plain[i][1];
+    return NULL;
+}
+
+static void walk_connect(walk *w, const cnk_connect_type *type, cnk_text name, size_t len, int depth) {
+    const size_t end = enter(w, len, name, depth);
+    const char *own = type_of_connect(type);
+
+    if (end && type->kind != CNK_CONNECT_STRUCT) w->scan->take_type(w->scan, (cnk_text){w->path, end}, own);
+    for (const cnk_connect_type *it = type->first; end && it && type->kind == CNK_CONNECT_STRUCT; it = it->next)
+        walk_connect(w, it, it->field, end, depth + 1);
+}
+
+static void tell_envelope(executor_field_types *told, const cnk_connect *envelope, const cnk_sql_scan *scan) {
+    if (told->root == envelope && told->fingerprint == envelope->generation) return;
+
+    *told = (executor_field_types){envelope->generation, envelope};
+    walk_connect(&(walk){.scan = scan}, envelope->root, cnk_text_of(CNK_CONNECT_PAYLOAD), 0, 0);
+}
+
 void cnk_executor_field_types_tell(executor_field_types *told, const cnk_decoder *decoder, const cnk_sql_scan *scan) {
+    if (decoder->enveloped >> CNK_DECODE_VALUE & 1)
+        tell_envelope(told, &decoder->parts[CNK_DECODE_VALUE].envelope, scan);
+
     const cnk_decode_entry *entry =
         decoder->known & 1u << CNK_DECODE_VALUE ? decoder->parts[CNK_DECODE_VALUE].entry : NULL;
     if (!entry || !entry->schema || entry->type == CNK_SCHEMA_JSON) return;

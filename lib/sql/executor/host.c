@@ -24,6 +24,7 @@ static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
                            .columns = cnk_meta_topic_config(t, SQL_COLUMNS_OPTION),
                            .oid = (uint32_t)(16384 + t->partitions[0].stream % 2000000011),
                            .is_internal = t->internal,
+                           .is_compacted = t->settings.compact,
                            .is_readable = run->topics[n].is_readable};
     ret->types = cnk_sql_stored_types_of_view(cnk_meta_topic_config(t, CNK_VIEW_QUERY),
                                               cnk_meta_topic_config(t, CNK_VIEW_COLUMNS));

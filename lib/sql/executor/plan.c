@@ -31,6 +31,8 @@ static int note_view(executor_run *run, executor_topic *topic, chronik_error *er
     topic->has_view_notes = true;
     cnk_executor_call_send(run, &c.call, find_notes, NULL);
     const int rc = cnk_executor_call_wait(&c.call, err);
+    if (rc == 0 && c.question.refusal)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the view %.120s %s", topic->meta->name, c.question.refusal);
 
     for (size_t i = 0; rc == 0 && i < c.question.count; i++) {
         char text[CNK_TOPIC_NAME_MAX + 160];

@@ -38,7 +38,6 @@ pgwire_portal *cnk_pgwire_portal_new(pgwire_connection *c, const char *name, cnk
     cnk_pgwire_query_init(&p->query);
     p->query.stream.x.sources = &p->sources;
     p->query.stream.x.snapshot = cnk_executor_snapshot_ref(c->snapshot);
-    p->query.request.is_strict = cnk_conf_bool(cnk_pgwire_runtime(c)->conf, CNK_CONF_SQL_STRICT);
     cnk_list_push_back(&c->portals, &p->link);
     c->portal_count += name[0] != '\0';
     statement.p = copy_of(p, statement.p, statement.len);
@@ -88,14 +87,12 @@ bool cnk_pgwire_portal_copy_parameters(pgwire_portal *p, const pgwire_portal *fr
     cnk_sql_param *params = copy_of(p, from->query.request.params, count * sizeof *params);
     p->query.request.params = params;
     p->query.session.parameter_types = copy_of(p, from->query.session.parameter_types, count * sizeof(sql_type));
-    p->query.session.is_type_implied = copy_of(p, from->query.session.is_type_implied, count * sizeof(bool));
     p->query.session.parameter_oids = copy_of(p, from->query.session.parameter_oids, count * sizeof(uint32_t));
     for (size_t i = 0; params && i < count; i++) {
         cnk_sql_value *v = &params[i].value;
         if (v->type >= CNK_SQL_TEXT && (v->text.p = copy_of(p, v->text.p, v->text.len)) == NULL) return false;
     }
-    return params && p->query.session.parameter_types && p->query.session.is_type_implied &&
-           p->query.session.parameter_oids;
+    return params && p->query.session.parameter_types && p->query.session.parameter_oids;
 }
 
 /* ---- the stream ----------------------------------------------------------------------------------------------------- */
@@ -180,9 +177,8 @@ static void copy_session(pgwire_portal *p) {
     for (size_t i = 0; i < count; i++) p->setting_list[i] = cnk_pgwire_setting_at(&p->settings, i);
     copy_cursors(p);
     sql_session *s = &p->query.session;
-    *s = (sql_session){
-        p->user,        p->database,        c->process,         p->setting_list,   count,
-        p->cursor_list, s->parameter_types, s->is_type_implied, s->parameter_oids, &p->query.has_syntax_error};
+    *s = (sql_session){p->user,        p->database,        c->process,        p->setting_list,           count,
+                       p->cursor_list, s->parameter_types, s->parameter_oids, &p->query.has_syntax_error};
     p->query.request.now_ms = c->status == 'I' ? 0 : c->begun_ms;
 }
 

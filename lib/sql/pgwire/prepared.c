@@ -91,9 +91,7 @@ static bool read_parameters(pgwire_portal *p, const pgwire_statement *s, const p
     cnk_sql_param *params = cnk_arena_alloc(&p->arena, (s->parameter_count + 1) * sizeof *params);
     sql_type *types = cnk_arena_alloc(&p->arena, (s->parameter_count + 1) * sizeof *types);
     uint32_t *oids = cnk_arena_alloc(&p->arena, (s->parameter_count + 1) * sizeof *oids);
-    bool *is_implied = cnk_arena_alloc(&p->arena, (s->parameter_count + 1) * sizeof *is_implied);
-    if (!params || !types || !oids || !is_implied) return cnk_pgwire_fail_for_memory(e);
-    p->query.session.is_type_implied = is_implied;
+    if (!params || !types || !oids) return cnk_pgwire_fail_for_memory(e);
     p->query.session.parameter_oids = oids;
     p->query.request.params = params;
     p->query.request.param_count = s->parameter_count;
@@ -107,7 +105,6 @@ static bool read_parameters(pgwire_portal *p, const pgwire_statement *s, const p
         if (!cnk_pgwire_parameter_read(oid, is_binary, sent, &p->arena, e, &it)) return false;
         params[i] = (cnk_sql_param){NULL, it.value};
         types[i] = it.type;
-        is_implied[i] = !s->types[i];
         oids[i] = s->types[i] ? s->types[i] : s->implied[i];
     }
     return true;

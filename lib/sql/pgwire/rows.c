@@ -18,7 +18,7 @@ typedef struct pgwire_column {
     const sql_pg_type *type;
     sql_reading how;
     int places;
-    bool changes, is_binary, has_warned;
+    bool changes, is_unsampled, is_binary, has_warned;
 } pgwire_column;
 
 /* ---- lists of columns ----------------------------------------------------------------------------------------------- */
@@ -118,6 +118,7 @@ static int begin_rows(cnk_executor_sink *sink, cnk_sql *sql, chronik_error *err)
                                      .how = how,
                                      .places = how.to == SQL_TYPE_DECIMAL ? result.places : 0,
                                      .changes = cnk_sql_reading_changes(how),
+                                     .is_unsampled = result.is_unsampled && how.to == SQL_TYPE_TEXT,
                                      .is_binary = cnk_pgwire_is_binary(q->formats, i)};
     }
     return 0;
@@ -137,6 +138,7 @@ static bool has_form(sql_type type, const cnk_sql_value *v) {
 static bool read_value(pgwire_query *q, const pgwire_column *column, cnk_sql_value *v) {
     char quoted[SQL_QUOTE_BYTES];
     sql_outcome outcome = cnk_sql_value_fits(column->how, v) ? SQL_READ : SQL_UNREADABLE;
+    if (column->is_unsampled && v->type != CNK_SQL_TEXT) outcome = SQL_UNREADABLE;
     if (outcome == SQL_READ && (column->changes || !has_form(column->how.to, v)))
         outcome = cnk_sql_read(NULL, column->how, v, &q->room);
     if (outcome == SQL_NO_MEMORY) return cnk_pgwire_fail_for_memory(&q->error);
@@ -224,10 +226,9 @@ static int work(cnk_execution *x, chronik_error *err) {
 }
 
 void cnk_pgwire_query_init(pgwire_query *q) {
-    *q = (pgwire_query){
-        .stream.x = {.work = work, .describes_topics = true},
-        .request = {.dialect = CNK_SQL_POSTGRES, .shows_digits = true, .rehearses = true, .session = &q->session},
-        .sink = {.begin = begin_rows, .row = put_row, .warning = put_warning}};
+    *q = (pgwire_query){.stream.x = {.work = work, .describes_topics = true},
+                        .request = {.shows_digits = true, .rehearses = true, .session = &q->session},
+                        .sink = {.begin = begin_rows, .row = put_row, .warning = put_warning}};
     cnk_writer_growing(&q->columns, 0);
     cnk_writer_growing(&q->rows, 0);
     cnk_writer_growing(&q->warnings, 0);

@@ -34,19 +34,13 @@ static void put_hex(cnk_writer *to, const uint8_t *p, size_t len) {
         digits[i] = (uint8_t) "0123456789abcdef"[p[i / 2] >> (i % 2 ? 0 : 4) & 15];
 }
 
-static cnk_text numeric_text(const cnk_sql_value *v, int places, char room[SQL_NUMBER_BYTES]) {
-    sql_decimal d;
-    if (cnk_sql_decimal_of(v, &d)) return cnk_sql_decimal_text(d, places, room);
-    return v->type == CNK_SQL_REAL ? cnk_sql_real_text(v->real, room) : v->text;
-}
-
 static void put_text(cnk_writer *to, sql_type type, int places, const cnk_sql_value *v) {
     char room[SQL_NUMBER_BYTES];
     cnk_text text;
     switch (type) {
     case SQL_TYPE_BOOLEAN: text = cnk_text_of(v->integer ? "t" : "f"); break;
     case SQL_TYPE_INTEGER:
-    case SQL_TYPE_DECIMAL: text = numeric_text(v, places, room); break;
+    case SQL_TYPE_DECIMAL: text = cnk_sql_number_text(v, places, room); break;
     case SQL_TYPE_FLOAT: text = cnk_sql_real_text(cnk_sql_real_of(v), room); break;
     case SQL_TYPE_INTERVAL: text = cnk_sql_interval_text(cnk_sql_interval_of(v), room); break;
     case SQL_TYPE_BYTES:
@@ -106,7 +100,7 @@ static void put_binary(cnk_writer *to, sql_type type, int places, const cnk_sql_
     case SQL_TYPE_BOOLEAN: cnk_write_u8(to, v->integer != 0); break;
     case SQL_TYPE_INTEGER:
     case SQL_TYPE_TIME: cnk_write_be64(to, (uint64_t)v->integer); break;
-    case SQL_TYPE_DECIMAL: put_binary_numeric(to, numeric_text(v, places, room)); break;
+    case SQL_TYPE_DECIMAL: put_binary_numeric(to, cnk_sql_number_text(v, places, room)); break;
     case SQL_TYPE_FLOAT: put_binary_float(to, cnk_sql_real_of(v)); break;
     case SQL_TYPE_DATE: cnk_write_be32(to, (uint32_t)((v->integer - YEAR_2000) / SQL_DAY)); break;
     case SQL_TYPE_TIMESTAMP:
@@ -268,7 +262,8 @@ static bool keep(cnk_sql_value *v, cnk_arena *arena, pgwire_error *e) {
 }
 
 static bool read_text(cnk_text text, cnk_arena *arena, pgwire_error *e, pgwire_parameter *param) {
-    const sql_reading how = {.from = SQL_TYPE_LITERAL, .to = (uint8_t)param->type, .use = SQL_USE_CAST};
+    const sql_reading how = {
+        .from = SQL_TYPE_LITERAL, .to = (uint8_t)param->type, .use = SQL_USE_CAST, .is_exact = true};
     char why[SQL_READING_TEXT_BYTES];
     sql_buffer room = {0};
     if (!is_text(text)) return cnk_pgwire_fail(e, "22021", "a parameter is not UTF-8, or has a NUL. Send it as bytea");

@@ -127,7 +127,6 @@ bool cnk_rest_host_cursor_claim(const cnk_http_request *r) {
 /* A refusal leaves the cursor new, so the host may try again. */
 static void begin(chronik_sql_cursor *c, api_host_request *q) {
     cnk_runtime_caller_init(&c->caller, c->rt, NULL, NULL);
-    cnk_rest_sql_request_complete(&c->request, c->rt->conf);
     c->stream = (cnk_executor_stream){
         .x = {.caller = &c->caller, .timeout_ms = c->request.timeout_ms, .work = work, .err = CHRONIK_ERROR_INIT},
         .take = on_block,

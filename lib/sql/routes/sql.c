@@ -289,8 +289,6 @@ static void command_done(cnk_executor_command *command, int error) {
 static void run_command(chronik_post *post) {
     sql_call *c = CNK_CONTAINER(post, sql_call, post);
     c->rest->admin_count++;
-    c->command.command.dialect = c->request.dialect;
-    c->command.command.is_strict = c->request.strict;
     cnk_views_command(c->rest->views, &c->command);
 }
 
@@ -364,7 +362,6 @@ static int begin(cnk_http_request *r, sql_output *output) {
     cnk_arena_init(&c->arena, 4096, 0);
     cnk_writer_growing(&c->body, 0);
     int rc = read_request(c, r);
-    cnk_rest_sql_request_complete(&c->request, c->rest->rt->conf);
     const bool selects = c->command.command.verb == CNK_SQL_SELECT;
     r->only_reads = selects;
     c->stream.x.timeout_ms = c->request.timeout_ms;

@@ -7,6 +7,7 @@
 #include "platform/base/error.h"
 #include "platform/base/json.h"
 #include "platform/base/json_unique.h"
+#include "platform/base/warnings.h"
 #include "search/match/text.h"
 #include "sql/executor/answer.h"
 
@@ -45,17 +46,18 @@ int cnk_rest_sql_request_keep(rest_sql_request *q, cnk_arena *arena) {
     return 0;
 }
 
-/* Like a record's field: true is 1, and an integer beyond 64 bits is text. */
+/* Like a record's field: true is 1, and a number that no integer or double holds is text. */
 static cnk_sql_value value_of(const cnk_json_value *v) {
     cnk_sql_value value = {.type = CNK_SQL_INTEGER, .integer = v->type == CNK_JSON_TRUE};
     if (v->type == CNK_JSON_TRUE || v->type == CNK_JSON_FALSE) return value;
-    if (v->type == CNK_JSON_NUMBER && strpbrk(v->text.p, ".eE")) {
+    if (v->type == CNK_JSON_NUMBER && strpbrk(v->text.p, ".eE") && v->text.len <= sizeof "-0.12345678901234567") {
         value.type = CNK_SQL_REAL;
         if (cnk_number_read(v->text, &value.real)) return value;
     } else if (v->type == CNK_JSON_NUMBER) {
+        char *end;
         errno = 0;
-        value.integer = strtoll(v->text.p, NULL, 10);
-        if (errno == 0) return value;
+        value.integer = strtoll(v->text.p, &end, 10);
+        if (errno == 0 && !*end) return value;
     } else if (v->type != CNK_JSON_STRING) {
         return (cnk_sql_value){.type = CNK_SQL_NULL};
     }
@@ -86,11 +88,10 @@ static int read_format(rest_sql_request *q, const cnk_json_value *m, chronik_err
     return wrong(err, "'format' must be json, csv or ndjson");
 }
 
-static int read_dialect(rest_sql_request *q, const cnk_json_value *m, chronik_error *err) {
-    const cnk_text name = m->type == CNK_JSON_STRING ? m->text : cnk_text_of("");
-    q->dialect = cnk_text_is(name, "postgres") ? CNK_SQL_POSTGRES : CNK_SQL_RELEASED;
-    q->names_dialect = q->dialect == CNK_SQL_POSTGRES || cnk_text_is(name, "released");
-    return q->names_dialect ? 0 : wrong(err, "'dialect' must be postgres or released");
+/* Requests may name the rule that now always holds. */
+static int read_former_choice(const cnk_json_value *m, chronik_error *err) {
+    if (cnk_text_is(m->name, "dialect") ? cnk_json_is(m, "postgres") : m->type == CNK_JSON_TRUE) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0, "'%s': " CNK_ONE_DIALECT_REFUSAL, m->name.p);
 }
 
 static int read_flag(const cnk_json_value *m, chronik_error *err, bool *ret_flag) {
@@ -105,13 +106,8 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
     if (m->type == CNK_JSON_NULL) return 0;
     if (cnk_text_is(m->name, "params")) return read_params(q, m, arena, err);
     if (cnk_text_is(m->name, "format")) return read_format(q, m, err);
-    if (cnk_text_is(m->name, "dialect")) return read_dialect(q, m, err);
+    if (cnk_http_is_among(m->name, "dialect strict typed")) return read_former_choice(m, err);
     if (cnk_text_is(m->name, "exact")) return read_flag(m, err, &q->exact);
-    if (cnk_text_is(m->name, "typed")) return read_flag(m, err, &q->typed);
-    if (cnk_text_is(m->name, "strict")) {
-        q->names_strict = true;
-        return read_flag(m, err, &q->strict);
-    }
     if (cnk_text_is(m->name, "summary")) return read_flag(m, err, &q->has_summary);
     if (cnk_text_is(m->name, "query")) {
         if (m->type == CNK_JSON_STRING) q->text = m->text;
@@ -124,8 +120,7 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
         q->timeout_ms = (int64_t)ms;
     } else {
         return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, summary, "
-                         "typed, strict and dialect",
+                         "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact and summary",
                          m->name.p);
     }
     return 0;
@@ -178,21 +173,11 @@ int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_
     return 0;
 }
 
-void cnk_rest_sql_request_complete(rest_sql_request *q, const cnk_conf *conf) {
-    _Static_assert(CNK_SQL_RELEASED == 0 && CNK_SQL_POSTGRES == 1, "the option's choices have this order");
-    if (!q->names_dialect) q->dialect = (cnk_sql_dialect)cnk_conf_int(conf, CNK_CONF_SQL_DIALECT);
-    if (!q->names_strict) q->strict = cnk_conf_bool(conf, CNK_CONF_SQL_STRICT);
-}
-
 cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *q, bool streams) {
     return (cnk_sql_request){.text = q->text,
                              .params = q->params,
                              .param_count = q->param_count,
-                             .dialect = q->dialect,
-                             .is_strict = q->strict,
                              .shows_digits = q->shows_digits,
-                             .prints_numbers = q->format == REST_SQL_CSV,
-                             .keeps_types = q->typed || q->format != REST_SQL_JSON,
                              .marks_absent = q->format == REST_SQL_NDJSON,
                              .may_restart = !streams,
                              .rehearses = streams,

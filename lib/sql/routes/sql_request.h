@@ -19,11 +19,9 @@ typedef struct rest_sql_request {
     bool has_default_limit; /* a statement's own replaces it */
     int64_t timeout_ms;
     rest_sql_format format; /* all but JSON are streams */
-    bool exact, typed, names_dialect;
-    bool strict, names_strict;
-    bool shows_digits; /* not for the calls in C, which give a fraction as a double */
-    cnk_sql_dialect dialect;
-    bool has_summary; /* as the last line of CSV or NDJSON */
+    bool exact;
+    bool shows_digits; /* not for the calls in C, which give a short fraction as a double */
+    bool has_summary;  /* as the last line of CSV or NDJSON */
 } rest_sql_request;
 
 extern const cnk_http_param cnk_sql_request_parameters[];
@@ -32,8 +30,6 @@ extern const cnk_http_param cnk_sql_request_parameters[];
  * for members that the body lacks. The request lives in the arena. EINVAL with a sentence, ENOMEM. */
 int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err,
                               rest_sql_request *ret_request);
-/* Gives the request the node's sql.dialect and sql.strict, unless it names its own. */
-void cnk_rest_sql_request_complete(rest_sql_request *request, const cnk_conf *conf);
 /* Returns the request for cnk_executor_prepare, which borrows from this one. */
 cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *request, bool streams);
 /* Moves its text and its positional parameters into the arena. ENOMEM. */

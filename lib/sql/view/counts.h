@@ -4,10 +4,6 @@
 
 #include "sql/view/state.h"
 
-#define VIEW_UNTYPED_TEXT                                                                                              \
-    "runs as in an earlier release, so its rows may differ from those of the same SELECT. It has SQLite's "            \
-    "arithmetic, casts and functions, compares times as texts, writes objects as texts, and passes no deletions."
-
 enum { VIEW_TIME_TEXT_BYTES = 40, VIEW_SENTENCE_BYTES = 1024, VIEW_SUMMARY_MAX = VIEW_GAPS + 4 };
 
 /* Takes the fields that the statement's run has met or missed. */

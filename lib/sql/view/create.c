@@ -8,6 +8,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/base/put.h"
+#include "platform/base/warnings.h"
 #include "schemas/decode/evolution.h"
 #include "sql/engine/stored_types.h"
 #include "sql/executor/host.h"
@@ -65,21 +66,16 @@ static cnk_text settle(view_command *c, const cnk_meta_topic *view, const char *
     return given;
 }
 
-/* A new query has the dialect of its request, and is strict if that is. */
+/* V34. Either option gives a pinned view the present rules, as a new query does. */
 static int choose_dialect(view_command *c, cnk_text dialect, cnk_text strict, chronik_error *err) {
-    const cnk_sql_command *command = &c->asked->command;
     view_definition *d = &c->definition;
+    if ((dialect.p && !is_word(dialect, "postgres")) || (strict.p && !is_word(strict, "true")))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s: " CNK_ONE_DIALECT_REFUSAL, strict.p ? "strict" : "dialect");
+
     c->binds_anew = has_new_query(c) || dialect.p || strict.p;
-
-    d->dialect = c->old.dialect;
-    d->is_strict = has_new_query(c) ? command->is_strict : c->old.is_strict;
-    if (!c->binds_anew) return 0;
-
-    if (has_new_query(c) || d->dialect == CNK_SQL_UNTYPED) d->dialect = command->dialect;
-    if (dialect.p && cnk_view_dialect_read(dialect, err, &d->dialect) != 0) return CHRONIK_EINVAL;
-    if (strict.p) d->is_strict = is_word(strict, "true");
-    if (strict.p && !d->is_strict && !is_word(strict, "false"))
-        return cnk_error(err, CHRONIK_EINVAL, 0, "strict must be 'true' or 'false'");
+    d->dialect = c->binds_anew ? CNK_SQL_POSTGRES : c->old.dialect;
+    d->is_pinned = !c->binds_anew && c->old.is_pinned;
+    d->is_strict = c->binds_anew || c->old.is_strict;
     return 0;
 }
 
@@ -99,8 +95,7 @@ static int set_dialect(view_command *c, const cnk_meta_image *image) {
     if (!is_new) return 0;
 
     cnk_writer_growing(&name, 0);
-    cnk_putf(&name, "%s%s%s", cnk_view_dialect_name(d->dialect), d->is_strict ? VIEW_STRICT : "",
-             resolves ? VIEW_RESOLVES : "");
+    cnk_putf(&name, VIEW_CHECKED "%s", resolves ? VIEW_RESOLVES : "");
     return set_written(c, VIEW_DIALECT, &name) ? 0 : CHRONIK_ENOMEM;
 }
 
@@ -111,8 +106,9 @@ static int choose_unreadable(view_command *c, cnk_text given, chronik_error *err
     if (!d->nulls_unreadable && !is_word(given, "pause"))
         return cnk_error(err, CHRONIK_EINVAL, 0, "unreadable must be 'pause' or 'null'");
     if (d->dialect == CNK_SQL_UNTYPED)
-        return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "a view without types reads all values. Give it the option dialect, too");
+        return cnk_error(
+            err, CHRONIK_EINVAL, 0,
+            "a view without types reads all values. First give it the present rules, with CREATE OR REPLACE");
     cnk_view_command_set(c, VIEW_UNREADABLE, cnk_text_of(d->nulls_unreadable ? "null" : "pause"));
     return 0;
 }
@@ -132,7 +128,7 @@ static int sort_options(view_command *c, cnk_text own[OWN_OPTIONS], chronik_erro
             cnk_view_command_set(c, of_topic->name, value);
         else
             return cnk_error(err, CHRONIK_EINVAL, 0,
-                             "'%.*s' is no option of a view. Use grace, idle, start, dialect, strict, unreadable, or "
+                             "'%.*s' is no option of a view. Use grace, idle, start, unreadable, or "
                              "an option of topics",
                              (int)name.len, name.p);
     }
@@ -326,6 +322,7 @@ static void on_inspected(view_task *t) {
     if (finish_on_error(c, rc)) return;
     t->execution = (cnk_execution){.caller = c->reader,
                                    .timeout_ms = SAMPLE_TIMEOUT_MS,
+                                   .is_pinned = t->execution.is_pinned,
                                    .work = try_sample,
                                    .range = newest,
                                    .resolves = t->execution.resolves};
@@ -347,7 +344,7 @@ static int set_columns(view_command *c, const cnk_sql *sql) {
     cnk_writer_growing(&w, 0);
     cnk_sql_stored_types_begin(c->definition.query, &w);
     if (c->old.columns) cnk_put(&w, c->old.columns);
-    cnk_sql_stored_types_put_results(sql, c->definition.is_strict, &w);
+    cnk_sql_stored_types_put_results(sql, &w);
 
     if ((!c->alters || c->old.columns) && w.len <= COLUMNS_BYTES_MAX)
         return set_written(c, VIEW_COLUMNS, &w) ? 0 : CHRONIK_ENOMEM;
@@ -373,13 +370,12 @@ static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) 
     if (rc == 0 && c->binds_anew && cnk_sql_view_of(sql)->fixes_star)
         cnk_view_command_warn(c, "With windows, * has only the fields that the newest records have now. To keep all "
                                  "fields, select _decoded_value.");
-    if (rc == 0 && c->binds_anew && cnk_sql_view_of(sql)->warning)
-        cnk_view_command_warn(c, cnk_sql_view_of(sql)->warning);
     const bool has_key = rc == 0 && cnk_view_row_find(sql, "_key");
     c->has_own_key =
         has_key && c->binds_anew && request.for_view && d->rules.kind == VIEW_PLAIN && !cnk_sql_view_of(sql)->key;
     if (rc == 0 && !has_key && d == &c->definition && asks_for_compaction(c))
         rc = cnk_error(err, CHRONIK_EINVAL, 0, "a compacted view needs a key. Select a column AS _key");
+    if (rc == 0 && d == &c->definition && has_new_query(c)) rc = cnk_sql_check_fields(sql, err);
     cnk_sql_free(sql);
     return rc;
 }
@@ -437,6 +433,7 @@ void cnk_view_create(view_command *c, const cnk_meta_topic *view) {
     if (view) c->id = view->id;
     if (finish_on_error(c, read_statement(c, view, &t->err))) return;
     t->execution = (cnk_execution){.caller = c->reader, .work = inspect, .field = c->binds_anew ? NULL : old_field};
+    t->execution.is_pinned = !c->binds_anew && c->old.is_pinned;
     if (!has_new_query(c)) t->execution.resolves = resolves_as_before;
     cnk_view_task_execute(t, c->views->executor, on_inspected);
 }

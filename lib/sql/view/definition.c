@@ -13,7 +13,7 @@
 #define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
 
 void cnk_view_definition_init(view_definition *d) {
-    *d = (view_definition){.dialect = CNK_SQL_UNTYPED};
+    *d = (view_definition){.dialect = CNK_SQL_UNTYPED, .is_pinned = true};
     cnk_arena_init(&d->arena, 4096, 0);
 }
 
@@ -36,22 +36,10 @@ int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, 
     return REFUSE("idle must be a length such as '10s', or 'never'");
 }
 
-const char *cnk_view_dialect_name(cnk_sql_dialect dialect) {
-    return dialect == CNK_SQL_POSTGRES ? "postgres" : "released";
-}
-
-int cnk_view_dialect_read(cnk_text name, chronik_error *err, cnk_sql_dialect *ret_dialect) {
-    const cnk_sql_dialect dialect =
-        cnk_text_is(name, cnk_view_dialect_name(CNK_SQL_POSTGRES)) ? CNK_SQL_POSTGRES : CNK_SQL_RELEASED;
-    if (!cnk_text_is(name, cnk_view_dialect_name(dialect))) return REFUSE("dialect must be 'released' or 'postgres'");
-    *ret_dialect = dialect;
-    return 0;
-}
-
 cnk_sql_request cnk_view_request_of(const view_definition *d) {
     return (cnk_sql_request){.text = cnk_text_of(d->query),
                              .dialect = d->dialect,
-                             .keeps_types = true,
+                             .is_pinned = d->is_pinned,
                              .is_strict = d->is_strict,
                              .shows_digits = d->is_strict,
                              .sources = d->sources,
@@ -308,8 +296,12 @@ static bool take_suffix(cnk_text *text, const char *suffix) {
 
 static int read_dialect(view_definition *d, cnk_text text, chronik_error *err) {
     (void)take_suffix(&text, VIEW_RESOLVES);
-    d->is_strict = take_suffix(&text, VIEW_STRICT);
-    return cnk_view_dialect_read(text, err, &d->dialect);
+    d->is_pinned = !cnk_text_is(text, VIEW_CHECKED);
+    d->is_strict = take_suffix(&text, VIEW_STRICT) || !d->is_pinned;
+    d->dialect = cnk_text_is(text, "released") ? CNK_SQL_RELEASED : CNK_SQL_POSTGRES;
+
+    if (!d->is_pinned || d->dialect == CNK_SQL_RELEASED || cnk_text_is(text, "postgres")) return 0;
+    return REFUSE("a later release has stored it. Upgrade this node");
 }
 
 int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic, chronik_error *err) {

@@ -11,6 +11,7 @@
 #define VIEW_TABLES                                                                                                    \
     CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types, revised, resolves}], in order */
 #define VIEW_DIALECT "view.dialect"   /* without it, the view runs as in the release that made it (V12) */
+#define VIEW_CHECKED "checked"        /* the dialect of new views. With any other, a view is pinned (V34) */
 #define VIEW_STRICT " strict"         /* behind the dialect of a strict view (V24) */
 #define VIEW_RESOLVES " resolves"     /* likewise, behind that, if a table resolves (V28) */
 #define VIEW_COLUMNS CNK_VIEW_COLUMNS /* as sql/engine/stored_types.h has it (V25) */
@@ -43,7 +44,7 @@ typedef struct view_definition {
     const char *query;
     cnk_sql_dialect dialect;
     const char *columns; /* the list of VIEW_COLUMNS; NULL: the types of its rows are unknown */
-    bool is_strict, nulls_unreadable;
+    bool is_pinned, is_strict, nulls_unreadable;
     bool is_revised;        /* its query was stored by 0.1.5 or later (V26, V29) */
     cnk_sql_traits *traits; /* the stored ones, and what the runs have learned since the load */
     size_t traits_count;
@@ -59,7 +60,6 @@ const char *cnk_view_definition_copy(view_definition *definition, cnk_text text)
 
 /* These fail with ENOMEM, or with EINVAL and a sentence. */
 int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, chronik_error *err);
-int cnk_view_dialect_read(cnk_text name, chronik_error *err, cnk_sql_dialect *ret_dialect);
 int cnk_view_definition_read_windows(view_definition *definition, const cnk_sql *sql, chronik_error *err);
 int cnk_view_definition_of_statement(view_definition *definition, const cnk_sql *sql, chronik_error *err); /* no ids */
 int cnk_view_definition_of_topic(view_definition *definition, const cnk_meta_topic *topic,
@@ -83,7 +83,6 @@ bool cnk_view_follows(const view_rules *rules, const cnk_sql_table *table);
 
 /* Returns the request that runs the definition's query. */
 cnk_sql_request cnk_view_request_of(const view_definition *definition);
-const char *cnk_view_dialect_name(cnk_sql_dialect dialect);
 int64_t cnk_view_number_of(const cnk_meta_topic *topic);
 /* Takes the values of the options view.owner and view.owner.host, which may be NULL. Shard 0's thread. */
 void cnk_view_owner_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *owner, const char *host);

@@ -20,21 +20,24 @@ typedef enum gap_span { UNTIL_NEW_QUERY, UNTIL_NEW_START, UNTIL_DROP } gap_span;
 static const struct {
     const char *label, *summary;
     gap_span span;
+    bool is_fatal; /* the view's rows are wrong for good, so a SELECT fails */
 } kinds[VIEW_GAPS] = {
-    [VIEW_GAP_RECOVERY] = {"a recovery: It ", "may have rows of lost records. SHOW VIEWS gives the remedy", UNTIL_DROP},
+    [VIEW_GAP_RECOVERY] = {"a recovery: It ", "may have rows of lost records. Drop it, and create it again", UNTIL_DROP,
+                           true},
     [VIEW_GAP_TOMBSTONES] = {"a compaction: It ",
-                             "may have missed tombstones, and so keep deleted keys. SHOW VIEWS gives the remedy",
-                             UNTIL_DROP},
+                             "may have missed tombstones, and so keep deleted keys. Drop it, and create it again",
+                             UNTIL_DROP, true},
     [VIEW_GAP_SOURCE] = {"a new source: It ",
-                         "may lack records of a source that was deleted. SHOW VIEWS names that source",
-                         UNTIL_NEW_START},
+                         "may lack records of a source that was deleted. SHOW VIEWS names that source", UNTIL_NEW_START,
+                         false},
     [VIEW_GAP_FIELDS] =
         {"a change of fields: It ",
          "reads a field that its newest records lack, so its rows may be incomplete. SHOW VIEWS names it",
-         UNTIL_NEW_QUERY},
+         UNTIL_NEW_QUERY, false},
     [VIEW_GAP_KEYS] = {"keys have moved: It ", "may have the rows of a key out of order. SHOW VIEWS gives the remedy",
-                       UNTIL_NEW_QUERY},
-    [VIEW_GAP_WAIT] = {"a wait: It ", "waits, so it may lack rows. SHOW VIEWS gives the reason", UNTIL_NEW_QUERY}};
+                       UNTIL_NEW_QUERY, false},
+    [VIEW_GAP_WAIT] = {"a wait: It ", "waits, so it may lack rows. SHOW VIEWS gives the reason", UNTIL_NEW_QUERY,
+                       false}};
 
 void cnk_view_gap_note(view_counts *c, view_gap gap, const char *format, ...) {
     char *text = c->gaps[gap];
@@ -48,6 +51,12 @@ void cnk_view_gap_note(view_counts *c, view_gap gap, const char *format, ...) {
 }
 
 const char *cnk_view_gap_summary(view_gap gap) { return kinds[gap].summary; }
+
+const char *cnk_view_gaps_refusal(const view_counts *c) {
+    for (view_gap gap = 0; gap < VIEW_GAPS; gap++)
+        if (c->gaps[gap][0] && kinds[gap].is_fatal) return kinds[gap].summary;
+    return NULL;
+}
 
 void cnk_view_gaps_take_query(view_counts *c, const char *query) {
     const uint32_t crc = cnk_crc32c(0, query, strlen(query));

@@ -14,6 +14,8 @@ CHRONIK_PRINTF(3, 4) void cnk_view_gap_note(view_counts *counts, view_gap gap, c
 static inline void cnk_view_gap_end(view_counts *counts, view_gap gap) { counts->gaps[gap][0] = 0; }
 /* Returns a constant text for a SELECT, which names no source. */
 const char *cnk_view_gap_summary(view_gap gap);
+/* Returns that text of a gap that fails a SELECT, or NULL. */
+const char *cnk_view_gaps_refusal(const view_counts *counts);
 
 /* Forgets the warnings and gaps that belong to another query. */
 void cnk_view_gaps_take_query(view_counts *counts, const char *query);

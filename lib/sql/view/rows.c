@@ -1,8 +1,11 @@
 /* See rows.h. In memory a row is: text value · text key · le64 timestamp. */
 #include "sql/view/rows.h"
 
+#include <math.h>
+
 #include "platform/base/json_writer.h"
 #include "search/match/date.h"
+#include "sql/engine/decimal.h"
 #include "sql/engine/reading.h"
 #include "sql/view/checkpoint.h"
 #include "sql/view/members.h"
@@ -33,6 +36,7 @@ static void put_key(cnk_writer *w, const cnk_sql_value *key) {
 static int64_t stamp_of(const cnk_sql_value *v, bool has_types) {
     int64_t ms = v->type == CNK_SQL_INTEGER ? v->integer : -1;
     if (has_types && v->type == CNK_SQL_REAL && v->real >= 0 && v->real < (double)VIEW_NEVER) return (int64_t)v->real;
+    if (v->form == CNK_SQL_AS_DIGITS) return (int64_t)fmax(-1, fmin(cnk_sql_real_of(v), (double)VIEW_NEVER / 2));
     if (has_types && v->type == CNK_SQL_TEXT && !cnk_date_read(v->text, &(cnk_date_rules){0}, &ms)) return -1;
     return ms;
 }

@@ -47,8 +47,9 @@ static void warn(void *answer, const char *sentence) { cnk_executor_answer_warni
 static void warn_of_dialect(const view_show *s) {
     char sentence[VIEW_SENTENCE_BYTES];
     snprintf(sentence, sizeof sentence,
-             "The view %s " VIEW_UNTYPED_TEXT " This moves it on: ALTER MATERIALIZED VIEW %s SET (dialect='released')",
-             s->topic->name, s->topic->name);
+             "The view %s computes as in the release that stored it, so its rows may differ from those of the same "
+             "SELECT. CREATE OR REPLACE gives it the present rules.",
+             s->topic->name);
     warn(s->asked->answer, sentence);
 }
 
@@ -86,7 +87,7 @@ static void put_row(view_show *s, int64_t closed_ms, const view_counts *counts) 
                                  number(counts, (int64_t)c->left_out)};
     if (cnk_executor_answer_row(s->asked->answer, row) && s->is_open) {
         cnk_view_counts_tell(c, s->topic->name, &s->definition.rules, warn, s->asked->answer);
-        if (!cnk_meta_topic_config(s->topic, VIEW_DIALECT)) warn_of_dialect(s);
+        if (s->definition.is_pinned) warn_of_dialect(s);
     }
     cnk_view_task_continue(&s->task, 0, show_next);
 }
@@ -183,6 +184,7 @@ static void answer_notes(const cnk_views *v, cnk_executor_view_notes *question, 
         question->texts[question->count++] = "is paused, so it may lack rows. SHOW VIEWS gives the reason";
     if (!known) question->texts[question->count++] = "may be incomplete, since its counts cannot be read now";
     question->count += cnk_view_counts_summarize(&counts, question->texts + question->count);
+    question->refusal = cnk_view_gaps_refusal(&counts);
     question->done(question);
 }
 

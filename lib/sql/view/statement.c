@@ -140,6 +140,7 @@ static void execute(view_runner *r, int (*work)(cnk_execution *x, chronik_error 
                                         .is_slow = is_run && r->is_slow,
                                         .may_yield = is_run,
                                         .is_budgeted = is_budgeted(r),
+                                        .is_pinned = r->definition.is_pinned,
                                         .decodes_plainly = r->definition.dialect == CNK_SQL_UNTYPED,
                                         .work = work,
                                         .range = range,
@@ -256,7 +257,8 @@ static int decoding_begin(view_runner *r, uint32_t table) {
     cnk_decoder_begin(&r->task.decoder, &r->session, source->topic, r->value_schema,
                       cnk_sql_probe_decodes(r->probes[table]));
     if (source->resolves) r->task.decoder.schemas.evolution = CNK_DECODE_RESOLVES;
-    r->task.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);
+    r->task.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic, r->definition.is_pinned);
+    r->task.decoder.schemas.reads_envelopes = !r->definition.is_pinned;
     r->task.decoder.schemas.followed_path = cnk_sql_reader_named_path;
     r->task.decoder.schemas.followed_arg = cnk_sql_probe_reader(r->probes[table]);
     return 0;

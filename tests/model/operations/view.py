@@ -5,7 +5,7 @@ import time
 
 from reference import CLEANED, VIEW, View
 from steps import TOPICS, USERS, check, operation
-from verdicts import given, require, same
+from verdicts import Refused, given, require, same
 
 from lib.waiting import check_settled
 
@@ -79,11 +79,17 @@ def overtake_view(s, keeps_ms, meanwhile):
         put('k3', last)
         s.wait(lambda: check_settled(last in copies()), 'a view stalls')
 
+    def told(node, statement):
+        try:
+            return s.client('http', node).sql(statement)[1]
+        except Refused as refusal:
+            return [str(refusal)]
+
     def check_told():
         is_stale = live_keys(KEYED_VIEW) != live_keys(CLEANED)
         for node in s.brokers.processes:
             for statement in 'SHOW VIEWS', f'SELECT count(*) FROM {KEYED_VIEW}':
-                said = s.client('http', node).sql(statement)[1]
+                said = told(node, statement)
                 warns = any(KEYED_VIEW in text and 'deleted keys' in text for text in said)
                 require(keeps_ms < DAY_MS or not (warns or is_stale), 9, 'a short pause harms a view', said)
                 check_settled(warns or not is_stale, said)

@@ -16,7 +16,8 @@ const CELL_CHARS = 500;
 const sqlLink = text => '#sql/' + encodeURIComponent(text);
 
 // Unlike a search, a failed statement is not sent again: it may be costly, or change a view.
-const runSql = (query, signal, options, accept) => sendOnce('POST', '_sql?' + options, { query }, { signal, accept });
+const runSql = (query, signal, format = 'json', accept) =>
+  sendOnce('POST', '_sql?format=' + format, { query }, { signal, accept });
 
 // Integers that JavaScript would round become text. So do objects and lists in a row, which keep their spelling.
 // With `spells`, so do all numbers.
@@ -110,7 +111,7 @@ function rowTable({ columns, rows }, spelled) {
 }
 
 async function saveCsv(text) {
-  const answer = await runSql(text, currentView.signal, 'format=csv', 'text/csv');
+  const answer = await runSql(text, currentView.signal, 'csv', 'text/csv');
   const rows = await answer.blob().catch(() => {
     throw new Refusal('The rows broke off, so no file was saved');
   });
@@ -119,7 +120,7 @@ async function saveCsv(text) {
 }
 
 async function sqlResult(text, signal) {
-  const json = await (await runSql(text, signal, 'typed=true')).text();
+  const json = await (await runSql(text, signal)).text();
   const answer = parseExactly(json);
   const has = answer.columns.length > 0;
   return [
