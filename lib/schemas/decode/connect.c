@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "platform/base/base64.h"
-#include "schemas/schema/scalar.h"
 
 enum { SCHEMA_BYTES_MAX = 4 << 20, DEPTH_MAX = 64, ARENA_CHUNK_BYTES = 16 << 10 };
 enum { BASE64_BYTES_MAX = CNK_SCHEMA_DECIMAL_BYTES_MAX / 3 * 4 };

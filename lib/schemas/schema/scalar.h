@@ -6,14 +6,12 @@
 
 #include "schemas/schema/walk.h"
 
-enum { CNK_SCHEMA_DECIMAL_BYTES_MAX = 512, CNK_SCHEMA_SCALE_MAX = 1000, CNK_SCHEMA_REAL_BYTES = 40 };
+enum { CNK_SCHEMA_SCALE_MAX = 1000, CNK_SCHEMA_REAL_BYTES = 40 };
 
 void cnk_schema_put_unsigned(cnk_writer *to, uint64_t value);
 void cnk_schema_put_signed(cnk_writer *to, int64_t value);
 /* Writes a number with a point or an exponent, or "NaN", "Infinity" or "-Infinity". */
 void cnk_schema_put_real(cnk_writer *to, uint64_t bits, bool single);
-/* `unscaled` is in two's complement, big-endian. If it is too long, the writer gets ETOOLARGE. */
-void cnk_schema_put_decimal(cnk_writer *to, cnk_text unscaled, int32_t scale);
 void cnk_schema_put_hex(cnk_writer *to, cnk_text bytes);
 
 /* Spells a real as protoc does: with 15 digits or 17, a float with 6 or 9; or as inf, -inf or nan. */

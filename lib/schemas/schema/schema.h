@@ -126,4 +126,10 @@ int cnk_schema_encode_avro_json(const cnk_schema *schema, bool framed, cnk_text 
  * guesses. `framed`: the data is a frame's payload. EPROTO: it is empty, or no Protobuf. ETOOLARGE, ENOMEM. */
 int cnk_schema_json_by_numbers(bool framed, const void *data, size_t len, cnk_writer *to);
 
+enum { CNK_SCHEMA_DECIMAL_BYTES_MAX = 512 };
+
+/* Appends a decimal as a number of JSON. `unscaled` is in two's complement, big-endian. If it is too long, the writer
+ * gets ETOOLARGE. */
+void cnk_schema_put_decimal(cnk_writer *to, cnk_text unscaled, int32_t scale);
+
 #endif
