@@ -128,7 +128,7 @@ def test_a_record_opens_no_foreign_schema(d, outside):
         assert uses_of_schema_1(b, ALICE) == [True] * 7
         assert uses_of_schema_1(b, BOB) == [False] * 7
         views.create(b, 'bob_view', 'SELECT _offset AS n, salary FROM bob', who=BOB)
-        assert until(lambda: views.rows(b, 'bob_view'))[0].get('salary') is None
+        assert 'no known schema' in views.reason(b, 'bob_view') and not views.rows(b, 'bob_view')
 
         change_acl(b, 'add', 'bob', 'DESCRIBE', 'secret')
         assert uses_of_schema_1(b, BOB) == [True] * 7
