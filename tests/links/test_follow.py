@@ -146,6 +146,7 @@ def test_the_source_is_only_read_and_no_topic_is_taken_over(d):
             raw.DESCRIBE_CONFIGS,
             16,  # ListGroups
             29,  # DescribeAcls
+            74,  # ListConfigResources, for the options of groups
             raw.LIST_OFFSETS,
             raw.FETCH,
             OFFSET_FOR_LEADER_EPOCH,

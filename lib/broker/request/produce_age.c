@@ -20,14 +20,19 @@ static bool has_expired_record(const cnk_topic_settings *s, const cnk_batch *bat
     return found;
 }
 
+/* Retention does not follow a clock that is ahead. This time is costly, so the node's own clock judges first. */
+static int64_t majority_ms(cnk_shard *shard) { return shard->broker->hooks->majority_ms(shard); }
+
 /* Once a second, since a client that copies old records sends nothing else. */
-static void tell_of_expired(cnk_shard *shard, const cnk_meta_topic *topic, int64_t now_ms) {
+static void tell_of_expired(cnk_shard *shard, const cnk_meta_topic *topic, int64_t latest_ms, int64_t now_ms) {
     if (shard->broker->options.retention_check_ms == 0) return;
     if (shard->told_expired.second == now_ms / 1000 && cnk_uuid_equal(&shard->told_expired.topic_id, &topic->id))
         return;
 
     shard->told_expired.second = now_ms / 1000;
     shard->told_expired.topic_id = topic->id;
+    if (!cnk_meta_is_expired(&topic->settings, latest_ms, majority_ms(shard))) return;
+
     cnk_shard_problem(shard, CNK_PROBLEM_EXPIRED_ON_ARRIVAL, topic->name,
                       "a Kafka client writes records to topic %s that are older than its retention.ms. They are "
                       "acknowledged, and may be deleted at once",
@@ -35,18 +40,14 @@ static void tell_of_expired(cnk_shard *shard, const cnk_meta_topic *topic, int64
 }
 
 int cnk_produce_check_age(cnk_shard *shard, const cnk_meta_topic *topic, cnk_produce_part *part, int64_t now_ms) {
-    if (!cnk_meta_is_expired(&topic->settings, part->batch.latest, now_ms) &&
-        !(part->op->refuses_expired && has_expired_record(&topic->settings, &part->batch, now_ms)))
-        return 0;
-
-    now_ms = shard->broker->hooks->majority_ms(shard); /* retention does not follow a clock that is ahead */
-    if (part->op->refuses_expired && has_expired_record(&topic->settings, &part->batch, now_ms)) {
+    if (part->op->refuses_expired && has_expired_record(&topic->settings, &part->batch, now_ms) &&
+        has_expired_record(&topic->settings, &part->batch, majority_ms(shard))) {
         part->error_text = CNK_EXPIRED_REFUSAL;
         return CHRONIK_EINVALIDTIMESTAMP;
     }
 
     if (cnk_meta_is_expired(&topic->settings, part->batch.latest, now_ms) &&
         part->op->version != CNK_PRODUCE_VERSION_INTERNAL)
-        tell_of_expired(shard, topic, now_ms);
+        tell_of_expired(shard, topic, part->batch.latest, now_ms);
     return 0;
 }
