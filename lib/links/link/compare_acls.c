@@ -130,7 +130,7 @@ static const cnk_acl *local_reader(const both_sides *b, const char *topic) {
 
 static void compare_without_acls(cnk_sync *s, const cnk_sync_topic *t) {
     const char *name = t->meta->name;
-    const int there = s->round.without_acls;
+    const unsigned there = s->round.without_acls;
     if (t->source_partitions > 0 && there == CNK_SYNC_OPEN) return;
 
     cnk_compare_add(s,

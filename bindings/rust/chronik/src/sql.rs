@@ -127,7 +127,10 @@ impl Parts {
             let mut part = part?;
             bytes += part.rows.iter().flatten().map(answer_bytes).sum::<usize>();
             if bytes > ANSWER_BYTES_MAX {
-                return Err(Error::new(ErrorKind::TooLarge, "the rows exceed 15 MiB. Select fewer, or read them in parts, with sql_parts".to_string()));
+                return Err(Error::new(
+                    ErrorKind::TooLarge,
+                    "the rows exceed 15 MiB. Select fewer, or read them in parts, with sql_parts".to_string(),
+                ));
             }
 
             rows.append(&mut part.rows);

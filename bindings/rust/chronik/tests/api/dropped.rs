@@ -23,7 +23,9 @@ fn a_dropped_select_ends() -> Result<()> {
 fn a_select_that_may_be_dropped_has_the_same_answer_and_limits() -> Result<()> {
     let node = crate::broker(&[])?;
     node.produce("t", ANY_PARTITION, &one(br#"{"n": 7}"#))?;
-    for statement in [&format!("{COUNTING} SELECT i FROM c LIMIT 50000"), "SELECT percentile(n, 0.5) FROM t", "SELECT n FROM t WHERE n = 0", "SHOW TABLES"] {
+    for statement in
+        [&format!("{COUNTING} SELECT i FROM c LIMIT 50000"), "SELECT percentile(n, 0.5) FROM t", "SELECT n FROM t WHERE n = 0", "SHOW TABLES"]
+    {
         assert_eq!(format!("{:?}", node.sql_async(statement, &[]).wait()?), format!("{:?}", node.sql(statement, &[])?));
     }
     let (endless, large) = (format!("{COUNTING} SELECT ? FROM c"), [Value::Blob(vec![0; 1 << 20])]);
