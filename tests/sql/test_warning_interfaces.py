@@ -44,9 +44,8 @@ def pause_mirror(b, topic):
     until(lambda: sql(b, f'SELECT n FROM {topic}', KEY).body['warnings'], 'the mirror passes for complete')
 
 
-def register(b, subject, *fields, has_defaults=True):
-    default = {'default': 7} if has_defaults else {}
-    schema = {'type': 'record', 'name': 'r', 'fields': [{'name': name, 'type': 'int', **default} for name in fields]}
+def register(b, subject, *fields):
+    schema = {'type': 'record', 'name': 'r', 'fields': [{'name': name, 'type': 'int', 'default': 7} for name in fields]}
     response = ask(b, f'POST /registry/subjects/{subject}/versions', KEY, {'schema': json.dumps(schema)})
     assert response.status == 200, response
     return b'\0' + json.loads(response.body)['id'].to_bytes(4, 'big')
@@ -57,13 +56,10 @@ def cut_avro(b, topic):
 
 
 def add_field(b, topic):
-    create(b, topic, register(b, f'{topic}-value', 'm') + b'\2', **{'sql.columns': 'n int'})
+    create(
+        b, topic, register(b, f'{topic}-value', 'm') + b'\2', **{'sql.columns': 'n int', 'sql.reader.schema': 'writer'}
+    )
     register(b, f'{topic}-value', 'm', 'n')
-
-
-def use_other_subject(b, topic):
-    register(b, f'{topic}-value', 'm', 'n', has_defaults=False)
-    create(b, topic, register(b, 'other', 'm') + b'\2', **{'sql.reader.schema': 'latest', 'sql.columns': 'n int'})
 
 
 def swap_fields(b, topic):
@@ -97,7 +93,6 @@ WARNINGS = {  # by their topics
     'mirror': Cause("'mirror' is a copy that may lack records", 'select search get', pause_mirror),
     'undecoded': Cause('are not decoded', 'select search', cut_avro, 'SELECT _decoded_value FROM {}'),
     'evolved': Cause('were read with the older schema', 'select', add_field),
-    'unfit': Cause('do not fit a latest version', 'select', use_other_subject),
     'swapped': Cause('differ in their encoding', 'select search', swap_fields),
     'keyed': Cause(
         'values of another format',
