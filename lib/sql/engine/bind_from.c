@@ -80,7 +80,8 @@ void cnk_sql_bind_calls(sql_tree *t) {
     for (sql_table_call *call = t->calls; call && cnk_sql_tree_goes_on(t); call = call->next) bind_call(t, call);
 }
 
-static sql_table *table_of_name(sql_tree *t, const sql_from *f) {
+/* Not inlined, since its call would lie in each frame of the recursion. */
+__attribute__((noinline)) static sql_table *table_of_name(sql_tree *t, const sql_from *f) {
     sql_catalog *c = t->catalog;
     for (size_t i = 0; i < c->count; i++)
         if (cnk_sql_names_match(c->tables[i]->name, f->name)) return c->tables[i];
