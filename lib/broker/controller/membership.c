@@ -16,6 +16,7 @@
 #include "broker/controller/op_nodes.h"
 #include "broker/controller/removal.h"
 #include "broker/controller/shrink.h"
+#include "broker/controller/upgrade.h"
 #include "broker/shard/features.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
@@ -398,9 +399,10 @@ int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t nod
     *x = (change){
         .done = done, .arg = arg, .nodes = n, .call.done = on_answer, .what = what, .node = node, .words = words};
 
-    /* A leader of an earlier release would report its own level as reached. This node's rules refuse the upgrade instead. */
-    const bool is_early =
-        what == CNK_NODE_UPGRADE && cnk_cluster_condition(n->cluster, leader).level < CNK_META_CLUSTER_LEVEL;
+    /* A leader of an earlier release would report its own level as reached. This node's rules refuse the upgrade instead,
+     * unless this node waits for that level before it serves (upgrade.c). */
+    const bool is_early = what == CNK_NODE_UPGRADE && !cnk_controller_upgrade_is_awaited(n) &&
+                          cnk_cluster_condition(n->cluster, leader).level < CNK_META_CLUSTER_LEVEL;
     if (leader == broker->options.node_id || is_early) {
         begin(x);
         return 0;
