@@ -194,7 +194,12 @@ static sql_expr *type_column(const sql_typing *in, const sql_expr *e) {
 static void add_operands(const sql_typing *in, const sql_expr *e, const char *op, sql_exprs *to) {
     if (!cnk_sql_tree_goes_on(in->tree)) return;
     if (!cnk_sql_expr_is(e, EXPR_INFIX, op) || (in->is_grouped && is_group_term(in, e))) {
-        cnk_sql_exprs_add(in->tree, to, cnk_sql_type_condition(in, e));
+        sql_expr *operand = cnk_sql_type_condition(in, e);
+
+        /* SQLite's parser drops x from `x AND 0`, and with it the aggregate that makes a query return one row. */
+        if (in->is_grouped && operand && operand->kind == EXPR_VALUE)
+            operand = cnk_sql_typed(in->tree, operand->type, EXPR_TEMPLATE, "+$1", operand, NULL);
+        cnk_sql_exprs_add(in->tree, to, operand);
         return;
     }
     add_operands(in, e->args.at[0], op, to);
