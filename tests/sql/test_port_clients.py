@@ -139,7 +139,7 @@ def test_postgres_fdw(d):
         conditions = [
             "note LIKE 'it%'", "note NOT LIKE 'IT%'", "note ILIKE 'IT%'", "note NOT ILIKE 'IT%'", "note > 'Z'",
             r"note = 'a\b'", "_key IN ('k1', 'k3')", 'id NOT IN (1, 2)', "at > '2026-01-02' AND paid",
-            "_timestamp > '2026-01-01 00:00:00.001'", 'total BETWEEN -1 AND 7.5', 'id / 2 = 1', "geo ->> 'city' = 'Bonn'",
+            "_timestamp > '2026-01-01 00:00:00.001'", 'total BETWEEN -1 AND 7.5', 'id / 2.0 = 1', "geo ->> 'city' = 'Bonn'",
             'note IS DISTINCT FROM upper(note)', "extract(day FROM at AT TIME ZONE 'UTC') = 2",
             'id = (SELECT max(id) FROM orders)',
         ]  # fmt: skip
@@ -156,6 +156,8 @@ def test_postgres_fdw(d):
         ]:
             assert rows(f'SET search_path = far; {text}') == rows(f'SET search_path = near; {text}') != [], text
 
+        with pytest.raises(Refused, match='sql.columns'):  # PostgreSQL would drop the remainder.
+            rows('SELECT id FROM far.orders WHERE id / 2 = 1')
         with pytest.raises(Refused, match='no such table: hidden'):
             rows('CREATE FOREIGN TABLE public.hidden (n bigint) SERVER s; TABLE public.hidden')
         with pytest.raises(Refused, match='only reads'):

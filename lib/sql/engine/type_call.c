@@ -164,6 +164,18 @@ static const char *name_in_table(const sql_tree *t, const sql_expr *e) {
     return e->is_new_form && cnk_sql_is_among(cnk_text_of(e->name), "substring") ? " substring" : e->name;
 }
 
+/* postgres_fdw computes by the catalog's types, and sends some of its divisions here. Both places must agree. */
+static bool is_whole_to_the_client(sql_tree *t, const sql_exprs *args) {
+    const sql_session *s = t->request->session;
+    bool is_foreign = false;
+
+    for (size_t i = 0; s && i < s->setting_count; i++)
+        is_foreign |=
+            strcmp(s->settings[i].name, "application_name") == 0 && strcmp(s->settings[i].value, "postgres_fdw") == 0;
+    return is_foreign && cnk_sql_shown_type(t, args->at[0]) == SQL_TYPE_INTEGER &&
+           cnk_sql_shown_type(t, args->at[1]) == SQL_TYPE_INTEGER;
+}
+
 /* A field is a decimal unless it is declared an integer, so that 7 / 2 does not depend on how 7 is spelled. */
 static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < args->count; i++)
@@ -171,6 +183,11 @@ static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < args->count; i++)
         if (!cnk_sql_divides_whole(in->tree, args->at[i]) ||
             (cnk_sql_has_column_types(in->tree) && args->at[i]->type == SQL_TYPE_TEXT)) {
+            if (is_whole_to_the_client(in->tree, args))
+                (void)cnk_sql_refuse_typed(in->tree, args->at[i]->at,
+                                           "a field is a bigint only by its newest records, and would divide as a "
+                                           "decimal. Declare it in the topic's option sql.columns");
+
             i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
