@@ -97,18 +97,20 @@ def test_other_versions_of_a_subject(d):
         f'/subjects/{s}/versions/latest': schema('b', id=2, version=2) for s in ('s', 'plain-value', 'resolved-value')
     }
 
+    writer = 'sql.reader.schema', 'writer'
+
     def select(topic, *configs):
         assert raw.Connection(b.kafka).create_topic(topic, 1, -1, configs) == 0
         send(b, topic, framed(1, b'\2\4'), framed(3, b'\2\4\6'))
         return ask(b, 'POST /_sql', KEY, {'query': f'SELECT a FROM {topic}'}).body
 
     with registry(lambda path, *_: known.get(path, (403, b'<html>'))) as url, broker(d, url) as b:
-        assert select('proxied')['rows'] == [{'a': 1}] * 2
-        assert 'older schema 1' in select('plain')['warnings'][0]
+        assert select('proxied', writer)['rows'] == [{'a': 1}] * 2
+        assert 'older schema 1' in select('plain', writer)['warnings'][0]
         assert 'differ in their encoding' in select('bare', ('value.schema', 's'))['warnings'][0]
         # The second record is newer than the latest version that the node knows.
-        assert select('resolved', ('sql.reader.schema', 'latest'))['rows'] == [{'a': None}, {'a': 1}]
-        assert 'unavailable' in select('needy', ('sql.reader.schema', 'latest'))['error']
+        assert select('resolved')['rows'] == [{'a': None}, {'a': 1}]
+        assert 'unavailable' in select('needy')['error']
 
 
 def test_a_registry_that_still_loads_gives_no_verdict(d):
@@ -161,12 +163,12 @@ def test_a_refused_id_stops_nothing_else(d):
     with registry(answer) as url, broker(d, url) as b:
         send(b, 't', framed(1, b'\2'), framed(99, b' stray'), framed(1, b'\4'))
         send(b, 'other', framed(2, b'\6'))
-        result = ask(b, 'POST /_sql', KEY, {'query': 'SELECT sum(cents) AS s FROM t'}).body
+        result = ask(b, 'POST /_sql', KEY, {'query': 'SELECT sum(cents) AS s FROM readable(t)'}).body
         assert (
             result['rows'] == [{'s': 3}] and 'schema 99 are not decoded: the registry refuses' in result['warnings'][0]
         ), result
         assert sql(b, 'SELECT cents FROM other') == [{'cents': 3}]
-        create(b, 'v', 'SELECT cents FROM t WHERE cents > 0')
+        create(b, 'v', 'SELECT cents FROM readable(t) WHERE cents > 0')
         send(b, 't', *(framed(1000 + i, b' stray') for i in range(270)), framed(3, b'\x08'))
         expect(b, 'v', [{'cents': n} for n in (1, 2, 4)])
         assert metric(b, 'chronik_schema_download_failures_total', KEY) == 0

@@ -36,6 +36,7 @@ def shape(case, body):
         json.dumps([round(float(f'{v:.13g}'), 8) + 0.0 if isinstance(v, (int, float)) else v for v in row.values()])
         for row in body.get('rows', [])
     ]
+    rows = [re.sub(r'(\.\d*[1-9])0+Z', r'\1Z', row) for row in rows]  # A field keeps its spelling.
     return body.get('error'), body.get('columns'), rows if case.ordered else sorted(rows)
 
 

@@ -305,7 +305,8 @@ def test_a_stored_view_gets_types_only_when_it_is_asked_to(d):
         sql(b, "ALTER MATERIALIZED VIEW plain SET (grace='1s')")
         send(c, 't', {'ms': 12600, 'k': '1'}, {'ms': 12600, 'k': 1})
         expect(b, 'plain', [{'p': 0, 'o': o} for o in (0, 1, 2, 3, 5)])
-        sql(b, warnings()[0].split('moves it on: ')[1])
+        assert 'CREATE OR REPLACE' in warnings()[0]
+        sql(b, f'CREATE OR REPLACE MATERIALIZED VIEW plain AS {shown(b, "plain")["query"]}')
         send(c, 't', {'ms': 12600, 'k': '1'})
         expect(b, 'plain', [{'p': 0, 'o': o} for o in (0, 1, 2, 3, 5, 6)])
         assert not warnings()

@@ -42,7 +42,7 @@ def causes(s):
         'tombstone': any(r.value is None for t in compacted for r in t.records),
         'moved-keys': any(t.grown for t in compacted),
         'unverified-keys': any(t.grown for t in compacted) or has_gone_back,
-        'aborted': any(name.endswith('in_transaction') for name, _ in s.steps),
+        'aborted': any(name.endswith('in_transaction') for name, _ in s.steps) or 'schedule' in s.features,
         'view': s.model.view,
         'dead-letters': 'queues' in s.features or 'schedule' in s.features,
         'scheduled': s.model.agenda,

@@ -50,8 +50,8 @@ public class Topics {
         }
         c.rollback();
         s = c.createStatement();
-        s.executeQuery("SELECT totl FROM orders");
-        assert s.getWarnings().getMessage().contains("Did you mean");
+        s.executeQuery("SELECT percentile(total, 0.5) FROM orders");
+        assert s.getWarnings().getMessage().contains("0 to 100");
     }
 
     static void metadata(Connection c) throws SQLException {
