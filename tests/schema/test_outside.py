@@ -107,7 +107,7 @@ def test_other_versions_of_a_subject(d):
     with registry(lambda path, *_: known.get(path, (403, b'<html>'))) as url, broker(d, url) as b:
         assert select('proxied', writer)['rows'] == [{'a': 1}] * 2
         assert 'older schema 1' in select('plain', writer)['warnings'][0]
-        assert 'differ in their encoding' in select('bare', ('value.schema', 's'))['warnings'][0]
+        assert 'differ in their encoding' in select('bare', writer, ('value.schema', 's'))['warnings'][0]
         # The second record is newer than the latest version that the node knows.
         assert select('resolved')['rows'] == [{'a': None}, {'a': 1}]
         assert 'unavailable' in select('needy')['error']
