@@ -21,12 +21,49 @@ NOT_RUN = {
 EXPIRED = "older than the topic's retention.ms", 'NEWS: a record that would expire at once is refused'
 OTHER_BODY = "KeyError: 'warning'", 'NEWS: another body under a used Idempotency-Key gets 422'
 UNASKED = 'NEWS: a restore that takes a store over asks first'
+DIALECT = 'SQL has one dialect', 'NEWS: SQL has one dialect'
+UNREADABLE = 'the value is not', 'NEWS: SQL fails where it only warned'
+PAUSED = 'STUCK', 'NEWS: a new view pauses at an unreadable record'
+DECODED = 'NEWS: the decimals and times of Kafka Connect and Debezium arrive decoded'
 # These tests must fail, with these words: {test: (words, reason)}. The reason says why no released program breaks, or names a break in NEWS.
 EXCEPTIONS = {
     'sql/check_sql.py::test_routes': (
         "KeyError: 'error_type'",
         'it describes a table without a name, which is no documented path',
     ),
+    'sql/check_sql.py::test_the_manuals_ten_questions': ("30, ['tea'])", 'NEWS: /_sql gives objects as JSON'),
+    'sql/check_sql.py::test_streams': ("b'absent", 'NEWS: a field that is still to come must be declared'),
+    'sql/check_sql.py::test_mistakes_are_named': (
+        'not NoneType',
+        'NEWS: a field that is still to come must be declared',
+    ),
+    'sql/check_sql.py::test_dialects': DIALECT,
+    'sql/check_column_types.py::test_durations_of_a_view_are_intervals': (
+        "'x::interval' in ''",
+        'it expects a warning beside the right result, the greatest of two texts',
+    ),
+    'sql/check_column_types.py::test_a_strict_view_keeps_its_types_and_others_warn': (
+        '"same":0',
+        'NEWS: a new view has the new rules',
+    ),
+    'sql/check_stream_warnings.py::test_warnings_are_headers': UNREADABLE,
+    'sql/check_stream_warnings.py::test_rows_that_cannot_wait_name_the_summary': UNREADABLE,
+    'sql/check_encoded_values.py::test_match_finds_what_a_search_finds[released]': DIALECT,
+    'sql/check_encoded_values.py::test_patterns_and_json_functions_keep_the_bytes_and_warn': (
+        'Write _decoded_value',
+        UNREADABLE[1],
+    ),
+    'sql/check_encoded_values.py::test_views_match_the_decoded_record_and_warn_of_patterns': PAUSED,
+    'sql/check_encoded_values.py::test_a_view_counts_the_unreadable_records_that_its_condition_drops': PAUSED,
+    'sql/check_encoded_values.py::test_an_equality_keeps_the_count_of_unreadable_values_with_an_index_and_without': UNREADABLE,
+    'sql/check_encoded_values.py::test_an_error_about_debeziums_days_names_the_option': ("KeyError: 'error'", DECODED),
+    'sql/check_encoded_values.py::test_debeziums_decimals_of_any_scale_warn': ('payload.total.value', DECODED),
+    'sql/check_encoded_values.py::test_decimals_in_connects_envelope_warn': (
+        'decimal.format=NUMERIC',
+        'it expects a warning for a Decimal without a scale, which Connect never writes',
+    ),
+    'security/check_named_rights.py::test_a_record_opens_no_foreign_schema[False]': PAUSED,
+    'security/check_named_rights.py::test_a_record_opens_no_foreign_schema[True]': PAUSED,
     'admin/check_ctl.py::test_logins_and_tls': (
         'is deleted with its delegation tokens',
         "NEWS: a deleted user's tokens expire",

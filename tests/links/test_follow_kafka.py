@@ -139,7 +139,7 @@ def check_one_broker(d, version):
         ]
         with Follower(d, kafka.address, *more) as copy:
             check_logins(kafka, copy, logins)
-        with Follower(d, kafka.address, sync='retention') as copy:
+        with Follower(d, kafka.address, sync='retention', accept='open:*') as copy:
             check_kinds_of_topics(kafka, copy)
             check_stops(kafka, copy)
 
