@@ -234,7 +234,8 @@ static void enqueue(query_search *s) {
 static int begin(const cnk_http_request *r, search_answer kind, const char *address, char *index, search_many *many,
                  chronik_error *err) {
     cnk_query_service *all = cnk_api_of(r)->searches;
-    query_search *s = cnk_query_search_new(all, r->principal, cnk_api_user_address(r), kind);
+    const chronik_address *user = many ? r->peer : cnk_api_user_address(r); /* `many` has resolved it already */
+    query_search *s = cnk_query_search_new(all, r->principal, user, kind);
     if (!s) return 503;
     s->waiter = r->waiter;
     int status = cnk_query_read(s, cnk_text_of(address), r->content, index[0] ? index : NULL, err);
