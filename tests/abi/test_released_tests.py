@@ -24,6 +24,7 @@ UNASKED = 'NEWS: a restore that takes a store over asks first'
 DIALECT = 'SQL has one dialect', 'NEWS: SQL has one dialect'
 UNREADABLE = 'the value is not', 'NEWS: SQL fails where it only warned'
 PAUSED = 'STUCK', 'NEWS: a new view pauses at an unreadable record'
+SKIPS = 'NEWS: a search fails if an aggregation needs a number, and meets another value'
 DECODED = 'NEWS: the decimals and times of Kafka Connect and Debezium arrive decoded'
 # These tests must fail, with these words: {test: (words, reason)}. The reason says why no released program breaks, or names a break in NEWS.
 EXCEPTIONS = {
@@ -64,6 +65,8 @@ EXCEPTIONS = {
     ),
     'security/check_named_rights.py::test_a_record_opens_no_foreign_schema[False]': PAUSED,
     'security/check_named_rights.py::test_a_record_opens_no_foreign_schema[True]': PAUSED,
+    'search/check_search.py::test_an_aggregation_that_skips_values_gets_a_note': ("KeyError: '_chronik'", SKIPS),
+    'search/check_search_cluster.py::test_each_node_searches_all_partitions': ('HTTP Error 400', SKIPS),
     'admin/check_ctl.py::test_logins_and_tls': (
         'is deleted with its delegation tokens',
         "NEWS: a deleted user's tokens expire",

@@ -215,13 +215,14 @@ def test_a_sort_by_an_unknown_field_gets_a_note(d):
         assert notes('/t/_search?sort=amount,_score,offset') is None and notes('/t/_search?sort=amount&from=1') is None
 
 
-def test_an_aggregation_that_skips_values_gets_a_note(d):
-    def skipping(aggs):
-        answer = curl(b, '/t/_search', {'size': 0, 'aggs': aggs})
-        return [note.split("'")[1] for note in answer['_chronik'].get('notes', []) if 'has skipped values' in note]
+def test_an_aggregation_that_cannot_count_a_value_fails(d):
+    def refusal(aggs, **more):
+        answer = curl(b, '/t/_search', {'size': 0, 'aggs': {'a': aggs}, **more})
+        return answer['error']['reason'] if 'error' in answer else ''
 
     with Daemon(d) as b:
         kcat(b, 't', ['{"total":"BNI=","n":1,"at":"2026-01-01T00:00:00Z"}', '{"total":2,"n":"3"}', '{"n":null}'])
+        kcat(b, 't', [json.dumps({'huge': 'x' * 40000})])
         numeric = {
             'sum': {},
             'max': {},
@@ -229,11 +230,38 @@ def test_an_aggregation_that_skips_values_gets_a_note(d):
             'histogram': {'interval': 1},
             'range': {'ranges': [{'to': 5}]},
         }
-        for field, expected in ('total', list(numeric)), ('n', []):
-            assert skipping({kind: {kind: {'field': field, **more}} for kind, more in numeric.items()}) == expected
+        for kind, more in numeric.items():
+            assert f"'total' has values that {kind} cannot read" in refusal({kind: {'field': 'total', **more}})
+            assert not refusal({kind: {'field': 'total', **more}}, query={'range': {'total': {'lt': 1e9}}})
+            assert not refusal({kind: {'field': 'n', **more}})
 
-        assert skipping({kind: {kind: {'field': 'total'}} for kind in ('terms', 'value_count', 'cardinality')}) == []
-        inner = {'inner': {'avg': {'field': 'total'}}}
-        assert skipping({'outer': {'terms': {'field': 'n'}, 'aggs': inner}}) == ['inner']
-        for field, expected in ('total', ['days']), ('at', []):
-            assert skipping({'days': {'date_histogram': {'field': field, 'fixed_interval': '3650d'}}}) == expected
+        assert not any(refusal({kind: {'field': 'total'}}) for kind in ('terms', 'value_count', 'cardinality'))
+        assert "'total'" in refusal({'terms': {'field': 'n'}, 'aggs': {'inner': {'avg': {'field': 'total'}}}})
+        assert "'total'" in refusal({'date_histogram': {'field': 'total', 'fixed_interval': '3650d'}})
+        assert not refusal({'date_histogram': {'field': 'at', 'fixed_interval': '3650d'}})
+        assert "'huge' has values of more than" in refusal({'terms': {'field': 'huge'}})
+
+
+def test_terms_keeps_strings_apart_and_joins_numbers(d):
+    values = ['"1.1"', '"1.10"', '"1e3"', '"1000"', '5', '5.0', '0.5e1', json.dumps('x' * 300)]
+    aggs = {'terms': {'terms': {'field': 'v'}}, 'kinds': {'cardinality': {'field': 'v'}}}
+
+    with Daemon(d) as b:
+        kcat(b, 't', [f'{{"v":{v}}}' for v in values])
+        got = curl(b, '/t/_search', {'size': 0, 'aggs': aggs})['aggregations']
+        counts = {bucket['key']: bucket['doc_count'] for bucket in got['terms']['buckets']}
+        assert counts == {'1.1': 1, '1.10': 1, '1e3': 1, '1000': 1, '5': 3, 'x' * 300: 1}
+        assert got['kinds']['value'] == len(counts)
+
+
+def test_an_aggregation_over_undecodable_records_reports_a_failed_shard(d):
+    def shards(field):
+        return curl(b, '/t/_search', {'size': 0, 'aggs': {'a': {'max': {'field': field}}}})['_shards']
+
+    with Daemon(d) as b:
+        kcat(b, 't', ['{"amount":1}', 'a line of text'])
+        assert shards('amount')['failed'] == 0
+
+        kcat(b, 't', ['\0\0\0\0\x63\x64'])
+        assert 'cannot be decoded' in str(shards('amount')['failures'])
+        assert shards('offset')['failed'] == 0

@@ -158,11 +158,21 @@ def groups(cluster):
     )
 
 
+def refusal(cluster, node, path, body):
+    try:
+        get(cluster, node, path, body)
+    except urllib.error.HTTPError as e:
+        return e.read().decode()
+    return ''
+
+
 def passes_on_skips(cluster):
     """Only one node has the record, so the other two must hear from it."""
     body = {'size': 0, 'query': {'term': {'n': 7}}, 'aggs': {'total': {'sum': {'field': 'kind'}}}}
     for node in NODES:
-        assert "'total' has skipped values" in get_whole(cluster, node, 'single/_search', body)['_chronik']['notes'][0]
+        until(
+            lambda node=node: "'kind' has values that sum cannot read" in refusal(cluster, node, 'single/_search', body)
+        )
 
 
 def test_each_node_searches_all_partitions(d):

@@ -133,14 +133,20 @@ static void shape_and_end(query_search *s) {
 
 static void answered(chronik_job *job) {
     query_search *s = CNK_CONTAINER(job, query_search, job);
+    chronik_error skips;
     if (s->answer.error) s->error = s->answer.error;
+
+    const bool has_skips = !s->error && s->aggs && cnk_aggs_check_skips(s->aggs, &skips) != 0;
+    if (has_skips) s->error = CHRONIK_EINVAL;
     give_records(s);
     count_end(s);
     if (s->waiter && !s->error) (void)cnk_runtime_caller_charge(&s->caller, CNK_QUOTA_FETCH, s->answer.len);
     if (s->waiter && s->error) {
         cnk_writer_free(&s->answer);
         cnk_writer_growing(&s->answer, 0);
-        if (s->error == CHRONIK_ETOOLARGE)
+        if (has_skips)
+            cnk_query_error_put(&s->answer, s->status = 400, skips.text);
+        else if (s->error == CHRONIK_ETOOLARGE)
             cnk_query_error_put(
                 &s->answer, s->status = 400,
                 "the aggregations need more than 65536 buckets: use wider buckets, or narrow the search");

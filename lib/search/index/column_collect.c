@@ -2,11 +2,19 @@
 #include "search/index/column_aggs.h"
 #include "search/index/column_select.h"
 #include "search/index/column_top.h"
+#include "search/match/aggs_metric.h"
 
 typedef struct preparation {
     column_reader *reader;
     uint64_t *rows, *to_scan;
 } preparation;
+
+static void leave_to_scan(const preparation *p, const row_mask *rows) {
+    const column_reader *r = p->reader;
+    cnk_chunk_mark(r, rows, p->to_scan);
+    for (uint32_t i = 0; i < cnk_mask_words(cnk_chunk_rows(r)); i++)
+        p->rows[r->block * PLANE_WORDS + i] &= ~rows->words[i];
+}
 
 static bool prepare_field(void *arg, const search_field *field, const search_leaf *leaf) {
     const preparation *p = arg;
@@ -17,11 +25,43 @@ static bool prepare_field(void *arg, const search_field *field, const search_lea
     for (uint32_t block = 0; block < r->blocks && !r->error; block++) {
         if ((c && c->blocks[block].form != FORM_OPAQUE) || !cnk_chunk_enter(r, block, p->rows, &lacking)) continue;
         if (c) cnk_select_opaque(c, &lacking);
-        cnk_chunk_mark(r, &lacking, p->to_scan);
-        for (uint32_t i = 0; i < cnk_mask_words(cnk_chunk_rows(r)); i++)
-            p->rows[block * PLANE_WORDS + i] &= ~lacking.words[i];
+        leave_to_scan(p, &lacking);
     }
     return !r->error;
+}
+
+static bool is_respelled(const void *column, value_cell cell) {
+    const run_column *c = column;
+    if (cell.form == FORM_TEXT) return cnk_aggs_is_respelled(c->values.texts[cell.value]);
+    return cell.form == FORM_NUMBER && cell.places > 0 && cell.value % 10 == 0;
+}
+
+static bool may_have_respelled(run_column *c) {
+    const column_block *b = cnk_chunk_block(c);
+    if (!cnk_block_has_codes(b)) return b->layout == LAYOUT_LIST;
+    if (b->form != FORM_TEXT) return b->form == FORM_NUMBER && b->places > 0;
+
+    for (uint32_t i = 0; i < c->text_count && cnk_chunk_load(c); i++)
+        if (cnk_aggs_is_respelled(c->values.texts[i])) return true;
+    return false;
+}
+
+/* Only the record tells whether 1.10 is a number or a string, which terms and cardinality count differently. */
+static void prepare_terms(const preparation *p, const agg_request *request, const agg *first) {
+    column_reader *r = p->reader;
+    for (const agg *x = first; x && !r->error; x = x->next) {
+        const bool by_value = (x->type == AGG_TERMS || x->type == AGG_CARDINALITY) && !x->as_written;
+        run_column *c = by_value ? cnk_chunk_column(r, &request->fields[x->field]) : NULL;
+        text_verdicts verdicts = {0};
+        row_mask rows;
+
+        for (uint32_t block = 0; c && block < r->blocks && !r->error; block++) {
+            if (!cnk_chunk_enter(r, block, p->rows, &rows) || !may_have_respelled(c)) continue;
+            cnk_select_any(c, is_respelled, c, &verdicts, &rows);
+            leave_to_scan(p, &rows);
+        }
+        prepare_terms(p, request, x->first);
+    }
 }
 
 int cnk_columns_prepare(column_reader *r, const column_collector *to, uint64_t *rows, uint64_t *to_scan) {
@@ -29,7 +69,10 @@ int cnk_columns_prepare(column_reader *r, const column_collector *to, uint64_t *
     if (!cnk_chunk_open(r)) return r->error;
     cnk_chunk_move_doubts(r, rows, rows, to_scan);
     if (to->hit && to->order) (void)cnk_order_fields(to->order, prepare_field, &p);
-    if (to->aggs && cnk_aggs_fields(to->aggs, prepare_field, &p)) cnk_columns_judge_filters(r, to->aggs, rows, to_scan);
+    if (!to->aggs || !cnk_aggs_fields(to->aggs, prepare_field, &p)) return r->error;
+
+    prepare_terms(&p, to->aggs->request, to->aggs->request->first);
+    cnk_columns_judge_filters(r, to->aggs, rows, to_scan);
     return r->error;
 }
 

@@ -1,5 +1,8 @@
 #include "search/match/aggs.h"
 
+#include "platform/base/error.h"
+#include "search/match/aggs_metric.h"
+
 enum { UNPRUNED_BUCKETS_MAX = 4 * AGG_BUCKETS_MAX }; /* within one record, block or join */
 
 int cnk_aggs_new(const agg_request *request, cnk_aggs **ret_aggs) {
@@ -23,14 +26,28 @@ uint64_t cnk_aggs_skipped_fields(const cnk_aggs *a) { return a->skipped_fields; 
 
 void cnk_aggs_skipped_fields_add(cnk_aggs *a, uint64_t fields) { a->skipped_fields |= fields; }
 
-static cnk_text name_of_field(const agg *first, unsigned field) {
-    cnk_text name = {NULL, 0};
-    for (const agg *x = first; x && !name.p; x = x->next)
-        name = x->field == field ? x->name : name_of_field(x->first, field);
-    return name;
+static const agg *first_with_skips(const agg *first, uint64_t fields) {
+    const agg *found = NULL;
+    for (const agg *x = first; x && !found; x = x->next)
+        found = x->field != AGG_NO_FIELD && fields >> x->field & 1 ? x : first_with_skips(x->first, fields);
+    return found;
 }
 
-cnk_text cnk_aggs_name_of_field(const cnk_aggs *a, unsigned bit) { return name_of_field(a->request->first, bit); }
+int cnk_aggs_check_skips(const cnk_aggs *a, chronik_error *err) {
+    const agg *x = first_with_skips(a->request->first, a->skipped_fields);
+    if (!x) return 0;
+
+    const int len = (int)x->field_name.len;
+    if (x->type == AGG_TERMS)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the field '%.*s' has values of more than %d bytes, which terms cannot count. Exclude "
+                         "such records in the query",
+                         len, x->field_name.p, AGG_TEXT_MAX);
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "the field '%.*s' has values that %s cannot read as numbers or times. Exclude such records "
+                     "with a range in the query. For Kafka Connect's decimals in base64, set decimal.format=NUMERIC",
+                     len, x->field_name.p, cnk_aggs_type_name(x->type));
+}
 
 const cnk_query *cnk_aggs_filter(const cnk_aggs *a, uint32_t i) {
     return i < a->request->filter_count ? a->request->filters[i] : NULL;
@@ -57,7 +74,8 @@ static int bucket_new(cnk_aggs *a, const agg *x, agg_result *in, int64_t number,
     b->number.digits = number;
     b->text = (cnk_text){(const char *)&b->results[x->children], term.len};
     if (term.len) memcpy(&b->results[x->children], term.p, term.len);
-    b->is_number = x->type != AGG_TERMS || ((!x->as_written || x->numeric_keys) && cnk_exact_parse(term, &b->number));
+    const bool may_be_number = x->as_written ? x->numeric_keys : !cnk_aggs_is_respelled(term);
+    b->is_number = x->type != AGG_TERMS || (may_be_number && cnk_exact_parse(term, &b->number));
     b->is_address = x->documents && !x->as_written && cnk_ip_read(term, (uint8_t[IP_BYTES]){0});
     if (x->type == AGG_TERMS ? cnk_map_put_bytes(&in->buckets, b->text.p, b->text.len, b)
                              : cnk_map_put(&in->buckets, (uint64_t)number, b)) {
@@ -65,6 +83,7 @@ static int bucket_new(cnk_aggs *a, const agg *x, agg_result *in, int64_t number,
         return CHRONIK_ENOMEM;
     }
     a->buckets++;
+    a->term_bytes += term.len;
     *ret = b;
     return 0;
 }
@@ -109,6 +128,7 @@ static void results_free(cnk_aggs *a, const agg *first, agg_result *results) {
 
 void cnk_aggs_bucket_free(cnk_aggs *a, const agg *x, agg_bucket *bucket) {
     results_free(a, x->first, bucket->results);
+    a->term_bytes -= bucket->text.len;
     cnk_free(bucket);
     a->buckets--;
 }
@@ -119,9 +139,9 @@ void cnk_aggs_request_free(agg_request *request) {
     cnk_free(request);
 }
 
-/* A bucket is taken to have one child, and 64 bytes for its term and its slots in a map. */
+/* A bucket is taken to have one child, and 48 bytes for its slots in a map. */
 size_t cnk_aggs_bytes(const cnk_aggs *a) {
-    return a->budget.bytes + a->buckets * (sizeof(agg_bucket) + sizeof(agg_result) + 64);
+    return a->budget.bytes + a->term_bytes + a->buckets * (sizeof(agg_bucket) + sizeof(agg_result) + 48);
 }
 
 void cnk_aggs_free(cnk_aggs *a) {

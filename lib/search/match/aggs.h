@@ -17,7 +17,8 @@ enum {
     AGG_CHILDREN_MAX = 64,
     AGG_CASES_MAX = 100,     /* ranges, filters or percents of one aggregation */
     AGG_BUCKETS_MAX = 65536, /* beyond it, terms drop their worst buckets */
-    AGG_TEXT_MAX = 256       /* longer values have no bucket */
+    AGG_TEXT_MAX = 32766,    /* of a term, as in Elasticsearch */
+    AGG_QUOTED = 1           /* the places of a text's cell: terms must not take it for a number */
 };
 
 /* ---- the request ------------------------------------------------------------------------------------------------------ */
@@ -71,6 +72,7 @@ struct agg {
     agg_type type;
     cnk_text name;
     uint32_t field;
+    cnk_text field_name;
     bool as_written;  /* FIELD.keyword: 5 and 5.0 differ */
     bool timestamps;  /* the field's numbers are milliseconds, whatever their size */
     bool documents;   /* the request came by /_documents */
@@ -155,9 +157,10 @@ struct cnk_aggs {
     const agg_request *request;
     agg_request *owned; /* NULL in a fork */
     uint32_t buckets, prune_above;
+    size_t term_bytes;
     sketch_budget budget;
     bool typed_keys;
-    uint64_t skipped_fields; /* a bit for each field with a value that an aggregation needed as a number or a time */
+    uint64_t skipped_fields; /* a bit for each field with a value that its aggregation cannot count */
     /* the rows at hand: one record, or a block of columns */
     const cell_rows *inputs[AGG_FIELDS_MAX];
     const uint64_t *matches[AGG_FILTERS_MAX];
@@ -172,7 +175,7 @@ struct cnk_aggs {
     agg_result results[];
 };
 
-/* Notes that the aggregation cannot use a value of its field. Returns 0. */
+/* Notes that the aggregation cannot count a value of its field, which fails the search. Returns 0. */
 static inline int cnk_aggs_skip(cnk_aggs *a, const agg *x) {
     a->skipped_fields |= UINT64_C(1) << x->field;
     return 0;

@@ -26,7 +26,7 @@ int cnk_aggs_bucket_of(cnk_aggs *a, const agg *x, agg_result *in, value_cell cel
     }
     const cnk_text term = cnk_aggs_term_number(x, cell, texts, &number) ? cnk_exact_text(number, room)
                                                                         : cnk_aggs_term_text(x, cell, texts, room);
-    return term.len > AGG_TEXT_MAX ? 0 : cnk_aggs_named(a, x, in, term, ret_bucket);
+    return term.len > AGG_TEXT_MAX ? cnk_aggs_skip(a, x) : cnk_aggs_named(a, x, in, term, ret_bucket);
 }
 
 static int cached_bucket_of(cnk_aggs *a, const agg *x, agg_result *in, value_cell cell, const cnk_text *texts,

@@ -25,6 +25,15 @@ static const char *const names[STATISTICS] = {"count",          "min",      "max
 
 /* ---- values in -------------------------------------------------------------------------------------------------------- */
 
+bool cnk_aggs_is_respelled(cnk_text text) {
+    char room[CNK_DIGITS_MAX];
+    exact_number number;
+    if (!cnk_exact_parse(text, &number)) return false;
+
+    number = cnk_exact_shortest(number);
+    return number.places != EXACT_REAL && !cnk_text_equal(cnk_exact_text(number, room), text);
+}
+
 cnk_text cnk_aggs_term_text(const agg *x, value_cell cell, const cnk_text *texts, char room[DATE_TEXT_BYTES]) {
     const cnk_text text = cnk_cell_text(cell, texts, room);
     uint8_t ip[IP_BYTES];

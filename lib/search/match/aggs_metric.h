@@ -22,9 +22,14 @@ static inline void cnk_aggs_offer_extreme(agg_metric *m, bool greatest, exact_nu
  * milliseconds. False: the cell is neither. */
 bool cnk_aggs_document_number(const agg *x, value_cell cell, const cnk_text *texts, exact_number *ret);
 
+/* Returns whether the text is a number that has a shorter spelling, as 1.10 and 1e3 are. Terms and cardinality count such a number by
+ * its value, but such a string by its text. */
+bool cnk_aggs_is_respelled(cnk_text text);
+
 /* Gives the number by which terms and cardinality know a value. False: they know it by its text. */
 static inline bool cnk_aggs_term_number(const agg *x, value_cell cell, const cnk_text *texts, exact_number *ret) {
-    if (x->as_written || !cnk_cell_number(cell, texts, ret)) return false;
+    const bool is_quoted = cell.form == FORM_TEXT && cell.places == AGG_QUOTED;
+    if (x->as_written || is_quoted || !cnk_cell_number(cell, texts, ret)) return false;
     *ret = cnk_exact_shortest(*ret);
     return ret->places != EXACT_REAL;
 }

@@ -108,6 +108,7 @@ static bool read_field(parser *p, agg *x, const cnk_json_value *m) {
     if (!cnk_search_field_read(&p->b, counts_hits ? cnk_text_of("_partition") : m->text, &field)) return false;
     x->field = request->field_count++;
     request->fields[x->field] = field;
+    x->field_name = cnk_search_keep(&p->b, m->text, false);
     x->as_written = field.whole;
     x->timestamps = field.part == PART_TIMESTAMP;
     x->numeric_keys |= x->timestamps || field.part == PART_PARTITION || field.part == PART_OFFSET;

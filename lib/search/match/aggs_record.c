@@ -1,10 +1,12 @@
 /* Counts a scanned record: its values for all fields that the aggregations name become one row of cells. */
 #include "platform/base/list.h"
 #include "search/match/aggs_count.h"
+#include "search/match/aggs_metric.h"
 #include "search/match/aggs_terms.h"
 
 typedef struct found_value {
     size_t field, at, len; /* in the aggregations' `bytes`. Of a stand-in, the field is AGG_FIELDS_MAX more */
+    bool is_quoted;
 } found_value;
 
 typedef struct record_walk {
@@ -19,8 +21,10 @@ static void on_value(search_walk *w, search_part part, cnk_text path, cnk_text v
         const search_field *f = &a->request->fields[i];
         const bool own = f->part == part && cnk_text_equal(f->path, path);
         if (!own && !cnk_search_stands_in(f, part, path)) continue;
-        cnk_write_bytes(&a->values, &(found_value){own ? i : i + AGG_FIELDS_MAX, a->bytes.len, value.len},
-                        sizeof(found_value));
+
+        const found_value found = {own ? i : i + AGG_FIELDS_MAX, a->bytes.len, value.len,
+                                   !w->at_number && cnk_aggs_is_respelled(value)};
+        cnk_write_bytes(&a->values, &found, sizeof found);
         cnk_write_bytes(&a->bytes, value.p, value.len);
     }
 }
@@ -58,7 +62,7 @@ static inline uint32_t put_cells(cnk_aggs *a, size_t field, search_part part, in
     for (size_t i = 0; i < a->values.len / sizeof *values; i++) {
         if (values[i].field != field) continue;
         texts[i] = (cnk_text){values[i].len ? (const char *)a->bytes.data + values[i].at : "", values[i].len};
-        cells[n++] = (value_cell){(int64_t)i, FORM_TEXT, 0};
+        cells[n++] = (value_cell){(int64_t)i, FORM_TEXT, values[i].is_quoted ? AGG_QUOTED : 0};
     }
     return n;
 }

@@ -107,12 +107,12 @@ int cnk_aggs_parse(const cnk_json_value *aggs, int64_t now_ms, chronik_error *er
 int cnk_aggs_parse_for_documents(const cnk_json_value *aggs, int64_t now_ms, chronik_error *err, cnk_aggs **ret_aggs);
 /* Returns whether a request below /_documents asks for terms with min_doc_count 0. */
 bool cnk_aggs_ask_for_empty_terms(const cnk_aggs *aggs);
-/* Returns a bit for each aggregation that has skipped values, since they are no numbers or times. cnk_aggs_write leaves them out. */
+/* Returns a bit for each aggregation that has met values which it cannot count. cnk_aggs_write leaves them out. */
 uint64_t cnk_aggs_skipped_fields(const cnk_aggs *aggs);
 /* Adds such bits of another node. */
 void cnk_aggs_skipped_fields_add(cnk_aggs *aggs, uint64_t fields);
-/* Returns the name of the aggregation that has this bit, from 0. `p` is NULL if none has it. */
-cnk_text cnk_aggs_name_of_field(const cnk_aggs *aggs, unsigned bit);
+/* Returns 0 if there are no such bits. Otherwise EINVAL, with a sentence that names the field. */
+int cnk_aggs_check_skips(const cnk_aggs *aggs, chronik_error *err);
 /* Turns typed_keys on: the answer has the type before each name, as in sterms#shops. */
 void cnk_aggs_type_keys(cnk_aggs *aggs);
 /* Counts a record that matches; `known` may be NULL. ENOMEM; ETOOLARGE: more buckets than there may be. One thread at a

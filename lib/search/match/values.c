@@ -96,7 +96,9 @@ static bool walk_json(search_walk *w, search_part part, cnk_text bytes) {
             text = (cnk_text){(char *)m->plain.p, cnk_json_unescape(text, m->plain.p)};
             break;
         }
+        w->at_number = type == CNK_JSON_NUMBER;
         w->value(w, part, path, text, false);
+        w->at_number = false;
     }
 }
 

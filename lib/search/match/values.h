@@ -17,6 +17,7 @@ struct search_walk {
     /* A field without a value; `term` is #null, #[] or #{}. NULL: does not matter. */
     void (*empty)(search_walk *w, search_part part, cnk_text path, cnk_text term);
     cnk_matcher *m; /* its memory */
+    bool at_number; /* during `value`: it is a number of JSON, and no text */
     int error;
 };
 

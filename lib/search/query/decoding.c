@@ -21,6 +21,16 @@ static bool is_never_decoded(void *arg, const search_field *field, const search_
     return !(SEARCH_DECODED_PARTS >> field->part & 1);
 }
 
+static bool needs_no_field(void *arg, const search_field *field, const search_leaf *leaf) {
+    (void)arg;
+    (void)leaf;
+    return field->part != PART_VALUE || field->path.len == 0;
+}
+
+bool cnk_query_aggregates_fields(const query_search *s) {
+    return s->aggs && !cnk_aggs_fields(s->aggs, needs_no_field, NULL);
+}
+
 typedef struct path_search {
     search_part part;
     size_t skipped; /* paths to pass over */

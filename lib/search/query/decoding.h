@@ -8,6 +8,7 @@
 int cnk_query_decoding_begin(query_search *s);                                               /* ENOMEM */
 void cnk_query_decoding_note(query_search *s, search_target *t, const cnk_decoder *decoder); /* after its job */
 /* Any thread. */
+bool cnk_query_aggregates_fields(const query_search *s); /* of the records' values */
 void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decoder *decoder);
 
 #endif

@@ -39,18 +39,6 @@ static cnk_text unknown_sort_key(const search_page *page) {
     return (cnk_text){NULL, 0};
 }
 
-static void add_skips(notes *to, const cnk_aggs *aggs) {
-    for (uint64_t fields = cnk_aggs_skipped_fields(aggs); fields; fields &= fields - 1) {
-        const cnk_text name = cnk_aggs_name_of_field(aggs, (unsigned)__builtin_ctzll(fields));
-        if (name.p)
-            add(to,
-                "the aggregation '%.*s' has skipped values that it cannot read as numbers or times. For Kafka "
-                "Connect's "
-                "decimals in base64, set the JsonConverter's decimal.format=NUMERIC",
-                (int)name.len, name.p);
-    }
-}
-
 size_t cnk_query_notes_each(const query_search *s, void (*take)(void *arg, const char *note), void *arg) {
     notes to = {take, arg, 0};
     const char *name;
@@ -61,7 +49,6 @@ size_t cnk_query_notes_each(const query_search *s, void (*take)(void *arg, const
     if (key.p) add(&to, "no hit has the field '%.*s', so the sort by it has no effect", (int)key.len, key.p);
     if (s->aggs && cnk_aggs_ask_for_empty_terms(s->aggs))
         add(&to, "terms has no empty buckets: min_doc_count 0 counts as 1");
-    if (s->aggs) add_skips(&to, s->aggs);
     if (s->decoding.note[0]) add(&to, "%s", s->decoding.note);
 
     for (size_t i = 0; i < s->target_count;) {

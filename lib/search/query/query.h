@@ -48,6 +48,7 @@ enum {
 #define SEARCH_DOCUMENTS_PARAMETER "documents"
 #define SEARCH_DOCUMENT_TYPE "_doc" /* Elasticsearch 7 has one type, and its Java client needs it in each answer */
 #define SEARCH_ENOSCHEMAS CHRONIK_ECOORDINATORUNAVAILABLE /* of a target that lacks_schemas */
+#define SEARCH_ENOFIELDS CHRONIK_ERECORDSTATE             /* of a target that lacks_fields */
 #define SEARCH_NOW_MS_MAX (INT64_C(1) << 50)
 
 /* A partition, or a range of it. What is read goes from the newest records back, window by window:
@@ -83,6 +84,7 @@ typedef struct search_target {
     bool reads_latest;       /* its sql.reader.schema */
     bool has_foreign_ids;    /* see cnk_decode_has_foreign_ids */
     bool lacks_schemas;      /* the registry is unavailable: bytes are searched, and the partition counts as failed */
+    bool lacks_fields;       /* an aggregation needs the fields of unreadable records. That fails it too */
     /* live.c's */
     bool has_documents; /* documents are asked for, and the topic is compacted */
     bool needs_values;  /* documents are asked for, so tombstones do not count */

@@ -42,6 +42,7 @@ static void finish(query_search *s) {
         search_target *t = &s->targets[i];
         if (!t->error && t->unconfirmed) t->error = CHRONIK_ELEADERUNAVAILABLE;
         if (!t->error && t->lacks_schemas && !s->by_key) t->error = SEARCH_ENOSCHEMAS;
+        if (!t->error && t->lacks_fields) t->error = SEARCH_ENOFIELDS;
     }
     s->walked(s);
 }

@@ -15,6 +15,7 @@
  * Owner: shard 0's thread. The search's aggregations belong to the job of the first task in `joining`. */
 #include "search/query/schedule.h"
 
+#include "search/query/decoding.h"
 #include "search/query/jobs.h"
 #include "search/query/reserve.h"
 #include "search/query/task.h"
@@ -145,6 +146,7 @@ static bool may_join(const query_search *s, const search_task *task, bool late) 
 static void join(query_search *s, search_task *task, bool last) {
     search_target *t = task->target;
     if (task->collector.counts.oldest_ms < t->newest_ms) t->newest_ms = task->collector.counts.oldest_ms;
+    if (task->collector.counts.unreadable > 0 && cnk_query_aggregates_fields(s)) t->lacks_fields = true;
     const bool has_key = s->by_key && task->collector.page.count > 0;
     const int rc = cnk_query_collector_join(&task->collector, s);
     if (rc) s->error = rc;
