@@ -46,7 +46,7 @@ def test_each_kind_of_search_is_served(d):
         cluster.start_all()
         create(cluster, 't', PARTITIONS, 1)
         for p in range(PARTITIONS):
-            values = [json.dumps({'n': n, 'to': 'mail example.com'}).encode() for n in (p, 'no number')]
+            values = [json.dumps({'n': n, 'to': 'mail example.com'}).encode() for n in (p, None)]
             batch = raw.batch(values, key=b'%d' % p)
             assert at_leader(cluster, 't', p, lambda c, p=p, batch=batch: c.produce('t', batch, p))[0] == 0
 
@@ -57,3 +57,8 @@ def test_each_kind_of_search_is_served(d):
                 responses.append(search(cluster, node, path, body))
                 until(lambda before=before: all(map(float.__lt__, before, scanned())), f'a node refuses {path}', 10)
             assert responses[0] == responses[1], path
+
+        for p in range(PARTITIONS):  # Each release tells of the values that it cannot count.
+            body = {'size': 0, 'query': {'term': {'_partition': p}}, 'aggs': {'a': {'sum': {'field': 'to'}}}}
+            status, found = ask(f'127.0.0.1:{http_port(cluster, 1)}', 'GET /t/_search', {'X-API-Key': KEY[1]}, body)
+            assert status == 400 and "the field 'to'" in found['error']['reason']
