@@ -73,6 +73,11 @@ static inline const char *const *setup_start(const char *dir, const char *const 
                          "bind.addr", "127.0.0.1", "cluster.peers",  setup_ask("start", dir, settings)};
     size_t count = sizeof own / sizeof own[0];
     memcpy(all, own, sizeof own);
+
+    /* In a cluster that daemons have founded, an embedded node has their retention. That would refuse old timestamps. */
+    all[count++] = "log.retention.ms";
+    all[count++] = "-1";
+
     static char shards[4];
     const char *counts = getenv("CNK_TEST_SHARDS");
     if (counts && sscanf(counts, "%3[0-9]", shards) == 1) {
