@@ -1,10 +1,6 @@
 /* In the schema, a struct has "fields". Each has its name in "field", and its logical type in "name". */
 #include "schemas/decode/connect.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "platform/base/base64.h"
 
 enum { SCHEMA_BYTES_MAX = 4 << 20, DEPTH_MAX = 64, ARENA_CHUNK_BYTES = 16 << 10 };
@@ -20,19 +16,9 @@ static bool skip(cnk_json *json, cnk_json_type token) {
     return token > CNK_JSON_END;
 }
 
-static bool int64_of(cnk_text digits, int64_t *ret) {
-    char text[sizeof "-9223372036854775808"], *end;
-    if (digits.len == 0 || digits.len >= sizeof text) return false;
-
-    snprintf(text, sizeof text, "%.*s", (int)digits.len, digits.p);
-    errno = 0;
-    *ret = strtoll(text, &end, 10);
-    return errno == 0 && *end == '\0';
-}
-
 static bool int32_of(cnk_text digits, int32_t *ret) {
-    int64_t value;
-    if (!int64_of(digits, &value) || value != (int32_t)value) return false;
+    uint64_t value;
+    if (!cnk_schema_read_integer(digits, 10, 32, true, &value)) return false;
 
     *ret = (int32_t)value;
     return true;
@@ -148,11 +134,11 @@ static void put_decimal(converter *v, const void *begin, cnk_text base64, int32_
 }
 
 static void put_time(converter *v, const cnk_avro_time *unit) {
-    int64_t value;
-    if (!int64_of(v->json.text, &value) || (unit->kind == CNK_AVRO_INT && value != (int32_t)value)) return;
+    uint64_t value;
+    if (!cnk_schema_read_integer(v->json.text, 10, unit->kind == CNK_AVRO_INT ? 32 : 64, true, &value)) return;
 
     copy_until(v, v->json.text.p);
-    if (cnk_avro_put_time(v->to, unit, value)) v->copied = v->json.p;
+    if (cnk_avro_put_time(v->to, unit, (int64_t)value)) v->copied = v->json.p;
 }
 
 static bool convert_variable_decimal(converter *v) {

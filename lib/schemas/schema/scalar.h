@@ -18,8 +18,6 @@ void cnk_schema_put_hex(cnk_writer *to, cnk_text bytes);
 void cnk_schema_spell_real(uint64_t bits, bool single, char ret_text[CNK_SCHEMA_REAL_BYTES]);
 uint64_t cnk_schema_real_bits(double value, bool single);
 bool cnk_schema_read_real(cnk_text text, double *ret_value);
-/* Reads an integer of 32 or 64 bits; the result is sign-extended. Base 0 allows C's octal and hexadecimal numbers. */
-bool cnk_schema_read_integer(cnk_text text, unsigned base, unsigned bits, bool is_signed, uint64_t *ret_value);
 unsigned cnk_schema_digit(char c); /* 16: no hexadecimal digit */
 
 /* The following take a value for an encoder. If it does not fit, the walk fails and says which value would. */

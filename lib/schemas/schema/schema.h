@@ -126,6 +126,9 @@ int cnk_schema_encode_avro_json(const cnk_schema *schema, bool framed, cnk_text 
  * guesses. `framed`: the data is a frame's payload. EPROTO: it is empty, or no Protobuf. ETOOLARGE, ENOMEM. */
 int cnk_schema_json_by_numbers(bool framed, const void *data, size_t len, cnk_writer *to);
 
+/* Reads an integer of 32 or 64 bits; the result is sign-extended. Base 0 allows C's octal and hexadecimal numbers. */
+bool cnk_schema_read_integer(cnk_text text, unsigned base, unsigned bits, bool is_signed, uint64_t *ret_value);
+
 enum { CNK_SCHEMA_DECIMAL_BYTES_MAX = 512 };
 
 /* Appends a decimal as a number of JSON. `unscaled` is in two's complement, big-endian. If it is too long, the writer
