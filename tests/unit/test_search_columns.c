@@ -213,6 +213,23 @@ static void make_logs(int rows) {
     rig_end_run(&rig);
 }
 
+/* "1.10" is a cell of a number, and "1e3" one of a text. */
+START_TEST(numbers_that_may_be_strings_are_left_to_the_scan) {
+    static const char *const versions[] = {"1.1", "1.10"}, *const commits[] = {"abc", "1000", "1e3", "def"};
+    const rig_page page = {.matcher = &rig.matcher};
+    begin(0);
+    for (int i = 0; i < 5000; i++) {
+        cnk_putf(&text, "{\"v\":\"%s\",\"c\":\"%s\"}", versions[i % 2], commits[i % 4]);
+        add_record(0, START_MS);
+    }
+    rig_end_run(&rig);
+
+    ck_assert_uint_eq(compare("", "{'x':{'terms':{'field':'v'}}}", page), 2500);
+    ck_assert_uint_eq(compare("", "{'x':{'cardinality':{'field':'c'}}}", page), 3750);
+    ck_assert_uint_eq(compare("", "{'x':{'sum':{'field':'v'}}}", page), 5000);
+}
+END_TEST
+
 START_TEST(values_beyond_the_limits_are_left_to_the_scan) {
     const rig_page page = {.matcher = &rig.matcher};
     make_logs(4097);
@@ -310,6 +327,7 @@ int main(void) {
     TCase *t = tcase_create("all");
     tcase_set_timeout(t, 120);
     tcase_add_loop_test(t, columns_answer_as_the_scan_does, 0, rounds ? atoi(rounds) : ROUNDS);
+    tcase_add_test(t, numbers_that_may_be_strings_are_left_to_the_scan);
     tcase_add_test(t, values_beyond_the_limits_are_left_to_the_scan);
     tcase_add_test(t, many_groups_are_counted_over_several_blocks);
     tcase_add_test(t, heads_spare_the_blocks);

@@ -36,13 +36,14 @@ static bool is_respelled(const void *column, value_cell cell) {
     return cell.form == FORM_NUMBER && cell.places > 0 && cell.value % 10 == 0;
 }
 
-static bool may_have_respelled(run_column *c) {
+/* All blocks of a run share their texts. So the first `*plain_texts` of them, which are not respelled, are looked at once. */
+static bool may_have_respelled(run_column *c, uint32_t *plain_texts) {
     const column_block *b = cnk_chunk_block(c);
     if (!cnk_block_has_codes(b)) return b->layout == LAYOUT_LIST;
     if (b->form != FORM_TEXT) return b->form == FORM_NUMBER && b->places > 0;
 
-    for (uint32_t i = 0; i < c->text_count && cnk_chunk_load(c); i++)
-        if (cnk_aggs_is_respelled(c->values.texts[i])) return true;
+    for (; *plain_texts < c->text_count && cnk_chunk_load(c); ++*plain_texts)
+        if (cnk_aggs_is_respelled(c->values.texts[*plain_texts])) return true;
     return false;
 }
 
@@ -53,10 +54,11 @@ static void prepare_terms(const preparation *p, const agg_request *request, cons
         const bool by_value = (x->type == AGG_TERMS || x->type == AGG_CARDINALITY) && !x->as_written;
         run_column *c = by_value ? cnk_chunk_column(r, &request->fields[x->field]) : NULL;
         text_verdicts verdicts = {0};
+        uint32_t plain_texts = 0;
         row_mask rows;
 
         for (uint32_t block = 0; c && block < r->blocks && !r->error; block++) {
-            if (!cnk_chunk_enter(r, block, p->rows, &rows) || !may_have_respelled(c)) continue;
+            if (!cnk_chunk_enter(r, block, p->rows, &rows) || !may_have_respelled(c, &plain_texts)) continue;
             cnk_select_any(c, is_respelled, c, &verdicts, &rows);
             leave_to_scan(p, &rows);
         }

@@ -22,7 +22,7 @@ static inline void cnk_aggs_offer_extreme(agg_metric *m, bool greatest, exact_nu
  * milliseconds. False: the cell is neither. */
 bool cnk_aggs_document_number(const agg *x, value_cell cell, const cnk_text *texts, exact_number *ret);
 
-/* Returns whether the text is a number that has a shorter spelling, as 1.10 and 1e3 are. Terms and cardinality count such a number by
+/* Returns whether the text is a number that terms would spell otherwise, as 1.10 and 1e3 are. Terms and cardinality count such a number by
  * its value, but such a string by its text. */
 bool cnk_aggs_is_respelled(cnk_text text);
 
