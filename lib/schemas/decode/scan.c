@@ -74,7 +74,10 @@ static int judge(cnk_scan *s, const cnk_record *r, bool may_match) {
         if (!r) return CHRONIK_ENOMEM;
         may_match = may_match || has_needle(s->query, d);
     }
-    if (!(d->known >> CNK_DECODE_VALUE & 1)) s->unreadable += cnk_search_is_unreadable(r);
+    if (!(d->known >> CNK_DECODE_VALUE & 1)) {
+        s->unreadable += cnk_search_is_unreadable(r);
+        s->met_cut |= !may_match && cnk_search_is_cut(r);
+    }
     if (may_match) rc = cnk_query_match(s->query, s->matcher, &s->place, r);
     return rc || d->work < CNK_SCAN_STEP_BYTES ? rc : CNK_SCAN_GOES_ON;
 }

@@ -59,6 +59,7 @@ typedef struct cnk_decode_schemas { /* zeroed at first */
     bool has_foreign_ids;           /* may be set after the begin: see cnk_decode_has_foreign_ids */
     cnk_decode_evolution evolution; /* may be set after the begin */
     bool reads_envelopes;           /* likewise: see connect.h */
+    bool needs_all_fields;          /* likewise: the reader must learn of broken JSON (U16) */
     cnk_decode_paths *paths;        /* likewise; NULL: it needs all */
     void *paths_arg;
     bool is_unfit;                            /* the next note tells of records that the latest version cannot read */

@@ -65,6 +65,7 @@ static int check_envelopes(const cnk_decode_schemas *s, const cnk_split *split) 
 int cnk_decode_split_check(cnk_decode_schemas *s, const cnk_split *split, uint32_t *row) {
     int rc = check_unlisted(s, split);
     if (!rc) rc = check_envelopes(s, split);
+    if (!rc && s->needs_all_fields && cnk_split_may_hide_broken(split)) rc = CHRONIK_ECONFLICT;
     if (!rc) rc = check(s, &(cnk_decode_name){.kind = CNK_DECODE_BY_OPTION}, split->schemas.option, 0);
     while (!rc && *row < split->schemas.count) {
         const uint8_t *p = split->schemas.rows + (size_t)*row * CNK_SPLIT_SCHEMA_BYTES;

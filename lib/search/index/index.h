@@ -123,6 +123,9 @@ typedef struct cnk_split { /* borrows its directory; does not change, and any th
     cnk_split_table runs, fields, blocks, chunks;
 } cnk_split;
 
+/* Returns whether a split may have indexed broken JSON as plain text. Runs that decode Kafka Connect's JSON leave it to the scan. */
+bool cnk_split_may_hide_broken(const cnk_split *split);
+
 /* Returns the length of the tail that cnk_split_open needs, or 0 if the file is no split. `trailer` has the last bytes
  * of the file. */
 uint32_t cnk_split_tail(const uint8_t trailer[CNK_SPLIT_TRAILER_BYTES], uint64_t size);

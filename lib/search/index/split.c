@@ -71,6 +71,11 @@ bool cnk_split_field_find(const cnk_split *s, uint32_t id, split_field *ret) {
     return true;
 }
 
+bool cnk_split_may_hide_broken(const cnk_split *s) {
+    const uint32_t whole_value = cnk_field_id(PART_VALUE, cnk_text_of(""));
+    return s->has_raw_envelopes && (s->has_unnamed || cnk_split_field_find(s, whole_value, &(split_field){0}));
+}
+
 cnk_split_piece cnk_split_block(const cnk_split *s, uint32_t block) {
     const uint64_t both = cnk_load_le64(s->blocks.rows + (size_t)block * SPLIT_BLOCK_BYTES);
     return (cnk_split_piece){both >> 16, both & UINT16_MAX};

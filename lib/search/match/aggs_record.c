@@ -113,3 +113,9 @@ int cnk_aggs_add(cnk_aggs *a, const cnk_search_place *place, const cnk_record *r
         rc = cnk_aggs_count_rows(a, x, &a->results[x->place], &(uint16_t){0}, 1);
     return rc ? rc : cnk_aggs_prune(a);
 }
+
+bool cnk_aggs_met_broken(cnk_aggs *a) {
+    const bool met = a->matcher.met_broken;
+    a->matcher.met_broken = false;
+    return met;
+}

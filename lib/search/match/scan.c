@@ -36,6 +36,7 @@ int cnk_scan_next(cnk_scan *s, cnk_record *ret) {
             continue;
         }
         s->unreadable += cnk_search_is_unreadable(ret);
+        s->met_cut |= !may && cnk_search_is_cut(ret); /* the matcher notices the others */
         if (!may) continue;
         rc = cnk_query_match(s->query, s->matcher, &s->place, ret);
         if (rc) return rc < 0 ? rc : CNK_SCAN_FOUND;

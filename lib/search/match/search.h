@@ -79,6 +79,7 @@ typedef struct cnk_matcher {
     } plain, folded;
     char path[1024]; /* names from the outermost object on, with points between them */
     size_t path_len;
+    bool met_broken; /* a value began as a JSON object and was none. Only the owner clears it */
 } cnk_matcher;
 /* Frees the matcher's buffers and zeroes it, so that it can be used again. */
 void cnk_matcher_free(cnk_matcher *matcher);
@@ -118,6 +119,8 @@ void cnk_aggs_type_keys(cnk_aggs *aggs);
 /* Counts a record that matches; `known` may be NULL. ENOMEM; ETOOLARGE: more buckets than there may be. One thread at a
  * time. */
 int cnk_aggs_add(cnk_aggs *aggs, const cnk_search_place *place, const cnk_record *record, const cnk_values *known);
+/* Returns whether a record since the last call began as a JSON object and was none. */
+bool cnk_aggs_met_broken(cnk_aggs *aggs);
 /* Writes the value of the answer's member `aggregations`. */
 void cnk_aggs_put(const cnk_aggs *aggs, cnk_writer *to);
 /* Appends the results so far, as bytes for cnk_aggs_take on another node. */
@@ -212,6 +215,7 @@ typedef struct cnk_scan {
     bool judges_all; /* if not, only the records that may match, and Kafka Connect's */
     void *decoder;
     uint64_t unreadable; /* binary values among these offsets and within the query's times, so far */
+    bool met_cut;        /* one of these values is a JSON object without its end */
     cnk_records records;
     const uint8_t *next;                             /* the first of `places` */
     const uint8_t *places[CNK_SCAN_NEEDLES_MAX + 1]; /* where bytes stand next that a match must have */

@@ -171,12 +171,12 @@ bool cnk_tokens_read(cnk_tokens *t, const cnk_record *record) {
         .tokens = t,
         .free = t->bytes};
     t->value_count = t->term_count = t->length = 0;
-    t->has_pieces = false;
+    t->has_pieces = t->matcher.met_broken = false;
     if ((int64_t)record->key_len + record->value_len + record->headers_len >= CNK_TOKENS_RECORD_MAX) return false;
     t->matcher.plain = (struct cnk_matcher_text){t->unescaped, sizeof t->unescaped};
     cnk_search_walk_key(&r.walk, record);
     cnk_search_walk_headers(&r.walk, record);
     cnk_search_walk_value(&r.walk, record);
     CNK_ASSERT(r.walk.error == 0); /* no text is longer than its record */
-    return !r.too_large;
+    return !r.too_large && !t->matcher.met_broken;
 }

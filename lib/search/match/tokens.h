@@ -47,8 +47,8 @@ typedef struct cnk_tokens { /* large; needs no initialisation */
     uint8_t bytes[CNK_TOKENS_BYTES + CNK_TOKENS_PADDING];
 } cnk_tokens;
 
-/* Splits a record into values and terms. The result lives until the next call. False: the record exceeds a limit, so
- * every query has to scan it. */
+/* Splits a record into values and terms. The result lives until the next call. False: the record exceeds a limit or
+ * is broken JSON, so every query has to scan it. */
 bool cnk_tokens_read(cnk_tokens *tokens, const cnk_record *record);
 
 #endif

@@ -110,6 +110,15 @@ static cnk_text json_in(const uint8_t *p, size_t len) {
     return (cnk_text){(const char *)p + at, begins ? len - at : 0};
 }
 
+/* A log line such as "{main} started" does not. */
+static bool begins_as_object(cnk_text text) {
+    size_t at = 1;
+    if (text.len == 0 || text.p[0] != '{') return false;
+
+    while (at < text.len && cnk_is_blank(text.p[at])) at++;
+    return at < text.len && text.p[at] == '"';
+}
+
 cnk_text cnk_search_json_of(const cnk_record *r) {
     if (!r->value) return cnk_text_of("");
     const cnk_text json = json_in(r->value, (size_t)r->value_len);
@@ -185,6 +194,7 @@ void cnk_search_walk_value(search_walk *w, const cnk_record *r) {
         if (w->json) w->json(w, true);
         if (walk_json(w, PART_VALUE, json)) return;
         if (w->json) w->json(w, false);
+        w->m->met_broken |= begins_as_object(json);
     }
     walk_text(w, PART_VALUE, (cnk_text){"", 0}, p, len);
 }
@@ -205,6 +215,13 @@ bool cnk_search_is_unreadable(const cnk_record *r) {
     if (!p || len == 0 || (len > 1 && p[0] == '{' && p[1] == '"')) return false;
     const cnk_text json = json_in(p, len);
     return json.len > 0 && json.p[0] != '"' ? has_control((const uint8_t *)json.p, json.len) : has_control(p, len);
+}
+
+bool cnk_search_is_cut(const cnk_record *r) {
+    size_t len = r->value ? (size_t)r->value_len : 0;
+    while (len > 0 && r->value[len - 1] != '}' && cnk_is_blank(r->value[len - 1])) len--;
+
+    return len > 0 && r->value[len - 1] != '}' && begins_as_object(json_in(r->value, len));
 }
 
 void cnk_search_walk_known(search_walk *w, const cnk_values *known) {

@@ -40,6 +40,8 @@ cnk_text cnk_search_key_text(cnk_text key, char room[CNK_DIGITS_MAX]);
 /* Returns whether the value is binary, as Avro and Protobuf are. Then only the texts in it can be found. Its first 128
  * bytes decide. */
 bool cnk_search_is_unreadable(const cnk_record *record);
+/* Returns whether the value begins as a JSON object and does not end as one. It parses nothing. */
+bool cnk_search_is_cut(const cnk_record *record);
 
 /* Returns whether a key or value begins as Kafka Connect's JSON with a schema does. `len` may be negative. */
 static inline bool cnk_search_is_envelope(const void *bytes, int64_t len) {

@@ -7,6 +7,7 @@
 
 typedef struct search_counts { /* as in query_search */
     uint64_t found, judged, unread, unreadable;
+    bool met_broken; /* a value began as a JSON object and was none */
     search_bars bars;
     int64_t oldest_ms; /* of the records that were seen */
 } search_counts;

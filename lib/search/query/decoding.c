@@ -122,6 +122,7 @@ void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decode
                                  : t->reads_latest     ? CNK_DECODE_RESOLVES
                                                        : CNK_DECODE_COMPARES;
     decoder->schemas.reads_envelopes = s->decoding.wanted;
+    decoder->schemas.needs_all_fields = cnk_query_aggregates_fields(s);
     decoder->schemas.paths = path_at;
     decoder->schemas.paths_arg = s;
     decoder->is_for_search = true;

@@ -285,8 +285,8 @@ const char *cnk_query_failure_text(int error) {
     if (error == CHRONIK_ESTORAGE) return CNK_STORAGE_WHY;
     if (error == SEARCH_ENOSCHEMAS) return "the schema registry is unavailable, so records were searched as bytes";
     if (error == SEARCH_ENOFIELDS)
-        return "the aggregations lack records whose values cannot be decoded. Register their schemas, or search "
-               "another range of time";
+        return "the aggregations lack records whose values cannot be decoded: broken JSON, or an unknown schema. "
+               "All other records are counted. To see them, search for records that lack the field";
     if (error == CHRONIK_ETOOLARGE)
         return "the documents' keys need more than 128 MiB: use more partitions, or search without /_documents";
     return chronik_strerror(error);

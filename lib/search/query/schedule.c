@@ -145,8 +145,9 @@ static bool may_join(const query_search *s, const search_task *task, bool late) 
 
 static void join(query_search *s, search_task *task, bool last) {
     search_target *t = task->target;
-    if (task->collector.counts.oldest_ms < t->newest_ms) t->newest_ms = task->collector.counts.oldest_ms;
-    if (task->collector.counts.unreadable > 0 && cnk_query_aggregates_fields(s)) t->lacks_fields = true;
+    const search_counts *counts = &task->collector.counts;
+    if (counts->oldest_ms < t->newest_ms) t->newest_ms = counts->oldest_ms;
+    if ((counts->unreadable > 0 || counts->met_broken) && cnk_query_aggregates_fields(s)) t->lacks_fields = true;
     const bool has_key = s->by_key && task->collector.page.count > 0;
     const int rc = cnk_query_collector_join(&task->collector, s);
     if (rc) s->error = rc;

@@ -166,7 +166,11 @@ static bool open_batch(search_task *task) {
 }
 
 static void close_batch(search_task *task) {
-    task->collector.counts.unreadable += task->scan.unreadable;
+    search_collector *c = &task->collector;
+    c->counts.unreadable += task->scan.unreadable;
+    c->counts.met_broken |= (c->aggs && cnk_aggs_met_broken(c->aggs)) || c->matcher.met_broken || task->scan.met_cut;
+    c->matcher.met_broken = false;
+
     cnk_scan_close(&task->scan);
     task->scanning = false;
 }
