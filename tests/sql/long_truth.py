@@ -68,6 +68,14 @@ def test_sqlite_of_this_build(d):
     compare(d, STATEMENTS)
 
 
+def test_frames_of_thousands_of_rows(d):
+    if not install():
+        pytest.skip('PostgreSQL is missing')
+    with truth.judging(d) as judge:
+        seeds = range(SEED * 1000, SEED * 1000 + STATEMENTS // 200 // truth.LONG_FRAMES_PER_SEED)
+        truth.meets_the_goals(truth.run(judge, seeds, cases_of=truth.long_frames))
+
+
 def test_each_door_and_a_view(d):
     if not install():
         pytest.skip('PostgreSQL is missing')

@@ -115,14 +115,22 @@ def value(rng, name, kind):
     )
 
 
+def rows_of(rng, topic, count):
+    return [
+        {name: value(rng, name, kind) for name, kind in TOPICS[topic].items() if kind == 'ms' or rng.random() < 0.85}
+        | {'id': str(i)}
+        for i in range(count)
+    ]
+
+
+def long_tables(rng):
+    """Returns tables with thousands of orders. Their quantities rarely repeat, so the extremes of a moving frame change."""
+    orders = rows_of(rng, 'orders', 3000)
+    return tables(rng) | {'orders': [row | {'qty': str(rng.randrange(-5000, 5000))} for row in orders]}
+
+
 def tables(rng):
-    made = {}
-    for topic, columns in TOPICS.items():
-        made[topic] = [
-            {name: value(rng, name, kind) for name, kind in columns.items() if kind == 'ms' or rng.random() < 0.85}
-            | {'id': str(i)}
-            for i in range(rng.randrange(6, 20))
-        ]
+    made = {topic: rows_of(rng, topic, rng.randrange(6, 20)) for topic in TOPICS}
     if rng.random() < 0.2:
         made['events'] += [{'id': str(100 + i), 'kind': 'heartbeat', '_timestamp': TIMES[0]} for i in range(HEARTBEATS)]
     return made if is_typed(made) else tables(rng)

@@ -29,6 +29,14 @@ FRAMES = [
     'ROWS BETWEEN 3 PRECEDING AND 1 PRECEDING',
     'ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING EXCLUDE CURRENT ROW',
 ]
+LONG_FRAMES = [
+    'ROWS 600 PRECEDING',
+    'ROWS 2000 PRECEDING',
+    'ROWS BETWEEN 1000 PRECEDING AND 1000 FOLLOWING',
+    'ROWS BETWEEN 1500 PRECEDING AND 300 PRECEDING',
+    'ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING',
+    'RANGE BETWEEN 1200 PRECEDING AND 100 FOLLOWING',
+]
 TIME_WINDOWS = [
     (
         ours,
@@ -534,6 +542,23 @@ class Generator:
             kinds,
             ordered,
         )
+
+
+class LongFrames(Generator):
+    """Aggregates over frames that move through thousands of orders."""
+
+    def window(self, name, scope):
+        return join(
+            f'OVER ($1ORDER BY id $2 {self.rng.choice(LONG_FRAMES)})',
+            self.maybe(0.3, 'PARTITION BY $1 ', lambda: self.key(scope, ['bool'])),
+            self.direction(),
+        )
+
+    def statement(self):
+        kind = self.rng.choice([kind for kind in KINDS if kind in AGGREGATES])
+        rows = self.topic_scope('orders', 'o', TOPICS['orders']).plain()
+        call = self.form(kind, AGGREGATES, rows, 1, windowed=True)
+        return join('SELECT $1 AS a FROM orders o ORDER BY id', call), [kind], True
 
 
 def is_constant(node):

@@ -97,6 +97,14 @@ def test_generated_statements(d):
         truth.meets_the_goals(truth.run(judge, SEEDS))
 
 
+def test_frames_of_thousands_of_rows(d):
+    if not install():
+        pytest.skip('PostgreSQL is missing')
+    with truth.judging(d) as judge:
+        counts = truth.run(judge, [1], cases_of=truth.long_frames)
+    assert counts[truth.WRONG] == 0 and counts[truth.RIGHT] > counts.total() / 2, counts
+
+
 def test_each_door_and_a_view(d):
     if not install():
         pytest.skip('PostgreSQL is missing')

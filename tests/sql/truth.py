@@ -17,7 +17,7 @@ from postgres import Refused, postgres
 
 from lib.asking import duckdb
 
-STATEMENTS_PER_SEED = 100
+STATEMENTS_PER_SEED, LONG_FRAMES_PER_SEED = 100, 20
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=records.UTC)
 SECONDS = {'year': 360 * 86400, 'mon': 30 * 86400, 'day': 86400}  # as PostgreSQL compares intervals
 MIXED = 'refused since 200 meets "200"'  # The records have both, and PostgreSQL's table cannot.
@@ -249,12 +249,20 @@ def cases(seed):
     return tables, [(tree, case_of(tree, kinds, ordered)) for tree, kinds, ordered in made]
 
 
-def run(judge, seeds, lacked=None, reports=5):
+def long_frames(seed):
+    """Returns the same as `cases`, with window frames of thousands of rows."""
+    rng = random.Random(seed)
+    tables = records.long_tables(rng)
+    made = [statements.LongFrames(rng).statement() for _ in range(LONG_FRAMES_PER_SEED)]
+    return tables, [(tree, case_of(tree, kinds, ordered)) for tree, kinds, ordered in made]
+
+
+def run(judge, seeds, lacked=None, reports=5, cases_of=cases):
     """Prints the first wrong answers, shrunk, and the totals. Returns the count of each verdict.
     lacked: the words of a refusal that this build must give, and that does not count."""
     counts, refusals = collections.Counter(), collections.Counter()
     for seed in seeds:
-        tables, made = cases(seed)
+        tables, made = cases_of(seed)
         judge.load(tables, seed)
         for tree, case in made:
             verdict, ours, _ = judge.judge(case)
@@ -279,6 +287,7 @@ def run(judge, seeds, lacked=None, reports=5):
 
 
 def meets_the_goals(counts):
-    assert counts[WRONG] == 0 and counts[REFUSED] <= 0.02 * counts.total(), counts
-    assert counts[MIXED] <= 0.04 * counts.total(), counts
+    answered = counts.total() - counts[UNANSWERED]
+    assert counts[WRONG] == 0 and counts[REFUSED] <= 0.02 * answered, counts
+    assert counts[MIXED] <= 0.04 * answered, counts
     assert counts[UNANSWERED] <= 0.03 * counts.total(), 'PostgreSQL refuses too many statements for a comparison'
