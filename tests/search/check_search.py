@@ -254,6 +254,19 @@ def test_terms_keeps_strings_apart_and_joins_numbers(d):
         assert got['kinds']['value'] == len(counts)
 
 
+def test_a_version_does_not_find_another(d):
+    def found(query):
+        return sorted(hit['_source']['offset'] for hit in curl(b, '/t/_search', {'query': query})['hits']['hits'])
+
+    with Daemon(d) as b:
+        kcat(b, 't', [f'{{"v":{v}}}' for v in ['"1.1"', '"1.10"', '1.10', '"1e3"', '"1000.0"']])
+        for kind in 'term', 'match':
+            assert [found({kind: {'v': v}}) for v in ('1.1', '1.10', '1e3')] == [[0, 2], [1, 2], [3]]
+        assert found({'query_string': {'query': 'v:1.1'}}) == [0, 2]
+        assert found({'terms': {'v': ['1.10', 1000]}}) == [1, 2, 3, 4]
+        assert found({'range': {'v': {'gte': 1.1, 'lte': 1.1}}}) == [0, 1, 2]
+
+
 def test_an_aggregation_over_undecodable_records_reports_a_failed_shard(d):
     def shards(field):
         return curl(b, '/t/_search', {'size': 0, 'aggs': {'a': {'max': {'field': field}}}})['_shards']

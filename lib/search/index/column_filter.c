@@ -14,6 +14,7 @@ typedef struct bound_test { /* one side of a range */
 
 bool cnk_columns_can_filter(const search_leaf *leaf) {
     if (leaf->kind == LEAF_IDS || leaf->kind == LEAF_NAME || leaf->kind == LEAF_EMPTY) return false;
+    if (leaf->spellings) return false; /* cells lack quotes */
     return leaf->field.part != PART_ANY || leaf->kind == LEAF_RANGE || leaf->kind == LEAF_EXISTS;
 }
 

@@ -245,7 +245,7 @@ bool cnk_run_add(cnk_run *r, const cnk_record *record) {
     if (record->offset <= r->last_offset)
         return cnk_run_add_unknown(r, r->begin); /* its batch numbers records wrongly */
 
-    const bool is_read = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record);
+    const bool is_read = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record) && !t->is_broken;
     const uint32_t terms = is_read ? terms_bound(t) : 0;
     const bool known = is_read && terms + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
     if (!has_room(r, known ? terms : 0)) return false;

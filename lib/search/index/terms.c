@@ -130,8 +130,10 @@ static terms_leaf plan_leaf(cnk_terms *t, const search_leaf *leaf) {
     case LEAF_IDS:
     case LEAF_CONTAINS: plan.by_terms = false; break;
     }
+
+    const bool confirms = (leaf->kind == LEAF_WORDS || !leaf->field.whole) && !leaf->spellings; /* terms lack quotes */
     for (size_t i = 0; leaf->kind != LEAF_NAME && i < leaf->number_count; i++)
-        add_word(t, add_option(t, &plan, leaf->kind == LEAF_WORDS || !leaf->field.whole), leaf->numbers[i], leaf->open);
+        add_word(t, add_option(t, &plan, confirms), leaf->numbers[i], leaf->open);
     if (leaf->any_number) add_word(t, add_option(t, &plan, false), (cnk_text){(const char[]){CNK_TERM_MARK}, 1}, true);
     return plan.by_terms ? plan : (terms_leaf){.leaf = leaf};
 }

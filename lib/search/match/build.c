@@ -245,7 +245,15 @@ static void add_number(search_builder *b, search_leaf *leaf, cnk_text text) {
     if (len == 0) return;
     if (leaf->open) len = 1 + cnk_text_fold(text, (uint8_t *)term + 1); /* the zeros at its end count */
     if (!leaf->numbers) leaf->numbers = cnk_search_take(b, leaf->count * sizeof *leaf->numbers);
-    if (leaf->numbers) leaf->numbers[leaf->number_count++] = cnk_search_keep(b, (cnk_text){term, len}, false);
+    if (!leaf->numbers) return;
+
+    const bool is_whole =
+        !memchr(text.p, '.', text.len) && !memchr(text.p, 'e', text.len) && !memchr(text.p, 'E', text.len);
+    if (b->tells_strings && !is_whole && !leaf->open && (leaf->kind == LEAF_WORDS || !leaf->field.whole)) {
+        if (!leaf->spellings) leaf->spellings = cnk_search_take(b, leaf->count * sizeof *leaf->spellings);
+        if (leaf->spellings) leaf->spellings[leaf->number_count] = cnk_search_keep(b, text, true);
+    }
+    leaf->numbers[leaf->number_count++] = cnk_search_keep(b, (cnk_text){term, len}, false);
 }
 
 /* The text without the punctuation around its words, but with a sign or a point before them. */

@@ -323,7 +323,24 @@ uint32_t cnk_search_times(const search_leaf *leaf, search_part part, cnk_text pa
     return cnk_search_counts(leaf) && cnk_search_looks_at(leaf, part, path) ? terms_in(leaf, value, UINT32_MAX) : 0;
 }
 
+/* Returns whether a string is a number that the leaf has only in other spellings, as the versions 1.1 and 1.10 are. */
+static bool is_spelled_otherwise(const search_leaf *leaf, cnk_text value) {
+    char term[CNK_NUMBER_TERM_MAX];
+    const cnk_text own = {term, cnk_number_term(value, term)};
+
+    for (size_t i = 0; own.len > 0 && i < leaf->number_count; i++) {
+        const cnk_text wanted = leaf->spellings[i];
+        if (cnk_text_equal(own, leaf->numbers[i]) &&
+            (!wanted.p || (wanted.len == value.len && strncasecmp(wanted.p, value.p, value.len) == 0)))
+            return false;
+    }
+    return own.len > 0;
+}
+
 static void look_for(judge *j, uint32_t leaf, cnk_text value) {
+    if (j->query->leaves[leaf]->spellings && !j->walk.at_number && is_spelled_otherwise(j->query->leaves[leaf], value))
+        return;
+
     const int met = cnk_search_meets(j->query->leaves[leaf], j->m, value);
     if (met < 0) j->walk.error = met;
     if (met > 0) meet(j->m, leaf);

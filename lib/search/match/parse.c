@@ -49,6 +49,7 @@ static int parse(const cnk_json_value *query, bool documents, int64_t now_ms, ch
     search_builder b;
     const int rc = begin(&b, now_ms, err);
     b.documents = documents;
+    b.tells_strings = true;
     return finish(&b, rc ? NULL : query ? cnk_search_dsl(&b, query) : cnk_search_some(&b, 0), ret);
 }
 
@@ -65,6 +66,7 @@ int cnk_query_parse_text(cnk_text text, cnk_query_syntax syntax, int64_t now_ms,
     search_builder b;
     const int rc = begin(&b, now_ms, err);
     const search_syntax how = {.syntax = syntax, .fields = &any, .field_count = 1};
+    b.tells_strings = syntax != CNK_QUERY_PLAIN;
     return finish(&b,
                   rc                          ? NULL
                   : syntax == CNK_QUERY_PLAIN ? cnk_search_plain(&b, text)

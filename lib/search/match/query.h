@@ -118,6 +118,7 @@ typedef struct search_leaf {
     size_t count;      /* of texts, or ids */
     cnk_text *numbers; /* WORDS, EXACT: the terms of the texts that are numbers */
     size_t number_count;
+    cnk_text *spellings; /* of each number, if a string must have the same; else empty. NULL: none has one */
     search_id *ids;
     search_scale scale;
     search_bound low, high;
@@ -181,6 +182,7 @@ typedef struct search_builder {
     chronik_error *err;
     unsigned depth;
     bool documents;     /* the request came by /_documents */
+    bool tells_strings; /* it is in one of Elasticsearch's languages, where 1.1 does not find "1.10" */
     cnk_text zone_name; /* the last zone that was loaded */
     const struct time_zone *zone;
 } search_builder;

@@ -178,5 +178,6 @@ bool cnk_tokens_read(cnk_tokens *t, const cnk_record *record) {
     cnk_search_walk_headers(&r.walk, record);
     cnk_search_walk_value(&r.walk, record);
     CNK_ASSERT(r.walk.error == 0); /* no text is longer than its record */
-    return !r.too_large && !t->matcher.met_broken;
+    t->is_broken = t->matcher.met_broken;
+    return !r.too_large;
 }

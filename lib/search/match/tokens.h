@@ -39,6 +39,7 @@ typedef struct cnk_tokens { /* large; needs no initialisation */
     uint32_t value_count, term_count;
     uint32_t length; /* for scores: the terms of texts and numbers */
     bool has_pieces; /* a match has the terms that it needs, but only the record can confirm it */
+    bool is_broken;  /* the value begins as a JSON object and is none. Only a scan reports that */
     token_value values[CNK_TOKENS_VALUES_MAX];
     cnk_text terms[CNK_TOKENS_TERMS_MAX];
     /* private */
@@ -47,8 +48,8 @@ typedef struct cnk_tokens { /* large; needs no initialisation */
     uint8_t bytes[CNK_TOKENS_BYTES + CNK_TOKENS_PADDING];
 } cnk_tokens;
 
-/* Splits a record into values and terms. The result lives until the next call. False: the record exceeds a limit or
- * is broken JSON, so every query has to scan it. */
+/* Splits a record into values and terms. The result lives until the next call. False: the record exceeds a limit, so
+ * every query has to scan it. */
 bool cnk_tokens_read(cnk_tokens *tokens, const cnk_record *record);
 
 #endif
