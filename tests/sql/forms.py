@@ -292,6 +292,8 @@ int: unicode($text || 'a') => ascii($1 || 'a')
 int: json_extract($doc, '$.l[0]') => ($1 -> 'l' ->> 0)::bigint
 int: jsonb_array_length($list)
 int: {json_array_length,cardinality}($list) => jsonb_array_length($2)
+text: (coalesce(round($dec, 2), 0.0) || '') => (coalesce(round($1::numeric, 2), 0.0) || '')
+text: (CASE WHEN $bool THEN round($dec, 3) ELSE 0 END)::text => (CASE WHEN $1 THEN round($2::numeric, 3) ELSE 0 END)::text
 int: array_length(string_to_array($text, $sep), 1)
 int: (ARRAY[$int, $int])[$n]
 int: cardinality(ARRAY[ARRAY[$int, $int], ARRAY[$n, $n]])

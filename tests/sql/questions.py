@@ -98,8 +98,8 @@ REFUSALS = [
     ),
     (
         'SELECT sum(json_array_length(l)) FROM mixed',
-        ['offset 2', 'TRY_CAST'],
-        'SELECT sum(json_array_length(TRY_CAST(l AS json))) FROM mixed',
+        ['is no list', "jsonb_typeof(x) = 'array'"],
+        "SELECT sum(CASE WHEN jsonb_typeof(l) = 'array' THEN json_array_length(l) END) FROM mixed",
         [(3,)],
     ),
     (

@@ -30,12 +30,17 @@ def statement(generator):
     return truth.Case(ours if ordered else re.sub(r' AS [ab]\b', '', ours), theirs, kinds, ordered)
 
 
+def rounded(v):
+    if isinstance(v, dict):
+        return {name: rounded(member) for name, member in v.items()}
+    if isinstance(v, list):
+        return list(map(rounded, v))
+    return round(float(f'{v:.13g}'), 8) + 0.0 if isinstance(v, (int, float)) else v
+
+
 def shape(case, body):
     """Returns the names and the rows. A fraction counts with the digits that PostgreSQL confirmed."""
-    rows = [
-        json.dumps([round(float(f'{v:.13g}'), 8) + 0.0 if isinstance(v, (int, float)) else v for v in row.values()])
-        for row in body.get('rows', [])
-    ]
+    rows = [json.dumps(rounded(list(row.values()))) for row in body.get('rows', [])]
     rows = [re.sub(r'(\.\d*[1-9])0+Z', r'\1Z', row) for row in rows]  # A field keeps its spelling.
     return body.get('error'), body.get('columns'), rows if case.ordered else sorted(rows)
 

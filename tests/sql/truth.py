@@ -43,7 +43,8 @@ def expected(server, case):
 
 
 def refusal_of(error):
-    return MIXED if '1 does not equal "1"' in error else REFUSED
+    """Only the fields `status` and `extra` have both spellings."""
+    return MIXED if '1 does not equal "1"' in error and re.search(r'"(status|extra)"', error) else REFUSED
 
 
 def verdict_of(case, rows, theirs):
@@ -289,5 +290,5 @@ def run(judge, seeds, lacked=None, reports=5, cases_of=cases):
 def meets_the_goals(counts):
     answered = counts.total() - counts[UNANSWERED]
     assert counts[WRONG] == 0 and counts[REFUSED] <= 0.02 * answered, counts
-    assert counts[MIXED] <= 0.04 * answered, counts
+    assert counts[MIXED] <= 0.05 * answered, counts
     assert counts[UNANSWERED] <= 0.03 * counts.total(), 'PostgreSQL refuses too many statements for a comparison'

@@ -165,13 +165,17 @@ static void bind_function(sql_tree *t, sql_from *f) {
                        "%s() takes one list, and gives one column" SQL_PLACE ". json_each(list) has its place as key",
                        f->name);
     f->is_unnest = strcmp(f->name, "unnest") == 0;
-    f->gives_texts = gives_elements && t->budget->is_checked && strstr(f->name, "_text");
+    if (gives_elements && !f->is_unnest && t->budget->is_checked)
+        f->element_type = strstr(f->name, "_text") ? SQL_TYPE_TEXT : SQL_TYPE_JSON;
     if (gives_elements) f->name = "json_each";
     if (!cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree"))
         cnk_sql_refuse(t, f->at, "no such table function: %.60s" SQL_PLACE ". %s", f->name, remedy_for(f->name));
     if (f->args.count > 2 || f->column_names.count > SHOWN)
         cnk_sql_refuse(t, f->at, "%s() has too many arguments or columns" SQL_PLACE, f->name);
-    for (size_t i = 0; i < COUNT && cnk_sql_ok(t->budget); i++) add_column(t, f, i, columns[i], i >= SHOWN);
+
+    /* PostgreSQL's json_each has only key and value. */
+    const size_t shown = t->budget->is_checked && strcmp(f->name, "json_each") == 0 ? SQL_EACH_TYPE : SHOWN;
+    for (size_t i = 0; i < COUNT && cnk_sql_ok(t->budget); i++) add_column(t, f, i, columns[i], i >= shown);
     for (size_t i = 0; gives_elements && i < COUNT && cnk_sql_ok(t->budget); i++) {
         f->column_names.at[i]->name = i == SQL_EACH_VALUE ? element : " ";
         f->column_names.at[i]->is_hidden = i != SQL_EACH_VALUE || element[0] == ' ';

@@ -176,6 +176,13 @@ static void bind_term(sql_tree *t, const sql_scope *scope, sql_expr **term) {
     const sql_select *s = scope->select;
     sql_expr **slot = behind_collate(term), *e = *slot;
     if (!cnk_sql_tree_goes_on(t) || bind_position(t, s, slot)) return;
+
+    const sql_expr *whole = (*term)->kind == EXPR_ORDER ? (*term)->args.at[0] : *term;
+    if (t->budget->is_checked && whole->kind == EXPR_COLLATE) { /* before COLLATE, a name is not bare */
+        cnk_sql_bind_expr(t, scope, term);
+        return;
+    }
+
     sql_expr *result = e->kind == EXPR_NAME ? cnk_sql_lookup_alias(t, s, e) : NULL;
     for (size_t i = 0; !result && e->kind == EXPR_NAME && !e->number && i < s->results.count; i++)
         if (strcmp(s->results.at[i]->name, e->name) == 0 && cnk_sql_expr_value(s->results.at[i])->kind == EXPR_COLUMN)

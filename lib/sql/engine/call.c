@@ -78,11 +78,15 @@ int cnk_sql_compare(sql_shared *s, sql_type type, sql_use use, bool is_lenient, 
     return compare_keys(s, type, use, is_lenient, a, b);
 }
 
+static bool quotes_time(const char *quoted) {
+    return quoted[0] == '\'' && cnk_sql_may_be_time(cnk_text_of(quoted + 1));
+}
+
 void cnk_sql_refuse_mixed(sql_shared *s, cnk_text name, const char *first, const char *second) {
-    cnk_sql_fail(
-        s->budget, CHRONIK_EINVAL,
-        "%.*s%s%s and %s have different types, and so no order. Write TRY_CAST(x AS decimal) or CAST(x AS text)",
-        name_bytes(name), name.p, name.len ? ": " : "", first, second);
+    const char *remedy = quotes_time(first) || quotes_time(second) ? "TRY_CAST(x AS timestamptz)"
+                                                                   : "TRY_CAST(x AS decimal) or CAST(x AS text)";
+    cnk_sql_fail(s->budget, CHRONIK_EINVAL, "%.*s%s%s and %s have different types, and so no order. Write %s",
+                 name_bytes(name), name.p, name.len ? ": " : "", first, second, remedy);
 }
 
 int cnk_sql_order(sql_shared *s, sql_type type, bool is_lenient, cnk_sql_value a, cnk_sql_value b) {

@@ -196,8 +196,14 @@ static void extract(sql_call *c) {
 /* ---- asking --------------------------------------------------------------------------------------------------------- */
 
 static void array_length(sql_call *c) {
+    char quoted[SQL_QUOTE_BYTES];
     const cnk_text json = part_of(c, 1);
-    if (json.p) c->result = cnk_sql_integer(first_of(json) == '[' ? count_of(c, json) : 0);
+    if (!json.p) return;
+
+    if (first_of(json) != '[' && c->budget->is_checked)
+        cnk_sql_reject(c, "%s is no list, and so has no length. Write CASE WHEN jsonb_typeof(x) = 'array' THEN … END",
+                       cnk_sql_datum_quote(cnk_sql_string(json), quoted));
+    c->result = cnk_sql_integer(first_of(json) == '[' ? count_of(c, json) : 0);
 }
 
 /* Counts the elements of all dimensions. */
@@ -444,6 +450,11 @@ static void item(sql_call *c) {
         cnk_sql_give_decimal(c, d);
 }
 
+/* Takes such an item and its type, which is NULL only where an outer join has found no element. */
+static void json_item(sql_call *c) {
+    if (c->args[1].type != CNK_SQL_NULL) quote(c);
+}
+
 enum { FAILS = SQL_CAN_FAIL, NULLS = SQL_TAKES_NULL };
 #define ORDER "'{\"a\":[1,\"b\"]}'"
 
@@ -490,6 +501,7 @@ static const sql_function rows[] = {
     {" jsonb", "json -> json", doubt_names, 0, SQL_INTERNAL, "x::jsonb", NULL, NULL},
     {" rank", "json -> bytes", rank, 0, FAILS | SQL_INTERNAL, "ORDER BY x::jsonb", NULL, NULL},
     {" item", "text, text -> any", item, 0, SQL_INTERNAL, "unnest(items)", NULL, NULL},
+    {" json_item", "any, text -> json", json_item, 0, NULLS | SQL_INTERNAL, "jsonb_array_elements(items)", NULL, NULL},
 };
 /* clang-format on */
 

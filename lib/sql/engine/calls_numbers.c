@@ -169,6 +169,13 @@ static void single(sql_call *c) {
 }
 
 /* Takes SQLite's random integer. */
+/* Gives the digits of a decimal, with as many places as the second argument says. See digits.h. */
+static void pad(sql_call *c) {
+    char room[SQL_NUMBER_BYTES];
+    cnk_sql_room_add(&c->room, cnk_sql_number_text(&c->args[0], (int)cnk_sql_integer_at(c, 1), room));
+    c->result = cnk_sql_room_value(&c->room, CNK_SQL_BLOB);
+}
+
 static void random_number(sql_call *c) {
     c->result = cnk_sql_real((double)((uint64_t)cnk_sql_integer_at(c, 0) >> 11) * 0x1p-53);
     if (c->shared->is_released) c->result = c->args[0];
@@ -228,6 +235,7 @@ static const sql_function rows[] = {
     {"radians", "float -> float", of_real, RADIANS, FAILS, "radians(180)", "3.141592653589793", NULL},
     {"random", "-> number", random_number, 0, SQL_VOLATILE, "random() < 1", "true", "f($0,random())"},
     {" real", "float -> float", single, 0, SQL_INTERNAL, "x::real", NULL, NULL},
+    {" padded", "decimal, integer -> decimal", pad, 0, SQL_INTERNAL, "round(x, 2)", NULL, NULL},
 };
 /* clang-format on */
 

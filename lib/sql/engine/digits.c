@@ -155,10 +155,20 @@ static sql_expr *call_with_digits(route r, sql_expr *e) {
     return copy;
 }
 
+/* round(x, 2) keeps its two places, also where coalesce() or a subquery passes it on. */
+static sql_expr *with_scale(route r, sql_expr *e) {
+    if (!r.tree->budget->is_checked || e->scale <= 0) return e;
+
+    sql_expr *scale = cnk_sql_constant(r.tree, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(e->scale));
+    sql_expr *number = cnk_sql_retyped(r.tree, e, SQL_TYPE_DECIMAL);
+    return cnk_sql_retyped(r.tree, cnk_sql_call(&(sql_typing){.tree = r.tree}, e->at, " padded", number, scale),
+                           e->type);
+}
+
 static sql_expr *with_digits(route r, sql_expr *e) {
+    if ((e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_DECIMAL) && e->has_scale) return with_scale(r, e);
     if ((e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_AMOUNT) && !e->has_scale) return without_digits(r, e);
-    if ((e->type != SQL_TYPE_ANY && e->type != SQL_TYPE_DECIMAL) || e->has_scale || !cnk_sql_tree_goes_on(r.tree))
-        return e;
+    if ((e->type != SQL_TYPE_ANY && e->type != SQL_TYPE_DECIMAL) || !cnk_sql_tree_goes_on(r.tree)) return e;
     if (!cnk_sql_keeps_digits(r.tree) || ++*r.steps > STEPS_MAX) return without_digits(r, e);
 
     if (e->kind == EXPR_COLUMN && e->from->table) return field_with_digits(r, e);

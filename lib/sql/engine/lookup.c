@@ -132,11 +132,17 @@ static sql_search through_star(const sql_search *search) {
     return (sql_search){.at = search->at, .name = search->name, .is_starred = true};
 }
 
+/* SQLite's further columns of json_each, such as id and type, must not take the place of a field. */
+static bool needs_qualifier(const sql_tree *t, const sql_from *function, int place) {
+    return t->budget->is_checked && strcmp(function->column_names.at[place]->label, "value") != 0;
+}
+
 static fit fit_of(sql_tree *t, const sql_from *leaf, const sql_search *search) {
     if (leaf->table) return fit_in_table(t, leaf->table, search->name);
     const int place = place_of(t, leaf, cnk_text_of(search->name));
     if (place >= 0 && !columns_of(leaf)->at[place]->is_hidden) return FIT_EXACT;
-    if (!leaf->query && place >= 0) return FIT_EXACT;
+    if (!leaf->query && place >= 0)
+        return needs_qualifier(t, leaf, place) && !search->qualifier.p ? FIT_NONE : FIT_EXACT;
     if (place < 0 && place_of_head(t, leaf, search->name) >= 0) return FIT_NEAR;
     if (!passes_names(leaf)) return FIT_NONE;
     const sql_search inner = through_star(search);

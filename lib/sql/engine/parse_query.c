@@ -234,9 +234,9 @@ static void join_unnest(sql_tree *t, sql_select *s) {
                            "a SELECT has a second unnest()" SQL_PLACE
                            ". If a is the longer list, write SELECT e.value, b[e.key::int + 1] FROM t, json_each(a) e");
         *end = cnk_sql_from(t, FROM_FUNCTION, call->at);
-        **end = (sql_from){FROM_FUNCTION, call->at, call->name, " unnest", .args = call->args};
-        result->args.at[0] = cnk_sql_expr(t, EXPR_NAME, call->at, " unnest. unnest");
-        result->args.at[0]->number = strlen(" unnest");
+        **end = (sql_from){FROM_FUNCTION, call->at, call->name, SQL_UNNEST_ALIAS, .args = call->args};
+        result->args.at[0] = cnk_sql_expr(t, EXPR_NAME, call->at, SQL_UNNEST_ALIAS "." SQL_UNNEST_ALIAS);
+        result->args.at[0]->number = strlen(SQL_UNNEST_ALIAS);
         if (!result->is_alias) result->name = result->label = call->name;
         result->is_alias = true;
     }

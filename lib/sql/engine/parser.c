@@ -24,7 +24,7 @@ static const struct {
     {"INTO", "To keep the rows, write CREATE MATERIALIZED VIEW name AS SELECT"},
     {"WITH ORDINALITY", "Write json_each(list), and key + 1 for the number"},
     {"OVERLAPS", "If each end is at or after its start, write (start1 = start2 OR start1 < end2 AND start2 < end1)"},
-    {">", "If this is =>, write the arguments in their order, without names"},
+    {">", "If this is =>, write all arguments in their order, as in make_interval(0, 0, 0, 3) for 3 days"},
     {"|", "For ?|, write x ? 'a' OR x ? 'b'"},
     {"&", "For ?&, write x ? 'a' AND x ? 'b'. For && of texts, write OR in place of AND"},
     {"* )", "Write a column in place of *, such as _offset"},

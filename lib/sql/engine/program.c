@@ -216,7 +216,9 @@ static bool name_columns(sql_program *p) {
         sql_expr *result = t->query->first->results.at[i];
         const sql_function *f = cnk_sql_expr_value(result)->function;
         const bool shows_real = f && f->flags & SQL_SHOWS_REAL && t->dialect != CNK_SQL_POSTGRES;
-        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}, shows_real};
+        const bool is_document = t->budget->is_checked && cnk_sql_is_document(result);
+        p->headings[p->column_count++] =
+            (sql_heading){name, sampled_type(result), result->type, {0}, shows_real, is_document};
     }
     return cnk_sql_ok(t->budget);
 }

@@ -13,6 +13,7 @@ typedef struct sql_heading {
     sql_type type;
     sql_buffer room; /* for its value in the row */
     bool shows_real;
+    bool is_document; /* JSON that is no array, in a checked statement */
 } sql_heading;
 
 typedef struct sql_program {

@@ -116,7 +116,7 @@ static bool is_time(const cnk_sql_value *v) {
 
 static bool is_early(const cnk_sql_value *number) { return cnk_sql_real_of(number) < (double)SQL_EARLY_MS; }
 
-/* A field is an instant, so its offset always counts. PostgreSQL drops the offset of a text that becomes a local time. */
+/* A field is an instant, so its offset counts. PostgreSQL drops the offset of a text that becomes a local time. */
 static bool read_instant(reader *r, int64_t *ret) {
     sql_spelled_time t;
     if (cnk_sql_is_instant(r->source)) {
@@ -125,7 +125,7 @@ static bool read_instant(reader *r, int64_t *ret) {
     }
     const int64_t *now_ms = r->how.from == SQL_TYPE_LITERAL && r->room.budget ? &r->room.budget->now_ms : NULL;
     if (r->source == SQL_TYPE_TEXT && cnk_sql_time_read_leniently(r->value.text, now_ms, &t)) {
-        const bool is_text = r->how.from == SQL_TYPE_TEXT || r->how.from == SQL_TYPE_LITERAL;
+        const bool is_text = r->how.from == SQL_TYPE_TEXT || r->how.from == SQL_TYPE_LITERAL || r->how.is_local;
         const bool is_local = is_text && r->how.to != SQL_TYPE_TIMESTAMPTZ && r->how.to != SQL_TYPE_MILLIS;
         *ret = is_local && r->how.to == SQL_TYPE_DATE ? t.date : cnk_sql_time_local(&t) - (is_local ? 0 : t.offset);
         return cnk_sql_time_is_valid(*ret);
@@ -250,9 +250,22 @@ static sql_outcome as_bytes(reader *r) {
                                                                  : SQL_UNREADABLE;
 }
 
+/* A field's string is a string of JSON, even "200". Only a cast parses it, unless it spells an object or a list. */
+static bool is_json_string(const reader *r) {
+    if (r->source != SQL_TYPE_TEXT || r->how.from != SQL_TYPE_ANY || !r->how.is_exact || is_cast(r->how)) return false;
+
+    const cnk_text text = cnk_sql_trimmed(r->value.text);
+    return text.len == 0 || (text.p[0] != '{' && text.p[0] != '[');
+}
+
 static sql_outcome as_json(reader *r) {
     if (r->source == SQL_TYPE_JSON) return SQL_READ;
     if (cnk_sql_counts(r->source)) return spell(r, true);
+    if (is_json_string(r)) {
+        cnk_sql_json_add(&r->room, r->value);
+        return give(r, cnk_sql_room_value(&r->room, CNK_SQL_TEXT));
+    }
+
     if (r->value.type < CNK_SQL_TEXT || !cnk_sql_json_is_valid(r->value.text)) return SQL_UNREADABLE;
     return give(r, cnk_sql_string(r->value.text));
 }

@@ -120,7 +120,8 @@ static void on_function(sqlite3_context *to, int argc, sqlite3_value **argv) {
 int64_t cnk_sql_reading_code(sql_reading how) {
     return how.from | how.to << 5 | how.use << 10 | how.is_brief << 13 | how.has_scale << 14 |
            (int64_t)(uint16_t)how.scale << 15 | (int64_t)how.length << 31 | (int64_t)how.cuts << 47 |
-           (int64_t)how.doubts_times << 48 | (int64_t)how.is_uuid << 49 | (int64_t)how.is_exact << 50;
+           (int64_t)how.doubts_times << 48 | (int64_t)how.is_uuid << 49 | (int64_t)how.is_exact << 50 |
+           (int64_t)how.is_local << 51;
 }
 
 static sql_reading reading_of(uint64_t code) {
@@ -132,6 +133,7 @@ static sql_reading reading_of(uint64_t code) {
                          .doubts_times = code >> 48 & 1,
                          .is_uuid = code >> 49 & 1,
                          .is_exact = code >> 50 & 1,
+                         .is_local = code >> 51 & 1,
                          .has_scale = code >> 14 & 1,
                          .scale = (int16_t)(code >> 15),
                          .length = (uint16_t)(code >> 31)};

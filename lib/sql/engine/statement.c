@@ -226,6 +226,7 @@ size_t cnk_sql_column_count(const cnk_sql *s) {
 const char *cnk_sql_column_name(const cnk_sql *s, size_t column) { return s->program.headings[column].name; }
 const char *cnk_sql_column_type(const cnk_sql *s, size_t column) { return s->program.headings[column].sampled_type; }
 sql_type cnk_sql_result_type(const cnk_sql *s, size_t column) { return s->program.headings[column].type; }
+bool cnk_sql_result_is_document(const cnk_sql *s, size_t column) { return s->program.headings[column].is_document; }
 sql_result cnk_sql_result_at(const cnk_sql *s, size_t column) { return s->program.results[column]; }
 bool cnk_sql_has_limit(const cnk_sql *s) { return s->program.tree.says_limit; }
 const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return s->program.row; }

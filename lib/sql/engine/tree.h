@@ -131,6 +131,7 @@ typedef enum sql_from_kind {
 
 #define SQL_UNNEST_NAMES                                                                                               \
     "unnest json_array_elements jsonb_array_elements json_array_elements_text jsonb_array_elements_text"
+#define SQL_UNNEST_ALIAS " unnest"                                   /* of such a call among the results */
 enum { SQL_EACH_KEY, SQL_EACH_VALUE, SQL_EACH_TYPE, SQL_EACH_ATOM }; /* the first columns of a function */
 
 typedef enum sql_join_kind { JOIN_INNER, JOIN_CROSS, JOIN_LEFT, JOIN_RIGHT, JOIN_FULL } sql_join_kind;
@@ -152,12 +153,12 @@ struct sql_from {
     sql_exprs using_names;
     sql_expr *on;
     /* from the binder */
-    unsigned number;     /* unique in the statement. The leaves of one FROM have rising numbers */
-    sql_from *next_leaf; /* the items of a SELECT, with its groups opened */
-    bool is_unnest;      /* it takes an array, and no JSON */
-    bool gives_texts;    /* as jsonb_array_elements_text does in a checked statement */
-    bool is_starred;     /* a `*` of its SELECT covers it */
-    sql_from *group;     /* the parentheses around it, or NULL */
+    unsigned number;       /* unique in the statement. The leaves of one FROM have rising numbers */
+    sql_from *next_leaf;   /* the items of a SELECT, with its groups opened */
+    bool is_unnest;        /* it takes an array, and no JSON */
+    sql_type element_type; /* of jsonb_array_elements and its like in a checked statement; otherwise 0 */
+    bool is_starred;       /* a `*` of its SELECT covers it */
+    sql_from *group;       /* the parentheses around it, or NULL */
     /* from join_keys.c */
     sql_exprs keys; /* are computed once for each row that passes `filter` */
     sql_expr *filter;

@@ -209,6 +209,13 @@ static void subtract_as_times(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < 2; i++) args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_TIMESTAMPTZ);
 }
 
+/* A field's string has the type string, even if it spells an object. */
+static void keep_strings(const sql_typing *in, const sql_exprs *args) {
+    sql_expr *field = cnk_sql_unguessed(in->tree, args->at[0]);
+    if (in->tree->budget->is_checked && field->type == SQL_TYPE_ANY)
+        args->at[0] = cnk_sql_call(in, field->at, "to_json", field, NULL);
+}
+
 /* Returns the name to call. On a document, a subscript is an arrow. */
 static const char *choose_subscript(const sql_typing *in, const sql_exprs *args, bool is_indexed) {
     sql_expr *list = args->at[0];
@@ -284,6 +291,8 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (strcmp(name, "-") == 0 && args.count == 2) subtract_as_times(&inside, &args);
     if (strcmp(name, " subscript") == 0 && args.count == 2) name = choose_subscript(&inside, &args, in->indexed == e);
+    if (cnk_sql_is_among(cnk_text_of(name), "json_typeof jsonb_typeof") && args.count == 1)
+        keep_strings(&inside, &args);
     if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");

@@ -152,7 +152,10 @@ static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     if (table && !type && !in->ignores_sample) type = cnk_sql_suggested_type(table, column->number);
     if (type == SQL_TYPE_NULL) return column;
 
-    sql_expr *read = cnk_sql_read_as(in, column, type);
+    const bool is_local = in->tree->budget->is_checked && type == SQL_TYPE_TIMESTAMP &&
+                          cnk_sql_known_type(cnk_sql_declared_field(table, table->columns[column->number].path));
+    sql_expr *read = is_local ? cnk_sql_read_by(in, column, (sql_reading){SQL_TYPE_ANY, type, .is_local = true})
+                              : cnk_sql_read_as(in, column, type);
     if (!in->tree->budget->is_checked || !cnk_sql_ok(in->tree->budget)) return read;
 
     read->is_bigint = type == SQL_TYPE_INTEGER;
@@ -167,8 +170,10 @@ static sql_expr *value_of_column(const sql_typing *in, const sql_expr *e) {
     if (e->from->kind != FROM_FUNCTION || column->type != SQL_TYPE_ANY || e->number == SQL_EACH_KEY) return column;
     column->type = SQL_TYPE_TEXT;
 
-    sql_expr *item = cnk_sql_call(in, e->at, " item", column, cnk_sql_typed_column(t, e->at, e->from, SQL_EACH_TYPE));
-    return e->from->gives_texts ? cnk_sql_read_as(in, item, SQL_TYPE_TEXT) : item;
+    sql_expr *kind = cnk_sql_typed_column(t, e->at, e->from, SQL_EACH_TYPE);
+    sql_expr *item = cnk_sql_call(in, e->at, " item", column, kind);
+    if (e->from->element_type == SQL_TYPE_JSON) return cnk_sql_call(in, e->at, " json_item", item, kind);
+    return e->from->element_type ? cnk_sql_read_as(in, item, e->from->element_type) : item;
 }
 
 /* A column outside GROUP BY must have one value in its group. */

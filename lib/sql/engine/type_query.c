@@ -77,6 +77,27 @@ static void begin_groups(sql_typing *in, sql_select *s, const sql_exprs *order) 
     in->extreme = found.has_several_extremes ? NULL : found.extreme;
 }
 
+static bool groups_by(const sql_select *s, const sql_from *leaf) {
+    for (size_t i = 0; i < s->groups.count; i++)
+        if (cnk_sql_expr_value(s->groups.at[i])->from == leaf) return true;
+    return false;
+}
+
+/* unnest() among the results has become a join. PostgreSQL expands it behind aggregates and windows, unless it groups by it. */
+static void check_unnest(sql_tree *t, const sql_select *s, const sql_exprs *order) {
+    const sql_from *leaf = s->leaves;
+    while (leaf && !(leaf->alias && strcmp(leaf->alias, SQL_UNNEST_ALIAS) == 0)) leaf = leaf->next_leaf;
+    if (!leaf || !t->budget->is_checked || groups_by(s, leaf)) return;
+
+    bool spans_rows = s->is_grouped;
+    for (size_t i = 0; i < s->results.count; i++) spans_rows |= cnk_sql_has_window(t, s->results.at[i]);
+    for (size_t i = 0; i < order->count; i++) spans_rows |= cnk_sql_has_window(t, order->at[i]);
+    if (spans_rows)
+        (void)cnk_sql_refuse_typed(t, leaf->at,
+                                   "a list is expanded beside an aggregate or a window. Compute those in a subquery, "
+                                   "and expand the list in the SELECT around it");
+}
+
 /* Types a whole result, term or condition. SQLite computes an aggregate only if it is used, so each check becomes a condition. */
 static sql_expr *type_whole(const sql_typing *outside, const sql_expr *e,
                             sql_expr *(*type)(const sql_typing *in, const sql_expr *e)) {
@@ -117,6 +138,7 @@ static void type_select(const sql_typing *outside, sql_query *q, sql_select *s) 
     for (size_t i = 0; i < s->groups.count; i++)
         cnk_sql_exprs_add(t, &typed.groups, cnk_sql_key(&in, cnk_sql_type_expr(&in, s->groups.at[i]), SQL_USE_EQUAL));
     begin_groups(&in, s, &order);
+    check_unnest(t, s, &order);
     in.stage = SQL_STAGE_GROUPS;
     if (s->having) s->having = type_whole(&in, s->having, cnk_sql_type_condition);
     in.stage = SQL_STAGE_RESULTS;

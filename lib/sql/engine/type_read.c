@@ -196,6 +196,10 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
     sql_expr *read = NULL;
     if (!cnk_sql_tree_goes_on(t)) return e;
     cnk_sql_parameter_use(t, e, how.to, NULL);
+    if (how.to == SQL_TYPE_JSON && how.use == SQL_USE_VALUE) { /* a guessed text is a string, and no JSON */
+        e = cnk_sql_unguessed(t, e);
+        how.from = (uint8_t)e->type;
+    }
     if (spells_millis(t, how)) {
         how.from = SQL_TYPE_TIMESTAMPTZ;
         e = cnk_sql_read_as(in, e, SQL_TYPE_TIMESTAMPTZ);

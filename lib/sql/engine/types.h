@@ -64,6 +64,7 @@ typedef struct sql_reading {
     bool doubts_times; /* the literal beside it may mean a time, in a spelling that is not read */
     bool is_uuid;      /* the text must be a uuid, and gets its usual spelling */
     bool is_exact;     /* of a checked statement: a fraction of more than 15 digits becomes a blob, and no real */
+    bool is_local;     /* the field is declared a timestamp, so it holds no instants */
     bool keeps_digits; /* only in a way: a fraction is read as a blob with the digits of its record */
     bool has_scale;
     int16_t scale;   /* digits behind the point: of DECIMAL(p, s) or TIMESTAMP(s), or of a decimal that becomes text */

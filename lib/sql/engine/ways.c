@@ -15,7 +15,8 @@ static const uint16_t all_parts[PART_COUNT] = {TABLE, COLUMN, PARTITION, OFFSET,
 static bool is_same(sql_reading a, sql_reading b) {
     return a.from == b.from && a.to == b.to && a.use == b.use && a.is_brief == b.is_brief && a.cuts == b.cuts &&
            a.is_uuid == b.is_uuid && a.doubts_times == b.doubts_times && a.has_scale == b.has_scale &&
-           a.scale == b.scale && a.length == b.length && a.keeps_digits == b.keeps_digits && a.is_exact == b.is_exact;
+           a.scale == b.scale && a.length == b.length && a.keeps_digits == b.keeps_digits && a.is_exact == b.is_exact &&
+           a.is_local == b.is_local;
 }
 
 int cnk_sql_way_add(sql_budget *b, sql_table *t, size_t source, sql_reading how, bool defers) {
