@@ -162,7 +162,8 @@ static sql_expr *read_column(const sql_typing *in, const sql_expr *e, sql_readin
     while (item && item != e->from) item = item->next;
     const bool can_fail = cnk_sql_reading_can_fail(how);
     const bool defers = can_fail && (!item || !item->table || (in->is_guarded && in->stage != SQL_STAGE_FILTER));
-    sql_expr *way = in->is_grouped ? NULL : way_of(in->tree, e, how, defers);
+    const bool has_one_value = !in->is_grouped || (in->is_group_term && in->tree->budget->is_checked);
+    sql_expr *way = has_one_value ? way_of(in->tree, e, how, defers) : NULL;
     if (!way) return NULL;
     return defers ? cnk_sql_typed(in->tree, how.to, EXPR_CALL, SQL_CHECK_FUNCTION, way, NULL) : way;
 }
