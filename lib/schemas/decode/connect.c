@@ -1,7 +1,9 @@
 /* In the schema, a struct has "fields". Each has its name in "field", and its logical type in "name". */
 #include "schemas/decode/connect.h"
 
+#include "platform/base/assert.h"
 #include "platform/base/base64.h"
+#include "search/match/values.h"
 
 enum { SCHEMA_BYTES_MAX = 4 << 20, DEPTH_MAX = 64, ARENA_CHUNK_BYTES = 16 << 10 };
 enum { BASE64_BYTES_MAX = CNK_SCHEMA_DECIMAL_BYTES_MAX / 3 * 4 };
@@ -33,8 +35,8 @@ static cnk_connect_kind kind_of(cnk_connect_type *type) {
     type->time = cnk_avro_connect_time(name);
     if (type->time) return CNK_CONNECT_TIME;
 
-    if (cnk_json_is(name, "org.apache.kafka.connect.data.Decimal") && scale && int32_of(scale->text, &type->scale))
-        return CNK_CONNECT_DECIMAL;
+    type->has_scale = scale && int32_of(scale->text, &type->scale);
+    if (cnk_json_is(name, "org.apache.kafka.connect.data.Decimal")) return CNK_CONNECT_DECIMAL;
     if (cnk_json_is(name, CNK_AVRO_VARIABLE_DECIMAL)) return CNK_CONNECT_VARIABLE_DECIMAL;
 
     if (cnk_json_is(base, "struct")) return CNK_CONNECT_STRUCT;
@@ -77,33 +79,65 @@ static cnk_connect_type *compile(cnk_arena *arena, const cnk_json_value *source,
 
 void cnk_connect_free(cnk_connect *c) {
     if (c->generation) cnk_arena_free(&c->arena);
-    c->head = (cnk_text){0};
+    c->schema = (cnk_text){0};
     c->root = NULL;
 }
 
-int cnk_connect_find(cnk_connect *c, cnk_text text) {
-    if (c->root && text.len > c->head.len && memcmp(text.p, c->head.p, c->head.len) == 0) return 1;
+static bool take_name(cnk_text *rest, const char *before, const char *name) {
+    cnk_text text = *rest;
+    if (!cnk_search_take_word(&text, before) || !cnk_search_take_word(&text, name) || !cnk_search_take_word(&text, ":"))
+        return false;
 
+    *rest = text;
+    return true;
+}
+
+static bool take_value(cnk_text *rest, size_t bytes_max) {
     cnk_json json;
-    cnk_json_open(&json, text.p, text.len < SCHEMA_BYTES_MAX ? text.len : SCHEMA_BYTES_MAX);
-    if (cnk_json_next(&json) != CNK_JSON_OBJECT || cnk_json_next(&json) != CNK_JSON_NAME) return 0;
-    if (cnk_json_next(&json) != CNK_JSON_OBJECT) return 0;
+    cnk_json_open(&json, rest->p, rest->len < bytes_max ? rest->len : bytes_max);
+    if (!skip(&json, cnk_json_next(&json))) return false;
 
-    const uint8_t *begin = json.p - 1;
-    if (!skip(&json, CNK_JSON_OBJECT)) return 0;
+    *rest = (cnk_text){(const char *)json.p, rest->len - (size_t)((const char *)json.p - rest->p)};
+    return true;
+}
+
+static int take_schema(cnk_connect *c, cnk_text *rest) {
+    const cnk_text text = *rest;
+    if (c->root && text.len > c->schema.len && memcmp(text.p, c->schema.p, c->schema.len) == 0) {
+        *rest = (cnk_text){text.p + c->schema.len, text.len - c->schema.len};
+        return 1;
+    }
+    if (!cnk_search_take_word(&(cnk_text){text.p, text.len}, "{") || !take_value(rest, SCHEMA_BYTES_MAX)) return 0;
 
     cnk_connect_free(c);
     cnk_arena_init(&c->arena, ARENA_CHUNK_BYTES, 0);
     c->generation++;
 
-    const size_t len = (size_t)((const char *)json.p - text.p);
+    const size_t len = text.len - rest->len;
     const cnk_json_value *schema = NULL;
-    char *head = cnk_arena_alloc(&c->arena, len);
-    if (!head || cnk_json_tree(begin, (size_t)(json.p - begin), &c->arena, NULL, &schema)) return CHRONIK_ENOMEM;
+    char *copy = cnk_arena_alloc(&c->arena, len);
+    if (!copy || cnk_json_tree(text.p, len, &c->arena, NULL, &schema)) return CHRONIK_ENOMEM;
 
-    c->head = (cnk_text){memcpy(head, text.p, len), len};
+    c->schema = (cnk_text){memcpy(copy, text.p, len), len};
     c->root = compile(&c->arena, schema, 0);
     return c->root ? 1 : CHRONIK_ENOMEM;
+}
+
+/* JsonConverter writes the schema first. It also reads the other order, which a producer with sorted names writes. */
+int cnk_connect_find(cnk_connect *c, cnk_text text) {
+    static const char schema[] = "\"schema\"", payload[] = "\"" CNK_CONNECT_PAYLOAD "\"";
+    cnk_text rest = text;
+
+    if (take_name(&rest, "{", payload)) {
+        c->payload_at = text.len - rest.len;
+        return take_value(&rest, rest.len) && take_name(&rest, ",", schema) ? take_schema(c, &rest) : 0;
+    }
+
+    const int rc = take_name(&rest, "{", schema) ? take_schema(c, &rest) : 0;
+    if (rc <= 0 || !take_name(&rest, ",", payload)) return rc < 0 ? rc : 0;
+
+    c->payload_at = text.len - rest.len;
+    return 1;
 }
 
 /* ---- the payload ---------------------------------------------------------------------------------------------------- */
@@ -119,17 +153,22 @@ static void copy_until(converter *v, const void *end) {
     v->copied = end;
 }
 
-/* Replaces the value from `begin` to the reader's place, unless the text is no base64. */
-static void put_decimal(converter *v, const void *begin, cnk_text base64, int32_t scale) {
+/* Replaces the value from `begin` to the reader's place, unless the text is no base64. `scale` may be NULL. An unreadable
+ * decimal becomes a text with the cause, since its base64 could pass for a number. */
+static void put_decimal(converter *v, const void *begin, cnk_text base64, const int32_t *scale) {
     uint8_t unscaled[BASE64_BYTES_MAX];
-    size_t len;
-    if (base64.len == 0 || base64.len > sizeof unscaled) return;
-
-    len = cnk_json_unescape(base64, unscaled);
-    if (!cnk_base64_decode(CNK_BASE64_STANDARD, (cnk_text){(const char *)unscaled, len}, unscaled, &len)) return;
+    const char *cause = !scale                         ? "\"a decimal without a scale\""
+                        : base64.len > sizeof unscaled ? "\"a decimal of over 512 bytes\""
+                                                       : NULL;
+    size_t len = cause ? 0 : cnk_json_unescape(base64, unscaled);
+    const cnk_text text = {(const char *)unscaled, len};
+    if (!cause && (len == 0 || !cnk_base64_decode(CNK_BASE64_STANDARD, text, unscaled, &len))) return;
 
     copy_until(v, begin);
-    cnk_schema_put_decimal(v->to, (cnk_text){(const char *)unscaled, len}, scale);
+    if (cause)
+        cnk_write_bytes(v->to, cause, strlen(cause));
+    else
+        cnk_schema_put_decimal(v->to, (cnk_text){text.p, len}, *scale);
     v->copied = v->json.p;
 }
 
@@ -155,7 +194,7 @@ static bool convert_variable_decimal(converter *v) {
         if (!skip(&v->json, token)) return false;
     }
 
-    if (token == CNK_JSON_OBJECT_END && int32_of(scale, &places)) put_decimal(v, begin, base64, places);
+    if (token == CNK_JSON_OBJECT_END) put_decimal(v, begin, base64, int32_of(scale, &places) ? &places : NULL);
     return token == CNK_JSON_OBJECT_END;
 }
 
@@ -210,7 +249,7 @@ static bool convert(converter *v, const cnk_connect_type *type, cnk_json_type to
 
     if (kind == CNK_CONNECT_TIME && token == CNK_JSON_NUMBER) put_time(v, type->time);
     if (kind == CNK_CONNECT_DECIMAL && token == CNK_JSON_STRING)
-        put_decimal(v, v->json.text.p - 1, v->json.text, type->scale);
+        put_decimal(v, v->json.text.p - 1, v->json.text, type->has_scale ? &type->scale : NULL);
 
     if (token == CNK_JSON_OBJECT && kind == CNK_CONNECT_VARIABLE_DECIMAL) return convert_variable_decimal(v);
     if (token == CNK_JSON_OBJECT && (kind == CNK_CONNECT_STRUCT || kind == CNK_CONNECT_MAP))
@@ -220,22 +259,11 @@ static bool convert(converter *v, const cnk_connect_type *type, cnk_json_type to
     return skip(&v->json, token);
 }
 
-static bool take(cnk_text *rest, const char *word) {
-    while (rest->len > 0 && rest->p[0] == ' ') *rest = (cnk_text){rest->p + 1, rest->len - 1};
-
-    const size_t len = strlen(word);
-    if (rest->len < len || memcmp(rest->p, word, len) != 0) return false;
-
-    *rest = (cnk_text){rest->p + len, rest->len - len};
-    return true;
-}
-
 bool cnk_connect_write(const cnk_connect *c, cnk_text text, cnk_writer *to) {
-    cnk_text rest = {text.p + c->head.len, text.len - c->head.len};
-    if (!take(&rest, ",") || !take(&rest, "\"" CNK_CONNECT_PAYLOAD "\"") || !take(&rest, ":")) return false;
+    CNK_ASSERT(c->payload_at <= text.len);
 
     converter v = {.copied = (const uint8_t *)text.p, .to = to};
-    cnk_json_open(&v.json, rest.p, rest.len);
+    cnk_json_open(&v.json, text.p + c->payload_at, text.len - c->payload_at);
     if (!convert(&v, c->root, cnk_json_next(&v.json))) return false;
 
     copy_until(&v, text.p + text.len);

@@ -23,13 +23,15 @@ typedef struct cnk_connect_type {
     const cnk_json_value *source;
     const cnk_avro_time *time;
     int32_t scale;
+    bool has_scale;
     bool converts;                         /* it, or a type inside it */
     struct cnk_connect_type *first, *next; /* the fields; the items; or the keys and the values */
 } cnk_connect_type;
 
 typedef struct cnk_connect { /* zeroed at first; it has the last schema */
     cnk_arena arena;
-    cnk_text head; /* of its record, to the end of the schema */
+    cnk_text schema;   /* as its record spells it */
+    size_t payload_at; /* in the record of the last find */
     const cnk_connect_type *root;
     uint64_t generation; /* counts the schemas */
 } cnk_connect;

@@ -224,6 +224,25 @@ bool cnk_search_is_cut(const cnk_record *r) {
     return len > 0 && r->value[len - 1] != '}' && begins_as_object(json_in(r->value, len));
 }
 
+bool cnk_search_take_word(cnk_text *json, const char *word) {
+    const char *p = json->p, *end = p + json->len;
+    while (p < end && (*p == ' ' || *p == '\n' || *p == '\r' || *p == '\t')) p++;
+
+    for (; *word; word++, p++)
+        if (p == end || *p != *word) return false;
+
+    *json = (cnk_text){p, (size_t)(end - p)};
+    return true;
+}
+
+bool cnk_search_begins_envelope(cnk_text json) {
+    static const char schema[] = "\"schema\"";
+    if (!cnk_search_take_word(&json, "{")) return false;
+
+    return cnk_search_take_word(&json, schema) ||
+           (cnk_search_take_word(&json, "\"payload\"") && memmem(json.p, json.len, schema, sizeof schema - 1));
+}
+
 void cnk_search_walk_known(search_walk *w, const cnk_values *known) {
     for (size_t i = 0; known && i < known->count; i++)
         w->value(w, (search_part)known->at[i].part, known->at[i].path, known->at[i].text, false);
