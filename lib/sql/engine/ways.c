@@ -2,6 +2,7 @@
 #include "sql/engine/ways.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "sql/engine/datum.h"
 #include "sql/engine/declared.h"
@@ -79,16 +80,35 @@ bool cnk_sql_is_mark(const cnk_sql_value *v) {
     return v->type == CNK_SQL_BLOB && v->text.len > 0 && v->text.p[0] == MARK_TAG;
 }
 
+/* The decoder leaves a time as a number if it is out of range, and a decimal as a text if it is unreadable. A document is
+ * any text if Debezium has left it out. Such a value must not pass as it is. */
+static bool breaks_schema(const sql_table *t, const sql_column *way, const cnk_sql_value *value) {
+    const sql_type to = way->how.to;
+    if (!t->is_checked || way->how.use != SQL_USE_VALUE || !t->declared || t->declared->is_view) return false;
+    if (cnk_sql_declared_type(t, way->source) || cnk_sql_known_type(cnk_sql_declared_field(t, way->path)) != to)
+        return false;
+
+    if (cnk_sql_is_instant(to) || to == SQL_TYPE_TIME) return value->type == CNK_SQL_INTEGER;
+    return (to == SQL_TYPE_DECIMAL || to == SQL_TYPE_JSON) && value->type == CNK_SQL_TEXT;
+}
+
 void cnk_sql_mark_fail(const sql_catalog *c, const cnk_sql_value *mark) {
     char why[SQL_READING_TEXT_BYTES];
     cnk_sql_value parts[PART_COUNT] = {0};
     cnk_sql_unpack((const uint8_t *)mark->text.p + 1, parts, (sql_columns){all_parts, PART_COUNT});
     sql_table *t = c->tables[parts[TABLE].integer];
     const sql_column *way = &t->columns[parts[COLUMN].integer];
-    const bool is_declared = way->how.use == SQL_USE_VALUE &&
+    const bool is_broken = breaks_schema(t, way, &parts[VALUE]);
+    const bool is_declared = !is_broken && way->how.use == SQL_USE_VALUE &&
                              (cnk_sql_declared_type(t, way->source) || cnk_sql_suggested_type(t, way->source));
-    if (cnk_sql_ok(c->budget)) cnk_sql_suggestion_refute(t, way);
-    cnk_sql_reading_explain(way->how, &parts[VALUE], why);
+    if (cnk_sql_ok(c->budget) && !is_broken) cnk_sql_suggestion_refute(t, way);
+
+    if (is_broken && parts[VALUE].type == CNK_SQL_INTEGER)
+        snprintf(why, sizeof why,
+                 "%" PRId64 " is out of range for the type %s, as infinity is. Write TRY_CAST(x AS %s) to get NULL",
+                 parts[VALUE].integer, cnk_sql_type_name(way->how.to), cnk_sql_type_name(way->how.to));
+    else
+        cnk_sql_reading_explain(way->how, &parts[VALUE], why);
     cnk_sql_fail(c->budget, CHRONIK_EINVAL, "\"%.40s\" of %.40s%s, partition %" PRId64 ", offset %" PRId64 ": %s",
                  way->name, t->about.topic, is_declared ? " (see sql.columns)" : "", parts[PARTITION].integer,
                  parts[OFFSET].integer, why);
