@@ -12,6 +12,7 @@ from lib.views import KEY, WITH_KEY
 
 CONNECT, DEBEZIUM = 'org.apache.kafka.connect.data.', 'io.debezium.'
 CENTS = {'type': 'bytes', 'name': CONNECT + 'Decimal', 'parameters': {'scale': '2'}}
+NO_SCALE = {'type': 'bytes', 'name': CONNECT + 'Decimal'}
 DAY = {'type': 'int32', 'name': CONNECT + 'Date'}
 
 
@@ -37,7 +38,11 @@ VALUES = [
     (CENTS, 12.5, '12.5'),
     (CENTS, None, 'null'),
     (CENTS, 'no base64!', '"no base64!"'),
+    (CENTS, digits(1 << 4200), '"a decimal of over 512 bytes"'),
+    (NO_SCALE, '1234', '"a decimal without a scale"'),
+    (NO_SCALE, 12.5, '12.5'),
     (ANY_SCALE, {'value': digits(1234), 'scale': 3}, '1.234'),
+    (ANY_SCALE, {'value': digits(1234)}, '"a decimal without a scale"'),
     (DAY, 20000, '"2024-10-04"'),
     (DAY, 2**40, str(2**40)),
     ({'type': 'int32', 'name': CONNECT + 'Time'}, 3600001, '"01:00:00.001"'),
@@ -97,8 +102,61 @@ def test_sql_views_and_searches_agree(b):
     assert sums['aggregations']['s']['value'] == 209.97
 
 
+def spellings(schema, payload):
+    """Producers that write envelopes by hand may sort or indent them."""
+    both = {'schema': schema, 'payload': payload}
+    for options in {}, {'sort_keys': True}, {'indent': '\t'}, {'sort_keys': True, 'separators': (' ,\r\n', ' : ')}:
+        yield json.dumps(both, **options)
+        yield f'\n {json.dumps(both, **options)}\n'
+
+
+def test_order_and_white_space_do_not_matter(b):
+    texts = list(spellings(ORDER, {'id': 1, 'total': digits(12050), 'due': 20000, 'note': '"schema"'}))
+    plain = json.dumps({'payload': {'id': 2, 'total': 1, 'note': 'schema'}, 'other': {'schema': ORDER}})
+    fill(b, 'spelled', [(text, text) for text in texts] + [(None, plain)])
+
+    query = "SELECT payload.total, payload.due, _decoded_key::json #>> '{payload,due}' FROM spelled ORDER BY _offset"
+    assert asking.rows(b, query, KEY) == [(120.5, '2024-10-04', '2024-10-04')] * len(texts) + [(1, None, None)]
+    assert found(b, 'spelled', {'range': {'payload.total': {'gt': 100}}})[0] == len(texts)
+    assert found(b, 'spelled', {'term': {'payload.due': '2024-10-04'}})[0] == len(texts)
+
+
+def test_uuids_json_and_integers_keep_their_types_in_a_view(b):
+    token, names = 'c4ca4238-a0b9-2382-0dcc-509a6f75849b', ['Uuid', 'Json']
+    uuid, document = ({'type': 'string', 'name': f'{DEBEZIUM}data.{name}'} for name in names)
+    row = struct(id={'type': 'int64'}, token=uuid, doc=document)
+    fill(b, 'typed', [(None, envelope(row, {'id': 7, 'token': token, 'doc': '{"b": 1, "a": [2]}'}))])
+
+    select = 'SELECT payload.id AS id, payload.token AS token, payload.doc AS doc FROM typed'
+    condition = f"""WHERE token = '{token.upper()}' AND doc = '{{"a":[2],"b":1}}'"""
+    views.create(b, 'typed_view', f'SELECT * FROM ({select}) t {condition}')
+    views.expect(b, 'typed_view', [{'id': 7, 'token': token, 'doc': {'b': 1, 'a': [2]}}])
+
+    for table in f'({select}) t', 'typed_view':
+        assert asking.rows(b, f'SELECT id / 2, doc FROM {table} {condition}', KEY) == [(3, {'b': 1, 'a': [2]})]
+
+
+@pytest.mark.parametrize(
+    ('name', 'kind', 'stored', 'cause'),
+    [
+        ('date', DAY, 2146033979, 'out of range'),  # Debezium's infinity
+        ('timestamp', {'type': 'int64', 'name': DEBEZIUM + 'time.MicroTimestamp'}, -(2**63), 'out of range'),
+        ('time', {'type': 'int64', 'name': DEBEZIUM + 'time.MicroTime'}, 86400 * 10**6, 'out of range'),
+        ('decimal', NO_SCALE, '1234', 'without a scale'),
+        ('json', {'type': 'string', 'name': DEBEZIUM + 'data.Json'}, '__debezium_unavailable_value', 'unavailable'),
+    ],
+)
+def test_a_value_that_its_type_cannot_hold_is_an_error(b, name, kind, stored, cause):
+    fill(b, f'odd_{name}', [(None, envelope(struct(id={'type': 'int32'}, x=kind), {'id': 1, 'x': stored}))])
+
+    error = asking.sql(b, f'SELECT payload.x FROM odd_{name}', KEY).body['error']
+    assert 'offset 0' in error and cause in error and f'TRY_CAST(x AS {name})' in error
+    assert asking.rows(b, f'SELECT payload.id, TRY_CAST(payload.x AS {name}) FROM odd_{name}', KEY) == [(1, None)]
+
+
 def test_a_damaged_envelope_is_decoded_or_left_alone(b):
     rng, whole = random.Random(1), [envelope(kind, stored) for kind, stored, _ in VALUES]
+    whole += spellings(struct(a=CENTS), {'a': digits(1)})
     cut = [text[:end] for text in whole for end in range(1, len(text), 3)]
     changed = [
         text[:at] + rng.choice('{}[]",:0-n') + text[at + 1 :] for text in whole for at in range(10, len(text), 2)

@@ -34,6 +34,11 @@ sql_declared_field *cnk_sql_declared_add(sql_budget *b, sql_table *t, cnk_text p
     return d->fields = *at;
 }
 
+void cnk_sql_declared_state(sql_declared_field *field, sql_type type, bool is_uuid) {
+    if (!field->type) field->is_uuid = is_uuid && (field->is_uuid || !field->stated);
+    field->stated |= 1u << type;
+}
+
 /* Behind its date, a time without a zone has only digits and separators. */
 static bool has_zone(cnk_text time) {
     for (size_t i = sizeof "2026-12-24"; i < time.len; i++)

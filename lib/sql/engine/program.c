@@ -204,6 +204,14 @@ static const char *sampled_type(const sql_expr *e) {
     return cnk_sql_table_type(table, e->number);
 }
 
+static const char *exact_type(sql_tree *t, const sql_expr *result) {
+    if (!t->request->defines_view || !t->budget->is_checked || t->query->first->next) return NULL;
+    if (result->sense == SQL_SENSE_UUID) return "uuid";
+
+    const bool is_open = result->type == SQL_TYPE_ANY || result->type == SQL_TYPE_NUMBER;
+    return is_open && cnk_sql_is_surely_whole(t, result) ? cnk_sql_type_name(SQL_TYPE_INTEGER) : NULL;
+}
+
 static bool name_columns(sql_program *p) {
     sql_tree *t = &p->tree;
     const size_t count = t->query ? t->query->first->results.count : 0;
@@ -217,8 +225,8 @@ static bool name_columns(sql_program *p) {
         const sql_function *f = cnk_sql_expr_value(result)->function;
         const bool shows_real = f && f->flags & SQL_SHOWS_REAL && t->dialect != CNK_SQL_POSTGRES;
         const bool is_document = t->budget->is_checked && cnk_sql_is_document(result);
-        p->headings[p->column_count++] =
-            (sql_heading){name, sampled_type(result), result->type, {0}, shows_real, is_document};
+        p->headings[p->column_count++] = (sql_heading){name,       sampled_type(result), result->type,         {0},
+                                                       shows_real, is_document,          exact_type(t, result)};
     }
     return cnk_sql_ok(t->budget);
 }

@@ -68,7 +68,8 @@ static void take_type(const cnk_sql_scan *scan, cnk_text path, const char *type)
     if (!field || !type) return;
 
     sql_lexer l = cnk_sql_lex(cnk_text_of(type));
-    field->stated |= 1u << cnk_sql_pg_type_take(&l)->type;
+    const sql_pg_type *named = cnk_sql_pg_type_take(&l);
+    cnk_sql_declared_state(field, named->type, named->oid == SQL_OID_UUID);
 }
 
 static void read_sample(sql_budget *b, sql_table *t) {

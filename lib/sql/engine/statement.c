@@ -227,6 +227,9 @@ const char *cnk_sql_column_name(const cnk_sql *s, size_t column) { return s->pro
 const char *cnk_sql_column_type(const cnk_sql *s, size_t column) { return s->program.headings[column].sampled_type; }
 sql_type cnk_sql_result_type(const cnk_sql *s, size_t column) { return s->program.headings[column].type; }
 bool cnk_sql_result_is_document(const cnk_sql *s, size_t column) { return s->program.headings[column].is_document; }
+const char *cnk_sql_result_exact_type(const cnk_sql *s, size_t column) {
+    return s->program.headings[column].exact_type;
+}
 sql_result cnk_sql_result_at(const cnk_sql *s, size_t column) { return s->program.results[column]; }
 bool cnk_sql_has_limit(const cnk_sql *s) { return s->program.tree.says_limit; }
 const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return s->program.row; }

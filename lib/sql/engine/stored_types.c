@@ -39,7 +39,7 @@ void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
         } else if (is_guess) {
             field->kinds |= 1u << type_named(name);
         } else {
-            field->stated |= 1u << type_named(name);
+            cnk_sql_declared_state(field, type_named(name), cnk_text_is(name, "uuid"));
         }
     }
 }
@@ -60,8 +60,8 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
         const sql_type declared = cnk_sql_declared_type(t, i);
         const sql_type suggested = cnk_sql_is_base64(t, i) ? SQL_TYPE_BYTES : cnk_sql_suggested_type(t, i);
 
-        if (declared)
-            put_entry(path, "declared ", cnk_sql_is_declared_uuid(t, i) ? "uuid" : cnk_sql_type_name(declared), to);
+        const bool is_uuid = cnk_sql_is_declared_uuid(t, i);
+        if (declared || is_uuid) put_entry(path, "declared ", is_uuid ? "uuid" : cnk_sql_type_name(declared), to);
         const sql_type known = t->is_checked ? cnk_sql_known_type(cnk_sql_declared_field(t, path)) : suggested;
         if (suggested) put_entry(path, known ? "" : "guessed ", cnk_sql_type_name(suggested), to);
         if (known == SQL_TYPE_INTEGER && !declared) put_entry(path, "", cnk_sql_type_name(known), to);
@@ -81,7 +81,8 @@ void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to) {
                              (type == SQL_TYPE_JSON && !cnk_sql_result_is_document(sql, i));
         if (view->has_fields && view->has_fields[i]) continue;
 
-        put_entry(cnk_sql_column_name(sql, i), "", cnk_sql_type_name(is_open ? SQL_TYPE_ANY : type), to);
+        const char *name = cnk_sql_result_exact_type(sql, i);
+        put_entry(cnk_sql_column_name(sql, i), "", name ? name : cnk_sql_type_name(is_open ? SQL_TYPE_ANY : type), to);
     }
 }
 

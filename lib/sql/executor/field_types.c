@@ -29,8 +29,10 @@ static const char *type_of_time(const cnk_avro_time *time) {
     return !(time->parts & CNK_SCHEMA_CLOCK) ? "date" : time->parts & CNK_SCHEMA_ZONE ? "timestamptz" : "timestamp";
 }
 
-/* Debezium writes a column of the type timestamptz as a string with this name. */
+/* Debezium writes columns of these types as strings with a name. */
 static const char *type_of_string(const cnk_json_value *name) {
+    if (cnk_json_is(name, "io.debezium.data.Uuid")) return "uuid";
+    if (cnk_json_is(name, "io.debezium.data.Json")) return "json";
     return cnk_json_is(name, "io.debezium.time.ZonedTimestamp") ? "timestamptz" : "text";
 }
 
