@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka Connect with Debezium's connector for PostgreSQL, for long_debezium. -->
+<!-- Kafka Connect with Debezium's connector for PostgreSQL, and the Avro converter that Debezium ships. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.chronik.tests</groupId>
@@ -30,6 +30,11 @@
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-postgres</artifactId>
       <version>3.7.1.Final</version>
+    </dependency>
+    <dependency>
+      <groupId>io.apicurio</groupId>
+      <artifactId>apicurio-registry-utils-converter</artifactId>
+      <version>2.6.13.Final</version>
     </dependency>
   </dependencies>
 </project>
