@@ -60,8 +60,8 @@ EXCEPTIONS = {
     'sql/check_encoded_values.py::test_an_error_about_debeziums_days_names_the_option': ("KeyError: 'error'", DECODED),
     'sql/check_encoded_values.py::test_debeziums_decimals_of_any_scale_warn': ('payload.total.value', DECODED),
     'sql/check_encoded_values.py::test_decimals_in_connects_envelope_warn': (
-        'decimal.format=NUMERIC',
-        'it expects a warning for a Decimal without a scale, which Connect never writes',
+        '"payload.after.total" of base64',
+        'it expects base64 for a Decimal without a scale, which Connect never writes',
     ),
     'security/check_named_rights.py::test_a_record_opens_no_foreign_schema[False]': PAUSED,
     'security/check_named_rights.py::test_a_record_opens_no_foreign_schema[True]': PAUSED,
