@@ -136,6 +136,16 @@ def test_uuids_json_and_integers_keep_their_types_in_a_view(b):
         assert asking.rows(b, f'SELECT id / 2, doc FROM {table} {condition}', KEY) == [(3, {'b': 1, 'a': [2]})]
 
 
+def test_debeziums_json_may_be_a_scalar(b):
+    row, values = struct(doc={'type': 'string', 'name': DEBEZIUM + 'data.Json'}), [5, '5', 'a', True, [1]]
+    fill(b, 'scalars', [(None, envelope(row, {'doc': json.dumps(value)})) for value in values])
+    assert asking.rows(b, 'SELECT payload.doc FROM scalars ORDER BY _offset', KEY) == [(value,) for value in values]
+
+    views.create(b, 'scalars_view', 'SELECT payload.doc AS doc FROM scalars')
+    views.expect(b, 'scalars_view', [{'doc': value} for value in values])
+    assert asking.rows(b, 'SELECT doc FROM scalars_view ORDER BY _offset', KEY) == [(value,) for value in values]
+
+
 @pytest.mark.parametrize(
     ('name', 'kind', 'stored', 'cause'),
     [

@@ -140,6 +140,12 @@ static void mark_guess(sql_table *table, const sql_expr *read) {
     column->is_guess = column->source && !cnk_sql_known_type(cnk_sql_declared_field(table, column->path));
 }
 
+/* A schema states the type json only for a string that holds a document's text, as Debezium's does. */
+static bool spells_json(const sql_table *table, size_t column) {
+    const sql_declared_field *field = cnk_sql_declared_field(table, table->columns[column].path);
+    return field && field->stated == 1u << SQL_TYPE_JSON && !table->declared->is_view;
+}
+
 /* A field has the type that the catalog tells. */
 static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     if (cnk_sql_ok(in->tree->budget) && cnk_sql_is_base64(column->from->table, column->number))
@@ -151,6 +157,9 @@ static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     sql_type type = table ? cnk_sql_declared_type(table, column->number) : SQL_TYPE_NULL;
     if (table && !type && !in->ignores_sample) type = cnk_sql_suggested_type(table, column->number);
     if (type == SQL_TYPE_NULL) return column;
+
+    if (type == SQL_TYPE_JSON && in->tree->budget->is_checked && spells_json(table, column->number))
+        return cnk_sql_read_by(in, column, (sql_reading){SQL_TYPE_ANY, SQL_TYPE_JSON, .use = SQL_USE_CAST});
 
     const bool is_local = in->tree->budget->is_checked && type == SQL_TYPE_TIMESTAMP &&
                           cnk_sql_known_type(cnk_sql_declared_field(table, table->columns[column->number].path));

@@ -80,8 +80,8 @@ bool cnk_sql_is_mark(const cnk_sql_value *v) {
     return v->type == CNK_SQL_BLOB && v->text.len > 0 && v->text.p[0] == MARK_TAG;
 }
 
-/* The decoder leaves a time as a number if it is out of range, and a decimal as a text if it is unreadable. A document is
- * any text if Debezium has left it out. Such a value must not pass as it is. */
+/* The decoder leaves a time as a number if it is out of range, and a decimal as a text if it is unreadable. Such a value
+ * must not pass as it is. */
 static bool breaks_schema(const sql_table *t, const sql_column *way, const cnk_sql_value *value) {
     const sql_type to = way->how.to;
     if (!t->is_checked || way->how.use != SQL_USE_VALUE || !t->declared || t->declared->is_view) return false;
@@ -89,7 +89,7 @@ static bool breaks_schema(const sql_table *t, const sql_column *way, const cnk_s
         return false;
 
     if (cnk_sql_is_instant(to) || to == SQL_TYPE_TIME) return value->type == CNK_SQL_INTEGER;
-    return (to == SQL_TYPE_DECIMAL || to == SQL_TYPE_JSON) && value->type == CNK_SQL_TEXT;
+    return to == SQL_TYPE_DECIMAL && value->type == CNK_SQL_TEXT;
 }
 
 void cnk_sql_mark_fail(const sql_catalog *c, const cnk_sql_value *mark) {
