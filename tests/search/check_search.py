@@ -263,6 +263,7 @@ def test_a_version_does_not_find_another(d):
         for kind in 'term', 'match':
             assert [found({kind: {'v': v}}) for v in ('1.1', '1.10', '1e3')] == [[0, 2], [1, 2], [3]]
         assert found({'query_string': {'query': 'v:1.1'}}) == [0, 2]
+        assert found({'term': {'v': 1.1}}) == found({'terms': {'v': [1.1]}}) == [0, 1, 2]
         assert found({'terms': {'v': ['1.10', 1000]}}) == [1, 2, 3, 4]
         assert found({'range': {'v': {'gte': 1.1, 'lte': 1.1}}}) == [0, 1, 2]
 

@@ -80,7 +80,10 @@ static bool one_field(search_builder *b, const cnk_json_value *v, const char *cl
     const cnk_json_value *given = v->first;
     *ret_options = given->type == CNK_JSON_OBJECT ? given : NULL;
     if (*ret_options && !check_members(b, given, clause, names)) return false;
-    *ret_value = scalar(*ret_options ? cnk_json_member(given, names[0]) : given);
+
+    const cnk_json_value *value = *ret_options ? cnk_json_member(given, names[0]) : given;
+    b->tells_strings = !value || value->type != CNK_JSON_NUMBER;
+    *ret_value = scalar(value);
     if (!ret_value->p) *ret_value = scalar(cnk_json_member(*ret_options, "value")); /* wildcard has two names */
     if (!ret_value->p) {
         cnk_search_refuse(b, "%s: '%.*s' has no text to look for", clause, NAME(given));
@@ -285,6 +288,7 @@ static cnk_text *texts_of(search_builder *b, const cnk_json_value *list, const c
     if (list && list->type == CNK_JSON_ARRAY)
         texts = cnk_arena_alloc(&b->query->arena, (list->count + 1) * sizeof *texts);
     for (const cnk_json_value *v = texts ? list->first : NULL; v; v = v->next) {
+        b->tells_strings = v->type != CNK_JSON_NUMBER || (n > 0 && b->tells_strings);
         texts[n++] = scalar(v);
         if (!texts[n - 1].p) texts = NULL;
         if (!texts) break;
@@ -484,6 +488,7 @@ search_node *cnk_search_dsl(search_builder *b, const cnk_json_value *v) {
     if (b->depth == CNK_QUERY_DEPTH_MAX)
         return cnk_search_refuse(b, "clauses are nested up to %d deep", CNK_QUERY_DEPTH_MAX);
     b->depth++;
+    b->tells_strings = clauses[i].read != plain;
     node = clauses[i].read(b, v->first);
     b->depth--;
     const cnk_json_value *boost = cnk_json_member(clauses[i].in_field ? v->first->first : v->first, "boost");

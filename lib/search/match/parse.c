@@ -49,7 +49,6 @@ static int parse(const cnk_json_value *query, bool documents, int64_t now_ms, ch
     search_builder b;
     const int rc = begin(&b, now_ms, err);
     b.documents = documents;
-    b.tells_strings = true;
     return finish(&b, rc ? NULL : query ? cnk_search_dsl(&b, query) : cnk_search_some(&b, 0), ret);
 }
 

@@ -182,7 +182,7 @@ typedef struct search_builder {
     chronik_error *err;
     unsigned depth;
     bool documents;     /* the request came by /_documents */
-    bool tells_strings; /* it is in one of Elasticsearch's languages, where 1.1 does not find "1.10" */
+    bool tells_strings; /* the text at hand is a string of Elasticsearch's languages: "1.1" does not find "1.10" */
     cnk_text zone_name; /* the last zone that was loaded */
     const struct time_zone *zone;
 } search_builder;
