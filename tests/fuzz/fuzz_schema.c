@@ -108,7 +108,7 @@ static void try_record(const cnk_schema *schema, cnk_text record) {
 
 static void resolve(const cnk_schema *reader, const cnk_schema *written, cnk_text record) {
     cnk_writer json = writer();
-    cnk_schema *resolved = cnk_schema_resolve(reader, written);
+    cnk_schema *resolved = cnk_schema_resolve(reader, written, true);
     CNK_ASSERT(cnk_schema_changes(reader, written, NULL, "") >= 0 &&
                cnk_schema_changes(reader, written, "", "a.a") >= 0);
     (void)check_json(cnk_schema_json(resolved, NULL, record.p, record.len, &json), &json);

@@ -87,7 +87,7 @@ START_TEST(a_failed_allocation_never_loses_a_default) {
     for (long n = 0; !resolved; n++) {
         cnk_mem_fail_at(n);
         const int changes = cnk_schema_changes(versions[0], versions[1], NULL, "new");
-        if (changes >= 0) resolved = cnk_schema_resolve(versions[0], versions[1]);
+        if (changes >= 0) resolved = cnk_schema_resolve(versions[0], versions[1], true);
         cnk_mem_fail_at(-1);
         ck_assert(changes == CHRONIK_ENOMEM || changes == (CNK_SCHEMA_DIFFERS | CNK_SCHEMA_MISREAD));
     }

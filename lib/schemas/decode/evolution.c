@@ -115,7 +115,7 @@ int cnk_decode_evolution_compare(cnk_decode_schemas *s, cnk_decode_entry *e) {
     if (s->paths) rc = find_change(s, e, CNK_SCHEMA_DIFFERS | CNK_SCHEMA_UNFIT, room, &changed);
     if (rc || !changed) return rc;
 
-    e->resolved = cnk_schema_resolve(e->latest, e->schema);
+    e->resolved = cnk_schema_resolve(e->latest, e->schema, s->reads_envelopes); /* not for a pinned view */
     return e->resolved ? 0 : CHRONIK_ENOMEM;
 }
 

@@ -1,7 +1,8 @@
 /* Avro's schema resolution. A resolved type has the writer's layout with the reader's names, so the ordinary decoder
  * reads it in one pass. The reader's new fields follow the writer's, and take no bytes.
  *
- * As in fastavro, the writer's logical types apply. So a new scale or unit changes no stored amount or time. */
+ * As in fastavro, the writer's logical types apply. So a new scale or unit changes no stored amount or time.
+ * A plain number takes the reader's time, so that its column has one type. */
 #include "schemas/schema/resolve.h"
 
 typedef struct pair {
@@ -145,6 +146,12 @@ static void promote(cnk_schema_resolver *r, const cnk_avro_type *reader, cnk_avr
     if (reader->time != type->time || reader->debezium_time != type->debezium_time ||
         reader->decimal.scale != type->decimal.scale || !reader->decimal.precision != !type->decimal.precision)
         r->changes |= CNK_SCHEMA_MISREAD;
+
+    if ((reader->time || reader->debezium_time) && !type->time && !type->debezium_time) {
+        type->time = r->adopts_times ? reader->time : NULL;
+        type->debezium_time = r->adopts_times ? reader->debezium_time : NULL;
+        r->changes |= CNK_SCHEMA_DIFFERS;
+    }
     if (reader->kind == type->kind || reader->kind == CNK_AVRO_LONG || type->time || type->decimal.precision) return;
 
     r->changes |= CNK_SCHEMA_DIFFERS | CNK_SCHEMA_MISREAD;

@@ -90,11 +90,11 @@ int cnk_schema_changes(const cnk_schema *reader, const cnk_schema *writer, const
     return r.c.walk.rc ? CNK_SCHEMA_ALL_CHANGES : r.changes;
 }
 
-cnk_schema *cnk_schema_resolve(const cnk_schema *reader, const cnk_schema *writer) {
+cnk_schema *cnk_schema_resolve(const cnk_schema *reader, const cnk_schema *writer, bool adopts_times) {
     if (reader->type != writer->type) return cnk_schema_ref((cnk_schema *)writer);
     if (reader->type != CNK_SCHEMA_AVRO) return cnk_schema_ref((cnk_schema *)reader);
 
-    cnk_schema_resolver r = {.c.walk.depth_max = CNK_SCHEMA_WALK_DEPTH_MAX};
+    cnk_schema_resolver r = {.c.walk.depth_max = CNK_SCHEMA_WALK_DEPTH_MAX, .adopts_times = adopts_times};
     cnk_schema *resolved = cnk_schema_new(&r.c.walk, CNK_SCHEMA_AVRO);
     if (!resolved) return NULL;
 

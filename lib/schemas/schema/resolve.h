@@ -15,8 +15,9 @@ enum {
  * the records' Protobuf type; NULL: any. */
 int cnk_schema_changes(const cnk_schema *reader, const cnk_schema *writer, const char *message, const char *path);
 /* Makes a schema that decodes the writer's records with the reader's names, defaults and types, and serves for nothing
- * else. It borrows both schemas. Avro values that do not fit stay as they were written. Returns NULL without memory. */
-cnk_schema *cnk_schema_resolve(const cnk_schema *reader, const cnk_schema *writer);
+ * else. It borrows both schemas. Avro values that do not fit stay as they were written. With `adopts_times`, a plain
+ * number takes the reader's date or time. Returns NULL without memory. */
+cnk_schema *cnk_schema_resolve(const cnk_schema *reader, const cnk_schema *writer, bool adopts_times);
 
 enum { CNK_SCHEMA_PATH_NAMES_MAX = 16 };
 
@@ -30,6 +31,7 @@ size_t cnk_schema_follow(const cnk_schema *schema, const cnk_schema *earlier, co
 typedef struct cnk_schema_resolver {
     cnk_schema_checker c;
     int changes;
+    bool adopts_times;
 } cnk_schema_resolver;
 
 /* Returns the rest of a path below the field `name`, or NULL if the path leads elsewhere. */

@@ -2,6 +2,7 @@
 #include "sql/engine/declared.h"
 
 #include "sql/engine/datum.h"
+#include "sql/engine/pg_types.h"
 #include "sql/engine/times.h"
 
 enum { FIELDS_MAX = 2000, DEPTH_MAX = 8 }; /* of the sample's members. Others leave as text */
@@ -34,8 +35,11 @@ sql_declared_field *cnk_sql_declared_add(sql_budget *b, sql_table *t, cnk_text p
     return d->fields = *at;
 }
 
-void cnk_sql_declared_state(sql_declared_field *field, sql_type type, bool is_uuid) {
-    if (!field->type) field->is_uuid = is_uuid && (field->is_uuid || !field->stated);
+void cnk_sql_declared_state(sql_declared_field *field, sql_type type, uint32_t oid) {
+    if (!field->type) {
+        field->is_uuid = oid == SQL_OID_UUID && (field->is_uuid || !field->stated);
+        field->is_narrow = cnk_sql_oid_is_narrow(oid) && (field->is_narrow || !field->stated);
+    }
     field->stated |= 1u << type;
 }
 
@@ -154,7 +158,7 @@ sql_type cnk_sql_suggested_type(const sql_table *t, size_t column) {
     enum { STRINGS = 1 << SQL_TYPE_TEXT | 1 << SQL_TYPE_DATE | 1 << SQL_TYPE_TIMESTAMP | 1 << SQL_TYPE_TIMESTAMPTZ };
     const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
     const unsigned kinds = field && !field->type && !field->is_refuted ? cnk_sql_declared_kinds(field) : 0;
-    if (!kinds || kinds == 1 << SQL_TYPE_INTEGER) return SQL_TYPE_NULL;
+    if (!kinds || (kinds == 1 << SQL_TYPE_INTEGER && !(field->is_narrow && t->is_checked))) return SQL_TYPE_NULL;
     if (kinds == 1 << SQL_TYPE_BOOLEAN && !t->declared->is_view) return SQL_TYPE_NULL;
     if (kinds != 1 << SQL_TYPE_INTERVAL && !t->declared->applies) return SQL_TYPE_NULL;
 

@@ -10,6 +10,7 @@ typedef struct sql_declared_field {
     const char *path;
     sql_type type;   /* SQL_TYPE_NULL: the option lacks it */
     bool is_uuid;    /* by the option, or else by all that state its type */
+    bool is_narrow;  /* likewise: an integer of at most 32 bits, whose sum is an integer too */
     unsigned kinds;  /* a bit for the sql_type of each value in the sample */
     unsigned stated; /* likewise for each type that the sample's schemas or the view's queries give it */
     bool is_open;    /* a schema has it as a list, a map or a choice */
@@ -38,8 +39,8 @@ sql_type cnk_sql_known_type(const sql_declared_field *field);
 bool cnk_sql_declared_needs_values(const sql_declared *d);
 /* Returns the field, and adds it if need be. NULL: there are too many, or the budget has failed. */
 sql_declared_field *cnk_sql_declared_add(sql_budget *b, sql_table *t, cnk_text path);
-/* Notes a type that a schema or a view's query gives the field. */
-void cnk_sql_declared_state(sql_declared_field *field, sql_type type, bool is_uuid);
+/* Notes a type that a schema or a view's query gives the field. `oid` may be 0. */
+void cnk_sql_declared_state(sql_declared_field *field, sql_type type, uint32_t oid);
 /* Notes the members of a value of the sample, which is valid JSON. */
 void cnk_sql_declared_sample(sql_budget *b, sql_table *t, cnk_text value);
 /* Notes a top-level field that a reader has met. Its fact may be NULL. */

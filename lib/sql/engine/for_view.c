@@ -30,8 +30,10 @@ static void check_stars(sql_tree *t, const sql_query *q) {
 
 bool cnk_sql_view_begin(sql_tree *t) {
     t->passes_records = t->request->for_view;
-    for (const sql_table_call *call = t->calls; call; call = call->next)
+    for (const sql_table_call *call = t->calls; call; call = call->next) {
         t->passes_records &= call->kind < CNK_SQL_TUMBLE;
+        t->view.reads_history |= call->is_history;
+    }
     for (const sql_query *q = t->queries; q && t->passes_records; q = q->next) check_stars(t, q);
     return cnk_sql_ok(t->budget);
 }
@@ -44,8 +46,17 @@ static bool has_star_of_topic(sql_tree *t, const sql_query *q) {
     return false;
 }
 
+static void mark_starred(sql_tree *t, const sql_query *q) {
+    for (const sql_from *leaf = q->first->leaves; leaf && cnk_sql_tree_goes_on(t); leaf = leaf->next_leaf) {
+        if (leaf->is_starred && leaf->table) leaf->table->is_starred = true;
+        if (leaf->is_starred && leaf->query && !leaf->query->is_recursive) mark_starred(t, leaf->query);
+    }
+}
+
 static void list_records(sql_tree *t) {
     const sql_exprs *results = &t->query->first->results;
+    if (t->budget->is_checked) mark_starred(t, t->query);
+
     bool *has_fields = cnk_sql_pool_take(t->budget, &t->pool, results->count * sizeof *has_fields);
     for (size_t i = 0; has_fields && i < results->count; i++)
         if ((has_fields[i] = results->at[i]->is_record)) t->view.has_fields = has_fields;

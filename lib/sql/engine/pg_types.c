@@ -18,7 +18,7 @@ static const sql_pg_type types[] = {
     {"time", "time without time zone", NULL, 1083, 1183, 8, SQL_TYPE_TIME},
     {"interval", "interval", NULL, 1186, 1187, 16, SQL_TYPE_INTERVAL},
     {"int4", "integer", "int", SQL_OID_INT4, 1007, 4, SQL_TYPE_INTEGER},
-    {"int2", "smallint", NULL, 21, 1005, 2, SQL_TYPE_INTEGER},
+    {"int2", "smallint", NULL, SQL_OID_INT2, 1005, 2, SQL_TYPE_INTEGER},
     {"oid", "oid", NULL, SQL_OID_OID, 1028, 4, SQL_TYPE_INTEGER},
     {"float4", "real", NULL, 700, 1021, 4, SQL_TYPE_FLOAT},
     {"varchar", "character varying", NULL, 1043, 1015, -1, SQL_TYPE_TEXT},
@@ -32,6 +32,8 @@ static const sql_pg_type types[] = {
 enum { COUNT = sizeof types / sizeof *types };
 
 const sql_pg_type *cnk_sql_pg_type_at(size_t n) { return n < COUNT ? &types[n] : NULL; }
+
+bool cnk_sql_oid_is_narrow(uint32_t oid) { return oid == SQL_OID_INT4 || oid == SQL_OID_INT2; }
 
 const sql_pg_type *cnk_sql_pg_type_of_oid(uint32_t oid) {
     for (size_t i = 0; oid && i < COUNT; i++)

@@ -8,6 +8,7 @@
 
 enum {
     SQL_OID_CHAR = 18,
+    SQL_OID_INT2 = 21,
     SQL_OID_INT4 = 23,
     SQL_OID_TEXT = 25,
     SQL_OID_OID = 26,
@@ -24,6 +25,8 @@ typedef struct sql_pg_type {
 
 /* Returns the nth type, or NULL if there are no more. */
 const sql_pg_type *cnk_sql_pg_type_at(size_t n);
+/* Returns whether the oid is that of an integer of at most 32 bits. */
+bool cnk_sql_oid_is_narrow(uint32_t oid);
 /* Returns the type with this oid, or NULL. An array's oid gives the type of its elements. */
 const sql_pg_type *cnk_sql_pg_type_of_oid(uint32_t oid);
 /* Takes a type's name in any of its spellings. Returns the type, or NULL if no such name follows. */

@@ -208,6 +208,8 @@ static const char *exact_type(sql_tree *t, const sql_expr *result) {
     if (!t->request->defines_view || !t->budget->is_checked || t->query->first->next) return NULL;
     if (result->sense == SQL_SENSE_UUID) return "uuid";
 
+    if (result->type == SQL_TYPE_INTEGER && !result->is_bigint) return "int4";
+
     const bool is_open = result->type == SQL_TYPE_ANY || result->type == SQL_TYPE_NUMBER;
     return is_open && cnk_sql_is_surely_whole(t, result) ? cnk_sql_type_name(SQL_TYPE_INTEGER) : NULL;
 }

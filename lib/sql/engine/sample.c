@@ -69,7 +69,7 @@ static void take_type(const cnk_sql_scan *scan, cnk_text path, const char *type)
 
     sql_lexer l = cnk_sql_lex(cnk_text_of(type));
     const sql_pg_type *named = cnk_sql_pg_type_take(&l);
-    cnk_sql_declared_state(field, named->type, named->oid == SQL_OID_UUID);
+    cnk_sql_declared_state(field, named->type, named->oid);
 }
 
 static void read_sample(sql_budget *b, sql_table *t) {
@@ -143,6 +143,7 @@ static void declare_by_topic(sql_budget *b, sql_table *t, const cnk_sql_topic *t
         if (!field) continue;
         field->type = type->type;
         field->is_uuid = type->oid == SQL_OID_UUID;
+        field->is_narrow = cnk_sql_oid_is_narrow(type->oid);
     }
 }
 

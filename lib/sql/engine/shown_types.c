@@ -51,22 +51,33 @@ static unsigned kinds_of_amount(sql_tree *t, const sql_expr *e) {
     return KIND(TEXT);
 }
 
-/* The elements of a list are known only where the statement spells it out. */
+/* The elements of a list are known only where the statement builds it. */
+static unsigned kinds_of_elements(sql_tree *t, const sql_expr *list) {
+    while (list && list->kind == EXPR_COLUMN && list->from->query && !list->from->query->first->next)
+        list = cnk_sql_expr_value(list->from->query->first->results.at[list->number]);
+
+    const char *names = list && list->function ? list->function->name : "";
+    const bool collects = t->budget->is_checked && cnk_sql_is_among(cnk_text_of("array_agg"), names);
+    if (!collects && !cnk_sql_is_among(cnk_text_of("json_array"), names)) return KIND(TEXT);
+
+    unsigned kinds = 0;
+    for (size_t i = 0; i < (collects ? 1 : list->args.count); i++) kinds |= kinds_of(t, list->args.at[i]);
+    return lies_in(kinds, NUMBERS | KIND(BOOLEAN)) ? kinds : KIND(TEXT);
+}
+
 static unsigned kinds_of_items(sql_tree *t, const sql_expr *item) {
     const sql_from *f = item->args.at[0]->from;
     const sql_expr *list = f && f->args.count == 1 && !cnk_sql_names_match(f->name, "json_tree") ? f->args.at[0] : NULL;
-    unsigned kinds = 0;
-    if (list && list->args.count > 0) list = list->args.at[0]; /* inside cnk_sql_watch_elements */
-    if (!list || !list->function || !cnk_sql_is_among(cnk_text_of("json_array"), list->function->name))
-        return KIND(TEXT);
-    for (size_t i = 0; i < list->args.count; i++) kinds |= kinds_of(t, list->args.at[i]);
-    return lies_in(kinds, NUMBERS | KIND(BOOLEAN)) ? kinds : KIND(TEXT);
+    return kinds_of_elements(t, list && list->args.count > 0 ? list->args.at[0]
+                                                             : list); /* inside cnk_sql_watch_elements */
 }
 
 static unsigned kinds_of_call(sql_tree *t, const sql_expr *e) {
     const char *result = strrchr(e->function->types, ' ') + 1;
     unsigned kinds = 0;
     if (strcmp(e->function->name, " item") == 0) return kinds_of_items(t, e);
+    if (strcmp(e->function->name, " subscript") == 0 && t->budget->is_checked)
+        return kinds_of_elements(t, e->args.at[0]);
     if (keeps_integers(e)) return kinds_of_amount(t, e);
     if (t->ignores_sample && cnk_sql_is_among(cnk_text_of(e->function->name), "gcd lcm")) return KIND(INTEGER);
     if (cnk_sql_is_among(cnk_text_of(result), "integer number decimal float numeric fraction")) return KIND(DECIMAL);

@@ -261,6 +261,7 @@ const char *cnk_sql_spans_rows(const cnk_sql *sql);
 typedef struct cnk_sql_view {
     size_t shown_count; /* of the columns that the statement has asked for */
     bool has_types;     /* the request has `for_view`, and so a time that is no _timestamp shows as ISO 8601 */
+    bool reads_history; /* it names history(), so rows may outlive their source's keys */
     bool fixes_star;    /* it has windows, and its results are those of a topic's `*` */
     /* For each of these, whether it holds a record's whole value, and stands for its fields. NULL: none does. */
     const bool *has_fields;

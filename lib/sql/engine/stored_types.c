@@ -9,15 +9,26 @@
 #include "sql/engine/declared.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/lexer.h"
+#include "sql/engine/pg_types.h"
 
 enum { HEAD_BYTES = sizeof "01234567: " };
 
 static sql_type type_named(cnk_text name) {
     if (cnk_text_is(name, "uuid")) return SQL_TYPE_TEXT;
+    if (cnk_text_is(name, "int4")) return SQL_TYPE_INTEGER;
 
     for (sql_type type = SQL_TYPE_ANY; type < SQL_TYPE_COUNT; type++)
         if (cnk_text_is(name, cnk_sql_type_name(type))) return type;
     return SQL_TYPE_ANY;
+}
+
+static uint32_t oid_named(cnk_text name) {
+    return cnk_text_is(name, "uuid") ? SQL_OID_UUID : cnk_text_is(name, "int4") ? SQL_OID_INT4 : 0;
+}
+
+static const char *name_of(const sql_table *t, const sql_declared_field *field, sql_type type) {
+    if (field->is_uuid) return "uuid";
+    return type == SQL_TYPE_INTEGER && field->is_narrow && t->is_checked ? "int4" : cnk_sql_type_name(type);
 }
 
 void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
@@ -35,11 +46,12 @@ void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
             field->is_array = true;
         } else if (is_declared) {
             field->type = type_named(name);
-            field->is_uuid = cnk_text_is(name, "uuid");
+            field->is_uuid = oid_named(name) == SQL_OID_UUID;
+            field->is_narrow = oid_named(name) == SQL_OID_INT4;
         } else if (is_guess) {
             field->kinds |= 1u << type_named(name);
         } else {
-            cnk_sql_declared_state(field, type_named(name), cnk_text_is(name, "uuid"));
+            cnk_sql_declared_state(field, type_named(name), oid_named(name));
         }
     }
 }
@@ -60,11 +72,14 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
         const sql_type declared = cnk_sql_declared_type(t, i);
         const sql_type suggested = cnk_sql_is_base64(t, i) ? SQL_TYPE_BYTES : cnk_sql_suggested_type(t, i);
 
-        const bool is_uuid = cnk_sql_is_declared_uuid(t, i);
-        if (declared || is_uuid) put_entry(path, "declared ", is_uuid ? "uuid" : cnk_sql_type_name(declared), to);
-        const sql_type known = t->is_checked ? cnk_sql_known_type(cnk_sql_declared_field(t, path)) : suggested;
-        if (suggested) put_entry(path, known ? "" : "guessed ", cnk_sql_type_name(suggested), to);
-        if (known == SQL_TYPE_INTEGER && !declared) put_entry(path, "", cnk_sql_type_name(known), to);
+        const sql_declared_field *field = cnk_sql_declared_field(t, path);
+        if (declared || cnk_sql_is_declared_uuid(t, i)) put_entry(path, "declared ", name_of(t, field, declared), to);
+
+        const sql_type known = t->is_checked ? cnk_sql_known_type(field) : suggested;
+        if (known == SQL_TYPE_INTEGER && !declared)
+            put_entry(path, "", name_of(t, field, known), to);
+        else if (suggested)
+            put_entry(path, known ? "" : "guessed ", cnk_sql_type_name(suggested), to);
 
         const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(path));
         if (fact && (fact->traits & (SQL_SEEN_LIST | SQL_SEEN_NO_LIST)) == SQL_SEEN_LIST)
@@ -72,8 +87,21 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
     }
 }
 
+/* `*` copies a record's fields, so they keep the types of their schema or of sql.columns. */
+static void put_starred(const sql_table *t, cnk_writer *to) {
+    if (!t->is_starred || !t->is_checked || !t->declared) return;
+
+    for (const sql_declared_field *it = t->declared->fields; it; it = it->next) {
+        const sql_type known = cnk_sql_known_type(it);
+        if (known) put_entry(it->path, "", name_of(t, it, known), to);
+    }
+}
+
 void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to) {
     const cnk_sql_view *view = cnk_sql_view_of(sql);
+    const cnk_sql_table *table;
+    for (size_t n = 0; view->has_fields && (table = cnk_sql_table_at(sql, n)) != NULL; n++)
+        put_starred((const sql_table *)table, to);
 
     for (size_t i = 0; i < view->shown_count; i++) {
         const sql_type type = cnk_sql_result_type(sql, i);

@@ -118,6 +118,7 @@ sql_expr *cnk_sql_expr_result(sql_tree *t, sql_expr *value, const char *name) {
     e->type = value->type;
     e->sense = value->sense;
     e->is_bigint = value->is_bigint;
+    e->is_double = value->is_double;
     e->has_scale = value->has_scale;
     e->scale = value->scale;
     return e;

@@ -287,6 +287,10 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     sql_expr *of_arrays = cnk_sql_array_call(&inside, name, &args);
     if (of_arrays) return of_arrays;
 
+    if (strcmp(name, "round") == 0 && args.count == 1 && args.at[0]->is_double)
+        args.at[0] = cnk_sql_read_as(&inside, args.at[0], SQL_TYPE_FLOAT);
+    for (size_t i = 0; i < args.count && cnk_sql_is_among(cnk_text_of(name), "min max least greatest"); i++)
+        cnk_sql_check_order(t, args.at[i]);
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (strcmp(name, "-") == 0 && args.count == 2) subtract_as_times(&inside, &args);

@@ -155,19 +155,22 @@ static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     const sql_table *table = cnk_sql_ok(in->tree->budget) && !in->ignores_declared ? column->from->table : NULL;
     if (table && cnk_sql_is_declared_uuid(table, column->number)) return cnk_sql_read_uuid(in, column, SQL_USE_CAST);
     sql_type type = table ? cnk_sql_declared_type(table, column->number) : SQL_TYPE_NULL;
-    if (table && !type && !in->ignores_sample) type = cnk_sql_suggested_type(table, column->number);
+    const sql_declared_field *field = table ? cnk_sql_declared_field(table, table->columns[column->number].path) : NULL;
+    const bool is_float =
+        in->tree->budget->is_checked && cnk_sql_known_type(field) == SQL_TYPE_FLOAT; /* a cast rounds it to even */
+    if (table && !type && (!in->ignores_sample || is_float)) type = cnk_sql_suggested_type(table, column->number);
     if (type == SQL_TYPE_NULL) return column;
 
     if (type == SQL_TYPE_JSON && in->tree->budget->is_checked && spells_json(table, column->number))
         return cnk_sql_read_by(in, column, (sql_reading){SQL_TYPE_ANY, SQL_TYPE_JSON, .use = SQL_USE_CAST});
 
-    const bool is_local = in->tree->budget->is_checked && type == SQL_TYPE_TIMESTAMP &&
-                          cnk_sql_known_type(cnk_sql_declared_field(table, table->columns[column->number].path));
-    sql_expr *read = is_local ? cnk_sql_read_by(in, column, (sql_reading){SQL_TYPE_ANY, type, .is_local = true})
-                              : cnk_sql_read_as(in, column, type);
+    const bool is_local = in->tree->budget->is_checked && type == SQL_TYPE_TIMESTAMP && cnk_sql_known_type(field);
+    sql_expr *read = is_local
+                         ? cnk_sql_read_by(in, column, (sql_reading){SQL_TYPE_ANY, (uint8_t)type, .is_local = true})
+                         : cnk_sql_read_as(in, column, type);
     if (!in->tree->budget->is_checked || !cnk_sql_ok(in->tree->budget)) return read;
 
-    read->is_bigint = type == SQL_TYPE_INTEGER;
+    read->is_bigint = type == SQL_TYPE_INTEGER && !field->is_narrow;
     mark_guess(column->from->table, read);
     return read;
 }
@@ -363,13 +366,18 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     if (e->is_trying) how.use = SQL_USE_TRY;
     how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
     if (how.to == SQL_TYPE_TEXT) value = cnk_sql_watch_spelling(in, value);
+    if (how.to == SQL_TYPE_INTEGER && value->is_double) {
+        value = cnk_sql_read_as(in, value, SQL_TYPE_FLOAT);
+        how.from = SQL_TYPE_FLOAT;
+    }
     sql_expr *cast = read_as_named(in, value, how, name, is_released);
     if (how.to == SQL_TYPE_INTEGER) {
         cast = cnk_sql_retyped(in->tree, cast, SQL_TYPE_INTEGER);
         cast->is_bigint = cnk_sql_is_among(cnk_text_of(e->name), "bigint int8 int64 long");
     }
-    if (cast->oid != e->oid) {
+    if (cast->oid != e->oid || cast->is_double) {
         cast = cnk_sql_retyped(in->tree, cast, cast->type);
+        cast->is_double = false;
         cast->oid = e->oid;
     }
     if (how.to == SQL_TYPE_DECIMAL && cast != value) {

@@ -25,6 +25,8 @@ static sql_expr *chained(sql_tree *t, sql_expr *call, unsigned link) {
     if (!call->links || !first->links || first->args.count + 2 >= SQL_ARGUMENTS_MAX) return call;
     if (first->scale > 0 && (call->type == SQL_TYPE_JSON || call->type == SQL_TYPE_ANY)) return call; /* see digits.h */
 
+    if (first->sense == SQL_SENSE_ARRAY) return call; /* shown_types.c looks for its elements */
+
     sql_expr *second = call->args.at[1];
     call->links = cnk_sql_tree_print(t, "%s,%s", first->links, call->links);
     call->name = cnk_sql_tree_print(t, "f('%s', $1+)", call->links);
@@ -53,6 +55,21 @@ static void note_scale(sql_expr *call, const char *name, const sql_exprs *args) 
                           (!b || b->has_scale || b->type == SQL_TYPE_INTEGER) && scale <= 38;
         call->scale = (int16_t)(call->has_scale ? scale : 0);
     }
+}
+
+/* PostgreSQL computes date_part() and the roots and powers of integers as floats. They stay decimals here, to show no .0 */
+static void note_double(const sql_tree *t, sql_expr *call, const char *name, const sql_exprs *args) {
+    bool are_whole = args->count > 0;
+    if (!t->budget->is_checked || call->type != SQL_TYPE_DECIMAL) return;
+
+    for (size_t i = 0; i < args->count; i++) {
+        call->is_double |= args->at[i]->is_double;
+        are_whole &= args->at[i]->type == SQL_TYPE_INTEGER;
+    }
+    const char *of_integers =
+        args->count == 1 ? "sqrt exp ln log log10 round trunc floor ceil ceiling sign" : "^ power pow";
+    call->is_double |=
+        strcmp(name, "date_part") == 0 || (are_whole && cnk_sql_is_among(cnk_text_of(name), of_integers));
 }
 
 static bool is_open(sql_type type) {
@@ -114,6 +131,7 @@ sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name
     if (name[0] == ' ' && strstr(m->function->types, "-> all")) call->sense = args->at[0]->sense;
     note_width(t, call, name, args);
     note_scale(call, name, args);
+    note_double(t, call, name, args);
     if (strcmp(call->name, "($1||$2)") == 0) { /* as an operator, a long row of them needs no parentheses */
         call->kind = EXPR_INFIX;
         call->name = "||";

@@ -6,6 +6,7 @@
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
 #include "sql/engine/equalities.h"
+#include "sql/engine/origins.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/runtime.h"
 #include "sql/engine/typer.h"
@@ -51,6 +52,7 @@ sql_expr *cnk_sql_typed_column(sql_tree *t, const char *at, sql_from *from, size
     e->name = source->name;
     e->sense = source->sense;
     e->is_bigint = source->is_bigint;
+    e->is_double = source->is_double;
     e->has_scale = source->has_scale;
     e->scale = source->scale;
     return e;
@@ -272,7 +274,33 @@ static sql_expr *key_of(const sql_typing *in, sql_expr *e, sql_use use) {
     return use == SQL_USE_ORDER ? read_in_sqlite(in->tree, e, how) : cnk_sql_read_by(in, e, how);
 }
 
+static const sql_declared_field *stated_member(const sql_table *table, const char *path) {
+    const size_t len = strlen(path);
+    const sql_declared_field *first = NULL;
+
+    for (const sql_declared_field *it = table->declared ? table->declared->fields : NULL; it; it = it->next)
+        if (it->stated && strncmp(it->path, path, len) == 0 && it->path[len] == '.')
+            first = it; /* the newest comes first */
+    return first;
+}
+
+void cnk_sql_check_order(sql_tree *t, const sql_expr *e) {
+    sql_exprs origins = {0};
+    if (e->type == SQL_TYPE_ANY && t->budget->is_checked) cnk_sql_origins_add(t, e, &origins);
+
+    for (size_t i = 0; i < origins.count && cnk_sql_ok(t->budget); i++) {
+        const sql_column *field = cnk_sql_origin_field(origins.at[i]);
+        const sql_declared_field *member = field ? stated_member(origins.at[i]->from->table, field->path) : NULL;
+        if (member)
+            cnk_sql_refuse(t, e->at,
+                           "%.60s is a record, which has no order" SQL_PLACE ". Name its fields, such as %.80s",
+                           field->path, member->path);
+    }
+}
+
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
+    if (use == SQL_USE_ORDER) cnk_sql_check_order(in->tree, e);
+
     sql_expr *key = key_of(in, e, use);
     if (use == SQL_USE_EQUAL) cnk_sql_equality_among(in->tree, key);
     return key;

@@ -1,4 +1,4 @@
-/* Only scalars get a type. Lists, maps, unions with a choice and Protobuf's well-known types are left to their values. */
+/* Only scalars get a type. Lists, maps, unions with a choice and most of Protobuf's well-known types are left to their values. */
 #include "sql/executor/field_types.h"
 
 #include <stdio.h>
@@ -42,7 +42,7 @@ static const char *type_of_avro(const walk *w, const cnk_avro_type *type) {
     if (type->decimal.precision || (type->is_variable_decimal && w->has_all_types)) return "numeric";
     switch (type->becomes_double ? CNK_AVRO_DOUBLE : type->kind) {
     case CNK_AVRO_BOOLEAN: return "boolean";
-    case CNK_AVRO_INT:
+    case CNK_AVRO_INT: return "integer";
     case CNK_AVRO_LONG: return "bigint";
     case CNK_AVRO_FLOAT:
     case CNK_AVRO_DOUBLE: return "float8";
@@ -86,8 +86,20 @@ static const char *type_of_proto(int32_t type) {
     case CNK_PROTO_FIXED64:
     case CNK_PROTO_MESSAGE:
     case CNK_PROTO_GROUP: return NULL;
+    case CNK_PROTO_INT32:
+    case CNK_PROTO_SINT32:
+    case CNK_PROTO_SFIXED32: return "integer";
     default: return "bigint";
     }
+}
+
+/* `message` is the field's type, or NULL. A wrapper such as Int64Value is its one field. */
+static const char *type_of_field(const cnk_proto_node *field, const cnk_proto_node *message) {
+    if (!message || message->shape != PROTO_AS_ITS_FIELD) return type_of_proto(field->type);
+
+    CNK_PROTO_EACH (only, message, PROTO_FIELD)
+        if (only->label != PROTO_REPEATED) return type_of_proto(only->type);
+    return NULL;
 }
 
 static void walk_proto(walk *w, const cnk_proto_node *message, size_t len, int depth) {
@@ -100,13 +112,13 @@ static void walk_proto(walk *w, const cnk_proto_node *message, size_t len, int d
         if (end && inner && inner->shape == PROTO_AS_DECLARED)
             walk_proto(w, inner, end, depth + 1);
         else if (end)
-            w->scan->take_type(w->scan, (cnk_text){w->path, end}, is_list ? NULL : type_of_proto(field->type));
+            w->scan->take_type(w->scan, (cnk_text){w->path, end}, is_list ? NULL : type_of_field(field, inner));
     }
 }
 
 static const char *type_of_connect(const cnk_connect_type *type) {
-    static const char *const plain[][2] = {{"int8", "bigint"},     {"int16", "bigint"}, {"int32", "bigint"},
-                                           {"int64", "bigint"},    {"float", "float8"}, {"double", "float8"},
+    static const char *const plain[][2] = {{"int8", "integer"},    {"int16", "integer"}, {"int32", "integer"},
+                                           {"int64", "bigint"},    {"float", "float8"},  {"double", "float8"},
                                            {"boolean", "boolean"}, {"bytes", "bytea"}};
     const cnk_json_value *base = cnk_json_member(type->source, "type");
 

@@ -299,15 +299,24 @@ static bool asks_for_compaction(const view_command *c) {
     return false;
 }
 
-static void warn_of_key(view_command *c, const cnk_meta_image *image) {
+/* Of a view whose key is not its source's. A compacted one would keep the rows that a compacted source has deleted. */
+static int check_own_key(view_command *c, const cnk_meta_image *image, chronik_error *err) {
     const cnk_meta_topic *view = cnk_meta_topic_by_id(image, &c->id);
-    bool is_compacted = view && view->settings.compact;
+    const bool is_compacted = (view && view->settings.compact) || asks_for_compaction(c);
+    const char *source = NULL;
     for (const view_table *t = c->definition.tables; t < c->definition.tables + c->definition.table_count; t++)
-        is_compacted |= t->followed && cnk_meta_topic_by_id(image, &t->id)->settings.compact;
-    if (is_compacted || asks_for_compaction(c))
+        if (t->followed && cnk_meta_topic_by_id(image, &t->id)->settings.compact) source = t->topic;
+
+    if (is_compacted && source && !c->reads_history)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the view would keep the rows that %.60s deletes, since it has another key. Select _key "
+                         "unchanged, or write history('%.60s') if these rows may stay",
+                         source, source);
+    if (is_compacted || source)
         cnk_view_command_warn(
             c,
             "The view passes no deletions on, since its _key is not plainly the _key or _decoded_key of its source.");
+    return 0;
 }
 
 static void on_inspected(view_task *t) {
@@ -317,6 +326,7 @@ static void on_inspected(view_task *t) {
     t->bounds.context = &c->reader->context;
     if (rc == 0) rc = find_sources(&c->definition, image, &t->err);
     if (rc == 0) rc = set_dialect(c, image);
+    if (rc == 0 && c->has_own_key) rc = check_own_key(c, image, &t->err);
     if (rc == 0 && c->alters) rc = cnk_view_alter_compare(c, &t->err);
     if (rc == 0) rc = cnk_view_sources_list(&c->definition, image, &c->start, &t->bounds, &t->err);
     if (finish_on_error(c, rc)) return;
@@ -326,7 +336,6 @@ static void on_inspected(view_task *t) {
                                    .work = try_sample,
                                    .range = newest,
                                    .resolves = t->execution.resolves};
-    if (c->has_own_key) warn_of_key(c, image);
     if (c->binds_anew)
         cnk_view_task_execute(t, c->views->executor, on_sampled);
     else
@@ -373,8 +382,9 @@ static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) 
     const bool has_key = rc == 0 && cnk_view_row_find(sql, "_key");
     c->has_own_key =
         has_key && c->binds_anew && request.for_view && d->rules.kind == VIEW_PLAIN && !cnk_sql_view_of(sql)->key;
+    c->reads_history = rc == 0 && cnk_sql_view_of(sql)->reads_history;
     if (rc == 0 && !has_key && d == &c->definition && asks_for_compaction(c))
-        rc = cnk_error(err, CHRONIK_EINVAL, 0, "a compacted view needs a key. Select a column AS _key");
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "a compacted view needs a key. Select _key, or a column AS _key");
     if (rc == 0 && d == &c->definition && has_new_query(c)) rc = cnk_sql_check_fields(sql, err);
     cnk_sql_free(sql);
     return rc;

@@ -19,6 +19,7 @@ typedef struct view_command { /* a statement that changes a view */
     view_state start;
     bool has_start, from_latest; /* the statement has the option `start`; its value */
     bool binds_anew;             /* it has a query, `dialect` or `strict`, so the fields are sampled anew */
+    bool reads_history;          /* its query names history() */
     bool has_own_key;            /* without windows, its _key is not that of its source */
     int64_t until_ms;
     cnk_topic_setting settings[VIEW_SETTINGS_MAX];
