@@ -21,6 +21,9 @@ def b(tmp_path_factory):
         fill(c, 'tagged', [{'id': 1, 'n': 10, 'tags': ['a', 'b']}, {'id': 2, 'n': 5, 'tags': ['a']}, {'id': 3, 'n': 1}])
         fill(c, 'names', [{'name': 'Bob'}, {'name': 'ann'}])
         fill(c, 'times', [{'at': '2024-06-01T00:00:00Z'}, {'at': 1704100000000}, {'at': '2023-01-01T00:00:00Z'}])
+        fill(c, 'drifted', [{'id': 1, 'v': '9.50'}, {'id': 2, 'v': '120.00'}, {'id': 3, 'v': 50}, {'id': 4, 'v': 9.5}])
+        fill(c, 'aged', [{'id': 1, 'v': '9.50'}, {'id': 2, 'v': '120.00'}] + [{'id': 3, 'v': 50}] * 300)
+        fill(c, 'dues', [{'due': '2024-03-01'}])
         fill(c, 'local', [{'t': '2024-01-01T10:00:00+02:00'}], **{'sql.columns': 't timestamp'})
         yield broker
 
@@ -58,6 +61,10 @@ RIGHT = {
     'SELECT lower(name) AS name FROM names ORDER BY name COLLATE "C"': 'bob; ann',
     'SELECT lower(name) AS small FROM names ORDER BY small COLLATE "C"': 'ann; bob',
     'SELECT min(TRY_CAST(at AS timestamptz)) FROM times': '2023-01-01 00:00:00+00',
+    "SELECT id FROM drifted WHERE v > '100'": '2',
+    "SELECT id FROM aged WHERE v NOT BETWEEN '20' AND '100'": '1; 2',
+    'SELECT count(DISTINCT v::numeric) FROM drifted': '3',
+    'SELECT round(100.01 / 12 * 6, 2)': '50.01',
     'SELECT t FROM local': '2024-01-01 10:00:00',
 }
 REFUSED = {
@@ -65,6 +72,11 @@ REFUSED = {
     'SELECT unnest(tags) FROM tagged ORDER BY row_number() OVER (ORDER BY id) % 2': 'in a subquery',
     "SELECT id, sum(n), unnest(ARRAY['x', 'x']) FROM tagged GROUP BY id": 'in a subquery',
     'SELECT min(at) FROM times': 'TRY_CAST(x AS timestamptz)',
+    'SELECT max(v) FROM drifted WHERE id < 3': 'TRY_CAST(x AS decimal)',
+    'SELECT max(v)::text FROM aged WHERE id < 3': 'TRY_CAST(x AS decimal)',
+    'SELECT id FROM aged WHERE id < 3 ORDER BY v DESC LIMIT 1': 'TRY_CAST(x AS decimal)',
+    'SELECT count(DISTINCT v) FROM drifted': 'x::numeric for numbers',
+    'SELECT 1 FROM dues WHERE due >= 2024-03-01': 'a date in quotes',
     'SELECT make_interval(days => 3)': 'make_interval(0, 0, 0, 3)',
 }
 

@@ -431,11 +431,12 @@ def test_parameters_have_the_type_of_their_cast_or_use(d):
     with Daemon(f'{d}/data', *PORT) as b:
         s = shop(b)
         for rest, *oids in [
-            ('id = $1 AND $2 < total AND paid = $3 AND note LIKE $4', 20, 1700, 16, 25),
+            ('id = $1 AND $2 < total AND paid = $3 AND note LIKE $4', 1700, 1700, 16, 25),
             ('at BETWEEN $1 AND $2 OR _timestamp > $3', 1184, 1184, 1184),
-            ('id IN ($1, $2) LIMIT $3 OFFSET $4', 20, 20, 20, 20),
+            ('id IN ($1, $2) LIMIT $3 OFFSET $4', 1700, 1700, 20, 20),
             ('id = $1::int AND CAST($2 AS date) < at AND $3', 23, 1082, 16),
-            ('id = ANY($1) AND id = ANY($2::int[])', 1016, 1007),
+            ('id = ANY($1) AND id = ANY($2::int[])', 1231, 1007),
+            ('id * $1 > 0 AND _offset = $2 AND id::bigint = $3', 1700, 20, 20),
             ('id / $1 > total * $2 AND $3 IS NULL', 1700, 1700, 25),
         ]:
             assert (

@@ -38,6 +38,16 @@ static void round_real(sql_call *c, sql_decimal d, int places) {
     if (c->type != SQL_TYPE_FLOAT) cnk_sql_check_places(c, d, places);
 }
 
+/* Behind a division, only 15 digits are sure. So 100.01 / 12 * 6 is 50.005, and no double just below it. */
+static cnk_sql_value without_noise(cnk_sql_value number, int places) {
+    sql_decimal d;
+    if (!cnk_sql_is_inexact(&number) || !cnk_sql_decimal_of(&number, &d)) return number;
+
+    const int sure_places = SQL_EXACT_DIGITS - cnk_sql_decimal_length(d) - d.exponent;
+    if (places + 3 > sure_places) return number;
+    return cnk_sql_real(cnk_sql_decimal_real(cnk_sql_decimal_round(d, sure_places, SQL_NEAREST)));
+}
+
 static void round_to(sql_call *c) {
     enum { PLACES_MAX = 350 };
     static double (*const of_real[])(double) = {
@@ -47,10 +57,11 @@ static void round_to(sql_call *c) {
     const bool is_real = c->args[0].type == CNK_SQL_REAL, to_even = c->type == SQL_TYPE_FLOAT && c->count == 1;
     const bool is_long = cnk_sql_is_long_fraction(&c->args[0]);
     sql_decimal d;
-    c->result = c->args[0];
+
+    c->result = c->type != SQL_TYPE_FLOAT && c->budget->is_checked ? without_noise(c->args[0], places) : c->args[0];
     if (is_real && places == 0)
         c->result.real = (c->variant == SQL_NEAREST && to_even ? rint : of_real[c->variant])(c->result.real) + 0.0;
-    else if (is_real && cnk_sql_decimal_of(&c->args[0], &d))
+    else if (is_real && cnk_sql_decimal_of(&c->result, &d))
         round_real(c, d, places);
     else if (is_long && cnk_sql_decimal_of(&c->args[0], &d))
         cnk_sql_give_decimal(c, cnk_sql_decimal_round(d, places, (sql_rounding)c->variant));

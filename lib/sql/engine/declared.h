@@ -82,8 +82,6 @@ sql_type cnk_sql_type_of_kinds(unsigned kinds);
 /* Tells the session the type of `e`, if that is a parameter without one. Where the use leaves the type open, `beside` gives
  * it, which may be NULL. */
 void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const sql_expr *beside);
-/* Does the same for a parameter that is compared with `beside`. */
-void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, sql_use use, const sql_expr *beside);
 
 /* Returns the type that a value of the type any suggests: an integer, a decimal, a date, a timestamp, or its own.
  * No type holds a time with nanoseconds, so that gives the type any. */

@@ -134,9 +134,8 @@ bool cnk_sql_equality_warning(const sql_catalog *c, char *ret_text, size_t size)
         if (!(traits_of(texts) & TEXT) || !(traits_of(others) & NO_TEXT)) continue;
 
         snprintf(ret_text, size,
-                 "Texts in %s are compared with other values in %s, but 1 does not equal \"1\". Cast them to one type, "
-                 "as in "
-                 "x::text.",
+                 "Texts in %s are compared with other values in %s, but 1 does not equal \"1\". Cast them to one type: "
+                 "x::numeric for numbers, or else x::text.",
                  name_of(texts, TEXT, rooms[0]), name_of(others, NO_TEXT, rooms[1]));
         return true;
     }

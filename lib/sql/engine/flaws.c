@@ -52,7 +52,13 @@ static bool check_table(const sql_catalog *c, const sql_table *t) {
     sql_budget *b = c->budget;
 
     for (const sql_column *it = t->columns + SQL_FIRST_FIELD; it < t->columns + t->column_count; it++)
-        if (it->seen & it->doubted)
+        if (it->seen & it->doubted & SQL_SEEN_NUMERAL)
+            return cnk_sql_fail(
+                b, CHRONIK_EINVAL,
+                "the field \"%.40s\" of %.40s has different types, such as 5 and \"5\", and so no order. "
+                "Write TRY_CAST(x AS decimal) or CAST(x AS text)",
+                it->name, t->about.topic);
+        else if (it->seen & it->doubted)
             return cnk_sql_fail(
                 b, CHRONIK_EINVAL,
                 "the field \"%.40s\" of %.40s has lists, which may be arrays or JSON here. Write ARRAY[] "

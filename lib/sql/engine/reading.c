@@ -493,6 +493,11 @@ void cnk_sql_reading_explain(sql_reading how, const cnk_sql_value *value, char r
     else if (value->type == CNK_SQL_BLOB && how.from == SQL_TYPE_ANY && v.text.len > 0 && v.text.p[0] == '{')
         snprintf(ret_text, size, "%s is an object, and not %s. Name one of its members, as in x.name", quoted,
                  noun_for(how.to));
+    else if (is_number && wants_time && how.from != SQL_TYPE_ANY && fabs(cnk_sql_real_of(&r.value)) < 1e6)
+        snprintf(ret_text, size,
+                 "%s is a number, and no time. Write a date in quotes, as in '2026-12-24', or an "
+                 "interval, as in INTERVAL '7 days'",
+                 quoted);
     else if (is_number && wants_time)
         snprintf(ret_text, size, "%s as milliseconds is %s. Write to_timestamp(x) for seconds, or divide x to get them",
                  quoted, is_early(&r.value) ? "before 1973" : "no valid time");

@@ -177,19 +177,14 @@ void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const s
     sql_type type = use == SQL_TYPE_MILLIS ? SQL_TYPE_TIMESTAMPTZ : use;
     if (use <= SQL_TYPE_AMOUNT || use == SQL_TYPE_NUMBER) type = beside ? cnk_sql_shown_type(t, beside) : SQL_TYPE_NULL;
     if (use == SQL_TYPE_NUMBER && type != SQL_TYPE_INTEGER) type = SQL_TYPE_DECIMAL;
+
+    /* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. */
+    if (type == SQL_TYPE_INTEGER && use != SQL_TYPE_INTEGER && beside && !cnk_sql_is_surely_whole(t, beside))
+        type = SQL_TYPE_DECIMAL;
     if (*oid || type == SQL_TYPE_NULL) return;
     const sql_pg_type *it =
         beside && beside->sense == SQL_SENSE_UUID ? cnk_sql_pg_type_of_oid(SQL_OID_UUID) : cnk_sql_pg_type_for(type);
     *oid = e->is_list ? it->array_oid : it->oid;
-}
-
-/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. */
-void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, sql_use use, const sql_expr *beside) {
-    if (e->kind != EXPR_VALUE || !e->number) return;
-
-    const bool may_have_fractions = use == SQL_USE_ORDER && cnk_sql_shown_type(t, beside) == SQL_TYPE_INTEGER &&
-                                    !cnk_sql_is_surely_whole(t, beside);
-    cnk_sql_parameter_use(t, e, may_have_fractions ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
 }
 
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value) {

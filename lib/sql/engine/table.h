@@ -103,7 +103,7 @@ typedef struct sql_column {
     bool is_filtered;  /* a scan has dropped records by its value */
     uint16_t seen;     /* traits */
     uint16_t refuting; /* the traits that the statement assumes it lacks */
-    uint16_t doubted;  /* the traits that show that its lists are not read as they should be */
+    uint16_t doubted;  /* the traits that show that its lists are misread, or its numbers sorted as texts */
     bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */

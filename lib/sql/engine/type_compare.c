@@ -64,9 +64,9 @@ static bool compare_plainly(sql_tree *t, const sql_expr *a, const sql_expr *b, s
     return is_plain_text(t, a, use) && is_plain_text(t, b, use);
 }
 
-static void note_parameters(sql_tree *t, sql_use use, const sql_expr *a, const sql_expr *b) {
-    if (b->type != SQL_TYPE_NULL) cnk_sql_parameter_compare(t, a, use, b);
-    if (a->type != SQL_TYPE_NULL) cnk_sql_parameter_compare(t, b, use, a);
+static void note_parameters(sql_tree *t, const sql_expr *a, const sql_expr *b) {
+    if (b->type != SQL_TYPE_NULL) cnk_sql_parameter_use(t, a, SQL_TYPE_ANY, b);
+    if (a->type != SQL_TYPE_NULL) cnk_sql_parameter_use(t, b, SQL_TYPE_ANY, a);
 }
 
 static size_t width_of(const sql_expr *e) { return e->kind == EXPR_ROW ? e->args.count : 1; }
@@ -152,7 +152,7 @@ static sql_expr *compare_values(const sql_typing *in, const char *op, sql_expr *
     sql_tree *t = in->tree;
     sql_comparison how;
     if (left->kind == EXPR_ROW || right->kind == EXPR_ROW) return compare_rows(in, op, left, right);
-    note_parameters(t, use_of(op), left, right);
+    note_parameters(t, left, right);
     if (left->type == SQL_TYPE_NULL || right->type == SQL_TYPE_NULL) return infix(t, op, left, right);
     if (use_of(op) == SQL_USE_ORDER && (ranks_with(left, right) || ranks_with(right, left)))
         return infix(t, op, cnk_sql_call(in, left->at, " rank", left, NULL),
@@ -192,7 +192,7 @@ bool cnk_sql_comparison_keys(const sql_typing *in, sql_use use, sql_expr *left, 
     for (size_t i = 0; i < others->count; i++) {
         const sql_expr *other = others->at[i];
         if (left->kind == EXPR_ROW || other->kind == EXPR_ROW) return false;
-        note_parameters(t, use, left, other);
+        note_parameters(t, left, other);
         if (other->type == SQL_TYPE_NULL) continue;
         if (!find(t, left, other, use, &how) || (how.function && !compare_plainly(t, left, other, use))) return false;
         const bool are_numbers = (how.left.to == SQL_TYPE_NUMBER || how.left.to == SQL_TYPE_DECIMAL) &&
@@ -249,7 +249,7 @@ sql_expr *cnk_sql_type_in_query(const sql_typing *in, sql_expr *left, sql_query 
         value = beside(in, value, *result, SQL_USE_EQUAL);
         if (value->type == SQL_TYPE_LITERAL && (*result)->type <= SQL_TYPE_AMOUNT)
             value = cnk_sql_read_as(in, value, SQL_TYPE_TEXT);
-        note_parameters(t, SQL_USE_EQUAL, value, *result);
+        note_parameters(t, value, *result);
         if (!find(t, value, *result, SQL_USE_EQUAL, &how)) break;
         changes |= cnk_sql_reading_changes(how.right);
         *result = cnk_sql_read_by(&inside, *result, how.right);

@@ -246,9 +246,23 @@ sql_expr *cnk_sql_type_condition(const sql_typing *in, const sql_expr *e) {
     return typed && typed->type != SQL_TYPE_INTEGER ? cnk_sql_read_as(in, typed, SQL_TYPE_BOOLEAN) : typed;
 }
 
+/* Beside a field that has numbers, the bound '100' is a number, also for the rows that have a text. */
+static sql_expr *as_bound(const sql_typing *in, sql_expr *bound, const sql_expr *field) {
+    const bool is_number = in->tree->budget->is_checked && cnk_sql_ok(in->tree->budget) &&
+                           bound->type == SQL_TYPE_LITERAL && field->type == SQL_TYPE_ANY &&
+                           cnk_sql_reads_as_number(bound->value.text) &&
+                           cnk_sql_has_shown(in->tree, field, CNK_SQL_HAS_NUMBERS);
+    return is_number ? cnk_sql_read_as(in, bound, SQL_TYPE_NUMBER) : bound;
+}
+
 static sql_expr *type_comparison(const sql_typing *in, const sql_expr *e) {
     sql_expr *left = cnk_sql_type_row(in, e->args.at[0]), *right = cnk_sql_type_row(in, e->args.at[1]);
     cnk_sql_prepare_operands(in, &left, &right);
+    if (cnk_sql_is_among(cnk_text_of(e->name), "< <= > >=")) {
+        right = as_bound(in, right, left);
+        left = as_bound(in, left, right);
+    }
+
     return cnk_sql_type_comparison(
         in, e->name, e->asks_truth && left->kind != EXPR_ROW ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left,
         right);
@@ -260,6 +274,8 @@ static sql_expr *type_between_or_in(const sql_typing *in, const sql_expr *e) {
     for (size_t i = 1; i < e->args.count; i++)
         cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
     for (size_t i = 0; i < others.count; i++) cnk_sql_prepare_operands(in, &left, &others.at[i]);
+    for (size_t i = 0; e->kind == EXPR_BETWEEN && i < others.count; i++)
+        others.at[i] = as_bound(in, others.at[i], left);
     if (e->kind == EXPR_BETWEEN) return cnk_sql_type_between(in, left, &others);
     if (!e->query) return cnk_sql_type_in_list(in, left, &others);
     cnk_sql_type_query(in->tree, in, e->query);

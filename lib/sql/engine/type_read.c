@@ -9,6 +9,7 @@
 #include "sql/engine/origins.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/runtime.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 #include "sql/engine/ways.h"
 
@@ -286,8 +287,11 @@ static const sql_declared_field *stated_member(const sql_table *table, const cha
 
 void cnk_sql_check_order(sql_tree *t, const sql_expr *e) {
     sql_exprs origins = {0};
-    if (e->type == SQL_TYPE_ANY && t->budget->is_checked) cnk_sql_origins_add(t, e, &origins);
+    if (e->type != SQL_TYPE_ANY || !t->budget->is_checked) return;
 
+    if (cnk_sql_has_shown(t, e, CNK_SQL_HAS_NUMBERS)) cnk_sql_doubt_lists(t, e, SQL_SEEN_NUMERAL, false);
+
+    cnk_sql_origins_add(t, e, &origins);
     for (size_t i = 0; i < origins.count && cnk_sql_ok(t->budget); i++) {
         const sql_column *field = cnk_sql_origin_field(origins.at[i]);
         const sql_declared_field *member = field ? stated_member(origins.at[i]->from->table, field->path) : NULL;

@@ -67,7 +67,8 @@ sql_expr *cnk_sql_with_warning(const sql_typing *in, sql_expr *e, const char *te
 sql_sense cnk_sql_sense_among(const sql_exprs *values, sql_type type); /* of those that have the type */
 bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use);      /* its values compare rightly with each other */
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */
-/* Refuses to sort by a record of a schema. As JSON its members would count in the order of their names. */
+/* Fails a sort by a field of numbers once it meets one as a text, even among texts alone. Refuses a record of a schema,
+ * whose members would count in the order of their names. */
 void cnk_sql_check_order(sql_tree *t, const sql_expr *e);
 /* Returns the same value, for a call that compares its values itself. The statement fails if they are mixed. */
 sql_expr *cnk_sql_compared(sql_tree *t, sql_expr *e);

@@ -71,7 +71,9 @@ static int check_plain(const cnk_sql *sql, size_t topics, chronik_error *err) {
         return REFUSE("a view with %s needs a window, such as tumble(topic, _timestamp, '1m'). For running totals, "
                       "use Kafka Streams or Flink",
                       part);
-    return topics == 1 ? 0 : REFUSE("a view without a window follows exactly one topic. Join others as latest(topic)");
+    return topics == 1 ? 0
+                       : REFUSE("a view without a window follows exactly one topic. Join a table of keys as "
+                                "latest(topic), and topics of events in windows");
 }
 
 int cnk_view_definition_read_windows(view_definition *d, const cnk_sql *sql, chronik_error *err) {
