@@ -292,6 +292,13 @@ int: unicode($text || 'a') => ascii($1 || 'a')
 int: json_extract($doc, '$.l[0]') => ($1 -> 'l' ->> 0)::bigint
 int: jsonb_array_length($list)
 int: {json_array_length,cardinality}($list) => jsonb_array_length($2)
+int: (date_part('minute', $tsz) / 2)::int
+int: round(power(($int % 10)::int, 2) / 2)::int
+int: round(sqrt(abs(($int % 30)::int)) / 2)::int
+int: ((ARRAY[$int::int, 5])[1] / 2)
+int: (SELECT count(*) FROM jsonb_array_elements($list) e WHERE e = '"a"')
+text: (SELECT max(jsonb_typeof(e)) FROM jsonb_array_elements($list) e)
+text: array_to_string(ARRAY[round($dec, 2), 1], 'x') => array_to_string(ARRAY[round($1::numeric, 2), 1], 'x')
 text: (coalesce(round($dec, 2), 0.0) || '') => (coalesce(round($1::numeric, 2), 0.0) || '')
 text: (CASE WHEN $bool THEN round($dec, 3) ELSE 0 END)::text => (CASE WHEN $1 THEN round($2::numeric, 3) ELSE 0 END)::text
 int: array_length(string_to_array($text, $sep), 1)
@@ -673,6 +680,8 @@ text: string_agg($text, $sep ORDER BY $id)
 text: string_agg($text, $sep ORDER BY $tsz $dir, $id)
 text: array_to_string(array_agg($int ORDER BY $text $dir, $id), ',')
 int: (array_agg($int ORDER BY $dec $dir, $id))[1]
+int: ((array_agg($int::int ORDER BY $id))[1] / 2)
+int: (sum($int::int) / 2)
 json: {json_agg,jsonb_agg}($dec ORDER BY $id) => jsonb_agg($2 ORDER BY $3)
 text: group_concat($int ORDER BY $id) => string_agg($1::text, ',' ORDER BY $2)
 json: jsonb_agg($json ORDER BY $id)

@@ -365,9 +365,7 @@ class Generator:
     def unnested(self):
         alias = f't{next(self.names)}'
         ours, item = self.rng.choice([('json_each', f'{alias}e.value'), ('unnest', f'{alias}e')])
-        scope = self.topic_scope(
-            'orders', alias, TOPICS['orders'].keys() - ({'id'} if ours == 'json_each' else set())
-        )  # json_each has an id, too.
+        scope = self.topic_scope('orders', alias, TOPICS['orders'])
         source = Node(
             None,
             *(f'orders {alias}, {function}({alias}.tags) {alias}e' for function in (ours, 'jsonb_array_elements_text')),

@@ -120,6 +120,7 @@ static unsigned kinds_of(sql_tree *t, const sql_expr *e) {
     if (!cnk_sql_tree_goes_on(t)) return 0;
     if (!is_dynamic(e->type) && e->type != SQL_TYPE_NUMBER) return kinds_of_type(e->type);
     if (t->ignores_sample && e->was_decimal) return KIND(DECIMAL);
+    if (t->ignores_sample && e->was_integer) return KIND(INTEGER);
 
     const unsigned kinds = kinds_of_sources(t, e);
     return e->type == SQL_TYPE_NUMBER && kinds & ~KIND(INTEGER) ? KIND(DECIMAL) : kinds;

@@ -89,6 +89,7 @@ struct sql_expr {
     sql_sense sense;
     bool can_fail;
     bool was_decimal; /* it has become any, beside a field */
+    bool was_integer; /* likewise */
     bool is_bigint;   /* an integer that has this type in PostgreSQL, where the sum of such is a decimal */
     bool is_double;   /* a decimal that is a float in PostgreSQL, where halves round to even */
     bool has_scale;   /* it is known how many digits a decimal has behind its point */

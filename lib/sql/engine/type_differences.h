@@ -28,7 +28,7 @@ sql_expr *cnk_sql_array_call(const sql_typing *in, const char *name, const sql_e
 
 /* Returns whether a field that the value comes from has shown one of the traits so far. It makes no guess. */
 bool cnk_sql_has_shown(sql_tree *t, const sql_expr *e, unsigned traits);
-/* Lets the statement fail for its lists if a record has one of the traits in these fields. With `refutes`, such a record lets
+/* Lets the statement fail if a record has one of the traits in these fields. With `refutes`, such a record lets
  * the statement begin again instead, if it can. */
 void cnk_sql_doubt_lists(sql_tree *t, const sql_expr *e, unsigned traits, bool refutes);
 

@@ -184,6 +184,7 @@ sql_expr *cnk_sql_retyped(sql_tree *t, const sql_expr *e, sql_type type) {
     sql_expr *copy = cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (cnk_sql_ok(t->budget)) *copy = *e;
     copy->was_decimal |= e->type == SQL_TYPE_DECIMAL && type == SQL_TYPE_ANY;
+    copy->was_integer |= e->type == SQL_TYPE_INTEGER && type == SQL_TYPE_ANY;
     copy->sense = e->type == type ? e->sense : SQL_SENSE_PLAIN;
     copy->type = type;
     return copy;
