@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "broker/shard/rights.h"
+#include "links/link/discover_options.h"
 #include "links/link/follow_mark.h"
 #include "links/link/frame.h"
 
@@ -32,18 +33,28 @@ bool cnk_closed_needs_login(const cnk_link *link) {
     return link->links->options.open_to_all && cnk_kclient_config_logs_in(cnk_link_local_of(link)->shared->config);
 }
 
-static bool has_earlier_mirror(const cnk_sync *s) {
-    if (cnk_compare_is_accepted(s->link, "acls", "source")) return false;
+static bool is_proof(const cnk_meta_topic *t) { return !cnk_meta_topic_config(t, FOLLOW_MARK_UNPROVEN); }
 
-    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++)
-        if (t->follows && !has(t, FOLLOW_MARK_UNPROVEN)) return true;
+static bool has_earlier_mirror(const cnk_link *link) {
+    const cnk_meta_image *image = link->shard->image;
+    if (cnk_compare_is_accepted(link, "acls", "source")) return false;
+
+    for (size_t i = 0; i < image->topic_count; i++)
+        if (cnk_follow_mark_is_in(image->by_name[i], link, CNK_TOPIC_FOLLOWING) && is_proof(image->by_name[i]))
+            return true;
     return false;
 }
 
-bool cnk_closed_source_is_emptied(const cnk_sync *s) {
-    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++)
-        if (t->source_partitions > 0 && !has(t, FOLLOW_MARK_UNPROVEN)) return false;
-    return has_earlier_mirror(s);
+bool cnk_closed_source_is_emptied(const cnk_link *link) {
+    const cnk_meta_image *image = link->shard->image;
+
+    for (size_t i = 0; i < image->topic_count; i++) {
+        const cnk_meta_topic *t = image->by_name[i];
+        const cnk_kclient_topic *source = cnk_kclient_topic_find(link->client, t->name);
+        if (source && source->partition_count > 0 && cnk_discover_is_copy(link, t, &source->id) && is_proof(t))
+            return false;
+    }
+    return has_earlier_mirror(link);
 }
 
 static bool is_due(const cnk_sync_acl *a) { return a->is_changed && !a->is_frozen; }
@@ -123,7 +134,7 @@ void cnk_closed_update(cnk_sync *s, const cnk_sync_acl *acls, size_t count, cnk_
     marking *m = altered ? cnk_sync_array(s, r->topic_count, sizeof *m) : NULL;
     if (m == NULL) return;
 
-    const bool is_agreed = !has_earlier_mirror(s);
+    const bool is_agreed = !has_earlier_mirror(s->link);
     s->op.alter = (cnk_alter_configs){.context = &s->context, .timeout_ms = CNK_SYNC_CALL_MS, .topics = altered};
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++, m++) {
         if (t->follows)

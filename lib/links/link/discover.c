@@ -32,6 +32,7 @@ typedef struct discovery {
     cnk_arena round;
     const char *cluster_id;
     bool lacks_schemas;       /* the link would follow them, and this node has none */
+    bool is_emptied;          /* the source is, as closed.h says */
     discover_topic *topics;   /* by_turn */
     size_t count, first, end; /* the batch is [first, end) */
     size_t missing, created;  /* copies */
@@ -400,6 +401,7 @@ static int list_topics(discovery *d, const cnk_metadata_response *response) {
     if (!patterns || !d->topics || !d->cluster_id) return CHRONIK_ENOMEM;
     snprintf(patterns, size, "%s%s", schemas, d->link->settings.follow);
     d->lacks_schemas = cnk_link_matches(patterns, FOLLOW_SCHEMAS) && !copy_of(d, FOLLOW_SCHEMAS);
+    d->is_emptied = cnk_closed_source_is_emptied(d->link);
     forget_topics(d);
     for (int32_t i = 0; i < response->topics.count; i++)
         if (add_topic(d, patterns, &response->topics.items[i]) != 0) return CHRONIK_ENOMEM;
@@ -495,33 +497,14 @@ static void defer_new_copies(discovery *d, const cnk_sync_acl *acls, size_t coun
                            "acls out of `sync`");
 }
 
-/* As cnk_closed_source_is_emptied. */
-static bool is_source_emptied(const discovery *d) {
-    const cnk_link *link = d->link;
-    for (const cnk_link_source_topic *source = link->source_topics; source; source = source->next) {
-        const cnk_meta_topic *copy = copy_of(d, source->name);
-        if (copy && cnk_discover_is_copy(link, copy, &source->id) && !cnk_meta_topic_config(copy, FOLLOW_MARK_UNPROVEN))
-            return false;
-    }
-
-    const cnk_meta_image *image = cnk_shard_image(link->shard);
-    for (size_t i = 0; i < image->topic_count; i++) {
-        const cnk_meta_topic *t = image->by_name[i];
-        if (t->settings.link == CNK_TOPIC_FOLLOWING && strcmp(cnk_meta_link_of(t), link->name) == 0 &&
-            !cnk_meta_topic_config(t, FOLLOW_MARK_UNPROVEN))
-            return !cnk_compare_is_accepted(link, "acls", "source");
-    }
-    return false;
-}
-
 /* `response` is NULL if the source has no such request. A new copy whose ACLs will not come is closed (L29). */
 static void guard_new_copies(discovery *d, const cnk_describe_acls_response *response) {
     const bool has_acls = response && response->error_code != CNK_KAFKA_SECURITY_DISABLED;
-    const bool is_emptied = is_source_emptied(d), gets_acls = d->link->settings.sync_acls && !is_emptied;
+    const bool gets_acls = d->link->settings.sync_acls && !d->is_emptied;
     const bool must_close = (has_acls && !gets_acls) || cnk_closed_needs_login(d->link);
 
     for (discover_topic *t = d->topics; t < d->topics + d->count; t++) {
-        t->is_unproven = is_emptied;
+        t->is_unproven = d->is_emptied;
         t->is_unguarded = !has_acls;
         t->is_closed = must_close && !cnk_compare_is_accepted(d->link, "open", t->name);
     }

@@ -34,6 +34,11 @@ bool cnk_follow_mark_is_restorable(const cnk_link *link, const char *name, const
            cnk_follow_mark_is_cluster(copy, link->client) && cnk_follow_mark_is_topic(copy, id);
 }
 
+bool cnk_follow_mark_is_in(const cnk_meta_topic *topic, const cnk_link *link, int state) {
+    const char *owner = (int)topic->settings.link == state ? cnk_meta_link_of(topic) : NULL;
+    return owner && strcmp(owner, link->name) == 0;
+}
+
 bool cnk_follow_mark_is_matched(const char *copy, const cnk_link_settings *settings) {
     return cnk_link_matches(settings->follow, copy) || strcmp(copy, FOLLOW_SCHEMAS) == 0;
 }

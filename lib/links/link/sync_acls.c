@@ -185,7 +185,7 @@ static bool is_outdated(const cnk_sync *s) {
 
 /* Returns NULL if the round copies no ACLs. */
 static cnk_sync_acl *list_changes(cnk_sync *s, size_t *ret_count) {
-    if (s->round.source_acls == NULL || is_outdated(s) || cnk_closed_source_is_emptied(s)) return NULL;
+    if (s->round.source_acls == NULL || is_outdated(s) || !s->round.source_has_topics) return NULL;
 
     cnk_sync_acl *all = cnk_sync_acls_list(s->link, s->round.source_acls, &s->arena, ret_count);
     if (all == NULL) cnk_link_duty_note(s->duty, "acls", "The ACLs are not copied: memory is short.");
@@ -328,7 +328,7 @@ void cnk_sync_read_acls(cnk_sync *s) {
 
     if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls) || note_other_cluster(s))
         cnk_sync_continue(s);
-    else if (cnk_closed_source_is_emptied(s))
+    else if (!s->round.source_has_topics)
         fail(s, "the cluster that answers has none of the followed topics, as after a loss of its data. If that is "
                 "intended, add acls:source to the link's option accept.");
     else

@@ -2,6 +2,7 @@
  * holds back whatever depends on it.
  *
  * Owner: shard 0. */
+#include "links/link/closed.h"
 #include "links/link/discover_options.h"
 #include "links/link/follow_mark.h"
 #include "links/link/sync_round.h"
@@ -63,6 +64,7 @@ static void on_topics(cnk_sync *s) {
         return;
     }
     r->unfollowed_count = 0;
+    r->source_has_topics = !cnk_closed_source_is_emptied(s->link);
     for (size_t i = 0; i < r->topic_count; i++) r->topics[i].source_partitions = 0;
     for (size_t i = 0; i < r->partition_count; i++) r->partitions[i].leader = -1;
     for (int32_t i = 0; i < response->topics.count; i++) {

@@ -132,6 +132,7 @@ typedef struct cnk_sync_round {
     const char *unfollowed;             /* the first of the source's topics that no pattern matches */
     size_t unfollowed_count;
     bool has_foreign_schemas; /* the source has _schemas, and the topic here does not follow it */
+    bool source_has_topics;   /* its list is read, and it is not emptied (closed.h) */
     bool has_waited;          /* for the copies */
     bool commits_unknown;     /* a coordinator on either side has failed */
     bool groups_unchecked;    /* the source does not tell whether the link may list all groups */
