@@ -130,6 +130,8 @@ class Brokers(Cluster):
             self.options |= FAST_OPTIONS
         if users:
             self.options |= USERS if self.acls else ADMIN
+        if self.acls and fast:
+            self.options['sasl.users'] += f',carol:{security.PASSWORD},dave:{security.PASSWORD}'
         if store:
             self.files.make_directory(self.store)
             self.options['object.store.url'] = f'file://{self.store}'

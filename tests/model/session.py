@@ -47,6 +47,7 @@ class Session:
         self.is_clock_ahead = False  # operations/restarts.py's
         self.handles, self.copied = {}, []  # operations/sharing.py's
         self.epochs = {}  # operations/takes.py's
+        self.keyed_writes = []  # operations/takeover.py's
         self.first_joined = {}  # operations/late_readers.py's
 
     def begin(self):

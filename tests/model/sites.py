@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from interfaces.kafka import GROUP_CONFIG
-from reference import CLEANED, QUEUE
+from reference import CLEANED, LEFT_OUT, OWNED, QUEUE
 from steps import ODD_NAMES
 from verdicts import Refused
 
@@ -58,13 +58,14 @@ class Side:
     topics: dict  # name → Found
     commits: dict  # (group, topic, partition) → offset. Those of the queue are its start offsets
     queued: set  # the topics in which the queue has a state, even without a start offset
-    queue_options: dict
+    group_options: dict  # group → its options, as in `Found`
     denials: set | None  # None: it has no authorizer
     subjects: dict
     schemas: dict
     views: set
     grants: set  # the topics, or '*', that carol may read
     commit_minutes: float  # so long an idle group keeps its commits
+    positions: dict  # of the producer `outbox`
 
     def acls_on(self, *names):
         """Each as (the right that is denied or 'grant', name)."""
@@ -99,7 +100,7 @@ def messages(response):
 
 def read_topics(s):
     api = s.admin('kafka')
-    listed = {name: t for name, t in api.topics().items() if name[0] != '_'}
+    listed = {name: t for name, t in api.topics().items() if name[0] != '_' or name == LEFT_OUT}
     options = api.options(listed)
     try:
         return {
@@ -108,6 +109,10 @@ def read_topics(s):
         }
     except Refused as e:  # a link has moved a partition's start between two requests
         raise NotYet(e) from None
+
+
+def read_positions(s):
+    return {where: at for where, at in s.admin('kafka').commits('__producer.outbox').items() if at >= 0}
 
 
 def read_side(s):
@@ -125,10 +130,10 @@ def read_side(s):
 
     denials, grants = (api.denials(), api.grants()) if s.brokers.users else (None, set())
     views = {view['name'] for view in web.sql('SHOW VIEWS')[0]}
-    queue_options = api.options([QUEUE], GROUP_CONFIG)[QUEUE]
+    options, positions = api.options([QUEUE, OWNED, *ODD_NAMES], GROUP_CONFIG), read_positions(s)
     minutes = int(api.options([str(api.node)], BROKER_CONFIG)[str(api.node)][OFFSETS_RETENTION][0])
     minutes = math.inf if minutes < 0 else minutes
-    return Side(read_topics(s), commits, queued, queue_options, denials, subjects, schemas, views, grants, minutes)
+    return Side(read_topics(s), commits, queued, options, denials, subjects, schemas, views, grants, minutes, positions)
 
 
 def firsts(rows):
@@ -157,7 +162,7 @@ def record_differences(name, t, copy, modelled, compacted):
         return Difference(kind, name, (named(name), LOSS), True, name, at)
 
     if not copy:
-        yield loss('topic')
+        yield Difference('left-out', name, (named(name),), topic=name) if name == LEFT_OUT else loss('topic')
         return
 
     if len(copy.logs) < len(t.logs):
@@ -224,10 +229,13 @@ def differences(source, standby, model, local_grants, compacted):
     yield from commit_differences(source, standby)
 
     for topic in sorted(source.queued & standby.topics.keys()):
-        for option in unequal_options(source.queue_options, standby.queue_options):
+        for option in unequal_options(source.group_options[QUEUE], standby.group_options[QUEUE]):
             yield Difference(
                 'group-option', QUEUE, (named(QUEUE), named(option)), option == 'share.isolation.level', topic
             )
+
+    if source.positions:
+        yield Difference('producer', 'outbox', ('outbox',), True)
 
     if standby.commit_minutes < source.commit_minutes:
         for topic in sorted(source.topics.keys() & standby.topics.keys()):

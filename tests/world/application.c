@@ -270,6 +270,31 @@ static void *run_pipe(void *arg) {
     return leave(p);
 }
 
+/* ---- a position ------------------------------------------------------------------------------------------------- */
+
+static int64_t outbox_position;
+
+/* The driver reads the outcome from the broker. */
+static void *run_outbox(void *arg) {
+    process *p = arg;
+    chronik_producer *producer = NULL;
+
+    if (succeeds(chronik_producer_new(p->application.node, "outbox", NULL, NULL, NULL, &producer)) &&
+        chronik_producer_start_sync(producer, NULL, NULL) == 0)
+        (void)chronik_producer_commit_sync(producer, outbox_position, NULL);
+
+    chronik_producer_free(producer);
+    return leave(p);
+}
+
+void world_application_commit_position(process *p, int64_t position) {
+    if (p->exit_code != STILL_RUNS || !p->application.is_ready || p->application.threads > 0) return;
+
+    outbox_position = position;
+    p->application.threads++;
+    fiber_new(p, run_outbox, p)->detached = true;
+}
+
 /* ---- start and stop --------------------------------------------------------------------------------------------- */
 
 void world_application_use(const char *input_topic, const char *output_topic, const char *piped_topic, int history_fd) {

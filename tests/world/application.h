@@ -17,6 +17,9 @@ void world_application_use(const char *input, const char *output, const char *pi
 /* Moves the process's application to the phase, and starts it if the node is ready. Returns whether it runs. */
 bool world_application_steer(process *p, application_phase phase);
 
+/* Lets the producer `outbox` commit the position, unless the node is not ready or an application runs. It does not wait. */
+void world_application_commit_position(process *p, int64_t position);
+
 /* Stops it for good, and waits for its threads. */
 void application_end(process *p);
 

@@ -14,6 +14,7 @@ import drills  # noqa: F401 (fills the table)
 import files
 import kernel
 import mixups  # noqa: F401 (fills the table)
+import positions  # noqa: F401 (fills the table)
 import space  # noqa: F401 (fills the table)
 import standard
 import storms  # noqa: F401 (fills the table)

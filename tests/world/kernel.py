@@ -53,6 +53,7 @@ descriptor_count = function('descriptor_count', c_int, c_void_p)
 
 application_use = function('application_use', None, c_char_p, c_char_p, c_char_p, c_int)
 application_steer = function('application_steer', c_bool, c_void_p, c_int)
+application_commit_position = function('application_commit_position', None, c_void_p, c_int64)
 
 socket = function('socket', c_int)
 bind = function('bind', c_int, c_int, c_int)

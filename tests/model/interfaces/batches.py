@@ -57,7 +57,7 @@ def decode(fetched, position):
                 aborted -= begun
         elif not (attributes & TRANSACTIONAL and begun):
             rows += [
-                (fetched['PartitionIndex'], offset, key and key.decode(), value and value.decode())
+                (fetched['PartitionIndex'], offset, key and key.decode(), value and value.decode(errors='replace'))
                 for offset, (key, value, _) in records.items()
                 if offset >= position
             ]

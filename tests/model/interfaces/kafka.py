@@ -113,7 +113,9 @@ class Kafka:
         self.call('CreatePartitions', 3, Topics=topics, TimeoutMs=TIMEOUT_MS, ValidateOnly=dry_run)
 
     def configure(self, topic, config, kind=TOPIC):
-        resource = {'ResourceType': kind, 'ResourceName': topic, 'Configs': pairs(config)}
+        """None deletes an option."""
+        changes = [pair | {'ConfigOperation': int(pair['Value'] is None)} for pair in pairs(config)]
+        resource = {'ResourceType': kind, 'ResourceName': topic, 'Configs': changes}
         self.call('IncrementalAlterConfigs', 1, Resources=[resource])
 
     def configs(self, topics, names):

@@ -22,6 +22,8 @@ for name in (
     'failover',
     'linking',
     'standby',
+    'second_standby',
+    'takeover',
     'promotion',
     'waves',
     'forwarding',

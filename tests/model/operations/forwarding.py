@@ -1,19 +1,24 @@
 """The broker that the applications use forwards its topics to a second one: "Forwarding" in chronik-links(7)."""
 
 import collections
+import contextlib
+import re
+import time
 
-from reference import TYPED
+from reference import KEYS, TYPED
 from sites import LOSS, Difference, messages, named, read_topics
 from steps import TOPICS, check, operation
-from verdicts import given, require, same
+from verdicts import Refused, given, require, same
 
 from lib.cutter import WAYS
 from lib.registry import record
+from lib.waiting import SLOWNESS, check_settled
 
-from .linking import GOING_BACK, Link, connect, restart_with, settle, unlisted_problems
+from .linking import GOING_BACK, Link, connect, demand, other_side, restart_with, settle, unlisted_problems
 
 # The target must keep each record, and the model's client has no codecs.
 TARGET_OPTIONS = {'topic.cleanup.policy': 'delete', 'topic.compression.type': 'uncompressed'}
+CHECKED_S = SLOWNESS  # an edge has checked its target by then. Nothing shows a check that finds no loss
 
 
 class Forwarding(Link):
@@ -25,6 +30,7 @@ class Forwarding(Link):
         self.owed = set()  # those that a topic has had while it was forwarded
         self.repeatable = set()  # those that may arrive twice
         self.endangered = {}  # value → the fault of the target that may have taken it
+        self.consumed = collections.defaultdict(list)  # topic → the values that the target has delivered and deleted
         self.faults, self.has_foreign_ids = set(), False
 
     def target_loses(self, fault, values):
@@ -46,9 +52,13 @@ def values_of(s, topic):
     return {r.value for t in (*s.model.all_topics(), *s.model.purged) if t.name == topic for r in t.records}
 
 
+def values_in(found):
+    return [value for log in found.logs for *_, value in log.rows if value]
+
+
 def check_arrivals(s, name, found):
     """Returns the values at the target."""
-    link, arrived = s.link, [value for log in found.logs for *_, value in log.rows if value]
+    link, arrived = s.link, s.link.consumed[name] + values_in(found)
     require(set(arrived) <= link.committed, 4, 'the target has uncommitted records', set(arrived) - link.committed)
 
     if link.options['delivery'] == 'exactly-once':
@@ -95,7 +105,9 @@ def complaints(s):
         is_live = t in s.model.topics.values()
         due = link.owed | {r.value for r in t.required() if is_live}
         for r in t.records:
-            is_missing = r.value and r.state == 'committed' and r.value in due - arrived.get(t.name, set())
+            is_missing = (
+                r.value and r.state == 'committed' and r.value in due - arrived.get(t.name, set(link.consumed[t.name]))
+            )
             if is_missing and (is_live or r.value not in link.endangered) and not is_told(link, status, t, r, is_live):
                 yield (
                     link.endangered.get(r.value, 'unsent'),
@@ -159,6 +171,122 @@ def replace_target(s):
     link.proxy, options = connect(s, link.other)
     restart_with(s, options)
     link.target_loses('target-replaced', link.committed)
+
+
+def at_target(s):
+    return s.wait(lambda: read_topics(s.link.other), 'the target cannot be read')
+
+
+@operation('forwarding', weight=3, topic=TOPICS)
+def spread_at_target(s, topic):
+    """The target's operator creates the topic, with more partitions than the edge has."""
+    link = forwarding_of(s)
+    given(topic not in s.model.topics and not values_of(s, topic) and topic not in at_target(s))
+    with contextlib.suppress(Refused):  # the link may just have created it
+        link.other.admin('kafka').create(topic, 3, {'compression.type': 'uncompressed'})
+
+
+@operation('forwarding', topic=TOPICS)
+def consume_at_target(s, topic):
+    """The target's consumers read all records, which are then deleted."""
+    link = forwarding_of(s)
+    given(link.works and not link.proxy.cuts_due)
+    forwarding_status(s)
+
+    found = at_target(s).get(topic)
+    given(found)
+    for p, log in enumerate(found.logs):
+        if log.rows:
+            s.wait(lambda: link.other.admin('kafka').trim(topic, p, log.rows[-1][1] + 1), 'the target deletes nothing')
+    link.consumed[topic] += values_in(found)
+
+
+@operation('forwarding')
+def fail_target_over(s):
+    """The target's standby has all records, and deletes what the target deletes. The edge moves there, and accepts it."""
+
+    def is_complete():
+        there, here = ({n: [log[:2] for log in t.logs] for n, t in read_topics(x).items()} for x in (link.other, new))
+        check_settled(there == here, (there, here))
+
+    link = forwarding_of(s)
+    given(link.works and not link.faults and not link.proxy.cuts_due and link.options['delivery'] == 'exactly-once')
+    forwarding_status(s)
+    given(at_target(s).keys() - {TYPED} and TYPED not in at_target(s))
+
+    link.proxy.down()
+    proxy, options = connect(s, link.other)
+    new = s.open_other(options)
+    standby = Link(s, new, new, proxy)
+    standby.set({'follow': 't*', 'sync': 'retention', 'accept': 'open:*'})
+    s.wait(is_complete, 'a standby does not catch up')
+
+    promotion = {'topics': 't*', 'force': True}
+    s.wait(lambda: check_settled(standby.ask('POST', '/promote', body=promotion)['done']), 'no promotion ends')
+    standby.ask('DELETE')
+    proxy.down()
+    link.other.brokers.stop('kill')
+
+    link.other, link.has_foreign_ids = new, False
+    link.proxy, options = connect(s, new)
+    restart_with(s, options)
+    link.faults.add('target-moved')
+    for row in s.wait(lambda: stopped_or_done(link), 'forwarding neither stops nor ends'):
+        if row['state'] == 'gone':
+            link.ask('POST', '/skip', body={'topics': row['topic'], 'partition': row['partition']})
+
+    s.wait(lambda: stopped_or_done(link), 'forwarding neither stops nor ends')
+    forwarding_status(s)
+
+
+def stopped_or_done(link):
+    """Returns the status's rows, once a round of checks has passed."""
+    time.sleep(CHECKED_S)
+    rows = link.status()['partitions']
+    check_settled(all(row['stopped'] or row['state'] == 'forwarding' for row in rows), rows)
+    return rows
+
+
+@operation('forwarding', topic=TOPICS)
+def lose_last_records(s, topic):
+    """The target goes back by one record of each key. The operator follows the advice of the status."""
+
+    def produce_each_key():
+        for key in KEYS:
+            values = s.new_values(1)
+            s.attempt(lambda: s.admin('kafka').produce(topic, key, values))
+            t.append(key, values)
+        s.compare()
+        forwarding_status(s)
+
+    link, t = forwarding_of(s), s.live(topic)
+    given(link.works and not link.proxy.cuts_due and not link.other.brokers.store)
+
+    produce_each_key()
+    link.other.saved.pop('copy', None)
+    other_side(s, 'copy_directory')
+    produce_each_key()
+    other_side(s, 'start_on_copy')
+    follow_advice(s, s.wait(lambda: stopped_or_done(link), 'forwarding neither stops nor ends'))
+
+
+def follow_advice(s, rows):
+    """A reset to the first lost record sends no record that the target has."""
+    link = s.link
+    for row in rows:
+        if not (advice := re.search(r"--to (\d+)' sends them again", row['reason'])):
+            continue
+
+        topic, p = row['topic'], row['partition']
+        own = {r.value for r in s.model.topics[topic].records if r.partition == p}
+        before = [value for value in values_in(at_target(s)[topic]) if value in own]
+        link.ask('POST', '/reset', body={'topics': topic, 'partition': p, 'offset': int(advice[1])})
+        s.wait(lambda: stopped_or_done(link), 'forwarding neither stops nor ends')
+
+        after = values_in(at_target(s)[topic])
+        again = {value for value in before if after.count(value) > before.count(value)}
+        is_exact = link.options['delivery'] == 'exactly-once'
+        demand(not (again and is_exact), 1, 'advised-reset', 'the advised reset duplicates records', again)
 
 
 @operation('forwarding', weight=5, topic=TOPICS)

@@ -67,7 +67,7 @@ def restart_with(s, link_options):
     s.start_nodes()
 
 
-def settle(s, complaints):
+def settle(s, complaints, link=None):
     """A status is some seconds old. Waits until complaints() yields no (bug, symptom, detail)."""
     end = time.monotonic() + STATUS_AGE_S
     while True:
@@ -77,7 +77,7 @@ def settle(s, complaints):
             return
         if is_last:
             bug, symptom, detail = found[0]
-            raise Violation(12, f'{symptom} [{bug}]', f'{detail}\n{s.link.status()}')
+            raise Violation(12, f'{symptom} [{bug}]', f'{detail}\n{(link or s.link).status()}')
         time.sleep(0.25)
 
 

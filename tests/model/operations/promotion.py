@@ -17,6 +17,7 @@ from lib.waiting import check_settled
 from .linking import GOING_BACK, demand, settle
 from .restarts import let_expiry_run, restart
 from .standby import OPEN_COPIES, compare, has_cause, has_one_history, standby_of, standby_status, view_complaints
+from .takeover import check_owners, check_retries, end_delegation
 from .topics import OPTIONS
 from .transactions import new_producer
 
@@ -118,7 +119,7 @@ def is_reported(s, d, report):
         ]
     if d.kind.endswith('commit') and any(line.startswith('Groups ') for line in report):
         return True
-    if d.kind in ('group-option', 'trimmed-past') and not s.link.syncs('groups'):
+    if d.kind in ('group-option', 'trimmed-past', 'producer') and not s.link.syncs('groups'):
         return True
     if d.is_in(report):
         return True
@@ -195,9 +196,16 @@ def origins_of(s, name, copy):
     return {t.id for t in namesakes if committed(t) & copy.rows} or s.link.ids[name] - {None}
 
 
+def open_copies(other):
+    for topic in other.admin('kafka').topics():
+        if topic[0] != '_':
+            other.admin('http').configure(topic, {'link.closed': None})
+
+
 def tidy(other):
     """Removes all that the reference model cannot take over. The applications create their view and queue again."""
     web = other.admin('http')
+    end_delegation(other)
     for view in web.sql('SHOW VIEWS')[0]:
         web.sql(f'DROP MATERIALIZED VIEW {view["name"]}')
     for topic in {VIEW, DEAD_LETTERS, CLEANED} & set(other.admin('kafka').topics()):
@@ -205,7 +213,6 @@ def tidy(other):
     for topic in {topic for topic, _ in web.deleted()}:
         web.purge(topic)
     for topic, t in read_topics(other).items():
-        web.configure(topic, {'link.closed': None})
         if limits := [name for name in ('retention.ms', 'retention.bytes') if t.options[name] == ('1', True)]:
             web.configure(topic, dict.fromkeys(limits, '-1'))
 
@@ -281,6 +288,11 @@ def move(s, rows):
     link.ask('DELETE')
     if s.model.transaction:
         new_producer(s)
+
+    s.wait(lambda: open_copies(other), 'a side takes no change')
+    promoted = s.wait(lambda: read_side(other), 'a side cannot be read')
+    check_retries(s, other, promoted)
+    check_owners(s, other, promoted)
 
     for side in s, other:
         s.wait(lambda: tidy(side), 'a side takes no change')

@@ -1,15 +1,14 @@
 """A second broker follows the one that the applications use: "Following" in chronik-links(7)."""
 
 import collections
-import contextlib
 import json
 import math
 import re
 import time
 from dataclasses import dataclass, field
 
-from interfaces.kafka import ALLOW
-from reference import CLEANED, GUARDED, KEYS, Topic
+from interfaces.kafka import ALLOW, GROUP_CONFIG
+from reference import CLEANED, GUARDED, KEYS, LEFT_OUT, QUEUE, Topic
 from refusals import unless
 from sites import (
     GUARDS,
@@ -33,11 +32,14 @@ from lib.waiting import SLOWNESS, check_settled
 
 from .linking import GOING_BACK, Link, connect, demand, interrupt, reconnect, restart_with, settle, unlisted_problems
 from .restarts import let_expiry_run
+from .risks import concealed_risks, groups_ahead, leaks, uncounted
+from .schedule import ensure
 from .topics import compact, id_text
 
 SYNCS = 'groups,retention,acls', 'groups,acls', 'groups', 'retention', '', None, None
 COPY_VIEW = '_w'
 OPEN_COPIES = 'open:*'  # without it, no Kafka client could read a standby that has no users
+STALE_S = 0.8 * SLOWNESS  # after five seconds on the brokers' clocks, a lag without news is unknown
 QUICK_CLEANING = {'cleanup.policy': 'compact', 'segment.ms': '500', 'delete.retention.ms': '5000'}
 
 
@@ -62,6 +64,7 @@ class Standby(Link):
             other.wait(other.admin('kafka').grants, 'no ACLs are listed') if other.brokers.users else set()
         )
         self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
+        self.granted = set()  # the values that carol could read at the source, at some time
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
         self.unread = set()  # (group, topic, partition): its commit was before the copy's start at the source too
@@ -187,7 +190,9 @@ def is_told(link, status, d):
     if d.topic in without_source(status):
         return True
 
-    if d.kind in ('group-option', 'trimmed-past'):
+    if d.kind in ('left-out', 'producer') and not status['partitions']:  # there is nothing to compare
+        return True
+    if d.kind in ('group-option', 'trimmed-past', 'producer'):
         return not link.syncs('groups') or (d.kind == 'trimmed-past' and d.subject in link.moved)
     if d.kind.endswith('commit'):
         states = [group['state'] for group in status.get('groups', []) if group['group'] == d.subject]
@@ -295,45 +300,49 @@ def check_archived_schemas(s, source, standby):
             demand(False, 1, 'archived-schema', 'an archive loses a schema', e)
 
 
-def concealed_risks(link, status, found):
-    """The status may call a failover safe only if it is."""
-    if not status.get('failover_is_safe'):
-        return
-
-    if not link.works:
-        yield 'false-safety', 'a failover is called safe without the source', status['failover']
-    for d in found if not link.accepts else ():
-        if d.grave and d.topic not in link.promoted and d.subject not in link.moved:
-            yield 'false-safety', 'a failover is called safe despite a difference', d
-
-
-def leaks(s, source, status):
-    """bob may read every topic that no ACL denies him. A copy without the source's ACLs must be closed to him."""
+def exposures(s, status):
+    """Once the copying of ACLs has stopped, or with a grant that was made here, the verdict must tell of further readers."""
     link = s.link
-    if not (link.works and s.brokers.acls and link.other.brokers.acls) or link.accepts:
-        return
-    if link.has_seen(s, 'set_sync', 'promote', 'wave', *GOING_BACK):  # these stop the copying of ACLs
+    if not link.works or link.options.get('accept'):
         return
 
-    bob = link.other.client('kafka', max(link.other.brokers.processes), 'bob')
-    for topic in sorted({row['topic'] for row in status['partitions'] if row['state'] == 'following'}):
-        if {('READ', topic), ('READ', '*')} & source.denials:
-            with contextlib.suppress(Refused):
-                yield 'leak', 'a user reads more than at the source', (topic, bob.read(topic))
+    has_stopped = link.has_seen(s, 'set_sync', 'promote', 'wave', *GOING_BACK)
+    for user, topic in leaks(s, link.other, status, None if has_stopped or link.local_grants else link.granted):
+        if has_stopped or (user == 'carol' and {topic, '*'} & link.local_grants):
+            yield from uncounted(status, r'open \d+ topic', (user, topic))
+        else:
+            yield 'leak', 'a user reads more than at the source', (user, topic)
+
+
+def stale_options(s, source, standby, topics):
+    """A group with copied commits has the source's options and no others. One without commits gains those that it lacks."""
+    link = s.link
+    if not (link.works and link.syncs('groups') and topics) or link.accepts:
+        return
+
+    for group in sorted({*ODD_NAMES, QUEUE} - link.moved):
+        there, here = ({k: v for k, (v, is_set) in x.group_options[group].items() if is_set} for x in (source, standby))
+        read = {topic for name, topic, _ in source.commits if name == group}
+        is_lacking = not read and group != QUEUE and there.keys() - here.keys()
+        if is_lacking or (read & topics and there != here):
+            yield 'stale-option', 'the options of a group do not follow its source', (group, there, here)
 
 
 def complaints(s):
     link = s.link
     source, standby, found = compare(s)
     status = link.status()
+    current = {row['topic'] for row in status['partitions'] if has_one_history(s, row['topic'])}
+    current -= {row['topic'] for row in status['partitions'] if row['state'] != 'following'}
 
     check_archived_schemas(s, source, standby)
     yield from unlisted_problems(link, status)
     yield from held_commits(s, source, status, found)
     yield from late_commits(s, source, standby, status)
     yield from acl_complaints(s, source, standby, status)
-    yield from concealed_risks(link, status, found)
-    yield from leaks(s, source, status)
+    yield from concealed_risks(link, status, found, groups_ahead(source, standby, current))
+    yield from exposures(s, status)
+    yield from stale_options(s, source, standby, current)
     if link.view:
         yield from view_complaints(s, standby)
 
@@ -418,6 +427,43 @@ def guard(s, option):
     if GUARDED not in s.wait(api.topics, 'no topics are listed'):
         api.create(GUARDED, 1, {})
     api.configure(GUARDED, {option: GUARDS[option]})
+
+
+@operation('following', weight=1)
+def create_left_out(s):
+    ensure(s, LEFT_OUT, 1, {})
+
+
+@operation('following', group=ODD_NAMES, timeout_ms=('50000', '55000', None))
+def tune_group(s, group, timeout_ms):
+    option = {'consumer.session.timeout.ms': timeout_ms}
+    s.attempt(lambda: s.admin('kafka').configure(group, option, GROUP_CONFIG), repeatable=True)
+
+
+@operation('following', topic=TOPICS, key=tuple(KEYS))
+def stall(s, topic, key):
+    """A connection stays open without responses, while the source gets a record. The status gets no time to settle."""
+    t, link, api = s.live(topic), standby_of(s), s.admin('kafka')
+    given(link.works and has_one_history(s, topic))
+
+    def row():
+        rows = link.status()['partitions']
+        return next((r for r in rows if (r['topic'], r['partition']) == (topic, t.partition_of(key))), {})
+
+    standby_status(s)
+    given(row().get('state') == 'following')
+    link.proxy.plan('Fetch', 'silence')
+    link.proxy.wait_for_cuts()
+
+    values = s.new_values(1)
+    s.attempt(lambda: api.produce(topic, key, values))
+    (record,) = t.append(key, values)
+    time.sleep(STALE_S)
+
+    last = row()
+    demand(last['lag'] != 0 or last['position'] > record.offset, 12, 'stale-lag', 'the lag is 0 without a record', last)
+    interrupt(s, 'cut')
+    reconnect(s)
 
 
 @operation('following', weight=1, subject=ODD_NAMES)
@@ -579,6 +625,15 @@ def note_topic_ids(s):
         listed = s.admin('kafka').topics()
         for name in {*listed, *(name for name, ids in s.link.ids.items() if ids)}:
             s.link.ids[name].add(listed[name][0] if name in listed else None)
+
+
+@check
+def note_granted_values(s):
+    """A grant for * would also have covered the deleted topics."""
+    if isinstance(s.link, Standby) and s.brokers.users:
+        grants, everything = s.admin('kafka').grants(), [*s.model.all_topics(), *s.model.purged]
+        topics = everything if '*' in grants else [t for name, t in s.model.topics.items() if name in grants]
+        s.link.granted |= {r.value for t in topics for r in t.records}
 
 
 @check
