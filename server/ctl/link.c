@@ -62,7 +62,12 @@ static answer ask(const ctl *c, const chronik_config *node, const char *method, 
     cnk_arena_free(&arena);
     cnk_arena_init(&arena, ARENA_CHUNK_BYTES, 0);
     ctl_locate_refusal = NO_LINKS;
-    if (http_send_json(node, method, path, json, &response)) exit(CTL_FAILED);
+    if (http_send_json(node, method, path, json, &response)) {
+        if (strcmp(suffix, "/promote") == 0)
+            ctl_note("the topics may be promoted or not. Repeat the command on a node that runs; that is safe");
+        exit(CTL_FAILED);
+    }
+
     a.status = response.status;
     a.body = response.body;
     if (a.status == 404 && !strstr(a.body, "link")) ctl_die(CTL_FAILED, NO_LINKS);

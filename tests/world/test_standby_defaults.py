@@ -1,12 +1,14 @@
 """A standby that sets only `follow` loses, repeats and exposes nothing in silence."""
 
 import random
+import re
 import time
 
 import pytest
 from interfaces.kafka import ALLOW
 from operations.backups import put_back, save
 from operations.linking import restart_with
+from positions import DELETE, commit_position
 from sequence import scene
 from test_link_status import commit, line, linked, problems, promote
 from verdicts import Refused
@@ -467,3 +469,158 @@ def test_a_retry_after_a_failover_is_stored_once(s):
     for once, value in (1, 'mirrored'), (2, 'lost'):
         link.owner.admin('http').produce('t1', 'k1', [value], once=once)
     assert [value for *_, value in link.owner.admin('http').read('t1')[10:]] == ['mirrored', 'lost']
+
+
+@scene()
+def test_a_promoted_standby_is_a_safe_source(s):
+    """It has stored a covered commit, in a group that looks like a producer's."""
+    link = standby_of(s)
+    s.admin('kafka').delete('t2')
+    s.admin('kafka').create('t2', 1, {})
+    commit(s, 9)
+    time.sleep(2 * ROUNDS_S)
+    fail_over(s, link)
+
+    back = linked(s, s.open_other(), link.owner, {'follow': '*'})
+    time.sleep(ROUNDS_S)
+    assert back.status()['failover'] == SAFE
+
+
+@scene()
+def test_a_deleted_position_is_no_risk(s):
+    s.link = link = standby_of(s)
+    commit_position(s, 7)
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would repeat records of 1 producer.'
+
+    commit_position(s, DELETE)
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == SAFE
+
+
+@scene()
+def test_a_gone_topic_does_not_hide_the_lag_of_the_others(s):
+    link = standby_of(s, {'bytes.per.second': '1000'})
+    s.admin('kafka').delete('t2')
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would lose any later records of 1 stopped partition.'
+
+    for seed in range(3):
+        s.admin('kafka').produce('t1', 'k1', [random.Random(seed).randbytes(10_000).hex()])
+    until(lambda: re.search(r'would lose \d offsets?, lose any later records of 1', link.status()['failover']))
+
+    link.proxy.down()
+    time.sleep(ROUNDS_S)
+    assert re.search('at least|since the last contact', link.status()['failover'])
+
+
+@scene()
+def test_a_link_without_mirrors_has_a_verdict(s):
+    link = linked(s, s.open_other(), s, {'follow': 'oders'})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would lose any topics of the source, since none has a copy.'
+
+    link.owner.admin('kafka').create('orders', 1, {})
+    s.admin('kafka').create('orders', 1, {})
+    link.set({'follow': 'orders'})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would lose 1 topic.' and not link.status()['failover_is_safe']
+
+
+@scene()
+def test_a_paused_link_has_no_note_of_an_earlier_outage(s):
+    link = standby_of(s)
+    link.proxy.down()
+    time.sleep(ROUNDS_S)
+    assert link.status()['notes']
+
+    link.set({'paused': 'true'})
+    time.sleep(ROUNDS_S)
+    assert link.status()['notes'] == []
+
+
+@scene()
+def test_the_status_tells_of_an_idle_group_that_is_ahead(s):
+    link = standby_of(s)
+    until(lambda: commit(link.owner, 10) or True)
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == 'A failover would skip records for 1 idle group that may not have moved here.'
+
+    join = {'GroupId': 'g', 'MemberId': 'm', 'RebalanceTimeoutMs': 60000, 'TopicPartitions': []}
+    join |= {'MemberEpoch': 0, 'SubscribedTopicNames': ['t1']}
+    link.owner.wait(lambda: link.owner.admin('kafka').call('ConsumerGroupHeartbeat', 1, **join), 'no member joins')
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == SAFE
+
+
+@scene()
+def test_the_status_lists_a_share_group_that_the_source_has_deleted(s):
+    link, web = standby_of(s), s.admin('http')
+    for job in until(lambda: web.ask('POST /_queues/q/take', topic='t2', limit=10, wait='1s')['jobs']):
+        web.ask('POST /_queues/q/ack', body=job['receipt'], outcome='accept')
+    s.brokers.stop('stop')  # the worker leaves its group
+    s.start_nodes()
+    time.sleep(3 * ROUNDS_S)
+    assert 'commits:q' not in str(link.status()['differences'])
+
+    s.admin('kafka').delete_group('q')
+    time.sleep(ROUNDS_S)
+    assert 'commits:q' in str(link.status()['differences'])
+
+
+@scene()
+def test_an_old_source_takes_no_name_after_a_failover(s):
+    link = standby_of(s)
+    fail_over(s, link)
+    assert 'failover' not in link.status()
+
+    s.start_nodes()
+    for topic in 'orders', 'late':
+        s.admin('http').produce(topic, 'k1', ['old'])
+    time.sleep(ROUNDS_S)
+    link.owner.admin('http').produce('orders', 'k1', ['new'])
+    assert link.status()['partitions'] == [] and 'promoting=' in str(link.status()['notes'])
+
+    link.set({'promoting': None})
+    time.sleep(ROUNDS_S)
+    assert [value for *_, value in link.owner.admin('http').read('late')] == ['old']
+
+
+@scene(users=True)
+def test_a_promotion_tells_that_users_are_not_copied(s):
+    link = standby_of(s, {'sync': 'groups,acls'})
+    assert 'users and quotas are not copied' in until(lambda: (last := promote(link, '*'))[0] and last[1])
+
+
+@scene(seeds=3)
+def test_a_promotion_can_be_repeated_after_its_node_has_died(s):
+    link, order = standby_of(s), {'topics': '*', 'force': True}
+    standby = link.owner
+
+    for delay_s in 0, 0.001, 0.01, 0.1, 0.3:
+        link.ask('POST', '/promote', body=order)
+        time.sleep(delay_s)
+        standby.brokers.stop('kill')
+        standby.start_nodes()
+        assert len(link.status()['partitions']) in (0, 2)
+
+    until(lambda: link.ask('POST', '/promote', body=order)['done'])
+    assert all(standby.admin('kafka').produce(topic, 'k1', ['x']) > 10 for topic in ('t1', 't2'))
+    assert commit_at(standby) == 4
+
+
+@scene()
+def test_a_large_batch_crosses_a_slow_network_or_the_status_tells_why_not(s):
+    def slowly(response):
+        time.sleep(len(response) / 1000)
+        return response
+
+    link = standby_of(s, {'sync': ''})
+    link.proxy.translate = lambda request: (request, slowly)
+    time.sleep(2)  # the fetch under way is not slowed
+    s.admin('kafka').produce('t1', 'k1', [random.Random(0).randbytes(150_000).hex()])
+    time.sleep(200)
+    assert 'too slow for the next batch' in str(link.status()['partitions']) and link.status()['lag'] is None
+
+    time.sleep(700)
+    assert len(link.owner.admin('kafka').read('t1')) == 11

@@ -73,15 +73,43 @@ static void on_commits(cnk_sync *s) {
     end_call(s);
 }
 
+/* The link copies a share group's start over any copied one. So only a topic that the group lacks at the source can differ. */
+static void compare_queue(cnk_sync *s, const char *group, const cnk_sync_group *theirs, cnk_text topic) {
+    const cnk_sync_partition *p = cnk_sync_partition_of(s, topic, 0);
+    if (!is_compared(s, p)) return;
+
+    for (size_t i = 0; theirs && i < theirs->commit_count; i++)
+        if (theirs->commits[i].partition->topic == p->topic) return;
+
+    cnk_compare_add(s, CNK_DIFFERENCE_NOTED, "commits", group, p->topic->meta->name,
+                    "The share group %.200s has a start offset in %s here, and none at the source. If it was deleted "
+                    "there to run its jobs again, delete it here too.",
+                    group, p->topic->meta->name);
+}
+
+static void on_share_topics(cnk_sync *s) {
+    const cnk_group_request *call = &s->op.group.call;
+    const cnk_text id = s->round.listed->id;
+    const cnk_sync_group *theirs = source_group(s, id);
+    s->round.listed = s->round.listed->next;
+
+    if (s->task.error == 0 && !(theirs && theirs->obstacle))
+        for (size_t t = 0; t < call->topic_count; t++) compare_queue(s, id.p, theirs, call->topics[t].name);
+    end_call(s);
+}
+
 static void on_groups(cnk_sync *s) {
     if (cnk_sync_take_listed(s)) end_call(s);
 }
 
 static void ask_next(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
-    while (r->listed && r->listed->share) r->listed = r->listed->next;
 
-    if (r->listed) {
+    if (r->listed && r->listed->share) {
+        const cnk_group_request topics = {.head = {.kind = CNK_GROUP_SHARE_TOPICS, .key = r->listed->id},
+                                          .all_topics = true};
+        cnk_sync_call_group(s, -1, &topics, on_share_topics);
+    } else if (r->listed) {
         const cnk_group_request copies = {.head = {.kind = CNK_GROUP_OFFSET_FETCH, .key = r->listed->id},
                                           .generation = -1,
                                           .all_topics = true,

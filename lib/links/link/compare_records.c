@@ -38,12 +38,16 @@ static void compare_names(cnk_sync *s) {
 
 /* A position is committed with its records, so a copy of it would have to wait for all mirrors, and be rewound with them. */
 static void compare_producers(cnk_sync *s) {
-    for (const cnk_sync_uncopied *p = s->round.producers; p; p = p->next)
+    for (const cnk_sync_group *g = s->round.producers; g; g = g->next) {
+        const char *id = g->id.p + strlen(CNK_COORD_PRODUCER_GROUP);
+        if (!g->has_position) continue;
+
         cnk_compare_add(
-            s, CNK_DIFFERENCE_BLOCKS, "producer", p->name, "",
+            s, CNK_DIFFERENCE_BLOCKS, "producer", id, "",
             "The position of the producer %.200s is not copied, so it would begin anew here, and repeat its "
             "records. Let its program commit the position here before it sends anything.",
-            p->name);
+            id);
+    }
 }
 
 /* A partition that has stopped for another reason no longer asks the source, so it never says `gone`. Its state already

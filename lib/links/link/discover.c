@@ -33,6 +33,7 @@ typedef struct discovery {
     const char *cluster_id;
     bool lacks_schemas;       /* the link would follow them, and this node has none */
     bool is_emptied;          /* the source is, as closed.h says */
+    bool has_ended;           /* the link has (L33) */
     discover_topic *topics;   /* by_turn */
     size_t count, first, end; /* the batch is [first, end) */
     size_t missing, created;  /* copies */
@@ -100,6 +101,13 @@ static const cnk_meta_topic *copy_of(const discovery *d, const char *name) {
     return cnk_meta_topic_any(cnk_shard_image(d->link->shard), name, strlen(name));
 }
 
+/* New patterns begin the next wave of a migration. */
+static bool has_ended(const cnk_link *link) {
+    const cnk_link_settings *s = &link->settings;
+    return s->promoting[0] && strcmp(s->discovered, s->follow) == 0 &&
+           !cnk_follow_mark_has_any(link, CNK_TOPIC_FOLLOWING) && cnk_follow_mark_has_any(link, CNK_TOPIC_PROMOTED);
+}
+
 /* Returns whether the link creates or updates the topic. A copy of another source says so in its partitions' state. */
 static bool claim(discovery *d, const discover_topic *topic, const cnk_meta_topic *copy) {
     if (!copy && cnk_follow_mark_is_restorable(d->link, topic->name, &topic->id)) {
@@ -108,7 +116,12 @@ static bool claim(discovery *d, const discover_topic *topic, const cnk_meta_topi
                            "source's again");
         return false;
     }
-    if (!copy) return true;
+    if (!copy && d->has_ended)
+        cnk_link_duty_note(d->duty, topic->name,
+                           "The source's topic gets no copy, since all copies are promoted. Stop its producers there. "
+                           "To copy it, run 'chronik-ctl link set %s promoting='",
+                           d->link->name);
+    if (!copy) return !d->has_ended;
 
     const bool follows = copy->settings.link == CNK_TOPIC_FOLLOWING;
     if (cnk_discover_is_copy(d->link, copy, &topic->id)) return follows && cnk_meta_topic_whole(copy);
@@ -401,6 +414,7 @@ static int list_topics(discovery *d, const cnk_metadata_response *response) {
     if (!patterns || !d->topics || !d->cluster_id) return CHRONIK_ENOMEM;
     snprintf(patterns, size, "%s%s", schemas, d->link->settings.follow);
     d->lacks_schemas = cnk_link_matches(patterns, FOLLOW_SCHEMAS) && !copy_of(d, FOLLOW_SCHEMAS);
+    d->has_ended = has_ended(d->link);
     d->is_emptied = cnk_closed_source_is_emptied(d->link);
     forget_topics(d);
     for (int32_t i = 0; i < response->topics.count; i++)
@@ -552,6 +566,7 @@ static void begin_round(cnk_service_task *t) {
         cnk_arena_free(&d->batch);
         cnk_free(d);
     } else if (d->link->settings.paused) {
+        cnk_link_duty_forget(d->duty);
         sleep_for(d, -1);
     } else {
         begin_call(d, on_listed, ask_for_acls);

@@ -64,6 +64,8 @@ static void sweep(link_duty *d, bool all) {
 
 void cnk_link_duty_sweep(cnk_link_duty *duty) { sweep(CNK_CONTAINER(duty, link_duty, duty), false); }
 
+void cnk_link_duty_forget(cnk_link_duty *duty) { sweep(CNK_CONTAINER(duty, link_duty, duty), true); }
+
 static void clear(link_duty *d) {
     sweep(d, true);
     cnk_map_free(&d->by_subject);

@@ -17,6 +17,8 @@ enum { LANE = 0x666f6c, ARENA_BYTES = 16384 };
 enum { AUDIT_MS = 10000, HOLD_MS = 2000 }; /* so long a partition without room holds up the others */
 enum { LOAD_MS = 50 };                     /* between two looks at a follower that reads its last batch */
 
+#define TOO_SLOW ". It may be too slow for the next batch, which must arrive within 15 minutes"
+
 static void run(void *arg);
 
 /* ---- fetchers ------------------------------------------------------------------------------------------------------- */
@@ -36,8 +38,11 @@ static void fail_all(follow_fetcher *fetcher, cnk_link_state state, const char *
 
 static void fail_call(follow_fetcher *fetcher, const cnk_kclient_call *call) {
     const bool denied = call->status == CHRONIK_ECLUSTERAUTH;
+    const bool is_slow =
+        call->status == CHRONIK_ETIMEDOUT && fetcher->asked >= FOLLOW_IN_TAIL && fetcher->source->timeouts > 1;
+
     char why[CNK_LINK_REASON_BYTES];
-    snprintf(why, sizeof why, "%.440s%s", call->why, denied ? CNK_LINK_RESTART : "");
+    snprintf(why, sizeof why, "%.400s%s", call->why, denied ? CNK_LINK_RESTART : is_slow ? TOO_SLOW : "");
     fail_all(fetcher, denied ? CNK_LINK_DENIED : CNK_LINK_WAITING, why);
 }
 

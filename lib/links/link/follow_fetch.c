@@ -20,7 +20,7 @@ enum {
     PAUSE_MS = 20,          /* after an early response without records, and while buffers lack */
     YIELD_MS = 2,           /* lets the others through the throttle first */
     NAME_TRUSTED_MS = 1000, /* after a longer pause, a name may be another topic's */
-    TIMEOUT_MAX_MS = 240000 /* for one large batch on a slow line */
+    TIMEOUT_MAX_MS = 900000 /* for one large batch on a slow network, as when forwarding */
 };
 
 static uint32_t bytes_to_ask(const follow_fetcher *fetcher) {

@@ -39,6 +39,13 @@ bool cnk_follow_mark_is_in(const cnk_meta_topic *topic, const cnk_link *link, in
     return owner && strcmp(owner, link->name) == 0;
 }
 
+bool cnk_follow_mark_has_any(const cnk_link *link, int state) {
+    const cnk_meta_image *image = link->shard->image;
+    for (size_t i = 0; i < image->topic_count; i++)
+        if (cnk_follow_mark_is_in(image->by_name[i], link, state)) return true;
+    return false;
+}
+
 bool cnk_follow_mark_is_matched(const char *copy, const cnk_link_settings *settings) {
     return cnk_link_matches(settings->follow, copy) || strcmp(copy, FOLLOW_SCHEMAS) == 0;
 }

@@ -29,6 +29,8 @@ bool cnk_follow_mark_is_topic(const cnk_meta_topic *copy, const cnk_uuid *id);
 bool cnk_follow_mark_is_restorable(const cnk_link *link, const char *name, const cnk_uuid *id);
 /* Returns whether the topic is the link's, and is CNK_TOPIC_FOLLOWING or CNK_TOPIC_PROMOTED as given. */
 bool cnk_follow_mark_is_in(const cnk_meta_topic *topic, const cnk_link *link, int state);
+/* Returns whether the link has such a topic. */
+bool cnk_follow_mark_has_any(const cnk_link *link, int state);
 /* Returns whether the link's patterns still cover an existing copy. */
 bool cnk_follow_mark_is_matched(const char *copy, const cnk_link_settings *settings);
 /* Returns whether the link has topic.retention.ms or topic.retention.bytes. */

@@ -26,11 +26,12 @@ void cnk_follow_status_describe(const cnk_link_worker *worker, cnk_link_row *row
     const follower *f = worker->own;
     cnk_link_worker *w = f->worker;
     row->counts[CNK_LINK_LOST] = (uint64_t)f->state.lost;
-    if (w->state != CNK_LINK_FOLLOWING) return;
+    if (w->state != CNK_LINK_FOLLOWING && w->state != CNK_LINK_WAITING) return;
 
     /* On a silent, slow or throttled connection, the source's end may have moved since the last response. */
     const uint64_t age_ns = cnk_shard_now_ns(w->partition->shard) - w->partition->link.caught_up_ns;
     if (row->end <= row->position && age_ns > CURRENT_MS * FOLLOW_MS) row->end = -1;
+    if (w->state == CNK_LINK_WAITING) return;
 
     w->reason[0] = '\0';
     if (is_undelivered(f)) {

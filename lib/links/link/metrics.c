@@ -94,7 +94,7 @@ void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
                               note_on_groups(links, i)[0] ? ". " : "", note_on_groups(links, i));
 
         const size_t differences = i < links->count ? links->shared[i]->duties[LINK_PROMOTION].duty.differences : 0;
-        if (differences == 0) continue;
+        if (differences == 0 || !links->shared[i]->duties[LINK_PROMOTION].duty.risks[0]) continue;
 
         char subject[CNK_LINK_NAME_MAX + sizeof " (differences)"];
         snprintf(subject, sizeof subject, "%s (differences)", name);

@@ -569,6 +569,8 @@ static void on_described(cnk_sync *s) {
     report_differences(s);
     if (r->groups_unchecked)
         report(s, "Not checked: whether the link's login may list all groups, which the source does not tell.");
+    if (s->link->client && cnk_kclient_config_logs_in(cnk_link_local_of(s->link)->shared->config))
+        report(s, "The source's users and quotas are not copied. Create those that this cluster lacks.");
     if (r->unfollowed_count > 0)
         report(s, "Topics of the source that the link does not follow: %zu, such as %s.", r->unfollowed_count,
                r->unfollowed);

@@ -4,6 +4,7 @@
 
 #include "links/link/commands.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/put.h"
 #include "platform/conf/link_settings.h"
 
 enum { ANY_NODE = -1 };
@@ -60,27 +61,49 @@ static void put_row(const cnk_link_row *row, cnk_writer *w) {
     cnk_json_object_end(w);
 }
 
-/* Only a link that follows at this moment knows its lag. */
-static void put_failover(const cnk_link_survey *s, const char *link, bool is_current, int64_t lag, cnk_writer *w) {
-    const cnk_link_fact *duties = find(s, CNK_LINK_FACT_MEMBERS, link, ANY_NODE, NULL);
-    const char *risks = duties && duties->subject[0] ? duties->subject : CNK_LINK_RISK_UNKNOWN;
-    const bool has_risks = strcmp(risks, CNK_LINK_RISK_NONE) != 0;
+/* Writes what a failover would lose of the mirrors, with a comma behind each part. Only a partition that follows at this
+ * moment knows its lag. Stopped ones are counted apart, so that they do not hide the lag of the others. */
+static void put_losses(const cnk_link_survey *s, const char *link, cnk_writer *text) {
+    size_t stopped = 0, current = 0, others = 0;
+    int64_t lag = 0;
+    for (const cnk_link_row *row = s->rows; row && row < s->rows + s->row_count; row++) {
+        if (strcmp(row->link, link) != 0) continue;
 
-    char records[80] = "";
+        const bool is_current = row->state == CNK_LINK_FOLLOWING && row->lag >= 0;
+        ++*(is_current ? &current : row->state >= CNK_LINK_DENIED ? &stopped : &others);
+        if (row->lag > 0 && __builtin_add_overflow(lag, row->lag, &lag)) lag = INT64_MAX;
+    }
+
+    const bool is_known = others == 0 && (current > 0 || stopped == 0);
     if (lag > 0)
-        snprintf(records, sizeof records, "lose %s%lld offset%s", is_current ? "" : "at least ", (long long)lag,
-                 lag == 1 ? "" : "s");
-    if (lag <= 0 && !is_current) snprintf(records, sizeof records, "lose any records since the last contact");
+        cnk_putf(text, "lose %s%lld offset%s, ", is_known ? "" : "at least ", (long long)lag, lag == 1 ? "" : "s");
+    else if (!is_known)
+        cnk_putf(text, "lose any records since the last contact, ");
+    if (stopped > 0 && current + others > 0)
+        cnk_putf(text, "lose any later records of %zu stopped partition%s, ", stopped, stopped == 1 ? "" : "s");
+}
 
-    cnk_json_bool(w, "failover_is_safe", !has_risks && !records[0]);
-    cnk_json_stringf(w, "failover", "A failover would %s%s%s.", records, records[0] && has_risks ? ", " : "",
-                     has_risks || !records[0] ? risks : "");
+static void put_failover(const cnk_link_survey *s, const char *link, bool has_mirrors, cnk_writer *w) {
+    const cnk_link_fact *duties = find(s, CNK_LINK_FACT_MEMBERS, link, ANY_NODE, NULL);
+    const bool has_verdict = duties && duties->subject[0];
+    const char *risks = has_verdict ? duties->subject : CNK_LINK_RISK_UNKNOWN;
+    const bool has_risks = strcmp(risks, CNK_LINK_RISK_NONE) != 0;
+    if (!has_mirrors && !(has_verdict && has_risks)) return;
+
+    char losses[160] = "";
+    cnk_writer text;
+    cnk_writer_fixed(&text, losses, sizeof losses);
+    put_losses(s, link, &text);
+
+    const int len = (int)(has_risks || text.len == 0 ? text.len : text.len - strlen(", "));
+    cnk_json_bool(w, "failover_is_safe", !has_risks && len == 0);
+    cnk_json_stringf(w, "failover", "A failover would %.*s%s.", len, losses, has_risks || len == 0 ? risks : "");
 }
 
 /* The link's state is the worst of its partitions'. */
 static void put_partitions(const cnk_link_survey *s, const char *link, cnk_writer *w) {
     cnk_link_state worst = CNK_LINK_UNKNOWN;
-    bool unknown = false, lag_known = true, follows = false, all_follow = true;
+    bool unknown = false, lag_known = true, follows = false;
     int64_t lag = 0;
     cnk_json_array(w, "partitions");
     for (size_t i = 0; i < s->row_count; i++) {
@@ -90,12 +113,11 @@ static void put_partitions(const cnk_link_survey *s, const char *link, cnk_write
         if (row->state > worst) worst = row->state;
         unknown |= row->state == CNK_LINK_UNKNOWN;
         follows |= !row->forwards;
-        all_follow &= row->state == CNK_LINK_FOLLOWING;
         if (row->lag < 0 || __builtin_add_overflow(lag, row->lag, &lag)) lag_known = false;
     }
     cnk_json_array_end(w);
     cnk_json_int_or_null(w, "lag", lag_known, lag);
-    if (follows) put_failover(s, link, all_follow && lag_known, lag, w);
+    put_failover(s, link, follows, w);
 
     const char *state = cnk_link_state_name(unknown && worst < CNK_LINK_WAITING ? CNK_LINK_UNKNOWN : worst);
     if (!unknown && worst == CNK_LINK_UNKNOWN)

@@ -305,6 +305,7 @@ static void on_written(cnk_sync *s) {
     const int error = take_answers(s, take_written);
     const bool has_members = error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_ENONEMPTYGROUP;
     g->moved |= has_members;
+    (g->whole ? g->whole : g)->runs_here |= has_members;
     if (g->whole) g->whole->moved |= g->moved;
     for (size_t i = 0; has_members && g->whole && i < g->commit_count; i++) g->commits[i].whole->due = false;
     for (size_t i = 0; has_members && i < g->commit_count; i++)

@@ -10,15 +10,13 @@
 
 #include "links/link/sync_hold.h"
 
-#define PREFIX CNK_COORD_PRODUCER_GROUP "__link."
-
 cnk_text cnk_sync_covered_id(cnk_sync *s, cnk_text group) {
-    char *id = cnk_sync_array(s, sizeof PREFIX + group.len, 1);
+    char *id = cnk_sync_array(s, sizeof CNK_SYNC_COVERED_PREFIX + group.len, 1);
     if (id == NULL) return (cnk_text){NULL, 0};
 
-    memcpy(id, PREFIX, sizeof PREFIX);
-    memcpy(id + strlen(PREFIX), group.p, group.len);
-    return (cnk_text){id, strlen(PREFIX) + group.len};
+    memcpy(id, CNK_SYNC_COVERED_PREFIX, sizeof CNK_SYNC_COVERED_PREFIX);
+    memcpy(id + strlen(CNK_SYNC_COVERED_PREFIX), group.p, group.len);
+    return (cnk_text){id, strlen(CNK_SYNC_COVERED_PREFIX) + group.len};
 }
 
 static cnk_sync_old_commit last_covered(const cnk_sync_round *r, const cnk_sync_commit *c,
@@ -64,7 +62,7 @@ void cnk_sync_covered_store(cnk_sync *s, cnk_sync_step *next) {
     cnk_sync_hold_find_covered(s);
 
     for (cnk_sync_group *g = r->groups; g; g = g->next) {
-        if (g->commit_count == 0 || g->id.len + strlen(PREFIX) > INT16_MAX) continue;
+        if (g->commit_count == 0 || g->id.len + strlen(CNK_SYNC_COVERED_PREFIX) > INT16_MAX) continue;
 
         const cnk_text id = cnk_sync_covered_id(s, g->id);
         g->reserved = id.p ? cnk_sync_add_group(s, &r->reserved, id, g->commit_count) : NULL;

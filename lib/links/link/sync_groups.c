@@ -6,12 +6,13 @@
 #include <stdio.h>
 
 #include "links/link/sync_activity.h"
+#include "links/link/sync_covered.h"
 #include "links/link/sync_look.h"
 
 enum { METADATA_RIGHTS = 8 }; /* the first version that tells them */
 
 static void list_next_broker(cnk_sync *s);
-static void fetch_commits(cnk_sync *s, bool stable);
+static void fetch_commits(cnk_sync *s, bool stable, cnk_sync_step *next);
 static void ask_for_brokers(cnk_sync *s, bool with_rights);
 static void read_group(cnk_sync *s, cnk_sync_group *g);
 
@@ -96,7 +97,7 @@ static bool take_starts(cnk_sync *s, const cnk_describe_share_group_offsets_resp
 static void on_commits(cnk_sync *s) {
     cnk_sync_group *g = s->round.group;
     if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION && s->call.version_min == CNK_SYNC_OFFSET_FETCH_STABLE) {
-        fetch_commits(s, false);
+        fetch_commits(s, false, on_commits);
     } else if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {
         g->obstacle = "The source's version cannot tell its offsets. Delete the group there.";
         read_group(s, g->next);
@@ -110,14 +111,14 @@ static void on_commits(cnk_sync *s) {
 }
 
 /* An older source hides that a transaction is deciding a commit, and returns the one before. */
-static void fetch_commits(cnk_sync *s, bool stable) {
+static void fetch_commits(cnk_sync *s, bool stable, cnk_sync_step *next) {
     const cnk_sync_group *g = s->round.group;
     const cnk_offset_fetch_request request = {
         .group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1, .require_stable = stable};
     const cnk_kclient_call how = {.node = g->node,
                                   .version_min = stable ? CNK_SYNC_OFFSET_FETCH_STABLE : 2,
                                   .version_max = CNK_SYNC_OFFSET_FETCH_STABLE};
-    cnk_sync_ask(s, how, &cnk_offset_fetch_request_message, &request, on_commits);
+    cnk_sync_ask(s, how, &cnk_offset_fetch_request_message, &request, next);
 }
 
 /* A group counts as active unless the source says otherwise. */
@@ -125,7 +126,7 @@ static void on_state(cnk_sync *s) {
     const cnk_describe_groups_response *response = s->response;
     if (response && response->groups.count == 1 && response->groups.items->error_code == 0)
         s->round.group->active = !cnk_text_is(cnk_sync_text(response->groups.items->group_state), "Empty");
-    fetch_commits(s, true);
+    fetch_commits(s, true, on_commits);
 }
 
 static void read_group(cnk_sync *s, cnk_sync_group *g) {
@@ -142,26 +143,61 @@ static void read_group(cnk_sync *s, cnk_sync_group *g) {
         const cnk_describe_groups_request request = {.groups = {&id, 1}};
         cnk_sync_ask(s, (cnk_kclient_call){.node = g->node}, &cnk_describe_groups_request_message, &request, on_state);
     } else {
-        fetch_commits(s, true);
+        fetch_commits(s, true, on_commits);
     }
+}
+
+/* ---- producers -------------------------------------------------------------------------------------------------- */
+
+static void read_producer(cnk_sync *s, cnk_sync_group *g);
+
+/* A deleted position stays in its group, as the offset -1. A position that cannot be read counts as one. */
+static bool has_position(const cnk_offset_fetch_response *response) {
+    for (int32_t i = 0; i < response->topics.count; i++)
+        for (int32_t j = 0; j < response->topics.items[i].partitions.count; j++) {
+            const cnk_offset_fetch_response_offset_fetch_response_partition *p =
+                &response->topics.items[i].partitions.items[j];
+            if (p->error_code != 0 || p->committed_offset >= 0) return true;
+        }
+    return response->error_code != 0;
+}
+
+static void on_position(cnk_sync *s) {
+    if (s->response == NULL) {
+        cnk_sync_give_up(s, "The source cannot be asked: %s", s->why);
+        return;
+    }
+
+    s->round.group->has_position = has_position(s->response);
+    read_producer(s, s->round.group->next);
+}
+
+static void read_producer(cnk_sync *s, cnk_sync_group *g) {
+    s->round.group = g;
+    if (g)
+        fetch_commits(s, true, on_position);
+    else
+        read_group(s, s->round.groups);
+}
+
+static bool add_producer(cnk_sync *s, cnk_text id) {
+    id.p = cnk_sync_copy(s, id);
+    cnk_sync_group *g = id.p ? cnk_sync_add_group(s, &s->round.producers, id, 0) : NULL;
+    if (g) g->node = s->call.node;
+    return g != NULL;
 }
 
 /* ---- groups ----------------------------------------------------------------------------------------------------- */
 
-static bool add_producer(cnk_sync *s, cnk_text id) {
-    cnk_sync_uncopied *p = cnk_sync_array(s, 1, sizeof *p);
-    if (p == NULL || (p->name = cnk_sync_copy(s, id)) == NULL) return false;
-
-    p->next = s->round.producers;
-    s->round.producers = p;
-    return true;
+static bool has_prefix(cnk_text id, const char *prefix) {
+    return id.len > strlen(prefix) && memcmp(id.p, prefix, strlen(prefix)) == 0;
 }
 
+/* A source that was a standby itself has groups of covered commits, which belong to no producer. */
 static bool add_group(cnk_sync *s, const cnk_list_groups_response_listed_group *listed) {
     const cnk_text id = cnk_sync_text(listed->group_id), state = cnk_sync_text(listed->group_state);
-    const size_t prefix = strlen(CNK_COORD_PRODUCER_GROUP);
-    if (id.len > prefix && memcmp(id.p, CNK_COORD_PRODUCER_GROUP, prefix) == 0)
-        return add_producer(s, (cnk_text){id.p + prefix, id.len - prefix});
+    if (has_prefix(id, CNK_COORD_PRODUCER_GROUP) && !has_prefix(id, CNK_SYNC_COVERED_PREFIX))
+        return add_producer(s, id);
     if (cnk_coord_group_is_reserved(id) || id.len > INT16_MAX || cnk_text_is(state, "Dead")) return true;
     cnk_sync_group *g = cnk_sync_array(s, 1, sizeof *g);
     if (g == NULL) return false;
@@ -191,7 +227,7 @@ static void list_next_broker(cnk_sync *s) {
     static const cnk_list_groups_request all;
     cnk_sync_round *r = &s->round;
     if (r->broker_count == 0)
-        read_group(s, r->groups);
+        read_producer(s, r->producers);
     else
         cnk_sync_ask(s, (cnk_kclient_call){.node = r->brokers[--r->broker_count]}, &cnk_list_groups_request_message,
                      &all, on_listed);

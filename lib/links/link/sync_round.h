@@ -88,6 +88,7 @@ typedef struct cnk_sync_group {
     bool share;
     bool active;              /* it has members at the source */
     bool moved;               /* it has members or commits of its own here */
+    bool runs_here;           /* its members here have refused a copied commit */
     const char *obstacle;     /* why its commits are not all here; NULL: none is known */
     cnk_sync_commit *commits; /* those of a topic stand together */
     size_t commit_count;
@@ -95,6 +96,7 @@ typedef struct cnk_sync_group {
     struct cnk_sync_group *reserved;   /* has its covered commits, in the same order; may be NULL */
     const cnk_sync_partition *awaited; /* by its due commits */
     bool has_options;                  /* the source has listed it for its options */
+    bool has_position;                 /* of a producer's group */
     bool lacks_state;                  /* the source's ListGroups does not tell it */
     uint64_t digest;                   /* of the response with its commits, which has this version */
     int fetch_version;
@@ -123,13 +125,13 @@ typedef struct cnk_sync_round {
     cnk_sync_topic *topics;
     cnk_sync_partition *partitions;
     size_t topic_count, partition_count;
-    const cnk_sync_uncopied *uncopied;  /* the source's topics that lack a copy, or a partition of it */
-    bool has_all_copies;                /* of the topics that the source had when the commits were read */
-    const cnk_sync_uncopied *producers; /* the source's named producers that have a position */
-    const char *left_out;               /* a topic that the promotion names, and that has no copy */
-    const char *groups_hidden;          /* why the list of groups may lack some; NULL: it is whole */
-    const cnk_sync_partition *behind;   /* the worst one that is not stable up to the source's end */
-    const char *unfollowed;             /* the first of the source's topics that no pattern matches */
+    const cnk_sync_uncopied *uncopied; /* the source's topics that lack a copy, or a partition of it */
+    bool has_all_copies;               /* of the topics that the source had when the commits were read */
+    cnk_sync_group *producers;         /* the groups of the source's named producers */
+    const char *left_out;              /* a topic that the promotion names, and that has no copy */
+    const char *groups_hidden;         /* why the list of groups may lack some; NULL: it is whole */
+    const cnk_sync_partition *behind;  /* the worst one that is not stable up to the source's end */
+    const char *unfollowed;            /* the first of the source's topics that no pattern matches */
     size_t unfollowed_count;
     bool has_foreign_schemas; /* the source has _schemas, and the topic here does not follow it */
     bool source_has_topics;   /* its list is read, and it is not emptied (closed.h) */
@@ -194,7 +196,7 @@ struct cnk_sync {
 
     struct { /* failover.c */
         bool knows_groups;
-        size_t late_groups, early_groups;
+        size_t late_groups, early_groups, idle_groups;
     } failover;
 
     cnk_list seen; /* sync_activity.c's commits */

@@ -102,7 +102,7 @@ typedef struct cnk_link_duty {
     void *own;
     int64_t late_records;              /* promotion: records that the source has got since; a metric shows them */
     size_t differences;                /* promotion: those of the last comparison that need a decision */
-    char risks[CNK_LINK_REASON_BYTES]; /* promotion: what "a failover would" do beside the lag (L30); "": not known */
+    char risks[CNK_LINK_REASON_BYTES]; /* promotion: what "a failover would" do beside the lag (L30); "": no verdict */
 } cnk_link_duty;
 
 /* A promotion that a user asks for. It lives until `done`, which must be called once, at the latest inside `stop`. */
@@ -131,5 +131,7 @@ extern const cnk_link_duty_ops cnk_link_discovery, cnk_link_promotion, cnk_link_
 void cnk_link_duty_note(cnk_link_duty *duty, const char *subject, const char *format, ...) CHRONIK_PRINTF(3, 4);
 /* Ends a round: removes the duty's notes that were not made again since the last call. */
 void cnk_link_duty_sweep(cnk_link_duty *duty);
+/* Removes all its notes, since no round will check them. */
+void cnk_link_duty_forget(cnk_link_duty *duty);
 
 #endif
