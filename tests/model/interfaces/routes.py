@@ -158,7 +158,7 @@ class Bulk(Http):
 
 class Sql(Http):
     def read(self, topic):
-        rows, _ = self.sql(f'SELECT _partition, _offset, _key, _value FROM {topic} ORDER BY _offset')
+        rows, _ = self.sql(f'SELECT _partition, _offset, _key, _value FROM history({topic}) ORDER BY _offset')
         return [tuple(r.values()) for r in rows]
 
 
