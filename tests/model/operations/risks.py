@@ -27,14 +27,16 @@ def leaks(s, standby, status, granted=None):
     topics = {row['topic'] for row in status['partitions']} - {'_schemas'}
     stopped = {row['topic'] for row in status['partitions'] if row['state'] != 'following'}
 
+    def is_forbidden(user, topic, seen):
+        if user == 'anonymous':
+            return True
+        if topic not in stopped:
+            return values_for(s, user, topic) is None
+        return user == 'carol' and topic in TOPICS and granted is not None and not seen <= granted
+
     for topic in sorted(topics) if s.brokers.users else ():
         for user in READERS if standby.brokers.users else ('anonymous',):
-            if not (seen := values_for(standby, user, topic)):
-                continue
-
-            if user == 'anonymous' or (topic not in stopped and values_for(s, user, topic) is None):
-                yield user, topic
-            elif user == 'carol' and topic in stopped & set(TOPICS) and granted is not None and seen - granted:
+            if (seen := values_for(standby, user, topic)) and is_forbidden(user, topic, seen):
                 yield user, topic
 
 
