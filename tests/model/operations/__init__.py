@@ -26,6 +26,7 @@ for name in (
     'takeover',
     'promotion',
     'waves',
+    'missteps',
     'forwarding',
     'floods',
 ):

@@ -1,14 +1,13 @@
 """The broker that the applications use forwards its topics to a second one: "Forwarding" in chronik-links(7)."""
 
 import collections
-import contextlib
 import re
 import time
 
 from reference import KEYS, TYPED
 from sites import LOSS, Difference, messages, named, read_topics
 from steps import TOPICS, check, operation
-from verdicts import Refused, given, require, same
+from verdicts import given, require, same
 
 from lib.cutter import WAYS
 from lib.registry import record
@@ -116,10 +115,14 @@ def complaints(s):
                 )
 
 
-@operation('forwarding', weight=10, delivery=('exactly-once', 'exactly-once', 'at-least-once'))
-def forward(s, delivery):
+@operation('forwarding', weight=10, delivery=('exactly-once', 'exactly-once', 'at-least-once'), spread=(False, True))
+def forward(s, delivery, spread):
+    """spread: the target has the topics already, with three partitions."""
     given(s.brokers.fast and not s.link)
     other = s.open_other()
+    for topic in sorted(set(TOPICS)) if spread else ():
+        other.admin('kafka').create(topic, 3, {'compression.type': 'uncompressed'})
+
     proxy, options = connect(s, other)
     restart_with(s, options)
 
@@ -177,15 +180,6 @@ def at_target(s):
     return s.wait(lambda: read_topics(s.link.other), 'the target cannot be read')
 
 
-@operation('forwarding', weight=3, topic=TOPICS)
-def spread_at_target(s, topic):
-    """The target's operator creates the topic, with more partitions than the edge has."""
-    link = forwarding_of(s)
-    given(topic not in s.model.topics and not values_of(s, topic) and topic not in at_target(s))
-    with contextlib.suppress(Refused):  # the link may just have created it
-        link.other.admin('kafka').create(topic, 3, {'compression.type': 'uncompressed'})
-
-
 @operation('forwarding', topic=TOPICS)
 def consume_at_target(s, topic):
     """The target's consumers read all records, which are then deleted."""
@@ -195,15 +189,22 @@ def consume_at_target(s, topic):
 
     found = at_target(s).get(topic)
     given(found)
+    consume(s, topic, found)
+
+
+def consume(s, topic, found):
+    link = s.link
     for p, log in enumerate(found.logs):
         if log.rows:
             s.wait(lambda: link.other.admin('kafka').trim(topic, p, log.rows[-1][1] + 1), 'the target deletes nothing')
     link.consumed[topic] += values_in(found)
 
 
-@operation('forwarding')
-def fail_target_over(s):
-    """The target's standby has all records, and deletes what the target deletes. The edge moves there, and accepts it."""
+@operation('forwarding', consumed=(False, True))
+def fail_target_over(s, consumed):
+    """The target's standby has all records, and deletes what the target deletes. The edge moves there, and accepts it.
+
+    consumed: the target has deleted all its records before."""
 
     def is_complete():
         there, here = ({n: [log[:2] for log in t.logs] for n, t in read_topics(x).items()} for x in (link.other, new))
@@ -212,9 +213,13 @@ def fail_target_over(s):
     link = forwarding_of(s)
     given(link.works and not link.faults and not link.proxy.cuts_due and link.options['delivery'] == 'exactly-once')
     forwarding_status(s)
-    given(at_target(s).keys() - {TYPED} and TYPED not in at_target(s))
+    given(at_target(s) and TYPED not in at_target(s))
 
     link.proxy.down()
+    had = {value for found in at_target(s).values() for value in values_in(found)}
+    for topic, found in at_target(s).items() if consumed else ():
+        consume(s, topic, found)
+
     proxy, options = connect(s, link.other)
     new = s.open_other(options)
     standby = Link(s, new, new, proxy)
@@ -236,6 +241,8 @@ def fail_target_over(s):
             link.ask('POST', '/skip', body={'topics': row['topic'], 'partition': row['partition']})
 
     s.wait(lambda: stopped_or_done(link), 'forwarding neither stops nor ends')
+    again = consumed and had & {value for found in at_target(s).values() for value in values_in(found)}
+    demand(not again, 1, 'consumed-again', 'a skip sends records that the target has delivered', again)
     forwarding_status(s)
 
 

@@ -23,7 +23,7 @@ def values_for(side, user, topic):
 def leaks(s, standby, status, granted=None):
     """Yields (user, topic). The source itself says who may read a topic, and it refuses anonymous clients.
 
-    granted: the values that carol could ever read there. They decide for a mirror that has stopped."""
+    granted: the values that carol could read while their topic lived. They decide for a mirror that has stopped."""
     topics = {row['topic'] for row in status['partitions']} - {'_schemas'}
     stopped = {row['topic'] for row in status['partitions'] if row['state'] != 'following'}
 

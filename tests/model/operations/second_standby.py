@@ -44,6 +44,8 @@ def follow_without_authorizer(s, logins):
 
     restart(s, 'stop', options | NO_AUTHORIZER)
     link = second_link(s, users=logins, store=False)
+    if logins:  # its own rules let everyone read, as the source's do so far
+        link.other.admin('kafka').set_grant('*', True)
     settle(s, lambda: complaints(s, link, due), link)
 
     restart(s, 'stop', options)

@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from interfaces.kafka import ALLOW, GROUP_CONFIG
-from reference import CLEANED, GUARDED, KEYS, LEFT_OUT, QUEUE, Topic
+from reference import CLEANED, DEAD_LETTERS, GUARDED, KEYS, LEFT_OUT, QUEUE, Topic
 from refusals import unless
 from sites import (
     GUARDS,
@@ -64,7 +64,7 @@ class Standby(Link):
             other.wait(other.admin('kafka').grants, 'no ACLs are listed') if other.brokers.users else set()
         )
         self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
-        self.granted = set()  # the values that carol could read at the source, at some time
+        self.granted = set()  # the values that a grant on either side gave carol while their topic lived
         self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
         self.awaited = set()  # values for which that view must wait for its table
         self.unread = set()  # (group, topic, partition): its commit was before the copy's start at the source too
@@ -307,8 +307,11 @@ def exposures(s, status):
         return
 
     has_stopped = link.has_seen(s, 'set_sync', 'promote', 'wave', *GOING_BACK)
-    for user, topic in leaks(s, link.other, status, None if has_stopped or link.local_grants else link.granted):
-        if has_stopped or (user == 'carol' and {topic, '*'} & link.local_grants):
+    following = {row['topic'] for row in status['partitions'] if row['state'] == 'following'}
+    for user, topic in leaks(s, link.other, status, None if link.has_seen(s, *GOING_BACK) else link.granted):
+        if topic == DEAD_LETTERS and link.promoted:  # their readers need READ on a topic whose ACLs are this side's now
+            continue
+        if topic in following and (has_stopped or (user == 'carol' and {topic, '*'} & link.local_grants)):
             yield from uncounted(status, r'open \d+ topic', (user, topic))
         else:
             yield 'leak', 'a user reads more than at the source', (user, topic)
@@ -630,8 +633,9 @@ def note_topic_ids(s):
 @check
 def note_granted_values(s):
     """A grant for * would also have covered the deleted topics."""
-    if isinstance(s.link, Standby) and s.brokers.users:
-        grants, everything = s.admin('kafka').grants(), [*s.model.all_topics(), *s.model.purged]
+    if isinstance(s.link, Standby) and s.link.other.brokers.users:
+        grants = s.admin('kafka').grants() | s.link.other.admin('kafka').grants()
+        everything = [*s.model.all_topics(), *s.model.purged]
         topics = everything if '*' in grants else [t for name, t in s.model.topics.items() if name in grants]
         s.link.granted |= {r.value for t in topics for r in t.records}
 
