@@ -69,7 +69,7 @@ def test_the_records_at_a_promoted_mirror_settle_the_doubt(d, committed):
         promote(link, 'readings', 'is promoted', force=True)
 
         edge.reaches('gone')
-        assert 'all records that it lacks' in str(edge.link.command('skip', 'readings'))
+        assert 'the records that it lacks' in str(edge.link.command('skip', 'readings'))
         check(new, edge)
 
         edge.crash()
