@@ -19,6 +19,8 @@ def touch(path):
     pathlib.Path(path).touch()
 
 
-def remove(folder):
-    if exists(folder):
-        shutil.rmtree(folder)
+def remove(path):
+    if os.path.isdir(path):
+        shutil.rmtree(path)
+    elif exists(path):
+        os.unlink(path)

@@ -297,3 +297,12 @@ def test_a_forced_promotion_names_a_transaction_whose_commit_it_has_missed(d):
         s.interrupt()
         s.end_transaction()
         s.promote(force=True)
+
+
+def test_a_copy_of_a_stopped_node_has_no_gap_after_a_long_run(d):
+    with Session(d, fast=True) as s:
+        s.create()
+        s.produce_in_transaction()
+        until(lambda: s.brokers.files.exists(s.brokers.path(1, 'data') + '/running'), 'the directory is not synced')
+        s.copy_directory()
+        s.start_on_copy()

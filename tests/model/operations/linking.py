@@ -115,6 +115,9 @@ def reconnect(s):
 def copy_directory(s):
     given(s.brokers.single and not s.brokers.store and 'copy' not in s.saved)
     s.brokers.stop('stop')  # a copy of a killed node would get a gap
+
+    # The stop has deleted this mark. The lossy disk forgets that, as in a power cut, but a copy would not see it.
+    s.brokers.files.remove(s.brokers.path(1, 'data') + '/running')
     save(s, 'copy', s.brokers.path(1, 'data'))
     s.start_nodes()
 
