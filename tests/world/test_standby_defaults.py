@@ -5,7 +5,7 @@ import re
 import time
 
 import pytest
-from interfaces.kafka import ALLOW
+from interfaces.kafka import ALLOW, DENY
 from operations.backups import put_back, save
 from operations.linking import restart_with
 from positions import DELETE, commit_position
@@ -624,3 +624,18 @@ def test_a_large_batch_crosses_a_slow_network_or_the_status_tells_why_not(s):
 
     time.sleep(700)
     assert len(link.owner.admin('kafka').read('t1')) == 11
+
+
+@scene(users=True)
+def test_the_status_tells_of_a_topic_that_a_denial_hides_from_the_link(s):
+    security.allow(security.connect(s.brokers.address_of(1), 'admin'), 'bob', 'ALL', 'cluster')
+    s.admin('kafka').set_denial('ALL', 'secret', True)
+    s.admin('kafka').set_acl('carol', DENY, 'ALL', 'other', True)
+    s.admin('kafka').create('secret', 1, {})
+    link = standby_of(s, {'sasl.username': 'bob', 'sync': 'groups,acls'})
+    verdict = link.status()['failover']
+    assert verdict == "A failover would lose any topics that the link's user may not see.", verdict
+
+    link.set({'follow': '*,!secret'})
+    time.sleep(ROUNDS_S)
+    assert link.status()['failover'] == SAFE

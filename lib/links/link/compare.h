@@ -70,7 +70,8 @@ void cnk_compare_commits(struct cnk_sync *s);
 void cnk_compare_options(struct cnk_sync *s);
 /* Compares the brokers' retention and guards. */
 void cnk_compare_brokers(struct cnk_sync *s);
-/* Finds the patterns of `follow` whose topics the source may hide from the link. */
+/* Finds the patterns of `follow` whose topics the source may hide from the link. It follows cnk_compare_acls, and reads
+ * that step's response. */
 void cnk_compare_hidden(struct cnk_sync *s);
 /* Compares the ACLs. */
 void cnk_compare_acls(struct cnk_sync *s);

@@ -117,6 +117,11 @@ typedef struct cnk_sync_uncopied {
     bool is_blocked;    /* another topic has its name here, so no copy will come */
 } cnk_sync_uncopied;
 
+typedef struct cnk_sync_probe { /* compare_hidden.c's */
+    const struct cnk_sync_probe *next;
+    const char *pattern, *name;
+} cnk_sync_probe;
+
 typedef struct cnk_sync_round {
     cnk_sync_step *const *steps; /* those to come */
     cnk_meta_image *image;
@@ -157,6 +162,7 @@ typedef struct cnk_sync_round {
     const cnk_describe_acls_response *source_acls; /* NULL: they are not copied in this round */
     cnk_kclient_response *kept_acls;               /* its memory */
     cnk_alter_acls acls;
+    const cnk_sync_probe *probes;
     bool ends_with_comparison, only_compares, is_comparing;
 } cnk_sync_round;
 
