@@ -246,7 +246,7 @@ def differences(source, standby, model, local_grants, compacted):
 
     # A denial of WRITE is the way to stop the source's producers.
     for right, name in (source.denials or set()) - (standby.denials or set()):
-        for topic in source.topics if name == '*' else {name} & source.topics.keys():
+        for topic in sorted(source.topics.keys() - {LEFT_OUT}) if name == '*' else {name} & source.topics.keys():
             yield Difference('acl', 'ACL', ('ACL',), right != 'WRITE', topic)
 
     for topic in sorted(source.topics.keys() & standby.topics.keys()):
