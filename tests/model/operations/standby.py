@@ -633,7 +633,7 @@ def note_topic_ids(s):
 @check
 def note_granted_values(s):
     """A grant for * would also have covered the deleted topics."""
-    if isinstance(s.link, Standby) and s.link.other.brokers.users:
+    if isinstance(s.link, Standby) and s.brokers.users and s.link.other.brokers.users:
         grants = s.admin('kafka').grants() | s.link.other.admin('kafka').grants()
         everything = [*s.model.all_topics(), *s.model.purged]
         topics = everything if '*' in grants else [t for name, t in s.model.topics.items() if name in grants]
