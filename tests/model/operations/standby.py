@@ -58,6 +58,7 @@ class Standby(Link):
         super().__init__(s, other, other, proxy)
         self.copies = {}  # by the topic id at the standby
         self.ids = collections.defaultdict(set)  # name → the ids that it has had at the source; None for a deletion
+        self.first_ids = set()  # of the source's first topics that the link follows
         self.promoted = {}  # name → the ids of the source's topics that it may be a copy of
         self.frozen = {}  # name → the ACLs that covered it at its promotion
         self.local_grants = (
@@ -279,6 +280,10 @@ def acl_complaints(s, source, standby, status):
         demand(not changed, 10, 'thawed-acl', "the source changes a promoted topic's ACLs", (topic, changed))
 
     if not (link.works and link.syncs('acls') and link.other.brokers.users):
+        return
+
+    # The source may have deleted all topics that the first mirrors came from. The link then asks before it takes ACLs.
+    if 'acls:source' in str(status['notes']) and not link.first_ids & {t.id for t in source.topics.values()}:
         return
 
     begun = status['options'].get('promoting', '').split(',')
@@ -626,6 +631,7 @@ def view_copy(s, topic, table):
 def note_topic_ids(s):
     if isinstance(s.link, Standby):
         listed = s.admin('kafka').topics()
+        s.link.first_ids = s.link.first_ids or {topic_id for name, (topic_id, _) in listed.items() if name[0] != '_'}
         for name in {*listed, *(name for name, ids in s.link.ids.items() if ids)}:
             s.link.ids[name].add(listed[name][0] if name in listed else None)
 
