@@ -112,11 +112,30 @@ def test_only_the_api_is_exported(work):
 
 
 def test_each_library_has_its_licence(work):
-    names = re.findall(r'(?m)^======== (\S+?)(?:-\d+)? ========$', Path(work, 'chronik/lib', LICENSES).read_text())
+    names = re.findall(r'(?m)^======== ([^/\s]+?)(?:-\d+)? ========$', Path(work, 'chronik/lib', LICENSES).read_text())
     assert (
         ' '.join(names)
         == 'Chronik Unicode libevent zlib1g libzstd liblz4 libsnappy libmbedtls libsqlite3 musl libstdc++'
     )
+
+
+def test_the_licences_that_notices_refer_to_are_there(work):
+    def referred(text):
+        return {Path(path).resolve() for path in re.findall(r'/usr/share/common-licenses/[\w.-]*\w', text)}
+
+    sealed = Path(work, 'chronik/lib', LICENSES).read_text()
+    assert referred(sealed) and all(path.read_text() in sealed for path in referred(sealed))
+
+    files = {path.name: path.read_text() for path in Path(work, 'chronik/share/licenses').iterdir()}
+    assert all(files[path.name] == path.read_text() for path in referred(''.join(files.values())))
+    assert 'GNU LESSER GENERAL PUBLIC LICENSE' in files['LGPL-2.1'] and 'tools/package/static' in files['README']
+
+
+@pytest.mark.parametrize('linker', ['bfd', 'gold'])
+def test_a_linker_may_discard_sections(work, d, linker):
+    sources = f'-I{work}/chronik/include', f'{USERS}/hello.c', f'{work}/chronik/lib/libchronik-sealed.a'
+    run('cc', f'-fuse-ld={linker}', '-Wl,--gc-sections', *sources, '-o', 'hello', cwd=d)
+    assert run('./hello', cwd=d) == '1025\n'
 
 
 def test_cc(system):
