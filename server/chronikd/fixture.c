@@ -36,7 +36,8 @@ typedef struct front {
     int report;     /* the command's variables come from it; -1 after their end */
     int signals[2]; /* a pipe of `notice` */
     bool nohup;
-    int exit_code; /* -1: not known yet */
+    bool is_interrupted; /* a SIGINT has come */
+    int exit_code;       /* -1: not known yet */
     char variables[VARIABLES_BYTES_MAX];
     size_t variables_len;
 } front;
@@ -166,8 +167,9 @@ static void take_signal(front *f) {
         if (!n.from_terminal) kill(f->command, n.number); /* the terminal has sent it there too */
     } else if (f->words) {
         end_keeper(f, EXIT_BY_SIGNAL + n.number);
-    } else if (n.number != SIGINT ||
-               isatty(STDIN_FILENO)) { /* after Ctrl-C, a test's teardown still needs the broker */
+    } else if (n.number == SIGINT && !f->is_interrupted && !isatty(STDIN_FILENO)) {
+        f->is_interrupted = true; /* after one Ctrl-C, a test's teardown still needs the broker */
+    } else {
         end_keeper(f, 0);
     }
 }

@@ -71,6 +71,7 @@ typedef struct daemon {
     int count;   /* of nodes */
     int signals; /* from signals_open */
     bool stopping;
+    bool is_for_test;     /* `chronikd test` has started it */
     bool on_demand;       /* a shared open has started it */
     const char *warning;  /* for the log's beginning, or NULL */
     int64_t stop_left_ms; /* until a stalled store is abandoned */
@@ -196,8 +197,19 @@ static void on_log(const daemon_state *d, int node, const chronik_event *event) 
 
 static void warn(const char *text) { log_line(CHRONIK_LOG_WARN, now_ms(), text); }
 
-static void say_ready(struct one *n) {
-    if (!n->ready || n->topics_awaited > 0) return;
+/* A topic that cannot be made does not stop Kafka either. But a test would go on with an automatic topic of one partition. */
+static void on_topic_failed(void *arg, const char *text) {
+    daemon_state *d = arg;
+
+    log_line(d->is_for_test ? CHRONIK_LOG_ERROR : CHRONIK_LOG_WARN, now_ms(), text);
+    if (!d->is_for_test || d->stopping) return;
+
+    d->exit_code = EXIT_START;
+    stop(d);
+}
+
+static void say_ready(const daemon_state *d, struct one *n) {
+    if (!n->ready || n->topics_awaited > 0 || (d->is_for_test && d->exit_code)) return;
     printf("ready %s\n", chronik_event_text(n->ready));
     fflush(stdout);
     shared_server_report(0, "");
@@ -238,10 +250,11 @@ static void on_event(daemon_state *d, int node, chronik_event *event) {
     case CHRONIK_EVENT_READY:
         start_watch_end();
         n->ready = event;
-        n->topics_awaited = topics_ask(n->node, n->queue, chronik_config_get(n->config, "create.topics"), warn);
+        n->topics_awaited =
+            topics_ask(n->node, n->queue, chronik_config_get(n->config, "create.topics"), on_topic_failed, d);
         break;
     case CHRONIK_EVENT_TOPIC:
-        topics_answered(event, warn);
+        topics_answered(event, on_topic_failed, d);
         n->topics_awaited--;
         break;
     case CHRONIK_EVENT_FAILED:
@@ -261,7 +274,7 @@ static void on_event(daemon_state *d, int node, chronik_event *event) {
     default: break;
     }
     if (event != n->ready) chronik_event_free(event);
-    say_ready(n);
+    say_ready(d, n);
 }
 
 static bool all_stopped(const daemon_state *d) {
@@ -388,7 +401,8 @@ static void daemon_free(daemon_state *d) {
 }
 
 static int start_for_test(chronik_config *config, const char *warning) {
-    daemon_state d = {.config = config, .count = 1, .signals = -1, .warning = warning[0] ? warning : NULL};
+    daemon_state d = {
+        .config = config, .count = 1, .signals = -1, .is_for_test = true, .warning = warning[0] ? warning : NULL};
 
     d.nodes[0].config = config;
     const int code = start(&d);

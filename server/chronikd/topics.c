@@ -1,6 +1,6 @@
 /* See topics.h. An entry is NAME:PARTITIONS:REPLICAS[:POLICY], as in wurstmeister's image. Commas or blanks separate entries.
  * That image passes the words behind a policy on to kafka-topics.sh, so an entry may go on with --config=NAME=VALUE.
- * An entry applies wholly or not at all. A topic that cannot be made does not stop the broker, since it does not stop Kafka either. */
+ * An entry applies wholly or not at all. */
 #include "topics.h"
 
 #include <stdbool.h>
@@ -41,11 +41,11 @@ static size_t entry_len(const char *entry) {
     }
 }
 
-static void complain(const char *entry, const char *why, void (*warn)(const char *text)) {
+static void complain(const char *entry, const char *why, topics_complaint *warn, void *arg) {
     char text[SENTENCE_BYTES];
     const size_t len = entry_len(entry) < QUOTED_BYTES_MAX ? entry_len(entry) : QUOTED_BYTES_MAX;
     snprintf(text, sizeof text, "create.topics: '%.*s' is not made: %s", (int)len, entry, why);
-    warn(text);
+    warn(arg, text);
 }
 
 /* Reads ":NUMBER", and moves *p behind it. A missing number is -1, the broker's default; a bad one is 0. */
@@ -113,19 +113,19 @@ static const char *ask(chronik_node *node, chronik_queue *queue, const char *ent
     return rc ? chronik_strerror(rc) : NULL;
 }
 
-int topics_ask(chronik_node *node, chronik_queue *queue, const char *list, void (*warn)(const char *text)) {
+int topics_ask(chronik_node *node, chronik_queue *queue, const char *list, topics_complaint *warn, void *arg) {
     int asked = 0;
     for (const char *p = list; *(p += strspn(p, SEPARATORS)); p += entry_len(p)) {
         const char *why = ask(node, queue, p);
-        if (why) complain(p, why, warn);
+        if (why) complain(p, why, warn, arg);
         asked += why == NULL;
     }
     return asked;
 }
 
-void topics_answered(const chronik_event *event, void (*warn)(const char *text)) {
+void topics_answered(const chronik_event *event, topics_complaint *warn, void *arg) {
     const int rc = chronik_event_error(event);
     const char *text = chronik_event_text(event);
     if (rc && rc != CHRONIK_ETOPICEXISTS)
-        complain(chronik_event_opaque(event), text && text[0] ? text : chronik_strerror(rc), warn);
+        complain(chronik_event_opaque(event), text && text[0] ? text : chronik_strerror(rc), warn, arg);
 }

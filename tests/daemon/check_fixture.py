@@ -236,6 +236,22 @@ def test_the_parents_death_ends_it_while_the_input_stays_open(d):
         until_nothing_is_left(d, line['bootstrap_servers'])
 
 
+@pytest.mark.parametrize('topics', ['t:4:3', 't;4', 'good:1:1,t:1:1:compcat', 't:1:1 --config=no.such=1'])
+def test_a_topic_that_cannot_be_created_fails_the_start(d, topics):
+    with Fixture(d, f'--create.topics={topics}') as f:
+        assert f.line['code'] == 'start' and "create.topics: 't" in f.line['error']
+        assert f.process.wait(PATIENCE_S) == 1 and not os.listdir(d)
+
+
+def test_the_second_ctrl_c_ends_it(d):
+    with Fixture(d) as f:
+        os.killpg(f.process.pid, signal.SIGINT)
+        assert f.ask('restart') == {'control_url': f.line['http_url']}
+
+        os.killpg(f.process.pid, signal.SIGINT)
+        assert f.process.wait(PATIENCE_S) == 0 and not os.listdir(d)
+
+
 def test_a_teardown_has_its_broker_after_ctrl_c(d):
     with Fixture(d) as f:
         os.killpg(f.process.pid, signal.SIGINT)

@@ -4,6 +4,7 @@
 
 const { spawn } = require('node:child_process');
 const { constants } = require('node:os');
+const { isatty } = require('node:tty');
 const { program } = require('./program.js');
 
 /** @type {NodeJS.Signals[]} */
@@ -17,7 +18,16 @@ function fail(error) {
 
 try {
   const child = spawn(program(), ['test', ...process.argv.slice(2)], { stdio: 'inherit' });
-  for (const signal of FORWARDED) process.on(signal, () => child.kill(signal));
+
+  // Without a command, the broker outlasts one SIGINT. It gets a Ctrl-C from the terminal too, which must not count twice.
+  const outlastsOne = !process.argv.includes('--') && !isatty(0);
+  let interrupts = 0;
+  for (const signal of FORWARDED) {
+    process.on(signal, () => {
+      if (signal !== 'SIGINT' || !outlastsOne) child.kill(signal);
+      else if (++interrupts > 1) child.kill('SIGTERM');
+    });
+  }
 
   child.on('error', fail);
   child.on('exit', (code, signal) => process.exit(signal ? 128 + constants.signals[signal] : (code ?? 1)));
