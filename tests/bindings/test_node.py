@@ -1,6 +1,7 @@
 """The npm package: its linters, its packing, the offline install, and its command. test_node_runners.py runs its tests."""
 
 import json
+import os
 import re
 import shutil
 import signal
@@ -62,6 +63,23 @@ def test_the_command(d, packages):
     assert not project.leftovers()
 
 
+@pytest.mark.parametrize('send', [os.kill, os.killpg], ids=['to the command', 'to its group'])
+def test_a_second_sigint_ends_the_command(d, packages, send):
+    project = Project(d).install(packages)
+    pipes = {'stdin': subprocess.PIPE, 'stdout': subprocess.PIPE, 'start_new_session': True}
+
+    with subprocess.Popen('node_modules/.bin/chronik-broker', cwd=project.path, env=project.env, **pipes) as process:
+        process.stdout.readline()
+        send(process.pid, signal.SIGINT)
+        process.stdin.write(b'restart\n')
+        process.stdin.flush()
+        assert json.loads(process.stdout.readline())['control_url']
+
+        send(process.pid, signal.SIGINT)
+        assert process.wait(PATIENCE_S) == 0
+    assert not project.leftovers()
+
+
 def test_a_missing_program_is_explained(d, packages):
     project = Project(d).install(packages)
     installed = project.path / 'node_modules' / PLATFORM_PACKAGE
@@ -103,5 +121,10 @@ def test_each_program_gets_a_package(d):
     (mine,) = (name for name in platforms if name.startswith(PLATFORM_PACKAGE))
     project.run(f'npm install {folder / main} {folder / mine}')
     modules = project.path / 'node_modules'
-    assert len(json.loads((modules / 'chronik-broker/package.json').read_text())['optionalDependencies']) == 4
+    manifest = json.loads((modules / 'chronik-broker/package.json').read_text())
+    assert sum(name.startswith('chronik-broker-') for name in manifest['peerDependencies']) == 4
+
+    # Yarn looks for any other dependency in a registry.
+    assert not manifest.keys() & {'dependencies', 'optionalDependencies'}
+    assert all(manifest['peerDependenciesMeta'][name]['optional'] for name in manifest['peerDependencies'])
     assert (modules / PLATFORM_PACKAGE / 'bin/chronikd').read_text() == f'linux-{DEBIAN_NAME}'

@@ -4,29 +4,49 @@ import { acquire, beginOnlyTest, beginSharedTest } from './lifecycle.js';
 
 /** @import { Fixtures } from '../types/vitest.mjs' */
 
+/** @type {Parameters<typeof base.extend<Fixtures>>[0]} */
+const FIXTURES = {
+  kafkaSettings: {},
+
+  kafka: async ({ kafkaSettings, task }, use) => {
+    const broker = await acquire(kafkaSettings);
+
+    // The worker of a killed Vitest would run for ever, and keep the broker. Vitest disables process.exit.
+    const abandon = () => broker.close().then(() => process.kill(process.pid));
+    if (process.connected) process.once('disconnect', abandon);
+
+    try {
+      const end = broker.ownsNodes ? beginOnlyTest(broker) : await beginSharedTest(broker);
+      await use(broker);
+      await end(outcomeOf(task.result?.state));
+    } finally {
+      process.off('disconnect', abandon);
+      await broker.close();
+    }
+  },
+};
+
 /** @type {import('vitest').TestAPI<Fixtures>} */
-export const test = base.extend(
-  /** @type {Parameters<typeof base.extend<Fixtures>>[0]} */ ({
-    kafkaSettings: {},
+export const test = withSettings(base.extend({ ...FIXTURES }), FIXTURES);
 
-    kafka: async ({ kafkaSettings, task }, use) => {
-      const broker = await acquire(kafkaSettings);
+/**
+ * Lets `extend` replace `kafkaSettings`. Before Vitest 4.1, `kafka` keeps the value that it was defined with,
+ * so all fixtures are defined again.
+ * @param {any} api a `test`
+ * @param {object} fixtures all that it has
+ */
+function withSettings(api, fixtures) {
+  const extend = api.extend.bind(api);
 
-      // The worker of a killed Vitest would run for ever, and keep the broker. Vitest disables process.exit.
-      const abandon = () => broker.close().then(() => process.kill(process.pid));
-      if (process.connected) process.once('disconnect', abandon);
+  api.extend = (/** @type {any[]} */ ...given) => {
+    const [added] = given;
+    if (typeof added !== 'object') return extend(...given); // Only newer versions take a name.
 
-      try {
-        const end = broker.ownsNodes ? beginOnlyTest(broker) : await beginSharedTest(broker);
-        await use(broker);
-        await end(outcomeOf(task.result?.state));
-      } finally {
-        process.off('disconnect', abandon);
-        await broker.close();
-      }
-    },
-  }),
-);
+    const all = { ...fixtures, ...added };
+    return withSettings('kafkaSettings' in added ? base.extend({ ...all }) : extend(...given), all);
+  };
+  return api;
+}
 
 export { test as it };
 

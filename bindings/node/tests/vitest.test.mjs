@@ -16,6 +16,12 @@ test('a skipped test need not meet its fault', async ({ kafka, skip }) => {
   skip();
 });
 
+const wide = test.extend({ topic: 'orders' }).extend({ kafkaSettings: { options: { 'num.partitions': 5 } } });
+
+wide.extend({ partition: 4 })('extend takes settings', async ({ kafka, topic, partition, expect }) => {
+  expect(await kafka.send(topic, 'hello', { partition })).toEqual({ partition: 4, offset: 0 });
+});
+
 describe('with settings', () => {
   test.scoped({ kafkaSettings: { options: { 'num.partitions': 4 } } });
 
