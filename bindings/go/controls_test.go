@@ -108,6 +108,16 @@ func TestBrokerServesAWholeRun(t *testing.T) {
 		equal(t, test.failed && strings.Contains(test.output, wanted), true)
 	}
 
+	idle := new(recorder)
+	t.Run("idle chaos", func(t *testing.T) {
+		idle.TB = t
+		other := must(chroniktest.Start())
+		t.Cleanup(func() { is(t, other.Close()) })
+		other.Use(idle)
+		must(other.Chaos(ctx, 7))
+	})
+	equal(t, strings.Contains(idle.output, "chaos has injected no fault"), true)
+
 	whole := t
 	t.Run("next", func(t *testing.T) {
 		broker.Use(t)

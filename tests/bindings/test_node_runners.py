@@ -73,7 +73,13 @@ def test_vitest(project):
     copy(project, 'clients.js', 'vitest.test.mjs')
     for prefix in '', 'npx chronik-broker -- ':
         said = project.run(prefix + COMMANDS['vitest'])
-        assert '3 passed | 1 skipped' in said and "the broker's log" not in said
+        assert '4 passed | 1 skipped' in said and "the broker's log" not in said
+
+
+def test_vitest_refuses_a_misspelt_setting(project):
+    source = "test.extend({ kafkaSettings: { node: 3 } })('a cluster', ({ kafka }) => kafka.verify());"
+    (project.path / 'it.test.mjs').write_text(f'{FORMS["vitest"][1]}\n{source}')
+    assert 'node is no setting' in project.run(COMMANDS['vitest'], code=1)
 
 
 def test_jest(project):
@@ -105,6 +111,13 @@ def test_an_unfired_fault_lets_the_tests_own_hooks_run(project):
     write_tests(project, 'node', unfired=f"await kafka.send('t', 'x'); await kafka.fault({{ api: 'Fetch' }}); {hook}")
     said = project.run(COMMANDS['node'], code=1)
     assert 'records: 1' in said and 'never fired' in said, said
+
+
+def test_faults_are_verified_after_chaos_and_after_a_kill(project):
+    killed = "await kafka.fault({ api: 'Produce', topic: 'misspelt' }); await kafka.kill();"
+    write_tests(project, 'node', idle='await kafka.chaos();', killed=killed)
+    said = project.run(COMMANDS['node'], code=1)
+    assert '# fail 2' in said and 'chaos has injected no fault' in said and 'misspelt' in said, said
 
 
 def test_a_crashed_worker_releases_the_runs_broker(project):

@@ -50,7 +50,7 @@ def consumer_of(broker, group, protocol):
 
 def begin(broker, name, seed):
     """Returns the names of an input with the orders, and of an output."""
-    broker.control('clear')
+    broker.control('reset', between_tests=True)
     orders, charges = f'{name}-{seed}-orders', f'{name}-{seed}-charges'
     broker.create(charges)
     with contextlib.closing(broker.connect(broker.create(orders)[0])) as c:
@@ -175,33 +175,11 @@ def test_only_a_commit_that_advances_is_refused_and_drained_waits_for_the_next(b
     until(first.partitions)
     assert commit(first, charges, 0) == 0 and commit(first, orders, 3) == UNKNOWN_MEMBER
     status, response = broker.ask('wait', group=orders, until='drained', timeout_ms=50)
-    assert status == 408 and 'chaos has refused' in response['error']
+    assert status == 408 and f'no offset for {orders}-0' in response['error']
 
     until(second.partitions)
     assert commit(second, orders, 3) == 0
     broker.control('wait', group=orders, until='drained')
-
-
-def test_a_report_names_a_group_that_had_no_member_to_evict(broker):
-    orders, charges = begin(broker, 'spared', 0)
-    topics = [{'Name': orders, 'Partitions': [{'CommittedOffset': 3}]}]
-
-    def commit(group, **who):
-        response = consumer_groups.ask(broker.kafka[1], group, 'OffsetCommit', 9, GroupId=group, Topics=topics, **who)
-        return response['Topics'][0]['Partitions'][0]['ErrorCode']
-
-    member = consumer_groups.Member(broker.kafka[1], orders, 'member', orders)
-    until(member.partitions)
-    broker.control('fault', api='OffsetFetch')
-    consumer_groups.ask(broker.kafka[1], orders, 'OffsetFetch', 5, GroupId=orders, Topics=[])
-
-    assert commit('assigned') == 0
-    status, response = broker.ask('report', topic=charges)
-    assert status == 409 and "the group 'assigned'" in response['error']
-
-    who = {'MemberId': member.fields['MemberId'], 'GenerationIdOrMemberEpoch': member.fields['MemberEpoch']}
-    assert commit(orders, **who) == UNKNOWN_MEMBER
-    assert broker.control('report', topic=charges)['spared'] == ['assigned']
 
 
 def test_a_seed_repeats_its_decisions_and_spares_the_next_request(d):

@@ -1,6 +1,7 @@
 """Brokers with the controls for tests, on one node or three, for the tests of faults."""
 
 import contextlib
+import signal
 
 from . import raw, web
 from .cluster import NODES, Cluster
@@ -15,8 +16,8 @@ OPTIONS = ['--test-controls=true', f'--admin-api-key={KEY}', '--shards=1']
 class Controlled:
     """kafka, http: node → its address."""
 
-    def __init__(self, kafka, http, cluster=None):
-        self.kafka, self.http, self.cluster = kafka, http, cluster
+    def __init__(self, kafka, http, cluster=None, daemon=None):
+        self.kafka, self.http, self.cluster, self.daemon = kafka, http, cluster, daemon
         self.first = min(kafka)
 
     def ask(self, verb, at=None, **body):
@@ -30,6 +31,21 @@ class Controlled:
 
     def connect(self, node=None, client_id='raw'):
         return raw.Connection(self.kafka[node or self.first], client_id=client_id)
+
+    def kill(self, *nodes):
+        if self.cluster:
+            self.cluster.kill(*nodes)
+        else:
+            self.daemon.stop(signal.SIGKILL)
+
+    def start(self):
+        """Starts the nodes that are down. Their addresses may change."""
+        if self.cluster:
+            self.cluster.start_all()
+            self.http = http_of(self.cluster)
+        else:
+            self.daemon.start()
+            self.kafka, self.http = {1: self.daemon.kafka}, {1: self.daemon.addresses['http']}
 
     def create(self, topic, partitions=1):
         """Returns the leaders, once they serve."""
@@ -46,14 +62,17 @@ class Controlled:
             return until(leaders)
 
 
+def http_of(cluster):
+    return {n: f'127.0.0.1:{http_port(cluster, n)}' for n in NODES}
+
+
 @contextlib.contextmanager
-def controlled(folder, nodes=1):
+def controlled(folder, nodes=1, *options):
     if nodes == 1:
-        with Daemon(folder, *OPTIONS, '--node-id=1') as broker:
-            yield Controlled({1: broker.kafka}, {1: broker.addresses['http']})
+        with Daemon(folder, *OPTIONS, *options, '--node-id=1') as broker:
+            yield Controlled({1: broker.kafka}, {1: broker.addresses['http']}, daemon=broker)
         return
 
-    with contextlib.closing(Cluster(folder, False, OPTIONS)) as cluster:
+    with contextlib.closing(Cluster(folder, False, [*OPTIONS, *options])) as cluster:
         cluster.start_all()
-        http = {n: f'127.0.0.1:{http_port(cluster, n)}' for n in NODES}
-        yield Controlled({n: cluster.address_of(n) for n in NODES}, http, cluster)
+        yield Controlled({n: cluster.address_of(n) for n in NODES}, http_of(cluster), cluster)

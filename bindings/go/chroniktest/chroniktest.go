@@ -161,7 +161,7 @@ func start(dir string, settings []chronik.Settings) (*Broker, error) {
 	return b, nil
 }
 
-// verifyFor passes if the test has closed the node, since rules end with it.
+// verifyFor passes if the test has closed the node, since nothing can answer then.
 func (b *Broker) verifyFor(t testing.TB) {
 	if !b.hasFaults.Load() || t.Failed() || t.Skipped() {
 		return

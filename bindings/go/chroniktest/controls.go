@@ -34,6 +34,7 @@ func (b *Broker) Control(ctx context.Context, verb string, members, result any) 
 	case "fault":
 		b.hasFaults.Store(true)
 	case "chaos":
+		b.hasFaults.Store(true)
 		var chaos struct{ Seed int64 }
 		if err := json.Unmarshal(response, &chaos); err != nil {
 			return err
@@ -136,7 +137,7 @@ type Report struct {
 	Faults      []Members
 	Redelivered []Members // the offsets that were delivered again
 	Duplicates  []Members // the records that are stored more than once
-	Spared      []string  // the groups that have committed without a forced redelivery
+	Spared      []string  // always empty: a group without a redelivery fails the report
 }
 
 // Report looks for duplicates in a topic, or with "" in all. It compares keys and values, unless a header is named.

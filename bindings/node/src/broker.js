@@ -20,6 +20,7 @@ class Broker extends Controls {
   constructor(line, supervisor) {
     super(line.control_url, line.admin_key);
     this.#supervisor = supervisor;
+    this.isClosed = false;
 
     this.bootstrapServers = String(line.bootstrap_servers ?? '');
     this.brokers = this.bootstrapServers.split(',').filter(Boolean);
@@ -110,6 +111,7 @@ class Broker extends Controls {
   }
 
   async close() {
+    this.isClosed = true;
     this.controlUrl = null;
     await this.#supervisor?.close();
   }

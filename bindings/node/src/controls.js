@@ -28,7 +28,7 @@ class Controls {
   /** @type {api.Controls['control']} */
   async control(verb, members = {}) {
     const response = await this.#request(`/_test/${verb}`, members, members.timeout_ms);
-    if (verb === 'fault') this.hasFaults = true;
+    if (verb === 'fault' || verb === 'chaos') this.hasFaults = true;
     if (verb === 'chaos') this.seed = response.seed;
     return response;
   }

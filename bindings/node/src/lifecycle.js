@@ -27,7 +27,9 @@ async function acquire(settings) {
 function beginOnlyTest(broker) {
   return outcome =>
     conclude(broker, outcome, new Map(), async () => {
-      if (broker.hasFaults && broker.controlUrl) await broker.verify(); // Rules end with their node.
+      if (!broker.hasFaults || broker.isClosed) return;
+      if (!broker.controlUrl) await broker.start(); // The test has killed all nodes.
+      await broker.verify();
     });
 }
 

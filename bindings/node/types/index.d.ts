@@ -72,7 +72,7 @@ export interface Controls {
   report(members?: { topic?: string; header?: string }): Promise<Report>;
   /** Removes all faults, and ends chaos. */
   clear(): Promise<void>;
-  /** Fails if a rule of fault() has never fired. */
+  /** Fails if a rule of fault() has never fired, or if chaos has injected nothing. */
   verify(): Promise<void>;
   /** Waits until a group has its partitions, fetches from all, or has committed all records. */
   wait(members: {

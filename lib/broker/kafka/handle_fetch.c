@@ -235,12 +235,12 @@ static void tell_test(const cnk_test_hooks *test, const cnk_kafka_request *r, co
     for (size_t it = 0; s->session && (part = cnk_map_next(&s->session->by_key, &it)) != NULL;) {
         const cnk_kafka_session_topic *topic = part->key.topic;
         test->fetching(test->kit, &r->context, (cnk_text){topic->name, topic->name_len}, &topic->id,
-                       (int32_t)part->key.partition);
+                       (int32_t)part->key.partition, part->offset);
     }
 
     for (size_t i = 0; !s->session && i < s->op.part_count; i++) {
         const cnk_route *route = &s->op.parts[i].route;
-        test->fetching(test->kit, &r->context, route->topic, &route->topic_id, route->partition);
+        test->fetching(test->kit, &r->context, route->topic, &route->topic_id, route->partition, s->op.parts[i].offset);
     }
 }
 

@@ -96,7 +96,7 @@ static uint64_t client_hash_of(const cnk_group_call *op) {
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     cnk_coord_call *head = &op->call.head;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
-    if (shard->broker->test) shard->broker->test->group_called(shard->broker->test->kit, &op->call);
+    if (shard->broker->test) shard->broker->test->group_called(shard->broker->test->kit, op->context, &op->call);
     /* A heartbeat is answered as by Kafka: no session ends while the coordinator loads. */
     head->while_loading = head->kind == CNK_GROUP_HEARTBEAT ? 0 : CHRONIK_ECOORDINATORLOADING;
     head->current =

@@ -16,9 +16,10 @@ typedef struct cnk_test_hooks {
     struct cnk_testkit *kit;
     /* A Fetch covers this partition, by its request or its session. With a zero id, the topic goes by its name. */
     void (*fetching)(struct cnk_testkit *kit, const struct cnk_context *context, cnk_text topic, const cnk_uuid *id,
-                     int32_t partition);
+                     int32_t partition, int64_t offset);
     void (*disconnected)(struct cnk_testkit *kit, uint64_t connection);
-    void (*group_called)(struct cnk_testkit *kit, const struct cnk_group_request *call);
+    void (*group_called)(struct cnk_testkit *kit, const struct cnk_context *context,
+                         const struct cnk_group_request *call);
     /* Answers another node's CNK_ASK_TEST, now or later, or returns an error. */
     int (*serve)(struct cnk_testkit *kit, const struct cnk_asked *asked, cnk_reader question);
     /* Returns whether the requests of this API of Kafka's are to be shown to `decide`. */

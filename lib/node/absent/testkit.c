@@ -9,6 +9,7 @@ int cnk_testkit_open(cnk_runtime *rt, chronik_error *err, cnk_testkit **ret_kit)
 }
 
 void cnk_testkit_attach(cnk_testkit *kit) { (void)kit; }
+void cnk_testkit_start(cnk_testkit *kit) { (void)kit; }
 void cnk_testkit_free(cnk_testkit *kit) { (void)kit; }
 
 /* A topic may have the name _test, and Elasticsearch's paths go on with an underscore. */

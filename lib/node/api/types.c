@@ -65,7 +65,7 @@ static const type requests[] = {
     {"TestFaults", "id?:index timeout_ms?:index"},
     {"TestClear", "id?:index"},
     {"TestChaos", "seed?:count"},
-    {"TestReport", "topic?:string header?:string"},
+    {"TestReport", "topic?:string header?:string timeout_ms?:index"},
     {NULL, NULL}};
 
 /* A later release may add members. */

@@ -409,6 +409,7 @@ static void serve(chronik_node *node) {
     cnk_runtime_damages_log(&node->rt);
     update_derived(node);
     cnk_links_start(node->rt.links);
+    cnk_testkit_start(node->rt.testkit);
     cnk_node_survey(&node->rt);
     if (!cnk_node_only_looks(node)) cnk_node_warn_of_size(node);
     cnk_node_warn_of_parts(node);

@@ -50,7 +50,28 @@ const testkit_job_kind cnk_testkit_trim_job = {sizeof(trim_job), trim};
 typedef struct group_job {
     testkit_job job;
     cnk_group_call op;
+    testkit_leave leave;
 } group_job;
+
+/* Share and streams groups have no LeaveGroup, so the call is the member's last heartbeat. */
+cnk_group_call cnk_testkit_leave_call(const cnk_context *context, cnk_group_type type, cnk_text group,
+                                      testkit_leave *leave) {
+    const bool has_leave = type == CNK_GROUP_CLASSIC || type == CNK_GROUP_CONSUMER;
+    cnk_group_call op =
+        cnk_testkit_group_call(context, has_leave ? CNK_GROUP_LEAVE : CNK_GROUP_MEMBER_HEARTBEAT, group);
+
+    if (has_leave) {
+        op.call.members = &leave->member;
+        op.call.member_count = 1;
+    } else {
+        op.call.type = type;
+        op.call.member_id = leave->member.id;
+        op.call.generation = CNK_MEMBER_LEAVES;
+        op.call.rebalance_timeout_ms = -1;
+        op.call.more = type == CNK_GROUP_STREAMS ? &leave->streams : NULL;
+    }
+    return op;
+}
 
 static void on_changed(cnk_service_task *task) {
     group_job *g = CNK_CONTAINER(task, group_job, job.task);
@@ -90,6 +111,12 @@ static void change_group(testkit_job *job) {
 
     *op = cnk_testkit_group_call(&this_node, kind, cnk_api_text(job->asked, "group"));
     op->call.by_test = true;
+
+    testkit_leave *leave = &((group_job *)job)->leave;
+    const int64_t type = cnk_api_number(job->asked, "type");
+    leave->member.id = cnk_api_text(job->asked, "leaver");
+    if (leave->member.id.p && type >= 0 && type < CNK_GROUP_TYPES)
+        *op = cnk_testkit_leave_call(&this_node, (cnk_group_type)type, op->call.head.key, leave);
 
     const int rc = offsets ? take_offsets(job, offsets, &op->call) : 0;
     if (rc)

@@ -1,20 +1,25 @@
 /* See chaos.h. A short test would escape chance, so two faults are certain:
  *
  *  - A producer loses the response to the first Produce that stores its records in a topic.
- *  - The first member of a group whose commit would advance an offset is evicted before that commit. So the coordinator
- *    itself refuses it, and the records are delivered again. A transaction's commit may name no member, as KafkaJS's does.
- *    Then the member that has the partition is evicted, and chaos refuses the commit. Without such a member the group is spared.
+ *  - In each topic, a group loses its first commit that would advance an offset. The member is evicted before that commit. So
+ *    the coordinator itself refuses it, and the records are delivered again. A transaction's commit may name no member, as
+ *    KafkaJS's does. Then the member that has the partition is evicted, and chaos refuses the commit. A share group's member
+ *    loses its connection instead, and so its locks.
  *
  * All other faults follow from the seed, the client's id, the API and the number of the client's request of that API.
  * They never follow another fault of that client, and a certain one never follows two. */
 #include "testkit/controls/chaos.h"
 
+#include "broker/delivery/op_share.h"
 #include "broker/protocol/errors.h"
 #include "broker/protocol/messages.h"
 #include "broker/service/task.h"
+#include "node/api/types.h"
 #include "node/client/consumer_protocol.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/rng.h"
+#include "testkit/controls/changes.h"
+#include "testkit/controls/evidence.h"
 #include "testkit/controls/kit.h"
 #include "testkit/controls/names.h"
 #include "testkit/controls/survey.h"
@@ -24,19 +29,15 @@ enum { ARENA_CHUNK = 4096, ARENA_BYTES_MAX = 16 << 20 };  /* then new clients ar
 enum { OF_CLIENT = -1, OF_GROUP = -2, OF_PRODUCER = -3 }; /* the kinds of tallies, beside the keys of APIs */
 
 typedef struct testkit_chaos {
-    int64_t seed;
+    int64_t id, seed;
     cnk_map tallies;
     cnk_arena arena;
-    cnk_writer redelivered; /* the elements of a JSON array */
-    struct tally *spared;   /* the groups that have advanced an offset with no member to evict */
 } testkit_chaos;
 
 typedef struct tally {
     uint64_t key, requests;
     unsigned in_a_row; /* faults of the last requests */
     bool is_hit;       /* by its certain fault */
-    cnk_text group;    /* set in the list `spared` */
-    struct tally *next_spared;
 } tally;
 
 typedef struct choice {
@@ -72,14 +73,19 @@ static const choice choices[] = {
     FAILS(END_TXN, COORDINATOR_LOAD_IN_PROGRESS),
 };
 
-int cnk_testkit_chaos_begin(cnk_testkit *kit, int64_t seed) {
+int cnk_testkit_chaos_take(cnk_testkit *kit, const cnk_json_value *object) {
+    const int64_t id = cnk_api_number(object, "chaos");
+    if (id == cnk_testkit_chaos_id(kit)) return 0;
+
     cnk_testkit_chaos_end(kit);
+    if (id <= 0) return 0;
+
     testkit_chaos *chaos = cnk_calloc(1, sizeof *chaos);
     if (!chaos) return CHRONIK_ENOMEM;
 
-    chaos->seed = seed;
+    chaos->id = id;
+    chaos->seed = cnk_api_number(object, "seed");
     cnk_arena_init(&chaos->arena, ARENA_CHUNK, ARENA_BYTES_MAX);
-    cnk_writer_growing(&chaos->redelivered, 0);
     kit->faults.chaos = chaos;
     return 0;
 }
@@ -91,24 +97,16 @@ void cnk_testkit_chaos_end(cnk_testkit *kit) {
     (void)cnk_testkit_faults_remove(kit, 0);
     cnk_map_free(&chaos->tallies);
     cnk_arena_free(&chaos->arena);
-    cnk_writer_free(&chaos->redelivered);
+    cnk_testkit_evidence_forget(kit, false);
     cnk_free(chaos);
     kit->faults.chaos = NULL;
 }
 
+int64_t cnk_testkit_chaos_id(const cnk_testkit *kit) { return kit->faults.chaos ? kit->faults.chaos->id : 0; }
+
 void cnk_testkit_chaos_write(const cnk_testkit *kit, cnk_writer *to) {
-    const testkit_chaos *chaos = kit->faults.chaos;
-    if (!chaos) return;
-
-    cnk_json_int(to, "seed", chaos->seed);
-    cnk_json_array(to, "redelivered");
-    if (!chaos->redelivered.error) cnk_json_splice(to, chaos->redelivered.data, chaos->redelivered.len);
-    cnk_json_array_end(to);
-
-    cnk_json_array(to, "spared");
-    for (const tally *t = chaos->spared; t; t = t->next_spared)
-        if (!t->is_hit) cnk_json_text(to, NULL, t->group);
-    cnk_json_array_end(to);
+    cnk_json_int(to, "chaos", cnk_testkit_chaos_id(kit));
+    if (kit->faults.chaos) cnk_json_int(to, "seed", kit->faults.chaos->seed);
 }
 
 /* NULL: chaos is off, or has no memory. Callers find a tally again after each wait, since chaos may have ended. */
@@ -209,11 +207,16 @@ static void on_produced(cnk_kafka_intercepted *request, const cnk_produce_part *
     request->effect = check->loss;
     note_certain(check->kit, request, check->earlier);
     cnk_testkit_faults_count(check->kit, request, request->effect, (cnk_text){0});
+    cnk_testkit_clients_note(check->kit, request);
 }
 
 /* A client with acks=0 would never notice that its records are lost. */
 static int decide_produce(cnk_testkit *kit, cnk_kafka_intercepted *request) {
-    if (((const cnk_produce_request *)request->message)->acks == 0) return CNK_DONE;
+    if (((const cnk_produce_request *)request->message)->acks == 0) {
+        cnk_testkit_evidence_add(
+            kit, &(testkit_fact){.kind = TESTKIT_UNACKNOWLEDGED, .client_id = request->context->client_id});
+        return CNK_DONE;
+    }
 
     produce_check *check = cnk_arena_alloc(request->arena, sizeof *check);
     if (!check) return CHRONIK_ENOMEM;
@@ -226,9 +229,37 @@ static int decide_produce(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     return rc;
 }
 
-/* ---- a group's first commit ----------------------------------------------------------------------------------------- */
+/* ---- a group's first commit in a topic ------------------------------------------------------------------------------ */
 
-/*     the stored offsets ─► the partitions' starts ─► does the commit advance one? ─► eviction ─► the commit's handler */
+static tally *tally_of_topic(cnk_testkit *kit, cnk_text group, cnk_text topic) {
+    return tally_of(kit, OF_GROUP, group, cnk_hash_bytes(topic.p, topic.len));
+}
+
+/* Another node, or this one before its restart, may have refused a commit. */
+static bool is_due(cnk_testkit *kit, cnk_text group, cnk_text topic) {
+    tally *t = tally_of_topic(kit, group, topic);
+    if (!t || t->is_hit) return false;
+
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence)
+        t->is_hit |= f->kind == TESTKIT_REFUSED && cnk_text_equal(f->group, group) && cnk_text_equal(f->topic, topic);
+    return !t->is_hit;
+}
+
+void cnk_testkit_chaos_fetching(cnk_testkit *kit, const testkit_fact *fetch, int64_t offset) {
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence) {
+        if (f->kind != TESTKIT_WATCHED || f->partition != fetch->partition || offset > f->number ||
+            !cnk_text_equal(f->topic, fetch->topic))
+            continue;
+
+        testkit_fact again = *f;
+        again.kind = TESTKIT_REFETCHED;
+        again.client_id = fetch->client_id;
+        cnk_testkit_evidence_add(kit, &again);
+    }
+}
+
+/*     the stored offsets ─► the partitions' starts ─► does the commit advance a topic that is due? ─► the group's members
+ *         ─► all nodes watch the fetches ─► eviction ─► the commit's handler */
 typedef struct commit_check {
     cnk_service_task task;
     cnk_testkit *kit;
@@ -236,13 +267,17 @@ typedef struct commit_check {
     cnk_text group;
     cnk_context here, anywhere;
     cnk_group_call call;
-    cnk_coord_member member;
+    cnk_group_type type;
+    testkit_leave leave;
+    testkit_relay relay;
+    int64_t chaos_id;
     cnk_service_bounds bounds;
-    size_t count; /* of the next four */
+    size_t count; /* of the next five */
     cnk_coord_topic *topics;
     cnk_coord_offset *stored;
     cnk_service_bound *parts;
     int64_t *offered;
+    bool *is_claimed; /* this check has marked the topic as hit */
     bool names_member, is_cancelled, lacks_memory;
 } commit_check;
 
@@ -257,67 +292,90 @@ static bool advances(const commit_check *c, size_t i) {
     return !c->stored[i].error && !c->parts[i].error && c->offered[i] > resumes_at(c, i);
 }
 
-static void write_redelivered(const commit_check *c, cnk_writer *to) {
-    for (size_t i = 0; i < c->count; i++) {
-        if (!advances(c, i)) continue;
-
-        cnk_json_object(to, NULL);
-        cnk_json_text(to, "group", c->group);
-        cnk_json_text(to, "topic", c->topics[i].name);
-        cnk_json_int(to, "partition", c->stored[i].partition);
-        cnk_json_int(to, "first_offset", resumes_at(c, i));
-        cnk_json_int(to, "last_offset", c->offered[i] - 1);
-        cnk_json_object_end(to);
-    }
+static testkit_fact range_of(const commit_check *c, size_t i, testkit_fact_kind kind) {
+    return (testkit_fact){.kind = kind,
+                          .group = c->group,
+                          .topic = c->topics[i].name,
+                          .partition = c->stored[i].partition,
+                          .client_id = kind == TESTKIT_REFUSED ? c->request->context->client_id : (cnk_text){0},
+                          .value = resumes_at(c, i),
+                          .number = c->offered[i] - 1};
 }
 
-static void note_spared(const commit_check *c) {
-    tally *group = tally_of(c->kit, OF_GROUP, c->group, 0);
-    if (!group || group->group.p) return;
+static bool is_over(const commit_check *c) { return c->is_cancelled || c->chaos_id != cnk_testkit_chaos_id(c->kit); }
 
-    testkit_chaos *chaos = c->kit->faults.chaos;
-    group->group = cnk_copier_text(&(cnk_copier){&chaos->arena, 0}, c->group);
-    if (!group->group.p) return;
+/* Without an eviction, the group's next commit is tried. If there is none, the report misses the evidence. */
+static void end_check(commit_check *c, bool is_refused) {
+    const bool is_current = c->chaos_id == cnk_testkit_chaos_id(c->kit);
 
-    group->next_spared = chaos->spared;
-    chaos->spared = group;
-}
+    for (size_t i = 0; is_current && i < c->count; i++) {
+        tally *topic = c->is_claimed[i] ? tally_of_topic(c->kit, c->group, c->topics[i].name) : NULL;
+        if (topic) topic->is_hit = is_refused;
 
-static void on_evicted(cnk_service_task *task) {
-    commit_check *c = check_of(task);
-    tally *group = tally_of(c->kit, OF_GROUP, c->group, 0);
-    const cnk_kafka_effect refusal = {.error = CNK_KAFKA_UNKNOWN_MEMBER_ID};
-    bool has_left = !task->error && !c->member.error;
-    cnk_broker_group_end(&c->call);
-
-    if (group && has_left && !c->names_member && cnk_testkit_faults_apply(c->request, refusal) != 0) {
-        c->request->effect = (cnk_kafka_effect){0};
-        has_left = false;
+        const testkit_fact range = range_of(c, i, TESTKIT_REFUSED);
+        if (is_refused && advances(c, i)) cnk_testkit_evidence_add(c->kit, &range);
     }
-    if (!has_left && !c->names_member) note_spared(c);
 
-    if (group) group->is_hit = has_left;
-    if (group && has_left) {
-        write_redelivered(c, &c->kit->faults.chaos->redelivered);
+    if (is_current && is_refused) {
         note_certain(c->kit, c->request, 0);
-        cnk_testkit_faults_count(c->kit, c->request, refusal, c->group);
+        cnk_testkit_faults_count(c->kit, c->request, (cnk_kafka_effect){.error = CNK_KAFKA_UNKNOWN_MEMBER_ID},
+                                 c->group);
     }
     cnk_kafka_decided(c->request);
 }
 
-static void evict(commit_check *c) {
-    tally *group = tally_of(c->kit, OF_GROUP, c->group, 0);
-    if (c->is_cancelled || !group || group->is_hit) {
-        cnk_kafka_decided(c->request);
+static void on_evicted(cnk_service_task *task) {
+    commit_check *c = check_of(task);
+    const cnk_kafka_effect refusal = {.error = CNK_KAFKA_UNKNOWN_MEMBER_ID};
+    bool has_left = !task->error && !c->leave.member.error;
+    cnk_broker_group_end(&c->call);
+
+    if (has_left && !c->names_member && cnk_testkit_faults_apply(c->request, refusal) != 0) {
+        c->request->effect = (cnk_kafka_effect){0};
+        has_left = false;
+    }
+    end_check(c, has_left);
+}
+
+static void on_watched(cnk_service_task *task) {
+    commit_check *c = check_of(task);
+
+    cnk_testkit_relay_free(&c->relay);
+    if (task->error || is_over(c)) {
+        end_check(c, false);
         return;
     }
 
-    group->is_hit = true; /* another member's commit may be checked meanwhile */
-    c->call = (cnk_group_call){
-        .context = &c->here,
-        .partition = -1,
-        .call = {.head = {.kind = CNK_GROUP_LEAVE, .key = c->group}, .members = &c->member, .member_count = 1}};
-    cnk_service_group(&c->task, &c->call, on_evicted);
+    c->call = cnk_testkit_leave_call(&c->here, c->type, c->group, &c->leave);
+    cnk_service_group(task, &c->call, on_evicted);
+}
+
+/* The leaders learn of the ranges before the eviction, so none misses the fetch that follows it. */
+static void evict(commit_check *c) {
+    cnk_writer question;
+    bool has_claim = false;
+
+    cnk_writer_growing(&question, 0);
+    cnk_testkit_evidence_begin(c->kit, &question);
+    for (size_t i = 0; !is_over(c) && i < c->count; i++) {
+        if (!advances(c, i)) continue;
+
+        const testkit_fact range = range_of(c, i, TESTKIT_WATCHED);
+        cnk_testkit_fact_write(&question, &range);
+        if (!is_due(c->kit, c->group, range.topic)) continue;
+
+        /* Another member's commit may be checked meanwhile. */
+        tally_of_topic(c->kit, c->group, range.topic)->is_hit = c->is_claimed[i] = has_claim = true;
+    }
+    cnk_json_array_end(&question);
+    cnk_json_finish(&question);
+
+    if (has_claim && !question.error)
+        cnk_testkit_relay(&c->relay, c->kit, &c->task, &cnk_testkit_evidence_job,
+                          (cnk_text){(const char *)question.data, question.len}, on_watched);
+    else
+        end_check(c, false);
+    cnk_writer_free(&question);
 }
 
 typedef struct owner_search {
@@ -339,39 +397,34 @@ static void on_described(cnk_service_task *task) {
     commit_check *c = check_of(task);
     const cnk_group_request *call = &c->call.call;
     cnk_copier memory = {c->request->arena, 0};
-    owner_search search = {c, false};
+    owner_search search = {c, c->names_member};
 
+    c->type = call->type;
     for (size_t i = 0; !task->error && !search.is_found && i < call->member_count; i++) {
         (void)cnk_client_assignment_read(call->members[i].assignment, match_assigned, &search);
-        if (search.is_found) c->member = (cnk_coord_member){.id = cnk_copier_text(&memory, call->members[i].id)};
+        if (search.is_found) c->leave.member = (cnk_coord_member){.id = cnk_copier_text(&memory, call->members[i].id)};
     }
     cnk_broker_group_end(&c->call);
 
-    if (search.is_found && !memory.error) {
+    if (search.is_found && !task->error && !memory.error)
         evict(c);
-        return;
-    }
-    note_spared(c);
-    cnk_kafka_decided(c->request);
+    else
+        cnk_kafka_decided(c->request);
 }
 
 static void on_starts(cnk_service_task *task) {
     commit_check *c = check_of(task);
 
     size_t i = 0;
-    while (i < c->count && !advances(c, i)) i++;
+    while (i < c->count && !(advances(c, i) && is_due(c->kit, c->group, c->topics[i].name))) i++;
 
-    if (c->is_cancelled || i == c->count) {
+    if (is_over(c) || i == c->count) {
         cnk_kafka_decided(c->request);
-    } else if (c->names_member) {
-        evict(c);
-    } else if (c->request->api->api_key == CNK_KAFKA_API_TXN_OFFSET_COMMIT) {
-        c->call = cnk_testkit_group_call(&c->here, CNK_GROUP_DESCRIBE, c->group);
-        cnk_service_group(task, &c->call, on_described);
-    } else {
-        note_spared(c);
-        cnk_kafka_decided(c->request);
+        return;
     }
+
+    c->call = cnk_testkit_group_call(&c->here, CNK_GROUP_DESCRIBE, c->group);
+    cnk_service_group(task, &c->call, on_described);
 }
 
 static void on_stored(cnk_service_task *task) {
@@ -410,6 +463,7 @@ static void add_partition(void *check, const testkit_name *name) {
     c->topics[i] = (cnk_coord_topic){.name = topic, .offsets = &c->stored[i], .offset_count = 1};
     c->parts[i] = (cnk_service_bound){.route = {.topic = topic, .partition = name->partition}};
     c->offered[i] = name->committed_offset;
+    c->is_claimed[i] = false;
 }
 
 static int check_commit(cnk_testkit *kit, cnk_kafka_intercepted *request, cnk_text group, cnk_text member) {
@@ -424,12 +478,14 @@ static int check_commit(cnk_testkit *kit, cnk_kafka_intercepted *request, cnk_te
                         .group = group,
                         .names_member = member.len > 0,
                         .anywhere.anywhere = CNK_ANYWHERE_BROKER,
-                        .member = {.id = member, .instance_id = cnk_testkit_string(request, "GroupInstanceId")},
+                        .chaos_id = cnk_testkit_chaos_id(kit),
+                        .is_claimed = cnk_arena_alloc(request->arena, count * sizeof *c->is_claimed),
+                        .leave.member = {.id = member, .instance_id = cnk_testkit_string(request, "GroupInstanceId")},
                         .topics = cnk_arena_alloc(request->arena, count * sizeof *c->topics),
                         .stored = cnk_arena_alloc(request->arena, count * sizeof *c->stored),
                         .parts = cnk_arena_alloc(request->arena, count * sizeof *c->parts),
                         .offered = cnk_arena_alloc(request->arena, count * sizeof *c->offered)};
-    if (!c->topics || !c->stored || !c->parts || !c->offered) return CHRONIK_ENOMEM;
+    if (!c->topics || !c->stored || !c->parts || !c->offered || !c->is_claimed) return CHRONIK_ENOMEM;
 
     cnk_testkit_names_visit(request, add_partition, c);
     if (c->lacks_memory) return CHRONIK_ENOMEM;
@@ -447,15 +503,96 @@ static int check_commit(cnk_testkit *kit, cnk_kafka_intercepted *request, cnk_te
     return CNK_PENDING;
 }
 
+typedef struct due_search {
+    cnk_testkit *kit;
+    cnk_text group;
+    bool is_found;
+} due_search;
+
+static void find_due(void *arg, const testkit_name *name) {
+    due_search *s = arg;
+    s->is_found |= name->kind == TESTKIT_PARTITION && name->committed_offset > 0 && name->text.len > 0 &&
+                   is_due(s->kit, s->group, name->text);
+}
+
+/* ---- a share group's first acknowledgement in a topic --------------------------------------------------------------- */
+
+typedef struct acknowledgement {
+    due_search search;
+    const cnk_kafka_intercepted *request;
+    bool is_refused; /* the second pass, which notes the ranges */
+} acknowledgement;
+
+/* A released record comes again anyway. */
+static void check_batch(acknowledgement *a, const cnk_uuid *id, int32_t partition, int64_t first, int64_t last,
+                        const int8_t *types, int32_t type_count) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(a->request->shard), id);
+    bool finishes = false;
+    for (int32_t i = 0; i < type_count; i++) finishes |= types[i] == CNK_ACK_ACCEPT || types[i] == CNK_ACK_REJECT;
+    if (!topic || !finishes || partition < 0 || first < 0 || last < first) return;
+
+    const testkit_fact range = {.kind = TESTKIT_REFUSED,
+                                .group = a->search.group,
+                                .topic = {topic->name, topic->name_len},
+                                .partition = partition,
+                                .client_id = a->request->context->client_id,
+                                .value = first,
+                                .number = last};
+    if (a->is_refused)
+        cnk_testkit_evidence_add(a->search.kit, &range);
+    else
+        a->search.is_found |= is_due(a->search.kit, range.group, range.topic);
+}
+
+/* ShareFetch and ShareAcknowledge have the same fields, in types of their own. */
+#define CHECK_BATCHES(a, in)                                                                                           \
+    for (int32_t t = 0; t < (in)->topics.count; t++)                                                                   \
+        for (int32_t p = 0; p < (in)->topics.items[t].partitions.count; p++)                                           \
+            for (int32_t b = 0; b < (in)->topics.items[t].partitions.items[p].acknowledgement_batches.count; b++)      \
+    CHECK_BATCH(a, (in)->topics.items[t], (in)->topics.items[t].partitions.items[p],                                   \
+                (in)->topics.items[t].partitions.items[p].acknowledgement_batches.items[b])
+#define CHECK_BATCH(a, topic, partition, batch)                                                                        \
+    check_batch(a, &(topic).topic_id, (partition).partition_index, (batch).first_offset, (batch).last_offset,          \
+                (batch).acknowledge_types.items, (batch).acknowledge_types.count)
+
+static void check_batches(acknowledgement *a) {
+    if (a->request->api->api_key == CNK_KAFKA_API_SHARE_FETCH) {
+        CHECK_BATCHES(a, (const cnk_share_fetch_request *)a->request->message);
+    } else {
+        CHECK_BATCHES(a, (const cnk_share_acknowledge_request *)a->request->message);
+    }
+}
+
+/* The connection closes before the request takes effect. That ends the member's locks, and uses up no attempt (J8). */
+static int decide_acknowledgement(cnk_testkit *kit, cnk_kafka_intercepted *request) {
+    acknowledgement a = {{kit, cnk_testkit_string(request, "GroupId"), false}, request, false};
+
+    if (a.search.group.len > 0) check_batches(&a);
+    if (!a.search.is_found) return CNK_DONE;
+
+    a.is_refused = true;
+    check_batches(&a);
+    request->effect = (cnk_kafka_effect){.drop = true};
+    note_certain(kit, request, 0);
+    cnk_testkit_faults_count(kit, request, request->effect, a.search.group);
+    return CNK_DONE;
+}
+
+/* ---- the choice ----------------------------------------------------------------------------------------------------- */
+
 int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     const int key = request->api->api_key;
     if (key == CNK_KAFKA_API_PRODUCE) return decide_produce(kit, request);
+    if (key == CNK_KAFKA_API_SHARE_FETCH || key == CNK_KAFKA_API_SHARE_ACKNOWLEDGE)
+        return decide_acknowledgement(kit, request);
 
     if (key == CNK_KAFKA_API_OFFSET_COMMIT || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT) {
-        const cnk_text group = cnk_testkit_string(request, "GroupId"), member = cnk_testkit_string(request, "MemberId");
-        const tally *t = tally_of(kit, OF_GROUP, group, 0);
-        const bool may_evict = member.len > 0 || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT;
-        if (t && !t->is_hit && (may_evict || !t->group.p)) return check_commit(kit, request, group, member);
+        const cnk_text member = cnk_testkit_string(request, "MemberId");
+        due_search search = {kit, cnk_testkit_string(request, "GroupId"), false};
+
+        if (member.len > 0 || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT)
+            cnk_testkit_names_visit(request, find_due, &search);
+        if (search.is_found) return check_commit(kit, request, search.group, member);
     }
 
     return try_chance(kit, request, &(unsigned){0});

@@ -3,15 +3,20 @@
 #define CNK_CONTROLS_CHAOS_H
 
 #include "broker/kafka/faults.h"
+#include "testkit/controls/facts.h"
 #include "testkit/controls/testkit.h"
 
-/* Turns chaos on, and forgets all of an earlier one. Returns 0 or ENOMEM. */
-int cnk_testkit_chaos_begin(cnk_testkit *kit, int64_t seed);
+/* Follows an object's `chaos` and `seed`: turns chaos on or off, and forgets all of another one. Returns 0 or ENOMEM. */
+int cnk_testkit_chaos_take(cnk_testkit *kit, const cnk_json_value *object);
+/* Writes `chaos`, and `seed` if it is on. */
+void cnk_testkit_chaos_write(const cnk_testkit *kit, cnk_writer *to);
+/* Returns the time at which chaos began, which is its id on all nodes. Returns 0 if it is off. */
+int64_t cnk_testkit_chaos_id(const cnk_testkit *kit);
 /* Turns it off, if it is on. */
 void cnk_testkit_chaos_end(cnk_testkit *kit);
 /* Chooses the fault of a request that no rule has hit. Returns as the hook `decide` does. */
 int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request);
-/* Writes `seed` and the arrays `redelivered` and `spared`, if chaos is on. */
-void cnk_testkit_chaos_write(const cnk_testkit *kit, cnk_writer *to);
+/* Notes whether a fetch from this offset repeats records whose commit chaos has refused. */
+void cnk_testkit_chaos_fetching(cnk_testkit *kit, const testkit_fact *fetch, int64_t offset);
 
 #endif

@@ -5,9 +5,10 @@
 #include "testkit/controls/relay.h"
 
 enum {
-    TESTKIT_POLL_MS = 5,         /* between two looks at a condition */
-    TESTKIT_OPERATION_MS = 2000, /* for one operation at a leader or a coordinator */
-    TESTKIT_PATIENCE_MS = 10000  /* for a control that retries, such as during an election */
+    TESTKIT_POLL_MS = 5,             /* between two looks at a condition */
+    TESTKIT_OPERATION_MS = 2000,     /* for one operation at a leader or a coordinator */
+    TESTKIT_TIMEOUT_MAX_MS = 300000, /* of a member timeout_ms */
+    TESTKIT_PATIENCE_MS = 10000      /* for a control that retries, such as during an election */
 };
 #define TESTKIT_MS_NS UINT64_C(1000000)
 

@@ -3,8 +3,11 @@
 
 #include "node/api/types.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/put.h"
 #include "platform/http/text.h"
 #include "testkit/controls/chaos.h"
+#include "testkit/controls/evidence.h"
+#include "testkit/controls/survey.h"
 
 /* It ends with a newline, behind which the JSON writer puts no comma. */
 #define NEVER_FIRED "these rules never fired. Correct their selectors, wait for them, or clear them:\n"
@@ -12,21 +15,26 @@
 typedef struct fault_control {
     testkit_control control;
     testkit_rule rule;
-    int64_t seed;
 } fault_control;
+
+typedef struct chaos_control {
+    testkit_survey survey;
+    int64_t seed;
+} chaos_control;
 
 /* ---- on each node --------------------------------------------------------------------------------------------------- */
 
 static void add_rule(testkit_job *job) {
     testkit_rule rule;
-    const int rc = cnk_testkit_rule_read(job->asked, NULL, &rule);
-    cnk_testkit_job_end(job, rc ? rc : cnk_testkit_faults_add(job->kit, &rule));
+    int rc = cnk_testkit_rule_read(job->asked, NULL, &rule);
+
+    if (!rc) rc = cnk_testkit_faults_add(job->kit, &rule);
+    cnk_testkit_state_changed(job->kit);
+    cnk_testkit_job_end(job, rc);
 }
 
 static void list_rules(testkit_job *job) {
-    cnk_json_int(&job->response, "last_id", job->kit->faults.last_id);
-    cnk_testkit_faults_write(job->kit, &job->response);
-    cnk_testkit_chaos_write(job->kit, &job->response);
+    cnk_testkit_state_write(job->kit, &job->response);
     cnk_testkit_job_end(job, 0);
 }
 
@@ -34,11 +42,16 @@ static void clear_rules(testkit_job *job) {
     const int64_t id = cnk_api_number(job->asked, "id");
     if (id < 0) cnk_testkit_faults_clear(job->kit);
     if (id > 0 && cnk_testkit_faults_remove(job->kit, id)) cnk_json_bool(&job->response, "removed", true);
+    cnk_testkit_state_changed(job->kit);
     cnk_testkit_job_end(job, 0);
 }
 
 static void begin_chaos(testkit_job *job) {
-    cnk_testkit_job_end(job, cnk_testkit_chaos_begin(job->kit, cnk_api_number(job->asked, "seed")));
+    int rc = cnk_testkit_chaos_take(job->kit, job->asked);
+
+    if (!rc) rc = cnk_testkit_facts_read(&job->kit->faults.evidence, job->asked);
+    cnk_testkit_state_changed(job->kit);
+    cnk_testkit_job_end(job, rc);
 }
 
 const testkit_job_kind cnk_testkit_add_rule_job = {sizeof(testkit_job), add_rule};
@@ -52,9 +65,9 @@ void cnk_testkit_list_ask(testkit_control *c, cnk_service_step *next) {
     cnk_testkit_control_relay(c, &cnk_testkit_list_rules_job, cnk_text_of("{}"), next);
 }
 
-static testkit_listed *find(const testkit_list *list, int64_t id) {
+static testkit_rule *find(const testkit_list *list, int64_t id) {
     for (size_t i = 0; i < list->count && id > 0; i++)
-        if (list->rules[i].rule.id == id) return &list->rules[i];
+        if (list->rules[i].id == id) return &list->rules[i];
     return NULL;
 }
 
@@ -71,7 +84,13 @@ bool cnk_testkit_list_merge(testkit_control *c, testkit_list *ret_list) {
     for (size_t i = 0; i < c->relay.count; i++) room += rules_of(&c->relay.replies[i])->count;
 
     testkit_list list = {cnk_arena_alloc(&c->relay.arena, room * sizeof *list.rules), 0};
-    if (!list.rules) {
+    int rc = list.rules ? 0 : CHRONIK_ENOMEM;
+    for (size_t i = 1; !rc && i < c->relay.count; i++) {
+        const cnk_json_value *state = c->relay.replies[i].response;
+        if (cnk_api_number(state, "chaos") == cnk_testkit_chaos_id(c->kit))
+            rc = cnk_testkit_facts_read(&c->kit->faults.evidence, state);
+    }
+    if (rc) {
         cnk_api_refuse_for_memory(&c->call);
         return false;
     }
@@ -81,12 +100,11 @@ bool cnk_testkit_list_merge(testkit_control *c, testkit_list *ret_list) {
             testkit_rule rule;
             if (cnk_testkit_rule_read(v, NULL, &rule) != 0) continue;
 
-            testkit_listed *known = find(&list, rule.id);
+            testkit_rule *known = find(&list, rule.id);
             if (known)
-                known->rule.fired += rule.fired;
+                known->fired += rule.fired;
             else
-                *(known = &list.rules[list.count++]) = (testkit_listed){rule, 0};
-            known->nodes++;
+                list.rules[list.count++] = rule;
         }
     }
 
@@ -122,8 +140,7 @@ static void answer_number(testkit_control *c, const char *name, int64_t number) 
 }
 
 static void refuse_id(testkit_control *c, int64_t id) {
-    cnk_api_refuse(&c->call, 404, "no rule has the id %lld. A clear, a reset and a restart remove rules",
-                   (long long)id);
+    cnk_api_refuse(&c->call, 404, "no rule has the id %lld. A clear and a reset remove rules", (long long)id);
 }
 
 /* ---- fault ---------------------------------------------------------------------------------------------------------- */
@@ -137,7 +154,7 @@ static void on_added(cnk_service_task *task) {
         answer_number(&f->control, "id", f->rule.id);
 }
 
-/* A node that has restarted has forgotten its ids, so all are asked. Each node gives out every nth id. */
+/* This node may have been down, so all are asked. Each node gives out every nth id. */
 static void on_last_ids(cnk_service_task *task) {
     fault_control *f = cnk_api_call_of(task);
     testkit_control *c = &f->control;
@@ -186,28 +203,27 @@ static void on_listed(cnk_service_task *task) {
     if (!cnk_testkit_list_merge(&f->control, &list)) return;
 
     const int64_t id = cnk_api_number(call->asked, "id"), timeout_ms = cnk_api_number(call->asked, "timeout_ms");
-    testkit_listed *one = find(&list, id);
+    testkit_rule *one = find(&list, id);
     if (id >= 0 && !one) {
         refuse_id(&f->control, id);
         return;
     }
 
-    if (one && timeout_ms >= 0 && one->rule.fired < one->rule.count) {
+    if (one && timeout_ms >= 0 && one->fired < one->count) {
         if (cnk_testkit_control_has_time(&f->control, timeout_ms))
             cnk_service_sleep(task, TESTKIT_POLL_MS, look_again);
         else
             cnk_api_refuse(call, 408,
                            "rule %lld has fired %lld of %lld times after %lld ms. Check that a client sends the "
                            "requests that it selects",
-                           (long long)id, (long long)one->rule.fired, (long long)one->rule.count,
-                           (long long)timeout_ms);
+                           (long long)id, (long long)one->fired, (long long)one->count, (long long)timeout_ms);
         return;
     }
 
     if (one) list = (testkit_list){one, 1};
     cnk_json_object(&call->body, NULL);
     cnk_json_array(&call->body, "faults");
-    for (size_t i = 0; i < list.count; i++) cnk_testkit_rule_write(&call->body, &list.rules[i].rule);
+    for (size_t i = 0; i < list.count; i++) cnk_testkit_rule_write(&call->body, &list.rules[i]);
     cnk_json_array_end(&call->body);
     cnk_json_finish(&call->body);
     cnk_api_answer(call, 200);
@@ -255,14 +271,20 @@ static void begin_clear(cnk_service_task *task) {
     relay_body(c, &cnk_testkit_clear_rules_job, on_cleared);
 }
 
-/* A rule may have fired on a node that is down, or has restarted. So only one that all nodes have is accused. */
-void cnk_testkit_list_write_unfired(const testkit_control *c, const testkit_list *list, cnk_writer *to) {
-    for (const testkit_listed *l = list->rules; l < list->rules + list->count; l++) {
-        if (l->rule.fired > 0 || l->nodes != c->relay.count) continue;
+static bool has_fired(const testkit_control *c, int64_t id) {
+    return cnk_testkit_facts_find(&c->kit->faults.evidence, &(testkit_fact){.kind = TESTKIT_FIRED, .number = id});
+}
 
-        if (to->len == 0) cnk_write_bytes(to, NEVER_FIRED, strlen(NEVER_FIRED));
-        cnk_testkit_rule_write(to, &l->rule);
+/* The evidence also covers the nodes that are down. */
+void cnk_testkit_list_write_unfired(const testkit_control *c, const testkit_list *list, cnk_writer *to) {
+    for (const testkit_rule *rule = list->rules; rule < list->rules + list->count; rule++) {
+        if (rule->fired > 0 || has_fired(c, rule->id)) continue;
+
+        if (to->len == 0) cnk_put(to, NEVER_FIRED);
+        cnk_testkit_rule_write(to, rule);
     }
+
+    if (to->len == 0 && cnk_testkit_chaos_id(c->kit) && !has_fired(c, 0)) cnk_put(to, TESTKIT_NOTHING_INJECTED);
 }
 
 static void on_verified(cnk_service_task *task) {
@@ -289,18 +311,62 @@ static void on_verified(cnk_service_task *task) {
 static void begin_verify(cnk_service_task *task) { cnk_testkit_list_ask(cnk_api_call_of(task), on_verified); }
 
 static void on_chaos(cnk_service_task *task) {
-    fault_control *f = cnk_api_call_of(task);
-    answer_number(&f->control, "seed", f->seed);
+    chaos_control *c = cnk_api_call_of(task);
+    answer_number(&c->survey.control, "seed", c->seed);
 }
 
-static void begin_chaos_control(cnk_service_task *task) {
-    fault_control *f = cnk_api_call_of(task);
-    f->seed = cnk_api_number(f->control.call.asked, "seed");
-    if (f->seed < 0) f->seed = (int64_t)(cnk_hash_u64(f->control.begun_ns) % INT32_MAX);
+static void survey_offsets(cnk_service_task *task);
 
-    write_number(&f->control.call.body, "seed", f->seed);
-    relay_body(&f->control, &cnk_testkit_chaos_job, on_chaos);
+/* A report asks a redelivery only of the groups that advance from these offsets. */
+static void on_offsets(cnk_service_task *task) {
+    chaos_control *chaos = cnk_api_call_of(task);
+    testkit_control *c = &chaos->survey.control;
+    cnk_writer *to = &c->call.body;
+
+    if (task->error && cnk_testkit_control_has_time(c, TESTKIT_PATIENCE_MS)) {
+        cnk_service_sleep(task, TESTKIT_POLL_MS, survey_offsets);
+        return;
+    }
+    if (cnk_testkit_control_has_failed(c)) return;
+
+    chaos->seed = cnk_api_number(c->call.asked, "seed");
+    if (chaos->seed < 0) chaos->seed = (int64_t)(cnk_hash_u64(c->begun_ns) % INT32_MAX);
+
+    cnk_json_object(to, NULL);
+    cnk_json_uint(to, "chaos", cnk_testkit_now_ns(c->kit));
+    cnk_json_int(to, "seed", chaos->seed);
+    cnk_json_array(to, "facts");
+    for (size_t n = 0; n < chaos->survey.count; n++) {
+        const testkit_group *g = &chaos->survey.groups[n];
+        for (size_t i = 0; i < g->partition_count; i++) {
+            const testkit_partition *p = &g->partitions[i];
+            const testkit_fact before = {.kind = TESTKIT_BEFORE,
+                                         .group = g->id,
+                                         .topic = p->topic,
+                                         .partition = p->number,
+                                         .value = p->committed};
+            if (p->committed > p->start) cnk_testkit_fact_write(to, &before);
+        }
+    }
+    cnk_json_array_end(to);
+    cnk_json_finish(to);
+    relay_body(c, &cnk_testkit_chaos_job, on_chaos);
 }
+
+static void survey_offsets(cnk_service_task *task) {
+    chaos_control *c = cnk_api_call_of(task);
+    cnk_testkit_survey(&c->survey, (cnk_text){0}, true, on_offsets);
+}
+
+static int run_chaos(cnk_api_call *call, cnk_http_request *r) {
+    cnk_http_poll(call->waiter, 2 * (int64_t)TESTKIT_PATIENCE_MS);
+    return cnk_testkit_control_begin(call, r, survey_offsets);
+}
+
+const cnk_api_handler cnk_testkit_chaos_handler = {.size = sizeof(chaos_control),
+                                                   .run = run_chaos,
+                                                   .cancel = cnk_testkit_control_cancel,
+                                                   .free = cnk_testkit_survey_free};
 
 #define HANDLER(verb, first_step)                                                                                      \
     static int run_##verb(cnk_api_call *call, cnk_http_request *r) {                                                   \
@@ -313,4 +379,3 @@ HANDLER(fault, begin_fault);
 HANDLER(faults, begin_faults);
 HANDLER(clear, begin_clear);
 HANDLER(verify, begin_verify);
-HANDLER(chaos, begin_chaos_control);

@@ -1,9 +1,13 @@
 /* See faults.h. */
 #include "testkit/controls/faults.h"
 
+#include <stdlib.h>
+
 #include "broker/protocol/messages.h"
+#include "node/api/types.h"
 #include "platform/base/json_writer.h"
 #include "testkit/controls/chaos.h"
+#include "testkit/controls/evidence.h"
 #include "testkit/controls/kit.h"
 #include "testkit/controls/refusal.h"
 
@@ -50,8 +54,11 @@ int cnk_testkit_faults_add(cnk_testkit *kit, const testkit_rule *rule) {
 }
 
 static void entry_free(cnk_testkit *kit, entry *e) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&e->requests)) != NULL;)
-        cnk_kafka_end_delay(CNK_CONTAINER(node, cnk_kafka_intercepted, node));
+    for (cnk_list *node; (node = cnk_list_pop_front(&e->requests)) != NULL;) {
+        cnk_kafka_intercepted *request = CNK_CONTAINER(node, cnk_kafka_intercepted, node);
+        if (request->api->api_key == CNK_KAFKA_API_PRODUCE) cnk_list_push_back(&kit->clients.writes, node);
+        cnk_kafka_end_delay(request);
+    }
 
     --*counter_of(kit, e->rule.id);
     cnk_list_remove(&e->node);
@@ -68,12 +75,48 @@ bool cnk_testkit_faults_remove(cnk_testkit *kit, int64_t id) {
 void cnk_testkit_faults_clear(cnk_testkit *kit) {
     CNK_LIST_EACH (node, &kit->faults.rules) entry_free(kit, entry_at(node));
     cnk_testkit_chaos_end(kit);
+    cnk_testkit_evidence_forget(kit, true);
 }
 
 void cnk_testkit_faults_write(const cnk_testkit *kit, cnk_writer *to) {
     cnk_json_array(to, "faults");
     CNK_LIST_EACH (node, &kit->faults.rules) cnk_testkit_rule_write(to, &entry_at(node)->rule);
     cnk_json_array_end(to);
+
+    cnk_json_array(to, "skipped");
+    CNK_LIST_EACH (node, &kit->faults.rules) cnk_json_int(to, NULL, entry_at(node)->skipped);
+    cnk_json_array_end(to);
+}
+
+static bool has_rule(const cnk_testkit *kit, int64_t id) {
+    CNK_LIST_EACH (node, &kit->faults.rules)
+        if (entry_at(node)->rule.id == id) return true;
+    return false;
+}
+
+int cnk_testkit_faults_take(cnk_testkit *kit, const cnk_json_value *state, bool is_own) {
+    const cnk_json_value *rules = cnk_json_member(state, "faults"), *skips = cnk_json_member(state, "skipped");
+    if (!rules || !skips) return 0;
+
+    CNK_LIST_EACH (node, &kit->faults.rules) {
+        const cnk_json_value *v = rules->first;
+        while (v && cnk_api_number(v, "id") != entry_at(node)->rule.id) v = v->next;
+        if (!v && entry_at(node)->rule.id != 0) entry_free(kit, entry_at(node));
+    }
+
+    for (const cnk_json_value *v = rules->first, *skip = skips->first; v && skip; v = v->next, skip = skip->next) {
+        testkit_rule rule;
+        if (cnk_testkit_rule_read(v, NULL, &rule) != 0 || (!is_own && (rule.id == 0 || has_rule(kit, rule.id))))
+            continue;
+
+        if (!is_own) rule.fired = 0;
+        const int rc = cnk_testkit_faults_add(kit, &rule);
+        if (rc) return rc;
+
+        if (is_own && skip->type == CNK_JSON_NUMBER)
+            entry_at(kit->faults.rules.prev)->skipped = strtoll(skip->text.p, NULL, 10);
+    }
+    return 0;
 }
 
 /* ---- firing --------------------------------------------------------------------------------------------------------- */
@@ -105,15 +148,17 @@ void cnk_testkit_faults_count(cnk_testkit *kit, const cnk_kafka_intercepted *req
                                 .fired = 1,
                                 .effect = effect};
 
-    CNK_LIST_EACH (node, &kit->faults.rules) {
-        testkit_rule *earlier = &entry_at(node)->rule;
-        if (!is_same_fault(earlier, &fault)) continue;
+    testkit_rule *earlier = NULL;
+    CNK_LIST_EACH (node, &kit->faults.rules)
+        if (is_same_fault(&entry_at(node)->rule, &fault)) earlier = &entry_at(node)->rule;
 
+    if (earlier)
         earlier->count = ++earlier->fired;
-        return;
-    }
+    else
+        (void)cnk_testkit_faults_add(kit, &fault); /* beyond the limit, the list lacks further kinds */
 
-    (void)cnk_testkit_faults_add(kit, &fault); /* beyond the limit, the list lacks further kinds */
+    cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_FIRED});
+    cnk_testkit_state_save(kit);
 }
 
 static bool is_armed(const cnk_testkit *kit, const testkit_rule *rule) {
@@ -125,10 +170,10 @@ bool cnk_testkit_faults_intercept(const cnk_testkit *kit, int key) {
         const testkit_rule *rule = &entry_at(node)->rule;
         if (rule->api->api_key == key && is_armed(kit, rule)) return true;
     }
-    return kit->faults.chaos != NULL;
+    return kit->faults.chaos || cnk_testkit_clients_watch(kit, key);
 }
 
-static int fire(entry *e, cnk_kafka_intercepted *request) {
+static int fire(cnk_testkit *kit, entry *e, cnk_kafka_intercepted *request) {
     const cnk_text topic = e->rule.topic;
     request->only.partition = e->rule.partition;
 
@@ -146,16 +191,28 @@ static int fire(entry *e, cnk_kafka_intercepted *request) {
 
     e->rule.fired++;
     cnk_list_push_back(&e->requests, &request->node);
+    cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_FIRED, .number = e->rule.id});
+    cnk_testkit_state_save(kit);
     return CNK_DONE;
 }
 
-int cnk_testkit_faults_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
+static int choose(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     CNK_LIST_EACH (node, &kit->faults.rules) {
         entry *e = entry_at(node);
         if (!is_armed(kit, &e->rule) || !cnk_testkit_rule_matches(&e->rule, request)) continue;
 
-        if (e->skipped == e->rule.skip) return fire(e, request);
+        if (e->skipped == e->rule.skip) return fire(kit, e, request);
         e->skipped++;
+        cnk_testkit_state_save(kit);
     }
     return kit->faults.chaos ? cnk_testkit_chaos_decide(kit, request) : CNK_DONE;
+}
+
+int cnk_testkit_faults_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
+    const struct testkit_message *earlier = kit->faults.telling;
+    const int rc = choose(kit, request);
+    if (rc != CNK_DONE) return rc;
+
+    cnk_testkit_clients_note(kit, request);
+    return kit->faults.telling == earlier ? CNK_DONE : cnk_testkit_evidence_await(kit, request);
 }

@@ -1,7 +1,8 @@
-/* A node's rules for faults, and the hooks that apply them. Nothing of it is stored. The thread of the only shard. */
+/* A node's rules for faults, and the hooks that apply them. evidence.h keeps them through restarts. The thread of the only shard. */
 #ifndef CNK_CONTROLS_FAULTS_H
 #define CNK_CONTROLS_FAULTS_H
 
+#include "testkit/controls/facts.h"
 #include "testkit/controls/rule.h"
 #include "testkit/controls/testkit.h"
 
@@ -12,6 +13,9 @@ typedef struct testkit_faults {
     size_t own_count, chaos_count;
     int64_t last_id;
     struct testkit_chaos *chaos; /* NULL: it is off */
+    testkit_facts evidence;
+    struct testkit_message *telling; /* of the newest evidence, until all nodes have it */
+    int64_t changed_ns;              /* when a control has last changed the rules or chaos; 0: never */
 } testkit_faults;
 
 /* Copies a rule behind the others. Returns 0, ENOMEM, or ETOOLARGE if there are too many. */
@@ -22,6 +26,8 @@ bool cnk_testkit_faults_remove(cnk_testkit *kit, int64_t id);
 void cnk_testkit_faults_clear(cnk_testkit *kit);
 /* Writes the rules as the array `faults`. */
 void cnk_testkit_faults_write(const cnk_testkit *kit, cnk_writer *to);
+/* Makes the rules those of a state's array `faults`. They keep its counts only if it `is_own`. Returns 0 or ENOMEM. */
+int cnk_testkit_faults_take(cnk_testkit *kit, const cnk_json_value *state, bool is_own);
 
 /* Gives the request an effect, with its error response. Returns 0 or ENOMEM. */
 int cnk_testkit_faults_apply(cnk_kafka_intercepted *request, cnk_kafka_effect effect);

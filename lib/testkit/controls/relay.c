@@ -5,9 +5,10 @@
 #include "platform/base/json_writer.h"
 
 static const testkit_job_kind *const kinds[] = {
-    &cnk_testkit_roll_call_job,   &cnk_testkit_fetches_job, &cnk_testkit_forget_job,   &cnk_testkit_trim_job,
+    &cnk_testkit_roll_call_job,   &cnk_testkit_clients_job, &cnk_testkit_forget_job,   &cnk_testkit_trim_job,
     &cnk_testkit_group_job,       &cnk_testkit_lead_job,    &cnk_testkit_add_rule_job, &cnk_testkit_list_rules_job,
-    &cnk_testkit_clear_rules_job, &cnk_testkit_chaos_job,
+    &cnk_testkit_clear_rules_job, &cnk_testkit_chaos_job,   &cnk_testkit_prune_job,    &cnk_testkit_evidence_job,
+    &cnk_testkit_state_job,
 };
 enum { KINDS = sizeof kinds / sizeof(testkit_job_kind *) };
 

@@ -55,7 +55,8 @@ void cnk_testkit_relay_free(testkit_relay *relay);
 int cnk_testkit_relay_serve(cnk_testkit *kit, const cnk_asked *asked, cnk_reader question);
 
 /* The jobs. */
-extern const testkit_job_kind cnk_testkit_roll_call_job, cnk_testkit_fetches_job;
+extern const testkit_job_kind cnk_testkit_roll_call_job, cnk_testkit_clients_job, cnk_testkit_prune_job;
+extern const testkit_job_kind cnk_testkit_evidence_job, cnk_testkit_state_job;
 extern const testkit_job_kind cnk_testkit_forget_job, cnk_testkit_trim_job, cnk_testkit_group_job, cnk_testkit_lead_job;
 extern const testkit_job_kind cnk_testkit_add_rule_job, cnk_testkit_list_rules_job, cnk_testkit_clear_rules_job,
     cnk_testkit_chaos_job;

@@ -1,14 +1,20 @@
 /* The control report: the faults that have fired, the offsets that chaos had delivered again, and duplicated records.
  *
- *     all nodes' rules ─► the bounds of the partitions ─► a read of each, topic by topic ─► response
+ *     all nodes' rules ─► the groups ─► the partitions' bounds ─► a read of each, topic by topic ─► response
+ *            ▲                 │              ▲           │
+ *            └─ no proof yet ◄─┘              └───────────┘ a transaction is open
  *
  * It reads as a consumer with read_committed does. A topic's distinct records are held in the call's arena, which limits
  * them. */
 #include "node/api/types.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/put.h"
+#include "platform/http/text.h"
+#include "testkit/controls/chaos.h"
 #include "testkit/controls/fault_controls.h"
+#include "testkit/controls/proof.h"
 
-enum { READ_BYTES = 1 << 20, SHOWN_BYTES_MAX = 1024, DUPLICATES_MAX = 1000 };
+enum { READ_BYTES = 1 << 20, SHOWN_BYTES_MAX = 1024, DUPLICATES_MAX = 1000, READING_MS = 60000 };
 
 typedef struct place {
     struct place *next;
@@ -24,7 +30,10 @@ typedef struct content {
 } content;
 
 typedef struct report {
-    testkit_control control;
+    testkit_survey survey;
+    int64_t timeout_ms;
+    int64_t *ends;  /* the high watermarks of `bounds` at the first look */
+    cnk_writer why; /* of a refusal */
     cnk_text header;
     bool has_identified; /* a record */
     cnk_service_bounds bounds;
@@ -40,64 +49,46 @@ static void read_on(report *r, int64_t offset);
 
 /* ---- faults --------------------------------------------------------------------------------------------------------- */
 
-static const cnk_json_value *first_of(const testkit_control *c, size_t reply, const char *array) {
-    const cnk_json_value *found = cnk_json_member(c->relay.replies[reply].response, array);
-    return found ? found->first : NULL;
-}
-
-static void write_redelivered(cnk_writer *to, const cnk_json_value *first) {
-    for (const cnk_json_value *range = first; range; range = range->next) {
-        cnk_json_object(to, NULL);
-        for (const cnk_json_value *v = range->first; v; v = v->next) {
-            if (v->type == CNK_JSON_STRING)
-                cnk_json_text(to, v->name.p, v->text);
-            else
-                cnk_json_raw(to, v->name.p, v->text.p);
-        }
-        cnk_json_object_end(to);
-    }
-}
-
-/* Returns the number of rules that have fired. */
-static size_t write_faults(testkit_control *c, const testkit_list *list) {
+/* Returns whether any fault has fired. */
+static bool write_faults(testkit_control *c, const testkit_list *list) {
+    const testkit_facts *evidence = &c->kit->faults.evidence;
+    const int64_t seed = cnk_api_number(c->relay.replies[0].response, "seed");
     cnk_writer *to = &c->call.body;
-    int64_t seed = -1;
-    for (size_t i = 0; i < c->relay.count && seed < 0; i++) seed = cnk_api_number(c->relay.replies[i].response, "seed");
+    bool has_fired = false;
 
+    to->len = 0;
     cnk_json_object(to, NULL);
     cnk_json_int_or_null(to, "seed", seed >= 0, seed);
 
-    size_t fired = 0;
     cnk_json_array(to, "faults");
-    for (const testkit_listed *l = list->rules; l < list->rules + list->count; l++) {
-        if (l->rule.fired == 0) continue;
-
-        cnk_testkit_rule_write(to, &l->rule);
-        fired++;
+    for (size_t i = 0; i < list->count; i++) {
+        const testkit_rule *rule = &list->rules[i];
+        if (rule->fired > 0) cnk_testkit_rule_write(to, rule);
+        has_fired |=
+            cnk_testkit_facts_find(evidence, &(testkit_fact){.kind = TESTKIT_FIRED, .number = rule->id}) != NULL;
     }
     cnk_json_array_end(to);
+    return has_fired || cnk_testkit_facts_find(evidence, &(testkit_fact){.kind = TESTKIT_FIRED});
+}
 
+/* A group that chaos has spared fails the report. The fixtures still read the array. */
+static void write_redelivered(cnk_writer *to, const testkit_facts *evidence) {
     cnk_json_array(to, "redelivered");
-    for (size_t i = 0; i < c->relay.count; i++) write_redelivered(to, first_of(c, i, "redelivered"));
+    TESTKIT_FACTS_EACH (f, evidence) {
+        if (f->kind != TESTKIT_REFUSED) continue;
+
+        cnk_json_object(to, NULL);
+        cnk_json_text(to, "group", f->group);
+        cnk_json_text(to, "topic", f->topic);
+        cnk_json_int(to, "partition", f->partition);
+        cnk_json_int(to, "first_offset", f->value);
+        cnk_json_int(to, "last_offset", f->number);
+        cnk_json_object_end(to);
+    }
     cnk_json_array_end(to);
 
     cnk_json_array(to, "spared");
-    for (size_t i = 0; i < c->relay.count; i++)
-        for (const cnk_json_value *group = first_of(c, i, "spared"); group; group = group->next)
-            cnk_json_text(to, NULL, group->text);
     cnk_json_array_end(to);
-    return fired;
-}
-
-/* Returns a group that chaos has spared, unless it has redelivered records to another. */
-static const cnk_json_value *spared_without_redelivery(const testkit_control *c) {
-    const cnk_json_value *spared = NULL;
-
-    for (size_t i = 0; i < c->relay.count; i++) {
-        if (first_of(c, i, "redelivered")) return NULL;
-        if (!spared) spared = first_of(c, i, "spared");
-    }
-    return spared;
 }
 
 /* ---- duplicates ----------------------------------------------------------------------------------------------------- */
@@ -134,7 +125,7 @@ static int add_record(report *r, const cnk_record *record) {
 
     content *c = cnk_map_get_bytes(&r->contents, r->identity.data, r->identity.len);
     if (!c) {
-        c = cnk_api_array(&r->control.call, 1, sizeof *c + r->identity.len);
+        c = cnk_api_array(&r->survey.control.call, 1, sizeof *c + r->identity.len);
         if (!c) return CHRONIK_ENOMEM;
 
         c->first = here;
@@ -148,7 +139,7 @@ static int add_record(report *r, const cnk_record *record) {
         r->last_duplicate = &c->next_duplicate;
     }
 
-    c->last->next = cnk_api_array(&r->control.call, 1, sizeof here);
+    c->last->next = cnk_api_array(&r->survey.control.call, 1, sizeof here);
     if (!c->last->next) return CHRONIK_ENOMEM;
     c->last = c->last->next;
     *c->last = here;
@@ -168,7 +159,7 @@ static const uint8_t *write_shown(cnk_writer *to, const char *name, const uint8_
 }
 
 static void end_topic(report *r, cnk_text topic) {
-    cnk_writer *to = &r->control.call.body;
+    cnk_writer *to = &r->survey.control.call.body;
 
     for (const content *c = r->duplicates; c; c = c->next_duplicate) {
         cnk_json_object(to, NULL);
@@ -204,14 +195,14 @@ static void on_read(cnk_service_task *task) {
 
     task->error = rc;
     if (rc == CHRONIK_ENOMEM)
-        cnk_api_refuse_for_memory(&r->control.call);
-    else if (!cnk_testkit_control_has_failed(&r->control))
+        cnk_api_refuse_for_memory(&r->survey.control.call);
+    else if (!cnk_testkit_control_has_failed(&r->survey.control))
         read_on(r, r->scan.next);
 }
 
 /* `offset` is -1 at a partition's start. A report on a part of the records would clear an application wrongly, so it fails. */
 static void read_on(report *r, int64_t offset) {
-    cnk_api_call *call = &r->control.call;
+    cnk_api_call *call = &r->survey.control.call;
 
     for (; r->at < r->bounds.part_count; r->at++, offset = -1) {
         const cnk_service_bound *b = &r->bounds.parts[r->at];
@@ -249,17 +240,73 @@ static void read_on(report *r, int64_t offset) {
     cnk_api_answer(call, 200);
 }
 
+/* ---- open transactions, which hide the records behind them ---------------------------------------------------------- */
+
+static void on_bounds(cnk_service_task *task);
+
+static void find_bounds(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
+    cnk_service_bound *parts = r->bounds.parts;
+    const size_t count = r->bounds.part_count;
+    if (cnk_testkit_control_has_failed(&r->survey.control)) return;
+
+    for (size_t i = 0; i < count; i++)
+        parts[i] = (cnk_service_bound){.route = {.topic = parts[i].route.topic, .partition = parts[i].route.partition}};
+    r->bounds = (cnk_service_bounds){
+        .context = cnk_api_context(&r->survey.control.call, CNK_API_CHANGE_MS), .parts = parts, .part_count = count};
+    cnk_service_find_bounds(task, &r->bounds, on_bounds);
+}
+
+static void on_open_txns(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
+    const cnk_writer *ids = &r->survey.open_txns;
+    const cnk_service_bound *b = &r->bounds.parts[r->at];
+    if (cnk_testkit_control_has_failed(&r->survey.control)) return;
+
+    for (size_t at = 0; at < ids->len; at += strlen((const char *)ids->data + at) + 1)
+        cnk_putf(&r->why, " '%s'", (const char *)ids->data + at);
+    cnk_write_u8(&r->why, 0);
+
+    cnk_api_refuse(
+        &r->survey.control.call, 409,
+        "an open transaction hides the records of %s-%d from offset %lld on. Commit or abort it first. These "
+        "are open:%.200s",
+        b->route.topic.p, (int)b->route.partition, (long long)b->end, r->why.error ? "" : (const char *)r->why.data);
+}
+
+/* Only the transactions that were open at the first look count, so a busy application does not hold the report up. */
 static void on_bounds(cnk_service_task *task) {
     report *r = cnk_api_call_of(task);
-    if (!cnk_testkit_control_has_failed(&r->control)) read_on(r, -1);
+    const size_t count = r->bounds.part_count;
+    size_t hidden = count;
+    if (cnk_testkit_control_has_failed(&r->survey.control)) return;
+
+    for (size_t i = 0; i < count; i++) {
+        const cnk_service_bound *b = &r->bounds.parts[i];
+        if (b->error || b->unconfirmed) continue; /* the read reports it */
+
+        if (r->ends[i] < 0) r->ends[i] = b->high_watermark;
+        if (b->end < r->ends[i] && hidden == count) hidden = i;
+    }
+
+    if (hidden == count) {
+        read_on(r, -1);
+    } else if (cnk_testkit_control_has_time(&r->survey.control, r->timeout_ms)) {
+        cnk_service_sleep(task, TESTKIT_POLL_MS, find_bounds);
+    } else {
+        r->at = hidden;
+        cnk_testkit_survey_txns(&r->survey, on_open_txns);
+    }
 }
+
+/* ---- the beginning -------------------------------------------------------------------------------------------------- */
 
 static bool is_read(const cnk_meta_topic *topic, cnk_text wanted) {
     return wanted.p ? cnk_text_is(wanted, topic->name) : !topic->internal && topic->name[0] != '_';
 }
 
 static int list_partitions(report *r, cnk_text wanted) {
-    cnk_api_call *call = &r->control.call;
+    cnk_api_call *call = &r->survey.control.call;
     const cnk_view view = cnk_shard_view_of(call->task.shard, &call->caller.context);
     const cnk_meta_topic *topic;
 
@@ -268,7 +315,9 @@ static int list_partitions(report *r, cnk_text wanted) {
         if (is_read(topic, wanted)) count += (size_t)topic->partition_count;
 
     r->bounds.parts = cnk_api_array(call, count, sizeof *r->bounds.parts);
-    if (!r->bounds.parts) return CHRONIK_ENOMEM;
+    r->ends = cnk_api_array(call, count, sizeof *r->ends);
+    if (!r->bounds.parts || !r->ends) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < count; i++) r->ends[i] = -1;
 
     for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it)) != NULL;) {
         if (!is_read(topic, wanted)) continue;
@@ -283,52 +332,98 @@ static int list_partitions(report *r, cnk_text wanted) {
     return 0;
 }
 
-static void on_listed(cnk_service_task *task) {
-    report *r = cnk_api_call_of(task);
-    cnk_api_call *call = &r->control.call;
+static void find_duplicates(report *r) {
+    cnk_api_call *call = &r->survey.control.call;
     const cnk_text topic = cnk_api_text(call->asked, "topic");
-    testkit_list list;
-    if (!cnk_testkit_list_merge(&r->control, &list)) return;
 
-    const cnk_json_value *spared = spared_without_redelivery(&r->control);
-    if (write_faults(&r->control, &list) == 0) {
-        cnk_api_refuse(call, 409,
-                       "no fault has fired, so a report would prove nothing. Call chaos or fault first, and wait "
-                       "until the application has sent its requests");
-    } else if (spared) {
-        cnk_api_refuse(call, 409,
-                       "chaos has redelivered nothing, so a report would prove nothing: the group '%.200s' has "
-                       "committed with no member to evict. Let its consumer subscribe, or use fault and restart it",
-                       spared->text.p);
-    } else if (list_partitions(r, topic) != 0) {
+    if (list_partitions(r, topic) != 0) {
         cnk_api_refuse_for_memory(call);
     } else if (topic.p && r->bounds.part_count == 0) {
         cnk_api_refuse(call, 404, "there is no topic '%.250s'. Check its name, and that the application has written it",
                        topic.p);
     } else {
+        write_redelivered(&call->body, &r->survey.control.kit->faults.evidence);
         cnk_json_array(&call->body, "duplicates");
-        r->bounds.context = cnk_api_context(call, CNK_API_CHANGE_MS);
-        cnk_service_find_bounds(task, &r->bounds, on_bounds);
+        find_bounds(&call->task);
     }
 }
 
-static void begin(cnk_service_task *task) {
+static void look(cnk_service_task *task);
+
+static void on_surveyed(cnk_service_task *task) {
     report *r = cnk_api_call_of(task);
-    r->header = cnk_api_text(r->control.call.asked, "header");
-    r->last_duplicate = &r->duplicates;
-    cnk_writer_growing(&r->identity, 0);
-    cnk_testkit_list_ask(&r->control, on_listed);
+    testkit_control *c = &r->survey.control;
+
+    r->why.len = 0;
+    if (!task->error)
+        cnk_testkit_proof_write_missing(&r->survey, &c->kit->faults.evidence, cnk_testkit_chaos_id(c->kit), &r->why);
+    if (!task->error) task->error = r->why.error;
+
+    if ((task->error || r->why.len > 0) && cnk_testkit_control_has_time(c, r->timeout_ms))
+        cnk_service_sleep(task, TESTKIT_POLL_MS, look);
+    else if (cnk_testkit_control_has_failed(c))
+        return;
+    else if (r->why.len > 0)
+        cnk_api_refuse(&c->call, 409, "a report would prove nothing: %.*s", (int)r->why.len, (const char *)r->why.data);
+    else
+        find_duplicates(r);
+}
+
+static const testkit_fact *find_unacknowledged(const cnk_testkit *kit) {
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence)
+        if (f->kind == TESTKIT_UNACKNOWLEDGED) return f;
+    return NULL;
+}
+
+static void on_listed(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
+    testkit_control *c = &r->survey.control;
+    testkit_list list;
+    if (!cnk_testkit_list_merge(c, &list)) return;
+
+    const testkit_fact *unacknowledged = find_unacknowledged(c->kit);
+    if (unacknowledged)
+        cnk_api_refuse(&c->call, 409,
+                       "a report would prove nothing: the client '%.*s' produces with acks=0, so it never learns of a "
+                       "fault, and loses its records. Give it acks=all",
+                       (int)unacknowledged->client_id.len, unacknowledged->client_id.p);
+    else if (!write_faults(c, &list))
+        cnk_api_refuse(&c->call, 409,
+                       "no fault has fired, so a report would prove nothing. Call chaos or fault first, and wait "
+                       "until the application has sent its requests");
+    else if (cnk_testkit_chaos_id(c->kit))
+        cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
+    else
+        find_duplicates(r);
+}
+
+static void look(cnk_service_task *task) {
+    testkit_control *c = cnk_api_call_of(task);
+    if (!cnk_testkit_control_has_failed(c)) cnk_testkit_list_ask(c, on_listed);
 }
 
 static int run(cnk_api_call *call, cnk_http_request *request) {
-    return cnk_testkit_control_begin(call, request, begin);
+    report *r = (report *)call;
+    const int64_t timeout_ms = cnk_api_number(call->asked, "timeout_ms");
+
+    r->timeout_ms = timeout_ms < 0 ? TESTKIT_PATIENCE_MS : timeout_ms;
+    r->header = cnk_api_text(call->asked, "header");
+    r->last_duplicate = &r->duplicates;
+    cnk_writer_growing(&r->identity, 0);
+    cnk_writer_growing(&r->why, 0);
+    if (timeout_ms > TESTKIT_TIMEOUT_MAX_MS)
+        return cnk_http_refuse(request, 400, "give a 'timeout_ms' of 300000 at most");
+
+    cnk_http_poll(call->waiter, r->timeout_ms + READING_MS);
+    return cnk_testkit_control_begin(call, request, look);
 }
 
 static void free_report(cnk_api_call *call) {
     report *r = (report *)call;
     cnk_map_free(&r->contents);
     cnk_writer_free(&r->identity);
-    cnk_testkit_control_free(call);
+    cnk_writer_free(&r->why);
+    cnk_testkit_survey_free(call);
 }
 
 const cnk_api_handler cnk_testkit_report_handler = {.size = sizeof(report), .run = run, .free = free_report};

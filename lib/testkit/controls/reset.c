@@ -1,9 +1,10 @@
 /* POST /_test/reset: empties the topics under running clients. Clients cache ids, epochs and sequences, so nothing is deleted and
  * created again. The thread of the only shard.
  *
- *     forget the faults ─► cancel ─► ends ─► transactions ─► groups ─► ends ─► trim to these ends ─► move or delete each group
- *                            ▲                                           │
- *                            └────── not quiet, but making progress ◄────┘
+ *     forget the faults ─► settings ─► cancel ─► ends ─► transactions ─► groups ─► ends ─► trim to these ends
+ *                                        ▲                                           │             │
+ *                                        └────── not quiet, but making progress ◄────┘             ▼
+ *                                                or a dead member is removed         move or delete each group ─► prune facts
  *
  * The ends are read twice, since a consumer may write to a topic whose group was surveyed before its own.
  * Each phase can be repeated, and is after an error such as a change of leader. */
@@ -13,10 +14,12 @@
 #include "schemas/registry/image.h"
 #include "links/link/receipt.h"
 #include "testkit/controls/changes.h"
+#include "testkit/controls/evidence.h"
 #include "testkit/controls/fault_controls.h"
+#include "testkit/controls/settings.h"
 #include "testkit/controls/survey.h"
 
-enum { STALL_MS = 2000, WAIT_MAX_MS = 30000, TXN_TIMEOUT_MS = 1000, ARENA_CHUNK_BYTES = 16 << 10 };
+enum { STALL_MS = 2000, WRITES_MS = 5000, WAIT_MAX_MS = 30000, TXN_TIMEOUT_MS = 1000, ARENA_CHUNK_BYTES = 16 << 10 };
 
 #define LAGGING_WARNING                                                                                                \
     "these groups had not committed all records before the reset, so their consumers may carry records of an "         \
@@ -29,14 +32,13 @@ typedef struct reset_call {
     int64_t wait_ms;       /* from the call's beginning; progress extends it */
     int64_t lag, ends_sum; /* at the last look */
     cnk_writer unfired;    /* the error that names the rules that never fired */
-    uint64_t metadata_asked;
+    uint64_t metadata_asked, surveyed_ns;
     size_t topic; /* in the order of names: the next one whose scheduled records are cancelled */
     cnk_schedule_call schedule;
     cnk_arena arena;           /* of `bounds` and `ends` */
     cnk_service_bounds bounds; /* of all partitions to empty */
     int64_t *ends;             /* for each of these */
-    cnk_txn_call txn;
-    cnk_writer open_txn; /* the id of an open transaction */
+    testkit_restore restore;
     cnk_group_call deletion;
     size_t group; /* the next to move or delete */
     cnk_writer question;
@@ -90,7 +92,8 @@ static void on_moved(cnk_service_task *task) {
     if (!has_stumbled(r, cnk_testkit_group_job_error(&control_of(r)->relay))) change_next_group(r);
 }
 
-/* A group moves to the new start, so it still gets a record that was written during the reset. Returns false if it is there. */
+/* A group moves to the new start, so it still gets a record that was written during the reset. It loses the offsets of topics
+ * that it no longer reads, which would keep a later test from draining. Returns false if there is nothing to do. */
 static bool move(reset_call *r, const testkit_group *g) {
     cnk_writer *w = question_begin(r);
     bool any = false;
@@ -99,15 +102,42 @@ static bool move(reset_call *r, const testkit_group *g) {
     cnk_json_array(w, "offsets");
     for (size_t i = 0; i < g->partition_count; i++) {
         const testkit_partition *p = &g->partitions[i];
-        if (p->start == 0 || p->committed >= p->start || (!p->is_read && p->committed < 0)) continue;
+        const bool is_dropped = !p->is_read && p->committed >= 0 && g->state == CNK_COORD_STABLE;
+        if (!is_dropped && (p->start == 0 || p->committed >= p->start || (!p->is_read && p->committed < 0))) continue;
 
-        cnk_testkit_offset_put(w, p->topic, p->number, p->start);
+        cnk_testkit_offset_put(w, p->topic, p->number, is_dropped ? -1 : p->start);
         any = true;
     }
     cnk_json_array_end(w);
 
     if (any) question_send(r, &cnk_testkit_group_job, on_moved);
     return any;
+}
+
+static void on_pruned(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    if (!has_stumbled(r, task->error)) cnk_api_answer(&control_of(r)->call, r->unfired.len > 0 ? 409 : 200);
+}
+
+/* The next test knows only the topics that the remaining members read. */
+static void prune(reset_call *r) {
+    cnk_writer *w = question_begin(r);
+
+    cnk_json_uint(w, "before_ns", r->surveyed_ns);
+    cnk_json_array(w, "facts");
+    for (size_t n = 0; n < r->survey.count; n++) {
+        const testkit_group *g = &r->survey.groups[n];
+        if (g->member_count == 0) continue;
+
+        cnk_testkit_fact_write(w, &(testkit_fact){.kind = TESTKIT_CHANGED, .group = g->id}); /* it may have no topic */
+        for (size_t i = 0; i < g->partition_count; i++) {
+            const testkit_partition *p = &g->partitions[i];
+            if (p->is_read && (i == 0 || !p[-1].is_read || p->number == 0))
+                cnk_testkit_fact_write(w, &(testkit_fact){.kind = TESTKIT_READS, .group = g->id, .topic = p->topic});
+        }
+    }
+    cnk_json_array_end(w);
+    question_send(r, &cnk_testkit_prune_job, on_pruned);
 }
 
 static void change_next_group(reset_call *r) {
@@ -120,9 +150,9 @@ static void change_next_group(reset_call *r) {
             cnk_testkit_group_ask(&call->task, &r->deletion, on_deleted);
             return;
         }
-        if (move(r, g)) return;
+        if (g->type != CNK_GROUP_SHARE && move(r, g)) return; /* a share group follows the start by itself */
     }
-    cnk_api_answer(call, r->unfired.len > 0 ? 409 : 200);
+    prune(r);
 }
 
 static void on_groups_to_change(cnk_service_task *task) {
@@ -136,6 +166,7 @@ static void change_groups(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
 
     r->phase = change_groups;
+    r->surveyed_ns = cnk_testkit_now_ns(control_of(r)->kit);
     cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_groups_to_change);
 }
 
@@ -233,7 +264,7 @@ static void trim(cnk_service_task *task) {
 
 static void look(cnk_service_task *task);
 
-static bool is_lagging(const testkit_group *g) { return g->member_count > 0 && cnk_testkit_group_lagging(g); }
+static bool is_lagging(const testkit_group *g) { return cnk_testkit_group_lagging(g, true) != NULL; }
 
 static uint64_t key_of(const testkit_group *g) { return cnk_hash_bytes(g->id.p, g->id.len); }
 
@@ -263,7 +294,7 @@ static void note_progress(reset_call *r) {
 
     for (size_t i = 0; i < r->bounds.part_count; i++) ends_sum += r->ends[i];
     for (const testkit_group *g = r->survey.groups; g < r->survey.groups + r->survey.count; g++)
-        for (size_t i = 0; g->member_count > 0 && i < g->partition_count; i++) lag += g->partitions[i].lag;
+        for (size_t i = 0; i < g->partition_count; i++) lag += g->partitions[i].is_read ? g->partitions[i].lag : 0;
 
     if (lag < r->lag || (lag > 0 && lag == r->lag && ends_sum != r->ends_sum)) {
         const int64_t until_ms = (int64_t)((cnk_testkit_now_ns(c->kit) - c->begun_ns) / TESTKIT_MS_NS) + STALL_MS;
@@ -302,32 +333,87 @@ static void write_response(reset_call *r, cnk_writer *to) {
     cnk_json_finish(to);
 }
 
+/* ---- members without a connection ----------------------------------------------------------------------------------- */
+
+/* Returns the time from which the member counts as dead. Returns 0 if it has a connection, or if no node has seen one. */
+static int64_t dead_from_ns(const reset_call *r, const testkit_group *g, const cnk_coord_member *member) {
+    int64_t due_ns = 0;
+
+    TESTKIT_FACTS_EACH (f, &r->survey.facts) {
+        if (f->kind != TESTKIT_MEMBER || !cnk_text_equal(f->member, member->id) || !cnk_text_equal(f->group, g->id))
+            continue;
+        if (!f->due_ns) return 0;
+        if (f->due_ns > due_ns) due_ns = f->due_ns;
+    }
+    return due_ns;
+}
+
+static void on_removed(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    if (!has_stumbled(r, cnk_testkit_group_job_error(&control_of(r)->relay))) look(task);
+}
+
+/* Removes a dead member, or waits for one that may come back. Returns false if all have a connection. */
+static bool settle_members(reset_call *r) {
+    testkit_control *c = control_of(r);
+    bool is_waiting = false;
+
+    for (size_t n = 0; n < r->survey.count; n++) {
+        const testkit_group *g = &r->survey.groups[n];
+        for (size_t i = 0; i < g->member_count; i++) {
+            const int64_t due_ns = dead_from_ns(r, g, &g->members[i]);
+            is_waiting |= due_ns != 0;
+            if (!due_ns || (uint64_t)due_ns > r->surveyed_ns) continue;
+
+            cnk_writer *w = question_begin(r);
+            cnk_json_text(w, "group", g->id);
+            cnk_json_int(w, "type", g->type);
+            cnk_json_text(w, "leaver", g->members[i].id);
+            question_send(r, &cnk_testkit_group_job, on_removed);
+            return true;
+        }
+    }
+
+    if (is_waiting) cnk_service_sleep(&c->call.task, TESTKIT_POLL_MS, look);
+    return is_waiting;
+}
+
+/* ---- the verdict on quiet ------------------------------------------------------------------------------------------- */
+
 static void abort_transaction(reset_call *r);
+
+static bool has_open_txn(const reset_call *r) { return r->survey.open_txns.len > 0; }
+
+static const char *open_txn_of(const reset_call *r) { return (const char *)r->survey.open_txns.data; }
 
 static void on_ends_again(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
     cnk_api_call *call = &control_of(r)->call;
     if (has_stumbled(r, bounds_error(r))) return;
 
+    if (cnk_testkit_control_has_time(control_of(r), TESTKIT_PATIENCE_MS) && settle_members(r)) return;
+
     const bool has_new_records = take_ends(r);
-    bool is_quiet = r->open_txn.len == 0;
+    bool is_quiet = !has_open_txn(r);
     for (size_t i = 0; i < r->survey.count; i++)
-        if (r->survey.groups[i].member_count > 0 && !is_idle(control_of(r)->kit, &r->survey.groups[i]))
+        if (r->survey.groups[i].has_reader && !is_idle(control_of(r)->kit, &r->survey.groups[i]))
             is_quiet &= !has_new_records && !is_lagging(&r->survey.groups[i]);
 
     if (!has_new_records) note_progress(r); /* otherwise the lag and the ends are of different moments */
-    if (!is_quiet && cnk_testkit_control_has_time(control_of(r), r->wait_ms)) {
+
+    const bool is_writing = r->survey.is_writing && cnk_testkit_control_has_time(control_of(r), WRITES_MS);
+    if (is_writing || (!is_quiet && cnk_testkit_control_has_time(control_of(r), r->wait_ms))) {
         cnk_service_sleep(task, TESTKIT_POLL_MS, look);
         return;
     }
-    if (r->open_txn.len > 0 && r->is_between_tests &&
+    if (has_open_txn(r) && r->is_between_tests &&
         cnk_testkit_control_has_time(control_of(r), r->wait_ms + TESTKIT_PATIENCE_MS / 2)) {
         abort_transaction(r);
         return;
     }
-    if (r->open_txn.len > 0) {
-        cnk_api_refuse(call, 409, "the transaction '%.*s' is open, so no record was deleted. Commit or abort it first",
-                       (int)r->open_txn.len, (const char *)r->open_txn.data);
+    if (has_open_txn(r)) {
+        cnk_api_refuse(call, 409, "the transaction '%s' is open, so no record was deleted. Commit or abort it first",
+                       open_txn_of(r));
         return;
     }
 
@@ -341,68 +427,29 @@ static void on_surveyed(cnk_service_task *task) {
     if (!has_stumbled(r, task->error)) find_bounds(r, on_ends_again);
 }
 
-static void list_transactions(reset_call *r, int32_t partition);
-
 static void on_transactions(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
-    const cnk_txn_request *call = &r->txn.call;
 
-    for (size_t i = 0; !task->error && r->open_txn.len == 0 && i < call->ret_listed_count; i++) {
-        const cnk_txn_listed *txn = &call->ret_listed[i];
-        if (txn->state >= CNK_TXN_ONGOING && txn->state <= CNK_TXN_PREPARE_ABORT)
-            cnk_write_bytes(&r->open_txn, txn->id.p, txn->id.len);
-    }
-    cnk_broker_txn_end(&r->txn);
-
-    if (!has_stumbled(r, task->error ? task->error : r->open_txn.error)) list_transactions(r, r->txn.partition + 1);
-}
-
-static void on_txn_call(cnk_txn_call *op) { cnk_service_task_end(op->arg, op->call.head.error, NULL); }
-
-static void cancel_txn_call(cnk_service_task *task) {
-    reset_call *r = cnk_api_call_of(task);
-    cnk_broker_txn_cancel(&r->txn);
-}
-
-static void ask_txn(reset_call *r, int32_t partition, const cnk_txn_request *request, cnk_service_step *next) {
-    cnk_api_call *call = &control_of(r)->call;
-
-    r->txn = (cnk_txn_call){.context = cnk_api_context(call, TESTKIT_OPERATION_MS),
-                            .partition = partition,
-                            .done = on_txn_call,
-                            .arg = &call->task,
-                            .call = *request};
-    cnk_service_task_limit(&call->task, TESTKIT_OPERATION_MS);
-    cnk_service_task_begin(&call->task, cancel_txn_call, next);
-
-    const int rc = cnk_broker_txn(call->task.shard, &r->txn);
-    if (rc != CNK_PENDING) cnk_service_task_end(&call->task, rc < 0 ? rc : r->txn.call.head.error, NULL);
-}
-
-static void list_transactions(reset_call *r, int32_t partition) {
-    if (partition < cnk_broker_txn_partitions(control_of(r)->kit->shard))
-        ask_txn(r, partition, &(cnk_txn_request){.head = {.kind = CNK_TXN_LIST, .key = {"", 0}}}, on_transactions);
-    else
-        cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
+    r->surveyed_ns = cnk_testkit_now_ns(control_of(r)->kit);
+    if (!has_stumbled(r, task->error)) cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
 }
 
 /* The next look shows whether the transaction has ended. */
 static void on_aborted(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
 
-    cnk_broker_txn_end(&r->txn);
+    cnk_broker_txn_end(&r->survey.txn);
     if (!has_stumbled(r, 0)) cnk_service_sleep(task, TESTKIT_POLL_MS, look);
 }
 
 /* Acts as a new producer with the same id. That fences the old one, which thus cannot commit the rest of its transaction. */
 static void abort_transaction(reset_call *r) {
-    const cnk_txn_request init = {
-        .head = {.kind = CNK_TXN_INIT, .key = {(const char *)r->open_txn.data, r->open_txn.len}},
-        .producer_id = -1,
-        .producer_epoch = -1,
-        .spare_id = -1,
-        .timeout_ms = TXN_TIMEOUT_MS};
-    ask_txn(r, -1, &init, on_aborted);
+    const cnk_txn_request init = {.head = {.kind = CNK_TXN_INIT, .key = cnk_text_of(open_txn_of(r))},
+                                  .producer_id = -1,
+                                  .producer_epoch = -1,
+                                  .spare_id = -1,
+                                  .timeout_ms = TXN_TIMEOUT_MS};
+    cnk_testkit_survey_ask_txn(&r->survey, -1, &init, on_aborted);
 }
 
 static void on_ends(cnk_service_task *task) {
@@ -410,8 +457,7 @@ static void on_ends(cnk_service_task *task) {
     if (has_stumbled(r, bounds_error(r))) return;
 
     (void)take_ends(r);
-    r->open_txn.len = 0;
-    list_transactions(r, 0);
+    cnk_testkit_survey_txns(&r->survey, on_transactions);
 }
 
 /* ---- scheduled records, which would reach the next test ------------------------------------------------------------- */
@@ -471,15 +517,67 @@ static void look(cnk_service_task *task) {
     if (!has_stumbled(r, is_current ? 0 : CHRONIK_ENOTCONTROLLER)) cancel_next(r);
 }
 
+/* The question has the settings, if they are to be the first ones. */
 static void forget(testkit_job *job) {
-    cnk_testkit_reset_node(job->kit);
-    cnk_testkit_job_end(job, 0);
+    const testkit_faults *faults = &job->kit->faults;
+    const bool is_change = faults->chaos || faults->own_count > 0 || cnk_json_member(job->asked, "settings");
+    const int rc = cnk_testkit_settings_take(job->kit, job->asked);
+
+    cnk_testkit_faults_clear(job->kit);
+    if (is_change) cnk_testkit_state_changed(job->kit);
+    cnk_testkit_job_end(job, rc);
 }
 
 const testkit_job_kind cnk_testkit_forget_job = {sizeof(testkit_job), forget};
 
+static void restore(cnk_service_task *task);
+
+static void on_restored(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    testkit_control *c = control_of(r);
+
+    if (!c->call.waiter)
+        cnk_api_close(&c->call);
+    else if (!cnk_testkit_control_has_time(c, TESTKIT_PATIENCE_MS))
+        cnk_api_refuse(&c->call, 409, "an earlier test has changed %s, and the reset could not restore it (%s)",
+                       r->restore.why, task->text && task->text[0] ? task->text : chronik_strerror(task->error));
+    else
+        cnk_service_sleep(task, task->error ? TESTKIT_POLL_MS : 0, restore);
+}
+
+static void restore(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    testkit_control *c = control_of(r);
+    if (has_stumbled(r, 0)) return;
+
+    const int rc = r->is_between_tests ? cnk_testkit_settings_restore(c, &r->restore, on_restored) : CNK_DONE;
+    if (rc == CNK_DONE) {
+        r->phase = look;
+        look(task);
+    } else if (rc == CHRONIK_EUNSUPPORTED) {
+        cnk_api_refuse(
+            &c->call, 409,
+            "an earlier test has changed %s, which a reset cannot restore. Give that test a broker of its own",
+            r->restore.why);
+    } else if (rc < 0) {
+        cnk_api_refuse_for_memory(&c->call);
+    }
+}
+
 static void on_forgotten(cnk_service_task *task) {
-    if (!cnk_testkit_control_has_failed(cnk_api_call_of(task))) look(task);
+    if (!cnk_testkit_control_has_failed(cnk_api_call_of(task))) restore(task);
+}
+
+/* The test may have changed a setting through another node. */
+static void forget_all(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    const cnk_testkit *kit = control_of(r)->kit;
+    const bool is_current = !r->is_between_tests || cnk_service_metadata_is_current(task->shard, &r->metadata_asked);
+    if (has_stumbled(r, is_current ? 0 : CHRONIK_ENOTCONTROLLER)) return;
+
+    cnk_writer *w = question_begin(r);
+    if (r->is_between_tests && kit->first_settings.len == 0) cnk_testkit_settings_write_current(kit, w);
+    question_send(r, &cnk_testkit_forget_job, on_forgotten);
 }
 
 /* Removing a rule that never fired would hide it from verify. Between tests, the fixture has verified already. */
@@ -493,7 +591,7 @@ static void on_rules(cnk_service_task *task) {
     if (r->unfired.error)
         cnk_api_refuse_for_memory(&c->call);
     else
-        cnk_testkit_control_relay(c, &cnk_testkit_forget_job, cnk_text_of("{}"), on_forgotten);
+        forget_all(task);
 }
 
 /* A node that is down may be one without the controls. So only a majority proves that the cluster is a test's. */
@@ -521,10 +619,9 @@ static int run(cnk_api_call *call, cnk_http_request *request) {
     r->wait_ms = STALL_MS;
     cnk_http_poll(call->waiter, WAIT_MAX_MS + 2 * TESTKIT_PATIENCE_MS);
 
-    r->phase = look;
+    r->phase = forget_all;
     cnk_writer_growing(&r->unfired, 0);
     cnk_arena_init(&r->arena, ARENA_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
-    cnk_writer_growing(&r->open_txn, 0);
     cnk_writer_growing(&r->question, 0);
     return cnk_testkit_control_begin(call, request, begin);
 }
@@ -534,7 +631,7 @@ static void release(cnk_api_call *call) {
 
     cnk_arena_free(&r->arena);
     cnk_writer_free(&r->unfired);
-    cnk_writer_free(&r->open_txn);
+    cnk_testkit_restore_free(&r->restore);
     cnk_writer_free(&r->question);
     cnk_testkit_survey_free(call);
 }

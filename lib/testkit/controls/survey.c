@@ -22,9 +22,9 @@ void cnk_testkit_group_ask(cnk_service_task *task, cnk_group_call *op, cnk_servi
     cnk_service_group(task, op, next);
 }
 
-const testkit_partition *cnk_testkit_group_lagging(const testkit_group *g) {
+const testkit_partition *cnk_testkit_group_lagging(const testkit_group *g, bool only_read) {
     for (size_t i = 0; i < g->partition_count; i++)
-        if (g->partitions[i].lag > 0) return &g->partitions[i];
+        if (g->partitions[i].lag > 0 && (g->partitions[i].is_read || !only_read)) return &g->partitions[i];
     return NULL;
 }
 
@@ -49,10 +49,11 @@ typedef struct collector {
     const cnk_meta_image *image;
     cnk_copier memory;
     const cnk_coord_member *member;
+    const testkit_facts *facts;
 } collector;
 
 static collector collector_of(testkit_survey *s) {
-    return (collector){&s->groups[s->group], cnk_shard_image(s->control.kit->shard), {&s->arena, 0}, NULL};
+    return (collector){&s->groups[s->group], cnk_shard_image(s->control.kit->shard), {&s->arena, 0}, NULL, &s->facts};
 }
 
 static bool add_topic(collector *c, const cnk_meta_topic *topic) {
@@ -95,16 +96,46 @@ static int take_assigned(void *arg, cnk_text topic, int32_t number) {
     return 0;
 }
 
-/* The bytes are Kafka's ConsumerProtocolSubscription. They are empty during a classic rebalance. */
-static void take_subscription(collector *c, cnk_text bytes) {
-    cnk_reader r = cnk_reader_of(bytes.p, bytes.len);
-    (void)cnk_read_be16(&r);
+static void take_subscribed(void *arg, cnk_text topic) {
+    collector *c = arg;
+    testkit_partition *p;
+    int32_t count = 0;
 
-    for (uint32_t left = cnk_read_be32(&r); left > 0 && !r.error; left--) {
-        const uint16_t len = cnk_read_be16(&r);
-        const cnk_text topic = {(const char *)cnk_read_bytes(&r, len), len};
-        testkit_partition *p;
-        for (int32_t i = 0; !r.error && (p = partition_of(c, topic, i)) != NULL; i++) p->is_read = true;
+    for (; (p = partition_of(c, topic, count)) != NULL; count++) p->is_read = true;
+    if (count == 0 && !c->group->missing.p) c->group->missing = cnk_copier_text(&c->memory, topic);
+}
+
+/* The bytes are empty during a classic rebalance. */
+static void take_subscription(collector *c, cnk_text bytes) {
+    const int64_t hash = cnk_testkit_subscription_read(bytes, take_subscribed, c);
+
+    TESTKIT_FACTS_EACH (f, c->facts)
+        if (c->group->type == CNK_GROUP_CLASSIC && f->kind == TESTKIT_WANTS && f->number == hash &&
+            cnk_text_equal(f->client_id, c->member->client_id))
+            take_subscribed(c, f->topic);
+}
+
+/* A client without a member counts as a reader of the partitions that it fetches, and that the group has offsets of. */
+static void take_committer(collector *c, cnk_text client_id) {
+    testkit_group *g = c->group;
+
+    TESTKIT_FACTS_EACH (f, c->facts) {
+        if (f->kind != TESTKIT_FETCHES || !cnk_text_equal(f->client_id, client_id)) continue;
+
+        for (size_t i = 0; i < g->partition_count; i++)
+            if (g->partitions[i].stream == (uint64_t)f->number && g->partitions[i].committed >= 0)
+                g->partitions[i].is_read = g->has_reader = true;
+    }
+}
+
+static void take_history(collector *c) {
+    testkit_group *g = c->group;
+
+    TESTKIT_FACTS_EACH (f, c->facts) {
+        if (!cnk_text_equal(f->group, g->id)) continue;
+
+        if (f->kind == TESTKIT_READS && g->had_members) (void)partition_of(c, f->topic, 0);
+        if (f->kind == TESTKIT_MEMBER && f->member.len == 0 && g->member_count == 0) take_committer(c, f->client_id);
     }
 }
 
@@ -156,7 +187,7 @@ static void on_bounds(cnk_service_task *task) {
     for (size_t i = 0; i < g->partition_count && !error; i++) {
         const cnk_service_bound *bound = &s->bounds.parts[i];
         testkit_partition *p = &g->partitions[i];
-        const bool is_used = g->member_count > 0 ? p->is_read : p->committed >= 0;
+        const bool is_used = g->had_members || p->committed >= 0;
 
         error = bound->error ? bound->error : bound->unconfirmed;
         p->start = bound->start;
@@ -167,36 +198,80 @@ static void on_bounds(cnk_service_task *task) {
     if (!has_ended(s, error)) skip_markers(s);
 }
 
+static void find_bounds(testkit_survey *s, collector *c, int error) {
+    const testkit_group *g = c->group;
+
+    take_history(c);
+    cnk_service_bound *parts = cnk_copier_array(&c->memory, g->partition_count, sizeof *parts);
+    if (has_ended(s, error ? error : c->memory.error)) return;
+
+    for (size_t i = 0; i < g->partition_count; i++)
+        parts[i].route = (cnk_route){.topic = g->partitions[i].topic, .partition = g->partitions[i].number};
+    s->bounds = (cnk_service_bounds){.context = context_of(s), .parts = parts, .part_count = g->partition_count};
+    cnk_service_find_bounds(&s->control.call.task, &s->bounds, on_bounds);
+}
+
+static void take_offset(collector *c, cnk_text topic, int32_t number, int64_t offset) {
+    testkit_partition *p = offset >= 0 ? partition_of(c, topic, number) : NULL;
+    if (p) p->committed = offset;
+}
+
 static void on_offsets(cnk_service_task *task) {
     testkit_survey *s = cnk_api_call_of(task);
     collector c = collector_of(s);
     const cnk_group_request *call = &s->op.call;
 
     for (size_t t = 0; !task->error && t < call->topic_count; t++)
-        for (size_t i = 0; i < call->topics[t].offset_count; i++) {
-            testkit_partition *p = partition_of(&c, call->topics[t].name, call->topics[t].offsets[i].partition);
-            if (p) p->committed = call->topics[t].offsets[i].offset;
-        }
+        for (size_t i = 0; i < call->topics[t].offset_count; i++)
+            take_offset(&c, call->topics[t].name, call->topics[t].offsets[i].partition,
+                        call->topics[t].offsets[i].offset);
     cnk_broker_group_end(&s->op);
+    find_bounds(s, &c, task->error);
+}
 
-    const testkit_group *g = c.group;
-    cnk_service_bound *parts = cnk_copier_array(&c.memory, g->partition_count, sizeof *parts);
-    if (has_ended(s, task->error ? task->error : c.memory.error)) return;
+static void on_share_offsets(cnk_service_task *task) {
+    testkit_survey *s = cnk_api_call_of(task);
+    collector c = collector_of(s);
+    int error = task->error;
 
-    for (size_t i = 0; i < g->partition_count; i++)
-        parts[i].route = (cnk_route){.topic = g->partitions[i].topic, .partition = g->partitions[i].number};
-    s->bounds = (cnk_service_bounds){.context = context_of(s), .parts = parts, .part_count = g->partition_count};
-    cnk_service_find_bounds(task, &s->bounds, on_bounds);
+    for (size_t i = 0; !error && i < s->shares.part_count; i++) {
+        const cnk_share_offset *part = &s->shares.parts[i];
+        error = part->error;
+        take_offset(&c, part->topic, part->partition, part->stored.start);
+    }
+    cnk_broker_share_offsets_end(&s->shares);
+    find_bounds(s, &c, error);
+}
+
+static void on_shares_done(cnk_share_offsets *op) { cnk_service_task_end(op->arg, op->error, NULL); }
+
+static void cancel_shares(cnk_service_task *task) {
+    testkit_survey *s = cnk_api_call_of(task);
+    cnk_broker_share_offsets_cancel(&s->shares);
+}
+
+static void ask_share_offsets(testkit_survey *s, cnk_text group) {
+    cnk_service_task *task = &s->control.call.task;
+
+    s->shares =
+        (cnk_share_offsets){.context = context_of(s), .group = group, .all = true, .done = on_shares_done, .arg = task};
+    cnk_service_task_limit(task, TESTKIT_OPERATION_MS);
+    cnk_service_task_begin(task, cancel_shares, on_share_offsets);
+
+    const int rc = cnk_broker_share_offsets(task->shard, &s->shares);
+    if (rc != CNK_PENDING) cnk_service_task_end(task, rc < 0 ? rc : s->shares.error, NULL);
 }
 
 /* ---- the members ---------------------------------------------------------------------------------------------------- */
 
 static int take_members(collector *c, const cnk_group_request *call) {
     testkit_group *g = c->group;
-    const bool has_offsets = call->type == CNK_GROUP_STREAMS || cnk_text_is(call->protocol_type, "consumer");
+    const bool has_offsets = call->type != CNK_GROUP_CLASSIC || cnk_text_is(call->protocol_type, "consumer");
 
     g->type = call->type;
     g->state = call->ret_state;
+    g->had_members = has_offsets; /* an empty group keeps its protocol */
+    g->has_reader = call->member_count > 0;
     g->members = cnk_copier_array(&c->memory, call->member_count, sizeof *g->members);
 
     for (size_t i = 0; g->members && i < call->member_count; i++) {
@@ -220,9 +295,13 @@ static void on_described(cnk_service_task *task) {
     cnk_broker_group_end(&s->op);
     if (has_ended(s, error == CHRONIK_EGROUPNOTFOUND ? 0 : error)) return;
 
-    if (error || !s->with_lag || c.group->type == CNK_GROUP_SHARE) {
+    if (error || !s->with_lag) {
         s->group++;
         describe_next(s);
+        return;
+    }
+    if (c.group->type == CNK_GROUP_SHARE) {
+        ask_share_offsets(s, c.group->id);
         return;
     }
 
@@ -286,17 +365,109 @@ static void drop_groups(testkit_survey *s) {
     cnk_arena_free(&s->arena);
 }
 
+static int take_facts(testkit_survey *s) {
+    const testkit_relay *relay = &s->control.relay;
+    int error = s->control.call.task.error;
+
+    if (s->has_facts) cnk_testkit_facts_clear(&s->facts);
+    cnk_testkit_facts_init(&s->facts);
+    s->has_facts = true;
+    s->is_writing = false;
+
+    for (size_t i = 0; !error && i < relay->count; i++) {
+        error = cnk_testkit_facts_read(&s->facts, relay->replies[i].response);
+        s->is_writing |= cnk_json_member(relay->replies[i].response, "is_writing") != NULL;
+    }
+    return error;
+}
+
+static void on_facts(cnk_service_task *task) {
+    testkit_survey *s = cnk_api_call_of(task);
+    if (has_ended(s, take_facts(s))) return;
+
+    if (s->count > 0)
+        describe_next(s);
+    else
+        list_next(s);
+}
+
 void cnk_testkit_survey(testkit_survey *s, cnk_text group, bool with_lag, cnk_service_step *next) {
     drop_groups(s);
     cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
     s->with_lag = with_lag;
     s->next = next;
 
-    if (has_ended(s, group.p ? add_group(s, group) : 0)) return;
-    if (group.p)
-        describe_next(s);
-    else
-        list_next(s);
+    if (!has_ended(s, group.p ? add_group(s, group) : 0))
+        cnk_testkit_control_relay(&s->control, &cnk_testkit_clients_job, cnk_text_of("{}"), on_facts);
+}
+
+static void on_only_facts(cnk_service_task *task) {
+    testkit_survey *s = cnk_api_call_of(task);
+    if (!has_ended(s, take_facts(s))) s->next(task);
+}
+
+void cnk_testkit_survey_facts(testkit_survey *s, cnk_service_step *next) {
+    s->next = next;
+    cnk_testkit_control_relay(&s->control, &cnk_testkit_clients_job, cnk_text_of("{}"), on_only_facts);
+}
+
+/* ---- transactions --------------------------------------------------------------------------------------------------- */
+
+static void on_txn_call(cnk_txn_call *op) { cnk_service_task_end(op->arg, op->call.head.error, NULL); }
+
+static void cancel_txn_call(cnk_service_task *task) {
+    testkit_survey *s = cnk_api_call_of(task);
+    cnk_broker_txn_cancel(&s->txn);
+}
+
+void cnk_testkit_survey_ask_txn(testkit_survey *s, int32_t partition, const cnk_txn_request *request,
+                                cnk_service_step *next) {
+    cnk_service_task *task = &s->control.call.task;
+
+    s->txn = (cnk_txn_call){
+        .context = context_of(s), .partition = partition, .done = on_txn_call, .arg = task, .call = *request};
+    cnk_service_task_limit(task, TESTKIT_OPERATION_MS);
+    cnk_service_task_begin(task, cancel_txn_call, next);
+
+    const int rc = cnk_broker_txn(task->shard, &s->txn);
+    if (rc != CNK_PENDING) cnk_service_task_end(task, rc < 0 ? rc : s->txn.call.head.error, NULL);
+}
+
+static void list_txns(testkit_survey *s, int32_t partition);
+
+static void on_txns(cnk_service_task *task) {
+    testkit_survey *s = cnk_api_call_of(task);
+    const cnk_txn_request *call = &s->txn.call;
+
+    for (size_t i = 0; !task->error && i < call->ret_listed_count; i++) {
+        const cnk_txn_listed *txn = &call->ret_listed[i];
+        if (txn->state < CNK_TXN_ONGOING || txn->state > CNK_TXN_PREPARE_ABORT) continue;
+
+        cnk_write_bytes(&s->open_txns, txn->id.p, txn->id.len);
+        cnk_write_u8(&s->open_txns, 0);
+    }
+    cnk_broker_txn_end(&s->txn);
+
+    if (!has_ended(s, task->error ? task->error : s->open_txns.error)) list_txns(s, s->txn.partition + 1);
+}
+
+static void list_txns(testkit_survey *s, int32_t partition) {
+    cnk_service_task *task = &s->control.call.task;
+
+    if (partition < cnk_broker_txn_partitions(task->shard)) {
+        cnk_testkit_survey_ask_txn(s, partition, &(cnk_txn_request){.head = {.kind = CNK_TXN_LIST, .key = {"", 0}}},
+                                   on_txns);
+    } else {
+        cnk_service_task_begin(task, NULL, s->next);
+        cnk_service_task_end(task, 0, NULL);
+    }
+}
+
+void cnk_testkit_survey_txns(testkit_survey *s, cnk_service_step *next) {
+    cnk_writer_free(&s->open_txns);
+    cnk_writer_growing(&s->open_txns, 0);
+    s->next = next;
+    list_txns(s, 0);
 }
 
 void cnk_testkit_survey_free(cnk_api_call *call) {
@@ -304,5 +475,7 @@ void cnk_testkit_survey_free(cnk_api_call *call) {
 
     drop_groups(s);
     cnk_free(s->groups);
+    if (s->has_facts) cnk_testkit_facts_clear(&s->facts);
+    cnk_writer_free(&s->open_txns);
     cnk_testkit_control_free(call);
 }

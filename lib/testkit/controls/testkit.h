@@ -13,6 +13,8 @@ extern const cnk_api_table cnk_testkit_routes;
 int cnk_testkit_open(cnk_runtime *rt, chronik_error *err, cnk_testkit **ret_kit);
 /* Gives the open broker its hooks, unless a guard has turned the controls off. No loop runs yet. NULL-safe. */
 void cnk_testkit_attach(cnk_testkit *kit);
+/* Gets the faults that a test has set while this node was down. The node has begun to serve. NULL-safe. */
+void cnk_testkit_start(cnk_testkit *kit);
 /* Frees the kit, after the broker. NULL-safe. */
 void cnk_testkit_free(cnk_testkit *kit);
 

@@ -6,10 +6,11 @@
 #include "node/api/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
-#include "testkit/controls/fault_controls.h"
 #include "testkit/controls/survey.h"
 
-enum { TIMEOUT_MS = 10000, TIMEOUT_MAX_MS = 300000, LAST_SURVEY_MS = 30000 };
+enum { TIMEOUT_MS = 10000, LAST_SURVEY_MS = 30000 };
+
+#define TEXT(text) (int)(text).len, (text).p
 
 typedef enum condition { STABLE, READY, DRAINED, CONDITIONS } condition;
 static const char *const condition_names[CONDITIONS] = {"stable", "ready", "drained"};
@@ -21,6 +22,7 @@ typedef struct wait_call {
     int64_t members; /* -1: any number */
     int64_t timeout_ms;
     const testkit_group *group; /* of the last survey */
+    bool is_share;              /* as far as the surveys have shown */
 } wait_call;
 
 static void look(cnk_service_task *task);
@@ -93,34 +95,66 @@ static size_t count_readers(const testkit_survey *s, const testkit_partition *p)
     return count;
 }
 
-/* Each of those readers needs a connection, and one fetch must be newer than the assignment. */
-static bool is_fetched_at(const cnk_json_value *node, const testkit_partition *p, size_t readers, int64_t changed_ns) {
-    const cnk_json_value *fetches = cnk_json_member(node, "fetches");
+static const testkit_fact *fact_of(const wait_call *w, testkit_fact like) {
+    return cnk_testkit_facts_find(&w->survey.facts, &like);
+}
+
+/* Returns whether a consumer outside any group has this client id too. It looks for the coordinator of its group.id, and never
+ * joins. The question arises only if the nodes have seen the member from its join on. */
+static bool is_ambiguous(const wait_call *w, cnk_text client_id) {
+    const testkit_fact *own =
+        fact_of(w, (testkit_fact){.kind = TESTKIT_CLIENT, .group = w->id, .client_id = client_id});
+    if (!own || !own->value) return false;
+
+    TESTKIT_FACTS_EACH (f, &w->survey.facts)
+        if (f->kind == TESTKIT_SEEKS && cnk_text_equal(f->client_id, client_id) &&
+            !fact_of(w, (testkit_fact){.kind = TESTKIT_CLIENT, .group = f->group, .client_id = client_id}))
+            return true;
+    return false;
+}
+
+/* Each of those readers needs a connection. One must have begun to fetch after `since_ns`, and have fetched since the assignment. */
+static bool is_fetched(const wait_call *w, const testkit_partition *p, int64_t since_ns) {
+    const testkit_fact *changed = fact_of(w, (testkit_fact){.kind = TESTKIT_CHANGED, .group = w->id});
     size_t connections = 0;
     bool is_fresh = false;
 
-    for (const cnk_json_value *f = fetches ? fetches->first : NULL; f; f = f->next) {
-        if ((uint64_t)cnk_api_number(f, "stream") != p->stream) continue;
-        if (cnk_names_compare(cnk_api_text(f, "client_id"), p->member->client_id) != 0) continue;
+    TESTKIT_FACTS_EACH (f, &w->survey.facts) {
+        if (f->kind != TESTKIT_FETCHES || (uint64_t)f->number != p->stream) continue;
+        if (cnk_names_compare(f->client_id, p->member->client_id) != 0) continue;
 
         connections++;
-        is_fresh |= cnk_api_number(f, "begun_ns") > changed_ns;
+        is_fresh |= f->first_ns >= since_ns && (!changed || f->last_ns > changed->last_ns);
     }
-    return is_fresh && connections >= readers;
+    return is_fresh && connections >= count_readers(&w->survey, p);
 }
 
-static bool is_fetched(const testkit_survey *s, const testkit_partition *p) {
-    const testkit_relay *relay = &s->control.relay;
-    const size_t readers = count_readers(s, p);
-    int64_t changed_ns = 0;
+/* A member asks for its offset before it fetches. Only that order tells its fetches from those of a namesake. */
+static bool is_own_fetch(const wait_call *w, const testkit_partition *p) {
+    const testkit_fact *asked = fact_of(w, (testkit_fact){.kind = TESTKIT_ASKED,
+                                                          .group = w->id,
+                                                          .topic = p->topic,
+                                                          .partition = p->number,
+                                                          .client_id = p->member->client_id});
+    return !is_ambiguous(w, p->member->client_id) || (asked && is_fetched(w, p, asked->first_ns));
+}
 
-    for (size_t i = 0; i < relay->count; i++) {
-        const int64_t ns = cnk_api_number(relay->replies[i].response, "changed_ns");
-        if (ns > changed_ns) changed_ns = ns;
-    }
+/* Returns whether a new record would reach the group. Otherwise it has called go_on. */
+static bool is_ready(wait_call *w, const testkit_partition *p) {
+    const bool is_share = w->group->type == CNK_GROUP_SHARE;
 
-    for (size_t i = 0; i < relay->count; i++)
-        if (is_fetched_at(relay->replies[i].response, p, readers, changed_ns)) return true;
+    if (!p->member)
+        go_on(w, "no member has %.*s-%d. Create a topic before its consumer starts", TEXT(p->topic), (int)p->number);
+    else if (is_share ? p->committed < 0 : !is_fetched(w, p, 0))
+        go_on(w, "the client '%.*s' does not fetch %.*s-%d. Keep the consumer polling", TEXT(p->member->client_id),
+              TEXT(p->topic), (int)p->number);
+    else if (!is_share && !is_own_fetch(w, p))
+        go_on(w,
+              "the fetches of %.*s-%d may be another consumer's, which has the client id '%.*s' too. Give each its own "
+              "client.id",
+              TEXT(p->topic), (int)p->number, TEXT(p->member->client_id));
+    else
+        return true;
     return false;
 }
 
@@ -128,64 +162,24 @@ static void on_fetches(cnk_service_task *task) {
     wait_call *w = cnk_api_call_of(task);
     if (cnk_testkit_control_has_failed(&w->survey.control)) return;
 
-    for (size_t i = 0; i < w->group->partition_count; i++) {
-        const testkit_partition *p = &w->group->partitions[i];
-        if (!p->is_read || (p->member && is_fetched(&w->survey, p))) continue;
-
-        if (p->member)
-            go_on(w, "the client '%.*s' does not fetch %.*s-%d. Keep the consumer polling",
-                  (int)p->member->client_id.len, p->member->client_id.p, (int)p->topic.len, p->topic.p, (int)p->number);
-        else
-            go_on(w, "no member has %.*s-%d", (int)p->topic.len, p->topic.p, (int)p->number);
-        return;
-    }
-    succeed(w);
-}
-
-/* ---- drained -------------------------------------------------------------------------------------------------------- */
-
-static bool has_passed(const testkit_group *g, const cnk_json_value *range) {
-    const int64_t last = cnk_api_number(range, "last_offset");
-
-    for (const testkit_partition *p = g->partitions; p < g->partitions + g->partition_count; p++)
-        if (cnk_text_equal(p->topic, cnk_api_text(range, "topic")) && p->number == cnk_api_number(range, "partition"))
-            return p->committed > last || p->start > last;
-    return false;
-}
-
-/* Without members, a partition counts only if it has a commit. But chaos may just have refused its first one. */
-static void on_redelivered(cnk_service_task *task) {
-    wait_call *w = cnk_api_call_of(task);
-    const testkit_relay *relay = &w->survey.control.relay;
-    if (cnk_testkit_control_has_failed(&w->survey.control)) return;
-
-    for (size_t i = 0; i < relay->count; i++) {
-        const cnk_json_value *ranges = cnk_json_member(relay->replies[i].response, "redelivered");
-
-        for (const cnk_json_value *range = ranges ? ranges->first : NULL; range; range = range->next) {
-            if (!cnk_text_equal(cnk_api_text(range, "group"), w->id) || has_passed(w->group, range)) continue;
-
-            go_on(w, "chaos has refused its commit for %s, and no member has repeated it. Keep the consumer polling",
-                  cnk_api_text(range, "topic").p);
-            return;
-        }
-    }
+    for (size_t i = 0; i < w->group->partition_count; i++)
+        if (w->group->partitions[i].is_read && !is_ready(w, &w->group->partitions[i])) return;
     succeed(w);
 }
 
 /* ---- the survey ----------------------------------------------------------------------------------------------------- */
 
 static void judge(wait_call *w) {
-    testkit_control *c = &w->survey.control;
     const testkit_group *g = w->group;
-    const testkit_partition *p = cnk_testkit_group_lagging(g);
+    const testkit_partition *p = w->until == DRAINED ? cnk_testkit_group_lagging(g, false) : NULL;
     const bool may_be_empty = w->members == 0 || (w->members < 0 && w->until == DRAINED);
     const bool is_settled = g->state == CNK_COORD_STABLE || (g->state == CNK_COORD_EMPTY && may_be_empty);
 
     if (!is_settled || (w->members >= 0 && (size_t)w->members != g->member_count))
         go_on(w, "its state is %s, with %zu member(s)", cnk_coord_state_names[g->state], g->member_count);
-    else if (w->until != STABLE && g->type == CNK_GROUP_SHARE)
-        cnk_api_refuse(&c->call, 409, "a share group has no offsets, so wait until it is stable");
+    else if (w->until == READY && g->missing.p)
+        go_on(w, "it subscribes to the topic '%.*s', which does not exist. Create it before the consumer starts",
+              TEXT(g->missing));
     else if (w->until != STABLE && g->partition_count == 0 && g->member_count == 0)
         go_on(w, "it has no members, and has committed no offset. Check whether its consumer has crashed or closed");
     else if (w->until != STABLE && g->partition_count == 0)
@@ -197,11 +191,14 @@ static void judge(wait_call *w) {
         go_on(w, "it has committed offset %" PRId64 " for %.*s-%d, and lags by %" PRId64, p->committed,
               (int)p->topic.len, p->topic.p, (int)p->number, p->lag);
     else if (w->until == READY)
-        cnk_testkit_control_relay(c, &cnk_testkit_fetches_job, c->call.content, on_fetches);
-    else if (w->until == DRAINED && g->member_count == 0)
-        cnk_testkit_list_ask(c, on_redelivered);
+        cnk_testkit_survey_facts(&w->survey, on_fetches); /* they must be newer than the assignment */
     else
         succeed(w);
+}
+
+static void look_at_other_type(wait_call *w) {
+    w->is_share = !w->is_share;
+    look(&w->survey.control.call.task);
 }
 
 static void on_surveyed(cnk_service_task *task) {
@@ -218,13 +215,18 @@ static void on_surveyed(cnk_service_task *task) {
         go_on(w, "a coordinator or a leader is unavailable (%s)", chronik_strerror(task->error));
     else if (!w->group || w->group->state == CNK_COORD_DEAD)
         go_on(w, "there is no such group. Check its name, and start a consumer");
+    else if (w->until == READY && w->is_share != (w->group->type == CNK_GROUP_SHARE))
+        look_at_other_type(w);
     else
         judge(w);
 }
 
 static void look(cnk_service_task *task) {
     wait_call *w = cnk_api_call_of(task);
-    cnk_testkit_survey(&w->survey, w->until == READY ? (cnk_text){0} : w->id, w->until == DRAINED, on_surveyed);
+    const bool counts_readers = w->until == READY && !w->is_share; /* a share group is ready once it has its offsets */
+
+    cnk_testkit_survey(&w->survey, counts_readers ? (cnk_text){0} : w->id, w->until == DRAINED || w->is_share,
+                       on_surveyed);
 }
 
 static int run(cnk_api_call *call, cnk_http_request *r) {
@@ -239,7 +241,7 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
 
     if (!w->id.p || w->until == CONDITIONS)
         return cnk_http_refuse(r, 400, "give a 'group', and as 'until' one of stable, ready and drained");
-    if (w->timeout_ms > TIMEOUT_MAX_MS) return cnk_http_refuse(r, 400, "give a 'timeout_ms' of 300000 at most");
+    if (w->timeout_ms > TESTKIT_TIMEOUT_MAX_MS) return cnk_http_refuse(r, 400, "give a 'timeout_ms' of 300000 at most");
 
     cnk_http_poll(call->waiter, w->timeout_ms + LAST_SURVEY_MS);
     return cnk_testkit_control_begin(call, r, look);

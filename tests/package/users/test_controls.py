@@ -84,6 +84,15 @@ def test_the_registry_needs_no_credentials_and_its_schemas_apply(kafka_broker):
     assert kafka_broker.records('orders', raw=True)[0].value == b'\0\0\0\0\1\xc8\1'
 
 
+def test_faults_are_verified_after_chaos_and_after_a_kill():
+    with pytest.raises(ControlError, match='chaos has injected no fault'), Broker() as broker:
+        broker.chaos()
+
+    with pytest.raises(ControlError, match='misspelt'), Broker() as broker:
+        broker.fault('Produce', topic='misspelt')
+        broker.kill()
+
+
 def test_a_containers_options():
     options = {'broker.id': 0, 'listeners': 'PLAINTEXT://127.0.0.1:0', 'ssl.protocol': 'TLS', 'sql.port': 0}
     with Broker(1, options) as broker:
@@ -208,5 +217,5 @@ def test_one_broker_for_a_whole_run(tmp_path):
         [sys.executable, '-m', 'pytest', '-q'], cwd=tmp_path, stdout=subprocess.PIPE, text=True, check=False
     ).stdout
 
-    assert '1 failed, 3 passed, 1 error' in said, said
+    assert '1 failed, 3 passed, 2 errors' in said and 'chaos has injected no fault' in said, said
     assert 'ERROR at teardown of test_unfired' in said and 'chronik: chaos(seed=7)' in said

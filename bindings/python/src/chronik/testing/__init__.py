@@ -91,6 +91,15 @@ class Broker(Controls):
         """The lines that the nodes have logged so far."""
         return str(self._command('log', node)['log'])
 
+    def verify(self) -> None:
+        """Fails if a rule of fault() has never fired, or if chaos has injected nothing. If no node runs, it starts them."""
+        if self._process.returncode is not None:
+            return
+
+        if self._has_faults and not self._control_url:
+            self.start()
+        super().verify()
+
     def close(self) -> None:
         """Ends all nodes, and deletes their data."""
         self._end()

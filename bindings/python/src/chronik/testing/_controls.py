@@ -50,7 +50,7 @@ class Report:
     faults: list[Json]
     redelivered: list[Json]
     duplicates: list[Json]
-    spared: list[str]  # the groups that have committed without a forced redelivery
+    spared: list[str]  # always empty: a group without a redelivery fails the report
 
 
 class Fault:
@@ -83,7 +83,7 @@ class Controls:
         """Posts the members to /_test/VERB, and returns the response."""
         body = {name: value for name, value in members.items() if value is not None}
         response = self._request('POST', f'/_test/{verb}', body, members.get('timeout_ms'))
-        self._has_faults |= verb == 'fault'
+        self._has_faults |= verb in ('fault', 'chaos')
         return response
 
     def fault(
@@ -129,7 +129,7 @@ class Controls:
         return chosen
 
     def report(self, topic: str | None = None, header: str | None = None) -> Report:
-        """Looks for duplicates: records with equal key and value, or with an equal `header`. Fails if no fault has fired."""
+        """Looks for duplicates: records with equal key and value, or with an equal `header`. Fails if the faults have proved nothing."""
         found = self.control('report', topic=topic, header=header)
         return Report(found['seed'], found['faults'], found['redelivered'], found['duplicates'], found['spared'])
 
@@ -138,8 +138,8 @@ class Controls:
         self.control('clear')
 
     def verify(self) -> None:
-        """Fails if a rule of fault() has never fired. Rules end with their node, so it passes if no node runs."""
-        if self._has_faults and self._control_url:
+        """Fails if a rule of fault() has never fired, or if chaos has injected nothing. It needs a running node."""
+        if self._has_faults:
             self.control('verify')
 
     def wait(

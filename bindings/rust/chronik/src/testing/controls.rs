@@ -66,7 +66,7 @@ impl Broker {
         let response = self.exchange("POST", &format!("/_test/{verb}"), Some(members))?;
 
         let mut injected = lock(&self.injected);
-        injected.has_faults |= verb == "fault";
+        injected.has_faults |= verb == "fault" || verb == "chaos";
         if verb == "chaos" {
             injected.seed = Some(number(&response, "seed")?);
         }
@@ -99,7 +99,7 @@ impl Broker {
         self.control("clear", "{}").map(drop)
     }
 
-    /// Fails if a rule of [`fault`](Self::fault) has never fired. Rules end with the node, so it passes if that is closed.
+    /// Fails if a rule of [`fault`](Self::fault) has never fired, or if chaos has injected nothing. It passes if the node is closed.
     pub fn verify(&self) -> Result<()> {
         if !lock(&self.injected).has_faults {
             return Ok(());

@@ -120,14 +120,17 @@ public final class Broker implements Controls, AutoCloseable {
     public Map<String, Object> control(String verb, Map<String, ?> members) {
         Map<String, Object> response = request("/_test/" + verb, members);
 
-        if (verb.equals("fault")) hasFaults = true;
+        if (verb.equals("fault") || verb.equals("chaos")) hasFaults = true;
         if (verb.equals("chaos")) chaosSeed = response.get("seed");
         return response;
     }
 
     @Override
     public void verify() {
-        if (hasFaults && controlUrl != null) control("verify", Map.of());
+        if (!hasFaults || closed) return;
+
+        if (controlUrl == null) start();
+        control("verify", Map.of());
     }
 
     /** A member of the first line of {@code chronikd test}. */

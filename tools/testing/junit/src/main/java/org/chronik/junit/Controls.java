@@ -85,7 +85,7 @@ public interface Controls {
         control("clear", Map.of());
     }
 
-    /** Fails if a rule of {@link #fault} has never fired. Rules end with their node, so it passes if no node runs. */
+    /** Fails if a rule of {@link #fault} has never fired, or if chaos has injected nothing. If no node runs, it starts them. */
     default void verify() {
         broker().verify();
     }
