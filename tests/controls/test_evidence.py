@@ -211,7 +211,7 @@ def test_ready_names_a_missing_topic(broker, name, protocol):
         wait(broker, name, 'stable')
         assert f"the topic '{late}', which does not exist" in why_not(broker, name, 'ready')
 
-        # The missing topic of another consumer with the same client id does not count.
+        # It is no topic of another consumer.
         with serving(subscribed(broker, late, 'classic', name, client_id='other')):
             wait(broker, late, 'ready')
 
@@ -222,7 +222,8 @@ def test_drained_counts_a_topic_that_the_consumer_has_not_noticed_yet(broker, na
         wait(broker, name, 'drained')
         broker.create(late)
         send(broker, late, 'unread')
-        assert f'{late}-0' in why_not(broker, name, 'drained') and f'{late}-0' in why_not(broker, name, 'ready')
+        assert f'{late}-0' in why_not(broker, name, 'drained')
+        until(lambda: f'no member has {late}-0' in why_not(broker, name, 'ready'))
 
 
 @PROTOCOLS
@@ -242,6 +243,22 @@ def test_ready_tells_a_member_from_a_consumer_with_its_client_id(broker, name, p
         wait(broker, name, 'ready')
         send(broker, name, 'first')
         assert until(lambda: values) == ['first']
+
+
+def test_ready_accepts_a_member_that_chooses_its_own_offsets(broker, name):
+    """It never asks for its committed offsets. A group of an earlier test is no namesake."""
+    client_id = f'client-{name}'
+    with serving(subscribed(broker, f'{name}-running', 'classic', name, client_id=client_id)):
+        with serving(subscribed(broker, f'{name}-earlier', 'classic', name, client_id=client_id)):
+            wait(broker, f'{name}-earlier', 'ready')
+        control(broker, 'reset')
+
+        service = consumer_of(broker, name, client_id=client_id)
+        service.subscribe(
+            [name], on_assign=lambda c, parts: c.assign([TopicPartition(name, p.partition, 0) for p in parts])
+        )
+        with serving(service):
+            wait(broker, name, 'ready')
 
 
 # ---- resets

@@ -19,7 +19,7 @@ function fail(error) {
 try {
   const child = spawn(program(), ['test', ...process.argv.slice(2)], { stdio: 'inherit' });
 
-  // Without a command, the broker outlasts one SIGINT. It gets a Ctrl-C from the terminal too, which must not count twice.
+  // Without a command, the broker outlasts one SIGINT. It gets a Ctrl-C directly too, which must not count twice.
   const outlastsOne = !process.argv.includes('--') && !isatty(0);
   let interrupts = 0;
   for (const signal of FORWARDED) {

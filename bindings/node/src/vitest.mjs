@@ -27,7 +27,12 @@ const FIXTURES = {
 };
 
 /** @type {import('vitest').TestAPI<Fixtures>} */
-export const test = withSettings(base.extend({ ...FIXTURES }), FIXTURES);
+export const test = withSettings(define(FIXTURES), FIXTURES);
+
+/** @param {object} fixtures */
+function define(fixtures) {
+  return base.extend({ ...fixtures });
+}
 
 /**
  * Lets `extend` replace `kafkaSettings`. Before Vitest 4.1, `kafka` keeps the value that it was defined with,
@@ -43,7 +48,7 @@ function withSettings(api, fixtures) {
     if (typeof added !== 'object') return extend(...given); // Only newer versions take a name.
 
     const all = { ...fixtures, ...added };
-    return withSettings('kafkaSettings' in added ? base.extend({ ...all }) : extend(...given), all);
+    return withSettings('kafkaSettings' in added ? define(all) : extend(...given), all);
   };
   return api;
 }

@@ -52,6 +52,15 @@ int64_t cnk_testkit_subscription_read(cnk_text bytes, void (*each)(void *arg, cn
     return hash;
 }
 
+bool cnk_testkit_is_outsider(const testkit_facts *facts, const testkit_fact *fact) {
+    const testkit_fact member = {.kind = TESTKIT_CLIENT, .group = fact->group, .client_id = fact->client_id};
+    if (fact->kind != TESTKIT_SEEKS || cnk_testkit_facts_find(facts, &member)) return false;
+
+    TESTKIT_FACTS_EACH (f, facts)
+        if (f->kind == TESTKIT_FETCHES && cnk_text_equal(f->client_id, fact->client_id)) return true;
+    return false;
+}
+
 /* ---- fetches and connections ---------------------------------------------------------------------------------------- */
 
 void cnk_testkit_clients_fetching(cnk_testkit *kit, const cnk_context *context, cnk_text name, const cnk_uuid *id,
@@ -288,8 +297,7 @@ static void report(testkit_job *job) {
 static bool is_kept(const testkit_job *job, const testkit_fact *fact) {
     if (fact->last_ns >= cnk_api_number(job->asked, "before_ns")) return true;
     if (fact->connection) return !fact->due_ns;
-    if (fact->kind == TESTKIT_READS || fact->kind == TESTKIT_RETRIES) return false;
-    if (fact->kind == TESTKIT_SEEKS) return true; /* its client may still run */
+    if (fact->kind == TESTKIT_READS || fact->kind == TESTKIT_SEEKS || fact->kind == TESTKIT_RETRIES) return false;
 
     const cnk_json_value *kept = cnk_json_member(job->asked, "facts");
     for (const cnk_json_value *v = kept ? kept->first : NULL; v; v = v->next)

@@ -30,6 +30,9 @@ bool cnk_testkit_clients_watch(const cnk_testkit *kit, int key);
 /* Notes a request whose fault, or lack of one, has been chosen. */
 void cnk_testkit_clients_note(cnk_testkit *kit, cnk_kafka_intercepted *request);
 
+/* Returns whether the fact is of a consumer outside any group: it looks for the coordinator of its group.id, never joins, and
+ * has a client id that fetches. `facts` are those of all nodes. */
+bool cnk_testkit_is_outsider(const testkit_facts *facts, const testkit_fact *fact);
 /* Calls `each` for the topics of Kafka's ConsumerProtocolSubscription. Returns the hash that WANTS has for such a list. */
 int64_t cnk_testkit_subscription_read(cnk_text bytes, void (*each)(void *arg, cnk_text topic), void *arg);
 

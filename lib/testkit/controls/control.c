@@ -1,6 +1,7 @@
 /* See control.h. */
 #include "testkit/controls/control.h"
 
+#include "broker/service/metadata.h"
 #include "node/api/origin.h"
 #include "platform/http/text.h"
 
@@ -63,6 +64,18 @@ bool cnk_testkit_control_has_failed(testkit_control *c) {
 
 bool cnk_testkit_control_has_time(const testkit_control *c, int64_t ms) {
     return c->call.waiter && cnk_testkit_now_ns(c->kit) < c->begun_ns + (uint64_t)ms * TESTKIT_MS_NS;
+}
+
+bool cnk_testkit_control_is_current(testkit_control *c, cnk_service_step *again) {
+    if (cnk_service_metadata_is_current(c->kit->shard, &c->metadata_asked)) return true;
+
+    if (cnk_testkit_control_has_time(c, TESTKIT_PATIENCE_MS))
+        cnk_service_sleep(&c->call.task, 1, again);
+    else if (c->call.waiter)
+        cnk_api_refuse(&c->call, 503, "the cluster has no controller. Start the nodes that are down");
+    else
+        cnk_api_close(&c->call);
+    return false;
 }
 
 void cnk_testkit_control_cancel(cnk_api_call *call) { cnk_service_task_cancel(&call->task); }

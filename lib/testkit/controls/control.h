@@ -18,7 +18,7 @@ typedef struct testkit_control {
     cnk_testkit *kit;
     testkit_relay relay;
     cnk_service_step *first;
-    uint64_t begun_ns;
+    uint64_t begun_ns, metadata_asked;
 } testkit_control;
 
 /* Checks the request's key and origin, and that no node of the cluster lacks the controls. Then it runs `first`. A handler's `run`
@@ -33,6 +33,9 @@ void cnk_testkit_control_relay(testkit_control *control, const testkit_job_kind 
 bool cnk_testkit_control_has_failed(testkit_control *control);
 /* Returns whether the client still waits, and the control is younger than `ms`. */
 bool cnk_testkit_control_has_time(const testkit_control *control, int64_t ms);
+/* Returns whether this node knows the topics that the test has created through others. Otherwise `again` follows, or the call has
+ * ended with 503. */
+bool cnk_testkit_control_is_current(testkit_control *control, cnk_service_step *again);
 /* Cuts the step under way short, as a handler's `cancel`. */
 void cnk_testkit_control_cancel(cnk_api_call *call);
 /* Returns the time by the shard's clock. The nodes of a test share a machine, and so this clock. */

@@ -399,7 +399,8 @@ static void on_listed(cnk_service_task *task) {
 
 static void look(cnk_service_task *task) {
     testkit_control *c = cnk_api_call_of(task);
-    if (!cnk_testkit_control_has_failed(c)) cnk_testkit_list_ask(c, on_listed);
+    if (!cnk_testkit_control_has_failed(c) && cnk_testkit_control_is_current(c, look))
+        cnk_testkit_list_ask(c, on_listed);
 }
 
 static int run(cnk_api_call *call, cnk_http_request *request) {

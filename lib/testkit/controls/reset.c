@@ -32,7 +32,7 @@ typedef struct reset_call {
     int64_t wait_ms;       /* from the call's beginning; progress extends it */
     int64_t lag, ends_sum; /* at the last look */
     cnk_writer unfired;    /* the error that names the rules that never fired */
-    uint64_t metadata_asked, surveyed_ns;
+    uint64_t surveyed_ns;
     size_t topic; /* in the order of names: the next one whose scheduled records are cancelled */
     cnk_schedule_call schedule;
     cnk_arena arena;           /* of `bounds` and `ends` */
@@ -119,12 +119,15 @@ static void on_pruned(cnk_service_task *task) {
     if (!has_stumbled(r, task->error)) cnk_api_answer(&control_of(r)->call, r->unfired.len > 0 ? 409 : 200);
 }
 
-/* The next test knows only the topics that the remaining members read. */
+/* The next test knows only the topics that the remaining members read, and the other consumers that may still run. */
 static void prune(reset_call *r) {
     cnk_writer *w = question_begin(r);
 
     cnk_json_uint(w, "before_ns", r->surveyed_ns);
     cnk_json_array(w, "facts");
+    TESTKIT_FACTS_EACH (f, &r->survey.facts)
+        if (cnk_testkit_is_outsider(&r->survey.facts, f)) cnk_testkit_fact_write(w, f);
+
     for (size_t n = 0; n < r->survey.count; n++) {
         const testkit_group *g = &r->survey.groups[n];
         if (g->member_count == 0) continue;
@@ -511,7 +514,7 @@ static void cancel_next(reset_call *r) {
 /* The test may have created a topic through another node. */
 static void look(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
-    const bool is_current = cnk_service_metadata_is_current(task->shard, &r->metadata_asked);
+    const bool is_current = cnk_service_metadata_is_current(task->shard, &control_of(r)->metadata_asked);
 
     r->topic = 0;
     if (!has_stumbled(r, is_current ? 0 : CHRONIK_ENOTCONTROLLER)) cancel_next(r);
@@ -572,7 +575,8 @@ static void on_forgotten(cnk_service_task *task) {
 static void forget_all(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
     const cnk_testkit *kit = control_of(r)->kit;
-    const bool is_current = !r->is_between_tests || cnk_service_metadata_is_current(task->shard, &r->metadata_asked);
+    const bool is_current =
+        !r->is_between_tests || cnk_service_metadata_is_current(task->shard, &control_of(r)->metadata_asked);
     if (has_stumbled(r, is_current ? 0 : CHRONIK_ENOTCONTROLLER)) return;
 
     cnk_writer *w = question_begin(r);
@@ -607,7 +611,8 @@ static void begin(cnk_service_task *task) {
         return;
     }
 
-    (void)cnk_service_metadata_is_current(task->shard, &r->metadata_asked); /* its question travels meanwhile */
+    (void)cnk_service_metadata_is_current(task->shard,
+                                          &control_of(r)->metadata_asked); /* its question travels meanwhile */
     cnk_testkit_list_ask(c, on_rules);
 }
 

@@ -6,7 +6,7 @@
 #ifndef CNK_CONTROLS_SETTINGS_H
 #define CNK_CONTROLS_SETTINGS_H
 
-#include "broker/admin/op_users.h"
+#include "broker/core/broker.h"
 #include "testkit/controls/control.h"
 
 typedef struct testkit_restore { /* zeroed at first */

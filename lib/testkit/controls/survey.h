@@ -4,7 +4,7 @@
 #ifndef CNK_CONTROLS_SURVEY_H
 #define CNK_CONTROLS_SURVEY_H
 
-#include "broker/request/op_share_offsets.h"
+#include "broker/core/broker.h"
 #include "testkit/controls/control.h"
 
 typedef struct testkit_partition {

@@ -99,17 +99,14 @@ static const testkit_fact *fact_of(const wait_call *w, testkit_fact like) {
     return cnk_testkit_facts_find(&w->survey.facts, &like);
 }
 
-/* Returns whether a consumer outside any group has this client id too. It looks for the coordinator of its group.id, and never
- * joins. The question arises only if the nodes have seen the member from its join on. */
+/* The question arises only if the nodes have seen the member from its join on. */
 static bool is_ambiguous(const wait_call *w, cnk_text client_id) {
     const testkit_fact *own =
         fact_of(w, (testkit_fact){.kind = TESTKIT_CLIENT, .group = w->id, .client_id = client_id});
     if (!own || !own->value) return false;
 
     TESTKIT_FACTS_EACH (f, &w->survey.facts)
-        if (f->kind == TESTKIT_SEEKS && cnk_text_equal(f->client_id, client_id) &&
-            !fact_of(w, (testkit_fact){.kind = TESTKIT_CLIENT, .group = f->group, .client_id = client_id}))
-            return true;
+        if (cnk_text_equal(f->client_id, client_id) && cnk_testkit_is_outsider(&w->survey.facts, f)) return true;
     return false;
 }
 
@@ -225,6 +222,7 @@ static void look(cnk_service_task *task) {
     wait_call *w = cnk_api_call_of(task);
     const bool counts_readers = w->until == READY && !w->is_share; /* a share group is ready once it has its offsets */
 
+    if (w->until != STABLE && !cnk_testkit_control_is_current(&w->survey.control, look)) return;
     cnk_testkit_survey(&w->survey, counts_readers ? (cnk_text){0} : w->id, w->until == DRAINED || w->is_share,
                        on_surveyed);
 }
