@@ -17,8 +17,6 @@ function fail(error) {
 }
 
 try {
-  const child = spawn(program(), ['test', ...process.argv.slice(2)], { stdio: 'inherit' });
-
   // Without a command, the broker outlasts one SIGINT. It gets a Ctrl-C directly too, which must not count twice.
   const outlastsOne = !process.argv.includes('--') && !isatty(0);
   let interrupts = 0;
@@ -29,6 +27,8 @@ try {
     });
   }
 
+  // The handlers come first, since the child may announce itself before this process goes on.
+  const child = spawn(program(), ['test', ...process.argv.slice(2)], { stdio: 'inherit' });
   child.on('error', fail);
   child.on('exit', (code, signal) => process.exit(signal ? 128 + constants.signals[signal] : (code ?? 1)));
 } catch (error) {
