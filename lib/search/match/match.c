@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "platform/base/ascii.h"
 #include "platform/base/list.h"
 #include "search/match/date.h"
 #include "search/match/dotted.h"
