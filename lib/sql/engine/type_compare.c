@@ -267,6 +267,10 @@ sql_expr *cnk_sql_type_in_list(const sql_typing *in, sql_expr *left, const sql_e
     sql_tree *t = in->tree;
     sql_exprs parts = {0};
     bool is_call = false;
+
+    /* Even an empty list keeps its operand, whose aggregate makes a query return one row. */
+    if (list->count == 0 && in->is_grouped && t->budget->is_checked && left->kind != EXPR_ROW)
+        return cnk_sql_typed(t, SQL_TYPE_BOOLEAN, EXPR_TEMPLATE, "(typeof($1) = '')", left, NULL);
     if (list->count == 0) return cnk_sql_constant(t, left->at, SQL_TYPE_BOOLEAN, cnk_sql_integer(0));
     if (cnk_sql_comparison_keys(in, SQL_USE_EQUAL, left, list, &parts)) return with_args(t, EXPR_IN, left->at, &parts);
     for (size_t i = 0; i < list->count && cnk_sql_tree_goes_on(t); i++)

@@ -23,9 +23,10 @@ static sql_expr *chained(sql_tree *t, sql_expr *call, unsigned link) {
     const sql_expr *first = call->args.count == 2 ? call->args.at[0] : NULL;
     call->links = link && first ? cnk_sql_tree_print(t, "%u", link) : NULL;
     if (!call->links || !first->links || first->args.count + 2 >= SQL_ARGUMENTS_MAX) return call;
-    if (first->scale > 0 && (call->type == SQL_TYPE_JSON || call->type == SQL_TYPE_ANY)) return call; /* see digits.h */
 
-    if (first->sense == SQL_SENSE_ARRAY) return call; /* shown_types.c looks for its elements */
+    /* digits.c and shown_types.c must still find the elements of a list, and a decimal with its scale. */
+    if (call->type == SQL_TYPE_JSON && first->type != SQL_TYPE_JSON && t->budget->is_checked) return call;
+    if (first->sense == SQL_SENSE_ARRAY || (first->scale > 0 && call->type == SQL_TYPE_ANY)) return call;
 
     sql_expr *second = call->args.at[1];
     call->links = cnk_sql_tree_print(t, "%s,%s", first->links, call->links);
