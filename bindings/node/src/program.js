@@ -19,8 +19,7 @@ function program() {
   const { version } = require('../package.json');
   const name = `chronik-broker-${platform}`;
   const remedy =
-    `Install ${name}-${version}.tgz too. ` +
-    'If node_modules comes from another platform, install it again here.';
+    `Install ${name}-${version}.tgz too. ` + 'If node_modules comes from another platform, install it again here.';
 
   let manifest;
   try {
