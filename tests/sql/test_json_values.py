@@ -65,6 +65,8 @@ RIGHT = {
     "SELECT id FROM aged WHERE v NOT BETWEEN '20' AND '100'": '1; 2',
     'SELECT count(DISTINCT v::numeric) FROM drifted': '3',
     'SELECT round(100.01 / 12 * 6, 2)': '50.01',
+    'SELECT jsonb_object_agg(n > 1, id ORDER BY id) FROM tagged': '{"true":2,"false":3}',
+    "SELECT jsonb_build_object('a', 1, 'b', ARRAY[2], 'a', 3) ->> 'a'": '3',
     'SELECT t FROM local': '2024-01-01 10:00:00',
 }
 REFUSED = {

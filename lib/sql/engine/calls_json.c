@@ -344,13 +344,17 @@ static void array(sql_call *c) {
 }
 
 static void object(sql_call *c) {
+    bool repeats = false;
     if (c->count % 2) cnk_sql_reject(c, "an object takes names and values in pairs: json_object('a', 1, 'b', 2)");
     cnk_sql_room_put(&c->room, '{');
     for (size_t i = 0; i + 1 < c->count; i += 2) {
         if (i > 0) cnk_sql_room_put(&c->room, ',');
         cnk_sql_add_member(c, c->args[i], c->args[i + 1]);
+        for (size_t k = 0; k < i; k += 2) repeats |= cnk_sql_value_compare(&c->args[k], &c->args[i]) == 0;
     }
     cnk_sql_room_put(&c->room, '}');
+
+    if (repeats && c->budget->is_checked) cnk_sql_json_keep_last_members(&c->room);
     cnk_sql_give_text(c);
 }
 

@@ -131,6 +131,7 @@ static void join_rows(sql_call *c, const collection *s, const uint8_t **rows) {
             cnk_sql_room_add(&c->room, first.text);
     }
     if (!is_text) cnk_sql_room_put(&c->room, is_object ? '}' : ']');
+    if (is_object && c->budget->is_checked) cnk_sql_json_keep_last_members(&c->room);
     cnk_sql_give_text(c);
 }
 

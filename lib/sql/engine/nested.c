@@ -199,3 +199,51 @@ bool cnk_sql_json_add_canonical(sql_room *room, cnk_text json) {
     cnk_arena_free(&arena);
     return repeats;
 }
+
+typedef struct built_member {
+    cnk_text name;
+    size_t len; /* with its colon and its value */
+} built_member;
+
+static int compare_places(const void *left, const void *right) {
+    const built_member *a = left, *b = right;
+    return (a->name.p > b->name.p) - (a->name.p < b->name.p);
+}
+
+static int compare_built(const void *left, const void *right) {
+    const cnk_sql_value a = cnk_sql_string(((const built_member *)left)->name),
+                        b = cnk_sql_string(((const built_member *)right)->name);
+    const int order = cnk_sql_value_compare(&a, &b);
+    return order ? order : compare_places(left, right);
+}
+
+void cnk_sql_json_keep_last_members(sql_room *room) {
+    const cnk_text object = cnk_sql_room_value(room, CNK_SQL_TEXT).text;
+    sql_buffer list = {0};
+    sql_members m;
+    if (room->has_failed || !cnk_sql_ok(room->budget)) return;
+
+    for (cnk_sql_members_open(&m, object); cnk_sql_members_next(&m);) {
+        const built_member it = {m.name, (size_t)(m.value.p + m.value.len - m.name.p)};
+        if (!cnk_sql_buffer_add(room->budget, &list, &it, sizeof it)) break;
+    }
+
+    built_member *all = (void *)list.p;
+    const size_t count = cnk_sql_ok(room->budget) ? list.len / sizeof *all : 0;
+    size_t kept = 0, end = 0;
+    if (count > 1) qsort(all, count, sizeof *all, compare_built);
+    for (size_t i = 0; i < count; i++)
+        if (i + 1 == count || !cnk_text_equal(all[i].name, all[i + 1].name)) all[kept++] = all[i];
+
+    if (kept < count) {
+        qsort(all, kept, sizeof *all, compare_places);
+        for (size_t i = 0; i < kept; i++) {
+            room->buffer->p[end++] = i == 0 ? '{' : ',';
+            memmove(room->buffer->p + end, all[i].name.p, all[i].len);
+            end += all[i].len;
+        }
+        room->buffer->p[end] = '}';
+        room->buffer->len = end + 1;
+    }
+    cnk_sql_buffer_free(room->budget, &list);
+}

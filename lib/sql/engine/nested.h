@@ -20,6 +20,8 @@ typedef struct sql_members {
 void cnk_sql_members_open(sql_members *m, cnk_text json);
 /* Moves to the next one, and returns false behind the last. */
 bool cnk_sql_members_next(sql_members *m);
+/* The room holds a compact object whose equal names are spelled alike. Keeps only the last member of each name. */
+void cnk_sql_json_keep_last_members(sql_room *room);
 /* Returns whether the member has this name. It may use the room behind the bytes that are written. */
 bool cnk_sql_members_at(const sql_members *m, cnk_text name, sql_room *room);
 
