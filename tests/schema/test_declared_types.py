@@ -66,6 +66,7 @@ RIGHT = {
     'SELECT max(took.seconds) FROM calls': 9,
     "SELECT count(*) FROM days WHERE d = '2022-01-08'": 2,
     'SELECT (ARRAY[3, 5])[1] / 2': 1,
+    'SELECT sum((ARRAY[q])[1]) / 2 + sum((ARRAY[big])[1]) / 2 FROM sales': 6.5,
     "SELECT (date_part('minute', TIMESTAMP '2024-01-01 00:15') / 30)::int": 0,
     "SELECT (extract(minute FROM TIMESTAMP '2024-01-01 00:15') / 30)::int": 1,
     'SELECT round(power(3, 2) / 2)': 4,

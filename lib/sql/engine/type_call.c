@@ -228,6 +228,15 @@ static const char *choose_subscript(const sql_typing *in, const sql_exprs *args,
     return list->type == SQL_TYPE_JSON ? " subscript" : " field_subscript";
 }
 
+/* An array that the statement builds of integers gives integers. */
+static sql_expr *as_element(sql_tree *t, sql_expr *subscript, const sql_expr *array) {
+    if (!t->budget->is_checked || !cnk_sql_is_surely_whole(t, subscript)) return subscript;
+
+    sql_expr *element = cnk_sql_retyped(t, subscript, SQL_TYPE_INTEGER);
+    element->is_bigint = array->is_bigint;
+    return element;
+}
+
 static sql_sense sense_of(const sql_expr *e, const sql_expr *call, const sql_exprs *args) {
     const cnk_text name = cnk_text_of(e->name), result = cnk_text_of(strrchr(call->function->types, ' ') + 1);
     if (cnk_sql_is_among(name, "array_agg string_to_array regexp_match") ||
@@ -310,5 +319,6 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (call->function->flags & SQL_COLLECTS && (e->is_distinct || e->is_within_group))
         call->args.at[0] = cnk_sql_compared(t, call->args.at[0]);
     add_clauses(&inside, call, e);
+    if (strcmp(name, " subscript") == 0) return as_element(t, call, args.at[0]);
     return strcmp(name, "timezone") == 0 ? doubt_zone(&inside, call, args.at[1]) : call;
 }

@@ -89,6 +89,8 @@ static void note_width(sql_tree *t, sql_expr *call, const char *name, const sql_
         cnk_sql_has_bigint(&widening) || cnk_sql_is_among(word, "count row_number rank dense_rank unixepoch");
     for (size_t i = 0; takes_bits && i < widening.count; i++)
         call->is_bigint |= t->dialect == CNK_SQL_POSTGRES && is_open(args->at[i]->type);
+    for (size_t i = 0; call->type == SQL_TYPE_JSON && i < args->count; i++) /* of an array's elements */
+        call->is_bigint |= is_open(args->at[i]->type);
     if (cnk_text_is(word, "nullif") && args->at[0]->type == SQL_TYPE_INTEGER && is_open(call->type) &&
         cnk_sql_divides_whole(t, args->at[1]))
         call->type = SQL_TYPE_INTEGER;
