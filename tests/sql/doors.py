@@ -19,8 +19,8 @@ from lib import Daemon, raw, until
 from lib.asking import batch, fill, sql
 from lib.views import AT_ONCE, KEY, WITH_KEY
 
-# The share of statements that a door may refuse. The port fixes types before the rows, and a view decides names by a sample.
-REFUSED_MAX = {'json': 0.02, 'ndjson': 0.02, 'port': 0.05, 'view': 0.1}
+# The share of statements that a door may refuse. A stream and the port cannot begin again, and a view decides names by a sample.
+REFUSED_MAX = {'json': 0.02, 'ndjson': 0.05, 'port': 0.05, 'view': 0.1}
 VIEWS_AT_ONCE = 20
 BATCHED = b'{"batched":"2020-01-01T00:00:00Z",'  # puts all records into one window
 
