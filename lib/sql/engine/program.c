@@ -205,9 +205,11 @@ static const char *sampled_type(const sql_expr *e) {
 }
 
 static const char *exact_type(sql_tree *t, const sql_expr *result) {
-    if (!t->request->defines_view || !t->budget->is_checked || t->query->first->next) return NULL;
-    if (result->sense == SQL_SENSE_UUID) return "uuid";
+    if (!t->budget->is_checked) return NULL;
+    if (cnk_sql_is_document(result)) return cnk_sql_type_name(SQL_TYPE_JSON);
 
+    if (!t->request->defines_view || t->query->first->next) return NULL;
+    if (result->sense == SQL_SENSE_UUID) return "uuid";
     if (result->type == SQL_TYPE_INTEGER && !result->is_bigint) return "int4";
 
     const bool is_open = result->type == SQL_TYPE_ANY || result->type == SQL_TYPE_NUMBER;
@@ -226,9 +228,8 @@ static bool name_columns(sql_program *p) {
         sql_expr *result = t->query->first->results.at[i];
         const sql_function *f = cnk_sql_expr_value(result)->function;
         const bool shows_real = f && f->flags & SQL_SHOWS_REAL && t->dialect != CNK_SQL_POSTGRES;
-        const bool is_document = t->budget->is_checked && cnk_sql_is_document(result);
-        p->headings[p->column_count++] = (sql_heading){name,       sampled_type(result), result->type,         {0},
-                                                       shows_real, is_document,          exact_type(t, result)};
+        p->headings[p->column_count++] =
+            (sql_heading){name, sampled_type(result), result->type, {0}, shows_real, exact_type(t, result)};
     }
     return cnk_sql_ok(t->budget);
 }

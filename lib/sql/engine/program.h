@@ -13,7 +13,6 @@ typedef struct sql_heading {
     sql_type type;
     sql_buffer room; /* for its value in the row */
     bool shows_real;
-    bool is_document;       /* JSON that is no array, in a checked statement */
     const char *exact_type; /* see cnk_sql_result_exact_type */
 } sql_heading;
 

@@ -42,9 +42,7 @@ typedef struct sql_result {
 sql_result cnk_sql_result_at(const cnk_sql *sql, size_t column);
 /* Returns the type of a column, also without a session. */
 sql_type cnk_sql_result_type(const cnk_sql *sql, size_t column);
-/* Returns whether a column of a checked statement is JSON, and no array. */
-bool cnk_sql_result_is_document(const cnk_sql *sql, size_t column);
-/* Returns the type of a new view's column if a schema tells more than that one: an integer or a uuid. Otherwise NULL. */
+/* Returns the type that a new view stores for a column, if that is an integer, a uuid, or JSON that is no array. Otherwise NULL. */
 const char *cnk_sql_result_exact_type(const cnk_sql *sql, size_t column);
 /* Returns false for a value that the reading would change, as true becomes 1, and a time becomes its date. */
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value);

@@ -226,7 +226,6 @@ size_t cnk_sql_column_count(const cnk_sql *s) {
 const char *cnk_sql_column_name(const cnk_sql *s, size_t column) { return s->program.headings[column].name; }
 const char *cnk_sql_column_type(const cnk_sql *s, size_t column) { return s->program.headings[column].sampled_type; }
 sql_type cnk_sql_result_type(const cnk_sql *s, size_t column) { return s->program.headings[column].type; }
-bool cnk_sql_result_is_document(const cnk_sql *s, size_t column) { return s->program.headings[column].is_document; }
 const char *cnk_sql_result_exact_type(const cnk_sql *s, size_t column) {
     return s->program.headings[column].exact_type;
 }

@@ -105,8 +105,7 @@ void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to) {
 
     for (size_t i = 0; i < view->shown_count; i++) {
         const sql_type type = cnk_sql_result_type(sql, i);
-        const bool is_open = type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER ||
-                             (type == SQL_TYPE_JSON && !cnk_sql_result_is_document(sql, i));
+        const bool is_open = type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER || type == SQL_TYPE_JSON;
         if (view->has_fields && view->has_fields[i]) continue;
 
         const char *name = cnk_sql_result_exact_type(sql, i);
