@@ -2,7 +2,7 @@
  *
  *     GET    /admin/topics            {"topics":[{"topic":"orders","partitions":6,"messages":48121}]}
  *     POST   /admin/topics            makes one: {"topic":"orders","partitions":6,"replication_factor":3,"config":{"retention.ms":"86400000"}}
- *     GET    /admin/topics/{topic}    its partitions, and its options as they are in force
+ *     GET    /admin/topics/{topic}    its partitions, its scheduling topics, and its options as they are in force
  *     PATCH  /admin/topics/{topic}    {"partitions":12,"config":{"retention.ms":null}}: null goes back to the default
  *     DELETE /admin/topics/{topic}    {"id":"…","restorable_until_ms":1798192800000}; ?purge=true makes it final
  *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable","type":"classic"}]}
@@ -33,6 +33,7 @@
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
+#include "replication/meta/schedule_topic.h"
 
 enum { SETTINGS_MAX = 64 };
 
@@ -75,6 +76,16 @@ static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *cal
     cnk_json_array_end(body);
 }
 
+static void put_scheduling_topics(cnk_writer *body, const topic_call *call) {
+    const cnk_meta_image *image = cnk_shard_image(call->base.task.shard);
+    const cnk_meta_topic *topic;
+
+    cnk_json_array(body, "scheduling_topics");
+    for (size_t it = 0; (topic = cnk_meta_schedule_next(image, cnk_text_of(call->base.name), &it)) != NULL;)
+        if (cnk_api_topic(&call->base, topic->name)) cnk_json_string(body, NULL, topic->name);
+    cnk_json_array_end(body);
+}
+
 static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
     cnk_json_object(body, NULL);
@@ -88,6 +99,7 @@ static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call
         cnk_json_object_end(body);
     }
     cnk_json_array_end(body);
+    put_scheduling_topics(body, call);
     cnk_json_line(body);
     cnk_json_object(body, "config");
     while (call->shows_config && chronik_event_next_value(e, &name, &value) == 1) {

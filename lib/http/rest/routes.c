@@ -89,8 +89,8 @@ static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("GET", "/admin/topics/{topic}", ADMIN_READ, READS, TOPIC, DESCRIBE), .handler = &cnk_rest_topics_get,
      CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "A topic's partitions, and its options as they are in force",
      .type = "Topic",
-     .example =
-         "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"config\":{\"retention.ms\":\"86400000\"}}"},
+     .example = "{\"partitions\":[{\"partition\":0,\"start\":0,\"end\":48121}],\"scheduling_topics\":[],"
+                "\"config\":{\"retention.ms\":\"86400000\"}}"},
 
     {CNK_API_ROUTE("PATCH", "/admin/topics/{topic}", ADMIN_CHANGE, CHANGES, ANY, NONE),
      .handler = &cnk_rest_topic_change,

@@ -110,7 +110,7 @@ static const type answers[] = {
                  "replaced_messages?:integer|null replaced_restored_ms?:integer" MISSING},
     {"Purged", "purged:string[]"},
     {"PartitionRange", "partition:integer start:integer|null end:integer|null"},
-    {"Topic", "partitions:PartitionRange[] config:string{}" MISSING},
+    {"Topic", "partitions:PartitionRange[] scheduling_topics:string[] config:string{}" MISSING},
     {"Partition", "partition:integer" PLACEMENT " start:integer|null end:integer|null newest_ms:integer|null "
                   "stable:integer|null stored_end:integer|null offset_at?:integer|null unindexed?:integer|null "
                   "bytes:integer|null"},

@@ -1,5 +1,6 @@
 /* A scheduling topic holds records until their timestamps (lib/broker/schedule). Its option CNK_SCHEDULE_TARGET is set at
- * the creation, and never changes. Any thread. */
+ * the creation, and never changes. That option is the only link between the topic and its target: a name's suffix says
+ * nothing. Everything returned is borrowed from the image. Any thread. */
 #ifndef CNK_META_SCHEDULE_TOPIC_H
 #define CNK_META_SCHEDULE_TOPIC_H
 
@@ -16,5 +17,15 @@
 
 /* Returns the value that a scheduling topic has for this option whatever is set, or NULL if the option is free. */
 const char *cnk_meta_schedule_fixed(const char *option);
+
+/* Returns the name of a scheduling topic's target. Its p is NULL for any other topic. */
+cnk_text cnk_meta_schedule_target_name(const cnk_meta_topic *topic);
+/* Returns a scheduling topic's target, or NULL if that is missing or the topic is no scheduling topic. */
+const cnk_meta_topic *cnk_meta_schedule_target(const cnk_meta_image *image, const cnk_meta_topic *topic);
+/* Returns the visible scheduling topics of a target one by one, sorted by name, and then NULL. The target need not
+ * exist. *it is 0 at first. */
+const cnk_meta_topic *cnk_meta_schedule_next(const cnk_meta_image *image, cnk_text target, size_t *it);
+/* Returns a deleted scheduling topic of the target that can be restored, or NULL. `name` with p NULL fits any. */
+const cnk_meta_topic *cnk_meta_schedule_restorable(const cnk_meta_image *image, cnk_text target, cnk_text name);
 
 #endif
