@@ -5,6 +5,8 @@
  * Rows get consecutive numbers from 1, and stand in a ring. Each row names the row before it in its hash bucket. A chain
  * ends at a number below `first`, so forgetting the oldest row changes nothing else.
  *
+ * The keys of copies (copy_tag.h) stand in a second ring. Stored states and links have both rings as one list.
+ *
  * Invariants
  *  - Rows are in the order of their offsets. Those from `first` to `committed` are committed; those up to `end` are pending.
  *  - Only a commit forgets keys, and only committed ones. So a truncation just drops the newest rows.
@@ -16,6 +18,7 @@
 
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "storage/log/copy_tag.h"
 #include "storage/log/internal.h"
 #include "storage/log/link.h"
 
@@ -36,6 +39,7 @@ struct cnk_log_keys {
     uint64_t *buckets; /* the number of each one's newest row */
     size_t capacity;   /* of both: 0 or a power of two */
     uint64_t first, committed, end;
+    struct cnk_log_keys *copies; /* the log's second ring; NULL in that one */
 };
 
 /* The two highest bits are 10, so the id is below -1. */
@@ -80,24 +84,39 @@ static int resize(cnk_log_keys *keys, size_t capacity) {
 
 /* ---- appending -------------------------------------------------------------------------------------------------- */
 
-int cnk_log_key_ready(cnk_log *log) {
-    cnk_log_keys *keys = log->keys;
-    if (keys == NULL) {
-        if ((keys = cnk_malloc(sizeof *keys)) == NULL) return CHRONIK_ENOMEM;
-        *keys = (cnk_log_keys){.log = log, .first = 1, .committed = 1, .end = 1};
-        if (log->shard->keyed.next == NULL) cnk_list_init(&log->shard->keyed);
-        cnk_list_push_back(&log->shard->keyed, &keys->node);
-        log->keys = keys;
-    }
-    if (keys->end - keys->first < keys->capacity) return 0;
-    return resize(keys, keys->capacity > 0 ? keys->capacity * 2 : CAPACITY_MIN);
+static cnk_log_keys *ring_for(const cnk_log *log, uint16_t tag) {
+    return tag == CNK_LOG_COPY_TAG ? log->keys->copies : log->keys;
 }
 
+int cnk_log_key_ready(cnk_log *log) {
+    if (log->keys == NULL) {
+        cnk_log_keys *rings = cnk_malloc(2 * sizeof *rings);
+        if (rings == NULL) return CHRONIK_ENOMEM;
+
+        rings[0] = rings[1] = (cnk_log_keys){.log = log, .first = 1, .committed = 1, .end = 1};
+        rings[0].copies = &rings[1];
+        if (log->shard->keyed.next == NULL) cnk_list_init(&log->shard->keyed);
+        cnk_list_push_back(&log->shard->keyed, &rings->node);
+        log->keys = rings;
+    }
+
+    for (cnk_log_keys *keys = log->keys; keys; keys = keys->copies)
+        if (keys->end - keys->first == keys->capacity &&
+            resize(keys, keys->capacity > 0 ? keys->capacity * 2 : CAPACITY_MIN) != 0)
+            return CHRONIK_ENOMEM;
+    return 0;
+}
+
+/* A key that has expired may have come again with another tag. */
 static key_row *find(const cnk_log_keys *keys, int64_t id) {
-    if (keys == NULL || keys->capacity == 0) return NULL;
-    for (uint64_t n = *bucket_of(keys, id); n >= keys->first; n = row_at(keys, n)->previous)
-        if (row_at(keys, n)->id == id) return row_at(keys, n);
-    return NULL;
+    key_row *newest = NULL;
+    for (; keys && keys->capacity > 0; keys = keys->copies) {
+        uint64_t n = *bucket_of(keys, id);
+        while (n >= keys->first && row_at(keys, n)->id != id) n = row_at(keys, n)->previous;
+        if (n >= keys->first && (!newest || row_at(keys, n)->base_offset > newest->base_offset))
+            newest = row_at(keys, n);
+    }
+    return newest;
 }
 
 /* Returns the index of the batch's entry, or 0 if that is committed. */
@@ -137,7 +156,7 @@ void cnk_log_key_stamp(cnk_log_key key, cnk_wal_entry *entry) {
 }
 
 void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry) {
-    cnk_log_keys *keys = log->keys;
+    cnk_log_keys *keys = log->keys ? ring_for(log, cnk_load_le16(entry->aux + 8)) : NULL;
     CNK_ASSERT(keys != NULL && keys->end - keys->first < keys->capacity); /* cnk_log_key_ready came before */
     put(keys, keys->end++,
         (key_row){.id = (int64_t)cnk_load_le64(entry->aux),
@@ -148,12 +167,12 @@ void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry) {
 }
 
 void cnk_log_keys_truncated(cnk_log *log) {
-    cnk_log_keys *keys = log->keys;
     const int64_t end = log->pending_count ? pending_at(log, log->pending_count - 1)->end_offset : log->high_watermark;
-    while (keys->end > keys->committed && row_at(keys, keys->end - 1)->base_offset >= end) {
-        const key_row *row = row_at(keys, --keys->end);
-        *bucket_of(keys, row->id) = row->previous;
-    }
+    for (cnk_log_keys *keys = log->keys; keys; keys = keys->copies)
+        while (keys->end > keys->committed && row_at(keys, keys->end - 1)->base_offset >= end) {
+            const key_row *row = row_at(keys, --keys->end);
+            *bucket_of(keys, row->id) = row->previous;
+        }
 }
 
 /* ---- forgetting ------------------------------------------------------------------------------------------------- */
@@ -187,23 +206,28 @@ static void trim(cnk_log_keys *keys, uint64_t kept_max, uint32_t now_s) {
     if (capacity < keys->capacity) (void)resize(keys, capacity);
 }
 
-/* Expired keys go first, then those of the logs with the most. So a flood in one partition spares the quiet ones. */
-static void trim_shard(cnk_log_shard *shard, uint32_t now_s) {
-    if (shard->keys_stuck_s == now_s) return;
-
+/* Trims the rings with the most keys, of copies or of clients. Returns false if that does not suffice. */
+static bool trim_rings(cnk_log_shard *shard, bool of_copies, uint32_t now_s) {
     for (uint64_t kept_max = UINT64_MAX; shard->keys > shard->keys_max - shard->keys_max / TRIM_SHARE;) {
         uint64_t most = 0;
         CNK_LIST_EACH (node, &shard->keyed) {
-            cnk_log_keys *keys = CNK_CONTAINER(node, cnk_log_keys, node);
+            cnk_log_keys *clients = CNK_CONTAINER(node, cnk_log_keys, node),
+                         *keys = of_copies ? clients->copies : clients;
+            trim(clients, UINT64_MAX, now_s);
             trim(keys, kept_max, now_s);
             if (held(keys) > most && may_evict(keys, now_s)) most = held(keys);
         }
-        if (most == 0) {
-            shard->keys_stuck_s = now_s;
-            return;
-        }
+        if (most == 0) return false;
         kept_max = most - (most + TRIM_SHARE - 1) / TRIM_SHARE;
     }
+    return true;
+}
+
+/* Expired keys go first, then those of copies, then those of the logs with the most. So a flood in one partition spares the quiet
+ * ones. */
+static void trim_shard(cnk_log_shard *shard, uint32_t now_s) {
+    if (shard->keys_stuck_s != now_s && !trim_rings(shard, true, now_s) && !trim_rings(shard, false, now_s))
+        shard->keys_stuck_s = now_s;
 }
 
 static bool has_room_for_keys(const cnk_log_shard *shard) {
@@ -219,36 +243,55 @@ bool cnk_log_takes_key(cnk_log *log, int64_t now_ms) {
     return has_room_for_keys(log->shard);
 }
 
+/* A place in both rings of a log. */
+typedef struct walk {
+    uint64_t client, copy;
+} walk;
+
+/* Returns the next committed row by offset, or NULL. */
+static const key_row *next_row(const cnk_log_keys *keys, walk *w) {
+    const key_row *client = w->client < keys->committed ? row_at(keys, w->client) : NULL;
+    const key_row *copy = w->copy < keys->copies->committed ? row_at(keys->copies, w->copy) : NULL;
+    const bool is_copy = copy && (!client || copy->base_offset < client->base_offset);
+
+    (*(is_copy ? &w->copy : &w->client))++;
+    return is_copy ? copy : client;
+}
+
 void cnk_log_keys_committed(cnk_log *log) {
-    cnk_log_keys *keys = log->keys;
     cnk_log_shard *shard = log->shard;
-    while (keys->committed < keys->end && row_at(keys, keys->committed)->base_offset < log->high_watermark) {
-        const uint32_t now_s = row_at(keys, keys->committed++)->time_s;
-        count_held(shard, 1);
-        trim(keys, CNK_LOG_KEYS_MAX, now_s);
-        if (shard->keys_max > 0 && shard->keys > shard->keys_max) trim_shard(shard, now_s);
-    }
+    for (cnk_log_keys *keys = log->keys; keys; keys = keys->copies)
+        while (keys->committed < keys->end && row_at(keys, keys->committed)->base_offset < log->high_watermark) {
+            const uint32_t now_s = row_at(keys, keys->committed++)->time_s;
+            count_held(shard, 1);
+            trim(log->keys, CNK_LOG_KEYS_MAX, now_s);
+            trim(log->keys->copies, CNK_LOG_KEYS_MAX, now_s);
+            if (shard->keys_max > 0 && shard->keys > shard->keys_max) trim_shard(shard, now_s);
+        }
 }
 
 void cnk_log_keys_free(cnk_log *log) {
-    cnk_log_keys *keys = log->keys;
-    if (keys == NULL) return;
-    count_held(log->shard, -(int64_t)held(keys));
-    cnk_list_remove(&keys->node);
-    cnk_free(keys->rows);
-    cnk_free(keys->buckets);
-    cnk_free(keys);
+    if (log->keys == NULL) return;
+
+    for (cnk_log_keys *keys = log->keys; keys; keys = keys->copies) {
+        count_held(log->shard, -(int64_t)held(keys));
+        cnk_free(keys->rows);
+        cnk_free(keys->buckets);
+    }
+    cnk_list_remove(&log->keys->node);
+    cnk_free(log->keys);
 }
 
 /* ---- the stored state: snapshot.c has the format ------------------------------------------------------------------ */
 
-bool cnk_log_has_keys(const cnk_log *log) { return log->keys && held(log->keys) > 0; }
+bool cnk_log_has_keys(const cnk_log *log) { return log->keys && held(log->keys) + held(log->keys->copies) > 0; }
 
 void cnk_log_keys_write(const cnk_log *log, cnk_writer *out) {
     const cnk_log_keys *keys = log->keys;
-    cnk_write_le32(out, (uint32_t)held(keys));
-    for (uint64_t n = keys->first; n < keys->committed; n++) {
-        const key_row *row = row_at(keys, n);
+    cnk_write_le32(out, (uint32_t)(held(keys) + held(keys->copies)));
+
+    walk w = {keys->first, keys->copies->first};
+    for (const key_row *row; (row = next_row(keys, &w)) != NULL;) {
         cnk_write_le64(out, (uint64_t)row->id);
         cnk_write_le64(out, (uint64_t)row->base_offset);
         cnk_write_le32(out, row->time_s);
@@ -271,7 +314,9 @@ int cnk_log_keys_read(cnk_log *log, cnk_reader *r) {
             row.count > log->high_watermark - row.base_offset)
             return CHRONIK_ECORRUPT;
         if (cnk_log_key_ready(log) != 0) return CHRONIK_ENOMEM;
-        put(log->keys, log->keys->end++, row);
+
+        cnk_log_keys *keys = ring_for(log, row.tag);
+        put(keys, keys->end++, row);
         end = row.base_offset + row.count;
     }
     cnk_log_keys_committed(log);
@@ -282,10 +327,7 @@ int cnk_log_keys_read(cnk_log *log, cnk_reader *r) {
 
 enum { OFFSET_BITS = 48 };
 
-size_t cnk_log_keys_in(const cnk_log *log, int64_t from, int64_t end, cnk_log_aborted *rows, size_t max) {
-    const cnk_log_keys *keys = log->keys;
-    if (keys == NULL) return 0;
-
+static uint64_t first_from(const cnk_log_keys *keys, int64_t from) {
     uint64_t low = keys->first, high = keys->committed;
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;
@@ -294,9 +336,16 @@ size_t cnk_log_keys_in(const cnk_log *log, int64_t from, int64_t end, cnk_log_ab
         else
             high = middle;
     }
+    return low;
+}
+
+size_t cnk_log_keys_in(const cnk_log *log, int64_t from, int64_t end, cnk_log_aborted *rows, size_t max) {
+    const cnk_log_keys *keys = log->keys;
+    if (keys == NULL) return 0;
 
     size_t count = 0;
-    for (const key_row *r; low < keys->committed && (r = row_at(keys, low))->base_offset < end; low++)
+    walk w = {first_from(keys, from), first_from(keys->copies, from)};
+    for (const key_row *r; (r = next_row(keys, &w)) != NULL && r->base_offset < end;)
         if (count++ < max)
             rows[count - 1] =
                 (cnk_log_aborted){r->id, (int64_t)((uint64_t)r->tag << OFFSET_BITS | (uint64_t)r->base_offset)};
