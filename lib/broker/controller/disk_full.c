@@ -178,7 +178,8 @@ static bool tell_replicas(const cnk_nodes *n) {
         const bool priority = cnk_wal_stream_has_priority(cnk_replica_stream(p->replica));
         const bool full = (unwritable || blocked ||
                            is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE));
-        if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, CNK_HEADROOM_LOW));
+        const cnk_headroom usual = p->schedules ? CNK_HEADROOM_AMPLE : CNK_HEADROOM_LOW; /* for its ordinary appends */
+        if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, usual));
         writable |= cnk_replica_full_set(p->replica, full) && !full;
     }
     if (writable) cnk_replica_shard_writable(cnk_nodes_shard(n)->replicas);

@@ -96,6 +96,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .schedule_row = &cnk_schedule_row,
                                       .schedule_admit = cnk_schedule_admit,
                                       .majority_ms = majority_ms,
+                                      .schedule_ms = cnk_housekeeping_clock_schedule_ms,
                                       .serve_rpc = cnk_remote_serve};
 
 /* The records and the groups' offsets stay as the backup has them. */

@@ -10,6 +10,9 @@
  * A new node has no earlier reading, so the nodes also compare their clocks. A node that is ahead goes by the majority's time,
  * however long that lasts, and however full a disk is.
  *
+ * Scheduled records must be on time, also after a stop or a suspend. So they go by the majority's time in both directions, and
+ * doubt only a jump of many days during this run.
+ *
  * Shard 0 stores a reading at the start and every NOTE_NS. Where none is stored, the newest records' timestamps stand in.
  * After a jump back it syncs one at once: with the earlier reading, a start would trust a clock that is ahead again. */
 #include "broker/housekeeping/clock.h"
@@ -45,6 +48,11 @@ typedef struct cnk_clock {
     bool is_ahead;            /* of the majority, at the last survey */
     cnk_clock_reading stored; /* the job's, while `storing` */
     void (*on_reading)(cnk_shard *shard);
+    struct {                      /* for schedules. All shards write these, and each would write about the same */
+        _Atomic int64_t base_ms;  /* the trusted time of the majority, less the loop's clock */
+        _Atomic int64_t since_ms; /* the loop's clock when the majority's time left that; 0: it has not */
+        _Atomic size_t clocks;    /* that were known then */
+    } trusted;
 } cnk_clock;
 
 static void on_note_due(cnk_deadline *deadline);
@@ -135,7 +143,7 @@ static void read_clock(cnk_clock *c) {
 
 /* Returns how far the last reading is ahead of the latest time that most clocks have reached. A node that is down counts with
  * the clock that it told last. */
-static int64_t skew_ms(const cnk_clock *c) {
+static int64_t skew_among(const cnk_clock *c, size_t *ret_clocks) {
     const struct cnk_cluster *cluster = cnk_shard_cluster(c->shard);
     const int64_t own_ms = c->last.wall_ms - (int64_t)(c->last_ns / 1000000);
     int32_t nodes[CNK_CLUSTER_NODES_MAX];
@@ -152,7 +160,37 @@ static int64_t skew_ms(const cnk_clock *c) {
         for (; at > 0 && bases_ms[at - 1] < its_ms; at--) bases_ms[at] = bases_ms[at - 1];
         bases_ms[at] = its_ms;
     }
+
+    *ret_clocks = count;
     return own_ms - bases_ms[count / 2];
+}
+
+static int64_t skew_ms(const cnk_clock *c) { return skew_among(c, &(size_t){0}); }
+
+/* A jump back is followed at once, but not trusted. So its correction is no jump. */
+int64_t cnk_housekeeping_clock_schedule_ms(cnk_shard *shard, int64_t *ret_doubted_ms) {
+    cnk_clock *c = shard->clock, *first = shard->broker->shards[0].clock;
+    read_clock(c);
+
+    size_t clocks;
+    const int64_t agreed_ms = c->last.wall_ms - skew_among(c, &clocks), loop_ms = (int64_t)(c->last_ns / 1000000);
+    int64_t jump_ms = agreed_ms - loop_ms - atomic_load(&first->trusted.base_ms);
+    const int64_t since_ms = atomic_load(&first->trusted.since_ms);
+
+    /* A node that hears of more clocks learns the majority's time; nothing has jumped. */
+    if (llabs(jump_ms) <= CNK_CLOCK_USUAL_LAG_MS || clocks > atomic_load(&first->trusted.clocks) ||
+        (since_ms != 0 && loop_ms - since_ms >= wait_ms(c, INT64_MAX))) {
+        atomic_store(&first->trusted.base_ms, agreed_ms - loop_ms);
+        atomic_store(&first->trusted.since_ms, 0);
+        atomic_store(&first->trusted.clocks, clocks);
+        jump_ms = 0;
+    } else if (since_ms == 0) {
+        atomic_store(&first->trusted.since_ms, loop_ms | 1);
+    }
+
+    const int64_t doubted_ms = jump_ms > 0 ? jump_ms : 0;
+    if (ret_doubted_ms) *ret_doubted_ms = doubted_ms;
+    return agreed_ms - doubted_ms;
 }
 
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt) {
@@ -244,6 +282,8 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
     c->started = true;
     c->last_ns = cnk_shard_now_ns(shard);
     if (shard->index > 0) c->last = broker->shards[0].clock->last;
+    atomic_store(&c->trusted.base_ms, cnk_shard_wall_ms(shard) - (int64_t)(c->last_ns / 1000000));
+    atomic_store(&c->trusted.clocks, 1);
     if (shard->index > 0 || broker->options.retention_check_ms == 0) return;
 
     const int64_t wall_ms = cnk_shard_wall_ms(shard), record_ms = nearest_record_ms(broker, wall_ms);
@@ -311,13 +351,16 @@ static void on_note_due(cnk_deadline *deadline) {
 void cnk_housekeeping_clock_survey(cnk_shard *first) {
     cnk_clock *c = first->clock;
     cnk_clock_doubt doubt;
+    int64_t doubted_ms;
     (void)cnk_housekeeping_clock_judge(first, INT64_MAX, &doubt);
+    (void)cnk_housekeeping_clock_schedule_ms(first, &doubted_ms);
 
     if (doubt.lag_ms > CNK_CLOCK_USUAL_LAG_MS)
         cnk_shard_problem(
             first, CNK_PROBLEM_CLOCK_JUMPED, "",
-            "the clock is %lld days ahead of its earlier readings. Data expires by it in %lld minutes at the latest",
-            (long long)(doubt.lag_ms / 86400000), (long long)(doubt.left_ms / 60000));
+            "the clock is %lld days ahead of its earlier readings. Data expires by it in %lld minutes at the latest%s",
+            (long long)(doubt.lag_ms / 86400000), (long long)(doubt.left_ms / 60000),
+            doubted_ms > 0 ? ". Scheduled records go by the earlier time until then, or until a restart" : "");
 
     const int64_t skew = skew_ms(c);
     const long long minutes = (llabs(skew) + 30000) / 60000;

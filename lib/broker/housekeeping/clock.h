@@ -23,6 +23,9 @@ void cnk_housekeeping_clock_start(cnk_shard *shard);
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt);
 /* Returns the wall clock less that doubt. It is 0 before the start, when nothing is known of the clock. */
 int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms);
+/* Returns the time by which scheduled records are due: the majority's, less a jump of over CNK_CLOCK_USUAL_LAG_MS that this
+ * run has seen and still doubts. `ret_doubted_ms` gets that jump, and may be NULL. */
+int64_t cnk_housekeeping_clock_schedule_ms(cnk_shard *shard, int64_t *ret_doubted_ms);
 /* Returns whether a date that is over `span_ms` ahead may be moved to then. What it protects still lasts for the span,
  * whichever clock was wrong. */
 bool cnk_housekeeping_clock_may_redate(const cnk_shard *shard, int64_t span_ms);

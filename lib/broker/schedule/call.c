@@ -4,11 +4,13 @@
  *
  * Owner of a call: its current shard, by message. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "broker/schedule/runner.h"
 #include "broker/schedule/scheduler.h"
 #include "broker/shard/route.h"
+#include "replication/meta/schedule_topic.h"
+
+enum { CLAIM_WAIT_MS = 2000 }; /* a cancel by key waits so long for the outcome of a copy */
 
 static void run_at_home(chronik_post *post) {
     cnk_schedule_call *op = CNK_CONTAINER(post, cnk_schedule_call, post);
@@ -26,84 +28,82 @@ static void answer(cnk_schedule_call *op, int error) {
 
 /* ---- in the scheduler's turn ------------------------------------------------------------------------------------ */
 
-static int by_time(const void *left, const void *right) {
-    const cnk_schedule_entry *a = left, *b = right;
-    if (a->due_ms != b->due_ms) return a->due_ms < b->due_ms ? -1 : 1;
-    return (a->number > b->number) - (a->number < b->number);
+/* A retry after a stored CANCEL would find no job, and deny the cancel. So no error that forwarding retries may leave that open. */
+static void on_withdrawn(cnk_service_task *t) {
+    cnk_scheduler *s = cnk_scheduler_of(t);
+    answer(s->withdrawal, t->error != 0 && s->part.may_be_stored ? CHRONIK_ETIMEDOUT : t->error);
 }
 
-static cnk_schedule_entry entry_of(const cnk_schedule_job *job) {
-    return (cnk_schedule_entry){job->number,
-                                job->position,
-                                job->due_ms,
-                                job->bytes,
-                                job->stage == CNK_JOB_CLAIMED,
-                                job->stage == CNK_JOB_REFUSED};
-}
+/* Returns the job that the call names by its n-th key, or else by its number; or NULL. */
+static const cnk_schedule_job *named_job(const cnk_scheduler *s, const cnk_schedule_call *op, size_t n) {
+    if (op->key_count > 0) return cnk_schedule_state_find(&s->state, op->keys[n].bytes.p, op->keys[n].bytes.len);
 
-static void list(cnk_scheduler *s, cnk_schedule_call *op) {
-    cnk_schedule_jobs *jobs = &s->state.jobs;
-    const size_t limit = op->limit < CNK_SCHEDULE_LIST_MAX ? op->limit : CNK_SCHEDULE_LIST_MAX;
-    cnk_schedule_entry all[(CNK_JOB_HEAPS + 1) * CNK_SCHEDULE_LIST_MAX];
-    size_t count = 0;
-
-    for (; count < limit && count < s->state.claim.job_count; count++)
-        all[count] = entry_of(cnk_schedule_job_by_number(jobs, s->state.claim.jobs[count].offset));
-    for (int stage = 0; stage < CNK_JOB_HEAPS; stage++) {
-        cnk_schedule_job *first[CNK_SCHEDULE_LIST_MAX];
-        const size_t found = cnk_schedule_jobs_list(jobs, (cnk_schedule_stage)stage, INT64_MAX, first, limit);
-        for (size_t i = 0; i < found; i++) all[count++] = entry_of(first[i]);
-    }
-
-    qsort(all, count, sizeof *all, by_time);
-    op->entry_count = count < limit ? count : limit;
-    memcpy(op->entries, all, op->entry_count * sizeof *all);
-
-    const int64_t late_ms = cnk_schedule_late_ms(s);
-    op->waiting = cnk_schedule_jobs_count(jobs);
-    op->refused = jobs->counts[CNK_JOB_REFUSED];
-    op->late_ms = late_ms > 0 ? late_ms : 0;
-    if (s->state.applied >= s->awaited) (void)cnk_schedule_target(s);
-
-    const char *why = cnk_schedule_is_passive(s) ? "no program has the directory open" : s->blocked;
-    snprintf(op->blocked, sizeof op->blocked, "%s",
-             cnk_schedule_is_read_only(s) ? "the topic is a mirror, or the node is read-only" : why);
-}
-
-static void on_withdrawn(cnk_service_task *t) { answer(cnk_scheduler_of(t)->withdrawal, t->error); }
-
-/* No claim can come between this look at the job and the CANCEL, so a success is certain. */
-static bool withdraw(cnk_scheduler *s, cnk_schedule_call *op) {
     const cnk_schedule_job *job = cnk_schedule_job_by_number(&s->state.jobs, op->number);
-    if (!job || job->stage >= CNK_JOB_CLAIMED) {
-        answer(op, job && job->stage == CNK_JOB_CLAIMED ? CHRONIK_ECONFLICT : CHRONIK_ENOTFOUND);
-        return false;
+    return job && job->stage != CNK_JOB_UNCONFIRMED ? job : NULL;
+}
+
+static size_t name_count(const cnk_schedule_call *op) { return op->key_count > 0 ? op->key_count : 1; }
+
+/* No claim can come between the look at the jobs and the CANCEL, so a success is certain. */
+static void withdraw(cnk_scheduler *s, cnk_schedule_call *op) {
+    cnk_schedule_command c = {.jobs = cnk_calloc(name_count(op), sizeof *c.jobs)};
+    for (size_t n = 0; c.jobs && n < name_count(op); n++) {
+        const cnk_schedule_job *job = named_job(s, op, n);
+        if (job) c.jobs[c.job_count++].offset = job->number;
     }
 
-    cnk_schedule_pair number = {0, op->number};
     s->withdrawal = op;
-    cnk_schedule_append_command(s, CNK_SCHEDULE_CANCEL, &(cnk_schedule_command){.jobs = &number, .job_count = 1},
-                                on_withdrawn);
-    return true;
+    if (c.jobs)
+        cnk_schedule_append_command(s, CNK_SCHEDULE_CANCEL, &c, on_withdrawn);
+    else
+        cnk_schedule_append(s, CHRONIK_ENOMEM, on_withdrawn);
+    cnk_schedule_command_free(&c);
+}
+
+static int look_again(cnk_scheduler *s, int64_t at_ms) {
+    cnk_schedule_wake_at(s, at_ms);
+    return CNK_DONE;
+}
+
+/* A lookup or a cancel. Before it denies a job, the state must have the whole log, and this node must still lead (Y14). */
+static int readiness_of_named(cnk_scheduler *s, cnk_schedule_call *op) {
+    const bool is_stalled = cnk_schedule_is_stalled(s), is_behind = s->state.applied < op->log_end;
+    const bool withdraws = op->kind == CNK_SCHEDULE_WITHDRAW;
+    if (is_behind && !is_stalled) return CNK_DONE;
+    if (withdraws && s->state.applied < s->awaited) return is_stalled ? CHRONIK_EBUSY : CNK_DONE;
+
+    bool is_found = false, is_claimed = false;
+    for (size_t n = 0; n < name_count(op); n++) {
+        const cnk_schedule_job *job = named_job(s, op, n);
+        is_found |= job != NULL;
+        is_claimed |= job && job->stage == CNK_JOB_CLAIMED;
+    }
+
+    const int64_t loop_ms = cnk_schedule_loop_ms(s), last_ms = op->asked_ms + CLAIM_WAIT_MS;
+    if (is_behind && (op->key_count > 0 || op->number >= s->state.applied)) return CHRONIK_EBUSY;
+    if (!is_found && cnk_shard_route_raise_doubt(s->p, &op->doubt)) return look_again(s, loop_ms + 1);
+    if (withdraws && is_claimed)
+        return op->key_count > 0 && loop_ms < last_ms ? look_again(s, last_ms) : CHRONIK_ECONFLICT;
+    return withdraws && !is_found ? CHRONIK_ENOTFOUND : 0;
+}
+
+static int readiness_of_trim(cnk_scheduler *s, const cnk_schedule_call *op) {
+    if (cnk_log_start(cnk_replica_log(s->p->replica)) >= op->log_end) return 0;
+    if (s->state.applied < s->awaited || s->state.applied < op->log_end)
+        return cnk_schedule_is_stalled(s) ? CHRONIK_EBUSY : CNK_DONE;
+
+    if (op->log_end > s->pass.wanted) s->pass.wanted = op->log_end;
+    return s->log_retry.pause_ms > 1000 || (s->state.has_claim && s->blocked[0]) ? CHRONIK_EAGAIN : CNK_DONE;
 }
 
 /* Returns 0 if the question can be served, CNK_DONE if it has to wait, or an error. */
-static int readiness(cnk_scheduler *s, const cnk_schedule_call *op) {
-    const cnk_log *log = cnk_replica_log(s->p->replica);
-    const int64_t applied = s->state.applied, stable = cnk_log_last_stable(log);
-    const bool is_held = applied >= stable && stable < cnk_log_high_watermark(log); /* by a transaction */
+static int readiness(cnk_scheduler *s, cnk_schedule_call *op) {
+    if (op->kind == CNK_SCHEDULE_TRIM) return cnk_schedule_is_passive(s) ? CHRONIK_EPOLICY : readiness_of_trim(s, op);
+    if (op->kind == CNK_SCHEDULE_WITHDRAW && cnk_schedule_is_read_only(s)) return CHRONIK_EPOLICY;
+    if (op->kind == CNK_SCHEDULE_WITHDRAW || (op->key_count > 0 && op->limit > 0)) return readiness_of_named(s, op);
 
-    if (op->kind == CNK_SCHEDULE_LIST) return applied >= op->log_end || is_held ? 0 : CNK_DONE;
-    if (op->kind == CNK_SCHEDULE_WITHDRAW ? cnk_schedule_is_read_only(s) : cnk_schedule_is_passive(s))
-        return CHRONIK_EPOLICY;
-    if (applied < s->awaited) return is_held ? CHRONIK_EAGAIN : CNK_DONE;
-    if (applied < op->log_end && !is_held) return CNK_DONE;
-    if (op->kind == CNK_SCHEDULE_WITHDRAW || cnk_log_start(log) >= op->log_end) return 0;
-
-    const bool is_stuck = s->log_retry.pause_ms > 1000 || (s->state.has_claim && s->blocked[0]);
-    if (applied < op->log_end || is_stuck) return CHRONIK_EAGAIN;
-    if (op->log_end > s->pass.wanted) s->pass.wanted = op->log_end;
-    return CNK_DONE;
+    const int64_t known = cnk_schedule_is_stalled(s) ? s->held.later.applied : s->state.applied;
+    return known >= op->log_end ? 0 : CNK_DONE;
 }
 
 bool cnk_schedule_serve(cnk_scheduler *s) {
@@ -114,10 +114,10 @@ bool cnk_schedule_serve(cnk_scheduler *s) {
 
         cnk_list_remove(node);
         if (rc == 0 && op->kind == CNK_SCHEDULE_WITHDRAW) {
-            if (withdraw(s, op)) return true;
-            continue;
+            withdraw(s, op);
+            return true;
         }
-        if (rc == 0 && op->kind == CNK_SCHEDULE_LIST) list(s, op);
+        if (rc == 0 && op->kind == CNK_SCHEDULE_LIST) cnk_schedule_list(s, op);
         answer(op, rc);
     }
     return false;
@@ -141,6 +141,8 @@ static void run_at_owner(chronik_post *post) {
     }
 
     op->log_end = cnk_log_end(cnk_replica_log(p->replica));
+    op->asked_ms = cnk_schedule_loop_ms(p->scheduler);
+    op->doubt = 0;
     cnk_list_push_back(&p->scheduler->questions, &op->node);
     cnk_schedule_moved(p);
 }
@@ -155,6 +157,7 @@ static cnk_right right_for(const cnk_schedule_call *op) {
 static void on_forwarded(cnk_forward *call) {
     cnk_schedule_call *op = CNK_CONTAINER(call, cnk_schedule_call, forward);
     op->error = call->error == 0 && op->entry_count > CNK_SCHEDULE_LIST_MAX ? CHRONIK_EPROTO : call->error;
+    if (op->error == CHRONIK_ENOTFOUND && call->uncertain) op->error = CHRONIK_ETIMEDOUT;
     if (op->error != 0) op->entry_count = 0;
     if (op->entry_count > 0) memcpy(op->entries, op->sent.entries, op->entry_count * sizeof *op->entries);
     if (op->error == 0 && op->sent.blocked.p)
@@ -196,6 +199,23 @@ void cnk_broker_schedule_cancel(cnk_schedule_call *op) {
     if (op->forward.row) cnk_request_forward_cancel(&op->forward);
 }
 
+const char *cnk_schedule_why(const cnk_schedule_call *op, int error) {
+    switch (error) {
+    case CHRONIK_EINVALIDTOPIC: return "this is no scheduling topic; such a topic is created with " CNK_SCHEDULE_TARGET;
+    case CHRONIK_ENOTFOUND: return "no record with this offset waits; it may have been copied, replaced or cancelled";
+    case CHRONIK_ECONFLICT: return "the record is being copied to its target";
+    case CHRONIK_EPOLICY: return "the topic is a mirror, or the node is read-only; change its source";
+    case CHRONIK_EBUSY: return "a transaction is open in the scheduling topic; try again when it has ended";
+    case CHRONIK_EAGAIN: return "the scheduler waits for a transaction, its disk or its target; try again";
+    case CHRONIK_EUNSUPPORTED:
+        return "the scheduling topic's leader runs Chronik 0.1.6, which finds no record by its key, and lists only "
+               "the first page. Upgrade that node";
+    case CHRONIK_ETIMEDOUT:
+        return op->kind == CNK_SCHEDULE_WITHDRAW ? "the record may be cancelled or not; cancel it again" : NULL;
+    default: return NULL;
+    }
+}
+
 static void on_asked(cnk_schedule_call *op) { cnk_service_task_end(op->arg, op->error, NULL); }
 static void cancel_asking(cnk_service_task *t) { cnk_broker_schedule_cancel(t->op); }
 
@@ -228,10 +248,18 @@ static void serve(cnk_forwarded *call) {
     if (rc != CNK_PENDING) cnk_request_forward_answer(call, rc, NULL, 0);
 }
 
+static const cnk_field key_fields[] = {
+    {CNK_FIELD(1, TEXT, cnk_schedule_key, bytes)},
+    {0},
+};
+
 static const cnk_field asked[] = {
     {CNK_FIELD(1, UINT, cnk_schedule_call, kind), .limit = CNK_SCHEDULE_QUESTIONS, .must = true},
     {CNK_FIELD(2, UINT, cnk_schedule_call, limit)},
     {CNK_FIELD(3, INT, cnk_schedule_call, number)},
+    {CNK_FIELD_ITEMS(4, cnk_schedule_call, keys, key_count, key_fields), .must = true},
+    {CNK_FIELD(5, INT, cnk_schedule_call, from.due_ms), .must = true},
+    {CNK_FIELD(6, INT, cnk_schedule_call, from.number), .must = true},
     {0},
 };
 
@@ -251,6 +279,7 @@ static const cnk_field answered[] = {
     {CNK_FIELD(3, INT, cnk_schedule_call, late_ms)},
     {CNK_FIELD(4, TEXT, cnk_schedule_call, sent.blocked)},
     {CNK_FIELD_ITEMS(5, cnk_schedule_call, sent.entries, entry_count, entry_fields)},
+    {CNK_FIELD(6, BOOL, cnk_schedule_call, has_more)},
     {0},
 };
 

@@ -6,6 +6,7 @@
 
 #include "broker/schedule/runner.h"
 #include "platform/base/assert.h"
+#include "replication/meta/index_topic.h"
 #include "storage/record/key_hash.h"
 
 enum {
@@ -16,6 +17,7 @@ enum {
     AHEAD_BYTES = 14 << 20,
     DUE_BYTES = 16 << 20,
     CLAIM_GAP_MS = 20,  /* between claims that are not full, since each costs three commits */
+    FULL_GAP_MS = 5000, /* after one that has found the disk full; a pass may run meanwhile */
     COPY_OVERHEAD = 120 /* a copy's headers, without the topic's name */
 };
 
@@ -83,14 +85,18 @@ static int by_partition(const void *a, const void *b) {
 }
 
 /* Fills the command's lists, which have room for `job_count` pairs each. */
-static void place_jobs(cnk_scheduler *s, cnk_schedule_job *const *due, cnk_schedule_command *c) {
-    const uint32_t keyless = s->claims.turn++;
+static void place_jobs(cnk_scheduler *s, const cnk_meta_topic *target, cnk_schedule_job *const *due,
+                       cnk_schedule_command *c) {
+    const uint32_t keyless = s->claims.turn++ % (uint32_t)s->to.count,
+                   spread = (uint32_t)cnk_meta_key_partitions(target);
+    CNK_ASSERT(spread <= (uint32_t)s->to.count);
+
     for (size_t i = 0; i < c->job_count; i++) {
         const cnk_record *body = cnk_schedule_body_of(&s->state.jobs, due[i]);
         CNK_ASSERT(body && due[i]->due_ms <= s->now_ms);
 
-        const uint32_t hash = body->key ? cnk_record_key_hash(body->key, (size_t)body->key_len) : keyless;
-        const int32_t partition = (int32_t)(hash % (uint32_t)s->to.count);
+        const int32_t partition =
+            (int32_t)(body->key ? cnk_record_key_hash(body->key, (size_t)body->key_len) % spread : keyless);
         c->jobs[i] = (cnk_schedule_pair){partition, due[i]->number};
         c->places[i] = (cnk_schedule_pair){partition, s->to.at[partition].end};
     }
@@ -102,6 +108,12 @@ static void place_jobs(cnk_scheduler *s, cnk_schedule_job *const *due, cnk_sched
 }
 
 static void append_claim(cnk_scheduler *s, const cnk_meta_topic *target) {
+    if (cnk_schedule_room(s->p, CNK_BATCH_HEADER_BYTES) == CHRONIK_ENOSPC) {
+        s->claims.next_ms = cnk_schedule_loop_ms(s) + FULL_GAP_MS;
+        cnk_schedule_append(s, CHRONIK_ENOSPC, NULL);
+        return;
+    }
+
     const uint32_t ready = s->state.jobs.counts[CNK_JOB_READY];
     const size_t max = ready < s->claims.jobs_max ? ready : s->claims.jobs_max;
     cnk_schedule_job **due = cnk_malloc(max * sizeof(cnk_schedule_job *));
@@ -111,7 +123,7 @@ static void append_claim(cnk_scheduler *s, const cnk_meta_topic *target) {
     if (due && c.places && c.jobs) {
         const size_t count = cnk_schedule_jobs_list(&s->state.jobs, CNK_JOB_READY, s->now_ms, due, max);
         c.job_count = count_fitting(s, target, due, count);
-        place_jobs(s, due, &c);
+        place_jobs(s, target, due, &c);
 
         const chronik_io *io = s->task.shard->broker->io;
         io->entropy(io->entropy_self, &c.value, sizeof c.value);

@@ -13,6 +13,7 @@
 #include "broker/shard/problems.h"
 #include "platform/base/assert.h"
 #include "replication/meta/promotion.h"
+#include "storage/log/copy_tag.h"
 
 enum { LEASE_LEFT_MIN_MS = 1000, DOUBT_MS = 2 * CNK_SCHEDULE_CALL_MS };
 
@@ -243,7 +244,8 @@ static int build_batches(cnk_scheduler *s, bool only_looks) {
         cnk_batch_builder_init(&d->builder, 0, 0, 0);
         cnk_writer_growing(&d->batch, 0);
         if (rc == 0 && d->end == 0 && only_looks)
-            rc = cnk_batch_builder_add(&d->builder, &(cnk_record_spec){.timestamp = s->now_ms, .key = ""});
+            rc = cnk_batch_builder_add(&d->builder,
+                                       &(cnk_record_spec){.timestamp = s->now_ms + s->doubted_ms, .key = ""});
     }
 
     for (size_t n = 0; rc == 0 && !only_looks && n < claim->job_count; n++) {
@@ -251,7 +253,7 @@ static int build_batches(cnk_scheduler *s, bool only_looks) {
         const cnk_schedule_job *job = job_at(s, n);
         if (d->end == 0)
             rc = cnk_schedule_add_copy(&d->builder, cnk_schedule_body_of(&s->state.jobs, job), s->name, job->number,
-                                       job->due_ms, s->now_ms);
+                                       job->due_ms, s->now_ms + s->doubted_ms);
     }
 
     for (size_t i = 0; i < s->copy.count; i++) {
@@ -280,7 +282,7 @@ static void produce(cnk_scheduler *s, bool only_looks) {
                                .timeout_ms = CNK_SCHEDULE_CALL_MS,
                                .version = CNK_PRODUCE_VERSION_INTERNAL,
                                .key = (uint64_t)claim->value,
-                               .key_tag = 1, /* so the key outlasts a jump of the clock (K15) */
+                               .key_tag = CNK_LOG_COPY_TAG,
                                .only_looks = only_looks,
                                .list_faults = true,
                                .parts = parts};

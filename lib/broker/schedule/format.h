@@ -47,6 +47,7 @@ typedef enum cnk_schedule_kind {
 
 typedef struct cnk_schedule_item { /* of a log */
     cnk_schedule_kind kind;
+    bool is_transactional;
     int64_t end;       /* the offset behind it */
     cnk_record record; /* a hole has only its first offset */
 } cnk_schedule_item;

@@ -31,7 +31,9 @@ static int add_records(cnk_schedule_opened *o, const cnk_batch *b, cnk_records *
     records->end = copy + len;
 
     const int64_t from = o->whole && b->count <= ITEMS_MAX ? b->base_offset : o->scan.offset;
-    cnk_schedule_item item = {.kind = cnk_schedule_kind_of(b)};
+    cnk_schedule_item item = {.kind = cnk_schedule_kind_of(b), .is_transactional = cnk_batch_transactional(b)};
+    if (o->count == 0) o->first_producer = b->producer_id;
+
     while (o->count < ITEMS_MAX) {
         const int rc = cnk_records_next(records, &item.record);
         if (rc != 1) return rc;

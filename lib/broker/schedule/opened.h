@@ -12,7 +12,8 @@ typedef struct cnk_schedule_opened {
     /* answered */
     cnk_schedule_item *items; /* deleted records, and batches that are empty or unreadable, are holes */
     size_t count;
-    int64_t next; /* the offset to go on with; it may be the same */
+    int64_t next;           /* the offset to go on with; it may be the same */
+    int64_t first_producer; /* the id in the first item's batch */
     /* opened.c's */
     cnk_service_task inner, *outer;
     size_t capacity;

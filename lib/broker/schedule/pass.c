@@ -2,12 +2,17 @@
  *
  *     P = the state's offset ─► read, append MOVED, … up to P ─► CANCEL those that ended before their move ─► PASSED ─► trim to P
  *
+ * On a full disk, each move is preceded by a PASSED and a trim up to its first job (Y17).
  * Claims run between the steps. A pass that is cut short leaves only dead records, and the next one begins anew. */
 #include "broker/schedule/runner.h"
 #include "platform/base/assert.h"
 
-enum { DEAD_BYTES_MIN = 16 << 20 };
+enum { DEAD_BYTES_MIN = 16 << 20, PAYING_FACTOR = 5 };
 #define DEAD_MS_MAX (7 * INT64_C(86400000))
+
+static bool pays(const cnk_scheduler *s) {
+    return cnk_log_bytes(cnk_replica_log(s->p->replica)) / PAYING_FACTOR >= s->state.jobs.bytes;
+}
 
 static bool is_due(cnk_scheduler *s) {
     const cnk_schedule_state *state = &s->state;
@@ -16,6 +21,9 @@ static bool is_due(cnk_scheduler *s) {
         s->pass.dead_since_ms = 0;
         return false;
     }
+
+    const bool is_full = cnk_wal_is_full(s->task.shard->broker->wal) || cnk_replica_is_nearly_full(s->p->replica);
+    if (is_full && state->dead_end > state->passed && pays(s)) return true;
 
     if (s->pass.dead_since_ms == 0) s->pass.dead_since_ms = s->now_ms;
     if (state->dead_since_ms != 0 && state->dead_since_ms < s->pass.dead_since_ms)
@@ -42,6 +50,8 @@ static int add_waiting(cnk_scheduler *s, cnk_batch_builder *builder) {
             s->pass.moved_to = job->position;
             break;
         }
+        if (builder->count == 0) s->pass.next = job->position;
+
         const int rc = cnk_schedule_add_moved(builder, &item->record, job->number, job->due_ms);
         if (rc != 0) return rc;
     }
@@ -60,25 +70,33 @@ static void on_read(cnk_service_task *t) {
     cnk_schedule_builder_init(&builder, CNK_SCHEDULE_MOVED);
     int rc = add_waiting(s, &builder);
     const bool is_empty = rc == 0 && builder.count == 0;
-    if (rc == 0 && !is_empty) rc = cnk_batch_builder_finish(&builder, &s->batch);
+    if (rc == 0 && !is_empty && cnk_schedule_room(s->p, builder.out.len) == CHRONIK_ENOSPC) {
+        const int64_t start = cnk_schedule_state_safe_start(&s->state, s->pass.next);
+        if (start > s->state.passed && start > cnk_log_start(cnk_replica_log(s->p->replica)))
+            s->pass.end_of_step = start;
+        else if (!s->pass.pays && !pays(s))
+            rc = CHRONIK_ENOSPC;
+    }
+
+    const bool moves = !is_empty && s->pass.end_of_step == 0;
+    if (rc == 0 && moves) rc = cnk_batch_builder_finish(&builder, &s->batch);
     cnk_batch_builder_free(&builder);
 
-    if (is_empty) {
-        s->pass.next = s->pass.moved_to;
-        cnk_schedule_turn(t);
-    } else {
+    if (is_empty) s->pass.next = s->pass.moved_to;
+    if (moves)
         cnk_schedule_append(s, rc, on_moved);
-    }
+    else
+        cnk_schedule_turn(t);
 }
 
 static void on_passed(cnk_service_task *t) {
     cnk_scheduler *s = cnk_scheduler_of(t);
-    s->pass.is_running = false;
-    s->pass.dead_since_ms = 0;
+    s->pass.is_running = t->error == 0 && s->pass.end_of_step != 0;
+    s->pass.end_of_step = s->pass.dead_since_ms = 0;
 }
 
 /* The trim cannot be undone, so every job must show that it has moved. */
-static void conclude(cnk_scheduler *s) {
+static void conclude(cnk_scheduler *s, int64_t start) {
     const cnk_schedule_state *state = &s->state;
     cnk_schedule_command c = {.jobs = cnk_calloc(CNK_SCHEDULE_CLAIM_JOBS_MAX, sizeof *c.jobs),
                               .places = cnk_calloc(state->copied_count + 1, sizeof *c.places)};
@@ -86,9 +104,8 @@ static void conclude(cnk_scheduler *s) {
 
     for (uint32_t i = 1; rc == 0 && i <= state->jobs.used && c.job_count < CNK_SCHEDULE_CLAIM_JOBS_MAX; i++) {
         const cnk_schedule_job *job = &state->jobs.at[i];
-        if (job->stage == CNK_JOB_UNCONFIRMED && job->position >= s->pass.start)
-            c.jobs[c.job_count++].offset = job->number;
-        if (job->stage < CNK_JOB_UNCONFIRMED && job->position < s->pass.start) rc = CHRONIK_ECORRUPT;
+        if (job->stage == CNK_JOB_UNCONFIRMED && job->position >= start) c.jobs[c.job_count++].offset = job->number;
+        if (job->stage < CNK_JOB_UNCONFIRMED && job->position < start) rc = CHRONIK_ECORRUPT;
     }
 
     if (rc != 0) {
@@ -97,7 +114,7 @@ static void conclude(cnk_scheduler *s) {
         cnk_schedule_append_command(s, CNK_SCHEDULE_CANCEL, &c, NULL);
     } else {
         c.target = state->copied_to;
-        c.value = s->pass.start;
+        c.value = start;
         for (size_t i = 0; i < state->copied_count; i++)
             if (state->copied_ends[i] > 0)
                 c.places[c.place_count++] = (cnk_schedule_pair){(int32_t)i, state->copied_ends[i]};
@@ -129,13 +146,17 @@ bool cnk_schedule_pass(cnk_scheduler *s) {
     if (!s->pass.is_running) {
         if (!is_due(s)) return false;
         s->pass.is_running = true;
+        s->pass.pays = pays(s);
+        s->pass.end_of_step = 0;
         s->pass.start = s->state.applied;
         s->pass.next = cnk_log_start(cnk_replica_log(s->p->replica));
     }
 
-    if (s->pass.next < s->pass.start && cnk_schedule_jobs_count(&s->state.jobs) > 0)
+    if (s->pass.end_of_step != 0)
+        conclude(s, s->pass.end_of_step);
+    else if (s->pass.next < s->pass.start && cnk_schedule_jobs_count(&s->state.jobs) > 0)
         cnk_schedule_read_own(s, s->pass.next, false, on_read);
     else
-        conclude(s);
+        conclude(s, s->pass.start);
     return true;
 }

@@ -1,6 +1,7 @@
 /* The scheduler's turns, and its reads and appends on its own log. See runner.h.
  *
- *     follow the log ─► questions ─► a hole ─► the target's audit ─► the open claim, or a new one ─► a pass ─► sleep */
+ *     follow the log ─► questions ─► a hole ─► the target's audit ─► the open claim, or a new one ─► a pass ─►
+ *     the records behind a transaction ─► sleep */
 #include "broker/schedule/runner.h"
 
 #include <inttypes.h>
@@ -63,6 +64,7 @@ void cnk_schedule_free(cnk_scheduler *s) {
     cnk_counter_sub(&shard->stats.scheduled, s->counted);
     cnk_schedule_copy_free(s);
     cnk_schedule_state_free(&s->state);
+    cnk_schedule_held_free(s);
     cnk_schedule_opened_free(&s->read);
     cnk_writer_free(&s->batch);
     cnk_schedule_target_free(s);
@@ -105,6 +107,7 @@ static void on_appended(cnk_service_task *t) {
 void cnk_schedule_append(cnk_scheduler *s, int rc, cnk_service_step *appended) {
     CNK_ASSERT(s->state.applied >= s->awaited);
     s->appended = appended;
+    s->part.may_be_stored = false;
     if (rc != 0) {
         cnk_service_task_begin(&s->task, NULL, on_appended);
         cnk_service_task_end(&s->task, rc, NULL);
@@ -161,13 +164,34 @@ static void on_followed(cnk_service_task *t) {
 int64_t cnk_schedule_late_ms(const cnk_scheduler *s) {
     const cnk_schedule_jobs *jobs = &s->state.jobs;
     const cnk_schedule_job *firsts[] = {
-        cnk_schedule_job_first(jobs, CNK_JOB_UNREAD), cnk_schedule_job_first(jobs, CNK_JOB_READY),
+        cnk_schedule_job_first(&s->held.later.jobs, CNK_JOB_UNREAD), cnk_schedule_job_first(jobs, CNK_JOB_UNREAD),
+        cnk_schedule_job_first(jobs, CNK_JOB_READY),
         s->state.claim.job_count > 0 ? cnk_schedule_job_by_number(jobs, s->state.claim.jobs[0].offset) : NULL};
 
     int64_t late_ms = -1;
     for (size_t i = 0; i < sizeof firsts / sizeof(cnk_schedule_job *); i++)
         if (firsts[i] && s->now_ms - firsts[i]->due_ms > late_ms) late_ms = s->now_ms - firsts[i]->due_ms;
     return late_ms;
+}
+
+void cnk_schedule_explain(const cnk_scheduler *s, char ret_why[CNK_SCHEDULE_WHY_BYTES]) {
+    const size_t size = CNK_SCHEDULE_WHY_BYTES;
+    if (cnk_schedule_is_read_only(s))
+        snprintf(ret_why, size, "the topic is a mirror, or the node is read-only");
+    else if (cnk_schedule_is_passive(s))
+        snprintf(ret_why, size, "no program has the directory open");
+    else if (cnk_schedule_is_stalled(s))
+        snprintf(ret_why, size,
+                 "a transaction is open in the topic, from offset %" PRId64 " on, by the producer with the id %" PRId64
+                 ". 'chronik-ctl txn list' shows it, and 'chronik-ctl txn abort' ends it",
+                 s->held.offset, s->held.producer);
+    else if (s->doubted_ms > 0 && !s->blocked[0])
+        snprintf(ret_why, size,
+                 "the clock has jumped %" PRId64 " days ahead, so records go by the earlier time. Correct the clock, "
+                 "or restart the node if it is right",
+                 s->doubted_ms / 86400000);
+    else
+        snprintf(ret_why, size, "%s", s->blocked);
 }
 
 /* A record may have been overdue when it came. So the scheduler must have been behind for as long. */
@@ -182,8 +206,11 @@ static void watch_lateness(cnk_scheduler *s) {
 
     if (s->behind_since_ms == 0) s->behind_since_ms = loop_ms;
     if (loop_ms - s->behind_since_ms < OVERDUE_MS || (late_ms < OVERDUE_MS && !cannot_load)) return;
+
+    char why[CNK_SCHEDULE_WHY_BYTES];
+    cnk_schedule_explain(s, why);
     cnk_shard_problem(s->task.shard, CNK_PROBLEM_SCHEDULE_OVERDUE, s->name, "records of topic %s are overdue: %s",
-                      s->name, s->blocked[0] ? s->blocked : "more are due than the scheduler can copy");
+                      s->name, why[0] ? why : "more are due than the scheduler can copy");
 }
 
 static void watch_refused(cnk_scheduler *s) {
@@ -229,11 +256,7 @@ static bool work(cnk_scheduler *s) {
     if (cnk_schedule_serve(s)) return true;
     if (cnk_schedule_is_passive(s))
         return !cnk_backup_is_read_only(s->task.shard->broker->options.store) && cnk_schedule_trim(s);
-    if (s->state.applied < s->awaited) {
-        if (cnk_log_last_stable(log_of(s)) < cnk_log_high_watermark(log_of(s)))
-            snprintf(s->blocked, sizeof s->blocked, "a transaction is open in the topic");
-        return false;
-    }
+    if (s->state.applied < s->awaited) return false;
 
     watch_refused(s);
     if (cnk_schedule_report_hole(s)) return true;
@@ -244,7 +267,7 @@ static bool work(cnk_scheduler *s) {
 static void rest(cnk_scheduler *s) {
     const int64_t loop_ms = cnk_schedule_loop_ms(s);
     cnk_schedule_jobs *jobs = &s->state.jobs;
-    if (cnk_schedule_jobs_count(jobs) > 0 && !cnk_schedule_is_passive(s))
+    if (cnk_schedule_waiting(s) > 0 && !cnk_schedule_is_passive(s))
         cnk_schedule_wake_at(s, loop_ms + CLOCK_LOOK_MS);
     else if (cnk_schedule_jobs_count(jobs) + jobs->counts[CNK_JOB_UNCONFIRMED] == 0)
         cnk_schedule_jobs_free(jobs);
@@ -263,11 +286,13 @@ static void resume(cnk_scheduler *s) {
         return;
     }
 
-    const uint32_t count = cnk_schedule_jobs_count(&s->state.jobs);
+    s->now_ms = shard->broker->hooks->schedule_ms(shard, &s->doubted_ms);
+    s->wake_ms = INT64_MAX;
+    cnk_schedule_held_watch(s);
+
+    const uint32_t count = cnk_schedule_waiting(s);
     cnk_counter_add(&shard->stats.scheduled, (uint64_t)count - s->counted);
     s->counted = count;
-    s->now_ms = shard->broker->hooks->majority_ms(shard);
-    s->wake_ms = INT64_MAX;
 
     const bool pauses = cnk_schedule_loop_ms(s) < s->log_retry.at_ms, is_behind = s->state.applied < s->goal;
     if (pauses || !is_behind) watch_lateness(s);
@@ -279,7 +304,7 @@ static void resume(cnk_scheduler *s) {
         rest(s);
     } else if (is_behind) {
         cnk_schedule_read_own(s, s->state.applied, false, on_followed);
-    } else if (!work(s)) {
+    } else if (!work(s) && !cnk_schedule_held_read(s)) {
         if (s->state.applied < cnk_log_last_stable(log_of(s))) cnk_schedule_wake_at(s, 0);
         rest(s);
     }

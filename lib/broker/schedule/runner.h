@@ -54,8 +54,9 @@ typedef struct cnk_scheduler {
     cnk_list questions;
     cnk_schedule_call *withdrawal; /* whose CANCEL is being appended */
 
-    int64_t now_ms;  /* the wall clock at the turn's start */
-    int64_t wake_ms; /* of the next sleep; INT64_MAX: never */
+    int64_t now_ms;     /* the time of schedules at the turn's start (Y16) */
+    int64_t doubted_ms; /* the clock has jumped ahead of that by so much */
+    int64_t wake_ms;    /* of the next sleep; INT64_MAX: never */
     cnk_schedule_retry_time log_retry, target_retry;
     int64_t behind_since_ms; /* jobs have been due ever since; 0: none is */
     int64_t refused_retry_ms;
@@ -73,6 +74,12 @@ typedef struct cnk_scheduler {
     cnk_delete_records_part trim_part;
     cnk_service_step *appended;
 
+    struct { /* held.c */
+        bool is_held;
+        int64_t offset, since_ms, producer; /* of the oldest open transaction */
+        cnk_schedule_state later;           /* of the records behind it that are in no transaction */
+        cnk_map ended;                      /* by number: the jobs of `state` that those records end */
+    } held;
     struct { /* target.c */
         cnk_uuid id;
         int32_t count;
@@ -103,7 +110,9 @@ typedef struct cnk_scheduler {
         int64_t start, next, moved_to;
         int64_t wanted; /* a start that a question waits for */
         int64_t dead_since_ms;
+        int64_t end_of_step; /* the start that the next PASSED names; 0: the step goes on */
         bool is_running;
+        bool pays;       /* it frees far more than it moves, so it may use a full disk's headroom */
         unsigned claims; /* since its last step */
     } pass;
 } cnk_scheduler;
@@ -126,6 +135,8 @@ bool cnk_schedule_is_read_only(const cnk_scheduler *s);
 bool cnk_schedule_is_passive(const cnk_scheduler *s);
 /* Returns how long the oldest due job has been due, or -1. Refused jobs do not count. */
 int64_t cnk_schedule_late_ms(const cnk_scheduler *s);
+/* Writes why due jobs are not copied, or "". */
+void cnk_schedule_explain(const cnk_scheduler *s, char ret_why[CNK_SCHEDULE_WHY_BYTES]);
 /* Notes that the scheduler's own log or memory has failed, and pauses everything. */
 void cnk_schedule_fail(cnk_scheduler *s, int error, const char *action);
 /* Reads the scheduler's own log into s->read. */
@@ -135,6 +146,26 @@ void cnk_schedule_append(cnk_scheduler *s, int rc, cnk_service_step *appended);
 /* Appends a command in the same way. */
 void cnk_schedule_append_command(cnk_scheduler *s, cnk_schedule_kind kind, const cnk_schedule_command *command,
                                  cnk_service_step *appended);
+
+/* ---- held.c ---- */
+
+/* Notes whether an open transaction keeps the state from the log's end. Each turn begins with this. */
+void cnk_schedule_held_watch(cnk_scheduler *s);
+/* Returns whether it has done so for long. */
+bool cnk_schedule_is_stalled(const cnk_scheduler *s);
+/* Reads on behind such a transaction. */
+bool cnk_schedule_held_read(cnk_scheduler *s);
+/* Forgets the transaction, and the records behind it. */
+void cnk_schedule_held_free(cnk_scheduler *s);
+/* Returns the number of waiting jobs, before and behind it. */
+uint32_t cnk_schedule_waiting(const cnk_scheduler *s);
+
+/* ---- room.c ---- */
+
+/* Returns 0 if a batch of this size needs no headroom. Otherwise ENOSPC, or EAGAIN until the WAL is writable again. */
+int cnk_schedule_room(const cnk_partition *p, size_t bytes);
+/* Returns whether a batch of tombstones may use the headroom. Its second half stays for the pass. */
+bool cnk_schedule_has_room_to_cancel(const cnk_partition *p);
 
 /* ---- target.c ---- */
 
@@ -155,7 +186,7 @@ bool cnk_schedule_audit(cnk_scheduler *s, const cnk_meta_topic *target);
 /* Reports a hole in the scheduler's own log, once. */
 bool cnk_schedule_report_hole(cnk_scheduler *s);
 
-/* ---- claims.c, copies.c, pass.c, call.c ---- */
+/* ---- claims.c, copies.c, pass.c, listing.c, call.c ---- */
 
 /* Reads the bodies of jobs that are due soon, or appends a claim. */
 bool cnk_schedule_claim(cnk_scheduler *s, const cnk_meta_topic *target);
@@ -169,6 +200,8 @@ void cnk_schedule_copy_free(cnk_scheduler *s);
 bool cnk_schedule_trim(cnk_scheduler *s);
 /* Takes a step of a pass, if one is due. No claim may be open. */
 bool cnk_schedule_pass(cnk_scheduler *s);
+/* Fills in the answer to a LIST. */
+void cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op);
 /* Answers the questions that the state can answer, and appends a CANCEL. */
 bool cnk_schedule_serve(cnk_scheduler *s);
 /* Ends the waiting questions with an error. */

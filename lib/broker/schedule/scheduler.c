@@ -51,6 +51,7 @@ static void resign(cnk_scheduler *s) {
 
 void cnk_schedule_update(cnk_partition *p) {
     if (!p->schedules) return;
+    if (cnk_partition_has_replica(p)) cnk_wal_stream_prioritize(cnk_replica_stream(p->replica));
 
     const bool runs = should_run(p);
     if (p->scheduler && (!runs || p->scheduler->epoch != (int32_t)cnk_replica_term(p->replica))) resign(p->scheduler);
@@ -152,6 +153,9 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
 
     cnk_scheduler *s = p->scheduler;
     if (!s) return 0;
+
+    const int room = cnk_schedule_room(p, batch->len);
+    if (room != 0) return cnk_schedule_has_room_to_cancel(p) && only_cancels(batch) ? 0 : room;
 
     const uint64_t unread = (uint64_t)(cnk_log_end(cnk_replica_log(p->replica)) - s->state.applied);
     if (s->admitted > unread) s->admitted = unread;

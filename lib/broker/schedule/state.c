@@ -42,6 +42,29 @@ static void end_job(cnk_schedule_state *s, cnk_schedule_job *job) {
 
 /* ---- records ---------------------------------------------------------------------------------------------------- */
 
+static cnk_schedule_id id_of(const cnk_schedule_state *s, const void *key, size_t len) {
+    const cnk_siphash hash = cnk_siphash_of(s->secret, key, len);
+    cnk_schedule_id id;
+    memcpy(&id, &hash, sizeof id);
+    return id;
+}
+
+cnk_schedule_job *cnk_schedule_state_find(const cnk_schedule_state *s, const void *key, size_t len) {
+    const cnk_schedule_id id = id_of(s, key, len);
+    cnk_schedule_job *job = cnk_schedule_job_by_id(&s->jobs, &id);
+    return job && job->stage != CNK_JOB_UNCONFIRMED ? job : NULL;
+}
+
+/* A log that began behind the winner would have the outdated record alone, and its job would wait again. */
+static void note_outdated(cnk_schedule_state *s, int64_t winner, int64_t offset) {
+    if (s->outdated_end <= s->passed || winner < s->outdated_first) s->outdated_first = winner;
+    s->outdated_end = offset + 1;
+}
+
+int64_t cnk_schedule_state_safe_start(const cnk_schedule_state *s, int64_t wanted) {
+    return wanted > s->outdated_first && wanted < s->outdated_end ? s->outdated_first : wanted;
+}
+
 static int apply_record(cnk_schedule_state *s, const cnk_record *r, int64_t number) {
     const bool is_moved = number != r->offset;
     cnk_schedule_job *known = is_moved ? cnk_schedule_job_by_number(&s->jobs, number) : NULL;
@@ -58,12 +81,12 @@ static int apply_record(cnk_schedule_state *s, const cnk_record *r, int64_t numb
                             .stage = is_moved ? CNK_JOB_UNCONFIRMED : CNK_JOB_UNREAD,
                             .has_id = r->key != NULL};
     if (r->key) {
-        const cnk_siphash hash = cnk_siphash_of(s->secret, r->key, (size_t)r->key_len);
-        memcpy(&job.id, &hash, sizeof job.id);
+        job.id = id_of(s, r->key, (size_t)r->key_len);
 
         cnk_schedule_job *other = cnk_schedule_job_by_id(&s->jobs, &job.id);
         const bool wins = !other || other->number < number;
         if (other && wins) end_job(s, other);
+        if (!wins) note_outdated(s, other->position, r->offset);
         if (!wins || !r->value) {
             count_dead(s, r->offset, job.bytes);
             return 0;

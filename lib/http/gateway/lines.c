@@ -120,6 +120,8 @@ static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, 
     if (!rc) rc = take_json(v, line, "key", arena, err, &read.key, &read.key_len);
     if (!rc) rc = take_json(v, line, "value", arena, err, &read.value, &read.value_len);
     if (!rc) rc = cnk_api_headers_add(&r->spec, &read, arena);
+    if (!rc && l->given_keys && (read.key || cnk_json_member(v, "key")))
+        l->given_keys[r - l->records] = (cnk_text){cnk_json_member(v, "key_base64") ? NULL : read.key, read.key_len};
     if (!rc) rc = encode_member(l, v, CNK_DECODE_KEY, &r->spec, arena, err, &read.key, &read.key_len);
     if (!rc) rc = encode_member(l, v, CNK_DECODE_VALUE, &r->spec, arena, err, &read.value, &read.value_len);
     if (rc) return rc;
@@ -148,6 +150,7 @@ static int read_value(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chr
 static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err) {
     cnk_api_record *r = &l->records[l->count];
     *r = l->common;
+    if (l->given_keys) l->given_keys[l->count] = l->common_key;
     l->numbers[l->count++] = l->line ? l->line : 1;
     const int rc =
         l->form == CNK_GATEWAY_ENVELOPES ? read_envelope(l, text, arena, err, r) : read_value(l, text, arena, err, r);
@@ -176,7 +179,10 @@ static int begin(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chron
                          CNK_API_RECORDS_MAX);
     l->records = cnk_arena_alloc(arena, count * sizeof *l->records);
     l->numbers = cnk_arena_alloc(arena, count * sizeof *l->numbers);
-    if (!l->records || !l->numbers) return CHRONIK_ENOMEM;
+    if (l->keeps_keys) l->given_keys = cnk_arena_alloc(arena, count * sizeof *l->given_keys);
+    if (!l->records || !l->numbers || (l->keeps_keys && !l->given_keys)) return CHRONIK_ENOMEM;
+
+    l->common_key = (cnk_text){l->common.spec.key, l->common.spec.key_len};
     l->rest = content;
     return encode(l, CNK_DECODE_KEY, &l->common.spec, arena, err, &l->common.spec.key, &l->common.spec.key_len);
 }

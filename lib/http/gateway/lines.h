@@ -18,9 +18,11 @@ typedef struct cnk_gateway_lines {
     cnk_api_record common; /* the key, partition, timestamp and first headers of each record */
     cnk_gateway_encoder key, value;
     cnk_decode_schemas *schemas; /* finds those that lines name; NULL until the first EAGAIN */
+    bool keeps_keys;             /* `given_keys` is wanted */
     /* answered */
     cnk_api_record *records;
-    uint32_t *numbers; /* of each record's line, from 1 */
+    uint32_t *numbers;    /* of each record's line, from 1 */
+    cnk_text *given_keys; /* each record's key before its encoding; p is NULL for none, and for one in base64 */
     size_t count;
     size_t bytes;                 /* of all records */
     uint32_t line;                /* after an error: the one at fault; 0: the body as a whole is */
@@ -28,7 +30,7 @@ typedef struct cnk_gateway_lines {
     bool is_own_schema;           /* after EPROTO: the line has named the schema */
     bool named[CNK_DECODE_PARTS]; /* a line has named its own schema */
     /* lines.c's */
-    cnk_text rest;
+    cnk_text rest, common_key;
 } cnk_gateway_lines;
 
 size_t cnk_gateway_lines_count(cnk_gateway_form form, cnk_text content); /* of the records */

@@ -5,8 +5,10 @@
 #include <stdio.h>
 
 #include "http/gateway/handlers.h"
+#include "http/gateway/key_forms.h"
 #include "http/gateway/lines.h"
 #include "http/gateway/printer.h"
+#include "http/gateway/replaced.h"
 #include "http/gateway/schedule.h"
 #include "http/gateway/schemas.h"
 #include "node/api/record_json.h"
@@ -24,6 +26,7 @@ typedef struct producing {
     cnk_gateway_lines lines;
     cnk_gateway_printer finder; /* of the schemas that lines name; it prints nothing */
     cnk_gateway_schedule schedule;
+    cnk_gateway_replaced replaced;
     cnk_api_append append;
     chronik_error why;
     char misfit[sizeof((chronik_error *)0)->text + 320];
@@ -114,6 +117,7 @@ static void on_appended(cnk_service_task *task) {
     if (worst) cnk_json_string(w, "error", worst->why);
     cnk_json_string(w, "topic", p->schedule.topic);
     if (p->schedule.due_ms && !is_retry_with_delay(p)) cnk_json_int(w, "due_ms", p->schedule.due_ms);
+    if (p->replaced.own > 0 && !worst) cnk_json_uint(w, "replaced", p->replaced.own);
     cnk_json_array(w, "partitions");
     for (const cnk_api_outcome *o = p->append.outcomes; o; o = o->next) {
         put_outcome(p, o);
@@ -130,9 +134,36 @@ static void on_appended(cnk_service_task *task) {
     cnk_api_answer(&p->call, worst ? worst->status : 200);
 }
 
+static void on_replaced(cnk_service_task *task) {
+    producing *p = cnk_api_call_of(task);
+    const cnk_api_outcome *worst = p->replaced.tombstones.worst;
+    if (worst)
+        cnk_api_refuse(&p->call, 504,
+                       "the records are stored, but those with the same keys in an earlier key schema may still wait. "
+                       "Repeat the request with a new idempotency key, or with none. The cause: %s",
+                       worst->why);
+    else
+        on_appended(task);
+}
+
+/* A retry may have stored its records under an earlier key schema, so it cancels nothing. */
+static void on_stored(cnk_service_task *task) {
+    producing *p = cnk_api_call_of(task);
+    cnk_api_append *tombstones = &p->replaced.tombstones;
+    bool is_new = false;
+    for (const cnk_api_outcome *o = p->append.outcomes; o; o = o->next) is_new |= !o->duplicate;
+
+    tombstones->topic = p->schedule.topic;
+    tombstones->keyless = true;
+    if (tombstones->count > 0 && is_new && !p->append.worst)
+        cnk_api_append_run(&p->call, tombstones, on_replaced);
+    else
+        on_appended(task);
+}
+
 static void on_tried(cnk_service_task *task) {
     producing *p = cnk_api_call_of(task);
-    cnk_gateway_schedule_append(&p->call, &p->schedule, &p->append, on_appended);
+    cnk_gateway_schedule_append(&p->call, &p->schedule, &p->append, on_stored);
 }
 
 /* ---- the body ------------------------------------------------------------------------------------------------------- */
@@ -141,7 +172,10 @@ static int read_body(cnk_service_task *task) {
     producing *p = cnk_api_call_of(task);
     int rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_KEY], &p->why, &p->lines.key);
     if (!rc) rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_VALUE], &p->why, &p->lines.value);
-    return rc ? rc : cnk_gateway_lines_read(&p->lines, p->call.content, &p->call.arena, &p->why);
+    if (!rc) rc = cnk_gateway_lines_read(&p->lines, p->call.content, &p->call.arena, &p->why);
+    if (rc || p->schedule.topic == p->schedule.target) return rc;
+
+    return cnk_gateway_replaced_find(&p->lines, &p->schemas.of[CNK_DECODE_KEY], &p->call.arena, &p->why, &p->replaced);
 }
 
 /* A schema refuses the body. With an idempotency key, an earlier schema may have let it in. */
@@ -223,12 +257,15 @@ static void on_read(cnk_service_task *task) {
     if (p->schedule.due_ms)
         cnk_gateway_schedule_try(&p->call, &p->schedule, &p->append, on_tried);
     else
-        cnk_api_append_run(&p->call, &p->append, on_appended);
+        cnk_api_append_run(&p->call, &p->append, on_stored);
 }
 
 static void begin_reading(producing *p) {
     cnk_service_task *task = &p->call.task;
-    const bool encodes = p->schemas.of[CNK_DECODE_KEY].version || p->schemas.of[CNK_DECODE_VALUE].version;
+    const cnk_gateway_schema *key = &p->schemas.of[CNK_DECODE_KEY];
+    p->lines.keeps_keys = p->schedule.topic != p->schedule.target && cnk_gateway_key_versions(key) > 0;
+
+    const bool encodes = key->version || p->schemas.of[CNK_DECODE_VALUE].version || p->lines.keeps_keys;
     if (encodes || (p->lines.form != CNK_GATEWAY_WHOLE && p->call.content.len > INLINE_BYTES_MAX)) {
         cnk_service_compute(task, p->call.rt->io, read_body, on_read);
         return;

@@ -6,14 +6,12 @@
 
 #include <stdio.h>
 
+#include "broker/housekeeping/clock.h"
 #include "platform/base/due.h"
 #include "platform/base/error.h"
 #include "replication/meta/schedule_topic.h"
 
-static int64_t wall_ms(const cnk_api_call *call) {
-    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
-    return loop->ops->wall_ms(loop->self);
-}
+static int64_t now_ms(const cnk_api_call *call) { return cnk_housekeeping_clock_schedule_ms(call->task.shard, NULL); }
 
 static bool names_target(const cnk_api_call *call, const cnk_gateway_schedule *s) { return s->target == call->name; }
 
@@ -28,13 +26,13 @@ static int read_due(const cnk_api_call *call, chronik_error *err, int64_t *ret_d
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "the key chooses a scheduled record's partition; leave 'partition' out");
 
-    if (at.p && cnk_due_time_read(at.p, wall_ms(call), &why, ret_due_ms))
+    if (at.p && cnk_due_time_read(at.p, now_ms(call), &why, ret_due_ms))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter 'at': %s%s", why.text,
                          strchr(at.p, ' ') ? ". In a URL, write + as %2B" : "");
     if (in.p && cnk_due_delay_read(in.p, &why, &delay_ms))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter 'in': %s", why.text);
 
-    if (in.p) *ret_due_ms = wall_ms(call) + delay_ms;
+    if (in.p) *ret_due_ms = now_ms(call) + delay_ms;
     return 0;
 }
 
@@ -89,7 +87,7 @@ void cnk_gateway_schedule_append(cnk_api_call *call, const cnk_gateway_schedule 
     a->schedule_target = s->target;
     a->creates = names_target(call, s);
     if (cnk_http_arg_text(&call->arguments, "in").p) a->relative_stamp_ms = s->due_ms;
-    if (s->due_ms < wall_ms(call) - CNK_DUE_PAST_MS)
+    if (s->due_ms < now_ms(call) - CNK_DUE_PAST_MS)
         a->warning = "the time is in the past, so the records are due at once";
     cnk_api_append_run(call, a, next);
 }

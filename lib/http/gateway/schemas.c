@@ -69,7 +69,8 @@ static void on_looked_up(cnk_decode_lookup *l) {
         cnk_decode_session_reset(&s->session);
     } else {
         s->of[s->part].existed_ms = existed_ms(l);
-        s->of[s->part].image = l->image;
+        const bool is_deleted = !l->image && s->of[s->part].existed_ms == INT64_MAX;
+        s->of[s->part].image = is_deleted ? cnk_registry_image_ref(s->session.image) : l->image;
         s->of[s->part++].version = l->version;
         if (l->problem != CNK_DECODE_FINE && l->problem != CNK_DECODE_UNKNOWN) s->error = CHRONIK_EPROTO;
         if (!decode->outside && !s->session.error && !s->session.image)

@@ -13,7 +13,7 @@ typedef struct cnk_gateway_schema {
     int32_t id;          /* -1, without a subject: no schema is wanted */
     /* answered */
     const cnk_registry_version *version; /* NULL: there is none */
-    cnk_registry_image *image;           /* keeps the version alive */
+    cnk_registry_image *image;           /* keeps the version alive, or the softly deleted ones */
     int64_t existed_ms; /* a missing subject may have had a version until then; INT64_MAX: it is softly deleted */
 } cnk_gateway_schema;
 

@@ -135,19 +135,26 @@ static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("GET", "/admin/topics/{topic}/schedule", ADMIN_READ, READS, TOPIC, DESCRIBE),
      .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_LIST,
      CNK_API_PARAMETERS({"limit", CNK_HTTP_NUMBER, 0, CNK_SCHEDULE_LIST_MAX,
-                         .description = "how many records are listed; 20 by default. More than 0 needs READ"}),
-     .summary = "How many records wait in a scheduling topic, and the next ones", .type = "Schedule",
-     .example = "{\"topic\":\"orders.scheduled\",\"target\":\"orders\",\"waiting\":1,\"refused\":0,\"late_ms\":0,"
-                "\"blocked\":null,\"records\":[{\"offset\":17,\"due_ms\":1798192800000,\"state\":\"waiting\","
-                "\"bytes\":212,\"key\":\"cart-7\"}]}"},
+                         .description = "how many records are listed; 20 by default. More than 0 needs READ"},
+                        CNK_API_TEXT("after", "the field next of the previous page"),
+                        CNK_API_FLAG("values", "true: the records have their values, as in a lookup"),
+                        CNK_API_TEXT("key", "only the record with this key is listed"),
+                        CNK_API_TEXT("key_base64", "the same, by the key's stored bytes")),
+     .summary = "How many records wait in a scheduling topic, and a page of them, or the one with a key",
+     .type = "Schedule",
+     .example =
+         "{\"topic\":\"orders.scheduled\"," TOPIC_ID ",\"target\":\"orders\",\"waiting\":1,\"refused\":0,\"late_ms\":0,"
+         "\"blocked\":null,\"next\":null,\"records\":[{\"offset\":17,\"due_ms\":1798192800000,\"state\":\"waiting\","
+         "\"bytes\":212,\"key\":\"cart-7\"}]}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/schedule/cancel", ADMIN_CHANGE, DISCARDS, TOPIC, WRITE),
-     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_WITHDRAW,
-     .summary = "Cancel a scheduled record. After a success it never reaches the target",
-     CNK_API_BODY("ScheduleCancel", "{\"offset\":0}"), .type = "Empty", .example = "{}"},
+     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_WITHDRAW, CNK_API_PARAMETERS(IF_ID),
+     .summary = "Cancel a scheduled record by its key or offset. A cancelled record never reaches the target",
+     CNK_API_BODY("ScheduleCancel", "{\"key\":\"cart-7\"}"), .type = "ScheduleCancelled",
+     .example = "{\"cancelled\":true}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/schedule/trim", ADMIN_CHANGE, DISCARDS, TOPIC, DELETE),
-     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_TRIM,
+     .handler = &cnk_rest_schedule, .variant = CNK_SCHEDULE_TRIM, CNK_API_PARAMETERS(IF_ID),
      .summary = "Delete the copied, replaced and cancelled records of a scheduling topic", .type = "Empty",
      .example = "{}"},
 

@@ -39,7 +39,7 @@ static const type requests[] = {
      "json?:string texts?:string[] originals?:Original[] part?:string id?:index subject?:string message?:string"},
     {"PartitionOffset", "partition:index offset:count"},
     {"Trim", "offsets:PartitionOffset[]"},
-    {"ScheduleCancel", "offset:count"},
+    {"ScheduleCancel", "offset?:count key?:string key_base64?:string"},
     {"DeletedKeys", "keys?:string[] keys_base64?:string[]"},
     {"Restore", "id?:string replace?:boolean accept_skips?:boolean config?:any{} dry_run?:boolean"},
     {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
@@ -118,14 +118,17 @@ static const type answers[] = {
     {"TopicOption", "name:string value:string|null default:string|null own:boolean description:string|null"},
     {"TopicOptions", "options:TopicOption[]"},
     {"Outcome", "partition:integer offset:integer|null error?:string"},
-    {"ScheduledRecord", "offset:integer due_ms:integer state:string bytes:integer key?:string|null key_base64?:string"},
-    {"Schedule", "topic:string target:string|null waiting:integer refused:integer late_ms:integer blocked:string|null "
-                 "records:ScheduledRecord[]"},
+    {"ScheduledRecord", "offset:integer due_ms:integer state:string bytes:integer key?:string|null key_base64?:string "
+                        "value?:string|null value_base64?:string"},
+    {"ScheduleCancelled", "cancelled?:boolean"},
+    {"Schedule",
+     "topic:string id:string target:string|null waiting:integer refused:integer late_ms:integer blocked:string|null "
+     "next:string|null records:ScheduledRecord[]"},
     {"Outcomes", "partitions:Outcome[] warning?:string"},
     {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
                       "differs?:boolean|null error?:string lines?:integer[]"},
     {"Produced", "topic:string partitions:ProducedBatch[] due_ms?:integer duplicate?:boolean key_schema_id?:integer "
-                 "value_schema_id?:integer error?:string warning?:string"},
+                 "value_schema_id?:integer replaced?:integer error?:string warning?:string"},
     {"Encoded", "base64?:string encoded?:string[] bare?:integer[] error?:string id:integer"},
     {"RecordSchema",
      "format?:string id?:integer guid?:string message?:string prefix?:boolean stored?:string error?:string"},
