@@ -124,6 +124,7 @@ func (q *Queue) Schedule(ctx context.Context, at time.Time, id string, job Recor
 
 // Cancel cancels the scheduled job with this id. If that is not due yet, it never runs; otherwise it may still run.
 // An unknown id is no error. The call fails while the topic NAME.scheduled is deleted and can be restored.
+// [Queue.Unschedule] says whether the job has waited.
 func (q *Queue) Cancel(ctx context.Context, id string) error {
 	m := new(memory)
 	key := m.text(id)

@@ -102,7 +102,7 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
 
 /* ---- scheduled jobs ---------------------------------------------------------------------------------------------
  * They wait in the topic NAME.scheduled, which the first call of chronik_jobqueue_schedule_sync creates. The broker moves
- * each into the queue when it is due, so any worker runs it. All three functions return EINVAL if that topic exists, and
+ * each into the queue when it is due, so any worker runs it. The calls return EINVAL if that topic exists, and
  * is no scheduling topic of the queue. */
 
 /* Schedules a job for `due_ms`, which is Unix time in milliseconds, and returns when that is durable. A time in the past
@@ -117,11 +117,45 @@ CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const
                                                const char *id, chronik_error *err);
 
 /* Cancels the scheduled job with this id, and returns when that is durable. If it returns before the job is due, the job
- * never runs. After that, the job may or may not run. The call also succeeds if no such job waits, so a late cancel cannot
- * be told from a timely one.
+ * never runs. After that, the job may or may not run. The call also succeeds if no such job waits.
+ * chronik_jobqueue_unschedule_sync tells a late cancel from a timely one.
  *
  * EUNKNOWNTOPIC: NAME.scheduled is deleted, and a restore would bring the job back. */
 CHRONIK_API int chronik_jobqueue_cancel_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err);
+
+/* Cancels the scheduled job with this id, and returns when that is durable. `ret_cancelled` gets 1 if the job has waited, and
+ * then it never runs. It gets 0 if no such job waits. After an error the job may still wait, so repeat the call.
+ *
+ * ECONFLICT: the job is on its way into the queue. EBUSY: a transaction is open in NAME.scheduled. EUNSUPPORTED: that topic's
+ * leader, or the server of a shared directory, runs 0.1.6. chronik_jobqueue_cancel_sync works in these three cases.
+ * EUNKNOWNTOPIC: a deleted NAME.scheduled may have the job, and a restore would bring it back. */
+CHRONIK_API int chronik_jobqueue_unschedule_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err,
+                                                 int *ret_cancelled);
+
+/* Finds the scheduled job with this id. The caller frees `*ret_event`, whose type is CHRONIK_EVENT_FOUND.
+ * chronik_event_record reads the job from it, or returns 0 if none waits. The record's key is the id, and its timestamp is the
+ * due time. EBUSY and EUNSUPPORTED are those of chronik_jobqueue_unschedule_sync. */
+CHRONIK_API int chronik_jobqueue_find_scheduled_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err,
+                                                     chronik_event **ret_event);
+
+/* Lists a page of scheduled jobs by due time, in the same kind of event. It has up to `limit` jobs, from 1 to 100, and ends
+ * early at 4 MiB. `after` is NULL for the first page, and else the chronik_jobqueue_next_page of the page before.
+ *
+ * EINVAL: the limit or `after` is wrong. EUNSUPPORTED: as above; a leader of 0.1.6 gives only the first page. */
+CHRONIK_API int chronik_jobqueue_list_scheduled_sync(chronik_jobqueue *jobqueue, const char *after, size_t limit,
+                                                     chronik_error *err, chronik_event **ret_event);
+
+/* Returns the `after` of the next page, or NULL if this page is the last. The text is borrowed from the event. */
+CHRONIK_API const char *chronik_jobqueue_next_page(const chronik_event *page);
+
+enum {
+    CHRONIK_SCHEDULED_WAITING = 1, /* for its due time */
+    CHRONIK_SCHEDULED_COPYING = 2, /* it is on its way into the queue */
+    CHRONIK_SCHEDULED_REFUSED = 3  /* by the queue, for its size or content. It is tried again every minute */
+};
+
+/* Returns the state of the job that chronik_event_record has read last from such an event, or 0 before the first. */
+CHRONIK_API int chronik_jobqueue_scheduled_state(const chronik_event *page);
 
 /* Counts the scheduled jobs that have not reached the queue. chronik_jobqueue_count_sync leaves them out. */
 CHRONIK_API int chronik_jobqueue_count_scheduled_sync(chronik_jobqueue *jobqueue, chronik_error *err,

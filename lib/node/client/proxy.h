@@ -56,7 +56,9 @@
     X(CONSUMER_EXPLAIN,   CONSUMER, DONE,      "ent",    CALL_REPEATS)                         \
     X(PRODUCE_UNIQUE,     NODE,     PRODUCED,  "tnr#t",  0)                                    \
     X(SCHEDULE_COUNT,     NODE,     DONE,      "t",      CALL_REPEATS | CALL_WAITS)            \
-    X(CONSUMER_INTERRUPT, CONSUMER, DONE,      "",       CALL_REPEATS)
+    X(CONSUMER_INTERRUPT, CONSUMER, DONE,      "",       CALL_REPEATS)                         \
+    X(SCHEDULE_LIST,      NODE,     FOUND,     "tttn",   CALL_REPEATS | CALL_WAITS)            \
+    X(SCHEDULE_CANCEL,    NODE,     DONE,      "tt",     CALL_WAITS)
 /* clang-format on */
 
 typedef enum cnk_proxy_op {

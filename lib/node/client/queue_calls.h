@@ -21,6 +21,15 @@ int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t par
  * its text says why due records are not copied. */
 int cnk_client_schedule_count(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque);
 
+/* Lists up to `limit` waiting records, from the cursor `after` on, or only the one with `key`. Both may be NULL. The event is
+ * FOUND, and its text is the next page's cursor. The `start` of a hit's row is its CHRONIK_SCHEDULED_ state. */
+int cnk_client_schedule_list(chronik_node *node, const char *topic, const char *key, const char *after, size_t limit,
+                             chronik_queue *queue, void *opaque);
+
+/* Cancels the waiting record with this key. The event is DONE, and its `a` is 1 if one has waited. */
+int cnk_client_schedule_cancel(chronik_node *node, const char *topic, const char *key, chronik_queue *queue,
+                               void *opaque);
+
 /* Polls like chronik_consumer_poll. A positive `jobs_max` replaces a worker's max.poll.records. On a socket it is the
  * upper half of the timeout's number. */
 int cnk_client_poll_jobs(chronik_consumer *consumer, int timeout_ms, int32_t jobs_max, chronik_queue *queue,

@@ -5,8 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include <chronik/admin.h>
+
+#include "broker/schedule/page.h"
 #include "node/client/call.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
 #include "node/jobqueue/describe.h"
 #include "node/jobqueue/queue.h"
@@ -159,6 +163,83 @@ int chronik_jobqueue_cancel_sync(chronik_jobqueue *q, const char *id, chronik_er
     tombstone.key_len = strlen(id);
     return chronik_produce_sync(q->node, q->scheduled, 0, &tombstone, 1, err, NULL);
 }
+
+/* ---- lookups and lists ---------------------------------------------------------------------------------------------- */
+
+typedef struct question {
+    const char *id, *after;
+    size_t limit; /* 0: a cancel */
+} question;
+
+static int ask_once(const chronik_jobqueue *q, const question *asked, chronik_error *err, chronik_event **ret_event) {
+    chronik_queue *waiter;
+    int rc = check_topic(q, err);
+    if (!rc || rc == CHRONIK_EUNKNOWNTOPIC) rc = cnk_queue_new_waiter(err, &waiter);
+    if (rc) return rc;
+
+    rc = asked->limit > 0
+             ? cnk_client_schedule_list(q->node, q->scheduled, asked->id, asked->after, asked->limit, waiter, NULL)
+             : cnk_client_schedule_cancel(q->node, q->scheduled, asked->id, waiter, NULL);
+    return cnk_client_await(waiter, rc, err, ret_event);
+}
+
+/* A cancel with an open outcome is not repeated, since the next try would deny the job. */
+static int ask(const chronik_jobqueue *q, const question *asked, chronik_error *err, chronik_event **ret_event) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const uint64_t began_ns = cnk_posix_now_ns();
+    int rc;
+    do rc = ask_once(q, asked, &why, ret_event);
+    while (rc != CHRONIK_EBUSY && (asked->limit > 0 || rc == CHRONIK_ENOTLEADER || rc == CHRONIK_ELEADERUNAVAILABLE) &&
+           cnk_jobqueue_retries(rc, began_ns));
+
+    if (rc == CHRONIK_EUNSUPPORTED && cnk_proxy_of_node(q->node))
+        return cnk_error(err, rc, 0, "the directory's server runs Chronik 0.1.6, which lacks this call. Upgrade it");
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+int chronik_jobqueue_unschedule_sync(chronik_jobqueue *q, const char *id, chronik_error *err, int *ret_cancelled) {
+    CNK_DEFER_CANCEL();
+    if (!q || !id || !id[0] || !ret_cancelled)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a cancel needs a queue, a job's id, and ret_cancelled");
+
+    chronik_event *event = NULL;
+    const int rc = ask(q, &(question){.id = id}, err, &event);
+    if (!rc) *ret_cancelled = event->a > 0;
+
+    chronik_event_free(event);
+    return rc;
+}
+
+int chronik_jobqueue_find_scheduled_sync(chronik_jobqueue *q, const char *id, chronik_error *err,
+                                         chronik_event **ret_event) {
+    CNK_DEFER_CANCEL();
+    if (!q || !id || !id[0] || !ret_event)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a lookup needs a queue, a job's id, and ret_event");
+    return ask(q, &(question){.id = id, .limit = 1}, err, ret_event);
+}
+
+int chronik_jobqueue_list_scheduled_sync(chronik_jobqueue *q, const char *after, size_t limit, chronik_error *err,
+                                         chronik_event **ret_event) {
+    CNK_DEFER_CANCEL();
+    if (!q || !ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "jobqueue and ret_event must not be NULL");
+    if (limit < 1 || limit > CNK_SCHEDULE_LIST_MAX)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "a page's limit must be from 1 to %d", CNK_SCHEDULE_LIST_MAX);
+    if (after && !cnk_schedule_cursor_read(after, &(cnk_schedule_cursor){0}))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "`after` must be the cursor that an earlier page has given");
+
+    return ask(q, &(question){.after = after, .limit = limit}, err, ret_event);
+}
+
+const char *chronik_jobqueue_next_page(const chronik_event *page) {
+    return page && page->type == CHRONIK_EVENT_FOUND && !page->error && page->text[0] ? page->text : NULL;
+}
+
+int chronik_jobqueue_scheduled_state(const chronik_event *page) {
+    const client_call *call = page && page->type == CHRONIK_EVENT_FOUND ? cnk_call_of(page) : NULL;
+    return call && call->hit_row && call->hit_row->start > 0 ? (int)call->hit_row->start : 0;
+}
+
+/* ---- counts --------------------------------------------------------------------------------------------------------- */
 
 static int count(const chronik_jobqueue *q, chronik_error *err, int64_t *ret_count) {
     chronik_event *event = NULL;

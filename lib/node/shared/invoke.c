@@ -32,6 +32,8 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_GROUP_DESCRIBE: return chronik_group_describe(t, P(0), THEN);
     case CNK_PROXY_GROUP_DEFAULTS: return cnk_client_group_defaults(t, P(0), P(1), THEN);
     case CNK_PROXY_SCHEDULE_COUNT: return cnk_client_schedule_count(t, P(0), THEN);
+    case CNK_PROXY_SCHEDULE_LIST: return cnk_client_schedule_list(t, P(0), P(1), P(2), COUNT(3), THEN);
+    case CNK_PROXY_SCHEDULE_CANCEL: return cnk_client_schedule_cancel(t, P(0), P(1), THEN);
     case CNK_PROXY_STATS: return chronik_stats(t, THEN);
     case CNK_PROXY_OFFSET_FIND: return chronik_offset_find(t, P(0), INT(1), N(2), THEN);
     case CNK_PROXY_PRODUCE: return chronik_produce(t, P(0), INT(1), P(2), COUNT(3), THEN);

@@ -31,7 +31,7 @@ from .log import Log
 from .machine import Machine
 from .node import Node, Partition
 from .producer import DELETE_POSITION, NO_POSITION, ConflictError, Producer, produce_at
-from .queue import Queue, QueueCounts
+from .queue import Queue, QueueCounts, ScheduledJob
 from .store import Backend, Store
 from .wal import Wal
 
@@ -58,6 +58,7 @@ __all__ = [
     'Producer',
     'Queue',
     'QueueCounts',
+    'ScheduledJob',
     'Record',
     'Response',
     'Store',

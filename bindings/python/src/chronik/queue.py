@@ -25,14 +25,14 @@ import signal
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from ctypes import POINTER, Structure, byref, c_char, c_int32, c_int64, c_size_t, c_void_p, sizeof
-from datetime import datetime, timedelta
+from ctypes import POINTER, Structure, byref, c_char, c_int, c_int32, c_int64, c_size_t, c_void_p, sizeof
+from datetime import datetime, timedelta, timezone
 from typing import Any, NamedTuple
 
 from ._callbacks import check_plain, finished, log
 from ._green import Scheduler
 from ._guard import Closing, Guard, join
-from ._lib import EAGAIN, ERECORDSTATE, ESHUTDOWN, Error, Failure, check, checked, declare, decode, lib, pairs
+from ._lib import EAGAIN, EBUSY, ECONFLICT, ERECORDSTATE, ESHUTDOWN, EUNSUPPORTED, Error, Failure, check, checked, declare, decode, lib, pairs
 from ._outcome import mark_open
 from ._records import Bytes, CRecord, Given, Record, record_of
 from ._times import due_ms
@@ -49,6 +49,11 @@ FUNCTIONS = [
     'jobqueue_count_sync(ppp)i',
     'jobqueue_schedule_sync(ppqsp)i',
     'jobqueue_cancel_sync(psp)i',
+    'jobqueue_unschedule_sync(pspp)i',
+    'jobqueue_find_scheduled_sync(pspp)i',
+    'jobqueue_list_scheduled_sync(psnpp)i',
+    'jobqueue_next_page(p)s',
+    'jobqueue_scheduled_state(p)i',
     'jobqueue_count_scheduled_sync(ppp)i',
     'worker_new(ppp)i',
     'worker_stop(p)-',
@@ -60,6 +65,9 @@ FUNCTIONS = [
 declare(FUNCTIONS)
 _NONE = 0  # CHRONIK_ACK_NONE
 _STEP_S, _POLL_MS = 0.05, 250
+_PAGE_JOBS = 100
+_STATES = {1: 'waiting', 2: 'copying', 3: 'refused'}  # CHRONIK_SCHEDULED_…
+_EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 
 class _CCounts(Structure):
@@ -93,6 +101,16 @@ class QueueCounts(NamedTuple):
     delayed: int
     dead: int
     trouble: str = ''
+
+
+class ScheduledJob(NamedTuple):
+    """A job that waits until it is `due`. Its record's key is its id.
+
+    `state` is 'waiting', 'copying' on the job's way into the queue, or 'refused' by the queue for the job's size or content."""
+
+    record: Record
+    due: datetime
+    state: str
 
 
 class Queue:
@@ -160,15 +178,43 @@ class Queue:
         """As `schedule`."""
         await asyncio.to_thread(self.schedule, job, at=at, delay=delay, id=id)
 
-    def cancel(self, id: str) -> None:
-        """Cancels the scheduled job with this id. If that is not due yet, it never runs; otherwise it may still run.
+    def cancel(self, id: str) -> bool | None:
+        """Cancels the scheduled job with this id. Returns True if it has waited, and then it never runs. Returns False if none waits.
 
-        An unknown id is no error. The call fails while the topic NAME.scheduled is deleted and can be restored."""
-        self._call(lib.chronik_jobqueue_cancel_sync, id)
+        None means that the broker cannot tell: the job is on its way into the queue, a transaction is open in the topic
+        NAME.scheduled, or a node runs 0.1.6. A job that was not due yet never runs then either.
+        The call fails while that topic is deleted and can be restored."""
+        cancelled = c_int()
+        try:
+            self._call(lib.chronik_jobqueue_unschedule_sync, id, outputs=[cancelled])
+        except Error as error:
+            if error.code not in (EBUSY, ECONFLICT, EUNSUPPORTED):
+                raise
+            self._call(lib.chronik_jobqueue_cancel_sync, id)
+            return None
+        return bool(cancelled.value)
 
-    async def cancel_async(self, id: str) -> None:
+    async def cancel_async(self, id: str) -> bool | None:
         """As `cancel`."""
-        await asyncio.to_thread(self.cancel, id)
+        return await asyncio.to_thread(self.cancel, id)
+
+    def find_scheduled(self, id: str) -> ScheduledJob | None:
+        """Returns the scheduled job with this id, or None if none waits."""
+        jobs, _ = self._page(lib.chronik_jobqueue_find_scheduled_sync, id)
+        return jobs[0] if jobs else None
+
+    async def find_scheduled_async(self, id: str) -> ScheduledJob | None:
+        """As `find_scheduled`."""
+        return await asyncio.to_thread(self.find_scheduled, id)
+
+    def list_scheduled(self) -> Iterator[ScheduledJob]:
+        """Yields the scheduled jobs by due time. It reads them page by page, so you can stop early, or cancel jobs meanwhile."""
+        after = None
+        while True:
+            jobs, after = self._page(lib.chronik_jobqueue_list_scheduled_sync, after, _PAGE_JOBS)
+            yield from jobs
+            if after is None:
+                return
 
     def work(self, handler: Callable[[Job], object], threads: int = 1, stop: threading.Event | None = None) -> None:
         """Calls the handler with each Job. A return accepts the job and an exception releases it, unless the handler has answered it.
@@ -196,6 +242,20 @@ class Queue:
         count = c_int64()
         self._call(lib.chronik_jobqueue_count_scheduled_sync, outputs=[count])
         return count.value
+
+    def _page(self, function: Any, *arguments: object) -> tuple[list[ScheduledJob], bytes | None]:
+        event, found, jobs = c_void_p(), CRecord(sizeof(CRecord)), []
+        try:
+            self._call(function, *arguments, outputs=[event])
+            while (rc := lib.chronik_event_record(event, byref(found))) == 1:
+                state = _STATES[lib.chronik_jobqueue_scheduled_state(event)]
+                due = _EPOCH + timedelta(milliseconds=found.time_ms)
+                jobs.append(ScheduledJob(record_of(found, f'{self.name}.scheduled', 0), due, state))
+
+            check(rc)
+            return jobs, lib.chronik_jobqueue_next_page(event)
+        finally:
+            lib.chronik_event_free(event)
 
     def _repair(self) -> None:
         try:

@@ -4,6 +4,9 @@ use crate::*;
 opaque!(chronik_jobqueue);
 opaque!(chronik_worker);
 
+pub const CHRONIK_SCHEDULED_WAITING: c_int = 1;
+pub const CHRONIK_SCHEDULED_COPYING: c_int = 2;
+pub const CHRONIK_SCHEDULED_REFUSED: c_int = 3;
 pub const CHRONIK_ACK_NONE: c_int = 0;
 
 #[repr(C)]
@@ -65,6 +68,11 @@ unsafe extern "C" {
         err: *mut chronik_error,
     ) -> c_int;
     pub fn chronik_jobqueue_cancel_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error) -> c_int;
+    pub fn chronik_jobqueue_unschedule_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error, ret_cancelled: *mut c_int) -> c_int;
+    pub fn chronik_jobqueue_find_scheduled_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error, ret_event: *mut *mut chronik_event) -> c_int;
+    pub fn chronik_jobqueue_list_scheduled_sync(jobqueue: *mut chronik_jobqueue, after: *const c_char, limit: usize, err: *mut chronik_error, ret_event: *mut *mut chronik_event) -> c_int;
+    pub fn chronik_jobqueue_next_page(page: *const chronik_event) -> *const c_char;
+    pub fn chronik_jobqueue_scheduled_state(page: *const chronik_event) -> c_int;
     pub fn chronik_jobqueue_count_scheduled_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_count: *mut i64) -> c_int;
     pub fn chronik_worker_new(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_worker: *mut *mut chronik_worker) -> c_int;
     pub fn chronik_worker_stop(worker: *mut chronik_worker);

@@ -5,6 +5,7 @@ use crate::call::spawn;
 use crate::error::{checked, of_io, output};
 use crate::handle::{Handle, catch, lock};
 use crate::record::Records;
+use crate::scheduled::{ScheduledJob, ScheduledPage, take_page};
 use crate::text::{Settings, Text, string};
 use crate::{ANY_PARTITION, Error, Node, Record, Result, c};
 use std::ffi::c_int;
@@ -127,6 +128,31 @@ impl Queue<'_> {
     pub fn cancel(&self, id: &str) -> Result<()> {
         let id = Text::new(id)?;
         self.handle.with(|queue| checked(|error| unsafe { c::chronik_jobqueue_cancel_sync(queue, id.ptr(), error) })).map(drop)
+    }
+
+    /// Cancels the scheduled job with this id. Returns true if the job has waited, and then the job never runs.
+    ///
+    /// It fails if the broker cannot tell: the job is on its way into the queue, a transaction is open in the topic `NAME.scheduled`,
+    /// or a node runs 0.1.6. [`cancel`](Self::cancel) works then.
+    pub fn unschedule(&self, id: &str) -> Result<bool> {
+        let id = Text::new(id)?;
+        let cancel = |queue| output(0, |error, cancelled| unsafe { c::chronik_jobqueue_unschedule_sync(queue, id.ptr(), error, cancelled) });
+        Ok(self.handle.with(cancel)? != 0)
+    }
+
+    /// Returns the scheduled job with this id, if one waits.
+    pub fn find_scheduled(&self, id: &str) -> Result<Option<ScheduledJob>> {
+        let id = Text::new(id)?;
+        let find = |queue| output(ptr::null_mut(), |error, event| unsafe { c::chronik_jobqueue_find_scheduled_sync(queue, id.ptr(), error, event) });
+        Ok(unsafe { take_page(self.handle.with(find)?) }?.jobs.pop())
+    }
+
+    /// Returns up to `limit` scheduled jobs by due time. The limit is from 1 to 100.
+    /// `after` is `None` for the first page, and otherwise the `next` of the page before.
+    pub fn list_scheduled(&self, after: Option<&str>, limit: usize) -> Result<ScheduledPage> {
+        let after = Text::optional(after)?;
+        let list = |queue| output(ptr::null_mut(), |error, event| unsafe { c::chronik_jobqueue_list_scheduled_sync(queue, after.ptr(), limit, error, event) });
+        unsafe { take_page(self.handle.with(list)?) }
     }
 
     /// Calls the handler with each job, on so many threads. `Ok` accepts the job, and an error or a panic releases it.
