@@ -195,6 +195,7 @@ int ctl_erase(const ctl *c) { return run_with_node(c, ctl_erase_run); }
 int ctl_link(const ctl *c) { return run_with_node(c, ctl_link_run); }
 
 int ctl_schedule_list(const ctl *c) { return run_with_node(c, ctl_schedule_list_run); }
+int ctl_schedule_get(const ctl *c) { return run_with_node(c, ctl_schedule_get_run); }
 int ctl_schedule_cancel(const ctl *c) { return run_with_node(c, ctl_schedule_cancel_run); }
 int ctl_schema(const ctl *c) { return run_with_node(c, ctl_schema_run); }
 int ctl_topic_restore(const ctl *c) { return run_with_node(c, ctl_topic_restore_run); }

@@ -17,6 +17,7 @@ int ctl_connections(const ctl *c);
 int ctl_erase(const ctl *c);
 int ctl_link(const ctl *c);
 int ctl_schedule_list(const ctl *c);
+int ctl_schedule_get(const ctl *c);
 int ctl_schedule_cancel(const ctl *c);
 int ctl_schema(const ctl *c);
 int ctl_topic_restore(const ctl *c);

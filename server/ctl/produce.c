@@ -10,9 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "platform/base/map.h"
 #include "platform/base/text_file.h"
 #include "admin.h"
 #include "client.h"
+#include "daemon.h"
 #include "encode.h"
 #include "json_record.h"
 #include "key_type.h"
@@ -45,7 +47,7 @@ typedef struct record {
 typedef struct batch {
     ctl_encoder *key_encoder, *value_encoder; /* NULL: that part is sent as it is */
     record records[BATCH_RECORDS];
-    cnk_text keys[BATCH_RECORDS], values[BATCH_RECORDS];
+    cnk_text keys[BATCH_RECORDS], values[BATCH_RECORDS], given_keys[BATCH_RECORDS];
     ctl_original key_originals[BATCH_RECORDS], value_originals[BATCH_RECORDS];
     int64_t lines[BATCH_RECORDS];
     size_t count, bytes;
@@ -63,7 +65,10 @@ typedef struct producing {
     bool yes;
     ctl_key_type key_type;
     ctl_due due;
-    int64_t common_keys; /* scheduled records with `key` */
+    int64_t common_keys;  /* scheduled records with `key` */
+    cnk_map waiting;      /* the hashes of the keys that this run has scheduled */
+    int64_t replaced;     /* records of this run, by later ones */
+    chronik_config *node; /* not NULL: the keys of scheduled records are encoded by the target's key schema */
 } producing;
 
 static bool names_node(const char *text, const rd_kafka_metadata_t *metadata, int32_t id) {
@@ -123,7 +128,15 @@ static rd_kafka_resp_err_t try_record(const producing *p, const record *r) {
     return error;
 }
 
+static void count_replaced(producing *p, const record *r) {
+    const uint64_t hash = cnk_hash_bytes(r->key, r->key_len);
+    p->replaced += cnk_map_remove(&p->waiting, hash) != NULL;
+    if (r->value && cnk_map_put(&p->waiting, hash, p) != 0) ctl_die(CTL_FAILED, "out of memory");
+}
+
 static void send_record(producing *p, const record *r) {
+    if (p->due.is_given && r->key) count_replaced(p, r);
+
     rd_kafka_resp_err_t error;
     do {
         error = try_record(p, r);
@@ -138,6 +151,10 @@ static void send_record(producing *p, const record *r) {
 
 /* ---- encoding ----------------------------------------------------------------------------------------------------- */
 
+static cnk_text copy_of(const char *bytes, size_t len) {
+    return (cnk_text){bytes ? memcpy(ctl_alloc(len + 1, 1), bytes, len) : NULL, len};
+}
+
 /* Readers prefer a header to a frame, so a framed part loses its header. */
 static void end_original(const record *r, bool of_key, ctl_original *o) {
     if (o->header.p && !o->is_bare) rd_kafka_header_remove(r->headers, ctl_schema_header(of_key));
@@ -149,8 +166,17 @@ static void send_batch(producing *p) {
     batch *b = p->batch;
     const char *why = NULL;
     if (!b) return;
+    for (size_t i = 0; p->node && i < b->count; i++) b->given_keys[i] = copy_of(b->keys[i].p, b->keys[i].len);
+
     size_t fit = b->key_encoder ? ctl_encode(b->key_encoder, b->keys, b->key_originals, b->count, &why) : b->count;
     if (b->value_encoder) fit = ctl_encode(b->value_encoder, b->values, b->value_originals, fit, &why);
+
+    /* A record that waits under an earlier key schema has other bytes as its key, so the new one would not replace it. */
+    const char *failure =
+        p->node && !p->failed ? ctl_schedule_cancel_keys(p->node, p->topic, b->given_keys, fit) : NULL;
+    if (failure) why = ctl_text("cannot replace an earlier record with its key: %s", failure), fit = 0;
+    for (size_t i = 0; p->node && i < b->count; i++) free((void *)(uintptr_t)b->given_keys[i].p);
+
     for (size_t i = 0; i < b->count; i++) {
         record *r = &b->records[i];
         r->key = b->keys[i].p, r->key_len = b->keys[i].len;
@@ -168,10 +194,6 @@ static void send_batch(producing *p) {
     b->count = b->bytes = 0;
 }
 
-static cnk_text copy_of(const char *bytes, size_t len) {
-    return (cnk_text){bytes ? memcpy(ctl_alloc(len + 1, 1), bytes, len) : NULL, len};
-}
-
 static ctl_original copy_original(const record *r, bool of_key) {
     const ctl_original *o = of_key ? &r->key_original : &r->value_original;
     const cnk_text header = ctl_schema_header_in(r->headers, of_key);
@@ -183,8 +205,11 @@ static ctl_original copy_original(const record *r, bool of_key) {
 static bool has_common_key(const producing *p, const record *r) { return p->key && (!ctl_json || r->key == p->key); }
 
 static void take_record(producing *p, const record *r) {
-    if (p->due.is_given && has_common_key(p, r) && p->common_keys++ > 0) {
+    if (p->due.is_given && has_common_key(p, r) && p->common_keys++ > 0)
         p->refusal = "would replace the scheduled record with the same --key; use --key-separator";
+    if (p->due.is_given && r->key && r->key_len == 0 && r->value)
+        p->refusal = "has an empty key, but a scheduled record's key is its id; give it a key, or none";
+    if (p->refusal) {
         if (r->headers) rd_kafka_headers_destroy(r->headers);
         return;
     }
@@ -388,6 +413,9 @@ static void tell_success(const producing *p, const char *target) {
                  ctl_time_text(ctl_due_ms(&p->due)));
     else
         ctl_done("stored %s in topic %s", ctl_counted(p->sent, "record"), p->topic);
+
+    if (p->replaced > 0)
+        ctl_note("later lines with the same keys have replaced %s of this run", ctl_counted(p->replaced, "record"));
 }
 
 int ctl_produce(const ctl *c) {
@@ -399,6 +427,9 @@ int ctl_produce(const ctl *c) {
     if (!exists && ctl_undo_tell_deleted(p.topic))
         ctl_die(CTL_FAILED, "nothing was written. To begin a new topic instead: chronik-ctl topic create %s", p.topic);
     p.batch = open_batch(c);
+    if (p.due.is_given && p.batch && p.batch->key_encoder && !ctl_value(c, CTL_KEY_SCHEMA) &&
+        !ctl_value(c, CTL_KEY_MESSAGE))
+        p.node = ctl_node_config(c);
     rd_kafka_conf_t *conf = ctl_records_conf(c);
     ctl_records_set(conf, "partitioner",
                     "murmur2_random"); /* Java's, so that a key has one partition whoever writes it */
@@ -427,6 +458,8 @@ int ctl_produce(const ctl *c) {
     if (is_partitioned) warn_of_tombstones(&p);
     if (p.headers) rd_kafka_headers_destroy(p.headers);
     rd_kafka_destroy(p.rk);
+    cnk_map_free(&p.waiting);
+    chronik_config_free(p.node);
     if (p.refusal) return p.separator && !p.batch ? CTL_USAGE : CTL_FAILED;
     return p.failed ? CTL_FAILED : ctl_interrupted ? 130 : CTL_OK;
 }

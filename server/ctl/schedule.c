@@ -1,4 +1,4 @@
-/* See schedule.h. Each command takes a scheduling topic, or a topic NAME that has NAME.scheduled. `produce` speaks Kafka's
+/* See schedule.h. Each command takes a scheduling topic, or its target. `produce` speaks Kafka's
  * protocol, and the others use the HTTP port. */
 #include "schedule.h"
 
@@ -12,19 +12,22 @@
 #include "admin.h"
 #include "common/http_client.h"
 #include "daemon.h"
+#include "key_type.h"
+#include "lines.h"
 #include "locate.h"
 #include "options.h"
+#include "platform/base/base64.h"
 #include "platform/base/due.h"
 #include "platform/base/json_view.h"
-#include "platform/base/suffix.h"
 #include "print.h"
 #include "response.h"
 #include "topic.h"
 
 #define TARGET "schedule.target"
 #define NO_SCHEDULER "this broker schedules no records; that needs a recent release of chronikd"
+#define COLUMNS "#Offset|Due|In|State|#Bytes|"
 #define NEEDED_RIGHTS "A list needs READ on the scheduling topic, and a cancel needs WRITE"
-enum { TRY_TIMEOUT_S = 5, LISTED_DEFAULT = 20, LISTED_MAX = 100 };
+enum { TRY_TIMEOUT_S = 5, LISTED_DEFAULT = 20, PAGE_MAX = 100 };
 
 static const char *path_of(const char *topic, const char *rest) {
     return ctl_text("/admin/topics/%s/schedule%s", ctl_url_encoded(topic), rest);
@@ -120,21 +123,50 @@ bool ctl_schedule_is_topic(const char *topic) {
     return false;
 }
 
-void ctl_schedule_warn_of_waiting(const ctl *c, const char *target) {
-    char *topic = ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, target);
-    for (int i = 0; i < c->count; i++)
-        if (strcmp(c->words[i], topic) == 0) return;
-
-    const char *list = error_of(topic) ? NULL : ctl_node_try_get(c, path_of(topic, "?limit=0"), TRY_TIMEOUT_S);
-    if (!list || strcmp(ctl_member_text(list, "target"), target) != 0) return;
-
-    const int64_t waiting = ctl_member_number(list, "waiting");
-    if (waiting > 0)
-        ctl_note("topic %s keeps %s for topic %s, and a new topic of that name would get them. Delete %s to drop them",
-                 topic, ctl_counted(waiting, "waiting record"), target, topic);
+static const char *description_path(const char *topic) {
+    return ctl_text("/admin/topics/%s?partial=true", ctl_url_encoded(topic));
 }
 
-/* ---- list, cancel ------------------------------------------------------------------------------------------------- */
+typedef struct topics {
+    const char **at;
+    int count;
+} topics;
+
+/* Returns the scheduling topics in a target's description, which may be NULL or an error. There is room for one more. */
+static topics topics_in(const char *description) {
+    const char *names = description ? cnk_json_view_member(description, "scheduling_topics") : NULL;
+    topics found = {0};
+    for (const char *one = NULL; names && (one = cnk_json_view_next(names, one));) found.count++;
+
+    found.at = (const char **)ctl_alloc((size_t)found.count + 1, sizeof *found.at);
+    found.count = 0;
+    for (const char *one = NULL; names && (one = cnk_json_view_next(names, one));)
+        found.at[found.count++] = ctl_value_text(one);
+    return found;
+}
+
+static bool is_named(const ctl *c, const char *topic) {
+    for (int i = 0; i < c->count; i++)
+        if (strcmp(c->words[i], topic) == 0) return true;
+    return false;
+}
+
+void ctl_schedule_warn_of_waiting(const ctl *c, const char *target) {
+    const topics found = topics_in(ctl_node_try_get(c, description_path(target), TRY_TIMEOUT_S));
+
+    for (int i = 0; i < found.count; i++) {
+        const char *topic = found.at[i];
+        const char *list = is_named(c, topic) ? NULL : ctl_node_try_get(c, path_of(topic, "?limit=0"), TRY_TIMEOUT_S);
+        const int64_t waiting = list ? ctl_member_number(list, "waiting") : 0;
+        if (waiting > 0)
+            ctl_note(
+                "topic %s keeps %s for topic %s, and a new topic of that name would get them. Delete %s to drop them",
+                topic, ctl_counted(waiting, "waiting record"), target, topic);
+    }
+    free((void *)found.at);
+}
+
+/* ---- list, get, cancel -------------------------------------------------------------------------------------------- */
 
 static const char *ask(const chronik_config *node, const char *method, const char *path, const char *json,
                        int *ret_status) {
@@ -148,110 +180,231 @@ static const char *ask(const chronik_config *node, const char *method, const cha
     return body;
 }
 
-/* Returns the list of the command's topic, or of its NAME.scheduled. */
-static const char *fetch_list(const ctl *c, const chronik_config *node, int64_t limit) {
-    const char *named = c->words[0], *query = ctl_text("?limit=%" PRId64, limit);
-    int status;
-    const char *body = ask(node, "GET", path_of(named, query), NULL, &status);
-    if (status == 200) return body;
-    if (status != 400 && status != 403 && status != 404) ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
-
-    int other = 0;
-    if (status == 403) (void)ask(node, "GET", path_of(named, "?limit=0"), NULL, &other);
-    if (status == 403 && (other == 200 || cnk_ends_with(named, CNK_DUE_TOPIC_SUFFIX)))
-        ctl_die(CTL_FAILED, "topic %s: %s. " NEEDED_RIGHTS, named, ctl_member_text(body, "error"));
-
-    const char *second = ask(node, "GET", path_of(ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, named), query), NULL, &other);
-    if (other == 200) return second;
-    if (other == 403) ctl_die(CTL_FAILED, "%s. " NEEDED_RIGHTS, ctl_member_text(second, "error"));
-    if (other == 404 && status == 400)
-        ctl_die(CTL_FAILED,
-                "nothing is scheduled for topic %s: it has no " TARGET ", and there is no topic %s" CNK_DUE_TOPIC_SUFFIX
-                ". If that was deleted, a restore brings its records back, so cancel them after the restore",
-                named, named);
-    ctl_die(CTL_FAILED, "%s", ctl_member_text(status == 400 ? second : body, "error"));
+static _Noreturn void die_of(const char *topic, int status, const char *body) {
+    if (status == 403) ctl_die(CTL_FAILED, "topic %s: %s. " NEEDED_RIGHTS, topic, ctl_member_text(body, "error"));
+    ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
 }
 
-static void print_records(const char *records) {
-    ctl_table *t = ctl_table_new("#Offset|Due|In|State|#Bytes|Key");
+static const char *fetch(const chronik_config *node, const char *topic, const char *query) {
+    int status;
+    const char *body = ask(node, "GET", path_of(topic, query), NULL, &status);
+    if (status != 200) die_of(topic, status, body);
+    return body;
+}
 
-    for (const char *one = NULL; (one = cnk_json_view_next(records, one));) {
+/* Returns the command's topic if it schedules, and otherwise all that schedule for it. A target that is deleted, or hidden from
+ * the user, has no description. NAME.scheduled is asked then, and counts if it has that target. */
+static topics topics_of(const ctl *c, const chronik_config *node) {
+    const char *named = c->words[0], *usual = ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, named);
+    int status, other;
+    const char *body = ask(node, "GET", path_of(named, "?limit=0"), NULL, &status);
+    if (status != 200 && status != 400 && status != 403 && status != 404) die_of(named, status, body);
+
+    topics found = topics_in(status == 400 ? ask(node, "GET", description_path(named), NULL, &other) : NULL);
+    if (status == 200) found.at[found.count++] = named;
+    if (found.count > 0) return found;
+
+    const char *second = ask(node, "GET", path_of(usual, "?limit=0"), NULL, &other);
+    if (other == 200 && strcmp(ctl_member_text(second, "target"), named) == 0) {
+        found.at[found.count++] = usual;
+        return found;
+    }
+
+    if (other == 403 && status != 403) die_of(usual, other, second);
+    if (status != 400) die_of(named, status, body);
+    if (other != 200 && other != 400 && other != 404) die_of(usual, other, second);
+    ctl_die(CTL_FAILED,
+            "nothing is scheduled for topic %s: no topic has " TARGET "=%s. If one was deleted, a restore brings its "
+            "records back, so cancel them after the restore",
+            named, named);
+}
+
+/* Returns a key or a value as text, or as "base64:…". */
+static const char *bytes_text(const char *record, const char *name) {
+    const char *coded = ctl_member_text(record, ctl_text("%s_base64", name));
+    return ctl_text("%s%s%s", coded[0] ? "base64:" : "", coded, ctl_member_text(record, name));
+}
+
+static int64_t add_rows(ctl_table *t, const char *page, bool has_values) {
+    int64_t count = 0;
+    for (const char *one = NULL; (one = cnk_json_view_next(cnk_json_view_member(page, "records"), one)); count++) {
+        if (!t) continue;
+
         const int64_t due_ms = ctl_member_number(one, "due_ms");
-        const char *coded = ctl_member_text(one, "key_base64");
         ctl_cell_number(t, true, ctl_member_number(one, "offset"));
         ctl_cell(t, "%s", ctl_time_text(due_ms));
         ctl_cell_age(t, due_ms - ctl_wall_ms());
         ctl_cell(t, "%s", ctl_member_text(one, "state"));
         ctl_cell_number(t, true, ctl_member_number(one, "bytes"));
-        ctl_cell(t, "%s%s%s", coded[0] ? "base64:" : "", coded, ctl_member_text(one, "key"));
+        ctl_cell(t, "%s", bytes_text(one, has_values ? "value" : "key"));
     }
-    ctl_table_print(t, NULL);
+    return count;
+}
+
+static void print_json(const char *page) { printf("%.*s\n", (int)(cnk_json_view_end(page) - page), page); }
+
+/* With --json, each page is one object. */
+static void list_topic(const chronik_config *node, const char *topic, int64_t left) {
+    const char *page = fetch(node, topic, ctl_text("?limit=%" PRId64, left < PAGE_MAX ? left : PAGE_MAX));
+    const char *blocked = ctl_member_text(page, "blocked");
+    const int64_t waiting = ctl_member_number(page, "waiting");
+    ctl_table *t = ctl_json || left == 0 || waiting == 0 ? NULL : ctl_table_new(COLUMNS "Key");
+    if (!ctl_json)
+        printf("%s %s in %s for topic %s\n", ctl_counted(waiting, "record"), waiting == 1 ? "waits" : "wait", topic,
+               ctl_member_text(page, "target"));
+
+    for (;;) {
+        const char *next = ctl_member_text(page, "next");
+        if (ctl_json) print_json(page);
+        left -= add_rows(t, page, false);
+        if (left == 0 || !next[0]) break;
+
+        page = fetch(node, topic, ctl_text("?limit=%" PRId64 "&after=%s", left < PAGE_MAX ? left : PAGE_MAX, next));
+    }
+
+    if (t) ctl_table_print(t, NULL);
+    if (blocked[0] && !ctl_json) ctl_note("nothing is copied: %s", blocked);
 }
 
 int ctl_schedule_list_run(const ctl *c, const chronik_config *node) {
-    const int64_t limit = ctl_number(c, CTL_COUNT, LISTED_DEFAULT, 0, LISTED_MAX);
-    const char *list = fetch_list(c, node, limit), *blocked = ctl_member_text(list, "blocked");
-    const int64_t waiting = ctl_member_number(list, "waiting");
+    const int64_t count = ctl_number(c, CTL_COUNT, LISTED_DEFAULT, 0, INT32_MAX);
+    const topics found = topics_of(c, node);
 
-    if (ctl_json) {
-        printf("%.*s\n", (int)(cnk_json_view_end(list) - list), list);
-        return CTL_OK;
-    }
-
-    printf("%s %s in %s for topic %s\n", ctl_counted(waiting, "record"), waiting == 1 ? "waits" : "wait",
-           ctl_member_text(list, "topic"), ctl_member_text(list, "target"));
-    if (waiting > 0 && limit > 0) print_records(cnk_json_view_member(list, "records"));
-    if (blocked[0]) ctl_note("nothing is copied: %s", blocked);
+    for (int i = 0; i < found.count; i++) list_topic(node, found.at[i], count);
+    free((void *)found.at);
     return CTL_OK;
 }
 
-typedef enum presence { MAY_WAIT, WAITS, IS_ABSENT } presence;
+typedef struct key {
+    const char *name, *text; /* of the parameter or member. The node applies key schemas only to "key" */
+} key;
 
-/* The scheduler keeps no keys, so only a list tells. That needs READ, and has the next records only. */
-static presence look_for(const chronik_config *node, const char *topic, const char *key) {
-    int status;
-    const char *list = ask(node, "GET", path_of(topic, ctl_text("?limit=%d", LISTED_MAX)), NULL, &status);
-    if (status != 200) return MAY_WAIT;
+static key key_of(const ctl *c) {
+    const ctl_key_type type = ctl_key_type_of(c);
+    const cnk_text bytes = ctl_key_from_text(type, cnk_text_of(c->words[1]));
+    if (!bytes.p) ctl_die(CTL_USAGE, "the key does not fit --key-type %s", ctl_key_type_names[type]);
+    if (bytes.len == 0) ctl_die(CTL_USAGE, "the key is empty, so it names no record");
+    if (type == CTL_KEY_TEXT && ctl_is_utf8(bytes)) return (key){"key", c->words[1]};
 
-    int64_t others = 0;
-    for (const char *one = NULL; (one = cnk_json_view_next(cnk_json_view_member(list, "records"), one));) {
-        if (key[0] && strcmp(ctl_member_text(one, "key"), key) == 0) return WAITS;
-        others += cnk_json_view_member(one, "key") != NULL;
+    char *coded = ctl_alloc((bytes.len + 2) / 3 * 4 + 1, 1);
+    const size_t len = cnk_base64_encode(CNK_BASE64_STANDARD, bytes.p, bytes.len, coded);
+    const key kept = {"key_base64", ctl_text("%.*s", (int)len, coded)};
+    free(coded);
+    return kept;
+}
+
+int ctl_schedule_get_run(const ctl *c, const chronik_config *node) {
+    const key k = key_of(c);
+    const topics found = topics_of(c, node);
+    int64_t count = 0;
+
+    for (int i = 0; i < found.count; i++) {
+        const char *page = fetch(node, found.at[i], ctl_text("?%s=%s", k.name, ctl_url_encoded(k.text)));
+        if (add_rows(NULL, page, true) == 0) continue;
+
+        ctl_table *t = ctl_json ? NULL : ctl_table_new(COLUMNS "Value");
+        count += add_rows(t, page, true);
+        if (t) printf("In %s for topic %s\n", found.at[i], ctl_member_text(page, "target"));
+        if (t) ctl_table_print(t, NULL);
+        if (!t) print_json(page);
     }
-    return key[0] && others == ctl_member_number(list, "waiting") ? IS_ABSENT : MAY_WAIT;
+
+    free((void *)found.at);
+    if (count == 0)
+        ctl_die(CTL_FAILED, "no record with key %s waits; it may have been copied or cancelled", c->words[1]);
+    return CTL_OK;
+}
+
+typedef enum outcome { WAS_ABSENT, MAY_HAVE_WAITED, IS_CANCELLED } outcome;
+
+static const char *post_key(const chronik_config *node, const char *path, key k, bool is_tombstone, int *ret_status) {
+    cnk_writer json = ctl_object();
+    cnk_json_string(&json, k.name, k.text);
+    if (is_tombstone) cnk_json_null(&json, "value");
+
+    char *request = ctl_object_text(&json);
+    const char *body = ask(node, "POST", path, request, ret_status);
+    free(request);
+    return body;
+}
+
+/* An open transaction hides the outcome, and a node of 0.1.6 cannot tell it. A tombstone cancels the record all the same. */
+static outcome cancel_key(const chronik_config *node, const char *topic, key k) {
+    int status;
+    const char *body = post_key(node, path_of(topic, "/cancel"), k, false, &status);
+    const char *cancelled = status == 200 ? cnk_json_view_member(body, "cancelled") : NULL;
+    if (cancelled) return cancelled[0] == 't' ? IS_CANCELLED : WAS_ABSENT;
+    if (status != 400 && status != 501 && status != 503) die_of(topic, status, body);
+
+    const char *path = ctl_text("/_topics/%s/records?envelope=true", topic);
+    body = post_key(node, path, k, true, &status);
+    if (status == 422) body = post_key(node, ctl_text("%s&raw=true", path), k, true, &status);
+    if (status != 200) die_of(topic, status, body);
+    return MAY_HAVE_WAITED;
+}
+
+static void cancel_offset(const ctl *c, const chronik_config *node, const char *topic, int64_t offset) {
+    const char *id = ctl_member_text(fetch(node, topic, "?limit=0"), "id");
+    ctl_confirm(c, "Cancel the record at offset %" PRId64 " in topic %s", offset, topic);
+
+    int status;
+    const char *body = ask(node, "POST", path_of(topic, ctl_text("/cancel%s%s", id[0] ? "?id=" : "", id)),
+                           ctl_text("{\"offset\":%" PRId64 "}", offset), &status);
+    if (status != 200) die_of(topic, status, body);
+    ctl_done("cancelled the record at offset %" PRId64, offset);
 }
 
 int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
     const int64_t offset = ctl_number(c, CTL_RECORD_OFFSET, -1, 0, INT64_MAX);
-    const char *key = c->count > 1 ? c->words[1] : NULL;
-    if ((offset >= 0) == (key != NULL))
+    if ((offset >= 0) == (c->count > 1))
         ctl_die(CTL_USAGE, "name the record by its key or by --offset, but not by both");
 
-    const char *topic = ctl_member_text(fetch_list(c, node, 0), "topic");
-    const char *record =
-        key ? ctl_text("the record with key %s", key) : ctl_text("the record at offset %" PRId64, offset);
-    ctl_confirm(c, "Cancel %s in topic %s", record, topic);
+    const key k = offset < 0 ? key_of(c) : (key){0};
+    const topics found = topics_of(c, node);
+    const char *names = found.at[0];
+    for (int i = 1; i < found.count; i++) names = ctl_text("%s, %s", names, found.at[i]);
 
-    const presence found = key ? look_for(node, topic, key) : WAITS;
-    cnk_writer json = ctl_object();
-    const char *path = path_of(topic, "/cancel");
-    if (key) {
-        path = ctl_text("/_topics/%s/records?envelope=true&raw=true", topic);
-        cnk_json_string(&json, "key", key);
-        cnk_json_null(&json, "value");
-    } else {
-        cnk_json_int(&json, "offset", offset);
+    outcome best = offset < 0 ? WAS_ABSENT : IS_CANCELLED;
+    if (offset >= 0 && found.count > 1)
+        ctl_die(CTL_USAGE, "an offset belongs to one scheduling topic; name one of these: %s", names);
+    if (offset >= 0) cancel_offset(c, node, names, offset);
+    if (offset < 0) ctl_confirm(c, "Cancel the record with key %s in topic %s", c->words[1], names);
+
+    for (int i = 0; offset < 0 && i < found.count; i++) {
+        const outcome one = cancel_key(node, found.at[i], k);
+        if (one > best) best = one;
+    }
+    free((void *)found.at);
+
+    if (best == WAS_ABSENT)
+        ctl_die(CTL_FAILED, "no record with key %s waited; it may have been copied or cancelled", c->words[1]);
+    if (best == MAY_HAVE_WAITED) ctl_note("cancelled the record with key %s, if it was waiting", c->words[1]);
+    if (best == IS_CANCELLED && offset < 0) ctl_done("cancelled the record with key %s", c->words[1]);
+    return CTL_OK;
+}
+
+const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *topic, const cnk_text *keys,
+                                     size_t count) {
+    cnk_writer lines;
+    cnk_writer_growing(&lines, 0);
+    for (size_t i = 0; i < count; i++) {
+        if (!keys[i].p) continue;
+
+        cnk_writer line = ctl_object();
+        cnk_json_text(&line, "key", keys[i]);
+        cnk_json_null(&line, "value");
+        char *text = ctl_object_text(&line);
+        cnk_write_bytes(&lines, text, strlen(text));
+        cnk_write_u8(&lines, '\n');
+        free(text);
     }
 
-    int status;
-    const char *body = ask(node, "POST", path, ctl_object_text(&json), &status);
-    if (status != 200) ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
+    int status = 200;
+    const char *path = ctl_text("/_topics/%s/records?envelope=true", topic), *body = NULL;
+    cnk_write_u8(&lines, 0);
+    if (lines.error) ctl_die(CTL_FAILED, "out of memory");
+    if (lines.len > 1) body = ask(node, "POST", path, (const char *)lines.data, &status);
 
-    if (found == IS_ABSENT)
-        ctl_die(CTL_FAILED, "no record with key %s waited; it may have been copied or cancelled", key);
-    if (found == MAY_WAIT)
-        ctl_note("cancelled %s, if it was waiting", record);
-    else
-        ctl_done("cancelled %s", record);
-    return CTL_OK;
+    cnk_writer_free(&lines);
+    return status == 200 ? NULL : ctl_member_text(body, "error");
 }

@@ -1,10 +1,11 @@
-/* Scheduled records: `produce --at` and `--in`, `schedule list` and `schedule cancel`. */
+/* Scheduled records: `produce --at` and `--in`, `schedule list`, `get` and `cancel`. */
 #ifndef CTL_SCHEDULE_H
 #define CTL_SCHEDULE_H
 
 #include <chronik/node.h>
 
 #include "commands.h"
+#include "platform/base/bytes.h"
 
 typedef struct ctl_due {
     bool is_given;
@@ -21,10 +22,14 @@ int64_t ctl_due_ms(const ctl_due *due);
 const char *ctl_schedule_topic(const ctl *c, char **ret_target);
 /* Returns whether the topic's options can be read, and have schedule.target. */
 bool ctl_schedule_is_topic(const char *topic);
-/* Warns if records wait in NAME.scheduled for a topic that is about to be deleted. */
+/* Warns if records wait for a topic that is about to be deleted. */
 void ctl_schedule_warn_of_waiting(const ctl *c, const char *target);
+/* Cancels the records with these keys, in every version of the target's key schema. Keys that are null are skipped. Returns NULL,
+ * or why it has failed. */
+const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *topic, const cnk_text *keys, size_t count);
 
 int ctl_schedule_list_run(const ctl *c, const chronik_config *node);
+int ctl_schedule_get_run(const ctl *c, const chronik_config *node);
 int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node);
 
 #endif
