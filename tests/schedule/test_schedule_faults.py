@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Scheduled records through kills, pauses, clock jumps, promotions and erasure; with ACLs and transactions.
+"""Scheduled records through kills, pauses, clock jumps, promotions and erasure; with transactions.
 
 tests/schedule/test_schedule_faults.py make DIR   fills a directory; tests/unit/dump_directory DIR writes schedule-33.txt"""
 
@@ -30,7 +30,6 @@ from lib import (
     raw,
     run,
     scheduled,
-    secured,
     until,
 )
 from lib.clock import Clock
@@ -41,7 +40,6 @@ from lib.unpacked import SMALL, unpack
 from lib.web import ask, metric
 
 TOPIC, TARGET = 'orders.scheduled', [('schedule.target', 'orders')]
-TOPIC_AUTHORIZATION_FAILED = 29
 ADMIN = {'X-API-Key': members.KEY[1]}
 
 
@@ -171,39 +169,6 @@ def test_the_clock_jumps_both_ways(d):
 # ---- what clients may do ----
 
 
-def test_the_owner_needs_the_rights_now_and_later(d):
-    alice, bob = secured.basic('alice'), secured.basic('bob')
-    with Daemon(d, *secured.RIGHTS) as b:
-        admin, c = secured.connect(b, 'alice'), secured.connect(b, 'bob')
-        assert admin.create_topic('orders', 1, -1) == 0
-        for operation in 'create', 'write', 'alter_configs':
-            secured.change_acl(b, 'add', 'bob', operation, TOPIC)
-
-        for operation, topic in ('read', TOPIC), ('write', 'orders'):
-            for target in 'orders', ' orders', '\0orders':
-                assert c.create_topic(TOPIC, 1, -1, [('schedule.target', target)]) == TOPIC_AUTHORIZATION_FAILED
-            secured.change_acl(b, 'add', 'bob', operation, topic)
-        assert c.create_topic(TOPIC, 1, -1, TARGET) == 0
-        send(c, Job(AT_ONCE, b'allowed'))
-        drained(b, headers=bob)
-
-        secured.change_acl(b, 'remove', 'bob', 'write', 'orders')
-        for change in dict(TARGET), {'schedule.owner': None}:
-            assert options.alter(c, options.TOPIC, TOPIC, change)[0] == 0
-        call(c, 'AlterConfigs', 1, Resources=[{'ResourceType': options.TOPIC, 'ResourceName': TOPIC, 'Configs': []}])
-        send(c, Job(AT_ONCE, b'held'))
-        assert 'User:bob lacks the permission WRITE on topic orders' in status(b, headers=alice)['blocked']
-
-        secured.change_acl(b, 'remove', 'bob', 'read', TOPIC)
-        assert status(b, limit=0, headers=bob)['waiting'] == 1 and values(admin) == [b'allowed']
-        assert ask(b, f'GET /admin/topics/{TOPIC}/schedule', bob)[0] == 403
-        assert ask(b, f'POST /admin/topics/{TOPIC}/schedule/trim', bob)[0] == 403
-
-        assert options.alter(admin, options.TOPIC, TOPIC, dict(TARGET))[0] == 0
-        drained(b, headers=alice)
-        assert values(admin) == [b'allowed', b'held']
-
-
 def test_only_committed_transactions_schedule_and_cancel(d):
     with Daemon(d, *members.KEY) as b:
         c = raw.Connection(b.kafka)
@@ -274,8 +239,9 @@ def files_with(folder, data):
 
 @pytest.mark.parametrize('lagging', ['orders', TOPIC])
 def test_a_forced_promotion_reports_what_one_mirror_lacks(d, lagging):
-    def promote(topic):
-        until(lambda: link.command('promote', topic, force=True)['done'] and f'Topic {topic} is promoted' in b.logged())
+    def promote(topic, but):
+        until(lambda: link.command('promote', f'{topic},!{but}', force=True)['done'])
+        until(lambda: f'Topic {topic} is promoted' in b.logged())
 
     clock = Clock(d)
     clock.set(minutes=-30)
@@ -293,12 +259,12 @@ def test_a_forced_promotion_reports_what_one_mirror_lacks(d, lagging):
             assert until(lambda: here.read_all('orders.stray') == [])
             assert options.values(here, options.TOPIC, 'orders.stray')['schedule.target'] == ''
 
-            promote(lagging)
+            other = TOPIC if lagging == 'orders' else 'orders'
+            promote(lagging, but=other)
             clock.set()
             drained(source, 1)
-            other = TOPIC if lagging == 'orders' else 'orders'
             link.caught_up(other, {0: there.end_offset(other)[1]})
-            promote(other)
+            promote(other, but=lagging)
 
             if lagging == 'orders':
                 until(lambda: values(here) == [b'both have it', b'one lacks it'])

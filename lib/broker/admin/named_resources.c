@@ -75,7 +75,7 @@ static int check_group_setting(const cnk_shard *shard, const cnk_context *contex
                      (int)topic.len, topic.p);
 }
 
-/* The owner of a scheduling topic moves its records. Anybody else may only repeat the option, which clears *owns. */
+/* The owner of a scheduling topic lends its rights to the writers. Anybody else may only repeat the option, which clears *owns. */
 static int check_schedule_target(const cnk_admin_item *item, const cnk_context *context, bool *owns,
                                  chronik_error *err) {
     const cnk_text target = cnk_admin_schedule_target(item);
@@ -92,11 +92,31 @@ static int check_schedule_target(const cnk_admin_item *item, const cnk_context *
                      cnk_right_name(right), (int)topic.len, topic.p);
 }
 
+/* A new topic gets the records that wait for its name, perhaps from an earlier topic's users. */
+static int check_waiting_records(const cnk_admin_item *item, const cnk_context *context, chronik_error *err) {
+    const cnk_meta_image *image = item->admin->home->image;
+    if (!context || !context->asker || cnk_meta_topic_any(image, item->name.p, item->name.len)) return 0;
+    if (!cnk_shard_may_use(context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, item->name)) return 0;
+
+    const cnk_meta_topic *topic;
+    for (size_t it = 0; (topic = cnk_meta_schedule_next(image, item->name, &it)) != NULL;) {
+        if (cnk_shard_may(context, CNK_RIGHT_READ, topic) == 0) continue;
+
+        cnk_shard_audit_refusal(context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(topic->name));
+        return cnk_error(err, CHRONIK_ETOPICAUTH, 0,
+                         "The topic would get the records that wait in '%.100s'. That needs the permission READ there, "
+                         "or the deletion of that topic",
+                         topic->name);
+    }
+    return 0;
+}
+
 static int check_item(const cnk_admin_item *item, const cnk_context *context, bool *owns, chronik_error *err) {
     cnk_shard *shard = item->admin->home;
     int rc = 0;
     if (item->broker || item->subscription) return 0;
     if (!item->group && cnk_admin_schedule_target(item).p) rc = check_schedule_target(item, context, owns, err);
+    if (rc == 0 && item->admin->kind == CNK_ADMIN_CREATE) rc = check_waiting_records(item, context, err);
 
     for (size_t i = 0; i < item->setting_count && rc == 0; i++) {
         const bool deletes = item->changes && item->changes[i] == CNK_CHANGE_DELETE;

@@ -25,12 +25,8 @@
 #define CNK_SCHEDULE_FORMAT_H
 
 #include "platform/base/uuid.h"
+#include "replication/meta/schedule_topic.h"
 #include "storage/record/record.h"
-
-#define CNK_SCHEDULE_HEADER_PREFIX "chronik.schedule."
-#define CNK_SCHEDULE_HEADER_NUMBER CNK_SCHEDULE_HEADER_PREFIX "number"
-#define CNK_SCHEDULE_HEADER_DUE CNK_SCHEDULE_HEADER_PREFIX "due"       /* of a copy: Unix time in ms, as text */
-#define CNK_SCHEDULE_HEADER_ORIGIN CNK_SCHEDULE_HEADER_PREFIX "origin" /* of a copy: TOPIC:NUMBER */
 
 enum { CNK_SCHEDULE_MARK = 0x5343, CNK_SCHEDULE_PARTITIONS_MAX = 1 << 16 };
 

@@ -1,41 +1,16 @@
-/* The scheduler's view of its target: the owner's rights, the ends of its partitions, and the losses of both logs (Y10, Y11). */
+/* The scheduler's view of its target: whether it takes records, the ends of its partitions, and the losses of both logs (Y11). */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/schedule/runner.h"
 #include "broker/shard/problems.h"
-#include "broker/shard/standing.h"
 #include "platform/base/offset_gap.h"
 #include "replication/meta/promotion.h"
 #include "replication/meta/schedule_topic.h"
 
 enum { ENDS_FRESH_MS = 10000 }; /* a search begins at such an end, so it must not be far back */
 
-static bool owner_lacks_right(cnk_scheduler *s) {
-    const cnk_shard *shard = s->task.shard;
-    const cnk_authorizer *authorizer = shard->broker->options.authorizer;
-    const cnk_meta_topic *own = cnk_meta_topic_any_by_id(shard->image, &s->topic_id);
-    const char *owner = own ? cnk_meta_topic_config(own, CNK_SCHEDULE_OWNER) : NULL;
-    const char *blank = owner ? strchr(owner, ' ') : NULL;
-    if (!cnk_shard_checks_acls(shard) || !blank) return false;
-
-    cnk_asker asker;
-    cnk_shard_asker_init(&asker, authorizer, shard, cnk_text_of(blank + 1), (cnk_text){owner, (size_t)(blank - owner)});
-    const cnk_context as_owner = {.asker = &asker};
-    const bool reads = cnk_shard_may_use(&as_owner, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(s->name));
-    if (reads && cnk_shard_may_use(&as_owner, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, cnk_text_of(s->target)))
-        return false;
-
-    snprintf(s->blocked, sizeof s->blocked,
-             "the owner %.80s lacks the permission %s on topic %s. Grant it, or set " CNK_SCHEDULE_TARGET
-             " again as another user",
-             blank + 1, reads ? "WRITE" : "READ", reads ? s->target : s->name);
-    return true;
-}
-
 const cnk_meta_topic *cnk_schedule_target(cnk_scheduler *s) {
-    if (owner_lacks_right(s)) return NULL;
-
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(s->task.shard->image, s->target, strlen(s->target));
     const char *why = NULL;
     if (!topic)

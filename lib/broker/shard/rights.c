@@ -11,6 +11,7 @@
 #include "replication/cluster/guards.h"
 #include "replication/meta/letter_sources.h"
 #include "replication/meta/machine_topic.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/users.h"
 
 _Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
@@ -125,20 +126,57 @@ static bool is_closed_to(const cnk_asker *asker, cnk_text name) {
     return topic && topic->settings.closed && !cnk_shard_is_super_user(asker->authorizer, asker->principal);
 }
 
-static bool may_read_sources(const cnk_asker *asker, bool open, cnk_text name, const cnk_meta_topic *topic) {
-    if (!topic) topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
-
-    for (size_t i = 0; topic && i < topic->config_count; i++) {
+static bool may_read_sources(const cnk_asker *asker, bool open, const cnk_meta_topic *topic) {
+    for (size_t i = 0; i < topic->config_count; i++) {
         const char *source = cnk_meta_letter_source(topic->configs[i].name);
         if (source && !ask(asker, open, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(source))) return false;
     }
     return true;
 }
 
+/* The owner lends its own rights to the writers who have none to the target. */
+static bool owner_may_move(const cnk_asker *asker, const cnk_meta_topic *topic, cnk_text target) {
+    const char *text = cnk_meta_topic_config(topic, CNK_SCHEDULE_OWNER), *blank = text ? strchr(text, ' ') : NULL;
+    if (!blank) return true;
+
+    cnk_asker owner;
+    cnk_shard_asker_init(&owner, asker->authorizer, asker->shard, cnk_text_of(blank + 1),
+                         (cnk_text){text, (size_t)(blank - text)});
+    const cnk_standing standing = cnk_shard_standing(&owner);
+    return standing.super ||
+           (ask(&owner, standing.open, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(topic->name)) &&
+            ask(&owner, standing.open, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, target));
+}
+
+/* A scheduling topic holds its target's future records (Y10). A star or a prefix may cover it without anybody's intent. */
+static const char *target_refusal(const cnk_asker *asker, bool open, cnk_right right, const cnk_meta_topic *topic) {
+    const cnk_text target = cnk_meta_schedule_target_name(topic);
+    const bool is_closed = right == CNK_RIGHT_READ && is_closed_to(asker, target);
+    if (!is_closed && ask(asker, open, right, CNK_RESOURCE_TOPIC, target)) return NULL;
+
+    const cnk_acl who = question(asker, right, CNK_RESOURCE_TOPIC, cnk_text_of(topic->name));
+    if (!cnk_meta_acls_name(cnk_shard_image(asker->shard)->acls, &who))
+        return "a scheduling topic needs the same permission on its target, or an ACL with its own whole name";
+    if (right == CNK_RIGHT_WRITE && !owner_may_move(asker, topic, target))
+        return "neither this user nor the owner of the scheduling topic may move records to its target. To become the "
+               "owner, set " CNK_SCHEDULE_TARGET " again";
+    return NULL;
+}
+
+const char *cnk_shard_why_target_refuses(const cnk_asker *asker, cnk_right right, cnk_text name) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
+    return topic && topic->settings.schedules ? target_refusal(asker, cnk_shard_standing(asker).open, right, topic)
+                                              : NULL;
+}
+
 static bool decide_by_acls(const cnk_asker *asker, bool open, cnk_right right, cnk_resource resource, cnk_text name,
                            const cnk_meta_topic *topic) {
-    return ask(asker, open, right, resource, name) &&
-           (right != CNK_RIGHT_READ || resource != CNK_RESOURCE_TOPIC || may_read_sources(asker, open, name, topic));
+    if (!ask(asker, open, right, resource, name)) return false;
+    if (resource != CNK_RESOURCE_TOPIC) return true;
+
+    if (!topic) topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
+    if (topic && topic->settings.schedules && target_refusal(asker, open, right, topic)) return false;
+    return !topic || right != CNK_RIGHT_READ || may_read_sources(asker, open, topic);
 }
 
 static bool decide(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name,

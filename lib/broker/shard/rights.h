@@ -118,6 +118,8 @@ bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_reso
 bool cnk_shard_may_create_topic(const cnk_context *context, cnk_text name);
 /* Returns whether an ACL denies the right to the caller. A right that is merely not allowed does not count. */
 bool cnk_shard_is_denied(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+/* Returns why a scheduling topic's target keeps the asker from using the topic, as a constant sentence, or NULL. */
+const char *cnk_shard_why_target_refuses(const cnk_asker *asker, cnk_right right, cnk_text name);
 /* Returns whether this node has multi.tenant, or another one had it when it was last heard. */
 bool cnk_shard_is_multi_tenant(const cnk_shard *shard);
 /* Returns whether the stricter rules of multi.tenant apply to the caller. */

@@ -69,8 +69,12 @@ static const char *reason_for(const cnk_asker *asker, const cnk_acl *question) {
     if (!cnk_shard_checks_acls(asker->shard)) return "the node checks no ACLs, since authorizer.class.name is not set";
     if (standing.super) return "super.users names this user";
     const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, question);
-    if (verdict == CNK_VERDICT_ALLOWED) return "an ACL allows it";
     if (verdict == CNK_VERDICT_DENIED) return "no ACL allows it, or one denies it";
+
+    const bool is_topic = question->resource == CNK_RESOURCE_TOPIC;
+    const char *why = is_topic ? cnk_shard_why_target_refuses(asker, question->right, question->name) : NULL;
+    if (why) return why;
+    if (verdict == CNK_VERDICT_ALLOWED) return "an ACL allows it";
     return standing.open ? "the resource has no ACL, and allow.everyone.if.no.acl.found is set"
                          : "the resource has no ACL";
 }

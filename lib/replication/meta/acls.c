@@ -261,6 +261,12 @@ cnk_verdict cnk_meta_acls_ask(const cnk_meta_acls *acls, const cnk_acl *who) {
 
 bool cnk_meta_acls_deny(const cnk_meta_acls *acls, const cnk_acl *who) { return look_at_all(acls, who).denied; }
 
+bool cnk_meta_acls_name(const cnk_meta_acls *acls, const cnk_acl *who) {
+    found f = {0};
+    if (acls) look(acls, who, CNK_PATTERN_LITERAL, who->name, &f);
+    return f.allowed && !f.denied;
+}
+
 /* Something is allowed that no ACL about as much, or more, denies. */
 bool cnk_meta_acls_ask_any(const cnk_meta_acls *acls, const cnk_acl *who) {
     found all = {0};

@@ -476,6 +476,8 @@ cnk_verdict cnk_meta_acls_ask(const cnk_meta_acls *acls, const cnk_acl *who);
 bool cnk_meta_acls_ask_any(const cnk_meta_acls *acls, const cnk_acl *who);
 /* Returns whether a denying ACL answers the question of cnk_meta_acls_ask. */
 bool cnk_meta_acls_deny(const cnk_meta_acls *acls, const cnk_acl *who);
+/* Returns whether an ACL with the resource's whole name allows it. A prefix or a star does not count. */
+bool cnk_meta_acls_name(const cnk_meta_acls *acls, const cnk_acl *who);
 /* Sorts ACLs that belong to no image, so that they can be asked. */
 void cnk_meta_acls_sort(cnk_meta_acls *acls);
 /* Takes a reference, and returns the ACLs. NULL-safe. */

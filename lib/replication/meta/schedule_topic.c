@@ -10,6 +10,20 @@ const cnk_meta_topic *cnk_meta_schedule_target(const cnk_meta_image *image, cons
     return name.p ? cnk_meta_topic_by_name(image, name.p, name.len) : NULL;
 }
 
+/* A target that is being created counts, since its creator may have been answered by another node. */
+const char *cnk_meta_schedule_obstacle(const cnk_meta_image *image, const cnk_meta_topic *topic) {
+    const cnk_text name = cnk_meta_schedule_target_name(topic);
+    const cnk_meta_topic *target = cnk_meta_topic_any(image, name.p, name.len);
+
+    if (!target) return "The topic that " CNK_SCHEDULE_TARGET " names does not exist. Create or restore it";
+    if (target->settings.link == CNK_TOPIC_FOLLOWING)
+        return "The topic that " CNK_SCHEDULE_TARGET " names is a mirror. Promote it";
+    if (target->settings.schedules || target->settings.view || target->internal)
+        return "The topic that " CNK_SCHEDULE_TARGET
+               " names is no ordinary topic. Delete it, and create an ordinary one";
+    return NULL;
+}
+
 static bool schedules_for(const cnk_meta_topic *topic, cnk_text target) {
     return topic->settings.schedules && cnk_text_equal(cnk_meta_schedule_target_name(topic), target);
 }

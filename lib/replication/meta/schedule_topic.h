@@ -9,6 +9,11 @@
 #define CNK_SCHEDULE_TARGET "schedule.target"
 #define CNK_SCHEDULE_RECORDS_MAX "schedule.records.max"
 #define CNK_SCHEDULE_OWNER "schedule.owner" /* hidden: "HOST PRINCIPAL". Without it, no rights are checked */
+#define CNK_SCHEDULE_TOPIC "schedule.topic" /* not stored: a link sees one for each scheduling topic of a target */
+#define CNK_SCHEDULE_HEADER_PREFIX "chronik.schedule."
+#define CNK_SCHEDULE_HEADER_NUMBER CNK_SCHEDULE_HEADER_PREFIX "number"
+#define CNK_SCHEDULE_HEADER_DUE CNK_SCHEDULE_HEADER_PREFIX "due"       /* of a copy: Unix time in ms, as text */
+#define CNK_SCHEDULE_HEADER_ORIGIN CNK_SCHEDULE_HEADER_PREFIX "origin" /* of a copy: TOPIC:NUMBER */
 #define CNK_SCHEDULE_TIME_WHY                                                                                          \
     "A record's timestamp is before the year 2001, or over ten years ahead. Give its due time in milliseconds since "  \
     "1970"
@@ -22,6 +27,9 @@ const char *cnk_meta_schedule_fixed(const char *option);
 cnk_text cnk_meta_schedule_target_name(const cnk_meta_topic *topic);
 /* Returns a scheduling topic's target, or NULL if that is missing or the topic is no scheduling topic. */
 const cnk_meta_topic *cnk_meta_schedule_target(const cnk_meta_image *image, const cnk_meta_topic *topic);
+/* Returns NULL if the target of this scheduling topic takes records. Otherwise a constant sentence has the cause and
+ * the remedy. */
+const char *cnk_meta_schedule_obstacle(const cnk_meta_image *image, const cnk_meta_topic *topic);
 /* Returns the visible scheduling topics of a target one by one, sorted by name, and then NULL. The target need not
  * exist. *it is 0 at first. */
 const cnk_meta_topic *cnk_meta_schedule_next(const cnk_meta_image *image, cnk_text target, size_t *it);
