@@ -35,7 +35,7 @@ def test_records_arrive_at_their_times_in_their_keys_partitions(broker, c):
     murmur2 = {b'21': -973932308, b'foobar': -790332482, b'abc': 479470107}  # from Kafka's own test
     headers = ((b'trace', b'x'), (b'empty', None))
     jobs = [Job(start + 900 - 300 * n, b'v' + key, key, headers) for n, key in enumerate(murmur2)]
-    jobs += [Job(-1, b'no time'), Job(start, None, None, ((b'chronik.schedule.due', b'forged'),))]
+    jobs += [Job(-1, b'no time'), Job(start, None, None, ((b'chronik.schedule.due', b'%d' % (start - HOUR_MS)),))]
     send(c, *jobs, Job(start + 9 * 365 * 24 * HOUR_MS, b'far'), attributes=GZIP)
     drained(broker, 1, headers=ADMIN)
 
@@ -183,9 +183,13 @@ def test_the_limit_refuses_new_records_but_no_cancel_and_no_retry(broker, c):
 
 
 def test_refused_records_wait_and_hold_up_no_others(broker, c):
-    scheduled.create(c, options=[('max.message.bytes', '2000'), ('cleanup.policy', 'compact')])
-    good = [Job(AT_ONCE, b'%d' % n, b'%d' % n) for n in range(30)]
-    send(c, *good[:5], Job(AT_ONCE, bytes(3000), b'large'), *good[5:20], Job(AT_ONCE, b'keyless'), *good[20:])
+    scheduled.create(c)
+    due_ms = now_ms() + 3000
+    good = [Job(due_ms, b'%d' % n, b'%d' % n) for n in range(30)]
+    send(c, *good[:5], Job(due_ms, bytes(3000), b'large'), *good[5:20], Job(due_ms, b'keyless'), *good[20:])
+    assert ask(broker, f'DELETE {ROUTE}', ADMIN)[0] == 200  # so nothing is copied before the change
+    assert options.alter(c, options.TOPIC, 'orders', {'max.message.bytes': '2000', 'cleanup.policy': 'compact'})[0] == 0
+    assert ask(broker, f'POST /admin/deleted-topics/{TOPIC}/restore', ADMIN, {})[0] == 200
     drained(broker, 2, headers=ADMIN)
     until(lambda: [(r['offset'], r['state']) for r in listed(broker)['records']] == [(5, 'refused'), (21, 'refused')])
     assert sorted(values(c)) == sorted(job.value for job in good)
@@ -204,8 +208,8 @@ def test_records_wait_for_a_deleted_target_and_in_a_deleted_topic(broker, c):
     send(c, Job(AT_ONCE, b'first'))
     drained(broker, headers=ADMIN)
 
+    send(c, Job(now_ms() + 3000, b'second'))
     assert ask(broker, 'DELETE /admin/topics/orders', ADMIN)[0] == 200
-    send(c, Job(AT_ONCE, b'second'))
     until(lambda: 'topic orders does not exist' in str(listed(broker)['blocked']))
 
     assert ask(broker, f'DELETE {ROUTE}', ADMIN)[0] == 200

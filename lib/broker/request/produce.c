@@ -32,6 +32,7 @@
 #include "broker/request/produce_convert.h"
 #include "broker/request/produce_guard.h"
 #include "broker/request/produce_queue.h"
+#include "broker/request/produce_schedule.h"
 #include "broker/request/txn_verify.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/features.h"
@@ -44,6 +45,7 @@
 #include "replication/meta/deleted.h"
 #include "replication/meta/machine_topic.h"
 #include "replication/meta/producer_floor.h"
+#include "replication/meta/schedule_topic.h"
 #include "replication/meta/validation.h"
 #include "replication/replica/link.h"
 #include "replication/replica/restored.h"
@@ -334,6 +336,23 @@ static __attribute__((noinline)) int scan_or_defer(int rc, const cnk_meta_topic 
     return part->unopened ? cnk_batch_parse(part->data, part->len, &part->batch) : rc;
 }
 
+/* Leaves the part `unopened` if the batch is large, or the target's schemas must be asked. */
+static __attribute__((noinline)) int validate_scheduled(const cnk_meta_topic *topic, cnk_produce_part *part,
+                                                        cnk_batch_fault *ret_fault) {
+    const cnk_shard *shard = part->op->shard;
+    const cnk_meta_topic *target = cnk_meta_schedule_target(shard->image, topic);
+    if (part->op->only_looks) return 0;
+
+    part->unopened |= target && target->settings.validates;
+    if (part->unopened) return 0;
+
+    const cnk_schedule_rules rules = cnk_produce_schedule_rules(shard, topic);
+    const int rc = cnk_produce_schedule_check(&part->batch, &rules, REQUEST_LOOKED_HERE_MAX, ret_fault);
+    part->unopened = rc == CHRONIK_EBOMB;
+    if (rc == 0 || part->unopened) return 0;
+    return cnk_batch_check_crc(&part->batch, ret_fault) != 0 ? CHRONIK_ECORRUPTMESSAGE : rc;
+}
+
 static INLINED int validate(cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
                             cnk_produce_part *part) {
     cnk_batch_rules rules = cnk_produce_rules(shard, &topic->settings, op->version);
@@ -364,6 +383,7 @@ static INLINED int validate(cnk_shard *shard, const cnk_produce *op, const cnk_m
                                        : cnk_batch_validate(part->data, part->len, &rules, &part->batch, &fault);
     part->unopened = is_undecided(rc);
     if (part->unopened) rc = scan_or_defer(rc, topic, part, &rules, &fault);
+    if (rc == 0 && topic->settings.schedules) rc = validate_scheduled(topic, part, &fault);
     if (rc != 0) {
         cnk_produce_faulty(part, &fault);
         if (rc == CHRONIK_EINVALIDTIMESTAMP) cnk_shard_problem_timestamp(part->op->shard, topic);

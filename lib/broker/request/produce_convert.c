@@ -7,6 +7,7 @@
  *  - A batch with too much data to decompress on the shard's thread is validated, and its newest timestamp is found.
  *  - The records of a topic with validation are checked by their schema (produce_guard.h). That may wait for the registry,
  *    without holding a turn.
+ *  - The records of a scheduling topic are checked by the rules and the schemas of its target, too (produce_schedule.h).
  *
  * A shard runs CNK_CONVERSIONS_MAX of these jobs at a time. This and the size limit of batches bound their memory. The
  * batch keeps its place in the partition's fifo meanwhile.
@@ -16,11 +17,13 @@
 #include "broker/request/produce.h"
 #include "broker/request/produce_convert.h"
 #include "broker/request/produce_guard.h"
+#include "broker/request/produce_schedule.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "platform/base/parts.h"
 #include "platform/codec/codec.h"
+#include "replication/meta/schedule_topic.h"
 #include "storage/record/message_set.h"
 #include "storage/record/record.h"
 #include "storage/record/rewrite.h"
@@ -36,9 +39,12 @@ typedef struct cnk_conversion {
     cnk_scan_options scan;
     cnk_writer rewritten; /* the bytes of `from`, unless it is empty */
     cnk_writer out;
-    cnk_guard_check *check; /* NULL: the topic has no validation */
+    cnk_guard_check *checks[2]; /* of the topic and of its target, if they have validation */
+    size_t check_count, checks_passed;
+    bool schedules;
+    cnk_schedule_rules schedule;
     bool running;
-    bool converted; /* only the check is left */
+    bool converted; /* only the checks are left */
     bool unwanted;  /* the part is given up */
     int error;
 } cnk_conversion;
@@ -58,11 +64,29 @@ static int refuse_unguarded(const cnk_shard *owner, cnk_produce_part *part) {
     return owner->image->features[CNK_FEATURE_CLUSTER] > 0 ? CNK_PRODUCE_UNCHECKED : CHRONIK_EUNSUPPORTED;
 }
 
+static int add_check(cnk_conversion *c, const cnk_meta_topic *topic) {
+    cnk_produce_guard *guard = c->owner->broker->guard;
+    if (!topic || !topic->settings.validates || c->part->op->only_looks) return 0;
+    if (!guard) return refuse_unguarded(c->owner, c->part);
+
+    c->checks[c->check_count] = guard->begin(guard, c->owner, topic, c->rules.faults_max);
+    if (!c->checks[c->check_count]) return CHRONIK_ENOMEM;
+    c->check_count++;
+    return 0;
+}
+
+static void conversion_free(cnk_conversion *c) {
+    for (size_t i = 0; i < c->check_count; i++) c->owner->broker->guard->end(c->checks[i]);
+    cnk_writer_free(&c->rewritten);
+    cnk_writer_free(&c->out);
+    cnk_free(c);
+}
+
 int cnk_convert_begin(cnk_shard *owner, cnk_produce_part *part) {
     const cnk_meta_topic *topic = NULL;
     cnk_route route = part->route;
     /* The caller's shard has asked for his rights. */
-    const int rc = cnk_shard_route_find(owner, NULL, CNK_RIGHT_NONE, &route, &topic);
+    int rc = cnk_shard_route_find(owner, NULL, CNK_RIGHT_NONE, &route, &topic);
     if (rc != 0) return rc;
     cnk_conversion *c = cnk_calloc(1, sizeof *c);
     if (c == NULL) return CHRONIK_ENOMEM;
@@ -77,14 +101,16 @@ int cnk_convert_begin(cnk_shard *owner, cnk_produce_part *part) {
     c->scan =
         (cnk_scan_options){topic->settings.max_decompressed_bytes, owner->broker->options.trusts_compressed, NULL};
     c->fault.record = -1;
-    if (topic->settings.validates && !part->op->only_looks) {
-        cnk_produce_guard *guard = owner->broker->guard;
-        c->check = guard ? guard->begin(guard, owner, topic, c->rules.faults_max) : NULL;
-        if (c->check == NULL) {
-            cnk_free(c);
-            return guard ? CHRONIK_ENOMEM : refuse_unguarded(owner, part);
-        }
+    c->schedules = topic->settings.schedules && !part->op->only_looks;
+    if (c->schedules) c->schedule = cnk_produce_schedule_rules(owner, topic);
+
+    rc = add_check(c, topic);
+    if (rc == 0) rc = add_check(c, cnk_meta_schedule_target(owner->image, topic));
+    if (rc != 0) {
+        conversion_free(c);
+        return rc;
     }
+
     c->running = true;
     part->conversion = c;
     cnk_turn_take(owner, &c->turn);
@@ -104,10 +130,7 @@ void cnk_convert_free(cnk_produce_part *part) {
     cnk_conversion *c = part->conversion;
     if (c == NULL) return;
     CNK_ASSERT(!c->running && !cnk_list_linked(&c->turn.node));
-    if (c->check) c->owner->broker->guard->end(c->check);
-    cnk_writer_free(&c->rewritten);
-    cnk_writer_free(&c->out);
-    cnk_free(c);
+    conversion_free(c);
     part->conversion = NULL;
 }
 
@@ -120,17 +143,25 @@ static int judge_and_convert(cnk_conversion *c) {
     return rc == 0 && part->codec != CNK_TOPIC_CODEC_PRODUCER ? convert(c) : rc;
 }
 
-static int check_schemas(cnk_conversion *c) {
+static int run_checks(cnk_conversion *c) {
+    const uint64_t opened_max = c->rules.decompressed_bytes_max;
     cnk_batch batch = c->from;
-    const int rc = c->part->old_set ? cnk_batch_parse(c->out.data, c->out.len, &batch) : 0;
-    return rc ? rc : c->owner->broker->guard->run(c->check, &batch, c->rules.decompressed_bytes_max, &c->fault);
+    int rc = c->part->old_set ? cnk_batch_parse(c->out.data, c->out.len, &batch) : 0;
+    if (rc == 0 && c->schedules) rc = cnk_produce_schedule_check(&batch, &c->schedule, opened_max, &c->fault);
+    if (rc == CHRONIK_EBOMB) return CHRONIK_EMESSAGETOOLARGE;
+
+    while (rc == 0 && c->checks_passed < c->check_count) {
+        rc = c->owner->broker->guard->run(c->checks[c->checks_passed], &batch, opened_max, &c->fault);
+        c->checks_passed += rc == 0;
+    }
+    return rc;
 }
 
 static int64_t step(chronik_job *job) {
     cnk_conversion *c = CNK_CONTAINER(job, cnk_conversion, turn.job);
     c->error = c->converted ? 0 : judge_and_convert(c);
     c->converted = c->error == 0;
-    if (c->converted && c->check) c->error = check_schemas(c);
+    if (c->converted && (c->schedules || c->check_count > 0)) c->error = run_checks(c);
     return CHRONIK_JOB_DONE;
 }
 
@@ -153,7 +184,7 @@ static void done(chronik_job *job) {
     cnk_turn_end(owner);
     if (error == CHRONIK_EAGAIN && c->converted && !c->unwanted) {
         cnk_shard_hold(owner);
-        owner->broker->guard->wait(c->check, on_registry_read, c);
+        owner->broker->guard->wait(c->checks[c->checks_passed], on_registry_read, c);
         return;
     }
     c->running = false;

@@ -218,14 +218,16 @@ void cnk_produce_queues_free(cnk_shard *shard) {
 
 /* ---- parts ------------------------------------------------------------------------------------------------------ */
 
-/* A leader's text reaches only the callers that list faults. A scheduling topic that is no mirror has one policy, and one rule for times. */
+/* A leader's text reaches only the callers that list faults. A scheduling topic that is no mirror has two policies, and one rule for times. */
 static void explain_schedule(cnk_produce_part *part, int error) {
     if (part->error_text || (error != CHRONIK_EPOLICY && error != CHRONIK_EINVALIDTIMESTAMP)) return;
 
     const cnk_view view = cnk_shard_view_of(part->op->shard, NULL);
     const cnk_meta_topic *topic = cnk_shard_view_topic(&view, part->route.topic, &part->route.topic_id);
-    if (topic && topic->settings.schedules && topic->settings.link != CNK_TOPIC_FOLLOWING)
-        part->error_text = error == CHRONIK_EPOLICY ? CNK_SCHEDULE_FULL_WHY : CNK_SCHEDULE_TIME_WHY;
+    if (!topic || !topic->settings.schedules || topic->settings.link == CNK_TOPIC_FOLLOWING) return;
+
+    const char *obstacle = cnk_meta_schedule_obstacle(view.image, topic);
+    part->error_text = error != CHRONIK_EPOLICY ? CNK_SCHEDULE_TIME_WHY : obstacle ? obstacle : CNK_SCHEDULE_FULL_WHY;
 }
 
 static void finish(cnk_produce_part *part, int error) {

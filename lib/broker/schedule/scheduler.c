@@ -6,7 +6,6 @@
 
 #include "broker/schedule/runner.h"
 #include "platform/base/assert.h"
-#include "platform/base/due.h"
 #include "replication/meta/schedule_topic.h"
 
 enum { REFUSED_SOON_MS = 1000, LOOK_BYTES_MAX = 1 << 20 };
@@ -115,25 +114,7 @@ static bool only_cancels(const cnk_batch *batch) {
     return rc == 0;
 }
 
-static bool is_too_old(int64_t due_ms, int64_t now_ms) {
-    return due_ms != -1 && due_ms < now_ms && cnk_due_check(due_ms, now_ms, NULL) != 0;
-}
-
-/* Looks for a job whose time is in seconds, or is a delay. The header speaks for a batch that is too large to open here. */
-static bool has_wrong_unit(const cnk_batch *batch, int64_t now_ms) {
-    cnk_records records;
-    if (cnk_records_open(batch, LOOK_BYTES_MAX, &records) != 0)
-        return is_too_old(batch->base_timestamp, now_ms) || is_too_old(batch->max_timestamp, now_ms);
-
-    bool has = false;
-    for (cnk_record r; !has && cnk_records_next(&records, &r) == 1;)
-        has = (r.value || !r.key) && is_too_old(r.timestamp, now_ms);
-    cnk_records_close(&records);
-    return has;
-}
-
-static uint64_t records_max(const cnk_partition *p) {
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+static uint64_t records_max(const cnk_meta_topic *topic) {
     const char *own = topic ? cnk_meta_topic_config(topic, CNK_SCHEDULE_RECORDS_MAX) : NULL;
     const char *name = CNK_SCHEDULE_RECORDS_MAX;
     return strtoull(own ? own : cnk_topic_option_find(name, strlen(name))->default_value, NULL, 10);
@@ -145,9 +126,12 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
         *ret_why = "Only the scheduler writes batches with this producer epoch. Leave out its records";
         return CHRONIK_EINVALIDRECORD;
     }
-    if (has_wrong_unit(batch, cnk_shard_wall_ms(p->shard))) {
-        *ret_why = CNK_SCHEDULE_TIME_WHY;
-        return CHRONIK_EINVALIDTIMESTAMP;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    const char *obstacle = topic ? cnk_meta_schedule_obstacle(p->shard->image, topic) : NULL;
+    if (obstacle && !only_cancels(batch)) {
+        *ret_why = obstacle;
+        return CHRONIK_EPOLICY;
     }
 
     cnk_scheduler *s = p->scheduler;
@@ -155,7 +139,7 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
 
     const uint64_t unread = (uint64_t)(cnk_log_end(cnk_replica_log(p->replica)) - s->state.applied);
     if (s->admitted > unread) s->admitted = unread;
-    if (cnk_schedule_jobs_count(&s->state.jobs) + s->admitted < records_max(p)) {
+    if (cnk_schedule_jobs_count(&s->state.jobs) + s->admitted < records_max(topic)) {
         s->admitted += (uint64_t)batch->count;
         return 0;
     }

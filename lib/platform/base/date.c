@@ -24,6 +24,8 @@ void cnk_date_of_days(int64_t days, int64_t *year, int64_t *month, int64_t *day)
     *year = year_of_era + era * 400 + (*month <= 2);
 }
 
+enum { ZONE_HOURS_MAX = 18 }; /* as in Java; the real ones end at 14 */
+
 /* Returns the end of the zone, or `text` if there is none. */
 static const char *zone_read(const char *text, int64_t *ret_offset_s) {
     const char *p = text + (*text == ' ');
@@ -35,7 +37,7 @@ static const char *zone_read(const char *text, int64_t *ret_offset_s) {
     const bool read = (sscanf(p + 1, "%2d:%2d%n", &hours, &minutes, &len) == 2 && len == 5) ||
                       (digits == 4 && sscanf(p + 1, "%2d%2d%n", &hours, &minutes, &len) == 2) ||
                       (digits == 2 && sscanf(p + 1, "%2d%n", &hours, &len) == 1);
-    if (!read) return text;
+    if (!read || hours < 0 || hours > ZONE_HOURS_MAX || minutes < 0 || minutes > 59) return text;
     *ret_offset_s = (*p == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
     return p + 1 + len;
 }
