@@ -8,6 +8,7 @@
 #include "broker/shard/publish.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
+#include "replication/meta/schedule_topic.h"
 
 #define PREFIX "__deleted_queue."
 enum { ID_SIZE = sizeof PREFIX + CNK_TOPIC_NAME_MAX };
@@ -48,7 +49,7 @@ static bool is_half_full(const cnk_meta_groups *groups) {
 void cnk_admin_queue_topic_remember(const cnk_admin *admin, const cnk_meta_topic *topic, cnk_meta_command *command) {
     const cnk_meta_image *head = head_of(admin);
     cnk_admin_queue_topic_forget(admin, topic->name, command); /* a restore leaves the record */
-    if (!is_of_queue(head, topic)) return;
+    if (!is_of_queue(head, topic) && !topic->settings.schedules) return;
 
     if (is_half_full(head->groups)) {
         cnk_shard_notice(admin->home, CHRONIK_EPOLICY,
@@ -61,7 +62,9 @@ void cnk_admin_queue_topic_remember(const cnk_admin *admin, const cnk_meta_topic
     cnk_meta_config kept[PROTECTIONS] = {{0}};
     size_t count = 0;
     for (size_t i = 0; i < topic->config_count && count < PROTECTIONS; i++)
-        if (protects(&topic->configs[i])) kept[count++] = topic->configs[i];
+        if (topic->settings.schedules ? strcmp(topic->configs[i].name, CNK_SCHEDULE_TARGET) == 0
+                                      : protects(&topic->configs[i]))
+            kept[count++] = topic->configs[i];
 
     char id[ID_SIZE];
     if (head->features[CNK_FEATURE_GROUP_CONFIGS] == 0) cnk_meta_command_feature(command, CNK_FEATURE_GROUP_CONFIGS, 1);
@@ -92,6 +95,13 @@ int cnk_admin_queue_topic_inherit(cnk_admin *admin, cnk_admin_item *item) {
     if (cnk_admin_settings(admin, item, all, count) != 0)
         return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
     return 0;
+}
+
+const char *cnk_admin_queue_topic_former_target(const cnk_admin *admin, const char *name) {
+    char id[ID_SIZE];
+    const cnk_meta_group *kept = cnk_meta_group_find(head_of(admin), id_of(name, id));
+    const bool has = kept && kept->config_count == 1 && strcmp(kept->configs[0].name, CNK_SCHEDULE_TARGET) == 0;
+    return has ? kept->configs[0].value : NULL;
 }
 
 void cnk_admin_queue_topic_forget(const cnk_admin *admin, const char *name, cnk_meta_command *command) {

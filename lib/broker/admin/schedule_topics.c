@@ -1,11 +1,18 @@
 /* See schedule_topics.h. The target is set only at the creation, so the log has no record that escaped the scheduler's checks. */
 #include "broker/admin/schedule_topics.h"
 
+#include <stdlib.h>
+
+#include "broker/admin/queue_topics.h"
 #include "broker/shard/op_peers.h"
+#include "broker/shard/problems.h"
 #include "platform/base/ascii.h"
+#include "platform/base/due.h"
 #include "replication/meta/features.h"
 #include "replication/meta/option_text.h"
 #include "replication/meta/schedule_topic.h"
+
+#define SIZE_LIMIT "max.message.bytes"
 
 static const cnk_meta_image *head_of(const cnk_admin *admin) {
     return cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
@@ -25,6 +32,66 @@ cnk_text cnk_admin_schedule_target(const cnk_admin_item *item) {
         return value.len > 0 ? value : (cnk_text){0};
     }
     return (cnk_text){0};
+}
+
+/* Returns the target of the scheduling topic that writers expect under this name. Without one, p is NULL. */
+static cnk_text expected_target(const cnk_admin *admin, cnk_text name) {
+    const char *former = cnk_admin_queue_topic_former_target(admin, name.p);
+    if (former) return cnk_text_of(former);
+
+    const size_t suffix = strlen(CNK_DUE_TOPIC_SUFFIX);
+    if (name.len <= suffix || strcmp(name.p + name.len - suffix, CNK_DUE_TOPIC_SUFFIX) != 0) return (cnk_text){0};
+
+    const cnk_text stem = {name.p, name.len - suffix};
+    return cnk_meta_topic_any(head_of(admin), stem.p, stem.len) ? stem : (cnk_text){0};
+}
+
+/* A Kafka client gets only the error's code, so the list of problems has the text too. */
+static int check_automatic(const cnk_admin *admin, cnk_admin_item *item) {
+    const cnk_text target = expected_target(admin, item->name);
+    if (!target.p) return 0;
+
+    cnk_shard_problem(admin->home, CNK_PROBLEM_SCHEDULE_UNSET, item->name.p,
+                      "a client uses topic %s, which is not created automatically, since its records would never reach "
+                      "topic %.*s",
+                      item->name.p, (int)target.len, target.p);
+    return cnk_admin_refuse(item, CHRONIK_EINVALIDTOPIC,
+                            "Such a topic is not created automatically. Create it with " CNK_SCHEDULE_TARGET
+                            "=%.*s, or without that option for an ordinary topic.",
+                            (int)target.len, target.p);
+}
+
+static int inherit_size_limit(cnk_admin *admin, cnk_admin_item *item, cnk_text target_name) {
+    const cnk_meta_image *head = head_of(admin);
+    const cnk_meta_topic *target = cnk_meta_topic_any(head, target_name.p, target_name.len);
+    const char *limit = target ? cnk_meta_topic_config(target, SIZE_LIMIT) : NULL;
+    if (!limit) return 0;
+
+    const char *usual = cnk_meta_option_value(head, cnk_publisher_meta_options(admin->home->broker->publisher), NULL, 0,
+                                              cnk_topic_option_find(SIZE_LIMIT, strlen(SIZE_LIMIT)));
+    if (strtoll(limit, NULL, 10) <= strtoll(usual, NULL, 10)) return 0;
+
+    cnk_topic_setting *all = cnk_arena_alloc(&admin->arena, (item->setting_count + 1) * sizeof *all);
+    if (!all) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
+
+    all[0] = (cnk_topic_setting){cnk_text_of(SIZE_LIMIT), cnk_text_of(limit)}; /* the last value holds */
+    memcpy(all + 1, item->settings, item->setting_count * sizeof *all);
+    if (cnk_admin_settings(admin, item, all, item->setting_count + 1) != 0)
+        return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
+    return 0;
+}
+
+int cnk_admin_schedule_prepare(cnk_admin *admin, cnk_admin_item *item) {
+    const cnk_text target = cnk_admin_schedule_target(item);
+    if (admin->link) return 0;
+    if (!target.p) return admin->automatic ? check_automatic(admin, item) : 0;
+
+    if (cnk_meta_schedule_restorable(head_of(admin), target, item->name))
+        return cnk_admin_refuse(item, CHRONIK_EPOLICY,
+                                "The deleted scheduling topic '%.100s' may still have waiting records. Keep them with "
+                                "'chronik-ctl topic restore', or discard them with 'chronik-ctl topic purge'.",
+                                item->name.p);
+    return inherit_size_limit(admin, item, target);
 }
 
 /* A link sets the options of its own choice on all mirrors. They have no effect here. */

@@ -208,6 +208,7 @@ static void check_topic(cnk_admin *admin, cnk_admin_item *item) {
     int rc = check_name(admin, item);
     if (rc == 0 && admin->view) rc = check_view(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_layout(admin, item);
+    if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_schedule_prepare(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_queue_topic_inherit(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_settings(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_check_stream_ids(admin, item);

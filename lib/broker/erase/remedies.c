@@ -5,6 +5,7 @@
 
 #include "broker/erase/state.h"
 #include "replication/meta/group_config.h"
+#include "replication/meta/schedule_topic.h"
 
 enum { MINUTE_MS = 60000, PHRASE_BYTES = 160 };
 #define YEAR_9999_MS INT64_C(253370764800000)
@@ -106,7 +107,12 @@ static void tell_log(cnk_eraser *e, const erase_log *log, const cnk_map *letter_
     if (log->uncompacted) tell_uncompacted(e, log->topic);
     if (log->has_tombstones) tell_tombstones(e, log);
     if (log->loses_last && !log->has_spared) tell_last_record(e, log);
-    if (log->has_dead_jobs)
+    if (log->topic->settings.schedules && log->end > 0 && !cnk_meta_schedule_target(e->run.image, log->topic))
+        cnk_erase_remain(e, ERASE_ALL_NODES, "scheduled",
+                         "Topic %s may have waiting records of the deleted topic %s. "
+                         "Run 'chronik-ctl topic delete %s --purge', and erase again.",
+                         name, cnk_meta_schedule_target_name(log->topic).p, name);
+    else if (log->has_dead_jobs)
         cnk_erase_remain(e, ERASE_ALL_NODES, "scheduled",
                          "Topic %s still has scheduled records that were copied, replaced or cancelled. "
                          "To delete them, send POST /admin/topics/%s/schedule/trim, and erase again.",
