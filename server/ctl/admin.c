@@ -34,7 +34,9 @@ static int by_name(const void *a, const void *b) {
 }
 
 static ctl_topic topic_of(const cnk_metadata_response_metadata_response_topic *from) {
-    ctl_topic t = {.name = ctl_chars(from->name), .error = from->error_code, .internal = from->is_internal};
+    ctl_topic t = {.name = ctl_chars(from->name), .error = from->error_code};
+    t.internal = from->is_internal && strncmp(t.name, "__", 2) == 0;
+    t.schedules = from->is_internal && !t.internal; /* Chronik flags these too, so that no pattern reads them */
     t.partitions = ctl_alloc((size_t)from->partitions.count, sizeof *t.partitions);
     CTL_EACH (p, from->partitions) /* a partition's error shows in its leader */
         t.partitions[t.count++] = (ctl_partition){p->partition_index, p->leader_id,           p->replica_nodes.items,
@@ -91,7 +93,7 @@ static _Noreturn void tell_missing(const char *name, const ctl_topics *all) {
             name, name);
 }
 
-ctl_topics ctl_topics_need(char *const *names, int count) {
+static ctl_topics need(char *const *names, int count, bool reads) {
     const ctl_topics all = ask_topics(NULL, 0);
     ctl_topics found = all;
     found.topics = ctl_alloc((size_t)all.count, sizeof *found.topics);
@@ -99,6 +101,7 @@ ctl_topics ctl_topics_need(char *const *names, int count) {
     for (int t = 0; t < all.count; t++)
         for (int i = 0; i < count; i++) {
             if (!ctl_topic_is_named(&all.topics[t], names[i])) continue;
+            if (reads && all.topics[t].schedules && is_pattern(names[i])) continue;
             found.topics[found.count++] = all.topics[t];
             break;
         }
@@ -109,6 +112,9 @@ ctl_topics ctl_topics_need(char *const *names, int count) {
     }
     return found;
 }
+
+ctl_topics ctl_topics_need(char *const *names, int count) { return need(names, count, false); }
+ctl_topics ctl_topics_to_read(char *const *names, int count) { return need(names, count, true); }
 
 ctl_topics ctl_nodes_reached(ctl_topics cluster) {
     int kept = 0;

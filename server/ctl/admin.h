@@ -17,7 +17,7 @@ typedef struct ctl_partition {
 typedef struct ctl_topic {
     const char *name;
     int error;
-    bool internal;
+    bool internal, schedules;
     ctl_partition *partitions; /* by their ids */
     int count;
 } ctl_topic;
@@ -35,6 +35,8 @@ ctl_topics ctl_topics_all(void);
 ctl_topics ctl_topics_of(char *const *names, int count); /* with their errors */
 /* Ends the program where one of them does not exist; a name may be a pattern. */
 ctl_topics ctl_topics_need(char *const *names, int count);
+/* Does the same for a reader. A pattern names no scheduling topic then, since its records are not due. */
+ctl_topics ctl_topics_to_read(char *const *names, int count);
 /* Patterns are the shell's. Without any, every name matches. */
 bool ctl_matches(char *const *patterns, int count, const char *name);
 bool ctl_topic_is_named(const ctl_topic *topic, char *word); /* no pattern names an internal topic */

@@ -57,7 +57,7 @@ static void end_at(const ctl *c, const ctl_topics *topics, ctl_spot *spots, cons
 static void assign_parts(consuming *s) {
     const char *from = ctl_value(s->c, CTL_FROM);
     const ctl_position position = ctl_position_read("--from", from ? from : s->follow ? "end" : "start");
-    const ctl_topics topics = ctl_topics_need(s->c->words, s->c->count);
+    const ctl_topics topics = ctl_topics_to_read(s->c->words, s->c->count);
     const ctl_spots chosen = ctl_spots_chosen(s->c, &topics, &position);
     const int count = chosen.count;
     ctl_spot *spots = chosen.spots;
@@ -121,7 +121,7 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event, rd_kafka_top
 }
 
 static void subscribe(consuming *s) {
-    const ctl_topics topics = ctl_topics_need(s->c->words, s->c->count);
+    const ctl_topics topics = ctl_topics_to_read(s->c->words, s->c->count);
     if (ends_at_transactions(s)) {
         ctl_spots all;
         all.spots = ctl_spots_of(&topics, &all.count);

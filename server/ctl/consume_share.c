@@ -241,7 +241,7 @@ int ctl_consume_share(const ctl *c, ctl_range_reader *reader) {
     cnk_uuid_format(&id, m.id);
     m.wanted = ctl_number(c, CTL_COUNT, INT64_MAX, 1, INT64_MAX);
     if (!check_output(&m)) return CTL_FAILED; /* before a connection can get the descriptor of a closed output */
-    m.topics = ctl_topics_need(c->words, c->count);
+    m.topics = ctl_topics_to_read(c->words, c->count);
     m.node = ctl_coordinator(m.group);
     ctl_range_open(reader, m.topics.topics[0].name);
     read_on(c, &m);

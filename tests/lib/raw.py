@@ -13,6 +13,7 @@ PRODUCE, FETCH, LIST_OFFSETS, METADATA, API_VERSIONS, CREATE_TOPICS, DELETE_TOPI
     0, 1, 2, 3, 18, 19, 20, 22
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 8, 9, 10
 DESCRIBE_CONFIGS, DESCRIBE_CLUSTER = 32, 60
+LISTS_ALL = 'chronik-ctl'  # with this client id, the list of all topics has the scheduling topics too
 
 _TABLE = []
 for _n in range(256):

@@ -6,7 +6,7 @@ import functools
 import gzip
 import struct
 
-from lib import scheduled, secured, security, until, web
+from lib import raw, scheduled, secured, security, until, web
 from lib.messages import call
 from lib.record_batches import ABORT_KEY, CONTROL, HEADER, LENGTH_END, PREFIX, read_sized
 from lib.routing import GROUP, Routed
@@ -65,7 +65,7 @@ class Client:
             try:
                 self.connection = self.connection or security.connect(self.address(), self.user)
                 node = self.connection.aside(route(Routed(self.connection.address), self.connection))
-                node.client_id = self.client_id
+                node.client_id = raw.LISTS_ALL if api == 'Metadata' else self.client_id
                 response = call(node, api, version, **fields)
             except OSError:
                 self.close()

@@ -66,7 +66,8 @@ static void run(cnk_part_job *head) {
     for (size_t i = 0; i < head->image->topic_count && job->error == 0; i++) {
         const cnk_meta_topic *topic = head->image->by_name[i];
         const cnk_text name = {topic->name, topic->name_len};
-        const int rc = topic->online ? cnk_regex_test(pattern, name, &work) : CHRONIK_ENOTFOUND;
+        const bool is_candidate = topic->online && !topic->settings.schedules; /* Y22 */
+        const int rc = is_candidate ? cnk_regex_test(pattern, name, &work) : CHRONIK_ENOTFOUND;
         if (rc == CHRONIK_ENOTFOUND || (rc == 0 && !may_describe(job, name))) continue;
         job->topics.at[job->topics.count++] = name;
         bytes += name.len;

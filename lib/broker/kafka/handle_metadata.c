@@ -7,10 +7,13 @@
 
 #include "broker/kafka/internal.h"
 #include "platform/base/map.h"
+#include "replication/meta/link_topic.h"
 
 typedef cnk_metadata_response_metadata_response_topic topic_out;
 typedef cnk_metadata_response_metadata_response_partition part_out;
 
+#define CTL_CLIENT_ID "chronik-ctl"
+#define JAVA_SOFTWARE "apache-kafka-java"
 #define WITHHELD_NS UINT64_C(100000000) /* about as long as Kafka takes to create a topic */
 
 /* One topic that was asked for: by name, or by id alone. */
@@ -31,6 +34,15 @@ typedef struct metadata_state {
 } metadata_state;
 
 /* ---- the answer ------------------------------------------------------------------------------------------------- */
+
+static bool is_link(const cnk_kafka_request *r) { return cnk_text_is(r->context.client_id, CNK_LINK_CLIENT_ID); }
+
+/* A pattern must not match a scheduling topic (Y22), and clients match patterns against the list of all topics. Java's
+ * client and chronik-ctl skip internal topics there, and need the full list as admin tools. Others ignore that flag. */
+static bool is_listed(const cnk_kafka_request *r, const cnk_meta_topic *t) {
+    return !t->settings.schedules || is_link(r) || cnk_text_is(r->context.client_id, CTL_CLIENT_ID) ||
+           strcmp(r->conn->software, JAVA_SOFTWARE) == 0;
+}
 
 static int fill_partition(cnk_kafka_request *r, const cnk_meta_topic *t, int32_t index, part_out *out) {
     const cnk_leader leader = cnk_kafka_leader(r, &t->partitions[index]);
@@ -55,7 +67,7 @@ static int fill_partition(cnk_kafka_request *r, const cnk_meta_topic *t, int32_t
 static int fill_topic(cnk_kafka_request *r, const metadata_state *s, const cnk_meta_topic *t, topic_out *out) {
     out->name = (cnk_kafka_string){t->name, t->name_len};
     out->topic_id = t->id;
-    out->is_internal = t->internal;
+    out->is_internal = t->internal || (t->settings.schedules && !is_link(r));
     if (s->in.include_topic_authorized_operations)
         out->topic_authorized_operations =
             cnk_kafka_operations(r, CNK_RESOURCE_TOPIC, out->name, CNK_KAFKA_TOPIC_OPERATIONS);
@@ -107,6 +119,7 @@ static int fill_topics(cnk_kafka_request *r, const metadata_state *s, const cnk_
         const cnk_meta_topic *t =
             s->all ? cnk_shard_view_next(view, &it) : cnk_shard_view_topic(view, s->topics[i].name, &s->topics[i].id);
         if (s->all && !t) break;
+        if (s->all && !is_listed(r, t)) continue;
         topic_out *topic = &out->topics.items[out->topics.count++];
         topic->topic_authorized_operations = CNK_KAFKA_OPERATIONS_UNASKED;
         if (!t || (!s->all && withhold(r, &s->topics[i]))) {

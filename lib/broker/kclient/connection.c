@@ -48,10 +48,19 @@ int cnk_kclient_conn_version(const cnk_kclient_conn *c, const cnk_kafka_message 
     return max < min || max < m->version_min || max < c->versions[m->api_key].min ? -1 : max;
 }
 
+/* Chronik shows its own programs more of the topics, and knows them by their ids. */
+static const char *client_id_of(const cnk_kclient_conn *c, const cnk_kclient_request *r) {
+    const cnk_kclient_options *o = &c->client->options;
+    const char *chosen = o->config->values[CNK_KCLIENT_CLIENT_ID];
+    const bool lists_topics =
+        r->message->api_key == CNK_KAFKA_API_METADATA || r->message->api_key == CNK_KAFKA_API_DESCRIBE_CONFIGS;
+    return chosen && !lists_topics ? chosen : o->client_id;
+}
+
 bool cnk_kclient_conn_encode(cnk_kclient_conn *c, cnk_kclient_request *r, const void *value) {
     r->version = cnk_kclient_conn_version(c, r->message, r->version_min, r->version_max);
     r->correlation = ++c->correlation & INT32_MAX;
-    const int rc = cnk_kclient_request_encode(r, c->client->options.client_id, value);
+    const int rc = cnk_kclient_request_encode(r, client_id_of(c, r), value);
     if (!rc) return true;
     const cnk_kclient_failure failure =
         rc == CHRONIK_EUNSUPPORTEDVERSION

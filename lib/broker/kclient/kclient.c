@@ -72,7 +72,6 @@ int cnk_kclient_new(const cnk_kclient_options *options, cnk_kclient **ret_client
     if (!k) return CHRONIK_ENOMEM;
     cnk_kclient_options *o = &k->options;
     *o = *options;
-    if (config->values[CNK_KCLIENT_CLIENT_ID]) o->client_id = config->values[CNK_KCLIENT_CLIENT_ID];
     if (config->response_bytes_max) o->response_bytes_max = config->response_bytes_max;
     if (!o->client_id) o->client_id = "chronik";
     if (!o->response_bytes_max) o->response_bytes_max = CNK_KCLIENT_RESPONSE_BYTES;

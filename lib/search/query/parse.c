@@ -458,7 +458,7 @@ static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic
     for (size_t i = count; i-- > 0;) {
         const bool minus = excludes(patterns, i);
         if (cnk_query_name_matches(cnk_text_of(patterns[i] + minus), cnk_text_of(topic->name)) &&
-            (minus || !topic->internal || !strchr(patterns[i], '*')))
+            (minus || !(topic->internal || topic->settings.schedules) || !strchr(patterns[i], '*')))
             return !minus;
     }
     return false;

@@ -7,7 +7,7 @@ from brokers import TRANSACTION_MS
 from reference import KEYS
 from verdicts import Refused, Unknown
 
-from lib import messages, security
+from lib import messages, raw, security
 from lib.queues import ACCEPT
 from lib.waiting import NotYet, check_settled
 
@@ -53,6 +53,7 @@ def pairs(config):
 
 class Kafka:
     transactional_id = TRANSACTIONAL_ID
+    client_id = 'raw'
 
     def __init__(self, brokers, node, user):
         self.brokers, self.node, self.user = brokers, node, user if brokers.users else None
@@ -75,6 +76,7 @@ class Kafka:
         try:
             if process not in self.connections:
                 self.connections[process] = self.connect(node)
+            self.connections[process].client_id = raw.LISTS_ALL if api == 'Metadata' else self.client_id
             response = messages.call(self.connections[process], api, version, **request)
         except OSError as e:
             self.connections.pop(process, None)

@@ -12,10 +12,7 @@ QUEUE = 'from the end'
 class Reader(Kafka):
     """A coordinator knows it by its client id."""
 
-    def connect(self, node):
-        connection = super().connect(node)
-        connection.client_id = 'reader'
-        return connection
+    client_id = 'reader'
 
 
 @operation('late', weight=4, topic=TOPICS)
