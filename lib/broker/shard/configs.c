@@ -57,6 +57,21 @@ static bool is_link(const cnk_context *context) {
     return context && cnk_text_is(context->client_id, CNK_LINK_CLIENT_ID);
 }
 
+/* Tells a link which topics must move with this one. The row counts as a default, so nothing copies it. */
+static int each_scheduling_topic(const cnk_meta_image *image, cnk_text target,
+                                 int (*each)(void *arg, const cnk_config_row *row), void *arg) {
+    const cnk_meta_topic *topic;
+    int rc = 0;
+    for (size_t it = 0; rc == 0 && (topic = cnk_meta_schedule_next(image, target, &it)) != NULL;)
+        rc = each(arg, &(cnk_config_row){.name = CNK_SCHEDULE_TOPIC,
+                                         .value = topic->name,
+                                         .type = CNK_CONFIG_STRING,
+                                         .source = CNK_SOURCE_DEFAULT,
+                                         .read_only = true,
+                                         .doc = "A scheduling topic that has this topic as its target."});
+    return rc;
+}
+
 int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
                              int (*each)(void *arg, const cnk_config_row *row), void *arg) {
     const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
@@ -103,7 +118,7 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
         const int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
-    return 0;
+    return is_link(context) ? each_scheduling_topic(image, topic, each, arg) : 0;
 }
 
 int cnk_broker_group_configs(cnk_shard *shard, const cnk_context *context, cnk_text group,

@@ -154,6 +154,26 @@ static void compare_unknown(const subject *x) {
     }
 }
 
+/* The records that wait at the source are part of their target. */
+static void compare_scheduling_topics(const subject *x) {
+    char name[TEXT_BYTES];
+
+    for (int32_t i = 0; i < x->source->configs.count; i++) {
+        const source_option *theirs = &x->source->configs.items[i];
+        if (!cnk_text_is(cnk_sync_text(theirs->name), CNK_SCHEDULE_TOPIC)) continue;
+
+        string_of(theirs->value, name);
+        const cnk_meta_topic *here = cnk_meta_topic_by_name(x->sync->round.image, name, strlen(name));
+        if (here && cnk_meta_topic_config(here, CNK_LINK_MARK_FOLLOW)) continue;
+
+        const bool comes = !here && cnk_link_matches(x->sync->link->settings.follow, name);
+        cnk_compare_add(x->sync, comes ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_BLOCKS, "scheduled", name, x->topics,
+                        "The source's topic %.249s holds scheduled records for %.249s, and has no copy. The link must "
+                        "follow it, and its user must be allowed to read it.",
+                        name, x->name);
+    }
+}
+
 /* Returns the source's error code. */
 static int16_t compare(subject *x) {
     const cnk_describe_configs_response *response = x->sync->response;
@@ -170,6 +190,7 @@ static int16_t compare(subject *x) {
     else
         (void)cnk_broker_group_configs(shard, NULL, cnk_text_of(x->name), compare_row, x);
     compare_unknown(x);
+    if (x->copy) compare_scheduling_topics(x);
     return 0;
 }
 

@@ -51,7 +51,7 @@ static size_t count_missing_topics(const cnk_link *link) {
     return count;
 }
 
-typedef enum risk { HIDES, SKIPS, REPEATS, RESENDS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
+typedef enum risk { HIDES, DROPS, SKIPS, REPEATS, RESENDS, EXPOSES, LOCKS, ACLS, OTHER, RISKS } risk;
 
 static risk risk_of(const cnk_difference *d) {
     static const struct {
@@ -60,7 +60,8 @@ static risk risk_of(const cnk_difference *d) {
     } kinds[] = {{"unread:", SKIPS},   {"commits:", SKIPS},    {"finished:", REPEATS},
                  {"access:", EXPOSES}, {"closed:", LOCKS},     {"acls:unenforced", EXPOSES},
                  {"acls:", ACLS},      {"topic:", RISKS},      {CNK_LETTER_SOURCE, EXPOSES},
-                 {"open:", EXPOSES},   {"producer:", RESENDS}, {"hidden:", HIDES}};
+                 {"open:", EXPOSES},   {"producer:", RESENDS}, {"hidden:", HIDES},
+                 {"scheduled:", DROPS}};
 
     if (d->severity == CNK_DIFFERENCE_ACCEPTED) return RISKS;
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
@@ -82,6 +83,7 @@ static void add_comparison(const cnk_sync *s, cnk_writer *w) {
     for (cnk_reader r = cnk_reader_of(c->last.data, c->last.len); cnk_compare_next(&r, &d);) counts[risk_of(&d)]++;
 
     if (counts[HIDES] > 0) add(w, "lose any topics that the link's user may not see");
+    add_count(w, "lose the waiting records of", counts[DROPS], "scheduling topic");
     if (!s->link->settings.sync_groups) add(w, "lose the commits of all groups");
     add_count(w, "skip records for", counts[SKIPS] + s->failover.early_groups, "group");
     add_count(w, "skip records for", s->failover.idle_groups, "idle group");

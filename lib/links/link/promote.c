@@ -17,6 +17,7 @@
 #include "replication/meta/acl_text.h"
 #include "replication/meta/foreign_schemas.h"
 #include "replication/meta/promotion.h"
+#include "replication/meta/schedule_topic.h"
 
 enum { LOOK_MS = 100, LEADERS_MS = 3000, MARKS_MAX = 3 };
 
@@ -89,8 +90,22 @@ static cnk_text unknown_name(const cnk_sync *s) {
     return (cnk_text){"", 0};
 }
 
+/* Returns a scheduling topic that would leave its target behind unasked, or NULL. That target would get each record from
+ * both sides. */
+static const cnk_meta_topic *without_target(const cnk_sync *s) {
+    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+        const cnk_text name = cnk_meta_schedule_target_name(t->meta);
+        const cnk_sync_partition *target = is_due(t) && name.p ? cnk_sync_partition_of(s, name, 0) : NULL;
+        if (target && target->topic->follows && !target->topic->ordered &&
+            !cnk_link_excludes(s->promotion.topics, name.p))
+            return t->meta;
+    }
+    return NULL;
+}
+
 void cnk_promote_begin(cnk_sync *s) {
     const cnk_text unknown = unknown_name(s);
+    const cnk_meta_topic *alone = without_target(s);
     size_t ordered = 0, due = 0;
     for (size_t i = 0; i < s->round.topic_count; i++) {
         ordered += s->round.topics[i].ordered;
@@ -100,6 +115,10 @@ void cnk_promote_begin(cnk_sync *s) {
         refuse(s, CHRONIK_ENOTFOUND, "No topic of this link matches. 'chronik-ctl link status' lists its topics.");
     else if (unknown.len > 0)
         refuse(s, CHRONIK_ENOTFOUND, "Nothing is promoted: the link has no topic %.*s.", (int)unknown.len, unknown.p);
+    else if (alone)
+        refuse(s, CHRONIK_EPOLICY,
+               "Nothing is promoted: %s is a scheduling topic. Promote its target %s, which takes it along.",
+               alone->name, cnk_meta_schedule_target_name(alone).p);
     else if (due > CNK_CREATE_TOPICS_MAX)
         refuse(s, CHRONIK_EPOLICY, "Promote at most %d topics at a time.", CNK_CREATE_TOPICS_MAX);
     else if (due == 0)
@@ -284,6 +303,12 @@ static void report_promoted(cnk_sync *s, const cnk_meta_topic *topic) {
     char buffer[CNK_ACL_TEXT_BYTES];
     bool has_writer = false;
 
+    if (topic->settings.schedules)
+        report(s,
+               "While the source runs, its scheduler sends the records of %s to its own topic %s too. To stop it, "
+               "run 'chronik-ctl topic delete %s' there.",
+               topic->name, cnk_meta_schedule_target_name(topic).p, topic->name);
+
     const cnk_acl *fence = find_fence(s, topic->name, &has_writer);
     if (fence == NULL) {
         report(s, "Topic %s is promoted%s, and takes records.", topic->name, how);
@@ -297,6 +322,11 @@ static void report_promoted(cnk_sync *s, const cnk_meta_topic *topic) {
            topic->name, how, has_writer ? "and takes records." : "but only super users may write to it.", (int)text.len,
            text.p, fence->pattern == CNK_PATTERN_PREFIXED ? "the prefix" : "topic", (int)fence->name.len,
            fence->name.p);
+}
+
+static bool is_target_promoted(const cnk_sync *s, const cnk_meta_topic *topic) {
+    const cnk_meta_topic *target = cnk_meta_schedule_target(s->link->shard->image, topic);
+    return target && target->settings.link == CNK_TOPIC_PROMOTED;
 }
 
 static void on_leaders(cnk_sync *s) {
@@ -317,6 +347,8 @@ static void on_leaders(cnk_sync *s) {
         const cnk_meta_topic *now = t->ordered ? cnk_meta_topic_by_id(s->link->shard->image, &t->meta->id) : NULL;
         if (now)
             report_promoted(s, now);
+        else if (t->follows && is_target_promoted(s, t->meta))
+            report(s, "Topic %s still follows, so its waiting records do not arrive. Promote it.", t->meta->name);
         else if (t->follows && strcmp(t->meta->name, FOLLOW_SCHEMAS) == 0)
             report(s, FOLLOW_SCHEMAS " still follows, so register schemas at the source, and delete no subject there. "
                                      "Promote it when the source's "
@@ -619,10 +651,22 @@ void cnk_promote_commit(cnk_sync *s) {
 
 /* ---- afterwards ------------------------------------------------------------------------------------------------- */
 
+static bool has_promoted_scheduler(const cnk_sync *s, const cnk_meta_topic *target) {
+    const cnk_meta_topic *topic;
+    for (size_t it = 0; (topic = cnk_meta_schedule_next(s->round.image, cnk_text_of(target->name), &it)) != NULL;)
+        if (topic->settings.link == CNK_TOPIC_PROMOTED) return true;
+    return false;
+}
+
 void cnk_promote_watch(cnk_sync *s) {
     const cnk_sync_round *r = &s->round;
     int64_t all = 0;
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
+        if (t->follows && is_target_promoted(s, t->meta))
+            cnk_link_duty_note(
+                s->duty, t->meta->name,
+                "Its target is promoted, but this scheduling topic still follows, so its waiting records "
+                "do not arrive. Promote it.");
         if (t->follows) continue;
         if (t->source_partitions > t->meta->partition_count)
             cnk_link_duty_note(s->duty, t->meta->name,
@@ -635,6 +679,19 @@ void cnk_promote_watch(cnk_sync *s) {
             cnk_link_duty_note(
                 s->duty, t->meta->name,
                 "The source has changes that this promoted topic lacks. Stop its registry. " FOLLOW_FOREIGN_SCHEMAS);
+        else if (t->meta->settings.schedules)
+            cnk_link_duty_note(
+                s->duty, t->meta->name,
+                "This scheduling topic still runs at the source. There, 'chronik-ctl schedule list' shows "
+                "from offset %lld on the records that are missing here. Schedule them here, and delete "
+                "the topic there.",
+                (long long)cnk_meta_promotion_of(t->meta).ends);
+        else if (has_promoted_scheduler(s, t->meta))
+            cnk_link_duty_note(
+                s->duty, t->meta->name,
+                "The source has %lld newer offsets. Records there with the header " CNK_SCHEDULE_HEADER_ORIGIN
+                " are its scheduler's copies, and arrive here too. Only other records are missing here.",
+                (long long)late);
         else
             cnk_link_duty_note(
                 s->duty, t->meta->name,

@@ -13,6 +13,7 @@
 #include "links/link/sync_history.h"
 #include "platform/base/json_writer.h"
 #include "replication/meta/promotion.h"
+#include "replication/meta/schedule_topic.h"
 #include "schemas/registry/image.h"
 
 enum {
@@ -85,8 +86,13 @@ static cnk_sync_step *const planned[] = {cnk_promote_begin,
 static cnk_sync_step *const forced[] = {cnk_promote_begin,  cnk_promote_rewind, read_states,
                                         cnk_promote_commit, end_round,          NULL};
 
+/* A target takes its scheduling topics along, unless a pattern with ! leaves them out. */
 static bool is_ordered(const cnk_sync *s, const cnk_meta_topic *topic) {
-    return s->round.promotes && cnk_link_matches(s->promotion.topics, topic->name);
+    if (!s->round.promotes) return false;
+
+    const char *patterns = s->promotion.topics, *target = cnk_meta_schedule_target_name(topic).p;
+    return cnk_link_matches(patterns, topic->name) ||
+           (target && cnk_link_matches(patterns, target) && !cnk_link_excludes(patterns, topic->name));
 }
 
 static bool belongs(const cnk_sync *s, const cnk_meta_topic *topic) {

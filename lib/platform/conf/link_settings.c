@@ -46,6 +46,12 @@ static bool pattern_matches(const char *p, const char *end, const char *name) {
     return p == end;
 }
 
+bool cnk_link_excludes(const char *patterns, const char *topic) {
+    for (cnk_text word; (word = next_word(&patterns)).len > 0;)
+        if (word.p[0] == '!' && pattern_matches(word.p + 1, word.p + word.len, topic)) return true;
+    return false;
+}
+
 bool cnk_link_matches(const char *patterns, const char *topic) {
     bool matches = false;
     if (begins(topic, "__") || begins(topic, "_chronik")) return false;

@@ -56,6 +56,8 @@ bool cnk_link_settings_target(const cnk_link_settings *settings, const char *top
  * `*` stands for any characters. A leading `*` matches no leading `_`. Nothing matches a name that begins with `__`
  * or `_chronik`. */
 bool cnk_link_matches(const char *patterns, const char *topic);
+/* Returns whether a pattern with `!` matches the topic. */
+bool cnk_link_excludes(const char *patterns, const char *topic);
 
 /* Splits link.NAME.OPTION, and returns OPTION. Returns NULL if the name has another form. */
 const char *cnk_link_option_split(const char *name, char ret_link[CNK_LINK_NAME_MAX + 1]);
