@@ -108,6 +108,15 @@ func TestScheduledJobs(t *testing.T) {
 	equal(t, must(q.CountScheduled(ctx)), int64(3))
 	equal(t, errors.Is(q.Schedule(ctx, time.Time{}, "", chronik.Record{Value: []byte{}}), chronik.EINVAL), true)
 
+	first := must(q.ListScheduled(ctx, "", 2))
+	last := must(q.ListScheduled(ctx, first.Next, 2))
+	equal(t, []any{len(first.Jobs), len(last.Jobs), string(last.Jobs[0].Key), last.Next}, []any{2, 1, "b", ""})
+
+	found := must(q.FindScheduled(ctx, "b"))
+	equal(t, []any{string(found.Value), found.State, found.Time}, []any{"waits", chronik.ScheduledWaiting, last.Jobs[0].Time})
+	equal(t, []bool{must(q.Unschedule(ctx, "b")), must(q.Unschedule(ctx, "b"))}, []bool{true, false})
+	equal(t, must(q.FindScheduled(ctx, "b")) == nil, true)
+
 	due := time.Now().Add(200 * time.Millisecond)
 	is(t, q.Cancel(ctx, "b"))
 	is(t, q.Schedule(ctx, due, "a", chronik.Record{Value: []byte("runs")}))

@@ -183,6 +183,48 @@ def test_records_that_would_never_arrive_are_refused(b):
     assert raw.Connection(b.kafka).read_all('orders.scheduled') == []
 
 
+def test_commands_go_by_the_target_and_the_key(b):
+    def run(line, code=0, words=()):
+        ctl(b.kafka, *line.split(), code=code, words=list(words), **ADMIN)
+
+    run('topic create mails sms -p 1')
+    run('topic create reminders -c schedule.target=orders')
+    run('topic create mails.scheduled -c schedule.target=sms')
+    for topic in 'orders', 'reminders', 'mails.scheduled':
+        run(f'produce {topic} for-{topic} --key cart --in 1h')
+
+    run('schedule list orders', words=['1 record waits in orders.scheduled', '1 record waits in reminders'])
+    run('schedule get orders cart', words=['waiting', 'for-orders', 'for-reminders'])
+    run('schedule cancel orders --offset 0 -y', 2, ['orders.scheduled, reminders'])
+    run('schedule cancel mails cart -y', 1, ['nothing is scheduled'])
+    run('schedule cancel orders cart -y', words=['cancelled the record with key cart'])
+    run('schedule get orders cart', 1, ['no record with key cart'])
+    run('schedule get sms cart', words=['for-mails.scheduled'])
+
+    run('produce orders binary --key 7 --key-type long --in 1h')
+    run('schedule cancel orders 7 --key-type long -y')
+    run('produce orders a:1 :2 -K : --in 1h', 2, ['empty key'])
+    run(
+        'produce reminders -K : --in 1h a:1 ' + ' '.join(f'k{n % 150}:v' for n in range(152)),
+        words=['replaced 2 records'],
+    )
+    run('schedule list reminders -n 1000', words=['151 records wait', 'k149', 'k1\n'])
+    run('topic delete orders -y', words=['reminders keeps 151 waiting records'])
+
+
+def test_chronik_ctl_replaces_and_cancels_across_key_schemas(b):
+    def register(subject, schema):
+        until(lambda: ask(b, f'POST /registry/subjects/{subject}/versions', KEY, {'schema': schema})[0] == 200)
+
+    register('orders-value', '"string"')
+    register('orders-key', '"int"')
+    ctl(b.kafka, 'produce', 'orders', '1:"old"', '2:"old"', '-K', ':', '--in', '1h', '--encode', **ADMIN)
+    register('orders-key', '"long"')
+    ctl(b.kafka, 'produce', 'orders', '1:"new"', '-K', ':', '--in', '1h', '--encode', **ADMIN)
+    ctl(b.kafka, 'schedule', 'cancel', 'orders', '2', '-y', **ADMIN)
+    assert list(waiting(b)) == ['\0\0\0\0\3\2']
+
+
 def test_a_retry_with_a_delay_is_a_duplicate(b):
     first = post(b, 'in=1h', **{'Idempotency-Key': 'k'})[1]
     until(lambda: time.time() * 1000 + 3600000 > first['due_ms'] + 2)

@@ -124,7 +124,9 @@ def test_an_open_transaction_is_named_and_denies_no_record(broker, c):
     behind = send(c, Job(now_ms() - 5000, b'due'), Job(later + 1, b'new', b'b'), Job(later, None, b'c'))
     held = page(broker, 'values=true')
     assert [r['value'] for r in held['records']] == ['due', 'before', 'new'] and held['waiting'] == 3
-    assert held['late_ms'] >= 5000 and f'offset 3 on, by the producer with the id {who["ProducerId"]}.' in held['blocked']
+    assert (
+        held['late_ms'] >= 5000 and f'offset 3 on, by the producer with the id {who["ProducerId"]}.' in held['blocked']
+    )
 
     refused = cancel(broker, offset=behind), cancel(broker, key='b'), ask(broker, f'GET {ROUTE}?key=b', ADMIN)
     assert all(status == 503 and 'transaction' in answer['error'] for status, answer in refused)

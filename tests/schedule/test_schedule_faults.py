@@ -160,7 +160,7 @@ def test_the_clock_jumps_both_ways(d):
         drained(b, 2)
         assert values(c) == [b'at once']
 
-        clock.set(days=8)  # nothing wakes the scheduler but its own timer
+        clock.set(days=7, hours=12)  # nothing wakes the scheduler but its own timer
         until(lambda: values(c) == [b'at once', b'in an hour'])
         until(lambda: c.end_offset(TOPIC, at=-2)[1] > 0, 'records that have been dead for a week stay')
         assert status(b)['waiting'] == 1

@@ -2,6 +2,7 @@
 #include "broker/request/op_produce.h"
 #include "log_world.h"
 #include "platform/base/map.h"
+#include "storage/log/copy_tag.h"
 
 #define NOW_MS INT64_C(1800000000000)
 #define DAY_MS (CNK_LOG_KEY_KEPT_S * INT64_C(1000))
@@ -158,13 +159,13 @@ START_TEST(test_the_state_and_the_rows_bring_keys_back) {
 END_TEST
 
 /* Commits keys from `first` on in another log of the shard, as a follower would. They have come in the last `seconds`. */
-static cnk_log *flood(uint64_t first, uint64_t count, uint64_t seconds) {
+static cnk_log *flood_with_copies(uint64_t first, uint64_t count, uint64_t seconds, uint64_t first_copy) {
     cnk_log *log = cnk_log_new_empty(&w.shard);
     cnk_log_bind(log, w.stream);
     for (uint64_t i = 0; i < count; i++) {
         cnk_wal_entry e = {.kind = CNK_ENTRY_DATA, .index = i + 1, .base_offset = (int64_t)i, .count = 1};
         cnk_store_le64(e.aux, UINT64_C(1) << 63 | cnk_hash_u64(first + i) >> 2);
-        cnk_store_le16(e.aux + 8, 1);
+        cnk_store_le16(e.aux + 8, CNK_LOG_COPY_TAG + (i < first_copy));
         cnk_store_le32(e.aux + 12, (uint32_t)(NOW_MS / 1000 - (count - 1 - i) * seconds / count));
         if (cnk_log_ready(log, &e) != 0) abort();
         cnk_log_appended(log, &e);
@@ -172,6 +173,33 @@ static cnk_log *flood(uint64_t first, uint64_t count, uint64_t seconds) {
     }
     return log;
 }
+
+static cnk_log *flood(uint64_t first, uint64_t count, uint64_t seconds) {
+    return flood_with_copies(first, count, seconds, count);
+}
+
+/* The second run has a limit of the shard, too. */
+START_TEST(test_copies_evict_no_key_of_a_client) {
+    enum { CLIENTS = 3, ALL = CLIENTS + CNK_LOG_KEYS_MAX + 5 };
+    w.shard.keys_max = _i ? 5000 : 0;
+    cnk_log_free(w.log);
+    w.log = flood_with_copies(0, ALL, 80000, CLIENTS);
+    ck_assert_uint_le(w.shard.keys, _i ? w.shard.keys_max : CLIENTS + CNK_LOG_KEYS_MAX);
+
+    cnk_log_original original;
+    for (uint64_t key = 0; key < ALL; key += key == CLIENTS ? ALL - CLIENTS - 1 : 1) {
+        const cnk_log_key asked = {.hash = cnk_hash_u64(key), .now_ms = NOW_MS};
+        ck_assert_int_eq(cnk_log_key_find(w.log, asked, &original), key != CLIENTS);
+    }
+
+    cnk_log_aborted rows[CLIENTS + 1];
+    cnk_log_key key;
+    ck_assert_uint_eq(cnk_log_keys_in(w.log, 1, ALL, rows, CLIENTS), w.shard.keys - 1);
+    ck_assert_int_eq(cnk_log_key_of_row(rows[1], &key), 2);
+    ck_assert_int_gt(cnk_log_key_of_row(rows[2], &key), CLIENTS);
+    ck_assert_uint_eq(key.tag, CNK_LOG_COPY_TAG);
+}
+END_TEST
 
 START_TEST(test_a_full_log_forgets_its_oldest_keys) {
     cnk_counter evicted = {0};
@@ -234,6 +262,7 @@ int main(void) {
     tcase_add_test(tc, test_a_key_expires_by_the_trusted_time);
     tcase_add_test(tc, test_the_state_and_the_rows_bring_keys_back);
     tcase_add_test(tc, test_a_full_log_forgets_its_oldest_keys);
+    tcase_add_loop_test(tc, test_copies_evict_no_key_of_a_client, 0, 2);
     tcase_add_test(tc, test_no_limit_takes_a_young_key);
     tcase_add_loop_test(tc, test_a_full_shard_spares_quiet_logs, 0, 2);
     tcase_add_test(tc, test_the_hash_of_a_key_never_changes);

@@ -319,6 +319,12 @@ static void call_jobs(void) {
     CALL(jobqueue_count_sync, NEEDS_OUTPUT, jobs, ERR, OUT(counts));
     CALL(jobqueue_schedule_sync, SUCCEEDS, jobs, &later, time(NULL) * INT64_C(1000) + 3600000, "id", ERR);
     CALL(jobqueue_count_scheduled_sync, NEEDS_OUTPUT, jobs, ERR, OUT(number));
+    chronik_event *page = NULL;
+    CALL(jobqueue_find_scheduled_sync, NEEDS_OUTPUT, jobs, "id", ERR, OUT(page));
+    chronik_event_free(page);
+    CALL(jobqueue_list_scheduled_sync, NEEDS_OUTPUT, jobs, NULL, 10, ERR, OUT(page));
+    chronik_event_free(page);
+    CALL(jobqueue_unschedule_sync, NEEDS_OUTPUT, jobs, "id", ERR, OUT(is_new));
     CALL(jobqueue_cancel_sync, SUCCEEDS, jobs, "id", ERR);
     CALL(worker_new, NEEDS_OUTPUT, jobs, ERR, OUT(worker));
     CALL(worker_next_sync, NEEDS_OUTPUT, worker, OUT(job), CHRONIK_ACK_NONE, PATIENCE_MS, ERR);

@@ -183,11 +183,14 @@ static void claim_first(void) {
     if (is_stored) model.waits[number] = false;
 }
 
-/* Returns the new start, or -1 if the leader fails meanwhile. */
-static int64_t pass(void) {
-    const int64_t start = state.applied;
+/* Returns the new start, or -1 if the leader fails meanwhile. A step on a full disk has a start before the log's end. */
+static int64_t pass(bool is_step) {
+    const int64_t wanted = is_step ? state.passed + below((unsigned)(state.applied - state.passed) + 1) : state.applied;
+    const int64_t start = cnk_schedule_state_safe_start(&state, wanted);
+    if (start < state.passed) return -1;
+
     for (int64_t number = 0; number < start; number++) {
-        if (!waits(&state, number)) continue;
+        if (!waits(&state, number) || cnk_schedule_job_by_number(&state.jobs, number)->position >= start) continue;
         if (below(30) == 0) return -1;
 
         clients_write();
@@ -223,7 +226,7 @@ START_TEST(every_start_gives_the_same_jobs) {
     for (int64_t start = 0; log_.end < 600;) {
         clients_write();
         follow(&state, 0);
-        const int64_t passed = below(8) == 0 ? pass() : -1;
+        const int64_t passed = below(8) == 0 ? pass(_i % 2 && below(4) > 0) : -1;
         compare(start);
         if (passed >= 0) compare(start = passed);
         if (below(2) == 0) claim_first();
@@ -240,7 +243,7 @@ int main(void) {
     tcase_add_test(tc, a_loss_reopens_only_the_copies_in_the_gap);
     tcase_add_test(tc, a_start_without_its_pass_is_a_hole_until_it_is_reported);
     tcase_add_test(tc, a_lack_of_memory_ends_in_the_same_state);
-    tcase_add_loop_test(tc, every_start_gives_the_same_jobs, 0, 20);
+    tcase_add_loop_test(tc, every_start_gives_the_same_jobs, 0, 60);
     suite_add_tcase(s, tc);
 
     SRunner *runner = srunner_create(s);

@@ -228,6 +228,20 @@ static void use_consumer(chronik_node *n) {
     ASK(jobqueue_schedule_sync, jobs, records, records->timestamp_ms + 3600000, "k", &err);
     ASK(jobqueue_count_scheduled_sync, jobs, &err, &scheduled);
     note_number(scheduled);
+
+    for (int i = 1; i >= 0; i--) {
+        chronik_event *found = NULL;
+        chronik_record job = CHRONIK_RECORD_INIT;
+        int cancelled = -1;
+        ASK(jobqueue_find_scheduled_sync, jobs, "k", &err, &found);
+        ck_assert_int_eq(chronik_event_record(found, &job), i);
+        ck_assert_int_eq(chronik_jobqueue_scheduled_state(found), i * CHRONIK_SCHEDULED_WAITING);
+        note_number((int64_t)job.value_len);
+        chronik_event_free(found);
+
+        ASK(jobqueue_unschedule_sync, jobs, "k", &err, &cancelled);
+        ck_assert_int_eq(cancelled, i);
+    }
     CALL(topic_describe, n, "mails");
     chronik_jobqueue_free(jobs);
     chronik_producer_free(p);

@@ -137,6 +137,18 @@ def test_scheduled_jobs(node):
     assert (job.value, job.key, job.headers[0]) == (b'runs', b'a', ('h', b'1')) and ran >= began + 0.2
 
 
+def test_scheduled_jobs_by_id(node):
+    q, due = node.queue('q'), datetime.now(timezone.utc).replace(microsecond=0) + timedelta(hours=1)
+    assert (q.find_scheduled('7'), list(q.list_scheduled()), q.cancel('7')) == (None, [], False)
+    for n in range(120):
+        q.schedule(chronik.Record(b'%d' % n, headers={'h': b'1'}), at=due - timedelta(seconds=n), id=str(n))
+
+    job = asyncio.run(q.find_scheduled_async('0'))
+    assert (job.record[:3], job.due, job.state) == ((b'0', b'0', [('h', b'1')]), due, 'waiting')
+    assert [q.cancel('7'), q.cancel('7'), q.find_scheduled('7')] == [True, False, None]
+    assert [int(job.record.value) for job in q.list_scheduled()] == [n for n in reversed(range(120)) if n != 7]
+
+
 @pytest.mark.parametrize(
     ('time_given', 'kind', 'words'),
     [

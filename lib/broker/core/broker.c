@@ -78,6 +78,8 @@ static int64_t majority_ms(cnk_shard *shard) {
     return cnk_housekeeping_clock_judge(shard, INT64_MAX, &doubt);
 }
 
+int64_t cnk_broker_schedule_ms(cnk_shard *shard) { return cnk_housekeeping_clock_schedule_ms(shard, NULL); }
+
 static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .partition_leave = cnk_partition_leave,
                                       .partition_made = cnk_partition_made,

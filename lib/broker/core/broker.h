@@ -85,5 +85,7 @@ cnk_shard *cnk_broker_shard(cnk_broker *broker, size_t i);               /* any 
 const cnk_broker_options *cnk_broker_settings(const cnk_broker *broker); /* any thread; a copy that lives as long */
 /* Returns the Unix time of the oldest idempotency keys that still count. A jump of the clock does not move it. */
 int64_t cnk_broker_keys_kept_since_ms(cnk_shard *shard);
+/* Returns the time from which the delay of a scheduled record counts (Y16). */
+int64_t cnk_broker_schedule_ms(cnk_shard *shard);
 
 #endif

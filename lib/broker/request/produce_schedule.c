@@ -77,6 +77,10 @@ static int check_job(const cnk_record *r, const cnk_schedule_rules *rules, const
                    "timestamp, and leave the header out";
         return CHRONIK_EINVALIDRECORD;
     }
+    if (r->key && r->key_len == 0) {
+        *ret_why = CNK_SCHEDULE_EMPTY_KEY_WHY;
+        return CHRONIK_EINVALIDRECORD;
+    }
     if (rules->needs_key && !r->key) {
         *ret_why = "The target of this scheduling topic is compacted, and accepts no record without key";
         return CHRONIK_EINVALIDRECORD;

@@ -10,7 +10,10 @@
 #include "broker/shard/route.h"
 #include "replication/meta/schedule_topic.h"
 
-enum { CLAIM_WAIT_MS = 2000 }; /* a cancel by key waits so long for the outcome of a copy */
+enum {
+    CLAIM_WAIT_MS = 2000, /* a cancel by key waits so long for the outcome of a copy */
+    ROOM_WAIT_MS = 10000  /* a trim waits so long for the space that its first steps free */
+};
 
 static void run_at_home(chronik_post *post) {
     cnk_schedule_call *op = CNK_CONTAINER(post, cnk_schedule_call, post);
@@ -93,7 +96,9 @@ static int readiness_of_trim(cnk_scheduler *s, const cnk_schedule_call *op) {
         return cnk_schedule_is_stalled(s) ? CHRONIK_EBUSY : CNK_DONE;
 
     if (op->log_end > s->pass.wanted) s->pass.wanted = op->log_end;
-    return s->log_retry.pause_ms > 1000 || (s->state.has_claim && s->blocked[0]) ? CHRONIK_EAGAIN : CNK_DONE;
+
+    const bool keeps_failing = s->log_retry.pause_ms > 1000 && cnk_schedule_loop_ms(s) - op->asked_ms > ROOM_WAIT_MS;
+    return keeps_failing || (s->state.has_claim && s->blocked[0]) ? CHRONIK_EAGAIN : CNK_DONE;
 }
 
 /* Returns 0 if the question can be served, CNK_DONE if it has to wait, or an error. */

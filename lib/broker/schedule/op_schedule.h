@@ -6,8 +6,6 @@
 #include "broker/service/task.h"
 
 enum { CNK_SCHEDULE_LIST_MAX = 100, CNK_SCHEDULE_WHY_BYTES = 480 };
-#define CNK_SCHEDULE_EMPTY_KEY_WHY                                                                                     \
-    "A scheduled record's key is its id, so it must not be empty. Give each record its own key, or none"
 #define CNK_SCHEDULE_RESTORABLE_WHY                                                                                    \
     "nothing is cancelled: the record may wait in a deleted scheduling topic of this name, which can be restored. "    \
     "Restore it and cancel again, or purge it"

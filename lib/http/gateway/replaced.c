@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-#include "broker/schedule/op_schedule.h"
 #include "http/gateway/key_forms.h"
 #include "platform/base/error.h"
+#include "replication/meta/schedule_topic.h"
 
 static int compare_keys(const cnk_record_spec *a, const void *key, size_t len) {
     return a->key_len != len ? (a->key_len > len) - (a->key_len < len) : memcmp(a->key, key, len);

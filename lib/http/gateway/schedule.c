@@ -6,12 +6,12 @@
 
 #include <stdio.h>
 
-#include "broker/housekeeping/clock.h"
+#include "broker/core/broker.h"
 #include "platform/base/due.h"
 #include "platform/base/error.h"
 #include "replication/meta/schedule_topic.h"
 
-static int64_t now_ms(const cnk_api_call *call) { return cnk_housekeeping_clock_schedule_ms(call->task.shard, NULL); }
+static int64_t now_ms(const cnk_api_call *call) { return cnk_broker_schedule_ms(call->task.shard); }
 
 static bool names_target(const cnk_api_call *call, const cnk_gateway_schedule *s) { return s->target == call->name; }
 

@@ -17,6 +17,8 @@
 #define CNK_SCHEDULE_TIME_WHY                                                                                          \
     "A record's timestamp is before the year 2001, or over ten years ahead. Give its due time in milliseconds since "  \
     "1970"
+#define CNK_SCHEDULE_EMPTY_KEY_WHY                                                                                     \
+    "A scheduled record's key is its id, so it must not be empty. Give each record its own key, or none"
 #define CNK_SCHEDULE_FULL_WHY                                                                                          \
     "Too many scheduled records wait. Cancel some, or raise the topic's " CNK_SCHEDULE_RECORDS_MAX
 

@@ -32,7 +32,22 @@ from typing import Any, NamedTuple
 from ._callbacks import check_plain, finished, log
 from ._green import Scheduler
 from ._guard import Closing, Guard, join
-from ._lib import EAGAIN, EBUSY, ECONFLICT, ERECORDSTATE, ESHUTDOWN, EUNSUPPORTED, Error, Failure, check, checked, declare, decode, lib, pairs
+from ._lib import (
+    EAGAIN,
+    EBUSY,
+    ECONFLICT,
+    ERECORDSTATE,
+    ESHUTDOWN,
+    EUNSUPPORTED,
+    Error,
+    Failure,
+    check,
+    checked,
+    declare,
+    decode,
+    lib,
+    pairs,
+)
 from ._outcome import mark_open
 from ._records import Bytes, CRecord, Given, Record, record_of
 from ._times import due_ms

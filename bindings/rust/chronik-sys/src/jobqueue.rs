@@ -68,9 +68,25 @@ unsafe extern "C" {
         err: *mut chronik_error,
     ) -> c_int;
     pub fn chronik_jobqueue_cancel_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error) -> c_int;
-    pub fn chronik_jobqueue_unschedule_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error, ret_cancelled: *mut c_int) -> c_int;
-    pub fn chronik_jobqueue_find_scheduled_sync(jobqueue: *mut chronik_jobqueue, id: *const c_char, err: *mut chronik_error, ret_event: *mut *mut chronik_event) -> c_int;
-    pub fn chronik_jobqueue_list_scheduled_sync(jobqueue: *mut chronik_jobqueue, after: *const c_char, limit: usize, err: *mut chronik_error, ret_event: *mut *mut chronik_event) -> c_int;
+    pub fn chronik_jobqueue_unschedule_sync(
+        jobqueue: *mut chronik_jobqueue,
+        id: *const c_char,
+        err: *mut chronik_error,
+        ret_cancelled: *mut c_int,
+    ) -> c_int;
+    pub fn chronik_jobqueue_find_scheduled_sync(
+        jobqueue: *mut chronik_jobqueue,
+        id: *const c_char,
+        err: *mut chronik_error,
+        ret_event: *mut *mut chronik_event,
+    ) -> c_int;
+    pub fn chronik_jobqueue_list_scheduled_sync(
+        jobqueue: *mut chronik_jobqueue,
+        after: *const c_char,
+        limit: usize,
+        err: *mut chronik_error,
+        ret_event: *mut *mut chronik_event,
+    ) -> c_int;
     pub fn chronik_jobqueue_next_page(page: *const chronik_event) -> *const c_char;
     pub fn chronik_jobqueue_scheduled_state(page: *const chronik_event) -> c_int;
     pub fn chronik_jobqueue_count_scheduled_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_count: *mut i64) -> c_int;

@@ -151,7 +151,9 @@ impl Queue<'_> {
     /// `after` is `None` for the first page, and otherwise the `next` of the page before.
     pub fn list_scheduled(&self, after: Option<&str>, limit: usize) -> Result<ScheduledPage> {
         let after = Text::optional(after)?;
-        let list = |queue| output(ptr::null_mut(), |error, event| unsafe { c::chronik_jobqueue_list_scheduled_sync(queue, after.ptr(), limit, error, event) });
+        let list = |queue| {
+            output(ptr::null_mut(), |error, event| unsafe { c::chronik_jobqueue_list_scheduled_sync(queue, after.ptr(), limit, error, event) })
+        };
         unsafe { take_page(self.handle.with(list)?) }
     }
 

@@ -103,6 +103,16 @@ fn a_scheduled_job_is_replaced_or_cancelled_by_its_id() {
     assert_eq!(queue.count_scheduled().unwrap(), 3);
     assert_eq!(kind(queue.schedule(SystemTime::UNIX_EPOCH, None, &b""[..].into())), Some(ErrorKind::InvalidArgument));
 
+    let first = queue.list_scheduled(None, 2).unwrap();
+    let last = queue.list_scheduled(first.next.as_deref(), 2).unwrap();
+    assert_eq!((first.jobs.len(), last.jobs.len(), last.next), (2, 1, None));
+
+    let found = queue.find_scheduled("b").unwrap().unwrap();
+    assert!(found == last.jobs[0] && found.due > SystemTime::now());
+    assert_eq!((found.value.as_deref(), found.state), (Some(&b"waits"[..]), chronik::ScheduledState::Waiting));
+    assert_eq!([queue.unschedule("b").unwrap(), queue.unschedule("b").unwrap()], [true, false]);
+    assert_eq!(queue.find_scheduled("b").unwrap(), None);
+
     let due = SystemTime::now() + Duration::from_millis(200);
     queue.cancel("b").unwrap();
     queue.schedule(due, Some("a"), &b"runs"[..].into()).unwrap();
