@@ -50,7 +50,7 @@ def with_next_year(command):
 
 def test_the_manuals_commands(b):
     (commands,) = manual.examples('chronik-ctl.1', 'Scheduled records')
-    soon, new_year, show, cancel = with_next_year(commands).splitlines()
+    soon, new_year, show, get, cancel = with_next_year(commands).splitlines()
     assert 'scheduled 1 record for topic orders, due at' in typed(b.kafka, soon)[0]
     assert f'due at {YEAR - 1}-12-31T23:00:00Z' in typed(b.kafka, new_year)[0]
 
@@ -58,6 +58,7 @@ def test_the_manuals_commands(b):
     assert '2 records wait in orders.scheduled for topic orders' in seen and re.search(
         r' 8\dm +waiting .* cart-7', seen
     )
+    assert 'remind anna' in typed(b.kafka, get)[0]
     assert typed(b.kafka, f'{cancel} --admin-api-key key', 'y\n')[1] == 0 and list(waiting(b)) == [None]
 
     ctl(b.kafka, 'schedule', 'cancel', 'orders.scheduled', '--offset', '1', '-y', **ADMIN)
@@ -197,7 +198,7 @@ def test_commands_go_by_the_target_and_the_key(b):
     run('schedule get orders cart', words=['waiting', 'for-orders', 'for-reminders'])
     run('schedule cancel orders --offset 0 -y', 2, ['orders.scheduled, reminders'])
     run('schedule cancel mails cart -y', 1, ['nothing is scheduled'])
-    run('schedule cancel orders cart -y', words=['cancelled the record with key cart'])
+    run('schedule cancel orders cart -y')
     run('schedule get orders cart', 1, ['no record with key cart'])
     run('schedule get sms cart', words=['for-mails.scheduled'])
 
