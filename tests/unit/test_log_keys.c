@@ -3,6 +3,8 @@
 #include "log_world.h"
 #include "platform/base/map.h"
 #include "storage/log/copy_tag.h"
+#include "storage/log/internal.h"
+#include "storage/log/link.h"
 
 #define NOW_MS INT64_C(1800000000000)
 #define DAY_MS (CNK_LOG_KEY_KEPT_S * INT64_C(1000))
@@ -26,7 +28,7 @@ static attempt try_with(cnk_log_key key, int count) {
 }
 
 static attempt try_key(uint64_t key, int count, int64_t now_ms) {
-    return try_with((cnk_log_key){.hash = cnk_hash_u64(key), .now_ms = now_ms, .tag = 1}, count);
+    return try_with((cnk_log_key){.hash = cnk_hash_u64(key), .now_ms = now_ms, .tag = CNK_LOG_COPY_TAG + 1}, count);
 }
 
 static void stored(uint64_t key, int64_t now_ms) { ck_assert_int_eq(try_key(key, 1, now_ms).rc, 0); }
