@@ -159,7 +159,7 @@ def test_a_route_that_cannot_honour_an_idempotency_key_refuses_it(d):
     with Daemon(f'{d}/data', '--admin-api-key', 'secret') as b:
         at, keyed = b.addresses['http'], {**KEY, 'Idempotency-Key': '1'}
         assert ask(at, 'POST /admin/topics', {'topic': 't'})[0] == 201
-        status, found = ask(at, 'POST /admin/topics/t/records', {'records': [{'value': 'v'}]}, keyed)
+        status, found = ask(at, 'POST /admin/topics', {'topic': 'u'}, keyed)
         assert status == 400 and 'Idempotency-Key' in found['error'], found
         assert ask(at, 'POST /t/_doc', {'a': 1}, keyed)[0] == 400
         assert ask(at, 'GET /_topics/t/records?from=start')[1]['records'] == []

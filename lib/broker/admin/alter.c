@@ -69,6 +69,7 @@ int cnk_broker_create_partitions(cnk_shard *shard, cnk_create_partitions *op) {
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         const cnk_grow_topic *t = &op->topics[i];
         cnk_admin_item *item = &admin->items[i];
+        item->id = t->id;
         item->partitions = t->count;
         item->assigned = t->assigned;
         rc = cnk_admin_text(admin, t->name.p ? t->name : (cnk_text){"", 0}, &item->name);
@@ -354,7 +355,7 @@ static void alter_answer(cnk_admin *admin, int code) {
 static int find_topic(const cnk_admin *admin, cnk_admin_item *item) {
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
     item->topic = cnk_meta_topic_by_name(head, item->name.p, item->name.len);
-    const bool by_id = admin->view || (admin->link && !cnk_uuid_is_zero(&item->id));
+    const bool by_id = admin->view || !cnk_uuid_is_zero(&item->id);
     if (item->topic == NULL || (by_id && !cnk_uuid_equal(&item->id, &item->topic->id)))
         return cnk_admin_refuse(item, CHRONIK_EUNKNOWNTOPIC, "The topic '%.*s' does not exist.", (int)item->name.len,
                                 item->name.p);

@@ -27,7 +27,7 @@ typedef struct cnk_alter_topic {
     const cnk_topic_setting *settings; /* each name once */
     const uint8_t *changes;            /* of them; NULL: they are all that the topic has from now on */
     size_t setting_count;
-    cnk_uuid view_id; /* if the context has `view` or `link`: the topic must have this id; with `link`, zero fits any */
+    cnk_uuid view_id; /* the topic must have this id. Zero fits any, unless the context has `view` */
     /* answered */
     int error;
     char error_text[248]; /* "": none */

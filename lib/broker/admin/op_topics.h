@@ -114,6 +114,7 @@ void cnk_broker_reassign_cancel(cnk_reassign *op);
 typedef struct cnk_grow_topic {
     /* asked */
     cnk_text name;
+    cnk_uuid id;   /* the topic must have it; zero fits any */
     int32_t count; /* of partitions, with those that are there */
     bool assigned; /* `assignments` are the new ones' nodes, in order */
     const cnk_topic_assignment *assignments;

@@ -37,9 +37,15 @@ static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
 
 int cnk_rest_quotas_get(cnk_http_request *r) {
     const cnk_meta_quotas *all = cnk_shard_image(cnk_api_of(r)->rt->shards[0].broker)->quotas;
+    const cnk_text user = cnk_http_arg_text(r->arguments, "user");
+
     cnk_json_object(r->body, NULL);
     cnk_json_array(r->body, "quotas");
-    for (size_t i = 0; all && i < all->count; i++) put_quota(r->body, &all->at[i]);
+    for (size_t i = 0; all && i < all->count; i++) {
+        const cnk_meta_quota *q = &all->at[i];
+        if (!user.p || (q->parts & CNK_QUOTA_USER && cnk_text_equal(user, (cnk_text){q->name[0], q->len[0]})))
+            put_quota(r->body, q);
+    }
     cnk_json_array_end(r->body);
     cnk_json_finish(r->body);
     return 200;

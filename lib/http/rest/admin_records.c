@@ -13,17 +13,17 @@
 #include "platform/http/text.h"
 #include "storage/backup/read_only.h"
 
-static void put_outcome(cnk_writer *w, int32_t partition, int64_t offset, const char *why) {
+static void put_outcome(cnk_writer *w, int32_t partition, int64_t offset, bool is_duplicate, const char *why) {
     cnk_json_line(w);
     cnk_json_object(w, NULL);
     cnk_json_int(w, "partition", partition);
     cnk_json_int_or_null(w, "offset", !why, offset);
+    if (is_duplicate) cnk_json_bool(w, "duplicate", true);
     if (why) cnk_json_string(w, "error", why);
     cnk_json_object_end(w);
 }
 
 static int put_end(cnk_writer *w, int error, const char *why) {
-    cnk_json_array_end(w);
     if (error) cnk_json_string(w, "error", why);
     cnk_json_finish(w);
     return error ? cnk_api_admin_status_of(error) : 200;
@@ -46,8 +46,11 @@ static void appended(cnk_service_task *task) {
     cnk_json_array(w, "partitions");
     for (const cnk_api_outcome *o = a->append.outcomes, *last = NULL; o; last = o, o = o->next) {
         const bool goes_on = last && last->partition == o->partition && !last->error == !o->error;
-        if (o->partition >= 0 && !goes_on) put_outcome(w, o->partition, o->offset, o->why);
+        if (o->partition >= 0 && !goes_on) put_outcome(w, o->partition, o->offset, o->duplicate, o->why);
     }
+    cnk_json_array_end(w);
+
+    if (a->append.warning) cnk_json_string(w, "warning", a->append.warning);
     cnk_api_answer(&a->call, worst ? put_end(w, worst->error, worst->why) : put_end(w, 0, NULL));
 }
 
@@ -79,7 +82,10 @@ static int append_run(cnk_api_call *call, cnk_http_request *r) {
     const int32_t partition = (int32_t)cnk_api_number(call->asked, "partition");
     chronik_error err = CHRONIK_ERROR_INIT;
 
-    *append = (cnk_api_append){.topic = r->name, .keyless = true};
+    *append = (cnk_api_append){.topic = r->name, .idempotency_key = cnk_api_header(r, "Idempotency-Key")};
+    if (append->idempotency_key.p && append->idempotency_key.len == 0)
+        return cnk_http_refuse(r, 400, CNK_API_EMPTY_KEY);
+
     const int rc = read_records(call, partition, &err, append);
     if (rc) return cnk_http_refuse(r, cnk_api_admin_status_of(rc), err.code ? err.text : chronik_strerror(rc));
 
@@ -130,9 +136,10 @@ static void trimmed(cnk_service_task *task) {
     cnk_json_object(&call->body, NULL);
     cnk_json_array(&call->body, "partitions");
     for (const cnk_delete_records_part *p = op->parts; p < op->parts + op->part_count; p++) {
-        put_outcome(&call->body, p->route.partition, p->low_watermark, why_kept(call, p, why));
+        put_outcome(&call->body, p->route.partition, p->low_watermark, false, why_kept(call, p, why));
         if (p->error) failed = p;
     }
+    cnk_json_array_end(&call->body);
     cnk_api_answer(call, put_end(&call->body, failed ? failed->error : 0, why_kept(call, failed, why)));
 }
 

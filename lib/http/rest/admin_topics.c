@@ -13,6 +13,7 @@
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,9 +28,11 @@
 #include "node/manage/tally.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/json_unique.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/map.h"
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
@@ -154,11 +157,23 @@ static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *cal
     cnk_json_array_end(body);
 }
 
+/* A group has no id, so its offsets stand for it. The sum of these does not depend on their order. */
+static uint32_t digest_of_offset(const cnk_api_call *call, const chronik_event *e) {
+    const cnk_meta_topic *topic = cnk_api_topic(call, chronik_event_topic(e));
+    char text[CNK_UUID_TEXT_SIZE + 48] = "";
+    if (topic) cnk_uuid_format(&topic->id, text);
+
+    const size_t len = strlen(text);
+    snprintf(text + len, sizeof text - len, "/%" PRId32 "/%" PRId64, chronik_event_partition(e),
+             chronik_event_offset(e));
+    return (uint32_t)cnk_hash_u64(cnk_crc32c(0, text, strlen(text)));
+}
+
 static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name = "", *value = "";
     const cnk_queue_survey *queue = cnk_client_group_details(cnk_call_of(e))->queue;
     int64_t all = 0;
-    (void)call;
+    uint32_t digest = 0;
     (void)chronik_event_next_value(e, &name, &value);
     cnk_json_object(body, NULL);
     cnk_json_string(body, "group", name);
@@ -185,9 +200,12 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
         if (counts) put_counts(body, is_known(e), counts);
         cnk_json_object_end(body);
         all += lag;
+        digest += digest_of_offset(&call->base, e);
     }
     cnk_json_array_end(body);
     cnk_json_int_or_null(body, "lag", chronik_event_missing(e) == 0, all);
+    if (cnk_http_arg_number(&call->base.arguments, "digest", 0))
+        cnk_json_stringf(body, "digest", "%08x", (unsigned)digest);
 }
 
 static void answer(cnk_service_task *task) {
@@ -317,9 +335,15 @@ static int change_run(cnk_api_call *call, cnk_http_request *r) {
     if (!read_wish(r, changes, &call->arena, &w)) return cnk_http_refuse(r, 400, w.why);
     if (!authorize_wish(r, user, &w)) return 403;
 
-    if (changes)
-        return await(call, cnk_client_topic_alter_for(node, user, r->name, &w.options, queue, call), 200, put_done);
-    return await(call, cnk_client_topic_create_for(node, user, w.topic, &w.options, queue, call), 201, put_done);
+    if (!changes)
+        return await(call, cnk_client_topic_create_for(node, user, w.topic, &w.options, queue, call), 201, put_done);
+
+    const cnk_meta_topic *topic = cnk_api_topic(call, r->name);
+    const int status = cnk_rest_topic_check_id(r, topic);
+    if (status != 200) return status;
+
+    const cnk_uuid *id = topic && cnk_http_arg_text(r->arguments, "id").p ? &topic->id : NULL;
+    return await(call, cnk_client_topic_alter_for(node, user, r->name, id, &w.options, queue, call), 200, put_done);
 }
 
 /* ---- the others --------------------------------------------------------------------------------------------------------- */

@@ -93,7 +93,7 @@ static const cnk_api_route routes[] = {
                 "\"config\":{\"retention.ms\":\"86400000\"}}"},
 
     {CNK_API_ROUTE("PATCH", "/admin/topics/{topic}", ADMIN_CHANGE, CHANGES, ANY, NONE),
-     .handler = &cnk_rest_topic_change,
+     .handler = &cnk_rest_topic_change, CNK_API_PARAMETERS(IF_ID),
      .summary = "Give a topic more partitions, or other options; null takes an option back",
      .body = "{\"type\":\"object\",\"additionalProperties\":false,\"properties\":{" PARTITIONS
              ",\"config\":{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\",\"nullable\":true}}},"
@@ -121,7 +121,7 @@ static const cnk_api_route routes[] = {
                 "true,\"description\":null}]}"},
 
     {CNK_API_ROUTE("POST", "/admin/topics/{topic}/records", ADMIN_CHANGE, CHANGES, TOPIC, WRITE),
-     .handler = &cnk_rest_records_post, .flags = CNK_API_PRODUCE_QUOTA,
+     .handler = &cnk_rest_records_post, .flags = CNK_API_PRODUCE_QUOTA | CNK_API_IDEMPOTENCY_KEY,
      .summary = "Append records. The answer has the first new offset of each partition",
      CNK_API_BODY("Records",
                   "{\"records\":[{\"key\":\"order-1\",\"value\":\"paid\",\"headers\":[[\"source\",\"shop\"]]}]}"),
@@ -163,7 +163,10 @@ static const cnk_api_route routes[] = {
      .example = "{\"groups\":[{\"group\":\"billing\",\"state\":\"Stable\",\"type\":\"classic\"}]}"},
 
     {CNK_API_ROUTE("GET", "/admin/groups/{group}", ADMIN_READ, READS, GROUP, DESCRIBE), .handler = &cnk_rest_groups_get,
-     CNK_API_PARAMETERS(CNK_API_PARTIAL), .summary = "How far a group is", .type = "Group",
+     CNK_API_PARAMETERS(
+         CNK_API_FLAG("digest", "true adds `digest`, which differs after a change of an offset or of a topic's id"),
+         CNK_API_PARTIAL),
+     .summary = "How far a group is", .type = "Group",
      .example = "{\"group\":\"billing\",\"state\":\"Stable\",\"partitions\":[{\"topic\":\"orders\",\"partition\":0,"
                 "\"offset\":48000,\"end\":48121,\"lag\":121}],\"lag\":121}"},
 
@@ -224,7 +227,8 @@ static const cnk_api_route routes[] = {
      .example = "{\"allowed\":true,\"reason\":\"an ACL allows it\"}"},
 
     {CNK_API_ROUTE("GET", "/admin/quotas", ADMIN_READ, READS, CLUSTER, DESCRIBE_CONFIGS),
-     .respond = cnk_rest_quotas_get, .summary = "All quotas. An empty name stands for the default", .type = "Quotas",
+     .respond = cnk_rest_quotas_get, CNK_API_PARAMETERS(CNK_API_TEXT("user", "only those that name this user")),
+     .summary = "All quotas. An empty name stands for the default", .type = "Quotas",
      .example = "{\"quotas\":[{\"user\":\"alice\",\"producer_byte_rate\":1000000}]}"},
 
     {CNK_API_ROUTE("PATCH", "/admin/quotas", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER_CONFIGS),

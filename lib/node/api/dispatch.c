@@ -312,10 +312,12 @@ int cnk_api_dispatch_request(void *arg, cnk_http_request *r) {
     if (local) {
         if (local->principal) snprintf(d->login.principal, sizeof d->login.principal, "%s", local->principal);
         r->from_host = !local->principal;
+        cnk_api_preview_adopt(&d->preview, r, local);
         status = check_head(r, d);
     }
 
     if (status == 200 && !(d->match.flags & CNK_API_ANY_SHARD)) status = admit(r, &d->match);
+    if (status == 200) status = cnk_api_preview_check(&d->preview, r, d->match.flags & CNK_API_ANY_SHARD);
     if (status == 200) status = run(r, &d->match);
     return finish(r, &d->match, status);
 }

@@ -1,18 +1,20 @@
 /* Takes each HTTP request, and each of chronik_request, through the same steps:
  *
- *     find its row ─► log in ─► admit ─► names ─► permission ─► parameters, headers, body ─► quota ─► handler ─► audit
+ *     find its row ─► log in ─► admit ─► preview ─► names ─► permission ─► parameters, headers, body ─► quota ─► handler ─► audit
  *
  * The server's hooks call these functions, on the request's shard. The request's `service` is the node's cnk_api. */
 #ifndef CNK_API_DISPATCH_H
 #define CNK_API_DISPATCH_H
 
 #include "node/api/login.h"
+#include "node/api/preview.h"
 #include "node/api/route.h"
 #include "node/api/share.h"
 
 typedef struct cnk_api_dispatch { /* a request's cnk_http_state */
     cnk_api_match match;
     api_login login;
+    api_preview preview;
     api_share share;      /* a call takes it over, since its work may outlast the client */
     uint64_t admitted_ns; /* when the head was; 0: the request has no socket, or needs no access */
     bool login_begun, is_late;

@@ -6,9 +6,12 @@
 #include "node/transport/transport.h"
 #include "platform/base/json.h"
 
+static void on_done(cnk_http_local *local, int status, cnk_writer *body);
+
+/* The node also runs requests of its own, to repeat a preview. */
 api_host_request *cnk_api_host_of(const cnk_http_conn *waiter) {
     cnk_http_local *local = waiter ? cnk_http_local_of(waiter) : NULL;
-    return local ? CNK_CONTAINER(local, api_host_request, http) : NULL;
+    return local && local->done == on_done ? CNK_CONTAINER(local, api_host_request, http) : NULL;
 }
 
 void cnk_api_host_cause(const cnk_http_conn *waiter, int error) {

@@ -42,6 +42,7 @@ static const type requests[] = {
     {"ScheduleCancel", "offset?:count key?:string key_base64?:string"},
     {"DeletedKeys", "keys?:string[] keys_base64?:string[]"},
     {"Restore", "id?:string replace?:boolean accept_skips?:boolean config?:any{} dry_run?:boolean"},
+    {"Preview", "path:string status?:index same?:any{} at_most?:count{} at_least?:count{}"},
     {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
     {"GroupOffsets", "offsets:GroupOffset[] create?:boolean member?:string generation?:index"},
     {"LinkChange", "options:string{}|null"},
@@ -117,7 +118,7 @@ static const type answers[] = {
     {"Partitions", "id?:string partitions:Partition[]" MISSING},
     {"TopicOption", "name:string value:string|null default:string|null own:boolean description:string|null"},
     {"TopicOptions", "options:TopicOption[]"},
-    {"Outcome", "partition:integer offset:integer|null error?:string"},
+    {"Outcome", "partition:integer offset:integer|null duplicate?:boolean error?:string"},
     {"ScheduledRecord", "offset:integer due_ms:integer state:string bytes:integer key?:string|null key_base64?:string "
                         "value?:string|null value_base64?:string"},
     {"ScheduleCancelled", "cancelled?:boolean"},
@@ -144,7 +145,7 @@ static const type answers[] = {
     {"GroupPartition", "topic:string partition:integer offset:integer end:integer|null lag:integer|null" QUEUE
                        " trouble?:string dead_letter_error?:string"},
     {"Group", "group:string state:string type:string members?:integer epoch?:integer target_epoch?:integer" QUEUE
-              " partitions:GroupPartition[] lag:integer|null" MISSING},
+              " partitions:GroupPartition[] lag:integer|null digest?:string" MISSING},
     {"Job", "receipt:string deliveries:integer partition:integer offset:integer timestamp:integer key?:string|null "
             "key_base64?:string key_schema?:any{} value?:string|null value_base64?:string value_schema?:any{} "
             "headers:any[]"},
@@ -175,7 +176,7 @@ static const type answers[] = {
                    "client_id:string|null software:string|null version:string|null age_ms:integer "
                    "received_bytes_per_s:integer sent_bytes_per_s:integer requests_per_s:number"},
     {"Connections", "count:integer connections:Connection[]" MISSING},
-    {"Users", "users:string[]"},
+    {"Users", "users:string[] digest?:string"},
     {"Acls", "enforced:boolean acls:Acl[]"},
     {"AclsChanged", "not_found?:integer warning?:string"},
     {"Verdict", "allowed:boolean reason:string"},

@@ -303,10 +303,10 @@ static void alter_cancel(client_call *call) {
 int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_topic_options *given, chronik_queue *queue,
                         void *opaque) {
     CNK_PROXY_CALL(node, TOPIC_ALTER, {topic}, {given});
-    return cnk_client_topic_alter_for(node, NULL, topic, given, queue, opaque);
+    return cnk_client_topic_alter_for(node, NULL, topic, NULL, given, queue, opaque);
 }
 
-int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
                                const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     if (!topic || !given || !take_options(given, &o)) return CHRONIK_EINVAL;
@@ -331,13 +331,14 @@ int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, cons
     const cnk_text name = {call->topic, strlen(call->topic)};
     call->u.alter.settings =
         (cnk_alter_topic){.name = name, .settings = settings, .changes = changes, .setting_count = count};
+    if (id) call->u.alter.settings.view_id = *id;
     call->u.alter.configs = (cnk_alter_configs){.context = context,
                                                 .timeout_ms = o.timeout_ms,
                                                 .topics = &call->u.alter.settings,
                                                 .topic_count = 1,
                                                 .done = settings_done,
                                                 .arg = call};
-    call->u.alter.growth = (cnk_grow_topic){.name = name, .count = o.partitions};
+    call->u.alter.growth = (cnk_grow_topic){.name = name, .id = call->u.alter.settings.view_id, .count = o.partitions};
     call->u.alter.partitions = (cnk_create_partitions){.context = &call->context,
                                                        .timeout_ms = o.timeout_ms,
                                                        .topics = &call->u.alter.growth,

@@ -7,8 +7,9 @@
 /* Creates a topic like chronik_topic_create, within the user's limits. */
 int cnk_client_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
                                 const chronik_topic_options *options, chronik_queue *queue, void *opaque);
-/* Changes a topic's options and partitions like chronik_topic_alter, within the user's limits. */
-int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+/* Changes a topic's options and partitions like chronik_topic_alter, within the user's limits. `id`: only the topic
+ * that has it; NULL: whichever has the name. */
+int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
                                const chronik_topic_options *options, chronik_queue *queue, void *opaque);
 /* Creates a topic like cnk_client_topic_create_for; the options may have CNK_TOPIC_MAPPINGS. */
 int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,

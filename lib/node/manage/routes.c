@@ -73,6 +73,7 @@ static const cnk_api_route routes[] = {
                 ",\"partitions\":6,\"messages\":48121,\"expiring_messages\":0,\"groups_to_restart\":[]}"},
 
     {CNK_API_ROUTE("GET", "/admin/users", ADMIN_READ, READS, CLUSTER, DESCRIBE), .respond = cnk_manage_users_get,
+     CNK_API_PARAMETERS(CNK_API_TEXT("user", "only this one. It adds `digest`, which differs after each new password")),
      .summary = "The users that have a stored password", .type = "Users", .example = "{\"users\":[\"alice\"]}"},
 
     {CNK_API_ROUTE("POST", "/admin/users", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER), .handler = &cnk_manage_user_post,

@@ -20,6 +20,7 @@
 #include "node/api/host_request.h"
 #include "node/manage/open_port.h"
 #include "node/runtime/guards.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
@@ -41,16 +42,24 @@ typedef struct user_change {
 
 int cnk_manage_users_get(cnk_http_request *r) {
     const cnk_meta_users *users = cnk_shard_image(cnk_api_of(r)->rt->shards[0].broker)->users;
+    const cnk_text only = cnk_http_arg_text(r->arguments, "user");
     cnk_text last = {NULL, 0};
+    uint32_t digest = 0; /* of the salts, which SCRAM shows to every client */
+
     cnk_json_object(r->body, NULL);
     cnk_json_array(r->body, "users");
     for (size_t i = 0; users && i < users->count; i++) {
         const cnk_text name = {users->at[i].name, users->at[i].name_len};
+        if (only.p && !cnk_text_equal(only, name)) continue;
+
+        digest = cnk_crc32c(digest, users->at[i].credential.salt, users->at[i].credential.salt_len);
         if (last.p && cnk_text_equal(last, name)) continue; /* another mechanism */
         cnk_json_text(r->body, NULL, name);
         last = name;
     }
     cnk_json_array_end(r->body);
+
+    if (only.p) cnk_json_stringf(r->body, "digest", "%08x", (unsigned)digest);
     cnk_json_finish(r->body);
     return 200;
 }

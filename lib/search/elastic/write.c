@@ -292,7 +292,8 @@ static int index_delete(cnk_http_request *r, change *c) {
             "topic delete', or drop only its search index with DELETE /TOPIC outside /_documents");
     if (!cnk_api_authorize(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, c->index)) return 403;
     o.settings = off;
-    return started(c, cnk_client_topic_alter_for(cnk_runtime_node(cnk_api_of(r)->rt), user, c->index, &o, c->queue, c));
+    return started(
+        c, cnk_client_topic_alter_for(cnk_runtime_node(cnk_api_of(r)->rt), user, c->index, NULL, &o, c->queue, c));
 }
 
 /* Applications send their mappings again at each start. */
