@@ -20,7 +20,7 @@
 
 enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 
-const char *http_authorization;
+const char *http_authorization, *http_previews;
 bool http_wants_json, http_wants_csv;
 int http_timeout_s = 120;
 http_carrier *http_transport;
@@ -152,8 +152,10 @@ static char *request_of(const chronik_config *config, const char *method, const 
     /* The node sends no chunks to a request with this host and without an agent. */
     const char *agent = streaming ? "User-Agent: chronik\r\nTE: trailers\r\nConnection: close\r\n" : "";
     if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
-    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s%s\r\n%s", method,
-                             target, accept, agent, length, name, value, name[0] ? "\r\n" : "", json ? json : "");
+    const char *previews = http_previews && strcmp(method, "GET") != 0 ? http_previews : "";
+    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s%s%s\r\n%s%s%s%s%s\r\n%s",
+                             method, target, accept, previews[0] ? "\r\nChronik-Preview: " : "", previews, agent,
+                             length, name, value, name[0] ? "\r\n" : "", json ? json : "");
     return len < 0 ? NULL : request;
 }
 

@@ -53,6 +53,7 @@ char *http_exchange(const chronik_config *config, const http_address *at, const 
 
 extern const char
     *http_authorization; /* the value of Authorization, which stands in for the key where there is none; NULL: none */
+extern const char *http_previews; /* the value of Chronik-Preview, for all methods but GET; NULL: none */
 /* Calls `receive` until it returns 0 or less. All that has come, with a NUL behind it, to be freed; NULL: no memory. */
 char *http_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg);
 int http_connect(const char *host, const char *port); /* a socket, or -1 */

@@ -13,6 +13,8 @@
 #include "client.h"
 #include "group.h"
 #include "options.h"
+#include "platform/base/crc32c.h"
+#include "preview.h"
 #include "print.h"
 #include "properties.h"
 #include "queue.h"
@@ -114,8 +116,35 @@ static const char *letters_in(const ctl *c, const target *t, const ctl_spots *ch
 
 static const char *and_discard(const char *letters) { return letters ? ctl_text(", and discard %s", letters) : ""; }
 
+typedef struct watched {
+    const char *group, *topic; /* topic NULL: all of the group */
+} watched;
+
+/* A group has no id, so its offsets stand for it. The coordinator itself refuses a change while members would commit. */
+static const char *look_at_offsets(const void *arg) {
+    const watched *w = arg;
+    const target t = look_at(w->group, true);
+    uint32_t sum = 0;
+
+    for (const ctl_spot *s = t.own.spots; s < t.own.spots + t.own.count; s++) {
+        const int64_t place[] = {s->partition, s->at};
+        if (!w->topic || strcmp(s->topic, w->topic) == 0)
+            sum = cnk_crc32c(cnk_crc32c(sum, s->topic, strlen(s->topic) + 1), place, sizeof place);
+    }
+    free(t.own.spots);
+    return ctl_text("%d %" PRIu32, t.share, sum);
+}
+
+static void watch_offsets(const ctl *c, const char *group, const char *topic) {
+    watched *w = ctl_alloc(1, sizeof *w);
+    *w = (watched){group, topic};
+    ctl_preview_watch(c, ctl_text("group %s", group), look_at_offsets, w);
+}
+
 /* False: it was a dry run. */
 static bool move(const ctl *c, const target *t, const ctl_spots *to) {
+    ctl_preview_watch_spots(c, to);
+    watch_offsets(c, t->g.name, NULL);
     if (t->is_new) ctl_group_note_new(t->g.name);
     preview(to, &t->own);
     const char *letters = letters_in(c, t, to);
@@ -383,6 +412,7 @@ static int forget_topics(const ctl *c) {
         for (int first = 0, end = 0; first < all.count; first = end) {
             while (end < all.count && strcmp(all.spots[first].topic, all.spots[end].topic) == 0) end++;
             const ctl_spots topic = {all.spots + first, end - first};
+            watch_offsets(c, t.g.name, topic.spots->topic);
             ctl_confirm(c, "Delete the offsets of group %s in topic %s%s", t.g.name, topic.spots->topic,
                         and_discard(letters_in(c, &t, &topic)));
             failed += !forget_topic(&t, &topic);
@@ -425,6 +455,7 @@ int ctl_group_delete(const ctl *c) {
     note_jobs(c);
     if (ctl_value(c, CTL_TOPIC)) return forget_topics(c);
     for (int i = 0; i < c->count && !ctl_value(c, CTL_YES); i++) {
+        watch_offsets(c, c->words[i], NULL);
         const char *more = discarded_with(c, c->words[i]);
         if (*more) discarded = ctl_text("%s%s", discarded, more);
     }

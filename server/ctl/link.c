@@ -13,6 +13,8 @@
 #include "daemon.h"
 #include "locate.h"
 #include "options.h"
+#include "platform/base/json_view.h"
+#include "preview.h"
 #include "print.h"
 #include "retention.h"
 
@@ -302,6 +304,19 @@ void ctl_link_warn_of_undo(const ctl *c, const char *topic, char *const *words, 
 
 /* ---- changes -------------------------------------------------------------------------------------------------------- */
 
+/* A link has no id, so its direction and its options stand for it. */
+static void require_link(const ctl *c, const chronik_config *node) {
+    if (!ctl_preview_is_asked(c)) return;
+
+    const answer a = ask(c, node, "GET", "", NULL);
+    const char *link = cnk_json_view_next(cnk_json_view_member(a.body, "links"), NULL);
+    const char *same = link ? ctl_text("{\"links\":[{%s,%s}]}", ctl_preview_member(link, "direction"),
+                                       ctl_preview_member(link, "options"))
+                            : NULL;
+    if (a.status == 200 || a.status == 404)
+        ctl_preview_require(c, ctl_text("/admin/links/%s", ctl_url_encoded(c->words[0])), a.status, same);
+}
+
 /* Returns a topic option's value without its unit. It asks if the option may delete copied records. */
 static const char *topic_value(const ctl *c, const chronik_config *node, const char *word) {
     const char *name, *value, *warning = ctl_retention_lacks_unit(word);
@@ -310,8 +325,10 @@ static const char *topic_value(const ctl *c, const chronik_config *node, const c
     if (strcmp(name, "cleanup.policy") != 0 && (strncmp(name, "retention.", 10) != 0 || strcmp(value, "-1") == 0))
         return value;
     const cnk_json_value *link = first_of(ask(c, node, "GET", "", NULL).json, "links");
-    if (link && first_of(link, "partitions"))
-        ctl_confirm(c, "Set %s on the topics of link %s, which may delete copied records", word, c->words[0]);
+    if (!link || !first_of(link, "partitions")) return value;
+
+    if (!http_previews) require_link(c, node);
+    ctl_confirm(c, "Set %s on the topics of link %s, which may delete copied records", word, c->words[0]);
     return value;
 }
 
@@ -358,6 +375,7 @@ static int print_outcomes(answer a) {
 
 static int skip(const ctl *c, const chronik_config *node) {
     cnk_writer body = selection(c);
+    require_link(c, node);
     ctl_confirm(c, "Leave out the records at which %s has stopped", c->words[1]);
     return print_outcomes(ask(c, node, "POST", "/skip", ctl_object_text(&body)));
 }
@@ -376,6 +394,7 @@ static int reset(const ctl *c, const chronik_config *node) {
         cnk_json_int(&body, "timestamp", position.number);
     else
         ctl_die(CTL_USAGE, "link reset takes --to start, --to end, --to OFFSET, or a time such as --to 10m");
+    require_link(c, node);
     ctl_confirm(c, "Move the position of %s to %s, so that records are sent twice or left out", c->words[1], to);
     return print_outcomes(ask(c, node, "POST", "/reset", ctl_object_text(&body)));
 }
@@ -401,6 +420,7 @@ static int promote(const ctl *c, const chronik_config *node) {
     cnk_writer body = selection(c);
     cnk_json_bool(&body, "force", force);
     const char *request = ctl_object_text(&body), *told = "";
+    if (force) require_link(c, node);
     if (force) tell_failover(c, node);
     if (force) ctl_confirm(c, "Promote %s, and give up the records that are not copied yet", c->words[1]);
     for (int unavailable = 0;; sleep(1)) {
@@ -412,6 +432,7 @@ static int promote(const ctl *c, const chronik_config *node) {
                 if (!ctl_json) print_line(element_text(line));
             return CTL_OK;
         }
+        http_previews = NULL; /* the promotion has begun, and may change the link */
         unavailable = 0;
         told = tell_waiting(a.json, told);
     }
@@ -420,6 +441,7 @@ static int promote(const ctl *c, const chronik_config *node) {
 static int remove_link(const ctl *c, const chronik_config *node) {
     const char *query = topics_query(c);
     if (ctl_value(c, CTL_FORCE)) query = ctl_text("%s%cforce=true", query, query[0] ? '&' : '?');
+    require_link(c, node);
     ctl_confirm(c, "Remove %slink %s", c->count > 1 ? ctl_text("%s from ", c->words[1]) : "", c->words[0]);
     const answer a = ask(c, node, "DELETE", query, NULL);
     if (a.status == 409 && strstr(a.body, "force the removal"))

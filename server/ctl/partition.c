@@ -9,6 +9,7 @@
 #include "config.h"
 #include "options.h"
 #include "placement.h"
+#include "preview.h"
 #include "print.h"
 
 enum { ADMIN_MS = 30000, POLL_MS = 250, REQUEST_PARTITIONS_MAX = 500 };
@@ -113,6 +114,7 @@ static void preview(const ctl_topic *topic, const ctl_partition *to, int count) 
 }
 
 static int move(const ctl *c, const ctl_topic *topic, const ctl_partition *to, int count) {
+    (void)ctl_preview_watch_topics(c, &(ctl_topics){.topics = &(ctl_topic){.name = topic->name}, .count = 1});
     if (to->replica_count) preview(topic, to, count);
     if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
     ctl_confirm(c, to->replica_count ? "Move the replicas to these nodes" : "Cancel the move");

@@ -15,6 +15,7 @@
 #include "common/text.h"
 #include "client.h"
 #include "options.h"
+#include "preview.h"
 
 enum { COLUMNS_MAX = 12, DEPTH_MAX = 8, CELL_LEAST = 8, PROGRESS_MS = 100, BAR = 24 };
 
@@ -403,6 +404,7 @@ void ctl_confirm(const ctl *c, const char *format, ...) {
     if (!fgets(answer, sizeof answer, stdin) || (answer[0] != 'y' && answer[0] != 'Y'))
         ctl_die(CTL_FAILED, "nothing was changed");
     free(question);
+    ctl_preview_check();
 }
 
 /* ---- progress ----------------------------------------------------------------------------------------------------- */

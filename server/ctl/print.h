@@ -52,7 +52,7 @@ void ctl_cell_age(ctl_table *t, int64_t ms);          /* 5m; in JSON, millisecon
 void ctl_table_print(ctl_table *t, const char *name); /* name: in JSON */
 
 bool ctl_can_ask(void); /* a person is at a terminal */
-/* Goes on only if --yes was given, or a person at a terminal says so. */
+/* Goes on only if --yes was given, or a person at a terminal says so and the preview still holds (preview.h). */
 void ctl_confirm(const ctl *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* A bar on a terminal's standard error; total 0: it is not known. Anything else that is printed there ends it first. */
 void ctl_progress(const char *what, int64_t done, int64_t total);

@@ -10,7 +10,9 @@
 
 #include "admin.h"
 #include "options.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/warnings.h"
+#include "preview.h"
 #include "print.h"
 #include "topic.h"
 #include "undo.h"
@@ -163,8 +165,38 @@ static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
     return true;
 }
 
+/* The options that decide which records of a topic stay. */
+static const char *look_at_limits(const void *name) {
+    int count;
+    const ctl_setting *settings = ctl_settings_try(CTL_RESOURCE_TOPIC, name, &count);
+    const char *text = "";
+    for (const ctl_setting *s = settings; s < settings + count; s++)
+        if (s->value && (strncmp(s->name, "retention.", 10) == 0 || strcmp(s->name, "cleanup.policy") == 0))
+            text = ctl_text("%s %s=%s,%s,%s", text, s->name, s->value, s->origin, s->fallback ? s->fallback : "");
+    return text;
+}
+
+static const char *look_at_names(const void *arg) {
+    const ctl_topics all = ctl_topics_all();
+    uint32_t sum = 0;
+    (void)arg;
+
+    for (const ctl_topic *t = all.topics; t < all.topics + all.count; t++)
+        if (!t->internal) sum = cnk_crc32c(sum, t->name, strlen(t->name) + 1);
+    return ctl_text("%" PRIu32, sum);
+}
+
+/* A broker's default also reaches the topics that appear during the question. */
+static void watch_limits(const ctl *command, const ctl_topics *found, bool of_broker) {
+    if (of_broker) ctl_preview_watch(command, "the list of topics", look_at_names, NULL);
+
+    (void)ctl_preview_watch_topics(command, found);
+    for (const ctl_topic *t = found->topics; t < found->topics + found->count; t++)
+        ctl_preview_watch(command, ctl_text("the retention of topic %s", t->name), look_at_limits, t->name);
+}
+
 /* Prints the topics that would lose records. Returns whether there are any. */
-static bool show_losses(int resource, const char *name, char *const *words, int count, bool set) {
+static bool show_losses(const ctl *command, int resource, const char *name, char *const *words, int count, bool set) {
     const bool of_broker = resource == CTL_RESOURCE_BROKER;
     const change c = {!of_broker ? "topic"
                       : name[0]  ? "broker"
@@ -174,6 +206,8 @@ static bool show_losses(int resource, const char *name, char *const *words, int 
     bool any = false;
     if (!c.ms && !c.bytes && !c.policy) return false;
     const ctl_topics found = of_broker ? ctl_topics_all() : ctl_topics_of((char *[]){ctl_text("%s", name)}, 1);
+    watch_limits(command, &found, of_broker);
+
     ctl_table *t = ctl_table_new("topic|#offsets|#would go");
     for (int i = 0; i < found.count; i++)
         if (!found.topics[i].error && !found.topics[i].internal) any |= add_loss(t, &found.topics[i], &c);
@@ -197,6 +231,8 @@ void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *c
     for (int i = 0; i < count && !ctl_value(c, CTL_YES); i++) {
         const char *warning = ctl_retention_lacks_unit(words[i]);
         if (warning && is_undo(words[i])) {
+            if (resource == CTL_RESOURCE_TOPIC)
+                (void)ctl_preview_watch_topics(c, &(ctl_topics){.topics = &(ctl_topic){.name = name}, .count = 1});
             ctl_note("%s", warning);
             ctl_confirm(c, "Set it, and purge a deleted topic after that time");
         } else if (!bare) {
@@ -207,7 +243,7 @@ void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *c
         if (resource == CTL_RESOURCE_TOPIC) tell_script(c, name, words, count, set);
         return;
     }
-    const bool loses = show_losses(resource, name, words, count, set);
+    const bool loses = show_losses(c, resource, name, words, count, set);
     if (bare) ctl_note("%s", bare);
     if (bare || loses)
         ctl_confirm(c, "%s it, and delete %s", set ? "Set" : "Reset",

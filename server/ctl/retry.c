@@ -15,6 +15,7 @@
 #include "group.h"
 #include "options.h"
 #include "platform/base/uuid.h"
+#include "preview.h"
 #include "print.h"
 #include "queue.h"
 #include "range.h"
@@ -495,6 +496,7 @@ static int forget_skipped(const ctl *c, retrying *r) {
 static int retry_all(const ctl *c, retrying *r) {
     r->counts = ctl_alloc((size_t)r->sources.count, sizeof *r->counts);
     need_ends(&r->sources);
+    ctl_preview_watch_spots(c, &r->sources);
     read_letters(c, r);
     preview(r);
     if (r->letters == 0 || ctl_value(c, CTL_DRY_RUN)) return r->denied ? CTL_FAILED : CTL_OK;
@@ -527,6 +529,7 @@ int ctl_group_retry(const ctl *c) {
     const ctl_topics topic = letter_topic(g.name);
     ctl_group keeper = ctl_members_ask(ctl_text("%s.retry", g.name));
     retrying r = {.c = c, .keeper = &keeper, .letter_topic = &topic, .group = g.name};
+    (void)ctl_preview_watch_topics(c, &topic);
     load_positions(&r);
     if (ctl_value(c, CTL_FORGET_SKIPPED)) return forget_skipped(c, &r);
     note_other_letters(&r);

@@ -11,6 +11,7 @@
 #include "options.h"
 #include "platform/base/json_view.h"
 #include "platform/base/json_writer.h"
+#include "preview.h"
 #include "print.h"
 
 enum { REQUEST_BYTES_MAX = 1 << 20, PAGE_SUBJECTS = 1000 };
@@ -173,12 +174,27 @@ static int check(const ctl *c) {
     return compatible ? CTL_OK : CTL_FAILED;
 }
 
+/* The newest version stands for all. A permanent deletion also takes the versions that are deleted softly. */
+static void require_version(const ctl *c, int version, bool permanent) {
+    if (!ctl_preview_is_asked(c)) return;
+
+    const char *path = ctl_text("/registry%s/versions/%s?deleted=%s", path_of("subjects", c->words[0]),
+                                version ? ctl_text("%d", version) : "latest", permanent ? "true" : "false");
+    http_response a = {0};
+    if (http_send_json(node, "GET", path, NULL, &a)) exit(CTL_FAILED);
+
+    const char *same = ctl_text("{%s,%s}", ctl_preview_member(a.body, "id"), ctl_preview_member(a.body, "version"));
+    if (a.status == 200 || a.status == 404) ctl_preview_require(c, path, a.status, same);
+    free(a.all);
+}
+
 static int delete_schemas(const ctl *c) {
     const int version = (int)ctl_number(c, CTL_VERSION, 0, 1, INT32_MAX);
     const bool permanent = ctl_value(c, CTL_PERMANENT) != NULL;
     const char *path = path_of("subjects", c->words[0]);
     const char *name = version ? ctl_text("version %d of %s", version, c->words[0]) : c->words[0];
     if (version) path = ctl_text("%s/versions/%d", path, version);
+    require_version(c, version, permanent);
     ctl_confirm(c, "Delete %s%s", name, permanent ? " permanently, so that its records cannot be decoded" : "");
     if (permanent) (void)try_ask("DELETE", path, NULL, version ? VERSION_DELETED : SUBJECT_DELETED);
     ask("DELETE", ctl_text("%s%s", path, permanent ? "?permanent=true" : ""), NULL);

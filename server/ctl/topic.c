@@ -9,9 +9,11 @@
 
 #include "admin.h"
 #include "client.h"
+#include "deletion.h"
 #include "link.h"
 #include "options.h"
 #include "partition.h"
+#include "preview.h"
 #include "print.h"
 #include "schedule.h"
 #include "properties.h"
@@ -283,26 +285,6 @@ int ctl_topic_alter(const ctl *c) {
     return CTL_OK;
 }
 
-/* What would be gone. */
-static void show_records(const ctl_topics *found) {
-    int count;
-    ctl_spot *spots = ctl_spots_of(found, &count);
-    ctl_spots_find(spots, count, NULL);
-    ctl_table *t = ctl_table_new("topic|#partitions|#offsets");
-    for (int i = 0; i < found->count; i++) {
-        int64_t records = 0;
-        bool known = true;
-        for (int p = 0; p < found->topics[i].count; p++, spots++) {
-            known &= !ctl_spot_is_missing(spots);
-            records += spots->end - spots->start;
-        }
-        ctl_cell(t, "%s", found->topics[i].name);
-        ctl_cell_number(t, true, found->topics[i].count);
-        ctl_cell_number(t, known, records);
-    }
-    ctl_table_print(t, NULL);
-}
-
 /* The names and patterns that match a topic. */
 static ctl *without_missing(const ctl *c) {
     const ctl_topics all = ctl_topics_all();
@@ -341,6 +323,25 @@ void ctl_topic_try_delete(int32_t node, ctl_change *const *changes, int count) {
         if (changes[i]->error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION) repeat_for_reason(node, changes[i]);
 }
 
+/* Each change's `data` is its topic's id. */
+static void try_delete_by_id(int32_t node, ctl_change *const *changes, int count) {
+    cnk_kafka_message with_ids = cnk_delete_topics_request_message;
+    cnk_delete_topics_request q = {.timeout_ms = ADMIN_MS};
+    with_ids.version_min = 6;
+    if (ctl_versions(node, with_ids.api_key, &(int){0}) < with_ids.version_min) {
+        ctl_topic_try_delete(node, changes, count);
+        return;
+    }
+
+    for (int i = 0; i < count; i++)
+        CTL_PUSH(q.topics, .name = ctl_string(NULL), .topic_id = *(const cnk_uuid *)changes[i]->data);
+    const cnk_delete_topics_response *a = ctl_ask(node, &with_ids, &cnk_delete_topics_response_message, &q);
+    CTL_EACH (t, a->responses)
+        for (int i = 0; i < count; i++)
+            if (cnk_uuid_equal(&t->topic_id, changes[i]->data))
+                ctl_change_end(changes[i], t->error_code, t->error_message);
+}
+
 /* The broker keeps other things than events in these topics. */
 static void tell_other_losses(const ctl_topics *found) {
     static const char *const holds[][2] = {{"__consumer_offsets", "the offsets of all groups"},
@@ -354,9 +355,14 @@ static void tell_other_losses(const ctl_topics *found) {
 
 /* Deletes over Kafka's protocol. Returns the number of failures. */
 static int delete_all(ctl_change *changes, int count) {
+    enum { UNKNOWN_TOPIC_ID = 100 }; /* librdkafka 2.0 has no name for it */
     int failed = 0;
-    if (count > 0) ctl_ask_controller(ctl_topic_try_delete, changes, count);
+    bool by_id = true;
+    for (int i = 0; i < count; i++) by_id &= changes[i].data && !cnk_uuid_is_zero(changes[i].data);
+    if (count > 0) ctl_ask_controller(by_id ? try_delete_by_id : ctl_topic_try_delete, changes, count);
+
     for (ctl_change *change = changes; change < changes + count; change++) {
+        if (change->error == UNKNOWN_TOPIC_ID) change->error = RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
         if (change->repeated && change->error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) change->error = 0;
         const bool unexplained = change->error == RD_KAFKA_RESP_ERR_POLICY_VIOLATION && !*change->message;
         const char *hint = unexplained ? "; the node may be read-only" : "";
@@ -366,14 +372,15 @@ static int delete_all(ctl_change *changes, int count) {
     return failed;
 }
 
-static int delete_for_good(const ctl *c, const ctl_topics *found, const bool *by_http) {
+static int delete_for_good(const ctl *c, const ctl_topics *found, const cnk_uuid *ids, const ctl_outlook *outlooks,
+                           const bool *by_http) {
     ctl_change *changes = ctl_alloc((size_t)found->count, sizeof *changes);
     int count = 0, failed = 0;
     for (int i = 0; i < found->count; i++)
         if (by_http[i])
-            failed += !ctl_undo_delete_for_good(c, found->topics[i].name);
+            failed += !ctl_undo_delete_for_good(c, found->topics[i].name, outlooks[i].id);
         else
-            changes[count++].name = found->topics[i].name;
+            changes[count++] = (ctl_change){.name = found->topics[i].name, .data = ids ? &ids[i] : NULL};
     failed += delete_all(changes, count);
     for (int i = 0; i < count; i++)
         if (!changes[i].error) ctl_done("deleted topic %s for good", changes[i].name);
@@ -385,27 +392,28 @@ int ctl_topic_delete(const ctl *c) {
     if (ctl_value(c, CTL_IF_EXISTS)) c = without_missing(c);
     if (c->count == 0) return CTL_OK;
     const ctl_topics found = ctl_topics_need(c->words, c->count);
+    const cnk_uuid *ids = ctl_preview_watch_topics(c, &found);
     const ctl_outlook *outlooks = ctl_undo_outlooks(c, &found);
     bool *by_http = ctl_alloc((size_t)found.count, sizeof *by_http);
     for (int i = 0; i < found.count && purges; i++)
         by_http[i] = ctl_undo_needs_purge(found.topics[i].name, &outlooks[i]);
-    if (asks) show_records(&found);
+    const ctl_loss *losses = asks ? ctl_deletion_show(c, &found) : NULL;
     tell_other_losses(&found);
     for (int i = 0; i < found.count; i++) ctl_schedule_warn_of_waiting(c, found.topics[i].name);
     for (int i = 0; i < found.count; i++)
         if (outlooks[i].known && (purges || outlooks[i].restorable_for_ms == 0))
             ctl_link_warn_of_return(c, NULL, found.topics[i].name);
     if (asks && !purges) ctl_undo_foretell(&found, outlooks);
-    ctl_confirm(c, "Delete %s%s and all %s records%s", found.count == 1 ? "topic " : "these topics",
-                found.count == 1 ? found.topics[0].name : "", found.count == 1 ? "its" : "their",
-                purges ? " for good" : "");
+    if (asks) ctl_deletion_confirm(c, &found, outlooks, losses);
+
     if (purges) {
-        const int code = delete_for_good(c, &found, by_http);
+        const int code = delete_for_good(c, &found, ids, outlooks, by_http);
         ctl_undo_tell_older(&found, outlooks);
         return code;
     }
     ctl_change *changes = ctl_alloc((size_t)found.count, sizeof *changes);
-    for (int i = 0; i < found.count; i++) changes[i].name = found.topics[i].name;
+    for (int i = 0; i < found.count; i++)
+        changes[i] = (ctl_change){.name = found.topics[i].name, .data = ids ? &ids[i] : NULL};
     const int failed = delete_all(changes, found.count);
     ctl_undo_tell(c, changes, outlooks, found.count);
     return failed ? CTL_FAILED : CTL_OK;

@@ -11,6 +11,7 @@
 #include "admin.h"
 #include "client.h"
 #include "options.h"
+#include "preview.h"
 #include "print.h"
 #include "schedule.h"
 
@@ -95,6 +96,7 @@ int ctl_topic_trim(const ctl *c) {
     position.deletes = true;
     if (position.number < 0) ctl_die(CTL_USAGE, "--to %s is before any record", where);
     const ctl_topics topics = ctl_topics_need(c->words, c->count);
+    (void)ctl_preview_watch_topics(c, &topics);
     const ctl_spots all = ctl_spots_chosen(c, &topics, &position);
     check_offset(&all, &position);
     const int64_t offsets = preview(&all);

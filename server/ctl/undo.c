@@ -15,6 +15,7 @@
 #include "locate.h"
 #include "options.h"
 #include "platform/base/json_view.h"
+#include "preview.h"
 #include "print.h"
 #include "response.h"
 #include "retention.h"
@@ -208,13 +209,13 @@ bool ctl_undo_needs_purge(const char *topic, const ctl_outlook *outlook) {
     return false;
 }
 
-bool ctl_undo_delete_for_good(const ctl *c, const char *topic) {
+bool ctl_undo_delete_for_good(const ctl *c, const char *topic, const char *id) {
     static const chronik_config *node;
     int status;
     ctl_locate_checks_always = true;
     if (!node) node = ctl_node_config(c);
-    const char *body =
-        ask(node, "DELETE", ctl_text("/admin/topics/%s?purge=true", ctl_url_encoded(topic)), NULL, &status);
+    const char *path = ctl_text("/admin/topics/%s?purge=true&id=%s", ctl_url_encoded(topic), id);
+    const char *body = ask(node, "DELETE", path, NULL, &status);
     if (status == 200)
         ctl_done("deleted topic %s for good", topic);
     else
@@ -446,6 +447,15 @@ static const char *tell_losses(const char *name, const char *plan, bool dry_run)
                     expiring != 0 ? ", and let its retention delete records" : "");
 }
 
+/* --replace must not delete a topic that has taken the name during the question. */
+static void require_name(const ctl *c, const char *name, const char *plan) {
+    const char *path = ctl_text("/admin/topics/%s/deletion?partial=true", ctl_url_encoded(name));
+    if (cnk_json_view_member(plan, "replaced_id"))
+        ctl_preview_require(c, path, 200, ctl_text("{\"id\":\"%s\"}", ctl_member_text(plan, "replaced_id")));
+    else if (ctl_value(c, CTL_REPLACE))
+        ctl_preview_require(c, path, 404, NULL);
+}
+
 int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     const char *name = c->words[0], *answer = ask_restore(c, node, ctl_value(c, CTL_TOPIC_ID), true);
     const bool dry_run = ctl_value(c, CTL_DRY_RUN) != NULL;
@@ -453,7 +463,10 @@ int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     if (tell_readers(answer) && !dry_run && !ctl_value(c, CTL_ACCEPT_SKIPS)) ctl_die(CTL_FAILED, STOP_READERS);
     const char *options = tell_options(c, name, answer);
     const char *losses = tell_losses(name, answer, dry_run), *id = ctl_member_text(answer, "id");
-    if (!dry_run && (options[0] || losses[0])) ctl_confirm(c, "Restore topic %s%s%s", name, options, losses);
+    if (!dry_run && (options[0] || losses[0])) {
+        require_name(c, name, answer);
+        ctl_confirm(c, "Restore topic %s%s%s", name, options, losses);
+    }
     if (!dry_run) {
         answer = ask_restore(c, node, id, false);
         (void)is_whole(answer);

@@ -30,8 +30,8 @@ void ctl_undo_foretell(const ctl_topics *topics, const ctl_outlook *outlooks);
 void ctl_undo_tell(const ctl *c, const ctl_change *changes, const ctl_outlook *outlooks, int count);
 /* Returns whether only the HTTP port can delete the topic for good. Ends the program if that port is out of reach. */
 bool ctl_undo_needs_purge(const char *topic, const ctl_outlook *outlook);
-/* Deletes a topic for good. Returns false after it has said why that failed. */
-bool ctl_undo_delete_for_good(const ctl *c, const char *topic);
+/* Deletes the topic of this name and id for good. Returns false after it has said why that failed. */
+bool ctl_undo_delete_for_good(const ctl *c, const char *topic, const char *id);
 /* Says on standard error how much these options of a topic will delete, if the node tells. */
 void ctl_undo_tell_expiry(const ctl *c, const char *topic, const char *query);
 

@@ -15,8 +15,10 @@
 
 #include "admin.h"
 #include "client.h"
+#include "daemon.h"
 #include "lines.h"
 #include "options.h"
+#include "preview.h"
 #include "print.h"
 
 enum { ITERATIONS = 8192, SALT_BYTES = 16 };
@@ -172,6 +174,20 @@ ctl_change ctl_user_unset(const ctl_credential *one) {
     return change;
 }
 
+typedef struct watched {
+    const ctl *c;
+    const char *user;
+} watched;
+
+/* Kafka's protocol cannot tell a user from an earlier one of the name. Chronik's HTTP port can, if it is in reach. */
+static const char *look_at_user(const void *arg) {
+    enum { TRY_TIMEOUT_S = 5 };
+    const watched *w = arg;
+    const char *body =
+        ctl_node_try_get(w->c, ctl_text("/admin/users?user=%s", ctl_url_encoded(w->user)), TRY_TIMEOUT_S);
+    return ctl_preview_member(body, "digest");
+}
+
 int ctl_user_delete(const ctl *c) {
     int count, failed = 0;
     const ctl_credential *users = ctl_user_credentials(&count);
@@ -179,6 +195,10 @@ int ctl_user_delete(const ctl *c) {
         bool there = false;
         for (int k = 0; k < count; k++) there |= strcmp(users[k].user, c->words[i]) == 0;
         if (!there) ctl_die(CTL_FAILED, "there is no user %s; 'chronik-ctl user list' names all", c->words[i]);
+
+        watched *w = ctl_alloc(1, sizeof *w);
+        *w = (watched){c, c->words[i]};
+        ctl_preview_watch(c, ctl_text("user %s", w->user), look_at_user, w);
     }
     ctl_confirm(c, "Delete %s",
                 c->count == 1 ? ctl_text("user %s", c->words[0]) : ctl_text("these %d users", c->count));

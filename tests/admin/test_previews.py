@@ -1,0 +1,282 @@
+"""A change holds only for what its preview has shown: the header Chronik-Preview, and the questions of chronik-ctl."""
+
+import contextlib
+import json
+import os
+import pty
+import select
+import subprocess
+
+import pytest
+
+from lib import Daemon, links, raw, scheduled, security
+from lib.ctl import CTL, PATIENCE_S, ctl, environment
+from lib.secured import ask, basic
+from lib.typed import client
+
+KEY = {'X-API-Key': 'key'}
+OPTIONS = ['--admin-api-key', 'key', '--undo-ms', '86400000', '--offsets-topic-num-partitions', '1']
+DAY_MS = 86400_000
+
+
+@pytest.fixture(scope='module')
+def b(tmp_path_factory):
+    with Daemon(str(tmp_path_factory.mktemp('previews')), *OPTIONS) as broker:
+        broker.call = client(broker, KEY)
+        yield broker
+
+
+def write(b, topic, count, age_ms=0):
+    if count:
+        record = {'key': 'k', 'value': 'v', 'timestamp': scheduled.now_ms() - age_ms}
+        b.call(f'POST topics/{topic}/records', {'records': [record] * count})
+
+
+def create(b, topic, count=0, config=None, age_ms=0):
+    """Deletes a topic of this name first. Returns the id."""
+    ask(b, f'DELETE /admin/topics/{topic}?purge=true', KEY)
+    b.call('POST topics', {'topic': topic, 'partitions': 1, 'config': config or {}}, 201)
+    write(b, topic, count, age_ms)
+    return b.call(f'GET topics/{topic}/deletion')['id']
+
+
+def messages(b, topic):
+    return b.call(f'GET topics/{topic}/deletion')['messages']
+
+
+def naming(*previews, login=KEY):
+    return {**login, 'Chronik-Preview': json.dumps(previews)}
+
+
+# ---- the header ----
+
+
+@pytest.mark.parametrize(
+    'facts, status',
+    [
+        ({'same': {'messages': 2, 'final': None}, 'at_most': {'messages': 2}, 'at_least': {'bytes': 1}}, 200),
+        ({'at_most': {'messages': 3}, 'at_least': {'restorable_for_ms': DAY_MS}}, 200),
+        ({'same': {'id': 'b0yfQ0mVQ3mzYtDbXh0d5g'}}, 412),
+        ({'same': {'messages': '2'}}, 412),
+        ({'at_most': {'messages': 1}}, 412),
+        ({'at_most': {'absent': 1}}, 412),
+        ({'at_least': {'restorable_for_ms': DAY_MS + 1}}, 412),
+        ({'status': 404}, 412),
+        ({'path': '/admin/topics/none/deletion'}, 412),
+        ({'path': '/admin/topics/none/deletion', 'status': 404}, 200),
+        ({'path': '/admin/topics/t', 'same': {'partitions': [{'end': 2}], 'config': {'undo.ms': str(DAY_MS)}}}, 200),
+        ({'path': '/admin/topics/t', 'same': {'partitions': [{'end': 1}]}}, 412),
+        ({'path': '/admin/topics/t', 'same': {'partitions': []}}, 412),
+        ({'path': '/_topics/t/records'}, 400),
+        ({'path': '/admin/topics/t x'}, 400),
+        ({'path': '/admin/' + 'x' * 3000}, 400),
+        ({'at_most': {'messages': 'many'}}, 400),
+        ({'atmost': {}}, 400),
+    ],
+)
+def test_a_change_needs_all_facts_of_its_previews(b, facts, status):
+    create(b, 't', 2)
+    previews = {'path': '/admin/topics'}, {'path': '/admin/topics/t/deletion', **facts}
+    answer = ask(b, 'DELETE /admin/topics/t', naming(*previews))
+    assert answer.status == status, answer
+    assert ask(b, 'GET /admin/topics/t', KEY).status == (404 if status == 200 else 200)
+    assert status == 200 or 'nothing was changed' in answer.body['error']
+
+
+def test_the_header_is_never_ignored(b):
+    create(b, 't')
+    preview = {'path': '/admin/topics/t/deletion'}
+    assert ask(b, 'DELETE /admin/topics/t', {**KEY, 'Chronik-Preview': '[{'}).status == 400
+    assert ask(b, 'DELETE /admin/topics/t', naming(*[preview] * 65)).status == 400
+    assert ask(b, 'POST /_topics/t/records', naming(preview), 'v').status == 400
+    assert ask(b, 'GET /admin/topics', naming(preview, login={})).status == 401
+    assert messages(b, 't') == 0
+
+
+def test_a_patch_takes_the_topics_id(b):
+    old, new = create(b, 't'), create(b, 't')
+    for change in {'partitions': 2}, {'config': {'retention.ms': '5000'}}:
+        b.call(f'PATCH topics/t?id={old}', change, 409)
+        assert b.call('GET topics/t')['config']['retention.ms'] != '5000'
+        b.call(f'PATCH topics/t?id={new}', change)
+
+
+def test_an_append_takes_an_idempotency_key(b):
+    create(b, 't')
+    request = 'POST /admin/topics/t/records', {**KEY, 'Idempotency-Key': 'once'}, {'records': [{'value': 'v'}]}
+    assert [ask(b, *request).body['partitions'] for _ in range(2)] == [
+        [{'partition': 0, 'offset': 0}],
+        [{'partition': 0, 'offset': 0, 'duplicate': True}],
+    ]
+    assert ask(b, request[0], request[1], {'records': [{'value': 'other'}]}).status >= 400
+    assert messages(b, 't') == 1
+
+
+def test_a_preview_is_read_with_the_callers_rights_and_address(d):
+    with Daemon(d, *OPTIONS, '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS') as b:
+        b.call = client(b, KEY)
+        b.call('POST users', {'user': 'bob', 'password': 'secret'}, 201)
+        right = {'principal': 'User:bob', 'operation': 'DELETE', 'resource': 'topic', 'name': 'mine'}
+        b.call('PATCH acls', {'add': [{**right, 'host': '127.0.0.1'}]})
+        for topic in 'mine', 'theirs':
+            create(b, topic)
+
+        for topic, status in ('theirs', 412), ('mine', 200):
+            preview = {'path': f'/admin/topics/{topic}/deletion', 'same': {'messages': 0}}
+            assert ask(b, 'DELETE /admin/topics/mine', naming(preview, login=basic('bob'))).status == status
+
+
+# ---- chronik-ctl ----
+
+
+def answering(b, command, *meanwhile):
+    """Runs the command at a terminal. Each function runs while one question is open, which then gets a yes."""
+    ours, theirs = pty.openpty()
+    env = environment(b.kafka, CHRONIK_ADMIN_API_KEY='key')
+    seen, steps = b'', list(meanwhile)
+    with subprocess.Popen([CTL, *command.split()], stdin=theirs, stdout=theirs, stderr=theirs, env=env) as process:
+        os.close(theirs)
+        try:
+            while select.select([ours], [], [], PATIENCE_S)[0]:
+                try:
+                    seen += os.read(ours, 65536)
+                except OSError:
+                    break
+                if seen.endswith(b'[y/N] '):
+                    assert steps, f'one question too many: {seen}'
+                    steps.pop(0)()
+                    os.write(ours, b'y\n')
+            code = process.wait(PATIENCE_S)
+        finally:
+            process.kill()
+            os.close(ours)
+    assert not steps, seen
+    return code, seen.decode()
+
+
+def nothing():
+    pass
+
+
+def refused(b, command, meanwhile):
+    code, seen = answering(b, command, meanwhile)
+    assert code == 1 and ('since the preview' in seen or 'preview is out of date' in seen), seen
+
+
+def accepted(b, command):
+    code, seen = answering(b, command, nothing)
+    assert code == 0, seen
+
+
+@pytest.mark.parametrize(
+    'command',
+    [
+        'topic delete t',
+        'topic delete t --purge',
+        'topic trim t --to end',
+        'config set t retention.ms=1d',
+        'topic alter t -c retention.ms=1d',
+        'group reset fresh -t t --to end',
+    ],
+)
+def test_a_topic_is_created_again_during_the_question(b, command):
+    def fresh():
+        create(b, 't', 3, {'retention.ms': '-1'}, 3 * DAY_MS)
+
+    fresh()
+    refused(b, command, fresh)
+    assert messages(b, 't') == 3 and b.call('GET topics/t')['config']['retention.ms'] == '-1'
+    accepted(b, command)
+
+
+def test_another_option_changes_during_the_question(b):
+    create(b, 't', 3, {'retention.ms': '-1', 'cleanup.policy': 'compact'}, 3 * DAY_MS)
+    b.call('PATCH topics/t', {'config': {'retention.ms': str(2 * DAY_MS)}})
+    shorten = {'config': {'retention.ms': '3600000'}}
+    refused(b, 'config set t cleanup.policy=delete', lambda: b.call('PATCH topics/t', shorten))
+    assert b.call('GET topics/t')['config']['cleanup.policy'] == 'compact'
+
+
+def test_a_promised_restore_ends_during_the_question(b):
+    create(b, 't', 1)
+    refused(b, 'topic delete t', lambda: b.call('PATCH topics/t', {'config': {'undo.ms': '0'}}))
+    assert messages(b, 't') == 1
+
+
+def test_a_topic_that_is_being_written_takes_two_answers(b):
+    create(b, 't')
+    code, seen = answering(b, 'topic delete t --purge', lambda: write(b, 't', 1000), lambda: write(b, 't', 1))
+    assert code == 0 and 'is being written' in seen and '1000' in seen and 'those that still arrive' in seen, seen
+    b.call('GET topics/t', status=404)
+
+
+def test_a_deletion_counts_the_scheduled_records(b):
+    create(b, 'mail')
+    create(b, 'later', config={'schedule.target': 'mail'})
+    with contextlib.closing(raw.Connection(b.kafka)) as c:
+        scheduled.send(c, *[scheduled.Job(scheduled.now_ms() + DAY_MS, b'v')] * 2, topic='later')
+
+    for topic in 'mail', 'later':
+        ctl(b.kafka, 'topic', 'delete', topic, code=2, words=['topic later keeps 2 waiting records'])
+
+
+@pytest.mark.parametrize('is_taken', [False, True])
+def test_a_restore_replaces_only_the_topic_that_it_has_shown(b, is_taken):
+    create(b, 'r', 1)
+    b.call('DELETE topics/r')
+    if is_taken:
+        create(b, 'r')
+    command = 'topic restore r --replace -c cleanup.policy=compact'
+
+    refused(b, command, lambda: create(b, 'r', 7))
+    assert messages(b, 'r') == 7
+    accepted(b, command)
+    assert messages(b, 'r') == 1
+
+
+@pytest.mark.parametrize('command', ['group delete g', 'group delete g -t t', 'group reset g --to start'])
+def test_a_group_is_created_again_during_the_question(b, command):
+    def commit(offset):
+        ask(b, 'DELETE /admin/groups/g', KEY)
+        raw.Connection(b.kafka).commit('g', 't', offset)
+
+    create(b, 't', 3)
+    commit(1)
+    refused(b, command, lambda: commit(2))
+    assert b.call('GET groups/g')['partitions'][0]['offset'] == 2
+    accepted(b, command)
+
+
+def test_a_subject_is_created_again_during_the_question(b):
+    def register(schema):
+        for query in '', '?permanent=true':
+            ask(b, f'DELETE /registry/subjects/s{query}', KEY)
+        assert ask(b, 'POST /registry/subjects/s/versions', KEY, {'schema': schema}).status == 200
+
+    for command in 'schema delete s', 'schema delete s --version 1', 'schema delete s --permanent':
+        register('"int"')
+        refused(b, command, lambda: register('"long"'))
+        assert ask(b, 'GET /registry/subjects/s/versions', KEY).body == b'[1]'
+        accepted(b, command)
+
+
+def test_a_user_is_created_again_during_the_question(d):
+    def add():
+        ask(b, 'DELETE /admin/users/ann', KEY)
+        assert ask(b, 'POST /admin/users', KEY, {'user': 'ann', 'password': 'secret'}).status == 201
+
+    with Daemon(d, *OPTIONS) as b:
+        add()
+        refused(b, 'user delete ann', add)
+        assert ask(b, 'GET /admin/users', KEY).body == {'users': ['ann']}
+        accepted(b, 'user delete ann')
+
+
+def test_a_link_changes_during_the_question(d):
+    with links.other_side(f'{d}/other') as other:
+        link = f'--link-old-bootstrap-servers={other.kafka}'
+        with Daemon(f'{d}/node', *OPTIONS, link, '--link-old-follow=a') as b:
+            call = client(b, KEY)
+            refused(b, 'link remove old', lambda: call('PATCH links/old', {'options': {'follow': 'b'}}))
+            call('GET links/old')
+            accepted(b, 'link remove old')
