@@ -95,6 +95,15 @@ class Console:
         self.press('Cancel')
         return self.page.run('import("./_page/router.js").then(m => m.route(true))')
 
+    def lose_one_response(self, part):
+        """The node gets the next request with this in its path, but the page gets no response."""
+        self.page.run(f"""(real => window.fetch = async (path, options) => {{
+            const response = await real(path, options);
+            if (!path.includes("{part}") || window.lost) return response;
+            window.lost = true;
+            throw new TypeError();
+        }})(fetch)""")
+
     def rows(self):
         return self.page.run('[...document.querySelectorAll("#list .rows .val")].map(e => e.textContent)')
 

@@ -165,16 +165,44 @@ def test_the_command_waits_for_the_page(d):
         assert retried(b) == [1, 2, 3]
 
 
-def test_a_cancelled_retry_releases_its_lock(d):
+def test_a_closed_retry_stops_and_sends_each_job_once(d):
     with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as c:
         preview_three_dead_jobs(b, c)
         retry_up_to(c, '/records')
         assert is_locked(b)
 
-        c.press('Cancel')
+        c.page.key('Escape')
+        c.sees('is still running')
         c.page.run('resume()')
-        c.page.until('served.some(path => path.includes("/leave"))')
-        assert retried(b) == [] and not is_locked(b)
+        c.sees('Stopped after 1 of 3 jobs')
+        assert retried(b) == [1] and not is_locked(b)
+
+        retry(c, 'Retried 2 jobs')
+        assert retried(b) == [1, 2, 3]
+
+
+def test_a_lost_response_duplicates_no_job(d):
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as c:
+        preview_three_dead_jobs(b, c)
+        c.lose_one_response('/records')
+        c.press('Retry', 'may still have had its effect')
+        c.press('Cancel')
+        retry(c, 'Retried 3 jobs')
+        assert retried(b) == [1, 2, 3]
+
+
+def test_dead_letters_that_go_elsewhere(d):
+    with Daemon(d, *QUEUES) as b, Console(BROWSER, b) as c:
+        preview_three_dead_jobs(b, c)
+        c.page.until('!document.querySelector("dialog .foot .main").disabled')
+        c.call('DELETE topics/mail')
+        c.send('mail', 0)
+        c.press('Retry', 'has changed since the preview')
+        assert len(jobs(b)) == 1
+
+        c.press('Cancel', '3 dead jobs')
+        c.call('POST topics/dlq.mail/trim', {'offsets': [{'partition': 0, 'offset': 3}]})
+        c.sees('No dead job waits')
 
 
 def test_a_retry_stops_when_its_lock_has_expired(d):

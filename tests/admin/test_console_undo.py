@@ -92,8 +92,7 @@ def test_a_name_that_is_taken_after_the_preview(d: str) -> None:
         c.press(f'Restore orders {deleted(c)[0]}', 'Restores the topic')
         c.looks_right('restore')
         c.send('orders', 'second')
-        c.press('Restore')
-        c.page.until('document.querySelector("dialog .problem").textContent')
+        c.press('Restore', 'has changed since the preview', 'The name is taken')
         assert [r['value'] for r in c.records('orders')] == ['"second"'] and len(deleted(c)) == 1
 
 
@@ -122,7 +121,7 @@ def test_a_later_topic_of_the_same_name(d: str) -> None:
             c.page.until('!document.querySelector("dialog .foot .main").disabled')
             c.call('DELETE topics/logs')
             c.send('logs', 'second')
-            c.press(verb, 'topic has this name now')
+            c.press(verb, 'another one has its name now')
             c.press('Cancel')
             assert len(c.records('logs')) == 1
 
@@ -150,7 +149,7 @@ def test_a_final_deletion_says_why(d: str) -> None:
         c.send('logs', 'first')
         c.go('#topic/logs')
         c.press('Delete topic', '1 message, for good.', 'undo.ms')
-        assert not c.page.run('document.querySelector("[name=purge]")')
+        assert not c.page.run('document.querySelector("[name=purge]").checkVisibility()')
         c.looks_right('final')
         c.fill(confirm='logs')
         c.confirm('Delete')

@@ -133,7 +133,7 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
 
     *ask = (page_ask){.rt = call->rt,
                       .waiter = call->waiter,
-                      .group = r->variant == PAGE_GROUP ? a->names[0] : cnk_http_arg_text(a, "group"),
+                      .group = a->names[0].len > 0 ? a->names[0] : cnk_http_arg_text(a, "group"),
                       .filter = cnk_http_arg_text(a, "filter"),
                       .topic = cnk_http_arg_text(a, "topic"),
                       .partition = (int32_t)cnk_http_arg_number(a, "partition", -1),

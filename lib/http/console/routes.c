@@ -1,6 +1,7 @@
 /* The routes of the page's files and data. The handlers leave out what the user may not describe. */
 #include "http/console/routes.h"
 
+#include "http/console/identity.h"
 #include "http/console/node.h"
 #include "platform/http/accept.h"
 #include "platform/http/text.h"
@@ -59,6 +60,10 @@ static const cnk_api_route routes[] = {
                                                      FLAG("members"), CNK_API_PARTIAL)},
     {DATA("groups/{group*}", PAGE_GROUP),
      CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), TEXT("topic"), NUMBER("partition"), CNK_API_PARTIAL)},
+    /* A browser folds the names . and .. in a path. */
+    {DATA("group", PAGE_GROUP), CNK_API_PARAMETERS(TEXT("group"), TEXT("filter"), NUMBER("size"), CNK_API_PARTIAL)},
+    {CNK_API_ROUTE("GET", "/_page/identity/{topic}", MESSAGES, READS, TOPIC, DESCRIBE),
+     .respond = cnk_console_identity},
     {DATA("rights", PAGE_RIGHTS), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
     {DATA("history", PAGE_HISTORY), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
 

@@ -46,6 +46,7 @@ function showOutage(seconds, cause) {
       `. The next try is in ${seconds} s.`
     : '';
   byId('gone').hidden = !seconds;
+  document.body.classList.toggle('away', !!seconds);
   byId('bar').hidden = !seconds && byId('login').hidden;
 }
 
@@ -58,16 +59,33 @@ export const errorTextOf = response =>
     .then(body => body.message || body.error.reason || body.error)
     .catch(() => '');
 
+// Like fetch, but it fails unless the response begins within `ms`. A hung node keeps its connections open.
+export async function fetchWithin(ms, path, options = {}) {
+  options.signal?.throwIfAborted();
+  const limit = new AbortController();
+  const timer = setTimeout(() => limit.abort(), ms);
+  const abort = () => limit.abort(options.signal.reason);
+  // The listener outlasts the body's download, but does not stay with a view that polls for days.
+  options.signal?.addEventListener('abort', abort, { signal: AbortSignal.timeout(10 * ms) });
+  return fetch(path, { ...options, signal: limit.signal }).finally(() => clearTimeout(timer));
+}
+
+export const READ_MS = 8000;
+
 // A node without users gives 403 to a client behind a proxy, until it shows the key.
 export const needsLogin = async ({ status }) =>
-  status === 401 || (status === 403 && (await fetch('_page/node', { headers: pageHeaders })).status === 403);
+  status === 401 ||
+  (status === 403 && (await fetchWithin(READ_MS, '_page/node', { headers: pageHeaders })).status === 403);
 
 // Sends a GET, or a POST of `body`, and repeats it while the node is busy or away. It is for requests that only read.
 export async function request(path, body, signal) {
   for (let waitSeconds = 1; ; waitSeconds = Math.min(2 * waitSeconds, 30)) {
     const countBefore = loginCount;
     const headers = pageHeaders;
-    const response = await fetch(path, { method: body ? 'POST' : 'GET', body, headers, signal }).catch(error => {
+    // A search may take long, and a slow node gets more time with each try.
+    const ms = (body ? 8 : 1) * READ_MS * Math.ceil(waitSeconds);
+    const method = body ? 'POST' : 'GET';
+    const response = await fetchWithin(ms, path, { method, body, headers, signal }).catch(error => {
       if (signal && signal.aborted) throw error;
     });
     if (response && ![429, 502, 503, 504].includes(response.status)) {
@@ -97,8 +115,11 @@ export async function requestJson(path, body, signal) {
   return JSON.parse(text.replace(/"sort":\[(-?\d+),/g, '"sort":["#$1",'));
 }
 
+// A topic in the paths of searches. The comma keeps a name such as _all or _page from its other meaning.
+export const indexOf = topic => encodeURIComponent(topic).replace(/^(_.*|admin|registry)$/, '$&,');
+
 export const search = (topic, body, signal = currentView.signal) =>
-  requestJson(`${topic && encodeURIComponent(topic) + '/'}_search`, body, signal);
+  requestJson(`${topic && indexOf(topic) + '/'}_search`, body, signal);
 
 export const sleep = (ms, signal = new AbortController().signal) =>
   new Promise((resolve, reject) => {

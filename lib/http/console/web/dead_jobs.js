@@ -7,7 +7,7 @@ import { element, softText, updateChildren } from './dom.js';
 import { asSentence, formatDuration, plural } from './format.js';
 import { actionButton, rightsOn } from './loader.js';
 import { section, table, topicLink, warningText } from './parts.js';
-import { nullOnStatus, poll } from './requests.js';
+import { fetchPartitions, nullOnStatus, poll } from './requests.js';
 import { rowValue } from './rows.js';
 import { displayText, maskedLine } from './values.js';
 
@@ -60,12 +60,13 @@ async function retryControl({ group, rows, dead_letter_topic: topic }) {
   );
 }
 
-// `cache` keeps the letters while the positions stay the same.
+// `cache` keeps the letters while the topic, its starts and the positions stay the same.
 async function letterList(queue, cache, signal) {
   const { group, dead_letter_topic: topic } = queue;
   const commits = await fetchCommits(group, topic, signal).catch(nullOnStatus(403));
   const positions = await fetchPositions(topic, commits || [], signal);
-  const key = JSON.stringify(positions);
+  const { id, partitions } = await fetchPartitions(topic);
+  const key = JSON.stringify([id, partitions.map(partition => partition.start), positions]);
   if (cache.key !== key) Object.assign(cache, await fetchLetters(group, positions, signal), { key });
 
   const { letters, cut } = cache;

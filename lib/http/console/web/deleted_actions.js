@@ -1,10 +1,13 @@
 // The dialogs that restore and purge a deleted topic. Both name its id, so they never hit another topic of the name.
 
 import { ctlCommand } from './command.js';
+import { previewDeletion } from './deletion.js';
 import { CONFIRM_FIELD, openChangeDialog, withoutUnit } from './dialog.js';
 import { element } from './dom.js';
-import { MINUTE, formatCount, formatDuration, formatTime, plural } from './format.js';
-import { fetchDeletion, nullOnStatus, sendOnce } from './requests.js';
+import { MINUTE, formatCount, formatTime, plural } from './format.js';
+import { exactDuration } from './parts.js';
+import { growthLimiter, identityPath, previewOf } from './previews.js';
+import { CHANGE_MS, nullOnStatus, sendOnce } from './requests.js';
 import { displayText } from './values.js';
 
 const GROUPS_SHOWN = 5;
@@ -47,12 +50,12 @@ function restoreWarning(trial, may) {
 }
 
 // Returns the sentence about the topic that has the name now, and whether the user can replace that topic.
-function describeTaken(taken, may) {
-  const has = `The name is taken by a newer topic with ${messagesText(taken.messages)}.`;
+function describeTaken({ deletion: taken, messages, sentences }, may) {
+  const has = `The name is taken by a newer topic with ${messages}. ${sentences}`.trim();
   if (!may.purge) return [`${has} To replace it, you need the permission DELETE.`, false];
   if (taken.final) return [`${has} Delete that topic first. Its deletion will be final: ${taken.final}`, false];
   return [
-    `${has} Restoring deletes that one, which can be undone for ${formatDuration(taken.restorable_for_ms)}.`,
+    `${has} Restoring deletes that one, which can be undone for ${exactDuration(taken.restorable_for_ms)}.`,
     true,
   ];
 }
@@ -64,16 +67,21 @@ async function runRestore(call, path, body) {
   return readers ? { done: displayText(`Restored ${restored.topic}. Restart these consumers now: ${readers}.`) } : {};
 }
 
-async function planRestore({ topic, id }, may, taken, { confirm, retention = '', size = '', skips }, signal) {
+async function planRestore({ topic, id }, may, limit, { confirm, retention = '', size = '', skips }, signal) {
+  const taken = await previewDeletion(topic, limit, signal).catch(nullOnStatus(404));
+  const previews = taken?.previews ?? [previewOf(identityPath(topic), null)];
   const [conflict, replace] = taken ? describeTaken(taken, may) : ['', false];
-  if (taken && !replace) return { says: conflict };
+  if (taken && !replace) return { says: conflict, previews };
+
   const settings = Object.entries({
     'retention.ms': withoutUnit('ms', retention),
     'retention.bytes': withoutUnit('bytes', size),
   }).filter(([, value]) => value);
   const path = deletedPath(topic) + '/restore';
   const body = { id, replace, accept_skips: Boolean(skips), config: Object.fromEntries(settings) };
-  const trial = await (await sendOnce('POST', path, { ...body, dry_run: true }, { signal })).json();
+  const trial = await (
+    await sendOnce('POST', path, { ...body, dry_run: true }, { signal, reads: true, ms: CHANGE_MS })
+  ).json();
   const warning = `${conflict} ${restoreWarning(trial, may)}`.trim();
   return {
     says: [
@@ -83,6 +91,9 @@ async function planRestore({ topic, id }, may, taken, { confirm, retention = '',
       ' Then restart the readers that began since the deletion, or they skip or repeat messages.',
     ],
     warning: warning && displayText(warning),
+    offers: { confirm: replace },
+    verb: replace && 'Replace',
+    previews,
     command: ctlCommand(
       'topic restore',
       [topic],
@@ -100,22 +111,18 @@ async function planRestore({ topic, id }, may, taken, { confirm, retention = '',
   };
 }
 
-// If the name is taken after the dialog has opened, the node refuses: only a topic that was shown is replaced.
-export async function restoreTopic(entry, may) {
-  const taken = await fetchDeletion(entry.topic).catch(nullOnStatus(404));
-  const replaces = taken && describeTaken(taken, may)[1];
-  const configures = may.configure && (!taken || replaces);
+export function restoreTopic(entry, may) {
+  const limit = growthLimiter();
   openChangeDialog(
     `Restore ${entry.topic}`,
-    replaces ? 'Replace' : 'Restore',
+    'Restore',
     {
-      retention: configures && { label: 'Retention: 30d, or -1', hint: 'unchanged' },
-      size: configures && { label: 'Size limit of a partition', hint: 'unchanged' },
-      skips: (!taken || replaces) && { label: 'Consumers that would skip', choices: SKIP_CHOICES },
-      ...(replaces && CONFIRM_FIELD),
+      retention: may.configure && { label: 'Retention: 30d, or -1', hint: 'unchanged' },
+      size: may.configure && { label: 'Size limit of a partition', hint: 'unchanged' },
+      skips: { label: 'Consumers that would skip', choices: SKIP_CHOICES },
+      confirm: { ...CONFIRM_FIELD.confirm, optional: true },
     },
-    (values, signal) => planRestore(entry, may, taken, values, signal),
-    replaces,
+    (values, signal) => planRestore(entry, may, limit, values, signal),
   );
 }
 

@@ -5,9 +5,9 @@ import { button, byId, element, showToast, softText, updateChildren } from './do
 import { formatJson } from './editor.js';
 import { DAY, HOUR, MINUTE, asSentence } from './format.js';
 import { notesOf } from './list.js';
-import { showWarningsOf } from './notices.js';
+import { addNotice, showWarningsOf } from './notices.js';
 import { copyToClipboard } from './output.js';
-import { sendOnce } from './requests.js';
+import { NoAnswer, sendOnce } from './requests.js';
 import { navigate } from './router.js';
 import { refreshHealth, topicList } from './sidebar.js';
 import { displayText } from './values.js';
@@ -33,6 +33,7 @@ export function withoutUnit(name, text) {
       ? { kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30, tib: 2 ** 40 }
       : null;
   if (!units || /^(-?\d+)?$/.test(text)) return text;
+  if (units.ms && /\d ?M$/.test(text)) throw new Refusal('M may mean minutes or months. Write 6min, or 180d');
   const [, number, unit = ''] = /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(text.toLowerCase()) || [];
   const scaled = number * (units[unit] || units[unit.replace(/s$/, '')]);
   if (isNaN(scaled)) {
@@ -78,7 +79,8 @@ export function openDialog(title, ...children) {
 
 // A field is {label, value, hint, type, min, step}, with `choices` for a menu, `suggest` for completions, or `rows`
 // for a long text. With `json` that is an editor, which grows with its lines and has a button that lays out JSON.
-function formField(name, { label, value = '', hint, type, min, step, choices, suggest, rows, json }) {
+// An `optional` field is hidden until a plan offers it.
+function formField(name, { label, value = '', hint, type, min, step, choices, suggest, rows, json, optional }) {
   const common = {
     name,
     placeholder: hint,
@@ -99,6 +101,7 @@ function formField(name, { label, value = '', hint, type, min, step, choices, su
       : element('input', { ...common, type, min, step, value, list: suggest && `for-${name}` });
   const labelled = element(
     rows ? 'label.long' : 'label',
+    { hidden: optional && '', 'data-optional': optional && name },
     softText(label),
     input,
     suggest &&
@@ -138,85 +141,182 @@ export const formValues = form =>
     ]),
   );
 
-// plan(values, signal) changes nothing. It gives {says, more, warning, notes, command, run, done, next}:
-// - Without `run` the button stays off. With `waits` it does too, and the plan is made again every second.
-// - run(call, tell) makes exactly the previewed change, through `call`. `next` is the address afterwards; false: the
-// view stays as it is. If the node's answer decides `done` and `next`, then `run` returns them.
+const ARMING_MS = 500; // The second tap of a double tap must not confirm.
+const REPLAN_MS = 1000;
+const OUT_OF_DATE = 'This has changed since the preview, so the node has refused. Check the new preview.';
+const REPLACED = 'This has changed since the preview: another one has its name now. Check the new preview.';
+
+const commandPart = command => [
+  element(
+    'h3',
+    'The same on the command line',
+    button(
+      'Copy',
+      event =>
+        copyToClipboard(command, 'the command').then(() => {
+          event.target.textContent = 'Copied';
+        }),
+      '.plain',
+    ),
+  ),
+  element('pre.command', displayText(command)),
+];
+
+const setText = (target, text) => Object.assign(target, { hidden: !text }).replaceChildren(text || '');
+
+// A header takes only ASCII, and the node knows no prefix of a proxy.
+const previewHeader = (previews = []) =>
+  previews.length > 0 && {
+    'Chronik-Preview': JSON.stringify(previews.map(one => ({ ...one, path: '/' + one.path }))).replace(
+      /[^ -~]/g,
+      character => '\\u' + character.charCodeAt(0).toString(16).padStart(4, '0'),
+    ),
+  };
+
+// Returns whether a subject has another id than in an earlier plan, and notes the ids.
+function notesReplacement(ids, previews = []) {
+  const named = previews.filter(one => one.same?.id !== undefined);
+  const isReplaced = named.some(({ path, same }) => ids.has(path) && ids.get(path) !== same.id);
+  for (const { path, same } of named) ids.set(path, same.id);
+  return isReplaced;
+}
+
+// Runs a plan. A request that is sent cannot be called back, so closing the dialog aborts none. A notice then shows
+// that the change runs, and its outcome. Returns {done, next}, or null if the dialog has closed.
+async function runPlan(title, planned, tell, closed) {
+  const headers = previewHeader(planned.previews);
+  const call = (method, path, body, more) =>
+    sendOnce(method, path, body, { unwanted: closed, headers: { ...headers, ...more } }).then(showWarningsOf);
+  let removeNotice;
+  const onClose = () => (removeNotice = addNotice(`${title}: this is still running`));
+  closed.addEventListener('abort', onClose);
+
+  try {
+    const result = await planned.run(call, tell, closed);
+    const outcome = { ...planned, ...result };
+    if (!closed.aborted) return outcome;
+    addNotice(`${title}: ${outcome.done}`);
+  } catch (error) {
+    if (!closed.aborted) throw error;
+    addNotice(`${title}: ${error.name === 'AbortError' ? 'this has stopped before its end' : error.message}`);
+  } finally {
+    closed.removeEventListener('abort', onClose);
+    removeNotice?.();
+  }
+  return null;
+}
+
+// plan(values, signal) changes nothing, and reads all that it shows anew. It gives
+// {says, more, warning, notes, command, previews, offers, verb, run, done, next}:
+// - Without `run` the button stays off. With `waits` it does too, and the plan is made again every second. `incomplete`
+// only repeats the plan.
+// - `previews` are the facts that it shows (previews.js). If the node refuses for one of them, the plan is made again.
+// - `offers` names the optional fields that apply, and `verb` makes the button a dangerous one with that text.
+// - run(call, tell, closed) makes exactly the previewed change, through `call`. One with several steps stops when the
+// signal `closed` aborts. `next` is the address afterwards; false: the view stays as it is. If the node's answer
+// decides `done` and `next`, then `run` returns them.
 export function openChangeDialog(title, verb, fields, plan, danger) {
   let current;
   let planning = new AbortController();
+  let armedAt = 0; // 0: the next preview is a new one
+  const ids = new Map();
   const preview = element('div.preview', { role: 'status' });
   const problem = element('p.problem', { role: 'alert' });
+  const news = element('p.warn.news', { role: 'alert', hidden: '' });
   // An editor can push the preview off the screen, so there the warning stands beside the button.
   const footWarning =
     Object.values(fields).some(field => field?.json) && element('p.warn', { role: 'status', hidden: '' });
-  const showFootWarning = text =>
-    footWarning && Object.assign(footWarning, { hidden: !text }).replaceChildren(text || '');
   const submit = element(danger ? 'button.main.danger' : 'button.main', verb);
+  const cancel = button('Cancel', () => end());
   const controls = element('fieldset', formFields(fields));
+
   const complain = error => {
     if (error.name !== 'AbortError') problem.textContent = asSentence(error.message);
   };
-  const replan = async ms => {
+  const announce = text => {
+    setText(news, text);
+    armedAt = 0;
+  };
+  const show = planned => {
+    const warning = planned.waits || planned.warning;
+    problem.textContent = '';
+    submit.textContent = planned.verb || verb;
+    submit.classList.toggle('danger', !!(danger || planned.verb));
+    for (const field of controls.querySelectorAll('[data-optional]')) {
+      field.hidden = !planned.offers?.[field.dataset.optional];
+    }
+    updateChildren(
+      preview,
+      element('p', planned.says),
+      !footWarning && warning && element('p.warn', warning),
+      notesOf(planned),
+      planned.more,
+      planned.command && commandPart(planned.command),
+    );
+    if (footWarning) setText(footWarning, planned.warning);
+  };
+
+  // With `isRepeat` the button stays as it is meanwhile, since the form is the same.
+  const replan = async (ms, isRepeat) => {
     planning.abort();
     const { signal: planSignal } = (planning = new AbortController());
-    submit.disabled = true;
+    if (!isRepeat) submit.disabled = true;
     try {
       await sleep(ms, planSignal);
       const planned = await plan(formValues(controls), planSignal);
       if (planSignal.aborted) return;
-      problem.textContent = '';
-      updateChildren(
-        preview,
-        element('p', planned.says),
-        !footWarning && (planned.waits || planned.warning) && element('p.warn', planned.waits || planned.warning),
-        notesOf(planned),
-        planned.more,
-        planned.command && [
-          element(
-            'h3',
-            'The same on the command line',
-            button(
-              'Copy',
-              event =>
-                copyToClipboard(planned.command, 'the command').then(() => {
-                  event.target.textContent = 'Copied';
-                }),
-              '.plain',
-            ),
-          ),
-          element('pre.command', displayText(planned.command)),
-        ],
-      );
-      showFootWarning(planned.warning);
+      if (notesReplacement(ids, planned.previews)) {
+        // A typed name has confirmed the former subject.
+        for (const input of controls.querySelectorAll('[name=confirm]')) input.value = '';
+        announce(REPLACED);
+        replan(0);
+        return;
+      }
+
+      show(planned);
       current = planned;
+      armedAt ||= Date.now() + ARMING_MS;
+      await sleep(armedAt - Date.now(), planSignal);
       submit.disabled = !planned.run || !!planned.waits;
-      if (planned.waits) replan(1000);
+      if (planned.waits || planned.incomplete) replan(REPLAN_MS, true);
     } catch (error) {
       if (planSignal.aborted) return;
+      submit.disabled = true;
       updateChildren(preview);
-      showFootWarning('');
+      if (footWarning) setText(footWarning, '');
       complain(error);
+      if (error instanceof NoAnswer) replan(REPLAN_MS, true);
     }
+  };
+
+  const setRunning = isRunning => {
+    submit.disabled = controls.disabled = isRunning;
+    cancel.textContent = isRunning ? 'Close' : 'Cancel';
+    setText(news, isRunning && 'This is running. Closing the dialog does not undo it.');
   };
   const carryOut = async () => {
-    submit.disabled = controls.disabled = true;
+    planning.abort();
     problem.textContent = '';
+    setRunning(true);
     try {
-      const result = await current.run(
-        (method, path, body) => sendOnce(method, path, body, { signal }).then(showWarningsOf),
-        text => updateChildren(preview, element('p', text)),
-      );
-      end();
-      const { done, next } = { ...current, ...result };
-      showToast(done);
-      if (next !== false) navigate(next || location.hash || '#');
+      const outcome = await runPlan(title, current, text => updateChildren(preview, element('p', text)), signal);
       refreshHealth().catch(() => {});
+      if (!outcome) return;
+
+      end();
+      showToast(outcome.done);
+      if (outcome.next !== false) navigate(outcome.next || location.hash || '#');
     } catch (error) {
-      complain(error);
-      submit.disabled = controls.disabled = false;
+      setRunning(false);
+      if (error.status === 412) {
+        announce(OUT_OF_DATE);
+        replan(0);
+      } else {
+        complain(error);
+      }
     }
   };
+
   const { end, signal } = openDialog(
     title,
     element(
@@ -230,16 +330,7 @@ export function openChangeDialog(title, verb, fields, plan, danger) {
       },
       controls,
       preview,
-      element(
-        'div.foot',
-        footWarning,
-        problem,
-        element(
-          'span.end',
-          button('Cancel', () => end()),
-          submit,
-        ),
-      ),
+      element('div.foot', footWarning, news, problem, element('span.end', cancel, submit)),
     ),
   );
   signal.addEventListener('abort', () => planning.abort());

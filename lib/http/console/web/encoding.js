@@ -14,7 +14,10 @@ const base64Of = text => btoa(Array.from(new TextEncoder().encode(text), byte =>
 const storedBase64 = (source, name) => source[name + '_base64'] ?? base64Of(source[name]);
 
 async function encode(topic, body, signal) {
-  const response = await sendOnce('POST', `admin/topics/${encodeURIComponent(topic)}/encode`, body, { signal });
+  const response = await sendOnce('POST', `admin/topics/${encodeURIComponent(topic)}/encode`, body, {
+    signal,
+    reads: true,
+  });
   return (await response.json()).base64;
 }
 

@@ -4,18 +4,11 @@ import { address } from './address.js';
 import { shellQuote } from './command.js';
 import { openChangeDialog } from './dialog.js';
 import { LIMIT_FIELD, cutWarning, hitCollector, hitCount, recordOf, searchCommand } from './hits.js';
-import { saveFile } from './output.js';
+import { csvLine, saveFile } from './output.js';
 import { fieldsOf } from './rows.js';
 import { hexOf, keyText, parseValue, sourceOf } from './values.js';
 
 const CSV_FIELDS_MAX = 500;
-
-// A spreadsheet would run a text that begins like a formula. Plain numbers are safe.
-const looksLikeFormula = cell => /^\s*[=+@-]|^[\t\r]/.test(cell) && !/^-\d+(\.\d+)?(e[+-]?\d+)?$/i.test(cell);
-
-const csvCell = cell => `"${(looksLikeFormula(cell) ? "'" + cell : String(cell)).replaceAll('"', '""')}"`;
-
-const csvLine = cells => cells.map(csvCell).join() + '\r\n';
 
 // Readers of CSV want distinct names, and some ignore their case. So a taken name gets value. in front.
 function columnNames(fields, whole, exact) {

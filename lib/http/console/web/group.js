@@ -18,7 +18,7 @@ import {
   table,
   topicLink,
 } from './parts.js';
-import { fetchNamedGroup, findScheduleOf, nullOnStatus, poll } from './requests.js';
+import { fetchNamedGroup, fetchSchedulingTopics, nullOnStatus, poll } from './requests.js';
 import { showFailure, showPage } from './router.js';
 import { unread } from './sidebar.js';
 import { displayText } from './values.js';
@@ -135,6 +135,12 @@ async function waitingTimes(group, signal) {
   );
 }
 
+async function showSchedules(target, queue, signal) {
+  const topics = [...new Set(queue.rows.map(row => row.topic))];
+  const sources = (await Promise.all(topics.map(topic => fetchSchedulingTopics(topic, signal)))).flat();
+  if (sources.length) await (await loadModule('schedule')).pollSchedules(target, sources, signal);
+}
+
 async function showGroup(...parts) {
   const name = parts.join('/');
   const { signal: viewSignal } = currentView;
@@ -169,9 +175,7 @@ async function showGroup(...parts) {
         loadModule('dead_jobs')
           .then(module => module.pollDeadJobs(deadJobs, () => queue, signal))
           .catch(showFailure);
-        findScheduleOf(name, signal)
-          .then(topic => topic && loadModule('schedule').then(module => module.pollSchedule(schedule, topic, signal)))
-          .catch(showFailure);
+        showSchedules(schedule, group, signal).catch(showFailure);
       }
       if (group.type === 'share') queue = group;
       const waits = await waitingTimes(group, signal);

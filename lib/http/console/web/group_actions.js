@@ -8,6 +8,7 @@ import { element, softText } from './dom.js';
 import { formatCount, plural, sumOf } from './format.js';
 import { ROW_VALUE_BYTES } from './list.js';
 import { table } from './parts.js';
+import { identifyTopic, previewOf, topicWithId } from './previews.js';
 import { allPartitions, fetchNamedGroup, fetchPartitions } from './requests.js';
 import { hitRow } from './rows.js';
 
@@ -15,14 +16,17 @@ const MOVES_SHOWN = 12;
 
 const groupPath = name => `admin/groups/${encodeURIComponent(name)}`;
 
-const fetchGroup = (name, signal = currentView.signal) => fetchNamedGroup('admin', name, '', signal);
+const fetchGroup = (name, signal = currentView.signal) => fetchNamedGroup('admin', name, '&digest=true', signal);
+
+// A group has no id. The digest covers its offsets, and the ids of their topics.
+const groupPreview = group => previewOf(`${groupPath(group.group)}?partial=true&digest=true`, group, 'type', 'digest');
 
 const runningWarning = group =>
   group.state !== 'Empty' &&
   'Stop the group’s consumers first: they would overwrite the change. This dialog notices when they have left.';
 
 // Each move is {topic, partition, from, offset}.
-function movePlan(group, moves, command) {
+function movePlan(group, moves, command, topicPreviews) {
   const skipped = sumOf(moves, move => Math.max(0, move.offset - move.from));
   const again = sumOf(moves, move => Math.max(0, move.from - move.offset));
   const effects = [skipped && `skips ${plural(skipped, 'message')}`, again && `reads ${plural(again, 'message')} again`]
@@ -45,13 +49,9 @@ function movePlan(group, moves, command) {
       ),
       moves.length > MOVES_SHOWN && softText(`And ${formatCount(moves.length - MOVES_SHOWN)} more.`),
     ],
-    async run(call) {
-      const offsets = state => state.partitions.map(partition => partition.offset).join();
-      if (offsets(await fetchGroup(group.group)) !== offsets(group)) {
-        throw new Refusal('The group has moved since this preview. Close the dialog, and look again');
-      }
-      await call('POST', groupPath(group.group) + '/offsets', { offsets: moves.map(({ from: _, ...move }) => move) });
-    },
+    previews: [groupPreview(group), ...topicPreviews],
+    run: call =>
+      call('POST', groupPath(group.group) + '/offsets', { offsets: moves.map(({ from: _, ...move }) => move) }),
   };
 }
 
@@ -66,7 +66,10 @@ function openMoveDialog(title, verb, name, place, step) {
   const { topic, partition, offset } = parsePlace(place);
   openChangeDialog(title, verb, {}, async (_, signal) => {
     const group = await fetchGroup(name, signal);
-    const from = nextOffsetOf(group, topic, (await fetchPartitions(topic)).partitions[partition]);
+    const { id, partitions } = await fetchPartitions(topic);
+    if (!partitions[partition]) return { says: `${topic} has no partition ${partition}.` };
+
+    const from = nextOffsetOf(group, topic, partitions[partition]);
     if (step && from !== offset) return { says: `The group is at offset ${from}, so this is not its next message.` };
     // Transaction markers and compaction leave offsets without a message.
     const only = [{ topic, partition, from, to: from + 1000 }];
@@ -84,6 +87,7 @@ function openMoveDialog(title, verb, name, place, step) {
       group,
       [{ topic, partition, from, offset: newOffset }],
       ctlCommand('group reset', [name], '-t', topic, '-p', partition, '--to', newOffset),
+      [topicWithId(topic, id)],
     );
     return hit
       ? {
@@ -103,9 +107,13 @@ export const readAgain = (name, place) =>
 // A position that is a time, in ms. undefined: it is start, end or an offset.
 function positionTime(position) {
   if (/^(start|end|\d+)$/.test(position)) return undefined;
+  // Date.parse would take 31 February as a day in March.
+  const [day] = /^\d{4}-\d\d-\d\d/.exec(position) || [];
+  if (day && !new Date(day).toJSON()?.startsWith(day)) throw new Refusal(`There is no day ${day}`);
+
   const ms = /^\d+ ?[a-z]+$/i.test(position)
     ? Date.now() - withoutUnit('ms', position)
-    : /^\d{4}-\d\d-\d\d/.test(position)
+    : day
       ? Date.parse(position.replace(/^[\d-]+$/, '$& 00:00').replace(' ', 'T'))
       : NaN;
   if (isNaN(ms)) {
@@ -114,8 +122,10 @@ function positionTime(position) {
   return ms;
 }
 
+const topicsOf = group => [...new Set(group.partitions.map(bounds => bounds.topic))];
+
 export async function resetGroup(name) {
-  const known = [...new Set((await fetchGroup(name)).partitions.map(bounds => bounds.topic))];
+  const known = topicsOf(await fetchGroup(name));
   openChangeDialog(
     `Reset the offsets of ${name}`,
     'Reset',
@@ -131,8 +141,9 @@ export async function resetGroup(name) {
         };
       }
       const at = positionTime(position);
-      const topics = one ? [one] : known;
+      const topicPreviews = one ? [await identifyTopic(one, signal)] : [];
       const group = await fetchGroup(name, signal);
+      const topics = one ? [one] : topicsOf(group);
       const target = bounds =>
         bounds.offset_at ?? bounds[position] ?? Math.min(bounds.end, Math.max(bounds.start, +position));
       const moves = (
@@ -162,6 +173,7 @@ export async function resetGroup(name) {
               '--to',
               at === undefined ? position : new Date(at).toISOString(),
             ),
+            topicPreviews,
           );
     },
   );
@@ -184,6 +196,7 @@ export const deleteGroup = name =>
             : 'The messages stay. A consumer that joins later starts by its auto.offset.reset.'),
         waits: runningWarning(group),
         command: ctlCommand('group delete', [name]),
+        previews: [groupPreview(group)],
         run: call => call('DELETE', groupPath(name)),
         done: 'The group is deleted',
         next: '#groups',

@@ -6,7 +6,11 @@ import { Refusal } from './api.js';
 
 const needsEscapes = text => /[\0-\x1f]/.test(text);
 
-const nameText = name => (needsEscapes(name) || /^$|^"|=/.test(name) ? JSON.stringify(name) : name);
+// `trace: abc` is how HTTP writes a header, so such a name needs quotes.
+const looksLikeHttp = (name, hasValue) => (hasValue ? /:\s/ : /:/).test(name);
+
+const nameText = (name, hasValue) =>
+  needsEscapes(name) || looksLikeHttp(name, hasValue) || /^$|^"|=/.test(name) ? JSON.stringify(name) : name;
 
 function valueText(value) {
   if (value.base64 !== undefined) return 'base64:' + value.base64;
@@ -14,7 +18,9 @@ function valueText(value) {
 }
 
 export const headerLines = headers =>
-  headers.map(([name, value]) => nameText(name) + (value === null ? '' : '=' + valueText(value))).join('\n');
+  headers
+    .map(([name, value]) => nameText(name, value !== null) + (value === null ? '' : '=' + valueText(value)))
+    .join('\n');
 
 function unquote(json, what) {
   try {
@@ -38,6 +44,9 @@ function readValue(name, text) {
 
 function readHeader(line) {
   const [, written, value] = /^("(?:[^"\\]|\\.)*"|[^=]*)(?:=(.*))?$/s.exec(line);
+  if (written[0] !== '"' && looksLikeHttp(written, value !== undefined)) {
+    throw new Refusal(`Write a header as NAME=VALUE, not as “${line}”. A name with a colon goes in double quotes`);
+  }
   const name = written[0] === '"' ? unquote(written, 'A header’s name in quotes') : written;
   return [name, value === undefined ? null : readValue(name, value)];
 }

@@ -20,16 +20,23 @@ const remark = (subject, text) => element('p', subject && [warningText(subject),
 
 function openPauseDialog(link, paused) {
   const verb = paused ? 'Pause' : 'Resume';
-  const meanwhile =
-    link.direction === 'follow'
-      ? 'The source’s retention may delete records meanwhile.'
-      : 'Its backlog grows meanwhile.';
-  openChangeDialog(`${verb} ${link.link}`, verb, {}, () => ({
-    says: paused ? `The link moves no records until it is resumed. ${meanwhile}` : 'The link goes on where it paused.',
-    command: ctlCommand('link set', [link.link, `paused=${paused}`]),
-    run: call => call('PATCH', `admin/links/${link.link}`, { options: { paused: String(paused) } }),
-    done: `${verb}d ${link.link}`,
-  }));
+  const path = `admin/links/${link.link}`;
+  // A link has no id, so its direction and its options stand for it.
+  openChangeDialog(`${verb} ${link.link}`, verb, {}, async (_, signal) => {
+    const [{ direction, options }] = (await requestJson(path, null, signal)).links;
+    const meanwhile =
+      direction === 'follow' ? 'The source’s retention may delete records meanwhile.' : 'Its backlog grows meanwhile.';
+    return {
+      says: paused
+        ? `The link moves no records until it is resumed. ${meanwhile}`
+        : 'The link goes on where it paused.',
+      more: direction && element('p.soft', displayText(`It ${direction}s ${options[direction]}.`)),
+      command: ctlCommand('link set', [link.link, `paused=${paused}`]),
+      previews: [{ path, same: { links: [{ direction, options }] } }],
+      run: call => call('PATCH', path, { options: { paused: String(paused) } }),
+      done: `${verb}d ${link.link}`,
+    };
+  });
 }
 
 function pauseButton(link) {

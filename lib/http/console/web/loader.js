@@ -1,7 +1,7 @@
 // Loads the modules that the first view does not need, on their first use.
 
 import { currentView } from './address.js';
-import { Refusal, loginCount, nodeInfo, requestJson } from './api.js';
+import { READ_MS, Refusal, fetchWithin, loginCount, nodeInfo, requestJson } from './api.js';
 import { button, element, showToast } from './dom.js';
 import { RELEASE } from './release.js';
 import { showFailure } from './router.js';
@@ -34,7 +34,7 @@ const loadStyles = () =>
 // A browser never repeats a failed import, and a tab may outlive an upgrade. So a plain request first checks that the
 // node answers and still serves this release.
 async function importModule(name) {
-  const response = await fetch('_page/release.js', { cache: 'no-store' }).catch(() => null);
+  const response = await fetchWithin(READ_MS, '_page/release.js', { cache: 'no-store' }).catch(() => null);
   if (!response || (!response.ok && response.status !== 404)) throw noAnswer();
   if (!(await response.text()).includes(RELEASE)) {
     throw new Refusal('The node runs another release now. Reload the page');

@@ -1,8 +1,9 @@
 // The login form, and the logout. The node keeps the login in a cookie that no script can read.
 
-import { Refusal, errorTextOf, otherTabs, pageHeaders } from './api.js';
+import { READ_MS, Refusal, errorTextOf, fetchWithin, otherTabs, pageHeaders } from './api.js';
 import { byId, element } from './dom.js';
 import { loadModule } from './loader.js';
+import { CHANGE_MS } from './requests.js';
 import { fetchNodeStatus } from './sidebar.js';
 
 const COOKIE_FAILS =
@@ -26,9 +27,12 @@ async function tryLogin(name, secret) {
   // A header takes bytes, so the text goes as UTF-8.
   const shown = String.fromCharCode(...new TextEncoder().encode(name ? `${name}:${secret}` : secret.trim()));
   try {
-    const response = await fetch('_page/login', { method: 'POST', headers: { ...pageHeaders, 'X-API-Key': shown } });
+    const response = await fetchWithin(READ_MS, '_page/login', {
+      method: 'POST',
+      headers: { ...pageHeaders, 'X-API-Key': shown },
+    });
     if (!response.ok) return `${await reasonOf(response)}.`;
-    const check = await fetch('_page/node', { headers: pageHeaders });
+    const check = await fetchWithin(READ_MS, '_page/node', { headers: pageHeaders });
     if (![401, 403].includes(check.status) && (!check.ok || (await check.json()).login)) return '';
     return COOKIE_FAILS;
   } catch {
@@ -99,7 +103,7 @@ export async function askForLogin() {
 
 // Ends the login, and reloads the page so that it shows no data.
 export async function logOut() {
-  const response = await fetch('_page/logout', { method: 'POST', headers: pageHeaders }).catch(() => {
+  const response = await fetchWithin(CHANGE_MS, '_page/logout', { method: 'POST', headers: pageHeaders }).catch(() => {
     throw new Refusal('The node does not answer, so you are still logged in');
   });
   otherTabs.postMessage('logout');

@@ -1,7 +1,7 @@
 // Shows one message: its value, its readers and its neighbors.
 
 import { address, linkWith, parsePlace, placeOf } from './address.js';
-import { brokerAddress, nodeInfo, refreshNodeInfo, request, requestJson, search } from './api.js';
+import { brokerAddress, indexOf, nodeInfo, refreshNodeInfo, request, requestJson, search } from './api.js';
 import { curlLogin } from './command.js';
 import { guessProtobuf, hexDump } from './binary.js';
 import { button, byId, element, messagePane, showToast, softText, updateChildren } from './dom.js';
@@ -52,7 +52,7 @@ export const valueLength = source =>
   (source.value === undefined ? decodeBase64(source.value_base64) : new TextEncoder().encode(source.value)).length;
 
 async function downloadValue(source) {
-  const path = `${encodeURIComponent(source.topic)}/_doc/${source.partition}-${source.offset}/value`;
+  const path = `${indexOf(source.topic)}/_doc/${source.partition}-${source.offset}/value`;
   const parts = [];
   for (let from = 0; from < valueLength(source); from += 8e6) {
     const response = await request(`${path}?from=${from}&size=8000000`, null, openedMessage.signal);

@@ -1,7 +1,7 @@
 // Completes field names in the search field, from the route _mapping.
 
 import { address } from './address.js';
-import { requestJson } from './api.js';
+import { indexOf, requestJson } from './api.js';
 import { byId, element, searchField, updateChildren } from './dom.js';
 import { MINUTE } from './format.js';
 
@@ -16,7 +16,7 @@ const pathsOf = (properties, before = '') =>
   );
 
 async function fetchFieldNames(topic) {
-  const topics = Object.values(await requestJson(`${encodeURIComponent(topic) || '_all'}/_mapping?timeout=2s`));
+  const topics = Object.values(await requestJson(`${indexOf(topic) || '_all'}/_mapping?timeout=2s`));
   const paths = topics
     .flatMap(mapping => pathsOf(mapping.mappings.properties))
     .map(path => path.replace(/^value\./, ''));

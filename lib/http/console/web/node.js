@@ -110,7 +110,7 @@ const showNode = () =>
       ),
       card(
         [
-          wrong ? warningText(wrong) : element('b', hidesHealth() ? 'This node answers.' : 'All is well.'),
+          wrong ? warningText(wrong) : element('b.present', hidesHealth() ? 'This node answers.' : 'All is well.'),
           hidesHealth() &&
             ' To see the state of nodes, disks and replicas, you need the permission DESCRIBE on the cluster.',
           status.cluster && replicaFacts(status.cluster),

@@ -1,4 +1,4 @@
-// The notices of paused views, and the warnings that the node has given for changes.
+// The notices of paused views, the warnings that the node has given for changes, and the outcomes of closed dialogs.
 
 import { address } from './address.js';
 import { nodeInfo } from './api.js';
@@ -74,6 +74,24 @@ function warningNotice(text) {
 
 export const drawNotices = () => updateChildren(byId('notices'), [...warnings].map(warningNotice), pauseNotices());
 
+// Shows a notice, and returns the function that removes it.
+export function addNotice(text) {
+  warnings.add(text);
+  drawNotices();
+  return () => warnings.delete(text) && drawNotices();
+}
+
+// The header has plain text. The route for SQL writes a list of JSON strings there, in UTF-8.
+export function headerWarnings(response) {
+  const header = response.headers.get('Chronik-Warning');
+  if (header?.[0] !== '"') return header ? [header] : [];
+  try {
+    return JSON.parse(`[${new TextDecoder().decode(Uint8Array.from(header, byte => byte.charCodeAt(0)))}]`);
+  } catch {
+    return [header];
+  }
+}
+
 // Shows the warnings in a response's header and JSON. Returns the response, still unread.
 export async function showWarningsOf(response) {
   const body = /json/.test(response.headers.get('Content-Type'))
@@ -82,9 +100,6 @@ export async function showWarningsOf(response) {
         .json()
         .catch(() => null)
     : null;
-  for (const text of [body?.warning, body?.warnings ?? response.headers.get('Chronik-Warning')].flat()) {
-    if (text) warnings.add(text);
-  }
-  drawNotices();
+  [body?.warning, body?.warnings ?? headerWarnings(response)].flat().filter(Boolean).forEach(addNotice);
   return response;
 }

@@ -2,7 +2,7 @@
 
 import { nodeInfo } from './api.js';
 import { card, element, softText } from './dom.js';
-import { formatBytes, formatCount, formatDuration } from './format.js';
+import { DAY, HOUR, MINUTE, formatBytes, formatCount, plural } from './format.js';
 import { rightsOn } from './loader.js';
 import { isBehind } from './sidebar.js';
 import { displayText } from './values.js';
@@ -124,14 +124,27 @@ export function meter(share, wrong) {
   return share > 0 && bar;
 }
 
+const EXACT_UNITS = [
+  [DAY, count => plural(count, 'day')],
+  [HOUR, count => plural(count, 'hour')],
+  [MINUTE, count => `${count} min`],
+  [1000, count => `${count} s`],
+  [1, count => `${count} ms`],
+];
+
+// Writes a limit without rounding it: "2 days 12 hours".
+export const exactDuration = ms =>
+  EXACT_UNITS.map(([unit, write], i) => [Math.floor((i ? ms % EXACT_UNITS[i - 1][0] : ms) / unit), write])
+    .filter(([count]) => count)
+    .map(([count, write]) => write(count))
+    .join(' ') || '0 ms';
+
 // "7 days" for retention.ms=604800000.
 export const optionInWords = (name, value) =>
-  !/\.(ms|bytes)$/.test(name) || !/^-?\d+$/.test(value)
+  !/\.(ms|bytes)$/.test(name) || !/^(-1|\d+)$/.test(value)
     ? ''
     : +value === -1 || value > 9e18
       ? 'no limit'
-      : value < 1000
-        ? ''
-        : name.endsWith('ms')
-          ? formatDuration(+value)
-          : formatBytes(+value);
+      : name.endsWith('ms')
+        ? exactDuration(+value)
+        : formatBytes(+value);

@@ -11,7 +11,8 @@ import { headerLines, readHeaders } from './headers.js';
 import { LIMIT_FIELD, cutWarning, hitCollector, hitCount, recordOf, searchCommand } from './hits.js';
 import { ROW_VALUE_BYTES } from './list.js';
 import { fetchMessage, valueLength } from './message.js';
-import { nullOnStatus, sendOnce } from './requests.js';
+import { identifyTopic } from './previews.js';
+import { NoAnswer, idempotencyKeys, nullOnStatus, readOnce } from './requests.js';
 import { invalidateView } from './router.js';
 import { fieldsOf } from './rows.js';
 import { parseValue, sourceOf, tokenizeJson } from './values.js';
@@ -23,27 +24,27 @@ const jsonBytes = value => new TextEncoder().encode(JSON.stringify(value)).lengt
 
 const recordsPath = topic => `admin/topics/${encodeURIComponent(topic)}/records`;
 
-// The button refuses a missing topic, which chronik-ctl would create.
-const mayExist = (topic, signal) =>
-  sendOnce('GET', `admin/topics/${encodeURIComponent(topic)}/options`, undefined, { signal }).then(
-    () => true,
-    error => error.status !== 404,
-  );
+// Returns {exists, previews}. The button refuses a missing topic, which chronik-ctl would create. Without the right to
+// see a topic, the node also refuses to write it.
+async function lookAtTarget(topic, signal) {
+  const preview = await identifyTopic(topic, signal).catch(nullOnStatus(403));
+  return { exists: preview?.status !== 404, previews: preview ? [preview] : [] };
+}
 
 // The latest version of the subject TOPIC-key or TOPIC-value, or null. A node without a registry answers 404 too.
 const latestSchema = (topic, name, signal) =>
-  sendOnce('GET', `registry/subjects/${encodeURIComponent(topic)}-${name}/versions/latest`, undefined, { signal }).then(
-    response => response.json(),
+  readOnce('GET', `registry/subjects/${encodeURIComponent(topic)}-${name}/versions/latest`, undefined, signal).catch(
     nullOnStatus(404),
   );
 
-// Returns a warning if the part goes as text although its topic has a schema for it.
-async function unencodedWarning(record, name, topic, isKnown, signal) {
+// Returns a warning if the part goes as text although its topic has a schema for it. A failed lookup joins `failures`.
+async function unencodedWarning(record, name, topic, isKnown, failures, signal) {
   // Stored bytes with a frame may be valid text by chance.
   if (typeof record[name] !== 'string' || record[name][0] === '\0') return '';
   try {
     if (!isKnown && !(await latestSchema(topic, name, signal))) return '';
   } catch (error) {
+    failures.push(error);
     return `The ${name} goes as text. Whether ${topic} has a schema for it is not known: ${asSentence(error.message)}`;
   }
   return (
@@ -69,6 +70,7 @@ function messageForm(title, topic, old, parts) {
     headers: { label: 'Headers', rows: 2, value: headerLines(old.headers), hint: 'name=value, one on each line' },
   };
   const before = formValues(formFields(fields));
+  const keyOf = idempotencyKeys();
   openChangeDialog(title, 'Send', fields, async (values, signal) => {
     if (!values.topic) return { says: 'Name a topic.' };
     if (
@@ -95,10 +97,14 @@ function messageForm(title, topic, old, parts) {
       same(name) &&
       old.decoded?.[name]?.text !== undefined &&
       ((same('topic') && same('headers')) || record.headers.some(([header]) => header === `__${name}_schema_id`));
+    const { exists, previews } = await lookAtTarget(values.topic, signal);
+    const failures = [];
     const warnings = await Promise.all(
       parts
         .filter(part => !staysReadable(part))
-        .map(({ name, schemas }) => unencodedWarning(record, name, values.topic, schemas && same('topic'), signal)),
+        .map(({ name, schemas }) =>
+          unencodedWarning(record, name, values.topic, schemas && same('topic'), failures, signal),
+        ),
     );
     return {
       says: [
@@ -115,15 +121,20 @@ function messageForm(title, topic, old, parts) {
           part => part.kind === 'JSON' && values[part.name] && part.schemas?.[values[part.name + '_format']],
         ) && element('p.soft', 'A JSON Schema is not checked here.'),
       command:
-        (await mayExist(values.topic, signal)) &&
+        exists &&
         `printf '%s\\n' ${shellQuote(JSON.stringify(record))} | ` +
           `${ctlCommand('produce', [values.topic], '--json', partition !== undefined && ['-p', partition])}`,
-      done: 'Sent',
+      previews,
+      incomplete: failures.some(error => error instanceof NoAnswer),
       async run(call) {
-        const [sent] = (await (await call('POST', recordsPath(values.topic), { records: [record], partition })).json())
-          .partitions;
-        this.next = `#/${values.topic}/${sent.partition}/${sent.offset}?in=${values.topic}`;
+        const [path, body] = [recordsPath(values.topic), { records: [record], partition }];
+        const response = await call('POST', path, body, keyOf(path + JSON.stringify(body)));
+        const [sent] = (await response.json()).partitions;
         invalidateView();
+        return {
+          done: sent.duplicate ? 'The earlier try had stored the message' : 'Sent',
+          next: `#/${values.topic}/${sent.partition}/${sent.offset}?in=${values.topic}`,
+        };
       },
     };
   });
@@ -214,7 +225,7 @@ function batchesOf(hits) {
   return batches;
 }
 
-// After a failure the button goes on with the batch that failed.
+// After a failure the button goes on with the batch that failed. Its key keeps that from being stored twice.
 export function replayHits() {
   const take = hitCollector();
   const origin = /^(?:dlq[._-](.+)|(.+)[._-](?:dl[qt]|dead(?:[._-]letters?)?))$/i.exec(address.topic);
@@ -231,6 +242,9 @@ export function replayHits() {
       const source = searchCommand(got, '._source | del(.topic, .partition, .offset, .timestamp)');
       let sent = 0;
       if (!topic) return { says: [hitCount(got), '. Name the topic that gets them.'], notes: got.notes };
+
+      const { exists, previews } = await lookAtTarget(topic, signal);
+      const keyOf = idempotencyKeys();
       return {
         says: [
           hitCount(got),
@@ -243,22 +257,27 @@ export function replayHits() {
           (got.hits.some(hit => hit._index === topic) &&
             `${topic} has some of them already, and will have them twice.`),
         notes: got.notes,
-        command: source && (await mayExist(topic, signal)) && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
+        command: source && exists && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
         done: `Sent ${plural(got.hits.length, 'message')} to ${topic}`,
         next: '#?in=' + encodeURIComponent(topic),
-        async run(call, tell) {
+        previews,
+        async run(call, tell, closed) {
           for (; batches.length; sent += batches.shift().length) {
+            if (closed.aborted) {
+              return { done: `Stopped after ${formatCount(sent)} of ${plural(got.hits.length, 'message')}` };
+            }
             if (sent) tell(`${formatCount(sent)} of ${formatCount(got.hits.length)} are sent.`);
-            await call('POST', recordsPath(topic), { records: batches[0] }).catch(error => {
-              throw [403, 404, 429].includes(error.status)
+            await call('POST', recordsPath(topic), { records: batches[0] }, keyOf(sent)).catch(error => {
+              throw [403, 404, 412, 429].includes(error.status)
                 ? error
                 : new Refusal(
                     `${asSentence(error.message)} ` +
                       `Some of the next ${formatCount(batches[0].length)} may have arrived; ` +
-                      'Send repeats these and goes on',
+                      'Send goes on there, and stores none twice',
                   );
             });
           }
+          return {};
         },
       };
     },

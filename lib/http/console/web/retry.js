@@ -1,5 +1,6 @@
 // The dialog that sends a queue's dead jobs to their partitions again, by the rules of `chronik-ctl group retry`.
-// The position passes a letter only after its job is stored. So a failure loses no job, and duplicates one at most.
+// The position passes a letter only after its job is stored, so a failure loses no job. Until then the page keeps the
+// job's idempotency key, so its next retry does not store that job again.
 
 import { placeOf } from './address.js';
 import { Refusal } from './api.js';
@@ -20,12 +21,17 @@ import { element } from './dom.js';
 import { asSentence, formatCount, plural } from './format.js';
 import { recordOf } from './hits.js';
 import { fetchMessage } from './message.js';
-import { allPartitions, fetchNamedGroup, fetchPartitions } from './requests.js';
+import { identifyTopic } from './previews.js';
+import { allPartitions, fetchNamedGroup, fetchPartitions, idempotencyKeys } from './requests.js';
 import { withRetryLock } from './retry_lock.js';
 import { displayText } from './values.js';
 
 const VALUE_BYTES_MAX = 700000; // In base64 it fits into a request.
 const REASONS_SHOWN = 3;
+
+const keyOf = idempotencyKeys();
+
+const letterName = letter => `${placeOf(letter)} ${letter.timestamp}`;
 
 // The job cannot be sent, and stays among the dead jobs. The others go on.
 class Skip extends Error {}
@@ -62,9 +68,11 @@ async function sendJob(call, queue, letter, signal) {
 
   const record = { ...recordOf(job), headers: job.headers.filter(([name]) => !name.startsWith(HEADER_PREFIX)) };
   const body = { records: [record], partition: to.partition };
-  await call('POST', `admin/topics/${encodeURIComponent(to.topic)}/records`, body).catch(error => {
-    throw [400, 413, 422].includes(error.status) ? new Skip(error.message) : error;
-  });
+  await call('POST', `admin/topics/${encodeURIComponent(to.topic)}/records`, body, keyOf(letterName(letter))).catch(
+    error => {
+      throw [400, 413, 422].includes(error.status) ? new Skip(error.message) : error;
+    },
+  );
 }
 
 const loadPositions = async (group, topic, signal) =>
@@ -92,21 +100,27 @@ async function retry(call, tell, holder, queue, topic, previewed, signal) {
     const i = positions.findIndex(position => position.partition === letter.partition);
     if (!places.has(placeOf(letter)) && letter.offset >= positions[i].offset) ended.add(i);
     if (!places.has(placeOf(letter)) || ended.has(i)) continue;
+    if (signal.aborted) break;
 
     const skip = await sendJob(call, queue, letter, signal).catch(error => {
-      if (!(error instanceof Skip)) throw error;
+      if (!(error instanceof Skip) && error.name !== 'AbortError') throw error;
       return error;
     });
+    if (skip?.name === 'AbortError') break;
     if (skip) reasons.push(`${placeOf(letter)}: ${asSentence(skip.message)}`);
     else sent++;
     tell(`Sent ${formatCount(sent)} of ${plural(previewed.length, 'dead job')}.`);
 
     positions[i] = advance(positions[i], letter.from, letter.offset + 1, !skip);
     await commit([positions[i]]).catch(error => {
-      throw skip ? error : new Refusal(`${asSentence(error.message)} The next retry may send the last job once more`);
+      throw skip
+        ? error
+        : new Refusal(`${asSentence(error.message)} A retry from elsewhere may send the last job once more`);
     });
+    keyOf.forget(letterName(letter));
   }
 
+  if (signal.aborted) return { done: `Stopped after ${formatCount(sent)} of ${plural(previewed.length, 'job')}` };
   if (!reasons.length) return { done: `Retried ${plural(sent, 'job')}` };
   throw new Refusal(
     `Kept ${plural(reasons.length, 'dead job')} for a later retry. ${reasons.slice(0, REASONS_SHOWN).join(' ')}`,
@@ -115,6 +129,7 @@ async function retry(call, tell, holder, queue, topic, previewed, signal) {
 
 export const retryDeadJobs = (group, topic) =>
   openChangeDialog(`Retry the dead jobs of ${group}`, 'Retry', {}, async (_, signal) => {
+    const source = await identifyTopic(topic, signal);
     const queue = await fetchNamedGroup('admin', group, '', signal);
     const { letters, cut, notes } = await fetchLetters(group, await loadPositions(group, topic, signal), signal);
     const targets = letters.map(letter => destinationOf(queue, letter)?.topic).filter(Boolean);
@@ -136,6 +151,8 @@ export const retryDeadJobs = (group, topic) =>
       ),
       notes,
       command: ctlCommand('group retry', [group]),
-      run: (call, tell) => withRetryLock(group, holder => retry(call, tell, holder, queue, topic, letters, signal)),
+      previews: [source, ...(await Promise.all([...new Set(targets)].map(name => identifyTopic(name, signal))))],
+      run: (call, tell, closed) =>
+        withRetryLock(group, holder => retry(call, tell, holder, queue, topic, letters, closed)),
     };
   });

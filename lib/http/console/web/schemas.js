@@ -9,7 +9,8 @@ import { formatJson } from './editor.js';
 import { asSentence, plural } from './format.js';
 import { actionButton, needing } from './loader.js';
 import { SCHEMA_FORMATS, filterInput, limitNote, rightsNote, table, topicLink, warningText } from './parts.js';
-import { checkPath, nullOnStatus, sendOnce } from './requests.js';
+import { fetchPreview } from './previews.js';
+import { checkPath, nullOnStatus, readOnce } from './requests.js';
 import { showFailure, showPage } from './router.js';
 import { displayText } from './values.js';
 
@@ -102,8 +103,17 @@ function schemaChanges(schema, before) {
   ];
 }
 
-async function registerSchema(latest) {
-  const subjects = await fetchRegistry('subjects');
+// Returns a version, which is null if there is none, and its preview. A subject has no id, so a version stands for it.
+async function fetchVersion(subject, version, signal) {
+  const path = `registry/subjects/${encodeURIComponent(subject)}/versions/${version}`;
+  await checkPath(path, signal);
+  const [found, preview] = await fetchPreview(path, ['id', 'version'], signal);
+  return [found, [preview]];
+}
+
+const GONE = { says: 'This does not exist any more.' };
+
+function registerSchema(latest) {
   const oldReferences = (latest?.references || []).map(referenceText).join('\n');
   openChangeDialog(
     latest ? `A new version of ${latest.subject}` : 'Add a schema',
@@ -137,9 +147,8 @@ async function registerSchema(latest) {
         .filter(Boolean);
       const body = { schema, schemaType: type, references: await Promise.all(lines.map(readReference)) };
       const path = `subjects/${encodeURIComponent(subject)}/versions`;
-      const check =
-        subjects.includes(subject) &&
-        (await (await sendOnce('POST', `registry/compatibility/${path}?verbose=true`, body, { signal })).json());
+      const [newest, previews] = await fetchVersion(subject, 'latest', signal);
+      const check = newest && (await readOnce('POST', `registry/compatibility/${path}?verbose=true`, body, signal));
       if (check && !check.is_compatible) {
         return {
           says: warningText('It is not compatible.'),
@@ -159,6 +168,12 @@ async function registerSchema(latest) {
           type.toLowerCase(),
           body.references.map(reference => ['--reference', referenceText(reference)]),
         )}`,
+        warning:
+          latest &&
+          newest &&
+          newest.id !== latest.id &&
+          `Version ${newest.version} is newer than the text that you edit.`,
+        previews,
         run: call => call('POST', 'registry/' + path, body),
         done: 'Registered',
         next: schemaLink(subject),
@@ -180,32 +195,47 @@ const setCompatibility = (subject, value) =>
         ),
       },
     },
-    ({ level }) => ({
-      says: levelText(level),
-      command: ctlCommand('schema compatibility', [subject, level]),
-      run: call => call('PUT', `registry/config/${encodeURIComponent(subject)}`, { compatibility: level }),
-      done: 'Saved',
-    }),
+    async ({ level }, signal) => {
+      const path = `registry/config/${encodeURIComponent(subject)}`;
+      const [newest, previews] = await fetchVersion(subject, 'latest', signal);
+      if (!newest) return GONE;
+
+      const [old, preview] = await fetchPreview(`${path}?defaultToGlobal=true`, ['compatibilityLevel'], signal);
+      return {
+        says: levelText(level),
+        more: element('p.soft', `Until now: ${old.compatibilityLevel}.`),
+        command: ctlCommand('schema compatibility', [subject, level]),
+        previews: [...previews, preview],
+        run: call => call('PUT', path, { compatibility: level }),
+        done: 'Saved',
+      };
+    },
   );
 
-const deleteSchema = ({ subject, version }, versions) =>
+const deleteSchema = ({ subject, version }) =>
   openChangeDialog(
     `Delete from ${subject}`,
     'Delete',
     { which: { label: 'Delete', choices: { one: `version ${version}`, all: 'all versions' } } },
-    ({ which }) => ({
-      says:
-        `${plural(which === 'one' ? 1 : versions.length, 'version')} will leave the subject. ` +
-        'The ids keep working, so stored messages can still be read.',
-      command: ctlCommand('schema delete', [subject], which === 'one' && ['--version', version]),
-      run: call =>
-        call(
-          'DELETE',
-          `registry/subjects/${encodeURIComponent(subject)}${which === 'one' ? '/versions/' + version : ''}`,
-        ),
-      done: 'Deleted',
-      next: which === 'one' && versions.length > 1 ? schemaLink(subject) : '#schemas',
-    }),
+    async ({ which }, signal) => {
+      const isOne = which === 'one';
+      const path = `subjects/${encodeURIComponent(subject)}`;
+      const [found, previews] = await fetchVersion(subject, isOne ? version : 'latest', signal);
+      if (!found) return GONE;
+
+      const versions = await fetchRegistry(`${path}/versions`);
+      return {
+        says:
+          `${plural(isOne ? 1 : versions.length, 'version')} will leave the subject. ` +
+          'The ids keep working, so stored messages can still be read.',
+        more: element('p.soft', `Version ${found.version} has the id ${found.id}.`),
+        command: ctlCommand('schema delete', [subject], isOne && ['--version', version]),
+        previews,
+        run: call => call('DELETE', `registry/${path}${isOne ? '/versions/' + version : ''}`),
+        done: 'Deleted',
+        next: isOne && versions.length > 1 ? schemaLink(subject) : '#schemas',
+      };
+    },
     true,
   );
 
@@ -231,7 +261,7 @@ async function showSchema(subject, wanted) {
         'span.end',
         action('WRITE', 'New version', async () => registerSchema(await fetchRegistry(path + '/latest'))),
         action('ALTER', 'Compatibility', () => setCompatibility(subject, level)),
-        action('ALTER', 'Delete', () => deleteSchema(schema, versions), '.danger'),
+        action('ALTER', 'Delete', () => deleteSchema(schema), '.danger'),
       ),
     ),
     card(

@@ -3,10 +3,10 @@
 import { address, currentView } from './address.js';
 import { Refusal, nodeInfo, requestJson } from './api.js';
 import { lineChart } from './chart.js';
-import { button, card, element, headline, showToast, softText } from './dom.js';
-import { formatDuration, formatTime, plural } from './format.js';
-import { showWarningsOf } from './notices.js';
-import { saveFile } from './output.js';
+import { button, card, element, headline, showToast, softText, updateChildren } from './dom.js';
+import { DAY, formatDuration, formatTime, plural } from './format.js';
+import { headerWarnings } from './notices.js';
+import { csvLine, saveFile } from './output.js';
 import { sendOnce } from './requests.js';
 import { navigate, showPage } from './router.js';
 import { MASK, displayText, isSecretName, maskedLine } from './values.js';
@@ -15,9 +15,10 @@ const CELL_CHARS = 500;
 
 const sqlLink = text => '#sql/' + encodeURIComponent(text);
 
-// Unlike a search, a failed statement is not sent again: it may be costly, or change a view.
-const runSql = (query, signal, format = 'json', accept) =>
-  sendOnce('POST', '_sql?format=' + format, { query }, { signal, accept });
+// Unlike a search, a failed statement is not sent again: it may be costly, or change a view. It has no
+// time limit of its own, since the node has one and the user has Stop.
+const runSql = (query, signal, format = 'json', accept = 'application/json') =>
+  sendOnce('POST', '_sql?format=' + format, { query }, { signal, headers: { Accept: accept }, ms: DAY });
 
 // Integers that JavaScript would round become text. So do objects and lists in a row, which keep their spelling.
 // With `spells`, so do all numbers.
@@ -110,28 +111,42 @@ function rowTable({ columns, rows }, spelled) {
   );
 }
 
-async function saveCsv(text) {
+// The table has only the first rows, so the statement runs again. Its warnings go to `target`.
+async function saveAllRows(text, target) {
   const answer = await runSql(text, currentView.signal, 'csv', 'text/csv');
   const rows = await answer.blob().catch(() => {
     throw new Refusal('The rows broke off, so no file was saved');
   });
   saveFile([rows], 'rows.csv');
-  await showWarningsOf(answer);
+  updateChildren(
+    target,
+    ['The file is newer than this table, so its values may differ.', ...headerWarnings(answer)].map(warningLine),
+  );
 }
+
+const saveTable = (columns, rows) =>
+  saveFile([columns, ...rows.map(row => columns.map(column => row[column]))].map(csvLine), 'rows.csv');
+
+const warningLine = text => element('p.warning', displayText(text));
 
 async function sqlResult(text, signal) {
   const json = await (await runSql(text, signal)).text();
   const answer = parseExactly(json);
   const has = answer.columns.length > 0;
+  const spelled = parseExactly(json, true).rows;
+  const fileNotes = element('div');
+  const saveAll = () => saveAllRows(text, fileNotes).catch(error => showToast(error.message));
   return [
     headline(
       has ? `${answer.truncated ? 'The first ' : ''}${plural(answer.row_count, 'row')}` : 'Done',
       softText(formatDuration(answer.execution_time_ms)),
-      has && onlyReads(text) && button('Save as CSV', () => saveCsv(text).catch(error => showToast(error.message))),
+      has && button('Save as CSV', () => saveTable(answer.columns, spelled)),
+      answer.truncated && button('Run again and save all rows', saveAll),
     ),
-    answer.warnings.map(warning => element('p.warning', displayText(warning))),
+    answer.warnings.map(warningLine),
+    fileNotes,
     lineChart(seriesOf(answer), 'The rows over time'),
-    has && rowTable(answer, parseExactly(json, true).rows),
+    has && rowTable(answer, spelled),
   ];
 }
 

@@ -21,7 +21,8 @@ import {
   tiles,
   warningText,
 } from './parts.js';
-import { fetchPartitions, findScheduleOf, nullOnStatus, poll } from './requests.js';
+import { identityPath } from './previews.js';
+import { fetchPartitions, fetchSchedulingTopics, nullOnStatus, poll } from './requests.js';
 import { showFailure, showPage, topicHeader } from './router.js';
 import { isBehind, unread } from './sidebar.js';
 import { displayText } from './values.js';
@@ -106,10 +107,7 @@ function topicFigures(parts, options) {
     Partitions: formatCount(parts.length),
     Replicas: parts[0].replicas.length,
     Retention:
-      !!options &&
-      (value('cleanup.policy') === 'compact'
-        ? 'compacted'
-        : optionInWords('.ms', value('retention.ms')) || value('retention.ms') + ' ms'),
+      !!options && (value('cleanup.policy') === 'compact' ? 'compacted' : optionInWords('.ms', value('retention.ms'))),
     'Indexed on this node':
       here.length > 0 && percent(here, partition => messageCount(partition) - partition.unindexed),
     'In the object store':
@@ -191,25 +189,27 @@ function optionTable(topic, options) {
   );
 }
 
-async function showSchedule(target, topic, options, signal) {
-  const schedules = options?.some(option => option.name === 'schedule.target' && option.value);
-  const source = schedules ? topic : await findScheduleOf(topic, signal);
-  if (source) await (await loadModule('schedule')).pollSchedule(target, source, signal);
+async function showSchedules(target, topic, schedules, signal) {
+  const sources = schedules ? [topic] : await fetchSchedulingTopics(topic, signal);
+  if (sources.length) await (await loadModule('schedule')).pollSchedules(target, sources, signal);
 }
 
 async function showTopic(topic) {
   const { signal: viewSignal } = currentView;
-  const rights = await rightsNote({ topic }, ['READ', 'WRITE', 'ALTER', 'ALTER_CONFIGS', 'DELETE']);
+  const [rights, { schedules }] = await Promise.all([
+    rightsNote({ topic }, ['READ', 'WRITE', 'ALTER', 'ALTER_CONFIGS', 'DELETE']),
+    requestJson(identityPath(topic), null, viewSignal),
+  ]);
   viewSignal.throwIfAborted();
   const [top, schedule, charts, partitions, readers, settings] = Array.from({ length: 6 }, () => element('div'));
   const change = (right, text, run, kind) => needing(right, { topic }, actionButton(text, 'topic_actions', run, kind));
   const tools = element(
     'div.toolbar.act',
     change('ALTER_CONFIGS', 'Change an option', module => module.configureTopic(topic)),
-    change('ALTER', 'Add partitions', module => module.growTopic(topic)),
+    !schedules && change('ALTER', 'Add partitions', module => module.growTopic(topic)),
     element(
       'span.end',
-      change('DELETE', 'Empty topic', module => module.emptyTopic(topic), '.danger'),
+      !schedules && change('DELETE', 'Empty topic', module => module.emptyTopic(topic), '.danger'),
       change('DELETE', 'Delete topic', module => module.deleteTopic(topic), '.danger'),
     ),
   );
@@ -237,7 +237,7 @@ async function showTopic(topic) {
       listed = configured;
       updateChildren(
         top,
-        card([element('b', title), ' ', because]),
+        card(element('span.present', element('b', title), ' ', because)),
         gapCards({ gaps: details.missing }, groups),
         topicFigures(details.partitions, configured?.options),
       );
@@ -257,7 +257,7 @@ async function showTopic(topic) {
       if (top.isConnected) return;
 
       showPage(topicHeader(topic), top, tools, rights, schedule, charts, readers, settings, partitions);
-      showSchedule(schedule, topic, configured?.options, signal).catch(showFailure);
+      showSchedules(schedule, topic, schedules, signal).catch(showFailure);
     }),
   ]);
 }

@@ -3,17 +3,33 @@
 import { currentView } from './address.js';
 import { nodeInfo, requestJson } from './api.js';
 import { ctlCommand } from './command.js';
+import { previewDeletion } from './deletion.js';
 import { CONFIRM_FIELD, openChangeDialog, withoutUnit } from './dialog.js';
 import { element } from './dom.js';
-import { MINUTE, formatBytes, formatCount, formatDuration, formatTime, plural, sumOf } from './format.js';
-import { optionInWords } from './parts.js';
-import { fetchDeletion, fetchPartitions, refuseIfMissing } from './requests.js';
+import { MINUTE, formatBytes, formatCount, formatTime, plural, sumOf } from './format.js';
+import { exactDuration, optionInWords } from './parts.js';
+import {
+  growthLimiter,
+  identifyTopic,
+  identityPath,
+  optionsPreview,
+  previewOf,
+  topicPath,
+  topicWithId,
+} from './previews.js';
+import { fetchPartitions, refuseIfMissing } from './requests.js';
 import { unread } from './sidebar.js';
 import { displayText } from './values.js';
 
-const topicPath = topic => `admin/topics/${encodeURIComponent(topic)}`;
-
 const messagesIn = parts => sumOf(parts, partition => partition.end - partition.start);
+
+// A small number has probably lost its unit.
+function unitWarning(name, typed) {
+  if (!/^(retention|undo)\.(ms|bytes)$/.test(name) || !/^[1-9]\d{0,2}$/.test(typed)) return false;
+  return name.endsWith('ms')
+    ? `${typed} means ${typed} milliseconds. Days are written ${typed}d.`
+    : `${typed} means ${typed} bytes. Gigabytes are written ${typed} GB.`;
+}
 
 export function createTopic() {
   const number = label => ({ label, type: 'number', min: 1, hint: 'default' });
@@ -40,8 +56,9 @@ export function createTopic() {
           element('b', topic),
           partitions && ` with ${plural(+partitions, 'partition')}`,
           '.',
-          ms > 0 && ` Messages are deleted after ${formatDuration(+ms)}.`,
+          /^\d+$/.test(ms) && ` Messages are deleted ${+ms ? `after ${exactDuration(+ms)}` : 'at once'}.`,
         ],
+        warning: unitWarning('retention.ms', retention),
         command: ctlCommand(
           'topic create',
           [topic],
@@ -63,29 +80,77 @@ export function createTopic() {
   );
 }
 
-// The messages that these options would delete, as a sentence.
-async function describeLoss(topic, value, signal) {
+const isLimit = name => /^(retention|cleanup)\./.test(name);
+
+// Returns the messages that these options would delete, as a sentence, and the previews of that.
+async function describeLoss(topic, id, value, limit, signal) {
   if (!value('cleanup.policy').includes('delete')) {
-    return 'Compaction keeps only the newest message of each key. Retention does not apply.';
+    return ['Compaction keeps only the newest message of each key. Retention does not apply.', []];
   }
   const query = new URLSearchParams(
     ['retention.ms', 'retention.bytes', 'cleanup.policy'].map(name => [name, value(name)]),
   );
-  const lost = await requestJson(`${topicPath(topic)}/expiry?partial=true&${query}`, null, signal);
+  const path = `${topicPath(topic)}/expiry?partial=true&${query}`;
+  const lost = await requestJson(path, null, signal);
   refuseIfMissing(topic, lost);
-  return [
+
+  const { grows, at_most: most } = limit(id + path, { messages: lost.messages });
+  const sentences = [
     lost.messages > 0 &&
       `This deletes about ${formatCount(lost.messages)} of ${plural(lost.messages_total, 'message')} ` +
         `(${formatBytes(lost.bytes)}), for good.`,
+    grows && 'That number grows, and the change deletes all that are beyond the limit by then.',
     value('cleanup.policy').includes('compact') && 'Compaction keeps only the newest message of each key.',
-  ]
-    .filter(Boolean)
-    .join(' ');
+  ];
+  return [sentences.filter(Boolean).join(' '), [{ path, at_most: most }]];
+}
+
+const fetchOptions = async (topic, signal) => (await requestJson(topicPath(topic) + '/options', null, signal)).options;
+
+// The id is read first, so the options are never those of an older topic.
+async function planOption(topic, name, typed, limit, signal) {
+  const { id } = await requestJson(identityPath(topic), null, signal);
+  const options = await fetchOptions(topic, signal);
+  const option = wanted => options.find(entry => entry.name === wanted);
+  const current = option(name);
+  const valueText = value => element('b', optionInWords(name, value) || value || 'empty');
+  const more = element('p.soft', current.description);
+  const previews = [
+    topicWithId(topic, id),
+    optionsPreview(topic, options, other => other === name || (isLimit(name) && isLimit(other))),
+  ];
+  if (!typed) {
+    const usual = current.own ? ['; the default is ', valueText(current.default), '.'] : ', the default.';
+    return { says: ['It is ', valueText(current.value), usual], more, previews };
+  }
+
+  const value = typed === 'default' ? null : withoutUnit(name, typed);
+  const valueAfter = other => (other === name ? (value ?? current.default) : option(other).value);
+  const [loss, lossPreviews = []] = isLimit(name) ? await describeLoss(topic, id, valueAfter, limit, signal) : [];
+  return {
+    says: [
+      `${name} changes from `,
+      valueText(current.value),
+      ' to ',
+      valueText(value ?? current.default),
+      '.',
+      loss === '' && ' No message is deleted at once.',
+    ],
+    more,
+    warning: [unitWarning(name, typed), loss].filter(Boolean).join(' '),
+    command:
+      value === null
+        ? ctlCommand('config unset', [topic, name])
+        : ctlCommand('config set', [topic, `${name}=${value}`]),
+    previews: [...previews, ...lossPreviews],
+    run: call => call('PATCH', `${topicPath(topic)}?id=${id}`, { config: { [name]: value } }),
+    done: `Changed ${name}`,
+  };
 }
 
 export async function configureTopic(topic, first = 'retention.ms') {
-  const { options } = await requestJson(topicPath(topic) + '/options', null, currentView.signal);
-  const option = name => options.find(entry => entry.name === name);
+  const options = await fetchOptions(topic, currentView.signal);
+  const limit = growthLimiter();
   openChangeDialog(
     `Change an option of ${topic}`,
     'Change',
@@ -97,68 +162,34 @@ export async function configureTopic(topic, first = 'retention.ms') {
       },
       value: { label: 'New value', hint: '7d, 10 MB, default' },
     },
-    async ({ option: name, value: typed }, signal) => {
-      const current = option(name);
-      const valueText = value => element('b', optionInWords(name, value) || value || 'empty');
-      const more = element('p.soft', current.description);
-      if (!typed) {
-        return {
-          says: [
-            'It is ',
-            valueText(current.value),
-            current.own ? ['; the default is ', valueText(current.default), '.'] : ', the default.',
-          ],
-          more,
-        };
-      }
-      const value = typed === 'default' ? null : withoutUnit(name, typed);
-      const warning =
-        /^(retention|cleanup)\./.test(name) &&
-        (await describeLoss(
-          topic,
-          optionName => (optionName === name ? (value ?? current.default) : option(optionName).value),
-          signal,
-        ));
-      return {
-        says: [
-          `${name} changes from `,
-          valueText(current.value),
-          ' to ',
-          valueText(value ?? current.default),
-          '.',
-          warning === '' && ' No message is deleted at once.',
-        ],
-        more,
-        warning,
-        command:
-          value === null
-            ? ctlCommand('config unset', [topic, name])
-            : ctlCommand('config set', [topic, `${name}=${value}`]),
-        run: call => call('PATCH', topicPath(topic), { config: { [name]: value } }),
-        done: `Changed ${name}`,
-      };
-    },
+    ({ option, value }, signal) => planOption(topic, option, value, limit, signal),
   );
 }
 
 export async function growTopic(topic) {
-  const has = (await fetchPartitions(topic)).partitions.length;
+  const fetchIdentity = signal => requestJson(identityPath(topic), null, signal);
+  const { partitions: atFirst } = await fetchIdentity(currentView.signal);
   openChangeDialog(
     `Add partitions to ${topic}`,
     'Add',
-    { partitions: { label: 'Partitions in all', type: 'number', min: has + 1, value: has + 1 } },
-    ({ partitions }) =>
-      !(partitions > has)
-        ? { says: `It has ${has}, and cannot have fewer.` }
-        : {
-            says: `It grows from ${has} to ${partitions} partitions, and cannot shrink again.`,
-            warning:
-              'Keys will go to other partitions, so a key’s new messages may be read before its old ones. ' +
-              'Compaction and tombstones will not remove the old ones.',
-            command: ctlCommand('topic alter', [topic], '-p', partitions),
-            run: call => call('PATCH', topicPath(topic), { partitions: +partitions }),
-            done: `${topic} has ${partitions} partitions`,
-          },
+    { partitions: { label: 'Partitions in all', type: 'number', min: 1, value: atFirst + 1 } },
+    async ({ partitions }, signal) => {
+      const identity = await fetchIdentity(signal);
+      const { id, partitions: has } = identity;
+      const previews = [previewOf(identityPath(topic), identity, 'id', 'partitions')];
+      if (!(partitions > has)) return { says: `It has ${has}, and cannot have fewer.`, previews };
+
+      return {
+        says: `It grows from ${has} to ${partitions} partitions, and cannot shrink again.`,
+        warning:
+          'Keys will go to other partitions, so a key’s new messages may be read before its old ones. ' +
+          'Compaction and tombstones will not remove the old ones.',
+        command: ctlCommand('topic alter', [topic], '-p', partitions),
+        previews,
+        run: call => call('PATCH', `${topicPath(topic)}?id=${id}`, { partitions: +partitions }),
+        done: `${topic} has ${partitions} partitions`,
+      };
+    },
   );
 }
 
@@ -184,63 +215,79 @@ async function unreadWarning(topic) {
 }
 
 // Messages that come after the preview stay.
-export async function emptyTopic(topic) {
+async function planEmptying(topic, confirm, signal) {
+  const identity = await requestJson(identityPath(topic), null, signal);
+  if (identity.schedules) return { says: 'A scheduling topic cannot be emptied. Cancel its messages, or delete it.' };
+  if (identity.only_compacted) return { says: 'The topic is only compacted. First add delete to its cleanup.policy.' };
+
   const [answer, warning] = await Promise.all([fetchPartitions(topic), unreadWarning(topic)]);
   refuseIfMissing(topic, answer);
+
   const parts = answer.partitions;
   const offsets = parts.map(partition => ({ partition: partition.partition, offset: partition.end }));
+  return {
+    says: [
+      'Deletes ',
+      element('b', plural(messagesIn(parts), 'message')),
+      ' for good. The topic and its options stay.',
+    ],
+    warning,
+    command: parts
+      .filter(({ start, end }) => end > start)
+      .map(({ partition, end }) => ctlCommand('topic trim', [topic], '-p', partition, '--to', end))
+      .join(' &&\n'),
+    previews: [topicWithId(topic, answer.id)],
+    run: confirm === topic && (call => call('POST', `${topicPath(topic)}/trim?id=${answer.id}`, { offsets })),
+    done: `Emptied ${topic}`,
+  };
+}
+
+export const emptyTopic = topic =>
   openChangeDialog(
     `Empty ${topic}`,
     'Empty',
     CONFIRM_FIELD,
-    ({ confirm }) => ({
-      says: [
-        'Deletes ',
-        element('b', plural(messagesIn(parts), 'message')),
-        ' for good. The topic and its options stay.',
-      ],
-      warning,
-      command: parts
-        .filter(({ start, end }) => end > start)
-        .map(({ partition, end }) => ctlCommand('topic trim', [topic], '-p', partition, '--to', end))
-        .join(' &&\n'),
-      run: confirm === topic && (call => call('POST', `${topicPath(topic)}/trim?id=${answer.id}`, { offsets })),
-      done: `Emptied ${topic}`,
-    }),
+    ({ confirm }, signal) => planEmptying(topic, confirm, signal),
     true,
   );
-}
 
-export async function deleteTopic(topic) {
-  const [answer, deletion, warning] = await Promise.all([
-    fetchPartitions(topic),
-    fetchDeletion(topic),
+async function planDeletion(topic, { confirm, purge: choice }, limit, signal) {
+  const [{ deletion, messages, sentences, previews }, unreadText] = await Promise.all([
+    previewDeletion(topic, limit, signal),
     unreadWarning(topic),
   ]);
+  const purge = !deletion.final && !!choice;
+  return {
+    says: [
+      'Deletes the topic with ',
+      element('b', messages),
+      deletion.final || purge
+        ? ', for good.'
+        : `. It can be restored until ${formatTime(Date.now() + deletion.restorable_for_ms, MINUTE)}, ` +
+          'unless a node runs short of room.',
+      deletion.final && ` This cannot be undone: ${deletion.final}`,
+    ],
+    warning: (sentences || unreadText) && [sentences, sentences && ' ', unreadText],
+    offers: { purge: !deletion.final },
+    command: ctlCommand('topic delete', [topic], purge && '--purge'),
+    previews,
+    run: confirm === topic && (call => sendDeletion(call, topic, deletion.id, purge)),
+  };
+}
+
+export function deleteTopic(topic) {
   const choices = { '': 'keep it for a restore', purge: 'purge it at once' };
+  const limit = growthLimiter();
   openChangeDialog(
     `Delete ${topic}`,
     'Delete',
-    { ...CONFIRM_FIELD, purge: !deletion.final && { label: 'After the deletion', choices } },
-    ({ confirm, purge }) => ({
-      says: [
-        'Deletes the topic with ',
-        element('b', answer.missing && 'at least ', plural(messagesIn(answer.partitions), 'message')),
-        deletion.final || purge
-          ? ', for good.'
-          : `. It can be restored until ${formatTime(Date.now() + deletion.restorable_for_ms, MINUTE)}, ` +
-            'unless a node runs short of room.',
-        deletion.final && ` This cannot be undone: ${deletion.final}`,
-      ],
-      warning,
-      command: ctlCommand('topic delete', [topic], !!purge && '--purge'),
-      run: confirm === topic && (call => sendDeletion(call, topic, answer.id, purge)),
-    }),
+    { ...CONFIRM_FIELD, purge: { label: 'After the deletion', choices, optional: true } },
+    (values, signal) => planDeletion(topic, values, limit, signal),
     true,
   );
 }
 
-// The node's answer says whether the topic can be restored, since its options may have changed after the preview.
+// The node's answer says whether the topic can be restored, since a disk may be short of room.
 async function sendDeletion(call, topic, id, purge) {
   const { restorable_until_ms: until } = await (
     await call('DELETE', `${topicPath(topic)}?id=${id}&purge=${!!purge}`)
@@ -263,13 +310,22 @@ export function changeView(topic, verb) {
     `View ${topic}`,
     verb,
     drops ? CONFIRM_FIELD : {},
-    ({ confirm = topic }) => ({
-      says,
-      command: ctlCommand('sql', [query]),
-      run: confirm === topic && (call => call('POST', '_sql', { query })),
-      done: 'Done',
-      next: drops ? '#' : '',
-    }),
+    async ({ confirm = topic }, signal) => {
+      const previews = [await identifyTopic(topic, signal)];
+      const options = drops ? [] : await fetchOptions(topic, signal);
+      const reason = options.find(option => option.name === 'view.paused')?.value;
+      if (!drops && !reason) return { says: 'The view is not paused any more.', previews };
+
+      return {
+        says,
+        more: reason && element('p.soft', displayText(`It is paused: ${reason}`)),
+        command: ctlCommand('sql', [query]),
+        previews: drops ? previews : [...previews, optionsPreview(topic, options, one => one === 'view.paused')],
+        run: confirm === topic && (call => call('POST', '_sql', { query })),
+        done: 'Done',
+        next: drops ? '#' : '',
+      };
+    },
     drops,
   );
 }

@@ -8,6 +8,7 @@ import { card, element, headline, softText, updateChildren } from './dom.js';
 import { asSentence, formatBytes, plural } from './format.js';
 import { actionButton, needing } from './loader.js';
 import { filterInput, rightsNote, section, table, warningText } from './parts.js';
+import { fetchPreview } from './previews.js';
 import { nullOnStatus } from './requests.js';
 import { showPage } from './router.js';
 import { displayText } from './values.js';
@@ -130,26 +131,51 @@ const revokeRight = (remove, [acl] = remove) =>
     true,
   );
 
+// The digest tells a user from an earlier one of the name, and a password from an earlier one.
+async function fetchUser(user, signal) {
+  const [{ users }, preview] = await fetchPreview(
+    `admin/users?user=${encodeURIComponent(user)}`,
+    ['users', 'digest'],
+    signal,
+  );
+  return { exists: users.length > 0, previews: [preview] };
+}
+
+// HTTP's login ends the name at its first colon, and drops blanks behind the password.
+function loginText(user, password) {
+  const obstacle = user.includes(':')
+    ? 'a name with a colon'
+    : /\s$/.test(password) && 'a password that ends in a blank';
+  return obstacle
+    ? ` can then log in with SCRAM and with PLAIN, but not on this page: it does not take ${obstacle}.`
+    : ' can then log in with SCRAM, with PLAIN, and on this page.';
+}
+
 const setUser = (name, users) =>
   openChangeDialog(
     name ? `Change the password of ${name}` : 'Add a user',
     'Save',
     { user: !name && { label: 'Name' }, password: { label: 'Password', type: 'password' } },
-    ({ user = name, password }) =>
-      !user
-        ? { says: 'Give a name and a password.' }
-        : {
-            says: [
-              element('b', user),
-              users.includes(user)
-                ? ' gets a new password; the old one stops working.'
-                : ' can then log in with SCRAM, with PLAIN, and on this page.',
-            ],
-            warning: !users.length && 'Once there is a user, this page and /metrics need a login or the key.',
-            command: ctlCommand('user add', [user]),
-            run: password && (call => call('POST', 'admin/users', { user, password })),
-            done: `Saved ${user}`,
-          },
+    async ({ user = name, password }, signal) => {
+      if (!user) return { says: 'Give a name and a password.' };
+
+      const { exists, previews } = await fetchUser(user, signal);
+      if (name && !exists) return { says: 'The user does not exist any more.' };
+      return {
+        says: [
+          element('b', user),
+          exists && ' gets a new password; the old one stops working. The user',
+          loginText(user, password),
+        ],
+        warning: exists
+          ? !name && 'A user of this name exists already.'
+          : !users.length && 'Once there is a user, this page and /metrics need a login or the key.',
+        command: ctlCommand('user add', [user]),
+        previews,
+        run: password && (call => call('POST', 'admin/users', { user, password })),
+        done: `Saved ${user}`,
+      };
+    },
   );
 
 const deleteUser = user =>
@@ -157,12 +183,17 @@ const deleteUser = user =>
     `Delete the user ${user}`,
     'Delete',
     {},
-    () => ({
-      says: 'The user cannot log in afterwards. Its ACLs and quotas stay.',
-      command: ctlCommand('user delete', [user]),
-      run: call => call('DELETE', `admin/users/${encodeURIComponent(user)}`),
-      done: `Deleted ${user}`,
-    }),
+    async (_, signal) => {
+      const { exists, previews } = await fetchUser(user, signal);
+      if (!exists) return { says: 'The user does not exist any more.' };
+      return {
+        says: 'The user cannot log in afterwards. Its ACLs and quotas stay.',
+        command: ctlCommand('user delete', [user]),
+        previews,
+        run: call => call('DELETE', `admin/users/${encodeURIComponent(user)}`),
+        done: `Deleted ${user}`,
+      };
+    },
     true,
   );
 
@@ -172,18 +203,22 @@ const quotaText = quota =>
     .map(([name, verb]) => `${verb} up to ${formatBytes(quota[name])} a second on each node.`)
     .join(' ');
 
-const setQuota = (user, old) =>
+const setQuota = (user, listed) =>
   openChangeDialog(
     `Limit ${user}`,
     'Save',
     Object.fromEntries(
       Object.entries(QUOTA_VERBS).map(([name, verb]) => [
         name,
-        { label: `${verb} in a second`, value: old[name], hint: 'no limit, or 5 MB' },
+        { label: `${verb} in a second`, value: listed[name], hint: 'no limit, or 5 MB' },
       ]),
     ),
-    values => {
+    async (values, signal) => {
+      const path = `admin/quotas?user=${encodeURIComponent(user)}`;
+      const { quotas } = await requestJson(path, null, signal);
+      const old = quotas.find(entry => entry.client_id === undefined) || {};
       const names = Object.keys(QUOTA_VERBS);
+      const rates = entry => Object.fromEntries(names.map(name => [name, entry[name] ?? null]));
       const quota = Object.fromEntries(
         names.map(name => [name, values[name] ? +withoutUnit(name, values[name]) : null]),
       );
@@ -191,6 +226,8 @@ const setQuota = (user, old) =>
       const unset = names.filter(name => old[name] && !values[name]);
       return {
         says: quotaText(quota) || 'The user has no limits of its own.',
+        more: quotaText(old) && element('p.soft', `Until now: ${quotaText(old)}`),
+        previews: [{ path, same: { quotas: quotas.map(entry => (entry === old ? rates(old) : {})) } }],
         run: call => call('PATCH', 'admin/quotas', { user, ...quota }),
         done: 'The limits are saved',
         command: [

@@ -1,0 +1,23 @@
+/* See identity.h. */
+#include "http/console/identity.h"
+
+#include "node/manage/tally.h"
+#include "platform/base/json_writer.h"
+#include "platform/http/text.h"
+
+int cnk_console_identity(cnk_http_request *r) {
+    cnk_runtime_caller caller;
+    cnk_api_caller_init(&caller, r);
+
+    const cnk_view view = cnk_shard_view_of(cnk_api_of(r)->rt->shards[0].broker, &caller.context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, cnk_text_of(r->name), NULL);
+    if (!topic) return cnk_http_refuse(r, 404, "there is no such topic");
+
+    cnk_json_object(r->body, NULL);
+    cnk_manage_put_id(r->body, "id", &topic->id);
+    cnk_json_int(r->body, "partitions", topic->partition_count);
+    cnk_json_bool(r->body, "schedules", topic->settings.schedules);
+    cnk_json_bool(r->body, "only_compacted", !topic->settings.delete_);
+    cnk_json_finish(r->body);
+    return 200;
+}

@@ -1,0 +1,11 @@
+/* Tells a topic from another one of its name, without asking its leaders. */
+#ifndef CNK_CONSOLE_IDENTITY_H
+#define CNK_CONSOLE_IDENTITY_H
+
+#include "platform/http/server.h"
+
+/* Responds to GET /_page/identity/{topic} with {"id":"…","partitions":6,"schedules":false,"only_compacted":false}, and
+ * returns the status. Shard 0's thread. */
+int cnk_console_identity(cnk_http_request *request);
+
+#endif

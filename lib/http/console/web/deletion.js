@@ -1,0 +1,70 @@
+// What the deletion of a topic would remove, for the dialogs that delete or replace one.
+
+import { requestJson } from './api.js';
+import { plural, sumOf } from './format.js';
+import { previewOf, topicPath } from './previews.js';
+import { fetchPartitions, readOnce } from './requests.js';
+
+const GROWS = 'The topic is being written. Messages that still arrive are deleted with it.';
+
+// Returns the list of a scheduling topic without its records. It is null for another topic, and has no count if the
+// user may not see it or its scheduler does not answer.
+async function fetchWaiting(topic, signal) {
+  const path = `${topicPath(topic)}/schedule?limit=0`;
+  try {
+    return { topic, path, waiting: (await readOnce('GET', path, undefined, signal)).waiting };
+  } catch (error) {
+    if (error.name === 'AbortError') throw error;
+    return [400, 404].includes(error.status) ? null : { topic, path };
+  }
+}
+
+const fateOf = (holder, topic) =>
+  holder === topic ? 'They are deleted with it.' : 'They stay, and a new topic of this name would get them.';
+
+const waitingText = ({ topic, waiting }, deleted) =>
+  waiting === undefined
+    ? `It is not known how many scheduled messages wait in ${topic}.`
+    : waiting > 0 &&
+      `${plural(waiting, 'scheduled message')} ${waiting === 1 ? 'waits' : 'wait'} in ${topic}. ` +
+        fateOf(topic, deleted);
+
+async function countInWords(topic, { messages }) {
+  if (messages !== null) return plural(messages, 'message');
+  const { partitions } = await fetchPartitions(topic);
+  return `at least ${plural(
+    sumOf(partitions, partition => partition.end - partition.start),
+    'message',
+  )}`;
+}
+
+// Returns {deletion, messages, sentences, previews}: the response of /deletion, its count in words, the warnings, and
+// the facts behind all that. `limit` is the dialog's growthLimiter.
+export async function previewDeletion(topic, limit, signal) {
+  const [path, detailsPath] = ['/deletion', ''].map(rest => `${topicPath(topic)}${rest}?partial=true`);
+  const deletion = await requestJson(path, null, signal);
+  const details = await requestJson(detailsPath, null, signal);
+  const holders = [topic, ...(details.scheduling_topics || [])];
+  const lists = (await Promise.all(holders.map(name => fetchWaiting(name, signal)))).filter(Boolean);
+
+  const own = limit(deletion.id, { messages: deletion.messages });
+  const counted = lists.filter(list => list.waiting !== undefined);
+  const limits = counted.map(list => limit(deletion.id + list.topic, { waiting: list.waiting }));
+  const restorable = Math.min(deletion.restorable_for_ms, Number.MAX_SAFE_INTEGER);
+  return {
+    deletion,
+    messages: await countInWords(topic, deletion),
+    sentences: [...lists.map(list => waitingText(list, topic)), [own, ...limits].some(one => one.grows) && GROWS]
+      .filter(Boolean)
+      .join(' '),
+    previews: [
+      {
+        ...previewOf(path, deletion, 'id'),
+        at_most: own.at_most,
+        at_least: deletion.final ? {} : { restorable_for_ms: restorable },
+      },
+      previewOf(detailsPath, details, 'scheduling_topics'),
+      ...counted.map((list, i) => ({ path: list.path, at_most: limits[i].at_most })),
+    ],
+  };
+}
