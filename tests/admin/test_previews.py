@@ -5,6 +5,8 @@ import json
 import os
 import pty
 import select
+import socket
+import struct
 import subprocess
 
 import pytest
@@ -90,6 +92,21 @@ def test_the_header_is_never_ignored(b):
     assert ask(b, 'DELETE /admin/topics/t', naming(*[preview] * 65)).status == 400
     assert ask(b, 'POST /_topics/t/records', naming(preview), 'v').status == 400
     assert ask(b, 'GET /admin/topics', naming(preview, login={})).status == 401
+    assert messages(b, 't') == 0
+
+
+def test_clients_may_leave_during_the_check(b):
+    create(b, 't')
+    previews = json.dumps([{'path': '/admin/topics/t/deletion'}] * 63 + [{'path': '/admin/topics/t', 'status': 404}])
+    request = (
+        f'DELETE /admin/topics/t HTTP/1.1\r\nHost: localhost\r\nX-API-Key: key\r\nChronik-Preview: {previews}\r\n\r\n'
+    )
+    host, port = b.addresses['http'].split(':')
+    for _ in range(50):
+        with socket.create_connection((host, int(port))) as connection:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
+            connection.sendall(request.encode())
+            ask(b, 'GET /health')
     assert messages(b, 't') == 0
 
 

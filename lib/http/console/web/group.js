@@ -135,8 +135,9 @@ async function waitingTimes(group, signal) {
   );
 }
 
-async function showSchedules(target, queue, signal) {
-  const topics = [...new Set(queue.rows.map(row => row.topic))];
+// A job queue has its topic's name, and has no rows before its first worker.
+async function showSchedules(target, { group, rows }, signal) {
+  const topics = [...new Set([...rows.map(row => row.topic), ...(/^\w[\w.-]{0,248}$/.test(group) ? [group] : [])])];
   const sources = (await Promise.all(topics.map(topic => fetchSchedulingTopics(topic, signal)))).flat();
   if (sources.length) await (await loadModule('schedule')).pollSchedules(target, sources, signal);
 }
