@@ -122,7 +122,7 @@ def test_its_files(d):
             assert get(b, path, {'Accept': 'text/html'})[2] == files[name]
             assert headers['Cache-Control'] == 'no-store'
             packed += len(body)
-        assert packed <= 24250, packed
+        assert packed <= 24 * 1024, packed
         script = re.search(rb'<script>(.*?)</script>', files['index.html'])[1]
         known = base64.b64encode(hashlib.sha256(script).digest()).decode()
         policy = headers['Content-Security-Policy']

@@ -163,7 +163,7 @@ function scheduleCard(topic, signal) {
   };
 
   finder.hidden = true;
-  return [section('Scheduled', top, element('div.more', finder), rows), refresh];
+  return [section('Scheduled', top, element('div.fields', finder), rows), refresh];
 }
 
 export function pollSchedules(target, topics, signal) {
