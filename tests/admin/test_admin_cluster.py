@@ -42,6 +42,7 @@ SHARED = {
     '/_page/topics': ['now'],
     '/_page/groups': ['now'],
     '/_page/groups/{group}': ['now'],
+    '/_page/identity/{topic}': [],
 }
 # Data of one node, with the member that names it; None: a header does.
 OWN = {
