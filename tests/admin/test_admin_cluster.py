@@ -42,6 +42,7 @@ SHARED = {
     '/_page/topics': ['now'],
     '/_page/groups': ['now'],
     '/_page/groups/{group}': ['now'],
+    '/_page/group': ['now'],
     '/_page/identity/{topic}': [],
 }
 # Data of one node, with the member that names it; None: a header does.
@@ -77,6 +78,7 @@ def ask(cluster, node, path):
         f'http://127.0.0.1:{http_port(cluster, node)}'
         + path.format(topic='single', group='billing')
         + CHECK * path.endswith('/acls/check')
+        + '?group=billing' * (path == '/_page/group')
     )
     try:
         answer = urllib.request.urlopen(urllib.request.Request(url, headers={'X-API-Key': KEY}), timeout=60)
