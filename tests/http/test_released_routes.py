@@ -32,6 +32,7 @@ ALLOWED = {
     rf'{OWN}.* \| header.chronik-warning: ".* is (ignored|repeated).* -> null$': 'the body has the error or the warning',
     r'[?&](envelope|raw)=(1|True) \| status: 400 -> 200$': 'all flags have the same spellings',
     r' /_sql/describe/(\S*/\S*)? \| status: 404 -> 400$': "a table's name is one segment of the path",
+    r'Idempotency-Key.* POST /admin/topics/\S+/records \| status: 400 -> 200$': 'the route honours the key',
     r'//_refresh \| status: 200 -> 400$': "an index's name is not empty",
 }
 
