@@ -91,6 +91,18 @@ EXCEPTIONS = {
         'FAIL test_one_listener_of_several[]',
         'NEWS: a listener without a host follows bind.addr',
     ),
+    'schedule/check_schedule.py::test_records_arrive_at_their_times_in_their_keys_partitions': (
+        'Produce: error 87',
+        'NEWS: a record that gives its due time in a header is refused',
+    ),
+    'schedule/check_schedule.py::test_refused_records_wait_and_hold_up_no_others': (
+        'Produce: error 10',
+        'NEWS: a record that the target would refuse is refused at once',
+    ),
+    'schedule/check_schedule.py::test_records_wait_for_a_deleted_target_and_in_a_deleted_topic': (
+        'Produce: error 44',
+        'NEWS: a record whose target is missing is refused at once',
+    ),
     'admin/check_ctl.py::test_blank_lines_are_counted': (
         '2 blank lines became empty records',
         'NEWS: produce skips blank lines',

@@ -1085,18 +1085,20 @@ def a_view_without_its_store(w):
 def a_schedule_without_its_target(w):
     b = w.node()
     c = raw.Connection(b.kafka)
-    assert c.create_topic('orders.scheduled', 1, -1, [('schedule.target', 'orders')]) == 0
-    scheduled.send(c, scheduled.Job(scheduled.AT_ONCE, b'x'))
+    scheduled.create(c)
+    scheduled.send(c, scheduled.Job(scheduled.now_ms() + 3000, b'x'))
+    assert web.ask(b, 'DELETE /admin/topics/orders', KEY)[0] == 200
     yield b
     assert c.create_topic('orders', 1, -1) == 0
 
 
 @case('schedule-refused')
-def a_scheduled_record_that_is_too_large(w):
+def a_scheduled_record_above_a_later_limit(w):
     b = w.node()
     c = raw.Connection(b.kafka)
-    scheduled.create(c, options=[('max.message.bytes', '500')])
-    offset = scheduled.send(c, scheduled.Job(scheduled.AT_ONCE, bytes(1000)))
+    scheduled.create(c)
+    offset = scheduled.send(c, scheduled.Job(scheduled.now_ms() + 3000, bytes(1000)))
+    assert web.ask(b, 'PATCH /admin/topics/orders', KEY, {'config': {'max.message.bytes': '500'}})[0] == 200
     yield b
     until(lambda: web.ask(b, 'POST /admin/topics/orders.scheduled/schedule/cancel', KEY, {'offset': offset})[0] == 200)
 

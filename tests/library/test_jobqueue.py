@@ -257,16 +257,24 @@ def test_a_poll_up_to_the_end_asks_the_schedulers_of_other_nodes(d):
                     assert [job.accept() for job in worker.jobs(chronik.UNTIL_END)] == [None]
 
 
-def test_a_refused_job_is_trouble_and_ends_no_poll(node):
-    q = node.queue('q')
-    q.schedule(b'later', delay=3600)
-    node.alter_topic('q', max_message_bytes=1000)
-    q.schedule(bytes(2000), delay=0)
-    q.schedule(b'fits', delay=0)
-    assert drain(node) == [b'fits'] and 'refuses 1 of the due jobs in q.scheduled' in q.counts().trouble
+@pytest.mark.parametrize('is_shared', [False, True], ids=['plain', 'shared'])
+def test_a_refused_job_is_trouble_and_ends_no_poll(is_shared):
+    """No scheduler runs in an idle directory, so the limit falls while the job waits."""
+    with chronik.Node('data', **OPTIONS) as node:
+        node.queue('q').schedule(b'later', delay=3600)
+    ctl('', '-d', 'data', 'produce', 'q', 'x' * 2000, '--in', '0')
+    ctl('', '-d', 'data', 'topic', 'alter', 'q', '-c', 'max.message.bytes=1000')
 
-    node.alter_topic('q', max_message_bytes=9000)
-    until(lambda: q.counts().waiting == 1 and not q.counts().trouble)
+    with chronik.Node('data', shared=is_shared, **OPTIONS) as node:
+        q = node.queue('q')
+        with pytest.raises(chronik.Error, match="target's max.message.bytes"):
+            q.schedule(bytes(2000), delay=0)
+        q.schedule(b'fits', delay=0)
+        assert drain(node) == [b'fits'] and 'refuses 1 of the due jobs in q.scheduled' in q.counts().trouble
+
+        node.alter_topic('q', max_message_bytes=9000)
+        until(lambda: q.counts().waiting == 1 and not q.counts().trouble)
+    until(lambda: holder() is None)
 
 
 def test_a_poll_up_to_the_end_gives_up_on_a_scheduler_that_rests():

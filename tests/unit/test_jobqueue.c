@@ -321,7 +321,8 @@ START_TEST(a_job_that_might_never_run_is_refused) {
     expect_refusal(schedule("", now_ms, ""), "must not be empty");
     expect_refusal(chronik_jobqueue_schedule_sync(jobs, &keyed, now_ms, NULL, &err), "key is its id");
 
-    OK(chronik_produce_sync(server, "q.scheduled", -1, &blank, 1, &err, NULL));
+    ck_assert_int_eq(chronik_produce_sync(server, "q.scheduled", -1, &blank, 1, &err, NULL), CHRONIK_EINVALIDTOPIC);
+    OK(chronik_topic_create_sync(server, "q.scheduled", NULL, &err));
     expect_refusal(schedule("", now_ms, NULL), "lacks schedule.target=q");
     expect_refusal(chronik_jobqueue_cancel_sync(jobs, "a", &err), "lacks schedule.target=q");
 

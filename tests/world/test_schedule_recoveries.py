@@ -56,9 +56,10 @@ def test_a_forced_promotion_after_the_source_is_cut_off(s):
 
 @scene(seeds=5, defaults=True)
 def test_a_forced_promotion_of_one_topic_before_the_other(s):
+    """Either topic goes alone only if the operator excludes the other."""
     planner, link = standby(s)
     first, second = random.sample(sorted(planner.partitions), 2)
-    plan_until(s, planner, lambda: promote(link, first, force=True))
+    plan_until(s, planner, lambda: promote(link, f'{first},!{second}', force=True))
     time.sleep(random.choice((0, 5)))
     promote(link, second, force=True)
     check_standby(planner, link.owner, is_forced=True)

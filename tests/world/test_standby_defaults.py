@@ -218,19 +218,22 @@ def test_a_mirror_closes_when_its_source_gets_an_authorizer(s):
     assert not reads()
 
 
-@scene(users=True)
+@scene(users=True, fast=True)
 def test_a_promoted_scheduling_topic_keeps_its_owner(s):
+    """carol has only a grant by name, so she writes with bob's rights."""
     link = standby_of(s, {'sync': 'groups,acls'})
     s.client('kafka', 1, 'bob').create('later', 1, {'schedule.target': 't1'})
+    s.admin('kafka').set_acl('carol', ALLOW, 'WRITE', 'later', True)
     s.admin('kafka').set_denial('WRITE', 't1', True)
     time.sleep(ROUNDS_S)
 
     fail_over(s, link)
-    link.owner.client('kafka', 1, 'bob').produce('later', 'k1', ['due'])
-    time.sleep(ROUNDS_S)
-    assert len(link.owner.admin('kafka').read('t1')) == 10
+    for user in 'bob', 'carol':
+        with pytest.raises(Refused, match=r'^\(29,'):
+            link.owner.client('kafka', 1, user).produce('later', 'k1', ['refused'])
 
     link.owner.admin('kafka').set_denial('WRITE', 't1', False)
+    link.owner.client('kafka', 1, 'carol').produce('later', 'k1', ['due'])
     time.sleep(ROUNDS_S)
     assert len(link.owner.admin('kafka').read('t1')) == 11
 
