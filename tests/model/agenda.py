@@ -74,6 +74,9 @@ class Agenda:
     def surely_waiting(self):
         return [e for e in self.jobs() if e.must_arrive and not self.may_be_due(e, now_ms())]
 
+    def has_ended(self, entry):
+        return bool(entry.place) or entry.is_cancelled or entry.withdrawal == 'done'
+
     def missing(self, due_ms):
         return [e for e in self.jobs() if e.must_arrive and not e.place and max(e.due_ms, e.acknowledged_ms) <= due_ms]
 
@@ -126,6 +129,19 @@ class Agenda:
 
     # Losses
 
+    def lose_target(self):
+        """Its copies go with it. A record that was due may have been among them."""
+        self.entries = [e for e in self.entries if not e.place]
+        for e in self.entries:
+            e.is_sure &= not self.may_be_due(e, now_ms())
+
+    def lose_topic(self):
+        """Its records never arrive, and the next topic of the name uses their offsets again."""
+        for e in self.entries:
+            e.offset = None
+            if not self.has_ended(e):
+                e.withdrawal = 'unsure' if self.may_be_due(e, now_ms()) else 'done'
+
     def go_back(self, report):
         """After a restore or a forced promotion. Only the new log lines in `report` excuse a loss or a repeat.
 
@@ -134,7 +150,7 @@ class Agenda:
         lost = {int(p): int(first) for p, first in re.findall(LOST_COPIES.format(re.escape(self.target)), report)}
 
         for e in self.entries if hole is not None else ():
-            e.is_sure &= e.offset < hole
+            e.is_sure &= e.offset is not None and e.offset < hole
             e.may_repeat |= self.may_be_due(e, now_ms())
             e.withdrawal = e.withdrawal and 'unsure'
 

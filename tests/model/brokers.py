@@ -5,6 +5,7 @@ import math
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -19,6 +20,8 @@ KEY = 'the-key-of-the-model'
 CHECK_INTERVAL_MS = 100
 TRANSACTION_MS = 900000
 SPEED = 10  # of the clocks of linked brokers: a link compares every few seconds, and a promotion takes ten
+FAST_LEAD_S = 3 * 3600  # no example lasts until these clocks are so far ahead
+DISK_BYTES = 16 << 30
 RECOVERY_S = 5  # after a fault: nodes connect again, and elect leaders
 TIMEOUTS = 7, 504, 'ETIMEDOUT'  # of Kafka's protocol, HTTP and the C API
 OPTIONS = {
@@ -103,11 +106,11 @@ class Brokers(Cluster):
         keys=False,
     ):
         super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
-        self.own_disk = disk
+        self.own_disk = self.can_fill_disk = disk
         if disk:
             assert namespaces.INSIDE
             os.mkdir(f'{folder}/disk')
-            subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=16g', 'tmpfs', f'{folder}/disk'], check=True)
+            subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={DISK_BYTES}', 'tmpfs', f'{folder}/disk'], check=True)
 
         self.program, self.users, self.single = program, users, nodes == 1
         self.acls = bool(users) and users != 'added'
@@ -126,8 +129,10 @@ class Brokers(Cluster):
             self.options['wal.rotation.size'] = '10MB'
         if keys:
             self.options['debug.cluster.keys'] = 'true'
+        self.speed = SPEED if fast else 1
         if fast:
             self.options |= FAST_OPTIONS
+            self.lead_s = FAST_LEAD_S
         if users:
             self.options |= USERS if self.acls else ADMIN
         if self.acls and fast:
@@ -161,6 +166,11 @@ class Brokers(Cluster):
 
     def path(self, node, what):
         return f'{self.folder}/disk/data' if self.own_disk and what == 'data' else super().path(node, what)
+
+    def leave_free(self, free_bytes):
+        """On the disk of node 1. None gives it all its space back."""
+        size = DISK_BYTES if free_bytes is None else shutil.disk_usage(self.path(1, 'data')).used + free_bytes
+        subprocess.run(['mount', '-o', f'remount,size={size}', f'{self.folder}/disk'], check=True)
 
     def place_of(self, node):
         if self.single:

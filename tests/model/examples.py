@@ -21,7 +21,7 @@ STEPS = 250
 CORE = 'undo', 'layout', 'groups', 'transactions', 'queues', 'reads', 'restarts', 'clock', 'schedule'
 DERIVED = 'schemas', 'views', 'erasure', 'access'
 SHARED = tuple(feature for feature in CORE + DERIVED if feature not in ('clock', 'erasure'))
-LINKED = *(feature for feature in SHARED if feature != 'schedule'), 'backups'
+LINKED = *SHARED, 'backups'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),

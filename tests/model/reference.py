@@ -9,13 +9,14 @@ VIEW, DEAD_LETTERS = 'v', 'dlq.q_.._r_s-c61c3fcb'  # topics that the broker writ
 GUARDED, CLEANED, TYPED = 'guarded', 'cleaned', 'typed'  # topics with validation, expiring tombstones, and Avro
 COPIED = 'copied'  # the output of a shared client's transactions
 DUE, UNIQUE = 'due', 'unique'  # the target of scheduled records; a queue of unique jobs
+SCHEDULED = f'{DUE}.scheduled'
 LATER, OWNED, OWNED_LETTERS = (
     'later',
     'owned',
     'dlq.own',
 )  # bob's scheduling topic; its target and queue; the dead letters
 LEFT_OUT = '_orders'  # a user's topic that the pattern * does not match
-UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED, DUE, f'{DUE}.scheduled', UNIQUE
+UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED, DUE, SCHEDULED, UNIQUE
 UNMODELLED += f'dlq.{DUE}', f'dlq.{UNIQUE}', LATER, OWNED, OWNED_LETTERS
 QUEUE = 'q/../r s'
 UNKNOWN = 'unknown'  # an offset's owner, after a member or a transaction may have committed it

@@ -10,6 +10,8 @@ CODES = {
     'partitions': {37, 400, 'EINVALIDPARTITIONS'},
     'partition': {3, 400, 404, 'EUNKNOWNTOPIC'},
     'timestamp': {32, 400, 'EINVALIDTIMESTAMP'},
+    'size': {10, 400, 413},
+    'record': {87, 400},
     'offset': {1, 400, 416},
     'policy': {44, 400, 403, 409},
     'fenced': {47, 90},

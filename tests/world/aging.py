@@ -341,6 +341,8 @@ def is_expected(s, node, problem):
         return is_in_grace or any(name in ('restore', 'configure') or how.get('options') for name, how in s.steps)
     if code == 'schedule-loss':
         return any(name == 'recover' for name, _ in s.steps)
+    if code == 'schedule-unset':
+        return any(name == 'delete_schedule' for name, _ in s.steps)
     if code == 'clock-jumped':
         return is_in_grace
     if code == 'restart-loop':

@@ -106,8 +106,9 @@ class WorldBrokers(Brokers):
     tool, files, shares_machine = 'http', files, False
     losses = ('all',)  # of unsynced changes. A kill draws one of these
 
-    def __init__(self, folder, clock=False, defaults=False, **setup):
+    def __init__(self, folder, clock=False, defaults=False, disk=False, **setup):
         super().__init__(folder, **setup)
+        self.can_fill_disk, self.speed, self.lead_s = disk, 1, 0  # virtual time needs no fast clock
         del self.options['debug.lossy.disk']
         if defaults:
             self.options = {k: v for k, v in self.options.items() if k not in OPTIONS or k.endswith(KEPT_OPTIONS)}
@@ -156,6 +157,9 @@ class WorldBrokers(Brokers):
         if node not in self.disks:
             self.disks[node] = NodeDisk(self, self.path(node, 'disk'))
         return self.disks[node]
+
+    def leave_free(self, free_bytes):
+        self.disk(1).resize(ROOMY if free_bytes is None else self.disk(1).used + free_bytes)
 
     def path(self, node, what):
         """Only 'log' and 'ready' are real files."""

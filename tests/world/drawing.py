@@ -9,7 +9,7 @@ from steps import OPERATIONS
 
 import examples
 
-SLICES = {name: examples.SLICES[name] for name in ('node', 'derived', 'store', 'floods', 'forward', 'cluster')}
+SLICES = {name: examples.SLICES[name] for name in ('node', 'derived', 'store', 'disk', 'floods', 'forward', 'cluster')}
 FEATURES = tuple(feature for feature in examples.CORE + examples.DERIVED if feature != 'clock')
 SLICES |= {
     'follow': (*examples.SLICES['follow'][:2], (*examples.LINKED, 'standby clusters')),

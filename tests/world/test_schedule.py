@@ -6,7 +6,7 @@ import kernel
 import pytest
 from agenda import Agenda, now_ms
 from interfaces.kafka import one
-from operations.schedule import agenda_of, await_copies, create_topics
+from operations.schedule import agenda_of, await_copies, create_topics, discard
 from reference import DUE
 from sequence import Sequence, scene
 from test_in_turn import in_turn
@@ -133,8 +133,7 @@ def pause_with_a_copy_under_way(s, seconds):
 def paused_leader(s):
     for seconds in 0, 30:
         pause_with_a_copy_under_way(s, seconds)
-        s.admin('kafka').delete(s.model.agenda.target)
-        s.admin('kafka').delete(s.model.agenda.topic)
+        discard(s, s.model.agenda.topic, s.model.agenda.target)
         s.model.agenda = None
 
 

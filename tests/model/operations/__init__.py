@@ -17,6 +17,7 @@ for name in (
     'schemas',
     'view',
     'erasure',
+    'schedule_target',
     'backups',
     'full_disk',
     'failover',

@@ -80,3 +80,4 @@ def erase(s):
     for path, data in files(s.brokers):
         left = [word for word in words if word in data]
         require(not left, 10, 'a file has erased records', (path, left, report))
+    return report

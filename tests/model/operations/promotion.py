@@ -6,8 +6,9 @@ import re
 import time
 from typing import NamedTuple
 
+from agenda import now_ms
 from brokers import SPEED
-from reference import CLEANED, DEAD_LETTERS, QUEUE, VIEW, Model, Partition, Record
+from reference import CLEANED, DEAD_LETTERS, DUE, QUEUE, SCHEDULED, UNIQUE, VIEW, Model, Partition, Record
 from sites import LOSS, committed, messages, named, read_side, read_topics
 from steps import TOPICS, operation
 from verdicts import Refused, eventually, given
@@ -16,8 +17,9 @@ from lib.waiting import check_settled
 
 from .linking import GOING_BACK, demand, settle
 from .restarts import let_expiry_run, restart
+from .schedule import discard
 from .standby import OPEN_COPIES, compare, has_cause, has_one_history, standby_of, standby_status, view_complaints
-from .takeover import check_owners, check_retries, end_delegation
+from .takeover import check_owners, check_retries, end_delegation, take_schedule_over
 from .topics import OPTIONS
 from .transactions import new_producer
 
@@ -69,6 +71,8 @@ def causes(s):
         names.add('closed:')
     if source.queued:  # the link cannot tell a finished job from a transaction's marker, or from a gap
         names.add('finished:')
+    if (agenda := s.model.agenda) and agenda.missing(now_ms() + agenda.lead_ms + WAIT_S * 1000):
+        names.add(DUE)  # the source's scheduler may write meanwhile
     if s.model.transaction:
         names |= {'transaction', *(t.name for t in s.model.transaction.topics())}
 
@@ -208,7 +212,7 @@ def tidy(other):
     end_delegation(other)
     for view in web.sql('SHOW VIEWS')[0]:
         web.sql(f'DROP MATERIALIZED VIEW {view["name"]}')
-    for topic in {VIEW, DEAD_LETTERS, CLEANED} & set(other.admin('kafka').topics()):
+    for topic in {VIEW, DEAD_LETTERS, CLEANED, UNIQUE} & set(other.admin('kafka').topics()):
         web.delete(topic)
     for topic in {topic for topic, _ in web.deleted()}:
         web.purge(topic)
@@ -277,7 +281,7 @@ def pass_cursors_on(s, model):
             s.inherited_cursors[cursor] = beyond
 
 
-def move(s, rows):
+def move(s, rows, agenda):
     link, other, followed = s.link, s.link.other, {row['topic'] for row in rows}
     link.proxy.down()
     let_expiry_run()
@@ -296,7 +300,10 @@ def move(s, rows):
 
     for side in s, other:
         s.wait(lambda: tidy(side), 'a side takes no change')
+    if not agenda:
+        discard(other, SCHEDULED, DUE)
     model = model_of(s, s.wait(lambda: read_side(other), 'a side cannot be read'))
+    model.agenda = agenda
     pass_meanings_on(s, model, rows)
     pass_cursors_on(s, model)
 
@@ -329,6 +336,7 @@ def promote(s, force, only, overdue, thaw=True):
     rows = status['partitions']
     followed = {row['topic'] for row in rows}
     matching = followed & {only} if only else followed - {'_schemas'}
+    taken = followed & ({only, SCHEDULED} if only == DUE else {only})
     body = {'topics': only or '*', 'force': force}
     last = resumed(s, body)
     response = matching and order(s, body)
@@ -336,19 +344,26 @@ def promote(s, force, only, overdue, thaw=True):
         let_expiry_run()
         source, standby, found = compared(s)
         check_groups(s, source, standby, matching, force)
-        found = [d for d in found if d.topic not in link.promoted and only in (None, d.topic)]
+        agenda = take_schedule_over(s, standby, found, force) if only in (None, DUE) else None
+        if agenda:  # it has judged the newest records, which the source's scheduler goes on writing
+            found = [d for d in found if d.kind != 'records' or d.topic not in (DUE, SCHEDULED)]
+            is_named = f'topic delete {SCHEDULED}' in str(messages(response))
+            demand(is_named, 12, 'second-scheduler', "a promotion conceals the source's scheduler", response)
+
+        found = [d for d in found if d.topic not in link.promoted and (not only or d.topic in taken)]
         judge(s, [d for d in found if not was_skipped(d, rows)], messages(response), force, last, status)
         if link.view:
             settle(s, lambda: view_complaints(s, read_side(link.other)))
 
     if response and not only:
-        move(s, rows)
+        move(s, rows, agenda)
         return
 
     if response:
         standby = compared(s)[1]
-        link.promoted[only] = origins_of(s, only, standby.topics[only])
-        link.frozen[only] = standby.acls_on(only, '*')
+        for topic in sorted(taken):
+            link.promoted[topic] = origins_of(s, topic, standby.topics[topic])
+            link.frozen[topic] = standby.acls_on(topic, '*')
         link.other.saved = {}  # going back would undo the promotion
     if overdue:
         restart(s, 'stop', options)

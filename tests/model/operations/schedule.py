@@ -2,6 +2,7 @@
 
 Both have topics of their own. The check waits only for records that are well overdue, so other steps meet copies under way."""
 
+import contextlib
 import itertools
 import statistics
 import time
@@ -10,7 +11,7 @@ from agenda import PARTITIONS, Agenda, now_ms
 from interfaces.kafka import Kafka
 from reference import DUE, KEYS, UNIQUE
 from refusals import CODES, unless
-from steps import KILLS, check, operation
+from steps import KILLS, USERS, check, operation
 from verdicts import Refused, given, require, same
 
 from lib.waiting import NotYet, check_settled
@@ -20,20 +21,54 @@ DELAYS_S = 0.3, 0, 0, -DAY, 0.003, 0.03, 2, 600, 2 * DAY, 400 * DAY
 OVERDUE_MS, REPORT_S, LISTED_MAX = 1000, 15, 100
 REMEMBERED_MS = 23 * 3600 * 1000  # a unique name, at least
 KEPT = {'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete'}
+OF_QUEUE = KEPT | {'retention.group': DUE}
 WRITERS = 'kafka', 'kafka', 'http', 'library'
+
+
+@contextlib.contextmanager
+def even_if(reason):
+    try:
+        yield
+    except Refused as e:
+        if e.args[0] not in CODES[reason]:
+            raise
+
+
+def bring_about(s, holds, change, reason, symptom):
+    """reason: that of a refusal, if an earlier try has had its effect."""
+
+    def once():
+        if not holds():
+            with even_if(reason):
+                change()
+            raise NotYet(symptom)
+
+    s.wait(once, symptom)
+
+
+def exists(s, topic):
+    return topic in s.agreed('kafka', lambda api: api.topics())
+
+
+def deletions(s, topic):
+    return [topic_id for name, topic_id in s.agreed('http', lambda api: api.deleted()) if name == topic]
 
 
 def ensure(s, topic, partitions, config):
     def create():
-        if topic not in s.agreed('kafka', lambda api: api.topics()):
-            try:
-                s.admin('kafka').create(topic, partitions, config)
-            except Refused as e:
-                if e.args[0] not in CODES['taken']:  # an earlier try may have had its effect
-                    raise
-            raise NotYet(topic)
+        s.admin('kafka').create(topic, partitions, config)
 
-    s.wait(create, f'{topic} cannot be created')
+    bring_about(s, lambda: exists(s, topic), create, 'taken', f'{topic} cannot be created')
+
+
+def remove(s, topic):
+    bring_about(s, lambda: not exists(s, topic), lambda: s.admin('kafka').delete(topic), 'missing', f'{topic} stays')
+
+
+def discard(s, *topics):
+    for topic in topics:
+        remove(s, topic)
+        bring_about(s, lambda: not deletions(s, topic), lambda: s.admin('http').purge(topic), 'missing', 'no purge')
 
 
 def create_topics(s, agenda, config=KEPT, of_both=()):
@@ -44,16 +79,31 @@ def create_topics(s, agenda, config=KEPT, of_both=()):
 
 
 def agenda_of(s):
-    s.model.agenda = s.model.agenda or create_topics(s, Agenda(DUE), KEPT | {'retention.group': DUE})
+    s.model.agenda = s.model.agenda or create_topics(s, Agenda(DUE), OF_QUEUE)
     s.model.agenda.lead_ms = s.brokers.lead_s * 1000
     return s.model.agenda
+
+
+def new_producer(s):
+    return s.wait(s.client('kafka', s.api.node).new_producer, 'a producer cannot start')
+
+
+def has_new_rules(s):
+    """The last release lacks lookups, and its scheduling topics do not answer for their targets."""
+    return s.brokers.program != 'release'
 
 
 def write(s, key, value, delay_s):
     """A program cannot repeat a call of the C API without the risk of a second record, so only a single node takes it."""
     given(s.via != 'library' or (s.brokers.single and not s.kill_ms))
+    given(s.user == 'admin' or has_new_rules(s))
     agenda = agenda_of(s)
-    once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
+    once = (*new_producer(s), 0) if s.via == 'kafka' else next(s.numbers)
+    if not s.model.may(s.user, 'WRITE', agenda.target):
+        record = agenda.target, key, value, int(now_ms() + delay_s * 1000), [], once
+        s.attempt(lambda: s.api.schedule(*record), needs=[('WRITE', agenda.target)], repeatable=True)
+        return
+
     entry, tries = agenda.add(key, value, delay_s), itertools.count()
 
     def send():
@@ -71,7 +121,7 @@ def waiting_key(s, which):
     return keys[which]
 
 
-@operation('schedule', weight=6, via=WRITERS, kill_ms=KILLS, key=(*KEYS, None, None), delay=DELAYS_S)
+@operation('schedule', weight=6, via=WRITERS, user=USERS, kill_ms=KILLS, key=(*KEYS, None, None), delay=DELAYS_S)
 def schedule(s, key, delay):
     write(s, key, s.new_values(1)[0], delay)
 
@@ -81,7 +131,7 @@ def reschedule(s, which, delay):
     write(s, waiting_key(s, which), s.new_values(1)[0], delay)
 
 
-@operation('schedule', via=WRITERS, kill_ms=KILLS, which=(-1, 0))
+@operation('schedule', via=WRITERS, user=USERS, kill_ms=KILLS, which=(-1, 0))
 def cancel(s, which):
     write(s, waiting_key(s, which), None, 0)
 
@@ -104,6 +154,48 @@ def cancel_by_offset(s, which):
     entries = [e for e in s.model.agenda.jobs() if e.must_arrive and e.offset and not e.place] if s.model.agenda else []
     given(entries)
     s.attempt(lambda: withdraw(agenda_of(s), entries[which], s.api), repeatable=True)
+
+
+@operation('schedule', via=('http',), user=USERS, key=tuple(KEYS))
+def look_up(s, key):
+    given(s.model.agenda and has_new_rules(s))
+    agenda = agenda_of(s)
+
+    def ask():
+        return s.api.ask('GET /admin/topics/{}/schedule', agenda.topic, key=key)['records']
+
+    if s.attempt(ask, needs=[('READ', agenda.target)], repeatable=True):
+        seen = {(r['key'], r['value'], r['due_ms']) for r in s.result}
+        possible = {(key, e.value, e.due_ms) for e in agenda.jobs() if e.key == key and not agenda.has_ended(e)}
+        certain = {(key, e.value, e.due_ms) for e in agenda.surely_waiting() if e.key == key}
+        require(certain <= seen <= possible, 3, 'a lookup differs from the waiting records', (seen, certain, possible))
+
+
+@operation('schedule', via=('http',), user=USERS, kill_ms=KILLS, key=tuple(KEYS))
+def cancel_by_id(s, key):
+    """Its response says whether it has cancelled a record. After a repeat, an earlier try may have done that."""
+    given(s.model.agenda and has_new_rules(s))
+    agenda, api, tries = agenda_of(s), s.client('http', s.api.node, s.user), itertools.count()
+    possible = [e for e in agenda.jobs() if e.key == key and not agenda.has_ended(e)]
+
+    def ask():
+        next(tries)
+        try:
+            return api.ask('POST /admin/topics/{}/schedule/cancel', agenda.topic, body={'key': key})['cancelled']
+        except Refused as e:
+            if e.args[0] == 409 and any(agenda.may_be_due(entry, now_ms()) for entry in possible):
+                return False  # it is being copied
+            raise
+
+    if not s.attempt(ask, needs=[('WRITE', agenda.target)], repeatable=True):
+        return
+
+    certain, is_repeated = [e for e in agenda.surely_waiting() if e.key == key], next(tries) > 1
+    require(possible or not s.result, 18, 'a cancel reports a record that did not wait', key)
+    require(s.result or is_repeated or not certain, 18, 'a cancel denies a waiting record', certain)
+    for e in possible if s.result or is_repeated else ():
+        is_known = e in certain or (s.result and e.must_arrive and not e.may_repeat)
+        e.withdrawal = 'done' if is_known else 'unsure'
 
 
 @operation('schedule', weight=1, via=('http',), kill_ms=KILLS)
@@ -181,14 +273,14 @@ def compare(s, agenda, overdue_ms):
         seen = listed.get(e.offset, {})
         same((seen.get('key'), seen.get('due_ms')), (e.key, e.due_ms), 1, 'a scheduled record has gone')
 
-    ended = {e.offset for e in agenda.jobs() if e.place or e.is_cancelled or e.withdrawal == 'done'}
+    ended = {e.offset for e in agenda.jobs() if agenda.has_ended(e)}
     check_settled(not ended & listed.keys(), status)
 
 
 def take_losses(s, agenda, report):
     """Call it after a restore or a promotion. report() gives the new log. Returns the result of Agenda.go_back."""
     s.wait(lambda: s.admin('http').ask('GET /admin/topics/{}/schedule', agenda.topic), 'no scheduler starts')
-    time.sleep(REPORT_S)
+    time.sleep(REPORT_S / s.brokers.speed)
     hole = agenda.go_back(report())
     if hole is not None:
         s.tolerates('schedule_loss_is_reported')

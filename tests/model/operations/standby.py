@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from interfaces.kafka import ALLOW, GROUP_CONFIG
-from reference import CLEANED, DEAD_LETTERS, GUARDED, KEYS, LEFT_OUT, QUEUE, Topic
+from reference import CLEANED, DEAD_LETTERS, DUE, GUARDED, KEYS, LEFT_OUT, QUEUE, SCHEDULED, Topic
 from refusals import unless
 from sites import (
     GUARDS,
@@ -72,6 +72,7 @@ class Standby(Link):
         self.compacted = set()  # (topic, partition): the copy may be compacted, although its source never was
         self.interrupted = None  # the last promotion, if the operator has left it waiting
         self.met_stranger = False  # another cluster has responded, and the source perhaps not since
+        self.logged = {node: len(other.brokers.log(node)) for node in other.brokers.founders}
         self.had_retention, self.source_has_acls = False, s.brokers.users
 
     def set(self, options):
@@ -87,6 +88,10 @@ class Standby(Link):
     @property
     def accepts(self):
         return self.options.get('accept') not in (None, OPEN_COPIES)
+
+    def log(self):
+        """The standby's, since the link began."""
+        return ''.join(self.other.brokers.log(node)[at:] for node, at in self.logged.items())
 
     def other_went_back(self):
         self.copies, self.schemas, self.view = {}, {}, None
@@ -136,7 +141,7 @@ def compare(s):
             found.append(Difference('shadowed-topic', name, (named(name), LOSS), True))
 
     for name, t in standby.topics.items():
-        copy = s.link.copies.setdefault(t.id, Copy(not s.link.had_retention, t.compacts))
+        copy = s.link.copies.setdefault(t.id, Copy(not s.link.had_retention and name != SCHEDULED, t.compacts))
         rows = copy.rows | t.rows
         gone = (newest(rows) if copy.compacted else rows) - t.rows
         demand(not (copy.archive and gone), 1, 'archive', 'an archive loses records', (name, gone))
@@ -361,6 +366,10 @@ def complaints(s):
             yield 'outage', 'the status conceals an interruption', row
         elif row['state'] == 'following' and row['lag']:
             yield 'lag', 'a copy does not catch up', row
+
+    for note in status['notes'] if SCHEDULED in link.promoted else ():
+        if note['subject'] == DUE and re.search('send .* again', str(note)):
+            yield 'resent-copies', "the status asks to send a scheduler's copies again", note
 
     for topic in without_source(status) if link.works else ():
         if has_one_history(s, topic):

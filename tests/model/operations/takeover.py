@@ -1,21 +1,24 @@
-"""A promoted side keeps the promises of its source: a retry is stored once, and work on a user's behalf needs his rights."""
+"""A promoted side keeps the promises of its source: a retry is stored once, a waiting record arrives, and work on a user's
+behalf needs his rights."""
 
-import time
+import copy
 
-from interfaces.kafka import GROUP_CONFIG
-from reference import KEYS, LATER, OWNED, OWNED_LETTERS
+from interfaces.kafka import ALLOW, GROUP_CONFIG
+from reference import DUE, KEYS, LATER, OWNED, OWNED_LETTERS, SCHEDULED
+from refusals import CODES
+from sites import SETTINGS
 from steps import TOPICS, operation
-from verdicts import given
+from verdicts import Refused, given
 
 from lib.waiting import check_settled
 
 from .linking import demand
-from .schedule import ensure
+from .schedule import await_copies, ensure, take_losses
+from .standby import has_one_history
 from .topics import grow
 from .writes import append
 
 LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
-DELIVERY_S = 1  # ten seconds on the brokers' clocks. Nothing shows a copy that is not made
 
 
 @operation('following', weight=3, via=('http',), topic=TOPICS, grows=(False, True))
@@ -62,13 +65,45 @@ def check_retries(s, other, side):
             demand(len(stored) <= 1, 1, 'repeated-retry', 'a retry is stored again after a promotion', stored)
 
 
+def take_schedule_over(s, standby, found, force):
+    """Returns the agenda of the promoted side, or None if that lacks more than the newest records of both topics."""
+    link, both = s.link, {DUE, SCHEDULED}
+    is_whole = not any(d.topic in both and d.kind not in ('records', *SETTINGS) for d in found)
+    if not (s.model.agenda and both <= standby.topics.keys() and is_whole and DUE not in link.promoted):
+        return None
+    if not all(has_one_history(s, topic) for topic in both):
+        return None
+
+    agenda, other = copy.deepcopy(s.model.agenda), link.other
+    if force and take_losses(other, agenda, link.log) is not None:
+        for e in agenda.entries:  # a forced promotion aborts a transaction whose commit it lacks
+            e.is_sure &= not e.is_transactional
+
+    e = agenda.add(None, s.new_values(1)[0])
+    record = DUE, None, e.value, e.due_ms, e.headers, next(s.numbers)
+    agenda.acknowledge(
+        e, other.wait(lambda: other.admin('http').schedule(*record), 'a promoted side schedules nothing')
+    )
+    await_copies(other, agenda)
+    return agenda
+
+
 def check_owners(s, other, side):
-    """bob loses WRITE. His scheduled records must then wait, and his queue must tell of it."""
+    """bob loses WRITE. dave schedules with bob's rights, so he must then be refused. bob's queue must tell of it."""
     api, web = other.admin('kafka'), other.admin('http')
 
     def deny(topic, denied):
         s.wait(lambda: api.set_denial('WRITE', topic, denied), 'no ACL changes')
         s.wait(lambda: other.agreed('kafka', lambda node: node.denials()), 'the nodes have other ACLs')
+
+    def schedules():
+        try:
+            other.client('kafka', api.node, 'dave').produce(LATER, 'k1', s.new_values(1))
+        except Refused as e:
+            if e.args[0] not in CODES['denied']:
+                raise
+            return False
+        return True
 
     def reject():
         api.produce(OWNED, 'k1', s.new_values(1))
@@ -80,12 +115,12 @@ def check_owners(s, other, side):
         check_settled('User:bob lacks the permission' in str(web.ask('GET /admin/groups/{}', OWNED)))
 
     if other.brokers.acls and {LATER, OWNED} <= side.topics.keys():
+        s.wait(lambda: api.set_acl('dave', ALLOW, 'WRITE', LATER, True), 'no ACL changes')
         deny(OWNED, True)
-        s.wait(lambda: api.produce(LATER, 'k1', s.new_values(1)), 'a promoted topic takes no record')
-        time.sleep(DELIVERY_S)
-        arrived = s.wait(lambda: api.read(OWNED), 'a topic cannot be read')
-        demand(not arrived, 10, 'lost-owner', 'a promoted side schedules without the rights of the owner', arrived)
+        is_lent = s.wait(schedules, 'a promoted topic gives no response')
+        demand(not is_lent, 10, 'lost-owner', 'a promoted side schedules without the rights of the owner')
         deny(OWNED, False)
+        s.wait(lambda: api.set_acl('dave', ALLOW, 'WRITE', LATER, False), 'no ACL changes')
 
     has_queue = side.group_options[OWNED][LETTER_TOPIC][0] == OWNED_LETTERS
     if other.brokers.acls and has_queue and {OWNED, OWNED_LETTERS} <= side.topics.keys():

@@ -1,5 +1,6 @@
 """Topics are promoted one by one, and the source's ACLs change between them: "ACLs" in chronik-links(7)."""
 
+from reference import DUE
 from steps import TOPICS, operation
 from verdicts import given
 
@@ -18,6 +19,13 @@ def wave(s, topic, force, thaw, fence):
         s.api = s.admin('kafka')
         deny(s, 'WRITE', topic)
         standby_status(s)
+
+
+@operation('following', weight=4, force=(False, True))
+def promote_target(s, force):
+    """The order names only the target, which takes its waiting records along."""
+    given(s.model.agenda and DUE not in standby_of(s).promoted)
+    promote(s, force, DUE, overdue=False)
 
 
 @operation('following', weight=4, topic=(*TOPICS, '*'))
