@@ -18,12 +18,13 @@ from urllib.parse import quote
 
 import plain
 
-from lib import Daemon, secured, security, until
+from lib import Daemon, scheduled, secured, security, until
 from lib.programs import CHRONIKD
 from lib.relay import reserve
 
 SECURED = (*secured.USERS, '--authorizer-class-name', security.AUTHORIZER)  # alice gets all permissions, and bob none
 MAPPING = {'properties': {'m': {'type': 'long'}}}
+DUE_MS = scheduled.now_ms() + 24 * scheduled.HOUR_MS
 SCHEMA = {'schema': '"int"'}
 
 
@@ -116,8 +117,8 @@ def offsets(offset):
     return {'offsets': [{'topic': 'orders', 'partition': 0, 'offset': offset}]}
 
 
-def create_topic(node, name, config=None):
-    records = [{'key': f'k{n}', 'value': json.dumps({'n': n, 'text': f'word {n}'})} for n in range(3)]
+def create_topic(node, name, config=None, **fields):
+    records = [{'key': f'k{n}', 'value': json.dumps({'n': n, 'text': f'word {n}'}), **fields} for n in range(3)]
     node.do('POST /admin/topics', {'topic': name, 'partitions': 1, 'config': config or {}})
     node.do(f'POST /admin/topics/{name}/records', {'records': records})
 
@@ -197,6 +198,10 @@ def no_topic(node):
     node.do('DELETE /admin/topics/scratch?purge=true', may=[404])
     node.do('DELETE /admin/deleted-topics/scratch', may=[404])
 
+    if node.values.pop('due', None):  # a scheduling topic's name is not auto-created until another topic has had it
+        create_topic(node, 'scratch')
+        node.do('DELETE /admin/topics/scratch?purge=true')
+
 
 @scratch(*no_topic.shown_by)
 def topic(node):
@@ -214,7 +219,8 @@ def deleted_topic(node):
 @scratch('/admin/topics/scratch/schedule?limit=0', '/admin/topics/scratch/partitions')
 def schedule(node):
     no_topic.reset(node)
-    create_topic(node, 'scratch', {'schedule.target': 'nowhere'})
+    node.values['due'] = str(DUE_MS)
+    create_topic(node, 'scratch', {'schedule.target': 'orders'}, timestamp=DUE_MS)
 
 
 @scratch('/scratch/_mapping', '/scratch/_count', '/scratch/_doc/k1')
