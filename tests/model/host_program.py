@@ -14,6 +14,7 @@ import chronik
 import chronik.sql
 
 EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
+MS = datetime.timedelta(milliseconds=1)
 
 
 def row(r):
@@ -41,10 +42,18 @@ class Calls:
 
     def schedule(self, target, key, value, due_ms, headers, _):
         if value is None:
-            return self.node.queue(target).cancel(key)
+            self.unschedule(target, key)
+            return None
 
         job = chronik.Record(value.encode(), headers=[(name, text.encode()) for name, text in headers])
         return self.node.queue(target).schedule(job, at=EPOCH + datetime.timedelta(milliseconds=due_ms), id=key)
+
+    def find_scheduled(self, target, key):
+        job = self.node.queue(target).find_scheduled(key)
+        return [(job.record.key.decode(), job.record.value.decode(), (job.due - EPOCH) // MS)] if job else []
+
+    def unschedule(self, target, key):
+        return self.node.queue(target).cancel(key)
 
     def enqueue_unique(self, queue, name, value):
         return self.node.queue(queue).enqueue(value.encode(), unique=name)

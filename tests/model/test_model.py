@@ -41,6 +41,10 @@ def test_scheduled_and_unique_jobs_through_each_interface(d):
             s.reschedule(via=via, delay=0)
             s.schedule(via=via, key=key, delay=600)
             s.cancel(via=via)
+            s.schedule(via=via, key=key, delay=600)
+            for _ in 'waiting', 'cancelled':
+                s.look_up(via=via.replace('kafka', 'http'), key=key)
+                s.cancel_by_id(via=via.replace('kafka', 'http'), key=key)
             s.schedule(via=via, key=None, delay=600)
 
         for _ in 'before', 'after':

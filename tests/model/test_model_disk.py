@@ -12,6 +12,11 @@ def test_example(d):
     test_model.test_example(d, 'disk', 1)
 
 
+def test_cancels_free_a_full_disk(d):
+    with Session(d, disk=True) as s:
+        s.schedule_on_full_disk()
+
+
 def test_all_records_are_taken_after_a_full_disk(d):
     """These steps leave room for a few small records in the open file."""
     with Session(d, program='library', disk=True) as s:

@@ -85,6 +85,13 @@ class Http:
         response = self.ask('POST /_topics/{}/records', target, body=body, headers=sent, envelope='true', at=due_ms)
         return response['partitions'][0]['offset']
 
+    def find_scheduled(self, target, key):
+        records = self.ask('GET /admin/topics/{}.scheduled/schedule', target, key=key)['records']
+        return [(r['key'], r['value'], r['due_ms']) for r in records]
+
+    def unschedule(self, target, key):
+        return self.ask('POST /admin/topics/{}.scheduled/schedule/cancel', target, body={'key': key})['cancelled']
+
     def enqueue_unique(self, queue, name, value):
         headers = {'Idempotency-Key': name}
         response = self.ask('POST /_topics/{}/records', queue, body=value, headers=headers, partition=0)

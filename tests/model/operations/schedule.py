@@ -156,32 +156,30 @@ def cancel_by_offset(s, which):
     s.attempt(lambda: withdraw(agenda_of(s), entries[which], s.api), repeatable=True)
 
 
-@operation('schedule', via=('http',), user=USERS, key=tuple(KEYS))
+@operation('schedule', via=('http', 'library'), user=USERS, key=tuple(KEYS))
 def look_up(s, key):
     given(s.model.agenda and has_new_rules(s))
     agenda = agenda_of(s)
 
-    def ask():
-        return s.api.ask('GET /admin/topics/{}/schedule', agenda.topic, key=key)['records']
-
-    if s.attempt(ask, needs=[('READ', agenda.target)], repeatable=True):
-        seen = {(r['key'], r['value'], r['due_ms']) for r in s.result}
+    if s.attempt(lambda: s.api.find_scheduled(agenda.target, key), needs=[('READ', agenda.target)], repeatable=True):
+        seen = set(s.result)
         possible = {(key, e.value, e.due_ms) for e in agenda.jobs() if e.key == key and not agenda.has_ended(e)}
         certain = {(key, e.value, e.due_ms) for e in agenda.surely_waiting() if e.key == key}
         require(certain <= seen <= possible, 3, 'a lookup differs from the waiting records', (seen, certain, possible))
 
 
-@operation('schedule', via=('http',), user=USERS, kill_ms=KILLS, key=tuple(KEYS))
+@operation('schedule', via=('http', 'library'), user=USERS, kill_ms=KILLS, key=tuple(KEYS))
 def cancel_by_id(s, key):
     """Its response says whether it has cancelled a record. After a repeat, an earlier try may have done that."""
     given(s.model.agenda and has_new_rules(s))
-    agenda, api, tries = agenda_of(s), s.client('http', s.api.node, s.user), itertools.count()
+    agenda, tries = agenda_of(s), itertools.count()
+    api = s.admin('http') if s.via == 'kafka' else s.api
     possible = [e for e in agenda.jobs() if e.key == key and not agenda.has_ended(e)]
 
     def ask():
         next(tries)
         try:
-            return api.ask('POST /admin/topics/{}/schedule/cancel', agenda.topic, body={'key': key})['cancelled']
+            return api.unschedule(agenda.target, key)
         except Refused as e:
             if e.args[0] == 409 and any(agenda.may_be_due(entry, now_ms()) for entry in possible):
                 return False  # it is being copied
@@ -190,10 +188,11 @@ def cancel_by_id(s, key):
     if not s.attempt(ask, needs=[('WRITE', agenda.target)], repeatable=True):
         return
 
-    certain, is_repeated = [e for e in agenda.surely_waiting() if e.key == key], next(tries) > 1
+    certain = [e for e in agenda.surely_waiting() if e.key == key]
+    is_open = next(tries) > 1 or s.result is None  # the library has then written a tombstone
     require(possible or not s.result, 18, 'a cancel reports a record that did not wait', key)
-    require(s.result or is_repeated or not certain, 18, 'a cancel denies a waiting record', certain)
-    for e in possible if s.result or is_repeated else ():
+    require(s.result or is_open or not certain, 18, 'a cancel denies a waiting record', certain)
+    for e in possible if s.result or is_open else ():
         is_known = e in certain or (s.result and e.must_arrive and not e.may_repeat)
         e.withdrawal = 'done' if is_known else 'unsure'
 
