@@ -11,6 +11,7 @@ KNOWN = {
         "The copy's own gap can then end at offsets that were used since",
     ),
     'misses_a_gap_of_its_source': ('chronik-known-issues.7', 'its own gap can end at offsets that the source has used'),
+    'cancels_use_up_a_full_disk': ('chronik-known-issues.7', 'Further cancels then get status 503'),
 }
 
 # name → a page in man/, and words that stand there

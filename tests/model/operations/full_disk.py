@@ -17,7 +17,7 @@ from .schedule import DAY, agenda_of, create_topics, discard, write
 from .writes import append
 
 FILLER = '_filler'  # a topic that the model leaves out
-FREE_BYTES, REFUSALS = 24 << 20, 3
+REFUSALS, FEW_CANCELS = 3, 50
 
 
 @functools.cache
@@ -74,10 +74,10 @@ def produce_on_full_disk(s, topic, key, then):
     enlarge(s, then)
 
 
-def fill_with_waiting_records(s, topic):
+def fill_with_waiting_records(s, topic, free_mb):
     """Returns their offsets."""
     batch = batches.encode(None, ['x' * 200000], (-1, -1, -1), timestamp=int(now_ms() + 400 * DAY * 1000))
-    shrink(s, FREE_BYTES)
+    shrink(s, free_mb << 20)
 
     offsets, refusals = [], 0
     while refusals < REFUSALS:
@@ -91,15 +91,15 @@ def fill_with_waiting_records(s, topic):
     return offsets
 
 
-@operation('disk', weight=1, via=('kafka',), key=tuple(KEYS), then=(None, None, 'kill'))
-def schedule_on_full_disk(s, key, then):
+@operation('disk', weight=1, via=('kafka',), key=tuple(KEYS), free_mb=(8, 24), then=(None, None, 'kill'))
+def schedule_on_full_disk(s, key, free_mb, then):
     """Waiting records fill the disk. Cancels still work, and they alone must give the space back."""
     given(s.brokers.can_fill_disk)
     agenda, web, bulk = agenda_of(s), s.admin('http'), create_topics(s, Agenda('_bulk'))
     write(s, key, s.new_values(1)[0], 400 * DAY)
     cancelled = agenda.entries[-1]
 
-    offsets = fill_with_waiting_records(s, bulk.topic)
+    offsets = fill_with_waiting_records(s, bulk.topic, free_mb)
     e = agenda.add(None, s.new_values(1)[0])
     try:
         agenda.acknowledge(e, s.api.schedule(agenda.target, None, e.value, e.due_ms, e.headers, (-1, -1, -1)))
@@ -115,7 +115,9 @@ def schedule_on_full_disk(s, key, then):
     cancel(agenda.topic, key=key)
     cancelled.withdrawal = 'done'
     kept = offsets[::40]
-    for offset in sorted(set(offsets) - set(kept)):
+    for n, offset in enumerate(sorted(set(offsets) - set(kept))):
+        if n == FEW_CANCELS and s.tolerates('cancels_use_up_a_full_disk'):
+            s.brokers.leave_free(None)
         cancel(bulk.topic, offset=offset)
 
     if not then:
