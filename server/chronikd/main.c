@@ -53,7 +53,6 @@
 #include "shared_server.h"
 #include "signals.h"
 #include "start_watch.h"
-#include "topics.h"
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_STORAGE = 3 };
 enum { STOP_TICK_MS = 500, STOP_GRACE_MS = 2000 /* for requests to a bucket, which a stop interrupts */ };
@@ -65,13 +64,10 @@ typedef struct daemon {
         chronik_queue *queue;
         chronik_node *node; /* NULL: not made */
         bool stopped, has_stalled_store;
-        chronik_event *ready; /* held back until the topics of create.topics are made */
-        int topics_awaited;
     } nodes[LOCAL_CLUSTER_NODES_MAX];
     int count;   /* of nodes */
     int signals; /* from signals_open */
     bool stopping;
-    bool is_for_test;     /* `chronikd test` has started it */
     bool on_demand;       /* a shared open has started it */
     const char *warning;  /* for the log's beginning, or NULL */
     int64_t stop_left_ms; /* until a stalled store is abandoned */
@@ -197,26 +193,6 @@ static void on_log(const daemon_state *d, int node, const chronik_event *event) 
 
 static void warn(const char *text) { log_line(CHRONIK_LOG_WARN, now_ms(), text); }
 
-/* A topic that cannot be made does not stop Kafka either. But a test would go on with an automatic topic of one partition. */
-static void on_topic_failed(void *arg, const char *text) {
-    daemon_state *d = arg;
-
-    log_line(d->is_for_test ? CHRONIK_LOG_ERROR : CHRONIK_LOG_WARN, now_ms(), text);
-    if (!d->is_for_test || d->stopping) return;
-
-    d->exit_code = EXIT_START;
-    stop(d);
-}
-
-static void say_ready(const daemon_state *d, struct one *n) {
-    if (!n->ready || n->topics_awaited > 0 || (d->is_for_test && d->exit_code)) return;
-    printf("ready %s\n", chronik_event_text(n->ready));
-    fflush(stdout);
-    shared_server_report(0, "");
-    chronik_event_free(n->ready);
-    n->ready = NULL;
-}
-
 static void note_problem(struct one *n, chronik_event *event) {
     bool is_stall = false, is_open = false;
     for (const char *name, *value; chronik_event_next_value(event, &name, &value) == 1;) {
@@ -249,13 +225,9 @@ static void on_event(daemon_state *d, int node, chronik_event *event) {
         break;
     case CHRONIK_EVENT_READY:
         start_watch_end();
-        n->ready = event;
-        n->topics_awaited =
-            topics_ask(n->node, n->queue, chronik_config_get(n->config, "create.topics"), on_topic_failed, d);
-        break;
-    case CHRONIK_EVENT_TOPIC:
-        topics_answered(event, on_topic_failed, d);
-        n->topics_awaited--;
+        printf("ready %s\n", chronik_event_text(event));
+        fflush(stdout);
+        shared_server_report(0, "");
         break;
     case CHRONIK_EVENT_FAILED:
         shared_server_report(chronik_event_error(event), chronik_event_text(event));
@@ -273,8 +245,7 @@ static void on_event(daemon_state *d, int node, chronik_event *event) {
         break;
     default: break;
     }
-    if (event != n->ready) chronik_event_free(event);
-    say_ready(d, n);
+    chronik_event_free(event);
 }
 
 static bool all_stopped(const daemon_state *d) {
@@ -392,7 +363,6 @@ static int start_on_demand(daemon_state *d, const char *directory, bool looks) {
 
 static void daemon_free(daemon_state *d) {
     for (int i = 0; i < d->count; i++) {
-        chronik_event_free(d->nodes[i].ready);
         chronik_node_free(d->nodes[i].node);
         chronik_queue_free(d->nodes[i].queue);
         chronik_config_free(d->nodes[i].config);
@@ -401,8 +371,7 @@ static void daemon_free(daemon_state *d) {
 }
 
 static int start_for_test(chronik_config *config, const char *warning) {
-    daemon_state d = {
-        .config = config, .count = 1, .signals = -1, .is_for_test = true, .warning = warning[0] ? warning : NULL};
+    daemon_state d = {.config = config, .count = 1, .signals = -1, .warning = warning[0] ? warning : NULL};
 
     d.nodes[0].config = config;
     const int code = start(&d);

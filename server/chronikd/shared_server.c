@@ -96,7 +96,6 @@ static int load(const char *directory, bool looks, chronik_config *config, chron
     const bool has_file = !looks || access(CNK_SHARED_OPTIONS_FILE, F_OK) == 0;
     int rc = has_file ? chronik_config_load_file(config, CNK_SHARED_OPTIONS_FILE, err) : 0;
     if (!rc && looks) rc = chronik_config_set(config, "look", "true", err);
-    if (!rc && looks) rc = chronik_config_set(config, "create.topics", "", err);
     if (!rc) rc = chronik_config_set(config, "data.dir", directory, err);
     if (!rc) rc = chronik_config_set(config, "shared", "serve", err);
     if (!rc) rc = chronik_config_set(config, "shared.on.demand", "true", err);

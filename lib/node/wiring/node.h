@@ -63,6 +63,7 @@ struct chronik_node {
     unsigned missing_uses;            /* a bit for each of parts.c's warnings that holds */
     cnk_in_force_file in_force;
 
+    struct node_topics *topics;     /* topics.c's; NULL: none is being created */
     struct node_settling *settling; /* settle.c's; NULL: it waits for nothing */
     struct {                        /* no_space.c */
         uint64_t until_ns;

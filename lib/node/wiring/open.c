@@ -45,9 +45,11 @@
 #include "node/wiring/start_watch.h"
 #include "node/wiring/survey.h"
 #include "node/wiring/tokens.h"
+#include "node/wiring/topics.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/conf/pattern.h"
+#include "platform/conf/test_defaults.h"
 #include "platform/io/file_limits.h"
 #include "platform/io/file_system.h"
 #include "platform/io/posix.h"
@@ -381,10 +383,36 @@ static void update_derived(chronik_node *node) {
     cnk_views_changed(&node->views);
 }
 
+enum { ADDRESSES_BYTES = TRANSPORT_LISTENERS_MAX * (TRANSPORT_ADDRESS_TEXT + 66) };
+
+static void write_addresses(chronik_node *node, char text[ADDRESSES_BYTES]) {
+    text[0] = '\0';
+    for (size_t i = 0; i < node->transport.listener_count; i++) {
+        const char *name = node->transport.listeners[i].name;
+        size_t n = strlen(text);
+        snprintf(text + n, ADDRESSES_BYTES - n, "%s%s=%s", n ? " " : "", name, node->transport.listeners[i].text);
+    }
+    cnk_node_read_only_tell(node, text, ADDRESSES_BYTES);
+}
+
+/* A topic that cannot be created does not stop Kafka either. But a test would go on with an automatic topic of one partition. */
+static void on_topics(chronik_node *node, const chronik_error *failure) {
+    char text[ADDRESSES_BYTES];
+
+    if (failure && cnk_conf_is_for_test(node->rt.conf)) {
+        fail_start(node, failure->code, failure);
+        return;
+    }
+
+    write_addresses(node, text);
+    cnk_runtime_ready_set(&node->rt, 0, NULL);
+    cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
+}
+
 /* The broker serves: so do we. On shard 0's thread. */
 static void serve(chronik_node *node) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    char text[TRANSPORT_LISTENERS_MAX * (TRANSPORT_ADDRESS_TEXT + 66)] = "";
+    char text[ADDRESSES_BYTES];
     if (node->stop_begun || cnk_runtime_ready_known(&node->rt)) return;
     cnk_node_start_watch_end(node);
     int rc = cnk_node_protections_keep(node, &err);
@@ -394,12 +422,7 @@ static void serve(chronik_node *node) {
         fail_start(node, rc, &err);
         return;
     }
-    for (size_t i = 0; i < node->transport.listener_count; i++) {
-        const char *name = node->transport.listeners[i].name;
-        size_t n = strlen(text);
-        snprintf(text + n, sizeof text - n, "%s%s=%s", n ? " " : "", name, node->transport.listeners[i].text);
-    }
-    cnk_node_read_only_tell(node, text, sizeof text);
+    write_addresses(node, text);
     if (cnk_shared_server_start(node->shared, text)) {
         fail_start(node, cnk_error(&err, CHRONIK_ENOMEM, 0, "out of memory"), &err);
         return;
@@ -414,8 +437,7 @@ static void serve(chronik_node *node) {
     if (!cnk_node_only_looks(node)) cnk_node_warn_of_size(node);
     cnk_node_warn_of_parts(node);
     cnk_node_in_force_write(node);
-    cnk_runtime_ready_set(&node->rt, 0, NULL);
-    cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
+    cnk_node_topics_create(node, on_topics);
 }
 
 static void on_ready(void *arg) { cnk_node_settle(arg, serve); }

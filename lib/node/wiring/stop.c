@@ -26,6 +26,7 @@
 #include "node/wiring/start_watch.h"
 #include "node/wiring/survey.h"
 #include "node/wiring/tokens.h"
+#include "node/wiring/topics.h"
 #include "schemas/decode/decode.h"
 #include "schemas/registry/registry.h"
 #include "search/indexer/indexer.h"
@@ -203,9 +204,9 @@ static void stop_tick(void *arg) {
      * looked at before the calls. */
     const bool busy = !cnk_shared_server_stop(node->shared, node->stop_deadline_ns == UINT64_MAX) ||
                       !cnk_telemetry_group_lag_stop(&node->telemetry) || !cnk_node_tokens_settle(node) ||
-                      !cnk_node_settle_stop(node) || cnk_transport_peers_busy(&node->transport) ||
-                      node->shards_closed < node->rt.shard_count || atomic_load(&node->transport.connections) ||
-                      cnk_http_is_busy(&node->http) || catch_up(node, now);
+                      !cnk_node_settle_stop(node) || !cnk_node_topics_stop(node) ||
+                      cnk_transport_peers_busy(&node->transport) || node->shards_closed < node->rt.shard_count ||
+                      atomic_load(&node->transport.connections) || cnk_http_is_busy(&node->http) || catch_up(node, now);
     if (cnk_runtime_store_await_copy(&node->rt, !busy) || busy || !cnk_telemetry_tracing_settled(&node->telemetry) ||
         !cnk_client_lent_wait(&node->rt)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
