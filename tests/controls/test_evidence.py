@@ -447,7 +447,10 @@ def test_a_report_needs_each_step_of_a_redelivery(broker, name, protocol):
     assert f"'{name}' has committed no record of {name}" in missing()
 
     assert commit(broker, name, name, 1, *member) == UNKNOWN_MEMBER
-    member = joined(broker, name, protocol, name, 'second')
+    if protocol == 'streams':  # Kafka Streams leaves by itself, and an eviction at that time may crash it.
+        assert len(wait(broker, name, 'stable')['members']) == 1
+    else:
+        member = joined(broker, name, protocol, name, 'second')
     fetch(broker, name, 1)
     fetch(broker, name, 0, client_id='stranger')
     assert 'has not fetched it again' in missing()
@@ -497,6 +500,18 @@ def test_a_report_waits_for_an_open_transaction(broker, name):
         assert not concurrent.futures.wait([report], 0.1).done
         producer.abort_transaction(PATIENCE_S)
         assert [found['value'] for found in report.result()['duplicates']] == ['twice']
+
+
+@pytest.mark.parametrize('effect', [{'delay_ms': 500}, {'error': 'NOT_ENOUGH_REPLICAS'}], ids=['delayed', 'refused'])
+def test_a_report_waits_for_a_batch_that_a_fault_has_hit(broker, name, effect):
+    send(broker, name, 'twice')
+    rule = control(broker, 'fault', api='Produce', **effect)
+    producer = Producer(settings(broker) | {'retry.backoff.ms': 300})
+    producer.produce(name, 'twice', partition=0)
+
+    control(broker, 'faults', **rule, timeout_ms=WAIT_MS)
+    assert [found['value'] for found in control(broker, 'report', topic=name)['duplicates']] == ['twice']
+    assert producer.flush(PATIENCE_S) == 0
 
 
 # ---- restarts

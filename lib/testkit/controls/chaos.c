@@ -4,7 +4,7 @@
  *  - In each topic, a group loses its first commit that would advance an offset. The member is evicted before that commit. So
  *    the coordinator itself refuses it, and the records are delivered again. A transaction's commit may name no member, as
  *    KafkaJS's does. Then the member that has the partition is evicted, and chaos refuses the commit. A share group's member
- *    loses its connection instead, and so its locks.
+ *    loses its connection instead, and so its locks. A streams group's member only gets the refusal, and then leaves by itself.
  *
  * All other faults follow from the seed, the client's id, the API and the number of the client's request of that API.
  * They never follow another fault of that client, and a certain one never follows two. */
@@ -324,17 +324,21 @@ static void end_check(commit_check *c, bool is_refused) {
     cnk_kafka_decided(c->request);
 }
 
+/* Returns whether the commit will fail. */
+static bool refuse(commit_check *c) {
+    if (cnk_testkit_faults_apply(c->request, (cnk_kafka_effect){.error = CNK_KAFKA_UNKNOWN_MEMBER_ID}) == 0)
+        return true;
+
+    c->request->effect = (cnk_kafka_effect){0};
+    return false;
+}
+
 static void on_evicted(cnk_service_task *task) {
     commit_check *c = check_of(task);
-    const cnk_kafka_effect refusal = {.error = CNK_KAFKA_UNKNOWN_MEMBER_ID};
-    bool has_left = !task->error && !c->leave.member.error;
-    cnk_broker_group_end(&c->call);
+    const bool has_left = !task->error && !c->leave.member.error;
 
-    if (has_left && !c->names_member && cnk_testkit_faults_apply(c->request, refusal) != 0) {
-        c->request->effect = (cnk_kafka_effect){0};
-        has_left = false;
-    }
-    end_check(c, has_left);
+    cnk_broker_group_end(&c->call);
+    end_check(c, has_left && (c->names_member || refuse(c)));
 }
 
 static void on_watched(cnk_service_task *task) {
@@ -343,6 +347,12 @@ static void on_watched(cnk_service_task *task) {
     cnk_testkit_relay_free(&c->relay);
     if (task->error || is_over(c)) {
         end_check(c, false);
+        return;
+    }
+
+    /* Kafka Streams 4.4 leaves its group after a refused commit, and crashes if a heartbeat is fenced meanwhile. */
+    if (c->type == CNK_GROUP_STREAMS) {
+        end_check(c, refuse(c));
         return;
     }
 

@@ -284,7 +284,7 @@ void cnk_testkit_clients_note(cnk_testkit *kit, cnk_kafka_intercepted *request) 
 
 static void report(testkit_job *job) {
     const testkit_clients *clients = &job->kit->clients;
-    bool is_writing = !cnk_list_empty(&clients->writes);
+    bool is_writing = !cnk_list_empty(&clients->writes) || cnk_testkit_faults_hold_produce(job->kit);
 
     TESTKIT_FACTS_EACH (f, &clients->facts)
         is_writing |= f->kind == TESTKIT_RETRIES && f->due_ns > ns_after(job->kit, 0);

@@ -7,6 +7,7 @@
 enum {
     TESTKIT_POLL_MS = 5,             /* between two looks at a condition */
     TESTKIT_OPERATION_MS = 2000,     /* for one operation at a leader or a coordinator */
+    TESTKIT_WRITES_MS = 5000,        /* for the batches that faults have hit. A busy producer may always have one */
     TESTKIT_TIMEOUT_MAX_MS = 300000, /* of a member timeout_ms */
     TESTKIT_PATIENCE_MS = 10000      /* for a control that retries, such as during an election */
 };

@@ -78,6 +78,14 @@ void cnk_testkit_faults_clear(cnk_testkit *kit) {
     cnk_testkit_evidence_forget(kit, true);
 }
 
+bool cnk_testkit_faults_hold_produce(const cnk_testkit *kit) {
+    CNK_LIST_EACH (node, &kit->faults.rules) {
+        const entry *e = entry_at(node);
+        if (e->rule.api->api_key == CNK_KAFKA_API_PRODUCE && !cnk_list_empty(&e->requests)) return true;
+    }
+    return false;
+}
+
 void cnk_testkit_faults_write(const cnk_testkit *kit, cnk_writer *to) {
     cnk_json_array(to, "faults");
     CNK_LIST_EACH (node, &kit->faults.rules) cnk_testkit_rule_write(to, &entry_at(node)->rule);

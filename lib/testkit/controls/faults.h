@@ -24,6 +24,8 @@ int cnk_testkit_faults_add(cnk_testkit *kit, const testkit_rule *rule);
 bool cnk_testkit_faults_remove(cnk_testkit *kit, int64_t id);
 /* Removes all rules, and ends chaos. */
 void cnk_testkit_faults_clear(cnk_testkit *kit);
+/* Returns whether a rule has hit a Produce that has not finished. */
+bool cnk_testkit_faults_hold_produce(const cnk_testkit *kit);
 /* Writes the rules as the array `faults`. */
 void cnk_testkit_faults_write(const cnk_testkit *kit, cnk_writer *to);
 /* Makes the rules those of a state's array `faults`. They keep its counts only if it `is_own`. Returns 0 or ENOMEM. */

@@ -32,6 +32,7 @@ typedef struct content {
 typedef struct report {
     testkit_survey survey;
     int64_t timeout_ms;
+    uint64_t writes_until_ns;
     int64_t *ends;  /* the high watermarks of `bounds` at the first look */
     cnk_writer why; /* of a refusal */
     cnk_text header;
@@ -350,6 +351,32 @@ static void find_duplicates(report *r) {
 
 static void look(cnk_service_task *task);
 
+static void ask_for_writes(cnk_service_task *task);
+
+static void on_writes(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
+    testkit_control *c = &r->survey.control;
+    if (cnk_testkit_control_has_failed(c)) return;
+
+    if (r->survey.is_writing && cnk_testkit_now_ns(c->kit) < r->writes_until_ns)
+        cnk_service_sleep(task, TESTKIT_POLL_MS, ask_for_writes);
+    else
+        find_duplicates(r);
+}
+
+static void ask_for_writes(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
+    if (!cnk_testkit_control_has_failed(&r->survey.control)) cnk_testkit_survey_facts(&r->survey, on_writes);
+}
+
+/* A consumer may commit while a fault holds its output back, and that output may be the duplicate. */
+static void await_writes(report *r) {
+    testkit_control *c = &r->survey.control;
+
+    r->writes_until_ns = cnk_testkit_now_ns(c->kit) + TESTKIT_WRITES_MS * TESTKIT_MS_NS;
+    ask_for_writes(&c->call.task);
+}
+
 static void on_surveyed(cnk_service_task *task) {
     report *r = cnk_api_call_of(task);
     testkit_control *c = &r->survey.control;
@@ -366,7 +393,7 @@ static void on_surveyed(cnk_service_task *task) {
     else if (r->why.len > 0)
         cnk_api_refuse(&c->call, 409, "a report would prove nothing: %.*s", (int)r->why.len, (const char *)r->why.data);
     else
-        find_duplicates(r);
+        await_writes(r);
 }
 
 static const testkit_fact *find_unacknowledged(const cnk_testkit *kit) {
@@ -394,7 +421,7 @@ static void on_listed(cnk_service_task *task) {
     else if (cnk_testkit_chaos_id(c->kit))
         cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
     else
-        find_duplicates(r);
+        await_writes(r);
 }
 
 static void look(cnk_service_task *task) {

@@ -19,7 +19,7 @@
 #include "testkit/controls/settings.h"
 #include "testkit/controls/survey.h"
 
-enum { STALL_MS = 2000, WRITES_MS = 5000, WAIT_MAX_MS = 30000, TXN_TIMEOUT_MS = 1000, ARENA_CHUNK_BYTES = 16 << 10 };
+enum { STALL_MS = 2000, WAIT_MAX_MS = 30000, TXN_TIMEOUT_MS = 1000, ARENA_CHUNK_BYTES = 16 << 10 };
 
 #define LAGGING_WARNING                                                                                                \
     "these groups had not committed all records before the reset, so their consumers may carry records of an "         \
@@ -404,7 +404,7 @@ static void on_ends_again(cnk_service_task *task) {
 
     if (!has_new_records) note_progress(r); /* otherwise the lag and the ends are of different moments */
 
-    const bool is_writing = r->survey.is_writing && cnk_testkit_control_has_time(control_of(r), WRITES_MS);
+    const bool is_writing = r->survey.is_writing && cnk_testkit_control_has_time(control_of(r), TESTKIT_WRITES_MS);
     if (is_writing || (!is_quiet && cnk_testkit_control_has_time(control_of(r), r->wait_ms))) {
         cnk_service_sleep(task, TESTKIT_POLL_MS, look);
         return;
