@@ -3,6 +3,7 @@
 import glob
 import os
 import platform
+import re
 import struct
 import subprocess
 import tarfile
@@ -65,6 +66,9 @@ def package(arch, d, *goals, **env):
     with tarfile.open(f'{d}/chronik-server-darwin-{arch}.tar.gz') as tar:
         assert tar.getmember('./chronik-server').mode & 0o100
         assert {'./licenses/chronik', './licenses/mbedtls', './README.macos'} <= set(tar.getnames())
+        notices = b''.join(tar.extractfile(each).read() for each in tar if each.name.startswith('./licenses/'))
+        for path in set(re.findall(r'/usr/share/common-licenses/[\w.-]*\w', notices.decode())):
+            assert f'./licenses/{os.path.basename(os.path.realpath(path))}' in tar.getnames()
         needs_only_macos_12(MachO(tar.extractfile('./chronik-server').read()), arch, MH_EXECUTE)
 
 

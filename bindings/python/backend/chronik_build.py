@@ -41,6 +41,8 @@ CORE_FILES = (
     'tools/deps',
     'tools/package/host_base.c',
     'tools/package/library',
+    'tools/package/license_texts',
+    'tools/package/notices',
     'tools/package/stand_ins.c',
 )
 PROJECT = tomllib.loads((HERE / 'pyproject.toml').read_text('utf-8'))['project']
@@ -55,6 +57,11 @@ CTL = 'chronik/_native/chronik-ctl'
 # Programs may know the daemon and the library by these paths, too. A wheel cannot hold links.
 OTHER_DAEMON, OTHER_LIBRARY = 'chronik_broker/bin/chronikd', 'chronik_broker/lib/libchronik.so.0.1'
 LICENSES = 'chronik_broker/share/licenses'
+BUNDLED = f"""LicenseRef-Bundled-Libraries
+
+The programs and the library in this package contain other libraries, each under its own licence.
+The installed folder {LICENSES} has their notices and licences.
+"""
 WITHOUT_A_COMPILER = 'The wheel of a release, chronik_broker-*.whl, installs without a compiler.'
 
 Files = dict[str, bytes]
@@ -62,8 +69,7 @@ Files = dict[str, bytes]
 
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: str | None = None) -> str:
     """Compiles the C sources, writes a wheel for this machine, and returns its name."""
-    licenses = {'chronik': CORE / 'LICENSE', 'unicode': CORE / 'lib/search/match/unicode.LICENSE'}
-    files = {**_compile(), **{f'{LICENSES}/{name}': path.read_bytes() for name, path in licenses.items()}}
+    files = {**_compile(), **_notices()}
     return write_wheel(Path(wheel_directory), files, re.sub(r'\W', '_', sysconfig.get_platform()))
 
 
@@ -82,7 +88,7 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
         **_found(HERE, ('README.md', 'backend', 'pyproject.toml', 'src', 'tests')),
         **{f'core/{name}': path for name, path in _found(CORE, CORE_FILES).items()},
     }
-    files = {'PKG-INFO': _metadata(), **{name: path.read_bytes() for name, path in paths.items()}}
+    files = {'PKG-INFO': _metadata(), **_license_files(), **{name: path.read_bytes() for name, path in paths.items()}}
     made_s = max(int(path.stat().st_mtime) for path in paths.values())
     with tarfile.open(Path(sdist_directory, f'{_stem()}.tar.gz'), 'w:gz', compresslevel=6) as tar:
         for name, data in files.items():
@@ -153,6 +159,17 @@ def _compile_ctl(work: Path) -> Files:
     return {CTL: (work / 'ctl').read_bytes()}
 
 
+def _notices() -> Files:
+    with tempfile.TemporaryDirectory() as work:
+        _run('sh', 'tools/package/notices', work)
+        return {f'{LICENSES}/{path.name}': path.read_bytes() for path in sorted(Path(work).iterdir())}
+
+
+def _license_files() -> Files:
+    """The texts for the two parts of the key `license` (PEP 639)."""
+    return {'LICENSE': (CORE / 'LICENSE').read_bytes(), 'LICENSE.bundled': BUNDLED.encode()}
+
+
 def _make(*targets: str) -> None:
     _run(shutil.which('gmake') or 'make', '-s', 'VARIANT=release', *targets)
 
@@ -210,6 +227,7 @@ def _metadata() -> bytes:
         'Metadata-Version: 2.4',
         *(f'{field}: {PROJECT[key]}' for key, field in FIELDS.items()),
         f'Version: {version()}',
+        *(f'License-File: {name}' for name in _license_files()),
         *(f'Classifier: {classifier}' for classifier in PROJECT['classifiers']),
         'Description-Content-Type: text/markdown',
     ]
@@ -222,7 +240,9 @@ def _dist_info() -> Files:
         f'[{group}]\n' + ''.join(f'{name} = {target}\n' for name, target in entries.items())
         for group, entries in groups.items()
     )
-    return {f'{_stem()}.dist-info/METADATA': _metadata(), f'{_stem()}.dist-info/entry_points.txt': points.encode()}
+    files = {'METADATA': _metadata(), 'entry_points.txt': points.encode()}
+    files |= {f'licenses/{name}': text for name, text in _license_files().items()}
+    return {f'{_stem()}.dist-info/{name}': data for name, data in files.items()}
 
 
 def _record_line(name: str, data: bytes) -> str:
