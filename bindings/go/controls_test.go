@@ -95,6 +95,32 @@ func (r *recorder) Error(args ...any)               { r.failed, r.output = true,
 func (r *recorder) Fatal(args ...any)               { r.Error(args...) }
 func (r *recorder) Logf(format string, args ...any) { r.output += fmt.Sprintf(format, args...) }
 
+func TestClosedBrokerIsVerified(t *testing.T) {
+	for _, fires := range []bool{false, true} {
+		test := new(recorder)
+		t.Run(fmt.Sprint(fires), func(t *testing.T) {
+			test.TB = t
+			broker := chroniktest.NewBroker(test)
+			must(broker.Fault(t.Context(), chroniktest.Rule{API: "ApiVersions", DelayMs: 1}))
+			if fires {
+				askVersions(t, must(net.Dial("tcp", broker.BootstrapServers)))
+			}
+			is(t, broker.Close())
+		})
+		equal(t, []bool{test.failed, strings.Contains(test.output, "never fired")}, []bool{!fires, !fires})
+	}
+}
+
+func TestBrokerCreatesTopics(t *testing.T) {
+	broker := chroniktest.NewBroker(t, chronik.Settings{"create.topics": "orders:4:1", "auto.create.topics.enable": "false"})
+	equal(t, must(broker.FindOffset(t.Context(), "orders", 3, chronik.OffsetEnd)), int64(0))
+
+	for _, entry := range []string{"orders:4:3", "orders;4", "orders:x"} {
+		err := failure(chroniktest.Start(chronik.Settings{"create.topics": entry}))
+		equal(t, strings.Contains(fmt.Sprint(err), "create.topics: '"+entry+"'"), true)
+	}
+}
+
 func TestBrokerServesAWholeRun(t *testing.T) {
 	ctx, broker, test := context.Background(), must(chroniktest.Start()), new(recorder)
 	t.Run("unfired", func(t *testing.T) {

@@ -28,7 +28,8 @@ type Broker struct {
 	BootstrapServers  string // host and port, for a Kafka client
 	SchemaRegistryURL string // empty if the library has no registry
 
-	dir       string // set if Close deletes it
+	dir       string                  // set if Close deletes it
+	again     func() (*Broker, error) // starts another broker with the same data
 	log       *buffer
 	hasFaults *atomic.Bool
 	seed      *atomic.Pointer[int64]
@@ -136,6 +137,7 @@ func defaults() chronik.Settings {
 
 func start(dir string, settings []chronik.Settings) (*Broker, error) {
 	b := &Broker{log: new(buffer), hasFaults: new(atomic.Bool), seed: new(atomic.Pointer[int64]), user: new(atomic.Pointer[string])}
+	b.again = func() (*Broker, error) { return start(dir, settings) }
 	logger := slog.New(slog.NewTextHandler(b.log, &slog.HandlerOptions{Level: slog.LevelDebug - 4}))
 	open := func(registry chronik.Settings) (*chronik.Node, error) {
 		all := defaults()
@@ -161,14 +163,27 @@ func start(dir string, settings []chronik.Settings) (*Broker, error) {
 	return b, nil
 }
 
-// verifyFor passes if the test has closed the node, since nothing can answer then.
 func (b *Broker) verifyFor(t testing.TB) {
 	if !b.hasFaults.Load() || t.Failed() || t.Skipped() {
 		return
 	}
-	if err := b.Control(context.Background(), "verify", nil, nil); err != nil && !errors.Is(err, chronik.ErrClosed) {
+
+	err := b.Control(context.Background(), "verify", nil, nil)
+	if errors.Is(err, chronik.ErrClosed) && b.dir == "" {
+		err = b.verifyClosed()
+	}
+	if err != nil {
 		t.Error(err)
 	}
+}
+
+// verifyClosed starts the node again. Its data has the rules and their counts.
+func (b *Broker) verifyClosed() error {
+	again, err := b.again()
+	if err != nil {
+		return err
+	}
+	return errors.Join(again.Control(context.Background(), "verify", nil, nil), again.Close())
 }
 
 func (b *Broker) explain(t testing.TB) {

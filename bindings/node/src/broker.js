@@ -12,6 +12,10 @@ const { Supervisor } = require('./supervisor.js');
 
 class Broker extends Controls {
   #supervisor;
+  /** @type {Promise<void> | undefined} */
+  #closing;
+  /** @type {Promise<void> | undefined} */
+  #verdictAtClose;
 
   /**
    * @param {api.Json} line the first line of `chronikd test`
@@ -20,7 +24,6 @@ class Broker extends Controls {
   constructor(line, supervisor) {
     super(line.control_url, line.admin_key);
     this.#supervisor = supervisor;
-    this.isClosed = false;
 
     this.bootstrapServers = String(line.bootstrap_servers ?? '');
     this.brokers = this.bootstrapServers.split(',').filter(Boolean);
@@ -110,8 +113,24 @@ class Broker extends Controls {
     return parts.join('');
   }
 
+  /** Verifies the faults of a test that has had the broker to itself, also if it has killed or closed it. */
+  async verifyOnlyTest() {
+    if (this.#closing) return this.#verdictAtClose;
+    if (!this.hasFaults || !this.ownsNodes) return;
+
+    if (!this.controlUrl) await this.start();
+    await this.verify();
+  }
+
   async close() {
-    this.isClosed = true;
+    this.#closing ??= this.#end();
+    await this.#closing;
+  }
+
+  async #end() {
+    this.#verdictAtClose = this.verifyOnlyTest();
+    await this.#verdictAtClose.catch(() => {});
+
     this.controlUrl = null;
     await this.#supervisor?.close();
   }

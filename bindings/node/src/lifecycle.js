@@ -25,12 +25,7 @@ async function acquire(settings) {
  * @returns {EndTest}
  */
 function beginOnlyTest(broker) {
-  return outcome =>
-    conclude(broker, outcome, new Map(), async () => {
-      if (!broker.hasFaults || broker.isClosed) return;
-      if (!broker.controlUrl) await broker.start(); // The test has killed all nodes.
-      await broker.verify();
-    });
+  return outcome => conclude(broker, outcome, new Map(), () => broker.verifyOnlyTest());
 }
 
 /**
@@ -69,13 +64,12 @@ async function beginSharedTest(broker) {
  * @param {() => Promise<void>} verify
  */
 async function conclude(broker, outcome, sizes, verify) {
-  if (outcome === 'skipped') return;
-
   let passed = false;
   try {
-    await verify();
-    passed = outcome === 'passed';
+    if (outcome !== 'skipped') await verify();
+    passed = outcome !== 'failed';
   } finally {
+    broker.hasFaults = false;
     const seed = broker.seed === undefined ? '' : `chronik: chaos({ seed: ${broker.seed} })`;
     if (!passed) console.error(`chronik: the broker's log:\n${broker.logSince(sizes) || '(empty)\n'}${seed}`);
   }

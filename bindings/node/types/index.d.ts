@@ -133,7 +133,7 @@ export interface Report {
   seed: number | null;
   faults: (Rule & { id: number; fired: number; chaos: boolean })[];
   redelivered: { group: string; topic: string; partition: number; first_offset: number; last_offset: number }[];
-  /** The groups that have committed without a forced redelivery. */
+  /** Always empty: a group without a redelivery fails the report. */
   spared: string[];
   duplicates: { topic: string; key?: string | null; value?: string | null; header?: string; records: Position[] }[];
 }

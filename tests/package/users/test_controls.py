@@ -92,6 +92,15 @@ def test_faults_are_verified_after_chaos_and_after_a_kill():
         broker.fault('Produce', topic='misspelt')
         broker.kill()
 
+    with pytest.raises(ControlError, match='misspelt'), Broker() as broker:
+        broker.fault('Produce', topic='misspelt')
+        broker.close()
+
+
+def test_a_test_may_close_its_broker(kafka_broker):
+    kafka_broker.fault('Produce', topic='misspelt').clear()
+    kafka_broker.close()
+
 
 def test_a_containers_options():
     options = {'broker.id': 0, 'listeners': 'PLAINTEXT://127.0.0.1:0', 'ssl.protocol': 'TLS', 'sql.port': 0}

@@ -8,6 +8,7 @@ With pytest, use the fixtures kafka_broker, kafka_cluster and kafka_shared_broke
 from __future__ import annotations
 
 import contextlib
+import http.client
 import json
 import math
 import os
@@ -47,6 +48,7 @@ class Broker(Controls):
             for name, value in (options or {}).items()
         ]
         self._lock = threading.Lock()
+        self._failure_at_close: Exception | None = None
         self._unread = 1  # replies; an interrupted call leaves one
         self._process = subprocess.Popen(
             [CHRONIKD, 'test', f'--nodes={nodes}', f'--start-timeout-ms={timeout_ms}', *flags],
@@ -93,6 +95,8 @@ class Broker(Controls):
 
     def verify(self) -> None:
         """Fails if a rule of fault() has never fired, or if chaos has injected nothing. If no node runs, it starts them."""
+        if self._failure_at_close:
+            raise self._failure_at_close
         if self._process.returncode is not None:
             return
 
@@ -101,8 +105,13 @@ class Broker(Controls):
         super().verify()
 
     def close(self) -> None:
-        """Ends all nodes, and deletes their data."""
-        self._end()
+        """Ends all nodes, and deletes their data. A later verify() gives the result of this moment."""
+        try:
+            self.verify()
+        except (ControlError, StartError, OSError, http.client.HTTPException) as failure:
+            self._failure_at_close = failure
+        finally:
+            self._end()
 
     def __enter__(self) -> Broker:
         return self
@@ -112,6 +121,7 @@ class Broker(Controls):
             if not any(failure):
                 self.verify()
         finally:
+            self._has_faults = False
             self.close()
 
     def _end(self) -> None:

@@ -2,13 +2,14 @@
 
 # The linters run without pytest.
 # mypy: disable-error-code="import-not-found, untyped-decorator"
+import contextlib
 import sys
 import warnings
 from collections.abc import Iterator
 
 import pytest
 
-from . import Broker
+from . import Broker, StartError
 
 
 @pytest.fixture
@@ -63,4 +64,5 @@ def kafka_shared_broker(kafka_session_broker: Broker) -> Iterator[Broker]:
 def _serve(nodes: int, options: dict[str, object]) -> Iterator[Broker]:
     with Broker(nodes, options) as broker:
         yield broker
-        sys.stderr.write(broker.log())
+        with contextlib.suppress(StartError):  # the test may have closed it
+            sys.stderr.write(broker.log())

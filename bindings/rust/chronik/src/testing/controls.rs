@@ -1,7 +1,7 @@
 //! The controls of a test's broker, and its records. The broker decides everything: chronik-controls(7).
-use super::{Broker, json};
+use super::{Broker, json, open};
 use crate::handle::lock;
-use crate::{Error, ErrorKind, Result};
+use crate::{Error, ErrorKind, Node, Result};
 use std::str::FromStr;
 
 /// The facts that the end of a test needs.
@@ -39,7 +39,7 @@ pub struct FaultReport {
     pub redelivered: Vec<String>,
     /// The records that are stored more than once.
     pub duplicates: Vec<String>,
-    /// The groups that have committed without a forced redelivery.
+    /// Always empty: a group without a redelivery fails the report.
     pub spared: Vec<String>,
 }
 
@@ -63,7 +63,7 @@ pub struct StoredRecord {
 impl Broker {
     /// Posts a JSON object to `/_test/VERB`, and returns the response. It reaches the members that the other methods lack.
     pub fn control(&self, verb: &str, members: &str) -> Result<String> {
-        let response = self.exchange("POST", &format!("/_test/{verb}"), Some(members))?;
+        let response = exchange(&self.node, "POST", &format!("/_test/{verb}"), Some(members))?;
 
         let mut injected = lock(&self.injected);
         injected.has_faults |= verb == "fault" || verb == "chaos";
@@ -99,12 +99,20 @@ impl Broker {
         self.control("clear", "{}").map(drop)
     }
 
-    /// Fails if a rule of [`fault`](Self::fault) has never fired, or if chaos has injected nothing. It passes if the node is closed.
+    /// Fails if a rule of [`fault`](Self::fault) has never fired, or if chaos has injected nothing. It starts a closed node again for that.
     pub fn verify(&self) -> Result<()> {
         if !lock(&self.injected).has_faults {
             return Ok(());
         }
-        self.control("verify", "{}").map(drop).or_else(|error| if error.kind() == ErrorKind::Shutdown { Ok(()) } else { Err(error) })
+
+        let verify = |node: &Node| exchange(node, "POST", "/_test/verify", Some("{}")).map(drop);
+        match verify(&self.node) {
+            Err(error) if error.kind() == ErrorKind::Shutdown => {
+                self.node.close()?; // It may only have been stopped, and then still has its directory.
+                verify(&open(&self.dir, &self.options, &self.log)?)
+            }
+            verdict => verdict,
+        }
     }
 
     /// Waits up to ten seconds for a consumer group.
@@ -133,7 +141,7 @@ impl Broker {
     /// Stores a record, and returns its offset. If the topic has a schema, the value is JSON, and the schema encodes it.
     pub fn send(&self, topic: &str, key: Option<&str>, value: &str) -> Result<i64> {
         let envelope = format!(r#"{{"key":{},"value":{}}}"#, key.map_or("null".into(), json::quote), json::quote(value));
-        let response = self.exchange("POST", &format!("/_topics/{}/records?envelope=true", encoded(topic)), Some(&envelope))?;
+        let response = exchange(&self.node, "POST", &format!("/_topics/{}/records?envelope=true", encoded(topic)), Some(&envelope))?;
         number(json::parts(json::member(&response, "partitions")).first().unwrap_or(&"{}"), "offset")
     }
 
@@ -142,7 +150,7 @@ impl Broker {
         let (mut found, mut from) = (Vec::new(), String::from("start"));
         loop {
             let waits = if found.len() < min { format!("&min={}&wait=10s", min - found.len()) } else { String::new() };
-            let page = self.exchange("GET", &format!("/_topics/{}/records?from={}{waits}", encoded(topic), encoded(&from)), None)?;
+            let page = exchange(&self.node, "GET", &format!("/_topics/{}/records?from={}{waits}", encoded(topic), encoded(&from)), None)?;
 
             // An assertion on a part of the records could pass wrongly.
             let stalled = json::member(&page, "stalled");
@@ -159,17 +167,17 @@ impl Broker {
             from = json::text(json::member(&page, "next")).unwrap_or_default();
         }
     }
+}
 
-    fn exchange(&self, method: &str, path: &str, body: Option<&str>) -> Result<String> {
-        let response = self.node.request(None, method, path, body)?;
-        let body = String::from_utf8_lossy(&response.body).into_owned();
-        let kind = match response.status {
-            200 => return Ok(body),
-            408 => ErrorKind::TimedOut,
-            _ => ErrorKind::InvalidRequest,
-        };
-        Err(Error::new(kind, json::text(json::member(&body, "error")).unwrap_or(body)))
-    }
+fn exchange(node: &Node, method: &str, path: &str, body: Option<&str>) -> Result<String> {
+    let response = node.request(None, method, path, body)?;
+    let body = String::from_utf8_lossy(&response.body).into_owned();
+    let kind = match response.status {
+        200 => return Ok(body),
+        408 => ErrorKind::TimedOut,
+        _ => ErrorKind::InvalidRequest,
+    };
+    Err(Error::new(kind, json::text(json::member(&body, "error")).unwrap_or(body)))
 }
 
 impl Fault<'_> {

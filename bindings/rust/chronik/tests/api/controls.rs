@@ -74,6 +74,26 @@ fn a_group_is_awaited() -> Result<()> {
 }
 
 #[test]
+fn topics_are_created_or_the_start_fails() -> Result<()> {
+    let broker = Broker::with_options(&[("create.topics", "orders:4:1"), ("auto.create.topics.enable", "false")])?;
+    broker.produce("orders", 3, &[Record::from(&b"tea"[..])])?;
+
+    for entry in ["orders:4:3", "orders;4", "orders:x"] {
+        let error = Broker::with_options(&[("create.topics", entry)]).unwrap_err();
+        assert!(error.text.contains(&format!("create.topics: '{entry}'")), "{error}");
+    }
+    Ok(())
+}
+
+#[test]
+#[should_panic(expected = "misspelt")]
+fn a_closed_broker_is_verified() {
+    let broker = Broker::start().unwrap();
+    broker.fault(r#"{"api": "Produce", "topic": "misspelt", "drop": true}"#).unwrap();
+    broker.close().unwrap();
+}
+
+#[test]
 #[should_panic(expected = "misspelt")]
 fn a_fault_must_fire() {
     Broker::start().unwrap().fault(r#"{"api": "Produce", "topic": "misspelt", "drop": true}"#).unwrap();

@@ -35,6 +35,7 @@ public final class Broker implements Controls, AutoCloseable {
     private volatile String controlUrl; // null while no node serves HTTP
     private volatile boolean hasFaults;
     private volatile Object chaosSeed;
+    private volatile RuntimeException failureAtClose;
 
     /** Starts at once, with no data. If a node does not start, an IllegalStateException has its log. */
     public Broker(int count, Map<String, ?> options) {
@@ -107,9 +108,15 @@ public final class Broker implements Controls, AutoCloseable {
         }
     }
 
-    /** Ends all nodes, and deletes their data. */
+    /** Ends all nodes, and deletes their data. A later {@link #verify} gives the result of this moment. */
     @Override
     public synchronized void close() {
+        try {
+            verify();
+        } catch (RuntimeException e) {
+            failureAtClose = e;
+        }
+
         closed = true;
         controlUrl = null;
         process.destroy();
@@ -127,6 +134,7 @@ public final class Broker implements Controls, AutoCloseable {
 
     @Override
     public void verify() {
+        if (failureAtClose != null) throw failureAtClose;
         if (!hasFaults || closed) return;
 
         if (controlUrl == null) start();
@@ -187,6 +195,7 @@ public final class Broker implements Controls, AutoCloseable {
     private void forgetFaults() {
         if ((hasFaults || chaosSeed != null) && controlUrl != null) clear();
         hasFaults = false;
+        failureAtClose = null;
         chaosSeed = null;
     }
 

@@ -26,7 +26,7 @@ public final class FaultReport {
         return Json.objects(members.get("redelivered"));
     }
 
-    /** The groups that have committed without a forced redelivery. */
+    /** Always empty: a group without a redelivery fails the report. */
     public List<String> spared() {
         return ((List<?>) members.get("spared")).stream().map(String::valueOf).collect(Collectors.toList());
     }
