@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/admin/op_topics.h"
+#include "broker/core/broker.h"
 #include "node/runtime/state.h"
 #include "node/wiring/look.h"
 #include "node/wiring/node.h"
