@@ -8,7 +8,7 @@ import tarfile
 import zlib
 from pathlib import Path
 
-from lib import CHRONIKD, PATIENCE_S, ROOT, clean_env, manual
+from lib import CHRONIKD, PATIENCE_S, ROOT, clean_env, manual, versions
 from lib.bare import installed
 
 SOURCE, TOOLS = Path(ROOT, 'bindings/node'), Path(ROOT, 'tests/bindings/npm')
@@ -19,9 +19,19 @@ INSTALL = 'mkdir "$1" && cp "$0"/package*.json "$1" && cd "$1" && npm ci --ignor
 
 def tools(dev):
     """Returns a node_modules folder. With `dev` it has Jest too, which doubles the time of the install."""
+    if versions.CHOSEN:
+        return chosen_runners()
+
     lock = zlib.crc32((TOOLS / 'package-lock.json').read_bytes())
     flag = '--include=dev' if dev else '--omit=dev'
     folder = installed(f'node-tools-{lock}{"-dev" * dev}', lambda to: ('sh', '-c', INSTALL, TOOLS, to, flag))
+    return Path(folder, 'node_modules')
+
+
+def chosen_runners():
+    packages = [f'{name}@{versions.CHOSEN[name]}' for name in ('vitest', 'vite', 'jest')]
+    npm = 'env', f'PATH={versions.path_with("node", "nodejs")}', 'npm', 'install', '--ignore-scripts', '--no-audit'
+    folder = installed('-'.join(packages), lambda to: (*npm, '--prefix', to, *packages, 'kafkajs@2.2.4'))
     return Path(folder, 'node_modules')
 
 
@@ -55,6 +65,7 @@ class Project:
         (self.path / 'package.json').write_text('{}')
 
         self.env = clean_env(
+            PATH=versions.path_with('node', 'nodejs'),
             TMPDIR=str(self.temporary),
             NO_COLOR='1',
             npm_config_cache=f'{d}/npm-cache',

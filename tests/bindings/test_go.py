@@ -14,7 +14,7 @@ import pytest
 from asan import asan_library
 from kills import check_kills
 
-from lib import CACHE, ROOT, SEED, clean_env, manual
+from lib import CACHE, ROOT, SEED, clean_env, manual, versions
 
 STATICCHECK, RELEASE = 'v0.7.0', '5351545a'
 MODULE = Path(ROOT, 'bindings/go/go.mod').read_text().split()[1]
@@ -175,6 +175,11 @@ def test_the_example_of_the_manual(d):
     assert '--- PASS: TestOrders' in run('go', 'test', '-v', '-vet=off', cwd=d)
 
 
+def test_the_fixture(_):
+    output = run('go', 'test', '-v', '-vet=off', '-run', 'Broker', '.', cwd=SOURCE)
+    assert '--- PASS: TestBrokerServesAWholeRun' in output, output
+
+
 def test_another_module_path(d):
     shutil.copytree(CLONE, clone := f'{d}/clone', symlinks=True)
     assert attempt('bindings/go/set-module-path', 'chronik', cwd=clone)[0] == 2
@@ -217,6 +222,10 @@ def prepared():
         prefix, CLONE = os.environ.get('CNK_PREFIX', work), f'{work}/clone'
         SOURCE = f'{CLONE}/bindings/go'
         ENV = {**ONLINE, 'GOPROXY': 'off', 'PKG_CONFIG_PATH': f'{prefix}/lib/pkgconfig'}
+        if versions.CHOSEN:
+            ENV |= {'PATH': versions.path_with('go', 'go-nocgo', PROGRAMS), 'GOTOOLCHAIN': 'local'}
+            ENV |= {'CGO_ENABLED': '1', 'CC': 'cc'}
+            assert f'go{versions.CHOSEN["go-nocgo"]} ' in run('go', 'version', cwd=work)
         if prefix == work:
             run('make', 'install', f'prefix={work}', cwd=ROOT)
         make_clone(CLONE)

@@ -69,7 +69,8 @@ def test_vitest(project):
     project.run(COMMANDS['vitest'])
     project.run(whole_run)
 
-    (project.path / 'manual.test.mjs').unlink()
+
+def test_vitest_3_and_later(project):
     copy(project, 'clients.js', 'vitest.test.mjs')
     for prefix in '', 'npx chronik-broker -- ':
         said = project.run(prefix + COMMANDS['vitest'])
@@ -80,6 +81,24 @@ def test_vitest_refuses_a_misspelt_setting(project):
     source = "test.extend({ kafkaSettings: { node: 3 } })('a cluster', ({ kafka }) => kafka.verify());"
     (project.path / 'it.test.mjs').write_text(f'{FORMS["vitest"][1]}\n{source}')
     assert 'node is no setting' in project.run(COMMANDS['vitest'], code=1)
+
+
+def test_the_readmes_settings_apply(project):
+    extended = re.search(r'`(test\.extend\(.*?)`', README)[1]
+    cluster = f"{extended}('a cluster', ({{ kafka, expect }}) => expect(kafka.brokers).toHaveLength(3));"
+    (project.path / 'it.test.mjs').write_text(f'{FORMS["vitest"][1]}\n{cluster}')
+    assert '1 passed' in project.run(COMMANDS['vitest'])
+
+    with_vitest, with_jest, _ = example('One broker for a whole run').splitlines()
+    write_tests(project, 'vitest', wide="await kafka.send('t', 'x', { partition: 3 });")
+    assert '1 passed' in project.run(f'{with_vitest} --testTimeout={LIMIT_MS}')
+
+    (project.path / 'it.test.mjs').unlink()
+    head, body = example('Jest').split(' */\n')
+    settings = f'"testEnvironment": "chronik-broker/jest", "testEnvironmentOptions": {head.split("-options")[1]}'
+    (project.path / 'jest.config.json').write_text(f'{{{settings}}}')
+    (project.path / 'it.test.js').write_text(body)
+    assert '1 passed' in project.run(f'{with_jest} --testTimeout={LIMIT_MS}')
 
 
 def test_jest(project):
@@ -113,11 +132,11 @@ def test_an_unfired_fault_lets_the_tests_own_hooks_run(project):
     assert 'records: 1' in said and 'never fired' in said, said
 
 
-def test_faults_are_verified_after_chaos_and_after_a_kill(project):
+def test_faults_are_verified_after_chaos_a_kill_and_a_close(project):
     killed = "await kafka.fault({ api: 'Produce', topic: 'misspelt' }); await kafka.kill();"
-    write_tests(project, 'node', idle='await kafka.chaos();', killed=killed)
+    write_tests(project, 'node', idle='await kafka.chaos();', killed=killed, closed=killed.replace('kill', 'close'))
     said = project.run(COMMANDS['node'], code=1)
-    assert '# fail 2' in said and 'chaos has injected no fault' in said and 'misspelt' in said, said
+    assert '# fail 3' in said and 'chaos has injected no fault' in said and 'misspelt' in said, said
 
 
 def test_a_crashed_worker_releases_the_runs_broker(project):

@@ -9,21 +9,35 @@ from pathlib import Path
 
 import pytest
 
-from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, clean_env, client_python, manual
-from lib.bare import pypi
+from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, clean_env, client_python, manual, versions
+from lib.bare import installed, pypi
 
 PAGE = 'chronik-testing.7'
 
 
+def python():
+    """Returns the program, and the folders with pytest and the client."""
+    if not versions.CHOSEN:
+        client_python.need()
+        return sys.executable, [pypi('pytest==8.4.2'), os.environ['PYTHONPATH']]
+
+    program = shutil.which('python3', path=versions.path_with('python3', 'python'))
+    client = Path(ROOT, 'tests/clients/confluent-python/requirements.txt').read_text().split()
+    packages = f'pytest=={versions.CHOSEN["pytest"]}', *client
+    name = '-'.join((*packages, versions.CHOSEN['python']))
+    return program, [
+        installed(name, lambda to: (program, '-m', 'pip', 'install', '--only-binary=:all:', '--target', to, *packages))
+    ]
+
+
 def environment(d):
     """Lays the package out as the wheel does."""
-    client_python.need()
     shutil.copytree(f'{ROOT}/bindings/python/src', f'{d}/site')
     os.makedirs(f'{d}/site/chronik/_native')
     os.symlink(CHRONIKD, f'{d}/site/chronik/_native/chronikd')
 
     return clean_env(
-        PYTHONPATH=os.pathsep.join((f'{d}/site', pypi('pytest==8.4.2'), os.environ['PYTHONPATH'])),
+        PYTHONPATH=os.pathsep.join((f'{d}/site', *python()[1])),
         PYTEST_PLUGINS='chronik.testing.fixtures',
         PYTEST_DISABLE_PLUGIN_AUTOLOAD='1',
         LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'),
@@ -35,7 +49,7 @@ def environment(d):
 def run_pytest(d, source, *words):
     Path(d, 'test_it.py').write_text(source, 'utf-8')
     said = subprocess.run(
-        [sys.executable, '-m', 'pytest', '-q', 'test_it.py', *words],
+        [python()[0], '-m', 'pytest', '-q', 'test_it.py', *words],
         cwd=d,
         env=environment(d),
         stdout=subprocess.PIPE,
@@ -72,6 +86,7 @@ def test_chaos_finds_the_duplicate(d):
     said = run_pytest(d, source)
     for line in shown.splitlines()[1:]:
         assert line.removesuffix('…') in said, said
+    assert re.search(r"one more item: .*'offset': 0.*'offset': 1", said), said
 
 
 def test_any_language(d):

@@ -14,7 +14,7 @@ import pytest
 from asan import asan_library
 from kills import check_kills
 
-from lib import ROOT, SEED, clean_env, manual
+from lib import ROOT, SEED, clean_env, manual, versions
 
 CRATES, RELEASE = f'{ROOT}/bindings/rust', '5351545a'
 PLAIN_ONLY = (
@@ -174,6 +174,11 @@ def test_the_example_of_the_manual(d):
     assert 'test orders ... ok' in run('cargo', 'test', '--offline', cwd=app)
 
 
+def test_the_fixture(_):
+    output = run('cargo', 'test', '--locked', '--test', 'api', 'controls::', cwd=CRATES)
+    assert 'test controls::a_fault_drops_a_request ... ok' in output, output
+
+
 def test_a_missing_library_is_named(d):
     app = project(d, 'fn main() {}', f'chronik-sys = {{ path = "{CRATES}/chronik-sys", default-features = false }}')
     code, output = attempt('cargo', 'check', '--offline', cwd=app, PKG_CONFIG_PATH=None, PKG_CONFIG_LIBDIR=d)
@@ -198,7 +203,7 @@ def prepared():
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as WORK:
         prefix, TARGET = os.environ.get('CNK_PREFIX', WORK), os.environ.get('CARGO_TARGET_DIR', f'{WORK}/target')
         ENV = clean_env(
-            PATH=os.pathsep.join([f'{prefix}/bin', PROGRAMS]),
+            PATH=os.pathsep.join([f'{prefix}/bin', versions.path_with('cargo', 'rust', PROGRAMS)]),
             PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig',
             LIBCHRONIK_SYS='pkg-config',
             CARGO_TARGET_DIR=TARGET,
@@ -206,6 +211,7 @@ def prepared():
             CARGO_INCREMENTAL='0',
         )
         ENV = {name: value for name, value in ENV.items() if not name.startswith(('MAKE', 'GIT_', 'LD_LIBRARY_PATH'))}
+        assert versions.CHOSEN.get('rust', '') in run('rustc', '--version', cwd=WORK)
         if prefix == WORK:
             run('make', 'install', f'prefix={WORK}', cwd=ROOT)
         yield
