@@ -1,6 +1,7 @@
 """Producers of librdkafka that commit offsets in transactions, each for a group of its own."""
 
 import contextlib
+import signal
 import threading
 import time
 
@@ -70,9 +71,9 @@ def retried(call):
                 raise
 
 
-def metadata(cluster, node):
+def metadata(cluster, node, *topics):
     with contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
-        return c.metadata()
+        return c.metadata(*topics)
 
 
 def is_settled(cluster):
@@ -97,8 +98,8 @@ def go_on(committers):
     return sum(c.hangs() for c in committers)
 
 
-def count_hangs(cluster, node, names):
-    """Kills the node under one producer for each name. Returns how many hang, and the seconds for which Metadata listed the dead node."""
+def count_hangs(cluster, node, names, in_order=False):
+    """Kills or stops the node under one producer for each name. Returns how many hang, and the seconds for which Metadata listed the dead node."""
     create(cluster, TOPIC, PARTITIONS, 3)
     committers = [Committer(cluster.address, name) for name in names]
     try:
@@ -106,9 +107,12 @@ def count_hangs(cluster, node, names):
         until(lambda: is_settled(cluster), 'the partitions do not get their preferred leaders')
         assert go_on(committers) == 0, 'a producer hangs before the kill'
         killed = time.monotonic()
-        cluster.kill(node)
+        if in_order:
+            cluster.end(node, signal.SIGTERM)
+        else:
+            cluster.kill(node)
         until(
-            lambda: any(node not in metadata(cluster, n)[0] for n in cluster.processes) or time.sleep(0.1),
+            lambda: any(node not in metadata(cluster, n, TOPIC)[0] for n in cluster.processes) or time.sleep(0.1),
             f'node {node} stays in Metadata',
         )
         listed_s = time.monotonic() - killed

@@ -1,6 +1,8 @@
-"""Metadata lists a killed node until producers of librdkafka have found their groups' new coordinators. README.md says why."""
+"""Metadata lists an ended node until producers of librdkafka have found their groups' new coordinators. README.md says why."""
 
 import contextlib
+
+import pytest
 
 from lib import client_python
 
@@ -13,9 +15,10 @@ LISTED_S = 9  # from the node's last heartbeat
 SILENCE_S = 2  # the greatest age of that heartbeat at the kill
 
 
-def test_no_producer_hangs_after_a_kill(folder):
+@pytest.mark.parametrize('in_order', [False, True], ids=['kill', 'stop'])
+def test_no_producer_hangs_after_a_nodes_end(folder, in_order):
     with contextlib.closing(Cluster(folder, relayed=False)) as cluster:
         cluster.start_all()
-        hung, listed_s = count_hangs(cluster, 2, [f'group-{n}' for n in range(30)])
+        hung, listed_s = count_hangs(cluster, 2, [f'group-{n}' for n in range(30)], in_order)
     assert listed_s > LISTED_S - SILENCE_S, f'the node left Metadata after {listed_s:.1f} s, and {hung} producers hang'
     assert hung == 0, f'STUCK {hung} producers in send_offsets_to_transaction'

@@ -886,6 +886,10 @@ bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node) { return cnk_sh
 
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node) { return cnk_shard_node_up(shard, node); }
 bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) { return !cnk_shard_node_up(shard, node); }
+bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node) {
+    (void)shard, (void)node;
+    return false;
+}
 bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node) {
     (void)partition;
     return cnk_shard_node_up(shard, node);

@@ -45,8 +45,8 @@ enum { CNK_UPGRADE_OBSTACLE_BYTES = CNK_NODE_REASON_BYTES + 200 };
  * release. Then it gives the cause and the remedy. Shard 0's thread. */
 bool cnk_broker_upgrade_obstacle(const cnk_broker *broker, char ret_why[CNK_UPGRADE_OBSTACLE_BYTES]);
 
-/* Begins to hand all leadership to other nodes, before a stop. Returns false if there is nothing to wait for. Shard 0's
- * thread. */
+/* Tells the other nodes that this one stops, and begins to hand all leadership to them. Returns false if there is nothing
+ * to wait for. Shard 0's thread. */
 bool cnk_broker_hand_over(cnk_broker *broker);
 /* Returns whether this node still leads a stream that another node could lead, during that handover. */
 bool cnk_broker_leads(const cnk_broker *broker);

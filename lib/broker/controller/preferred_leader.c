@@ -77,9 +77,19 @@ void cnk_controller_hand_over(cnk_nodes *n) {
     atomic_store(&n->controller->handed_over, !n->controller->hands_over || !leads_partitions(n->shard));
 }
 
+static void announce_stop(const cnk_broker *broker) {
+    cnk_condition own = cnk_cluster_condition(broker->nodes->cluster, broker->options.node_id);
+    if (own.stopping) return;
+
+    own.stopping = true;
+    cnk_cluster_condition_set(broker->nodes->cluster, own);
+}
+
 /* Before a stop, others take over at once, while clients are still told where to go. */
 bool cnk_broker_hand_over(cnk_broker *broker) {
     if (broker->nodes == NULL) return false;
+
+    announce_stop(broker);
     const bool metadata = cnk_replica_hand_over(cnk_publisher_replica(broker->publisher), 0) == 0;
     cnk_shard_signal_others(broker->shards, CNK_SIGNAL_HAND_OVER);
     return hand_partitions_over(broker->nodes) || metadata || broker->shard_count > 1;

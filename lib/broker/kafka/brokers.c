@@ -56,16 +56,35 @@ void cnk_kafka_send_on(cnk_kafka_request *r) {
     if (may_run * 2 >= nodes->count) cnk_kafka_conn_fail(r->conn, CNK_KAFKA_CUT_OFF);
 }
 
-size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
+/* Admin clients call every listed broker, and wait for one that has gone. So a node that stops leaves the list at once, except:
+ *  - beside all topics while it runs, since it may still lead some;
+ *  - beside named topics, which producers ask for. librdkafka would hang without its former coordinator (cnk_cluster_listed). */
+static bool is_listed(const cnk_shard *shard, int32_t node, cnk_kafka_listing listing) {
+    if (listing == CNK_KAFKA_NAMED_TOPICS || !cnk_shard_node_stops(shard, node))
+        return cnk_shard_node_listed(shard, node);
+    return listing == CNK_KAFKA_ALL_TOPICS && cnk_shard_node_up(shard, node);
+}
+
+static size_t collect(const cnk_kafka_request *r, cnk_kafka_listing listing, bool listed, cnk_kafka_broker *ret) {
     const cnk_meta_nodes *nodes = image_of(r)->nodes;
     const bool all = lacks_majority(r);
     size_t count = 0;
     for (size_t i = 0; nodes && i < nodes->count; i++)
         if (!cnk_meta_node_is_hidden(&nodes->at[i]) &&
-            (all || cnk_shard_node_listed(cnk_kafka_request_shard(r), nodes->at[i].who.node)))
+            (all || is_listed(cnk_kafka_request_shard(r), nodes->at[i].who.node, listing)) == listed)
             count += broker_at(r, &nodes->at[i], &ret[count]);
-    if (nodes == NULL) ret[count++] = self_of(r);
     return count;
+}
+
+size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_listing listing, cnk_kafka_broker *ret) {
+    if (image_of(r)->nodes) return collect(r, listing, true, ret);
+
+    ret[0] = self_of(r);
+    return 1;
+}
+
+size_t cnk_kafka_fenced_brokers(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
+    return collect(r, CNK_KAFKA_NO_TOPICS, false, ret);
 }
 
 bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id, cnk_kafka_broker *ret) {
@@ -77,7 +96,8 @@ bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id, cnk_kafka_bro
 
 static bool is_offered(const cnk_kafka_request *r, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(image_of(r), id);
-    return id >= 0 && !(node && cnk_meta_node_is_hidden(node)) && !cnk_kafka_lacks_listener(r, id);
+    return id >= 0 && !(node && cnk_meta_node_is_hidden(node)) && !cnk_kafka_lacks_listener(r, id) &&
+           !cnk_shard_node_stops(cnk_kafka_request_shard(r), id);
 }
 
 /* Any node takes administrative requests, but clients must know its address. */

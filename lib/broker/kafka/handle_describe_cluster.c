@@ -75,10 +75,15 @@ int cnk_kafka_handle_describe_cluster(cnk_kafka_request *r) {
     cnk_kafka_defaults(cnk_describe_cluster_response_message.root, &out);
     cnk_uuid_format(&cnk_kafka_request_view(r).image->cluster_id, cluster);
     out.brokers.items = rows;
-    out.brokers.count = (int32_t)cnk_kafka_brokers(r, brokers);
+    const int32_t listed = (int32_t)cnk_kafka_brokers(r, CNK_KAFKA_NO_TOPICS, brokers);
+    out.brokers.count =
+        listed + (in.include_fenced_brokers ? (int32_t)cnk_kafka_fenced_brokers(r, brokers + listed) : 0);
     for (int32_t i = 0; i < out.brokers.count; i++)
-        rows[i] = (cnk_describe_cluster_response_describe_cluster_broker){
-            .broker_id = brokers[i].id, .host = brokers[i].host, .port = brokers[i].port, .rack = brokers[i].rack};
+        rows[i] = (cnk_describe_cluster_response_describe_cluster_broker){.broker_id = brokers[i].id,
+                                                                          .host = brokers[i].host,
+                                                                          .port = brokers[i].port,
+                                                                          .rack = brokers[i].rack,
+                                                                          .is_fenced = i >= listed};
     out.cluster_id = cnk_kafka_string_of(cluster);
     out.controller_id = cnk_kafka_controller(r);
     if (in.include_cluster_authorized_operations) out.cluster_authorized_operations = cnk_kafka_cluster_operations(r);

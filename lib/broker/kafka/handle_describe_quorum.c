@@ -49,7 +49,7 @@ static replica_state state_of(const cnk_kafka_request *r, const cnk_voter *who, 
 /* The brokers, and the controllers that are up. */
 static size_t list_nodes(const cnk_kafka_request *r, cnk_kafka_broker *ret) {
     const cnk_meta_nodes *all = cnk_kafka_request_view(r).image->nodes;
-    size_t count = cnk_kafka_brokers(r, ret);
+    size_t count = cnk_kafka_brokers(r, CNK_KAFKA_NAMED_TOPICS, ret);
     for (size_t i = 0; all && i < all->count; i++)
         if (cnk_meta_node_is_hidden(&all->at[i])) count += cnk_kafka_broker_find(r, all->at[i].who.node, &ret[count]);
     return count;

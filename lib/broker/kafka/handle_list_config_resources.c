@@ -36,7 +36,8 @@ static int fill(cnk_kafka_request *r, int set, cnk_list_config_resources_respons
     const cnk_view view = cnk_kafka_request_view(r);
     const cnk_meta_topic *t;
     cnk_kafka_broker brokers[CNK_META_NODES_MAX];
-    const size_t nodes = set & (RESOURCE_BROKER | RESOURCE_LOGGER) ? cnk_kafka_brokers(r, brokers) : 0,
+    const size_t nodes =
+                     set & (RESOURCE_BROKER | RESOURCE_LOGGER) ? cnk_kafka_brokers(r, CNK_KAFKA_NO_TOPICS, brokers) : 0,
                  groups = set & RESOURCE_GROUP && view.image->groups ? view.image->groups->count : 0,
                  subscriptions = set & RESOURCE_CLIENT_METRICS ? cnk_meta_subscription_count(view.image) : 0,
                  max = 2 * nodes + subscriptions + groups + (set & RESOURCE_TOPIC ? cnk_shard_view_count(&view) : 0);

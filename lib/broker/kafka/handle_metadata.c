@@ -135,7 +135,10 @@ static int answer(cnk_kafka_request *r, const metadata_state *s) {
     cnk_kafka_defaults(cnk_metadata_response_message.root, &out);
     cnk_uuid_format(&view.image->cluster_id, cluster);
     out.brokers.items = rows;
-    out.brokers.count = (int32_t)cnk_kafka_brokers(r, brokers);
+    const cnk_kafka_listing listing = s->all               ? CNK_KAFKA_ALL_TOPICS
+                                      : s->topic_count > 0 ? CNK_KAFKA_NAMED_TOPICS
+                                                           : CNK_KAFKA_NO_TOPICS;
+    out.brokers.count = (int32_t)cnk_kafka_brokers(r, listing, brokers);
     for (int32_t i = 0; i < out.brokers.count; i++)
         rows[i] = (cnk_metadata_response_metadata_response_broker){
             .node_id = brokers[i].id, .host = brokers[i].host, .port = brokers[i].port, .rack = brokers[i].rack};

@@ -262,8 +262,12 @@ typedef struct cnk_kafka_broker {
     int32_t id, port;
     cnk_kafka_string host, rack;
 } cnk_kafka_broker;
-size_t cnk_kafka_brokers(const cnk_kafka_request *r,
+/* The topics that a response has beside its brokers. */
+typedef enum cnk_kafka_listing { CNK_KAFKA_NO_TOPICS, CNK_KAFKA_ALL_TOPICS, CNK_KAFKA_NAMED_TOPICS } cnk_kafka_listing;
+size_t cnk_kafka_brokers(const cnk_kafka_request *r, cnk_kafka_listing listing,
                          cnk_kafka_broker *ret_brokers); /* at most CNK_META_NODES_MAX, by id */
+size_t cnk_kafka_fenced_brokers(const cnk_kafka_request *r,
+                                cnk_kafka_broker *ret_brokers); /* the ones that a list without topics omits */
 bool cnk_kafka_broker_find(const cnk_kafka_request *r, int32_t id,
                            cnk_kafka_broker *ret_broker); /* false: unknown, or down */
 /* The answer names nobody who leads. If the others may go on without this node, the connection ends behind it. */

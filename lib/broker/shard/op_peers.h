@@ -81,6 +81,8 @@ bool cnk_broker_peer_is_starting(const cnk_broker *broker, int32_t node);
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node);
 /* Answers like cnk_broker_node_ended, on any shard. */
 bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node);
+/* Returns whether the node, which may be this one, stops in order or has stopped so. */
+bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node);
 /* Answers like cnk_broker_controller. A shard other than 0 goes by its last bulletin. */
 int32_t cnk_shard_controller(const cnk_shard *shard);
 /* Answers like cnk_broker_in_sync, on any shard. */

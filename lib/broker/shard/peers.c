@@ -30,6 +30,10 @@ bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) {
     return shard->nodes && cnk_cluster_ended(shard->nodes->cluster, node);
 }
 
+bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node) {
+    return shard->nodes && cnk_cluster_condition(shard->nodes->cluster, node).stopping;
+}
+
 cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return cnk_shard_cluster(broker->shards); }
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) { return cnk_shard_node_up(broker->shards, node); }
 bool cnk_broker_node_serves(const cnk_broker *b, int32_t node) { return cnk_shard_node_serves(b->shards, node); }

@@ -1,4 +1,4 @@
-/* How a node stops. Shard 0's thread drives it, in this order: it waits for the jobs of a shared directory's clients, and for its workers; in a cluster, it waits for replicas that catch up, and then refuses new
+/* How a node stops. Shard 0's thread drives it, in this order: it waits for the jobs of a shared directory's clients, and for its workers; in a cluster, it waits for replicas that catch up, leaves the lists of brokers, and then refuses new
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
  * closes its connections; when no shard has a connection or a call, a short run does its overdue housekeeping; a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
@@ -37,6 +37,7 @@ enum {
     WORKERS_MS = 5000,      /* for workers to give their jobs back */
     WORKERS_LATE_MS = 2000, /* they get so long whatever the deadline */
     HAND_OVER_MS = 500,
+    UNLIST_MS = 100,  /* for clients that have just read a list of brokers with this node in it */
     LEAVES_MS = 500,  /* after the deadline: a lost LeaveGroup would block its group for a whole session */
     GREETING_MS = 100 /* for a new connection's first requests */
 };
@@ -154,11 +155,14 @@ static bool leave(chronik_node *node, uint64_t now) {
     if (has_time && now < node->needed_until_ns && cnk_broker_is_needed(node->rt.broker)) return true;
     node->needed_until_ns = 0;
     if (node->leaving_ns == 0) node->leaving_ns = now;
-    cnk_transport_kafka_listeners_close(&node->transport);
     node->hands_over |=
         cnk_broker_hand_over(node->rt.broker); /* again: others give partitions back until it has gone */
+
     const uint64_t ms = (now - node->leaving_ns) / 1000000u;
-    return has_time && ((ms < GREETING_MS && atomic_load(&node->transport.connections) > 0) ||
+    if (has_time && ms < UNLIST_MS) return true;
+
+    cnk_transport_kafka_listeners_close(&node->transport);
+    return has_time && ((ms < UNLIST_MS + GREETING_MS && atomic_load(&node->transport.connections) > 0) ||
                         (ms < HAND_OVER_MS && node->hands_over && cnk_broker_leads(node->rt.broker)));
 }
 

@@ -462,6 +462,7 @@ void cnk_peer_beat(cnk_peer *p) {
         cnk_write_le32(&w, own->delay.pause_ms);
         cnk_write_le64(&w, (uint64_t)wall_ms(p->cluster));
         cnk_write_le64(&w, own->reclaim_bytes);
+        cnk_write_u8(&w, own->stopping);
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_PEER_LINK_FAST, &w);
@@ -654,13 +655,15 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.delay.pause_ms = cnk_read_le32(&r);
         clock_heard(p->cluster, cnk_read_le64(&r), &condition);
         condition.reclaim_bytes = cnk_read_le64(&r);
+        condition.stopping = cnk_reader_left(&r) > 0 && cnk_read_u8(&r) == 1;
     }
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
 
     cnk_peer_guards_heard(p, &guards, incarnation != p->incarnation);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
-        condition.headroom != p->condition.headroom || condition.unwritable != p->condition.unwritable)
+        condition.headroom != p->condition.headroom || condition.unwritable != p->condition.unwritable ||
+        condition.stopping != p->condition.stopping)
         cnk_cluster_changed(p->cluster);
     const bool has_restarted = cnk_peer_has_restarted(p, incarnation);
     lives_heard(p, incarnation, synced, own_once);

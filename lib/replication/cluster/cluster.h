@@ -82,6 +82,7 @@ typedef struct cnk_condition {
     bool has_store;      /* it was started with an object store */
     bool lacks_store;    /* it cannot read the records that are in the cluster's */
     bool starting;       /* it accepts no clients yet */
+    bool stopping;       /* it has begun to stop in order; this stays until its next process beats */
     uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
     cnk_delay delay;

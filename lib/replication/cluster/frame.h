@@ -27,6 +27,7 @@
  *            · u64 how far the receiver has last vouched in an earlier one
  *            · once it has any: the options that guard the sender (guards.c)
  *            · u32 ms of its fsyncs · u32 ms of its pauses · i64 its Unix time in ms · u64 bytes that it can reclaim
+ *            · u8 1 if it stops in order; 0.1.6 neither sends nor reads this byte
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *
  * After its greeting, the link `calls` has only these. Their payloads are record batches, which have their own CRCs.
