@@ -34,6 +34,7 @@ typedef struct cnk_mark_write { /* doubts.c; it belongs to its job until `done` 
 typedef struct cnk_controllers_shared { /* by all shards; any thread */
     atomic_size_t copies;               /* that this node receives */
     _Atomic uint64_t copies_free_ns;    /* the copies that it has sent are paid for by then */
+    _Atomic int64_t copies_rate;        /* the throttle at which that time was computed */
     atomic_bool older;                  /* another node knows that this one has lost synced data */
     _Atomic cnk_halt_state halt;        /* halt.c */
 } cnk_controllers_shared;

@@ -23,7 +23,7 @@
 enum { GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
 #define SECOND_NS UINT64_C(1000000000)
 #define BURST_NS (SECOND_NS / 4) /* copies may be so far ahead of their rate: they ask again after CNK_RETRY_MS */
-#define RATE_BYTES_MIN 10000     /* so that a throttle that is lifted ends soon */
+#define RATE_BYTES_MIN 10000     /* a lower throttle counts as this */
 #define CHECK_ROUNDS 3u          /* a check ends if nobody asks for it for so long */
 
 void cnk_controller_snapshot_overtake(cnk_partition *p) {
@@ -144,11 +144,23 @@ int64_t cnk_controller_snapshot_throttle(const cnk_nodes *n) {
     return cnk_shard_option(cnk_nodes_shard(n), "leader.replication.throttled.rate", INT64_MAX);
 }
 
+/* Returns the throttle. If it has risen, the bytes that are still owed are paid at the new rate. */
+static int64_t take_rate(cnk_nodes *n) {
+    const int64_t throttle = cnk_controller_snapshot_throttle(n);
+    const int64_t rate = throttle < RATE_BYTES_MIN ? RATE_BYTES_MIN : throttle;
+    const int64_t former = atomic_exchange(&cnk_controller_shared(n)->copies_rate, rate);
+
+    _Atomic uint64_t *free_ns = &cnk_controller_shared(n)->copies_free_ns;
+    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n)), was = atomic_load(free_ns);
+    if (former > 0 && former < rate && was > now)
+        atomic_store(free_ns, now + (uint64_t)((double)(was - now) * (double)former / (double)rate));
+    return rate;
+}
+
 /* Kafka's throttle counts at all times. */
 static void pay(cnk_nodes *n, uint64_t bytes) {
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
-    int64_t rate = cnk_controller_snapshot_throttle(n);
-    if (rate < RATE_BYTES_MIN) rate = RATE_BYTES_MIN;
+    const int64_t rate = take_rate(n);
     _Atomic uint64_t *free_ns = &cnk_controller_shared(n)->copies_free_ns;
     uint64_t was = atomic_load(free_ns);
     if (was < now) atomic_compare_exchange_strong(free_ns, &was, now); /* else another shard has just done so */
@@ -278,6 +290,7 @@ int cnk_controller_snapshot_send_entries(cnk_nodes *n, const cnk_asked *asked, c
     cnk_replica *r = question.error ? NULL : cnk_controller_replica(n, g.stream);
     if (r) cnk_replica_copy_goes_on(r, cnk_shard_peers_member(n, asked->from));
     g.is_paced = cnk_controller_snapshot_throttle(n) == INT64_MAX;
+    (void)take_rate(n);
     if (cnk_controller_shared(n)->copies_free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS)
         return CHRONIK_EAGAIN;
     return read_begin(r, &g);
