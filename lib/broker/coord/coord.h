@@ -101,10 +101,11 @@ typedef struct cnk_coord_settings { /* broker options */
     int32_t session_min_ms, session_max_ms;
     int32_t initial_delay_ms;
     int32_t members_max;
-    int32_t transaction_max_ms;  /* the longest */
-    int64_t transaction_idle_ms; /* an id that has not been used for so long is forgotten */
-    uint32_t inline_partitions;  /* with more, a group's assignor runs as a job */
-    uint32_t snapshot_records;   /* applied since the last snapshot, before the next one is made */
+    int32_t transaction_max_ms;   /* the longest */
+    int64_t transaction_idle_ms;  /* an id that has not been used for so long is forgotten */
+    int64_t transaction_check_ms; /* between two checks for such ids */
+    uint32_t inline_partitions;   /* with more, a group's assignor runs as a job */
+    uint32_t snapshot_records;    /* applied since the last snapshot, before the next one is made */
     /* The share groups of each tenant, in one table for all shards. NULL: they are not counted. */
     struct cnk_tallies *share_groups;
     cnk_coord_expiry expiry;
@@ -117,8 +118,8 @@ typedef struct cnk_coord_settings { /* broker options */
     {                                                                                                                  \
         .offset_metadata_max = 4096, .offsets_retention_ms = INT64_C(604800000), .offsets_check_ms = 600000,           \
         .session_min_ms = 6000, .session_max_ms = 1800000, .initial_delay_ms = 3000, .members_max = INT32_MAX,         \
-        .transaction_max_ms = 900000, .transaction_idle_ms = INT64_C(604800000), .snapshot_records = 10000,            \
-        .inline_partitions = 10000                                                                                     \
+        .transaction_max_ms = 900000, .transaction_idle_ms = INT64_C(604800000), .transaction_check_ms = 3600000,      \
+        .snapshot_records = 10000, .inline_partitions = 10000                                                          \
     }
 
 typedef struct cnk_coord_marks cnk_coord_marks; /* markers on their way; the owner's */

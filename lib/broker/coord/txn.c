@@ -369,7 +369,7 @@ static int step_expire(void *machine, void *arg, cnk_coord_out *out) {
         rc = cnk_coord_out_record(out, &key, NULL);
         cnk_writer_free(&key);
     }
-    const uint64_t wait_ms = looked > CNK_TXN_EXPIRE_MAX ? 1 : CNK_TXN_EXPIRE_EVERY_MS;
+    const uint64_t wait_ms = looked > CNK_TXN_EXPIRE_MAX ? 1 : (uint64_t)m->shard->settings.transaction_check_ms;
     cnk_coord_timer_set(m->shard, &m->expiry, out->now_ns + wait_ms * MS);
     return rc;
 }
@@ -403,7 +403,7 @@ static void free_(void *machine) {
 static int loaded(void *machine, cnk_coord_out *out) {
     cnk_txns *m = machine;
     m->serving = true;
-    cnk_coord_timer_set(m->shard, &m->expiry, out->now_ns + CNK_TXN_EXPIRE_EVERY_MS * MS);
+    cnk_coord_timer_set(m->shard, &m->expiry, out->now_ns + (uint64_t)m->shard->settings.transaction_check_ms * MS);
     CNK_LIST_EACH (node, &m->order) {
         cnk_txn *t = CNK_CONTAINER(node, cnk_txn, node);
         timer_set(t);

@@ -9,7 +9,6 @@
 #define CNK_TXNS_MAX 1000000u              /* ids of one partition; more are not made */
 #define CNK_TXN_PARTITIONS_MAX 100000u     /* of one transaction */
 #define CNK_TXN_EXPIRE_MAX 1000u           /* ids that go in one step of the expiry */
-#define CNK_TXN_EXPIRE_EVERY_MS 3600000    /* Kafka's transaction.remove.expired.transaction.cleanup.interval.ms */
 #define CNK_TXN_PATIENCE_MS 100            /* a call waits so long for markers before it is told to come again */
 #define CNK_TXN_RETRY_MS 100               /* between attempts to send markers, where there was no memory */
 #define CNK_TXN_LOOK_MS 1000               /* between looks whether a recovery has ended an open transaction */

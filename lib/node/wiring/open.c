@@ -619,6 +619,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.share_segment_bytes = cnk_conf_int(c, CNK_CONF_SHARE_SEGMENT);
     o.groups.transaction_max_ms = (int32_t)cnk_conf_int(c, CNK_CONF_TXN_TIMEOUT);
     o.groups.transaction_idle_ms = cnk_conf_int(c, CNK_CONF_TXN_EXPIRATION);
+    o.groups.transaction_check_ms = cnk_conf_int(c, CNK_CONF_TXN_CHECK);
     o.groups.offset_metadata_max = (int32_t)cnk_conf_int(c, CNK_CONF_OFFSETS_METADATA);
     o.groups.offsets_retention_ms = cnk_conf_int(c, CNK_CONF_OFFSETS_RETENTION) * 60000;
     o.groups.in_grace = cnk_shared_server_grace_begin(node->shared);

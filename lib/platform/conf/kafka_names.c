@@ -77,9 +77,8 @@ static const char *const names[] = {
     "ssl.engine.factory.class", "ssl.keymanager.algorithm", "ssl.protocol", "ssl.provider",
     "ssl.secure.random.implementation", "ssl.trustmanager.algorithm", "ssl.truststore.type",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms", "transaction.partition.verification.enable",
-    "transaction.remove.expired.transaction.cleanup.interval.ms", "transaction.state.log.load.buffer.size",
-    "transaction.two.phase.commit.enable", "unclean.leader.election.interval.ms", "unstable.api.versions.enable",
-    "unstable.feature.versions.enable",
+    "transaction.state.log.load.buffer.size", "transaction.two.phase.commit.enable",
+    "unclean.leader.election.interval.ms", "unstable.api.versions.enable", "unstable.feature.versions.enable",
 };
 /* clang-format on */
 

@@ -337,6 +337,8 @@
       "The highest transaction.timeout.ms that a producer may set.")                                                  \
     X(TXN_EXPIRATION, CLIENTS, "transactional.id.expiration.ms", MS, "604800000", 1, CNK_INT32_MAX, "", 0, "",        \
       "A transactional id that has not been used for so long is forgotten.")                                          \
+    X(TXN_CHECK, CLIENTS, "transaction.remove.expired.transaction.cleanup.interval.ms", MS, "3600000", 1,             \
+      CNK_INT32_MAX, "", 0, "", "How often the broker checks for unused transactional ids.")                          \
     X(TXN_PARTITIONS, CLIENTS, "transaction.state.log.num.partitions", INT, "50", 1, 10000, "", 0, "",                \
       "Partitions of the topic with the state of transactions.")                                                      \
     X(TXN_SEGMENT, CLIENTS, "transaction.state.log.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", 0, "",  \
