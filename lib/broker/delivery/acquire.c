@@ -208,9 +208,16 @@ static bool is_suspect(const cnk_delivery_window *w, const cnk_window_span *s) {
     return 2 * s->count >= w->rules.deliveries_max || (s->cause & CNK_MARK_ALONE);
 }
 
-static int64_t suspects_end(const cnk_delivery_window *w, const cnk_window_span *s) {
-    if (s->cause & CNK_MARK_ALONE) return s->first + 1;
-    return s->first + 1 + (s->count + 1 >= w->rules.deliveries_max ? 0 : (s->last - s->first) / 2);
+/* As in Kafka, an attempt halves a set once, so the second half comes whole. If it is forgotten, it is only halved again. */
+static int64_t suspects_end(cnk_share_queue *q, const cnk_window_span *s) {
+    if ((s->cause & CNK_MARK_ALONE) || s->count + 1 >= q->window.rules.deliveries_max || s->first == s->last)
+        return s->first + 1;
+
+    cnk_queue_half *second = &q->read.halves[s->count % CNK_DELIVERY_HALVES];
+    if (second->first == s->first && second->end > s->first) return least(second->end, s->last + 1);
+
+    *second = (cnk_queue_half){s->first + (s->last - s->first + 1) / 2, s->last + 1};
+    return second->first;
 }
 
 /* How many offsets of the span the limits allow, in this batch. */
@@ -258,7 +265,7 @@ static int take_block(cnk_delivery_part *part) {
         }
         if (is_suspect(w, &s) && !c->full) {
             if (c->records > 0) return 0;
-            end = least(end, suspects_end(w, &s));
+            end = least(end, suspects_end(part->queue, &s));
             c->full = true;
         }
         s.last = least(s.last, end - 1);

@@ -19,6 +19,7 @@
 #define CNK_DELIVERY_IDLE_MS 60000                  /* then an unused queue leaves memory */
 #define CNK_DELIVERY_KEEP_MS 1000                   /* an unused block is kept so long */
 #define CNK_DELIVERY_CACHED_PART 4                  /* kept blocks take a quarter of fetch_cold_bytes_max at most */
+#define CNK_DELIVERY_HALVES 8                       /* second halves that a queue remembers, one for each attempt */
 #define CNK_DELIVERY_WHY_BYTES 512
 
 /* A part of an operation, in one of a queue's lists. A wake removes it from there. */
@@ -33,6 +34,11 @@ typedef struct cnk_queue_retry {
     int64_t at_ms;
     int32_t pause_ms; /* 0: the last try has worked */
 } cnk_queue_retry;
+
+/* The second half of the failing records that were halved last. */
+typedef struct cnk_queue_half {
+    int64_t first, end;
+} cnk_queue_half;
 
 typedef struct cnk_share_queue {
     cnk_shard *shard;
@@ -81,6 +87,7 @@ typedef struct cnk_share_queue {
         bool failed;           /* the storage has failed at the last read */
         int64_t careful_until; /* a larger read has met damage: below this offset, batches are read singly */
         int64_t told_ms;       /* when deleted records were logged last */
+        cnk_queue_half halves[CNK_DELIVERY_HALVES]; /* by the count of deliveries */
         cnk_queue_retry retry;
     } read;
     struct { /* dead_letters.c */
