@@ -379,7 +379,8 @@ void cnk_kafka_advertised(const cnk_kafka_request *r, cnk_kafka_string *ret_host
         return;
     }
     if (c->door) {
-        const char *here = c->called && c->called[0] ? c->called : c->local.host;
+        const char *own = c->door->listed_host ? c->door->listed_host : c->local.host;
+        const char *here = c->called && c->called[0] ? c->called : own;
         *ret_host = cnk_kafka_string_of(c->door->host ? c->door->host : here);
         *ret_port = c->door->port ? c->door->port : c->local.port;
         return;

@@ -153,6 +153,7 @@ int cnk_kafka_conn_new(cnk_kafka *kafka, const char *listener, const chronik_add
 typedef struct cnk_kafka_door {
     const char *host;        /* that they are told to come to; NULL: that of their connection, … */
     uint16_t port;           /* … and 0: its port */
+    const char *listed_host; /* the listener's own, which comes before the connection's address; may be NULL */
     bool login;              /* they log in first */
     unsigned mechanisms_off; /* 1 << cnk_mechanism: these are not offered */
     int64_t login_valid_ms[CNK_MECHANISM_COUNT]; /* connections.max.reauth.ms; 0: as long as the connection */

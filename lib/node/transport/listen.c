@@ -219,6 +219,18 @@ static bool listen_inner_after_upgrade(cnk_transport *transport, const cnk_conf_
     return false;
 }
 
+/* Returns the host that `listeners` gives the listener, or NULL. That of the only one in a server.properties has become bind.addr. */
+static const char *own_host(const cnk_transport *transport, const transport_listener *l, bool of_bind_addr) {
+    const cnk_conf *conf = transport->rt->conf;
+    const bool is_derived =
+        cnk_conf_text(conf, CNK_CONF_LISTENER_NAME)[0] &&
+        cnk_conf_source_of(conf, CNK_CONF_BIND_ADDR) == cnk_conf_source_of(conf, CNK_CONF_LISTENER_NAME);
+    const char *host = of_bind_addr && is_derived ? cnk_conf_text(conf, CNK_CONF_BIND_ADDR) : l->listed_host;
+
+    const bool is_one_name = host[0] && !strpbrk(host, ",[") && reachable(l->local.host) == l->local.host;
+    return is_one_name && !l->door.port ? host : NULL;
+}
+
 /* The first is "kafka" to programs, the others have Kafka's names. */
 static int listen_kafka(cnk_transport *transport, chronik_error *err) {
     const bool listed = cnk_conf_lists_listeners(transport->rt->conf);
@@ -239,6 +251,7 @@ static int listen_kafka(cnk_transport *transport, chronik_error *err) {
         const bool of_bind_addr = !listed || (i == 0 && cnk_conf_text(transport->rt->conf, CNK_CONF_LISTENER_NAME)[0]);
         if (!of_bind_addr && reachable(l->local.host) == l->local.host)
             memcpy(l->listed_host, all[i].host, sizeof l->listed_host);
+        l->door.listed_host = own_host(transport, l, of_bind_addr);
     }
     return rc;
 }

@@ -103,7 +103,8 @@
       "Several ports for Kafka clients, instead of kafka.port. A name is one of the protocols of kafka.protocol, or has "\
       "one in listener.security.protocol.map. Without a host: bind.addr, or else all addresses.")                     \
     X(ADVERTISED_LISTENERS, NET, "advertised.listeners", TEXT, "", 0, 4000, "NAME://host:port,…", 0, "",              \
-      "The address that each listener tells its clients to connect to. See advertised.addr.")                         \
+      "The address that each listener tells its clients to connect to. Unset: the host of advertised.addr, or else "  \
+      "the listener's own. A listener on all addresses names the one that the client has connected to.")              \
     X(PROTOCOL_MAP, NET, "listener.security.protocol.map", TEXT, "", 0, 4000, "NAME:protocol,…", 0, "",               \
       "The security protocol of each listener that is not named after one.")                                          \
     X(INNER_LISTENER, NET, "inter.broker.listener.name", TEXT, "", 0, 255, "", 0, "",                                 \
