@@ -738,6 +738,11 @@ void cnk_broker_init_producer_cancel(cnk_init_producer *op) {
     if (fake_forget(op)) op->done(op);
 }
 
+bool cnk_broker_group_refuse_type(const cnk_shard *shard, cnk_group_request *call) {
+    (void)shard, (void)call;
+    return false;
+}
+
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     (void)shard;
     fake.groups_open++;

@@ -232,8 +232,8 @@ START_TEST(test_kafkas_options) {
     }
     /* and four since Kafka 4.4, which test_newer_options has; ours: searchable, by two names, sql.columns and value.schema,
      * search.order, schema.logical.types, sql.reader.schema, retention.group and undo.ms; six for validation; two for
-     * scheduling */
-    ck_assert_uint_eq(cnk_topic_option_count(), count + 4 + 9 + 6 + 2);
+     * scheduling; Kafka's internal.segment.bytes */
+    ck_assert_uint_eq(cnk_topic_option_count(), count + 4 + 9 + 6 + 2 + 1);
 }
 END_TEST
 

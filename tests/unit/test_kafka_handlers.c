@@ -512,7 +512,8 @@ START_TEST(create_topics_validated_only) {
     fake.options.config_count = 2;
     CALL(CREATE_TOPICS, 7, &in, &out);
     ck_assert_int_eq(out.topics.items[0].error_code, 0);
-    ck_assert_int_eq(out.topics.items[0].configs.count, (int)cnk_topic_option_count());
+    ck_assert_int_eq(out.topics.items[0].configs.count,
+                     (int)cnk_topic_option_count() - 1); /* no internal.segment.bytes */
     bool found = false;
     for (int32_t i = 0; i < out.topics.items[0].configs.count; i++) {
         const cnk_create_topics_response_creatable_topic_configs *row = &out.topics.items[0].configs.items[i];

@@ -558,7 +558,9 @@ START_TEST(test_table_of_brokers_options) {
         for (size_t i = 0; i < count && cnk_broker_option_at(i, &found); i++) /* no name twice */
             ck_assert_str_ne(found.row.name, o.row.name);
         ck_assert_int_gt((int)strlen(o.row.doc), 10);
-        if (value) ck_assert_int_eq(cnk_broker_option_check(o.row.name, value, strlen(value), 5, NULL), 0);
+        const int wanted =
+            strcmp(o.row.name, "ssl.truststore.type") == 0 ? CHRONIK_EINVALIDREQUEST : 0; /* no listener */
+        if (value) ck_assert_int_eq(cnk_broker_option_check(o.row.name, value, strlen(value), 5, NULL), wanted);
     }
     ck_assert_uint_gt(count, 40);
     ck_assert(!cnk_broker_option_find("log.dirs", 8, &found));

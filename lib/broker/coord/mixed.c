@@ -63,6 +63,12 @@ static int check_join(const cnk_part *part, cnk_group_request *call) {
     return has_id || is_static || call->version < 4 ? 0 : CHRONIK_EMEMBERIDREQUIRED;
 }
 
+/* As in Kafka, a refusal has a member id only if it hands one out. */
+static int refuse_join(cnk_group_request *call, cnk_coord_out *out, int error) {
+    if (error != CHRONIK_EMEMBERIDREQUIRED) call->ret_member_id = cnk_text_of("");
+    return answer(call, out, error);
+}
+
 static int store(const cnk_part *part, const cnk_group_request *call, const cnk_classic_subscription *subscription,
                  cnk_coord_out *out) {
     const cnk_part_member *holder = cnk_part_instance(part, call->instance_id);
@@ -90,12 +96,12 @@ int cnk_mixed_join(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     if (part->by_id.count == 0) return cnk_classic_join(m, call, out);
     int rc = cnk_classic_join_begin(m, call);
     if (rc == 0) rc = check_join(part, call);
-    if (rc != 0) return answer(call, out, rc);
+    if (rc != 0) return refuse_join(call, out, rc);
     cnk_classic_subscription subscription = cnk_classic_subscription_read(&codec, call->protocols[0].metadata);
     rc = error_of(m, &codec);
-    if (rc != 0) return answer(call, out, rc);
+    if (rc != 0) return refuse_join(call, out, rc);
     rc = store(part, call, &subscription, out);
-    if (rc == CHRONIK_ETOOLARGE && out->records.count == 0) return answer(call, out, CHRONIK_EGROUPPROTOCOL);
+    if (rc == CHRONIK_ETOOLARGE && out->records.count == 0) return refuse_join(call, out, CHRONIK_EGROUPPROTOCOL);
     if (rc == 0 && out->records.count == 0) rc = cnk_target_advance(part, out);
     if (rc != 0 || out->records.count > 0) return cnk_members_continue(call, out, rc);
     cnk_part_member *member = cnk_part_member_of(part, call->ret_member_id);

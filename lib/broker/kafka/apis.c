@@ -129,7 +129,10 @@ const char *cnk_kafka_api_name(size_t row, size_t *ret_len) {
     return name;
 }
 
+enum { METADATA_4_4 = 33 }; /* 4.4-IV2, the level of a new cluster of Kafka 4.4. Tools read the version from it */
+
 const cnk_kafka_feature cnk_kafka_features[] = {
+    {"metadata.version", METADATA_4_4, METADATA_4_4, CNK_FEATURE_COUNT, true},
     {"transaction.version", 0, 2, CNK_FEATURE_TRANSACTION_VERSION, true},
     {"group.version", 0, 1, CNK_FEATURE_GROUP_VERSION, true},
     {"share.version", 0, 2, CNK_FEATURE_SHARE_VERSION, true},

@@ -54,7 +54,8 @@ int cnk_kafka_groups_start(cnk_kafka_request *r, cnk_kafka_groups *g) {
         cnk_group_call *op = &g->calls[i];
         op->done = finish;
         op->arg = g;
-        if (op->call.head.error) continue; /* refused already */
+        if (cnk_broker_group_refuse_type(shard, &op->call)) continue; /* it replaces any other error, as in Kafka */
+        if (op->call.head.error) continue;                            /* refused already */
         if (!cnk_kafka_may_group(r, op->call.head.key)) {
             op->call.head.error = CHRONIK_EGROUPAUTH;
             continue;

@@ -1,5 +1,6 @@
 /* AlterClientQuotas (KIP-546). Each entry is right or wrong as a whole; those that are right change together. */
 #include <arpa/inet.h>
+#include <math.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -94,10 +95,13 @@ static void read_ops(cnk_kafka_request *r, const entry_in *in, cnk_alter_quota *
             refuse_twice(r, out, out);
         else if (!op->remove && !(op->value > 0))
             refuse(out, cnk_kafka_request_print(r, "Quota %.*s must be greater than 0", len, op->key.data));
-        else if (!op->remove && (of_address ? op->value > INT32_MAX : op->value >= CNK_QUOTA_MAX))
+        else if (!op->remove && !isfinite(op->value))
+            refuse(out, cnk_kafka_request_print(r, "%.*s is infinite. To lift the limit, remove the quota.", len,
+                                                op->key.data));
+        else if (!op->remove && whole && op->value > (of_address ? INT32_MAX : CNK_QUOTA_MAX))
             refuse(out, cnk_kafka_request_print(r, "Proposed value for %.*s is too large for %s.", len, op->key.data,
                                                 of_address ? "an INT" : "a LONG"));
-        else if (!op->remove && whole && op->value != (double)(int64_t)op->value)
+        else if (!op->remove && whole && op->value < CNK_QUOTA_MAX && op->value != (double)(int64_t)op->value)
             refuse(out, cnk_kafka_request_print(r, "%.*s cannot be a fractional value.", len, op->key.data));
         q->changes[kind] = true;
         q->quota.value[kind] = op->remove ? 0 : op->value;

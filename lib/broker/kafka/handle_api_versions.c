@@ -74,7 +74,7 @@ static int fill_features(cnk_kafka_request *r, cnk_api_versions_response *out) {
         if (!cnk_kafka_feature_shown(f, r->version)) continue;
         out->supported_features.items[out->supported_features.count++] =
             (cnk_api_versions_response_supported_feature_key){name, f->min, f->max};
-        const int16_t level = (int16_t)cnk_meta_kafka_level(image, f->stored, f->max);
+        const int16_t level = (int16_t)(f->min == f->max ? f->max : cnk_meta_kafka_level(image, f->stored, f->max));
         if (level == 0) continue;
         out->finalized_features.items[out->finalized_features.count++] =
             (cnk_api_versions_response_finalized_feature_key){name, level, level};
@@ -93,7 +93,11 @@ int cnk_kafka_handle_api_versions(cnk_kafka_request *r) {
     if (o->greeted && !r->conn->locked && !r->conn->principal.p && !(o->authorizer && o->authorizer->enforced))
         o->greeted(o->greeted_arg, r->context.client_id);
     cnk_kafka_defaults(cnk_api_versions_response_message.root, &out);
-    if (r->version >= 3 && (!name_is_legal(in.client_software_name) || !name_is_legal(in.client_software_version))) {
+    if (r->conn->locked && r->conn->login) { /* between SaslHandshake and the login's end */
+        out.error_code = CNK_KAFKA_ILLEGAL_SASL_STATE;
+        cnk_kafka_conn_fail(r->conn, CNK_KAFKA_PROTOCOL);
+    } else if (r->version >= 3 &&
+               (!name_is_legal(in.client_software_name) || !name_is_legal(in.client_software_version))) {
         out.error_code = CNK_KAFKA_INVALID_REQUEST;
     } else if ((out.error_code = check_meant(r, &in)) == CNK_KAFKA_NONE) {
         r->conn->has_asked_versions = true;

@@ -84,6 +84,8 @@ static int each_option(gather *g, const topic_in *in) {
             len = set->value.len < 0 ? 0 : (size_t)set->value.len;
             source = CNK_SOURCE_TOPIC;
         }
+        if (source != CNK_SOURCE_TOPIC && strcmp(o->name, "internal.segment.bytes") == 0) continue;
+
         code = add_config(g, o->name, value, len, source,
                           cnk_topic_option_is_read_only(o->name, source == CNK_SOURCE_TOPIC), false);
     }

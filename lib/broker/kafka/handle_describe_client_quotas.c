@@ -74,7 +74,7 @@ static int fill(cnk_kafka_request *r, const cnk_meta_quota *q, entry *out) {
     for (int k = 0; k < CNK_QUOTA_KINDS; k++) {
         if (q->value[k] <= 0) continue;
         out->values.items[out->values.count].key = cnk_kafka_string_of(cnk_meta_quota_key((cnk_quota_kind)k));
-        out->values.items[out->values.count++].value = q->value[k];
+        out->values.items[out->values.count++].value = q->value[k] < CNK_QUOTA_STORED_MAX ? q->value[k] : CNK_QUOTA_MAX;
     }
     return 0;
 }

@@ -64,9 +64,22 @@ static int fill_row(gather *g, const cnk_config_row *row, row_out *out) {
     return g->in->include_synonyms ? fill_synonyms(g, row, out) : 0;
 }
 
+/* Kafka lists these options only while they are set. So a tool takes a listed throttle for one that was left on. */
+static bool is_hidden(const cnk_config_row *row) {
+    static const char *const names[] = {
+        "consumer.assignor.offload.enable",  "follower.replication.throttled.rate",
+        "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second",
+        "share.assignor.offload.enable",     "streams.acceptable.recovery.lag",
+        "streams.assignor.offload.enable",   "streams.num.warmup.replicas",
+        "streams.task.offset.interval.ms"};
+    for (size_t i = 0; row->source == CNK_SOURCE_DEFAULT && i < sizeof names / sizeof *names; i++)
+        if (strcmp(row->name, names[i]) == 0) return true;
+    return false;
+}
+
 static int each_row(void *arg, const cnk_config_row *row) {
     gather *g = arg;
-    if (!is_asked(g->resource, row->name)) return 0;
+    if (!is_asked(g->resource, row->name) || is_hidden(row)) return 0;
     if (!g->out->configs.items) {
         g->count++;
         return 0;

@@ -7,7 +7,8 @@
 typedef struct features_state {
     cnk_set_levels op;
     cnk_update_features_request in;
-    int32_t *keys; /* of op.levels */
+    int32_t *keys;          /* of op.levels */
+    cnk_kafka_string fixed; /* the name of the feature with a fixed level, if the request confirms that */
 } features_state;
 
 static const cnk_kafka_feature *find(cnk_kafka_string name) {
@@ -35,8 +36,11 @@ static int answer(cnk_kafka_request *r, const features_state *s, int16_t error, 
                  key->feature.data ? key->feature.data : "");
         out.error_message = cnk_kafka_string_of(text);
     } else if (error == CNK_KAFKA_NONE && r->version < 2) {
-        out.results.items = cnk_kafka_request_alloc(r, s->op.count, sizeof *out.results.items);
+        out.results.items = cnk_kafka_request_alloc(r, s->op.count + 1, sizeof *out.results.items);
         if (!out.results.items) return CHRONIK_ENOMEM;
+        if (s->fixed.len > 0)
+            out.results.items[out.results.count++] = (cnk_update_features_response_updatable_feature_result){
+                .feature = s->fixed, .error_message = CNK_KAFKA_STRING_NULL};
         for (size_t i = 0; i < s->op.count; i++)
             out.results.items[out.results.count++] = (cnk_update_features_response_updatable_feature_result){
                 .feature = s->in.feature_updates.items[s->keys[i]].feature, .error_message = CNK_KAFKA_STRING_NULL};
@@ -85,9 +89,14 @@ int cnk_kafka_handle_update_features(cnk_kafka_request *r) {
     for (int32_t i = 0; i < s->in.feature_updates.count; i++) {
         const cnk_update_features_request_feature_update_key *key = &s->in.feature_updates.items[i];
         const cnk_kafka_feature *f = find(key->feature);
-        if (!f) {
+        const bool is_fixed = f && f->min == f->max;
+        if (!f || (is_fixed && key->max_version_level != f->max)) {
             code = answer(r, s, CNK_KAFKA_INVALID_UPDATE_VERSION, i);
             return code ? code : CNK_DONE;
+        }
+        if (is_fixed) {
+            s->fixed = key->feature;
+            continue;
         }
         add(s, levels, f, i,
             r->version > 0         ? (cnk_level_change)key->upgrade_type

@@ -81,7 +81,7 @@ const cnk_kafka_api *cnk_kafka_api_find(int16_t key); /* NULL: not offered */
 
 typedef struct cnk_kafka_feature {
     const char *name;
-    int16_t min, max;   /* supported */
+    int16_t min, max;   /* supported; if they are equal, the level is fixed and not stored */
     cnk_feature stored; /* its level: the newest, until UpdateFeatures sets another */
     bool served;        /* all APIs of the feature are: else it is not offered */
 } cnk_kafka_feature;

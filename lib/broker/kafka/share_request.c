@@ -35,6 +35,8 @@ cnk_kafka_share *cnk_kafka_share_new(cnk_kafka_request *r) {
 
 int16_t cnk_kafka_share_admit(cnk_kafka_share *s, int16_t fault) {
     cnk_kafka_request *r = s->request;
+    if (cnk_meta_kafka_level(cnk_kafka_request_view(r).image, CNK_FEATURE_SHARE_VERSION, 1) == 0)
+        return CNK_KAFKA_UNSUPPORTED_VERSION;
     if (s->group.len < 0) return CNK_KAFKA_INVALID_REQUEST;
     s->op.group = cnk_kafka_text_of(s->group);
     if (!cnk_kafka_may_group(r, s->op.group)) return CNK_KAFKA_GROUP_AUTHORIZATION_FAILED;
@@ -67,7 +69,8 @@ static void cancel_refusal(cnk_kafka_request *r) { send_refusal(r->op); }
 
 int cnk_kafka_share_refuse(cnk_kafka_share *s, int16_t error) {
     const chronik_loop *loop = s->request->conn->kafka->loop;
-    const bool lasts = error == CNK_KAFKA_GROUP_AUTHORIZATION_FAILED || error == CNK_KAFKA_SHARE_SESSION_LIMIT_REACHED;
+    const bool lasts = error == CNK_KAFKA_GROUP_AUTHORIZATION_FAILED ||
+                       error == CNK_KAFKA_SHARE_SESSION_LIMIT_REACHED || error == CNK_KAFKA_UNSUPPORTED_VERSION;
     s->refusal = error;
 
     if (lasts && s->max_wait_ms > 0 && loop->ops->timer_new(loop->self, send_refusal, s, &s->refusal_timer) == 0) {

@@ -48,22 +48,29 @@ static bool is_forbidden(const cnk_group_call *op) {
     return !op->by_owner && cnk_coord_group_is_reserved(head->key);
 }
 
+static const struct {
+    cnk_feature records, version;
+} features[CNK_GROUP_TYPES] = {
+    [CNK_GROUP_CONSUMER] = {CNK_FEATURE_CONSUMER_GROUPS, CNK_FEATURE_GROUP_VERSION},
+    [CNK_GROUP_SHARE] = {CNK_FEATURE_SHARE_GROUPS, CNK_FEATURE_SHARE_VERSION},
+    [CNK_GROUP_STREAMS] = {CNK_FEATURE_STREAMS_GROUPS, CNK_FEATURE_STREAMS_VERSION},
+};
+
+bool cnk_broker_group_refuse_type(const cnk_shard *shard, cnk_group_request *call) {
+    if (call->head.kind >= CNK_GROUP_SHARE_TOPICS && call->head.kind <= CNK_GROUP_SHARE_FORGET)
+        call->type = CNK_GROUP_SHARE;
+    if (call->head.kind < CNK_GROUP_MEMBER_HEARTBEAT || call->type == CNK_GROUP_CLASSIC) return false;
+    if (cnk_meta_kafka_level(shard->image, features[call->type].version, 1) > 0) return false;
+
+    call->head.error = CHRONIK_EUNSUPPORTEDVERSION;
+    call->ret_message = cnk_text_of("This type of group is switched off. Raise its feature with kafka-features.sh.");
+    return true;
+}
+
 /* No record of a group is written before the feature of its type is in force. */
-static int check_feature(cnk_shard *shard, const cnk_context *context, cnk_group_request *call) {
-    static const struct {
-        cnk_feature records, version;
-    } features[CNK_GROUP_TYPES] = {
-        [CNK_GROUP_CONSUMER] = {CNK_FEATURE_CONSUMER_GROUPS, CNK_FEATURE_GROUP_VERSION},
-        [CNK_GROUP_SHARE] = {CNK_FEATURE_SHARE_GROUPS, CNK_FEATURE_SHARE_VERSION},
-        [CNK_GROUP_STREAMS] = {CNK_FEATURE_STREAMS_GROUPS, CNK_FEATURE_STREAMS_VERSION},
-    };
+static int check_feature(cnk_shard *shard, const cnk_context *context, const cnk_group_request *call) {
     const cnk_feature records = features[call->type].records;
-    if (call->head.kind < CNK_GROUP_MEMBER_HEARTBEAT || call->type == CNK_GROUP_CLASSIC) return 0;
-    if (cnk_meta_kafka_level(shard->image, features[call->type].version, 1) == 0) {
-        call->ret_message =
-            cnk_text_of("This type of group is switched off. Raise its feature with kafka-features.sh.");
-        return CHRONIK_EUNSUPPORTEDVERSION;
-    }
+    if (call->type == CNK_GROUP_CLASSIC) return 0;
     if (call->head.kind != CNK_GROUP_MEMBER_HEARTBEAT && call->head.kind != CNK_GROUP_SHARE_RESET) return 0;
     if (cnk_request_forwards(shard, context)) return 0; /* the coordinator's node asks, once the rights hold */
     return cnk_shard_feature_ready(shard, records) ? 0 : CHRONIK_ECOORDINATORLOADING;
@@ -108,7 +115,6 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->call.client_hash = client_hash_of(op);
     head->holder = cnk_holder_of(op->context);
     user_fill(shard, op->context, &op->call);
-    if (head->kind >= CNK_GROUP_SHARE_TOPICS && head->kind <= CNK_GROUP_SHARE_FORGET) op->call.type = CNK_GROUP_SHARE;
     op->forward = NULL;
     op->trip.call = head;
     op->trip.outdated = outdated;
@@ -116,6 +122,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->trip.first = op->claim.transactional_id.p ? claim : NULL;
     op->trip.claimant = &op->claimant;
     cnk_list_init(&op->claimant.node);
+    if (cnk_broker_group_refuse_type(shard, &op->call)) return CNK_DONE;
     if (!cnk_request_coordinator_find(shard, CNK_COORD_GROUPS_TOPIC, op->partition, &op->trip)) return CNK_DONE;
     const int refusal = is_forbidden(op) ? CHRONIK_EGROUPAUTH : check_feature(shard, op->context, &op->call);
     if (refusal != 0) {

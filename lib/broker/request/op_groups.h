@@ -29,6 +29,8 @@ struct cnk_group_call {
     uint64_t image_version; /* of the image that its topics' ids are from */
 };
 
+/* Returns whether the call's type of group is switched off, and then gives the call that error. */
+bool cnk_broker_group_refuse_type(const cnk_shard *shard, cnk_group_request *call);
 /* Sends a call to the group's coordinator. The call gets ENOTCOORDINATOR where there is no such topic, or the partition
  * is not led here. OFFSET_FETCH: topics that are asked for without their ids are those that have the names now, and so
  * are all of a group's; the ids are filled in. */

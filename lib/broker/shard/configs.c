@@ -69,6 +69,8 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
     for (size_t i = 0; i < cnk_topic_option_count(); i++) {
         const cnk_topic_option *o = cnk_topic_option_at(i);
         const char *own = cnk_meta_topic_config(t, o->name);
+        if (!own && strcmp(o->name, "internal.segment.bytes") == 0) continue;
+
         cnk_config_row row = {.name = o->name, .type = o->type, .doc = o->doc};
         if (own) synonym_add(&row, o->name, own, CNK_SOURCE_TOPIC);
         if (own) row.inherited = cnk_meta_option_value(image, options, NULL, 0, o);

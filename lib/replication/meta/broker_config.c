@@ -204,6 +204,10 @@ int cnk_broker_option_check(const char *name, const char *value, size_t len, int
             name);
     if (!is_dynamic)
         return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0, "Cannot update these configs dynamically: [%s]", name);
+    if (strcmp(name, "ssl.truststore.type") == 0)
+        return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0,
+                         "%s changes only for one listener. Put %sLISTENER. before it.", name,
+                         CNK_META_LISTENER_PREFIX);
     if (cnk_topic_option_check(&option.row, value, len, err) != 0 ||
         cnk_meta_option_check_entries(&option.row, (cnk_text){value, len}, err) != 0)
         return CHRONIK_EINVALIDREQUEST;

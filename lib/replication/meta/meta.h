@@ -372,7 +372,8 @@ typedef enum cnk_quota_kind {                        /* numbers of a record */
 } cnk_quota_kind;
 
 enum { CNK_QUOTA_USER = 1, CNK_QUOTA_CLIENT = 2, CNK_QUOTA_ADDRESS = 4 }; /* whom a quota is about: bits */
-#define CNK_QUOTA_MAX 9223372036854775808.0
+#define CNK_QUOTA_MAX 9223372036854775808.0 /* 2^63, Java's Long.MAX_VALUE as a double: it stands for no limit */
+#define CNK_QUOTA_STORED_MAX (CNK_QUOTA_MAX - 1024) /* the next double below it; higher quotas are stored as this */
 
 typedef struct cnk_meta_quota {
     uint8_t parts;  /* CNK_QUOTA_… */

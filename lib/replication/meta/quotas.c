@@ -29,7 +29,9 @@ void cnk_meta_quota_write(const cnk_meta_quota *q, const bool *changes, cnk_writ
     for (int k = 0; k < CNK_QUOTA_KINDS; k++) {
         uint64_t bits;
         if (changes ? !changes[k] : q->value[k] <= 0) continue;
-        memcpy(&bits, &q->value[k], sizeof bits);
+
+        const double value = q->value[k] < CNK_QUOTA_MAX ? q->value[k] : CNK_QUOTA_STORED_MAX;
+        memcpy(&bits, &value, sizeof bits);
         cnk_write_u8(w, (uint8_t)k);
         cnk_write_le64(w, bits);
     }

@@ -70,6 +70,8 @@ static const cnk_topic_option table[] = {
      "Accepted for compatibility: leader.replication.throttled.rate applies to all new replicas."},
     {"index.interval.bytes", CNK_CONFIG_INT, "4096", "log.index.interval.bytes", 0, INT32_MAX, NULL,
      "Accepted for compatibility."},
+    {"internal.segment.bytes", CNK_CONFIG_INT, "1073741824", NULL, 1, INT32_MAX, NULL,
+     "Replaces segment.bytes, for tests that were written for Kafka. It is listed only while it is set."},
     {"key.payload.validation", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
      "Refuse a key unless all of it matches its schema."},
     {"leader.replication.throttled.replicas", CNK_CONFIG_LIST, "", NULL, 0, 0, replica_pairs,
@@ -377,7 +379,8 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     s->has_tombstone_deadline = is_set(&from, "delete.retention.ms", "log.cleaner.delete.retention.ms") ||
                                 is_set(&from, "max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
     s->segment_ms = strtoll(value_of(&from, "segment.ms"), NULL, 10);
-    s->segment_bytes = strtoll(value_of(&from, "segment.bytes"), NULL, 10);
+    const char *segment = cnk_meta_topic_config(topic, "internal.segment.bytes");
+    s->segment_bytes = strtoll(segment ? segment : value_of(&from, "segment.bytes"), NULL, 10);
     s->undo_ms = strtoll(value_of(&from, "undo.ms"), NULL, 10);
     s->codec = CNK_TOPIC_CODEC_PRODUCER;
     s->codec_level = CNK_CODEC_LEVEL_DEFAULT;
