@@ -56,3 +56,14 @@ def test_each_node_leaves_the_lists_before_it_goes(s):
     time.sleep(5)
     for node in sorted(NODES):
         stop_and_start(s, node)
+
+
+@scene(nodes=3)
+def test_a_node_that_comes_back_behind_a_partial_cut_is_listed(s):
+    s.brokers.end(3, signal.SIGTERM)
+    s.cut(1, [3])
+    s.brokers.start(3)
+    time.sleep(20)
+
+    c = raw.Connection(s.brokers.address_of(1))
+    assert listed(c, NO_TOPICS) == listed(c, ALL_TOPICS) == NODES

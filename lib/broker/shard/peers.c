@@ -30,8 +30,10 @@ bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) {
     return shard->nodes && cnk_cluster_ended(shard->nodes->cluster, node);
 }
 
+/* A witness hears only a node that does not stop. So that node has started again, and is cut off from this one. */
 bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node) {
-    return shard->nodes && cnk_cluster_condition(shard->nodes->cluster, node).stopping;
+    const cnk_cluster *cluster = cnk_shard_cluster(shard);
+    return cluster && cnk_cluster_condition(cluster, node).stopping && cnk_cluster_witness(cluster, node) < 0;
 }
 
 cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return cnk_shard_cluster(broker->shards); }

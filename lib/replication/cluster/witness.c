@@ -7,7 +7,7 @@
 
 bool cnk_cluster_hears(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
-    return p && p->up && p->missed < CNK_CLUSTER_SILENT_BEATS;
+    return p && p->up && p->missed < CNK_CLUSTER_SILENT_BEATS && !p->condition.stopping;
 }
 
 void cnk_cluster_witness_set(cnk_cluster *c, int32_t node, int32_t witness) {
