@@ -84,6 +84,7 @@ def test_the_highest_quotas_mean_no_limit(d):
 
     with Daemon(d) as broker:
         c = raw.Connection(broker.kafka)
+        assert alter('producer_byte_rate', 1.1 * 3000) == 0 and alter('producer_byte_rate', 1.1) == INVALID_REQUEST
         assert alter('producer_byte_rate', LONG_MAX) == alter('request_percentage', sys.float_info.max) == 0
         assert alter('consumer_byte_rate', 2 * LONG_MAX) == alter('request_percentage', float('inf')) == INVALID_REQUEST
 

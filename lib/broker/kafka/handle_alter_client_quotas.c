@@ -7,6 +7,8 @@
 #include "broker/kafka/internal.h"
 #include "platform/base/map.h"
 
+#define ROUNDING_ERROR 1e-6 /* a computed rate may be so far above a whole number, as in Kafka */
+
 typedef cnk_alter_client_quotas_request_entry_data entry_in;
 typedef cnk_alter_client_quotas_response_entry_data entry_out;
 
@@ -101,7 +103,8 @@ static void read_ops(cnk_kafka_request *r, const entry_in *in, cnk_alter_quota *
         else if (!op->remove && whole && op->value > (of_address ? INT32_MAX : CNK_QUOTA_MAX))
             refuse(out, cnk_kafka_request_print(r, "Proposed value for %.*s is too large for %s.", len, op->key.data,
                                                 of_address ? "an INT" : "a LONG"));
-        else if (!op->remove && whole && op->value < CNK_QUOTA_MAX && op->value != (double)(int64_t)op->value)
+        else if (!op->remove && whole && op->value < CNK_QUOTA_MAX &&
+                 op->value - (double)(int64_t)op->value > ROUNDING_ERROR)
             refuse(out, cnk_kafka_request_print(r, "%.*s cannot be a fractional value.", len, op->key.data));
         q->changes[kind] = true;
         q->quota.value[kind] = op->remove ? 0 : op->value;
