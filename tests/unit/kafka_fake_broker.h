@@ -738,6 +738,11 @@ void cnk_broker_init_producer_cancel(cnk_init_producer *op) {
     if (fake_forget(op)) op->done(op);
 }
 
+bool cnk_broker_group_refuse_type(const cnk_shard *shard, cnk_group_request *call) {
+    (void)shard, (void)call;
+    return false;
+}
+
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     (void)shard;
     fake.groups_open++;
@@ -886,6 +891,10 @@ bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node) { return cnk_sh
 
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node) { return cnk_shard_node_up(shard, node); }
 bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node) { return !cnk_shard_node_up(shard, node); }
+bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node) {
+    (void)shard, (void)node;
+    return false;
+}
 bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node) {
     (void)partition;
     return cnk_shard_node_up(shard, node);

@@ -103,7 +103,8 @@
       "Several ports for Kafka clients, instead of kafka.port. A name is one of the protocols of kafka.protocol, or has "\
       "one in listener.security.protocol.map. Without a host: bind.addr, or else all addresses.")                     \
     X(ADVERTISED_LISTENERS, NET, "advertised.listeners", TEXT, "", 0, 4000, "NAME://host:port,…", 0, "",              \
-      "The address that each listener tells its clients to connect to. See advertised.addr.")                         \
+      "The address that each listener tells its clients to connect to. Unset: the host of advertised.addr, or else "  \
+      "the listener's own. A listener on all addresses names the one that the client has connected to.")              \
     X(PROTOCOL_MAP, NET, "listener.security.protocol.map", TEXT, "", 0, 4000, "NAME:protocol,…", 0, "",               \
       "The security protocol of each listener that is not named after one.")                                          \
     X(INNER_LISTENER, NET, "inter.broker.listener.name", TEXT, "", 0, 255, "", 0, "",                                 \
@@ -337,6 +338,8 @@
       "The highest transaction.timeout.ms that a producer may set.")                                                  \
     X(TXN_EXPIRATION, CLIENTS, "transactional.id.expiration.ms", MS, "604800000", 1, CNK_INT32_MAX, "", 0, "",        \
       "A transactional id that has not been used for so long is forgotten.")                                          \
+    X(TXN_CHECK, CLIENTS, "transaction.remove.expired.transaction.cleanup.interval.ms", MS, "3600000", 1,             \
+      CNK_INT32_MAX, "", 0, "", "How often the broker checks for unused transactional ids.")                          \
     X(TXN_PARTITIONS, CLIENTS, "transaction.state.log.num.partitions", INT, "50", 1, 10000, "", 0, "",                \
       "Partitions of the topic with the state of transactions.")                                                      \
     X(TXN_SEGMENT, CLIENTS, "transaction.state.log.segment.bytes", BYTES, "104857600", 14, CNK_INT32_MAX, "", 0, "",  \
