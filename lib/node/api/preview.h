@@ -1,4 +1,4 @@
-/* The header Chronik-Preview makes a change depend on what its preview showed (N24). Shard 0's thread.
+/* The header Chronik-Preview makes a change depend on what its preview showed (N25). Shard 0's thread.
  *
  *     Chronik-Preview: [{"path":"/admin/topics/orders/deletion","same":{"id":"…"},"at_most":{"messages":0}}]
  *
