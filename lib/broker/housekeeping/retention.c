@@ -423,7 +423,7 @@ static void note_pace(cnk_retention *r, const cnk_topic_settings *s) {
 static void note_unbounded(cnk_retention *r, const cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_topic_settings *s = &topic->settings;
     const uint64_t bytes = cnk_log_bytes(cnk_replica_log(p->replica));
-    if (r->changed_only || topic->internal || s->compact || s->stored || s->frees_space) return;
+    if (r->changed_only || topic->internal || s->compact || s->stored || s->frees_space || s->schedules) return;
     if (s->retention_ms >= 0 || s->retention_bytes >= 0 || bytes <= r->unbounded_bytes) return;
 
     r->unbounded_bytes = bytes;
