@@ -217,7 +217,7 @@
     X(AUTO_CREATE, TOPICS, "auto.create.topics.enable", BOOL, "true", 0, 0, "", 0, "",                                \
       "Whether a topic is created when a client names an unknown one.")                                               \
     X(CREATE_TOPICS, TOPICS, "create.topics", TEXT, "", 0, 65535, "name:partitions:replicas[:policy],…", 0, "",       \
-      "Topics that chronikd makes at each start, unless they exist. The policy is their cleanup.policy. An entry "    \
+      "Topics that the node makes at each start, unless they exist. The policy is their cleanup.policy. An entry "    \
       "may continue with --config=name=value. If any part is not understood, the topic is not created.")              \
     X(DELETE_TOPIC, TOPICS, "delete.topic.enable", BOOL, "true", 0, 0, "", 0, "", "Whether topics may be deleted.")   \
     X(NUM_PARTITIONS, TOPICS, "num.partitions", INT, "1", 1, 10000, "", 0, "",                                        \
