@@ -145,7 +145,8 @@ def delete_schedule(s, key, restores):
 
     if restorable := s.wait(lambda: deletions(s, agenda.topic), 'no deletions are listed'):
         cancel = agenda.target, key, None, int(now_ms()), [], next(s.numbers)
-        s.attempt(lambda: s.admin('http').schedule(*cancel), unless(policy=True), repeatable=True)
+        valid = unless(policy=True, missing=s.brokers.changed.get('auto.create.topics.enable') == 'false')
+        s.attempt(lambda: s.admin('http').schedule(*cancel), valid, repeatable=True)
 
     if restorable and restores:
         restore(s, agenda.topic, *restorable)
