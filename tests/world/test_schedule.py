@@ -37,7 +37,7 @@ def test_records_outlast_a_pass_and_a_kill(bug):
     s.schedule(key='k2', delay=0)
     s.trim_schedule()
     s.restart()
-    check_found(s, bug, 'a scheduled record has gone')
+    check_found(s, bug, 'check_schedule does not settle')  # the list cannot read the trimmed record
 
 
 def test_power_fails_at_each_step_of_a_claim_and_a_pass():
