@@ -115,6 +115,10 @@ EXCEPTIONS = {
         'test_an_unsafe_topic_is_refused',
         'NEWS: an embedded node has no default retention',
     ),
+    'daemon/check_fixture.py::test_each_option_that_only_kafka_has_is_left_out': (
+        "'x' is not accepted for transaction.remove.expired",
+        'it gives this interval, which now takes effect, a value that Kafka refuses too',
+    ),
     'admin/check_metrics::test_a_fresh_broker_tells_every_family': ("version='0.1.6'", 'it expects its own version'),
     'http/check_other_body.py::test_another_body_is_reported[false-producer]': OTHER_BODY,
     'http/check_other_body.py::test_another_body_is_reported[true-gzip]': OTHER_BODY,
