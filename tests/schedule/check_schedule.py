@@ -113,7 +113,10 @@ def test_the_option_is_set_at_the_creation_and_protects_the_records(c):
         (1, {'cleanup.policy': 'compact'}, INVALID_CONFIG),
         (1, {'message.timestamp.type': 'LogAppendTime'}, INVALID_CONFIG),
         (1, {'schedule.owner': '* User:admin'}, INVALID_CONFIG),
-        *((1, {'schedule.target': t}, INVALID_CONFIG) for t in ('x', 'a b', 'a\0b', TOPIC, '__consumer_offsets')),
+        *(
+            (1, {'schedule.target': t}, INVALID_CONFIG)
+            for t in ('x', 'a b', 'a\0b', TOPIC, '__consumer_offsets', '_schemas')
+        ),
     ):
         assert c.create_topic('x', partitions, -1, list({'schedule.target': 'orders', **configs}.items())) == error
 

@@ -45,7 +45,7 @@ def assert_locked_out(b, c):
         (f'DELETE /admin/topics/{TOPIC}', None),
     ):
         assert ask(b, request, BOB, body)[0] == 403, request
-    assert 'same permission on its target' in reason(b, 'bob', 'write')
+    assert 'target' in reason(b, 'bob', 'write')
 
 
 @pytest.mark.parametrize('grant', ['star', 'prefix', 'none'])
@@ -64,6 +64,10 @@ def test_a_grant_that_misses_the_target_opens_no_scheduling_topic(d, grant):
         assert_locked_out(b, c)
 
         secured.change_acl(b, 'add', 'bob', 'write', TOPIC)
+        if grant == 'star':  # a denial beats even the grant by name
+            assert_locked_out(b, c)
+            secured.change_acl(b, 'remove', 'bob', 'all', '*')
+            secured.change_acl(b, 'remove', 'bob', 'all', 'orders', deny=True)
         assert write(c, b'named') == 0 and c.fetch(TOPIC, 0)[0] == DENIED
         drained(b, 1, headers=ALICE)
         assert values(admin) == [b'named']

@@ -125,11 +125,11 @@ int cnk_admin_schedule_check_new(const cnk_admin *admin, cnk_admin_item *item) {
 
     const cnk_meta_topic *other = cnk_meta_topic_by_name(head, target.p, target.len);
     if (cnk_topic_name_check(target.p, target.len, NULL) != 0 || cnk_text_equal(item->name, target) ||
-        cnk_coord_topic_is_internal(target.p, target.len) ||
-        (other && (other->internal || other->settings.view || other->settings.schedules)))
+        cnk_coord_topic_is_internal(target.p, target.len) || !cnk_meta_schedule_may_target(target, other))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
-                                CNK_SCHEDULE_TARGET " must name another topic that is not internal, a view, or a "
-                                                    "scheduling topic itself.");
+                                CNK_SCHEDULE_TARGET
+                                " must name another topic that is not internal, _schemas, a view, or a "
+                                "scheduling topic itself.");
     return check_fixed(admin, item);
 }
 

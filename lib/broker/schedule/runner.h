@@ -169,7 +169,7 @@ bool cnk_schedule_has_room_to_cancel(const cnk_partition *p);
 
 /* ---- target.c ---- */
 
-/* Returns the target if the owner may write to it now. Otherwise it notes why not, and returns NULL. */
+/* Returns the target if it takes records now. Otherwise it notes why not, and returns NULL. */
 const cnk_meta_topic *cnk_schedule_target(cnk_scheduler *s);
 /* Notes that the target has failed, and pauses the work on it. `text` may be NULL. */
 void cnk_schedule_target_failed(cnk_scheduler *s, int error, const char *text);

@@ -17,7 +17,7 @@ const cnk_meta_topic *cnk_schedule_target(cnk_scheduler *s) {
         why = "does not exist. Create or restore it";
     else if (topic->settings.link == CNK_TOPIC_FOLLOWING)
         why = "is a mirror. Promote it";
-    else if (topic->settings.schedules || topic->settings.view || topic->internal)
+    else if (!cnk_meta_schedule_may_target(cnk_text_of(s->target), topic))
         why = "is no ordinary topic. Delete it, and create an ordinary one";
 
     if (why) snprintf(s->blocked, sizeof s->blocked, "topic %s %s", s->target, why);

@@ -154,8 +154,12 @@ static const char *target_refusal(const cnk_asker *asker, bool open, cnk_right r
     const bool is_closed = right == CNK_RIGHT_READ && is_closed_to(asker, target);
     if (!is_closed && ask(asker, open, right, CNK_RESOURCE_TOPIC, target)) return NULL;
 
+    const cnk_meta_acls *acls = cnk_shard_image(asker->shard)->acls;
+    const cnk_acl of_target = question(asker, right, CNK_RESOURCE_TOPIC, target);
+    if (cnk_meta_acls_deny(acls, &of_target)) return "an ACL denies it on the target of this scheduling topic";
+
     const cnk_acl who = question(asker, right, CNK_RESOURCE_TOPIC, cnk_text_of(topic->name));
-    if (!cnk_meta_acls_name(cnk_shard_image(asker->shard)->acls, &who))
+    if (!cnk_meta_acls_name(acls, &who))
         return "a scheduling topic needs the same permission on its target, or an ACL with its own whole name";
     if (right == CNK_RIGHT_WRITE && !owner_may_move(asker, topic, target))
         return "neither this user nor the owner of the scheduling topic may move records to its target. To become the "

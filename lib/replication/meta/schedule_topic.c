@@ -10,6 +10,12 @@ const cnk_meta_topic *cnk_meta_schedule_target(const cnk_meta_image *image, cons
     return name.p ? cnk_meta_topic_by_name(image, name.p, name.len) : NULL;
 }
 
+/* The registry's topic has guards of its own, which a copy would pass. */
+bool cnk_meta_schedule_may_target(cnk_text name, const cnk_meta_topic *target) {
+    return !cnk_text_is(name, "_schemas") &&
+           !(target && (target->settings.schedules || target->settings.view || target->internal));
+}
+
 /* A target that is being created counts, since its creator may have been answered by another node. */
 const char *cnk_meta_schedule_obstacle(const cnk_meta_image *image, const cnk_meta_topic *topic) {
     const cnk_text name = cnk_meta_schedule_target_name(topic);
@@ -18,7 +24,7 @@ const char *cnk_meta_schedule_obstacle(const cnk_meta_image *image, const cnk_me
     if (!target) return "The topic that " CNK_SCHEDULE_TARGET " names does not exist. Create or restore it";
     if (target->settings.link == CNK_TOPIC_FOLLOWING)
         return "The topic that " CNK_SCHEDULE_TARGET " names is a mirror. Promote it";
-    if (target->settings.schedules || target->settings.view || target->internal)
+    if (!cnk_meta_schedule_may_target(name, target))
         return "The topic that " CNK_SCHEDULE_TARGET
                " names is no ordinary topic. Delete it, and create an ordinary one";
     return NULL;

@@ -29,6 +29,8 @@ const char *cnk_meta_schedule_fixed(const char *option);
 cnk_text cnk_meta_schedule_target_name(const cnk_meta_topic *topic);
 /* Returns a scheduling topic's target, or NULL if that is missing or the topic is no scheduling topic. */
 const cnk_meta_topic *cnk_meta_schedule_target(const cnk_meta_image *image, const cnk_meta_topic *topic);
+/* Returns whether a topic of this name may get scheduled records. `target` is NULL if there is none yet. */
+bool cnk_meta_schedule_may_target(cnk_text name, const cnk_meta_topic *target);
 /* Returns NULL if the target of this scheduling topic takes records. Otherwise a constant sentence has the cause and
  * the remedy. */
 const char *cnk_meta_schedule_obstacle(const cnk_meta_image *image, const cnk_meta_topic *topic);
