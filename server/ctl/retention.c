@@ -55,8 +55,10 @@ static const char *given(char *const *words, int count, const char *option, bool
     return found;
 }
 
-/* A broker's default for retention.ms may be in minutes or hours. */
+/* A broker's default for retention.ms may be in minutes or hours. As in Kafka, the built-in one is not listed. */
 static const char *fallback_of(const ctl_setting *s) {
+    if (!s->fallback) return strcmp(s->name, "retention.ms") == 0 ? ctl_text("%d", DEFAULT_RETENTION_MS) : s->value;
+
     const char *unit = strrchr(s->fallback_name, '.');
     const int64_t factor = !unit                           ? 1
                            : strcmp(unit, ".hours") == 0   ? 3600000
@@ -70,7 +72,7 @@ static const char *value_after(const ctl_setting *settings, int count, const cha
                                const char *next) {
     for (const ctl_setting *s = settings; s < settings + count; s++) {
         if (!s->value || strcmp(s->name, option) != 0) continue;
-        if (next == unset) return s->fallback && strcmp(s->origin, level) == 0 ? fallback_of(s) : s->value;
+        if (next == unset) return strcmp(s->origin, level) == 0 ? fallback_of(s) : s->value;
         const bool stays = strcmp(s->origin, "topic") == 0 && strcmp(level, "topic") != 0;
         return next && !stays ? next : s->value;
     }
@@ -128,8 +130,14 @@ static int64_t beyond(const ctl_spot *s, int64_t bytes) {
                : 0;
 }
 
-/* Adds a row if records of the topic would go, or if a partition does not tell. Nobody knows how many a compaction removes. */
-static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
+typedef struct loss { /* of one topic, by a change */
+    const char *topic;
+    int64_t all, lost; /* offsets; -1: unknown. Nobody knows how many a compaction removes */
+    int64_t at_risk;   /* `lost`, or else `all` */
+    bool compacts, stored;
+} loss;
+
+static loss count_loss(ctl_topic *topic, const change *c) {
     const change none = {.level = c->level};
     int count;
     const ctl_setting *settings = ctl_settings_of(CTL_RESOURCE_TOPIC, topic->name, &count);
@@ -139,7 +147,8 @@ static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
     const bool shrinks = bytes < size_limit(settings, count, &none);
     const bool compacts = has_policy(settings, count, c, "compact") && !has_policy(settings, count, &none, "compact");
     const bool stored = strcmp(value_after(settings, count, "remote.storage.enable", c->level, NULL), "true") == 0;
-    if (!expires && !shrinks && !compacts) return false;
+    if (!expires && !shrinks && !compacts) return (loss){.topic = topic->name};
+
     ctl_spot *spots = ctl_spots_of(&(ctl_topics){.topics = topic, .count = 1}, &count);
     int64_t all = 0, lost = 0;
     bool known = true, sized = true;
@@ -153,16 +162,15 @@ static bool add_loss(ctl_table *t, ctl_topic *topic, const change *c) {
         all += spots[i].end - spots[i].start;
         lost += spots[i].end == spots[i].start ? 0 : old > excess ? old : excess;
     }
-    if (known && (compacts || !sized ? all : lost) == 0) return false;
-    if (compacts) ctl_note("compaction keeps only the newest record of each key in topic %s", topic->name);
-    if (compacts && stored)
-        ctl_note(
-            "records of topic %s that are in the object store already stay uncompacted, also those of deleted keys",
-            topic->name);
-    ctl_cell(t, "%s", topic->name);
-    ctl_cell_number(t, known, all);
-    ctl_cell_number(t, known && sized && !compacts, lost);
-    return true;
+
+    const bool is_counted = sized && !compacts;
+    if (!known) all = lost = -1;
+    return (loss){.topic = topic->name,
+                  .all = all,
+                  .lost = is_counted ? lost : -1,
+                  .at_risk = is_counted ? lost : all,
+                  .compacts = compacts,
+                  .stored = stored};
 }
 
 /* The options that decide which records of a topic stay. */
@@ -195,24 +203,67 @@ static void watch_limits(const ctl *command, const ctl_topics *found, bool of_br
         ctl_preview_watch(command, ctl_text("the retention of topic %s", t->name), look_at_limits, t->name);
 }
 
-/* Prints the topics that would lose records. Returns whether there are any. */
-static bool show_losses(const ctl *command, int resource, const char *name, char *const *words, int count, bool set) {
+typedef struct losses { /* only of the topics that would lose records, or do not tell */
+    loss *at;
+    int count;
+} losses;
+
+/* The next yes holds only while the topics and their limits are the counted ones. */
+static losses count_losses(const ctl *command, int resource, const char *name, char *const *words, int count,
+                           bool set) {
     const bool of_broker = resource == CTL_RESOURCE_BROKER;
     const change c = {!of_broker ? "topic"
                       : name[0]  ? "broker"
                                  : "cluster",
                       given(words, count, "retention.ms", set), given(words, count, "retention.bytes", set),
                       given(words, count, "cleanup.policy", set)};
-    bool any = false;
-    if (!c.ms && !c.bytes && !c.policy) return false;
+    if (!c.ms && !c.bytes && !c.policy) return (losses){0};
+
     const ctl_topics found = of_broker ? ctl_topics_all() : ctl_topics_of((char *[]){ctl_text("%s", name)}, 1);
     watch_limits(command, &found, of_broker);
 
+    losses all = {.at = ctl_alloc((size_t)found.count, sizeof *all.at)};
+    for (int i = 0; i < found.count; i++) {
+        if (found.topics[i].error || found.topics[i].internal) continue;
+
+        const loss one = count_loss(&found.topics[i], &c);
+        if (one.at_risk != 0) all.at[all.count++] = one;
+    }
+    return all;
+}
+
+static void print_losses(const losses *all) {
+    if (all->count == 0) return;
+
     ctl_table *t = ctl_table_new("topic|#offsets|#would go");
-    for (int i = 0; i < found.count; i++)
-        if (!found.topics[i].error && !found.topics[i].internal) any |= add_loss(t, &found.topics[i], &c);
-    if (any) ctl_table_print(t, NULL);
-    return any;
+    for (const loss *l = all->at; l < all->at + all->count; l++) {
+        if (l->compacts) ctl_note("compaction keeps only the newest record of each key in topic %s", l->topic);
+        if (l->compacts && l->stored)
+            ctl_note(
+                "records of topic %s that are in the object store already stay uncompacted, also those of deleted keys",
+                l->topic);
+        ctl_cell(t, "%s", l->topic);
+        ctl_cell_number(t, l->all >= 0, l->all);
+        ctl_cell_number(t, l->lost >= 0, l->lost);
+    }
+    ctl_table_print(t, NULL);
+}
+
+/* Names the topics that may lose more than was shown. Returns whether there are any. */
+static bool note_growth(const losses *shown, const losses *now) {
+    bool grows = false;
+    for (int i = 0; i < now->count; i++) {
+        const loss *l = &now->at[i];
+        int64_t before = 0;
+        for (int k = 0; k < shown->count; k++)
+            if (strcmp(shown->at[k].topic, l->topic) == 0) before = shown->at[k].at_risk;
+        if (before < 0 || (l->at_risk >= 0 && l->at_risk <= before)) continue;
+
+        ctl_note("topic %s %s", l->topic,
+                 l->at_risk < 0 ? "cannot be counted now" : "may lose more records than were shown");
+        grows = true;
+    }
+    return grows;
 }
 
 /* A script is not asked, and must not fail for want of a right that only the preview needs. */
@@ -243,9 +294,20 @@ void ctl_retention_confirm(const ctl *c, int resource, const char *name, char *c
         if (resource == CTL_RESOURCE_TOPIC) tell_script(c, name, words, count, set);
         return;
     }
-    const bool loses = show_losses(c, resource, name, words, count, set);
+
+    const losses shown = count_losses(c, resource, name, words, count, set);
+    print_losses(&shown);
     if (bare) ctl_note("%s", bare);
-    if (bare || loses)
-        ctl_confirm(c, "%s it, and delete %s", set ? "Set" : "Reset",
-                    bare ? "all records beyond that limit" : "these records");
+    if (!bare && shown.count == 0) return;
+
+    const char *question = ctl_text("%s it, and delete %s", set ? "Set" : "Reset",
+                                    bare ? "all records beyond that limit" : "these records");
+    ctl_confirm(c, "%s", question);
+
+    /* The second question covers all later growth, so a busy topic takes two answers, and never more. */
+    const losses now = count_losses(c, resource, name, words, count, set);
+    if (note_growth(&shown, &now)) {
+        print_losses(&now);
+        ctl_confirm(c, "%s, and any more that the change reaches by then", question);
+    }
 }

@@ -214,6 +214,33 @@ def test_another_option_changes_during_the_question(b):
     assert b.call('GET topics/t')['config']['cleanup.policy'] == 'compact'
 
 
+@pytest.mark.parametrize(
+    'command',
+    [
+        'config set t retention.ms=1h',
+        'config unset t retention.ms',
+        'config set t retention.bytes=1',
+        'topic alter t -c cleanup.policy=compact',
+    ],
+)
+def test_a_loss_that_has_grown_takes_a_second_answer(b, command):
+    def write_more():
+        assert b.call('GET topics/t')['config'] == before
+        write(b, 't', 50, 30 * DAY_MS)
+
+    create(b, 't', 3, {'retention.ms': '-1'}, 30 * DAY_MS)
+    before = b.call('GET topics/t')['config']
+    code, seen = answering(b, command, write_more, write_more)
+    assert code == 0 and 'may lose more records' in seen and ' 53 ' in seen and 'any more' in seen, seen
+    assert b.call('GET topics/t')['config'] != before
+
+
+def test_fresh_records_take_no_second_answer(b):
+    create(b, 't', 3, {'retention.ms': '-1'}, 3 * DAY_MS)
+    code, seen = answering(b, 'config set t retention.ms=1h', lambda: write(b, 't', 50))
+    assert code == 0 and b.call('GET topics/t')['config']['retention.ms'] == '3600000', seen
+
+
 def test_a_promised_restore_ends_during_the_question(b):
     create(b, 't', 1)
     refused(b, 'topic delete t', lambda: b.call('PATCH topics/t', {'config': {'undo.ms': '0'}}))
