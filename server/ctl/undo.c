@@ -456,6 +456,30 @@ static void require_name(const ctl *c, const char *name, const char *plan) {
         ctl_preview_require(c, path, 404, NULL);
 }
 
+static bool has_grown(const char *shown, const char *now, const char *member) {
+    const int64_t before = ctl_member_number(shown, member), after = ctl_member_number(now, member);
+    return before >= 0 && (after < 0 || after > before);
+}
+
+/* Returns after a yes that still holds. As for a deletion, a topic that is being written takes two answers. */
+static void confirm_restore(const ctl *c, const chronik_config *node, const char *plan, const char *options,
+                            const char *losses) {
+    const char *name = c->words[0];
+    require_name(c, name, plan);
+    ctl_confirm(c, "Restore topic %s%s%s", name, options, losses);
+    if (!ctl_preview_is_asked(c)) return;
+
+    const char *now = ask_restore(c, node, ctl_member_text(plan, "id"), true);
+    const bool is_written = cnk_json_view_member(plan, "replaced_id") && has_grown(plan, now, "replaced_messages");
+    if (!is_written && !has_grown(plan, now, "expiring_messages")) return;
+
+    if (is_written)
+        ctl_note("the present topic %s %s", name,
+                 ctl_member_number(now, "replaced_messages") < 0 ? "cannot be counted now" : "is being written");
+    ctl_confirm(c, "Restore topic %s%s%s%s", name, options, tell_losses(name, now, false),
+                is_written ? ". Delete the records that still arrive too" : "");
+}
+
 int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     const char *name = c->words[0], *answer = ask_restore(c, node, ctl_value(c, CTL_TOPIC_ID), true);
     const bool dry_run = ctl_value(c, CTL_DRY_RUN) != NULL;
@@ -463,10 +487,7 @@ int ctl_topic_restore_run(const ctl *c, const chronik_config *node) {
     if (tell_readers(answer) && !dry_run && !ctl_value(c, CTL_ACCEPT_SKIPS)) ctl_die(CTL_FAILED, STOP_READERS);
     const char *options = tell_options(c, name, answer);
     const char *losses = tell_losses(name, answer, dry_run), *id = ctl_member_text(answer, "id");
-    if (!dry_run && (options[0] || losses[0])) {
-        require_name(c, name, answer);
-        ctl_confirm(c, "Restore topic %s%s%s", name, options, losses);
-    }
+    if (!dry_run && (options[0] || losses[0])) confirm_restore(c, node, answer, options, losses);
     if (!dry_run) {
         answer = ask_restore(c, node, id, false);
         (void)is_whole(answer);

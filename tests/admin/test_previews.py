@@ -278,6 +278,20 @@ def test_a_restore_replaces_only_the_topic_that_it_has_shown(b, is_taken):
     assert messages(b, 'r') == 1
 
 
+def test_replacing_a_topic_that_is_being_written_takes_two_answers(b):
+    create(b, 'busy', 2)
+    b.call('DELETE topics/busy')
+    create(b, 'busy', 1)
+
+    def write_more():
+        assert messages(b, 'busy') in (1, 41)
+        write(b, 'busy', 40)
+
+    code, seen = answering(b, 'topic restore busy --replace', write_more, write_more)
+    assert code == 0 and 'is being written' in seen and 'with 41 offsets' in seen and 'still arrive' in seen, seen
+    assert messages(b, 'busy') == 2
+
+
 @pytest.mark.parametrize('command', ['group delete g', 'group delete g -t t', 'group reset g --to start'])
 def test_a_group_is_created_again_during_the_question(b, command):
     def commit(offset):
