@@ -459,7 +459,7 @@ int ctl_group_delete(const ctl *c) {
         const char *more = discarded_with(c, c->words[i]);
         if (*more) discarded = ctl_text("%s%s", discarded, more);
     }
-    ctl_confirm(c, "Delete %s and %s committed offsets%s",
+    ctl_confirm(c, "Delete %s and %s committed offsets, also in any topics that you may not see%s",
                 c->count == 1 ? ctl_text("group %s", c->words[0]) : ctl_text("these %d groups", c->count),
                 c->count == 1 ? "its" : "their", discarded);
     for (int i = 0; i < c->count; i++) failed += !delete_group(c->words[i]);

@@ -238,6 +238,20 @@ def test_group_dialogs(c):
     assert c.call('GET groups/g')['partitions'][0]['offset'] == 3
 
 
+def test_a_groups_deletion_names_the_hidden_offsets(d, browser):
+    options = '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS'
+    with Daemon(d, *UNDO, *options) as b, Console(browser, b, None) as c:
+        c.call('POST users', {'user': 'bob', 'password': 'secret'}, 201)
+        right = {'principal': 'User:bob', 'name': 'mine', 'operation': 'ALL'}
+        c.call('PATCH acls', {'add': [{**right, 'resource': one} for one in ('topic', 'group')]})
+        for topic in 'mine', 'theirs':
+            create(c, topic, 1)
+            raw.Connection(b.kafka).commit('mine', topic, 1)
+
+        c.log_in('bob:secret')
+        opened(c, '#group/mine', 'Delete group', 'in 1 partition', 'topics that you may not see are deleted too')
+
+
 def test_user_dialogs(c):
     def add():
         ask(c.broker, 'DELETE /admin/users/ann', KEY)

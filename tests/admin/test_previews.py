@@ -305,6 +305,10 @@ def test_a_group_is_created_again_during_the_question(b, command):
     accepted(b, command)
 
 
+def test_a_groups_deletion_names_the_hidden_offsets(b):
+    ctl(b.kafka, 'group', 'delete', 'g', code=2, words=['also in any topics that you may not see?'])
+
+
 def test_a_subject_is_created_again_during_the_question(b):
     def register(schema):
         for query in '', '?permanent=true':

@@ -1,7 +1,7 @@
 // The dialogs that move and delete groups. Both need a group without members, so a dialog waits for that.
 
 import { currentView, parsePlace } from './address.js';
-import { Refusal, search } from './api.js';
+import { Refusal, nodeInfo, search } from './api.js';
 import { ctlCommand } from './command.js';
 import { openChangeDialog, withoutUnit } from './dialog.js';
 import { element, softText } from './dom.js';
@@ -194,6 +194,7 @@ export const deleteGroup = name =>
               'With share.auto.offset.reset=earliest, the next worker runs finished jobs again. ' +
               'With latest, it skips the unfinished ones.'
             : 'The messages stay. A consumer that joins later starts by its auto.offset.reset.'),
+        warning: nodeInfo.limits.topics && 'Any offsets that it has in topics that you may not see are deleted too.',
         waits: runningWarning(group),
         command: ctlCommand('group delete', [name]),
         previews: [groupPreview(group)],
