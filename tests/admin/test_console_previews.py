@@ -395,6 +395,19 @@ def test_a_deletion_counts_the_scheduled_messages(c):
     refused(c, 'Delete', '3 scheduled messages wait')
 
 
+def test_the_log_of_a_scheduling_topic_is_not_its_waiting_messages(c):
+    create(c, 'mail', 1)
+    schedule(c, b'a', b'b')
+    c.call('POST topics/later/schedule/cancel', {'key': 'a'})
+    for topics in 'later', 'mail,later':
+        c.go(f'#?in={topics}', 'value of a', 'the log of scheduling topic later, with cancelled')
+        c.press('Send these to a topic')
+        c.fill(topic='mail')
+        c.sees('its hits cannot be sent', 'Details lists the scheduled messages')
+        assert not c.ready()
+        c.press('Cancel')
+
+
 def test_a_double_tap_does_not_confirm(c):
     create(c, 'mail')
     schedule(c, None)

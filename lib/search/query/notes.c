@@ -53,12 +53,18 @@ size_t cnk_query_notes_each(const query_search *s, void (*take)(void *arg, const
 
     for (size_t i = 0; i < s->target_count;) {
         const cnk_text topic = s->targets[i].topic;
+        const bool schedules = s->targets[i].schedules;
         bool stale = false, held = false;
         for (; i < s->target_count && cnk_text_equal(s->targets[i].topic, topic); i++) {
             stale |= s->targets[i].stale;
             held |= s->targets[i].held && !s->targets[i].is_view;
         }
 
+        if (schedules)
+            add(&to,
+                "this is the log of scheduling topic %s, with cancelled and delivered records and the scheduler's own. "
+                "The topic's details in the console list the waiting ones, and so does chronik-ctl schedule list",
+                topic.p);
         if (stale) add(&to, CNK_SERVICE_STALE_FORMAT, topic.p);
         if (held) add(&to, CNK_HELD_WARNING_FORMAT, topic.p);
     }

@@ -482,6 +482,7 @@ static bool add_topic(query_search *s, const cnk_meta_topic *topic, size_t *room
                                                         .end = INT64_MAX,
                                                         .topic_id = topic->id,
                                                         .mappings = mappings.p,
+                                                        .schedules = topic->settings.schedules,
                                                         .is_view = topic->settings.view};
     return true;
 }
@@ -526,6 +527,7 @@ static void check_targets(query_search *s) {
             s->targets[i].error = CHRONIK_ENOTFOUND;
         else
             s->targets[i].topic_id = topic->id;
+        s->targets[i].schedules = topic && topic->settings.schedules;
         s->targets[i].is_view = topic && topic->settings.view;
     }
 }

@@ -74,6 +74,7 @@ typedef struct search_target {
     bool queued;        /* in query_search.open */
     bool settling;      /* a task asks for the first offset of `settled_ms` */
     bool held;          /* an open transaction hides what follows */
+    bool schedules;     /* the topic is a scheduling topic */
     bool is_view;       /* its own round is a transaction, and no cause for a note */
     bool stale;         /* a link copies it, and lags or has stopped */
     cnk_uuid topic_id;

@@ -11,7 +11,7 @@ import { headerLines, readHeaders } from './headers.js';
 import { LIMIT_FIELD, cutWarning, hitCollector, hitCount, recordOf, searchCommand } from './hits.js';
 import { ROW_VALUE_BYTES } from './list.js';
 import { fetchMessage, valueLength } from './message.js';
-import { identifyTopic } from './previews.js';
+import { identifyTopic, identityPath } from './previews.js';
 import { NoAnswer, idempotencyKeys, nullOnStatus, readOnce } from './requests.js';
 import { invalidateView } from './router.js';
 import { fieldsOf } from './rows.js';
@@ -203,6 +203,21 @@ export async function sendAgain(place) {
   messageForm('Edit and send again', source.topic, source, parts);
 }
 
+// A scheduling topic's log also has the messages that no longer wait. A pattern never matches such a topic.
+async function refuseScheduled(signal) {
+  for (const topic of address.topic.split(',').filter(name => /^[\w.-]+$/.test(name))) {
+    const identity = await readOnce('GET', identityPath(topic), undefined, signal)
+      .catch(nullOnStatus(403))
+      .catch(nullOnStatus(404));
+    if (identity?.schedules) {
+      throw new Refusal(
+        `The scheduling topic ${topic} also holds cancelled and delivered messages, and the scheduler’s own ` +
+          'records, so its hits cannot be sent. Its page Details lists the scheduled messages',
+      );
+    }
+  }
+}
+
 function batchesOf(hits) {
   const batches = [];
   let room = 0;
@@ -237,6 +252,7 @@ export function replayHits() {
       limit: LIMIT_FIELD,
     },
     async ({ topic, limit }, signal) => {
+      await refuseScheduled(signal);
       const got = await take(+limit, signal);
       const batches = batchesOf(got.hits);
       const source = searchCommand(got, '._source | del(.topic, .partition, .offset, .timestamp)');
