@@ -468,6 +468,30 @@ def test_a_lost_response_stores_no_second_message(c):
     assert messages(c, 'inv') == 1
 
 
+@pytest.mark.parametrize(
+    'first, edits, stored',
+    [
+        (9, [{'limit': 8}], 5),
+        (9, [{'topic': 'inv'}, {'topic': 'copy'}], 5),
+        (2, [{'limit': 9}], 5),
+        (4, [{'limit': 1}], 4),
+    ],
+)
+def test_an_edit_after_a_lost_response_stores_no_hit_twice(c, first, edits, stored):
+    create(c, 'inv', 5)
+    create(c, 'copy')
+    opened(c, '#?in=inv', 'Send these to a topic', topic='copy', limit=first)
+    c.lose_one_response('/records')
+    c.press('Send', 'may have arrived')
+    for edit in edits:
+        c.fill(**edit)
+        c.page.until(ARMED)
+
+    c.confirm('Send', 'may be there already')
+    keys = [record['key'] for record in c.records('copy')]
+    assert len(keys) == len(set(keys)) == stored
+
+
 def test_a_failed_lookup_leaves_no_doubt_and_no_trace(c):
     create(c, 'inv')
     opened(c, '#topic/inv', 'Send a message', value='v')

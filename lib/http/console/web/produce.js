@@ -218,6 +218,10 @@ async function refuseScheduled(signal) {
   }
 }
 
+// The time tells a message from one at the same offset in a later topic of the name.
+const sourcePlace = source => `${placeOf(source)} ${source.timestamp}`;
+
+// A batch is {records, places}.
 function batchesOf(hits) {
   const batches = [];
   let room = 0;
@@ -231,18 +235,73 @@ function batchesOf(hits) {
       );
     }
     if (bytes > room) {
-      batches.push([]);
+      batches.push({ records: [], places: [] });
       room = BATCH_BYTES;
     }
-    batches.at(-1).push(record);
+    batches.at(-1).records.push(record);
+    batches.at(-1).places.push(sourcePlace(source));
     room -= bytes;
   }
   return batches;
 }
 
-// After a failure the button goes on with the batch that failed. Its key keeps that from being stored twice.
+// Sends the hits of one dialog to one topic, each once, however the form changes between the tries. A batch that may
+// have arrived is repeated whole and under its key, since only that lets the node recognize it.
+function hitSender(topic) {
+  const stored = new Set();
+  const doubted = new Set();
+
+  const sendBatch = async (call, batch) => {
+    batch.key ||= idempotencyKeys()('');
+    await call('POST', recordsPath(topic), { records: batch.records }, batch.key).catch(error => {
+      if ([403, 404, 412, 429].includes(error.status)) throw error;
+
+      doubted.add(batch);
+      throw new Refusal(
+        `${asSentence(error.message)} Some of the next ${formatCount(batch.records.length)} may have arrived; ` +
+          'Send goes on there, and stores none twice',
+      );
+    });
+    doubted.delete(batch);
+    for (const place of batch.places) stored.add(place);
+  };
+
+  // Returns {warning, run} for a plan.
+  return hits => {
+    const chosen = new Set(hits.map(hit => sourcePlace(hit._source)));
+    const repeats = [...doubted].filter(batch => batch.places.some(place => chosen.has(place)));
+    const repeated = new Set(repeats.flatMap(batch => batch.places));
+    const fresh = hits.filter(hit => ![stored, repeated].some(set => set.has(sourcePlace(hit._source))));
+    const batches = [...repeats, ...batchesOf(fresh)];
+    const countSent = () => [...chosen].filter(place => stored.has(place)).length;
+    const beyond = [...repeated].filter(place => !chosen.has(place)).length;
+    return {
+      warning: [
+        countSent() > 0 && `An earlier try has stored ${formatCount(countSent())} of them, which Send leaves out.`,
+        repeated.size > 0 &&
+          `${plural(repeated.size, 'message')} of an earlier try may be there already. Send completes that try` +
+            `${beyond ? `, with ${formatCount(beyond)} beyond this limit` : ''}, and stores none twice.`,
+      ]
+        .filter(Boolean)
+        .join(' '),
+      async run(call, tell, closed) {
+        for (; batches.length; batches.shift()) {
+          const sent = countSent();
+          if (closed.aborted) {
+            return { done: `Stopped after ${formatCount(sent)} of ${plural(hits.length, 'message')}` };
+          }
+          if (sent) tell(`${formatCount(sent)} of ${formatCount(hits.length)} are sent.`);
+          await sendBatch(call, batches[0]);
+        }
+        return {};
+      },
+    };
+  };
+}
+
 export function replayHits() {
   const take = hitCollector();
+  const senders = new Map(); // By the topic's id.
   const origin = /^(?:dlq[._-](.+)|(.+)[._-](?:dl[qt]|dead(?:[._-]letters?)?))$/i.exec(address.topic);
   openChangeDialog(
     'Send these to a topic',
@@ -254,13 +313,13 @@ export function replayHits() {
     async ({ topic, limit }, signal) => {
       await refuseScheduled(signal);
       const got = await take(+limit, signal);
-      const batches = batchesOf(got.hits);
       const source = searchCommand(got, '._source | del(.topic, .partition, .offset, .timestamp)');
-      let sent = 0;
       if (!topic) return { says: [hitCount(got), '. Name the topic that gets them.'], notes: got.notes };
 
       const { exists, previews } = await lookAtTarget(topic, signal);
-      const keyOf = idempotencyKeys();
+      const id = previews[0]?.same?.id ?? topic;
+      if (!senders.has(id)) senders.set(id, hitSender(topic));
+      const { warning: earlier, run } = senders.get(id)(got.hits);
       return {
         says: [
           hitCount(got),
@@ -272,29 +331,12 @@ export function replayHits() {
           cutWarning(got) ||
           (got.hits.some(hit => hit._index === topic) &&
             `${topic} has some of them already, and will have them twice.`),
-        notes: got.notes,
-        command: source && exists && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
+        notes: [...got.notes, ...(earlier ? [earlier] : [])],
+        command: source && exists && !earlier && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
         done: `Sent ${plural(got.hits.length, 'message')} to ${topic}`,
         next: '#?in=' + encodeURIComponent(topic),
         previews,
-        async run(call, tell, closed) {
-          for (; batches.length; sent += batches.shift().length) {
-            if (closed.aborted) {
-              return { done: `Stopped after ${formatCount(sent)} of ${plural(got.hits.length, 'message')}` };
-            }
-            if (sent) tell(`${formatCount(sent)} of ${formatCount(got.hits.length)} are sent.`);
-            await call('POST', recordsPath(topic), { records: batches[0] }, keyOf(sent)).catch(error => {
-              throw [403, 404, 412, 429].includes(error.status)
-                ? error
-                : new Refusal(
-                    `${asSentence(error.message)} ` +
-                      `Some of the next ${formatCount(batches[0].length)} may have arrived; ` +
-                      'Send goes on there, and stores none twice',
-                  );
-            });
-          }
-          return {};
-        },
+        run,
       };
     },
   );
