@@ -143,11 +143,14 @@ def test_csv(c, d):
 def test_no_command_is_shown_that_would_differ(c):
     c.send('t', 1, headers=[['a', '1'], ['b', '2'], ['a', '3']])
     c.send('u', 1)
-    for source, target, has_command in ('t', 'u', False), ('u', 'absent', False), ('u', 't', True):
+    for source, target, has_command in ('t', 'u', False), ('u', 't', True):
         c.go(f'#?in={source}', '1 message')
         c.press('Send these to a topic')
         c.fill(topic=target)
         assert bool(shown_command(c)) == has_command
+        c.fill(topic='absent')
+        c.sees('There is no topic absent')
+        assert not c.ready() and not c.page.run('document.querySelector(".command")')
         c.press('Cancel')
 
 

@@ -360,6 +360,30 @@ def test_a_cancel_hits_only_the_shown_message(c, key):
     assert waiting(c) == 1 and not c.ready()
 
 
+def test_sending_to_a_scheduling_topic_names_the_delivery_and_the_replacement(c):
+    said = 'mail gets it at once', 'replaces a waiting message with the same key'
+    create(c, 'mail')
+    create(c, 'inv', 1)
+    schedule(c, b'cart-7')
+    opened(c, '#?in=inv', 'Send these to a topic', *said, topic='later')
+    c.press('Cancel')
+    opened(c, '#topic/later', 'Send a message', *said, value='v')
+    c.press('Cancel')
+
+    opened(c, '#/later/0/0?in=later', 'Edit and send again', *said)
+    assert 'The original stays' not in text(c)
+    c.confirm('Send')
+    until(lambda: messages(c, 'mail') == 1 and waiting(c) == 0)
+
+
+def test_no_delivery_is_promised_to_a_deleted_topic(c):
+    create(c, 'inv')
+    opened(c, '#topic/inv', 'Send a message', value='v')
+    c.call('DELETE topics/inv')
+    refused(c, 'Send', 'There is no topic inv')
+    assert not c.ready()
+
+
 def test_scheduled_messages_have_pages_and_a_lookup(c):
     create(c, 'mail')
     schedule(c, *(b'k%02d' % n for n in range(25)))

@@ -5,7 +5,7 @@
 #include "platform/http/server.h"
 
 /* Responds to GET /_page/identity/{topic} with {"id":"…","partitions":6,"schedules":false,"only_compacted":false}, and
- * returns the status. Shard 0's thread. */
+ * returns the status. A scheduling topic also has "target". Shard 0's thread. */
 int cnk_console_identity(cnk_http_request *request);
 
 #endif

@@ -11,7 +11,7 @@ import { headerLines, readHeaders } from './headers.js';
 import { LIMIT_FIELD, cutWarning, hitCollector, hitCount, recordOf, searchCommand } from './hits.js';
 import { ROW_VALUE_BYTES } from './list.js';
 import { fetchMessage, valueLength } from './message.js';
-import { identifyTopic, identityPath } from './previews.js';
+import { identityPath, previewOf } from './previews.js';
 import { NoAnswer, idempotencyKeys, nullOnStatus, readOnce } from './requests.js';
 import { invalidateView } from './router.js';
 import { fieldsOf } from './rows.js';
@@ -24,12 +24,28 @@ const jsonBytes = value => new TextEncoder().encode(JSON.stringify(value)).lengt
 
 const recordsPath = topic => `admin/topics/${encodeURIComponent(topic)}/records`;
 
-// Returns {exists, previews}. The button refuses a missing topic, which chronik-ctl would create. Without the right to
-// see a topic, the node also refuses to write it.
-async function lookAtTarget(topic, signal) {
-  const preview = await identifyTopic(topic, signal).catch(nullOnStatus(403));
-  return { exists: preview?.status !== 404, previews: preview ? [preview] : [] };
+// Returns {isMissing, target, previews}, where `target` is that of a scheduling topic. Without the right to see a
+// topic, the node also refuses to write it.
+async function lookAtTopic(topic, signal) {
+  try {
+    const identity = await readOnce('GET', identityPath(topic), undefined, signal).catch(nullOnStatus(404));
+    return {
+      isMissing: !identity,
+      target: identity?.target,
+      previews: [previewOf(identityPath(topic), identity, 'id')],
+    };
+  } catch (error) {
+    if (error.status !== 403) throw error;
+    return { previews: [] };
+  }
 }
+
+const missingPlan = (topic, previews) => ({ says: `There is no topic ${topic}. Create it first.`, previews });
+
+// The page sends no timestamps, and a scheduling topic takes the present time as the due time.
+const schedulingWarning = (topic, target) =>
+  `${topic} schedules messages for ${target}. A message from here is due now, so ${target} gets it at once. ` +
+  'It replaces a waiting message with the same key, which is then never delivered. A tombstone only cancels that one.';
 
 // The latest version of the subject TOPIC-key or TOPIC-value, or null. A node without a registry answers 404 too.
 const latestSchema = (topic, name, signal) =>
@@ -97,7 +113,9 @@ function messageForm(title, topic, old, parts) {
       same(name) &&
       old.decoded?.[name]?.text !== undefined &&
       ((same('topic') && same('headers')) || record.headers.some(([header]) => header === `__${name}_schema_id`));
-    const { exists, previews } = await lookAtTarget(values.topic, signal);
+    const { isMissing, target, previews } = await lookAtTopic(values.topic, signal);
+    if (isMissing) return missingPlan(values.topic, previews);
+
     const failures = [];
     const warnings = await Promise.all(
       parts
@@ -113,15 +131,17 @@ function messageForm(title, topic, old, parts) {
         element('b', values.topic),
         partition !== undefined && `, partition ${partition}`,
         '.',
-        old.topic && ' The original stays, and the copy gets the current time.',
+        old.topic && !(target && same('topic')) && ' The original stays, and the copy gets the current time.',
       ],
-      warning: [formWarning(record, values), ...warnings].filter(Boolean).join(' '),
+      warning: [target && schedulingWarning(values.topic, target), formWarning(record, values), ...warnings]
+        .filter(Boolean)
+        .join(' '),
       more:
         edited.some(
           part => part.kind === 'JSON' && values[part.name] && part.schemas?.[values[part.name + '_format']],
         ) && element('p.soft', 'A JSON Schema is not checked here.'),
       command:
-        exists &&
+        !target &&
         `printf '%s\\n' ${shellQuote(JSON.stringify(record))} | ` +
           `${ctlCommand('produce', [values.topic], '--json', partition !== undefined && ['-p', partition])}`,
       previews,
@@ -316,7 +336,9 @@ export function replayHits() {
       const source = searchCommand(got, '._source | del(.topic, .partition, .offset, .timestamp)');
       if (!topic) return { says: [hitCount(got), '. Name the topic that gets them.'], notes: got.notes };
 
-      const { exists, previews } = await lookAtTarget(topic, signal);
+      const { isMissing, target, previews } = await lookAtTopic(topic, signal);
+      if (isMissing) return missingPlan(topic, previews);
+
       const id = previews[0]?.same?.id ?? topic;
       if (!senders.has(id)) senders.set(id, hitSender(topic));
       const { warning: earlier, run } = senders.get(id)(got.hits);
@@ -327,12 +349,13 @@ export function replayHits() {
           element('b', topic),
           ', the oldest first. They keep their keys, values and headers, and get the current time. The originals stay.',
         ],
+        more: target && element('p.warn', schedulingWarning(topic, target)),
         warning:
           cutWarning(got) ||
           (got.hits.some(hit => hit._index === topic) &&
             `${topic} has some of them already, and will have them twice.`),
         notes: [...got.notes, ...(earlier ? [earlier] : [])],
-        command: source && exists && !earlier && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
+        command: source && !target && !earlier && `${source} | ${ctlCommand('produce', [topic], '--json')}`,
         done: `Sent ${plural(got.hits.length, 'message')} to ${topic}`,
         next: '#?in=' + encodeURIComponent(topic),
         previews,
