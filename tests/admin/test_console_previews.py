@@ -113,6 +113,9 @@ def test_a_limited_user(d, browser):
         c.log_in('bob:secret')
         topic_dialogs(c, c)
 
+        create(c, 'inv')
+        opened(c, '#topic/inv', 'Delete topic', 'Scheduled messages that you may not see', confirm='inv')
+
 
 def test_three_nodes_with_a_failover(d, browser):
     with contextlib.closing(Cluster(d, relayed=False, options=UNDO)) as cluster:
@@ -417,6 +420,15 @@ def test_a_deletion_counts_the_scheduled_messages(c):
     opened(c, '#topic/mail', 'Delete topic', confirm='mail')
     schedule(c, b'a', b'b', b'c')
     refused(c, 'Delete', '3 scheduled messages wait')
+    c.press('Cancel')
+
+    schedule(c, b'a')
+    opened(c, '#topic/later', 'Delete topic', '1 scheduled message waits in later. It is deleted', confirm='later')
+    c.press('Cancel')
+
+    c.page.call('Network.setBlockedURLs', urls=['*/schedule?*'])
+    opened(c, '#topic/mail', 'Delete topic', 'not known how many scheduled messages wait in later', confirm='mail')
+    assert 'wait in mail' not in text(c)
 
 
 def test_the_log_of_a_scheduling_topic_is_not_its_waiting_messages(c):

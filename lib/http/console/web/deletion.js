@@ -1,11 +1,13 @@
 // What the deletion of a topic would remove, for the dialogs that delete or replace one.
 
-import { requestJson } from './api.js';
+import { nodeInfo, requestJson } from './api.js';
 import { plural, sumOf } from './format.js';
-import { previewOf, topicPath } from './previews.js';
+import { identityPath, previewOf, topicPath } from './previews.js';
 import { fetchPartitions, readOnce } from './requests.js';
 
 const GROWS = 'The topic is being written. Messages that still arrive are deleted with it.';
+const HIDDEN =
+  'Scheduled messages that you may not see can wait for this topic. A new topic of its name would get them.';
 
 // Returns the list of a scheduling topic without its records. It is null for another topic, and has no count if the
 // user may not see it or its scheduler does not answer.
@@ -19,15 +21,19 @@ async function fetchWaiting(topic, signal) {
   }
 }
 
-const fateOf = (holder, topic) =>
-  holder === topic ? 'They are deleted with it.' : 'They stay, and a new topic of this name would get them.';
+function fateOf(holder, topic, count) {
+  if (holder === topic) return `${count === 1 ? 'It is' : 'They are'} deleted with the topic.`;
+  return count === 1
+    ? 'It stays, and a new topic of this name would get it.'
+    : 'They stay, and a new topic of this name would get them.';
+}
 
 const waitingText = ({ topic, waiting }, deleted) =>
   waiting === undefined
     ? `It is not known how many scheduled messages wait in ${topic}.`
     : waiting > 0 &&
       `${plural(waiting, 'scheduled message')} ${waiting === 1 ? 'waits' : 'wait'} in ${topic}. ` +
-        fateOf(topic, deleted);
+        fateOf(topic, deleted, waiting);
 
 async function countInWords(topic, { messages }) {
   if (messages !== null) return plural(messages, 'message');
@@ -44,7 +50,8 @@ export async function previewDeletion(topic, limit, signal) {
   const [path, detailsPath] = ['/deletion', ''].map(rest => `${topicPath(topic)}${rest}?partial=true`);
   const deletion = await requestJson(path, null, signal);
   const details = await requestJson(detailsPath, null, signal);
-  const holders = [topic, ...(details.scheduling_topics || [])];
+  const { schedules } = await requestJson(identityPath(topic), null, signal);
+  const holders = [...(schedules ? [topic] : []), ...(details.scheduling_topics || [])];
   const lists = (await Promise.all(holders.map(name => fetchWaiting(name, signal)))).filter(Boolean);
 
   const own = limit(deletion.id, { messages: deletion.messages });
@@ -54,7 +61,11 @@ export async function previewDeletion(topic, limit, signal) {
   return {
     deletion,
     messages: await countInWords(topic, deletion),
-    sentences: [...lists.map(list => waitingText(list, topic)), [own, ...limits].some(one => one.grows) && GROWS]
+    sentences: [
+      ...lists.map(list => waitingText(list, topic)),
+      !schedules && nodeInfo.limits.topics && HIDDEN,
+      [own, ...limits].some(one => one.grows) && GROWS,
+    ]
       .filter(Boolean)
       .join(' '),
     previews: [
