@@ -304,6 +304,17 @@ def test_schema_dialogs(c):
         c.confirm(verb)
 
 
+def test_a_further_version_is_no_other_subject(c):
+    def register(schema):
+        assert ask(c.broker, 'POST /registry/subjects/s/versions', KEY, {'schema': schema}).status == 200
+
+    register('"int"')
+    opened(c, '#schema/s', 'Delete', '1 version will', which='all')
+    register('"long"')
+    refused(c, 'Delete', '2 versions will')
+    assert 'another one has its name' not in text(c)
+
+
 def test_view_dialogs(c):
     def sql(query):
         return ask(c.broker, 'POST /_sql', KEY, {'query': query}).status

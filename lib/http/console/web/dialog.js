@@ -173,11 +173,14 @@ const previewHeader = (previews = []) =>
     ),
   };
 
-// Returns whether a subject has another id than in an earlier plan, and notes the ids.
+// Returns whether a subject has another id than in an earlier plan, and notes the ids. A schema's id is that of one
+// version, so a further version replaces nothing.
 function notesReplacement(ids, previews = []) {
-  const named = previews.filter(one => one.same?.id !== undefined);
-  const isReplaced = named.some(({ path, same }) => ids.has(path) && ids.get(path) !== same.id);
-  for (const { path, same } of named) ids.set(path, same.id);
+  const named = previews
+    .filter(one => one.same?.id !== undefined)
+    .map(({ path, same }) => [`${path} ${same.version}`, same.id]);
+  const isReplaced = named.some(([subject, id]) => ids.has(subject) && ids.get(subject) !== id);
+  for (const [subject, id] of named) ids.set(subject, id);
   return isReplaced;
 }
 
