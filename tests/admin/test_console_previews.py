@@ -585,6 +585,11 @@ def test_the_warnings_of_a_file_stay_with_its_table(c):
     assert 'newer than' not in text(c) and not c.page.run('document.querySelector(".notice")')
 
 
+def test_one_byte_is_singular(c):
+    create(c, 'inv')
+    opened(c, '#topic/inv', 'Send a message', 'of 1 byte goes', value='v')
+
+
 def test_durations_are_exact(c):
     create(c, 'inv', config={'retention.ms': str(60 * 3600_000)})
     opened(c, '#topic/inv', 'Change an option', 'from 2 days 12 hours to 30 ms', 'Days are written 30d', value='30')

@@ -15,7 +15,8 @@ export const plural = (number, noun) => `${formatCount(number)} ${noun}${number 
 export function formatBytes(bytes) {
   const power = Math.min(4, Math.floor(Math.log10(bytes || 1) / 3));
   const scaled = bytes / 1000 ** power;
-  return `${power && scaled < 10 ? scaled.toFixed(1) : Math.round(scaled)} ${['bytes', 'kB', 'MB', 'GB', 'TB'][power]}`;
+  const unit = [bytes === 1 ? 'byte' : 'bytes', 'kB', 'MB', 'GB', 'TB'][power];
+  return `${power && scaled < 10 ? scaled.toFixed(1) : Math.round(scaled)} ${unit}`;
 }
 
 const DURATION_UNITS = [
