@@ -44,6 +44,7 @@ SHARED = {
     '/_page/groups/{group}': ['now'],
     '/_page/group': ['now'],
     '/_page/identity/{topic}': [],
+    '/_page/schedules/{topic}': [],
 }
 # Data of one node, with the member that names it; None: a header does.
 OWN = {

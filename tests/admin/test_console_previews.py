@@ -420,6 +420,21 @@ def test_scheduled_messages_have_pages_and_a_lookup(c):
     c.sees('No message with this key waits')
 
 
+def test_a_creation_and_a_restore_name_the_deliveries(c):
+    create(c, 'mail')
+    schedule(c, b'a')
+    mail = c.call('DELETE topics/mail')['id']
+    opened(c, '#deleted', 'New topic', 'wait in later are then delivered', topic='mail')
+    c.press('Cancel')
+    opened(c, '#deleted', f'Restore mail {mail}', 'wait in later are then delivered')
+    c.confirm('Restore')
+
+    later = c.call('DELETE topics/later')['id']
+    opened(c, '#deleted', f'Restore later {later}', 'wait in this scheduling topic are then delivered')
+    c.confirm('Restore')
+    assert waiting(c) == 1
+
+
 def test_a_deletion_counts_the_scheduled_messages(c):
     create(c, 'mail')
     schedule(c, b'a', b'b')

@@ -551,6 +551,7 @@ CONSOLE = [
     example('GET /_page/groups/{group}', f'filter=ord size=1 {PARTIAL}'),
     example('GET /_page/group group=billing', f'filter=ord size=1 {PARTIAL}'),
     example('GET /_page/identity/{topic}'),
+    example('GET /_page/schedules/{topic}'),
     example('GET /_page/node'),
     example('GET /_page/rights', 'topic=orders group=billing'),
     example('POST /_page/login', headers=FROM_PAGE),

@@ -64,6 +64,8 @@ static const cnk_api_route routes[] = {
     {DATA("group", PAGE_GROUP), CNK_API_PARAMETERS(TEXT("group"), TEXT("filter"), NUMBER("size"), CNK_API_PARTIAL)},
     {CNK_API_ROUTE("GET", "/_page/identity/{topic}", MESSAGES, READS, TOPIC, DESCRIBE),
      .respond = cnk_console_identity},
+    {CNK_API_ROUTE("GET", "/_page/schedules/{topic}", MESSAGES, READS, TOPIC, DESCRIBE),
+     .respond = cnk_console_schedules},
     {DATA("rights", PAGE_RIGHTS), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
     {DATA("history", PAGE_HISTORY), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
 

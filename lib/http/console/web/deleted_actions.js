@@ -6,7 +6,7 @@ import { CONFIRM_FIELD, openChangeDialog, withoutUnit } from './dialog.js';
 import { element } from './dom.js';
 import { MINUTE, formatCount, formatTime, plural } from './format.js';
 import { exactDuration } from './parts.js';
-import { growthLimiter, identityPath, previewOf } from './previews.js';
+import { growthLimiter, identityPath, previewDeliveries, previewOf } from './previews.js';
 import { CHANGE_MS, nullOnStatus, sendOnce } from './requests.js';
 import { displayText } from './values.js';
 
@@ -82,7 +82,8 @@ async function planRestore({ topic, id }, may, limit, { confirm, retention = '',
   const trial = await (
     await sendOnce('POST', path, { ...body, dry_run: true }, { signal, reads: true, ms: CHANGE_MS })
   ).json();
-  const warning = `${conflict} ${restoreWarning(trial, may)}`.trim();
+  const deliveries = await previewDeliveries(topic, id, signal);
+  const warning = [conflict, restoreWarning(trial, may), deliveries.warning].filter(Boolean).join(' ');
   return {
     says: [
       'Restores the topic with ',
@@ -93,7 +94,7 @@ async function planRestore({ topic, id }, may, limit, { confirm, retention = '',
     warning: warning && displayText(warning),
     offers: { confirm: replace },
     verb: replace && 'Replace',
-    previews,
+    previews: [...previews, ...deliveries.previews],
     command: ctlCommand(
       'topic restore',
       [topic],

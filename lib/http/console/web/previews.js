@@ -28,6 +28,20 @@ export async function identifyTopic(topic, signal) {
   return previewOf(identityPath(topic), response, 'id');
 }
 
+// Returns {warning, previews}: the scheduled messages that get delivered once a topic has this name. `id` is that of a
+// deleted topic that is being restored.
+export async function previewDeliveries(topic, id, signal) {
+  const path = `_page/schedules/${encodeURIComponent(topic)}`;
+  const found = await readOnce('GET', path, undefined, signal).catch(nullOnStatus(403));
+  if (!found) return { warning: '', previews: [] };
+
+  const holders = found.deleted_ids.includes(id) ? 'this scheduling topic' : found.scheduling_topics.join(', ');
+  return {
+    warning: holders && `Any scheduled messages that wait in ${holders} are then delivered, the overdue ones at once.`,
+    previews: [previewOf(path, found, 'scheduling_topics')],
+  };
+}
+
 // The preview of some options in a response of /options.
 export const optionsPreview = (topic, options, isShown) => ({
   path: `${topicPath(topic)}/options`,

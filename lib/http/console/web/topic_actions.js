@@ -13,6 +13,7 @@ import {
   identifyTopic,
   identityPath,
   optionsPreview,
+  previewDeliveries,
   previewOf,
   topicPath,
   topicWithId,
@@ -43,13 +44,14 @@ export function createTopic() {
       retention: { label: 'Retention (-1: for ever)', hint: 'default, or 30d' },
       replicas: nodeInfo.nodes?.length > 1 && number('Replicas'),
     },
-    ({ topic, partitions, replicas, policy, retention }) => {
+    async ({ topic, partitions, replicas, policy, retention }, signal) => {
       if (!/^[\w.-]{1,249}$/.test(topic)) return { says: 'A name has letters, digits, dots, hyphens and underscores.' };
       const ms = withoutUnit('ms', retention);
       const config = {
         ...(ms && { 'retention.ms': ms }),
         ...(policy && { 'cleanup.policy': ms ? 'compact,delete' : policy }),
       };
+      const { warning, previews } = await previewDeliveries(topic, null, signal);
       return {
         says: [
           'Creates ',
@@ -58,7 +60,8 @@ export function createTopic() {
           '.',
           /^\d+$/.test(ms) && ` Messages are deleted ${+ms ? `after ${exactDuration(+ms)}` : 'at once'}.`,
         ],
-        warning: unitWarning('retention.ms', retention),
+        warning: [unitWarning('retention.ms', retention), warning].filter(Boolean).join(' '),
+        previews,
         command: ctlCommand(
           'topic create',
           [topic],
