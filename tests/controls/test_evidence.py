@@ -438,7 +438,7 @@ def test_a_report_needs_each_step_of_a_redelivery(broker, name, protocol):
     control(broker, 'chaos', seed=0)
     assert 'chaos has injected no fault' in refusal(broker, 'verify')
 
-    rule = control(broker, 'fault', api='ListGroups')
+    rule = control(broker, 'fault', api='ListGroups', delay_ms=1)
     assert messages.call(broker.connect(), 'ListGroups', 0)['ErrorCode'] == 0
     control(broker, 'faults', **rule, timeout_ms=WAIT_MS)
     assert f"'{name}' has got no record" in missing()
@@ -484,7 +484,7 @@ def test_a_report_ignores_a_group_that_ended_before_chaos(broker, name):
 
 def test_a_report_waits_for_an_open_transaction(broker, name):
     producer = Producer(settings(broker) | {'transactional.id': f'writer-of-{name}'})
-    control(broker, 'fault', api='Produce')
+    control(broker, 'fault', api='Produce', delay_ms=1)
     producer.init_transactions(PATIENCE_S)
     producer.begin_transaction()
     producer.produce(name, 'open', partition=0)

@@ -249,6 +249,18 @@ def test_verify_names_the_rules_that_never_fired(broker):
     assert [rule['id'] for rule in broker.control('faults')['faults']] == [counting['id']]
 
 
+def test_a_rule_that_injects_nothing_is_no_fault(broker):
+    for nothing in {}, {'drop': False}, {'delay_ms': 0}:
+        status, response = broker.ask('fault', api='Produce', when='after', **nothing)
+        assert status == 400 and 'injects nothing' in response['error']
+
+    counting = broker.control('fault', api='Produce')
+    assert send(broker.connect(), b'x') == (0, 0) and broker.control('faults', **counting)['faults'][0]['fired'] == 1
+
+    status, response = broker.ask('report', topic='t')
+    assert status == 409 and 'no fault has fired' in response['error']
+
+
 @pytest.mark.parametrize(('verb', 'members'), [('clear', {}), ('reset', {'between_tests': True})])
 def test_all_rules_go(broker, verb, members):
     broker.control('fault', api='Produce', drop=True)
@@ -259,7 +271,7 @@ def test_all_rules_go(broker, verb, members):
 
 def test_a_report_compares_records_or_a_header(broker):
     c = broker.connect()
-    broker.control('fault', api='Produce')
+    broker.control('fault', api='Produce', delay_ms=1)
     for partition, key, value, header in (0, b'k', b'v', b'1'), (1, b'k', b'v', b'2'), (1, None, b'v', b'2'):
         assert c.produce('t', raw.batch([value], key=key, headers={b'id': header}), partition)[0] == 0
     assert c.produce('other', raw.batch([b'v', b'', b''], key=b'k'))[0] == 0

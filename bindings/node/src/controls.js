@@ -27,6 +27,8 @@ class Controls {
 
   /** @type {api.Controls['control']} */
   async control(verb, members = {}) {
+    if (verb === 'fault') checkDefined(members);
+
     const response = await this.#request(`/_test/${verb}`, members, members.timeout_ms);
     if (verb === 'fault' || verb === 'chaos') this.hasFaults = true;
     if (verb === 'chaos') this.seed = response.seed;
@@ -173,6 +175,16 @@ checkMethods(Controls.prototype, {
   records: ['string', { min: 'number', timeout_ms: 'number', raw: 'boolean' }],
   send: ['string', 'value', { key: 'value', headers: 'object|array', partition: 'number' }],
 });
+
+/**
+ * JSON omits such a member, so a misspelt constant would leave a rule without its effect or its selector.
+ * @param {api.Json} rule
+ */
+function checkDefined(rule) {
+  for (const [name, value] of Object.entries(rule)) {
+    if (value === undefined) throw new TypeError(`The rule's ${name} is undefined. Give a value, or leave it out.`);
+  }
+}
 
 /**
  * @param {ControlError} error

@@ -166,6 +166,8 @@ test('wrong arguments are refused', async t => {
     ['report', 't'],
     ['chaos', 7],
     ['reset', 't'],
+    ['fault', { api: 'Produce', error: undefined }],
+    ['fault', { api: 'Produce', topic: undefined, drop: true }],
     ['clear', 1],
     ['kill', 1, 2],
   ];

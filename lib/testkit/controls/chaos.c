@@ -124,8 +124,6 @@ static tally *tally_of(cnk_testkit *kit, int kind, cnk_text name, uint64_t detai
     return t;
 }
 
-static bool is_fault(cnk_kafka_effect e) { return e.error || e.delay_ms || e.drop; }
-
 /* When librdkafka loses its last connection to a broker, it bootstraps again. Its next send_offsets_to_transaction may then
  * hang for ever (librdkafka#5511). A timeout leaves the same doubt, and keeps the connection. */
 static cnk_kafka_effect spare_transaction(const cnk_kafka_intercepted *request, cnk_kafka_effect e) {
@@ -160,7 +158,7 @@ static int try_chance(cnk_testkit *kit, cnk_kafka_intercepted *request, unsigned
 
     api->requests++;
     const cnk_kafka_effect effect = spare_transaction(request, draw(kit->faults.chaos->seed, api, key));
-    const bool hits = is_fault(effect) && client->in_a_row == 0 && api->in_a_row == 0;
+    const bool hits = cnk_testkit_is_fault(effect) && client->in_a_row == 0 && api->in_a_row == 0;
     client->in_a_row = api->in_a_row = hits;
     if (!hits) return CNK_DONE;
 

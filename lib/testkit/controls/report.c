@@ -66,6 +66,7 @@ static bool write_faults(testkit_control *c, const testkit_list *list) {
         const testkit_rule *rule = &list->rules[i];
         if (rule->fired > 0) cnk_testkit_rule_write(to, rule);
         has_fired |=
+            cnk_testkit_is_fault(rule->effect) &&
             cnk_testkit_facts_find(evidence, &(testkit_fact){.kind = TESTKIT_FIRED, .number = rule->id}) != NULL;
     }
     cnk_json_array_end(to);
@@ -416,8 +417,8 @@ static void on_listed(cnk_service_task *task) {
                        (int)unacknowledged->client_id.len, unacknowledged->client_id.p);
     else if (!write_faults(c, &list))
         cnk_api_refuse(&c->call, 409,
-                       "no fault has fired, so a report would prove nothing. Call chaos or fault first, and wait "
-                       "until the application has sent its requests");
+                       "no fault has fired, so a report would prove nothing. Call chaos first, or add a rule with "
+                       "error, drop or delay_ms. Then wait until the application has sent its requests");
     else if (cnk_testkit_chaos_id(c->kit))
         cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
     else

@@ -47,6 +47,11 @@ static int read_effect(const cnk_json_value *object, int key, chronik_error *err
     if (e.error && e.drop)
         return cnk_error(err, CHRONIK_EINVAL, 0, "a lost response has no error. Give either drop or error");
 
+    if (e.after && !cnk_testkit_is_fault(e))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "when=after injects nothing by itself. Give error, drop or delay_ms too. To only count "
+                         "requests, leave it out");
+
     const bool is_ambiguous = e.error == CNK_KAFKA_REQUEST_TIMED_OUT ||
                               (e.error == CNK_KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND && key == CNK_KAFKA_API_PRODUCE);
     if (e.error && e.after && !is_ambiguous)

@@ -14,6 +14,9 @@ typedef struct testkit_rule {
     cnk_kafka_effect effect;
 } testkit_rule;
 
+/* Returns whether the effect changes anything. Otherwise its rule only counts requests. */
+static inline bool cnk_testkit_is_fault(cnk_kafka_effect e) { return e.error || e.delay_ms || e.drop; }
+
 /* Reads a body that has been checked as a TestFault, or the output of cnk_testkit_rule_write. Borrows its texts. EINVAL
  * says why Kafka could not have such a fault. */
 int cnk_testkit_rule_read(const cnk_json_value *object, chronik_error *err, testkit_rule *ret_rule);
