@@ -482,6 +482,23 @@ def test_a_report_ignores_a_group_that_ended_before_chaos(broker, name):
     assert "'careless' produces with acks=0" in refusal(broker, 'report', topic=name)
 
 
+def test_a_report_needs_a_record_in_its_topic(broker, name):
+    control(broker, 'fault', api='ListGroups', delay_ms=1)
+    assert messages.call(broker.connect(), 'ListGroups', 0)['ErrorCode'] == 0
+    assert f"'{name}' has no records" in refusal(broker, 'report', topic=name, timeout_ms=30)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        report = pool.submit(control, broker, 'report', topic=name, timeout_ms=WAIT_MS)
+        assert not concurrent.futures.wait([report], 0.1).done
+        send(broker, name, 'late')
+        assert report.result()['duplicates'] == []
+
+    control(broker, 'reset')
+    control(broker, 'fault', api='ListGroups', delay_ms=1)
+    assert messages.call(broker.connect(), 'ListGroups', 0)['ErrorCode'] == 0
+    assert f"'{name}' has no records" in refusal(broker, 'report', topic=name, timeout_ms=30)
+
+
 def test_a_report_waits_for_an_open_transaction(broker, name):
     producer = Producer(settings(broker) | {'transactional.id': f'writer-of-{name}'})
     control(broker, 'fault', api='Produce', delay_ms=1)

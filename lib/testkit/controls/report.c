@@ -15,6 +15,7 @@
 #include "testkit/controls/proof.h"
 
 enum { READ_BYTES = 1 << 20, SHOWN_BYTES_MAX = 1024, DUPLICATES_MAX = 1000, READING_MS = 60000 };
+enum { REREAD_MS = 50 }; /* between two reads of a topic without records */
 
 typedef struct place {
     struct place *next;
@@ -36,7 +37,7 @@ typedef struct report {
     int64_t *ends;  /* the high watermarks of `bounds` at the first look */
     cnk_writer why; /* of a refusal */
     cnk_text header;
-    bool has_identified; /* a record */
+    bool has_read, has_identified; /* a record */
     cnk_service_bounds bounds;
     cnk_service_scan scan;
     size_t at; /* the partition that is being read */
@@ -46,6 +47,7 @@ typedef struct report {
     size_t duplicate_count;                /* of all topics */
 } report;
 
+static void look(cnk_service_task *task);
 static void read_on(report *r, int64_t offset);
 
 /* ---- faults --------------------------------------------------------------------------------------------------------- */
@@ -121,6 +123,8 @@ static bool identify(report *r, const cnk_record *record) {
 
 static int add_record(report *r, const cnk_record *record) {
     const place here = {NULL, r->bounds.parts[r->at].route.partition, record->offset};
+
+    r->has_read = true;
     if (!identify(r, record)) return 0;
     if (r->identity.error) return r->identity.error;
     r->has_identified = true;
@@ -202,6 +206,31 @@ static void on_read(cnk_service_task *task) {
         read_on(r, r->scan.next);
 }
 
+/* All partitions have been read. */
+static void conclude(report *r) {
+    cnk_api_call *call = &r->survey.control.call;
+    const cnk_text topic = cnk_api_text(call->asked, "topic");
+    const bool is_empty = topic.p && !r->has_read;
+
+    if (is_empty && cnk_testkit_control_has_time(&r->survey.control, r->timeout_ms)) {
+        cnk_service_sleep(&call->task, REREAD_MS, look);
+    } else if (is_empty) {
+        cnk_api_refuse(call, 409,
+                       "the topic '%.250s' has no records, so a report would prove nothing. Check that the application "
+                       "runs, and that it writes to this topic",
+                       topic.p);
+    } else if (r->header.p && !r->has_identified) {
+        cnk_api_refuse(call, 409,
+                       "no record has the header '%.200s', so a report would prove nothing. Check its name, and that "
+                       "the application has written its records",
+                       r->header.p);
+    } else {
+        cnk_json_array_end(&call->body);
+        cnk_json_finish(&call->body);
+        cnk_api_answer(call, 200);
+    }
+}
+
 /* `offset` is -1 at a partition's start. A report on a part of the records would clear an application wrongly, so it fails. */
 static void read_on(report *r, int64_t offset) {
     cnk_api_call *call = &r->survey.control.call;
@@ -229,17 +258,7 @@ static void read_on(report *r, int64_t offset) {
         if (r->at + 1 == r->bounds.part_count || b[1].route.partition == 0) end_topic(r, b->route.topic);
     }
 
-    if (r->header.p && !r->has_identified) {
-        cnk_api_refuse(call, 409,
-                       "no record has the header '%.200s', so a report would prove nothing. Check its name, and that "
-                       "the application has written its records",
-                       r->header.p);
-        return;
-    }
-
-    cnk_json_array_end(&call->body);
-    cnk_json_finish(&call->body);
-    cnk_api_answer(call, 200);
+    conclude(r);
 }
 
 /* ---- open transactions, which hide the records behind them ---------------------------------------------------------- */
@@ -338,6 +357,7 @@ static void find_duplicates(report *r) {
     cnk_api_call *call = &r->survey.control.call;
     const cnk_text topic = cnk_api_text(call->asked, "topic");
 
+    r->at = r->bounds.part_count = r->duplicate_count = 0;
     if (list_partitions(r, topic) != 0) {
         cnk_api_refuse_for_memory(call);
     } else if (topic.p && r->bounds.part_count == 0) {
@@ -349,8 +369,6 @@ static void find_duplicates(report *r) {
         find_bounds(&call->task);
     }
 }
-
-static void look(cnk_service_task *task);
 
 static void ask_for_writes(cnk_service_task *task);
 
