@@ -465,6 +465,20 @@ def test_a_report_needs_each_step_of_a_redelivery(broker, name, protocol):
     assert f"'assigned' has committed records of {name} that chaos could not" in missing()
 
 
+def test_an_evicted_member_cannot_commit_without_its_id(broker, name):
+    """aiokafka tries that before it joins again."""
+    member = joined(broker, name, 'consumer', name, 'm')
+    control(broker, 'chaos', seed=0)
+    send(broker, name, 'order')
+
+    assert commit(broker, name, name, 1, *member) == UNKNOWN_MEMBER
+    assert commit(broker, name, name, 1) == UNKNOWN_MEMBER
+    assert f'no offset for {name}-0' in why_not(broker, name, 'drained')
+
+    fetch(broker, name, 0)
+    until(lambda: commit(broker, name, name, 1) == 0, transient=OSError)
+
+
 def test_a_report_ignores_a_group_that_ended_before_chaos(broker, name):
     for value in 'ab':
         send(broker, name, value)

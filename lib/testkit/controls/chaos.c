@@ -523,6 +523,39 @@ static void find_due(void *arg, const testkit_name *name) {
                    is_due(s->kit, s->group, name->text);
 }
 
+/* ---- an evicted member's last commit -------------------------------------------------------------------------------- */
+
+typedef struct escape_search {
+    const testkit_facts *evidence;
+    cnk_text group, client_id;
+    bool is_found;
+} escape_search;
+
+static void find_escape(void *arg, const testkit_name *name) {
+    escape_search *s = arg;
+    if (name->kind != TESTKIT_PARTITION) return;
+
+    TESTKIT_FACTS_EACH (f, s->evidence) {
+        if (f->kind != TESTKIT_REFUSED || f->partition != name->partition || name->committed_offset <= f->value ||
+            !cnk_text_equal(f->group, s->group) || !cnk_text_equal(f->topic, name->text) ||
+            !cnk_text_equal(f->client_id, s->client_id))
+            continue;
+
+        testkit_fact fetch = *f;
+        fetch.kind = TESTKIT_REFETCHED;
+        s->is_found |= !cnk_testkit_facts_find(s->evidence, &fetch);
+    }
+}
+
+/* Before it joins again, aiokafka repeats the refused commit without a member's id. An empty group would accept that, and no
+ * record would come again. Kafka refuses it too if the group has another member. */
+static bool escapes_redelivery(const cnk_testkit *kit, const cnk_kafka_intercepted *request, cnk_text group) {
+    escape_search search = {&kit->faults.evidence, group, request->context->client_id, false};
+
+    cnk_testkit_names_visit(request, find_escape, &search);
+    return search.is_found;
+}
+
 /* ---- a share group's first acknowledgement in a topic --------------------------------------------------------------- */
 
 typedef struct acknowledgement {
@@ -598,8 +631,13 @@ int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
         const cnk_text member = cnk_testkit_string(request, "MemberId");
         due_search search = {kit, cnk_testkit_string(request, "GroupId"), false};
 
-        if (member.len > 0 || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT)
+        if (member.len > 0 || key == CNK_KAFKA_API_TXN_OFFSET_COMMIT) {
             cnk_testkit_names_visit(request, find_due, &search);
+        } else if (escapes_redelivery(kit, request, search.group)) {
+            const cnk_kafka_effect refusal = {.error = CNK_KAFKA_UNKNOWN_MEMBER_ID};
+            cnk_testkit_faults_count(kit, request, refusal, search.group);
+            return cnk_testkit_faults_apply(request, refusal) ? CHRONIK_ENOMEM : CNK_DONE;
+        }
         if (search.is_found) return check_commit(kit, request, search.group, member);
     }
 
