@@ -48,13 +48,13 @@ def consumer_of(broker, group, protocol):
     )
 
 
-def begin(broker, name, seed):
+def begin(broker, name, seed, values=ORDERS):
     """Returns the names of an input with the orders, and of an output."""
     broker.control('reset', between_tests=True)
     orders, charges = f'{name}-{seed}-orders', f'{name}-{seed}-charges'
     broker.create(charges)
     with contextlib.closing(broker.connect(broker.create(orders)[0])) as c:
-        assert c.produce(orders, raw.batch(ORDERS)) == (0, 0)
+        assert c.produce(orders, raw.batch(values)) == (0, 0)
 
     assert broker.control('chaos', seed=seed) == {'seed': seed}
     return orders, charges
@@ -121,17 +121,15 @@ def test_a_naive_consumer_is_caught(broker, seed):
 
     process(broker, orders, seed, step)
     report = broker.control('report', topic=charges)
-    assert values_of(report)[:1] == ORDERS[:1]
+    assert sorted(values_of(report)) == ORDERS
     assert report['redelivered'] == [
-        {'group': orders, 'topic': orders, 'partition': 0, 'first_offset': 0, 'last_offset': 0}
+        {'group': orders, 'topic': orders, 'partition': 0, 'first_offset': 0, 'last_offset': 2}
     ]
 
 
-@pytest.mark.parametrize('seed', sorted({*SEEDS, HITS_A_LATER_TRANSACTION}))
-def test_a_transactional_processor_is_not_accused(broker, seed):
+def process_in_transactions(broker, orders, charges, seed):
     from confluent_kafka import KafkaException, TopicPartition
 
-    orders, charges = begin(broker, 'exact', seed)
     producer = producer_of(broker, transactional_id=orders)
     producer.init_transactions(PATIENCE_S)
 
@@ -150,8 +148,26 @@ def test_a_transactional_processor_is_not_accused(broker, seed):
                 consumer.seek(TopicPartition(orders, 0, record.offset()))
 
     process(broker, orders, seed, step)
+
+
+def test_a_report_names_the_records_behind_the_last_refused_transaction(broker):
+    orders, charges = begin(broker, 'many', 1, [b'%d' % number for number in range(22)])
+    process_in_transactions(broker, orders, charges, 1)
+
+    status, response = broker.ask('report', topic=charges, timeout_ms=30)
+    assert status == 409 and f'offsets 20 to 21 of {orders}-0 never came again' in response['error']
+
+
+@pytest.mark.parametrize('seed', sorted({*SEEDS, HITS_A_LATER_TRANSACTION}))
+def test_a_transactional_processor_is_not_accused(broker, seed):
+    from confluent_kafka import TopicPartition
+
+    orders, charges = begin(broker, 'exact', seed)
+    process_in_transactions(broker, orders, charges, seed)
+
     report = broker.control('report', topic=charges)
-    assert report['duplicates'] == [] and report['redelivered']
+    assert report['duplicates'] == []
+    assert [(each['first_offset'], each['last_offset']) for each in report['redelivered']] == [(0, 2)]
 
     broker.control('clear')
     reader, values = consumer_of(broker, charges, 'classic'), []

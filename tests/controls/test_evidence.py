@@ -465,6 +465,51 @@ def test_a_report_needs_each_step_of_a_redelivery(broker, name, protocol):
     assert f"'assigned' has committed records of {name} that chaos could not" in missing()
 
 
+@TYPES
+def test_each_record_comes_again_after_a_few_refusals(broker, name, protocol):
+    orders = [str(number) for number in range(60)]
+    with serving(subscribed(broker, name, protocol, name, auto_offset_reset='earliest')) as values:
+        wait(broker, name, 'ready')
+        control(broker, 'chaos', seed=1)
+        for some in orders[:1], orders[1:]:
+            with contextlib.closing(broker.connect(leader_of(broker, name))) as c:
+                control(broker, 'fault', api='Produce')  # It keeps chaos from the input.
+                assert c.produce(name, raw.batch([order.encode() for order in some]))[0] == 0
+            wait(broker, name, 'drained')
+
+        report = control(broker, 'report', topic=name, timeout_ms=WAIT_MS)
+        assert [(r['first_offset'], r['last_offset']) for r in report['redelivered']] == [(0, 59)]
+        assert [order for order in orders if values.count(order) < 2] == []
+        assert sum(fault['fired'] for fault in report['faults'] if 'group' in fault) < 10
+
+
+@pytest.mark.parametrize('transacts', [False, True])
+def test_a_report_names_the_offsets_that_never_came_again(broker, name, transacts):
+    """A rule takes the last commit from chaos."""
+    member = joined(broker, name, 'consumer', name, 'first')
+    control(broker, 'chaos', seed=0)
+    for order in 'abc':
+        send(broker, name, order)
+    if transacts:
+        control(broker, 'fault', api='TxnOffsetCommit', error='INVALID_TXN_STATE')
+        with contextlib.closing(broker.connect()) as c:
+            messages.call(c, 'TxnOffsetCommit', 3, TransactionalId=name, GroupId=name, Topics=[])
+
+    assert commit(broker, name, name, 1, *member) == UNKNOWN_MEMBER
+    fetch(broker, name, 0)
+    member = joined(broker, name, 'consumer', name, 'second')
+    control(broker, 'fault', api='OffsetCommit')
+    assert commit(broker, name, name, 3, *member) == 0
+
+    said = refusal(broker, 'report', topic=name, timeout_ms=30)
+    assert f'offsets 1 to 2 of {name}-0 never came again' in said
+    assert ('Send fewer records' if transacts else 'Send one more record') in said
+
+    send(broker, name, 'd')
+    assert commit(broker, name, name, 4, *member) == UNKNOWN_MEMBER
+    assert f'has committed offset {3 if transacts else 1} for' in why_not(broker, name, 'drained')
+
+
 def test_an_evicted_member_cannot_commit_without_its_id(broker, name):
     """aiokafka tries that before it joins again."""
     member = joined(broker, name, 'consumer', name, 'm')

@@ -1,10 +1,14 @@
 /* See chaos.h. A short test would escape chance, so two faults are certain:
  *
  *  - A producer loses the response to the first Produce that stores its records in a topic.
- *  - In each topic, a group loses its first commit that would advance an offset. The member is evicted before that commit. So
- *    the coordinator itself refuses it, and the records are delivered again. A transaction's commit may name no member, as
- *    KafkaJS's does. Then the member that has the partition is evicted, and chaos refuses the commit. A share group's member
- *    loses its connection instead, and so its locks. A streams group's member only gets the refusal, and then leaves by itself.
+ *  - A group gets each record again. It loses its first commit in a topic, and each commit that ends a partition with records that
+ *    have come only once. Its offset then moves back to the first of these, so one eviction covers any number of records.
+ *    Work that a transaction has committed must never come again, and a share group has no offset to move. So these groups
+ *    lose each commit of new records instead, up to a limit. Only the first refused transaction in a topic evicts.
+ *
+ * The member is evicted before such a commit, so the coordinator itself refuses it. A transaction's commit may name no member, as
+ * KafkaJS's does. Then the member that has the partition is evicted, and chaos refuses the commit. A share group's member
+ * loses its connection instead, and so its locks. A streams group's member only gets the refusal, and then leaves by itself.
  *
  * All other faults follow from the seed, the client's id, the API and the number of the client's request of that API.
  * They never follow another fault of that client, and a certain one never follows two. */
@@ -22,11 +26,11 @@
 #include "testkit/controls/evidence.h"
 #include "testkit/controls/kit.h"
 #include "testkit/controls/names.h"
-#include "testkit/controls/survey.h"
+#include "testkit/controls/proof.h"
 
 enum { ONE_IN = 8, IN_A_ROW_MAX = 2, DELAY_MS = 50 };
-enum { ARENA_CHUNK = 4096, ARENA_BYTES_MAX = 16 << 20 };  /* then new clients are spared */
-enum { OF_CLIENT = -1, OF_GROUP = -2, OF_PRODUCER = -3 }; /* the kinds of tallies, beside the keys of APIs */
+enum { ARENA_CHUNK = 4096, ARENA_BYTES_MAX = 16 << 20 }; /* then new clients are spared */
+enum { OF_CLIENT = -1, OF_PRODUCER = -3 };               /* the kinds of tallies, beside the keys of APIs */
 
 typedef struct testkit_chaos {
     int64_t id, seed;
@@ -227,20 +231,27 @@ static int decide_produce(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     return rc;
 }
 
-/* ---- a group's first commit in a topic ------------------------------------------------------------------------------ */
+/* ---- a group's commits ---------------------------------------------------------------------------------------------- */
 
-static tally *tally_of_topic(cnk_testkit *kit, cnk_text group, cnk_text topic) {
-    return tally_of(kit, OF_GROUP, group, cnk_hash_bytes(topic.p, topic.len));
+static bool has_refused_in_topic(const cnk_testkit *kit, const testkit_fact *place) {
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence)
+        if (f->kind == TESTKIT_REFUSED && cnk_text_equal(f->group, place->group) &&
+            cnk_text_equal(f->topic, place->topic))
+            return true;
+    return false;
 }
 
-/* Another node, or this one before its restart, may have refused a commit. */
-static bool is_due(cnk_testkit *kit, cnk_text group, cnk_text topic) {
-    tally *t = tally_of_topic(kit, group, topic);
-    if (!t || t->is_hit) return false;
+static bool is_below_limit(const cnk_testkit *kit, const testkit_fact *place) {
+    size_t count = 0;
 
-    TESTKIT_FACTS_EACH (f, &kit->faults.evidence)
-        t->is_hit |= f->kind == TESTKIT_REFUSED && cnk_text_equal(f->group, group) && cnk_text_equal(f->topic, topic);
-    return !t->is_hit;
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence) count += cnk_testkit_proof_is_refusal_at(f, place);
+    return count < TESTKIT_REFUSALS_MAX;
+}
+
+void cnk_testkit_chaos_observe(cnk_testkit *kit, const cnk_kafka_intercepted *request) {
+    if (request->api->api_key == CNK_KAFKA_API_TXN_OFFSET_COMMIT)
+        cnk_testkit_evidence_add(
+            kit, &(testkit_fact){.kind = TESTKIT_TRANSACTS, .group = cnk_testkit_string(request, "GroupId")});
 }
 
 void cnk_testkit_chaos_fetching(cnk_testkit *kit, const testkit_fact *fetch, int64_t offset) {
@@ -256,8 +267,8 @@ void cnk_testkit_chaos_fetching(cnk_testkit *kit, const testkit_fact *fetch, int
     }
 }
 
-/*     the stored offsets ─► the partitions' starts ─► does the commit advance a topic that is due? ─► the group's members
- *         ─► all nodes watch the fetches ─► eviction ─► the commit's handler */
+/*     the stored offsets ─► the partitions' bounds ─► is a partition due? ─► the group's members
+ *         ─► all nodes watch the fetches ─► the offsets move back ─► eviction ─► the commit's handler */
 typedef struct commit_check {
     cnk_service_task task;
     cnk_testkit *kit;
@@ -270,24 +281,52 @@ typedef struct commit_check {
     testkit_relay relay;
     int64_t chaos_id;
     cnk_service_bounds bounds;
-    size_t count; /* of the next five */
+    size_t count; /* of the next four */
     cnk_coord_topic *topics;
     cnk_coord_offset *stored;
     cnk_service_bound *parts;
     int64_t *offered;
-    bool *is_claimed; /* this check has marked the topic as hit */
+    bool only_aborts; /* the member stays */
     bool names_member, is_cancelled, lacks_memory;
 } commit_check;
 
 static commit_check *check_of(cnk_service_task *task) { return CNK_CONTAINER(task, commit_check, task); }
+
+static testkit_fact place_of(const commit_check *c, size_t i) {
+    return (testkit_fact){.group = c->group, .topic = c->topics[i].name, .partition = c->stored[i].partition};
+}
 
 /* Where a consumer begins that has lost its partition, if it does not skip to the end. */
 static int64_t resumes_at(const commit_check *c, size_t i) {
     return c->stored[i].offset > c->parts[i].start ? c->stored[i].offset : c->parts[i].start;
 }
 
+/* Returns the first offset that has come only once, and that may still come again. */
+static int64_t first_single(const commit_check *c, size_t i) {
+    const testkit_facts *evidence = &c->kit->faults.evidence;
+    const testkit_fact place = place_of(c, i);
+    const int64_t from = cnk_testkit_proof_transacts(evidence, c->group)
+                             ? resumes_at(c, i)
+                             : cnk_testkit_proof_first_offset(evidence, &place, c->parts[i].start);
+    return cnk_testkit_proof_first_unrefused(evidence, &place, from);
+}
+
+static int64_t repeats_from(const commit_check *c, size_t i) {
+    const int64_t single = first_single(c, i), stored = resumes_at(c, i);
+    return single < stored ? single : stored;
+}
+
 static bool advances(const commit_check *c, size_t i) {
-    return !c->stored[i].error && !c->parts[i].error && c->offered[i] > resumes_at(c, i);
+    return !c->stored[i].error && !c->parts[i].error && c->offered[i] > repeats_from(c, i);
+}
+
+static bool is_due(const commit_check *c, size_t i) {
+    const testkit_fact place = place_of(c, i);
+    if (!advances(c, i) || c->offered[i] <= first_single(c, i)) return false;
+    if (cnk_testkit_proof_transacts(&c->kit->faults.evidence, c->group)) return is_below_limit(c->kit, &place);
+
+    /* The partition's last offset may be a transaction's marker, which a consumer need not commit. */
+    return !has_refused_in_topic(c->kit, &place) || c->offered[i] >= c->parts[i].end - 1;
 }
 
 static testkit_fact range_of(const commit_check *c, size_t i, testkit_fact_kind kind) {
@@ -296,7 +335,7 @@ static testkit_fact range_of(const commit_check *c, size_t i, testkit_fact_kind 
                           .topic = c->topics[i].name,
                           .partition = c->stored[i].partition,
                           .client_id = kind == TESTKIT_REFUSED ? c->request->context->client_id : (cnk_text){0},
-                          .value = resumes_at(c, i),
+                          .value = repeats_from(c, i),
                           .number = c->offered[i] - 1};
 }
 
@@ -307,9 +346,6 @@ static void end_check(commit_check *c, bool is_refused) {
     const bool is_current = c->chaos_id == cnk_testkit_chaos_id(c->kit);
 
     for (size_t i = 0; is_current && i < c->count; i++) {
-        tally *topic = c->is_claimed[i] ? tally_of_topic(c->kit, c->group, c->topics[i].name) : NULL;
-        if (topic) topic->is_hit = is_refused;
-
         const testkit_fact range = range_of(c, i, TESTKIT_REFUSED);
         if (is_refused && advances(c, i)) cnk_testkit_evidence_add(c->kit, &range);
     }
@@ -339,29 +375,61 @@ static void on_evicted(cnk_service_task *task) {
     end_check(c, has_left && (c->names_member || refuse(c)));
 }
 
-static void on_watched(cnk_service_task *task) {
-    commit_check *c = check_of(task);
-
-    cnk_testkit_relay_free(&c->relay);
-    if (task->error || is_over(c)) {
-        end_check(c, false);
-        return;
-    }
-
+static void remove_member(commit_check *c) {
     /* Kafka Streams 4.4 leaves its group after a refused commit, and crashes if a heartbeat is fenced meanwhile. */
-    if (c->type == CNK_GROUP_STREAMS) {
+    if (c->type == CNK_GROUP_STREAMS || c->only_aborts) {
         end_check(c, refuse(c));
         return;
     }
 
     c->call = cnk_testkit_leave_call(&c->here, c->type, c->group, &c->leave);
-    cnk_service_group(task, &c->call, on_evicted);
+    cnk_service_group(&c->task, &c->call, on_evicted);
+}
+
+static void on_moved_back(cnk_service_task *task) {
+    commit_check *c = check_of(task);
+    const bool has_failed = task->error || cnk_testkit_group_job_error(&c->relay);
+
+    cnk_testkit_relay_free(&c->relay);
+    if (has_failed)
+        end_check(c, false);
+    else
+        remove_member(c);
+}
+
+/* The member's connection waits meanwhile, so no commit undoes the move, and no other member gets the partition before it. */
+static void on_watched(cnk_service_task *task) {
+    commit_check *c = check_of(task);
+    cnk_writer question;
+    bool moves = false;
+
+    cnk_testkit_relay_free(&c->relay);
+    cnk_writer_growing(&question, 0);
+    cnk_json_object(&question, NULL);
+    cnk_json_text(&question, "group", c->group);
+    cnk_json_array(&question, "offsets");
+    for (size_t i = 0; i < c->count; i++) {
+        if (!advances(c, i) || repeats_from(c, i) == resumes_at(c, i)) continue;
+
+        cnk_testkit_offset_put(&question, c->topics[i].name, c->stored[i].partition, repeats_from(c, i));
+        moves = true;
+    }
+    cnk_json_array_end(&question);
+    cnk_json_finish(&question);
+
+    if (task->error || question.error || is_over(c))
+        end_check(c, false);
+    else if (moves)
+        cnk_testkit_relay(&c->relay, c->kit, task, &cnk_testkit_group_job,
+                          (cnk_text){(const char *)question.data, question.len}, on_moved_back);
+    else
+        remove_member(c);
+    cnk_writer_free(&question);
 }
 
 /* The leaders learn of the ranges before the eviction, so none misses the fetch that follows it. */
 static void evict(commit_check *c) {
     cnk_writer question;
-    bool has_claim = false;
 
     cnk_writer_growing(&question, 0);
     cnk_testkit_evidence_begin(c->kit, &question);
@@ -370,15 +438,11 @@ static void evict(commit_check *c) {
 
         const testkit_fact range = range_of(c, i, TESTKIT_WATCHED);
         cnk_testkit_fact_write(&question, &range);
-        if (!is_due(c->kit, c->group, range.topic)) continue;
-
-        /* Another member's commit may be checked meanwhile. */
-        tally_of_topic(c->kit, c->group, range.topic)->is_hit = c->is_claimed[i] = has_claim = true;
     }
     cnk_json_array_end(&question);
     cnk_json_finish(&question);
 
-    if (has_claim && !question.error)
+    if (!is_over(c) && !question.error)
         cnk_testkit_relay(&c->relay, c->kit, &c->task, &cnk_testkit_evidence_job,
                           (cnk_text){(const char *)question.data, question.len}, on_watched);
     else
@@ -405,14 +469,28 @@ static void on_described(cnk_service_task *task) {
     commit_check *c = check_of(task);
     const cnk_group_request *call = &c->call.call;
     cnk_copier memory = {c->request->arena, 0};
-    owner_search search = {c, c->names_member};
+    owner_search search = {c, false};
 
     c->type = call->type;
     for (size_t i = 0; !task->error && !search.is_found && i < call->member_count; i++) {
+        if (c->names_member) {
+            search.is_found = cnk_text_equal(call->members[i].id, c->leave.member.id);
+            continue;
+        }
+
         (void)cnk_client_assignment_read(call->members[i].assignment, match_assigned, &search);
         if (search.is_found) c->leave.member = (cnk_coord_member){.id = cnk_copier_text(&memory, call->members[i].id)};
     }
     cnk_broker_group_end(&c->call);
+
+    /* The abort alone makes the application repeat its work. An eviction would cost a heartbeat's interval each time. */
+    for (size_t i = 0; c->request->api->api_key == CNK_KAFKA_API_TXN_OFFSET_COMMIT && i < c->count; i++) {
+        const testkit_fact place = place_of(c, i);
+        c->only_aborts |= has_refused_in_topic(c->kit, &place);
+    }
+
+    /* KafkaJS goes on committing until a heartbeat tells it of its eviction, so its partition may have no owner. */
+    search.is_found |= c->only_aborts && !c->names_member;
 
     if (search.is_found && !task->error && !memory.error)
         evict(c);
@@ -424,8 +502,12 @@ static void on_starts(cnk_service_task *task) {
     commit_check *c = check_of(task);
 
     size_t i = 0;
-    while (i < c->count && !(advances(c, i) && is_due(c->kit, c->group, c->topics[i].name))) i++;
+    while (i < c->count && !is_due(c, i)) i++;
 
+    if (!is_over(c) && i == c->count) {
+        if (try_chance(c->kit, c->request, &(unsigned){0}) != CNK_DONE) c->request->effect = (cnk_kafka_effect){0};
+        cnk_testkit_clients_note(c->kit, c->request);
+    }
     if (is_over(c) || i == c->count) {
         cnk_kafka_decided(c->request);
         return;
@@ -471,7 +553,6 @@ static void add_partition(void *check, const testkit_name *name) {
     c->topics[i] = (cnk_coord_topic){.name = topic, .offsets = &c->stored[i], .offset_count = 1};
     c->parts[i] = (cnk_service_bound){.route = {.topic = topic, .partition = name->partition}};
     c->offered[i] = name->committed_offset;
-    c->is_claimed[i] = false;
 }
 
 static int check_commit(cnk_testkit *kit, cnk_kafka_intercepted *request, cnk_text group, cnk_text member) {
@@ -487,13 +568,12 @@ static int check_commit(cnk_testkit *kit, cnk_kafka_intercepted *request, cnk_te
                         .names_member = member.len > 0,
                         .anywhere.anywhere = CNK_ANYWHERE_BROKER,
                         .chaos_id = cnk_testkit_chaos_id(kit),
-                        .is_claimed = cnk_arena_alloc(request->arena, count * sizeof *c->is_claimed),
                         .leave.member = {.id = member, .instance_id = cnk_testkit_string(request, "GroupInstanceId")},
                         .topics = cnk_arena_alloc(request->arena, count * sizeof *c->topics),
                         .stored = cnk_arena_alloc(request->arena, count * sizeof *c->stored),
                         .parts = cnk_arena_alloc(request->arena, count * sizeof *c->parts),
                         .offered = cnk_arena_alloc(request->arena, count * sizeof *c->offered)};
-    if (!c->topics || !c->stored || !c->parts || !c->offered || !c->is_claimed) return CHRONIK_ENOMEM;
+    if (!c->topics || !c->stored || !c->parts || !c->offered) return CHRONIK_ENOMEM;
 
     cnk_testkit_names_visit(request, add_partition, c);
     if (c->lacks_memory) return CHRONIK_ENOMEM;
@@ -517,10 +597,16 @@ typedef struct due_search {
     bool is_found;
 } due_search;
 
+/* It spares most commits the check, which has to ask the coordinator and the leaders. */
 static void find_due(void *arg, const testkit_name *name) {
     due_search *s = arg;
-    s->is_found |= name->kind == TESTKIT_PARTITION && name->committed_offset > 0 && name->text.len > 0 &&
-                   is_due(s->kit, s->group, name->text);
+    const testkit_facts *evidence = &s->kit->faults.evidence;
+    const testkit_fact place = {.group = s->group, .topic = name->text, .partition = name->partition};
+    const int64_t last = name->committed_offset > 0 ? name->committed_offset - 1 : -1;
+    if (name->kind != TESTKIT_PARTITION || name->text.len == 0) return;
+
+    s->is_found |= last >= cnk_testkit_proof_first_offset(evidence, &place, 0) &&
+                   cnk_testkit_proof_first_unrefused(evidence, &place, last) == last;
 }
 
 /* ---- an evicted member's last commit -------------------------------------------------------------------------------- */
@@ -556,7 +642,7 @@ static bool escapes_redelivery(const cnk_testkit *kit, const cnk_kafka_intercept
     return search.is_found;
 }
 
-/* ---- a share group's first acknowledgement in a topic --------------------------------------------------------------- */
+/* ---- a share group's acknowledgements ------------------------------------------------------------------------------- */
 
 typedef struct acknowledgement {
     due_search search;
@@ -579,10 +665,20 @@ static void check_batch(acknowledgement *a, const cnk_uuid *id, int32_t partitio
                                 .client_id = a->request->context->client_id,
                                 .value = first,
                                 .number = last};
+    cnk_testkit *kit = a->search.kit;
+    const int64_t single = cnk_testkit_proof_first_unrefused(&kit->faults.evidence, &range, first);
+    if (single > last) return;
+
     if (a->is_refused)
-        cnk_testkit_evidence_add(a->search.kit, &range);
+        cnk_testkit_evidence_add(kit, &range);
+    else if (is_below_limit(kit, &range))
+        a->search.is_found = true;
     else
-        a->search.is_found |= is_due(a->search.kit, range.group, range.topic);
+        cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_SPARED,
+                                                      .group = range.group,
+                                                      .topic = range.topic,
+                                                      .partition = partition,
+                                                      .value = single});
 }
 
 /* ShareFetch and ShareAcknowledge have the same fields, in types of their own. */

@@ -14,6 +14,8 @@ void cnk_testkit_chaos_write(const cnk_testkit *kit, cnk_writer *to);
 int64_t cnk_testkit_chaos_id(const cnk_testkit *kit);
 /* Turns it off, if it is on. */
 void cnk_testkit_chaos_end(cnk_testkit *kit);
+/* Notes the facts of a request under chaos, also of one that a rule will hit. */
+void cnk_testkit_chaos_observe(cnk_testkit *kit, const cnk_kafka_intercepted *request);
 /* Chooses the fault of a request that no rule has hit. Returns as the hook `decide` does. */
 int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request);
 /* Notes whether a fetch from this offset repeats records whose commit chaos has refused. */

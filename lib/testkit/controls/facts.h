@@ -29,6 +29,8 @@ typedef enum testkit_fact_kind {
     TESTKIT_WATCHED,        /* group, topic, partition, number: chaos is about to refuse the commit of this range */
     TESTKIT_REFUSED,        /* the same, and client_id: it has done so */
     TESTKIT_REFETCHED,      /* the same, and client_id: it has fetched from a watched range again */
+    TESTKIT_TRANSACTS,      /* group: it has offered offsets in a transaction */
+    TESTKIT_SPARED, /* group, topic, partition: a share group has finished `value` after the last refusal allowed */
     TESTKIT_FACT_KINDS
 } testkit_fact_kind;
 

@@ -205,6 +205,8 @@ static int fire(cnk_testkit *kit, entry *e, cnk_kafka_intercepted *request) {
 }
 
 static int choose(cnk_testkit *kit, cnk_kafka_intercepted *request) {
+    if (kit->faults.chaos) cnk_testkit_chaos_observe(kit, request);
+
     CNK_LIST_EACH (node, &kit->faults.rules) {
         entry *e = entry_at(node);
         if (!is_armed(kit, &e->rule) || !cnk_testkit_rule_matches(&e->rule, request)) continue;

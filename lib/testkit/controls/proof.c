@@ -1,5 +1,5 @@
-/* See proof.h. A group has proved a topic when chaos has refused one of its commits there, it has fetched these records again,
- * and it has committed them. A share group can finish a record only after a delivery, so its commit proves the fetch. */
+/* See proof.h. A group has proved a record when chaos has refused a commit of it, the group has fetched it again, and has
+ * committed it. A share group can finish a record only after a delivery, so its commit proves the fetch. */
 #include "testkit/controls/proof.h"
 
 #include <inttypes.h>
@@ -15,15 +15,48 @@ typedef struct trial {
     cnk_writer *to;
 } trial;
 
+bool cnk_testkit_proof_is_refusal_at(const testkit_fact *f, const testkit_fact *place) {
+    return f->kind == TESTKIT_REFUSED && f->partition == place->partition && cnk_text_equal(f->group, place->group) &&
+           cnk_text_equal(f->topic, place->topic);
+}
+
+int64_t cnk_testkit_proof_first_unrefused(const testkit_facts *evidence, const testkit_fact *place, int64_t from) {
+    for (int64_t before = -1; before != from;) {
+        before = from;
+        TESTKIT_FACTS_EACH (f, evidence)
+            if (f->value <= from && from <= f->number && f->number < INT64_MAX &&
+                cnk_testkit_proof_is_refusal_at(f, place))
+                from = f->number + 1;
+    }
+    return from;
+}
+
+static const testkit_fact *find_at(const testkit_facts *evidence, testkit_fact_kind kind, const testkit_fact *place) {
+    return cnk_testkit_facts_find(
+        evidence,
+        &(testkit_fact){.kind = kind, .group = place->group, .topic = place->topic, .partition = place->partition});
+}
+
+int64_t cnk_testkit_proof_first_offset(const testkit_facts *evidence, const testkit_fact *place, int64_t start) {
+    const testkit_fact *before = find_at(evidence, TESTKIT_BEFORE, place);
+    return before && before->value > start ? before->value : start;
+}
+
+bool cnk_testkit_proof_transacts(const testkit_facts *evidence, cnk_text group) {
+    return find_at(evidence, TESTKIT_TRANSACTS, &(testkit_fact){.group = group}) != NULL;
+}
+
 static bool is_refusal(const trial *t, const testkit_fact *f) {
     return f->kind == TESTKIT_REFUSED && cnk_text_equal(f->group, t->group->id);
 }
 
+static testkit_fact place_of(const trial *t, const testkit_partition *p) {
+    return (testkit_fact){.group = t->group->id, .topic = p->topic, .partition = p->number};
+}
+
 static bool has_advanced(const trial *t, const testkit_partition *p) {
-    const testkit_fact *before = cnk_testkit_facts_find(
-        t->evidence,
-        &(testkit_fact){.kind = TESTKIT_BEFORE, .group = t->group->id, .topic = p->topic, .partition = p->number});
-    return p->committed > p->start && (!before || p->committed > before->value);
+    const testkit_fact place = place_of(t, p);
+    return p->committed > cnk_testkit_proof_first_offset(t->evidence, &place, p->start);
 }
 
 /* A group that ended before chaos is no part of the test. */
@@ -53,12 +86,15 @@ static bool is_refetched(const trial *t, const testkit_fact *refusal) {
     return false;
 }
 
-static void check_refusal(const trial *t, const testkit_partition *p, const testkit_fact *refusal) {
+static void check_refusal(const trial *t, const testkit_partition *p, const testkit_fact *refusal, bool is_first) {
+    /* Without an eviction, an application may repeat its aborted transaction from memory. */
+    const bool needs_fetch =
+        t->group->type != CNK_GROUP_SHARE && (is_first || !cnk_testkit_proof_transacts(t->evidence, t->group->id));
     const char *missing = NULL;
 
-    if (t->group->type != CNK_GROUP_SHARE && !is_refetched(t, refusal))
+    if (needs_fetch && !is_refetched(t, refusal))
         missing = "fetched it again. Keep its consumer polling, and give it auto.offset.reset=earliest";
-    else if (p->committed <= refusal->number)
+    else if (p->committed <= refusal->number && p->lag > 0) /* the range may hold only markers */
         missing = "committed it again. Keep its consumer polling, and wait until the group is drained";
 
     if (missing)
@@ -67,15 +103,42 @@ static void check_refusal(const trial *t, const testkit_partition *p, const test
                  refusal->number, TEXT(p->topic), (int)p->number, TEXT(t->group->id), missing);
 }
 
+/* A share group acknowledges no marker, so its refusals leave gaps that mean nothing. */
+static void check_coverage(const trial *t, const testkit_partition *p) {
+    const testkit_fact place = place_of(t, p), *spared = find_at(t->evidence, TESTKIT_SPARED, &place);
+    const bool is_share = t->group->type == CNK_GROUP_SHARE;
+    if (is_share && !spared) return;
+
+    const int64_t from = spared ? spared->value : cnk_testkit_proof_first_offset(t->evidence, &place, p->start);
+    const int64_t first = cnk_testkit_proof_first_unrefused(t->evidence, &place, from);
+    int64_t end = p->committed;
+    if (first >= end) return;
+
+    TESTKIT_FACTS_EACH (f, t->evidence)
+        if (cnk_testkit_proof_is_refusal_at(f, &place) && f->value > first && f->value < end) end = f->value;
+
+    cnk_putf(t->to, "the offsets %" PRId64 " to %" PRId64 " of %.*s-%d never came again to the group '%.*s'. ", first,
+             end - 1, TEXT(p->topic), (int)p->number, TEXT(t->group->id));
+    if (is_share || cnk_testkit_proof_transacts(t->evidence, t->group->id))
+        cnk_putf(t->to,
+                 "Chaos refuses up to %d of its commits in a partition, and none that a rule hits. Send fewer records, "
+                 "or commit more at once",
+                 TESTKIT_REFUSALS_MAX);
+    else
+        cnk_put(t->to, "Chaos repeats them when the group commits the partition's last record. Send one more record "
+                       "there, and wait until the group is drained");
+}
+
 static void check_partition(const trial *t, const testkit_partition *p) {
     bool is_refused = false; /* in any partition of its topic */
 
     TESTKIT_FACTS_EACH (f, t->evidence) {
         if (!is_refusal(t, f) || !cnk_text_equal(f->topic, p->topic)) continue;
 
+        if (f->partition == p->number && t->to->len == 0) check_refusal(t, p, f, !is_refused);
         is_refused = true;
-        if (f->partition == p->number && t->to->len == 0) check_refusal(t, p, f);
     }
+    if (is_refused && t->to->len == 0) check_coverage(t, p);
     if (is_refused) return;
 
     if (has_advanced(t, p))

@@ -4,6 +4,17 @@
 
 #include "testkit/controls/survey.h"
 
+enum { TESTKIT_REFUSALS_MAX = 20 }; /* in a partition, for a group whose offsets chaos cannot move back */
+
+/* Returns whether the fact is a refusal in the group, topic and partition of `place`. */
+bool cnk_testkit_proof_is_refusal_at(const testkit_fact *fact, const testkit_fact *place);
+/* Returns the first offset from `from` on that no refusal in the group, topic and partition of `place` covers. */
+int64_t cnk_testkit_proof_first_unrefused(const testkit_facts *evidence, const testkit_fact *place, int64_t from);
+/* Returns the group's first offset under chaos in the partition of `place`, whose log begins at `start`. */
+int64_t cnk_testkit_proof_first_offset(const testkit_facts *evidence, const testkit_fact *place, int64_t start);
+/* Returns whether the group has offered offsets in a transaction. */
+bool cnk_testkit_proof_transacts(const testkit_facts *evidence, cnk_text group);
+
 /* Writes a sentence on the first piece of evidence that a clean report under chaos still lacks, or nothing. The survey is of
  * all groups, with their lag. `chaos_ns` is the time at which chaos began. */
 void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit_facts *evidence, int64_t chaos_ns,

@@ -75,18 +75,30 @@ static bool write_faults(testkit_control *c, const testkit_list *list) {
     return has_fired || cnk_testkit_facts_find(evidence, &(testkit_fact){.kind = TESTKIT_FIRED});
 }
 
+/* Returns whether no other range of its partition touches this one from below. Of equal beginnings, the oldest counts. */
+static bool begins_range(const testkit_facts *evidence, const testkit_fact *refusal) {
+    bool is_older = true;
+
+    TESTKIT_FACTS_EACH (f, evidence) {
+        is_older &= f != refusal;
+        if (!cnk_testkit_proof_is_refusal_at(f, refusal) || f->number < refusal->value - 1) continue;
+        if (f->value < refusal->value || (f->value == refusal->value && is_older)) return false;
+    }
+    return true;
+}
+
 /* A group that chaos has spared fails the report. The fixtures still read the array. */
 static void write_redelivered(cnk_writer *to, const testkit_facts *evidence) {
     cnk_json_array(to, "redelivered");
     TESTKIT_FACTS_EACH (f, evidence) {
-        if (f->kind != TESTKIT_REFUSED) continue;
+        if (f->kind != TESTKIT_REFUSED || !begins_range(evidence, f)) continue;
 
         cnk_json_object(to, NULL);
         cnk_json_text(to, "group", f->group);
         cnk_json_text(to, "topic", f->topic);
         cnk_json_int(to, "partition", f->partition);
         cnk_json_int(to, "first_offset", f->value);
-        cnk_json_int(to, "last_offset", f->number);
+        cnk_json_int(to, "last_offset", cnk_testkit_proof_first_unrefused(evidence, f, f->value) - 1);
         cnk_json_object_end(to);
     }
     cnk_json_array_end(to);
