@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 
 import pytest
 
@@ -539,6 +540,27 @@ def test_a_report_ignores_a_group_that_ended_before_chaos(broker, name):
     c.send(raw.PRODUCE, 4, raw.produce_body(name, raw.batch([b'd']), acks=0))
     messages.call(c, 'ApiVersions', 0)
     assert "'careless' produces with acks=0" in refusal(broker, 'report', topic=name)
+
+
+@pytest.mark.parametrize(('work_s', 'linger_ms'), [(0.7, 0), (0, 700)], ids=['handler', 'linger'])
+def test_a_report_waits_for_output_that_follows_its_commit(broker, name, work_s, linger_ms):
+    output = f'{name}-output'
+    broker.create(output)
+    producer = Producer(settings(broker) | {'enable.idempotence': True, 'linger.ms': linger_ms})
+
+    def handle(message):
+        time.sleep(work_s)
+        producer.produce(output, message.value())
+
+    automatic = {'enable_auto_commit': True, 'auto_commit_interval_ms': 100, 'auto_offset_reset': 'earliest'}
+    with serving(subscribed(broker, name, 'classic', name, **automatic), handle, commits=False):
+        wait(broker, name, 'ready')
+        control(broker, 'chaos', seed=7)
+        send(broker, name, 'order')
+        wait(broker, name, 'drained')
+        report = control(broker, 'report', topic=output, timeout_ms=WAIT_MS)
+
+    assert producer.flush(PATIENCE_S) == 0 and [found['value'] for found in report['duplicates']] == ['order']
 
 
 def test_a_report_needs_a_record_in_its_topic(broker, name):

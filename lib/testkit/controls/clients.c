@@ -10,6 +10,7 @@
 #include "testkit/controls/names.h"
 
 enum {
+    PERIOD_MS = 100,      /* deliveries, or writes, within it are one fact */
     RETURN_MS = 1000,     /* for a member that has closed its connection, as when its coordinator moves */
     RETURN_CUT_MS = 5000, /* if a fault has closed it, the member may notice that only at its next heartbeat */
     RETRY_MS = 2000,      /* twice the clients' longest default backoff */
@@ -25,6 +26,11 @@ static testkit_fact *note(cnk_testkit *kit, testkit_fact fact) {
     testkit_fact *known = cnk_testkit_facts_add(&kit->clients.facts, &fact);
     if (known) known->last_ns = fact.first_ns;
     return known;
+}
+
+static void note_time(cnk_testkit *kit, testkit_fact_kind kind, cnk_text topic) {
+    const int64_t period = ns_after(kit, 0) / (int64_t)(PERIOD_MS * TESTKIT_MS_NS);
+    if (cnk_testkit_chaos_id(kit)) (void)note(kit, (testkit_fact){.kind = kind, .topic = topic, .number = period});
 }
 
 /* Each node numbers its connections by itself. */
@@ -76,7 +82,13 @@ void cnk_testkit_clients_fetching(cnk_testkit *kit, const cnk_context *context, 
                                 .number = (int64_t)topic->partitions[partition].stream,
                                 .client_id = context->client_id,
                                 .connection = connection_of(kit, context->connection)};
-    (void)note(kit, fetch);
+
+    /* A client asks for the next offset as soon as it has got records. */
+    testkit_fact *known = note(kit, fetch);
+    if (known && known->last_ns > known->first_ns && offset > known->value)
+        note_time(kit, TESTKIT_DELIVERED, fetch.topic);
+    if (known) known->value = offset > 0 ? offset : 0;
+
     cnk_testkit_chaos_fetching(kit, &fetch, offset);
 }
 
@@ -234,6 +246,7 @@ static void note_batch(void *arg, const testkit_name *name) {
                                 .topic = name->text,
                                 .partition = name->partition,
                                 .client_id = n->request->context->client_id};
+    if (name->kind == TESTKIT_TOPIC) note_time(n->kit, TESTKIT_WRITTEN, name->text);
     if (name->kind != TESTKIT_PARTITION) return;
 
     const bool fails = is_retried(n->request, name);

@@ -19,7 +19,7 @@ typedef enum testkit_fact_kind {
     TESTKIT_READS,   /* group, topic: a member has subscribed to the topic, or has had a partition of it */
     TESTKIT_ASKED,   /* group, topic, partition, client_id: it has asked for the committed offset */
     TESTKIT_WANTS,   /* topic, client_id, connection, number: it has asked in vain, beside the topics of this hash */
-    TESTKIT_FETCHES, /* topic, partition, client_id, connection, number: the partition's stream */
+    TESTKIT_FETCHES, /* topic, partition, client_id, connection, number: the partition's stream. `value` is the offset */
     TESTKIT_CUT,     /* connection: a fault closes it */
     TESTKIT_RETRIES, /* topic, partition, client_id: a fault has hit its batch. It may write until `due_ns` */
     /* Of faults; see evidence.h. A range of offsets is from `value` to `number`. */
@@ -31,6 +31,9 @@ typedef enum testkit_fact_kind {
     TESTKIT_REFETCHED,      /* the same, and client_id: it has fetched from a watched range again */
     TESTKIT_TRANSACTS,      /* group: it has offered offsets in a transaction */
     TESTKIT_SPARED, /* group, topic, partition: a share group has finished `value` after the last refusal allowed */
+    /* Of clients too. The file of evidence.h holds the numbers of the kinds above. */
+    TESTKIT_DELIVERED, /* topic, number: under chaos, a fetch has moved on in this period of time */
+    TESTKIT_WRITTEN,   /* topic, number: under chaos, a Produce has arrived in this period of time */
     TESTKIT_FACT_KINDS
 } testkit_fact_kind;
 

@@ -6,6 +6,8 @@
 
 #include "platform/base/put.h"
 
+enum { MARGIN_MS = 200 }; /* for output, beside half of the time that it has taken */
+
 #define TEXT(text) (int)(text).len, (text).p
 
 typedef struct trial {
@@ -174,4 +176,53 @@ void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit
                  "the group '%.*s' has got no record under chaos, so none came again. Send it one. To test only a "
                  "producer, use fault",
                  TEXT(reader->id));
+}
+
+/* ---- the time that output takes ------------------------------------------------------------------------------------- */
+
+typedef struct span {
+    int64_t first_ns, last_ns; /* 0: nothing has happened */
+} span;
+
+static bool is_input(const testkit_facts *evidence, cnk_text topic) {
+    TESTKIT_FACTS_EACH (f, evidence)
+        if (f->kind == TESTKIT_REFUSED && cnk_text_equal(f->topic, topic)) return true;
+    return false;
+}
+
+/* Of the deliveries of input between the two times. */
+static span deliveries(const testkit_facts *facts, const testkit_facts *evidence, int64_t from_ns, int64_t to_ns) {
+    span found = {0};
+
+    TESTKIT_FACTS_EACH (f, facts) {
+        if (f->kind != TESTKIT_DELIVERED || f->last_ns < from_ns || f->first_ns > to_ns ||
+            !is_input(evidence, f->topic))
+            continue;
+
+        const int64_t last_ns = f->last_ns <= to_ns ? f->last_ns : f->first_ns;
+        if (!found.first_ns || f->first_ns < found.first_ns) found.first_ns = f->first_ns;
+        if (last_ns > found.last_ns) found.last_ns = last_ns;
+    }
+    return found;
+}
+
+/* A write follows from the latest delivery before it, or from an earlier one. The first write may even follow a redelivery, as
+ * when the producer lingers, so it counts from the first delivery. */
+int64_t cnk_testkit_proof_output_due_ns(const testkit_facts *facts, const testkit_facts *evidence, int64_t chaos_ns,
+                                        cnk_text output) {
+    const span all = deliveries(facts, evidence, chaos_ns, INT64_MAX);
+    int64_t first_write_ns = INT64_MAX, longest_ns = 0;
+
+    TESTKIT_FACTS_EACH (f, facts) {
+        if (f->kind != TESTKIT_WRITTEN || !all.first_ns || f->last_ns < chaos_ns) continue;
+        if (output.p ? !cnk_text_equal(f->topic, output) : is_input(evidence, f->topic)) continue;
+
+        const int64_t cause_ns = deliveries(facts, evidence, chaos_ns, f->first_ns).last_ns;
+        if (cause_ns && f->last_ns - cause_ns > longest_ns) longest_ns = f->last_ns - cause_ns;
+        if (f->first_ns < first_write_ns) first_write_ns = f->first_ns;
+    }
+    if (first_write_ns == INT64_MAX) return 0;
+
+    if (first_write_ns - all.first_ns > longest_ns) longest_ns = first_write_ns - all.first_ns;
+    return all.last_ns + longest_ns + longest_ns / 2 + (int64_t)(MARGIN_MS * TESTKIT_MS_NS);
 }

@@ -20,4 +20,9 @@ bool cnk_testkit_proof_transacts(const testkit_facts *evidence, cnk_text group);
 void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit_facts *evidence, int64_t chaos_ns,
                                      cnk_writer *to);
 
+/* Returns the time by which the application has written its output for the last delivery, judged by its earlier output. Returns 0
+ * if none has been observed. `facts` are those of clients. The output is the topic `output`, or any if that is null. */
+int64_t cnk_testkit_proof_output_due_ns(const testkit_facts *facts, const testkit_facts *evidence, int64_t chaos_ns,
+                                        cnk_text output);
+
 #endif

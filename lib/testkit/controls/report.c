@@ -15,7 +15,8 @@
 #include "testkit/controls/proof.h"
 
 enum { READ_BYTES = 1 << 20, SHOWN_BYTES_MAX = 1024, DUPLICATES_MAX = 1000, READING_MS = 60000 };
-enum { REREAD_MS = 50 }; /* between two reads of a topic without records */
+enum { OUTPUT_MS_MAX = 30000 }; /* for the output of the last delivery */
+enum { REREAD_MS = 50 };        /* between two reads of a topic without records */
 
 typedef struct place {
     struct place *next;
@@ -34,6 +35,8 @@ typedef struct report {
     testkit_survey survey;
     int64_t timeout_ms;
     uint64_t writes_until_ns;
+    bool lacks_timing; /* no output had been observed at the wait for output */
+    bool is_reread;
     int64_t *ends;  /* the high watermarks of `bounds` at the first look */
     cnk_writer why; /* of a refusal */
     cnk_text header;
@@ -226,6 +229,9 @@ static void conclude(report *r) {
 
     if (is_empty && cnk_testkit_control_has_time(&r->survey.control, r->timeout_ms)) {
         cnk_service_sleep(&call->task, REREAD_MS, look);
+    } else if (!is_empty && r->lacks_timing && !r->is_reread) { /* the first output may have come since the wait */
+        r->is_reread = true;
+        cnk_service_sleep(&call->task, TESTKIT_POLL_MS, look);
     } else if (is_empty) {
         cnk_api_refuse(call, 409,
                        "the topic '%.250s' has no records, so a report would prove nothing. Check that the application "
@@ -401,11 +407,28 @@ static void ask_for_writes(cnk_service_task *task) {
 }
 
 /* A consumer may commit while a fault holds its output back, and that output may be the duplicate. */
-static void await_writes(report *r) {
-    testkit_control *c = &r->survey.control;
+static void await_writes(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
 
-    r->writes_until_ns = cnk_testkit_now_ns(c->kit) + TESTKIT_WRITES_MS * TESTKIT_MS_NS;
-    ask_for_writes(&c->call.task);
+    r->writes_until_ns = cnk_testkit_now_ns(r->survey.control.kit) + TESTKIT_WRITES_MS * TESTKIT_MS_NS;
+    ask_for_writes(task);
+}
+
+/* A consumer may also commit while its handler still runs, or while its producer lingers. */
+static void await_output(cnk_service_task *task) {
+    report *r = cnk_api_call_of(task);
+    testkit_control *c = &r->survey.control;
+    if (cnk_testkit_control_has_failed(c)) return;
+
+    const int64_t due_ns = cnk_testkit_proof_output_due_ns(
+        &r->survey.facts, &c->kit->faults.evidence, cnk_testkit_chaos_id(c->kit), cnk_api_text(c->call.asked, "topic"));
+    const int64_t left_ms = (due_ns - (int64_t)cnk_testkit_now_ns(c->kit)) / (int64_t)TESTKIT_MS_NS;
+
+    r->lacks_timing = due_ns == 0;
+    if (left_ms > 0)
+        cnk_service_sleep(task, (uint32_t)(left_ms < OUTPUT_MS_MAX ? left_ms : OUTPUT_MS_MAX), await_writes);
+    else
+        await_writes(task);
 }
 
 static void on_surveyed(cnk_service_task *task) {
@@ -424,7 +447,7 @@ static void on_surveyed(cnk_service_task *task) {
     else if (r->why.len > 0)
         cnk_api_refuse(&c->call, 409, "a report would prove nothing: %.*s", (int)r->why.len, (const char *)r->why.data);
     else
-        await_writes(r);
+        cnk_testkit_survey_facts(&r->survey, await_output); /* they must be newer than the commits */
 }
 
 static const testkit_fact *find_unacknowledged(const cnk_testkit *kit) {
@@ -452,7 +475,7 @@ static void on_listed(cnk_service_task *task) {
     else if (cnk_testkit_chaos_id(c->kit))
         cnk_testkit_survey(&r->survey, (cnk_text){0}, true, on_surveyed);
     else
-        await_writes(r);
+        await_writes(task);
 }
 
 static void look(cnk_service_task *task) {
@@ -473,7 +496,7 @@ static int run(cnk_api_call *call, cnk_http_request *request) {
     if (timeout_ms > TESTKIT_TIMEOUT_MAX_MS)
         return cnk_http_refuse(request, 400, "give a 'timeout_ms' of 300000 at most");
 
-    cnk_http_poll(call->waiter, r->timeout_ms + READING_MS);
+    cnk_http_poll(call->waiter, r->timeout_ms + OUTPUT_MS_MAX + READING_MS);
     return cnk_testkit_control_begin(call, request, look);
 }
 
