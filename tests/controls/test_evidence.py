@@ -188,6 +188,15 @@ def test_only_a_group_that_never_had_members_leaves_partitions_out(broker, name)
     assert f'no offset for {name}-1' in why_not(broker, name, 'drained')
 
 
+def test_drained_refuses_a_commit_beyond_the_end(broker, name):
+    send(broker, name, 'only')
+    assert commit(broker, name, name, 2) == 0
+    assert f'offset 2 for {name}-0, which ends at 1' in why_not(broker, name, 'drained')
+
+    assert commit(broker, name, name, 1) == 0
+    wait(broker, name, 'drained')
+
+
 def test_a_reset_forgets_a_topic_that_the_group_has_given_up(broker, name):
     former = f'{name}-former'
     broker.create(former)

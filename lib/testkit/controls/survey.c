@@ -191,6 +191,7 @@ static void on_bounds(cnk_service_task *task) {
 
         error = bound->error ? bound->error : bound->unconfirmed;
         p->start = bound->start;
+        p->high_watermark = bound->high_watermark;
         if (is_used) p->lag = bound->high_watermark - (p->committed > p->start ? p->committed : p->start);
     }
 

@@ -15,7 +15,7 @@ typedef struct testkit_partition {
     const cnk_coord_member *member; /* NULL: it is not assigned */
     /* These are known only in a survey with lag. */
     int64_t committed; /* -1: none. In a share group, the oldest unfinished offset */
-    int64_t start;
+    int64_t start, high_watermark;
     int64_t
         lag; /* 0 if only markers and aborted records are left, or if the group has had neither members nor a commit here */
 } testkit_partition;

@@ -166,9 +166,17 @@ static void on_fetches(cnk_service_task *task) {
 
 /* ---- the survey ----------------------------------------------------------------------------------------------------- */
 
+/* The survey reads the offsets before the ends, so a correct commit is never beyond its end. */
+static const testkit_partition *find_overcommitted(const testkit_group *g) {
+    for (size_t i = 0; i < g->partition_count; i++)
+        if (g->partitions[i].committed > g->partitions[i].high_watermark) return &g->partitions[i];
+    return NULL;
+}
+
 static void judge(wait_call *w) {
     const testkit_group *g = w->group;
     const testkit_partition *p = w->until == DRAINED ? cnk_testkit_group_lagging(g, false) : NULL;
+    const testkit_partition *beyond = w->until == DRAINED ? find_overcommitted(g) : NULL;
     const bool may_be_empty = w->members == 0 || (w->members < 0 && w->until == DRAINED);
     const bool is_settled = g->state == CNK_COORD_STABLE || (g->state == CNK_COORD_EMPTY && may_be_empty);
 
@@ -187,6 +195,11 @@ static void judge(wait_call *w) {
     else if (p)
         go_on(w, "it has committed offset %" PRId64 " for %.*s-%d, and lags by %" PRId64, p->committed,
               (int)p->topic.len, p->topic.p, (int)p->number, p->lag);
+    else if (beyond)
+        go_on(w,
+              "it has committed offset %" PRId64 " for %.*s-%d, which ends at %" PRId64
+              ". Commit the last handled record's offset plus one",
+              beyond->committed, TEXT(beyond->topic), (int)beyond->number, beyond->high_watermark);
     else if (w->until == READY)
         cnk_testkit_survey_facts(&w->survey, on_fetches); /* they must be newer than the assignment */
     else
