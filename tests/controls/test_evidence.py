@@ -534,6 +534,21 @@ def test_an_evicted_member_cannot_commit_without_its_id(broker, name):
     until(lambda: commit(broker, name, name, 1) == 0, transient=OSError)
 
 
+def test_a_report_refuses_an_assigned_consumer_that_has_not_committed(broker, name):
+    output = f'{name}-output'
+    broker.create(output)
+    control(broker, 'chaos', seed=0)
+    send(broker, name, 'order')
+
+    consumer, producer = consumer_of(broker, name), Producer(settings(broker) | {'enable.idempotence': True})
+    consumer.assign([TopicPartition(name, 0, 0)])
+    with serving(consumer, commits=False) as values:
+        producer.produce(output, until(lambda: values)[0])
+        assert producer.flush(PATIENCE_S) == 0
+        until(lambda: ask(broker, 'report', topic=output, timeout_ms=30)[0] == 409)
+        assert f'outside any group has read {name},' in refusal(broker, 'report', topic=output, timeout_ms=30)
+
+
 def test_a_report_ignores_a_group_that_ended_before_chaos(broker, name):
     for value in 'ab':
         send(broker, name, value)

@@ -157,7 +157,7 @@ static void check_partition(const trial *t, const testkit_partition *p) {
 }
 
 void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit_facts *evidence, int64_t chaos_ns,
-                                     cnk_writer *to) {
+                                     cnk_text output, cnk_writer *to) {
     const testkit_group *reader = NULL;
     bool has_redelivered = false;
 
@@ -176,6 +176,15 @@ void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit
                  "the group '%.*s' has got no record under chaos, so none came again. Send it one. To test only a "
                  "producer, use fault",
                  TEXT(reader->id));
+
+    /* Without a group, only a consumer that assigns its partitions can have read the input. */
+    TESTKIT_FACTS_EACH (f, &survey->facts)
+        if (output.p && !has_redelivered && to->len == 0 && f->kind == TESTKIT_DELIVERED && f->last_ns > chaos_ns &&
+            !cnk_text_equal(f->topic, output))
+            cnk_putf(to,
+                     "a consumer outside any group has read %.*s, and chaos cannot deliver its records again. Let it "
+                     "subscribe, or use fault and restart it. If it is the test's own, read over HTTP instead",
+                     TEXT(f->topic));
 }
 
 /* ---- the time that output takes ------------------------------------------------------------------------------------- */

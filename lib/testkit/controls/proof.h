@@ -16,9 +16,9 @@ int64_t cnk_testkit_proof_first_offset(const testkit_facts *evidence, const test
 bool cnk_testkit_proof_transacts(const testkit_facts *evidence, cnk_text group);
 
 /* Writes a sentence on the first piece of evidence that a clean report under chaos still lacks, or nothing. The survey is of
- * all groups, with their lag. `chaos_ns` is the time at which chaos began. */
+ * all groups, with their lag. `chaos_ns` is the time at which chaos began. `output` is the report's topic, or null. */
 void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit_facts *evidence, int64_t chaos_ns,
-                                     cnk_writer *to);
+                                     cnk_text output, cnk_writer *to);
 
 /* Returns the time by which the application has written its output for the last delivery, judged by its earlier output. Returns 0
  * if none has been observed. `facts` are those of clients. The output is the topic `output`, or any if that is null. */

@@ -437,7 +437,8 @@ static void on_surveyed(cnk_service_task *task) {
 
     r->why.len = 0;
     if (!task->error)
-        cnk_testkit_proof_write_missing(&r->survey, &c->kit->faults.evidence, cnk_testkit_chaos_id(c->kit), &r->why);
+        cnk_testkit_proof_write_missing(&r->survey, &c->kit->faults.evidence, cnk_testkit_chaos_id(c->kit),
+                                        cnk_api_text(c->call.asked, "topic"), &r->why);
     if (!task->error) task->error = r->why.error;
 
     if ((task->error || r->why.len > 0) && cnk_testkit_control_has_time(c, r->timeout_ms))
