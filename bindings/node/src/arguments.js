@@ -65,4 +65,4 @@ function checkMethods(object, signatures) {
   return object;
 }
 
-module.exports = { checkArguments, checkMethods };
+module.exports = { checkArguments, checkMethods, typeOf };

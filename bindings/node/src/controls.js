@@ -3,7 +3,7 @@
 
 const http = require('node:http');
 const { text } = require('node:stream/consumers');
-const { checkMethods } = require('./arguments.js');
+const { checkMethods, typeOf } = require('./arguments.js');
 const { ControlError } = require('./errors.js');
 
 /** @import * as api from '../types/index.js' */
@@ -125,6 +125,7 @@ class Controls {
       headers: pairs.map(([name, data]) => [name, ArrayBuffer.isView(data) ? { base64: base64(data) } : data]),
       partition,
     };
+    JSON.stringify(envelope, checkStorable);
 
     const [stored] = (await this.#request(recordsPath(topic, { envelope: true }), envelope)).partitions;
     return { partition: stored.partition, offset: stored.offset };
@@ -203,6 +204,20 @@ function explainMissingTopic(error) {
  */
 function recordsPath(topic, query) {
   return `/_topics/${encodeURIComponent(topic)}/records?${new URLSearchParams(query)}`;
+}
+
+/**
+ * A replacer for JSON.stringify, which would write these objects as `{}`.
+ * @param {string} name
+ * @param {unknown} value
+ */
+function checkStorable(name, value) {
+  const type = typeOf(value);
+  if (type === 'promise') throw new TypeError(`send() cannot store the promise in ${name}. Await it first.`);
+  if (['map', 'set', 'weakmap', 'weakset', 'arraybuffer'].includes(type)) {
+    throw new TypeError(`send() cannot store the ${type} in ${name}. Give a plain object, an array or a Buffer.`);
+  }
+  return value;
 }
 
 /** @param {ArrayBufferView} bytes */
