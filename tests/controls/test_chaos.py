@@ -198,6 +198,22 @@ def test_only_a_commit_that_advances_is_refused_and_drained_waits_for_the_next(b
     broker.control('wait', group=orders, until='drained')
 
 
+def test_commits_lose_their_connection_only_once(d):
+    with controlled(d) as broker:
+        broker.create('t')
+        request = {'GroupId': 'g', 'Topics': [{'Name': 't', 'Partitions': [{'CommittedOffset': 0}]}]}
+        consumer_groups.ask(broker.kafka[1], 'g', 'OffsetCommit', 9, **request)
+        broker.control('chaos', seed=7)
+
+        lost, c = 0, broker.connect()
+        for _ in range(150):
+            try:
+                messages.call(c, 'OffsetCommit', 9, **request)
+            except ConnectionError:
+                lost, c = lost + 1, broker.connect()
+        assert lost == 1
+
+
 def test_a_seed_repeats_its_decisions_and_spares_the_next_request(d):
     with controlled(d) as broker:
         broker.create('t')

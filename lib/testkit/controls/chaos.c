@@ -41,7 +41,7 @@ typedef struct testkit_chaos {
 typedef struct tally {
     uint64_t key, requests;
     unsigned in_a_row; /* faults of the last requests */
-    bool is_hit;       /* by its certain fault */
+    bool is_hit;       /* by a fault that comes only once */
 } tally;
 
 typedef struct choice {
@@ -162,7 +162,13 @@ static int try_chance(cnk_testkit *kit, cnk_kafka_intercepted *request, unsigned
 
     api->requests++;
     const cnk_kafka_effect effect = spare_transaction(request, draw(kit->faults.chaos->seed, api, key));
-    const bool hits = cnk_testkit_is_fault(effect) && client->in_a_row == 0 && api->in_a_row == 0;
+
+    /* librdkafka queues its automatic commits during its growing backoff. If each such burst lost the connection again, the
+     * newest commit would never arrive. */
+    const bool is_once = effect.drop && key == CNK_KAFKA_API_OFFSET_COMMIT;
+    const bool hits =
+        cnk_testkit_is_fault(effect) && client->in_a_row == 0 && api->in_a_row == 0 && !(is_once && api->is_hit);
+    api->is_hit |= hits && is_once;
     client->in_a_row = api->in_a_row = hits;
     if (!hits) return CNK_DONE;
 
