@@ -41,6 +41,7 @@ typedef struct record {
     int32_t partition;
     rd_kafka_headers_t *headers;               /* taken */
     ctl_original key_original, value_original; /* borrowed */
+    bool *is_stored;                           /* is set at the delivery; may be NULL */
 } record;
 
 /* Records that wait for the encoder. Their keys and values are copies. */
@@ -50,6 +51,7 @@ typedef struct batch {
     cnk_text keys[BATCH_RECORDS], values[BATCH_RECORDS], given_keys[BATCH_RECORDS];
     ctl_original key_originals[BATCH_RECORDS], value_originals[BATCH_RECORDS];
     int64_t lines[BATCH_RECORDS];
+    bool is_stored[BATCH_RECORDS];
     size_t count, bytes;
 } batch;
 
@@ -65,6 +67,8 @@ typedef struct producing {
     bool yes;
     ctl_key_type key_type;
     ctl_due due;
+    const char *target;   /* of scheduled records */
+    bool has_unreplaced;  /* records with the keys of stored ones may still wait */
     int64_t common_keys;  /* scheduled records with `key` */
     cnk_map waiting;      /* the hashes of the keys that this run has scheduled */
     int64_t replaced;     /* records of this run, by later ones */
@@ -100,6 +104,7 @@ static const char *explain_timeout(rd_kafka_t *rk, const rd_kafka_message_t *m, 
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
     producing *p = opaque;
+    if (!m->err && m->_private) *(bool *)m->_private = true;
     if (!m->err || p->failed++) return;
     const char *trouble = m->err < 0 ? ctl_records_trouble() : ""; /* librdkafka has given up, for a reason */
     if (m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT) trouble = explain_timeout(rk, m, trouble);
@@ -108,7 +113,12 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
                   "that is not promoted. A scheduling topic may be at its schedule.records.max";
     if (m->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
         trouble = ctl_text("%s; raise the limit with 'chronik-ctl config set %s max.message.bytes=SIZE'",
-                           ctl_error(m->err, NULL), p->topic);
+                           ctl_error(m->err, NULL), p->target ? p->target : p->topic);
+    if (m->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && p->target)
+        trouble =
+            ctl_text("%s. A scheduled record's copy is about 200 bytes larger than the record, and the scheduling "
+                     "topic's own limit applies too",
+                     trouble);
     ctl_note("topic %s: %s", p->topic, *trouble ? trouble : ctl_error(m->err, NULL));
 }
 
@@ -120,6 +130,7 @@ static rd_kafka_resp_err_t try_record(const producing *p, const record *r) {
         {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)(uintptr_t)r->value, r->value_len}},
         {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = p->due.is_given ? ctl_due_ms(&p->due) : r->time_ms},
         {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
+        {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = r->is_stored},
         {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = r->headers},
     };
     rd_kafka_error_t *failure = rd_kafka_produceva(p->rk, parts, sizeof parts / sizeof *parts - (r->headers ? 0 : 1));
@@ -149,6 +160,10 @@ static void send_record(producing *p, const record *r) {
     p->tombstones += !error && r->key && !r->value;
 }
 
+static void await_deliveries(const producing *p) {
+    while (rd_kafka_outq_len(p->rk) > 0 && ctl_interrupted < 2) rd_kafka_flush(p->rk, POLL_MS);
+}
+
 /* ---- encoding ----------------------------------------------------------------------------------------------------- */
 
 static cnk_text copy_of(const char *bytes, size_t len) {
@@ -161,6 +176,30 @@ static void end_original(const record *r, bool of_key, ctl_original *o) {
     ctl_original_free(o);
 }
 
+/* A record that waits under another key schema has other bytes as its key, so a new one does not replace it. It is cancelled
+ * only once the new one is stored, so that a refusal leaves it waiting. */
+static void cancel_replaced(producing *p) {
+    const batch *b = p->batch;
+    cnk_text keys[BATCH_RECORDS] = {0};
+    int32_t kept_id = 0;
+    await_deliveries(p);
+
+    for (size_t i = 0; i < b->count; i++) {
+        if (!b->is_stored[i] || !b->keys[i].p || cnk_text_equal(b->keys[i], b->given_keys[i])) continue;
+
+        keys[i] = b->given_keys[i];
+        if (kept_id == 0) kept_id = ctl_frame_id(b->keys[i]);
+    }
+
+    const char *failure = ctl_schedule_cancel_keys(p->node, p->topic, keys, b->count, kept_id);
+    if (!failure || p->has_unreplaced) return;
+
+    p->has_unreplaced = true;
+    ctl_note("records are stored, but those with the same keys in an earlier key schema may still wait. Repeat the "
+             "command. The cause: %s",
+             failure);
+}
+
 /* Sends the records before the first that does not fit. That one ends the run, even if a later line was refused. */
 static void send_batch(producing *p) {
     batch *b = p->batch;
@@ -171,24 +210,25 @@ static void send_batch(producing *p) {
     size_t fit = b->key_encoder ? ctl_encode(b->key_encoder, b->keys, b->key_originals, b->count, &why) : b->count;
     if (b->value_encoder) fit = ctl_encode(b->value_encoder, b->values, b->value_originals, fit, &why);
 
-    /* A record that waits under an earlier key schema has other bytes as its key, so the new one would not replace it. */
-    const char *failure =
-        p->node && !p->failed ? ctl_schedule_cancel_keys(p->node, p->topic, b->given_keys, fit) : NULL;
-    if (failure) why = ctl_text("cannot replace an earlier record with its key: %s", failure), fit = 0;
-    for (size_t i = 0; p->node && i < b->count; i++) free((void *)(uintptr_t)b->given_keys[i].p);
-
     for (size_t i = 0; i < b->count; i++) {
         record *r = &b->records[i];
         r->key = b->keys[i].p, r->key_len = b->keys[i].len;
         r->value = b->values[i].p, r->value_len = b->values[i].len;
+        r->is_stored = p->node ? &b->is_stored[i] : NULL;
+        b->is_stored[i] = false;
         end_original(r, true, &b->key_originals[i]);
         end_original(r, false, &b->value_originals[i]);
         if (i < fit && !p->failed)
             send_record(p, r);
         else if (r->headers)
             rd_kafka_headers_destroy(r->headers);
-        free((void *)(uintptr_t)r->key);
-        free((void *)(uintptr_t)r->value);
+    }
+
+    if (p->node) cancel_replaced(p);
+    for (size_t i = 0; i < b->count; i++) {
+        free((void *)(uintptr_t)b->given_keys[i].p);
+        free((void *)(uintptr_t)b->keys[i].p);
+        free((void *)(uintptr_t)b->values[i].p);
     }
     if (fit < b->count) p->refusal = why, p->line = b->lines[fit];
     b->count = b->bytes = 0;
@@ -421,6 +461,7 @@ static void tell_success(const producing *p, const char *target) {
 int ctl_produce(const ctl *c) {
     producing p = begin(c);
     if (p.due.is_given) p.topic = ctl_schedule_topic(c, &c->words[0]); /* the target's schemas encode the records */
+    if (p.due.is_given) p.target = c->words[0];
 
     bool is_partitioned;
     const bool exists = check_topic(p.topic, &is_partitioned);
@@ -448,18 +489,18 @@ int ctl_produce(const ctl *c) {
     }
     if (c->count == 1) read_lines(&p, ctl_value(c, CTL_RAW) != NULL);
     send_batch(&p);
-    while (rd_kafka_outq_len(p.rk) > 0 && ctl_interrupted < 2) rd_kafka_flush(p.rk, POLL_MS);
+    await_deliveries(&p);
     ctl_progress_end();
     if (p.failed) ctl_note("%" PRId64 " of %" PRId64 " records were not written", p.failed, p.sent);
     if (p.refusal)
         ctl_note("line %" PRId64 " %s. %" PRId64 " before it were %s", p.line, p.refusal, p.sent - p.failed,
                  p.batch ? "stored" : "sent");
-    if (!p.refusal && !p.failed && !ctl_interrupted) tell_success(&p, c->words[0]);
+    if (!p.refusal && !p.failed && !p.has_unreplaced && !ctl_interrupted) tell_success(&p, c->words[0]);
     if (is_partitioned) warn_of_tombstones(&p);
     if (p.headers) rd_kafka_headers_destroy(p.headers);
     rd_kafka_destroy(p.rk);
     cnk_map_free(&p.waiting);
     chronik_config_free(p.node);
     if (p.refusal) return p.separator && !p.batch ? CTL_USAGE : CTL_FAILED;
-    return p.failed ? CTL_FAILED : ctl_interrupted ? 130 : CTL_OK;
+    return p.failed || p.has_unreplaced ? CTL_FAILED : ctl_interrupted ? 130 : CTL_OK;
 }

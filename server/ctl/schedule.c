@@ -383,8 +383,9 @@ int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
     return CTL_OK;
 }
 
-const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *topic, const cnk_text *keys,
-                                     size_t count) {
+/* A node of 0.1.6 ignores kept.encoding. With raw=true it cancels no encoded key, so the new records stay there too. */
+const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *topic, const cnk_text *keys, size_t count,
+                                     int32_t kept_id) {
     cnk_writer lines;
     cnk_writer_growing(&lines, 0);
     for (size_t i = 0; i < count; i++) {
@@ -400,7 +401,8 @@ const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *top
     }
 
     int status = 200;
-    const char *path = ctl_text("/_topics/%s/records?envelope=true", topic), *body = NULL;
+    const char *path = ctl_text("/_topics/%s/records?envelope=true&raw=true&kept.encoding=%" PRId32, topic, kept_id);
+    const char *body = NULL;
     cnk_write_u8(&lines, 0);
     if (lines.error) ctl_die(CTL_FAILED, "out of memory");
     if (lines.len > 1) body = ask(node, "POST", path, (const char *)lines.data, &status);

@@ -24,9 +24,10 @@ const char *ctl_schedule_topic(const ctl *c, char **ret_target);
 bool ctl_schedule_is_topic(const char *topic);
 /* Warns if records wait for a topic that is about to be deleted. */
 void ctl_schedule_warn_of_waiting(const ctl *c, const char *target);
-/* Cancels the records with these keys, in every version of the target's key schema. Keys that are null are skipped. Returns NULL,
- * or why it has failed. */
-const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *topic, const cnk_text *keys, size_t count);
+/* Cancels the records with these keys, in every version of the target's key schema but the one with `kept_id`. Keys that are null
+ * are skipped. Returns NULL, or why it has failed. */
+const char *ctl_schedule_cancel_keys(const chronik_config *node, const char *topic, const cnk_text *keys, size_t count,
+                                     int32_t kept_id);
 
 int ctl_schedule_list_run(const ctl *c, const chronik_config *node);
 int ctl_schedule_get_run(const ctl *c, const chronik_config *node);

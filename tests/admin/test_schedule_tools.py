@@ -226,6 +226,30 @@ def test_chronik_ctl_replaces_and_cancels_across_key_schemas(b):
     assert list(waiting(b)) == ['\0\0\0\0\3\2']
 
 
+def test_a_refused_replacement_leaves_the_waiting_record(b):
+    def produce(*lines, **outcome):
+        ctl(b.kafka, 'produce', 'u', *lines, '-K', ':', '--in', '1h', '--encode', **outcome, **ADMIN)
+
+    def values():
+        records = ask(b, 'GET /admin/topics/u.scheduled/schedule?values=true', KEY)[1]['records']
+        return sorted(record['value'][-4:] for record in records)
+
+    ctl(b.kafka, 'topic', 'create', 'u', '-c', 'max.message.bytes=1000')
+    until(lambda: ask(b, 'POST /registry/subjects/u-value/versions', KEY, {'schema': '"string"'})[0] == 200)
+
+    for schema in '"int"', '"long"':
+        assert ask(b, 'POST /registry/subjects/u-key/versions', KEY, {'schema': schema})[0] == 200
+        if schema == '"int"':
+            produce('1:old1', '2:old2')
+        produce('1:' + 'x' * 850, code=1, words=['config set u max.message.bytes'])
+        assert values() == ['old1', 'old2']
+
+    produce('1:new1', 'two:new2', code=1, words=['line 2'])
+    assert values() == ['new1', 'old2']
+    for query in 'in=1h&kept.encoding=1', 'raw=true&kept.encoding=1':
+        assert post(b, query)[0] == 400
+
+
 def test_a_retry_with_a_delay_is_a_duplicate(b):
     first = post(b, 'in=1h', **{'Idempotency-Key': 'k'})[1]
     until(lambda: time.time() * 1000 + 3600000 > first['due_ms'] + 2)

@@ -18,6 +18,7 @@
 #include "schemas/registry/image.h"
 
 enum { INLINE_BYTES_MAX = 64 << 10 }; /* of a body that the shard's own thread reads */
+#define KEPT_SCHEMA "kept.encoding"
 #define NO_MEMORY "the node is out of memory; try again"
 
 typedef struct producing {
@@ -67,6 +68,9 @@ const cnk_http_param cnk_gateway_produce_parameters[] = {
     {"message", CNK_HTTP_TEXT, .description = "The values' Protobuf type, instead of the schema's first"},
     {"raw", CNK_HTTP_FLAG, .words = CNK_HTTP_EMPTY_WORD,
      .description = "No schema of the topic encodes the records, and lines need not be JSON"},
+    {KEPT_SCHEMA, CNK_HTTP_NUMBER, 0, INT32_MAX,
+     .description =
+         "With raw: also cancels the scheduled records under each key's encodings, except by this schema id"},
     {0}};
 
 /* ---- the answer ----------------------------------------------------------------------------------------------------- */
@@ -170,7 +174,8 @@ static void on_tried(cnk_service_task *task) {
 
 static int read_body(cnk_service_task *task) {
     producing *p = cnk_api_call_of(task);
-    int rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_KEY], &p->why, &p->lines.key);
+    const bool encodes_keys = p->replaced.kept_schema_id < 0;
+    int rc = encodes_keys ? cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_KEY], &p->why, &p->lines.key) : 0;
     if (!rc) rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_VALUE], &p->why, &p->lines.value);
     if (!rc) rc = cnk_gateway_lines_read(&p->lines, p->call.content, &p->call.arena, &p->why);
     if (rc || p->schedule.topic == p->schedule.target) return rc;
@@ -340,6 +345,18 @@ static void find_schemas(producing *p) {
         cnk_gateway_schemas_find(call, &p->schemas, on_schemas);
 }
 
+/* A raw write needs the key schemas only to name the other forms of its keys. */
+static void find_key_schemas(producing *p) {
+    cnk_gateway_schema *key = &p->schemas.of[CNK_DECODE_KEY];
+    key->id = p->schemas.of[CNK_DECODE_VALUE].id = -1;
+    key->subject = join(&p->call, cnk_text_of(p->schedule.target), "-key");
+
+    if (key->subject)
+        cnk_gateway_schemas_find(&p->call, &p->schemas, on_schemas);
+    else
+        cnk_api_refuse(&p->call, 503, NO_MEMORY);
+}
+
 /* ---- the request ---------------------------------------------------------------------------------------------------- */
 
 static bool is_header_name(cnk_text name) {
@@ -436,10 +453,18 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
     if (!why) why = read_idempotency_key(p, r);
     if (!why && cnk_gateway_schedule_read(call, &p->why, &p->schedule)) why = p->why.text;
     if (!why && raw && cnk_http_arg_text(arguments, "schema").p) why = "give raw=true or schema=ID, not both";
+
+    p->replaced.kept_schema_id = (int32_t)cnk_http_arg_number(arguments, KEPT_SCHEMA, -1);
+    const bool keeps_schema = p->replaced.kept_schema_id >= 0;
+    if (!why && keeps_schema && (!raw || p->schedule.topic == p->schedule.target))
+        why = "the parameter '" KEPT_SCHEMA "' needs raw=true and a scheduling topic";
+
     if (why)
         cnk_api_refuse(call, 400, "%s", why);
     else if (!read_headers(p, r) || !list_copied_headers(p))
         cnk_api_refuse(call, 503, NO_MEMORY);
+    else if (keeps_schema && cnk_gateway_schemas_may_exist(call))
+        find_key_schemas(p);
     else if (raw)
         begin_reading(p);
     else

@@ -32,8 +32,14 @@ static int count_own(const cnk_gateway_lines *l, cnk_arena *arena, size_t *ret_c
     return 0;
 }
 
+static bool is_kept(const cnk_gateway_replaced *replaced, const cnk_text *form) {
+    int32_t id;
+    return cnk_schema_frame(form->p, form->len, &id) && id == replaced->kept_schema_id;
+}
+
 static int list_tombstones(const cnk_gateway_lines *l, const cnk_gateway_schema *schema, cnk_arena *arena,
-                           cnk_api_append *a) {
+                           cnk_gateway_replaced *replaced) {
+    cnk_api_append *a = &replaced->tombstones;
     const size_t room = cnk_gateway_key_versions(schema) + 1;
     cnk_text *forms = cnk_arena_alloc(arena, room * sizeof *forms);
     a->records = cnk_arena_alloc(arena, l->count * room * sizeof *a->records);
@@ -45,7 +51,7 @@ static int list_tombstones(const cnk_gateway_lines *l, const cnk_gateway_schema 
             return CHRONIK_ENOMEM;
 
         for (const cnk_text *form = forms; form < forms + count; form++)
-            if (compare_keys(&l->records[i].spec, form->p, form->len) != 0)
+            if (compare_keys(&l->records[i].spec, form->p, form->len) != 0 && !is_kept(replaced, form))
                 a->records[a->count++] =
                     (cnk_api_record){.spec = {.timestamp = -1, .key = form->p, .key_len = form->len}, .partition = -1};
     }
@@ -64,5 +70,5 @@ int cnk_gateway_replaced_find(cnk_gateway_lines *l, const cnk_gateway_schema *ke
     }
 
     const int rc = count_own(l, arena, &replaced->own);
-    return rc || !l->given_keys ? rc : list_tombstones(l, key_schema, arena, &replaced->tombstones);
+    return rc || !l->given_keys ? rc : list_tombstones(l, key_schema, arena, replaced);
 }

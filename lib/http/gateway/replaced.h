@@ -6,6 +6,7 @@
 #include "http/gateway/schemas.h"
 
 typedef struct cnk_gateway_replaced { /* zeroed at first */
+    int32_t kept_schema_id;           /* asked: the forms of this schema get no tombstones; -1: there is none */
     size_t own;                       /* records of the request that a later one of it replaces or cancels */
     cnk_api_append tombstones;        /* for the other forms of the request's keys; there may be none */
 } cnk_gateway_replaced;
