@@ -274,6 +274,26 @@ def test_the_targets_schema_encodes_the_records(b):
     until(lambda: raw.Connection(b.kafka).read_all('orders') == [b'\0\0\0\0\1\x0e'] * 4)
 
 
+def test_chronik_ctl_replaces_a_record_whose_key_lacks_a_new_field(b):
+    def register(subject, schema):
+        body = {'schema': json.dumps(schema)}
+        until(lambda: ask(b, f'POST /registry/subjects/{subject}/versions', KEY, body)[0] == 200)
+
+    def produce(key):
+        ctl(b.kafka, 'produce', 'orders', '7', '--key', key, '--in', '1h', '--encode', **ADMIN)
+
+    fields = [{'name': 'id', 'type': 'long'}, {'name': 'r', 'type': 'string', 'default': 'eu'}]
+    register('orders-value', 'int')
+    register('orders-key', {'type': 'record', 'name': 'K', 'fields': fields[:1]})
+    produce('{"id":1}')
+    produce('{"id":2}')
+
+    register('orders-key', {'type': 'record', 'name': 'K', 'fields': fields})
+    produce('{"id":1,"r":"eu"}')
+    produce('{"id":2,"r":"us"}')
+    assert [key[4:] for key in waiting(b)] == ['\2\4', '\3\2\4eu', '\3\4\4us']
+
+
 def test_a_mere_producer_schedules_once_the_topic_exists(d):
     def as_user(user, *argv, **more):
         login = (

@@ -2,6 +2,7 @@
 
 import json
 import struct
+from urllib.parse import quote
 
 import pytest
 
@@ -165,6 +166,50 @@ def test_a_key_names_its_record_under_every_key_schema(broker, c):
     assert ask(broker, 'DELETE /registry/subjects/orders-key', ADMIN)[0] == 200
     assert 'key_schema_id' not in write(4, 'plain 4') and cancel(broker, key='{"id":1}')[1]['cancelled']
     assert waiting() == ['long 2', 'plain 4']
+
+
+def avro_key(*more):
+    inner = {'type': 'record', 'name': 'In', 'fields': [{'name': 'n', 'type': 'int', 'default': 0}, *more]}
+    fields = [{'name': 'id', 'type': 'long'}, {'name': 'in', 'type': inner, 'default': {'n': 0}}, *more]
+    return {'schema': json.dumps({'type': 'record', 'name': 'K', 'fields': fields})}
+
+
+def proto_key(more=''):
+    text = f'syntax="proto3"; message K {{ int64 id=1; In in=2; int32 z=3; {more} }} message In {{ int32 n=1; {more} }}'
+    return {'schemaType': 'PROTOBUF', 'schema': text}
+
+
+@pytest.mark.parametrize(
+    'first, second, default',
+    [
+        (avro_key(), avro_key({'name': 'r', 'type': 'string', 'default': 'eu'}), 'eu'),
+        (avro_key(), avro_key({'name': 'r', 'type': ['null', 'string'], 'default': None}), None),
+        (proto_key(), proto_key('string r=4;'), ''),
+    ],
+    ids=['avro', 'union', 'protobuf'],
+)
+def test_a_key_whose_new_fields_have_their_defaults_names_the_earlier_record(broker, c, first, second, default):
+    def key(cart, outer=default, inner=default):
+        return json.dumps({'id': cart, 'in': {'n': 7, 'r': inner}, 'r': outer})
+
+    def write(text, value):
+        status, answer = post(broker, f'in=1h&key={quote(text)}', value)
+        assert status == 200, answer
+        return answer
+
+    until(lambda: ask(broker, 'POST /registry/subjects/orders-key/versions', ADMIN, first)[0] == 200)
+    until(lambda: 'key_schema_id' in post(broker, 'in=1h&envelope=true', b'{"key":{"id":9},"value":null}')[1])
+    for cart in 1, 2, 3:
+        write(json.dumps({'id': cart, 'in': {'n': 7}}), b'old %d' % cart)
+    assert ask(broker, 'POST /registry/subjects/orders-key/versions', ADMIN, second)[0] == 200
+
+    for other in key(1, outer='us'), key(1, inner='us'):
+        assert found(broker, f'key={quote(other)}') == [] and not cancel(broker, key=other)[1]['cancelled']
+        write(other, b'other')
+
+    assert found(broker, f'key={quote(key(1))}')[0][2] == 'old 1' and cancel(broker, key=key(2))[1]['cancelled']
+    write(key(3), b'new 3')
+    assert sorted(r['value'] for r in page(broker, 'values=true')['records']) == ['new 3', 'old 1', 'other', 'other']
 
 
 def test_no_record_is_replaced_by_accident(broker, c):
