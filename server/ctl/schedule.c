@@ -214,9 +214,23 @@ static topics topics_of(const ctl *c, const chronik_config *node) {
     if (status != 400) die_of(named, status, body);
     if (other != 200 && other != 400 && other != 404) die_of(usual, other, second);
     ctl_die(CTL_FAILED,
-            "nothing is scheduled for topic %s: no topic has " TARGET "=%s. If one was deleted, a restore brings its "
-            "records back, so cancel them after the restore",
+            "nothing is scheduled for topic %s in the topics that you may describe: none has " TARGET "=%s. If one was "
+            "deleted, a restore brings its records back, so cancel them after the restore",
             named, named);
+}
+
+/* Ends the program if the command names a target, and has not reached all of its scheduling topics. */
+static void require_all(const ctl *c, const chronik_config *node, const topics *asked, const char *outcome) {
+    if (strcmp(asked->at[0], c->words[0]) == 0) return;
+
+    const int64_t missing = ctl_member_number(fetch(node, asked->at[0], "?limit=0"), "other_topics") + 1 - asked->count;
+    if (missing <= 0) return;
+
+    ctl_die(CTL_FAILED,
+            "%s is incomplete: topic %s has %s that could not be asked. Such a topic is deleted and can be restored, "
+            "you may not describe it, or its target is missing. Try again after the restore or as another user, or "
+            "name a scheduling topic instead of the target",
+            outcome, c->words[0], ctl_counted(missing, "more scheduling topic"));
 }
 
 /* Returns a key or a value as text, or as "base64:…". */
@@ -271,6 +285,7 @@ int ctl_schedule_list_run(const ctl *c, const chronik_config *node) {
     const topics found = topics_of(c, node);
 
     for (int i = 0; i < found.count; i++) list_topic(node, found.at[i], count);
+    require_all(c, node, &found, "the list");
     free((void *)found.at);
     return CTL_OK;
 }
@@ -309,6 +324,7 @@ int ctl_schedule_get_run(const ctl *c, const chronik_config *node) {
         if (!t) print_json(page);
     }
 
+    require_all(c, node, &found, "the answer");
     free((void *)found.at);
     if (count == 0)
         ctl_die(CTL_FAILED, "no record with key %s waits; it may have been copied or cancelled", c->words[1]);
@@ -374,6 +390,8 @@ int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
         const outcome one = cancel_key(node, found.at[i], k);
         if (one > best) best = one;
     }
+    if (offset < 0)
+        require_all(c, node, &found, best == IS_CANCELLED ? "one record is cancelled, but the cancel" : "the cancel");
     free((void *)found.at);
 
     if (best == WAS_ABSENT)

@@ -213,6 +213,27 @@ def test_commands_go_by_the_target_and_the_key(b):
     run('topic delete orders -y', words=['reminders keeps 151 waiting records'])
 
 
+def test_a_deleted_scheduling_topic_leaves_the_answer_open(d):
+    def run(line, code=0, words=()):
+        ctl(b.kafka, *line.split(), code=code, words=list(words), **ADMIN)
+
+    with Daemon(d, '--admin-api-key', 'key', '--undo-ms', '3600000') as b:
+        run('topic create z -p 1')
+        run('topic create z.later -c schedule.target=z')
+        for topic in 'z', 'z.later':
+            run(f'produce {topic} x --key far --in 1h')
+        run('topic delete z.scheduled -y')
+
+        for command in 'list z', 'get z far', 'cancel z far -y', 'cancel z far -y', 'get z far':
+            run(f'schedule {command}', 1, ['is incomplete', '1 more scheduling topic'])
+        run('schedule list z.later', words=['0 records wait'])
+        for body in {'key': 'far'}, {'offset': 0}:
+            assert ask(b, 'POST /admin/topics/z.scheduled/schedule/cancel', KEY, body)[0] == 409
+
+        run('topic restore z.scheduled -y')
+        run('schedule cancel z far -y')
+
+
 def test_chronik_ctl_replaces_and_cancels_across_key_schemas(b):
     def register(subject, schema):
         until(lambda: ask(b, f'POST /registry/subjects/{subject}/versions', KEY, {'schema': schema})[0] == 200)
@@ -321,3 +342,7 @@ def test_a_mere_producer_schedules_once_the_topic_exists(d):
         as_user('bob', 'schedule', 'list', 'orders', '-n', '0', words=['3 records wait'])
         as_user('bob', 'schedule', 'list', 'orders', code=1, words=['READ'])
         as_user('bob', 'schedule', 'list', 'orders.scheduled', code=1, words=['topic orders.scheduled: not auth'])
+
+        as_user('alice', 'topic', 'create', 'hidden', '-c', 'schedule.target=orders')
+        as_user('alice', 'produce', 'hidden', 'x', '--key', 'k', '--in', '1h')
+        as_user('bob', 'schedule', 'cancel', 'orders', 'k', '-y', code=1, words=['the cancel is incomplete'])

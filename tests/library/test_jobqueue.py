@@ -293,13 +293,41 @@ def test_a_cancel_fails_while_a_restore_would_bring_the_job_back():
         q.schedule(b'job', delay=3600, id='a')
 
         node.delete_topic('q.scheduled')
-        assert 'Restore it and cancel again' in str(refusal(q.cancel, 'a')) and q.count_scheduled() == 0
+        assert 'Restore it and cancel again' in str(refusal(q.cancel, 'a'))
+        for call in q.count_scheduled, lambda: q.find_scheduled('a'), lambda: list(q.list_scheduled()):
+            assert 'deleted topic q.scheduled' in str(refusal(call))
         ctl('', '-d', 'data', 'schedule', 'cancel', 'q', 'a', '-y', code=1, words=['after the restore'])
 
         ctl('', '-d', 'data', 'topic', 'restore', 'q.scheduled', '-y')
         assert q.count_scheduled() == 1
         q.cancel('a')
         assert q.count_scheduled() == 0
+
+
+@pytest.mark.parametrize('is_shared', [False, True], ids=['plain', 'shared'])
+def test_a_queue_asks_all_of_its_scheduling_topics(is_shared):
+    def put(topic, *ids):
+        node.create_topic(topic, partitions=1, schedule_target='q')
+        due_ms = int(time.time() * 1000) + 3_600_000
+        node.produce(topic, *(chronik.Record(b'job', key=id.encode(), time_ms=due_ms) for id in ids))
+
+    with chronik.Node('data', shared=is_shared, **OPTIONS, undo_ms=3_600_000) as node:
+        q, many = node.queue('q'), [f'z{n}' for n in range(250)]
+        put('q.later', 'a', 'b', 'c')
+        assert q.count_scheduled() == 3 and q.find_scheduled('a').record.topic == 'q.later'
+        assert q.cancel('a') is True and q.cancel('a') is False and q.find_scheduled('a') is None
+
+        put('z', *many)
+        q.schedule(b'job', delay=3600, id='b')
+        assert [job.record.key.decode() for job in q.list_scheduled()] == ['b', 'b', 'c', *many]
+        assert q.cancel('b') is True and q.count_scheduled() == 251
+
+        q._call(chronik.queue.lib.chronik_jobqueue_cancel_sync, 'z7')
+        assert q.find_scheduled('z7') is None and q.find_scheduled('z8')
+
+        node.delete_topic('q.later')
+        for call in q.count_scheduled, lambda: q.find_scheduled('c'), lambda: q.cancel('c'):
+            assert 'deleted topic q.later' in str(refusal(call))
 
 
 def test_the_largest_scheduled_job_reaches_its_queue(node):

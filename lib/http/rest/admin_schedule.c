@@ -26,6 +26,17 @@ typedef struct asking {
     char target[CNK_TOPIC_NAME_MAX + 1], subject[CNK_TOPIC_NAME_MAX + sizeof "-key"];
 } asking;
 
+/* A cancel's 404 would say that no such record waits, but a restore of the topic may bring it back. */
+static bool cancels_in_restorable(const cnk_api_call *call) {
+    const cnk_meta_image *image = cnk_shard_image(call->task.shard);
+    if (call->match->route->variant != CNK_SCHEDULE_WITHDRAW) return false;
+
+    for (size_t i = 0; i < image->deleted_count; i++)
+        if (image->by_deletion[i]->settings.schedules && strcmp(image->by_deletion[i]->name, call->name) == 0)
+            return true;
+    return false;
+}
+
 static void refuse(asking *a, int error) {
     cnk_api_call *call = &a->call;
     const cnk_schedule_call *op = &a->page.op;
@@ -33,7 +44,9 @@ static void refuse(asking *a, int error) {
     if (error == CHRONIK_EPOLICY && op->kind == CNK_SCHEDULE_TRIM && cnk_conf_bool(call->rt->conf, CNK_CONF_LOOK))
         why = "no program has the directory open, so its scheduler rests; trim while one runs";
 
-    if (why)
+    if ((error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID) && cancels_in_restorable(call))
+        cnk_api_refuse(call, 409, CNK_SCHEDULE_RESTORABLE_WHY);
+    else if (why)
         cnk_api_refuse(call, error == CHRONIK_ENOTFOUND ? 404 : cnk_api_status_of(error), "%s", why);
     else
         cnk_api_end(call, error, op->route.leader.id);
@@ -68,6 +81,22 @@ static void put_record(cnk_writer *w, const cnk_schedule_page *page, size_t i) {
     cnk_json_object_end(w);
 }
 
+/* Counts the target's other scheduling topics, also hidden and restorable ones. A client that has asked fewer lacks an answer. */
+static int64_t count_other_topics(const asking *a) {
+    const cnk_meta_image *image = cnk_shard_image(a->call.task.shard);
+    const cnk_text target = cnk_text_of(a->target);
+    const cnk_meta_topic *topic;
+    int64_t count = 0;
+
+    for (size_t it = 0; (topic = cnk_meta_schedule_next(image, target, &it)) != NULL;)
+        count += strcmp(topic->name, a->call.name) != 0;
+    for (size_t i = 0; i < image->deleted_count; i++) {
+        const cnk_text its_target = cnk_meta_schedule_target_name(image->by_deletion[i]);
+        count += its_target.p && cnk_text_equal(its_target, target);
+    }
+    return count;
+}
+
 static void list(cnk_service_task *task) {
     asking *a = cnk_api_call_of(task);
     const cnk_schedule_call *op = &a->page.op;
@@ -86,6 +115,9 @@ static void list(cnk_service_task *task) {
     cnk_json_int(w, "refused", op->refused);
     cnk_json_int(w, "late_ms", op->late_ms);
     cnk_json_string(w, "blocked", op->blocked[0] ? op->blocked : NULL);
+
+    const int64_t others = count_other_topics(a);
+    if (others > 0) cnk_json_int(w, "other_topics", others);
     cnk_json_string(w, "next", a->page.next[0] ? a->page.next : NULL);
 
     cnk_json_array(w, "records");
@@ -220,6 +252,7 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
     asking *a = (asking *)call;
     cnk_schedule_call *op = &a->page.op;
     const cnk_meta_topic *topic = cnk_api_topic(call, call->name);
+    if (!topic && cancels_in_restorable(call)) return cnk_http_refuse(r, 409, CNK_SCHEDULE_RESTORABLE_WHY);
     if (!topic) return cnk_http_refuse(r, 404, "there is no such topic");
 
     const int status = cnk_rest_topic_check_id(r, topic);

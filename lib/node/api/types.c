@@ -124,7 +124,7 @@ static const type answers[] = {
     {"ScheduleCancelled", "cancelled?:boolean"},
     {"Schedule",
      "topic:string id:string target:string|null waiting:integer refused:integer late_ms:integer blocked:string|null "
-     "next:string|null records:ScheduledRecord[]"},
+     "other_topics?:integer next:string|null records:ScheduledRecord[]"},
     {"Outcomes", "partitions:Outcome[] warning?:string"},
     {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
                       "differs?:boolean|null error?:string lines?:integer[]"},

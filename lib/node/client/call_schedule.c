@@ -149,6 +149,44 @@ int cnk_client_schedule_list(chronik_node *node, const char *topic, const char *
     return send_question(node, topic, key, &op, queue, opaque);
 }
 
+static void name_topic(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    const char *after = call->u.request.owner;
+    if (!cnk_call_begin(call)) return;
+
+    const cnk_meta_image *image = call->shard->broker->image;
+    const cnk_text target = cnk_text_of(call->topic);
+    const cnk_meta_topic *topic = cnk_meta_schedule_restorable(image, target, (cnk_text){0});
+    call->event.a = topic ? CNK_SCHEDULE_RESTORABLE : 0;
+
+    for (size_t it = 0; call->event.a == 0 && (topic = cnk_meta_schedule_next(image, target, &it)) != NULL;)
+        if (strcmp(topic->name, after) > 0) break;
+
+    const char *name = topic ? cnk_call_text(call, topic->name, topic->name_len) : "";
+    if (name) call->event.text = name;
+    cnk_call_answer(call, name ? 0 : CHRONIK_ENOMEM, NULL);
+}
+
+int cnk_client_schedule_topic(chronik_node *node, const char *target, const char *after, chronik_queue *queue,
+                              void *opaque) {
+    if (!target) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, SCHEDULE_LIST, {target}, {NULL}, {after}, {.n = 0});
+
+    client_call *call;
+    const int rc = cnk_call_new(node, CHRONIK_EVENT_FOUND, target, -1, queue, opaque, &call);
+    if (rc) return rc;
+
+    const char *own = after ? cnk_call_text(call, after, strlen(after)) : "";
+    if (!own) {
+        cnk_call_free(call);
+        return CHRONIK_ENOMEM;
+    }
+
+    call->u.request.owner = (void *)(uintptr_t)own;
+    call->free = free_reader;
+    return cnk_call_send(call, name_topic);
+}
+
 int cnk_client_schedule_cancel(chronik_node *node, const char *topic, const char *key, chronik_queue *queue,
                                void *opaque) {
     if (!topic || !key) return CHRONIK_EINVAL;

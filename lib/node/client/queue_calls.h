@@ -26,6 +26,12 @@ int cnk_client_schedule_count(chronik_node *node, const char *topic, chronik_que
 int cnk_client_schedule_list(chronik_node *node, const char *topic, const char *key, const char *after, size_t limit,
                              chronik_queue *queue, void *opaque);
 
+/* Names the first scheduling topic of a target whose name follows `after`, which may be NULL. The event is FOUND, and its text is
+ * that name, or "". If a deleted one can be restored, the text names that instead, and `a` is CNK_SCHEDULE_RESTORABLE. On a socket
+ * it is a list with the limit 0. */
+int cnk_client_schedule_topic(chronik_node *node, const char *target, const char *after, chronik_queue *queue,
+                              void *opaque);
+
 /* Cancels the waiting record with this key. The event is DONE, and its `a` is 1 if one has waited. */
 int cnk_client_schedule_cancel(chronik_node *node, const char *topic, const char *key, chronik_queue *queue,
                                void *opaque);

@@ -1,4 +1,5 @@
-/* A queue's scheduled jobs, which wait in the scheduling topic NAME.scheduled.
+/* A queue's scheduled jobs, which wait in the scheduling topic NAME.scheduled. Other topics may schedule for the queue too, so
+ * cancels, lookups, lists and counts go on to those, in the order of their names.
  *
  * Another client's write may create that topic as an ordinary one, where a job would stay for ever. So each call checks the
  * topic first. A write names partition 0, and so creates nothing. */
@@ -24,16 +25,16 @@
 enum { COPY_HEADERS_BYTES = 512 }; /* that the scheduler adds to a job, at most */
 
 /* Returns EUNKNOWNTOPIC if the topic is missing. */
-static int check_topic(const chronik_jobqueue *q, chronik_error *err) {
+static int check_topic(const chronik_jobqueue *q, const char *name, chronik_error *err) {
     chronik_event *topic = NULL;
-    int rc = chronik_topic_describe_sync(q->node, q->scheduled, err, &topic);
+    int rc = chronik_topic_describe_sync(q->node, name, err, &topic);
 
     if (!rc && strcmp(cnk_jobqueue_value(topic, CNK_SCHEDULE_TARGET), q->name) != 0)
         rc =
             cnk_error(err, CHRONIK_EINVAL, 0,
                       "the existing topic %s lacks " CNK_SCHEDULE_TARGET "=%s, so its jobs would never run. Delete it, "
                       "and schedule the job again",
-                      q->scheduled, q->name);
+                      name, q->name);
 
     chronik_event_free(topic);
     return rc;
@@ -85,7 +86,7 @@ static int find_topic(const chronik_jobqueue *q, bool creates, chronik_error *er
     const uint64_t began_ns = cnk_posix_now_ns();
     int rc;
     do {
-        rc = check_topic(q, err);
+        rc = check_topic(q, q->scheduled, err);
         if (rc == CHRONIK_EUNKNOWNTOPIC && creates) rc = create_topic(q, err);
     } while (cnk_jobqueue_retries(rc, began_ns));
     return rc;
@@ -127,17 +128,55 @@ int chronik_jobqueue_schedule_sync(chronik_jobqueue *q, const chronik_record *jo
     return chronik_produce_sync(q->node, q->scheduled, 0, &record, 1, err, NULL);
 }
 
-static int ask_scheduler(const chronik_jobqueue *q, chronik_error *err, chronik_event **ret_event) {
+typedef struct topic_name {
+    char text[CNK_TOPIC_NAME_MAX + 1];
+} topic_name;
+
+static topic_name own_topic(const chronik_jobqueue *q) {
+    topic_name own;
+    snprintf(own.text, sizeof own.text, "%s", q->scheduled);
+    return own;
+}
+
+/* Moves on to the queue's next scheduling topic, or returns CNK_DONE. It fails while a deleted one can be restored, since no
+ * answer is complete then. A server of 0.1.6 names no topics. */
+static int next_topic(const chronik_jobqueue *q, topic_name *topic, chronik_error *err) {
+    if (strcmp(topic->text, q->scheduled) == 0) topic->text[0] = '\0';
+
+    do {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        chronik_event *event = NULL;
+        chronik_queue *waiter;
+        int rc = cnk_queue_new_waiter(&why, &waiter);
+        if (!rc)
+            rc = cnk_client_await(waiter, cnk_client_schedule_topic(q->node, q->name, topic->text, waiter, NULL), &why,
+                                  &event);
+        if (rc) return rc == CHRONIK_EUNSUPPORTED ? CNK_DONE : cnk_error_because(err, rc, &why);
+
+        const bool is_restorable = event->a == CNK_SCHEDULE_RESTORABLE;
+        snprintf(topic->text, sizeof topic->text, "%s", event->text ? event->text : "");
+        chronik_event_free(event);
+
+        if (is_restorable)
+            return cnk_error(err, CHRONIK_EUNKNOWNTOPIC, 0,
+                             "jobs may wait in the deleted topic %s, and a restore would bring them back. Restore it "
+                             "and try again, or purge it",
+                             topic->text);
+    } while (strcmp(topic->text, q->scheduled) == 0);
+    return topic->text[0] ? 0 : CNK_DONE;
+}
+
+static int ask_scheduler(const chronik_jobqueue *q, const char *topic, chronik_error *err, chronik_event **ret_event) {
     chronik_queue *waiter;
     const int rc = cnk_queue_new_waiter(err, &waiter);
     if (rc) return rc;
-    return cnk_client_await(waiter, cnk_client_schedule_count(q->node, q->scheduled, waiter, NULL), err, ret_event);
+    return cnk_client_await(waiter, cnk_client_schedule_count(q->node, topic, waiter, NULL), err, ret_event);
 }
 
 /* A restore of a deleted topic would bring the job back. Returns 0 if the topic exists after all, and CNK_DONE if no job can wait. */
 static int check_missing(const chronik_jobqueue *q, chronik_error *err) {
     chronik_event *event = NULL;
-    const int rc = ask_scheduler(q, err, &event);
+    const int rc = ask_scheduler(q, q->scheduled, err, &event);
     const bool is_restorable = !rc && event->a == CNK_SCHEDULE_RESTORABLE;
     chronik_event_free(event);
 
@@ -156,30 +195,37 @@ int chronik_jobqueue_cancel_sync(chronik_jobqueue *q, const char *id, chronik_er
     chronik_error why = CHRONIK_ERROR_INIT;
     int rc = find_topic(q, false, &why);
     if (rc == CHRONIK_EUNKNOWNTOPIC) rc = check_missing(q, &why);
-    if (rc) return rc == CNK_DONE ? 0 : cnk_error_because(err, rc, &why);
+    if (rc < 0) return cnk_error_because(err, rc, &why);
 
     chronik_record tombstone = CHRONIK_RECORD_INIT;
     tombstone.key = id;
     tombstone.key_len = strlen(id);
-    return chronik_produce_sync(q->node, q->scheduled, 0, &tombstone, 1, err, NULL);
+
+    topic_name topic = own_topic(q);
+    if (rc == CNK_DONE) rc = next_topic(q, &topic, err);
+    while (!rc) {
+        rc = chronik_produce_sync(q->node, topic.text, 0, &tombstone, 1, err, NULL);
+        if (!rc) rc = next_topic(q, &topic, err);
+    }
+    return rc == CNK_DONE ? 0 : rc;
 }
 
 /* ---- lookups and lists ---------------------------------------------------------------------------------------------- */
 
 typedef struct question {
-    const char *id, *after;
+    const char *topic, *id, *after;
     size_t limit; /* 0: a cancel */
 } question;
 
 static int ask_once(const chronik_jobqueue *q, const question *asked, chronik_error *err, chronik_event **ret_event) {
     chronik_queue *waiter;
-    int rc = check_topic(q, err);
+    int rc = check_topic(q, asked->topic, err);
     if (!rc || rc == CHRONIK_EUNKNOWNTOPIC) rc = cnk_queue_new_waiter(err, &waiter);
     if (rc) return rc;
 
     rc = asked->limit > 0
-             ? cnk_client_schedule_list(q->node, q->scheduled, asked->id, asked->after, asked->limit, waiter, NULL)
-             : cnk_client_schedule_cancel(q->node, q->scheduled, asked->id, waiter, NULL);
+             ? cnk_client_schedule_list(q->node, asked->topic, asked->id, asked->after, asked->limit, waiter, NULL)
+             : cnk_client_schedule_cancel(q->node, asked->topic, asked->id, waiter, NULL);
     return cnk_client_await(waiter, rc, err, ret_event);
 }
 
@@ -202,12 +248,65 @@ int chronik_jobqueue_unschedule_sync(chronik_jobqueue *q, const char *id, chroni
     if (!q || !id || !id[0] || !ret_cancelled)
         return cnk_error(err, CHRONIK_EINVAL, 0, "a cancel needs a queue, a job's id, and ret_cancelled");
 
-    chronik_event *event = NULL;
-    const int rc = ask(q, &(question){.id = id}, err, &event);
-    if (!rc) *ret_cancelled = event->a > 0;
+    topic_name topic = own_topic(q);
+    bool has_waited = false;
+    int rc;
+    do {
+        chronik_event *event = NULL;
+        rc = ask(q, &(question){.topic = topic.text, .id = id}, err, &event);
+        has_waited |= !rc && event->a > 0;
+        chronik_event_free(event);
 
-    chronik_event_free(event);
-    return rc;
+        if (!rc) rc = next_topic(q, &topic, err);
+    } while (!rc);
+
+    if (rc != CNK_DONE) return rc;
+    *ret_cancelled = has_waited;
+    return 0;
+}
+
+/* The cursor of another topic than NAME.scheduled is TOPIC/CURSOR, or TOPIC/ at its start. */
+static int set_cursor(chronik_event *page, const char *topic, const char *cursor, chronik_error *err) {
+    char text[sizeof(topic_name) + CNK_SCHEDULE_CURSOR_SIZE];
+    snprintf(text, sizeof text, "%s/%s", topic, cursor);
+
+    const char *kept = cnk_call_text(cnk_call_of(page), text, strlen(text));
+    if (!kept) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    page->text = kept;
+    return 0;
+}
+
+/* Asks the topics from this one on, until one has jobs. */
+static int first_page(const chronik_jobqueue *q, topic_name topic, question asked, chronik_error *err,
+                      chronik_event **ret_event) {
+    for (;; asked.after = NULL) {
+        chronik_event *page = NULL;
+        asked.topic = topic.text;
+        int rc = ask(q, &asked, err, &page);
+        if (rc) return rc;
+
+        topic_name next = topic;
+        const bool is_empty = cnk_call_of(page)->u.request.hit_count == 0;
+        rc = asked.id && !is_empty ? CNK_DONE : next_topic(q, &next, err);
+        if (!rc && is_empty) {
+            chronik_event_free(page);
+            topic = next;
+            continue;
+        }
+
+        const char *cursor = chronik_jobqueue_next_page(page);
+        if (!rc && !cursor)
+            rc = set_cursor(page, next.text, "", err);
+        else if (rc >= 0 && cursor && strcmp(topic.text, q->scheduled) != 0)
+            rc = set_cursor(page, topic.text, cursor, err);
+
+        if (rc < 0) {
+            chronik_event_free(page);
+            return rc;
+        }
+        *ret_event = page;
+        return 0;
+    }
 }
 
 int chronik_jobqueue_find_scheduled_sync(chronik_jobqueue *q, const char *id, chronik_error *err,
@@ -215,7 +314,7 @@ int chronik_jobqueue_find_scheduled_sync(chronik_jobqueue *q, const char *id, ch
     CNK_DEFER_CANCEL();
     if (!q || !id || !id[0] || !ret_event)
         return cnk_error(err, CHRONIK_EINVAL, 0, "a lookup needs a queue, a job's id, and ret_event");
-    return ask(q, &(question){.id = id, .limit = 1}, err, ret_event);
+    return first_page(q, own_topic(q), (question){.id = id, .limit = 1}, err, ret_event);
 }
 
 int chronik_jobqueue_list_scheduled_sync(chronik_jobqueue *q, const char *after, size_t limit, chronik_error *err,
@@ -224,10 +323,17 @@ int chronik_jobqueue_list_scheduled_sync(chronik_jobqueue *q, const char *after,
     if (!q || !ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "jobqueue and ret_event must not be NULL");
     if (limit < 1 || limit > CNK_SCHEDULE_LIST_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "a page's limit must be from 1 to %d", CNK_SCHEDULE_LIST_MAX);
+
+    topic_name topic = own_topic(q);
+    const char *slash = after ? strchr(after, '/') : NULL;
+    if (slash && slash > after && slash - after <= CNK_TOPIC_NAME_MAX) {
+        snprintf(topic.text, sizeof topic.text, "%.*s", (int)(slash - after), after);
+        after = slash[1] ? slash + 1 : NULL;
+    }
     if (after && !cnk_schedule_cursor_read(after, &(cnk_schedule_cursor){0}))
         return cnk_error(err, CHRONIK_EINVAL, 0, "`after` must be the cursor that an earlier page has given");
 
-    return ask(q, &(question){.after = after, .limit = limit}, err, ret_event);
+    return first_page(q, topic, (question){.after = after, .limit = limit}, err, ret_event);
 }
 
 const char *chronik_jobqueue_next_page(const chronik_event *page) {
@@ -241,20 +347,20 @@ int chronik_jobqueue_scheduled_state(const chronik_event *page) {
 
 /* ---- counts --------------------------------------------------------------------------------------------------------- */
 
-static int count(const chronik_jobqueue *q, chronik_error *err, int64_t *ret_count) {
+static int add_count(const chronik_jobqueue *q, const char *topic, chronik_error *err, int64_t *count) {
     chronik_event *event = NULL;
-    int rc = check_topic(q, err);
-    if (!rc) rc = ask_scheduler(q, err, &event);
+    int rc = check_topic(q, topic, err);
+    if (!rc) rc = ask_scheduler(q, topic, err, &event);
     if (rc && rc != CHRONIK_EUNKNOWNTOPIC) return rc;
 
-    *ret_count = event && event->a > 0 ? event->a : 0;
+    *count += event && event->a > 0 ? event->a : 0;
     chronik_event_free(event);
     return 0;
 }
 
 void cnk_jobqueue_schedule_trouble(const chronik_jobqueue *q, char *trouble, size_t size) {
     chronik_event *event = NULL;
-    if (check_topic(q, NULL) || ask_scheduler(q, NULL, &event)) return;
+    if (check_topic(q, q->scheduled, NULL) || ask_scheduler(q, q->scheduled, NULL, &event)) return;
 
     const char *blocked = chronik_event_text(event);
     if (event->b > 0)
@@ -274,8 +380,16 @@ int chronik_jobqueue_count_scheduled_sync(chronik_jobqueue *q, chronik_error *er
 
     chronik_error why = CHRONIK_ERROR_INIT;
     const uint64_t began_ns = cnk_posix_now_ns();
+    topic_name topic = own_topic(q);
+    int64_t count = 0;
     int rc;
-    do rc = count(q, &why, ret_count);
-    while (cnk_jobqueue_retries(rc, began_ns));
-    return rc ? cnk_error_because(err, rc, &why) : 0;
+    do {
+        do rc = add_count(q, topic.text, &why, &count);
+        while (cnk_jobqueue_retries(rc, began_ns));
+        if (!rc) rc = next_topic(q, &topic, &why);
+    } while (!rc);
+
+    if (rc != CNK_DONE) return cnk_error_because(err, rc, &why);
+    *ret_count = count;
+    return 0;
 }

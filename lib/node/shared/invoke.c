@@ -32,7 +32,9 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_GROUP_DESCRIBE: return chronik_group_describe(t, P(0), THEN);
     case CNK_PROXY_GROUP_DEFAULTS: return cnk_client_group_defaults(t, P(0), P(1), THEN);
     case CNK_PROXY_SCHEDULE_COUNT: return cnk_client_schedule_count(t, P(0), THEN);
-    case CNK_PROXY_SCHEDULE_LIST: return cnk_client_schedule_list(t, P(0), P(1), P(2), COUNT(3), THEN);
+    case CNK_PROXY_SCHEDULE_LIST:
+        if (COUNT(3) == 0) return cnk_client_schedule_topic(t, P(0), P(2), THEN);
+        return cnk_client_schedule_list(t, P(0), P(1), P(2), COUNT(3), THEN);
     case CNK_PROXY_SCHEDULE_CANCEL: return cnk_client_schedule_cancel(t, P(0), P(1), THEN);
     case CNK_PROXY_STATS: return chronik_stats(t, THEN);
     case CNK_PROXY_OFFSET_FIND: return chronik_offset_find(t, P(0), INT(1), N(2), THEN);

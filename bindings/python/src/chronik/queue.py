@@ -198,7 +198,7 @@ class Queue:
 
         None means that the broker cannot tell: the job is on its way into the queue, a transaction is open in the topic
         NAME.scheduled, or a node runs 0.1.6. A job that was not due yet never runs then either.
-        The call fails while that topic is deleted and can be restored."""
+        While a scheduling topic of the queue is deleted and can be restored, this call fails, as do lookups, lists and counts."""
         cancelled = c_int()
         try:
             self._call(lib.chronik_jobqueue_unschedule_sync, id, outputs=[cancelled])
@@ -265,7 +265,7 @@ class Queue:
             while (rc := lib.chronik_event_record(event, byref(found))) == 1:
                 state = _STATES[lib.chronik_jobqueue_scheduled_state(event)]
                 due = _EPOCH + timedelta(milliseconds=found.time_ms)
-                jobs.append(ScheduledJob(record_of(found, f'{self.name}.scheduled', 0), due, state))
+                jobs.append(ScheduledJob(record_of(found, decode(lib.chronik_event_topic(event)), 0), due, state))
 
             check(rc)
             return jobs, lib.chronik_jobqueue_next_page(event)
