@@ -279,6 +279,33 @@ def test_a_retry_with_a_delay_is_a_duplicate(b):
     assert again['duplicate'] and not {'warning', 'due_ms'} & set(again) and waiting(b) == {None: first['due_ms']}
 
 
+def test_a_used_idempotency_key_takes_no_other_delay(d):
+    def send(query, once='k'):
+        return post(b, f'{query}&key={once}&header=h:1', **{'Idempotency-Key': once})
+
+    def check():
+        for query in 'in=1h', 'in=60m':
+            status, answer = send(query)
+            assert status == 200 and answer['duplicate'] and 'warning' not in answer, answer
+        for query in 'in=5d', 'in=3600001ms', f'at={NOON_MS}':
+            assert send(query)[0] == 422, query
+        assert waiting(b)['k'] == due_ms
+
+    with Daemon(d, '--admin-api-key', 'key') as b:
+        ctl(b.kafka, 'topic', 'create', 'orders', '-p', '1')
+        due_ms = send('in=1h')[1]['due_ms']
+        check()
+
+    with Daemon(d, '--admin-api-key', 'key') as b:
+        check()
+        assert send(f'at={NOON_MS}', 'fixed')[0] == send('in=0', 'now')[0] == 200 and send('in=1h', 'fixed')[0] == 422
+        (copy,) = until(lambda: arrived(b))
+        assert 'chronik.schedule.due' in str(copy) and 'chronik.schedule.request' not in str(copy)
+
+        assert ask(b, 'POST /admin/topics/orders.scheduled/schedule/trim', KEY)[0] == 200
+        assert send('in=0', 'now')[1]['duplicate'] and send('in=1h', 'now')[0] == 422
+
+
 def test_the_targets_schema_encodes_the_records(b):
     schema = {'type': 'record', 'name': 'Order', 'fields': [{'name': 'id', 'type': 'int'}]}
     headers = KEY | {'Content-Type': 'application/json'}

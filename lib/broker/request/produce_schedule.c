@@ -58,6 +58,7 @@ static bool has_time_in_header(const cnk_record *record, int64_t now_ms) {
         const cnk_text name = {(const char *)h.key, (size_t)h.key_len};
         if (name.len < prefix || memcmp(name.p, CNK_SCHEDULE_HEADER_PREFIX, prefix) != 0) continue;
         if (cnk_text_is(name, CNK_SCHEDULE_HEADER_ORIGIN) || cnk_text_is(name, CNK_SCHEDULE_HEADER_NUMBER)) continue;
+        if (cnk_text_is(name, CNK_DUE_DELAY_HEADER)) continue;
 
         const int64_t latest_ms = record->timestamp > now_ms ? record->timestamp : now_ms;
         if (!cnk_text_is(name, CNK_SCHEDULE_HEADER_DUE) || !is_time_of_copy(&h, latest_ms)) return true;

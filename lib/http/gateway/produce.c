@@ -194,6 +194,7 @@ static void refuse_misfit(producing *p, int status, const char *format, ...) {
     p->append.topic = p->schedule.topic;
     p->append.count = p->append.idempotency_key.p ? cnk_gateway_lines_count(p->lines.form, p->call.content) : 0;
     p->append.misfit = p->misfit;
+    p->append.time_hash = p->schedule.time_hash;
     if (p->append.count > 0 && p->append.count <= CNK_API_RECORDS_MAX)
         cnk_api_append_run(&p->call, &p->append, on_appended);
     else

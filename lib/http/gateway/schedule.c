@@ -4,9 +4,11 @@
  *     a dry run at NAME ─► the append to NAME.scheduled, which creates that topic */
 #include "http/gateway/schedule.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/core/broker.h"
+#include "platform/base/crc32c.h"
 #include "platform/base/due.h"
 #include "platform/base/error.h"
 #include "replication/meta/schedule_topic.h"
@@ -15,7 +17,7 @@ static int64_t now_ms(const cnk_api_call *call) { return cnk_broker_schedule_ms(
 
 static bool names_target(const cnk_api_call *call, const cnk_gateway_schedule *s) { return s->target == call->name; }
 
-static int read_due(const cnk_api_call *call, chronik_error *err, int64_t *ret_due_ms) {
+static int read_due(const cnk_api_call *call, chronik_error *err, cnk_gateway_schedule *s) {
     const cnk_text at = cnk_http_arg_text(&call->arguments, "at"), in = cnk_http_arg_text(&call->arguments, "in");
     chronik_error why = CHRONIK_ERROR_INIT;
     int64_t delay_ms = 0;
@@ -26,13 +28,15 @@ static int read_due(const cnk_api_call *call, chronik_error *err, int64_t *ret_d
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "the key chooses a scheduled record's partition; leave 'partition' out");
 
-    if (at.p && cnk_due_time_read(at.p, now_ms(call), &why, ret_due_ms))
+    if (at.p && cnk_due_time_read(at.p, now_ms(call), &why, &s->due_ms))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter 'at': %s%s", why.text,
                          strchr(at.p, ' ') ? ". In a URL, write + as %2B" : "");
     if (in.p && cnk_due_delay_read(in.p, &why, &delay_ms))
         return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter 'in': %s", why.text);
 
-    if (in.p) *ret_due_ms = now_ms(call) + delay_ms;
+    if (in.p) s->due_ms = now_ms(call) + delay_ms;
+    snprintf(s->asked, sizeof s->asked, "%s=%" PRId64, in.p ? "in" : "at", in.p ? delay_ms : s->due_ms);
+    s->time_hash = cnk_crc32c(0, s->asked, strlen(s->asked));
     return 0;
 }
 
@@ -41,7 +45,7 @@ int cnk_gateway_schedule_read(cnk_api_call *call, chronik_error *err, cnk_gatewa
     const size_t len = strlen(call->name), suffix = strlen(CNK_DUE_TOPIC_SUFFIX);
     s->topic = s->target = call->name;
 
-    const int rc = read_due(call, err, &s->due_ms);
+    const int rc = read_due(call, err, s);
     if (rc) return rc;
 
     if (named && named->settings.schedules) {
@@ -76,6 +80,18 @@ void cnk_gateway_schedule_try(cnk_api_call *call, cnk_gateway_schedule *s, const
         next(&call->task);
 }
 
+/* The due time does not tell a retry from a request with another delay, so the log gets the delay. Returns false without memory. */
+static bool add_delay(cnk_api_call *call, const cnk_gateway_schedule *s, cnk_record_spec *r) {
+    cnk_record_header *headers = cnk_api_array(call, r->header_count + 1, sizeof *headers);
+    if (!headers) return false;
+
+    if (r->header_count > 0) memcpy(headers, r->headers, r->header_count * sizeof *headers);
+    headers[r->header_count++] = (cnk_record_header){(const uint8_t *)CNK_DUE_DELAY_HEADER, (const uint8_t *)s->asked,
+                                                     sizeof CNK_DUE_DELAY_HEADER - 1, (int32_t)strlen(s->asked)};
+    r->headers = headers;
+    return true;
+}
+
 void cnk_gateway_schedule_append(cnk_api_call *call, const cnk_gateway_schedule *s, cnk_api_append *a,
                                  cnk_service_step *next) {
     if (s->trial.worst) {
@@ -87,6 +103,12 @@ void cnk_gateway_schedule_append(cnk_api_call *call, const cnk_gateway_schedule 
     a->schedule_target = s->target;
     a->creates = names_target(call, s);
     if (cnk_http_arg_text(&call->arguments, "in").p) a->relative_stamp_ms = s->due_ms;
+    a->time_hash = s->time_hash;
+    if (a->relative_stamp_ms && a->idempotency_key.p && !add_delay(call, s, &a->records[0].spec)) {
+        cnk_api_refuse_for_memory(call);
+        return;
+    }
+
     if (s->due_ms < now_ms(call) - CNK_DUE_PAST_MS)
         a->warning = "the time is in the past, so the records are due at once";
     cnk_api_append_run(call, a, next);

@@ -8,7 +8,9 @@ typedef struct cnk_gateway_schedule {
     int64_t due_ms;     /* 0: the request has neither parameter */
     const char *topic;  /* that stores the records */
     const char *target; /* that has them in the end, so its schemas encode them */
+    uint32_t time_hash; /* of `asked`; 0: the request has neither parameter */
     /* schedule.c's */
+    char asked[32]; /* "at=MS" or "in=MS", which is the same in a retry */
     char name[CNK_TOPIC_NAME_MAX + 1];
     cnk_api_append trial;
 } cnk_gateway_schedule;

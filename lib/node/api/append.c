@@ -733,7 +733,7 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
         run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
 
     if (run->key) make_tag(a, topic);
-    if (run->key) run->body = cnk_crc32c(0, call->content.p, call->content.len) | 1;
+    if (run->key) run->body = cnk_crc32c(a->time_hash, call->content.p, call->content.len) | 1;
     if (run->key && !names_all_partitions(a)) run->partitions = topic->partition_count;
 
     const earlier_place earlier = earlier_place_of(call, topic);

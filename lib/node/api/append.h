@@ -80,6 +80,8 @@ typedef struct cnk_api_append { /* zeroed at first */
     cnk_api_encoding key_encoding, value_encoding;
     const cnk_text *copied_headers; /* their names */
     size_t copied_header_count;
+    uint32_t
+        time_hash; /* of the due time or the delay that the request asks for; 0: none. It counts as part of the body */
     int64_t
         relative_stamp_ms; /* the records' timestamp, if it follows from the request's time and so differs in a retry */
     const char *schedule_target; /* not NULL: the topic must have this schedule.target, and is created with it */

@@ -8,6 +8,7 @@
 
 #include "broker/core/broker.h"
 #include "platform/base/assert.h"
+#include "platform/base/due.h"
 
 enum { FRAME_BYTES = 5 }; /* a zero and a schema's id */
 
@@ -45,7 +46,27 @@ static cnk_api_likeness match_bytes(cnk_api_encoding encoding, cnk_text sent, cn
     return is_explained ? CNK_API_NOT_COMPARED : CNK_API_DIFFERENT;
 }
 
-static bool is_copied(const cnk_api_append *a, const cnk_record_header *h) {
+static bool is_delay(const cnk_record_header *h) {
+    return cnk_text_is(bytes_of(h->key, h->key_len), CNK_DUE_DELAY_HEADER);
+}
+
+/* A retry with a delay has another timestamp, so the delays are compared. A record of 0.1.6 does not tell its delay. */
+static cnk_api_likeness match_delay(const cnk_record_spec *sent, const cnk_record *stored) {
+    cnk_text asked = {0}, old = {0};
+    for (size_t i = 0; i < sent->header_count; i++)
+        if (is_delay(&sent->headers[i])) asked = bytes_of(sent->headers[i].value, sent->headers[i].value_len);
+
+    cnk_reader headers = cnk_record_headers(stored);
+    for (cnk_record_header h; cnk_record_header_next(&headers, &h) == 1;)
+        if (is_delay(&h)) old = bytes_of(h.value, h.value_len);
+
+    if (are_equal(asked, old)) return CNK_API_SAME;
+    return old.p ? CNK_API_DIFFERENT : CNK_API_NOT_COMPARED;
+}
+
+static bool is_skipped(const cnk_api_append *a, const cnk_record_header *h) {
+    if (is_delay(h)) return true;
+
     for (size_t i = 0; i < a->copied_header_count; i++)
         if (are_equal(a->copied_headers[i], bytes_of(h->key, h->key_len))) return true;
     return false;
@@ -53,7 +74,7 @@ static bool is_copied(const cnk_api_append *a, const cnk_record_header *h) {
 
 static bool next_stored_header(const cnk_api_append *a, cnk_reader *headers, cnk_record_header *ret_header) {
     while (cnk_record_header_next(headers, ret_header) == 1)
-        if (!is_copied(a, ret_header)) return true;
+        if (!is_skipped(a, ret_header)) return true;
     return false;
 }
 
@@ -62,7 +83,7 @@ static bool have_equal_headers(const cnk_api_append *a, const cnk_record_spec *s
     cnk_record_header old;
     for (size_t i = 0; i < sent->header_count; i++) {
         const cnk_record_header *h = &sent->headers[i];
-        if (is_copied(a, h)) continue;
+        if (is_skipped(a, h)) continue;
 
         if (!next_stored_header(a, &headers, &old)) return false;
         if (!are_equal(bytes_of(h->key, h->key_len), bytes_of(old.key, old.key_len))) return false;
@@ -79,8 +100,10 @@ static cnk_api_likeness match_record(const cnk_api_append *a, const cnk_record_s
     if (!have_equal_headers(a, sent, stored)) return CNK_API_DIFFERENT;
 
     const cnk_text key = {sent->key, sent->key_len}, value = {sent->value, sent->value_len};
-    return worse(match_bytes(a->key_encoding, key, bytes_of(stored->key, stored->key_len)),
-                 match_bytes(a->value_encoding, value, bytes_of(stored->value, stored->value_len)));
+    const cnk_api_likeness bytes =
+        worse(match_bytes(a->key_encoding, key, bytes_of(stored->key, stored->key_len)),
+              match_bytes(a->value_encoding, value, bytes_of(stored->value, stored->value_len)));
+    return worse(bytes, match_delay(sent, stored));
 }
 
 /* ---- the batches ---------------------------------------------------------------------------------------------------- */
