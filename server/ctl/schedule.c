@@ -11,6 +11,7 @@
 
 #include "admin.h"
 #include "common/http_client.h"
+#include "common/text.h"
 #include "daemon.h"
 #include "key_type.h"
 #include "lines.h"
@@ -236,7 +237,20 @@ static void require_all(const ctl *c, const chronik_config *node, const topics *
 /* Returns a key or a value as text, or as "base64:…". */
 static const char *bytes_text(const char *record, const char *name) {
     const char *coded = ctl_member_text(record, ctl_text("%s_base64", name));
-    return ctl_text("%s%s%s", coded[0] ? "base64:" : "", coded, ctl_member_text(record, name));
+    if (coded[0]) return ctl_text("base64:%s", coded);
+
+    size_t len = 0, shown_len = 0;
+    char *bytes = text_from_json(cnk_json_view_member(record, name), &len), *shown = NULL;
+    if (!bytes) return "";
+
+    FILE *to = open_memstream(&shown, &shown_len);
+    if (to) text_put_shown(to, bytes, len, false);
+    if (!to || fclose(to) != 0) ctl_die(CTL_FAILED, "out of memory");
+
+    const char *kept = ctl_text("%s", shown);
+    free(shown);
+    free(bytes);
+    return kept;
 }
 
 static int64_t add_rows(ctl_table *t, const char *page, bool has_values) {

@@ -203,6 +203,7 @@ def test_commands_go_by_the_target_and_the_key(b):
     run('schedule get sms cart', words=['for-mails.scheduled'])
 
     run('produce orders binary --key 7 --key-type long --in 1h')
+    run('schedule list orders', words=[r'\x00' * 7 + r'\x07'])
     run('schedule cancel orders 7 --key-type long -y')
     run('produce orders a:1 :2 -K : --in 1h', 2, ['empty key'])
     run(

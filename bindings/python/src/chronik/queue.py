@@ -223,7 +223,9 @@ class Queue:
         return await asyncio.to_thread(self.find_scheduled, id)
 
     def list_scheduled(self) -> Iterator[ScheduledJob]:
-        """Yields the scheduled jobs by due time. It reads them page by page, so you can stop early, or cancel jobs meanwhile."""
+        """Yields the scheduled jobs by due time. It reads them page by page, so you can stop early, or cancel jobs meanwhile.
+
+        A job that you postpone meanwhile may come again, so such a loop may never end. Loop over `list(q.list_scheduled())` then."""
         after = None
         while True:
             jobs, after = self._page(lib.chronik_jobqueue_list_scheduled_sync, after, _PAGE_JOBS)
