@@ -14,6 +14,7 @@
 #include "locate.h"
 #include "options.h"
 #include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "preview.h"
 #include "print.h"
 #include "retention.h"
@@ -310,11 +311,18 @@ static void require_link(const ctl *c, const chronik_config *node) {
 
     const answer a = ask(c, node, "GET", "", NULL);
     const char *link = cnk_json_view_next(cnk_json_view_member(a.body, "links"), NULL);
-    const char *same = link ? ctl_text("{\"links\":[{%s,%s}]}", ctl_preview_member(link, "direction"),
-                                       ctl_preview_member(link, "options"))
-                            : NULL;
-    if (a.status == 200 || a.status == 404)
-        ctl_preview_require(c, ctl_text("/admin/links/%s", ctl_url_encoded(c->words[0])), a.status, same);
+    if (a.status != 200 && a.status != 404) return;
+
+    cnk_writer same = ctl_object();
+    if (link) {
+        cnk_json_array(&same, "links");
+        cnk_json_object(&same, NULL);
+        ctl_preview_copy(&same, link, "direction");
+        ctl_preview_copy(&same, link, "options");
+        cnk_json_object_end(&same);
+        cnk_json_array_end(&same);
+    }
+    ctl_preview_require(c, ctl_text("/admin/links/%s", ctl_url_encoded(c->words[0])), a.status, &same);
 }
 
 /* Returns a topic option's value without its unit. It asks if the option may delete copied records. */

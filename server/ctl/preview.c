@@ -1,12 +1,14 @@
 /* See preview.h. */
 #include "preview.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "client.h"
 #include "common/http_client.h"
 #include "options.h"
 #include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "print.h"
 
 enum { METADATA_WITH_IDS = 10 };
@@ -91,17 +93,28 @@ void ctl_preview_watch_spots(const ctl *c, const ctl_spots *spots) {
 
 /* ---- HTTP --------------------------------------------------------------------------------------------------------- */
 
-void ctl_preview_require(const ctl *c, const char *path, int status, const char *same) {
-    if (ctl_preview_is_asked(c))
-        http_previews = ctl_text("[{\"path\":\"%s\",\"status\":%d,\"same\":%s}]", path, status, same ? same : "{}");
+void ctl_preview_require(const ctl *c, const char *path, int status, cnk_writer *same) {
+    char *facts = ctl_object_text(same);
+    cnk_writer w = ctl_object();
+    cnk_json_string(&w, "path", path);
+    cnk_json_int(&w, "status", status);
+    cnk_json_raw(&w, "same", facts);
+
+    char *preview = ctl_object_text(&w);
+    if (ctl_preview_is_asked(c)) http_previews = ctl_text("[%s]", preview);
+    free(preview);
+    free(facts);
 }
 
 /* JSON has line breaks only between its tokens. */
-const char *ctl_preview_member(const char *object, const char *name) {
+void ctl_preview_copy(cnk_writer *same, const char *object, const char *name) {
     const char *value = cnk_json_view_member(object, name);
-    if (!value) return ctl_text("\"%s\":null", name);
+    if (!value) {
+        cnk_json_null(same, name);
+        return;
+    }
 
-    char *text = ctl_text("\"%s\":%.*s", name, (int)(cnk_json_view_end(value) - value), value);
+    char *text = ctl_text("%.*s", (int)(cnk_json_view_end(value) - value), value);
     for (char *p = text; (p = strpbrk(p, "\r\n")) != NULL;) *p = ' ';
-    return text;
+    cnk_json_raw(same, name, text);
 }

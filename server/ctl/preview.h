@@ -7,6 +7,7 @@
 #define CTL_PREVIEW_H
 
 #include "admin.h"
+#include "print.h"
 
 /* Returns the present state of a subject as text. */
 typedef const char *ctl_look(const void *arg);
@@ -21,10 +22,10 @@ void ctl_preview_watch_spots(const ctl *c, const ctl_spots *spots);
 /* Ends the program if a watched subject has changed. Then it forgets them all. */
 void ctl_preview_check(void);
 
-/* Makes the HTTP changes that follow depend on a GET of `path`. It must give `status`, and the members of the JSON
- * object `same`, which may be NULL. */
-void ctl_preview_require(const ctl *c, const char *path, int status, const char *same);
-/* Returns a member of a JSON object as `"name":value`, on one line. A missing one is null. */
-const char *ctl_preview_member(const char *object, const char *name);
+/* Makes the HTTP changes that follow depend on a GET of `path`. It must give `status`, and the members of `same`,
+ * which comes from ctl_object and is taken. */
+void ctl_preview_require(const ctl *c, const char *path, int status, cnk_writer *same);
+/* Adds a member of a JSON object to `same`, on one line. A missing one is null. */
+void ctl_preview_copy(cnk_writer *same, const char *object, const char *name);
 
 #endif

@@ -377,9 +377,14 @@ static void cancel_offset(const ctl *c, const chronik_config *node, const char *
     const char *id = ctl_member_text(fetch(node, topic, "?limit=0"), "id");
     ctl_confirm(c, "Cancel the record at offset %" PRId64 " in topic %s", offset, topic);
 
+    cnk_writer w = ctl_object();
+    cnk_json_int(&w, "offset", offset);
+    char *request = ctl_object_text(&w);
+
     int status;
-    const char *body = ask(node, "POST", path_of(topic, ctl_text("/cancel%s%s", id[0] ? "?id=" : "", id)),
-                           ctl_text("{\"offset\":%" PRId64 "}", offset), &status);
+    const char *body =
+        ask(node, "POST", path_of(topic, ctl_text("/cancel%s%s", id[0] ? "?id=" : "", id)), request, &status);
+    free(request);
     if (status != 200) die_of(topic, status, body);
     ctl_done("cancelled the record at offset %" PRId64, offset);
 }

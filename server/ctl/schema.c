@@ -183,8 +183,12 @@ static void require_version(const ctl *c, int version, bool permanent) {
     http_response a = {0};
     if (http_send_json(node, "GET", path, NULL, &a)) exit(CTL_FAILED);
 
-    const char *same = ctl_text("{%s,%s}", ctl_preview_member(a.body, "id"), ctl_preview_member(a.body, "version"));
-    if (a.status == 200 || a.status == 404) ctl_preview_require(c, path, a.status, same);
+    if (a.status == 200 || a.status == 404) {
+        cnk_writer same = ctl_object();
+        ctl_preview_copy(&same, a.body, "id");
+        ctl_preview_copy(&same, a.body, "version");
+        ctl_preview_require(c, path, a.status, &same);
+    }
     free(a.all);
 }
 

@@ -450,10 +450,12 @@ static const char *tell_losses(const char *name, const char *plan, bool dry_run)
 /* --replace must not delete a topic that has taken the name during the question. */
 static void require_name(const ctl *c, const char *name, const char *plan) {
     const char *path = ctl_text("/admin/topics/%s/deletion?partial=true", ctl_url_encoded(name));
-    if (cnk_json_view_member(plan, "replaced_id"))
-        ctl_preview_require(c, path, 200, ctl_text("{\"id\":\"%s\"}", ctl_member_text(plan, "replaced_id")));
-    else if (ctl_value(c, CTL_REPLACE))
-        ctl_preview_require(c, path, 404, NULL);
+    const bool replaces = cnk_json_view_member(plan, "replaced_id") != NULL;
+    if (!replaces && !ctl_value(c, CTL_REPLACE)) return;
+
+    cnk_writer same = ctl_object();
+    if (replaces) cnk_json_string(&same, "id", ctl_member_text(plan, "replaced_id"));
+    ctl_preview_require(c, path, replaces ? 200 : 404, &same);
 }
 
 static bool has_grown(const char *shown, const char *now, const char *member) {

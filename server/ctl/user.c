@@ -20,6 +20,7 @@
 #include "options.h"
 #include "preview.h"
 #include "print.h"
+#include "response.h"
 
 enum { ITERATIONS = 8192, SALT_BYTES = 16 };
 
@@ -185,7 +186,7 @@ static const char *look_at_user(const void *arg) {
     const watched *w = arg;
     const char *body =
         ctl_node_try_get(w->c, ctl_text("/admin/users?user=%s", ctl_url_encoded(w->user)), TRY_TIMEOUT_S);
-    return ctl_preview_member(body, "digest");
+    return body ? ctl_member_text(body, "digest") : "";
 }
 
 int ctl_user_delete(const ctl *c) {
