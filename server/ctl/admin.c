@@ -102,6 +102,11 @@ static ctl_topics need(char *const *names, int count, bool reads) {
         for (int i = 0; i < count; i++) {
             if (!ctl_topic_is_named(&all.topics[t], names[i])) continue;
             if (reads && all.topics[t].schedules && is_pattern(names[i])) continue;
+            if (reads && all.topics[t].schedules)
+                ctl_die(CTL_FAILED,
+                        "topic %s is a scheduling topic, whose log also has cancelled and delivered records. "
+                        "'chronik-ctl schedule list %s' gives the waiting ones",
+                        names[i], names[i]);
             found.topics[found.count++] = all.topics[t];
             break;
         }

@@ -35,7 +35,7 @@ ctl_topics ctl_topics_all(void);
 ctl_topics ctl_topics_of(char *const *names, int count); /* with their errors */
 /* Ends the program where one of them does not exist; a name may be a pattern. */
 ctl_topics ctl_topics_need(char *const *names, int count);
-/* Does the same for a reader. A pattern names no scheduling topic then, since its records are not due. */
+/* Does the same for a reader. A pattern skips scheduling topics, and the name of one ends the program. */
 ctl_topics ctl_topics_to_read(char *const *names, int count);
 /* Patterns are the shell's. Without any, every name matches. */
 bool ctl_matches(char *const *patterns, int count, const char *name);

@@ -134,7 +134,7 @@ int ctl_get(const ctl *c) {
     ctl_format format = ctl_format_of(c);
     lookup l = {.c = c, .key = ctl_key_from_text(format.key_type, cnk_text_of(key))};
     if (!l.key.p) ctl_die(CTL_USAGE, "'%s' does not fit --key-type %s", key, ctl_key_type_names[format.key_type]);
-    const ctl_topics topics = ctl_topics_need(c->words, 1);
+    const ctl_topics topics = ctl_topics_to_read(c->words, 1);
     if (topics.count != 1) ctl_die(CTL_USAGE, "name one topic; this command takes no pattern");
     l.topic = topics.topics[0].name;
     const ctl_spots all = ctl_spots_chosen(c, &topics, &(ctl_position){.kind = CTL_START});

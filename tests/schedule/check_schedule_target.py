@@ -199,6 +199,21 @@ def test_an_erasure_names_the_records_of_a_purged_target(broker, c):
     assert erase() == []
 
 
+def test_an_erasure_names_a_waiting_record_with_an_erased_key(broker, c):
+    def erase(key):
+        until(lambda: ask(broker, 'POST /admin/erase', ADMIN, {'keys': [key]})[0] < 300)
+        until(lambda: ask(broker, 'GET /admin/erase', ADMIN)[1]['state'] == 'done')
+        return 'scheduled records with a named key' in str(ask(broker, 'GET /admin/erase', ADMIN)[1]['remains'])
+
+    scheduled.create(c)
+    send(c, Job(now_ms() + HOUR_MS, b'her address', b'alice'), Job(now_ms() + HOUR_MS, b'stays', b'bob'))
+    assert erase('alice') and not erase('carol')
+
+    assert ask(broker, f'POST {ROUTE}/schedule/cancel', ADMIN, {'key': 'alice'})[1] == {'cancelled': True}
+    assert ask(broker, f'POST {ROUTE}/schedule/trim', ADMIN)[0] == 200
+    assert not erase('alice')
+
+
 # ---- its readers ----
 
 
@@ -206,6 +221,19 @@ def listing(broker, software, client_id='raw'):
     c = raw.Connection(broker.kafka, client_id=client_id)
     call(c, 'ApiVersions', 3, ClientSoftwareName=software, ClientSoftwareVersion='1')
     return {t['Name'].decode(): t['IsInternal'] for t in call(c, 'Metadata', 4, Topics=None)['Topics']}
+
+
+def test_no_tool_takes_the_log_for_the_waiting_records(broker, c):
+    scheduled.create(c)
+    send(c, Job(now_ms() + HOUR_MS, b'{"a":1}', b'k'), Job(AT_ONCE, None, b'k'))
+
+    for command in ('consume', TOPIC), ('get', TOPIC, 'k'):
+        ctl(broker.kafka, *command, code=1, words=['schedule list'])
+    code, answer = ask(broker, 'POST /_sql', ADMIN, {'query': f'SELECT count(*) FROM "{TOPIC}"'})
+    assert code == 400 and 'schedule list' in str(answer)
+
+    assert 'scheduled records are not searched' in str(ask(broker, 'GET /_search', ADMIN)[1])
+    assert 'not searched' not in str(ask(broker, 'GET /orders/_search', ADMIN)[1])
 
 
 def test_no_pattern_reads_a_scheduling_topic(broker, c):

@@ -126,7 +126,7 @@ static int64_t place_keys(chronik_job *job) {
     while ((rc = cnk_log_batch_reader_next(&s->scan.batches, &r)) == 1) {
         if (!r.key || !r.value || r.offset >= s->end) continue;
 
-        place_key(s, &r);
+        if (!s->topic->settings.schedules) place_key(s, &r);
         if (s->deleted.count > 0) seek_key(s, &r);
     }
     s->error = rc;
@@ -197,11 +197,22 @@ static void tell_unread(cnk_eraser *e, const cnk_meta_topic *topic, int error) {
                      topic->name, chronik_strerror(error));
 }
 
+/* A waiting record would bring the key back. After a trim, the log has only those. */
+static void tell_scheduled(const survey *s) {
+    if (s->named.count > 0)
+        cnk_erase_remain(s->eraser, ERASE_ALL_NODES, "live-key",
+                         "Topic %s has scheduled records with a named key. Cancel them with 'chronik-ctl schedule "
+                         "cancel', send POST /admin/topics/%s/schedule/trim, and erase again.",
+                         s->topic->name, s->topic->name);
+}
+
 static void finish(survey *s) {
     cnk_eraser *e = s->eraser;
 
     if (s->error)
         tell_unread(e, s->topic, s->error);
+    else if (s->topic->settings.schedules)
+        tell_scheduled(s);
     else
         judge(s);
 
@@ -261,8 +272,9 @@ bool cnk_erase_find_moved_keys(cnk_eraser *e) {
     while (r->surveyed < r->log_count) {
         const erase_log *log = &r->logs[r->surveyed++];
         const cnk_meta_topic *topic = log->topic;
-        if (log->number != 0 || topic->partition_count < 2) continue;
-        if (!topic->settings.compact || topic->settings.view || topic->internal) continue;
+        const bool may_have_moved =
+            topic->partition_count > 1 && topic->settings.compact && !topic->settings.view && !topic->internal;
+        if (log->number != 0 || !(may_have_moved || (topic->settings.schedules && e->keys.count > 0))) continue;
 
         survey *s = cnk_calloc(1, sizeof *s);
         if (!s) {

@@ -50,6 +50,7 @@ size_t cnk_query_notes_each(const query_search *s, void (*take)(void *arg, const
     if (s->aggs && cnk_aggs_ask_for_empty_terms(s->aggs))
         add(&to, "terms has no empty buckets: min_doc_count 0 counts as 1");
     if (s->decoding.note[0]) add(&to, "%s", s->decoding.note);
+    if (s->skips_schedules) add(&to, "scheduled records are not searched, unless their scheduling topic is named");
 
     for (size_t i = 0; i < s->target_count;) {
         const cnk_text topic = s->targets[i].topic;

@@ -454,11 +454,17 @@ static bool excludes(char **patterns, size_t n) {
 }
 
 /* The last pattern that matches decides. */
+static bool is_named(char **patterns, size_t count, const cnk_meta_topic *topic) {
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(patterns[i], topic->name) == 0) return true;
+    return false;
+}
+
 static bool is_wanted(char **patterns, size_t count, const cnk_meta_topic *topic) {
     for (size_t i = count; i-- > 0;) {
         const bool minus = excludes(patterns, i);
         if (cnk_query_name_matches(cnk_text_of(patterns[i] + minus), cnk_text_of(topic->name)) &&
-            (minus || !(topic->internal || topic->settings.schedules) || !strchr(patterns[i], '*')))
+            (minus || !topic->internal || !strchr(patterns[i], '*')))
             return !minus;
     }
     return false;
@@ -509,6 +515,10 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
     }
     for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));) {
         if (!is_wanted(patterns, count, t) || cnk_shard_may(&s->caller.context, CNK_RIGHT_READ, t)) continue;
+        if (t->settings.schedules && !is_named(patterns, count, t)) {
+            s->skips_schedules = true;
+            continue;
+        }
         if (s->target_count + (size_t)t->partition_count > SEARCH_TARGETS_MAX)
             return wrong(err, "the search covers more than 100000 partitions: name fewer topics");
         if (!add_topic(s, t, &room)) return 503;

@@ -345,6 +345,7 @@ typedef struct query_search {
     bool skips_missing;   /* ignore_unavailable: a topic that does not exist is no error */
     bool needs_topics;    /* allow_no_indices=false: a search of no topic is an error */
     bool header_list;     /* headers as they are, not by their names */
+    bool skips_schedules; /* a pattern has matched a scheduling topic */
     search_bars bars;
     search_page page;
     search_bare bare;

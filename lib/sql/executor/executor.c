@@ -207,7 +207,7 @@ static void list_topics(executor_run *run) {
     run->topics = cnk_calloc(cnk_shard_view_count(&view) + 1, sizeof *run->topics);
     for (const cnk_meta_topic *t; run->topics && (t = cnk_shard_view_next(&view, &it));) {
         run->topics[run->topic_count].is_readable =
-            run->x->describes_topics &&
+            run->x->describes_topics && !t->settings.schedules &&
             cnk_shard_may_use(&run->x->caller->context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(t->name));
         run->topics[run->topic_count++].meta = t;
     }

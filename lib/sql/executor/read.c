@@ -113,6 +113,11 @@ static int note_stale(executor_topic *topic, const cnk_service_bound *parts, siz
 
 int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_error *err) {
     if (topic->bounds) return 0;
+    if (topic->meta->settings.schedules && !run->x->for_view) /* a view of 0.1.6 goes on */
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "topic %.100s is a scheduling topic, whose log also has cancelled and delivered records. "
+                         "'chronik-ctl schedule list' gives the waiting ones",
+                         topic->meta->name);
 
     int rc = run->x->snapshot ? cnk_executor_snapshot_take(run, err) : 0;
     if (rc) return rc;
