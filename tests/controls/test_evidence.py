@@ -434,7 +434,7 @@ def test_chaos_redelivers_each_topic_of_a_group(broker, name, protocol):
             send(broker, topic, topic)
             wait(broker, name, 'drained')
 
-        report = control(broker, 'report', topic=name, timeout_ms=WAIT_MS)
+        report = control(broker, 'report', timeout_ms=WAIT_MS)
         assert sorted((r['topic'], r['first_offset']) for r in report['redelivered']) == [(t, 0) for t in topics[:2]]
         assert all(values.count(topic) >= 2 for topic in topics[:2])
 
@@ -469,7 +469,7 @@ def test_a_report_needs_each_step_of_a_redelivery(broker, name, protocol):
     assert 'has not committed it again' in missing()
 
     assert commit(broker, name, name, 1, *member) == 0
-    assert len(control(broker, 'report', topic=name)['redelivered']) == 1 and control(broker, 'verify') == {}
+    assert len(control(broker, 'report')['redelivered']) == 1 and control(broker, 'verify') == {}
 
     assert commit(broker, 'assigned', name, 1) == 0
     assert f"'assigned' has committed records of {name} that chaos could not" in missing()
@@ -587,6 +587,32 @@ def test_a_report_waits_for_output_that_follows_its_commit(broker, name, work_s,
     assert producer.flush(PATIENCE_S) == 0 and [found['value'] for found in report['duplicates']] == ['order']
 
 
+def test_a_report_under_chaos_needs_a_client_to_write_its_topic(broker, name):
+    output = f'{name}-output'
+    broker.create(output)
+    producer = Producer(settings(broker) | {'enable.idempotence': True})
+    producer.produce(output, 'seeded')
+    assert producer.flush(PATIENCE_S) == 0
+
+    control(broker, 'chaos', seed=0)
+    for _ in range(2):
+        send(broker, name, 'over HTTP')
+    control(broker, 'fault', api='ListGroups', delay_ms=1)
+    assert messages.call(broker.connect(), 'ListGroups', 0)['ErrorCode'] == 0
+
+    assert 'over HTTP' in [found['value'] for found in control(broker, 'report')['duplicates']]
+    for topic in name, output:
+        assert f'no Kafka client has written to {topic} ' in refusal(broker, 'report', topic=topic, timeout_ms=30)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        report = pool.submit(control, broker, 'report', topic=output, timeout_ms=WAIT_MS)
+        assert not concurrent.futures.wait([report], 0.1).done
+        producer.produce(output, 'late')
+        assert producer.flush(PATIENCE_S) == 0 and report.result()['duplicates'] == []
+
+    assert 'no Kafka client has written' in refusal(broker, 'report', topic=name, timeout_ms=30)
+
+
 def test_a_report_needs_a_record_in_its_topic(broker, name):
     control(broker, 'fault', api='ListGroups', delay_ms=1)
     assert messages.call(broker.connect(), 'ListGroups', 0)['ErrorCode'] == 0
@@ -671,6 +697,10 @@ def test_rules_and_chaos_outlast_a_crash_of_all_nodes(d, nodes):
 
         b.create('later')
         assert 'lost' in (produce(b, 'later'), produce(b, 'later'))
+
+        b.kill(*b.kafka)
+        b.start()
+        until(lambda: b.ask('report', topic='later')[0] == 200)
 
         b.control('clear')
         b.kill(*b.kafka)

@@ -7,6 +7,7 @@
 #include "platform/base/json_writer.h"
 #include "testkit/controls/chaos.h"
 #include "testkit/controls/control.h"
+#include "testkit/controls/evidence.h"
 #include "testkit/controls/names.h"
 
 enum {
@@ -239,6 +240,13 @@ static bool is_retried(const cnk_kafka_intercepted *request, const testkit_name 
             (only->partition < 0 || only->partition == name->partition));
 }
 
+/* The facts of clients do not outlast a crash, so the evidence names the topic too. */
+static void note_write(cnk_testkit *kit, cnk_text topic) {
+    note_time(kit, TESTKIT_WRITTEN, topic);
+    if (cnk_testkit_chaos_id(kit))
+        cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_WRITTEN, .topic = topic});
+}
+
 static void note_batch(void *arg, const testkit_name *name) {
     request_note *n = arg;
     testkit_clients *clients = &n->kit->clients;
@@ -246,7 +254,7 @@ static void note_batch(void *arg, const testkit_name *name) {
                                 .topic = name->text,
                                 .partition = name->partition,
                                 .client_id = n->request->context->client_id};
-    if (name->kind == TESTKIT_TOPIC) note_time(n->kit, TESTKIT_WRITTEN, name->text);
+    if (name->kind == TESTKIT_TOPIC) note_write(n->kit, name->text);
     if (name->kind != TESTKIT_PARTITION) return;
 
     const bool fails = is_retried(n->request, name);

@@ -31,9 +31,9 @@ typedef enum testkit_fact_kind {
     TESTKIT_REFETCHED,      /* the same, and client_id: it has fetched from a watched range again */
     TESTKIT_TRANSACTS,      /* group: it has offered offsets in a transaction */
     TESTKIT_SPARED, /* group, topic, partition: a share group has finished `value` after the last refusal allowed */
-    /* Of clients too. The file of evidence.h holds the numbers of the kinds above. */
+    /* Of clients too. The file of evidence.h holds the numbers of the kinds, so add new ones at the end. */
     TESTKIT_DELIVERED, /* topic, number: under chaos, a fetch has moved on in this period of time */
-    TESTKIT_WRITTEN,   /* topic, number: under chaos, a Produce has arrived in this period of time */
+    TESTKIT_WRITTEN,   /* topic, number: under chaos, a Produce has arrived in this period of time. As evidence: ever */
     TESTKIT_FACT_KINDS
 } testkit_fact_kind;
 

@@ -185,6 +185,13 @@ void cnk_testkit_proof_write_missing(const testkit_survey *survey, const testkit
                      "a consumer outside any group has read %.*s, and chaos cannot deliver its records again. Let it "
                      "subscribe, or use fault and restart it. If it is the test's own, read over HTTP instead",
                      TEXT(f->topic));
+
+    if (output.p && to->len == 0 &&
+        !cnk_testkit_facts_find(evidence, &(testkit_fact){.kind = TESTKIT_WRITTEN, .topic = output}))
+        cnk_putf(to,
+                 "no Kafka client has written to %.*s under chaos. Check that the application runs, and that this is "
+                 "its output. If it writes over HTTP or the C API, leave 'topic' out",
+                 TEXT(output));
 }
 
 /* ---- the time that output takes ------------------------------------------------------------------------------------- */
