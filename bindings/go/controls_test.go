@@ -60,6 +60,23 @@ func TestBrokerDecodesRecords(t *testing.T) {
 	equal(t, []any{found[0], found[1501].Key, found[1501].Value == nil}, []any{first, []byte("\xfe"), true})
 }
 
+func TestBrokerDoesNotLeaveOutHiddenRecords(t *testing.T) {
+	ctx, broker := t.Context(), chroniktest.NewBroker(t)
+	must(broker.Send(ctx, "t", nil, "first"))
+	p := must(broker.NewProducer("open", nil))
+	must(p.Start(ctx))
+	must(p.Send(ctx, "t", 0, numbered(1)...))
+	must(broker.Send(ctx, "t", nil, "hidden"))
+
+	short, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	equal(t, failure(broker.Records(short, "t", 0)) != nil, true)
+
+	aborted := background(func() error { return p.Abort(ctx) })
+	equal(t, string(must(broker.Records(ctx, "t", 0))[1].Value), "hidden")
+	is(t, <-aborted)
+}
+
 func TestBrokerInjectsFaultsAndWaits(t *testing.T) {
 	ctx, broker := t.Context(), chroniktest.NewBroker(t)
 	fault := must(broker.Fault(ctx, chroniktest.Rule{API: "Metadata", Drop: true}))

@@ -8,14 +8,14 @@ import os
 import re
 import sys
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
 from service_hosts import Jvm, franz_go, kafkajs, librdkafka
 
-from lib import BUILD, CHRONIKD, ROOT
+from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, client_python
 
 FIRST_SEED = int(os.environ.get('CNK_FIRST_SEED', '1'))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get('CNK_SERVICE_RUNS', '1')))
@@ -125,7 +125,9 @@ def run_once(testing, host, bug, twin, seed):
 @pytest.fixture(scope='module')
 def runs(request, tmp_path_factory):
     """The future outcome of each seed, by bug and twin."""
-    selected = [item.callspec.params for item in request.session.items if item.module is request.module]
+    selected = [
+        item.callspec.params for item in request.session.items if getattr(item, 'function', None) is test_verdicts
+    ]
     testing = python_fixture()
 
     with contextlib.ExitStack() as stack:
@@ -151,3 +153,25 @@ def test_verdicts(runs, bug, twin):
 
     wrong = [f'seed {seed}: {said}' for seed, said in outcomes.items() if not re.match(expected, said, re.DOTALL)]
     assert not wrong, f'{len(wrong)} of {len(SEEDS)} verdicts are wrong:\n' + '\n'.join(wrong)
+
+
+def test_records_does_not_leave_out_what_an_open_transaction_hides():
+    client_python.need()
+    from confluent_kafka import Producer
+
+    testing = python_fixture()
+    with testing.Broker(1, {'create.topics': 'charges:1:1'}) as broker, ThreadPoolExecutor() as pool:
+        producer = Producer({'bootstrap.servers': broker.bootstrap_servers, 'transactional.id': 'open'})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce('charges', 'aborted')
+        assert producer.flush(PATIENCE_S) == 0
+        broker.send('charges', 'hidden')
+
+        with pytest.raises(testing.ControlError, match='open transaction'):
+            broker.records('charges', timeout_ms=100)
+
+        records = pool.submit(broker.records, 'charges', timeout_ms=START_MS)
+        assert not wait([records], 0.2).done
+        producer.abort_transaction(PATIENCE_S)
+        assert [record.value for record in records.result()] == ['hidden']

@@ -29,10 +29,12 @@ func (b *Broker) Send(ctx context.Context, topic string, key, value any) (int64,
 
 // Records returns all committed records, each partition's in order. Keys and values with a schema are decoded to JSON.
 // It waits for atLeast of them as long as [Broker.Wait], and then gives those that it has.
+// It also waits that long while an open transaction hides records, and then fails.
 func (b *Broker) Records(ctx context.Context, topic string, atLeast int) ([]chronik.Record, error) {
 	var found []chronik.Record
-	for from := "start"; ; {
-		query := url.Values{"from": {from}}
+	deadline := time.Now().Add(time.Duration(timeoutMs(ctx)) * time.Millisecond)
+	for from, pause := "start", "0ms"; ; {
+		query := url.Values{"from": {from}, "wait": {pause}}
 		if missing := atLeast - len(found); missing > 0 {
 			query.Set("min", strconv.Itoa(missing))
 			query.Set("wait", fmt.Sprint(timeoutMs(ctx), "ms"))
@@ -41,6 +43,7 @@ func (b *Broker) Records(ctx context.Context, topic string, atLeast int) ([]chro
 		var page struct {
 			Records []stored
 			Stalled json.RawMessage
+			Warning string
 			More    bool
 			Next    string
 		}
@@ -55,7 +58,13 @@ func (b *Broker) Records(ctx context.Context, topic string, atLeast int) ([]chro
 			found = append(found, each.record(topic))
 		}
 		if !page.More {
-			return found, nil
+			if page.Warning == "" {
+				return found, nil
+			}
+			if !time.Now().Before(deadline) {
+				return nil, &ControlError{408, fmt.Sprintf("%s cannot be read completely: %s", topic, page.Warning)}
+			}
+			pause = "50ms"
 		}
 		from = page.Next
 	}

@@ -97,6 +97,7 @@ class Controls {
     const found = [];
     /** @type {api.Json} */
     const query = { raw };
+    const deadline = performance.now() + timeout_ms;
 
     for (;;) {
       const missing = min - found.length;
@@ -111,7 +112,15 @@ class Controls {
       }
 
       for (const record of page.records) found.push(decodeRecord(record));
-      if (!page.more) return found;
+      if (!page.more) {
+        if (!page.warning) return found;
+
+        // An open transaction hides records.
+        if (performance.now() >= deadline) {
+          throw new ControlError(`${topic} cannot be read completely: ${page.warning}`, 408);
+        }
+        query.wait = '50ms';
+      }
       query.from = page.next;
     }
   }

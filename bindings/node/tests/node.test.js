@@ -25,6 +25,26 @@ test('a lost response duplicates a record without idempotence', async t => {
   );
 });
 
+test('records does not leave out what an open transaction hides', async t => {
+  const kafka = await start({ test: t, options: { 'create.topics': 'charges:1:1' } });
+  const producer = client(kafka.brokers).producer({ transactionalId: 'open' });
+  await producer.connect();
+  try {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'charges', messages: [{ value: 'aborted' }] });
+    await kafka.send('charges', 'hidden');
+    await assert.rejects(kafka.records('charges', { timeout_ms: 100 }), { status: 408, message: /open transaction/ });
+
+    const [records] = await Promise.all([kafka.records('charges', { timeout_ms }), transaction.abort()]);
+    assert.deepEqual(
+      records.map(record => record.value),
+      ['hidden'],
+    );
+  } finally {
+    await producer.disconnect();
+  }
+});
+
 test('records keep text, bytes, JSON, nulls and headers', async t => {
   const kafka = await start({ test: t, options: { 'num.partitions': 2, 'undo.ms': undefined } });
   const bytes = Buffer.from([0, 255, 1, 254]).subarray(1);

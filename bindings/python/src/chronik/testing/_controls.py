@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import sys
+import time
 import urllib.parse
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -177,7 +178,10 @@ class Controls:
         return str(self.control('evict', group=group, member=member, client_id=client_id)['member'])
 
     def records(self, topic: str, min: int = 0, *, timeout_ms: int = 10000, raw: bool = False) -> list[Record]:
-        """Returns all committed records, each partition's in order. It waits for `min` of them, and gives fewer after the timeout."""
+        """Returns all committed records, each partition's in order. It waits for `min` of them, and gives fewer after the timeout.
+
+        It also waits while an open transaction hides records, and fails if that lasts beyond the timeout."""
+        deadline = time.monotonic() + timeout_ms / 1000
         found: list[Record] = []
         query: Json = {'raw': json.dumps(raw)}
         while True:
@@ -196,7 +200,11 @@ class Controls:
 
             found += map(_record, page['records'])
             if not page['more']:
-                return found
+                if 'warning' not in page:
+                    return found
+                if time.monotonic() >= deadline:
+                    raise ControlError(f'{topic} cannot be read completely: {page["warning"]}', 408)
+                query['wait'] = '50ms'
             query['from'] = page['next']
 
     def send(

@@ -3,6 +3,7 @@ use super::{Broker, json, open};
 use crate::handle::lock;
 use crate::{Error, ErrorKind, Node, Result};
 use std::str::FromStr;
+use std::time::{Duration, Instant};
 
 /// The facts that the end of a test needs.
 #[derive(Debug, Default)]
@@ -146,10 +147,12 @@ impl Broker {
     }
 
     /// Returns all committed records, each partition's in order. It waits ten seconds for `min` of them, and then gives those that it has.
+    /// It also waits that long while an open transaction hides records, and then fails.
     pub fn records(&self, topic: &str, min: usize) -> Result<Vec<StoredRecord>> {
         let (mut found, mut from) = (Vec::new(), String::from("start"));
+        let (deadline, mut pause) = (Instant::now() + Duration::from_secs(10), "");
         loop {
-            let waits = if found.len() < min { format!("&min={}&wait=10s", min - found.len()) } else { String::new() };
+            let waits = if found.len() < min { format!("&min={}&wait=10s", min - found.len()) } else { pause.to_owned() };
             let page = exchange(&self.node, "GET", &format!("/_topics/{}/records?from={}{waits}", encoded(topic), encoded(&from)), None)?;
 
             // An assertion on a part of the records could pass wrongly.
@@ -162,7 +165,11 @@ impl Broker {
                 found.push(record(each)?);
             }
             if json::member(&page, "more") != "true" {
-                return Ok(found);
+                let Some(warning) = json::text(json::member(&page, "warning")) else { return Ok(found) };
+                if Instant::now() >= deadline {
+                    return Err(Error::new(ErrorKind::TimedOut, format!("{topic} cannot be read completely: {warning}")));
+                }
+                pause = "&wait=50ms";
             }
             from = json::text(json::member(&page, "next")).unwrap_or_default();
         }

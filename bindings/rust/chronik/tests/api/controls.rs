@@ -23,6 +23,26 @@ fn a_containers_options_last_through_a_restart() -> Result<()> {
 }
 
 #[test]
+fn records_waits_for_an_open_transaction() -> Result<()> {
+    let broker = Broker::start()?;
+    broker.send("t", None, "first")?;
+    let producer = broker.producer("open", None, &[])?;
+    producer.start()?;
+    producer.send("t", 0, &[Record::from(&b"aborted"[..])])?;
+    broker.send("t", None, "hidden")?;
+
+    std::thread::scope(|scope| {
+        let reader = scope.spawn(|| broker.records("t", 0));
+        std::thread::sleep(std::time::Duration::from_millis(200));
+        assert!(!reader.is_finished());
+
+        producer.abort()?;
+        assert_eq!(reader.join().unwrap()?[1].value.as_deref(), Some(&b"hidden"[..]));
+        Ok(())
+    })
+}
+
+#[test]
 fn records_come_back_as_they_were_sent() -> Result<()> {
     let (broker, text) = (Broker::start()?, "\"\\\n\u{1} é😀,:]}\\");
     broker.send("t", Some("k"), text)?;
