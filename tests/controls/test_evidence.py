@@ -587,6 +587,33 @@ def test_a_report_waits_for_output_that_follows_its_commit(broker, name, work_s,
     assert producer.flush(PATIENCE_S) == 0 and [found['value'] for found in report['duplicates']] == ['order']
 
 
+def test_a_report_finds_buffered_duplicates_after_the_application_has_stopped(broker, name):
+    output, held, turns = f'{name}-output', [], itertools.count()
+    broker.create(output)
+    producer = Producer(settings(broker) | {'enable.idempotence': True})
+
+    def flush():
+        while held:
+            producer.produce(output, held.pop())
+        assert producer.flush(PATIENCE_S) == 0
+
+    def handle(message):
+        held.append(message.value())
+        if next(turns) == 0:
+            flush()
+
+    with serving(subscribed(broker, name, 'classic', name, auto_offset_reset='earliest'), handle):
+        wait(broker, name, 'ready')
+        control(broker, 'chaos', seed=7)
+        send(broker, name, 'order')
+        wait(broker, name, 'drained')
+
+    assert held
+    flush()
+    report = control(broker, 'report', topic=output, timeout_ms=WAIT_MS)
+    assert [found['value'] for found in report['duplicates']] == ['order']
+
+
 def test_a_report_under_chaos_needs_a_client_to_write_its_topic(broker, name):
     output = f'{name}-output'
     broker.create(output)
