@@ -175,3 +175,9 @@ def test_records_does_not_leave_out_what_an_open_transaction_hides():
         assert not wait([records], 0.2).done
         producer.abort_transaction(PATIENCE_S)
         assert [record.value for record in records.result()] == ['hidden']
+
+
+def test_report_passes_its_timeout_on():
+    testing = python_fixture()
+    with testing.Broker() as broker, pytest.raises(testing.ControlError, match="'timeout_ms' of 300000 at most"):
+        broker.report(timeout_ms=300001)

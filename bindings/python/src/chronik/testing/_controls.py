@@ -129,9 +129,9 @@ class Controls:
         sys.stderr.write(f'chronik: chaos(seed={chosen})\n')
         return chosen
 
-    def report(self, topic: str | None = None, header: str | None = None) -> Report:
+    def report(self, topic: str | None = None, header: str | None = None, *, timeout_ms: int | None = None) -> Report:
         """Looks for duplicates: records with equal key and value, or with an equal `header`. Fails if the faults have proved nothing."""
-        found = self.control('report', topic=topic, header=header)
+        found = self.control('report', topic=topic, header=header, timeout_ms=timeout_ms)
         return Report(found['seed'], found['faults'], found['redelivered'], found['duplicates'], found['spared'])
 
     def clear(self) -> None:
