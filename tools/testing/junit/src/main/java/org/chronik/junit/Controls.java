@@ -146,17 +146,25 @@ public interface Controls {
     default List<StoredRecord> records(String topic, int min, Duration timeout) {
         List<StoredRecord> found = new ArrayList<>();
         String from = "start";
+        String pause = "";
+        long deadline = System.nanoTime() + timeout.toNanos();
 
         while (true) {
             int missing = min - found.size();
-            String waits = missing > 0 ? "&min=" + missing + "&wait=" + timeout.toMillis() + "ms" : "";
+            String waits = missing > 0 ? "&min=" + missing + "&wait=" + timeout.toMillis() + "ms" : pause;
             Map<String, Object> page = broker().request(recordsPath(topic) + "?from=" + URLEncoder.encode(from, UTF_8) + waits, null);
 
             // An assertion on a part of the records could pass wrongly.
             if (page.containsKey("stalled")) throw new ControlException(topic + " cannot be read completely: " + page.get("stalled"), 503);
 
             Json.objects(page.get("records")).forEach(record -> found.add(new StoredRecord(record)));
-            if (!(Boolean) page.get("more")) return found;
+            if (!(Boolean) page.get("more")) {
+                if (!page.containsKey("warning")) return found;
+
+                // An open transaction hides the records behind it.
+                if (System.nanoTime() - deadline >= 0) throw new ControlException(topic + " cannot be read completely: " + page.get("warning"), 408);
+                pause = "&wait=50ms";
+            }
             from = (String) page.get("next");
         }
     }
