@@ -459,7 +459,8 @@ static void run_close(void *arg) {
     for (int p = 0; p < PARTITIONS && !by_member; p++)
         for (job *j = m->jobs[p]; j < m->jobs[p] + OFFSETS; j++)
             if (j->counted_holder == w->old_holder) j->counted = 0;
-    if (cnk_broker_share_session_begin(m->shard)) cnk_broker_share_session_end(m->shard, w->old_holder, by_member);
+    if (cnk_broker_share_session_begin(m->shard))
+        cnk_broker_share_session_end(m->shard, w->old_holder, by_member ? CNK_SHARE_CLOSED : CNK_SHARE_CUT);
     w->old_holder = 0;
 }
 

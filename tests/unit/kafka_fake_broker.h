@@ -637,8 +637,8 @@ uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text princ
 bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant) { return shard != NULL || tenant == 0; }
 void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant) { (void)shard, (void)tenant; }
 bool cnk_broker_share_session_begin(cnk_shard *shard) { return shard != NULL; }
-void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member) {
-    (void)shard, (void)holder, (void)by_member;
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, cnk_share_ending how) {
+    (void)shard, (void)holder, (void)how;
 }
 
 void cnk_broker_fetch_end(cnk_fetch *op) {

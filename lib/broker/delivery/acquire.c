@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 
 enum {
@@ -34,7 +35,8 @@ uint32_t cnk_delivery_bytes_available(const cnk_share_queue *q, uint32_t most) {
 /* A failing disk may recover, and in a cluster another replica may take over. So the queue first waits a moment. */
 static bool is_damage(const cnk_share_queue *q, const cnk_block *b) {
     if (b->error != CHRONIK_ESTORAGE || b->part.damage_end == 0) return b->error == CHRONIK_ECORRUPTMESSAGE;
-    return cnk_delivery_keeps_failing(&q->read.retry) || cnk_delivery_window_available(&q->window, b->from).damaged;
+    if (cnk_delivery_keeps_failing(&q->read.retry) || b->from + 1 == q->scan.damage_end) return true;
+    return cnk_delivery_window_available(&q->window, b->from).damaged;
 }
 
 /* Puts the whole unreadable range off. Returns 0 if the queue can go on at once. */
@@ -43,6 +45,11 @@ static int pass_damage(cnk_share_queue *q, const cnk_block *b) {
     int64_t end = b->part.damage_end;
     if (end == 0 && b->bytes_max > 1) {
         q->read.careful_until = b->from + CAREFUL_OFFSETS;
+        return 0;
+    }
+    if (w->rules.ordered && b->from >= q->order.end) { /* its keys are unknown, so no later job may pass (J23) */
+        q->scan.damage_end = b->from + 1;
+        q->scan.retry_ms = w->now_ms + DAMAGED_MS;
         return 0;
     }
     if (end == 0) { /* the checksum is right, and the header is not */
@@ -60,13 +67,10 @@ static int pass_damage(cnk_share_queue *q, const cnk_block *b) {
     return rc;
 }
 
-static void on_read(cnk_block *b) {
-    cnk_share_queue *q = b->arg;
+bool cnk_delivery_read_end(cnk_share_queue *q, const cnk_block *b) {
     q->read.busy = false;
-    if (!cnk_delivery_unref(q)) {
-        cnk_delivery_block_unref(b->shard, b);
-        return;
-    }
+    if (!cnk_delivery_unref(q)) return false;
+
     cnk_delivery_refresh(q);
     const int error = is_damage(q, b) ? pass_damage(q, b) : b->error;
     q->read.failed = error == CHRONIK_ESTORAGE;
@@ -74,12 +78,30 @@ static void on_read(cnk_block *b) {
         q->read.retry = (cnk_queue_retry){0};
     else
         cnk_delivery_retry_later(q, &q->read.retry);
-    if (b->error == 0)
-        cnk_delivery_keep(q, b);
-    else
-        cnk_delivery_block_unref(b->shard, b);
+
     cnk_delivery_wake_all(&q->blocked);
     cnk_delivery_changed(q);
+    return b->error == 0;
+}
+
+int cnk_delivery_read_begin(cnk_share_queue *q, cnk_block asked) {
+    CNK_ASSERT(!q->read.busy);
+    asked.read_committed = q->read_committed;
+    asked.arg = q;
+    q->read.busy = true;
+    q->refs++;
+    if (cnk_delivery_block_read(q->p, &asked) == 0) return 0;
+
+    q->read.busy = false;
+    q->refs--;
+    return CHRONIK_ENOMEM;
+}
+
+static void on_read(cnk_block *b) {
+    if (cnk_delivery_read_end(b->arg, b))
+        cnk_delivery_keep(b->arg, b);
+    else
+        cnk_delivery_block_unref(b->shard, b);
 }
 
 /* From memory, a read takes just the wanted records. From a file it takes more, for the next fetches. */
@@ -105,16 +127,9 @@ static int read_next(cnk_share_queue *q, const cnk_delivery_call *c) {
     const int64_t records = least(c->op->records_max - c->records, cnk_delivery_lock_room(q));
     const cnk_block asked = {.from = cnk_delivery_next(q),
                              .bytes_max = (uint32_t)least(read_bytes(q, records), most),
-                             .read_committed = q->read_committed,
                              .tenant = c->tenant,
-                             .done = on_read,
-                             .arg = q};
-    q->read.busy = true;
-    q->refs++;
-    if (cnk_delivery_block_read(q->p, &asked) == 0) return 0;
-    q->read.busy = false;
-    q->refs--;
-    return CHRONIK_ENOMEM;
+                             .done = on_read};
+    return cnk_delivery_read_begin(q, asked);
 }
 
 static bool block_has_next(const cnk_share_queue *q) {
@@ -138,7 +153,7 @@ static int64_t tell_emptied(const cnk_share_queue *q, int64_t start) {
 }
 
 /* Locked records stay, since their holders have them. */
-static int skip_deleted(cnk_share_queue *q) {
+int cnk_delivery_skip_deleted(cnk_share_queue *q) {
     cnk_delivery_window *w = &q->window;
     const int64_t start = cnk_log_start(cnk_delivery_log(q));
     int rc = 0;
@@ -153,6 +168,7 @@ static int skip_deleted(cnk_share_queue *q) {
         if (rc == 0) count += s.last - s.first + 1;
     }
     if (count > 0) cnk_counter_add(&w->stats[CNK_QUEUE_DELETED], (uint64_t)count);
+    if (count > 0 && w->rules.ordered) cnk_counter_add(&w->stats[CNK_QUEUE_BREAKS], (uint64_t)count);
     cnk_delivery_changed(q);
     if (left_out > 0 || (q->read.told_ms != 0 && w->now_ms < q->read.told_ms + CNK_DELIVERY_NOTICE_MS)) return rc;
     q->read.told_ms = w->now_ms;
@@ -188,7 +204,7 @@ static void add_batch(cnk_delivery_part *part, cnk_block *b, const cnk_block_bat
     part->lent_end = batch->last + 1;
 }
 
-static void add_range(cnk_delivery_part *part, const cnk_window_span *s) {
+void cnk_delivery_add_range(cnk_delivery_part *part, const cnk_window_span *s) {
     cnk_share_part *a = part->asked;
     const int32_t most = part->call->op->range_records;
     const cnk_share_acquired range = {s->first, s->last, (int16_t)(s->count + 1)};
@@ -204,7 +220,7 @@ static void add_range(cnk_delivery_part *part, const cnk_window_span *s) {
 /* ---- locking ---------------------------------------------------------------------------------------------------- */
 
 /* From half the limit on, failing records come without others, and in halves. The last attempt is a single record. */
-static bool is_suspect(const cnk_delivery_window *w, const cnk_window_span *s) {
+bool cnk_delivery_is_suspect(const cnk_delivery_window *w, const cnk_window_span *s) {
     return 2 * s->count >= w->rules.deliveries_max || (s->cause & CNK_MARK_ALONE);
 }
 
@@ -244,7 +260,7 @@ static int take_span(cnk_delivery_part *part, cnk_window_span *s, const cnk_bloc
         cnk_delivery_window_lock(&q->window, s->first, s->last, c->op->holder, counted) != 0)
         return CHRONIK_ENOMEM;
     if (!is_lent) add_batch(part, q->read.block, batch);
-    add_range(part, s);
+    cnk_delivery_add_range(part, s);
     return 1;
 }
 
@@ -263,7 +279,7 @@ static int take_block(cnk_delivery_part *part) {
             if (cnk_delivery_window_skip(w, s.first, s.last) != 0) return CHRONIK_ENOMEM;
             continue;
         }
-        if (is_suspect(w, &s) && !c->full) {
+        if (cnk_delivery_is_suspect(w, &s) && !c->full) {
             if (c->records > 0) return 0;
             end = least(end, suspects_end(part->queue, &s));
             c->full = true;
@@ -277,7 +293,7 @@ static int take_block(cnk_delivery_part *part) {
 void cnk_delivery_acquire(cnk_delivery_part *part) {
     cnk_delivery_call *c = part->call;
     cnk_share_queue *q = part->queue;
-    int rc = skip_deleted(q) == 0 ? 1 : CHRONIK_ENOMEM;
+    int rc = cnk_delivery_skip_deleted(q) == 0 ? 1 : CHRONIK_ENOMEM;
     for (int i = 0; i < CNK_DELIVERY_BLOCKS_MAX && rc == 1 && !c->full && cnk_delivery_has_records(q); i++) {
         if (!block_has_next(q) && !q->read.busy && read_next(q, c) != 0) rc = CHRONIK_ENOMEM;
         if (!block_has_next(q)) break;

@@ -19,7 +19,7 @@ static int index_batches(cnk_block *b) {
         rc = cnk_array_reserve((void **)&b->batches, &b->capacity, b->count + 1, sizeof *b->batches);
         if (rc != 0) break;
         b->batches[b->count++] = (cnk_block_batch){batch->base_offset, batch->base_offset + batch->last_offset_delta,
-                                                   reader.before, batch->len};
+                                                   reader.before, batch->len, cnk_batch_codec(batch) != 0};
     }
     b->end = cnk_log_batch_reader_next_offset(&reader);
     cnk_log_batch_reader_free(&reader);

@@ -10,6 +10,7 @@ typedef struct cnk_block_batch {
     int64_t first, last;
     cnk_slices at;
     uint32_t bytes;
+    bool is_compressed;
 } cnk_block_batch;
 
 typedef struct cnk_block {

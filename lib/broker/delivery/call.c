@@ -2,6 +2,7 @@
 #include "broker/delivery/call.h"
 
 #include "broker/delivery/forward.h"
+#include "broker/delivery/keys.h"
 #include "broker/delivery/visit.h"
 #include "broker/shard/route.h"
 #include "broker/shard/slowness.h"
@@ -66,7 +67,7 @@ static bool tour(cnk_delivery_call *c, cnk_delivery_step step) {
 
 static bool fetches(const cnk_share_op *op) {
     for (size_t i = 0; i < op->part_count && !op->describe; i++)
-        if (op->parts[i].fetch) return op->watch || op->records_max > 0;
+        if (op->parts[i].fetch) return op->watch || op->keys.action || op->records_max > 0;
     return false;
 }
 
@@ -155,6 +156,7 @@ static void route_parts(cnk_delivery_call *c, cnk_right right) {
         cnk_share_part *asked = &op->parts[(op->first + i) % op->part_count];
         const cnk_meta_topic *topic;
         c->parts[i] = (cnk_delivery_part){.call = c, .asked = asked, .waiter.wake = wake};
+        if (op->keys.action) asked->fetch = asked->fresh = true;
         asked->error = cnk_shard_route_find(c->shard, op->context, right, &asked->route, &topic);
         if (asked->error != 0) {
             asked->ack_error = asked->ack_count > 0 ? asked->error : 0;
@@ -167,15 +169,25 @@ static void route_parts(cnk_delivery_call *c, cnk_right right) {
     }
 }
 
+static int check_keys(const cnk_share_op *op, bool is_ordered) {
+    const cnk_share_keys *keys = &op->keys;
+    if (keys->action == CNK_KEYS_NONE) return 0;
+    if (op->part_count != 1 || op->describe || op->watch) return CHRONIK_EINVAL;
+    if (keys->action == CNK_KEYS_SKIP && keys->key.p == NULL && !keys->has_offset) return CHRONIK_EINVAL;
+    return is_ordered ? 0 : CHRONIK_EINVALIDCONFIG;
+}
+
 int cnk_broker_share(cnk_shard *shard, cnk_share_op *op) {
     const cnk_right right = op->describe ? CNK_RIGHT_DESCRIBE : CNK_RIGHT_READ;
+    const cnk_group_settings settings = cnk_meta_group_settings(shard->image, op->group);
     op->call = NULL;
     op->forward = NULL;
     op->next = op->first;
-    op->lock_ms = cnk_meta_group_settings(shard->image, op->group).lock_ms;
+    op->lock_ms = settings.lock_ms;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     if (op->part_count > CNK_FETCH_PARTS_MAX) return CHRONIK_ETOOLARGE;
-    const int rc = cnk_request_forward_needs(op->context, right, CNK_RESOURCE_GROUP, op->group);
+    int rc = cnk_request_forward_needs(op->context, right, CNK_RESOURCE_GROUP, op->group);
+    if (rc == 0) rc = check_keys(op, settings.ordered);
     if (rc != 0) return rc;
     if (cnk_request_forwards(shard, op->context) && op->part_count == 1 &&
         !cnk_broker_is_led_here(shard, &op->parts->route))
@@ -215,10 +227,12 @@ void cnk_broker_share_end(cnk_share_op *op) {
     cnk_delivery_call *c = op->call;
     if (op->forward) cnk_delivery_forward_end(op);
     for (size_t i = 0; c && i < op->part_count; i++) {
-        const cnk_delivery_part *part = &c->parts[i];
+        cnk_delivery_part *part = &c->parts[i];
         for (size_t n = 0; n < part->block_count; n++) cnk_delivery_block_unref(c->shard, part->blocks[n]);
         cnk_free(part->asked->acquired);
         cnk_free(part->asked->slices);
+        cnk_writer_free(&part->cut.out);
+        cnk_delivery_keys_free(part->asked);
         cnk_free((void *)(uintptr_t)part->asked->counts.letter_why.p);
         cnk_free((void *)(uintptr_t)part->asked->counts.trouble.p);
     }

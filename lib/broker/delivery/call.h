@@ -28,7 +28,15 @@ typedef struct cnk_delivery_part {
     uint32_t doubt;       /* cnk_shard_route_raise_doubt */
     cnk_block *blocks[CNK_DELIVERY_BLOCKS_MAX];
     size_t block_count, acquired_capacity, slice_capacity;
-    int64_t lent_end; /* the offset after the answer's last batch */
+    int64_t lent_end;  /* the offset after the answer's last batch */
+    cnk_cut cut;       /* the batches of an ordered queue's answer */
+    bool counts_first; /* the answer waits for the commit of its locks */
+    struct {           /* keys.c */
+        bool is_done;
+        int scans, tries;
+        size_t read;         /* keys of the list */
+        int64_t skipped_end; /* the offset after the job that it skips; 0: it has marked none */
+    } keys;
 } cnk_delivery_part;
 
 typedef enum cnk_delivery_step { CNK_DELIVERY_BEGIN, CNK_DELIVERY_TAKE, CNK_DELIVERY_SETTLE } cnk_delivery_step;

@@ -22,6 +22,7 @@
 #include "broker/shard/hand_over.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/rights.h"
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/letter_sources.h"
@@ -38,10 +39,12 @@ typedef struct cnk_letters {
     cnk_share_queue *queue; /* a reference */
     uint64_t version;       /* of the window, when the records were chosen */
     uint64_t verify;        /* the queue's call that must find its opener; 0: none */
+    uint64_t image_version; /* of the options by which they were chosen */
     bool started;
     char target[CNK_TOPIC_NAME_MAX + 1];
     uint32_t topic_bytes_max; /* its limit, for which the batch is built */
     cnk_letter_batch batch;
+    size_t chosen; /* its first count, which the job lowers */
     cnk_turn turn;
     int error; /* the job's */
     cnk_writer data;
@@ -67,6 +70,12 @@ static void letters_free(letters *l) {
     if (cnk_delivery_unref(q)) cnk_delivery_work_soon(q);
 }
 
+static void forget_failure(cnk_share_queue *q) {
+    cnk_free(q->letters.why);
+    q->letters.why = NULL;
+    q->letters.retry = (cnk_queue_retry){0};
+}
+
 /* Without memory, the remaining records get a second letter. */
 static void archive(letters *l, bool written) {
     cnk_share_queue *q = l->queue;
@@ -75,9 +84,7 @@ static void archive(letters *l, bool written) {
         rc = cnk_delivery_window_archive(&q->window, l->batch.letters[i].offset, written);
         if (rc == 0) cnk_delivery_reason_forget(q, l->batch.letters[i].offset);
     }
-    cnk_free(q->letters.why);
-    q->letters.why = NULL;
-    q->letters.retry = (cnk_queue_retry){0};
+    forget_failure(q);
     if (q->p && rc != 0) cnk_delivery_retry_later(q, &q->letters.retry);
     if (q->p) cnk_delivery_changed(q);
     q->letters.archived = q->window.version;
@@ -396,6 +403,34 @@ static void start(letters *l) {
 
 /* ---- the start of a batch --------------------------------------------------------------------------------------- */
 
+static cnk_letter letter_of(const cnk_share_queue *q, const cnk_window_span *s, int64_t offset) {
+    CNK_ASSERT(s && s->state == CNK_SHARE_ARCHIVING);
+    return (cnk_letter){offset, s->count, s->cause, cnk_delivery_reason_find(q, offset)};
+}
+
+static void choose_archiving(const cnk_share_queue *q, cnk_letter_batch *b) {
+    for (const cnk_window_span *s = q->window.spans; s < q->window.spans + q->window.count; s++) {
+        if (s->state != CNK_SHARE_ARCHIVING) continue;
+        for (int64_t offset = s->first; offset <= s->last && b->count < CNK_LETTERS_MAX; offset++)
+            b->letters[b->count++] = letter_of(q, s, offset);
+    }
+}
+
+static int by_offset(const void *a, const void *b) {
+    const int64_t x = ((const cnk_letter *)a)->offset, y = ((const cnk_letter *)b)->offset;
+    return (x > y) - (x < y);
+}
+
+/* A stopped job gets no letter (J18). */
+static void choose_leaving(const cnk_share_queue *q, cnk_letter_batch *b) {
+    for (size_t i = 0; i < q->order.held.count && b->count < CNK_LETTERS_MAX; i++) {
+        const cnk_order_head *head = &q->order.held.at[i];
+        if (head->state != CNK_KEY_LEAVING) continue;
+        b->letters[b->count++] = letter_of(q, cnk_delivery_window_span_at(&q->window, head->offset), head->offset);
+    }
+    qsort(b->letters, b->count, sizeof *b->letters, by_offset);
+}
+
 static void choose(cnk_share_queue *q) {
     const cnk_delivery_window *w = &q->window;
     letters *l = cnk_calloc(1, sizeof *l);
@@ -404,12 +439,8 @@ static void choose(cnk_share_queue *q) {
         return;
     }
     cnk_letter_batch *b = &l->batch;
-    for (size_t i = 0; i < w->count; i++) {
-        const cnk_window_span *s = &w->spans[i];
-        if (s->state != CNK_SHARE_ARCHIVING) continue;
-        for (int64_t offset = s->first; offset <= s->last && b->count < CNK_LETTERS_MAX; offset++)
-            b->letters[b->count++] = (cnk_letter){offset, s->count, s->cause, cnk_delivery_reason_find(q, offset)};
-    }
+    (w->rules.ordered ? choose_leaving : choose_archiving)(q, b);
+    l->chosen = b->count;
     b->group = q->group;
     b->partition = q->p->number;
     snprintf(b->topic, sizeof b->topic, "%s", cnk_delivery_topic_name(q));
@@ -417,16 +448,30 @@ static void choose(cnk_share_queue *q) {
     cnk_writer_growing(&l->data, 0);
     l->verify = q->letters.retry.pause_ms > 0 ? q->state.calls + 1 : 0;
     l->version = w->version;
+    l->image_version = q->image_version;
     l->queue = q;
     q->letters.open = l;
     q->refs++;
 }
 
 void cnk_delivery_letters_send(cnk_share_queue *q) {
-    if (q->window.totals.archiving == 0 || q->window.now_ms < q->letters.retry.at_ms) return;
+    const bool is_ordered = q->window.rules.ordered;
+    if (is_ordered && q->letters.open && q->letters.open->image_version != q->image_version)
+        cnk_delivery_letters_cancel(q); /* its jobs may now stop their keys */
+
+    const int64_t due = is_ordered ? q->order.leaving : q->window.totals.archiving;
+    if (due == 0 && q->letters.open == NULL && q->letters.why) forget_failure(q);
+    if (due == 0 || q->window.now_ms < q->letters.retry.at_ms) return;
     if (q->letters.open == NULL) choose(q);
     letters *l = q->letters.open;
     if (l && !l->started && q->state.committed >= l->version) start(l);
+}
+
+bool cnk_delivery_letters_have(const cnk_share_queue *q, int64_t offset) {
+    const letters *l = q->letters.open;
+    for (size_t i = 0; l && i < l->chosen; i++)
+        if (l->batch.letters[i].offset == offset) return true;
+    return false;
 }
 
 void cnk_delivery_letters_pin(cnk_share_queue *q) {

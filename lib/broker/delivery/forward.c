@@ -114,32 +114,52 @@ static void cancel(cnk_forwarded *call) { cnk_broker_share_cancel(&((args *)call
 static void end(cnk_forwarded *call) { cnk_broker_share_end(&((args *)call->args)->op); }
 
 static const cnk_field ack_fields[] = {
-    {CNK_FIELD(1, INT, cnk_share_ack, first)},
-    {CNK_FIELD(2, INT, cnk_share_ack, last)},
-    {CNK_FIELD(3, UINT, cnk_share_ack, type)},
-    {CNK_FIELD(4, BOOL, cnk_share_ack, own_delay)},
-    {CNK_FIELD(5, INT, cnk_share_ack, delay_ms)},
-    {CNK_FIELD(6, BOOL, cnk_share_ack, begun)},
-    {CNK_FIELD(7, BOOL, cnk_share_ack, strict)},
-    {CNK_FIELD(8, TEXT, cnk_share_ack, reason)},
-    {0},
+    {CNK_FIELD(1, INT, cnk_share_ack, first)},    {CNK_FIELD(2, INT, cnk_share_ack, last)},
+    {CNK_FIELD(3, UINT, cnk_share_ack, type)},    {CNK_FIELD(4, BOOL, cnk_share_ack, own_delay)},
+    {CNK_FIELD(5, INT, cnk_share_ack, delay_ms)}, {CNK_FIELD(6, BOOL, cnk_share_ack, begun)},
+    {CNK_FIELD(7, BOOL, cnk_share_ack, strict)},  {CNK_FIELD(8, TEXT, cnk_share_ack, reason)},
+    {CNK_FIELD(9, INT, cnk_share_ack, claim)},    {0},
 };
 
 static const cnk_field asked_fields[] = {
-    {CNK_FIELD(1, TEXT, args, op.group)},        {CNK_FIELD(2, UINT, args, op.holder)},
-    {CNK_FIELD(3, INT, args, op.max_wait_ms)},   {CNK_FIELD(4, UINT, args, op.min_bytes)},
-    {CNK_FIELD(5, UINT, args, op.bytes_max)},    {CNK_FIELD(6, INT, args, op.records_max)},
-    {CNK_FIELD(7, INT, args, op.range_records)}, {CNK_FIELD(8, BOOL, args, op.exact)},
-    {CNK_FIELD(9, BOOL, args, op.count_first)},  {CNK_FIELD(10, BOOL, args, op.watch)},
-    {CNK_FIELD(11, BOOL, args, op.describe)},    {CNK_FIELD_ITEMS(12, args, part.acks, part.ack_count, ack_fields)},
-    {CNK_FIELD(13, BOOL, args, part.release)},   {CNK_FIELD(14, BOOL, args, part.fetch)},
-    {CNK_FIELD(15, BOOL, args, part.fresh)},     {0},
+    {CNK_FIELD(1, TEXT, args, op.group)},
+    {CNK_FIELD(2, UINT, args, op.holder)},
+    {CNK_FIELD(3, INT, args, op.max_wait_ms)},
+    {CNK_FIELD(4, UINT, args, op.min_bytes)},
+    {CNK_FIELD(5, UINT, args, op.bytes_max)},
+    {CNK_FIELD(6, INT, args, op.records_max)},
+    {CNK_FIELD(7, INT, args, op.range_records)},
+    {CNK_FIELD(8, BOOL, args, op.exact)},
+    {CNK_FIELD(9, BOOL, args, op.count_first)},
+    {CNK_FIELD(10, BOOL, args, op.watch)},
+    {CNK_FIELD(11, BOOL, args, op.describe)},
+    {CNK_FIELD_ITEMS(12, args, part.acks, part.ack_count, ack_fields)},
+    {CNK_FIELD(13, BOOL, args, part.release)},
+    {CNK_FIELD(14, BOOL, args, part.fetch)},
+    {CNK_FIELD(15, BOOL, args, part.fresh)},
+    {CNK_FIELD(16, UINT, args, op.keys.action), .must = true, .limit = CNK_KEYS_ACTIONS},
+    {CNK_FIELD(17, TEXT, args, op.keys.key)},
+    {CNK_FIELD(18, BOOL, args, op.keys.has_offset)},
+    {CNK_FIELD(19, INT, args, op.keys.offset)},
+    {0},
 };
 
 static const cnk_field acquired_fields[] = {
     {CNK_FIELD(1, INT, cnk_share_acquired, first)},
     {CNK_FIELD(2, INT, cnk_share_acquired, last)},
     {CNK_FIELD(3, INT, cnk_share_acquired, deliveries)},
+    {0},
+};
+
+static const cnk_field key_fields[] = {
+    {CNK_FIELD(1, TEXT, cnk_share_key, key)},
+    {CNK_FIELD(2, INT, cnk_share_key, key_bytes)},
+    {CNK_FIELD(3, INT, cnk_share_key, offset)},
+    {CNK_FIELD(4, INT, cnk_share_key, timestamp_ms)},
+    {CNK_FIELD(5, INT, cnk_share_key, behind)},
+    {CNK_FIELD(6, INT, cnk_share_key, deliveries)},
+    {CNK_FIELD(7, UINT, cnk_share_key, state), .limit = CNK_KEY_STATES},
+    {CNK_FIELD(8, TEXT, cnk_share_key, reason)},
     {0},
 };
 
@@ -162,6 +182,11 @@ static const cnk_field answered_fields[] = {
     {CNK_FIELD(16, TEXT, args, part.counts.letter_why)},
     {CNK_FIELD(17, TEXT, args, part.counts.trouble)},
     {CNK_FIELD(18, BOOL, args, part.counts.unfetched)},
+    {CNK_FIELD(19, INT, args, part.counts.behind)},
+    {CNK_FIELD(20, INT, args, part.counts.stopped)},
+    {CNK_FIELD(21, INT, args, part.counts.keyless)},
+    {CNK_FIELD_ITEMS(22, args, part.keys, part.key_count, key_fields)},
+    {CNK_FIELD(23, INT, args, part.keys_found)},
     {0},
 };
 

@@ -7,6 +7,8 @@
 #define CNK_SHARE_DELAY_MAX_MS 86400000 /* of a RELEASE's own delay */
 #define CNK_SHARE_COMMIT_MS 5000        /* the longest wait for a commit */
 #define CNK_SHARE_REASON_BYTES_MAX 4096 /* of an acknowledgement's reason */
+#define CNK_SHARE_KEYS_MAX 100          /* in the list of one partition */
+#define CNK_SHARE_KEY_BYTES_MAX 1024    /* of a listed key */
 
 /* Kafka's numbers, and one of our own. */
 typedef enum cnk_share_ack_type {
@@ -29,7 +31,8 @@ typedef struct cnk_share_ack {
     bool begun;
     /* An offset below the group's start is refused like a lost lock. Otherwise it is ignored, as Kafka does. */
     bool strict;
-    /* Not 0: the holder got this delivery of the one offset from the node's last process, and reclaims it (J9). */
+    /* Not 0: the holder got this delivery of the one offset from the node's last process, and reclaims it (J9). In an
+     * ordered queue, it may also be from the last leader (J17). */
     int16_t claim;
     /* RELEASE or REJECT of one offset: a text for the dead letter, if this gives the record up (J10). */
     cnk_text reason;
@@ -47,6 +50,10 @@ typedef struct cnk_share_counts {
     int64_t start; /* the oldest unfinished offset */
     int64_t lag;   /* unfinished offsets below the high watermark: the sum of the next four */
     int64_t waiting, locked, delayed, archiving;
+    /* Only with share.order=key. */
+    int64_t behind;         /* of the waiting records, those that are known to wait for an earlier job of their key */
+    int64_t stopped;        /* of the archiving records, those that stop their keys, and get no dead letter yet (J18) */
+    int64_t keyless;        /* jobs without a key, and so without an order, since the leader loaded the queue (J19) */
     int64_t failing_offset; /* the unfinished record with the most deliveries; -1: none */
     int16_t failing_deliveries;
     bool full;           /* a limit on locks, unfinished records or memory holds new records back */
@@ -54,6 +61,44 @@ typedef struct cnk_share_counts {
     cnk_text letter_why; /* the reason why dead letters cannot be written; p NULL: they can */
     cnk_text trouble;    /* sentences on all that holds records back, also if not `loaded`; p NULL: nothing does */
 } cnk_share_counts;
+
+/* The state of a key's head, which is its oldest unfinished job. Nodes exchange these numbers. */
+typedef enum cnk_share_key_state {
+    CNK_KEY_WAITING, /* for a worker */
+    CNK_KEY_RUNNING,
+    CNK_KEY_DELAYED,
+    CNK_KEY_STOPPED, /* it has failed for good */
+    CNK_KEY_LEAVING, /* it has failed, and is skipped: its dead letter is being written */
+    CNK_KEY_STATES
+} cnk_share_key_state;
+
+/* A key of an ordered queue. All but `behind` describe its head. */
+typedef struct cnk_share_key {
+    cnk_text key;      /* its first CNK_SHARE_KEY_BYTES_MAX bytes. p NULL: the record is deleted, or cannot be read */
+    int32_t key_bytes; /* of the whole key */
+    int64_t offset;
+    int64_t timestamp_ms; /* -1: unknown */
+    int64_t behind;       /* later jobs of the key, as far as the index reaches (J22) */
+    int16_t deliveries;
+    uint8_t state;   /* cnk_share_key_state */
+    cnk_text reason; /* the worker's, for its last failure (J10); p NULL: none */
+} cnk_share_key;
+
+typedef enum cnk_share_keys_action {
+    CNK_KEYS_NONE,
+    CNK_KEYS_LIST,  /* failed keys first, then by the jobs behind them */
+    CNK_KEYS_RETRY, /* a stopped job becomes available in its place, with all attempts */
+    CNK_KEYS_SKIP,  /* a stopped job gets its dead letter, and its key goes on. It needs a key or an offset */
+    CNK_KEYS_ACTIONS
+} cnk_share_keys_action;
+
+/* An operator's request to an ordered queue. It concerns the keys that match both conditions. */
+typedef struct cnk_share_keys {
+    uint8_t action; /* cnk_share_keys_action */
+    cnk_text key;   /* p NULL: any */
+    bool has_offset;
+    int64_t offset; /* of the head. With it, a repeated request cannot hit the key's next job */
+} cnk_share_keys;
 
 typedef struct cnk_share_part {
     /* asked */
@@ -78,7 +123,10 @@ typedef struct cnk_share_part {
     uint32_t bytes;
     bool available;          /* with `watch` */
     bool has_reserved;       /* the end of the grace period may free records (J9) */
-    cnk_share_counts counts; /* with `describe` */
+    cnk_share_counts counts; /* with `describe` or `keys` */
+    cnk_share_key *keys;     /* LIST */
+    size_t key_count;
+    int64_t keys_found; /* LIST: the keys that match, listed or not. Otherwise those that were retried or skipped */
 } cnk_share_part;
 
 typedef struct cnk_share_op cnk_share_op;
@@ -96,6 +144,8 @@ struct cnk_share_op {
     bool watch;                    /* waits like a fetch, but acquires nothing. So it may be cancelled at no cost */
     bool describe;                 /* only answers `counts` */
     bool remote;                   /* the holder is another process, so its job cannot crash the leader (J8) */
+    bool connected;                /* and its locks belong to a connection, whose end the leader is told of (J15) */
+    cnk_share_keys keys;           /* instead of a fetch */
     size_t first;                  /* the part whose turn it is */
     cnk_share_part *parts;         /* each partition once */
     size_t part_count;
@@ -111,6 +161,10 @@ struct cnk_share_op {
 
 /* Applies the acknowledgements, acquires records, and waits for the commit. A fetch waits up to max_wait_ms for records,
  * and up to a second for a state that loads or a read from disk. Also returns EGROUPAUTH.
+ *
+ * With `keys`, the operation has one part, with nothing but its route. It loads the queue, which needs a stored state, and
+ * waits up to max_wait_ms. A change is committed before the answer. It returns EINVALIDCONFIG unless the group has
+ * share.order=key. After the part's ETIMEDOUT a change may still take effect, and `counts` may say why it has not.
  *
  * In a cluster, an operation of one part is forwarded if its context has `anywhere`. It runs at most once.
  * ELEADERUNAVAILABLE means: pause, then ask again. If an answer is lost, its locks expire. */
@@ -134,8 +188,15 @@ bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant);
 void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant);
 /* Counts a session. False: the node has group.share.max.share.sessions already. */
 bool cnk_broker_share_session_begin(cnk_shard *shard);
-/* Ends the session, and its locks on this node. None of its operations may be under way. The locked records use up an
- * attempt only if the member has ended the session (J8). */
-void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member);
+
+typedef enum cnk_share_ending {
+    CNK_SHARE_CLOSED, /* the member has ended the session, so it runs no job */
+    CNK_SHARE_LOST,   /* its connection has ended */
+    CNK_SHARE_CUT     /* the broker has closed its connection, so its jobs use no attempt (J8) */
+} cnk_share_ending;
+
+/* Ends the session, and its locks on this node. None of its operations may be under way. In an ordered queue, only a CLOSED
+ * session frees its keys at once (J16). */
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, cnk_share_ending how);
 
 #endif

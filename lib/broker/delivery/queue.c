@@ -39,21 +39,26 @@ void cnk_delivery_notice(const cnk_share_queue *q, int code, const char *text) {
                      (int)q->p->number, cnk_delivery_topic_name(q), text);
 }
 
-void cnk_delivery_tell_dropped(cnk_share_queue *q) {
-    cnk_delivery_window *w = &q->window;
-    char which[120], text[300];
-    if (w->dropped.count == 1)
-        snprintf(which, sizeof which, "the record at offset %lld was", (long long)w->dropped.lowest);
+static void tell(const cnk_share_queue *q, cnk_window_news *news, const char *what) {
+    char text[400];
+    if (news->count == 1)
+        snprintf(text, sizeof text, "the record at offset %lld was %s", (long long)news->lowest, what);
     else
-        snprintf(which, sizeof which, "%lld records between offsets %lld and %lld were", (long long)w->dropped.count,
-                 (long long)w->dropped.lowest, (long long)w->dropped.highest);
-    snprintf(text, sizeof text,
-             "%s given up without a dead letter, after a rejection or the last attempt; to keep such records, set "
-             "the group's errors.deadletterqueue.topic.name to another topic",
-             which);
-    cnk_delivery_notice(q, CHRONIK_ERECORDSTATE, text);
-    w->dropped.count = 0;
-    q->drops_due_ms = w->now_ms + CNK_DELIVERY_NOTICE_MS;
+        snprintf(text, sizeof text, "%lld records between offsets %lld and %lld were %s", (long long)news->count,
+                 (long long)news->lowest, (long long)news->highest, what);
+
+    if (news->count > 0) cnk_delivery_notice(q, CHRONIK_ERECORDSTATE, text);
+    news->count = 0;
+}
+
+void cnk_delivery_tell_news(cnk_share_queue *q) {
+    tell(q, &q->window.dropped,
+         "given up without a dead letter, after a rejection or the last attempt; to keep such records, set the "
+         "group's errors.deadletterqueue.topic.name to another topic");
+    tell(q, &q->window.doubts,
+         "unlocked without an acknowledgement, so a worker that still runs such a job overlaps its key's next run. "
+         "That is harmless if the worker has ended; otherwise raise share.record.lock.duration.ms");
+    q->news_due_ms = q->window.now_ms + CNK_DELIVERY_NOTICE_MS;
 }
 
 /* ---- life ------------------------------------------------------------------------------------------------------- */
@@ -72,7 +77,8 @@ static void account(cnk_share_queue *q, uint64_t bytes) {
 }
 
 void cnk_delivery_account(cnk_share_queue *q) {
-    account(q, sizeof *q + q->group.len + q->window.capacity * sizeof *q->window.spans + q->letters.reason_bytes);
+    account(q, sizeof *q + q->group.len + q->window.capacity * sizeof *q->window.spans + q->letters.reason_bytes +
+                   cnk_delivery_order_bytes(&q->order));
 }
 
 static void set_gauge(cnk_share_queue *q, int stat, int64_t records) {
@@ -89,12 +95,14 @@ void cnk_delivery_gauge(cnk_share_queue *q) {
     set_gauge(q, CNK_QUEUE_LOCKED, w->totals.locked);
     set_gauge(q, CNK_QUEUE_DELAYED, w->totals.delayed);
     set_gauge(q, CNK_QUEUE_ARCHIVING, w->totals.archiving);
+    set_gauge(q, CNK_QUEUE_STOPPED, cnk_delivery_stopped(q));
 }
 
 bool cnk_delivery_unref(cnk_share_queue *q) {
     if (--q->refs > 0) return q->p != NULL;
     account(q, 0);
     cnk_delivery_window_free(&q->window);
+    cnk_delivery_order_free(&q->order);
     cnk_delivery_reasons_free(q);
     cnk_free(q->letters.why);
     cnk_shard_release(q->shard);
@@ -104,20 +112,65 @@ bool cnk_delivery_unref(cnk_share_queue *q) {
 
 void cnk_delivery_drop(cnk_share_queue *q) {
     cnk_map *queues = &q->p->queues;
-    if (q->window.dropped.count > 0) cnk_delivery_tell_dropped(q);
+    cnk_delivery_tell_news(q);
     cnk_delivery_work_soon(q); /* cancels its calls, and holds a reference until then */
     if (q->letters.pins_lead) cnk_shard_lead_abandon(q->p);
     q->refs--;
     q->p = NULL;
-    for (int stat = CNK_QUEUE_WAITING; stat <= CNK_QUEUE_ARCHIVING; stat++) set_gauge(q, stat, 0);
+    for (int stat = CNK_QUEUE_WAITING; stat <= CNK_QUEUE_STOPPED; stat++) set_gauge(q, stat, 0);
     cnk_map_remove_bytes(queues, q->group.p, q->group.len);
     if (queues->count == 0) cnk_map_free(queues);
     cnk_list_remove(&q->node);
     cnk_shard_deadline_clear(q->shard, &q->timer);
-    cnk_delivery_keep(q, NULL);
+    cnk_delivery_keep_none(q);
     cnk_delivery_wake_all(&q->waiting);
     cnk_delivery_wake_all(&q->blocked);
     cnk_delivery_wake_all(&q->committing);
+}
+
+static void begin_order(cnk_share_queue *q) {
+    char text[100];
+    snprintf(text, sizeof text, "jobs keep the order of their keys from offset %lld on", (long long)q->window.end);
+    cnk_delivery_notice(q, 0, text);
+    cnk_delivery_window_count_locks(&q->window);
+}
+
+/* The index is built again by the next fetches (J24, J27). */
+static void restart_index(cnk_share_queue *q) {
+    const chronik_io *io = q->shard->broker->io;
+    cnk_delivery_keep_none(q);
+    cnk_delivery_order_free(&q->order);
+    memset(&q->scan, 0, sizeof q->scan);
+    if (q->window.rules.ordered) io->entropy(io->entropy_self, q->order.secret, sizeof q->order.secret);
+}
+
+static void read_options(cnk_share_queue *q) {
+    const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
+    const bool has_letters =
+        s.dead_letter_topic[0] != 0 && strcmp(s.dead_letter_topic, cnk_delivery_topic_name(q)) != 0;
+    const bool was_ordered = q->window.rules.ordered, was_read_committed = q->read_committed;
+
+    q->image_version = q->shard->image->version;
+    q->locks_max = s.locks_max;
+    q->read_committed = s.read_committed;
+    q->window.rules = (cnk_window_rules){.lock_ms = s.lock_ms,
+                                         .deliveries_max = s.deliveries_max,
+                                         .delay_ms = s.delay_ms,
+                                         .delay_max_ms = s.delay_max_ms > s.delay_ms ? s.delay_max_ms : s.delay_ms,
+                                         .renew = s.renew,
+                                         .dead_letters = has_letters,
+                                         .ordered = s.ordered,
+                                         .skips_failed = s.skips_failed && has_letters,
+                                         .replicated = q->shard->broker->nodes != NULL};
+    if (!s.ordered && !was_ordered) return;
+
+    if (s.ordered != was_ordered || s.read_committed != was_read_committed) restart_index(q);
+    if (!q->loaded) return;
+
+    if (!was_ordered) begin_order(q);
+    cnk_delivery_order_review(&q->order, &q->window,
+                              (cnk_window_range){0, CNK_WINDOW_NEVER}); /* for the rule on failures */
+    cnk_delivery_changed(q);
 }
 
 void cnk_delivery_refresh(cnk_share_queue *q) {
@@ -128,22 +181,12 @@ void cnk_delivery_refresh(cnk_share_queue *q) {
     const _Atomic bool *in_grace = q->shard->broker->options.groups.in_grace;
     q->window.in_grace = in_grace && *in_grace;
 
-    if (q->image_version == q->shard->image->version) return;
-    const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
-    q->image_version = q->shard->image->version;
-    q->locks_max = s.locks_max;
-    q->read_committed = s.read_committed;
-    q->window.rules = (cnk_window_rules){.lock_ms = s.lock_ms,
-                                         .deliveries_max = s.deliveries_max,
-                                         .delay_ms = s.delay_ms,
-                                         .delay_max_ms = s.delay_max_ms > s.delay_ms ? s.delay_max_ms : s.delay_ms,
-                                         .renew = s.renew,
-                                         .dead_letters = s.dead_letter_topic[0] != 0 &&
-                                                         strcmp(s.dead_letter_topic, cnk_delivery_topic_name(q)) != 0};
+    if (q->image_version != q->shard->image->version) read_options(q);
 }
 
 void cnk_delivery_changed(cnk_share_queue *q) {
-    cnk_delivery_window_settle(&q->window);
+    const cnk_window_range changed = cnk_delivery_window_settle(&q->window);
+    if (q->window.rules.ordered) cnk_delivery_order_review(&q->order, &q->window, changed);
     cnk_delivery_account(q);
     cnk_delivery_work_soon(q);
 }
@@ -179,16 +222,39 @@ int64_t cnk_delivery_lock_room(const cnk_share_queue *q) {
 /* Windows leave the last quarter of the memory to new queues. A queue that finishes its records never stands still. */
 int64_t cnk_delivery_new_room(const cnk_share_queue *q) {
     const bool full = cnk_delivery_memory_full(q->shard, q->tenant, q->group_key, CNK_DELIVERY_BYTES_MAX / 4 * 3);
+    if (q->window.rules.ordered) return (full ? CNK_DELIVERY_UNFINISHED_MIN : CNK_DELIVERY_RUNS_MAX) - q->order.runs;
     return (full ? CNK_DELIVERY_UNFINISHED_MIN : CNK_DELIVERY_UNFINISHED_MAX) - q->window.totals.delivered;
 }
 
+bool cnk_delivery_scan_is_held_up(const cnk_share_queue *q) {
+    const int64_t end = q->order.end + 1;
+    if (end == q->scan.damage_end && q->window.now_ms < q->scan.retry_ms) return true;
+
+    const cnk_window_span *s = end == q->scan.lost_lock_end ? cnk_delivery_window_span_at(&q->window, end - 1) : NULL;
+    return s && s->state == CNK_SHARE_ACQUIRED;
+}
+
+bool cnk_delivery_may_scan(const cnk_share_queue *q) {
+    return q->order.end < cnk_delivery_end(q) && !cnk_delivery_scan_is_held_up(q) && cnk_delivery_new_room(q) > 0;
+}
+
+int64_t cnk_delivery_stopped(const cnk_share_queue *q) {
+    const cnk_delivery_window *w = &q->window;
+    return w->rules.ordered && !w->rules.skips_failed ? w->totals.archiving - q->order.leaving : 0;
+}
+
 int64_t cnk_delivery_next(const cnk_share_queue *q) {
-    return cnk_delivery_new_room(q) > 0 ? q->window.totals.next : q->window.totals.next_again;
+    if (!q->window.rules.ordered)
+        return cnk_delivery_new_room(q) > 0 ? q->window.totals.next : q->window.totals.next_again;
+
+    const int64_t head = cnk_delivery_order_next(&q->order, &q->window);
+    return head == CNK_WINDOW_NEVER && cnk_delivery_may_scan(q) ? q->order.end : head;
 }
 
 bool cnk_delivery_has_records(const cnk_share_queue *q) {
     const cnk_delivery_window *w = &q->window;
-    if (!q->ready || w->totals.next >= cnk_delivery_end(q) || w->now_ms < q->read.retry.at_ms) return false;
+    if (!q->ready || w->now_ms < q->read.retry.at_ms) return false;
+    if (!w->rules.ordered && w->totals.next >= cnk_delivery_end(q)) return false;
     return cnk_delivery_lock_room(q) > 0 && cnk_delivery_next(q) < cnk_delivery_end(q);
 }
 
@@ -213,25 +279,4 @@ void cnk_delivery_wake_all(cnk_list *waiters) {
 void cnk_delivery_wake_committed(cnk_share_queue *q) {
     CNK_LIST_EACH (node, &q->committing)
         if (CNK_CONTAINER(node, cnk_queue_waiter, node)->version <= q->state.committed) (void)wake(node);
-}
-
-/* ---- the kept block --------------------------------------------------------------------------------------------- */
-
-static void forget_block(cnk_share_queue *q) {
-    q->shard->delivery.cached_bytes -= q->read.block->part.bytes;
-    cnk_list_remove(&q->read.node);
-    cnk_delivery_block_unref(q->shard, q->read.block);
-    q->read.block = NULL;
-}
-
-void cnk_delivery_keep(cnk_share_queue *q, cnk_block *block) {
-    cnk_shard *shard = q->shard;
-    if (q->read.block) forget_block(q);
-    if (block == NULL) return;
-    while (shard->delivery.cached_bytes > shard->broker->options.fetch_cold_bytes_max / CNK_DELIVERY_CACHED_PART)
-        forget_block(CNK_CONTAINER(shard->delivery.cached.next, cnk_share_queue, read.node));
-    shard->delivery.cached_bytes += block->part.bytes;
-    cnk_list_push_back(&shard->delivery.cached, &q->read.node);
-    q->read.block = block;
-    q->read.used_ms = q->window.now_ms;
 }

@@ -6,8 +6,8 @@
 #ifndef CNK_DELIVERY_QUEUE_H
 #define CNK_DELIVERY_QUEUE_H
 
-#include "broker/delivery/block.h"
-#include "broker/delivery/window.h"
+#include "broker/delivery/order.h"
+#include "broker/delivery/plain.h"
 #include "broker/request/op_share_state.h"
 
 /* Named limits (T8). */
@@ -20,7 +20,13 @@
 #define CNK_DELIVERY_KEEP_MS 1000                   /* an unused block is kept so long */
 #define CNK_DELIVERY_CACHED_PART 4                  /* kept blocks take a quarter of fetch_cold_bytes_max at most */
 #define CNK_DELIVERY_HALVES 8                       /* second halves that a queue remembers, one for each attempt */
+#define CNK_DELIVERY_RUNS_MAX 25000 /* in an ordered queue's index; a snapshot has up to two ranges for each */
+#define CNK_DELIVERY_PLAINS_MAX 8   /* that an ordered queue keeps */
 #define CNK_DELIVERY_WHY_BYTES 512
+
+#define CNK_DELIVERY_KEYS_STRAY                                                                                        \
+    "No single partitioner explains where the keys are, so a key may have jobs in two partitions, and these have no "  \
+    "order. Give all producers the same partitioner: for librdkafka, partitioner=murmur2_random is Java's."
 
 /* A part of an operation, in one of a queue's lists. A wake removes it from there. */
 typedef struct cnk_queue_waiter {
@@ -47,12 +53,13 @@ typedef struct cnk_share_queue {
     cnk_list node; /* in shard->delivery.queues */
     size_t refs;
     uint64_t tenant, group_key, bytes, tenant_bytes, group_bytes;
-    int64_t gauges[CNK_QUEUE_ARCHIVING - CNK_QUEUE_WAITING + 1]; /* its part of the shard's */
-    chronik_post work;                                           /* queues.c does the work that is due */
+    int64_t gauges[CNK_QUEUE_STOPPED - CNK_QUEUE_WAITING + 1]; /* its part of the shard's */
+    chronik_post work;                                         /* queues.c does the work that is due */
     bool work_due;
     cnk_deadline timer;
     int64_t used_ms;
-    int64_t drops_due_ms; /* from then on, dropped records may be logged again */
+    int64_t news_due_ms; /* from then on, dropped records and doubts may be logged again */
+    int64_t raised_ms;   /* when its stopped keys were last listed as a problem */
 
     uint64_t image_version; /* of the options */
     int32_t locks_max;
@@ -61,6 +68,13 @@ typedef struct cnk_share_queue {
     bool loaded; /* the window has the state */
     bool ready;  /* and its start is committed */
     cnk_delivery_window window;
+    cnk_order order;           /* empty without share.order=key */
+    struct {                   /* key_scan.c */
+        int64_t lost_lock_end; /* the offset before this one was locked, and has no record; 0: none */
+        int64_t damage_end;    /* the offset before this one could not be read; 0: none */
+        int64_t retry_ms;      /* of that read */
+        unsigned ruled_out;    /* the partitioners that would put one of its keys elsewhere */
+    } scan;
 
     cnk_list waiting;        /* for records; woken one by one */
     cnk_queue_waiter *woken; /* has not looked yet; it passes the wake on */
@@ -79,9 +93,10 @@ typedef struct cnk_share_queue {
         int error;         /* of the last step */
         cnk_queue_retry retry;
     } state;
-    struct {              /* acquire.c */
-        cnk_block *block; /* NULL: none is kept */
-        cnk_list node;    /* in shard->delivery.cached */
+    struct {                                        /* acquire.c */
+        cnk_block *block;                           /* NULL: none is kept */
+        cnk_plain *plains[CNK_DELIVERY_PLAINS_MAX]; /* the last used first; NULL behind the last */
+        cnk_list node;                              /* in shard->delivery.cached, while it keeps any block */
         int64_t used_ms;
         bool busy;
         bool failed;           /* the storage has failed at the last read */
@@ -127,9 +142,15 @@ bool cnk_delivery_keeps_failing(const cnk_queue_retry *retry); /* the pause has 
  * groups. The same rule holds within a tenant's half. */
 bool cnk_delivery_memory_full(const cnk_shard *shard, uint64_t tenant, uint64_t group_key, uint64_t limit);
 int64_t cnk_delivery_lock_room(const cnk_share_queue *q);
-int64_t cnk_delivery_new_room(const cnk_share_queue *q); /* for records that do not count as delivered */
+int64_t cnk_delivery_new_room(const cnk_share_queue *q); /* for records that do not count as delivered, or for runs */
 int64_t cnk_delivery_next(const cnk_share_queue *q);     /* the lowest offset that has room; perhaps CNK_WINDOW_NEVER */
 bool cnk_delivery_has_records(const cnk_share_queue *q); /* within the limits */
+/* Whether the index ends at a job whose key cannot be known at present (J23). */
+bool cnk_delivery_scan_is_held_up(const cnk_share_queue *q);
+/* Whether there are records beyond the index, and it may grow. */
+bool cnk_delivery_may_scan(const cnk_share_queue *q);
+/* Returns the jobs that stop their keys, also those beyond the index. */
+int64_t cnk_delivery_stopped(const cnk_share_queue *q);
 
 void cnk_delivery_wake_next(cnk_share_queue *q); /* if there are records, and no wake is under way */
 void cnk_delivery_wake_all(cnk_list *waiters);
@@ -137,9 +158,17 @@ void cnk_delivery_wake_committed(cnk_share_queue *q);
 
 /* Takes the block for the next fetches, instead of the last one. NULL: none is kept. */
 void cnk_delivery_keep(cnk_share_queue *q, cnk_block *block);
+/* Frees all kept blocks. */
+void cnk_delivery_keep_none(cnk_share_queue *q);
+/* Takes a plain block, instead of the one that was used least recently. */
+void cnk_delivery_keep_plain(cnk_share_queue *q, cnk_plain *plain);
+/* Returns a kept plain block that tells about the offset, or NULL. */
+const cnk_plain *cnk_delivery_kept_plain(cnk_share_queue *q, int64_t offset);
+/* Frees the blocks whose time is over. Returns the next such time, or 0. */
+int64_t cnk_delivery_keep_review(cnk_share_queue *q);
 /* Logs the text after the queue's name. */
 void cnk_delivery_notice(const cnk_share_queue *q, int code, const char *text);
-void cnk_delivery_tell_dropped(cnk_share_queue *q); /* logs window.dropped, and clears it */
-int cnk_delivery_shown(cnk_text group);             /* the bytes of its id that the log shows */
+void cnk_delivery_tell_news(cnk_share_queue *q); /* logs window.dropped and window.doubts, and clears them */
+int cnk_delivery_shown(cnk_text group);          /* the bytes of its id that the log shows */
 
 #endif

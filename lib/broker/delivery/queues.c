@@ -39,13 +39,12 @@ static void work(cnk_share_queue *q) {
         cnk_delivery_window_expire(w);
         cnk_delivery_changed(q);
     }
-    const int64_t keep_ms = q->read.block ? q->read.used_ms + CNK_DELIVERY_KEEP_MS : 0;
-    if (keep_ms <= now_ms) cnk_delivery_keep(q, NULL);
+    const int64_t keep_ms = cnk_delivery_keep_review(q);
     const int64_t log_ms = cnk_delivery_trouble_log(q), check_ms = cnk_delivery_check_ms(q);
     const int64_t raise_ms = cnk_delivery_trouble_raise(q);
     const int64_t times[] = {
-        w->totals.due_ms,      keep_ms, log_ms, raise_ms, check_ms, q->state.retry.at_ms, q->read.retry.at_ms,
-        q->letters.retry.at_ms};
+        w->totals.due_ms,       keep_ms,         log_ms, raise_ms, check_ms, q->state.retry.at_ms, q->read.retry.at_ms,
+        q->letters.retry.at_ms, q->scan.retry_ms};
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
         if (times[i] > now_ms && times[i] != CNK_WINDOW_NEVER) (void)set_timer(q, times[i]);
     if (w->totals.locked > 0) cnk_run_clock_watch(cnk_shard_run_clock(q->shard), (uint64_t)w->rules.lock_ms);

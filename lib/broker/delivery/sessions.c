@@ -9,7 +9,7 @@ typedef struct release {
     chronik_post post;
     cnk_shard *home, *owner;
     uint64_t holder;
-    bool by_member;
+    cnk_share_ending how;
 } release;
 
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection) {
@@ -65,11 +65,13 @@ static void release_locks(const release *r) {
         const uint64_t version = q->window.version;
         if (q->window.totals.locked == 0) continue;
         cnk_delivery_refresh(q);
-        if (r->by_member)
+        if (q->window.rules.ordered && r->how != CNK_SHARE_CLOSED)
+            cnk_delivery_window_disconnect(&q->window, r->holder, r->how == CNK_SHARE_CUT);
+        else if (r->how != CNK_SHARE_CUT)
             cnk_delivery_window_release(&q->window, r->holder);
         else
             take_back(&q->window, r->holder);
-        if (q->window.version != version) cnk_delivery_changed(q);
+        if (q->window.version != version || q->window.rules.ordered) cnk_delivery_changed(q);
     }
 }
 
@@ -86,16 +88,13 @@ static void run_at_owner(chronik_post *post) {
     cnk_shard_post(r->owner, r->home, post);
 }
 
-void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member) {
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, cnk_share_ending how) {
     cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
     for (size_t i = 0; i < shard->broker->shard_count && !shard->stopping; i++) {
         release *r = cnk_malloc(sizeof *r);
         if (r == NULL) continue; /* the locks expire */
-        *r = (release){.post.run = run_at_owner,
-                       .home = shard,
-                       .owner = &shard->broker->shards[i],
-                       .holder = holder,
-                       .by_member = by_member};
+        *r = (release){
+            .post.run = run_at_owner, .home = shard, .owner = &shard->broker->shards[i], .holder = holder, .how = how};
         cnk_shard_hold(shard);
         cnk_shard_post(shard, r->owner, &r->post);
     }

@@ -6,12 +6,13 @@
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
 #include "platform/problem/list.h"
+#include "storage/record/client_hashes.h"
 
 #define NO_QUEUE "Its queues cannot be loaded, because the shard's memory for queues is used up. " REMEDY
 #define REMEDY "Finish or delete the groups that have many unfinished records, or add shards or nodes."
 
-enum { REFUSED = 2, CROWDED = 4 }; /* bits that make a group's key that of a notice */
-enum { RAISE_MS = 10000 };         /* well within the life of the problem */
+enum { REFUSED = 2, CROWDED = 4 };                  /* bits that make a group's key that of a notice */
+enum { RAISE_MS = 10000, RAISE_STOPPED_MS = 1000 }; /* well within the lives of the problems */
 
 static int64_t now_ms_of(const cnk_shard *shard) { return (int64_t)(cnk_shard_now_ns(shard) / 1000000); }
 
@@ -52,13 +53,27 @@ bool cnk_delivery_trouble_is_unfetched(cnk_shard *shard, cnk_text group, const c
     return cnk_delivery_has_records(q) && now_ms_of(shard) >= q->used_ms + q->window.rules.lock_ms;
 }
 
+/* An index is often full while its keys are at work, and then no job needs to wait for it. */
+static bool lacks_new_room(const cnk_share_queue *q) {
+    if (!q->ready || cnk_delivery_new_room(q) > 0) return false;
+    if (!q->window.rules.ordered) return q->window.totals.next < cnk_delivery_end(q);
+    return q->order.end < cnk_delivery_end(q) && q->order.free.count == 0 && q->window.totals.locked == 0;
+}
+
+static bool ends_at_damage(const cnk_share_queue *q) {
+    return q->window.rules.ordered && q->order.end + 1 == q->scan.damage_end;
+}
+
 /* NULL: no limit holds records back. */
 static const char *limit_of(const cnk_share_queue *q) {
     if (!q->ready || q->window.totals.next >= cnk_delivery_end(q)) return NULL;
-    if (cnk_delivery_new_room(q) > 0)
+    if (!lacks_new_room(q))
         return cnk_delivery_lock_room(q) > 0 ? NULL
                                              : "All locks are taken. Acknowledge sooner, or raise "
                                                "share.partition.max.record.locks.";
+    if (q->order.runs >= CNK_DELIVERY_RUNS_MAX)
+        return "All keys wait, because 25,000 jobs stand behind stopped or delayed ones. 'chronik-ctl group keys' "
+               "lists their keys.";
     if (q->window.totals.delivered >= CNK_DELIVERY_UNFINISHED_MAX)
         return "New records wait, because 10,000 delivered ones are unfinished.";
     return "New records wait, because the group has used up its share of the shard's memory for queues. " REMEDY;
@@ -66,10 +81,10 @@ static const char *limit_of(const cnk_share_queue *q) {
 
 int64_t cnk_delivery_trouble_log(cnk_share_queue *q) {
     const cnk_delivery_window *w = &q->window;
-    if (w->totals.delivered < CNK_DELIVERY_UNFINISHED_MAX && cnk_delivery_new_room(q) <= 0 && limit_of(q))
+    if (w->totals.delivered < CNK_DELIVERY_UNFINISHED_MAX && lacks_new_room(q) && limit_of(q))
         tell_group(q->shard, q->group, q->group_key ^ CROWDED, limit_of(q));
-    if (w->dropped.count > 0 && w->now_ms >= q->drops_due_ms) cnk_delivery_tell_dropped(q);
-    return w->dropped.count > 0 ? q->drops_due_ms : 0;
+    if (w->dropped.count + w->doubts.count > 0 && w->now_ms >= q->news_due_ms) cnk_delivery_tell_news(q);
+    return w->dropped.count + w->doubts.count > 0 ? q->news_due_ms : 0;
 }
 
 /* Taken locks are the usual back pressure, and damage is a problem of its own. */
@@ -77,16 +92,56 @@ static const char *why_blocked(const cnk_share_queue *q) {
     if (cnk_delivery_keeps_failing(&q->state.retry)) return "its state cannot be loaded or stored";
     if (q->read.failed) return "they cannot be read";
     if (q->letters.why) return "its dead letters cannot be written";
-    if (cnk_delivery_new_room(q) <= 0 && limit_of(q)) return "too many delivered ones are delayed or unfinished";
-    return NULL;
+    if (ends_at_damage(q)) return "the keys of damaged ones are unknown";
+    if (!lacks_new_room(q)) return NULL;
+    return q->window.rules.ordered ? "too many stand behind stopped or delayed keys"
+                                   : "too many delivered ones are delayed or unfinished";
 }
 
-int64_t cnk_delivery_trouble_raise(const cnk_share_queue *q) {
-    const char *why = q->shard->broker->options.problems ? why_blocked(q) : NULL;
-    if (why == NULL) return 0;
+static int64_t first_stopped(const cnk_share_queue *q) {
+    int64_t first = CNK_WINDOW_NEVER;
+    for (size_t i = 0; i < q->order.held.count; i++)
+        if (q->order.held.at[i].state == CNK_KEY_STOPPED && q->order.held.at[i].offset < first)
+            first = q->order.held.at[i].offset;
+    return first;
+}
 
-    raise_problem(q->shard, q->group, why);
-    return q->window.now_ms + RAISE_MS;
+/* It names no key, since that is a part of the record. */
+static void raise_stopped(cnk_share_queue *q) {
+    char name[256];
+    snprintf(name, sizeof name, "%.*s", (int)q->group.len, q->group.p);
+    cnk_problem_raise(q->shard->broker->options.problems, CNK_PROBLEM_QUEUE_KEY_STOPPED, name,
+                      "share group %s has a job that has failed for good, at offset %lld of partition %d. The later "
+                      "jobs of its key wait",
+                      name, (long long)first_stopped(q), (int)q->p->number);
+    q->raised_ms = q->window.now_ms;
+}
+
+int64_t cnk_delivery_trouble_raise(cnk_share_queue *q) {
+    if (q->shard->broker->options.problems == NULL) return 0;
+
+    const char *why = why_blocked(q);
+    if (why) raise_problem(q->shard, q->group, why);
+    if (q->order.stopped == 0) return why ? q->window.now_ms + RAISE_MS : 0;
+
+    if (q->raised_ms == 0 || q->window.now_ms >= q->raised_ms + RAISE_STOPPED_MS) raise_stopped(q);
+    return q->raised_ms + RAISE_STOPPED_MS;
+}
+
+static void put_order(cnk_writer *out, const cnk_share_queue *q) {
+    if (q->order.stopped == 1)
+        cnk_putf(out, " The job at offset %lld has failed for good, and stops its key.", (long long)first_stopped(q));
+    if (q->order.stopped > 1)
+        cnk_putf(out, " %lld jobs have failed for good, and stop their keys; the first is at offset %lld.",
+                 (long long)q->order.stopped, (long long)first_stopped(q));
+    if (q->order.stopped > 0) cnk_put(out, " " CNK_KEY_STOPPED_REMEDY);
+
+    if (ends_at_damage(q))
+        cnk_putf(out,
+                 " Offset %lld is damaged. Its key is unknown, so all later jobs wait. The broker's log has the cause "
+                 "and the remedy.",
+                 (long long)q->order.end);
+    if (q->scan.ruled_out == CNK_PARTITIONERS_CLIENTS) cnk_put(out, " " CNK_DELIVERY_KEYS_STRAY);
 }
 
 static void put_damage(cnk_writer *out, const cnk_delivery_window *w) {
@@ -113,6 +168,7 @@ static void put_queue(cnk_writer *out, const cnk_share_queue *q) {
     if (limit_of(q)) cnk_putf(out, " %s", limit_of(q));
     if (q->letters.why) cnk_putf(out, " The %s.", q->letters.why);
     put_damage(out, &q->window);
+    put_order(out, q);
 }
 
 int cnk_delivery_trouble_describe(cnk_shard *shard, cnk_text group, const cnk_share_queue *q, cnk_text *ret_text) {

@@ -6,8 +6,8 @@
 
 /* Logs the queue's news. Returns the time at which more is due, or 0. */
 int64_t cnk_delivery_trouble_log(cnk_share_queue *q);
-/* Lists a blocked queue as a problem. Returns the time at which to call it again, or 0. */
-int64_t cnk_delivery_trouble_raise(const cnk_share_queue *q);
+/* Lists a blocked queue, and stopped keys, as problems. Returns the time at which to call it again, or 0. */
+int64_t cnk_delivery_trouble_raise(cnk_share_queue *q);
 /* Logs and remembers that the group has got no queue, for lack of memory. */
 void cnk_delivery_trouble_refused(cnk_shard *shard, cnk_text group);
 

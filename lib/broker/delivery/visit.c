@@ -2,6 +2,8 @@
 #include "broker/delivery/visit.h"
 
 #include "broker/delivery/acquire.h"
+#include "broker/delivery/heads.h"
+#include "broker/delivery/keys.h"
 #include "broker/delivery/queues.h"
 #include "broker/delivery/reasons.h"
 #include "broker/delivery/trouble.h"
@@ -63,9 +65,13 @@ static int describe(const cnk_share_queue *q, cnk_share_counts *ret) {
                               .locked = w->totals.locked,
                               .delayed = w->totals.delayed,
                               .archiving = w->totals.archiving,
+                              .behind = q->order.jobs - (int64_t)(q->order.free.count + q->order.held.count),
+                              .stopped = cnk_delivery_stopped(q),
+                              .keyless = q->order.keyless,
                               .failing_offset = -1,
                               .full = cnk_delivery_lock_room(q) <= 0 || cnk_delivery_new_room(q) <= 0};
     ret->waiting = ret->lag - ret->locked - ret->delayed - ret->archiving;
+    if (ret->behind > ret->waiting) ret->behind = ret->waiting; /* a run may have finished offsets */
     for (size_t i = 0; i < w->count; i++) {
         if (w->spans[i].count <= ret->failing_deliveries || w->spans[i].state == CNK_SHARE_ARCHIVING) continue;
         ret->failing_deliveries = w->spans[i].count;
@@ -127,13 +133,13 @@ static void prepare(cnk_delivery_part *part) {
     cnk_share_queue *q = part->queue ? part->queue : attach(part, true);
     if (q == NULL) return;
     cnk_delivery_refresh(q);
-    q->used_ms = q->window.now_ms;
+    if (!c->op->keys.action) q->used_ms = q->window.now_ms;
     if (q->state.verified >= part->verify) part->asked->fresh = false;
     if (part->asked->fresh && q->state.wanted < part->verify) {
         q->state.wanted = part->verify;
         cnk_delivery_work_soon(q);
     }
-    if (!cnk_delivery_has_records(q) || c->op->watch) return;
+    if (!cnk_delivery_has_records(q) || c->op->watch || c->op->keys.action) return;
     (void)raise_doubt(part);
     c->tour.seen_bytes += c->op->min_bytes > 1 ? cnk_delivery_bytes_available(q, c->op->min_bytes) : 1;
 }
@@ -149,6 +155,7 @@ static cnk_list *take_turn(cnk_delivery_part *part) {
     cnk_delivery_call *c = part->call;
     cnk_share_queue *q = part->queue;
     if (!q->ready || part->asked->fresh) return q->state.retry.pause_ms == 0 ? keep_turn(part) : &q->blocked;
+    if (c->op->keys.action) return cnk_delivery_keys_turn(part);
     if (cnk_delivery_lock_room(q) <= 0 && q->state.committed < part->ack_version) return keep_turn(part);
     part->asked->has_reserved = q->window.totals.has_reserved;
     if (!cnk_delivery_has_records(q)) return &q->waiting;
@@ -158,9 +165,12 @@ static cnk_list *take_turn(cnk_delivery_part *part) {
     }
     if (c->tour.seen_bytes < c->op->min_bytes && !c->tour.expired) return &q->blocked;
     if (raise_doubt(part)) return keep_turn(part);
-    cnk_delivery_acquire(part);
+
+    (q->window.rules.ordered ? cnk_delivery_acquire_heads : cnk_delivery_acquire)(part);
     if (part->asked->acquired_count == 0) return q->read.busy ? keep_turn(part) : &q->waiting;
-    if (c->op->count_first) part->waiter.version = q->window.version;
+
+    part->counts_first = c->op->count_first || q->window.rules.ordered; /* J12 */
+    if (part->counts_first) part->waiter.version = q->window.version;
     return NULL;
 }
 
@@ -201,6 +211,17 @@ static void withhold(cnk_delivery_part *part, int error) {
     asked->error = error;
 }
 
+static void end_keys(cnk_delivery_part *part, int error) {
+    cnk_share_part *asked = part->asked;
+    const cnk_share_queue *q = part->queue;
+    if (asked->error == 0 && (!part->keys.is_done || q->state.committed < part->ack_version))
+        asked->error = error != 0 ? error : CHRONIK_ETIMEDOUT;
+    if (q->p == NULL || !q->ready) return;
+
+    (void)describe(q, &asked->counts); /* without memory, it only lacks a text */
+    (void)cnk_delivery_trouble_describe(part->owner, part->call->op->group, q, &asked->counts.trouble);
+}
+
 static void settle(cnk_delivery_part *part) {
     cnk_delivery_call *c = part->call;
     cnk_share_part *asked = part->asked;
@@ -215,8 +236,10 @@ static void settle(cnk_delivery_part *part) {
         c->tour.blocked = true;
         return;
     }
-    const bool deliverable = error == 0 || (error == CHRONIK_ETIMEDOUT && (committed || !c->op->count_first));
-    if (asked->acquired_count > 0 && !deliverable)
+    const bool deliverable = error == 0 || (error == CHRONIK_ETIMEDOUT && (committed || !part->counts_first));
+    if (c->op->keys.action)
+        end_keys(part, error);
+    else if (asked->acquired_count > 0 && !deliverable)
         withhold(part, error);
     else if (asked->acquired_count == 0 && asked->fetch && q->read.failed)
         asked->error = CHRONIK_ESTORAGE;

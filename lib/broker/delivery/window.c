@@ -17,7 +17,16 @@ typedef cnk_window_span span;
 
 static int64_t length(const span *s) { return s->last - s->first + 1; }
 
-static bool is_reserved(const span *s) { return s->counted == CNK_COUNTED_RESERVED; }
+static bool is_reserved(const span *s) {
+    return s->counted == CNK_COUNTED_RESERVED || s->counted == CNK_COUNTED_AWAITED;
+}
+
+static bool is_remote(const span *s) { return s->counted == CNK_COUNTED_REMOTE || s->counted == CNK_COUNTED_CONNECTED; }
+
+static void touch(cnk_delivery_window *w, int64_t first, int64_t last) {
+    if (first < w->touched.first) w->touched.first = first;
+    if (last > w->touched.last) w->touched.last = last;
+}
 
 static bool is_held_by(const span *s, uint64_t holder) {
     return s->state == CNK_SHARE_ACQUIRED && s->holder == holder && !is_reserved(s);
@@ -40,6 +49,11 @@ const span *cnk_delivery_window_span_at(const cnk_delivery_window *w, int64_t of
     return offset >= w->start && offset < w->end ? &w->spans[find(w, offset)] : NULL;
 }
 
+bool cnk_delivery_window_is_finished(const cnk_delivery_window *w, int64_t offset) {
+    const span *s = cnk_delivery_window_span_at(w, offset);
+    return s ? s->state == CNK_SHARE_ACKNOWLEDGED : offset < w->start;
+}
+
 static size_t room_needed(const cnk_delivery_window *w) { return w->count + (size_t)w->totals.locked; }
 
 static int reserve(cnk_delivery_window *w, size_t more) {
@@ -57,6 +71,7 @@ static size_t split(cnk_delivery_window *w, int64_t offset) {
     const size_t i = find(w, offset);
     if (i == w->count || w->spans[i].first >= offset) return i;
     CNK_ASSERT(w->count < w->capacity);
+    touch(w, offset, offset);
     memmove(&w->spans[i + 1], &w->spans[i], (w->count++ - i) * sizeof *w->spans);
     w->spans[i].last = offset - 1;
     w->spans[i + 1].first = offset;
@@ -70,6 +85,7 @@ static span *isolate(cnk_delivery_window *w, int64_t first, int64_t last, int64_
     span *s = &w->spans[split(w, first)];
     (void)split(w, last + 1);
     CNK_ASSERT(s->state == CNK_SHARE_AVAILABLE && s->first == first && s->last == last);
+    touch(w, first, last);
     return s;
 }
 
@@ -82,27 +98,43 @@ bool cnk_delivery_window_is_delivered(const span *s) {
     return s->state == CNK_SHARE_AVAILABLE ? s->count > 0 && !s->damaged : s->state != CNK_SHARE_ACKNOWLEDGED;
 }
 
-static void add_up(cnk_delivery_window *w) {
-    cnk_window_totals t = {.next = w->end, .next_again = CNK_WINDOW_NEVER, .due_ms = CNK_WINDOW_NEVER};
-    for (size_t i = w->count; i-- > 0;) {
-        const span *s = &w->spans[i];
-        t.changed += s->changed;
-        t.has_reserved |= is_reserved(s);
-        if (s->state == CNK_SHARE_ACKNOWLEDGED) continue;
-        t.unfinished += length(s);
-        if (s->due_ms != 0 && s->due_ms < t.due_ms) t.due_ms = s->due_ms;
-        if (s->state == CNK_SHARE_ACQUIRED)
-            t.locked += length(s);
-        else if (s->state == CNK_SHARE_ARCHIVING)
-            t.archiving += length(s);
-        else if (s->due_ms != 0)
-            t.delayed += length(s);
-        else
-            t.next = s->first;
-        if (!cnk_delivery_window_is_delivered(s)) continue;
-        t.delivered += length(s);
-        if (t.next == s->first) t.next_again = s->first;
+static const cnk_window_totals no_totals = {
+    .next = CNK_WINDOW_NEVER, .next_again = CNK_WINDOW_NEVER, .due_ms = CNK_WINDOW_NEVER};
+
+static void add_span(cnk_window_totals *t, const span *s) {
+    t->changed += s->changed;
+    if (s->state == CNK_SHARE_ACKNOWLEDGED) return;
+
+    const bool is_free = s->state == CNK_SHARE_AVAILABLE && s->due_ms == 0;
+    t->unfinished += length(s);
+    if (s->due_ms != 0 && s->due_ms < t->due_ms) t->due_ms = s->due_ms;
+    if (s->state == CNK_SHARE_ACQUIRED) {
+        t->locked += length(s);
+        t->locked_end = s->last + 1;
+        t->has_reserved |= is_reserved(s);
+    } else if (s->state == CNK_SHARE_ARCHIVING) {
+        t->archiving += length(s);
+    } else if (!is_free) {
+        t->delayed += length(s);
+    } else if (s->first < t->next) {
+        t->next = s->first;
     }
+
+    if (!cnk_delivery_window_is_delivered(s)) return;
+    t->delivered += length(s);
+    if (is_free && s->first < t->next_again) t->next_again = s->first;
+}
+
+/* The quiet spans grow up to the first lock, or to this index. */
+static void add_up(cnk_delivery_window *w, size_t quiet_max) {
+    cnk_window_totals t = w->quiet.count > 0 ? w->quiet.totals : no_totals;
+    size_t i = w->quiet.count;
+    for (; i < quiet_max && i < w->count && w->spans[i].state != CNK_SHARE_ACQUIRED; i++) add_span(&t, &w->spans[i]);
+    w->quiet.count = i;
+    w->quiet.totals = t;
+
+    for (; i < w->count; i++) add_span(&t, &w->spans[i]);
+    if (t.next > w->end) t.next = w->end;
     w->totals = t;
 }
 
@@ -114,13 +146,21 @@ static void shrink(cnk_delivery_window *w) {
     w->capacity = needed;
 }
 
-void cnk_delivery_window_settle(cnk_delivery_window *w) {
-    size_t kept = 0;
-    for (size_t i = 0; i < w->count; i++) {
+cnk_window_range cnk_delivery_window_settle(cnk_delivery_window *w) {
+    const cnk_window_range touched = w->touched;
+    w->touched = (cnk_window_range){CNK_WINDOW_NEVER, -1};
+
+    /* A changed span may merge with the one before it, which a split may have made. */
+    const size_t first_changed = touched.first == CNK_WINDOW_NEVER ? w->quiet.count + 2 : find(w, touched.first);
+    const size_t quiet_max = first_changed > 2 ? first_changed - 2 : 0;
+    if (w->quiet.count >= first_changed) w->quiet.count = 0;
+
+    size_t kept = w->quiet.count;
+    for (size_t i = kept; i < w->count; i++) {
         const span *s = &w->spans[i];
         if (kept == 0 && s->state == CNK_SHARE_ACKNOWLEDGED) {
             w->start = s->last + 1;
-        } else if (kept > 0 && alike(&w->spans[kept - 1], s)) {
+        } else if (kept > w->quiet.count && alike(&w->spans[kept - 1], s)) {
             w->spans[kept - 1].last = s->last;
             w->spans[kept - 1].changed |= s->changed;
         } else {
@@ -128,8 +168,9 @@ void cnk_delivery_window_settle(cnk_delivery_window *w) {
         }
     }
     w->count = kept;
-    add_up(w);
+    add_up(w, quiet_max);
     shrink(w);
+    return touched;
 }
 
 void cnk_delivery_window_free(cnk_delivery_window *w) { cnk_free(w->spans); }
@@ -142,7 +183,7 @@ static void tally(const cnk_delivery_window *w, cnk_queue_stat stat, const span 
 
 static void move(cnk_delivery_window *w, span *s, uint8_t state) {
     static const unsigned from[] = {
-        [CNK_SHARE_AVAILABLE] = 1u << CNK_SHARE_ACQUIRED,
+        [CNK_SHARE_AVAILABLE] = 1u << CNK_SHARE_ACQUIRED | 1u << CNK_SHARE_ARCHIVING,
         [CNK_SHARE_ACKNOWLEDGED] = ~(1u << CNK_SHARE_ACKNOWLEDGED),
         [CNK_SHARE_ARCHIVING] = 1u << CNK_SHARE_ACQUIRED | 1u << CNK_SHARE_AVAILABLE, /* loaded without attempts left */
     };
@@ -152,21 +193,34 @@ static void move(cnk_delivery_window *w, span *s, uint8_t state) {
     *s = (span){.first = s->first, .last = s->last, .count = s->count, .state = state, .changed = true};
     s->cause = marks;
     if (state == CNK_SHARE_ACKNOWLEDGED) s->count = 0;
+    touch(w, s->first, s->last);
     w->version++;
 }
 
+static void note(cnk_window_news *news, const span *s) {
+    if (news->count == 0 || s->first < news->lowest) news->lowest = s->first;
+    if (news->count == 0 || s->last > news->highest) news->highest = s->last;
+    news->count += length(s);
+}
+
 static void count_dropped(cnk_delivery_window *w, const span *s) {
-    if (w->dropped.count == 0 || s->first < w->dropped.lowest) w->dropped.lowest = s->first;
-    if (w->dropped.count == 0 || s->last > w->dropped.highest) w->dropped.highest = s->last;
-    w->dropped.count += length(s);
+    note(&w->dropped, s);
     tally(w, CNK_QUEUE_DROPPED, s);
 }
 
+static void count_doubt(cnk_delivery_window *w, const span *s) {
+    if (!w->rules.ordered) return;
+
+    note(&w->doubts, s);
+    tally(w, CNK_QUEUE_DOUBTS, s);
+}
+
 static void give_up(cnk_delivery_window *w, span *s, uint8_t cause) {
-    if (!w->rules.dead_letters) count_dropped(w, s);
+    const bool is_kept = w->rules.dead_letters || w->rules.ordered;
+    if (!is_kept) count_dropped(w, s);
     tally(w, cause == CNK_CAUSE_REJECTED ? CNK_QUEUE_REJECTED : CNK_QUEUE_EXHAUSTED, s);
-    move(w, s, w->rules.dead_letters ? CNK_SHARE_ARCHIVING : CNK_SHARE_ACKNOWLEDGED);
-    if (w->rules.dead_letters) s->cause = cause;
+    move(w, s, is_kept ? CNK_SHARE_ARCHIVING : CNK_SHARE_ACKNOWLEDGED);
+    if (is_kept) s->cause = cause;
 }
 
 /* Doubles with each attempt, and gets up to a fifth more at random. */
@@ -193,7 +247,7 @@ static uint8_t interrupted_marks(const cnk_delivery_window *w, const span *s) {
     if (s->counted == CNK_COUNTED_HANDED_OVER && may_outlive(s))
         return (uint8_t)((s->cause + CNK_MARK_OUTLIVED) | CNK_MARK_HANDED_OVER);
 
-    const bool outlives = s->counted == CNK_COUNTED_REMOTE && may_outlive(s);
+    const bool outlives = is_remote(s) && may_outlive(s);
     return outlives ? (uint8_t)(s->cause + CNK_MARK_OUTLIVED) : unanswered_marks(s, w->totals.locked);
 }
 
@@ -215,6 +269,10 @@ cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int6
     return s;
 }
 
+static int64_t lock_end_ms(const cnk_delivery_window *w, const span *s) {
+    return w->now_ms + (int64_t)w->rules.lock_ms * (s->counted == CNK_COUNTED_CONNECTED ? CNK_CONNECTED_LOCK_TIMES : 1);
+}
+
 int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, uint8_t counted) {
     const bool is_new = first >= w->end;
     span *s = isolate(w, first, last, last - first + 1);
@@ -225,8 +283,8 @@ int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last
     s->count++;
     s->cause &= (uint8_t)~CNK_MARK_HANDED_OVER;
     s->holder = holder;
-    s->due_ms = w->now_ms + w->rules.lock_ms;
     s->counted = counted;
+    s->due_ms = lock_end_ms(w, s);
     s->changed |= counted != CNK_UNCOUNTED;
     w->version += counted != CNK_UNCOUNTED;
     w->totals.locked += length(s);
@@ -298,8 +356,10 @@ static void reclaim(span *s, uint64_t holder, const cnk_share_ack *ack) {
         s->cause &= (uint8_t) ~(CNK_MARK_ALONE | CNK_MARK_EXCUSED);
 }
 
+/* In an ordered queue a WRITE confirms the renewal, since a newer leader may already be counting its wait (J17). */
 static void renew(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
-    s->due_ms = w->now_ms + w->rules.lock_ms;
+    s->due_ms = lock_end_ms(w, s);
+    w->version += w->rules.ordered;
     if (ack->claim == 0 || !ack->begun) return;
 
     s->counted = CNK_COUNTED_HANDED_OVER;
@@ -349,9 +409,30 @@ int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, con
 }
 
 void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder) {
-    for (size_t i = 0; i < w->count; i++) {
+    for (size_t i = w->quiet.count; i < w->count; i++) {
         span *s = &w->spans[i];
         if (is_held_by(s, holder)) fail_attempt(w, s, CNK_QUEUE_RELEASED, 0);
+    }
+}
+
+void cnk_delivery_window_disconnect(cnk_delivery_window *w, uint64_t holder, bool is_excused) {
+    for (span *s = w->spans; s < w->spans + w->count; s++) {
+        if (!is_held_by(s, holder)) continue;
+
+        s->counted = CNK_COUNTED_REMOTE;
+        if (s->due_ms > lock_end_ms(w, s)) s->due_ms = lock_end_ms(w, s);
+        if (is_excused && may_outlive(s)) s->cause = (uint8_t)(s->cause + CNK_MARK_OUTLIVED);
+    }
+}
+
+/* Only other processes hold uncounted locks. */
+void cnk_delivery_window_count_locks(cnk_delivery_window *w) {
+    for (span *s = w->spans; s < w->spans + w->count; s++) {
+        if (s->state != CNK_SHARE_ACQUIRED) continue;
+
+        if (s->counted == CNK_UNCOUNTED) s->counted = CNK_COUNTED_REMOTE;
+        s->changed = true;
+        w->version++;
     }
 }
 
@@ -366,9 +447,14 @@ void cnk_delivery_window_time_set(cnk_delivery_window *w, int64_t now_ms, int64_
 }
 
 static void review_reserved(cnk_delivery_window *w, span *s) {
-    if (w->in_grace)
+    if (s->counted == CNK_COUNTED_AWAITED && s->due_ms > w->now_ms) return;
+    if (w->in_grace) {
         s->due_ms = w->now_ms + GRACE_CHECK_MS;
-    else if (is_exhausted(w, s))
+        return;
+    }
+
+    count_doubt(w, s);
+    if (is_exhausted(w, s))
         give_up(w, s, CNK_CAUSE_EXHAUSTED);
     else
         move(w, s, CNK_SHARE_AVAILABLE);
@@ -383,18 +469,42 @@ void cnk_delivery_window_expire(cnk_delivery_window *w) {
         if (w->spans[i].counted && w->spans[i].due_ms <= w->now_ms) unanswered += length(&w->spans[i]);
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];
-        if (s->due_ms > w->now_ms) continue;
+        if (s->due_ms == 0 || s->due_ms > w->now_ms) continue;
+
         s->due_ms = 0;
+        touch(w, s->first, s->last);
+        if (s->state != CNK_SHARE_ACQUIRED) continue;
+
         if (s->counted) s->cause = unanswered_marks(s, unanswered);
-        if (s->state == CNK_SHARE_ACQUIRED) fail_attempt(w, s, CNK_QUEUE_EXPIRED, backoff_ms(w, s));
+        count_doubt(w, s);
+        fail_attempt(w, s, CNK_QUEUE_EXPIRED, backoff_ms(w, s));
     }
 }
 
-int cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset, bool has_letter) {
-    if (reserve(w, 2) != 0) return CHRONIK_ENOMEM;
+/* NULL: no memory. */
+static span *isolate_archiving(cnk_delivery_window *w, int64_t offset) {
+    if (reserve(w, 2) != 0) return NULL;
+
     span *s = &w->spans[split(w, offset)];
     (void)split(w, offset + 1);
     CNK_ASSERT(s->state == CNK_SHARE_ARCHIVING && s->first == offset);
+    return s;
+}
+
+int cnk_delivery_window_retry(cnk_delivery_window *w, int64_t offset) {
+    span *s = isolate_archiving(w, offset);
+    if (s == NULL) return CHRONIK_ENOMEM;
+
+    s->count = 0;
+    s->cause = 0;
+    move(w, s, CNK_SHARE_AVAILABLE);
+    return 0;
+}
+
+int cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset, bool has_letter) {
+    span *s = isolate_archiving(w, offset);
+    if (s == NULL) return CHRONIK_ENOMEM;
+
     if (!has_letter) count_dropped(w, s);
     move(w, s, CNK_SHARE_ACKNOWLEDGED);
     return 0;
@@ -411,6 +521,20 @@ static int64_t loaded_due_ms(const cnk_delivery_window *w, const cnk_share_range
     return due_ms <= wall_ms ? 0 : w->now_ms + (due_ms - wall_ms < longest ? due_ms - wall_ms : longest);
 }
 
+static void reserve_if_running(cnk_delivery_window *w, span *s, const cnk_share_range *r) {
+    const bool is_awaited = w->rules.ordered && (s->cause & CNK_MARK_RUNNING);
+    const bool may_run = r->due_ms <= 0 && s->count > 0 && (s->cause & (CNK_MARK_ALONE | CNK_MARK_HANDED_OVER));
+    s->cause &= (uint8_t)~CNK_MARK_RUNNING;
+
+    if (is_awaited) s->due_ms = w->now_ms + w->rules.lock_ms; /* also beyond the limit, as a delay */
+    if (!(is_awaited || (may_run && w->in_grace)) || length(s) > RESERVED_MAX - w->totals.locked) return;
+
+    s->state = CNK_SHARE_ACQUIRED;
+    s->counted = is_awaited ? CNK_COUNTED_AWAITED : CNK_COUNTED_RESERVED;
+    if (!is_awaited) s->due_ms = w->now_ms + GRACE_CHECK_MS;
+    w->totals.locked += length(s);
+}
+
 static void load_range(cnk_delivery_window *w, const cnk_share_range *r, int64_t wall_ms) {
     span s = {.first = r->first, .last = r->last, .state = CNK_SHARE_ACKNOWLEDGED};
     if (r->state == CNK_SHARE_AVAILABLE || r->state == CNK_SHARE_ARCHIVING) {
@@ -420,14 +544,7 @@ static void load_range(cnk_delivery_window *w, const cnk_share_range *r, int64_t
     if (s.state != CNK_SHARE_ACKNOWLEDGED) s.cause = r->cause;
     if (s.state == CNK_SHARE_AVAILABLE) s.due_ms = loaded_due_ms(w, r, wall_ms);
 
-    const bool may_run = s.state == CNK_SHARE_AVAILABLE && r->due_ms <= 0 && s.count > 0 &&
-                         (s.cause & (CNK_MARK_ALONE | CNK_MARK_HANDED_OVER));
-    if (may_run && w->in_grace && length(&s) <= RESERVED_MAX - w->totals.locked) {
-        s.state = CNK_SHARE_ACQUIRED;
-        s.counted = CNK_COUNTED_RESERVED;
-        s.due_ms = w->now_ms + GRACE_CHECK_MS;
-        w->totals.locked += length(&s);
-    }
+    if (s.state == CNK_SHARE_AVAILABLE) reserve_if_running(w, &s, r);
 
     /* The last attempt was counted first, and ended with its leader. */
     if (s.state == CNK_SHARE_AVAILABLE && is_exhausted(w, &s)) give_up(w, &s, CNK_CAUSE_EXHAUSTED);
@@ -438,8 +555,9 @@ static void load_range(cnk_delivery_window *w, const cnk_share_range *r, int64_t
 int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_share_range *ranges, size_t count,
                              int64_t wall_ms) {
     w->start = w->end = start;
-    w->count = 0;
-    add_up(w);
+    w->count = w->quiet.count = 0;
+    touch(w, start, OFFSET_MAX);
+    add_up(w, 0);
     if (reserve(w, 2 * count) != 0) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < count; i++) {
         const cnk_share_range *r = &ranges[i];
@@ -447,9 +565,14 @@ int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_sh
         if (r->state == CNK_SHARE_ACQUIRED || r->state > CNK_SHARE_ARCHIVED) return CHRONIK_ECORRUPT;
         load_range(w, r, wall_ms);
     }
-    cnk_delivery_window_settle(w);
+    (void)cnk_delivery_window_settle(w);
     if (reserve(w, 0) != 0) return CHRONIK_ENOMEM;
     return w->totals.archiving > CNK_SHARE_RANGES_MAX ? CHRONIK_ECORRUPT : 0;
+}
+
+/* A holder in a single node's process ends with it, and one in a shared directory has the grace period. */
+static bool must_be_awaited(const cnk_delivery_window *w, const span *s) {
+    return w->rules.ordered && (w->rules.replicated || is_remote(s) || s->counted == CNK_COUNTED_AWAITED);
 }
 
 /* A lock is stored as the state before it. */
@@ -459,6 +582,7 @@ static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64
         r.state = CNK_SHARE_AVAILABLE;
         if (!s->counted) r.count--;
         if (s->counted) r.cause = interrupted_marks(w, s);
+        if (must_be_awaited(w, s)) r.cause |= CNK_MARK_RUNNING;
     } else if (s->due_ms != 0 && !s->damaged) {
         const int64_t left_ms = s->due_ms - w->now_ms;
         r.due_ms = wall_ms + left_ms;
@@ -471,10 +595,12 @@ size_t cnk_delivery_window_store(cnk_delivery_window *w, bool snapshot, int64_t 
     size_t count = 0;
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];
+        if (!snapshot && !s->changed) continue;
+
         const cnk_share_range r = stored(w, s, wall_ms);
-        if (snapshot ? r.state != CNK_SHARE_AVAILABLE || r.count > 0 : s->changed) ret_ranges[count++] = r;
+        if (!snapshot || r.state != CNK_SHARE_AVAILABLE || r.count > 0) ret_ranges[count++] = r;
         if (snapshot) s->changed = false;
     }
-    if (snapshot) w->totals.changed = 0;
+    if (snapshot) w->totals.changed = w->quiet.totals.changed = 0;
     return count;
 }

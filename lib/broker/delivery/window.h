@@ -2,12 +2,15 @@
  *
  *   AVAILABLE ──lock──► ACQUIRED ──ACCEPT, GAP──────────────────────────────► finished
  *       ▲                  │  └────REJECT, or the last attempt──► ARCHIVING ──────┘
- *       └──RELEASE, or the lock ends                              (only with dead letters)
+ *       ├──RELEASE, or the lock ends                               │ (only with dead letters or order)
+ *       └──a retry of a stopped key ───────────────────────────────┘
  *
  * Invariants
  *  - The spans cover [start, end) without holes. Offsets from `end` on are AVAILABLE, and were never delivered.
  *  - The array has room to split every ACQUIRED span into single offsets. So the end of a lock needs no memory.
  *  - Every finished offset is ACKNOWLEDGED, so that neighbours merge. The limit on delivered records bounds the spans.
+ *  - The first `quiet.count` spans have no lock, and the last settling has not changed them. The next one passes them over unless
+ *    they change, so the jobs behind a stopped key cost nothing.
  *
  * Call cnk_delivery_window_settle after a series of changes. It moves the start and renews the totals. */
 #ifndef CNK_DELIVERY_WINDOW_H
@@ -24,6 +27,7 @@ enum { CNK_CAUSE_REJECTED = 1, CNK_CAUSE_EXHAUSTED = 2 }; /* of a dead letter; s
 enum {
     CNK_MARK_HANDED_OVER =
         1,                /* the last of the OUTLIVED attempts may still run, and a claim takes its excuse back (J9) */
+    CNK_MARK_RUNNING = 2, /* only in a stored state: the job of an ordered queue may outlive its leader (J17) */
     CNK_MARK_ALONE = 4,   /* it comes without other records */
     CNK_MARK_EXCUSED = 8, /* other records were locked with it, so that attempt does not count towards the limit */
     /* Times the number of attempts that a remote leader's end or a worker's close has cut short. These do not count either. */
@@ -36,9 +40,21 @@ enum {
     CNK_UNCOUNTED,
     CNK_COUNTED,
     CNK_COUNTED_REMOTE,
+    CNK_COUNTED_CONNECTED, /* remote, and its connection is open. The lock lasts CNK_CONNECTED_LOCK_TIMES as long (J15) */
     CNK_COUNTED_HANDED_OVER, /* this process stops, and the holder goes on */
-    CNK_COUNTED_RESERVED     /* by the last process. The lock has no holder until a claim comes (J9) */
+    CNK_COUNTED_RESERVED,    /* by the last process. The lock has no holder until a claim comes (J9) */
+    CNK_COUNTED_AWAITED      /* reserved as well, for one lock time at least (J17) */
 };
+
+enum { CNK_CONNECTED_LOCK_TIMES = 10 };
+
+typedef struct cnk_window_range { /* empty if first > last */
+    int64_t first, last;
+} cnk_window_range;
+
+typedef struct cnk_window_news { /* offsets for a line in the log; the caller clears the count */
+    int64_t count, lowest, highest;
+} cnk_window_news;
 
 typedef struct cnk_window_span {
     int64_t first, last;
@@ -55,6 +71,8 @@ typedef struct cnk_window_span {
 typedef struct cnk_window_rules {
     int32_t lock_ms, deliveries_max, delay_ms, delay_max_ms;
     bool renew, dead_letters;
+    bool ordered, skips_failed; /* share.order=key; a failed job does not stop its key */
+    bool replicated;            /* another node may lead next, so a holder in this process may outlive the leader */
 } cnk_window_rules;
 
 typedef struct cnk_window_totals {
@@ -63,6 +81,7 @@ typedef struct cnk_window_totals {
     int64_t next;       /* the lowest offset that may be delivered */
     int64_t next_again; /* the lowest such offset among the delivered ones, or CNK_WINDOW_NEVER */
     int64_t due_ms;     /* the earliest end of a lock or delay, or CNK_WINDOW_NEVER */
+    int64_t locked_end; /* the offset after the highest lock; 0: none */
     size_t changed;     /* spans */
     bool has_reserved;
 } cnk_window_totals;
@@ -81,9 +100,13 @@ typedef struct cnk_delivery_window {
     uint64_t version; /* rises with every change that must be stored */
     int64_t finished; /* locked offsets that have been finished or given up, since the load */
     cnk_window_totals totals;
+    cnk_window_range touched; /* since the last settling */
     struct {
-        int64_t count, lowest, highest;
-    } dropped; /* offsets that were given up without a dead letter; the caller clears the count */
+        size_t count;
+        cnk_window_totals totals;
+    } quiet;
+    cnk_window_news dropped; /* offsets that were given up without a dead letter */
+    cnk_window_news doubts;  /* locks of an ordered queue that have ended without an answer (J15) */
 } cnk_delivery_window;
 
 /* Replaces the content by a stored state. Returns 0, ENOMEM, or ECORRUPT for invalid ranges. */
@@ -92,7 +115,10 @@ int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_sh
 /* Writes the whole state, or the changes since the last snapshot. Needs room for w->count ranges; returns their number. */
 size_t cnk_delivery_window_store(cnk_delivery_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges);
 void cnk_delivery_window_free(cnk_delivery_window *w);
-void cnk_delivery_window_settle(cnk_delivery_window *w);
+/* Returns a range with all offsets that have changed their state since the last call. */
+cnk_window_range cnk_delivery_window_settle(cnk_delivery_window *w);
+/* Counts the present locks, so that the next WRITE marks them as running (J27). */
+void cnk_delivery_window_count_locks(cnk_delivery_window *w);
 /* Sets `now_ms`. `paused_ms` is the sum of the node's own pauses. Locks are extended by them, and delays are not. */
 void cnk_delivery_window_time_set(cnk_delivery_window *w, int64_t now_ms, int64_t paused_ms);
 
@@ -101,6 +127,9 @@ cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int6
 
 /* The span that has the offset. NULL: the offset is outside the window. */
 const cnk_window_span *cnk_delivery_window_span_at(const cnk_delivery_window *w, int64_t offset);
+
+/* Whether the offset is acknowledged, archived, or without a record. */
+bool cnk_delivery_window_is_finished(const cnk_delivery_window *w, int64_t offset);
 
 /* Whether the span counts in totals.delivered. */
 bool cnk_delivery_window_is_delivered(const cnk_window_span *s);
@@ -116,6 +145,10 @@ int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t 
 int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count);
 void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder); /* ends all its locks, without a delay */
 void cnk_delivery_window_expire(cnk_delivery_window *w);                   /* ends the locks and delays that are due */
+/* Lets the locks of a holder whose connection has ended last one more lock time at most (J16). */
+void cnk_delivery_window_disconnect(cnk_delivery_window *w, uint64_t holder, bool is_excused);
+/* Makes an ARCHIVING offset available, with all its attempts. Returns 0 or ENOMEM. */
+int cnk_delivery_window_retry(cnk_delivery_window *w, int64_t offset);
 /* Finishes an ARCHIVING offset, with or without a letter. Returns 0 or ENOMEM. */
 int cnk_delivery_window_archive(cnk_delivery_window *w, int64_t offset, bool has_letter);
 

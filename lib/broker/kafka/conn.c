@@ -210,7 +210,8 @@ bool cnk_kafka_conn_settled(const cnk_kafka_conn *conn) {
 void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c) {
     if (!c->closed || c->calls > 0 || c->pumping || !cnk_list_empty(&c->requests)) return;
     if (--c->kafka->conn_count == 0) cnk_kafka_spares_free(c->kafka);
-    while (c->share_sessions) cnk_kafka_share_session_end(c, c->share_sessions, c->peer_left);
+    while (c->share_sessions)
+        cnk_kafka_share_session_end(c, c->share_sessions, c->peer_left ? CNK_SHARE_LOST : CNK_SHARE_CUT);
     cnk_kafka_login_free(c);
     cnk_free((void *)(uintptr_t)c->principal.p);
     cnk_net_label_free(&c->client_id);

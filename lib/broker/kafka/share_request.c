@@ -179,7 +179,7 @@ static int answer(cnk_kafka_share *s) {
     if (shown == NULL) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < s->op.part_count; i++) shown[i] = note(s, &s->op.parts[i]);
     s->session->turn = s->op.next;
-    if (s->epoch == CNK_KAFKA_SHARE_EPOCH_FINAL) cnk_kafka_share_session_end(r->conn, s->session, true);
+    if (s->epoch == CNK_KAFKA_SHARE_EPOCH_FINAL) cnk_kafka_share_session_end(r->conn, s->session, CNK_SHARE_CLOSED);
     return cnk_kafka_share_encode(r, CNK_KAFKA_NONE, &s->op, shown);
 }
 
@@ -196,6 +196,7 @@ int cnk_kafka_share_start(cnk_kafka_share *s) {
         if (op->parts[i].fetch) recall_error(s, &op->parts[i]);
     op->context = &s->request->context;
     op->first = s->session->turn;
+    op->remote = op->connected = true;
     op->done = done;
     int code = cnk_broker_share(cnk_kafka_request_shard(s->request), op);
     if (code == CNK_PENDING) return code;

@@ -1,8 +1,6 @@
 /* See share_session.h. */
 #include "broker/kafka/share_session.h"
 
-#include "broker/delivery/op_share.h"
-
 typedef cnk_kafka_share_session session;
 
 static session *session_new(cnk_kafka_conn *c, uint64_t holder) {
@@ -36,11 +34,11 @@ int16_t cnk_kafka_share_session_use(cnk_kafka_conn *c, uint64_t holder, int32_t 
     return CNK_KAFKA_NONE;
 }
 
-void cnk_kafka_share_session_end(cnk_kafka_conn *c, session *s, bool by_member) {
+void cnk_kafka_share_session_end(cnk_kafka_conn *c, session *s, cnk_share_ending how) {
     session **link = &c->share_sessions;
     while (*link != s) link = &(*link)->next;
     *link = s->next;
-    cnk_broker_share_session_end(c->kafka->shard, s->holder, by_member);
+    cnk_broker_share_session_end(c->kafka->shard, s->holder, how);
     cnk_broker_share_tenant_end(c->kafka->shard, s->tenant);
     cnk_free(s->entries);
     cnk_free(s);

@@ -5,6 +5,7 @@
 #ifndef CNK_KAFKA_SHARE_SESSION_H
 #define CNK_KAFKA_SHARE_SESSION_H
 
+#include "broker/delivery/op_share.h"
 #include "broker/kafka/internal.h"
 
 #define CNK_KAFKA_SHARE_PARTITIONS_MAX 10000 /* of a request, and of all sessions of a connection */
@@ -40,8 +41,8 @@ int cnk_kafka_share_session_update(const cnk_kafka_conn *c, cnk_kafka_share_sess
                                    const cnk_share_fetch_request *in);
 cnk_kafka_share_entry *cnk_kafka_share_session_entry(const cnk_kafka_share_session *s, const cnk_uuid *topic_id,
                                                      int32_t partition); /* NULL: it has none */
-/* `by_member`: as for cnk_broker_share_session_end. */
-void cnk_kafka_share_session_end(cnk_kafka_conn *c, cnk_kafka_share_session *s, bool by_member);
+/* `how`: as for cnk_broker_share_session_end. */
+void cnk_kafka_share_session_end(cnk_kafka_conn *c, cnk_kafka_share_session *s, cnk_share_ending how);
 
 /* The order of partitions in sessions and answers. */
 static inline int cnk_kafka_share_order(const cnk_uuid *a, int32_t a_partition, const cnk_uuid *b,

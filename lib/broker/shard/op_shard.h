@@ -55,12 +55,15 @@ typedef enum cnk_queue_stat {
     CNK_QUEUE_LETTERS,
     CNK_QUEUE_LETTER_FAILURES,
     CNK_QUEUE_WRITES,
+    CNK_QUEUE_DOUBTS,
+    CNK_QUEUE_BREAKS,
     CNK_QUEUE_SESSIONS,
     CNK_QUEUE_BYTES,
-    CNK_QUEUE_WAITING, /* these four count the records of the queues in memory */
+    CNK_QUEUE_WAITING, /* these five count the records of the queues in memory */
     CNK_QUEUE_LOCKED,
     CNK_QUEUE_DELAYED,
     CNK_QUEUE_ARCHIVING,
+    CNK_QUEUE_STOPPED,
     CNK_QUEUE_STATS
 } cnk_queue_stat;
 

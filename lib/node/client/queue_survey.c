@@ -35,6 +35,26 @@ static cnk_text keep(cnk_queue_survey *s, cnk_text text) {
 /* Otherwise the stored counts hold, and the leader is only asked why it has not loaded the queue. */
 static bool has_begun(const cnk_queue_row *row) { return row->opened && row->counts.start >= 0; }
 
+static void take_keys(cnk_queue_survey *s, const cnk_share_part *part, cnk_queue_row *row) {
+    row->error = part->error;
+    row->node = part->route.leader.id;
+    row->keys_found = part->keys_found;
+    if (part->counts.loaded) {
+        row->counts = part->counts;
+        row->counts.letter_why = keep(s, part->counts.letter_why);
+        row->counts.trouble = keep(s, part->counts.trouble);
+    }
+
+    row->keys = cnk_arena_alloc(s->arena, (part->key_count + 1) * sizeof *row->keys);
+    if (!row->keys) s->error = CHRONIK_ENOMEM;
+    for (; row->keys && !part->error && row->key_count < part->key_count; row->key_count++) {
+        cnk_share_key *key = &row->keys[row->key_count];
+        *key = part->keys[row->key_count];
+        key->key = keep(s, key->key);
+        key->reason = keep(s, key->reason);
+    }
+}
+
 static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
     const cnk_share_counts *from = &l->part.counts;
     if (has_begun(row)) {
@@ -49,7 +69,23 @@ static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
         row->counts.trouble = keep(s, from->trouble);
         row->counts.unfetched = from->unfetched;
     }
+}
+
+static void take_answer(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
+    if (s->keys.action)
+        take_keys(s, &l->part, row);
+    else
+        take_counts(s, l, row);
     cnk_broker_share_end(&l->op);
+}
+
+/* An action loads the queue, which would choose the start of a group that has none. */
+static bool is_asked(const cnk_queue_survey *s, const cnk_queue_row *row) {
+    if (row->error || (row->counts.start >= 0 && row->counts.lag == 0)) return false;
+    if (!s->keys.action) return true;
+
+    if (s->keys_topic.p && !cnk_text_is(s->keys_topic, row->topic.p)) return false;
+    return row->counts.start >= 0 && (!s->keys_topic.p || s->keys_partition < 0 || s->keys_partition == row->partition);
 }
 
 static void on_counts(cnk_share_op *op);
@@ -57,19 +93,21 @@ static void on_counts(cnk_share_op *op);
 static void ask_next(cnk_queue_survey *s, lane *l) {
     for (l->row = NULL; !l->row && !s->error && s->next < s->count;) {
         cnk_queue_row *row = &s->rows[s->next++];
-        if (row->error || (row->counts.start >= 0 && row->counts.lag == 0)) continue;
+        if (!is_asked(s, row)) continue;
         l->part = (cnk_share_part){.route = {.topic = row->topic, .partition = row->partition}};
         l->op = (cnk_share_op){.context = s->context,
                                .group = s->group,
-                               .describe = true,
+                               .describe = !s->keys.action,
+                               .keys = s->keys,
+                               .max_wait_ms = s->keys.action ? CNK_SURVEY_KEYS_MS : 0,
                                .parts = &l->part,
                                .part_count = 1,
                                .done = on_counts,
                                .arg = s};
         const int rc = cnk_broker_share(s->shard, &l->op);
         if (rc == CNK_PENDING) l->row = row;
-        if (rc == CNK_DONE) take_counts(s, l, row);
-        if (rc < 0 && has_begun(row)) row->error = rc;
+        if (rc == CNK_DONE) take_answer(s, l, row);
+        if (rc < 0 && (has_begun(row) || s->keys.action)) row->error = rc;
     }
     s->open += l->row != NULL;
 }
@@ -77,7 +115,7 @@ static void ask_next(cnk_queue_survey *s, lane *l) {
 static void on_counts(cnk_share_op *op) {
     lane *l = CNK_CONTAINER(op, lane, op);
     cnk_queue_survey *s = op->arg;
-    take_counts(s, l, l->row);
+    take_answer(s, l, l->row);
     ask_next(s, l);
     if (--s->open == 0) s->done(s);
 }
@@ -106,8 +144,13 @@ static void on_offsets(cnk_share_offsets *op) {
     if (!s->error) s->error = s->rows ? op->error : CHRONIK_ENOMEM;
     for (; !s->error && s->count < op->part_count; s->count++) {
         const cnk_share_offset *part = &op->parts[s->count];
-        s->rows[s->count] = (cnk_queue_row){keep(s, part->topic), part->partition,         -1, part->error, part->end,
-                                            stored_counts(part),  part->stored.opener != 0};
+        s->rows[s->count] = (cnk_queue_row){.topic = keep(s, part->topic),
+                                            .partition = part->partition,
+                                            .node = -1,
+                                            .error = part->error,
+                                            .end = part->end,
+                                            .counts = stored_counts(part),
+                                            .opened = part->stored.opener != 0};
     }
     cnk_broker_share_offsets_end(op);
     if (!s->error) qsort(s->rows, s->count, sizeof *s->rows, by_place);

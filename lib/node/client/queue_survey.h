@@ -1,4 +1,5 @@
-/* Counts the records of a share group in each of its partitions, from any node. The shard's thread. */
+/* Counts the records of a share group in each of its partitions, from any node. In an ordered group it can also list, retry or
+ * skip keys there. The shard's thread. */
 #ifndef CNK_CLIENT_QUEUE_SURVEY_H
 #define CNK_CLIENT_QUEUE_SURVEY_H
 
@@ -6,7 +7,7 @@
 #include "broker/delivery/op_share.h"
 #include "platform/base/mem.h"
 
-enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 4 };
+enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 4, CNK_SURVEY_KEYS_MS = 10000 };
 
 typedef struct cnk_queue_row {
     cnk_text topic; /* with a NUL */
@@ -16,6 +17,9 @@ typedef struct cnk_queue_row {
     int64_t end;             /* -1: unknown */
     cnk_share_counts counts; /* start -1: the group has not begun here */
     bool opened;             /* by a leader, since the last reset. Until then a leader's counts are stale */
+    cnk_share_key *keys;     /* these three are those of cnk_share_part. The list and its texts are in the arena */
+    size_t key_count;
+    int64_t keys_found;
 } cnk_queue_row;
 
 typedef struct cnk_queue_survey {
@@ -27,6 +31,11 @@ typedef struct cnk_queue_survey {
     cnk_arena *arena;
     cnk_text group;
     bool stored_only; /* the leaders are not asked for their locks */
+    /* With an action, each leader that has unfinished jobs gets it, and a row's error may be that of the action. It needs READ
+     * on the group and the topics. A wait ends after CNK_SURVEY_KEYS_MS, so the context's deadline should be later. */
+    cnk_share_keys keys;
+    cnk_text keys_topic;    /* only this topic gets the action; p NULL: each does */
+    int32_t keys_partition; /* with keys_topic: only this partition; -1: each */
     void (*done)(struct cnk_queue_survey *survey);
     void *arg;
     /* answered */

@@ -50,6 +50,7 @@ typedef struct worker_source {
     } takes;
     uint64_t retry_ns, asked_ns;
     uint64_t load_until_ns; /* its claims wait so long for the queue to load; 0: they do not wait */
+    bool is_reclaiming;     /* its acknowledgements are being repeated as claims (J17) */
     client_outage outage;
     struct worker_op {
         cnk_share_op op;

@@ -353,6 +353,13 @@ static void resend_job(worker_source *s, worker_job *job) {
 
 void cnk_client_leases_resend(worker_source *s) { each_job(s, resend_job); }
 
+static void reclaim_job(worker_source *s, worker_job *job) {
+    resend_job(s, job);
+    job->is_claim = true;
+}
+
+void cnk_client_leases_reclaim(worker_source *s) { each_job(s, reclaim_job); }
+
 /* The leader may know of a topic's deletion before this node does. */
 static int told_error(int error) {
     if (error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID) return CHRONIK_ERECORDSTATE;

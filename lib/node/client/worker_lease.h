@@ -33,7 +33,7 @@ typedef struct worker_job {
     bool begun;       /* its acknowledgement has this flag of cnk_share_ack */
     bool superseded;  /* a later lease has the job */
     bool newly_taken; /* since the last round of renewals */
-    bool is_claim;    /* its lock is from another server, and not confirmed yet */
+    bool is_claim;    /* its lock is from another server or leader, and not confirmed yet */
 } worker_job;
 
 typedef struct worker_lease {
@@ -94,7 +94,8 @@ void cnk_client_leases_adopt(worker_source *source);
 uint64_t cnk_client_leases_renew(worker_source *source, uint64_t now_ns);
 /* Puts due acknowledgements into the source's call. Returns 0 or ENOMEM. */
 int cnk_client_leases_send(worker_source *source);
-void cnk_client_leases_resend(worker_source *source); /* none of them was applied */
-void cnk_client_leases_settle(worker_source *source); /* with the call's ack_error */
+void cnk_client_leases_resend(worker_source *source);  /* none of them was applied */
+void cnk_client_leases_reclaim(worker_source *source); /* resends them; these and the next ones claim their locks */
+void cnk_client_leases_settle(worker_source *source);  /* with the call's ack_error */
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "node/client/worker_lease.h"
 #include "platform/base/error.h"
+#include "replication/meta/group_settings.h"
 
 enum { WATCH_MS = 10000, SENT_MAX = 16384, LOAD_MS = 30000 };
 
@@ -122,10 +123,22 @@ static void note_outage(worker_source *s, int error) {
     s->outage.error = 0;
 }
 
+/* The new leader of an ordered queue keeps the locks for their holders (J17). A claim may also repeat a stored answer. */
+static bool may_reclaim(const worker_source *s, int error) {
+    const client_worker *w = s->worker;
+    if (error == 0 || error == CHRONIK_ENOMEM || s->is_reclaiming || w->closed) return false;
+    return cnk_client_worker_in_cluster(w) &&
+           cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).ordered;
+}
+
 /* The leader applies all acknowledgements of a call or none. Halving finds the lost locks, and saves the others. */
 static void take_ack_result(worker_source *s) {
     const int error = s->call.part.ack_error;
-    if (error == CHRONIK_ERECORDSTATE && s->sent > 1) {
+    if (may_reclaim(s, error)) {
+        s->is_reclaiming = true;
+        s->load_until_ns = cnk_client_worker_now(s->worker) + LOAD_MS * WORKER_NS_OF_MS;
+        cnk_client_leases_reclaim(s);
+    } else if (error == CHRONIK_ERECORDSTATE && s->sent > 1) {
         s->sent_max = s->sent / 2;
         cnk_client_leases_resend(s);
     } else if (error == CHRONIK_ENOMEM && !s->worker->closed) {
@@ -133,6 +146,7 @@ static void take_ack_result(worker_source *s) {
         cnk_client_leases_resend(s);
     } else {
         if (error != CHRONIK_ERECORDSTATE && s->sent_max < SENT_MAX) s->sent_max *= 2;
+        s->is_reclaiming = false;
         cnk_client_leases_settle(s);
     }
 }

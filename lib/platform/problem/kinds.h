@@ -31,6 +31,9 @@ enum { CNK_EACH_CAUSE = -1 };
 #define CNK_DISK_REMEDY "Check the disk, its mount and the kernel's log."
 #define CNK_STORE_REMEDY "If it is a bucket or a directory, 'chronikd store check' tests the object store."
 #define CNK_CERTIFICATE_REMEDY "Replace the files. The node reads them every tls.reload.ms."
+#define CNK_KEY_STOPPED_REMEDY                                                                                         \
+    "'chronik-ctl group keys GROUP' lists the keys. 'group retry' runs such a job again, and 'group skip' makes it a " \
+    "dead letter."
 #define CNK_LINK_REMEDY "'chronik-ctl link status' gives the reason and the remedy."
 
 // clang-format off
@@ -156,6 +159,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "'chronik-ctl txn list' shows it, and 'chronik-ctl txn abort' discards its records.")                            \
     X(QUEUE_BLOCKED, "queue-blocked", WARNING, GROUP, 30, 5, "the queue has not been blocked for 30 s",                \
       "/admin/groups/GROUP and the console give the details and the remedy.")                                          \
+    X(QUEUE_KEY_STOPPED, "queue-key-stopped", WARNING, GROUP, 3, 0, "no key of the group is stopped here",             \
+      CNK_KEY_STOPPED_REMEDY)                                                                                          \
     X(LINK_STOPPED, "link-stopped", ERROR, NODE, CNK_SURVEYED, 0, "no partition of the link is stopped here",          \
       CNK_LINK_REMEDY)                                                                                                 \
     X(BACKLOG_FULL, "backlog-full", ERROR, TOPIC, 30, 0, "the backlog has refused or dropped nothing for 30 s",        \

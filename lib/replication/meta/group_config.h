@@ -8,6 +8,8 @@
 #define CNK_META_GROUPS_BYTES_MAX (8u << 20) /* of their ids, names and values */
 #define CNK_GROUP_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
 #define CNK_GROUP_DEAD_LETTER_COPY "errors.deadletterqueue.copy.record.enable"
+#define CNK_GROUP_ORDER "share.order"
+#define CNK_GROUP_ORDER_ON_FAILURE "share.order.on.failure"
 #define CNK_TOPIC_TAKES_LETTERS "errors.deadletterqueue.group.enable"
 
 /* ---- the table (group_settings.c) ---- */

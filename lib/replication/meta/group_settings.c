@@ -14,7 +14,8 @@
 #include "replication/meta/group_config.h"
 #include "replication/meta/option_text.h"
 
-typedef enum form { INT, LONG, BOOL, TEXT, LIST, TOPIC, RESET, ISOLATION, MIGRATION } form;
+/* A CHOICE is stored as whether it is the first one. */
+typedef enum form { INT, LONG, BOOL, TEXT, LIST, TOPIC, RESET, CHOICE, MIGRATION } form;
 
 typedef struct row {
     const char *name; /* NULL: only the broker has the option */
@@ -40,6 +41,8 @@ typedef struct row {
     }
 
 static const char *const isolations[] = {"read_committed", "read_uncommitted", NULL};
+static const char *const orders[] = {"key", "none", NULL};
+static const char *const failure_rules[] = {"skip", "stop", NULL};
 static const char *const task_assignors[] = {"sticky", NULL};
 
 static const row table[] = {
@@ -58,8 +61,13 @@ static const row table[] = {
     {"share.auto.offset.reset", RESET, AT(reset), NONE, .fallback = "latest",
      .doc = "Where the group starts in a topic that is new to it: latest, earliest, or an age as in by_duration:PT1H."},
     {"share.delivery.count.limit", INT, AT(deliveries_max), .broker = CNK_CONF_SHARE_DELIVERIES},
-    {"share.isolation.level", ISOLATION, AT(read_committed), NONE, .fallback = "read_uncommitted",
+    {"share.isolation.level", CHOICE, AT(read_committed), NONE, .fallback = "read_uncommitted",
      .doc = "read_committed leaves out the records of open and aborted transactions.", .choices = isolations},
+    {CNK_GROUP_ORDER, CHOICE, AT(ordered), NONE, .fallback = "none",
+     .doc = "key delivers a record only when all earlier ones of its key are finished.", .choices = orders},
+    {CNK_GROUP_ORDER_ON_FAILURE, CHOICE, AT(skips_failed), NONE, .fallback = "stop",
+     .doc = "With share.order=key: a record that fails for good stops its key, or with skip becomes a dead letter.",
+     .choices = failure_rules},
     {"share.partition.max.record.locks", INT, AT(locks_max), .broker = CNK_CONF_SHARE_LOCKS},
     {"share.record.lock.duration.ms", INT, AT(lock_ms), .broker = CNK_CONF_SHARE_LOCK},
     {"share.redelivery.delay.max.ms", INT, AT(delay_max_ms), .broker = CNK_CONF_SHARE_DELAY_MAX},
@@ -164,7 +172,7 @@ static void store(cnk_group_settings *settings, const row *r, const char *value,
     case LIST: *(const char **)member = value; break;
     case TOPIC: snprintf(member, CNK_LETTER_TOPIC_BYTES, "%s", value); break;
     case RESET: (void)parse_reset(value, member); break;
-    case ISOLATION: *(bool *)member = strcmp(value, isolations[0]) == 0; break;
+    case CHOICE: *(bool *)member = strcmp(value, r->choices[0]) == 0; break;
     case MIGRATION: *(int32_t *)member = migration_of(value); break;
     }
 }
@@ -288,5 +296,11 @@ int cnk_group_options_agree(const cnk_meta_image *image, const cnk_meta_config *
         if (kinds[i]->session_ms <= kinds[i]->heartbeat_ms)
             return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
                              "%s.session.timeout.ms must be longer than %s.heartbeat.interval.ms.", names[i], names[i]);
+
+    if (s.skips_failed && s.dead_letter_topic_set && s.dead_letter_topic[0] == 0)
+        return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
+                         CNK_GROUP_ORDER_ON_FAILURE
+                         "=skip would discard failed jobs, since " CNK_GROUP_DEAD_LETTER_TOPIC
+                         " is empty. Name a topic there, or delete that option.");
     return 0;
 }

@@ -32,6 +32,7 @@ typedef struct cnk_group_settings {
     int32_t lock_ms, locks_max, deliveries_max, delay_ms, delay_max_ms, share_sessions_max;
     int32_t share_groups_per_user; /* INT32_MAX: no limit */
     bool read_committed, renew;
+    bool ordered, skips_failed;                     /* share.order=key; share.order.on.failure=skip */
     char dead_letter_topic[CNK_LETTER_TOPIC_BYTES]; /* "": none */
     const char *dead_letter_prefix;
     bool dead_letter_copy, dead_letter_create;

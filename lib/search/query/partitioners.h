@@ -4,13 +4,11 @@
 #define CNK_QUERY_PARTITIONERS_H
 
 #include "search/query/query.h"
+#include "storage/record/client_hashes.h"
 
-enum { /* nodes exchange these bits */
-       PARTITIONER_JAVA = 1,
+enum {                        /* nodes exchange these bits */
        PARTITIONER_INDEX = 2, /* Java's, among the partitions that an index was created with */
-       PARTITIONER_LIBRDKAFKA = 4,
-       PARTITIONER_SARAMA = 8,
-       PARTITIONERS_ALL = 15
+       PARTITIONERS_ALL = CNK_PARTITIONERS_CLIENTS | PARTITIONER_INDEX
 };
 
 /* Takes the topic's partition counts. Its recorded growth rules out the partitioners whose keys it has moved. */

@@ -79,6 +79,13 @@ void cnk_batch_stamp_producer(const cnk_batch *b, int64_t id, int16_t epoch, int
     derive_crc(b, ret_header);
 }
 
+void cnk_batch_complete(uint8_t *batch, size_t len, unsigned codec, int32_t count) {
+    cnk_store_be32(batch + 8, (uint32_t)(len - LENGTH_FROM));
+    cnk_store_be16(batch + 21, (uint16_t)((cnk_load_be16(batch + 21) & ~7u) | codec));
+    cnk_store_be32(batch + 57, (uint32_t)count);
+    cnk_store_be32(batch + 17, cnk_crc32c(0, batch + CNK_BATCH_CRC_FROM, len - CNK_BATCH_CRC_FROM));
+}
+
 void cnk_batch_set_last_offset_delta(uint8_t header[CNK_BATCH_HEADER_BYTES], int32_t delta) {
     uint8_t old[CNK_BATCH_HEADER_BYTES];
     memcpy(old, header, sizeof old);

@@ -141,6 +141,9 @@ bool cnk_batch_correct_times(const cnk_batch *b, uint8_t ret_header[CNK_BATCH_HE
 void cnk_batch_stamp_producer(const cnk_batch *b, int64_t id, int16_t epoch, int32_t sequence,
                               uint8_t ret_header[CNK_BATCH_HEADER_BYTES]);
 
+/* Completes a batch that has a copy of another one's header, and some of its records: sets the length, codec, count and CRC. */
+void cnk_batch_complete(uint8_t *batch, size_t len, unsigned codec, int32_t count);
+
 /* Changes lastOffsetDelta in a copy of a batch's header. The CRC is derived in the same way. */
 void cnk_batch_set_last_offset_delta(uint8_t header[CNK_BATCH_HEADER_BYTES], int32_t delta);
 

@@ -1,8 +1,6 @@
 /* See rewrite.h. The records stay as they are; the header gets a new length and CRC. */
 #include "storage/record/rewrite.h"
 
-#include "platform/base/crc32c.h"
-
 #define GROWTH_MAX (16u << 20) /* beyond twice the batch's size */
 
 static int discard(void *arg, const uint8_t *piece, size_t len) {
@@ -39,6 +37,6 @@ int cnk_batch_rewrite(const cnk_batch *batch, cnk_writer *ret_out) {
 }
 
 void cnk_batch_seal(cnk_writer *batch) {
-    cnk_store_be32(batch->data + 8, (uint32_t)(batch->len - 12));
-    cnk_store_be32(batch->data + 17, cnk_crc32c(0, batch->data + CNK_BATCH_CRC_FROM, batch->len - CNK_BATCH_CRC_FROM));
+    const uint8_t *header = batch->data;
+    cnk_batch_complete(batch->data, batch->len, cnk_load_be16(header + 21) & 7u, (int32_t)cnk_load_be32(header + 57));
 }

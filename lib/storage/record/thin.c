@@ -4,7 +4,6 @@
  * nothing is copied, and then whole stretches are. Any thread. */
 #include <string.h>
 
-#include "platform/base/crc32c.h"
 #include "platform/codec/codec.h"
 #include "storage/record/record.h"
 
@@ -53,11 +52,8 @@ static int write_batch(const thinning *t, const cnk_batch *old, cnk_writer *out)
     }
     h = out->data + start;
     memcpy(h, old->data, CNK_BATCH_HEADER_BYTES);
-    cnk_store_be32(h + 8, (uint32_t)(out->len - start - 12));
-    cnk_store_be16(h + 21, (uint16_t)((old->attributes & ~7u) | codec));
     if (!cnk_batch_append_time(old)) cnk_store_be64(h + 35, (uint64_t)t->max_timestamp);
-    cnk_store_be32(h + 57, (uint32_t)t->kept);
-    cnk_store_be32(h + 17, cnk_crc32c(0, h + CNK_BATCH_CRC_FROM, out->len - start - CNK_BATCH_CRC_FROM));
+    cnk_batch_complete(h, out->len - start, codec, t->kept);
     return 0;
 }
 
