@@ -1,8 +1,9 @@
 """A single node goes back to the last release, and no further."""
 
 import pathlib
+import subprocess
 
-from lib import CHRONIKD, ROOT, Daemon, raw, releases, shapes
+from lib import CHRONIKD, ROOT, Daemon, options, raw, releases, shapes
 from lib.ctl import ctl
 from lib.unpacked import unpack
 
@@ -21,6 +22,25 @@ def test_the_last_release_reads_and_continues_aged_logs(d):
             for topic in aged.topics.values():
                 topic.check_records()
                 topic.write(f'new-{topic.end}')
+
+
+def test_the_last_release_opens_a_directory_until_a_group_has_an_order(d):
+    def set_order(value):
+        assert options.alter(raw.Connection(b.kafka), options.GROUP, 'jobs', {'share.order': value})[0] == 0
+        assert b.stop() == 0
+
+    last = releases.built(releases.LAST)
+    with Daemon(d) as b:
+        set_order('none')
+        b.command[0] = last
+        b.start()
+        assert b.stop() == 0
+
+        b.command[0] = CHRONIKD
+        b.start()
+        set_order('key')
+        refused = subprocess.run([last, *b.command[1:]], capture_output=True, text=True, timeout=60, check=False)
+        assert refused.returncode != 0 and "feature 'share-groups' at level 3" in refused.stderr
 
 
 def test_a_directory_gets_the_form_that_only_the_last_release_knows(d):

@@ -295,6 +295,7 @@ void cnk_admin_alter_configs(cnk_admin *admin) {
     size_t subscriptions = 0;
     int64_t next_producer = 0;
     size_t proposed = 0;
+    bool orders = false;
     int rc = 0;
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) {
@@ -323,8 +324,13 @@ void cnk_admin_alter_configs(cnk_admin *admin) {
         else
             cnk_meta_command_configs(&command, &item->id, configs, count,
                                      retention_changed(item, configs, count) || confirmed_limits(admin, item));
+        orders |= item->group && cnk_group_options_are_ordered(head, configs, count);
         proposed++;
     }
+
+    /* It comes last, since a topic's retention.group may have set a lower level. */
+    if (orders && head->features[CNK_FEATURE_SHARE_GROUPS] < CNK_GROUP_ORDER_LEVEL)
+        cnk_meta_command_feature(&command, CNK_FEATURE_SHARE_GROUPS, CNK_GROUP_ORDER_LEVEL);
     if (proposed > 0)
         rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
     cnk_meta_command_free(&command);

@@ -30,7 +30,7 @@ static const struct {
     [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1, 1, 1, 2, 2, 2}},
     [CNK_FEATURE_GROUP_CONFIGS] = {"group-configs", {0, 0, 0, 0, 0, 1, 1, 1, 1, 1}},
     [CNK_FEATURE_CONSUMER_GROUPS] = {"consumer-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1, 1}},
-    [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 2, 2, 2}}, /* 2: retention.group */
+    [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 2, 2, 3}}, /* 2: retention.group; 3: order */
     [CNK_FEATURE_STREAMS_GROUPS] = {"streams-groups", {0, 0, 0, 0, 0, 1, 1, 1, 1, 1}},
     [CNK_FEATURE_GROUP_VERSION] = {"group.version", {0, 0, 0, 0, 0, 2, 2, 2, 2, 2}},
     [CNK_FEATURE_SHARE_VERSION] = {"share.version", {0, 0, 0, 0, 0, 3, 3, 3, 3, 3}},

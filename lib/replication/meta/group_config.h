@@ -9,6 +9,7 @@
 #define CNK_GROUP_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
 #define CNK_GROUP_DEAD_LETTER_COPY "errors.deadletterqueue.copy.record.enable"
 #define CNK_GROUP_ORDER "share.order"
+#define CNK_GROUP_ORDER_LEVEL 3 /* of the feature `share-groups`: an earlier release would ignore share.order=key */
 #define CNK_GROUP_ORDER_ON_FAILURE "share.order.on.failure"
 #define CNK_TOPIC_TAKES_LETTERS "errors.deadletterqueue.group.enable"
 
@@ -25,6 +26,8 @@ int cnk_group_option_check(const cnk_meta_image *image, const cnk_meta_options *
  * with a message. */
 int cnk_group_options_agree(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
                             chronik_error *err);
+/* Returns whether these options of a group need CNK_GROUP_ORDER_LEVEL. */
+bool cnk_group_options_are_ordered(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count);
 /* Checks whether the group's dead-letter topic takes letters, or the broker may make it. Returns 0, or an error with a
  * constant clause in *ret_why. */
 int cnk_group_letter_topic_check(const cnk_meta_image *image, const cnk_group_settings *settings, const char **ret_why);

@@ -194,6 +194,10 @@ static cnk_group_settings settings_with(const cnk_meta_image *image, const cnk_m
     return settings;
 }
 
+bool cnk_group_options_are_ordered(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count) {
+    return settings_with(image, configs, count).ordered;
+}
+
 /* A group's id may have any bytes. If it must change to fit a topic's name, a hash keeps it apart from other groups. Stored
  * letters are found by this name, so the rule never changes. */
 static void name_default_topic(const char *prefix, cnk_text group, char ret_name[CNK_LETTER_TOPIC_BYTES]) {
@@ -282,6 +286,11 @@ int cnk_group_option_check(const cnk_meta_image *image, const cnk_meta_options *
         return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
                          "%s must be latest, earliest, or an age such as by_duration:P1DT12H.", name);
     if (r->member == AT(dead_letter_topic)) return check_dead_letter_topic(image, value, err);
+    if (r->member == AT(ordered) && strcmp(value, orders[0]) == 0 &&
+        !cnk_meta_feature_allowed(image->features, CNK_FEATURE_SHARE_GROUPS, CNK_GROUP_ORDER_LEVEL))
+        return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
+                         CNK_GROUP_ORDER "=key needs an upgraded cluster, since earlier releases ignore it. Once all "
+                                         "nodes run this release: chronikd cluster upgrade");
     if (r->form != INT) return 0;
     rc = check_bound(image, options, name, false, strtoll(value, NULL, 10), err);
     return rc != 0 ? rc : check_bound(image, options, name, true, strtoll(value, NULL, 10), err);
