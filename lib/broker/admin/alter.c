@@ -83,7 +83,7 @@ void cnk_broker_create_partitions_cancel(cnk_create_partitions *op) {
     if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
 }
 
-void cnk_admin_create_partitions(cnk_admin *admin) {
+static void propose_partitions(cnk_admin *admin) {
     const cnk_broker *broker = admin->home->broker;
     cnk_publisher *pub = broker->publisher;
     cnk_meta *meta = cnk_publisher_meta(pub);
@@ -95,7 +95,7 @@ void cnk_admin_create_partitions(cnk_admin *admin) {
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_admin_item *item = &admin->items[i];
-        if (check_growth(admin, item) != 0 || admin->validate_only) continue;
+        if (item->error != 0 || check_growth(admin, item) != 0 || admin->validate_only) continue;
         proposed += add_partitions(admin, item, &placer, &command, &next_stream) == 0;
     }
     if (proposed > 0) rc = cnk_meta_propose(meta, cnk_publisher_replica(pub), &command, &index);
@@ -114,6 +114,14 @@ void cnk_admin_create_partitions(cnk_admin *admin) {
         cnk_publisher_when_online(pub, &item->wait, &item->id, index);
     }
     if (--admin->open == 0) cnk_admin_home_committed(admin);
+}
+
+/* A link's source has moved the keys already, and a copy without its partitions would lack their records. */
+void cnk_admin_create_partitions(cnk_admin *admin) {
+    if (admin->link)
+        propose_partitions(admin);
+    else
+        admin->home->broker->hooks->check_backlogs(admin, propose_partitions);
 }
 
 static void grow_answer(cnk_admin *admin, int code) {

@@ -27,6 +27,7 @@
 #include "broker/core/events.h"
 #include "broker/core/partition.h"
 #include "broker/core/group_owners.h"
+#include "broker/core/ordered_topics.h"
 #include "broker/core/remote.h"
 #include "broker/controller/bulletin.h"
 #include "broker/controller/controller.h"
@@ -80,6 +81,13 @@ static int64_t majority_ms(cnk_shard *shard) {
 
 int64_t cnk_broker_schedule_ms(cnk_shard *shard) { return cnk_housekeeping_clock_schedule_ms(shard, NULL); }
 
+static void check_backlogs(cnk_admin *admin, void (*next)(cnk_admin *admin)) {
+    if (admin->kind == CNK_ADMIN_GROW)
+        cnk_broker_ordered_topics_check(admin, next);
+    else
+        cnk_broker_backlogs_check(admin, next);
+}
+
 static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .partition_leave = cnk_partition_leave,
                                       .partition_made = cnk_partition_made,
@@ -93,7 +101,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .check_groups = cnk_core_check_groups,
                                       .forward_admin = cnk_remote_forward_admin,
                                       .check_moves = cnk_controller_manual_moves_check,
-                                      .check_backlogs = cnk_broker_backlogs_check,
+                                      .check_backlogs = check_backlogs,
                                       .share_row = &cnk_delivery_row,
                                       .schedule_row = &cnk_schedule_row,
                                       .schedule_admit = cnk_schedule_admit,
