@@ -42,6 +42,8 @@ static bool is_more(const char *here, const char *there) { return is_less(there,
 static bool reads_aborted(const char *here, const char *there) {
     return (void)here, strcasecmp(there, "read_committed") == 0;
 }
+static bool loses_order(const char *here, const char *there) { return (void)here, strcmp(there, "key") == 0; }
+static bool skips_jobs(const char *here, const char *there) { return (void)there, strcmp(here, "skip") == 0; }
 static bool is_shorter(const char *here, const char *there) {
     return here[0] != '-' && (there[0] == '-' || is_less(here, there));
 }
@@ -71,6 +73,8 @@ static const struct {
               {"remote.storage.enable", is_on},
               {"searchable", is_on},
               {"share.isolation.level", reads_aborted},
+              {CNK_GROUP_ORDER, loses_order},
+              {CNK_GROUP_ORDER_ON_FAILURE, skips_jobs},
               {CNK_GROUP_DEAD_LETTER_TOPIC, is_empty}};
 
 static bool is_weaker(const char *name, const char *here, const char *there) {
