@@ -216,7 +216,9 @@ void cnk_kafka_fault_produced(const cnk_kafka_request *r, const cnk_kafka_produc
     }
 }
 
-bool cnk_kafka_fault_fails(const cnk_kafka_request *r) { return r->fault->seen.effect.error != 0; }
+bool cnk_kafka_fault_fails(const cnk_kafka_request *r) {
+    return r->fault->seen.effect.error != 0 && r->fault->seen.response == NULL;
+}
 
 void cnk_kafka_fault_fetched(const cnk_kafka_request *r, const cnk_fetch *op) {
     for (size_t i = 0; i < op->part_count; i++) {

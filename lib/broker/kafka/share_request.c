@@ -97,6 +97,9 @@ void cnk_kafka_share_add(cnk_kafka_share *s, const cnk_uuid *topic_id, int32_t p
         .route = {.topic_id = *topic_id, .partition = partition, .leader = {-1, -1}}, .fetch = fetch, .fresh = fresh};
 }
 
+/* A test's chaos takes back the jobs that the request would finish, as if their locks had been lost. */
+static bool loses_locks(const cnk_kafka_share *s) { return s->request->fault && cnk_kafka_fault_fails(s->request); }
+
 static void add_ack(cnk_kafka_share *s, cnk_share_ack ack) {
     if (s->error == 0 && s->ack_count == CNK_KAFKA_SHARE_ACKS_MAX)
         s->error = cnk_kafka_too_many(s->request, CNK_KAFKA_SHARE_ACKS_MAX);
@@ -104,6 +107,8 @@ static void add_ack(cnk_kafka_share *s, cnk_share_ack ack) {
         s->error = cnk_array_reserve((void **)&s->acks, &s->ack_capacity, s->ack_count + 1, sizeof *s->acks);
     if (s->error != 0) return;
     s->acks[s->ack_count++] = ack.type <= (s->renews ? CNK_ACK_RENEW : CNK_ACK_REJECT) ? ack : malformed;
+    if (loses_locks(s) && (ack.type == CNK_ACK_ACCEPT || ack.type == CNK_ACK_REJECT))
+        s->acks[s->ack_count - 1].type = CNK_ACK_UNTAKEN;
     s->op.parts[s->op.part_count - 1].ack_count++;
 }
 
@@ -177,7 +182,11 @@ static int answer(cnk_kafka_share *s) {
     cnk_kafka_request *r = s->request;
     bool *shown = cnk_kafka_request_alloc(r, s->op.part_count + 1, sizeof *shown);
     if (shown == NULL) return CHRONIK_ENOMEM;
-    for (size_t i = 0; i < s->op.part_count; i++) shown[i] = note(s, &s->op.parts[i]);
+    for (size_t i = 0; i < s->op.part_count; i++) {
+        cnk_share_part *part = &s->op.parts[i];
+        if (loses_locks(s) && part->ack_count > 0 && part->ack_error == 0) part->ack_error = CHRONIK_ERECORDSTATE;
+        shown[i] = note(s, part);
+    }
     s->session->turn = s->op.next;
     if (s->epoch == CNK_KAFKA_SHARE_EPOCH_FINAL) cnk_kafka_share_session_end(r->conn, s->session, CNK_SHARE_CLOSED);
     return cnk_kafka_share_encode(r, CNK_KAFKA_NONE, &s->op, shown);

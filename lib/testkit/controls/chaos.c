@@ -706,7 +706,8 @@ static void check_batches(acknowledgement *a) {
     }
 }
 
-/* The connection closes before the request takes effect. That ends the member's locks, and uses up no attempt (J8). */
+/* The connection closes before the request takes effect. That ends the member's locks, and uses up no attempt (J8). In an
+ * ordered queue the locks would last their time (J16). So there the connection stays, and only the acknowledged jobs come again. */
 static int decide_acknowledgement(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     acknowledgement a = {{kit, cnk_testkit_string(request, "GroupId"), false}, request, false};
 
@@ -715,7 +716,8 @@ static int decide_acknowledgement(cnk_testkit *kit, cnk_kafka_intercepted *reque
 
     a.is_refused = true;
     check_batches(&a);
-    request->effect = (cnk_kafka_effect){.drop = true};
+    const bool is_ordered = cnk_meta_group_settings(cnk_shard_image(request->shard), a.search.group).ordered;
+    request->effect = (cnk_kafka_effect){.error = is_ordered ? CNK_KAFKA_INVALID_RECORD_STATE : 0, .drop = !is_ordered};
     note_certain(kit, request, 0);
     cnk_testkit_faults_count(kit, request, request->effect, a.search.group);
     return CNK_DONE;
