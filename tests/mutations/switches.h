@@ -215,6 +215,12 @@ enum cnk_delivery_bug {
     CNK_DELIVERY_BUG_LETTER_DROPPED,        /* a record is archived although its letter has failed */
     CNK_DELIVERY_BUG_CLOSE_FREES_SUCCESSOR, /* a lock does not name the connection */
     CNK_DELIVERY_BUG_WAKE_LOST,             /* a waiter that leaves keeps the wake */
+    CNK_DELIVERY_BUG_ANSWER_BEFORE_LOCK,    /* an ordered queue answers before its locks are committed */
+    CNK_DELIVERY_BUG_RUNNING_UNMARKED,      /* a stored lock lacks the mark RUNNING */
+    CNK_DELIVERY_BUG_DISCONNECT_FREES,      /* a lost connection frees its keys at once */
+    CNK_DELIVERY_BUG_DELAYED_HEAD_PASSED,   /* a delayed head counts as finished */
+    CNK_DELIVERY_BUG_LETTER_FOR_STOPPED,    /* a failed job gets its dead letter unasked */
+    CNK_DELIVERY_BUG_DOUBT_UNCOUNTED,       /* a lock ends without an answer, and nobody is told */
     CNK_DELIVERY_BUG_COUNT_UNWRITTEN        /* count_first does not store the counts */
 };
 extern enum cnk_delivery_bug cnk_delivery_bug;

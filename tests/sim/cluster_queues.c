@@ -20,8 +20,10 @@ static bool pass(void *self) {
 
 static void wrong(void *self, const char *what) { violation(self, "%s", what); }
 
+static int64_t now_ms(void *self) { return (int64_t)(((sim *)self)->step * STEP_US / 1000); }
+
 void cluster_queues_new(sim *t) {
-    const queue_host host = {t, true, t->count, shard_at, is_alive, on, pass, wrong};
+    const queue_host host = {t, true, t->count, shard_at, is_alive, on, pass, wrong, now_ms};
     t->queues = queue_model_new(&host, t->run->seed, t->run->trace);
 }
 

@@ -9,21 +9,24 @@
 #include "broker/request/op_share_state.h"
 #include "broker/shard/shard.h"
 #include "platform/base/mem.h"
+#include "sim/order_model.h"
 #include "storage/log/batch_reader.h"
 
-#define GROUP "workers"
-#define TOPIC "jobs"
+#define GROUP QUEUE_GROUP
+#define TOPIC QUEUE_TOPIC
 #define LETTERS "dlq.jobs"
 #define TEXT(literal)                                                                                                  \
     { literal, sizeof(literal) - 1 }
 
 enum {
-    PARTITIONS = 2,
+    PARTITIONS = QUEUE_PARTITIONS,
     MEMBERS = 15,
-    OFFSETS = 3000,
+    OFFSETS = QUEUE_OFFSETS,
+    ORDERED_OFFSETS = 1000, /* one key has them one by one */
     BATCH_MAX = 400,
-    LOCK_MS = 1000,
+    LOCK_MS = QUEUE_LOCK_MS,
     DELIVERIES = 5,
+    CODECS = 5,
     PASSES_MAX = 60000
 };
 
@@ -43,6 +46,7 @@ typedef struct member {
     uint64_t holder, old_holder; /* old: of a connection that is not closed yet; 0: none */
     uint64_t begun_at;
     int64_t begun_ms;
+    order_moment begun;
     cnk_share_op op;
     cnk_share_part parts[PARTITIONS];
     struct held {
@@ -59,7 +63,8 @@ struct queue_model {
     queue_host host;
     cnk_rng rng;
     bool trace, calm, over;
-    bool scatters; /* large batches, of which every other record waits long */
+    bool scatters;      /* large batches, of which every other record waits long */
+    order_model *order; /* NULL: the group has no order */
     uint64_t tick;
     int place;
     cnk_shard *shard; /* of that place, inside `at` */
@@ -120,6 +125,7 @@ static void identify(queue_model *m, int partition, int64_t offset, uint32_t id)
     job *j = &m->jobs[partition][offset];
     check(m, id != 0 && (j->id == 0 || j->id == id), "another record stands in its place", partition, offset);
     j->id = id;
+    if (m->order) order_model_produced(m->order, partition, offset, id);
 }
 
 static uint32_t id_of(const chronik_record *r) { return r->value_len >= 4 ? cnk_load_be32(r->value) : 0; }
@@ -163,9 +169,10 @@ static int set_options(queue_model *m) {
     static const cnk_topic_setting options[] = {{TEXT("errors.deadletterqueue.topic.name"), TEXT(LETTERS)},
                                                 {TEXT("errors.deadletterqueue.copy.record.enable"), TEXT("true")},
                                                 {TEXT("share.redelivery.delay.ms"), TEXT("5")},
-                                                {TEXT("share.partition.max.record.locks"), TEXT("100")}};
-    m->setup.group = (cnk_alter_topic){
-        .group = true, .name = TEXT(GROUP), .settings = options, .setting_count = m->scatters ? 2 : 4};
+                                                {TEXT("share.partition.max.record.locks"), TEXT("100")},
+                                                {TEXT("share.order"), TEXT("key")}};
+    const size_t count = m->order ? 5 : m->scatters ? 2 : 4;
+    m->setup.group = (cnk_alter_topic){.group = true, .name = TEXT(GROUP), .settings = options, .setting_count = count};
     m->setup.alter = (cnk_alter_configs){
         .timeout_ms = 1000, .topics = &m->setup.group, .topic_count = 1, .done = on_altered, .arg = m};
     const int rc = cnk_broker_alter_configs(m->shard, &m->setup.alter);
@@ -220,7 +227,7 @@ static void run_produce(void *arg) {
     const int p = m->calm ? 0 : below(m, PARTITIONS);
     uint8_t value[400] = {0};
     cnk_batch_builder b;
-    if (m->sent[p] + BATCH_MAX >= OFFSETS && !m->calm) return;
+    if (m->sent[p] + BATCH_MAX >= (m->order ? ORDERED_OFFSETS : OFFSETS) && !m->calm) return;
     m->producer.id += BATCH_MAX;
     m->producer.count = m->calm ? 1
                                 : 1 + (uint32_t)below(m, m->scatters && one_in(m, 4) ? BATCH_MAX
@@ -228,10 +235,14 @@ static void run_produce(void *arg) {
                                                                                      : 8);
     m->sent[p] += m->producer.count;
     m->producer.bytes.len = 0;
-    cnk_batch_builder_init(&b, 0, 0, 0);
+    cnk_batch_builder_init(&b, m->order && one_in(m, 2) ? (unsigned)below(m, CODECS) : 0, 1, 0);
     for (uint32_t i = 0; i < m->producer.count; i++) {
         cnk_store_be32(value, m->producer.id + i);
-        const cnk_record_spec record = {.timestamp = 1, .value = value, .value_len = m->scatters ? 4 : sizeof value};
+        cnk_record_spec record = {.timestamp = 1, .value = value, .value_len = m->scatters ? 4 : sizeof value};
+        uint8_t key[ORDER_KEY_BYTES];
+        const int key_len = m->order ? order_model_key(m->order, m->producer.id + i, key) : -1;
+        if (key_len >= 0) record.key = key;
+        if (key_len >= 0) record.key_len = (size_t)key_len;
         if (cnk_batch_builder_add(&b, &record) != 0) abort();
     }
     if (cnk_batch_builder_finish(&b, &m->producer.bytes) != 0) abort();
@@ -266,6 +277,7 @@ static void on_letters(cnk_fetch *op) {
         const int p = number_in(&r.headers[1]), offset = number_in(&r.headers[2]);
         identify(m, p, offset, id_of(&r));
         m->jobs[p][offset].lettered = true;
+        if (m->order) order_model_lettered(m->order, p, offset);
         queue_totals.letters++;
     }
     cnk_log_batch_reader_free(&reader);
@@ -294,9 +306,10 @@ static void judge_acks(member *w, const cnk_share_part *part) {
     for (size_t i = 0; i < part->ack_count && part->ack_error == 0; i++) {
         const cnk_share_ack *a = &part->acks[i];
         job *j = &m->jobs[p][a->first];
-        if ((a->type == CNK_ACK_ACCEPT || a->type == CNK_ACK_REJECT) && j->finished_at == 0) j->finished_at = m->tick;
+        const bool finishes = a->type == CNK_ACK_ACCEPT || (a->type == CNK_ACK_REJECT && !m->order);
+        if (finishes && j->finished_at == 0) j->finished_at = m->tick;
         if (j->holder != w->holder) continue;
-        if (a->own_delay) j->due_ms = w->begun_ms + a->delay_ms;
+        if (a->own_delay && !m->order) j->due_ms = w->begun_ms + a->delay_ms;
         if (a->type == CNK_ACK_RENEW) j->locked_ms = w->begun_ms + LOCK_MS;
     }
 }
@@ -305,10 +318,10 @@ static void judge_delivery(member *w, int p, int64_t offset, int16_t deliveries)
     queue_model *m = w->model;
     job *j = &m->jobs[p][offset];
     check(m, j->finished_at == 0 || j->finished_at > w->begun_at, "a finished record comes again", p, offset);
-    const int excused = 1 + (m->host.cluster ? CNK_OUTLIVED_MAX : 0); /* at most (J8) */
+    const int excused = 1 + (m->host.cluster || m->order ? CNK_OUTLIVED_MAX : 0); /* at most (J8) */
     check(m, deliveries >= 1 && deliveries <= DELIVERIES + excused, "its count is out of range", p, offset);
     check(m, deliveries > j->counted || j->counted_at > w->begun_at, "a committed count is forgotten", p, offset);
-    if (w->op.count_first) {
+    if (w->op.count_first && !m->order) { /* a retry takes counts and delays back */
         j->counted = deliveries;
         j->counted_at = m->tick;
         j->counted_holder = w->holder;
@@ -321,6 +334,7 @@ static void judge_delivery(member *w, int p, int64_t offset, int16_t deliveries)
         j->locked_ms = w->begun_ms + LOCK_MS;
     }
     if (offset < m->first[p]) m->first[p] = offset;
+    if (m->order) order_model_delivered(m->order, &w->op, w->begun, p, offset, m->first[p]);
     w->held[p].has[offset] = true;
     queue_totals.delivered++;
     queue_totals.again += deliveries > 1;
@@ -384,6 +398,7 @@ static void note_sent(member *w, int p, const cnk_share_ack *a) {
     job *j = &w->model->jobs[p][a->first];
     w->held[p].has[a->first] = a->type == CNK_ACK_RENEW;
     j->accepted |= a->type == CNK_ACK_ACCEPT;
+    if (w->model->order) order_model_acknowledges(w->model->order, w->holder, p, a);
     if (a->type == CNK_ACK_UNTAKEN) j->counted = 0;
     if (a->type != CNK_ACK_RENEW && j->holder == w->holder) j->locked_ms = 0;
 }
@@ -420,11 +435,14 @@ static void start(member *w, bool forwarded, int32_t max_wait_ms) {
     w->op.exact = one_in(m, 2);
     w->op.count_first = one_in(m, 4);
     w->op.watch = one_in(m, 20);
+    w->op.remote = m->order && (w - m->members) % 3 != 0;
+    w->op.connected = m->order && (w - m->members) % 3 == 1;
     for (int i = 0; i < (int)w->op.part_count; i++) fill_part(w, &w->parts[i], forwarded ? below(m, PARTITIONS) : i);
     w->repeats = false;
     w->place = m->place;
     w->begun_at = ++m->tick;
     w->begun_ms = now_ms(m->shard);
+    if (m->order) w->begun = order_model_moment(m->order);
 #ifdef CNK_TEST_HOOKS
     if (!m->host.cluster && one_in(m, 10)) cnk_mem_fail_at(below(m, 14));
 #endif
@@ -459,8 +477,11 @@ static void run_close(void *arg) {
     for (int p = 0; p < PARTITIONS && !by_member; p++)
         for (job *j = m->jobs[p]; j < m->jobs[p] + OFFSETS; j++)
             if (j->counted_holder == w->old_holder) j->counted = 0;
-    if (cnk_broker_share_session_begin(m->shard))
-        cnk_broker_share_session_end(m->shard, w->old_holder, by_member ? CNK_SHARE_CLOSED : CNK_SHARE_CUT);
+
+    cnk_share_ending how = by_member ? CNK_SHARE_CLOSED : CNK_SHARE_CUT;
+    if (m->order && by_member && w->old_holder % 4 == 0) how = CNK_SHARE_LOST;
+    if (m->order && how == CNK_SHARE_CLOSED) order_model_closes(m->order, w->old_holder);
+    if (cnk_broker_share_session_begin(m->shard)) cnk_broker_share_session_end(m->shard, w->old_holder, how);
     w->old_holder = 0;
 }
 
@@ -502,7 +523,8 @@ queue_model *queue_model_new(const queue_host *host, uint64_t seed, bool trace) 
     m->host = *host;
     m->trace = trace;
     cnk_rng_seed(&m->rng, seed * 77 + 5);
-    m->scatters = one_in(m, 4);
+    m->order = seed % 1000000 >= 500000 ? order_model_new(host, seed) : NULL;
+    m->scatters = !m->order && one_in(m, 4);
     m->first[1] = OFFSETS;
     m->setup.stamp = 1;
     cnk_writer_growing(&m->producer.bytes, 0);
@@ -516,6 +538,7 @@ queue_model *queue_model_new(const queue_host *host, uint64_t seed, bool trace) 
 
 void queue_model_free(queue_model *m) {
     if (m) cnk_writer_free(&m->producer.bytes);
+    if (m) order_model_free(m->order);
     free(m);
 }
 
@@ -535,6 +558,7 @@ static void step(queue_model *m) {
     if (m->setup.step < MAKE_LETTERS) return;
     if (!m->producer.busy && one_in(m, 4)) at(m, -1, run_produce, m);
     if (m->calm && !m->over && !m->reader.busy) at(m, -1, run_read_letters, m);
+    if (m->order) order_model_step(m->order, m->calm, m->over);
     const int members = m->host.cluster ? MEMBERS : MEMBERS / 3; /* in a cluster, many wait at a node that has failed */
     for (int i = 0; i < members; i++) member_step(&m->members[i]);
 }
@@ -551,6 +575,7 @@ void queue_model_fetch_at(queue_model *m, int place) {
 }
 
 void queue_model_lost(queue_model *m, int place) {
+    if (m->order) order_model_lost(m->order, place);
     for (member *w = m->members; w < m->members + MEMBERS; w++) {
         if (w->place != place) continue;
         check(m, !w->busy, "a broker has stopped without answering", -1, -1);
@@ -569,6 +594,7 @@ static bool pass(queue_model *m) {
 static bool is_quiet(const queue_model *m) {
     for (int i = 0; i < MEMBERS; i++)
         if (m->members[i].place >= 0) return false;
+    if (m->order && !order_model_is_quiet(m->order)) return false;
     return !m->producer.busy && !m->reader.busy && m->setup.step == RUNNING;
 }
 
@@ -590,7 +616,7 @@ static bool drain(queue_model *m) {
     for (int p = 0; p < PARTITIONS; p++)
         for (int64_t offset = m->first[p], passes = 0; offset < m->end[p]; offset++)
             while (!m->jobs[p][offset].accepted && !m->jobs[p][offset].lettered) {
-                check(m, passes++ < (m->host.cluster ? PASSES_MAX : PASSES_MAX / 10),
+                check(m, passes++ < (m->host.cluster || m->order ? PASSES_MAX : PASSES_MAX / 10),
                       "it is neither accepted nor a dead letter", p, offset);
                 if (!pass(m)) return false;
             }
@@ -603,6 +629,7 @@ static void reset(queue_model *m) {
         for (job *j = m->jobs[p]; j < m->jobs[p] + OFFSETS; j++) *j = (job){.id = j->id};
     }
     for (int i = 0; i < MEMBERS; i++) reconnect(&m->members[i]);
+    if (m->order) order_model_reset(m->order);
     m->setup.stamp++;
     m->setup.step = INIT_0;
 }
@@ -623,5 +650,5 @@ void queue_model_finish(queue_model *m) {
     m->calm = true;
     if (!drain(m)) return;
     reset(m);
-    if (drain(m) && !m->host.cluster) pass_the_wake(m);
+    if (drain(m) && !m->host.cluster && !m->order) pass_the_wake(m);
 }

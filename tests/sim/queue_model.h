@@ -4,7 +4,8 @@
  *  - an answer holds the produced record of each acquired offset, within the fetch's limits;
  *  - a count that was committed first is never told again, and none exceeds the limit;
  *  - on a single node: a lock excludes others and lasts its time, and so does a delay;
- *  - in the end every record is accepted or in the dead letters; after a reset, all come again. */
+ *  - in the end every record is accepted or in the dead letters; after a reset, all come again.
+ * In the second half of each million seeds, the group is ordered: see order_model.h. */
 #ifndef SIM_QUEUE_MODEL_H
 #define SIM_QUEUE_MODEL_H
 
@@ -20,11 +21,12 @@ typedef struct queue_host {
     void (*on)(void *self, int place, void (*run)(void *arg), void *arg);
     bool (*pass)(void *self); /* lets a few milliseconds pass. False: the run has failed */
     void (*wrong)(void *self, const char *what);
+    int64_t (*now_ms)(void *self); /* no place's clock runs faster. A single node's begins anew at each start */
 } queue_host;
 
 typedef struct queue_model queue_model;
 
-extern struct queue_totals { unsigned long long delivered, again, letters; } queue_totals;
+extern struct queue_totals { unsigned long long delivered, again, letters, retried, skipped; } queue_totals;
 
 queue_model *queue_model_new(const queue_host *host, uint64_t seed, bool trace);
 void queue_model_free(queue_model *m); /* NULL-safe */

@@ -29,6 +29,10 @@ static bool pass(void *self) {
 
 static void wrong(void *self, const char *what) { sim_node_wrong(self, "%s", what); }
 
+static int64_t now_ms(void *self) {
+    return (int64_t)(sim_world_now_ns(((const sim_node *)self)->world) / SIM_MILLISECOND);
+}
+
 static void work(sim_node *node, queue_model *model) {
     cnk_rng *rng = node->rng;
     const uint64_t steps = cnk_rng_below(rng, cnk_rng_chance(rng, 1, 2) ? 100 : 600);
@@ -54,7 +58,7 @@ static bool run_seed(sim_run *run) {
     queue_model_options(&node.options);
     node.refusals = true;
     if (cnk_rng_chance(&rng, 1, 3)) node.options.fetch_cold_bytes_max = 4096; /* reads are put off */
-    const queue_host host = {&node, false, SIM_NODE_SHARDS_MAX, shard_at, alive, on, pass, wrong};
+    const queue_host host = {&node, false, SIM_NODE_SHARDS_MAX, shard_at, alive, on, pass, wrong, now_ms};
     queue_model *model = queue_model_new(&host, run->seed, run->trace);
     for (int left = 6; left >= 0 && !node.failed; left--) {
         sim_node_boot(&node);
@@ -79,11 +83,18 @@ static const sim_bug bugs[] = {{"repeat-ack-early", .delivery = CNK_DELIVERY_BUG
                                {"close-frees-successor", .delivery = CNK_DELIVERY_BUG_CLOSE_FREES_SUCCESSOR},
                                {"wake-lost", .delivery = CNK_DELIVERY_BUG_WAKE_LOST},
                                {"count-unwritten", .delivery = CNK_DELIVERY_BUG_COUNT_UNWRITTEN},
+                               {"answer-before-lock", .delivery = CNK_DELIVERY_BUG_ANSWER_BEFORE_LOCK},
+                               {"running-unmarked", .delivery = CNK_DELIVERY_BUG_RUNNING_UNMARKED},
+                               {"disconnect-frees", .delivery = CNK_DELIVERY_BUG_DISCONNECT_FREES},
+                               {"delayed-head-passed", .delivery = CNK_DELIVERY_BUG_DELAYED_HEAD_PASSED},
+                               {"letter-for-stopped", .delivery = CNK_DELIVERY_BUG_LETTER_FOR_STOPPED},
+                               {"doubt-uncounted", .delivery = CNK_DELIVERY_BUG_DOUBT_UNCOUNTED},
                                {.name = NULL}};
 
 static void print_totals(void) {
-    printf("%llu deliveries, %llu of them repeated; %llu dead letters", queue_totals.delivered, queue_totals.again,
-           queue_totals.letters);
+    printf("%llu deliveries, %llu of them repeated; %llu dead letters; %llu stopped jobs retried, %llu skipped",
+           queue_totals.delivered, queue_totals.again, queue_totals.letters, queue_totals.retried,
+           queue_totals.skipped);
 }
 
 int main(int argc, char **argv) {
