@@ -118,6 +118,15 @@ int cnk_admin_settings(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_s
     return rc;
 }
 
+int cnk_admin_inherit(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_setting *from, size_t count) {
+    const size_t total = count + item->setting_count;
+    cnk_topic_setting *all = cnk_arena_alloc(&admin->arena, (total + 1) * sizeof *all);
+    for (size_t i = 0; all && i < total; i++) all[i] = i < count ? from[i] : item->settings[i - count];
+
+    if (all && cnk_admin_settings(admin, item, all, total) == 0) return 0;
+    return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
+}
+
 int cnk_admin_text(cnk_admin *admin, cnk_text from, cnk_text *ret) {
     if (from.p == NULL) {
         *ret = (cnk_text){NULL, 0};

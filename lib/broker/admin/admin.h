@@ -112,6 +112,8 @@ int cnk_admin_new(cnk_shard *shard, size_t count, int32_t timeout_ms, void *op, 
 int cnk_admin_text(cnk_admin *admin, cnk_text from, cnk_text *ret); /* a copy that lives as long */
 int cnk_admin_assignments(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_assignment *from, size_t count);
 int cnk_admin_settings(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_setting *from, size_t count);
+/* Puts copies of these options before the item's own, which hold since they come last. Returns 0, or refuses the item. */
+int cnk_admin_inherit(cnk_admin *admin, cnk_admin_item *item, const cnk_topic_setting *from, size_t count);
 /* Copies the caller's names for the audit log. Returns 0 or ENOMEM. */
 int cnk_admin_audit_begin(cnk_admin *admin, const cnk_context *context);
 /* Writes the items' results to the audit log. */

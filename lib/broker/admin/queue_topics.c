@@ -84,17 +84,11 @@ int cnk_admin_queue_topic_inherit(cnk_admin *admin, cnk_admin_item *item) {
     const cnk_meta_group *kept = cnk_meta_group_find(head_of(admin), id_of(item->name.p, id));
     if (!kept || has_other_purpose(admin, item)) return 0;
 
-    cnk_topic_setting *all = cnk_arena_alloc(&admin->arena, (kept->config_count + item->setting_count) * sizeof *all);
-    if (!all) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
-
+    cnk_topic_setting inherited[PROTECTIONS];
     size_t count = 0;
-    for (const cnk_meta_config *c = kept->configs; c < kept->configs + kept->config_count; c++)
-        if (protects(c)) all[count++] = (cnk_topic_setting){cnk_text_of(c->name), cnk_text_of(c->value)};
-    for (size_t i = 0; i < item->setting_count; i++) all[count++] = item->settings[i]; /* the last value holds */
-
-    if (cnk_admin_settings(admin, item, all, count) != 0)
-        return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
-    return 0;
+    for (const cnk_meta_config *c = kept->configs; c < kept->configs + kept->config_count && count < PROTECTIONS; c++)
+        if (protects(c)) inherited[count++] = (cnk_topic_setting){cnk_text_of(c->name), cnk_text_of(c->value)};
+    return cnk_admin_inherit(admin, item, inherited, count);
 }
 
 const char *cnk_admin_queue_topic_former_target(const cnk_admin *admin, const char *name) {

@@ -71,14 +71,7 @@ static int inherit_size_limit(cnk_admin *admin, cnk_admin_item *item, cnk_text t
                                               cnk_topic_option_find(SIZE_LIMIT, strlen(SIZE_LIMIT)));
     if (strtoll(limit, NULL, 10) <= strtoll(usual, NULL, 10)) return 0;
 
-    cnk_topic_setting *all = cnk_arena_alloc(&admin->arena, (item->setting_count + 1) * sizeof *all);
-    if (!all) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
-
-    all[0] = (cnk_topic_setting){cnk_text_of(SIZE_LIMIT), cnk_text_of(limit)}; /* the last value holds */
-    memcpy(all + 1, item->settings, item->setting_count * sizeof *all);
-    if (cnk_admin_settings(admin, item, all, item->setting_count + 1) != 0)
-        return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
-    return 0;
+    return cnk_admin_inherit(admin, item, &(cnk_topic_setting){cnk_text_of(SIZE_LIMIT), cnk_text_of(limit)}, 1);
 }
 
 int cnk_admin_schedule_prepare(cnk_admin *admin, cnk_admin_item *item) {
@@ -145,7 +138,7 @@ void cnk_admin_schedule_add(const cnk_admin *admin, const cnk_admin_item *item, 
 
 int cnk_admin_schedule_check_change(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_config *configs,
                                     size_t *count) {
-    const char *before = item->topic->settings.schedules ? cnk_meta_topic_config(item->topic, CNK_SCHEDULE_TARGET) : "";
+    const char *before = item->topic->settings.schedules ? cnk_meta_schedule_target_name(item->topic).p : "";
     const char *after = item->changes ? "" : before; /* a request that replaces all options may leave it out */
     const char *owner = admin->link ? NULL : cnk_meta_topic_config(item->topic, CNK_SCHEDULE_OWNER);
 

@@ -315,7 +315,7 @@ void cnk_schedule_turn(cnk_service_task *t) {
     const cnk_meta_topic *topic = s->name[0] ? NULL : cnk_meta_topic_any_by_id(t->shard->image, &s->topic_id);
     if (topic) {
         snprintf(s->name, sizeof s->name, "%s", topic->name);
-        snprintf(s->target, sizeof s->target, "%s", cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET));
+        snprintf(s->target, sizeof s->target, "%s", cnk_meta_schedule_target_name(topic).p);
     }
 
     if (s->p) s->goal = cnk_log_last_stable(log_of(s));

@@ -12,15 +12,8 @@ enum { ENDS_FRESH_MS = 10000 }; /* a search begins at such an end, so it must no
 
 const cnk_meta_topic *cnk_schedule_target(cnk_scheduler *s) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(s->task.shard->image, s->target, strlen(s->target));
-    const char *why = NULL;
-    if (!topic)
-        why = "does not exist. Create or restore it";
-    else if (topic->settings.link == CNK_TOPIC_FOLLOWING)
-        why = "is a mirror. Promote it";
-    else if (!cnk_meta_schedule_may_target(cnk_text_of(s->target), topic))
-        why = "is no ordinary topic. Delete it, and create an ordinary one";
-
-    if (why) snprintf(s->blocked, sizeof s->blocked, "topic %s %s", s->target, why);
+    const char *why = cnk_meta_schedule_target_obstacle(cnk_text_of(s->target), topic);
+    if (why) snprintf(s->blocked, sizeof s->blocked, "topic %s %s", s->target, why + strlen(CNK_SCHEDULE_THE_TARGET));
 
     const bool retries = s->target_retry.pause_ms > 0 || s->log_retry.pause_ms > 0;
     if (!why && (!retries || cnk_schedule_late_ms(s) < 0)) s->blocked[0] = 0;

@@ -19,8 +19,7 @@ int cnk_console_identity(cnk_http_request *r) {
     cnk_manage_put_id(r->body, "id", &topic->id);
     cnk_json_int(r->body, "partitions", topic->partition_count);
     cnk_json_bool(r->body, "schedules", topic->settings.schedules);
-    if (topic->settings.schedules)
-        cnk_json_string(r->body, "target", cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET));
+    if (topic->settings.schedules) cnk_json_string(r->body, "target", cnk_meta_schedule_target_name(topic).p);
     cnk_json_bool(r->body, "only_compacted", !topic->settings.delete_);
     cnk_json_finish(r->body);
     return 200;

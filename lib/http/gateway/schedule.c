@@ -49,7 +49,7 @@ int cnk_gateway_schedule_read(cnk_api_call *call, chronik_error *err, cnk_gatewa
     if (rc) return rc;
 
     if (named && named->settings.schedules) {
-        snprintf(s->name, sizeof s->name, "%s", cnk_meta_topic_config(named, CNK_SCHEDULE_TARGET));
+        snprintf(s->name, sizeof s->name, "%s", cnk_meta_schedule_target_name(named).p);
         s->target = s->name;
     } else if (s->due_ms && len > suffix && strcmp(call->name + len - suffix, CNK_DUE_TOPIC_SUFFIX) == 0) {
         snprintf(s->name, sizeof s->name, "%.*s", (int)(len - suffix), call->name);

@@ -261,7 +261,7 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
 
     op->kind = (uint8_t)call->match->route->variant;
     op->route.topic_id = topic->id; /* so a later topic of this name gets no try */
-    snprintf(a->target, sizeof a->target, "%s", cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET));
+    snprintf(a->target, sizeof a->target, "%s", cnk_meta_schedule_target_name(topic).p);
 
     cnk_text text_key = {0};
     const char *why = op->kind == CNK_SCHEDULE_LIST ? read_list(a, &text_key) : NULL;

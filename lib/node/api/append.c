@@ -894,10 +894,6 @@ static void confirm_missing(cnk_api_call *call) {
     cnk_service_list_offsets(&call->task, &run->list, on_confirmed);
 }
 
-static bool schedules_for(const cnk_meta_topic *topic, const char *target) {
-    return topic->settings.schedules && strcmp(cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET), target) == 0;
-}
-
 static void find_topic(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     const cnk_api_append *a = call->append;
@@ -916,7 +912,7 @@ static void find_topic(cnk_service_task *task) {
     if (rc == CHRONIK_ETOPICAUTH) why = chronik_strerror(rc);
     if (rc)
         fail(call, rc, why);
-    else if (a->schedule_target && !schedules_for(topic, a->schedule_target))
+    else if (a->schedule_target && !cnk_meta_schedules_for(topic, cnk_text_of(a->schedule_target)))
         fail(call, CHRONIK_ECONFLICT,
              sentence(call,
                       "the topic '%s' lacks " CNK_SCHEDULE_TARGET "=%s. If it is unused, delete it, and try again",

@@ -14,6 +14,7 @@
 #define CNK_SCHEDULE_HEADER_NUMBER CNK_SCHEDULE_HEADER_PREFIX "number"
 #define CNK_SCHEDULE_HEADER_DUE CNK_SCHEDULE_HEADER_PREFIX "due"       /* of a copy: Unix time in ms, as text */
 #define CNK_SCHEDULE_HEADER_ORIGIN CNK_SCHEDULE_HEADER_PREFIX "origin" /* of a copy: TOPIC:NUMBER */
+#define CNK_SCHEDULE_THE_TARGET "The topic that " CNK_SCHEDULE_TARGET " names "
 #define CNK_SCHEDULE_TIME_WHY                                                                                          \
     "A record's timestamp is before the year 2001, or over ten years ahead. Give its due time in milliseconds since "  \
     "1970"
@@ -27,12 +28,16 @@ const char *cnk_meta_schedule_fixed(const char *option);
 
 /* Returns the name of a scheduling topic's target. Its p is NULL for any other topic. */
 cnk_text cnk_meta_schedule_target_name(const cnk_meta_topic *topic);
+/* Returns whether the topic is a scheduling topic with this target. */
+bool cnk_meta_schedules_for(const cnk_meta_topic *topic, cnk_text target);
 /* Returns a scheduling topic's target, or NULL if that is missing or the topic is no scheduling topic. */
 const cnk_meta_topic *cnk_meta_schedule_target(const cnk_meta_image *image, const cnk_meta_topic *topic);
 /* Returns whether a topic of this name may get scheduled records. `target` is NULL if there is none yet. */
 bool cnk_meta_schedule_may_target(cnk_text name, const cnk_meta_topic *target);
-/* Returns NULL if the target of this scheduling topic takes records. Otherwise a constant sentence has the cause and
- * the remedy. */
+/* Returns NULL if this target, which may be NULL, takes scheduled records now. Otherwise a constant sentence has the cause
+ * and the remedy. It begins with CNK_SCHEDULE_THE_TARGET. */
+const char *cnk_meta_schedule_target_obstacle(cnk_text name, const cnk_meta_topic *target);
+/* Returns the same for the target of this scheduling topic. */
 const char *cnk_meta_schedule_obstacle(const cnk_meta_image *image, const cnk_meta_topic *topic);
 /* Returns the visible scheduling topics of a target one by one, sorted by name, and then NULL. The target need not
  * exist. *it is 0 at first. */
