@@ -185,6 +185,24 @@ def test_the_limit_refuses_new_records_but_no_cancel_and_no_retry(broker, c):
     send(c, Job(later, b'c'))
 
 
+def test_the_limit_refuses_no_replacement(broker, c):
+    scheduled.create(c)
+    assert options.alter(c, options.TOPIC, TOPIC, {'schedule.records.max': '2'})[0] == 0
+    later = now_ms() + HOUR_MS
+    send(c, Job(later, b'old', b'a'), Job(later, b'old', b'b'))
+    assert listed(broker)['waiting'] == 2
+
+    for _ in range(3):
+        send(c, Job(later, b'new', b'a'), Job(later, None, b'none'), Job(later, b'new', b'b'), attributes=GZIP)
+    for key in b'c', None:
+        mixed = [Job(later, b'refused', b'a'), Job(later, b'refused', key)]
+        assert c.produce(TOPIC, scheduled.batch(mixed))[0] == POLICY_VIOLATION
+
+    send(c, Job(AT_ONCE, b'newest', b'a'))
+    drained(broker, 1, headers=ADMIN)
+    assert values(c) == [b'newest']
+
+
 def test_refused_records_wait_and_hold_up_no_others(broker, c):
     scheduled.create(c)
     due_ms = now_ms() + 3000

@@ -104,16 +104,20 @@ void cnk_schedule_close(cnk_shard *shard) {
 
 /* ---- clients' batches ------------------------------------------------------------------------------------------- */
 
-static bool only_cancels(const cnk_batch *batch) {
+/* Returns whether each record is a tombstone, or replaces a job of `state`, which may be NULL. */
+static bool adds_no_job(const cnk_batch *batch, const cnk_schedule_state *state) {
     cnk_records records;
     if (cnk_records_open(batch, LOOK_BYTES_MAX, &records) != 0) return false;
 
     cnk_record r;
     int rc = cnk_records_next(&records, &r);
-    while (rc == 1 && r.key && !r.value) rc = cnk_records_next(&records, &r);
+    while (rc == 1 && r.key && (!r.value || (state && cnk_schedule_state_find(state, r.key, (size_t)r.key_len))))
+        rc = cnk_records_next(&records, &r);
     cnk_records_close(&records);
     return rc == 0;
 }
+
+static bool only_cancels(const cnk_batch *batch) { return adds_no_job(batch, NULL); }
 
 static uint64_t records_max(const cnk_meta_topic *topic) {
     const char *own = topic ? cnk_meta_topic_config(topic, CNK_SCHEDULE_RECORDS_MAX) : NULL;
@@ -143,11 +147,13 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
 
     const uint64_t unread = (uint64_t)(cnk_log_end(cnk_replica_log(p->replica)) - s->state.applied);
     if (s->admitted > unread) s->admitted = unread;
-    if (cnk_schedule_jobs_count(&s->state.jobs) + s->admitted < records_max(topic)) {
-        s->admitted += (uint64_t)batch->count;
+
+    const bool is_full = cnk_schedule_jobs_count(&s->state.jobs) + s->admitted >= records_max(topic);
+    if (is_full && only_cancels(batch)) return 0;
+    if (!is_full || adds_no_job(batch, &s->state)) {
+        s->admitted += (uint64_t)batch->count; /* also a replacement, since its job may end before it */
         return 0;
     }
-    if (only_cancels(batch)) return 0;
 
     *ret_why = CNK_SCHEDULE_FULL_WHY;
     return CHRONIK_EPOLICY;
