@@ -103,7 +103,12 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
 /* ---- scheduled jobs ---------------------------------------------------------------------------------------------
  * They wait in the topic NAME.scheduled, which the first call of chronik_jobqueue_schedule_sync creates. The broker moves
  * each into the queue when it is due, so any worker runs it. The calls return EINVAL if that topic exists, and
- * is no scheduling topic of the queue. */
+ * is no scheduling topic of the queue.
+ *
+ * Any other topic whose schedule.target is NAME also schedules jobs for the queue. Cancels, lookups, lists and counts cover
+ * those topics too: NAME.scheduled first, and then the others by name. Such a call fails with EUNKNOWNTOPIC when it gets to a
+ * deleted one that can be restored. chronik_jobqueue_schedule_sync writes only to NAME.scheduled, so it replaces no job in
+ * another topic. Through a shared directory's server of 0.1.6, the calls reach only NAME.scheduled. */
 
 /* Schedules a job for `due_ms`, which is Unix time in milliseconds, and returns when that is durable. A time in the past
  * is due at once. The job's own timestamp is ignored.
@@ -112,7 +117,7 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
  * the call after any error, until the job is due. A job that is due already may run besides the new one.
  *
  * EINVAL: the time is before 2001 or more than ten years ahead, the job's value is NULL, or it has a key other than `id`.
- * EPOLICY: schedule.records.max jobs wait. EUNSUPPORTED: the cluster's level is too low. */
+ * EPOLICY: schedule.records.max jobs wait, and none has this id. EUNSUPPORTED: the cluster's level is too low. */
 CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const chronik_record *job, int64_t due_ms,
                                                const char *id, chronik_error *err);
 
@@ -120,26 +125,27 @@ CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const
  * never runs. After that, the job may or may not run. The call also succeeds if no such job waits.
  * chronik_jobqueue_unschedule_sync tells a late cancel from a timely one.
  *
- * EUNKNOWNTOPIC: NAME.scheduled is deleted, and a restore would bring the job back. */
+ * EUNKNOWNTOPIC: a scheduling topic is deleted, and a restore would bring the job back. */
 CHRONIK_API int chronik_jobqueue_cancel_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err);
 
 /* Cancels the scheduled job with this id, and returns when that is durable. `ret_cancelled` gets 1 if the job has waited, and
  * then it never runs. It gets 0 if no such job waits. After an error the job may still wait, so repeat the call.
  *
- * ECONFLICT: the job is on its way into the queue. EBUSY: a transaction is open in NAME.scheduled. EUNSUPPORTED: that topic's
+ * ECONFLICT: the job is on its way into the queue. EBUSY: a transaction is open in a scheduling topic. EUNSUPPORTED: that topic's
  * leader, or the server of a shared directory, runs 0.1.6. chronik_jobqueue_cancel_sync works in these three cases.
- * EUNKNOWNTOPIC: a deleted NAME.scheduled may have the job, and a restore would bring it back. */
+ * EUNKNOWNTOPIC: a deleted scheduling topic may have the job, and a restore would bring it back. */
 CHRONIK_API int chronik_jobqueue_unschedule_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err,
                                                  int *ret_cancelled);
 
-/* Finds the scheduled job with this id. The caller frees `*ret_event`, whose type is CHRONIK_EVENT_FOUND.
- * chronik_event_record reads the job from it, or returns 0 if none waits. The record's key is the id, and its timestamp is the
- * due time. EBUSY and EUNSUPPORTED are those of chronik_jobqueue_unschedule_sync. */
+/* Finds the scheduled job with this id, in the first topic that has one. The caller frees `*ret_event`, whose type is
+ * CHRONIK_EVENT_FOUND. chronik_event_record reads the job from it, or returns 0 if none waits. The record's key is the id, and
+ * its timestamp is the due time. EBUSY and EUNSUPPORTED are those of chronik_jobqueue_unschedule_sync. */
 CHRONIK_API int chronik_jobqueue_find_scheduled_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err,
                                                      chronik_event **ret_event);
 
-/* Lists a page of scheduled jobs by due time, in the same kind of event. It has up to `limit` jobs, from 1 to 100, and ends
- * early at 4 MiB. `after` is NULL for the first page, and else the chronik_jobqueue_next_page of the page before.
+/* Lists a page of scheduled jobs by topic and then by due time, in the same kind of event. It has up to `limit` jobs, from 1
+ * to 100, and ends early at 4 MiB, or with its topic. `after` is NULL for the first page, and else the
+ * chronik_jobqueue_next_page of the page before.
  *
  * EINVAL: the limit or `after` is wrong. EUNSUPPORTED: as above; a leader of 0.1.6 gives only the first page. */
 CHRONIK_API int chronik_jobqueue_list_scheduled_sync(chronik_jobqueue *jobqueue, const char *after, size_t limit,
