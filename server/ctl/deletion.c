@@ -13,6 +13,7 @@
 #include "preview.h"
 #include "print.h"
 #include "response.h"
+#include "retention.h"
 #include "schedule.h"
 
 enum { TRY_TIMEOUT_S = 10, TOPICS_A_SECOND = 20 };
@@ -79,14 +80,16 @@ static ctl_loss *count_losses(const ctl *c, const ctl_topics *topics) {
 
     ctl_loss *losses = ctl_alloc(count, sizeof *losses);
     for (size_t i = 0; i < count; i++) {
-        int64_t offsets = 0;
+        int64_t offsets = 0, end_sum = 0;
         bool known = true;
         for (int p = 0; p < topics->topics[i].count; p++, spot++) {
             known &= !ctl_spot_is_missing(spot);
             offsets += spot->end - spot->start;
+            end_sum += spot->end;
         }
         if (waiting) losses[i] = waiting[i];
         losses[i].offsets = known ? offsets : -1;
+        losses[i].end_sum = known ? end_sum : -1;
     }
     return losses;
 }
@@ -109,6 +112,8 @@ static void print_losses(const ctl_topics *topics, const ctl_loss *losses) {
 }
 
 const ctl_loss *ctl_deletion_show(const ctl *c, const ctl_topics *topics) {
+    ctl_retention_watch(c, topics);
+
     const ctl_loss *losses = count_losses(c, topics);
     print_losses(topics, losses);
     return losses;
@@ -149,7 +154,7 @@ void ctl_deletion_confirm(const ctl *c, const ctl_topics *topics, const ctl_outl
     const ctl_loss *losses = count_losses(c, &now);
     bool grows = false;
     for (int i = 0; i < now.count && i < topics->count; i++) {
-        if (!has_grown(shown[i].offsets, losses[i].offsets) && !has_grown(shown[i].waiting, losses[i].waiting))
+        if (!has_grown(shown[i].end_sum, losses[i].end_sum) && !has_grown(shown[i].waiting, losses[i].waiting))
             continue;
 
         ctl_note("topic %s %s", now.topics[i].name,
@@ -159,6 +164,7 @@ void ctl_deletion_confirm(const ctl *c, const ctl_topics *topics, const ctl_outl
     if (!grows) return;
 
     (void)ctl_preview_watch_topics(c, topics);
+    ctl_retention_watch(c, topics);
     print_losses(&now, losses);
     for (int i = 0; i < now.count; i++) ctl_schedule_warn_of_waiting(c, now.topics[i].name);
     ctl_confirm(c, "%s, also those that still arrive", question);

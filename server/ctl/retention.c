@@ -134,6 +134,7 @@ typedef struct loss { /* of one topic, by a change */
     const char *topic;
     int64_t all, lost; /* offsets; -1: unknown. Nobody knows how many a compaction removes */
     int64_t at_risk;   /* `lost`, or else `all` */
+    int64_t start_sum; /* of the start offsets without the records at risk. A trim cannot hide further ones in it */
     bool compacts, stored;
 } loss;
 
@@ -150,7 +151,7 @@ static loss count_loss(ctl_topic *topic, const change *c) {
     if (!expires && !shrinks && !compacts) return (loss){.topic = topic->name};
 
     ctl_spot *spots = ctl_spots_of(&(ctl_topics){.topics = topic, .count = 1}, &count);
-    int64_t all = 0, lost = 0;
+    int64_t all = 0, lost = 0, start_sum = 0;
     bool known = true, sized = true;
     if (shrinks) ctl_spots_find_bytes(spots, count);
     ctl_spots_find(spots, count,
@@ -160,6 +161,7 @@ static loss count_loss(ctl_topic *topic, const change *c) {
         known &= !spots[i].error;
         sized &= !shrinks || spots[i].answer >= 0;
         all += spots[i].end - spots[i].start;
+        start_sum += spots[i].start;
         lost += spots[i].end == spots[i].start ? 0 : old > excess ? old : excess;
     }
 
@@ -169,6 +171,7 @@ static loss count_loss(ctl_topic *topic, const change *c) {
                   .all = all,
                   .lost = is_counted ? lost : -1,
                   .at_risk = is_counted ? lost : all,
+                  .start_sum = start_sum + (is_counted ? lost : all),
                   .compacts = compacts,
                   .stored = stored};
 }
@@ -182,6 +185,11 @@ static const char *look_at_limits(const void *name) {
         if (s->value && (strncmp(s->name, "retention.", 10) == 0 || strcmp(s->name, "cleanup.policy") == 0))
             text = ctl_text("%s %s=%s,%s,%s", text, s->name, s->value, s->origin, s->fallback ? s->fallback : "");
     return text;
+}
+
+void ctl_retention_watch(const ctl *c, const ctl_topics *topics) {
+    for (const ctl_topic *t = topics->topics; t < topics->topics + topics->count; t++)
+        ctl_preview_watch(c, ctl_text("the retention of topic %s", t->name), look_at_limits, t->name);
 }
 
 static const char *look_at_names(const void *arg) {
@@ -199,8 +207,7 @@ static void watch_limits(const ctl *command, const ctl_topics *found, bool of_br
     if (of_broker) ctl_preview_watch(command, "the list of topics", look_at_names, NULL);
 
     (void)ctl_preview_watch_topics(command, found);
-    for (const ctl_topic *t = found->topics; t < found->topics + found->count; t++)
-        ctl_preview_watch(command, ctl_text("the retention of topic %s", t->name), look_at_limits, t->name);
+    ctl_retention_watch(command, found);
 }
 
 typedef struct losses { /* only of the topics that would lose records, or do not tell */
@@ -254,10 +261,10 @@ static bool note_growth(const losses *shown, const losses *now) {
     bool grows = false;
     for (int i = 0; i < now->count; i++) {
         const loss *l = &now->at[i];
-        int64_t before = 0;
+        const loss *before = NULL;
         for (int k = 0; k < shown->count; k++)
-            if (strcmp(shown->at[k].topic, l->topic) == 0) before = shown->at[k].at_risk;
-        if (before < 0 || (l->at_risk >= 0 && l->at_risk <= before)) continue;
+            if (strcmp(shown->at[k].topic, l->topic) == 0) before = &shown->at[k];
+        if (before && (before->at_risk < 0 || (l->at_risk >= 0 && l->start_sum <= before->start_sum))) continue;
 
         ctl_note("topic %s %s", l->topic,
                  l->at_risk < 0 ? "cannot be counted now" : "may lose more records than were shown");

@@ -472,7 +472,8 @@ static void confirm_restore(const ctl *c, const chronik_config *node, const char
     if (!ctl_preview_is_asked(c)) return;
 
     const char *now = ask_restore(c, node, ctl_member_text(plan, "id"), true);
-    const bool is_written = cnk_json_view_member(plan, "replaced_id") && has_grown(plan, now, "replaced_messages");
+    const bool has_sum = cnk_json_view_member(plan, "replaced_end_offset_sum") != NULL; /* 0.1.6 tells only the count */
+    const bool is_written = has_grown(plan, now, has_sum ? "replaced_end_offset_sum" : "replaced_messages");
     if (!is_written && !has_grown(plan, now, "expiring_messages")) return;
 
     if (is_written)

@@ -139,6 +139,8 @@ def test_three_nodes_with_a_failover(d, browser):
             write(elsewhere, 'inv', 5)
             refused(c, 'Delete', '5 messages')
             assert messages(elsewhere, 'inv') == 5
+            trim_and_write(elsewhere, 'inv', 5)
+            assert [one.call('GET topics/inv/deletion')['end_offset_sum'] for one in (c, elsewhere)] == [10, 10]
             c.confirm('Delete')
             c.call('GET topics/inv', status=404)
 
@@ -158,6 +160,33 @@ def test_a_deletion_that_has_become_worse(c):
     write(c, 'inv', 1)
     c.confirm('Delete')
     c.call('GET topics/inv', status=404)
+
+
+def trim_and_write(c, topic, count, age_ms=0):
+    """Replaces all records of the topic by as many new ones."""
+    assert messages(c, topic) == count
+    end = c.call(f'GET topics/{topic}')['partitions'][0]['end']
+    c.call(f'POST topics/{topic}/trim', {'offsets': [{'partition': 0, 'offset': end}]})
+    write(c, topic, count, age_ms)
+
+
+@pytest.mark.parametrize('verb', ['Delete', 'Replace', 'Change'])
+def test_a_trim_hides_no_new_messages(c, verb):
+    create(c, 'inv')
+    deleted = c.call('DELETE topics/inv')['id']
+    create(c, 'inv', 5, FOR_EVER, 3 * DAY_MS)
+    address, label, values, words = {
+        'Delete': ('#topic/inv', 'Delete topic', {'confirm': 'inv'}, 'is being written'),
+        'Replace': ('#deleted', f'Restore inv {deleted}', {'confirm': 'inv'}, 'is being written'),
+        'Change': ('#topic/inv', 'Change an option', {'value': '1d'}, 'That number grows'),
+    }[verb]
+
+    opened(c, address, label, '5 messages', **values)
+    trim_and_write(c, 'inv', 5, 3 * DAY_MS)
+    refused(c, verb, words)
+    trim_and_write(c, 'inv', 5, 3 * DAY_MS)
+    write(c, 'inv', 1, 3 * DAY_MS)
+    c.confirm(verb)
 
 
 def test_a_busy_topic_is_deleted_at_the_first_press(c):

@@ -260,6 +260,7 @@ const cnk_forward_row cnk_request_delete_records_row = {.kind = CNK_FORWARD_DELE
 static int measure_take(const far_part *f) {
     cnk_measure_part *part = CNK_CONTAINER(f->error, cnk_measure_part, error);
     const cnk_measure_part *from = &f->args.measure.part;
+    part->start = from->start;
     part->offsets = from->offsets;
     part->bytes = from->bytes;
     part->expiring_offsets = from->expiring_offsets;
@@ -295,6 +296,7 @@ static const cnk_field measure_answered[] = {
     {CNK_FIELD(2, UINT, measure_args, part.bytes)},
     {CNK_FIELD(3, INT, measure_args, part.expiring_offsets)},
     {CNK_FIELD(4, UINT, measure_args, part.expiring_bytes)},
+    {CNK_FIELD(5, INT, measure_args, part.start)},
     {0},
 };
 

@@ -152,6 +152,7 @@ static void conclude(cnk_measure_part *part, const cnk_log *log, cnk_log_keeper 
         from = k->start;
         cnk_log_find_kept(log, end, k);
     }
+    part->start = start;
     part->offsets = end - start;
     part->bytes = cnk_log_bytes(log);
     part->expiring_offsets = k->start > start ? k->start - start : 0;

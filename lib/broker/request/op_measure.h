@@ -13,6 +13,7 @@ typedef struct cnk_measure_part {
     /* answered */
     int error;
     int64_t offsets, expiring_offsets; /* up to the high watermark */
+    int64_t start;                     /* of the log. A leader of 0.1.6 leaves it 0 */
     uint64_t bytes, expiring_bytes;
     /* the broker's */
     chronik_post post;

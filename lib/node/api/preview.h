@@ -1,6 +1,6 @@
 /* The header Chronik-Preview makes a change depend on what its preview showed (N25). Shard 0's thread.
  *
- *     Chronik-Preview: [{"path":"/admin/topics/orders/deletion","same":{"id":"…"},"at_most":{"messages":0}}]
+ *     Chronik-Preview: [{"path":"/admin/topics/orders/deletion","same":{"id":"…"},"at_most":{"end_offset_sum":0}}]
  *
  * The node repeats each GET with the caller's rights, and compares the response. So any route of shard 0 takes the
  * header, and no handler knows of it. */

@@ -98,17 +98,18 @@ static const type answers[] = {
     {"Topics", "topics:TopicSummary[]" MISSING},
     {"PartitionCount", "partitions:integer"},
     {"Deletion", "id:string restorable_until_ms?:integer final?:string"},
-    {"DeletionPreview",
-     "id:string messages:integer|null bytes:integer|null restorable_for_ms?:integer final?:string" MISSING},
-    {"ExpiryPreview",
-     "messages:integer|null bytes:integer|null messages_total:integer|null bytes_total:integer|null" MISSING},
+    {"DeletionPreview", "id:string messages:integer|null bytes:integer|null end_offset_sum:integer|null "
+                        "restorable_for_ms?:integer final?:string" MISSING},
+    {"ExpiryPreview", "messages:integer|null bytes:integer|null messages_total:integer|null bytes_total:integer|null "
+                      "start_offset_sum:integer|null" MISSING},
     {"DeletedTopic", "topic:string id:string user:string deleted_ms:integer until_ms:integer partitions:integer "
                      "messages:integer|null bytes:integer|null"},
     {"DeletedTopics", "topics:DeletedTopic[]" MISSING},
     {"Restored", "topic:string id:string partitions:integer messages:integer|null expiring_messages:integer|null "
                  "groups_to_restart:string[] hidden_groups_to_restart?:integer groups_reading?:string[] "
                  "hidden_groups_reading?:integer other_deletions?:integer replaced_id?:string "
-                 "replaced_messages?:integer|null replaced_restored_ms?:integer" MISSING},
+                 "replaced_messages?:integer|null replaced_end_offset_sum?:integer|null "
+                 "replaced_restored_ms?:integer" MISSING},
     {"Purged", "purged:string[]"},
     {"PartitionRange", "partition:integer start:integer|null end:integer|null"},
     {"Topic", "partitions:PartitionRange[] scheduling_topics:string[] config:string{}" MISSING},

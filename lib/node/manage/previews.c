@@ -30,6 +30,7 @@ static void put_deletion(cnk_writer *w, const cnk_shard *shard, const manage_tal
     cnk_manage_put_id(w, "id", &tally->topic->id);
     cnk_json_int_or_null(w, "messages", tally->known, tally->messages);
     cnk_json_int_or_null(w, "bytes", tally->known, tally->bytes);
+    cnk_json_int_or_null(w, "end_offset_sum", tally->known, tally->end_offset_sum);
     if (final == CNK_FINAL_NO)
         cnk_json_int(w, "restorable_for_ms", tally->topic->settings.undo_ms);
     else
@@ -41,6 +42,7 @@ static void put_expiry(cnk_writer *w, const manage_tally *tally) {
     cnk_json_int_or_null(w, "bytes", tally->known, tally->expiring_bytes);
     cnk_json_int_or_null(w, "messages_total", tally->known, tally->messages);
     cnk_json_int_or_null(w, "bytes_total", tally->known, tally->bytes);
+    cnk_json_int_or_null(w, "start_offset_sum", tally->known, tally->start_offset_sum);
 }
 
 static void counted(cnk_service_task *task) {

@@ -146,6 +146,7 @@ static void answer(restore *s) {
         const bool known = other->known && cnk_uuid_equal(&other->topic->id, &s->op.other_id);
         cnk_manage_put_id(w, "replaced_id", &s->op.other_id);
         cnk_json_int_or_null(w, "replaced_messages", known, other->messages);
+        cnk_json_int_or_null(w, "replaced_end_offset_sum", known, other->end_offset_sum);
         if (other->topic && other->topic->restored_ms)
             cnk_json_int(w, "replaced_restored_ms", other->topic->restored_ms);
     }

@@ -43,13 +43,15 @@ static const cnk_api_route routes[] = {
      .handler = &cnk_manage_deletion_get, CNK_API_PARAMETERS(CNK_API_PARTIAL),
      .summary = "How much a deletion of the topic would remove, and whether it could be undone",
      .type = "DeletionPreview",
-     .example = "{" TOPIC_ID ",\"messages\":48121,\"bytes\":9624200,\"restorable_for_ms\":86400000}"},
+     .example = "{" TOPIC_ID ",\"messages\":48121,\"bytes\":9624200,\"end_offset_sum\":50000,"
+                "\"restorable_for_ms\":86400000}"},
 
     {CNK_API_ROUTE("GET", "/admin/topics/{topic}/expiry", ADMIN_READ, READS, TOPIC, DESCRIBE),
      .handler = &cnk_manage_expiry_get,
      CNK_API_PARAMETERS(LIMIT("retention.ms"), LIMIT("retention.bytes"), LIMIT("cleanup.policy"), CNK_API_PARTIAL),
      .summary = "About how much retention would delete now, with these options", .type = "ExpiryPreview",
-     .example = "{\"messages\":40000,\"bytes\":8000000,\"messages_total\":48121,\"bytes_total\":9624200}"},
+     .example = "{\"messages\":40000,\"bytes\":8000000,\"messages_total\":48121,\"bytes_total\":9624200,"
+                "\"start_offset_sum\":41879}"},
 
     {CNK_API_ROUTE("GET", "/admin/deleted-topics", ADMIN_READ, READS, ANY, NONE), .handler = &cnk_manage_deleted_get,
      CNK_API_PARAMETERS(CNK_API_TEXT("topic", "only those of this name"), CNK_API_PARTIAL),

@@ -75,6 +75,8 @@ static void add_part(cnk_api_call *call, manage_tally *tally, const cnk_measure_
     tally->bytes += (int64_t)p->bytes;
     tally->expiring_messages += p->expiring_offsets;
     tally->expiring_bytes += (int64_t)p->expiring_bytes;
+    tally->end_offset_sum += p->start + p->offsets;
+    tally->start_offset_sum += p->start + p->expiring_offsets;
 }
 
 static void measured(cnk_service_task *task) {

@@ -13,6 +13,9 @@ typedef struct manage_tally {
     bool known; /* false: the call's `missing` names the partitions that did not answer */
     bool gone;  /* the topic was removed meanwhile, so it is not `known` */
     int64_t messages, bytes, expiring_messages, expiring_bytes;
+    /* Sums over the partitions: of their end offsets, and of their start offsets after the expiry. Unlike the counts, they
+     * do not fall with a trim, so they show each record that is added. */
+    int64_t end_offset_sum, start_offset_sum;
 } manage_tally;
 
 /* A request that counts. Its struct begins with this one. */

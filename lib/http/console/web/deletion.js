@@ -54,7 +54,7 @@ export async function previewDeletion(topic, limit, signal) {
   const holders = [...(schedules ? [topic] : []), ...(details.scheduling_topics || [])];
   const lists = (await Promise.all(holders.map(name => fetchWaiting(name, signal)))).filter(Boolean);
 
-  const own = limit(deletion.id, { messages: deletion.messages });
+  const own = limit(deletion.id, { end_offset_sum: deletion.end_offset_sum });
   const counted = lists.filter(list => list.waiting !== undefined);
   const limits = counted.map(list => limit(deletion.id + list.topic, { waiting: list.waiting }));
   const restorable = Math.min(deletion.restorable_for_ms, Number.MAX_SAFE_INTEGER);

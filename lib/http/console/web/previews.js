@@ -52,6 +52,7 @@ export const optionsPreview = (topic, options, isShown) => ({
 
 // Returns limit(subject, figures), for one dialog. That gives {at_most, grows}: each known figure is a limit, unless it
 // has grown since the dialog first showed it. A busy topic would pass every limit, so its preview says that it grows.
+// Messages are limited by a sum of offsets, since a trim can hide new ones in a count.
 export function growthLimiter() {
   const first = new Map();
   return (subject, figures) => {

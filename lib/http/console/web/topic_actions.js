@@ -97,7 +97,8 @@ async function describeLoss(topic, id, value, limit, signal) {
   const lost = await requestJson(path, null, signal);
   refuseIfMissing(topic, lost);
 
-  const { grows, at_most: most } = limit(id + path, { messages: lost.messages });
+  const limited = limit(id + path, { start_offset_sum: lost.start_offset_sum });
+  const { grows, at_most: most } = lost.messages > 0 ? limited : { at_most: { messages: 0 } };
   const sentences = [
     lost.messages > 0 &&
       `This deletes about ${formatCount(lost.messages)} of ${plural(lost.messages_total, 'message')} ` +
