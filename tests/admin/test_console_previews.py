@@ -559,6 +559,30 @@ def test_a_lost_response_stores_no_second_message(c):
     assert messages(c, 'inv') == 1
 
 
+@pytest.mark.parametrize('first, second', [('', 0), ('', 1), (0, 1), (1, '')])
+def test_another_partition_after_a_lost_response_stores_no_second_message(c, first, second):
+    c.call('POST topics', {'topic': 'inv', 'partitions': 2}, 201)
+    opened(c, '#topic/inv', 'Send a message', value='v', partition=first)
+    c.lose_one_response('/records')
+    c.press('Send', 'may still have had its effect')
+
+    c.fill(value='w')
+    c.sees('This is another one')
+    c.fill(value='v', partition=second)
+    c.confirm('Send', 'the partition stays that of the earlier try')
+    assert messages(c, 'inv') == 1
+
+
+def test_a_refused_partition_can_be_corrected(c):
+    create(c, 'inv')
+    opened(c, '#topic/inv', 'Send a message', value='v', partition=7)
+    c.press('Send')
+    c.page.until('document.querySelector("dialog .problem").textContent')
+    c.fill(partition=0)
+    c.confirm('Send', 'partition 0')
+    assert messages(c, 'inv') == 1
+
+
 @pytest.mark.parametrize(
     'first, edits, stored',
     [

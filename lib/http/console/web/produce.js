@@ -76,6 +76,39 @@ function formWarning(record, values) {
   return record.value === null && record.key === null && 'A tombstone without a key deletes nothing.';
 }
 
+// Sends the message of one dialog once, however the form changes between the tries. A try that may have arrived is
+// repeated under its key and with its partition, since only that partition can recognize it.
+function messageSender() {
+  const doubted = new Map(); // By the topic and the record.
+
+  // Returns {partition, isRepeat, warning, send} for a plan. `id` is that of the topic, if it is known.
+  return (topic, id, record, chosen) => {
+    const name = JSON.stringify([id ?? topic, record]);
+    const earlier = doubted.get(name);
+    const attempt = earlier ?? { partition: chosen, key: idempotencyKeys()('') };
+    const repeats =
+      'An earlier try may have stored this message. Send completes that try, and stores no second message.' +
+      (attempt.partition === chosen ? '' : ' So the partition stays that of the earlier try.');
+    return {
+      partition: attempt.partition,
+      isRepeat: Boolean(earlier),
+      warning: earlier
+        ? repeats
+        : doubted.size > 0 && 'An earlier try may have stored its message. This is another one.',
+      async send(call) {
+        const wasDoubted = doubted.has(name);
+        doubted.set(name, attempt);
+        const body = { records: [record], partition: attempt.partition };
+        const response = await call('POST', recordsPath(topic), body, attempt.key).catch(error => {
+          if (!wasDoubted && error.status < 500) doubted.delete(name);
+          throw error;
+        });
+        return (await response.json()).partitions[0];
+      },
+    };
+  };
+}
+
 // `parts` are the key and the value, as encoding.js describes them. Whatever is not edited keeps its bytes.
 function messageForm(title, topic, old, parts) {
   const fields = {
@@ -86,7 +119,7 @@ function messageForm(title, topic, old, parts) {
     headers: { label: 'Headers', rows: 2, value: headerLines(old.headers), hint: 'name=value, one on each line' },
   };
   const before = formValues(formFields(fields));
-  const keyOf = idempotencyKeys();
+  const senderOf = messageSender();
   openChangeDialog(title, 'Send', fields, async (values, signal) => {
     if (!values.topic) return { says: 'Name a topic.' };
     if (
@@ -105,7 +138,7 @@ function messageForm(title, topic, old, parts) {
     );
     if (!same('headers')) record.headers = readHeaders(values.headers);
     // The message keeps its partition, since its producer may hash keys in another way.
-    const partition =
+    const chosen =
       values.partition !== '' ? +values.partition : same('topic') && same('key') ? old.partition : undefined;
     if (jsonBytes(record) > BODY_BYTES_MAX) throw new Refusal('The page sends up to 1 MB. Use chronik-ctl produce');
     // Unedited bytes stay readable while a header or their topic names their schema.
@@ -116,6 +149,7 @@ function messageForm(title, topic, old, parts) {
     const { isMissing, target, previews } = await lookAtTopic(values.topic, signal);
     if (isMissing) return missingPlan(values.topic, previews);
 
+    const { partition, isRepeat, warning, send } = senderOf(values.topic, previews[0]?.same?.id, record, chosen);
     const failures = [];
     const warnings = await Promise.all(
       parts
@@ -133,7 +167,7 @@ function messageForm(title, topic, old, parts) {
         '.',
         old.topic && !(target && same('topic')) && ' The original stays, and the copy gets the current time.',
       ],
-      warning: [target && schedulingWarning(values.topic, target), formWarning(record, values), ...warnings]
+      warning: [warning, target && schedulingWarning(values.topic, target), formWarning(record, values), ...warnings]
         .filter(Boolean)
         .join(' '),
       more:
@@ -142,14 +176,13 @@ function messageForm(title, topic, old, parts) {
         ) && element('p.soft', 'A JSON Schema is not checked here.'),
       command:
         !target &&
+        !isRepeat &&
         `printf '%s\\n' ${shellQuote(JSON.stringify(record))} | ` +
           `${ctlCommand('produce', [values.topic], '--json', partition !== undefined && ['-p', partition])}`,
       previews,
       incomplete: failures.some(error => error instanceof NoAnswer),
       async run(call) {
-        const [path, body] = [recordsPath(values.topic), { records: [record], partition }];
-        const response = await call('POST', path, body, keyOf(path + JSON.stringify(body)));
-        const [sent] = (await response.json()).partitions;
+        const sent = await send(call);
         invalidateView();
         return {
           done: sent.duplicate ? 'The earlier try had stored the message' : 'Sent',
