@@ -111,6 +111,9 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     if (m->err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION) /* librdkafka drops the broker's sentence */
         trouble = "Policy violation; the node is read-only, the partition is halted, or the topic is a link's copy "
                   "that is not promoted. A scheduling topic may be at its schedule.records.max";
+    if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED &&
+        p->target) /* the protocol does not say which one refuses */
+        trouble = ctl_text("you need the permission WRITE on it, and on its target %s", p->target);
     if (m->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
         trouble = ctl_text("%s; raise the limit with 'chronik-ctl config set %s max.message.bytes=SIZE'",
                            ctl_error(m->err, NULL), p->target ? p->target : p->topic);

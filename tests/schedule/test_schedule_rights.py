@@ -73,6 +73,25 @@ def test_a_grant_that_misses_the_target_opens_no_scheduling_topic(d, grant):
         assert values(admin) == [b'named']
 
 
+@pytest.mark.parametrize('denied', ['orders', TOPIC])
+def test_a_refusal_names_the_topic_that_lacks_the_right(b, denied):
+    scheduled.create(secured.connect(b, 'alice'))
+    secured.change_acl(b, 'add', 'bob', 'all', '*')
+    for operation in 'read', 'write', 'delete':
+        secured.change_acl(b, 'add', 'bob', operation, denied, deny=True)
+
+    for right, request, body in (
+        ('READ', f'GET /admin/topics/{TOPIC}/schedule', None),
+        ('READ', f'GET /_topics/{TOPIC}/records', None),
+        ('READ', f'POST /{TOPIC}/_search', {}),
+        ('WRITE', f'POST /_topics/{TOPIC}/records?in=1h', {}),
+        ('WRITE', f'POST /admin/topics/{TOPIC}/schedule/cancel', {'offset': 0}),
+        ('DELETE', f'DELETE /admin/topics/{TOPIC}', None),
+    ):
+        status, answer = ask(b, request, BOB, body)
+        assert status == 403 and f"{right} on the topic '{denied}'" in str(answer).replace('\\', ''), (request, answer)
+
+
 def test_the_owners_departure_stops_no_writer_of_the_target(b):
     admin, c = secured.connect(b, 'alice'), secured.connect(b, 'carol')
     assert admin.create_topic('orders', 1, -1) == 0

@@ -152,7 +152,7 @@ static void run_at_owner(chronik_post *post) {
     cnk_schedule_moved(p);
 }
 
-static cnk_right right_for(const cnk_schedule_call *op) {
+cnk_right cnk_schedule_right_for(const cnk_schedule_call *op) {
     if (op->kind == CNK_SCHEDULE_LIST) return op->limit > 0 ? CNK_RIGHT_READ : CNK_RIGHT_DESCRIBE;
     return op->kind == CNK_SCHEDULE_WITHDRAW ? CNK_RIGHT_WRITE : CNK_RIGHT_DELETE;
 }
@@ -177,7 +177,7 @@ int cnk_broker_schedule(cnk_shard *shard, cnk_schedule_call *op) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
 
     const cnk_meta_topic *topic = NULL;
-    int rc = cnk_shard_route_find(shard, op->context, right_for(op), &op->route, &topic);
+    int rc = cnk_shard_route_find(shard, op->context, cnk_schedule_right_for(op), &op->route, &topic);
     if (topic && !topic->settings.schedules) rc = CHRONIK_EINVALIDTOPIC;
 
     if (cnk_request_forwards(shard, op->context) && (rc == 0 || cnk_request_forward_mends(rc))) {

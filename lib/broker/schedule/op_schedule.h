@@ -80,5 +80,7 @@ void cnk_broker_schedule_cancel(cnk_schedule_call *op);
 void cnk_schedule_ask(cnk_service_task *task, cnk_schedule_call *op, cnk_service_step *next);
 /* Describes an error of the call. Returns NULL if it has its usual meaning. */
 const char *cnk_schedule_why(const cnk_schedule_call *op, int error);
+/* Returns the right that the call needs to its topic. */
+cnk_right cnk_schedule_right_for(const cnk_schedule_call *op);
 
 #endif

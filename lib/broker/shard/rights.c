@@ -173,6 +173,19 @@ const char *cnk_shard_why_target_refuses(const cnk_asker *asker, cnk_right right
                                               : NULL;
 }
 
+cnk_text cnk_shard_refuser(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    if (!asker || resource != CNK_RESOURCE_TOPIC) return name;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_any(cnk_shard_image(asker->shard), name.p, name.len);
+    if (!topic || !topic->settings.schedules) return name;
+
+    const cnk_standing standing = cnk_shard_standing(asker);
+    const bool is_target = !standing.super && ask(asker, standing.open, right, resource, name) &&
+                           target_refusal(asker, standing.open, right, topic);
+    return is_target ? cnk_meta_schedule_target_name(topic) : name;
+}
+
 static bool decide_by_acls(const cnk_asker *asker, bool open, cnk_right right, cnk_resource resource, cnk_text name,
                            const cnk_meta_topic *topic) {
     if (!ask(asker, open, right, resource, name)) return false;
@@ -306,10 +319,12 @@ static void tell(const cnk_context *context, cnk_audit entry) {
 }
 
 void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    const cnk_text refuser = cnk_shard_refuser(context, right, resource, name);
     tell(context, (cnk_audit){.event = "refused",
                               .action = cnk_right_name(right),
                               .resource = cnk_resource_name(resource),
-                              .name = name});
+                              .name = refuser,
+                              .detail = refuser.p == name.p ? (cnk_text){0} : name});
 }
 
 void cnk_shard_audit_login(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism) {

@@ -262,7 +262,9 @@ static int judge(cnk_gateway_reader *r, const partition_read *read) {
     const cnk_service_scan *s = &read->scan;
     if (s->deleted) return skip(r, read);
     if (s->error == CHRONIK_ETOPICAUTH)
-        refuse(r, 403, "%s needs the permission READ on the topic '%s'", r->call.caller.principal, r->call.name);
+        refuse(r, 403, "%s",
+               cnk_runtime_caller_denial(&r->call.caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, r->call.name,
+                                         (char[CNK_RUNTIME_WHY_BYTES]){0}));
     if (s->error == CHRONIK_EOFFSETRANGE)
         refuse(r, 416,
                "partition %d ends at offset %" PRId64 ", before offset %" PRId64 ". The offset is wrong, or a recovery "

@@ -41,6 +41,10 @@ static void refuse(asking *a, int error) {
     cnk_api_call *call = &a->call;
     const cnk_schedule_call *op = &a->page.op;
     const char *why = cnk_schedule_why(op, error);
+    char denial[CNK_RUNTIME_WHY_BYTES];
+    if (error == CHRONIK_ETOPICAUTH)
+        why = cnk_runtime_caller_denial(&call->caller, cnk_schedule_right_for(op), CNK_RESOURCE_TOPIC, call->name,
+                                        denial);
     if (error == CHRONIK_EPOLICY && op->kind == CNK_SCHEDULE_TRIM && cnk_conf_bool(call->rt->conf, CNK_CONF_LOOK))
         why = "no program has the directory open, so its scheduler rests; trim while one runs";
 

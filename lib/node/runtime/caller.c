@@ -36,10 +36,19 @@ bool cnk_runtime_caller_may(const cnk_runtime_caller *c, cnk_right right, cnk_re
     const cnk_text text = {name, strlen(name)};
     if (cnk_shard_may_use(&c->context, right, resource, text)) return true;
     cnk_shard_audit_refusal(&c->context, right, resource, text);
-    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES, "%s needs the permission %s on the %s '%.255s'%s", c->principal,
-             cnk_right_name(right), cnk_resource_name(resource), name,
-             cnk_shard_is_restricted(&c->context) ? ". " CNK_RESTRICTED_REFUSAL : "");
+    (void)cnk_runtime_caller_denial(c, right, resource, name, ret_why);
     return false;
+}
+
+const char *cnk_runtime_caller_denial(const cnk_runtime_caller *c, cnk_right right, cnk_resource resource,
+                                      const char *name, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
+    const char *refuser = cnk_shard_refuser(&c->context, right, resource, cnk_text_of(name)).p;
+    const char *more = cnk_shard_is_restricted(&c->context) ? ". " CNK_RESTRICTED_REFUSAL : "";
+    if (refuser != name) more = ", which is the scheduling topic's target";
+
+    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES, "%s needs the permission %s on the %s '%.255s'%s", c->principal,
+             cnk_right_name(right), cnk_resource_name(resource), refuser, more);
+    return ret_why;
 }
 
 uint64_t cnk_runtime_caller_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes) {

@@ -30,6 +30,9 @@ void cnk_runtime_caller_init_on(cnk_runtime_caller *caller, cnk_runtime *rt, siz
 /* Returns whether ACLs give the caller this right. A refusal goes to the audit log, and into `ret_why`. */
 bool cnk_runtime_caller_may(const cnk_runtime_caller *caller, cnk_right right, cnk_resource resource, const char *name,
                             char ret_why[CNK_RUNTIME_WHY_BYTES]);
+/* Writes which permission the caller lacks into `ret_why`, after a refusal of this right. Returns `ret_why`. */
+const char *cnk_runtime_caller_denial(const cnk_runtime_caller *caller, cnk_right right, cnk_resource resource,
+                                      const char *name, char ret_why[CNK_RUNTIME_WHY_BYTES]);
 /* Returns whether a list may show the resource to the caller, which needs DESCRIBE. A refusal is not audited. */
 bool cnk_runtime_caller_sees(const cnk_runtime_caller *caller, cnk_resource resource, cnk_text name);
 /* Charges the caller's quota, and returns how many nanoseconds it is in debt. The admin key has no quota. */

@@ -503,10 +503,10 @@ static int find_topics(query_search *s, char *index, chronik_error *err) {
             return wrong(err, "up to 100 topics and patterns can be named; a pattern may have a *");
         patterns[count++] = name;
         if (strchr(name, '*') || excludes(patterns, count - 1)) continue;
-        if (!cnk_shard_may_use(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name))) {
-            cnk_shard_audit_refusal(view.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, cnk_text_of(name));
-            cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s needs the permission READ on the topic '%.249s'",
-                      s->caller.principal, name);
+
+        char why[CNK_RUNTIME_WHY_BYTES];
+        if (!cnk_runtime_caller_may(&s->caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name, why)) {
+            cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", why);
             return 403;
         }
         if (s->skips_missing || cnk_shard_view_topic(&view, cnk_text_of(name), NULL)) continue;
