@@ -20,6 +20,7 @@
 #include "platform/base/base64.h"
 #include "platform/base/due.h"
 #include "platform/base/json_view.h"
+#include "preview.h"
 #include "print.h"
 #include "response.h"
 #include "topic.h"
@@ -27,7 +28,6 @@
 #define TARGET "schedule.target"
 #define NO_SCHEDULER "this broker schedules no records; that needs a recent release of chronikd"
 #define COLUMNS "#Offset|Due|In|State|#Bytes|"
-#define NEEDED_RIGHTS "A list needs READ on the scheduling topic, and a cancel needs WRITE"
 enum { TRY_TIMEOUT_S = 5, LISTED_DEFAULT = 20, PAGE_MAX = 100 };
 
 static const char *path_of(const char *topic, const char *rest) {
@@ -103,6 +103,9 @@ const char *ctl_schedule_topic(const ctl *c, char **ret_target) {
         ctl_die(CTL_FAILED, "there is no topic %s; 'chronik-ctl topic create %s' makes it", *ret_target, *ret_target);
 
     const int error = error_of(topic);
+    if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED && error_of(*ret_target) == error)
+        ctl_die(CTL_FAILED, "you need the permission WRITE on topic %s, and on its scheduling topic %s", *ret_target,
+                topic);
     if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
         ctl_die(CTL_FAILED, "you need the permission WRITE on topic %s; to create it, also CREATE and READ", topic);
     if (error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) create(c, topic, *ret_target);
@@ -181,15 +184,12 @@ static const char *ask(const chronik_config *node, const char *method, const cha
     return body;
 }
 
-static _Noreturn void die_of(const char *topic, int status, const char *body) {
-    if (status == 403) ctl_die(CTL_FAILED, "topic %s: %s. " NEEDED_RIGHTS, topic, ctl_member_text(body, "error"));
-    ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error"));
-}
+static _Noreturn void die_of(const char *body) { ctl_die(CTL_FAILED, "%s", ctl_member_text(body, "error")); }
 
 static const char *fetch(const chronik_config *node, const char *topic, const char *query) {
     int status;
     const char *body = ask(node, "GET", path_of(topic, query), NULL, &status);
-    if (status != 200) die_of(topic, status, body);
+    if (status != 200) die_of(body);
     return body;
 }
 
@@ -199,7 +199,7 @@ static topics topics_of(const ctl *c, const chronik_config *node) {
     const char *named = c->words[0], *usual = ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, named);
     int status, other;
     const char *body = ask(node, "GET", path_of(named, "?limit=0"), NULL, &status);
-    if (status != 200 && status != 400 && status != 403 && status != 404) die_of(named, status, body);
+    if (status != 200 && status != 400 && status != 403 && status != 404) die_of(body);
 
     topics found = topics_in(status == 400 ? ask(node, "GET", description_path(named), NULL, &other) : NULL);
     if (status == 200) found.at[found.count++] = named;
@@ -211,9 +211,9 @@ static topics topics_of(const ctl *c, const chronik_config *node) {
         return found;
     }
 
-    if (other == 403 && status != 403) die_of(usual, other, second);
-    if (status != 400) die_of(named, status, body);
-    if (other != 200 && other != 400 && other != 404) die_of(usual, other, second);
+    if (other == 403 && status != 403) die_of(second);
+    if (status != 400) die_of(body);
+    if (other != 200 && other != 400 && other != 404) die_of(second);
     ctl_die(CTL_FAILED,
             "nothing is scheduled for topic %s in the topics that you may describe: none has " TARGET "=%s. If one was "
             "deleted, a restore brings its records back, so cancel them after the restore",
@@ -322,21 +322,27 @@ static key key_of(const ctl *c) {
     return kept;
 }
 
+static const char *lookup_query(key k) { return ctl_text("?%s=%s", k.name, ctl_url_encoded(k.text)); }
+
+/* Prints the records that a lookup has found, and returns their number. */
+static int64_t print_found(const char *page) {
+    const int64_t count = add_rows(NULL, page, true);
+    if (count > 0 && ctl_json) print_json(page);
+    if (count == 0 || ctl_json) return count;
+
+    ctl_table *t = ctl_table_new(COLUMNS "Value");
+    (void)add_rows(t, page, true);
+    printf("In %s for topic %s\n", ctl_member_text(page, "topic"), ctl_member_text(page, "target"));
+    ctl_table_print(t, NULL);
+    return count;
+}
+
 int ctl_schedule_get_run(const ctl *c, const chronik_config *node) {
     const key k = key_of(c);
     const topics found = topics_of(c, node);
     int64_t count = 0;
 
-    for (int i = 0; i < found.count; i++) {
-        const char *page = fetch(node, found.at[i], ctl_text("?%s=%s", k.name, ctl_url_encoded(k.text)));
-        if (add_rows(NULL, page, true) == 0) continue;
-
-        ctl_table *t = ctl_json ? NULL : ctl_table_new(COLUMNS "Value");
-        count += add_rows(t, page, true);
-        if (t) printf("In %s for topic %s\n", found.at[i], ctl_member_text(page, "target"));
-        if (t) ctl_table_print(t, NULL);
-        if (!t) print_json(page);
-    }
+    for (int i = 0; i < found.count; i++) count += print_found(fetch(node, found.at[i], lookup_query(k)));
 
     require_all(c, node, &found, "the answer");
     free((void *)found.at);
@@ -364,19 +370,17 @@ static outcome cancel_key(const chronik_config *node, const char *topic, key k) 
     const char *body = post_key(node, path_of(topic, "/cancel"), k, false, &status);
     const char *cancelled = status == 200 ? cnk_json_view_member(body, "cancelled") : NULL;
     if (cancelled) return cancelled[0] == 't' ? IS_CANCELLED : WAS_ABSENT;
-    if (status != 400 && status != 501 && status != 503) die_of(topic, status, body);
+    if (status != 400 && status != 501 && status != 503) die_of(body);
 
     const char *path = ctl_text("/_topics/%s/records?envelope=true", topic);
     body = post_key(node, path, k, true, &status);
     if (status == 422) body = post_key(node, ctl_text("%s&raw=true", path), k, true, &status);
-    if (status != 200) die_of(topic, status, body);
+    if (status != 200) die_of(body);
     return MAY_HAVE_WAITED;
 }
 
-static void cancel_offset(const ctl *c, const chronik_config *node, const char *topic, int64_t offset) {
-    const char *id = ctl_member_text(fetch(node, topic, "?limit=0"), "id");
-    ctl_confirm(c, "Cancel the record at offset %" PRId64 " in topic %s", offset, topic);
-
+/* A replacement has another offset, and a later topic has another id. So this reaches one record only. */
+static void cancel_offset(const chronik_config *node, const char *topic, const char *id, int64_t offset) {
     cnk_writer w = ctl_object();
     cnk_json_int(&w, "offset", offset);
     char *request = ctl_object_text(&w);
@@ -385,8 +389,102 @@ static void cancel_offset(const ctl *c, const chronik_config *node, const char *
     const char *body =
         ask(node, "POST", path_of(topic, ctl_text("/cancel%s%s", id[0] ? "?id=" : "", id)), request, &status);
     free(request);
-    if (status != 200) die_of(topic, status, body);
+    if (status != 200) die_of(body);
+}
+
+/* An offset that is not in the log yet could get its record during the question. */
+static void run_by_offset(const ctl *c, const chronik_config *node, const char *topic, int64_t offset) {
+    const char *id = ctl_member_text(fetch(node, topic, "?limit=0"), "id");
+
+    if (ctl_preview_is_asked(c)) {
+        int status;
+        const char *body = ask(node, "GET", ctl_text("/admin/topics/%s", ctl_url_encoded(topic)), NULL, &status);
+        if (status != 200) die_of(body);
+
+        const int64_t end =
+            ctl_member_number(cnk_json_view_next(cnk_json_view_member(body, "partitions"), NULL), "end");
+        if (offset >= end)
+            ctl_die(CTL_FAILED, "no record with this offset waits; topic %s ends before offset %" PRId64, topic, end);
+    }
+
+    ctl_confirm(c, "Cancel the record at offset %" PRId64 " in topic %s", offset, topic);
+    cancel_offset(node, topic, id, offset);
     ctl_done("cancelled the record at offset %" PRId64, offset);
+}
+
+typedef struct lookup { /* of a key in one scheduling topic */
+    const chronik_config *node;
+    const char *topic, *query;
+    const char *page; /* that the question shows; NULL: it shows none */
+} lookup;
+
+static const char *next_record(const char *page, const char *one) {
+    return cnk_json_view_next(cnk_json_view_member(page, "records"), one);
+}
+
+static const char *look_at_records(const void *arg) {
+    const lookup *l = arg;
+    const char *page = fetch(l->node, l->topic, l->query), *text = ctl_member_text(page, "id");
+
+    for (const char *one = NULL; (one = next_record(page, one));)
+        text = ctl_text("%s %" PRId64, text, ctl_member_number(one, "offset"));
+    return text;
+}
+
+/* Shows the key's records, and asks unless there are none. A lookup needs more than a cancel does: READ, no open
+ * transaction, and a leader after 0.1.6. Without it, the question can only be about the key. */
+static void confirm_key(const ctl *c, lookup *lookups, int count, const char *names) {
+    int64_t shown = 0;
+    bool is_blind = false;
+
+    for (lookup *l = lookups; l < lookups + count; l++) {
+        int status;
+        const char *body = ask(l->node, "GET", path_of(l->topic, l->query), NULL, &status);
+        if (status != 200) {
+            ctl_note("the record in topic %s cannot be shown: %s", l->topic, ctl_member_text(body, "error"));
+            is_blind = true;
+            continue;
+        }
+
+        l->page = body;
+        shown += print_found(body);
+        ctl_preview_watch(c, ctl_text("the record with key %s in topic %s", c->words[1], l->topic), look_at_records, l);
+    }
+
+    if (is_blind)
+        ctl_confirm(c, "Cancel any record with key %s in topic %s, also one that is scheduled before you answer",
+                    c->words[1], names);
+    else if (shown > 0)
+        ctl_confirm(c, "Cancel %s", shown == 1 ? "this record" : "these records");
+}
+
+static outcome cancel_shown(const lookup *l) {
+    outcome result = WAS_ABSENT;
+    for (const char *one = NULL; (one = next_record(l->page, one)); result = IS_CANCELLED)
+        cancel_offset(l->node, l->topic, ctl_member_text(l->page, "id"), ctl_member_number(one, "offset"));
+    return result;
+}
+
+static void run_by_key(const ctl *c, const chronik_config *node, const topics *found, const char *names, key k) {
+    lookup *lookups = ctl_alloc((size_t)found->count, sizeof *lookups);
+    for (int i = 0; i < found->count; i++) lookups[i] = (lookup){node, found->at[i], lookup_query(k), NULL};
+
+    if (ctl_preview_is_asked(c))
+        confirm_key(c, lookups, found->count, names);
+    else
+        ctl_confirm(c, "Cancel the record with key %s in topic %s", c->words[1], names);
+
+    outcome best = WAS_ABSENT;
+    for (const lookup *l = lookups; l < lookups + found->count; l++) {
+        const outcome one = l->page ? cancel_shown(l) : cancel_key(node, l->topic, k);
+        if (one > best) best = one;
+    }
+    require_all(c, node, found, best == IS_CANCELLED ? "one record is cancelled, but the cancel" : "the cancel");
+
+    if (best == WAS_ABSENT)
+        ctl_die(CTL_FAILED, "no record with key %s waited; it may have been copied or cancelled", c->words[1]);
+    if (best == MAY_HAVE_WAITED) ctl_note("cancelled the record with key %s, if it was waiting", c->words[1]);
+    if (best == IS_CANCELLED) ctl_done("cancelled the record with key %s", c->words[1]);
 }
 
 int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
@@ -399,24 +497,14 @@ int ctl_schedule_cancel_run(const ctl *c, const chronik_config *node) {
     const char *names = found.at[0];
     for (int i = 1; i < found.count; i++) names = ctl_text("%s, %s", names, found.at[i]);
 
-    outcome best = offset < 0 ? WAS_ABSENT : IS_CANCELLED;
-    if (offset >= 0 && found.count > 1)
-        ctl_die(CTL_USAGE, "an offset belongs to one scheduling topic; name one of these: %s", names);
-    if (offset >= 0) cancel_offset(c, node, names, offset);
-    if (offset < 0) ctl_confirm(c, "Cancel the record with key %s in topic %s", c->words[1], names);
-
-    for (int i = 0; offset < 0 && i < found.count; i++) {
-        const outcome one = cancel_key(node, found.at[i], k);
-        if (one > best) best = one;
-    }
     if (offset < 0)
-        require_all(c, node, &found, best == IS_CANCELLED ? "one record is cancelled, but the cancel" : "the cancel");
-    free((void *)found.at);
+        run_by_key(c, node, &found, names, k);
+    else if (found.count == 1)
+        run_by_offset(c, node, names, offset);
+    else
+        ctl_die(CTL_USAGE, "an offset belongs to one scheduling topic; name one of these: %s", names);
 
-    if (best == WAS_ABSENT)
-        ctl_die(CTL_FAILED, "no record with key %s waited; it may have been copied or cancelled", c->words[1]);
-    if (best == MAY_HAVE_WAITED) ctl_note("cancelled the record with key %s, if it was waiting", c->words[1]);
-    if (best == IS_CANCELLED && offset < 0) ctl_done("cancelled the record with key %s", c->words[1]);
+    free((void *)found.at);
     return CTL_OK;
 }
 

@@ -403,6 +403,21 @@ def test_a_cancel_hits_only_the_shown_message(c, key):
     assert waiting(c) == 1 and not c.ready()
 
 
+def test_a_cancel_spares_a_replacement(c):
+    create(c, 'mail')
+    schedule(c, b'cart-7')
+    opened(c, '#topic/mail', 'Cancel offset 0', 'value of cart-7')
+    with contextlib.closing(raw.Connection(c.broker.kafka)) as connection:
+        scheduled.send(
+            connection, scheduled.Job(scheduled.now_ms() + DAY_MS, b'the new value', b'cart-7'), topic='later'
+        )
+
+    refused(c, 'Cancel the message', 'a newer message', 'the new value')
+    assert waiting(c) == 1
+    c.confirm('Cancel the message')
+    assert waiting(c) == 0
+
+
 def test_sending_to_a_scheduling_topic_names_the_delivery_and_the_replacement(c):
     said = 'mail gets it at once', 'replaces a waiting message with the same key'
     create(c, 'mail')

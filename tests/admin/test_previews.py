@@ -254,6 +254,94 @@ def test_a_topic_that_is_being_written_takes_two_answers(b):
     b.call('GET topics/t', status=404)
 
 
+def trim_and_write(b, topic, count, age_ms=0):
+    """Replaces all records of the topic by as many new ones."""
+    assert messages(b, topic) == count
+    end = b.call(f'GET topics/{topic}')['partitions'][0]['end']
+    b.call(f'POST topics/{topic}/trim', {'offsets': [{'partition': 0, 'offset': end}]})
+    write(b, topic, count, age_ms)
+
+
+@pytest.mark.parametrize(
+    'command, words',
+    [
+        ('topic delete hid --purge', 'is being written'),
+        ('topic restore hid --replace', 'is being written'),
+        ('config set hid retention.ms=1h', 'may lose more records'),
+        ('config set hid cleanup.policy=compact', 'may lose more records'),
+    ],
+)
+def test_a_trim_hides_no_new_records(b, command, words):
+    def replace_all():
+        trim_and_write(b, 'hid', 5, 3 * DAY_MS)
+
+    ask(b, 'DELETE /admin/deleted-topics/hid', KEY)
+    create(b, 'hid')
+    b.call('DELETE topics/hid')
+    create(b, 'hid', 5, {'retention.ms': '-1'}, 3 * DAY_MS)
+    code, seen = answering(b, command, replace_all, replace_all)
+    assert code == 0 and words in seen, seen
+
+
+def test_a_mere_trim_takes_no_second_answer(b):
+    create(b, 't', 5)
+    trim = {'offsets': [{'partition': 0, 'offset': 3}]}
+    code, seen = answering(b, 'topic delete t', lambda: b.call('POST topics/t/trim', trim))
+    assert code == 0, seen
+
+
+@pytest.mark.parametrize('is_written', [False, True])
+def test_the_retention_changes_during_a_deletions_question(b, is_written):
+    create(b, 't', 1)
+    steps = [lambda: write(b, 't', 1)] * is_written + [
+        lambda: b.call('PATCH topics/t', {'config': {'retention.ms': '-1'}})
+    ]
+    code, seen = answering(b, 'topic delete t', *steps)
+    assert code == 1 and 'the retention of topic t has changed since the preview' in seen, seen
+    assert messages(b, 't') == 1 + is_written
+
+
+def create_schedule(b):
+    create(b, 'sms')
+    create(b, 'sms.later', config={'schedule.target': 'sms'})
+
+
+def schedule(b, value, key=b'cart'):
+    with contextlib.closing(raw.Connection(b.kafka)) as c:
+        scheduled.send(c, scheduled.Job(scheduled.now_ms() + DAY_MS, value, key), topic='sms.later')
+
+
+def waiting(b):
+    return [record['value'] for record in b.call('GET topics/sms.later/schedule?values=true')['records']]
+
+
+@pytest.mark.parametrize('is_new_topic', [False, True])
+def test_a_cancel_hits_only_the_shown_record(b, is_new_topic):
+    def replace():
+        if is_new_topic:
+            create_schedule(b)
+        schedule(b, b'second')
+
+    create_schedule(b)
+    schedule(b, b'first')
+    refused(b, 'schedule cancel sms cart', replace)
+    assert waiting(b) == ['second']
+
+    code, seen = answering(b, 'schedule cancel sms cart', lambda: schedule(b, b'other', b'other'))
+    assert code == 0 and 'second' in seen and waiting(b) == ['other'], seen
+
+
+@pytest.mark.parametrize('record', ['cart', '--offset 0'])
+def test_a_cancel_asks_nothing_about_a_record_to_come(b, record):
+    create_schedule(b)
+    code, seen = answering(b, f'schedule cancel sms {record}')
+    assert code == 1 and 'no record with' in seen, seen
+
+    schedule(b, b'first')
+    accepted(b, f'schedule cancel sms {record}')
+    assert waiting(b) == []
+
+
 def test_a_deletion_counts_the_scheduled_records(b):
     create(b, 'mail')
     create(b, 'later', config={'schedule.target': 'mail'})

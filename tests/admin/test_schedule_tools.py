@@ -369,8 +369,17 @@ def test_a_mere_producer_schedules_once_the_topic_exists(d):
         until(lambda: as_user('bob', *produce) == '', transient=OtherOutcome)
         as_user('bob', 'schedule', 'list', 'orders', '-n', '0', words=['3 records wait'])
         as_user('bob', 'schedule', 'list', 'orders', code=1, words=['READ'])
-        as_user('bob', 'schedule', 'list', 'orders.scheduled', code=1, words=['topic orders.scheduled: not auth'])
+        as_user('bob', 'schedule', 'list', 'orders.scheduled', code=1, words=["READ on the topic 'orders.scheduled'"])
 
         as_user('alice', 'topic', 'create', 'hidden', '-c', 'schedule.target=orders')
         as_user('alice', 'produce', 'hidden', 'x', '--key', 'k', '--in', '1h')
         as_user('bob', 'schedule', 'cancel', 'orders', 'k', '-y', code=1, words=['the cancel is incomplete'])
+
+        secured.change_acl(b, 'add', 'bob', 'all', 'orders', prefixed=True)
+        secured.change_acl(b, 'add', 'bob', 'write', 'orders', deny=True)
+        as_user('bob', *produce, code=1, words=['on its target orders'])
+        as_user(
+            'bob', 'schedule', 'cancel', 'orders.scheduled', 'k', '-y', code=1, words=["WRITE on the topic 'orders',"]
+        )
+        secured.change_acl(b, 'add', 'bob', 'all', 'orders', deny=True)
+        as_user('bob', *produce, code=1, words=['WRITE on topic orders,'])
