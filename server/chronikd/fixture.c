@@ -143,6 +143,12 @@ static int exit_code_of(int status) {
     return WIFSIGNALED(status) ? EXIT_BY_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
+/* The keeper's exit code is then the fixture's. It may have died, so its pipe may have no reader. */
+static void ask_for_verdict(front *f) {
+    signal(SIGPIPE, SIG_IGN);
+    (void)!write(f->lifeline, "v", 1);
+}
+
 static void reap(front *f) {
     int status;
 
@@ -150,7 +156,10 @@ static void reap(front *f) {
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         if (pid == f->command) {
             f->command = 0;
-            end_keeper(f, exit_code_of(status));
+            if (status == 0 && f->keeper)
+                ask_for_verdict(f);
+            else
+                end_keeper(f, exit_code_of(status));
         } else if (pid == f->keeper) {
             if (WIFSIGNALED(status)) kill(-f->keeper, SIGKILL); /* the nodes are in its process group */
             f->keeper = 0;

@@ -3,7 +3,7 @@
  *     the test's process
  *      └─ chronikd test        fixture.c: takes signals, and watches its parent
  *          ├─ COMMAND
- *          └─ the keeper       fixture_keeper.c: holds the ports, and obeys standard input
+ *          └─ the keeper       fixture_keeper.c: holds the ports, and obeys standard input. fixture_verdict.c judges COMMAND's faults
  *              └─ the nodes    fixture_nodes.c, with the options of fixture_options.c
  *
  * The keeper has a session of its own, so it outlives a SIGKILL for the test's process group. It cleans up when a pipe from

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/program.h"
+#include "fixture_verdict.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 
@@ -166,6 +167,7 @@ static void send_variables(keeper *k) {
 
     send_all(&k->out, k->setup->report);
     close(k->setup->report);
+    k->nodes.report = -1;
 }
 
 /* ---- commands --------------------------------------------------------------------------------------------------- */
@@ -310,6 +312,21 @@ static void detach(void) {
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+/* Waits for the command's end. If it has passed, its faults must have fired. They outlast a node that the command has killed. */
+static int judge_command(keeper *k) {
+    char byte;
+    ssize_t len;
+
+    do len = read(k->setup->lifeline, &byte, 1);
+    while (len < 0 && errno == EINTR);
+    if (len != 1) return 0;
+
+    if (!fixture_nodes_first_running(&k->nodes) && !start_chosen(k)) return FIXTURE_EXIT_START;
+
+    const fixture_node *node = fixture_nodes_first_running(&k->nodes);
+    return node && fixture_verify(fixture_node_address(node, "http"), k->options.admin_key) ? 0 : FIXTURE_EXIT_UNPROVED;
+}
+
 static int keep(keeper *k) {
     const fixture_keeper_setup *s = k->setup;
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -332,11 +349,11 @@ static int keep(keeper *k) {
 
     if (s->report >= 0) {
         send_variables(k);
-        (void)fixture_nodes_wait(&k->nodes, -1, -1);
-    } else {
-        send_first_line(k);
-        obey_input(k);
+        return judge_command(k);
     }
+
+    send_first_line(k);
+    obey_input(k);
     return 0;
 }
 

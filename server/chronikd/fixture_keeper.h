@@ -5,14 +5,14 @@
 #include "fixture.h"
 #include "fixture_nodes.h"
 
-enum { FIXTURE_EXIT_START = 1, FIXTURE_EXIT_USAGE = 2 };
+enum { FIXTURE_EXIT_START = 1, FIXTURE_EXIT_UNPROVED = 1, FIXTURE_EXIT_USAGE = 2 };
 
 typedef struct fixture_keeper_setup {
     int count;
     char **words; /* between `test` and `--` */
     const char *directory;
     fixture_serve *serve;
-    int lifeline; /* its end means that the fixture ends */
+    int lifeline; /* its end means that the fixture ends; a byte, that the command has passed */
     int report;   /* gets the lines NAME=VALUE for the command; -1: there is no command, and standard input is obeyed */
 } fixture_keeper_setup;
 

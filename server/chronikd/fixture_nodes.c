@@ -37,10 +37,11 @@ int fixture_nodes_init(fixture_nodes *nodes, fixture_options *options, fixture_s
     return 0;
 }
 
-bool fixture_nodes_wait(fixture_nodes *nodes, int fd, int timeout_ms) {
+/* Waits until `fd` is readable. Returns false if the lifeline has ended. */
+static bool await_readable(fixture_nodes *nodes, int fd) {
     struct pollfd fds[] = {{nodes->lifeline, POLLIN, 0}, {fd, POLLIN, 0}};
 
-    while (poll(fds, 2, timeout_ms) < 0)
+    while (poll(fds, 2, -1) < 0)
         if (errno != EINTR) abort();
 
     if (fds[0].revents) nodes->is_abandoned = true;
@@ -60,7 +61,7 @@ static void end(fixture_nodes *nodes, fixture_node *n, int signal) {
     if (!n->pid) return;
 
     kill(n->pid, signal);
-    while (fixture_nodes_wait(nodes, n->output, -1) && read(n->output, unread, sizeof unread) > 0) {
+    while (await_readable(nodes, n->output) && read(n->output, unread, sizeof unread) > 0) {
     }
     if (nodes->is_abandoned) kill(n->pid, SIGKILL);
 

@@ -42,9 +42,6 @@ void fixture_nodes_end(fixture_nodes *nodes, int signal);
 /* Returns the first node that runs, or NULL. */
 const fixture_node *fixture_nodes_first_running(fixture_nodes *nodes);
 
-/* Waits until `fd` is readable. Returns false after the timeout, or if the lifeline has ended. -1 means no `fd`, or no timeout. */
-bool fixture_nodes_wait(fixture_nodes *nodes, int fd, int timeout_ms);
-
 /* Gives the addresses of a node's ready line, one at each call. Start with *it = 0. */
 bool fixture_node_next_address(const fixture_node *node, size_t *it, cnk_text *ret_name, cnk_text *ret_address);
 /* Returns the address with this name in the ready line, or an empty text. */

@@ -185,6 +185,38 @@ sys.exit(7)"""
     assert run(d, '--').returncode == 2
 
 
+FAULTY = """
+import os, sys, urllib.request as u
+from lib import messages, raw
+verb, body, code = sys.argv[1:]
+u.urlopen(u.Request(f'{os.environ["CHRONIK_TEST_HTTP_URL"]}/_test/{verb}', body.encode(), {'X-API-Key': os.environ['CHRONIK_TEST_ADMIN_KEY']}))
+messages.call(raw.Connection(os.environ['KAFKA_BOOTSTRAP_SERVERS'].split(',')[-1]), 'ListGroups', 0)
+sys.exit(int(code))"""
+
+
+@pytest.mark.parametrize('nodes', ['1', '3'])
+def test_a_command_fails_if_its_fault_never_fired(d, nodes):
+    def outcome(verb, code=0, **body):
+        command = sys.executable, '-B', '-c', FAULTY, verb, json.dumps(body), str(code)
+        done = run(d, '--nodes', nodes, '--', *command, cwd=f'{ROOT}/tests')
+        return done.returncode, done.stderr
+
+    assert outcome('fault', api='ListGroups', delay_ms=1) == (0, '')
+    assert outcome('fault', 7, api='Produce', drop=True) == (7, '')
+
+    code, said = outcome('fault', api='Produce', topic='misspelt', drop=True)
+    assert code == 1 and 'never fired' in said and '"misspelt"' in said
+
+    code, said = outcome('chaos')
+    assert code == 1 and 'chaos has injected no fault' in said
+
+
+@pytest.mark.parametrize('option', ['--shards=2', '--test-controls=false', '--http-enable=false', '--bind-addr=::1'])
+def test_a_command_without_faults_passes(d, option):
+    done = run(d, option, '--', 'true')
+    assert (done.returncode, done.stderr) == (0, '')
+
+
 def waiting_command(d, *before):
     program = 'import os, signal as s; [s.signal(n, lambda n, _: os._exit(n)) for n in (1, 2, 3, 15)]; '
     program += 'print(os.environ["KAFKA_BOOTSTRAP_SERVERS"], flush=True); s.pause()'
