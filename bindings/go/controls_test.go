@@ -169,7 +169,8 @@ func TestBrokerServesAWholeRun(t *testing.T) {
 		equal(t, strings.Contains(parallel.output, "another test is using"), true)
 
 		equal(t, len(must(broker.Records(ctx, "t", 0))), 0)
-		is(t, must(broker.Fault(ctx, chroniktest.Rule{API: "Fetch", DelayMs: 1})).Clear(ctx))
+		err := must(broker.Fault(ctx, chroniktest.Rule{API: "Fetch", DelayMs: 1})).Clear(ctx)
+		equal(t, strings.Contains(fmt.Sprint(err), "never fired"), true)
 	})
 	is(t, broker.Close())
 }

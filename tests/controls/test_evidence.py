@@ -729,7 +729,7 @@ def test_rules_and_chaos_outlast_a_crash_of_all_nodes(d, nodes):
         b.start()
         until(lambda: b.ask('report', topic='later')[0] == 200)
 
-        b.control('clear')
+        assert '"misspelt"' in refusal(b, 'clear')
         b.kill(*b.kafka)
         b.start()
         assert b.control('faults') == {'faults': []} and b.control('verify') == {}
@@ -750,7 +750,7 @@ def test_a_node_that_was_down_follows_the_others(d):
         said = until(lambda: (found := b.ask('verify'))[0] == 409 and found[1]['error'])
         assert '"misspelt"' in said and 'ListGroups' not in said
 
-        b.control('clear')
+        assert b.ask('clear') == (409, {'error': said})
         b.control('fault', api='ListGroups', error='INVALID_GROUP_ID', count=100000)
         b.start()
         until(lambda: list_groups() == 24)

@@ -244,7 +244,7 @@ def test_verify_names_the_rules_that_never_fired(broker):
     assert status == 409 and '"misspelt"' in response['error'] and '"t"' not in response['error']
     assert broker.ask('faults', **idle, timeout_ms=20)[0] == 408
 
-    broker.control('clear', **idle)
+    assert broker.ask('clear', **idle) == (409, response)
     assert broker.control('verify') == {} and broker.ask('clear', **idle)[0] == broker.ask('faults', **idle)[0] == 404
     assert [rule['id'] for rule in broker.control('faults')['faults']] == [counting['id']]
 
@@ -261,11 +261,31 @@ def test_a_rule_that_injects_nothing_is_no_fault(broker):
     assert status == 409 and 'no fault has fired' in response['error']
 
 
-@pytest.mark.parametrize(('verb', 'members'), [('clear', {}), ('reset', {'between_tests': True})])
-def test_all_rules_go(broker, verb, members):
+@pytest.mark.parametrize('nodes', [1, 3])
+def test_clear_names_the_faults_that_never_fired(d, nodes):
+    with controlled(d, nodes) as broker:
+        fired = broker.control('fault', api='ListGroups', delay_ms=1)
+        broker.control('fault', api='Produce', topic='misspelt', drop=True)
+        broker.control('fault', api='Produce', topic='counted')
+        assert messages.call(broker.connect(nodes), 'ListGroups', 0)['ErrorCode'] == 0
+        assert broker.control('clear', **fired) == {}
+
+        status, response = broker.ask('clear')
+        assert status == 409 and '"misspelt"' in response['error'] and '"counted"' not in response['error']
+        assert broker.control('faults', at=nodes) == {'faults': []}
+
+        broker.control('chaos')
+        assert broker.control('clear', **broker.control('fault', api='Produce')) == {}
+        status, response = broker.ask('clear')
+        assert status == 409 and 'chaos has injected no fault' in response['error']
+        assert broker.control('clear') == {}
+
+
+@pytest.mark.parametrize(('verb', 'members', 'status'), [('clear', {}, 409), ('reset', {'between_tests': True}, 200)])
+def test_all_rules_go(broker, verb, members, status):
     broker.control('fault', api='Produce', drop=True)
     broker.control('chaos')
-    broker.control(verb, **members)
+    assert broker.ask(verb, **members)[0] == status
     assert send(broker.connect(), b'x') == (0, 0) and broker.control('faults') == {'faults': []}
 
 

@@ -95,7 +95,8 @@ func (b *Broker) Use(t testing.TB) {
 
 	t.Cleanup(func() {
 		b.verifyFor(t)
-		if err := b.Clear(context.Background()); err != nil {
+		// A test that has failed or was skipped may leave a fault that never fired.
+		if err := b.Clear(context.Background()); err != nil && !t.Failed() && !t.Skipped() {
 			t.Error(err)
 		}
 		b.explain(t)

@@ -114,12 +114,12 @@ func (f *Fault) Fired(ctx context.Context) (int, error) {
 	return response.Faults[0].Fired, err
 }
 
-// Clear removes the rule. It need not have fired.
+// Clear removes the rule. It then fails if that was a fault which never fired.
 func (f *Fault) Clear(ctx context.Context) error {
 	return f.broker.Control(ctx, "clear", Members{"id": f.id}, nil)
 }
 
-// Clear removes all faults, and ends chaos.
+// Clear removes all faults, and ends chaos. It then fails if one of them never fired.
 func (b *Broker) Clear(ctx context.Context) error { return b.Control(ctx, "clear", nil, nil) }
 
 // Chaos injects faults that any Kafka may show, and returns their seed. The seed 0 stands for a random one.

@@ -51,9 +51,17 @@ async function beginSharedTest(broker) {
       if (broker.ownsNodes) await broker.start(); // The test may have killed one.
       await conclude(broker, outcome, sizes, () => broker.verify());
     } finally {
-      await broker.clear().finally(release);
+      await broker.clear().catch(ignoreUnfired).finally(release);
     }
   };
+}
+
+/**
+ * `conclude` has already judged the faults that never fired.
+ * @param {unknown} error
+ */
+function ignoreUnfired(error) {
+  if (!(error instanceof ControlError && error.status === 409)) throw error;
 }
 
 /**

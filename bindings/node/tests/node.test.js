@@ -163,7 +163,7 @@ test('errors name their cause', async () => {
 
   const fault = await kafka.fault(LOST_RESPONSE);
   await assert.rejects(kafka.verify(), ControlError);
-  await fault.clear();
+  await assert.rejects(fault.clear(), { status: 409, message: /never fired/ });
   await kafka.verify();
 
   await kafka.close();
@@ -198,7 +198,7 @@ test('wrong arguments are refused', async t => {
 
   const fault = await kafka.fault(LOST_RESPONSE);
   await assert.rejects(fault.wait({ timeoutMs: 1 }), /no option timeoutMs/);
-  await fault.clear();
+  await assert.rejects(fault.clear(), { status: 409, message: /never fired/ });
 
   await assert.rejects(kafka.records('t'), { status: 404, message: /To expect no records/ });
   await assert.rejects(start({ options: { KAFKA_NUM_PARTITIONS: 2 } }), /lower case with dots/);

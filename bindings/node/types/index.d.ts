@@ -70,7 +70,7 @@ export interface Controls {
   chaos(members?: { seed?: number }): Promise<number>;
   /** Looks for records with equal key and value, or with an equal `header`. Fails if no fault has fired. */
   report(members?: { topic?: string; header?: string }): Promise<Report>;
-  /** Removes all faults, and ends chaos. */
+  /** Removes all faults, and ends chaos. It then fails if one of them never fired. */
   clear(): Promise<void>;
   /** Fails if a rule of fault() has never fired, or if chaos has injected nothing. */
   verify(): Promise<void>;
@@ -125,7 +125,7 @@ export interface Fault {
   wait(options?: { timeout_ms?: number }): Promise<void>;
   /** Returns how often the rule has fired. */
   fired(): Promise<number>;
-  /** Removes the rule. It need not have fired. */
+  /** Removes the rule. It then fails if that was a fault which never fired. */
   clear(): Promise<void>;
 }
 

@@ -10,12 +10,17 @@
 #include "testkit/controls/survey.h"
 
 /* It ends with a newline, behind which the JSON writer puts no comma. */
-#define NEVER_FIRED "these rules never fired. Correct their selectors, wait for them, or clear them:\n"
+#define NEVER_FIRED "these rules never fired. Correct their selectors, or wait for them:\n"
 
 typedef struct fault_control {
     testkit_control control;
     testkit_rule rule;
 } fault_control;
+
+typedef struct verdict_control {
+    testkit_control control;
+    cnk_writer unfired; /* the error's text, or empty */
+} verdict_control;
 
 typedef struct chaos_control {
     testkit_survey survey;
@@ -250,8 +255,44 @@ static void begin_faults(cnk_service_task *task) {
 
 /* ---- clear, verify, chaos ------------------------------------------------------------------------------------------- */
 
+static bool has_fired(const testkit_control *c, int64_t id) {
+    return cnk_testkit_facts_find(&c->kit->faults.evidence, &(testkit_fact){.kind = TESTKIT_FIRED, .number = id});
+}
+
+/* The evidence also covers the nodes that are down. */
+static void write_if_unfired(const testkit_control *c, const testkit_rule *rule, cnk_writer *to) {
+    if (rule->fired > 0 || has_fired(c, rule->id)) return;
+
+    if (to->len == 0) cnk_put(to, NEVER_FIRED);
+    cnk_testkit_rule_write(to, rule);
+}
+
+static void write_if_chaos_is_idle(const testkit_control *c, cnk_writer *to) {
+    if (to->len == 0 && cnk_testkit_chaos_id(c->kit) && !has_fired(c, 0)) cnk_put(to, TESTKIT_NOTHING_INJECTED);
+}
+
+void cnk_testkit_list_write_unfired(const testkit_control *c, const testkit_list *list, cnk_writer *to) {
+    for (size_t i = 0; i < list->count; i++) write_if_unfired(c, &list->rules[i], to);
+    write_if_chaos_is_idle(c, to);
+}
+
+static void answer_verdict(verdict_control *v) {
+    cnk_api_call *call = &v->control.call;
+    const cnk_text unfired = {(const char *)v->unfired.data, v->unfired.len};
+
+    cnk_json_object(&call->body, NULL);
+    if (unfired.len > 0) cnk_json_text(&call->body, "error", unfired);
+    cnk_json_finish(&call->body);
+
+    if (v->unfired.error)
+        cnk_api_refuse_for_memory(call);
+    else
+        cnk_api_answer(call, unfired.len > 0 ? 409 : 200);
+}
+
 static void on_cleared(cnk_service_task *task) {
-    testkit_control *c = cnk_api_call_of(task);
+    verdict_control *v = cnk_api_call_of(task);
+    testkit_control *c = &v->control;
     const int64_t id = cnk_api_number(c->call.asked, "id");
     if (cnk_testkit_control_has_failed(c)) return;
 
@@ -260,55 +301,46 @@ static void on_cleared(cnk_service_task *task) {
         is_gone |= cnk_json_member(c->relay.replies[i].response, "removed") != NULL;
 
     if (is_gone)
-        cnk_api_end(&c->call, 0, -1);
+        answer_verdict(v);
     else
         refuse_id(c, id);
 }
 
-static void begin_clear(cnk_service_task *task) {
-    testkit_control *c = cnk_api_call_of(task);
-    write_number(&c->call.body, "id", cnk_api_number(c->call.asked, "id"));
-    relay_body(c, &cnk_testkit_clear_rules_job, on_cleared);
-}
-
-static bool has_fired(const testkit_control *c, int64_t id) {
-    return cnk_testkit_facts_find(&c->kit->faults.evidence, &(testkit_fact){.kind = TESTKIT_FIRED, .number = id});
-}
-
-/* The evidence also covers the nodes that are down. */
-void cnk_testkit_list_write_unfired(const testkit_control *c, const testkit_list *list, cnk_writer *to) {
-    for (const testkit_rule *rule = list->rules; rule < list->rules + list->count; rule++) {
-        if (rule->fired > 0 || has_fired(c, rule->id)) continue;
-
-        if (to->len == 0) cnk_put(to, NEVER_FIRED);
-        cnk_testkit_rule_write(to, rule);
-    }
-
-    if (to->len == 0 && cnk_testkit_chaos_id(c->kit) && !has_fired(c, 0)) cnk_put(to, TESTKIT_NOTHING_INJECTED);
-}
-
-static void on_verified(cnk_service_task *task) {
-    testkit_control *c = cnk_api_call_of(task);
+/* Removing a fault that never fired would hide it from verify. A rule that only counts may have shown that no request came. */
+static void on_listed_for_clear(cnk_service_task *task) {
+    verdict_control *v = cnk_api_call_of(task);
+    testkit_control *c = &v->control;
+    const int64_t id = cnk_api_number(c->call.asked, "id");
     testkit_list list;
     if (!cnk_testkit_list_merge(c, &list)) return;
 
-    cnk_writer text;
-    cnk_writer_growing(&text, 0);
-    cnk_testkit_list_write_unfired(c, &list, &text);
+    cnk_writer_growing(&v->unfired, 0);
+    for (const testkit_rule *rule = list.rules; rule < list.rules + list.count; rule++)
+        if ((id < 0 || rule->id == id) && cnk_testkit_is_fault(rule->effect)) write_if_unfired(c, rule, &v->unfired);
+    if (id < 0) write_if_chaos_is_idle(c, &v->unfired);
 
-    const bool has_idle = text.len > 0;
-    cnk_json_object(&c->call.body, NULL);
-    if (has_idle) cnk_json_text(&c->call.body, "error", (cnk_text){(const char *)text.data, text.len});
-    cnk_json_finish(&c->call.body);
-
-    if (text.error)
-        cnk_api_refuse_for_memory(&c->call);
-    else
-        cnk_api_answer(&c->call, has_idle ? 409 : 200);
-    cnk_writer_free(&text);
+    write_number(&c->call.body, "id", id);
+    relay_body(c, &cnk_testkit_clear_rules_job, on_cleared);
 }
 
-static void begin_verify(cnk_service_task *task) { cnk_testkit_list_ask(cnk_api_call_of(task), on_verified); }
+static void begin_clear(cnk_service_task *task) { cnk_testkit_list_ask(cnk_api_call_of(task), on_listed_for_clear); }
+
+static void on_listed_for_verify(cnk_service_task *task) {
+    verdict_control *v = cnk_api_call_of(task);
+    testkit_list list;
+    if (!cnk_testkit_list_merge(&v->control, &list)) return;
+
+    cnk_writer_growing(&v->unfired, 0);
+    cnk_testkit_list_write_unfired(&v->control, &list, &v->unfired);
+    answer_verdict(v);
+}
+
+static void begin_verify(cnk_service_task *task) { cnk_testkit_list_ask(cnk_api_call_of(task), on_listed_for_verify); }
+
+static void free_verdict(cnk_api_call *call) {
+    cnk_writer_free(&((verdict_control *)call)->unfired);
+    cnk_testkit_control_free(call);
+}
 
 static void on_chaos(cnk_service_task *task) {
     chaos_control *c = cnk_api_call_of(task);
@@ -368,14 +400,13 @@ const cnk_api_handler cnk_testkit_chaos_handler = {.size = sizeof(chaos_control)
                                                    .cancel = cnk_testkit_control_cancel,
                                                    .free = cnk_testkit_survey_free};
 
-#define HANDLER(verb, first_step)                                                                                      \
+#define HANDLER(verb, type, first_step, release)                                                                       \
     static int run_##verb(cnk_api_call *call, cnk_http_request *r) {                                                   \
         return cnk_testkit_control_begin(call, r, first_step);                                                         \
     }                                                                                                                  \
-    const cnk_api_handler cnk_testkit_##verb##_handler = {                                                             \
-        .size = sizeof(fault_control), .run = run_##verb, .free = cnk_testkit_control_free}
+    const cnk_api_handler cnk_testkit_##verb##_handler = {.size = sizeof(type), .run = run_##verb, .free = (release)}
 
-HANDLER(fault, begin_fault);
-HANDLER(faults, begin_faults);
-HANDLER(clear, begin_clear);
-HANDLER(verify, begin_verify);
+HANDLER(fault, fault_control, begin_fault, cnk_testkit_control_free);
+HANDLER(faults, fault_control, begin_faults, cnk_testkit_control_free);
+HANDLER(clear, verdict_control, begin_clear, free_verdict);
+HANDLER(verify, verdict_control, begin_verify, free_verdict);

@@ -141,7 +141,7 @@ def test_a_fault_must_fire():
         broker.fault('Produce', error='NOT_ENOUGH_REPLICAS').wait(10)
     assert late.value.status == 408
 
-    with Broker() as broker:
+    with Broker() as broker, pytest.raises(ControlError, match='never fired'):
         broker.fault('Produce', delay_ms=1).clear()
 
 

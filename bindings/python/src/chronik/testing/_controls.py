@@ -69,7 +69,7 @@ class Fault:
         return int(self._controls.control('faults', id=self.id)['faults'][0]['fired'])
 
     def clear(self) -> None:
-        """Removes the rule. It need not have fired."""
+        """Removes the rule. It then fails if that was a fault which never fired."""
         self._controls.control('clear', id=self.id)
 
 
@@ -135,7 +135,7 @@ class Controls:
         return Report(found['seed'], found['faults'], found['redelivered'], found['duplicates'], found['spared'])
 
     def clear(self) -> None:
-        """Removes all faults, and ends chaos."""
+        """Removes all faults, and ends chaos. It then fails if one of them never fired."""
         self.control('clear')
 
     def verify(self) -> None:

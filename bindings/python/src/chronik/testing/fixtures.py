@@ -6,10 +6,11 @@ import contextlib
 import sys
 import warnings
 from collections.abc import Iterator
+from http import HTTPStatus
 
 import pytest
 
-from . import Broker, StartError
+from . import Broker, ControlError, StartError
 
 
 @pytest.fixture
@@ -58,7 +59,15 @@ def kafka_shared_broker(kafka_session_broker: Broker) -> Iterator[Broker]:
     try:
         broker.verify()
     finally:
+        _clear(broker)
+
+
+def _clear(broker: Broker) -> None:
+    try:
         broker.clear()
+    except ControlError as failure:
+        if failure.status != HTTPStatus.CONFLICT:  # a fault never fired, which verify has judged
+            raise
 
 
 def _serve(nodes: int, options: dict[str, object]) -> Iterator[Broker]:

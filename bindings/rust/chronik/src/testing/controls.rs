@@ -95,7 +95,7 @@ impl Broker {
         Ok(FaultReport { faults: list("faults"), redelivered: list("redelivered"), duplicates: list("duplicates"), spared })
     }
 
-    /// Removes all faults, and ends chaos.
+    /// Removes all faults, and ends chaos. It then fails if one of them never fired.
     pub fn clear(&self) -> Result<()> {
         self.control("clear", "{}").map(drop)
     }
@@ -199,7 +199,7 @@ impl Fault<'_> {
         number(json::parts(json::member(&response, "faults")).first().unwrap_or(&"{}"), "fired")
     }
 
-    /// Removes the rule. It need not have fired.
+    /// Removes the rule. It then fails if that was a fault which never fired.
     pub fn clear(self) -> Result<()> {
         self.broker.control("clear", &format!(r#"{{"id":{}}}"#, self.id)).map(drop)
     }

@@ -74,8 +74,9 @@ fn a_fault_drops_a_request() -> Result<()> {
     let report = broker.report("t", None)?;
     assert_eq!((fault.fired()?, report.faults.len(), report.duplicates.len(), broker.chaos(Some(7))?), (1, 1, 1, 7));
     assert!(broker.verify().unwrap_err().to_string().contains("chaos has injected no fault"));
-    broker.fault(r#"{"api": "Fetch", "delay_ms": 1}"#)?.clear()?;
-    broker.clear()
+    assert!(broker.fault(r#"{"api": "Fetch", "delay_ms": 1}"#)?.clear().unwrap_err().to_string().contains("never fired"));
+    assert!(broker.clear().unwrap_err().to_string().contains("chaos has injected no fault"));
+    broker.verify()
 }
 
 #[test]

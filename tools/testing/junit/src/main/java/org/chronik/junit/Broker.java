@@ -193,7 +193,12 @@ public final class Broker implements Controls, AutoCloseable {
     }
 
     private void forgetFaults() {
-        if ((hasFaults || chaosSeed != null) && controlUrl != null) clear();
+        try {
+            if ((hasFaults || chaosSeed != null) && controlUrl != null) clear();
+        } catch (ControlException e) {
+            if (e.status() != HttpURLConnection.HTTP_CONFLICT) throw e; // a fault never fired, which endTest has judged
+        }
+
         hasFaults = false;
         failureAtClose = null;
         chaosSeed = null;

@@ -80,7 +80,7 @@ public interface Controls {
         return new FaultReport(control("report", members("topic", topic, "header", header)));
     }
 
-    /** Removes all faults, and ends chaos. */
+    /** Removes all faults, and ends chaos. It then fails if one of them never fired. */
     default void clear() {
         control("clear", Map.of());
     }

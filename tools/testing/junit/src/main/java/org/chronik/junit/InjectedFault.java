@@ -28,7 +28,7 @@ public final class InjectedFault {
         return (Long) Json.objects(broker.control("faults", members("id", id)).get("faults")).get(0).get("fired");
     }
 
-    /** Removes the rule. It need not have fired. */
+    /** Removes the rule. It then fails if that was a fault which never fired. */
     public void clear() {
         broker.control("clear", members("id", id));
     }
