@@ -6,6 +6,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.*;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.serialization.*;
@@ -53,6 +54,31 @@ class ExtensionTest {
         assertEquals("{\"id\":[1]}", found.get(1).value());
         assertArrayEquals(new byte[] {-1, 0}, found.get(2).valueBytes());
         assertNull(found.get(3).value());
+    }
+
+    @Test
+    void recordsWaitForAnOpenTransaction() throws Exception {
+        Map<String, Object> config = Map.of("bootstrap.servers", shared.bootstrapServers(), "transactional.id", "open");
+        try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>("pending", "key", "aborted")).get();
+            shared.send("pending", "key", "hidden");
+
+            var late = assertThrows(ControlException.class, () -> shared.records("pending", 0, Duration.ofMillis(100)));
+            assertTrue(late.status() == 408 && late.getMessage().contains("open transaction"), late.getMessage());
+
+            var records = CompletableFuture.supplyAsync(() -> shared.records("pending", 0, Duration.ofSeconds(120)));
+            assertThrows(TimeoutException.class, () -> records.get(200, TimeUnit.MILLISECONDS));
+            producer.abortTransaction();
+            assertArrayEquals(new String[] {"hidden"}, records.get().stream().map(StoredRecord::value).toArray());
+        }
+    }
+
+    @Test
+    void clearNamesAFaultThatNeverFired() {
+        InjectedFault fault = shared.fault(api("Produce").topic("misspelt").drop());
+        assertTrue(assertThrows(ControlException.class, fault::clear).getMessage().contains("misspelt"));
     }
 
     @Test
