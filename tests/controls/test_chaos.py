@@ -150,12 +150,40 @@ def process_in_transactions(broker, orders, charges, seed):
     process(broker, orders, seed, step)
 
 
-def test_a_report_names_the_records_behind_the_last_refused_transaction(broker):
-    orders, charges = begin(broker, 'many', 1, [b'%d' % number for number in range(22)])
+def test_each_of_many_transactions_comes_again(broker):
+    orders, charges = begin(broker, 'many', 1, [b'%d' % number for number in range(40)])
     process_in_transactions(broker, orders, charges, 1)
 
-    status, response = broker.ask('report', topic=charges, timeout_ms=30)
-    assert status == 409 and f'offsets 20 to 21 of {orders}-0 never came again' in response['error']
+    report = broker.control('report', topic=charges)
+    assert report['duplicates'] == []
+    assert [(each['first_offset'], each['last_offset']) for each in report['redelivered']] == [(0, 39)]
+
+    # A consumer that goes back after a refusal must not wait for its idle fetch.
+    def idle_fetch():
+        with contextlib.closing(broker.connect()) as c:
+            leader = c.metadata(orders)[1][orders][0][0]
+        with contextlib.closing(broker.connect(leader)) as c:
+            return c.request(raw.FETCH, 4, raw.fetch_body(orders, 40, wait_ms=3_600_000))
+
+    for _ in range(3):  # chaos may fail one by chance
+        until(idle_fetch, transient=ConnectionError)
+
+
+def test_no_batch_fails_in_a_transaction_that_chaos_may_refuse(broker):
+    """librdkafka would hang in its abort, if the batch was still in flight."""
+    orders, charges = begin(broker, 'aborting', 1)
+    with contextlib.closing(broker.connect()) as c:
+        messages.call(c, 'TxnOffsetCommit', 3, TransactionalId=orders, GroupId=orders, Topics=[])
+
+    producer = producer_of(broker, transactional_id=orders)
+    producer.init_transactions(PATIENCE_S)
+    producer.begin_transaction()
+    for _ in range(20):
+        producer.produce(charges, b'x')
+        assert producer.flush(PATIENCE_S) == 0
+    producer.commit_transaction(PATIENCE_S)
+
+    assert [fault for fault in broker.control('faults')['faults'] if fault['api'] == 'Produce'] == []
 
 
 @pytest.mark.parametrize('seed', sorted({*SEEDS, HITS_A_LATER_TRANSACTION}))
@@ -214,6 +242,23 @@ def test_commits_lose_their_connection_only_once(d):
         assert lost == 1
 
 
+def test_a_request_for_each_record_meets_few_faults(d):
+    with controlled(d) as broker:
+        broker.create('t')
+        broker.control('chaos', seed=7)
+
+        found, c = [], broker.connect()
+        for _ in range(1000):
+            try:
+                found.append(c.produce('t', raw.batch([b'x']))[0])
+            except ConnectionError:
+                found.append('lost')
+                c = broker.connect()
+
+        assert found.count('lost') == 2  # the first response, and one by chance
+        assert 3 < sum(fault['fired'] for fault in broker.control('faults')['faults']) < 25
+
+
 def test_a_seed_repeats_its_decisions_and_spares_the_next_request(d):
     with controlled(d) as broker:
         broker.create('t')
@@ -230,7 +275,7 @@ def test_a_seed_repeats_its_decisions_and_spares_the_next_request(d):
             return found
 
         first = outcomes(7)
-        assert first == outcomes(7) != outcomes(8) and 'lost' in first[:2] and 3 < 100 - first.count(0) < 30
+        assert first == outcomes(7) != outcomes(8) and 'lost' in first[:2] and 2 < 100 - first.count(0) < 30
         assert all(0 in first[i : i + 3] for i in range(98))
 
         broker.control('chaos', seed=7)

@@ -493,6 +493,21 @@ def test_each_record_comes_again_after_a_few_refusals(broker, name, protocol):
         assert sum(fault['fired'] for fault in report['faults'] if 'group' in fault) < 10
 
 
+@pytest.mark.parametrize('broker', [1], indirect=True)  # librdkafka takes a second for each lost connection
+def test_each_of_many_acknowledgements_comes_again(broker, name):
+    orders = [str(number) for number in range(22)]
+    with serving(subscribed(broker, name, 'share', name)) as values:
+        wait(broker, name, 'ready')
+        control(broker, 'chaos', seed=1)
+        for order in orders:
+            send(broker, name, order)
+            wait(broker, name, 'drained')
+
+        report = control(broker, 'report', timeout_ms=WAIT_MS)
+        assert [(r['first_offset'], r['last_offset']) for r in report['redelivered']] == [(0, 21)]
+        assert [order for order in orders if values.count(order) < 2] == []
+
+
 @pytest.mark.parametrize('transacts', [False, True])
 def test_a_report_names_the_offsets_that_never_came_again(broker, name, transacts):
     """A rule takes the last commit from chaos."""
@@ -750,7 +765,7 @@ def test_a_node_that_was_down_follows_the_others(d):
         said = until(lambda: (found := b.ask('verify'))[0] == 409 and found[1]['error'])
         assert '"misspelt"' in said and 'ListGroups' not in said
 
-        assert b.ask('clear') == (409, {'error': said})
+        b.control('clear')
         b.control('fault', api='ListGroups', error='INVALID_GROUP_ID', count=100000)
         b.start()
         until(lambda: list_groups() == 24)

@@ -62,7 +62,7 @@ static int run(cnk_kafka_request *r) {
         return code ? code : CNK_DONE;
     }
 
-    if (!e.error && !e.after && !f->seen.produced) detach(r);
+    if (!e.error && !e.after && !f->seen.produced && !f->seen.wait_ms_max) detach(r);
     return cnk_kafka_request_handle(r);
 }
 
@@ -217,6 +217,11 @@ void cnk_kafka_fault_produced(const cnk_kafka_request *r, const cnk_kafka_produc
 }
 
 bool cnk_kafka_fault_fails(const cnk_kafka_request *r) { return r->fault->seen.effect.error != 0; }
+
+int32_t cnk_kafka_fault_wait_ms(const cnk_kafka_request *r, int32_t asked_ms) {
+    const int32_t max_ms = r->fault->seen.wait_ms_max;
+    return max_ms > 0 && max_ms < asked_ms ? max_ms : asked_ms;
+}
 
 void cnk_kafka_fault_fetched(const cnk_kafka_request *r, const cnk_fetch *op) {
     for (size_t i = 0; i < op->part_count; i++) {

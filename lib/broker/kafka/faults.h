@@ -27,6 +27,7 @@ typedef struct cnk_kafka_intercepted {
     /* decided; pointers lead into the arena */
     cnk_kafka_effect effect;
     cnk_route only;       /* the partitions of a Produce or Fetch that get the error. No topic, or partition -1: all */
+    int32_t wait_ms_max;  /* shortens the wait of a Fetch; 0: its client's stands */
     const void *response; /* the error response of any other API */
     cnk_list node;        /* may be put into a list, which it leaves when the request has finished */
     /* Gets the outcome of a Produce, and may then replace `effect` by one that comes after. May be NULL. */

@@ -270,6 +270,7 @@ int cnk_kafka_handle_fetch(cnk_kafka_request *r) {
     if (r->conn->test) tell_test(r->conn->test, r, s);
     s->out.read_committed = s->op.read_committed = in.isolation_level == 1;
     if (s->op.part_count == 0 && !s->session) return refuse_parts(r, s, 0);
+    if (r->fault) in.max_wait_ms = cnk_kafka_fault_wait_ms(r, in.max_wait_ms);
     if (r->fault && cnk_kafka_fault_fails(r)) { /* an error ends the wait, also that of a quiet partition */
         in.max_wait_ms = 0;
         if (s->session) cnk_kafka_session_ready_all(s->session);

@@ -588,6 +588,8 @@ void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c);
 int cnk_kafka_intercept(cnk_kafka_request *r);          /* in the place of cnk_kafka_request_handle */
 bool cnk_kafka_fault_waits(const cnk_kafka_request *r); /* its handler has not begun, or has ended */
 bool cnk_kafka_fault_fails(const cnk_kafka_request *r); /* it gets an error */
+/* Returns how long a Fetch may wait for records. */
+int32_t cnk_kafka_fault_wait_ms(const cnk_kafka_request *r, int32_t asked_ms);
 /* These set the errors of partitions: before an append, after it, and after a read. */
 void cnk_kafka_fault_produce(const cnk_kafka_request *r, const cnk_kafka_produce_request *in);
 void cnk_kafka_fault_produced(const cnk_kafka_request *r, const cnk_kafka_produce_request *in);

@@ -4,14 +4,14 @@
  *  - A group gets each record again. It loses its first commit in a topic, and each commit that ends a partition with records that
  *    have come only once. Its offset then moves back to the first of these, so one eviction covers any number of records.
  *    Work that a transaction has committed must never come again, and a share group has no offset to move. So these groups
- *    lose each commit of new records instead, up to a limit. Only the first refused transaction in a topic evicts.
+ *    lose each commit of new records instead. Only the first refused transaction in a topic evicts.
  *
  * The member is evicted before such a commit, so the coordinator itself refuses it. A transaction's commit may name no member, as
  * KafkaJS's does. Then the member that has the partition is evicted, and chaos refuses the commit. A share group's member
  * loses its connection instead, and so its locks. A streams group's member only gets the refusal, and then leaves by itself.
  *
  * All other faults follow from the seed, the client's id, the API and the number of the client's request of that API.
- * They never follow another fault of that client, and a certain one never follows two. */
+ * They get rarer as that number grows. They never follow another fault of that client, and a certain one never follows two. */
 #include "testkit/controls/chaos.h"
 
 #include "broker/delivery/op_share.h"
@@ -29,6 +29,8 @@
 #include "testkit/controls/proof.h"
 
 enum { ONE_IN = 8, IN_A_ROW_MAX = 2, DELAY_MS = 50 };
+enum { DENSE_REQUESTS = 16 }; /* of a client and an API. Each doubling of that number adds one or two faults */
+enum { FETCH_WAIT_MS = 20 };  /* while a group commits in transactions */
 enum { ARENA_CHUNK = 4096, ARENA_BYTES_MAX = 16 << 20 }; /* then new clients are spared */
 enum { OF_CLIENT = -1, OF_PRODUCER = -3 };               /* the kinds of tallies, beside the keys of APIs */
 
@@ -128,6 +130,13 @@ static tally *tally_of(cnk_testkit *kit, int kind, cnk_text name, uint64_t detai
     return t;
 }
 
+/* Returns whether any group has offered offsets in a transaction. All nodes know that before chaos refuses one. */
+static bool has_transactions(const cnk_testkit *kit) {
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence)
+        if (f->kind == TESTKIT_TRANSACTS) return true;
+    return false;
+}
+
 /* When librdkafka loses its last connection to a broker, it bootstraps again. Its next send_offsets_to_transaction may then
  * hang for ever (librdkafka#5511). A timeout leaves the same doubt, and keeps the connection. */
 static cnk_kafka_effect spare_transaction(const cnk_kafka_intercepted *request, cnk_kafka_effect e) {
@@ -143,8 +152,10 @@ static cnk_kafka_effect draw(int64_t seed, const tally *of_api, int key) {
     cnk_rng rng;
     cnk_rng_seed(&rng, cnk_hash_u64(cnk_hash_u64((uint64_t)seed) + of_api->key) + of_api->requests);
 
+    /* Each fault costs a backoff. At a constant rate, a service that sends a request for each record would mostly wait. */
+    const uint64_t one_in = of_api->requests > DENSE_REQUESTS ? ONE_IN * of_api->requests / DENSE_REQUESTS : ONE_IN;
     cnk_kafka_effect chosen = {0};
-    if (!cnk_rng_chance(&rng, 1, ONE_IN)) return chosen;
+    if (cnk_rng_below(&rng, one_in) > 0) return chosen;
 
     uint64_t seen = 0;
     for (size_t i = 0; i < sizeof choices / sizeof *choices; i++)
@@ -163,12 +174,11 @@ static int try_chance(cnk_testkit *kit, cnk_kafka_intercepted *request, unsigned
     api->requests++;
     const cnk_kafka_effect effect = spare_transaction(request, draw(kit->faults.chaos->seed, api, key));
 
-    /* librdkafka queues its automatic commits during its growing backoff. If each such burst lost the connection again, the
-     * newest commit would never arrive. */
-    const bool is_once = effect.drop && key == CNK_KAFKA_API_OFFSET_COMMIT;
+    /* librdkafka doubles its backoff at each lost connection, up to 10 s. It queues its automatic commits meanwhile, and if
+     * each such burst lost the connection again, the newest commit would never arrive. */
     const bool hits =
-        cnk_testkit_is_fault(effect) && client->in_a_row == 0 && api->in_a_row == 0 && !(is_once && api->is_hit);
-    api->is_hit |= hits && is_once;
+        cnk_testkit_is_fault(effect) && client->in_a_row == 0 && api->in_a_row == 0 && !(effect.drop && api->is_hit);
+    api->is_hit |= hits && effect.drop;
     client->in_a_row = api->in_a_row = hits;
     if (!hits) return CNK_DONE;
 
@@ -188,13 +198,25 @@ typedef struct produce_check {
     cnk_testkit *kit;
     unsigned earlier;
     cnk_kafka_effect loss;
+    bool is_transactional;
 } produce_check;
+
+/* Chaos may be refusing this batch's transaction. If the batch fails while librdkafka aborts, that abort hangs until the
+ * transaction's timeout, and the producer is fenced. */
+static bool may_be_aborting(const produce_check *check) {
+    return check->is_transactional && has_transactions(check->kit);
+}
 
 /* A producer without an id is known only by its client id, since it changes its connection. */
 static void on_produced(cnk_kafka_intercepted *request, const cnk_produce_part *parts, size_t count) {
     const produce_check *check = request->arg;
     const cnk_meta_image *image = cnk_shard_image(request->shard);
     bool is_first = false;
+
+    if (may_be_aborting(check)) {
+        if (request->effect.after) request->effect = (cnk_kafka_effect){0};
+        return;
+    }
 
     for (const cnk_produce_part *p = parts; p < parts + count; p++) {
         const cnk_meta_topic *topic = p->route.topic.p
@@ -230,6 +252,9 @@ static int decide_produce(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     if (!check) return CHRONIK_ENOMEM;
 
     check->kit = kit;
+    check->is_transactional = cnk_testkit_string(request, "TransactionalId").len > 0;
+    if (may_be_aborting(check)) return CNK_DONE;
+
     check->loss = spare_transaction(request, (cnk_kafka_effect){.drop = true, .after = true});
     const int rc = try_chance(kit, request, &check->earlier);
     request->arg = check;
@@ -247,10 +272,10 @@ static bool has_refused_in_topic(const cnk_testkit *kit, const testkit_fact *pla
     return false;
 }
 
-static bool is_below_limit(const cnk_testkit *kit, const testkit_fact *place) {
+static bool is_below_limit(const cnk_testkit *kit) {
     size_t count = 0;
 
-    TESTKIT_FACTS_EACH (f, &kit->faults.evidence) count += cnk_testkit_proof_is_refusal_at(f, place);
+    TESTKIT_FACTS_EACH (f, &kit->faults.evidence) count += f->kind == TESTKIT_REFUSED;
     return count < TESTKIT_REFUSALS_MAX;
 }
 
@@ -329,7 +354,7 @@ static bool advances(const commit_check *c, size_t i) {
 static bool is_due(const commit_check *c, size_t i) {
     const testkit_fact place = place_of(c, i);
     if (!advances(c, i) || c->offered[i] <= first_single(c, i)) return false;
-    if (cnk_testkit_proof_transacts(&c->kit->faults.evidence, c->group)) return is_below_limit(c->kit, &place);
+    if (cnk_testkit_proof_transacts(&c->kit->faults.evidence, c->group)) return is_below_limit(c->kit);
 
     /* The partition's last offset may be a transaction's marker, which a consumer need not commit. */
     return !has_refused_in_topic(c->kit, &place) || c->offered[i] >= c->parts[i].end - 1;
@@ -677,7 +702,7 @@ static void check_batch(acknowledgement *a, const cnk_uuid *id, int32_t partitio
 
     if (a->is_refused)
         cnk_testkit_evidence_add(kit, &range);
-    else if (is_below_limit(kit, &range))
+    else if (is_below_limit(kit))
         a->search.is_found = true;
     else
         cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_SPARED,
@@ -725,6 +750,10 @@ static int decide_acknowledgement(cnk_testkit *kit, cnk_kafka_intercepted *reque
 
 int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     const int key = request->api->api_key;
+
+    /* After each refused transaction, a consumer goes back only when its waiting fetch has ended. */
+    if (key == CNK_KAFKA_API_FETCH && has_transactions(kit)) request->wait_ms_max = FETCH_WAIT_MS;
+
     if (key == CNK_KAFKA_API_PRODUCE) return decide_produce(kit, request);
     if (key == CNK_KAFKA_API_SHARE_FETCH || key == CNK_KAFKA_API_SHARE_ACKNOWLEDGE)
         return decide_acknowledgement(kit, request);

@@ -123,7 +123,7 @@ static void check_coverage(const trial *t, const testkit_partition *p) {
              end - 1, TEXT(p->topic), (int)p->number, TEXT(t->group->id));
     if (is_share || cnk_testkit_proof_transacts(t->evidence, t->group->id))
         cnk_putf(t->to,
-                 "Chaos refuses up to %d of its commits in a partition, and none that a rule hits. Send fewer records, "
+                 "Chaos refuses no commit that a rule hits, and %d in all. Send fewer records, "
                  "or commit more at once",
                  TESTKIT_REFUSALS_MAX);
     else

@@ -4,7 +4,8 @@
 
 #include "testkit/controls/survey.h"
 
-enum { TESTKIT_REFUSALS_MAX = 20 }; /* in a partition, for a group whose offsets chaos cannot move back */
+/* For the groups whose offsets chaos cannot move back. A refusal takes a few facts, and one without room would repeat for ever. */
+enum { TESTKIT_REFUSALS_MAX = TESTKIT_FACTS_MAX / 10 };
 
 /* Returns whether the fact is a refusal in the group, topic and partition of `place`. */
 bool cnk_testkit_proof_is_refusal_at(const testkit_fact *fact, const testkit_fact *place);
