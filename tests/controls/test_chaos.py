@@ -106,6 +106,20 @@ def test_only_a_producer_without_idempotence_is_caught(broker, seed, idempotent)
     assert status == 409 and "no record has the header 'misspelt'" in response['error']
 
 
+@pytest.mark.parametrize(
+    'effect', [{}, {'delay_ms': 1}, {'delay_ms': 1, 'when': 'after'}], ids=['counts', 'delays', 'delays_after']
+)
+def test_a_harmless_rule_does_not_replace_the_lost_response(broker, effect):
+    _, charges = begin(broker, f'harmless-{len(effect)}', 7)
+    rule = broker.control('fault', api='Produce', topic=charges, count=1000, **effect)
+    producer = producer_of(broker, enable_idempotence=False)
+    producer.produce(charges, ORDERS[0])
+    assert producer.flush(PATIENCE_S) == 0
+
+    assert values_of(broker.control('report', topic=charges)) == ORDERS[:1]
+    assert broker.control('faults', **rule)['faults'][0]['fired'] >= 2
+
+
 @pytest.mark.parametrize('seed', SEEDS)
 def test_a_naive_consumer_is_caught(broker, seed):
     from confluent_kafka import KafkaException

@@ -22,7 +22,7 @@ TYPES = pytest.mark.parametrize('protocol', ['classic', 'consumer', 'share'])
 NODES = pytest.mark.parametrize('nodes', [1, 3])
 TURNS = itertools.count()
 WAIT_MS = int(min(PATIENCE_S, 60) * 1000)
-UNKNOWN_MEMBER, NOT_ENOUGH = 25, 19
+UNKNOWN_MEMBER, NOT_ENOUGH, TIMED_OUT = 25, 19, 7
 
 
 @pytest.fixture(scope='module', params=[1, 3])
@@ -347,6 +347,18 @@ def test_a_reset_removes_only_members_without_a_connection(broker, name, protoco
     assert until(lambda: control(broker, 'reset') and 'no such group' in why_not(broker, name, 'drained'))
 
 
+def test_a_wait_for_members_counts_no_dead_one(broker, name):
+    with subprocess.Popen([sys.executable, '-c', SERVICE, broker.kafka[1], name, 'consumer']) as service:
+        try:
+            control(broker, 'wait', group=name, until='stable', members=1, timeout_ms=WAIT_MS)
+        finally:
+            service.kill()
+
+    for condition in 'stable', 'drained':
+        until(lambda c=condition: ask(broker, 'wait', group=name, until=c, members=1, timeout_ms=30)[0] == 408)
+        assert 'has no connection' in refusal(broker, 'wait', group=name, until=condition, members=1, timeout_ms=30)
+
+
 def test_a_reset_removes_a_dead_member_of_a_streams_group(broker, name):
     joined(broker, name, 'streams', name, 'm')
     control(broker, 'reset')
@@ -483,8 +495,8 @@ def test_each_record_comes_again_after_a_few_refusals(broker, name, protocol):
         control(broker, 'chaos', seed=1)
         for some in orders[:1], orders[1:]:
             with contextlib.closing(broker.connect(leader_of(broker, name))) as c:
-                control(broker, 'fault', api='Produce')  # It keeps chaos from the input.
-                assert c.produce(name, raw.batch([order.encode() for order in some]))[0] == 0
+                control(broker, 'fault', api='Produce', error='REQUEST_TIMED_OUT', when='after')  # in place of chaos
+                assert c.produce(name, raw.batch([order.encode() for order in some]))[0] == TIMED_OUT
             wait(broker, name, 'drained')
 
         report = control(broker, 'report', topic=name, timeout_ms=WAIT_MS)
@@ -523,7 +535,7 @@ def test_a_report_names_the_offsets_that_never_came_again(broker, name, transact
     assert commit(broker, name, name, 1, *member) == UNKNOWN_MEMBER
     fetch(broker, name, 0)
     member = joined(broker, name, 'consumer', name, 'second')
-    control(broker, 'fault', api='OffsetCommit')
+    control(broker, 'fault', api='OffsetCommit', delay_ms=1)
     assert commit(broker, name, name, 3, *member) == 0
 
     said = refusal(broker, 'report', topic=name, timeout_ms=30)
@@ -653,6 +665,26 @@ def test_a_report_under_chaos_needs_a_client_to_write_its_topic(broker, name):
         assert producer.flush(PATIENCE_S) == 0 and report.result()['duplicates'] == []
 
     assert 'no Kafka client has written' in refusal(broker, 'report', topic=name, timeout_ms=30)
+
+
+def test_a_report_by_a_header_skips_no_output(broker, name):
+    """The input has the header, and the output misspells it."""
+    output = f'{name}-output'
+    broker.create(output)
+    producer = Producer(settings(broker) | {'enable.idempotence': True})
+    control(broker, 'chaos', seed=0)
+
+    def write(topic, header):
+        producer.produce(topic, 'x', partition=0, headers={header: '1'})
+        assert producer.flush(PATIENCE_S) == 0
+
+    write(name, 'id')
+    write(output, 'ID')
+    assert control(broker, 'report', topic=name, header='id')['duplicates'] == []
+    assert f"offset 0 of {output}-0 lacks the header 'id'" in refusal(broker, 'report', header='id')
+
+    write(name, 'ID')
+    assert f"offset 1 of {name}-0 lacks the header 'id'" in refusal(broker, 'report', topic=name, header='id')
 
 
 def test_a_report_needs_a_record_in_its_topic(broker, name):

@@ -249,6 +249,15 @@ def test_verify_names_the_rules_that_never_fired(broker):
     assert [rule['id'] for rule in broker.control('faults')['faults']] == [counting['id']]
 
 
+def test_a_rule_that_counts_sees_each_request_and_takes_none(broker):
+    broker.control('fault', api='Produce', count=9)
+    broker.control('fault', api='Produce', error='NOT_LEADER_OR_FOLLOWER')
+    broker.control('fault', api='Produce', count=9)
+
+    assert [send(broker.connect(), b'x')[0] for _ in range(2)] == [NOT_LEADER, 0]
+    assert [rule['fired'] for rule in broker.control('faults')['faults']] == [2, 1, 2]
+
+
 def test_a_rule_that_injects_nothing_is_no_fault(broker):
     for nothing in {}, {'drop': False}, {'delay_ms': 0}:
         status, response = broker.ask('fault', api='Produce', when='after', **nothing)

@@ -214,7 +214,7 @@ static void on_produced(cnk_kafka_intercepted *request, const cnk_produce_part *
     bool is_first = false;
 
     if (may_be_aborting(check)) {
-        if (request->effect.after) request->effect = (cnk_kafka_effect){0};
+        if (request->effect.after) request->effect.error = 0;
         return;
     }
 
@@ -232,31 +232,34 @@ static void on_produced(cnk_kafka_intercepted *request, const cnk_produce_part *
     }
 
     /* An error after the append has the same result. */
-    if (!is_first || request->effect.after) return;
+    const cnk_kafka_effect chosen = request->effect;
+    if (!is_first || (chosen.after && (chosen.error || chosen.drop))) return;
 
     request->effect = check->loss;
+    request->effect.delay_ms = chosen.after ? chosen.delay_ms : 0;
+    request->only = (cnk_route){.partition = -1};
     note_certain(check->kit, request, check->earlier);
-    cnk_testkit_faults_count(check->kit, request, request->effect, (cnk_text){0});
+    cnk_testkit_faults_count(check->kit, request, check->loss, (cnk_text){0});
     cnk_testkit_clients_note(check->kit, request);
 }
 
 /* A client with acks=0 would never notice that its records are lost. */
+static bool is_unacknowledged(const cnk_kafka_intercepted *request) {
+    return request->api->api_key == CNK_KAFKA_API_PRODUCE && ((const cnk_produce_request *)request->message)->acks == 0;
+}
+
+/* A rule's delay causes no duplicate, so it does not replace the lost response. */
 static int decide_produce(cnk_testkit *kit, cnk_kafka_intercepted *request) {
-    if (((const cnk_produce_request *)request->message)->acks == 0) {
-        cnk_testkit_evidence_add(
-            kit, &(testkit_fact){.kind = TESTKIT_UNACKNOWLEDGED, .client_id = request->context->client_id});
-        return CNK_DONE;
-    }
+    if (is_unacknowledged(request) || request->effect.error || request->effect.drop) return CNK_DONE;
 
     produce_check *check = cnk_arena_alloc(request->arena, sizeof *check);
     if (!check) return CHRONIK_ENOMEM;
 
-    check->kit = kit;
-    check->is_transactional = cnk_testkit_string(request, "TransactionalId").len > 0;
+    *check = (produce_check){.kit = kit, .is_transactional = cnk_testkit_string(request, "TransactionalId").len > 0};
     if (may_be_aborting(check)) return CNK_DONE;
 
     check->loss = spare_transaction(request, (cnk_kafka_effect){.drop = true, .after = true});
-    const int rc = try_chance(kit, request, &check->earlier);
+    const int rc = request->effect.delay_ms ? CNK_DONE : try_chance(kit, request, &check->earlier);
     request->arg = check;
     if (check->earlier < IN_A_ROW_MAX) request->produced = on_produced;
     return rc;
@@ -280,6 +283,10 @@ static bool is_below_limit(const cnk_testkit *kit) {
 }
 
 void cnk_testkit_chaos_observe(cnk_testkit *kit, const cnk_kafka_intercepted *request) {
+    if (is_unacknowledged(request))
+        cnk_testkit_evidence_add(
+            kit, &(testkit_fact){.kind = TESTKIT_UNACKNOWLEDGED, .client_id = request->context->client_id});
+
     if (request->api->api_key == CNK_KAFKA_API_TXN_OFFSET_COMMIT)
         cnk_testkit_evidence_add(
             kit, &(testkit_fact){.kind = TESTKIT_TRANSACTS, .group = cnk_testkit_string(request, "GroupId")});
@@ -755,6 +762,8 @@ int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {
     if (key == CNK_KAFKA_API_FETCH && has_transactions(kit)) request->wait_ms_max = FETCH_WAIT_MS;
 
     if (key == CNK_KAFKA_API_PRODUCE) return decide_produce(kit, request);
+    if (cnk_testkit_is_fault(request->effect)) return CNK_DONE;
+
     if (key == CNK_KAFKA_API_SHARE_FETCH || key == CNK_KAFKA_API_SHARE_ACKNOWLEDGE)
         return decide_acknowledgement(kit, request);
 

@@ -16,7 +16,7 @@ int64_t cnk_testkit_chaos_id(const cnk_testkit *kit);
 void cnk_testkit_chaos_end(cnk_testkit *kit);
 /* Notes the facts of a request under chaos, also of one that a rule will hit. */
 void cnk_testkit_chaos_observe(cnk_testkit *kit, const cnk_kafka_intercepted *request);
-/* Chooses the fault of a request that no rule has hit. Returns as the hook `decide` does. */
+/* Chooses a request's fault. If a rule has given it one, only a delayed Produce may get more. Returns as the hook `decide` does. */
 int cnk_testkit_chaos_decide(cnk_testkit *kit, cnk_kafka_intercepted *request);
 /* Notes whether a fetch from this offset repeats records whose commit chaos has refused. */
 void cnk_testkit_chaos_fetching(cnk_testkit *kit, const testkit_fact *fetch, int64_t offset);

@@ -181,6 +181,12 @@ bool cnk_testkit_faults_intercept(const cnk_testkit *kit, int key) {
     return kit->faults.chaos || cnk_testkit_clients_watch(kit, key);
 }
 
+static void note_fired(cnk_testkit *kit, entry *e) {
+    e->rule.fired++;
+    cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_FIRED, .number = e->rule.id});
+    cnk_testkit_state_save(kit);
+}
+
 static int fire(cnk_testkit *kit, entry *e, cnk_kafka_intercepted *request) {
     const cnk_text topic = e->rule.topic;
     request->only.partition = e->rule.partition;
@@ -197,25 +203,33 @@ static int fire(cnk_testkit *kit, entry *e, cnk_kafka_intercepted *request) {
     const int rc = cnk_testkit_faults_apply(request, e->rule.effect);
     if (rc) return rc;
 
-    e->rule.fired++;
     cnk_list_push_back(&e->requests, &request->node);
-    cnk_testkit_evidence_add(kit, &(testkit_fact){.kind = TESTKIT_FIRED, .number = e->rule.id});
-    cnk_testkit_state_save(kit);
+    note_fired(kit, e);
     return CNK_DONE;
 }
 
+/* A rule that only counts takes no request from another rule, or from chaos. */
 static int choose(cnk_testkit *kit, cnk_kafka_intercepted *request) {
+    entry *winner = NULL;
     if (kit->faults.chaos) cnk_testkit_chaos_observe(kit, request);
 
     CNK_LIST_EACH (node, &kit->faults.rules) {
         entry *e = entry_at(node);
-        if (!is_armed(kit, &e->rule) || !cnk_testkit_rule_matches(&e->rule, request)) continue;
+        const bool is_fault = cnk_testkit_is_fault(e->rule.effect);
+        if ((is_fault && winner) || !is_armed(kit, &e->rule) || !cnk_testkit_rule_matches(&e->rule, request)) continue;
 
-        if (e->skipped == e->rule.skip) return fire(kit, e, request);
-        e->skipped++;
-        cnk_testkit_state_save(kit);
+        if (e->skipped < e->rule.skip) {
+            e->skipped++;
+            cnk_testkit_state_save(kit);
+        } else if (is_fault) {
+            winner = e;
+        } else {
+            note_fired(kit, e);
+        }
     }
-    return kit->faults.chaos ? cnk_testkit_chaos_decide(kit, request) : CNK_DONE;
+
+    const int rc = winner ? fire(kit, winner, request) : CNK_DONE;
+    return rc == CNK_DONE && kit->faults.chaos ? cnk_testkit_chaos_decide(kit, request) : rc;
 }
 
 int cnk_testkit_faults_decide(cnk_testkit *kit, cnk_kafka_intercepted *request) {

@@ -39,7 +39,7 @@ void cnk_testkit_faults_count(cnk_testkit *kit, const cnk_kafka_intercepted *req
 
 /* Serves as the hook `intercepts`. */
 bool cnk_testkit_faults_intercept(const cnk_testkit *kit, int key);
-/* Serves as the hook `decide`. The first rule that fires wins, and chaos comes last. */
+/* Serves as the hook `decide`. The first fault that fires wins, and chaos comes last. */
 int cnk_testkit_faults_decide(cnk_testkit *kit, cnk_kafka_intercepted *request);
 
 #endif

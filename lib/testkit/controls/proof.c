@@ -146,7 +146,7 @@ static void check_partition(const trial *t, const testkit_partition *p) {
     if (has_advanced(t, p))
         cnk_putf(t->to,
                  "the group '%.*s' has committed records of %.*s that chaos could not deliver again. Let its consumer "
-                 "subscribe over Kafka's protocol, or use fault and restart it",
+                 "subscribe over Kafka's protocol, and let no rule hit its commits. Or use fault and restart it",
                  TEXT(t->group->id), TEXT(p->topic));
     else if (p->lag > 0)
         cnk_putf(
@@ -204,6 +204,11 @@ static bool is_input(const testkit_facts *evidence, cnk_text topic) {
     TESTKIT_FACTS_EACH (f, evidence)
         if (f->kind == TESTKIT_REFUSED && cnk_text_equal(f->topic, topic)) return true;
     return false;
+}
+
+bool cnk_testkit_proof_is_output(const testkit_facts *evidence, cnk_text topic) {
+    return cnk_testkit_facts_find(evidence, &(testkit_fact){.kind = TESTKIT_WRITTEN, .topic = topic}) &&
+           !is_input(evidence, topic);
 }
 
 /* Of the deliveries of input between the two times. */

@@ -15,6 +15,8 @@ int64_t cnk_testkit_proof_first_unrefused(const testkit_facts *evidence, const t
 int64_t cnk_testkit_proof_first_offset(const testkit_facts *evidence, const testkit_fact *place, int64_t start);
 /* Returns whether the group has offered offsets in a transaction. */
 bool cnk_testkit_proof_transacts(const testkit_facts *evidence, cnk_text group);
+/* Returns whether a Kafka client has written to the topic under chaos, and no group has got its records again. */
+bool cnk_testkit_proof_is_output(const testkit_facts *evidence, cnk_text topic);
 
 /* Writes a sentence on the first piece of evidence that a clean report under chaos still lacks, or nothing. The survey is of
  * all groups, with their lag. `chaos_ns` is the time at which chaos began. `output` is the report's topic, or null. */

@@ -41,6 +41,8 @@ typedef struct report {
     cnk_writer why; /* of a refusal */
     cnk_text header;
     bool has_read, has_identified; /* a record */
+    bool topic_has_header;         /* in any record of the current topic */
+    place headless;                /* that topic's first record without it; offset -1: none */
     cnk_service_bounds bounds;
     cnk_service_scan scan;
     size_t at; /* the partition that is being read */
@@ -140,9 +142,12 @@ static int add_record(report *r, const cnk_record *record) {
     const place here = {NULL, r->bounds.parts[r->at].route.partition, record->offset};
 
     r->has_read = true;
-    if (!identify(r, record)) return 0;
+    if (!identify(r, record)) {
+        if (r->headless.offset < 0) r->headless = here;
+        return 0;
+    }
     if (r->identity.error) return r->identity.error;
-    r->has_identified = true;
+    r->has_identified = r->topic_has_header = true;
 
     content *c = cnk_map_get_bytes(&r->contents, r->identity.data, r->identity.len);
     if (!c) {
@@ -179,9 +184,22 @@ static const uint8_t *write_shown(cnk_writer *to, const char *name, const uint8_
     return at + 4 + len;
 }
 
+/* A record without the header may be a duplicate. Only a topic that never has it, and that is no output, may be left out. */
+static void check_headers(report *r, cnk_text topic) {
+    const bool is_compared =
+        r->topic_has_header || cnk_testkit_proof_is_output(&r->survey.control.kit->faults.evidence, topic);
+
+    if (is_compared && r->headless.offset >= 0 && r->why.len == 0)
+        cnk_putf(&r->why, "offset %lld of %.*s-%d", (long long)r->headless.offset, (int)topic.len, topic.p,
+                 (int)r->headless.partition);
+    r->topic_has_header = false;
+    r->headless.offset = -1;
+}
+
 static void end_topic(report *r, cnk_text topic) {
     cnk_writer *to = &r->survey.control.call.body;
 
+    check_headers(r, topic);
     for (const content *c = r->duplicates; c; c = c->next_duplicate) {
         cnk_json_object(to, NULL);
         cnk_json_text(to, "topic", topic);
@@ -242,6 +260,13 @@ static void conclude(report *r) {
                        "no record has the header '%.200s', so a report would prove nothing. Check its name, and that "
                        "the application has written its records",
                        r->header.p);
+    } else if (r->why.error) {
+        cnk_api_refuse_for_memory(call);
+    } else if (r->why.len > 0) {
+        cnk_api_refuse(call, 409,
+                       "the record at %.*s lacks the header '%.100s', so a report could miss its duplicates. Give each "
+                       "record that header, or name another 'topic'",
+                       (int)r->why.len, (const char *)r->why.data, r->header.p);
     } else {
         cnk_json_array_end(&call->body);
         cnk_json_finish(&call->body);
@@ -375,7 +400,8 @@ static void find_duplicates(report *r) {
     cnk_api_call *call = &r->survey.control.call;
     const cnk_text topic = cnk_api_text(call->asked, "topic");
 
-    r->at = r->bounds.part_count = r->duplicate_count = 0;
+    r->at = r->bounds.part_count = r->duplicate_count = r->why.len = 0;
+    r->headless.offset = -1;
     if (list_partitions(r, topic) != 0) {
         cnk_api_refuse_for_memory(call);
     } else if (topic.p && r->bounds.part_count == 0) {

@@ -338,19 +338,6 @@ static void write_response(reset_call *r, cnk_writer *to) {
 
 /* ---- members without a connection ----------------------------------------------------------------------------------- */
 
-/* Returns the time from which the member counts as dead. Returns 0 if it has a connection, or if no node has seen one. */
-static int64_t dead_from_ns(const reset_call *r, const testkit_group *g, const cnk_coord_member *member) {
-    int64_t due_ns = 0;
-
-    TESTKIT_FACTS_EACH (f, &r->survey.facts) {
-        if (f->kind != TESTKIT_MEMBER || !cnk_text_equal(f->member, member->id) || !cnk_text_equal(f->group, g->id))
-            continue;
-        if (!f->due_ns) return 0;
-        if (f->due_ns > due_ns) due_ns = f->due_ns;
-    }
-    return due_ns;
-}
-
 static void on_removed(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
     if (!has_stumbled(r, cnk_testkit_group_job_error(&control_of(r)->relay))) look(task);
@@ -364,7 +351,7 @@ static bool settle_members(reset_call *r) {
     for (size_t n = 0; n < r->survey.count; n++) {
         const testkit_group *g = &r->survey.groups[n];
         for (size_t i = 0; i < g->member_count; i++) {
-            const int64_t due_ns = dead_from_ns(r, g, &g->members[i]);
+            const int64_t due_ns = cnk_testkit_dead_from_ns(&r->survey, g, &g->members[i]);
             is_waiting |= due_ns != 0;
             if (!due_ns || (uint64_t)due_ns > r->surveyed_ns) continue;
 

@@ -22,6 +22,18 @@ void cnk_testkit_group_ask(cnk_service_task *task, cnk_group_call *op, cnk_servi
     cnk_service_group(task, op, next);
 }
 
+int64_t cnk_testkit_dead_from_ns(const testkit_survey *s, const testkit_group *g, const cnk_coord_member *member) {
+    int64_t due_ns = 0;
+
+    TESTKIT_FACTS_EACH (f, &s->facts) {
+        if (f->kind != TESTKIT_MEMBER || !cnk_text_equal(f->member, member->id) || !cnk_text_equal(f->group, g->id))
+            continue;
+        if (!f->due_ns) return 0;
+        if (f->due_ns > due_ns) due_ns = f->due_ns;
+    }
+    return due_ns;
+}
+
 const testkit_partition *cnk_testkit_group_lagging(const testkit_group *g, bool only_read) {
     for (size_t i = 0; i < g->partition_count; i++)
         if (g->partitions[i].lag > 0 && (g->partitions[i].is_read || !only_read)) return &g->partitions[i];

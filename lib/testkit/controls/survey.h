@@ -70,6 +70,9 @@ void cnk_testkit_survey_free(cnk_api_call *call);
 cnk_group_call cnk_testkit_group_call(const cnk_context *context, cnk_group_kind kind, cnk_text group);
 /* Runs a call at its coordinator, for TESTKIT_OPERATION_MS at most. The caller calls cnk_broker_group_end. */
 void cnk_testkit_group_ask(cnk_service_task *task, cnk_group_call *op, cnk_service_step *next);
+/* Returns the time from which the member counts as dead. Returns 0 if it has a connection, or if no node has seen one. */
+int64_t cnk_testkit_dead_from_ns(const testkit_survey *survey, const testkit_group *group,
+                                 const cnk_coord_member *member);
 /* Returns the first partition at which the group lags, or NULL. With `only_read`, it skips those that nobody reads now. */
 const testkit_partition *cnk_testkit_group_lagging(const testkit_group *group, bool only_read);
 

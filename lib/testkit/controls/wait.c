@@ -173,8 +173,18 @@ static const testkit_partition *find_overcommitted(const testkit_group *g) {
     return NULL;
 }
 
+/* The coordinator counts a killed member until its session ends. */
+static const cnk_coord_member *find_dead(const wait_call *w) {
+    for (size_t i = 0; i < w->group->member_count; i++) {
+        const int64_t due_ns = cnk_testkit_dead_from_ns(&w->survey, w->group, &w->group->members[i]);
+        if (due_ns && (uint64_t)due_ns <= cnk_testkit_now_ns(w->survey.control.kit)) return &w->group->members[i];
+    }
+    return NULL;
+}
+
 static void judge(wait_call *w) {
     const testkit_group *g = w->group;
+    const cnk_coord_member *dead = w->members > 0 ? find_dead(w) : NULL;
     const testkit_partition *p = w->until == DRAINED ? cnk_testkit_group_lagging(g, false) : NULL;
     const testkit_partition *beyond = w->until == DRAINED ? find_overcommitted(g) : NULL;
     const bool may_be_empty = w->members == 0 || (w->members < 0 && w->until == DRAINED);
@@ -182,6 +192,9 @@ static void judge(wait_call *w) {
 
     if (!is_settled || (w->members >= 0 && (size_t)w->members != g->member_count))
         go_on(w, "its state is %s, with %zu member(s)", cnk_coord_state_names[g->state], g->member_count);
+    else if (dead)
+        go_on(w, "its member with the client id '%.*s' has no connection. Check whether it has crashed",
+              TEXT(dead->client_id));
     else if (w->until == READY && g->missing.p)
         go_on(w, "it subscribes to the topic '%.*s', which does not exist. Create it before the consumer starts",
               TEXT(g->missing));
