@@ -31,7 +31,7 @@ def trouble(b, text):
 
 
 def problems(b):
-    return {problem['code'] for problem in ask(b, 'GET /admin/problems', KEY).body['problems']}
+    return {problem['code'] for problem in ask(b, 'GET /admin/status', KEY).body['problems']}
 
 
 @pytest.mark.parametrize('compress', [None, gzip.compress])
@@ -242,7 +242,7 @@ def test_deleted_jobs_are_passed(b):
 
 def test_skipping_needs_a_topic_for_dead_letters(b):
     q = OrderedQueue(b.kafka, errors_deadletterqueue_topic_name='')
-    with pytest.raises(AssertionError, match='would discard failed jobs'):
+    with pytest.raises(AssertionError, match='skip would discard'):
         q.configure(share_order_on_failure='skip')
 
     q.add_keys('aa')
