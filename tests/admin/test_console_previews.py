@@ -139,6 +139,8 @@ def test_three_nodes_with_a_failover(d, browser):
             write(elsewhere, 'inv', 5)
             refused(c, 'Delete', '5 messages')
             assert messages(elsewhere, 'inv') == 5
+            trim_and_write(elsewhere, 'inv', 5)
+            assert [one.call('GET topics/inv/deletion')['end_offset_sum'] for one in (c, elsewhere)] == [10, 10]
             c.confirm('Delete')
             c.call('GET topics/inv', status=404)
 
@@ -158,6 +160,33 @@ def test_a_deletion_that_has_become_worse(c):
     write(c, 'inv', 1)
     c.confirm('Delete')
     c.call('GET topics/inv', status=404)
+
+
+def trim_and_write(c, topic, count, age_ms=0):
+    """Replaces all records of the topic by as many new ones."""
+    assert messages(c, topic) == count
+    end = c.call(f'GET topics/{topic}')['partitions'][0]['end']
+    c.call(f'POST topics/{topic}/trim', {'offsets': [{'partition': 0, 'offset': end}]})
+    write(c, topic, count, age_ms)
+
+
+@pytest.mark.parametrize('verb', ['Delete', 'Replace', 'Change'])
+def test_a_trim_hides_no_new_messages(c, verb):
+    create(c, 'inv')
+    deleted = c.call('DELETE topics/inv')['id']
+    create(c, 'inv', 5, FOR_EVER, 3 * DAY_MS)
+    address, label, values, words = {
+        'Delete': ('#topic/inv', 'Delete topic', {'confirm': 'inv'}, 'is being written'),
+        'Replace': ('#deleted', f'Restore inv {deleted}', {'confirm': 'inv'}, 'is being written'),
+        'Change': ('#topic/inv', 'Change an option', {'value': '1d'}, 'That number grows'),
+    }[verb]
+
+    opened(c, address, label, '5 messages', **values)
+    trim_and_write(c, 'inv', 5, 3 * DAY_MS)
+    refused(c, verb, words)
+    trim_and_write(c, 'inv', 5, 3 * DAY_MS)
+    write(c, 'inv', 1, 3 * DAY_MS)
+    c.confirm(verb)
 
 
 def test_a_busy_topic_is_deleted_at_the_first_press(c):
@@ -374,6 +403,21 @@ def test_a_cancel_hits_only_the_shown_message(c, key):
     assert waiting(c) == 1 and not c.ready()
 
 
+def test_a_cancel_spares_a_replacement(c):
+    create(c, 'mail')
+    schedule(c, b'cart-7')
+    opened(c, '#topic/mail', 'Cancel offset 0', 'value of cart-7')
+    with contextlib.closing(raw.Connection(c.broker.kafka)) as connection:
+        scheduled.send(
+            connection, scheduled.Job(scheduled.now_ms() + DAY_MS, b'the new value', b'cart-7'), topic='later'
+        )
+
+    refused(c, 'Cancel the message', 'a newer message', 'the new value')
+    assert waiting(c) == 1
+    c.confirm('Cancel the message')
+    assert waiting(c) == 0
+
+
 def test_sending_to_a_scheduling_topic_names_the_delivery_and_the_replacement(c):
     said = 'mail gets it at once', 'replaces a waiting message with the same key'
     create(c, 'mail')
@@ -527,6 +571,30 @@ def test_a_lost_response_stores_no_second_message(c):
     c.lose_one_response('/records')
     c.press('Send', 'may still have had its effect')
     c.confirm('Send')
+    assert messages(c, 'inv') == 1
+
+
+@pytest.mark.parametrize('first, second', [('', 0), ('', 1), (0, 1), (1, '')])
+def test_another_partition_after_a_lost_response_stores_no_second_message(c, first, second):
+    c.call('POST topics', {'topic': 'inv', 'partitions': 2}, 201)
+    opened(c, '#topic/inv', 'Send a message', value='v', partition=first)
+    c.lose_one_response('/records')
+    c.press('Send', 'may still have had its effect')
+
+    c.fill(value='w')
+    c.sees('This is another one')
+    c.fill(value='v', partition=second)
+    c.confirm('Send', 'the partition stays that of the earlier try')
+    assert messages(c, 'inv') == 1
+
+
+def test_a_refused_partition_can_be_corrected(c):
+    create(c, 'inv')
+    opened(c, '#topic/inv', 'Send a message', value='v', partition=7)
+    c.press('Send')
+    c.page.until('document.querySelector("dialog .problem").textContent')
+    c.fill(partition=0)
+    c.confirm('Send', 'partition 0')
     assert messages(c, 'inv') == 1
 
 

@@ -41,6 +41,10 @@ static void refuse(asking *a, int error) {
     cnk_api_call *call = &a->call;
     const cnk_schedule_call *op = &a->page.op;
     const char *why = cnk_schedule_why(op, error);
+    char denial[CNK_RUNTIME_WHY_BYTES];
+    if (error == CHRONIK_ETOPICAUTH)
+        why = cnk_runtime_caller_denial(&call->caller, cnk_schedule_right_for(op), CNK_RESOURCE_TOPIC, call->name,
+                                        denial);
     if (error == CHRONIK_EPOLICY && op->kind == CNK_SCHEDULE_TRIM && cnk_conf_bool(call->rt->conf, CNK_CONF_LOOK))
         why = "no program has the directory open, so its scheduler rests; trim while one runs";
 
@@ -261,7 +265,7 @@ static int run(cnk_api_call *call, cnk_http_request *r) {
 
     op->kind = (uint8_t)call->match->route->variant;
     op->route.topic_id = topic->id; /* so a later topic of this name gets no try */
-    snprintf(a->target, sizeof a->target, "%s", cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET));
+    snprintf(a->target, sizeof a->target, "%s", cnk_meta_schedule_target_name(topic).p);
 
     cnk_text text_key = {0};
     const char *why = op->kind == CNK_SCHEDULE_LIST ? read_list(a, &text_key) : NULL;
