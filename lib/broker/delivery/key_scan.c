@@ -4,6 +4,8 @@
  *        └───────────────────────────► the loop does ────┴─► the queue keeps the plain block */
 #include "broker/delivery/key_scan.h"
 
+#include <stdio.h>
+
 #include "broker/delivery/acquire.h"
 #include "platform/base/mem.h"
 #include "storage/record/client_hashes.h"
@@ -87,6 +89,17 @@ static bool wants_more(const scan *s) {
     return (int64_t)order->free.count < s->heads || order->end < s->until;
 }
 
+/* The key of a failed job was only in its record, so the index can no longer hold that key's later jobs back. */
+static int add_lost(cnk_share_queue *q, const cnk_window_span *s) {
+    char text[160];
+    snprintf(text, sizeof text,
+             "the failed job at offset %lld has been deleted. Its key is unknown, so the later jobs of that key go on",
+             (long long)q->order.end);
+    if (q->order.end == s->first) cnk_delivery_notice(q, CHRONIK_ENOTFOUND, text);
+
+    return cnk_delivery_order_add(&q->order, &q->window, CNK_ORDER_LOST, (cnk_text){0}) < 0 ? CHRONIK_ENOMEM : 0;
+}
+
 /* Passes offsets from the index's end on that have no record, as far as they are in one state. */
 static int pass_gap(cnk_share_queue *q, int64_t end) {
     cnk_delivery_window *w = &q->window;
@@ -96,8 +109,7 @@ static int pass_gap(cnk_share_queue *q, int64_t end) {
         q->scan.lost_lock_end = q->order.end + 1;
         return 0;
     }
-    if (s && (s->state == CNK_SHARE_ARCHIVING || s->due_ms != 0))
-        return cnk_delivery_order_add(&q->order, w, CNK_ORDER_LOST, (cnk_text){0}) < 0 ? CHRONIK_ENOMEM : 0;
+    if (s && (s->state == CNK_SHARE_ARCHIVING || s->due_ms != 0)) return add_lost(q, s);
 
     const int rc = cnk_delivery_window_skip(w, q->order.end, s && s->last < end ? s->last : end - 1);
     cnk_delivery_order_advance(&q->order, w);
