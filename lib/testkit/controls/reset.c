@@ -10,6 +10,7 @@
  * Each phase can be repeated, and is after an error such as a change of leader. */
 #include "broker/schedule/op_schedule.h"
 #include "broker/service/metadata.h"
+#include "node/client/queue_survey.h"
 #include "platform/base/json_writer.h"
 #include "schemas/registry/image.h"
 #include "links/link/receipt.h"
@@ -40,6 +41,8 @@ typedef struct reset_call {
     int64_t *ends;             /* for each of these */
     testkit_restore restore;
     cnk_group_call deletion;
+    cnk_queue_survey keys;
+    cnk_context keys_context;
     size_t group; /* the next to move or delete */
     cnk_writer question;
 } reset_call;
@@ -114,6 +117,43 @@ static bool move(reset_call *r, const testkit_group *g) {
     return any;
 }
 
+static void on_keys_freed(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    int error = task->error;
+
+    for (size_t i = 0; !error && i < r->keys.count; i++) error = r->keys.rows[i].error;
+    if (!has_stumbled(r, error == CHRONIK_EGROUPNOTFOUND ? 0 : error)) change_next_group(r);
+}
+
+static void on_keys_done(cnk_queue_survey *keys) { cnk_service_task_end(keys->arg, keys->error, NULL); }
+
+static void cancel_keys(cnk_service_task *task) {
+    reset_call *r = cnk_api_call_of(task);
+    cnk_client_queue_survey_cancel(&r->keys);
+}
+
+/* A stopped job outlasts its record, and would stop its key in the next test. After a retry, the queue passes it as deleted.
+ * Returns false if the group has no order. */
+static bool free_keys(reset_call *r, const testkit_group *g) {
+    cnk_api_call *call = &control_of(r)->call;
+    cnk_shard *shard = call->task.shard;
+    if (!cnk_meta_group_settings(cnk_shard_image(shard), g->id).ordered) return false;
+
+    r->keys_context = *cnk_api_context(call, TESTKIT_OPERATION_MS);
+    r->keys = (cnk_queue_survey){.shard = shard,
+                                 .loop = cnk_shard_loop(shard),
+                                 .context = &r->keys_context,
+                                 .patience_ms = TESTKIT_OPERATION_MS,
+                                 .arena = &r->arena,
+                                 .group = g->id,
+                                 .keys.action = CNK_KEYS_RETRY,
+                                 .done = on_keys_done,
+                                 .arg = &call->task};
+    cnk_service_task_begin(&call->task, cancel_keys, on_keys_freed);
+    cnk_client_queue_survey(&r->keys);
+    return true;
+}
+
 static void on_pruned(cnk_service_task *task) {
     reset_call *r = cnk_api_call_of(task);
     if (!has_stumbled(r, task->error)) cnk_api_answer(&control_of(r)->call, r->unfired.len > 0 ? 409 : 200);
@@ -153,7 +193,8 @@ static void change_next_group(reset_call *r) {
             cnk_testkit_group_ask(&call->task, &r->deletion, on_deleted);
             return;
         }
-        if (g->type != CNK_GROUP_SHARE && move(r, g)) return; /* a share group follows the start by itself */
+        /* A share group follows the start by itself. */
+        if (g->type == CNK_GROUP_SHARE ? free_keys(r, g) : move(r, g)) return;
     }
     prune(r);
 }
