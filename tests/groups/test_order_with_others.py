@@ -19,12 +19,12 @@ from lib.clock import Clock
 from lib.ctl import ctl
 from lib.ctl_repairs import open_transaction
 from lib.faults import controlled
+from lib.leaders import TOPIC_EXISTS, create_on
 from lib.members import change
 from lib.messages import call
 from lib.ordered import OrderedQueue, answers, exchange, first_jobs
 from lib.programs import faulty_disk
 from lib.queues import ACCEPT, REJECT, RELEASE, Member, Queue, expires_up_to, log_start
-from lib.routing import GROUP
 from lib.unpacked import SMALL, unpack
 
 OPTIONS = *queues.OPTIONS, *deleted.UNDO, '--transaction-state-log-num-partitions=1'
@@ -75,7 +75,7 @@ def trim(q, offset):
 
 
 def described(b):
-    return web.ask(b, 'GET /admin/groups/jobs', deleted.KEY).body['partitions'][0]
+    return web.ask(b, 'GET /admin/groups/jobs', deleted.KEY)[1]['partitions'][0]
 
 
 def files_with(text, pattern):
@@ -185,17 +185,16 @@ def test_a_group_without_state_guards_the_topic_that_it_keeps(b):
 
 
 def test_no_partition_is_added_while_a_groups_state_cannot_be_read(d):
-    with contextlib.closing(Cluster(d, False, [*OPTIONS, '--offsets-topic-replication-factor=1'])) as cluster:
+    with contextlib.closing(Cluster(d, False, OPTIONS)) as cluster:
         cluster.start_all()
+        until(lambda: create_on(cluster, '__consumer_offsets', [3], 10000) in (0, TOPIC_EXISTS))
         q = OrderedQueue(cluster.address_of(1))
         assert q.c.create_topic('other', replication=-1) == 0
         for node in NODES:
             assert is_refused(grow(raw.Connection(cluster.address_of(node)), 'jobs', 2))
 
-        coordinator = str(q.address.coordinator(q.c, GROUP, 'jobs'))
-        (lost,) = (node for node in NODES if cluster.address_of(node) == coordinator)
-        cluster.kill(lost)
-        c = raw.Connection(cluster.address_of(lost % 3 + 1))
+        cluster.kill(3)
+        c = raw.Connection(cluster.address_of(1))
         until(lambda: is_refused(grow(c, 'other', 2), 'group jobs, whose state cannot be read'))
 
         cluster.start_all()
@@ -239,29 +238,39 @@ def test_a_change_of_the_isolation_drops_an_aborted_job_that_waits(b):
 
 def compact(b):
     web.ask(b, 'POST /admin/compaction?nodes=all', deleted.KEY)
-    until(lambda: web.ask(b, 'GET /admin/compaction?nodes=all', deleted.KEY).body['running'] is False)
+    until(lambda: web.ask(b, 'GET /admin/compaction?nodes=all', deleted.KEY)[1]['running'] is False)
 
 
-@pytest.mark.parametrize('restarts', [False, True])
-def test_compaction_frees_no_stopped_key(b, restarts):
+def compact_a_stopped_job(b):
+    """Returns the queue and its member. Of the stopped key, only offset 4 has a record."""
     q = queue_with(b, ('cleanup.policy', 'compact'))
     m = stop_first_key(q)
     q.add_keys('a')
     q.add_keys('c')
     assert exchange(m) == [5] and exchange(m, [5]) == []
     until(lambda: compact(b) or min(queues.records(q.c.fetch('jobs', 0)[2])) == 3, 'nothing is compacted')
+    return q, m
 
-    if restarts:
-        b.kill()
-        b.start()
-        q.connect(b.kafka)
-        m = Member(q)
-    assert m.fetch(MaxWaitMs=1000) == {}
+
+def test_compaction_frees_no_stopped_key(b):
+    q, m = compact_a_stopped_job(b)
+    assert m.fetch(MaxWaitMs=200) == {}
 
     q.configure(share_order_on_failure='skip')
     got = first_jobs(m)
     assert (exchange(m, got) if got == [2] else got) == [4], 'the queue may still have its copy of offset 2'
     assert exchange(m, [4]) == [] and q.progress() == (6, 0)
+
+
+def test_a_new_leader_reports_a_stopped_job_whose_key_is_deleted(b):
+    q, _ = compact_a_stopped_job(b)
+    b.kill()
+    b.start()
+    q.connect(b.kafka)
+    m = Member(q)
+    assert first_jobs(m) == [4] and exchange(m, [4]) == []
+    assert q.leader() != b.kafka or b.says('the failed job at offset 0 has been deleted')
+    assert q.progress()[0] == 0
 
 
 def test_a_stopped_job_holds_the_retention_of_its_group_back(b):

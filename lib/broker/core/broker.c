@@ -81,6 +81,7 @@ static int64_t majority_ms(cnk_shard *shard) {
 
 int64_t cnk_broker_schedule_ms(cnk_shard *shard) { return cnk_housekeeping_clock_schedule_ms(shard, NULL); }
 
+/* A deletion would lose the backlog of a link. New partitions would reorder that of a queue. */
 static void check_backlogs(cnk_admin *admin, void (*next)(cnk_admin *admin)) {
     if (admin->kind == CNK_ADMIN_GROW)
         cnk_broker_ordered_topics_check(admin, next);
