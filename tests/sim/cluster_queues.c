@@ -20,7 +20,10 @@ static bool pass(void *self) {
 
 static void wrong(void *self, const char *what) { violation(self, "%s", what); }
 
-static int64_t now_ms(void *self) { return (int64_t)(((sim *)self)->step * STEP_US / 1000); }
+static int64_t now_ms(void *self, int place) {
+    const node *n = &((sim *)self)->nodes[place];
+    return n->world ? (int64_t)(sim_world_now_ns(n->world) / SIM_MILLISECOND) : -1;
+}
 
 void cluster_queues_new(sim *t) {
     const queue_host host = {t, true, t->count, shard_at, is_alive, on, pass, wrong, now_ms};

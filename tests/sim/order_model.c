@@ -35,10 +35,10 @@ struct order_model {
     unsigned period;
     bool is_ordered, may_be_off;
     int64_t unordered_end; /* jobs below it may have been finished in any order */
-    struct {
+    struct place_clock {
         int64_t ms, base_ms;
-        bool restarts;
-    } clock;
+        bool runs;
+    } clocks[ORDER_PLACES_MAX];
     job jobs[QUEUE_PARTITIONS][QUEUE_OFFSETS];
     run runs[QUEUE_PARTITIONS][QUEUE_OFFSETS];
     int64_t end;
@@ -70,7 +70,7 @@ static void check(order_model *m, bool good, const char *what, int partition, in
 order_model *order_model_new(const queue_host *host, uint64_t seed) {
     static const uint32_t keys[] = {1, 3, 20, KEYS_MAX};
     order_model *m = calloc(1, sizeof *m);
-    if (m == NULL) abort();
+    if (m == NULL || host->places > ORDER_PLACES_MAX) abort();
 
     m->host = *host;
     cnk_rng_seed(&m->rng, seed * 79 + 3);
@@ -101,12 +101,22 @@ int order_model_key(const order_model *m, uint32_t id, uint8_t ret_key[ORDER_KEY
     return key == NO_KEY ? -1 : key == 0 ? 0 : ORDER_KEY_BYTES;
 }
 
-/* A single node's clock begins anew at each start, which takes no time here. */
-static int64_t now_ms(order_model *m) {
-    const int64_t host_ms = m->host.now_ms(m->host.self);
-    if (m->clock.restarts) m->clock.base_ms = m->clock.ms - host_ms;
-    m->clock.restarts = false;
-    return m->clock.ms = m->clock.base_ms + host_ms;
+/* A place's clock begins anew at each start, which takes no time here. */
+static int64_t now_ms(order_model *m, int place) {
+    struct place_clock *c = &m->clocks[place];
+    const int64_t host_ms = m->host.now_ms(m->host.self, place);
+    if (host_ms < 0) return c->ms;
+
+    if (!c->runs) c->base_ms = c->ms - host_ms;
+    c->runs = true;
+    return c->ms = c->base_ms + host_ms;
+}
+
+/* Clocks differ in speed, and the leader may have the fastest one. */
+static bool is_within_lock_time(order_model *m, const order_moment *begun) {
+    for (int place = 0; place < m->host.places; place++)
+        if (now_ms(m, place) >= begun->ms[place] + QUEUE_LOCK_MS) return false;
+    return true;
 }
 
 static uint64_t doubts(const order_model *m) {
@@ -118,7 +128,9 @@ static uint64_t doubts(const order_model *m) {
 }
 
 order_moment order_model_moment(order_model *m) {
-    return (order_moment){++m->tick, doubts(m), now_ms(m), m->period, m->is_ordered};
+    order_moment now = {.tick = ++m->tick, .doubts = doubts(m), .period = m->period, .is_ordered = m->is_ordered};
+    for (int place = 0; place < m->host.places; place++) now.ms[place] = now_ms(m, place);
+    return now;
 }
 
 /* ---- the members ------------------------------------------------------------------------------------------------ */
@@ -132,9 +144,8 @@ static void judge_overlap(order_model *m, order_moment begun, int p, int64_t off
     if (other->holder == 0) return;
 
     /* A response may arrive after its own lock's end, and after a later run has begun. */
-    const int64_t now = now_ms(m);
-    if (now < begun.ms + QUEUE_LOCK_MS)
-        check(m, now >= other->begun.ms + QUEUE_LOCK_MS, "another run of its key is under way", p, offset);
+    if (is_within_lock_time(m, &begun))
+        check(m, !is_within_lock_time(m, &other->begun), "another run of its key is under way", p, offset);
 
     const bool is_counted = !m->host.cluster && other->begun.period == m->period;
     check(m, !is_counted || doubts(m) > other->begun.doubts, "a slow run is overlapped without a doubt", p, offset);
@@ -230,7 +241,9 @@ static void check_index(order_model *m, const cnk_share_queue *q) {
         jobs++;
     }
 
-    check(m, jobs == q->order.jobs, "the index has another number of jobs", p, q->order.end);
+    /* A lock from before the order may end behind its key's head. */
+    const bool is_counted = m->may_be_off ? jobs <= q->order.jobs : jobs == q->order.jobs;
+    check(m, is_counted, "the index has another number of jobs", p, q->order.end);
     check_heads(m, q, &q->order.free, heads);
     check_heads(m, q, &q->order.held, heads);
     for (int key = 0; key < KEYS_MAX; key++) check(m, heads[key] < 0, "the index lacks a head", p, heads[key]);
@@ -371,10 +384,10 @@ void order_model_lost(order_model *m, int place) {
         check(m, !m->admin.busy, "a broker has stopped without answering the operator", -1, -1);
         run_end(m);
     }
+    m->clocks[place].runs = false;
     if (m->host.cluster) return;
 
     /* A single node's own workers end with it. */
-    m->clock.restarts = true;
     m->period++;
     for (int p = 0; p < QUEUE_PARTITIONS; p++)
         for (run *r = m->runs[p]; r < m->runs[p] + m->end; r++)

@@ -13,14 +13,14 @@
 
 #define QUEUE_GROUP "workers"
 #define QUEUE_TOPIC "jobs"
-enum { QUEUE_PARTITIONS = 2, QUEUE_OFFSETS = 3000, QUEUE_LOCK_MS = 1000, ORDER_KEY_BYTES = 4 };
+enum { QUEUE_PARTITIONS = 2, QUEUE_OFFSETS = 3000, QUEUE_LOCK_MS = 1000, ORDER_KEY_BYTES = 4, ORDER_PLACES_MAX = 8 };
 
 typedef struct order_model order_model;
 
 /* What the model knew when a request began. */
 typedef struct order_moment {
     uint64_t tick, doubts;
-    int64_t ms;
+    int64_t ms[ORDER_PLACES_MAX];
     unsigned period; /* of the option and the node's life */
     bool is_ordered;
 } order_moment;

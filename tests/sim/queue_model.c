@@ -9,6 +9,7 @@
 #include "broker/request/op_share_state.h"
 #include "broker/shard/shard.h"
 #include "platform/base/mem.h"
+#include "platform/codec/codec.h"
 #include "sim/order_model.h"
 #include "storage/log/batch_reader.h"
 
@@ -235,7 +236,7 @@ static void run_produce(void *arg) {
                                                                                      : 8);
     m->sent[p] += m->producer.count;
     m->producer.bytes.len = 0;
-    cnk_batch_builder_init(&b, m->order && one_in(m, 2) ? (unsigned)below(m, CODECS) : 0, 1, 0);
+    cnk_batch_builder_init(&b, m->order && one_in(m, 2) ? (unsigned)below(m, CODECS) : 0, CNK_CODEC_LEVEL_DEFAULT, 0);
     for (uint32_t i = 0; i < m->producer.count; i++) {
         cnk_store_be32(value, m->producer.id + i);
         cnk_record_spec record = {.timestamp = 1, .value = value, .value_len = m->scatters ? 4 : sizeof value};
@@ -398,6 +399,9 @@ static void note_sent(member *w, int p, const cnk_share_ack *a) {
     job *j = &w->model->jobs[p][a->first];
     w->held[p].has[a->first] = a->type == CNK_ACK_RENEW;
     j->accepted |= a->type == CNK_ACK_ACCEPT;
+    if (w->model->trace && w->model->order)
+        printf("member %d sends %d for queue %d, offset %lld\n", (int)(w - w->model->members), a->type, p,
+               (long long)a->first);
     if (w->model->order) order_model_acknowledges(w->model->order, w->holder, p, a);
     if (a->type == CNK_ACK_UNTAKEN) j->counted = 0;
     if (a->type != CNK_ACK_RENEW && j->holder == w->holder) j->locked_ms = 0;

@@ -21,7 +21,7 @@ typedef struct queue_host {
     void (*on)(void *self, int place, void (*run)(void *arg), void *arg);
     bool (*pass)(void *self); /* lets a few milliseconds pass. False: the run has failed */
     void (*wrong)(void *self, const char *what);
-    int64_t (*now_ms)(void *self); /* no place's clock runs faster. A single node's begins anew at each start */
+    int64_t (*now_ms)(void *self, int place); /* its clock, also while it stands still. -1: it is down */
 } queue_host;
 
 typedef struct queue_model queue_model;

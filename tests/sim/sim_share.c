@@ -29,7 +29,8 @@ static bool pass(void *self) {
 
 static void wrong(void *self, const char *what) { sim_node_wrong(self, "%s", what); }
 
-static int64_t now_ms(void *self) {
+static int64_t now_ms(void *self, int place) {
+    (void)place;
     return (int64_t)(sim_world_now_ns(((const sim_node *)self)->world) / SIM_MILLISECOND);
 }
 
