@@ -112,6 +112,10 @@ static int64_t now_ms(order_model *m, int place) {
     return c->ms = c->base_ms + host_ms;
 }
 
+void order_model_read_clocks(order_model *m) {
+    for (int place = 0; place < m->host.places; place++) (void)now_ms(m, place);
+}
+
 /* Clocks differ in speed, and the leader may have the fastest one. */
 static bool is_within_lock_time(order_model *m, const order_moment *begun) {
     for (int place = 0; place < m->host.places; place++)
@@ -140,19 +144,17 @@ void order_model_produced(order_model *m, int partition, int64_t offset, uint32_
     if (offset >= m->end) m->end = offset + 1;
 }
 
-static void judge_overlap(order_model *m, order_moment begun, int p, int64_t offset, run *other) {
+static void judge_overlap(order_model *m, int p, int64_t offset, run *other) {
     if (other->holder == 0) return;
 
-    /* A response may arrive after its own lock's end, and after a later run has begun. */
-    if (is_within_lock_time(m, &begun))
-        check(m, !is_within_lock_time(m, &other->begun), "another run of its key is under way", p, offset);
+    check(m, !is_within_lock_time(m, &other->begun), "another run of its key is under way", p, offset);
 
     const bool is_counted = !m->host.cluster && other->begun.period == m->period;
     check(m, !is_counted || doubts(m) > other->begun.doubts, "a slow run is overlapped without a doubt", p, offset);
     other->holder = 0;
 }
 
-static void judge_order(order_model *m, order_moment begun, int p, int64_t offset, int64_t first) {
+static void judge_order(order_model *m, order_moment begun, bool is_running, int p, int64_t offset, int64_t first) {
     const int key = key_of(m, m->jobs[p][offset].id);
     if (key == NO_KEY) return;
 
@@ -162,7 +164,7 @@ static void judge_order(order_model *m, order_moment begun, int p, int64_t offse
 
         if (other < offset && other >= m->unordered_end)
             check(m, j->accepted || j->is_skipped, "an earlier job of its key is unfinished", p, offset);
-        judge_overlap(m, begun, p, offset, &m->runs[p][other]);
+        if (is_running) judge_overlap(m, p, offset, &m->runs[p][other]);
     }
 
     key_state *s = &m->states[p][key];
@@ -174,8 +176,10 @@ void order_model_delivered(order_model *m, const cnk_share_op *op, order_moment 
                            int64_t first) {
     if (!begun.is_ordered || begun.period != m->period) return;
 
-    judge_order(m, begun, partition, offset, first);
-    m->runs[partition][offset] = (run){op->holder, begun, op->remote};
+    /* A response may arrive after its own lock's end, and after a later run has begun. */
+    const bool is_running = is_within_lock_time(m, &begun);
+    judge_order(m, begun, is_running, partition, offset, first);
+    if (is_running) m->runs[partition][offset] = (run){op->holder, begun, op->remote};
 }
 
 void order_model_acknowledges(order_model *m, uint64_t holder, int partition, const cnk_share_ack *ack) {
@@ -366,6 +370,7 @@ static void run_end(void *arg) {
 
 void order_model_step(order_model *m, bool calm, bool rests) {
     const bool begins = m->admin.place < 0;
+    order_model_read_clocks(m);
     if (m->admin.busy || (begins && (rests || !one_in(m, 8)))) return;
 
     const int place = begins ? (int)cnk_rng_below(&m->rng, (uint64_t)m->host.places) : m->admin.place;

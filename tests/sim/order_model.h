@@ -31,6 +31,7 @@ void order_model_free(order_model *m); /* NULL-safe */
 /* Writes the key of the job with this id, and returns its length. -1: it has none. */
 int order_model_key(const order_model *m, uint32_t id, uint8_t ret_key[ORDER_KEY_BYTES]);
 order_moment order_model_moment(order_model *m);
+void order_model_read_clocks(order_model *m);
 
 void order_model_produced(order_model *m, int partition, int64_t offset, uint32_t id);
 /* `first` is the group's lowest offset. The job's id is known by now. */

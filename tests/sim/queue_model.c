@@ -578,6 +578,10 @@ void queue_model_fetch_at(queue_model *m, int place) {
         if (w->place < 0) at(m, place, run_brief, w);
 }
 
+void queue_model_ends(queue_model *m) {
+    if (m->order) order_model_read_clocks(m->order);
+}
+
 void queue_model_lost(queue_model *m, int place) {
     if (m->order) order_model_lost(m->order, place);
     for (member *w = m->members; w < m->members + MEMBERS; w++) {

@@ -35,6 +35,7 @@ void queue_model_options(cnk_broker_options *options);
 void queue_model_step(queue_model *m);
 void queue_model_rest(queue_model *m, bool rests);    /* members ask for nothing, so records pile up */
 void queue_model_fetch_at(queue_model *m, int place); /* an idle member asks there at once */
+void queue_model_ends(queue_model *m);                /* a broker is about to end, and its clock with it */
 void queue_model_lost(queue_model *m, int place);     /* its broker has been freed */
 void queue_model_finish(queue_model *m);              /* nothing fails from now on; does its own steps */
 

@@ -66,6 +66,7 @@ static bool run_seed(sim_run *run) {
         const bool serves = sim_node_open(&node);
         if (serves && left > 0) work(&node, model);
         if (serves && left == 0) queue_model_finish(model);
+        queue_model_ends(model);
         sim_node_kill(&node);
         sim_node_end(&node);
         sim_node_free(&node);
