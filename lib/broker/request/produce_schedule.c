@@ -6,6 +6,7 @@
 #include "broker/shard/shard.h"
 #include "platform/base/due.h"
 #include "platform/codec/codec.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/schedule_topic.h"
 #include "storage/record/record.h"
 
@@ -30,6 +31,7 @@ cnk_schedule_rules cnk_produce_schedule_rules(const cnk_shard *shard, const cnk_
 
     rules.record_bytes_max = batch_bytes_max - CNK_BATCH_HEADER_BYTES - RECORD_FRAME_BYTES_MAX - (int64_t)headers;
     rules.needs_key = target->settings.compact;
+    rules.takes_copy_key = cnk_meta_retention_group_is_ordered(shard->image, target);
     return rules;
 }
 
@@ -50,7 +52,7 @@ static bool is_time_of_copy(const cnk_record_header *h, int64_t latest_ms) {
 }
 
 /* The scheduler would drop a header with its prefix, and send the record at once. */
-static bool has_time_in_header(const cnk_record *record, int64_t now_ms) {
+static bool has_time_in_header(const cnk_record *record, const cnk_schedule_rules *rules) {
     const size_t prefix = strlen(CNK_SCHEDULE_HEADER_PREFIX);
     cnk_reader headers = cnk_record_headers(record);
 
@@ -59,8 +61,9 @@ static bool has_time_in_header(const cnk_record *record, int64_t now_ms) {
         if (name.len < prefix || memcmp(name.p, CNK_SCHEDULE_HEADER_PREFIX, prefix) != 0) continue;
         if (cnk_text_is(name, CNK_SCHEDULE_HEADER_ORIGIN) || cnk_text_is(name, CNK_SCHEDULE_HEADER_NUMBER)) continue;
         if (cnk_text_is(name, CNK_DUE_DELAY_HEADER)) continue;
+        if (rules->takes_copy_key && cnk_text_is(name, CNK_SCHEDULE_HEADER_KEY)) continue;
 
-        const int64_t latest_ms = record->timestamp > now_ms ? record->timestamp : now_ms;
+        const int64_t latest_ms = record->timestamp > rules->now_ms ? record->timestamp : rules->now_ms;
         if (!cnk_text_is(name, CNK_SCHEDULE_HEADER_DUE) || !is_time_of_copy(&h, latest_ms)) return true;
     }
     return false;
@@ -73,7 +76,7 @@ static int check_job(const cnk_record *r, const cnk_schedule_rules *rules, const
         *ret_why = CNK_SCHEDULE_TIME_WHY;
         return CHRONIK_EINVALIDTIMESTAMP;
     }
-    if (r->header_count > 0 && has_time_in_header(r, rules->now_ms)) {
+    if (r->header_count > 0 && has_time_in_header(r, rules)) {
         *ret_why = "A header " CNK_SCHEDULE_HEADER_PREFIX "* schedules nothing. Give the due time as the record's "
                    "timestamp, and leave the header out";
         return CHRONIK_EINVALIDRECORD;

@@ -10,6 +10,7 @@ typedef struct cnk_schedule_rules {
     int64_t now_ms;
     int64_t record_bytes_max; /* of a record's key, value and headers, so that its copy fits the target */
     bool needs_key;
+    bool takes_copy_key; /* a record may name the key of its copy in a header (Y23) */
 } cnk_schedule_rules;
 
 /* Returns the rules of a scheduling topic, which come from its target. On the shard's thread. */

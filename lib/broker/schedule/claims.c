@@ -95,8 +95,9 @@ static void place_jobs(cnk_scheduler *s, const cnk_meta_topic *target, cnk_sched
         const cnk_record *body = cnk_schedule_body_of(&s->state.jobs, due[i]);
         CNK_ASSERT(body && due[i]->due_ms <= s->now_ms);
 
+        const cnk_text key = cnk_schedule_copy_key(body);
         const int32_t partition =
-            (int32_t)(body->key ? cnk_record_key_hash(body->key, (size_t)body->key_len) % spread : keyless);
+            (int32_t)(key.p ? cnk_record_key_hash((const uint8_t *)key.p, key.len) % spread : keyless);
         c->jobs[i] = (cnk_schedule_pair){partition, due[i]->number};
         c->places[i] = (cnk_schedule_pair){partition, s->to.at[partition].end};
     }

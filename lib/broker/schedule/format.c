@@ -125,10 +125,27 @@ int64_t cnk_schedule_number_of(const cnk_schedule_item *item) {
     return number >= 0 && number < item->record.offset ? number : -1;
 }
 
-/* Adds the record with a header before its own, or with two behind them. Headers with our prefix are left out. */
+cnk_text cnk_schedule_copy_key(const cnk_record *r) {
+    cnk_text key = {(const char *)r->key, r->key ? (size_t)r->key_len : 0};
+    cnk_reader headers = cnk_record_headers(r);
+
+    for (cnk_record_header h; cnk_record_header_next(&headers, &h) == 1;)
+        if (cnk_text_is(name_of(&h), CNK_SCHEDULE_HEADER_KEY))
+            key = (cnk_text){(const char *)h.value, h.value ? (size_t)h.value_len : 0};
+    return key;
+}
+
+/* Of the headers with our prefix, only a moved job keeps one: the key of its copy. */
+static bool is_kept(const cnk_record_header *h, bool is_copy) {
+    const size_t prefix = strlen(CNK_SCHEDULE_HEADER_PREFIX);
+    if ((size_t)h->key_len < prefix || memcmp(h->key, CNK_SCHEDULE_HEADER_PREFIX, prefix) != 0) return true;
+    return !is_copy && cnk_text_is(name_of(h), CNK_SCHEDULE_HEADER_KEY);
+}
+
+/* Adds a moved job with a header before its own, or a copy with two behind them. */
 static int add(cnk_batch_builder *builder, const cnk_record *r, int64_t timestamp, const cnk_record_header *first,
                const cnk_record_header last[2]) {
-    const size_t room = (size_t)r->header_count + 2, prefix = strlen(CNK_SCHEDULE_HEADER_PREFIX);
+    const size_t room = (size_t)r->header_count + 2;
     cnk_record_header usual[HEADERS_USUAL], *all = room <= HEADERS_USUAL ? usual : cnk_calloc(room, sizeof *all);
     if (!all) return CHRONIK_ENOMEM;
 
@@ -136,7 +153,7 @@ static int add(cnk_batch_builder *builder, const cnk_record *r, int64_t timestam
     if (first) all[count++] = *first;
     cnk_reader headers = cnk_record_headers(r);
     for (cnk_record_header h; cnk_record_header_next(&headers, &h) == 1;)
-        if ((size_t)h.key_len < prefix || memcmp(h.key, CNK_SCHEDULE_HEADER_PREFIX, prefix) != 0) all[count++] = h;
+        if (is_kept(&h, last != NULL)) all[count++] = h;
     for (int i = 0; last && i < 2; i++) all[count++] = last[i];
 
     const cnk_record_spec spec = {.timestamp = timestamp,
@@ -166,7 +183,12 @@ int cnk_schedule_add_copy(cnk_batch_builder *builder, const cnk_record *record, 
         header_of(CNK_SCHEDULE_HEADER_DUE, due, snprintf(due, sizeof due, "%" PRId64, due_ms)),
         header_of(CNK_SCHEDULE_HEADER_ORIGIN, origin,
                   snprintf(origin, sizeof origin, "%.249s:%" PRId64, topic, number))};
-    return add(builder, record, now_ms, NULL, last);
+
+    const cnk_text key = cnk_schedule_copy_key(record);
+    cnk_record copy = *record;
+    copy.key = (const uint8_t *)key.p;
+    copy.key_len = key.p ? (int32_t)key.len : -1;
+    return add(builder, &copy, now_ms, NULL, last);
 }
 
 int64_t cnk_schedule_origin_of(const cnk_record *record, const char *topic) {

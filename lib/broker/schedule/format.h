@@ -77,6 +77,8 @@ ptrdiff_t cnk_schedule_place_of(const cnk_schedule_command *command, int32_t par
 
 /* Returns the number of the job that the item holds, or -1 if it holds none. */
 int64_t cnk_schedule_number_of(const cnk_schedule_item *item);
+/* Returns the key of a job's copy: the value of its last header CNK_SCHEDULE_HEADER_KEY, or else its own key. p NULL: none. */
+cnk_text cnk_schedule_copy_key(const cnk_record *record);
 /* Adds a job to a MOVED batch. Returns the builder's errors. */
 int cnk_schedule_add_moved(cnk_batch_builder *builder, const cnk_record *record, int64_t number, int64_t due_ms);
 /* Adds a job's copy to a batch for the target. Returns the builder's errors. */

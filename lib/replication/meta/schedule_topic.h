@@ -14,6 +14,7 @@
 #define CNK_SCHEDULE_HEADER_NUMBER CNK_SCHEDULE_HEADER_PREFIX "number"
 #define CNK_SCHEDULE_HEADER_DUE CNK_SCHEDULE_HEADER_PREFIX "due"       /* of a copy: Unix time in ms, as text */
 #define CNK_SCHEDULE_HEADER_ORIGIN CNK_SCHEDULE_HEADER_PREFIX "origin" /* of a copy: TOPIC:NUMBER */
+#define CNK_SCHEDULE_HEADER_KEY CNK_SCHEDULE_HEADER_PREFIX "copy.key"  /* of a job: the key of its copy (Y23) */
 #define CNK_SCHEDULE_THE_TARGET "The topic that " CNK_SCHEDULE_TARGET " names "
 #define CNK_SCHEDULE_TIME_WHY                                                                                          \
     "A record's timestamp is before the year 2001, or over ten years ahead. Give its due time in milliseconds since "  \

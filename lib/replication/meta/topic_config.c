@@ -13,6 +13,7 @@
 #include "platform/base/error.h"
 #include "platform/codec/codec.h"
 #include "replication/meta/extensions.h"
+#include "replication/meta/group_settings.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/retention_group.h"
@@ -273,6 +274,11 @@ const char *cnk_meta_retention_group(const cnk_meta_topic *topic) {
 bool cnk_meta_retention_group_is(const cnk_meta_topic *topic, const char *group) {
     const char *own = cnk_meta_retention_group(topic);
     return own && strcmp(own, group) == 0;
+}
+
+bool cnk_meta_retention_group_is_ordered(const cnk_meta_image *image, const cnk_meta_topic *topic) {
+    const char *group = cnk_meta_retention_group(topic);
+    return group && cnk_meta_group_settings(image, cnk_text_of(group)).ordered;
 }
 
 int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options *options,
