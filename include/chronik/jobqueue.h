@@ -44,9 +44,11 @@ typedef struct chronik_jobqueue chronik_jobqueue;
  *  - share.redelivery.delay.ms (10s): the delay before the first retry. It doubles with each further one.
  *  - share.redelivery.delay.max.ms (1h): the longest delay.
  *  - errors.deadletterqueue.topic.name (dlq.NAME): the topic for jobs that have failed for good.
+ *  - share.order (none): with `key`, the jobs of one key run one after the other. A new ordered queue has one partition.
  *
- * A new queue stores these for all workers. Opening an existing queue stores nothing, but its worker stores the settings
- * that the open has named. A stored value stays if you remove its setting, so name the default to return to it.
+ * A new queue stores these for all workers. Opening an existing queue stores only share.order=key and its
+ * share.order.on.failure, when it turns order on. Its worker stores all settings that the open has named. A stored value
+ * stays if you remove its setting, so name the default to return to it. If share.order=key cannot be stored, the open fails.
  *
  * If a consumer group has the queue's name, no worker can join. The open succeeds, logs a warning, and the counts have it as
  * `trouble`.
@@ -73,7 +75,8 @@ CHRONIK_API int chronik_jobqueue_add_sync(chronik_jobqueue *jobqueue, const chro
  * `ret_offset` gets the offset of the first job with that name. `ret_is_new` gets 1 if this call has added it, and else
  * 0; after a change of the leader, a first call may get 0 too. Both may be NULL.
  *
- * EINVAL: the name is empty. EUNSUPPORTED: the cluster's level is too low. */
+ * EINVAL: the name is empty, or the job has a key and the queue is ordered with several partitions. EUNSUPPORTED: the
+ * cluster's level is too low. */
 CHRONIK_API int chronik_jobqueue_add_unique_sync(chronik_jobqueue *jobqueue, const chronik_record *job,
                                                  const char *unique, chronik_error *err, int64_t *ret_offset,
                                                  int *ret_is_new);
@@ -89,16 +92,29 @@ typedef struct chronik_jobqueue_counts {
     int64_t delayed;    /* until their next attempt, or until their dead letter is written */
     int64_t dead;       /* since the last `chronik-ctl group retry` */
     char trouble[1024]; /* why the queue stalls, or "" */
+    int64_t behind;     /* of the waiting jobs, those that are known to wait for an earlier job of their key */
+    int64_t stopped;    /* they have failed for good, and stop their keys. No other member counts them */
 } chronik_jobqueue_counts;
 
 #define CHRONIK_JOBQUEUE_COUNTS_INIT                                                                                   \
-    {                                                                                                                  \
-        sizeof(chronik_jobqueue_counts), 0, 0, 0, 0, { 0 }                                                             \
-    }
+    { sizeof(chronik_jobqueue_counts), 0, 0, 0, 0, {0}, 0, 0 }
 
 /* Counts the jobs. Initialize `*ret_counts` with CHRONIK_JOBQUEUE_COUNTS_INIT. It fails if a partition does not respond. */
 CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_error *err,
                                             chronik_jobqueue_counts *ret_counts);
+
+/* ---- stopped keys -----------------------------------------------------------------------------------------------
+ * With share.order=key, a job that fails for good gets no dead letter. It stops its key until you retry or skip it.
+ * Both calls return when their change is durable. `ret_count` gets the number of changed jobs, and may be NULL. After an
+ * error the change may still take effect. EINVAL: the queue is not ordered. */
+
+/* Runs the stopped job of this key again, in its place and with all attempts. A NULL key stands for all stopped keys. */
+CHRONIK_API int chronik_jobqueue_retry_sync(chronik_jobqueue *jobqueue, const void *key, size_t key_len,
+                                            chronik_error *err, int64_t *ret_count);
+
+/* Makes a dead letter of the stopped job of this key, so that the key's later jobs run. The key must not be NULL. */
+CHRONIK_API int chronik_jobqueue_skip_sync(chronik_jobqueue *jobqueue, const void *key, size_t key_len,
+                                           chronik_error *err, int64_t *ret_count);
 
 /* ---- scheduled jobs ---------------------------------------------------------------------------------------------
  * They wait in the topic NAME.scheduled, which the first call of chronik_jobqueue_schedule_sync creates. The broker moves
@@ -116,7 +132,11 @@ CHRONIK_API int chronik_jobqueue_count_sync(chronik_jobqueue *jobqueue, chronik_
  * `id` may be NULL. Otherwise it becomes the job's key, and the job replaces a waiting one with that id. So you can repeat
  * the call after any error, until the job is due. A job that is due already may run besides the new one.
  *
- * EINVAL: the time is before 2001 or more than ten years ahead, the job's value is NULL, or it has a key other than `id`.
+ * In an ordered queue, a job with a key keeps it, and only `id` decides about a replacement. While the job waits, that key is
+ * in its header chronik.schedule.copy.key.
+ *
+ * EINVAL: the time is before 2001 or more than ten years ahead, the job's value is NULL, or it has a key other than `id`
+ * and the queue is not ordered.
  * EPOLICY: schedule.records.max jobs wait, and none has this id. EUNSUPPORTED: the cluster's level is too low. */
 CHRONIK_API int chronik_jobqueue_schedule_sync(chronik_jobqueue *jobqueue, const chronik_record *job, int64_t due_ms,
                                                const char *id, chronik_error *err);

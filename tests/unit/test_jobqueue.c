@@ -125,6 +125,88 @@ START_TEST(threads_waste_no_attempt) {
 }
 END_TEST
 
+enum { KEYS = 10, ORDERED_THREADS = 32, ORDERED_JOBS = 400 };
+static atomic_int next_of_key[KEYS], holders_of_key[KEYS];
+
+/* The job at an offset has the key `offset % KEYS`. */
+static void begin_ordered(int is_shared, int job_count) {
+    static chronik_record records[ORDERED_JOBS];
+    for (int i = 0; i < job_count; i++) {
+        records[i] = blank;
+        records[i].key = &"0123456789"[i % KEYS];
+        records[i].key_len = 1;
+    }
+
+    OK(chronik_jobqueue_open(is_shared ? client : server, "q",
+                             LIST("share.order", "key", "share.redelivery.delay.ms", "1"), &err, &jobs));
+    OK(chronik_jobqueue_add_sync(jobs, records, (size_t)job_count, &err, NULL));
+    OK(chronik_worker_new(jobs, &err, &worker));
+}
+
+/* Each third job fails twice. */
+static void *work_in_order(void *unused) {
+    const chronik_attempt *job = NULL;
+    int how = CHRONIK_ACK_NONE;
+
+    while (accepted < ORDERED_JOBS && !mistakes) {
+        mistakes += chronik_worker_next_sync(worker, &job, how, 20, NULL) < 0;
+        if (!job) continue;
+
+        const int offset = (int)job->record->offset, key = offset % KEYS;
+        mistakes += ++holders_of_key[key] != 1 || next_of_key[key] != offset;
+        nanosleep(&(struct timespec){.tv_nsec = 300000}, NULL);
+
+        how = job->deliveries <= 2 && offset % 3 == 0 ? CHRONIK_ACK_RELEASE : CHRONIK_ACK_ACCEPT;
+        next_of_key[key] += how == CHRONIK_ACK_ACCEPT ? KEYS : 0;
+        accepted += how == CHRONIK_ACK_ACCEPT;
+        holders_of_key[key]--;
+    }
+    mistakes += chronik_worker_finish_sync(worker, &job, how, NULL) != 0;
+    return unused;
+}
+
+START_TEST(threads_keep_the_order_of_each_key) {
+    pthread_t threads[ORDERED_THREADS];
+    accepted = 0;
+    for (int key = 0; key < KEYS; key++) next_of_key[key] = key;
+    begin_ordered(_i, ORDERED_JOBS);
+
+    for (int i = 0; i < ORDERED_THREADS; i++) OK(pthread_create(&threads[i], NULL, work_in_order, NULL));
+    for (int i = 0; i < ORDERED_THREADS; i++) pthread_join(threads[i], NULL);
+
+    ck_assert_int_eq(mistakes, 0);
+    for (int key = 0; key < KEYS; key++) ck_assert_int_eq(next_of_key[key], ORDERED_JOBS + key);
+    ck_assert(counted().waiting == 0 && counted().running == 0 && counted().stopped == 0);
+    end();
+}
+END_TEST
+
+START_TEST(a_stopped_key_is_retried_or_skipped) {
+    const chronik_attempt *job = NULL;
+    int64_t changed = -1;
+    begin_ordered(_i, KEYS + 1);
+    for (int i = 0; i < KEYS; i++) take(&job, i == 1 ? CHRONIK_ACK_REJECT : CHRONIK_ACK_ACCEPT, i, 1);
+    OK(chronik_worker_next_sync(worker, &job, CHRONIK_ACK_ACCEPT, 0, &err));
+
+    const chronik_jobqueue_counts counts = counted();
+    ck_assert(counts.stopped == 1 && counts.behind == 1 && counts.waiting == 1 && counts.delayed == 0);
+    chronik_jobqueue_counts released = {.size = offsetof(chronik_jobqueue_counts, behind), .behind = -1};
+    OK(chronik_jobqueue_count_sync(jobs, &err, &released));
+    ck_assert(released.waiting == 1 && released.behind == -1);
+
+    OK(chronik_jobqueue_retry_sync(jobs, NULL, 0, &err, &changed));
+    ck_assert_int_eq(changed, 1);
+    take(&job, CHRONIK_ACK_NONE, 0, 1);
+    OK(chronik_worker_finish_sync(worker, &job, CHRONIK_ACK_REJECT, &err));
+
+    ck_assert_int_eq(chronik_jobqueue_skip_sync(jobs, NULL, 0, &err, &changed), CHRONIK_EINVAL);
+    OK(chronik_jobqueue_skip_sync(jobs, "0", 1, &err, &changed));
+    ck_assert(changed == 1 && counted().dead == 1 && counted().stopped == 0);
+    take(&job, CHRONIK_ACK_NONE, KEYS, 1);
+    end();
+}
+END_TEST
+
 START_TEST(handles_outlive_their_node) {
     const chronik_attempt *job = NULL;
     begin(_i, 1);
@@ -431,6 +513,8 @@ int main(void) {
     tcase_add_loop_test(t, a_late_attempt_stops_the_polls, 0, 2);
     tcase_add_loop_test(t, threads_waste_no_attempt, 0, 4);
     tcase_add_loop_test(t, a_larger_poll_locks_jobs_ahead, 0, 2);
+    tcase_add_loop_test(t, threads_keep_the_order_of_each_key, 0, 2);
+    tcase_add_loop_test(t, a_stopped_key_is_retried_or_skipped, 0, 2);
     tcase_add_loop_test(t, handles_outlive_their_node, 0, 2);
     tcase_add_loop_test(t, a_stop_wakes_the_waiting_threads, 0, 2);
     tcase_add_loop_test(t, each_letter_has_its_own_reason, 0, 2);

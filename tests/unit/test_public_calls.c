@@ -312,9 +312,11 @@ static void call_jobs(void) {
     chronik_record later = blank;
     later.value = "";
 
-    CALL(jobqueue_open, NEEDS_OUTPUT, node, "q", NULL, ERR, OUT(jobs));
+    CALL(jobqueue_open, NEEDS_OUTPUT, node, "q", LIST("share.order", "key"), ERR, OUT(jobs));
     CALL(jobqueue_add_sync, SUCCEEDS, jobs, two, 2, ERR, OUT(number));
     CALL(jobqueue_add_unique_sync, SUCCEEDS, jobs, &blank, "once", ERR, OUT(number), OUT(is_new));
+    CALL(jobqueue_retry_sync, SUCCEEDS, jobs, NULL, 0, ERR, OUT(number));
+    CALL(jobqueue_skip_sync, SUCCEEDS, jobs, "key", 3, ERR, OUT(number));
     CALL(jobqueue_repair_sync, SUCCEEDS, jobs, ERR);
     CALL(jobqueue_count_sync, NEEDS_OUTPUT, jobs, ERR, OUT(counts));
     CALL(jobqueue_schedule_sync, SUCCEEDS, jobs, &later, time(NULL) * INT64_C(1000) + 3600000, "id", ERR);

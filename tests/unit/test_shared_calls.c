@@ -221,7 +221,8 @@ static void use_consumer(chronik_node *n) {
     CALL(group_describe, n, "g");
 
     chronik_jobqueue *jobs = NULL;
-    ASK(jobqueue_open, n, "mails", NULL, &err, &jobs);
+    ASK(jobqueue_open, n, "mails", LIST("share.order", "key"), &err, &jobs);
+    ASK(jobqueue_skip_sync, jobs, "k", 1, &err, NULL);
     for (int i = 0; i < 2; i++) ASK(jobqueue_add_unique_sync, jobs, records, "once", &err, NULL, NULL);
 
     int64_t scheduled = -1;

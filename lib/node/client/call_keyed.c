@@ -16,6 +16,7 @@
 #include "node/client/call.h"
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
+#include "replication/meta/retention_group.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
 #include "platform/codec/codec.h"
@@ -422,11 +423,21 @@ static void create(client_call *call, bool validate_only) {
                      &call->u.keyed.create);
 }
 
+/* A unique job goes to partition 0, wherever the other jobs of its key are (J25). */
+static bool would_break_order(const client_call *call, const cnk_meta_topic *topic) {
+    return call->u.keyed.unique && call->u.keyed.records[0].spec.key && topic->partition_count > 1 &&
+           cnk_meta_retention_group_is_ordered(cnk_shard_image(call->shard->broker), topic);
+}
+
 static void go_on(client_call *call) {
     const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = cnk_shard_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
     if (call->canceled)
         cnk_call_answer(call, CHRONIK_ESHUTDOWN, NULL);
+    else if (topic && would_break_order(call, topic))
+        cnk_call_answer(call, CHRONIK_EINVAL,
+                        "a unique job goes to partition 0, so it could pass the other jobs of its key in this ordered "
+                        "queue. Leave out its key or its unique name, or use a queue with one partition");
     else if (topic && topic->partition_count > 0)
         produce(call, (uint32_t)topic->partition_count);
     else if (call->u.keyed.created)

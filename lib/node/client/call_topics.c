@@ -134,24 +134,20 @@ int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user
     return create(node, user, topic, given, true, queue, opaque);
 }
 
-/* ---- the options of a new queue's group ---------------------------------------------------------------------------- */
+/* ---- the options of a queue's group -------------------------------------------------------------------------------- */
 
-static void defaults_done(cnk_alter_configs *op) {
-    cnk_call_answer(op->arg, op->topics->error, op->topics->error_text);
-}
+static void group_done(cnk_alter_configs *op) { cnk_call_answer(op->arg, op->topics->error, op->topics->error_text); }
 
-static void defaults_run(chronik_post *post) {
+static void group_run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     cnk_alter_configs *op = &call->u.alter.configs;
-    if (cnk_call_begin(call))
-        CNK_CALL_STARTED(call, cnk_broker_alter_configs(call->shard->broker, op), defaults_done, op);
+    if (cnk_call_begin(call)) CNK_CALL_STARTED(call, cnk_broker_alter_configs(call->shard->broker, op), group_done, op);
 }
 
-static void defaults_cancel(client_call *call) { cnk_broker_alter_configs_cancel(&call->u.alter.configs); }
+static void group_cancel(client_call *call) { cnk_broker_alter_configs_cancel(&call->u.alter.configs); }
 
-int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *given, chronik_queue *queue,
-                              void *opaque) {
-    CNK_PROXY_CALL(node, GROUP_DEFAULTS, {group}, {given});
+static int alter_group(chronik_node *node, const char *group, const char *const *given, uint8_t change,
+                       chronik_queue *queue, void *opaque) {
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, group, -1, queue, opaque, &call);
     if (rc) return rc;
@@ -166,7 +162,7 @@ int cnk_client_group_defaults(chronik_node *node, const char *group, const char 
         return rc;
     }
 
-    memset(changes, CNK_CHANGE_DEFAULT, count);
+    memset(changes, change, count);
     call->u.alter.settings = (cnk_alter_topic){.group = true,
                                                .name = cnk_text_of(call->topic),
                                                .settings = settings,
@@ -176,10 +172,22 @@ int cnk_client_group_defaults(chronik_node *node, const char *group, const char 
                                                 .timeout_ms = CALL_TIMEOUT_MS,
                                                 .topics = &call->u.alter.settings,
                                                 .topic_count = 1,
-                                                .done = defaults_done,
+                                                .done = group_done,
                                                 .arg = call};
-    call->cancel = defaults_cancel;
-    return cnk_call_send(call, defaults_run);
+    call->cancel = group_cancel;
+    return cnk_call_send(call, group_run);
+}
+
+int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *given, chronik_queue *queue,
+                              void *opaque) {
+    CNK_PROXY_CALL(node, GROUP_DEFAULTS, {group}, {given});
+    return alter_group(node, group, given, CNK_CHANGE_DEFAULT, queue, opaque);
+}
+
+int cnk_client_group_set(chronik_node *node, const char *group, const char *const *given, chronik_queue *queue,
+                         void *opaque) {
+    CNK_PROXY_CALL(node, GROUP_SET, {group}, {given});
+    return alter_group(node, group, given, CNK_CHANGE_SET, queue, opaque);
 }
 
 /* ---- deleting ----------------------------------------------------------------------------------------------------- */

@@ -58,7 +58,9 @@
     X(SCHEDULE_COUNT,     NODE,     DONE,      "t",      CALL_REPEATS | CALL_WAITS)            \
     X(CONSUMER_INTERRUPT, CONSUMER, DONE,      "",       CALL_REPEATS)                         \
     X(SCHEDULE_LIST,      NODE,     FOUND,     "tttn",   CALL_REPEATS | CALL_WAITS)            \
-    X(SCHEDULE_CANCEL,    NODE,     DONE,      "tt",     CALL_WAITS)
+    X(SCHEDULE_CANCEL,    NODE,     DONE,      "tt",     CALL_WAITS)                           \
+    X(GROUP_SET,          NODE,     DONE,      "ts",     0)                                    \
+    X(QUEUE_KEYS,         NODE,     DONE,      "tb#n",   CALL_WAITS)
 /* clang-format on */
 
 typedef enum cnk_proxy_op {

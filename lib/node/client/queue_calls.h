@@ -2,6 +2,8 @@
 #ifndef CNK_CLIENT_QUEUE_CALLS_H
 #define CNK_CLIENT_QUEUE_CALLS_H
 
+#include <stdbool.h>
+
 #include <chronik/node.h>
 
 enum { CNK_POLL_JOBS_MAX = 256, CNK_SCHEDULE_RESTORABLE = -1 };
@@ -10,9 +12,18 @@ enum { CNK_POLL_JOBS_MAX = 256, CNK_SCHEDULE_RESTORABLE = -1 };
 int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *settings, chronik_queue *queue,
                               void *opaque);
 
+/* Stores all of the options, in the same way. */
+int cnk_client_group_set(chronik_node *node, const char *group, const char *const *settings, chronik_queue *queue,
+                         void *opaque);
+
+/* Retries or skips a stopped key in the topic and group `name`. A retry without a key takes all. The event is DONE, and its `a`
+ * counts the changed jobs. Its error EINVAL means that the group is not ordered. */
+int cnk_client_queue_keys(chronik_node *node, const char *name, const void *key, size_t key_len, bool skips,
+                          chronik_queue *queue, void *opaque);
+
 /* Produces like chronik_produce to a partition, unless that remembers the host's idempotency key `unique` (K15). It
  * creates a missing topic. The event's `a` is the first offset, and its `b` is positive for a repeat. Its error EAGAIN
- * means that the first key brings its feature into force: nothing has begun, so call again. */
+ * means that the first key brings its feature into force: nothing has begun, so call again. EINVAL means that the record would leave its key's order (J25). */
 int cnk_client_produce_unique(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                               size_t record_count, const char *unique, chronik_queue *queue, void *opaque);
 

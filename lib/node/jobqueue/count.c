@@ -48,7 +48,9 @@ static int64_t figure(const chronik_event *group, const char *name) {
 static void count_unfinished(const chronik_event *group, chronik_event *jobs, chronik_jobqueue_counts *counts) {
     counts->waiting = figure(group, "waiting");
     counts->running = figure(group, "locked");
-    counts->delayed = figure(group, "delayed") + figure(group, "archiving");
+    counts->behind = figure(group, "behind");
+    counts->stopped = figure(group, "stopped");
+    counts->delayed = figure(group, "delayed") + figure(group, "archiving") - counts->stopped;
     snprintf(counts->trouble, sizeof counts->trouble, "%s", cnk_jobqueue_value(group, "trouble"));
 
     while (chronik_event_next_partition(jobs))

@@ -7,6 +7,7 @@
 #include "node/client/call.h"
 #include "node/jobqueue/errors.h"
 #include "platform/io/posix.h"
+#include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
 
 enum { PAUSE_NS = 50000000 };
@@ -34,6 +35,10 @@ const char *cnk_jobqueue_stored(const chronik_event *topic, const char *option) 
     char name[128];
     snprintf(name, sizeof name, CNK_RETENTION_GROUP ".%s", option);
     return cnk_jobqueue_value(topic, name);
+}
+
+bool cnk_jobqueue_is_ordered(const chronik_event *topic) {
+    return strcmp(cnk_jobqueue_stored(topic, CNK_GROUP_ORDER), "key") == 0;
 }
 
 bool cnk_jobqueue_group_is_taken(const chronik_event *group) {

@@ -16,6 +16,9 @@ const char *cnk_jobqueue_value(const chronik_event *description, const char *nam
 /* Returns an option of the group from the description of a queue's topic, as cnk_jobqueue_value does. */
 const char *cnk_jobqueue_stored(const chronik_event *topic, const char *option);
 
+/* Returns whether the description of a queue's topic shows share.order=key. NULL-safe. */
+bool cnk_jobqueue_is_ordered(const chronik_event *topic);
+
 /* The trouble of a queue whose group is no share group. Its argument is the queue's name. */
 #define CNK_JOBQUEUE_GROUP_IS_TAKEN                                                                                    \
     "no worker can join, because the group %s is not a share group. Give the queue another name, or delete that "      \

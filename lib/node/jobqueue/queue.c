@@ -109,6 +109,30 @@ static int store_policy(const chronik_jobqueue *q, chronik_error *err) {
     return cnk_client_await(waiter, cnk_client_group_defaults(q->node, q->name, policy.at, waiter, NULL), err, NULL);
 }
 
+/* Any value but `none` counts, so that the broker refuses a misspelt one. */
+static bool wants_order(const chronik_jobqueue *q) {
+    const char *order = get(&q->given, CNK_GROUP_ORDER);
+    return order && strcmp(order, "none") != 0;
+}
+
+/* Turns order on before the program adds a job, since any other worker would run the jobs in any order (J27). `topic` is the
+ * description of the job topic, or NULL. */
+static int store_order(const chronik_jobqueue *q, const chronik_event *topic, chronik_error *err) {
+    const char *order = get(&q->given, CNK_GROUP_ORDER), *on_failure = get(&q->given, CNK_GROUP_ORDER_ON_FAILURE);
+    if (!wants_order(q) || strcmp(order, cnk_jobqueue_stored(topic, CNK_GROUP_ORDER)) == 0) return 0;
+
+    const char *const options[] = {CNK_GROUP_ORDER, order, on_failure ? CNK_GROUP_ORDER_ON_FAILURE : NULL, on_failure,
+                                   NULL};
+    chronik_error why = CHRONIK_ERROR_INIT;
+    chronik_queue *waiter;
+    int rc = cnk_queue_new_waiter(&why, &waiter);
+    if (!rc) rc = cnk_client_await(waiter, cnk_client_group_set(q->node, q->name, options, waiter, NULL), &why, NULL);
+    if (!rc) return 0;
+
+    const bool is_old = rc == CHRONIK_EUNSUPPORTED && cnk_proxy_of_node(q->node);
+    return cnk_error(err, rc, 0, "cannot store " CNK_GROUP_ORDER ": %s", is_old ? CNK_JOBQUEUE_OLD_SERVER : why.text);
+}
+
 /* ---- topics ------------------------------------------------------------------------------------------------------- */
 
 static int check_topic(const char *name, const chronik_event *topic, const char *const *needed, chronik_error *err) {
@@ -183,10 +207,12 @@ static int create_jobs(const chronik_jobqueue *q, chronik_error *err, chronik_ev
         return CHRONIK_EINVALIDTOPIC;
 
     int rc = letters ? check_letters(q, letters, err) : 0;
-    if (!rc || rc == CHRONIK_EUNKNOWNTOPIC) rc = store_policy_or_warn(q, err);
+    if (!rc || rc == CHRONIK_EUNKNOWNTOPIC) rc = store_order(q, NULL, err);
+    if (!rc) rc = store_policy_or_warn(q, err);
 
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
     options.settings = JOB_OPTIONS(q);
+    if (wants_order(q)) options.partitions = 1; /* so that unique jobs keep their order too (J25) */
     if (!rc) rc = chronik_topic_create_sync(q->node, q->name, &options, err);
     if (!rc) rc = chronik_topic_describe_sync(q->node, q->name, err, ret_topic);
     if (!rc) warn_of_inherited(q, *ret_topic);
@@ -266,6 +292,7 @@ static int set_up(chronik_jobqueue *q, chronik_error *err) {
     if (!rc) rc = keep(q, "", cnk_jobqueue_letters(q, jobs), err, &q->letters);
     if (!rc) rc = check_letters(q, q->letters, err);
     if (jobs && rc == CHRONIK_EUNKNOWNTOPIC) rc = create_letters(q, jobs, false, err);
+    if (!rc) rc = store_order(q, jobs, err);
 
     chronik_event_free(jobs);
     return rc;
@@ -342,7 +369,8 @@ static int restore(const chronik_jobqueue *q, const chronik_event *jobs, chronik
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
     options.settings = JOB_OPTIONS(q);
 
-    int rc = chronik_topic_alter_sync(q->node, q->name, &options, err);
+    int rc = store_order(q, NULL, err);
+    if (!rc) rc = chronik_topic_alter_sync(q->node, q->name, &options, err);
     if (!rc) rc = create_letters(q, jobs, true, err);
     return rc ? rc : store_policy_or_warn(q, err);
 }

@@ -10,6 +10,8 @@
 
 enum { QUEUE_SETTINGS_MAX = 48 };
 
+#define CNK_JOBQUEUE_OLD_SERVER "the directory's server runs Chronik 0.1.6, which lacks this call. Upgrade it"
+
 typedef struct queue_settings {
     const char *at[2 * QUEUE_SETTINGS_MAX + 1]; /* names and values, then NULL */
     size_t count;                               /* of pairs */

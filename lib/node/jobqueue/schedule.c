@@ -95,12 +95,52 @@ static int find_topic(const chronik_jobqueue *q, bool creates, chronik_error *er
 static int check_job(const chronik_record *job, const char *id, chronik_error *err) {
     if (id && !id[0]) return cnk_error(err, CHRONIK_EINVAL, 0, "a job's id must not be empty. Leave it out instead");
     if (!job->value) return cnk_error(err, CHRONIK_EINVAL, 0, "a scheduled job needs a value, which may be empty");
-
-    if (job->key && (!id || job->key_len != strlen(id) || memcmp(job->key, id, job->key_len) != 0))
-        return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "a scheduled job's key is its id, and a later job with that id replaces it. Leave the key "
-                         "out, or give it as the id");
     return 0;
+}
+
+static bool has_own_key(const chronik_record *job, const char *id) {
+    return job->key && (!id || job->key_len != strlen(id) || memcmp(job->key, id, job->key_len) != 0);
+}
+
+static int check_order(const chronik_jobqueue *q, chronik_error *err) {
+    chronik_event *topic = NULL;
+    const uint64_t began_ns = cnk_posix_now_ns();
+    int rc;
+    do rc = chronik_topic_describe_sync(q->node, q->name, err, &topic);
+    while (cnk_jobqueue_retries(rc, began_ns));
+
+    if (!rc && !cnk_jobqueue_is_ordered(topic))
+        rc = cnk_error(err, CHRONIK_EINVAL, 0,
+                       "a scheduled job's key is its id, and a later job with that id replaces it. Leave the key "
+                       "out, or give it as the id. Only a queue with share.order=key keeps them apart");
+
+    chronik_event_free(topic);
+    return rc;
+}
+
+/* Gives the job a last header with its key (Y23). The caller frees `*ret_headers`. */
+static int add_key_header(chronik_record *job, chronik_error *err, chronik_header **ret_headers) {
+    if (job->header_count > INT32_MAX || (job->header_count > 0 && !job->headers))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the job's headers do not match their count");
+
+    chronik_header *headers = cnk_calloc(job->header_count + 1, sizeof *headers);
+    if (!headers) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+
+    for (size_t i = 0; i < job->header_count; i++) headers[i] = job->headers[i];
+    headers[job->header_count++] = (chronik_header){.name = CNK_SCHEDULE_HEADER_KEY,
+                                                    .name_len = strlen(CNK_SCHEDULE_HEADER_KEY),
+                                                    .value = job->key,
+                                                    .value_len = job->key_len};
+    job->headers = *ret_headers = headers;
+    return 0;
+}
+
+static int produce(const chronik_jobqueue *q, const chronik_record *record, chronik_error *err) {
+    const int rc = chronik_produce_sync(q->node, q->scheduled, 0, record, 1, err, NULL);
+    if (rc != CHRONIK_EMESSAGETOOLARGE) return rc;
+
+    raise_limit(q);
+    return chronik_produce_sync(q->node, q->scheduled, 0, record, 1, err, NULL);
 }
 
 int chronik_jobqueue_schedule_sync(chronik_jobqueue *q, const chronik_record *job, int64_t due_ms, const char *id,
@@ -114,18 +154,21 @@ int chronik_jobqueue_schedule_sync(chronik_jobqueue *q, const chronik_record *jo
     if (check_job(&record, id, err) || cnk_due_check(due_ms, cnk_wall_ms(), err)) return CHRONIK_EINVAL;
 
     chronik_error why = CHRONIK_ERROR_INIT;
-    int rc = find_topic(q, true, &why);
-    if (rc) return cnk_error_because(err, rc, &why);
+    chronik_header *headers = NULL;
+    int rc = 0;
+    if (has_own_key(&record, id)) {
+        rc = check_order(q, &why);
+        if (!rc) rc = add_key_header(&record, &why, &headers);
+    }
 
     record.timestamp_ms = due_ms;
     record.key = id;
     record.key_len = id ? strlen(id) : 0;
+    if (!rc) rc = find_topic(q, true, &why);
+    if (!rc) rc = produce(q, &record, &why);
 
-    rc = chronik_produce_sync(q->node, q->scheduled, 0, &record, 1, &why, NULL);
-    if (rc != CHRONIK_EMESSAGETOOLARGE) return rc ? cnk_error_because(err, rc, &why) : 0;
-
-    raise_limit(q);
-    return chronik_produce_sync(q->node, q->scheduled, 0, &record, 1, err, NULL);
+    cnk_free(headers);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
 typedef struct topic_name {
@@ -238,8 +281,7 @@ static int ask(const chronik_jobqueue *q, const question *asked, chronik_error *
     while (rc != CHRONIK_EBUSY && (asked->limit > 0 || rc == CHRONIK_ENOTLEADER || rc == CHRONIK_ELEADERUNAVAILABLE) &&
            cnk_jobqueue_retries(rc, began_ns));
 
-    if (rc == CHRONIK_EUNSUPPORTED && cnk_proxy_of_node(q->node))
-        return cnk_error(err, rc, 0, "the directory's server runs Chronik 0.1.6, which lacks this call. Upgrade it");
+    if (rc == CHRONIK_EUNSUPPORTED && cnk_proxy_of_node(q->node)) return cnk_error(err, rc, 0, CNK_JOBQUEUE_OLD_SERVER);
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 

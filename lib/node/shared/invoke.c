@@ -31,6 +31,8 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_TOPIC_PURGE: return chronik_topic_purge(t, P(0), P(1), THEN);
     case CNK_PROXY_GROUP_DESCRIBE: return chronik_group_describe(t, P(0), THEN);
     case CNK_PROXY_GROUP_DEFAULTS: return cnk_client_group_defaults(t, P(0), P(1), THEN);
+    case CNK_PROXY_GROUP_SET: return cnk_client_group_set(t, P(0), P(1), THEN);
+    case CNK_PROXY_QUEUE_KEYS: return cnk_client_queue_keys(t, P(0), P(1), COUNT(2), N(3) != 0, THEN);
     case CNK_PROXY_SCHEDULE_COUNT: return cnk_client_schedule_count(t, P(0), THEN);
     case CNK_PROXY_SCHEDULE_LIST:
         if (COUNT(3) == 0) return cnk_client_schedule_topic(t, P(0), P(2), THEN);
