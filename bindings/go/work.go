@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unsafe"
 )
 
 // stopPatience limits Work's wait for a poll that an outage holds up.
@@ -39,10 +40,13 @@ type QueueCounts struct {
 	Delayed          int64  // they wait for their next attempt, or for their dead letter
 	Dead             int64  // the dead letters since the last `chronik-ctl group retry`
 	Trouble          string // why the queue stalls, or ""
+	Behind           int64  // in an ordered queue: those of the waiting jobs that wait for an earlier job of their key
+	Stopped          int64  // they have failed for good, and stop their keys until Retry or Skip
 }
 
 // Queue opens a job queue, and creates its topics if they are missing. The settings are those of its workers, and may be nil.
 // A new queue stores its attempts, delays and dead-letter topic for all workers. Later, only Work stores the given ones.
+// But share.order=key, which runs each key's jobs in order, holds at once.
 // An unknown setting is [EINVAL]. An existing topic whose options could lose jobs is [EINVAL], which names the options to set.
 func (n *Node) Queue(ctx context.Context, name string, settings Settings) (*Queue, error) {
 	if letters, given := settings["errors.deadletterqueue.topic.name"]; name == "" || (given && letters == "") {
@@ -111,7 +115,7 @@ func (q *Queue) EnqueueUnique(ctx context.Context, name string, job Record) (off
 
 // Schedule adds a job at a time up to ten years ahead, and returns when that is durable. A time in the past is due at once.
 // An id other than "" becomes the job's key, and the job replaces a waiting one with that id. The job needs a value that is
-// not nil, and must have no other key.
+// not nil. Only in an ordered queue may it have a key of its own, which it keeps.
 func (q *Queue) Schedule(ctx context.Context, at time.Time, id string, job Record) error {
 	m := new(memory)
 	due, key := C.int64_t(m.timestamp(at.Add(time.Millisecond-1))), m.optional(id) // rounded up, so that it is never early
@@ -131,6 +135,38 @@ func (q *Queue) Cancel(ctx context.Context, id string) error {
 	return q.change(ctx, m, func(c *C.chronik_jobqueue, e *C.chronik_error) C.int {
 		return C.chronik_jobqueue_cancel_sync(c, key, e)
 	})
+}
+
+// Retry runs the stopped job of a key again, with all attempts. A nil key stands for all stopped keys.
+// It returns the number of these jobs, when the change is durable. A queue without share.order=key gives [EINVAL].
+func (q *Queue) Retry(ctx context.Context, key []byte) (int64, error) {
+	return q.changeKeys(ctx, key, false)
+}
+
+// Skip makes a dead letter of the stopped job of a key, so that the key's later jobs run. The key must not be nil.
+// It returns as [Queue.Retry] does.
+func (q *Queue) Skip(ctx context.Context, key []byte) (int64, error) {
+	return q.changeKeys(ctx, key, true)
+}
+
+func (q *Queue) changeKeys(ctx context.Context, key []byte, skips bool) (int64, error) {
+	var count C.int64_t
+	var data unsafe.Pointer
+	m, size := new(memory), C.size_t(len(key))
+	if key != nil {
+		data = m.bytes(key)
+	}
+
+	err := q.change(ctx, m, func(c *C.chronik_jobqueue, e *C.chronik_error) C.int {
+		if skips {
+			return C.chronik_jobqueue_skip_sync(c, data, size, e, &count)
+		}
+		return C.chronik_jobqueue_retry_sync(c, data, size, e, &count)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return int64(count), nil
 }
 
 // change takes the arguments' memory, since the call goes on after its context has ended.
@@ -160,7 +196,10 @@ func (q *Queue) Counts(ctx context.Context) (QueueCounts, error) {
 	return blocking(ctx, reads, func() (QueueCounts, error) {
 		n := C.chronik_jobqueue_counts{size: C.sizeof_chronik_jobqueue_counts}
 		err := q.call(func(c *C.chronik_jobqueue, e *C.chronik_error) C.int { return C.chronik_jobqueue_count_sync(c, e, &n) })
-		return QueueCounts{int64(n.waiting), int64(n.running), int64(n.delayed), int64(n.dead), C.GoString(&n.trouble[0])}, err
+		return QueueCounts{
+			Waiting: int64(n.waiting), Running: int64(n.running), Delayed: int64(n.delayed), Dead: int64(n.dead),
+			Trouble: C.GoString(&n.trouble[0]), Behind: int64(n.behind), Stopped: int64(n.stopped),
+		}, err
 	}, nil)
 }
 

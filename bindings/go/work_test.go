@@ -63,6 +63,42 @@ func TestQueueKeepsADeadJob(t *testing.T) {
 	equal(t, must(n.DescribeTopic(t.Context(), "q")).Values["retention.group"], "q")
 }
 
+func TestAnOrderedQueueStopsAKeyUntilItIsRetriedOrSkipped(t *testing.T) {
+	ctx := t.Context()
+	q := must(openForQueues(t).Queue(ctx, "q", chronik.Settings{"share.order": "key", "share.redelivery.delay.ms": "0",
+		"share.delivery.count.limit": "2"}))
+	must(q.Enqueue(ctx, chronik.Record{Key: []byte{}}, chronik.Record{Key: []byte{}}, chronik.Record{Key: []byte{}}))
+
+	var mutex sync.Mutex
+	var runs []int64
+	handler := func(job *chronik.Job) error {
+		mutex.Lock()
+		defer mutex.Unlock()
+		if runs = append(runs, job.Offset); job.Offset == 1 {
+			panic("no luck")
+		}
+		return nil
+	}
+	work := func(wanted chronik.QueueCounts) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		result := background(func() error { return q.Work(ctx, 4, handler) })
+		eventually(t, func() bool { n := must(q.Counts(ctx)); n.Trouble = ""; return n == wanted })
+		cancel()
+		is(t, <-result)
+	}
+
+	work(chronik.QueueCounts{Waiting: 1, Behind: 1, Stopped: 1})
+	equal(t, []int64{must(q.Retry(ctx, []byte("other"))), must(q.Retry(ctx, nil))}, []int64{0, 1})
+	work(chronik.QueueCounts{Waiting: 1, Behind: 1, Stopped: 1})
+
+	_, err := q.Skip(ctx, nil)
+	is(t, err, chronik.EINVAL)
+	equal(t, must(q.Skip(ctx, []byte{})), int64(1))
+	work(chronik.QueueCounts{Dead: 1})
+	equal(t, runs, []int64{0, 1, 1, 1, 1, 2})
+}
+
 func TestADeadLetterSaysWhy(t *testing.T) {
 	n := openForQueues(t)
 	q := must(n.Queue(t.Context(), "q", chronik.Settings{"share.redelivery.delay.ms": "0", "share.delivery.count.limit": "2"}))

@@ -62,6 +62,8 @@ FUNCTIONS = [
     'jobqueue_add_unique_sync(ppsppp)i',
     'jobqueue_repair_sync(pp)i',
     'jobqueue_count_sync(ppp)i',
+    'jobqueue_retry_sync(ppnpp)i',
+    'jobqueue_skip_sync(ppnpp)i',
     'jobqueue_schedule_sync(ppqsp)i',
     'jobqueue_cancel_sync(psp)i',
     'jobqueue_unschedule_sync(pspp)i',
@@ -93,6 +95,8 @@ class _CCounts(Structure):
         ('delayed', c_int64),
         ('dead', c_int64),
         ('trouble', c_char * 1024),
+        ('behind', c_int64),
+        ('stopped', c_int64),
     ]
 
 
@@ -109,13 +113,17 @@ class _CAttempt(Structure):
 class QueueCounts(NamedTuple):
     """The jobs of a queue. A delayed job waits for its next attempt, or for its dead letter.
 
-    `dead` counts the dead letters since the last `chronik-ctl group retry`. `trouble` says why a queue stalls."""
+    `dead` counts the dead letters since the last `chronik-ctl group retry`. `trouble` says why a queue stalls.
+    In an ordered queue, `behind` counts those of the waiting jobs that wait for an earlier job of their key. A `stopped` job has
+    failed for good, and stops its key until `retry` or `skip`."""
 
     waiting: int
     running: int
     delayed: int
     dead: int
     trouble: str = ''
+    behind: int = 0
+    stopped: int = 0
 
 
 class ScheduledJob(NamedTuple):
@@ -132,7 +140,7 @@ class Queue:
     """A topic and a share group with one `name`, and the topic `dead_letters`. `Node.queue` makes one. It needs no closing.
 
     A new queue stores its attempts, delays and dead-letter topic for all workers. An existing queue takes new
-    settings only when `work` starts.
+    settings only when `work` starts. But `share_order='key'`, which runs each key's jobs in order, holds at once.
     An unknown setting raises EINVAL. An existing topic whose options could lose jobs raises EINVAL, which names the options to set."""
 
     def __init__(self, node: Node, name: str, **settings: object) -> None:
@@ -179,7 +187,8 @@ class Queue:
         """Adds a job `at` a time or after a `delay`, up to ten years ahead. It returns when that is durable.
 
         Numbers are seconds, as in `time.time()`. A datetime needs a time zone. A time in the past is due at once.
-        `id` becomes the job's key, and the job replaces a waiting one with that id. A Record must have no other key."""
+        `id` becomes the job's key, and the job replaces a waiting one with that id. Only in an ordered queue may a Record
+        have a key of its own, which it keeps."""
         self._call(lib.chronik_jobqueue_schedule_sync, Given([job]), due_ms(at, delay), id)
 
     async def schedule_async(
@@ -252,12 +261,40 @@ class Queue:
         """Counts the unfinished and the dead jobs."""
         found = _CCounts(sizeof(_CCounts))
         self._call(lib.chronik_jobqueue_count_sync, outputs=[found])
-        return QueueCounts(found.waiting, found.running, found.delayed, found.dead, decode(found.trouble))
+        return QueueCounts(
+            found.waiting, found.running, found.delayed, found.dead, decode(found.trouble), found.behind, found.stopped
+        )
+
+    def retry(self, key: Bytes | None = None) -> int:
+        """Runs the stopped job of a key again, with all attempts. Without a key it takes all stopped keys.
+
+        Returns the number of these jobs, when the change is durable. A queue without `share_order='key'` raises EINVAL."""
+        return self._change_keys(lib.chronik_jobqueue_retry_sync, key)
+
+    async def retry_async(self, key: Bytes | None = None) -> int:
+        """As `retry`."""
+        return await asyncio.to_thread(self.retry, key)
+
+    def skip(self, key: Bytes) -> int:
+        """Makes a dead letter of the stopped job of a key, so that the key's later jobs run. Returns as `retry` does."""
+        return self._change_keys(lib.chronik_jobqueue_skip_sync, key)
+
+    async def skip_async(self, key: Bytes) -> int:
+        """As `skip`."""
+        return await asyncio.to_thread(self.skip, key)
 
     def count_scheduled(self) -> int:
         """Counts the scheduled jobs that have not reached the queue. `counts` leaves them out."""
         count = c_int64()
         self._call(lib.chronik_jobqueue_count_scheduled_sync, outputs=[count])
+        return count.value
+
+    def _change_keys(self, function: Any, key: Bytes | None) -> int:
+        if not isinstance(key, Bytes | None):
+            raise TypeError(f'a key is bytes, not {type(key).__name__}: use text.encode()')
+
+        data, count = None if key is None else bytes(key), c_int64()
+        self._call(function, data, len(data or b''), outputs=[count])
         return count.value
 
     def _page(self, function: Any, *arguments: object) -> tuple[list[ScheduledJob], bytes | None]:

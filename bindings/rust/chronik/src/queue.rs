@@ -66,12 +66,16 @@ pub struct QueueCounts {
     pub dead: i64,
     /// Why the queue stalls.
     pub trouble: Option<String>,
+    /// In an ordered queue: those of the waiting jobs that wait for an earlier job of their key.
+    pub behind: i64,
+    /// Jobs that have failed for good, and stop their keys until [`Queue::retry`] or [`Queue::skip`].
+    pub stopped: i64,
 }
 
 impl Node {
     /// Opens a job queue, and creates its topics if they are missing. The options are those of its [workers](Self::worker).
     /// A new queue stores its attempts, delays and dead-letter topic for all workers. An existing queue takes new
-    /// options only when `work` starts.
+    /// options only when `work` starts. But `share.order=key`, which runs each key's jobs in order, holds at once.
     ///
     /// `InvalidArgument`: an option is unknown, or an existing topic could lose jobs. The text names the settings that it needs.
     pub fn queue(&self, name: &str, options: &[(&str, &str)]) -> Result<Queue<'_>> {
@@ -114,7 +118,8 @@ impl Queue<'_> {
 
     /// Adds a job at a time up to ten years ahead, and returns when that is durable. A time in the past is due at once.
     ///
-    /// An `id` becomes the job's key, and the job replaces a waiting one with that id. The job needs a value, and must have no other key.
+    /// An `id` becomes the job's key, and the job replaces a waiting one with that id. The job needs a value.
+    /// Only in an ordered queue may it have a key of its own, which it keeps.
     pub fn schedule(&self, at: SystemTime, id: Option<&str>, job: &Record<'_>) -> Result<()> {
         // Rounded up, so that the job is never early. The library refuses both extremes.
         let due_ms = at.duration_since(UNIX_EPOCH).map_or(0, |time| i64::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(i64::MAX));
@@ -190,8 +195,21 @@ impl Queue<'_> {
     /// Counts the unfinished and the dead jobs.
     pub fn counts(&self) -> Result<QueueCounts> {
         let count = |queue| output(c::CHRONIK_JOBQUEUE_COUNTS_INIT, |error, counts| unsafe { c::chronik_jobqueue_count_sync(queue, error, counts) });
-        let c::chronik_jobqueue_counts { waiting, running, delayed, dead, trouble, .. } = self.handle.with(count)?;
-        Ok(QueueCounts { waiting, running, delayed, dead, trouble: (trouble[0] != 0).then(|| unsafe { string(trouble.as_ptr()) }) })
+        let c::chronik_jobqueue_counts { waiting, running, delayed, dead, trouble, behind, stopped, .. } = self.handle.with(count)?;
+        Ok(QueueCounts { waiting, running, delayed, dead, trouble: (trouble[0] != 0).then(|| unsafe { string(trouble.as_ptr()) }), behind, stopped })
+    }
+
+    /// Runs the stopped job of a key again, with all attempts. `None` stands for all stopped keys.
+    ///
+    /// Returns the number of these jobs, when the change is durable. `InvalidArgument`: the queue lacks `share.order=key`.
+    pub fn retry(&self, key: Option<&[u8]>) -> Result<i64> {
+        let (data, len) = key.map_or((ptr::null(), 0), |key| (key.as_ptr().cast(), key.len()));
+        self.handle.with(|queue| output(0, |error, count| unsafe { c::chronik_jobqueue_retry_sync(queue, data, len, error, count) }))
+    }
+
+    /// Makes a dead letter of the stopped job of a key, so that the key's later jobs run. Returns as [`retry`](Self::retry) does.
+    pub fn skip(&self, key: &[u8]) -> Result<i64> {
+        self.handle.with(|queue| output(0, |error, count| unsafe { c::chronik_jobqueue_skip_sync(queue, key.as_ptr().cast(), key.len(), error, count) }))
     }
 
     /// Counts the scheduled jobs that have not reached the queue. [`counts`](Self::counts) leaves them out.

@@ -61,6 +61,38 @@ fn a_dead_job_keeps_its_payload() {
 }
 
 #[test]
+fn an_ordered_queue_stops_a_key_until_it_is_retried_or_skipped() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let queue = node.queue("q", &[("share.order", "key"), ("share.redelivery.delay.ms", "0"), ("share.delivery.count.limit", "2")]).unwrap();
+    queue.enqueue(&vec![Record { key: Some(b""), ..Default::default() }; 3]).unwrap();
+
+    let (stop, runs) = (AtomicBool::new(false), std::sync::Mutex::new(Vec::new()));
+    let reaches = |wanted: QueueCounts| until(|| QueueCounts { trouble: None, ..queue.counts().unwrap() } == wanted);
+    let operate = || {
+        reaches(QueueCounts { waiting: 1, behind: 1, stopped: 1, ..Default::default() });
+        assert_eq!((queue.retry(Some(b"other")).unwrap(), queue.retry(None).unwrap()), (0, 1));
+        reaches(QueueCounts { waiting: 1, behind: 1, stopped: 1, ..Default::default() });
+        assert_eq!(queue.skip(b"").unwrap(), 1);
+        reaches(QueueCounts { dead: 1, ..Default::default() });
+    };
+
+    thread::scope(|scope| {
+        let work = scope.spawn(|| {
+            queue.work(4, &stop, |job| {
+                runs.lock().unwrap().push(job.offset);
+                if job.offset == 1 { Err("no luck".into()) } else { Ok(()) }
+            })
+        });
+        let operated = scope.spawn(operate).join();
+        stop.store(true, SeqCst);
+        work.join().unwrap().unwrap();
+        operated.unwrap();
+    });
+    assert_eq!(runs.into_inner().unwrap(), [0, 1, 1, 1, 1, 2]);
+}
+
+#[test]
 fn a_dead_letter_says_why() {
     let dir = TempDir::new().unwrap();
     let node = open(&dir);
