@@ -59,6 +59,23 @@ def test_a_kafka_worker_finishes_a_job_and_keeps_a_failed_one(d):
         assert Path(d, 'sent').read_text() == 'to anna'
 
 
+def test_a_kafka_worker_keeps_the_order_of_a_key(d):
+    client_python.need()
+    (worker,) = manual.examples('chronik-queues.7', 'A worker with a Kafka client')
+    _, commands, _ = manual.examples('chronik-queues.7', 'Order by key')
+    with Daemon(f'{d}/data') as b:
+        shell(b, manual.examples('chronik-queues.7', 'A queue with safe defaults')[0].replace('=10000', '=10'))
+        shell(b, commands)
+        ctl(b.kafka, 'produce', 'jobs', '--key', 'order-7', 'poison', 'refunded')
+
+        with running(worker.replace('localhost:9092', b.kafka), d):
+            until(lambda: 'stopped' in ctl(b.kafka, 'group', 'keys', 'workers'))
+            assert Path(d, 'sent').read_text() == 'placedpaidshipped'
+
+            ctl(b.kafka, 'group', 'skip', 'workers', '--key', 'order-7', '--yes')
+            until(lambda: Path(d, 'sent').read_text() == 'placedpaidshippedrefunded')
+
+
 def test_clients_produce_while_sasl_is_added(d):
     client_python.need()
     from confluent_kafka import Producer

@@ -5,7 +5,7 @@ import signal
 from pathlib import Path
 
 import pytest
-from shared_directory import SMALL, program, restart, server, shared, values
+from shared_directory import SMALL, program, refusal, restart, server, shared, values
 
 from lib import CHRONIKD, PATIENCE_S, releases
 
@@ -74,3 +74,11 @@ def test_a_worker_keeps_its_job_while_the_server_changes_its_release(step, how):
         job.accept()
         worker.commit()
         assert next(worker.jobs(PATIENCE_MS)).record.value == b'b'
+
+
+def test_a_released_server_refuses_an_ordered_queue():
+    with shared(shared_program=releases.built(RELEASE), **SMALL) as node:
+        old = node.queue('old')
+        for name in 'old', 'new':
+            assert 'runs Chronik 0.1.6' in str(refusal(node.queue, name, share_order='key'))
+        assert 'runs Chronik 0.1.6' in str(refusal(old.retry))
