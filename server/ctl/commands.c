@@ -11,6 +11,7 @@
 #include "daemon.h"
 #include "get.h"
 #include "group.h"
+#include "group_keys.h"
 #include "group_offsets.h"
 #include "partition.h"
 #include "produce.h"
@@ -68,8 +69,10 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_DRY_RUN] = {0, "dry-run", NULL, "Print the changes without making them."},
     [CTL_FORCE] = {0, "force", NULL, "Go on though the link has not copied or sent all records."},
     [CTL_FORGET_SKIPPED] = {0, "forget-skipped", NULL, "Send nothing, and give up the letters that were skipped."},
+    [CTL_OUT_OF_ORDER] = {0, "out-of-order", NULL,
+                          "Send an ordered group's dead letters again, behind the later jobs of their keys."},
     [CTL_PARTITION] = {'p', "partition", "NUMBER", "Only this partition."},
-    [CTL_KEY] = {'k', "key", "KEY", "The key of all records."},
+    [CTL_KEY] = {'k', "key", "KEY", "The key of all records, or a key of an ordered share group."},
     [CTL_KEY_TYPE] = {0, "key-type", "TYPE",
                       "long or int, as Java's serializers write them; hex; or text, the default."},
     [CTL_KEY_SEPARATOR] = {'K', "key-separator", "TEXT", "Each line is a key, this text, and a value."},
@@ -77,7 +80,8 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_AT] = {0, "at", "TIME",
                 "Schedule the records for this time: 2030-12-24T18:30+01:00, with a zone, or Unix time."},
     [CTL_IN] = {0, "in", "DELAY", "Schedule the records for so much later: 90s, 1h30m, 2d."},
-    [CTL_RECORD_OFFSET] = {0, "offset", "NUMBER", "The record with this offset, as schedule list prints it."},
+    [CTL_RECORD_OFFSET] = {0, "offset", "NUMBER",
+                           "The record with this offset, as schedule list or group keys prints it."},
     [CTL_COMPRESSION] = {'z', "compression", "CODEC", "gzip, snappy, lz4 or zstd."},
     [CTL_RAW] = {0, "raw", NULL,
                  "Send the bytes of each line unchanged, also a byte order mark, a CR or a blank line."},
@@ -159,12 +163,18 @@ const ctl_command ctl_commands[] = {
      false},
     {"group", "reset", "GROUP", 1, 1, O(CTL_TO, CTL_SHARE, CTL_TOPIC, CTL_PARTITION, CTL_DRY_RUN), ctl_group_reset,
      "Move a group's committed offsets.", false},
-    {"group", "skip", "GROUP", 1, 1, O(CTL_BY, CTL_TOPIC, CTL_PARTITION, CTL_DRY_RUN), ctl_group_skip,
-     "Skip the record at which a group is stuck.", false},
+    {"group", "skip", "GROUP", 1, 1,
+     O(CTL_BY, CTL_KEY, CTL_KEY_TYPE, CTL_TOPIC, CTL_PARTITION, CTL_RECORD_OFFSET, CTL_DRY_RUN), ctl_group_skip,
+     "Skip the record at which a group is stuck. In an ordered share group, that is the job of a stopped key.", false},
     {"group", "copy", "GROUP [GROUP]", 1, 2, O(CTL_TO_FILE, CTL_FROM_FILE, CTL_SHARE, CTL_TOPIC, CTL_DRY_RUN),
      ctl_group_copy, "Copy a group's offsets to a second group, to a file, or from a file.", false},
-    {"group", "retry", "GROUP", 1, 1, O(CTL_DRY_RUN, CTL_FORGET_SKIPPED), ctl_group_retry,
-     "Produce a share group's dead letters again.", false},
+    {"group", "keys", "GROUP", 1, 1, O(CTL_KEY, CTL_KEY_TYPE, CTL_TOPIC, CTL_PARTITION, CTL_WATCH), ctl_group_keys,
+     "The keys of an ordered share group, the stopped ones first.", false},
+    {"group", "retry", "GROUP", 1, 1,
+     O(CTL_KEY, CTL_KEY_TYPE, CTL_TOPIC, CTL_PARTITION, CTL_RECORD_OFFSET, CTL_DRY_RUN, CTL_FORGET_SKIPPED,
+       CTL_OUT_OF_ORDER),
+     ctl_group_retry,
+     "Produce a share group's dead letters again. In an ordered group, run the jobs of stopped keys again.", false},
     {"group", "delete", "GROUP…", 1, -1, O(CTL_TOPIC), ctl_group_delete,
      "Delete groups and their committed offsets. With --topic, only the offsets in that topic.", false},
     {"produce", NULL, "TOPIC [VALUE…]", 1, -1,

@@ -43,6 +43,7 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_DRY_RUN,
                           CTL_FORCE,
                           CTL_FORGET_SKIPPED,
+                          CTL_OUT_OF_ORDER,
                           CTL_PARTITION,
                           CTL_KEY,
                           CTL_KEY_TYPE,

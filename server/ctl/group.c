@@ -11,6 +11,7 @@
 #include "common/text.h"
 #include "admin.h"
 #include "client.h"
+#include "group_keys.h"
 #include "lag.h"
 #include "options.h"
 #include "print.h"
@@ -327,6 +328,7 @@ int ctl_group_describe(const ctl *c) {
                        g.members == 1 ? "" : "s");
         }
         print_type(&g);
+        if (g.share) ctl_keys_print_counts(c, g.name);
         if (explains) print_cause(cause);
         print_places(&g, &own, more);
         ctl_members_print(&g);

@@ -12,6 +12,7 @@
 #include "child.h"
 #include "client.h"
 #include "group.h"
+#include "group_keys.h"
 #include "options.h"
 #include "platform/base/crc32c.h"
 #include "preview.h"
@@ -210,6 +211,8 @@ static void pass(void *next, const rd_kafka_message_t *m) { *(int64_t *)next = m
 
 /* It reads the records, because the next offset may be a transaction's marker, or compacted away. */
 int ctl_group_skip(const ctl *c) {
+    if (ctl_keys_are_meant(c)) return ctl_keys_skip(c);
+
     int64_t next = 0, skipped = 0;
     ctl_range_reader reader = {
         .c = c, .take = pass, .arg = &next, .committed = true, .most = ctl_number(c, CTL_BY, 1, 1, INT64_MAX)};

@@ -23,6 +23,11 @@ static bool knows_deleted(const ctl_command *k) {
     return k && !k->of_daemon && (ctl_goes_with(k, CTL_PURGE) || ctl_goes_with(k, CTL_DELETED));
 }
 
+/* Such a command speaks Kafka's protocol, and uses the HTTP port for the keys of ordered groups. */
+static bool knows_keys(const ctl_command *k) {
+    return k && strcmp(k->group, "group") == 0 && ctl_goes_with(k, CTL_KEY);
+}
+
 static bool is_called(const ctl_command *k, const char *word) {
     return strcmp(k->name, strcmp(word, "ls") == 0 ? "list" : word) == 0;
 }
@@ -99,6 +104,8 @@ static void help_command(const ctl_command *command) {
         print_filled(
             "For deleted topics it uses chronikd's HTTP port, and takes --http-port, --admin-api-key and --data-dir.",
             0);
+    if (knows_keys(command))
+        print_filled("For keys it uses chronikd's HTTP port, and takes --http-port and --admin-api-key.", 0);
     if (command->of_daemon)
         print_filled(
             "It uses chronikd's HTTP port, and takes chronikd's options for that port: --http-port, --admin-api-key.",
@@ -290,7 +297,7 @@ static int take_option(ctl *c, int argc, char **argv, int i) {
 static int take_node_option(ctl *c, int argc, char **argv, int i) {
     static const char *const names[] = {"--admin-api-key", "--data-dir", "--http-port"};
     const size_t len = strcspn(argv[i], "=");
-    for (size_t n = 0; knows_deleted(c->command) && n < sizeof names / sizeof *names; n++) {
+    for (size_t n = 0; (knows_deleted(c->command) || knows_keys(c->command)) && n < sizeof names / sizeof *names; n++) {
         if (len != strlen(names[n]) || strncmp(argv[i], names[n], len) != 0) continue;
         if (!argv[i][len] && i + 1 == argc) ctl_die(CTL_USAGE, "%s takes a value", argv[i]);
 

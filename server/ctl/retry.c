@@ -13,6 +13,7 @@
 
 #include "client.h"
 #include "group.h"
+#include "group_keys.h"
 #include "options.h"
 #include "platform/base/uuid.h"
 #include "preview.h"
@@ -524,6 +525,13 @@ static int retry_all(const ctl *c, retrying *r) {
 }
 
 int ctl_group_retry(const ctl *c) {
+    const bool means_letters = ctl_value(c, CTL_OUT_OF_ORDER) || ctl_value(c, CTL_FORGET_SKIPPED);
+    const bool has_choice = ctl_value(c, CTL_KEY) || ctl_value(c, CTL_TOPIC) || ctl_value(c, CTL_PARTITION) ||
+                            ctl_value(c, CTL_RECORD_OFFSET);
+    if (means_letters && has_choice)
+        ctl_die(CTL_USAGE, "--key, --topic, --partition and --offset choose stopped keys, and not dead letters");
+    if (has_choice || (!means_letters && ctl_keys_are_meant(c))) return ctl_keys_retry(c);
+
     const ctl_group g = ctl_members_ask(c->words[0]);
     if (!g.share) ctl_die(CTL_FAILED, "there is no share group %s; only share groups have dead letters", g.name);
     const ctl_topics topic = letter_topic(g.name);

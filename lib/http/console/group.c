@@ -257,7 +257,7 @@ static void put_row(page_ask *ask, const page_offset *o) {
     cnk_json_int_or_null(w, "end", !o->missing, o->end);
     cnk_json_int(w, "at", o->at_ms);
     cnk_json_bool(w, "waits", o->waits);
-    for (size_t i = 0; i < CNK_QUEUE_FIGURES && o->queue; i++)
+    for (size_t i = 0; o->queue && i < cnk_client_queue_figure_count(&s->queue); i++)
         cnk_json_int_or_null(w, cnk_client_queue_figure_names[i], !o->missing, cnk_client_queue_figure(o->queue, i));
     if (o->metadata.p) cnk_json_text(w, "metadata", o->metadata);
     if (o->revoking) cnk_json_bool(w, "revoking", true);
@@ -324,6 +324,7 @@ static void put_answer(page_ask *ask) {
     cnk_console_lag_put(&ask->body, ask->missing.count == 0 && !s->offsets.cut, &sum);
     put_why(ask);
     if (s->type == CNK_GROUP_SHARE) put_letter_topic(ask);
+    if (s->queue.ordered) cnk_json_bool(&ask->body, "ordered", true);
     if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
     cnk_json_array(&ask->body, "rows");
     for (size_t i = 0; i < s->offsets.count && shown < ask->size; i++) {

@@ -118,6 +118,10 @@ static bool lacks_letters(const lag_view *v, const page_offset *o) {
     (void)v;
     return o->queue && o->queue->letter_why.p;
 }
+static bool stops_keys(const lag_view *v, const page_offset *o) {
+    (void)v;
+    return o->queue && o->queue->stopped > 0;
+}
 static bool is_failing(const lag_view *v, const page_offset *o) {
     return v->members > 0 && o->queue && o->queue->failing_deliveries >= FAILING_DELIVERIES;
 }
@@ -217,6 +221,11 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
         put(to, "No other member gets ");
         put_partition(to, v, o);
         put(to, " until this one polls again, or its max.poll.interval.ms ends.");
+    } else if ((o = first_that(v, stops_keys, &count))) {
+        to->title = count == 1 && o->queue->stopped == 1 ? "A key is stopped." : "Keys are stopped.";
+        put(to, "In ");
+        put_partition(to, v, o);
+        put(to, ": %s", o->queue->trouble.p ? o->queue->trouble.p : "A job has failed for good.");
     } else if ((o = first_that(v, is_failing, &count))) {
         to->title = "A message fails again and again.";
         to->failing = true;

@@ -54,7 +54,7 @@ static void refuse(asking *a, int error) {
 
 /* ---- lists and lookups ---------------------------------------------------------------------------------------------- */
 
-static void put_bytes(cnk_writer *w, const char *name, const char *coded_name, const uint8_t *bytes, int32_t len) {
+void cnk_rest_put_bytes(cnk_writer *w, const char *name, const char *coded_name, const uint8_t *bytes, int32_t len) {
     bool is_text = bytes != NULL;
     for (const uint8_t *p = bytes; is_text && p < bytes + len;) is_text = cnk_utf8_next(&p, bytes + len) >= 0;
 
@@ -76,8 +76,8 @@ static void put_record(cnk_writer *w, const cnk_schedule_page *page, size_t i) {
     cnk_json_int(w, "due_ms", e->due_ms);
     cnk_json_string(w, "state", e->is_refused ? "refused" : usual);
     cnk_json_int(w, "bytes", e->bytes);
-    put_bytes(w, "key", "key_base64", r->key, r->key_len);
-    if (page->has_values) put_bytes(w, "value", "value_base64", r->value, r->value_len);
+    cnk_rest_put_bytes(w, "key", "key_base64", r->key, r->key_len);
+    if (page->has_values) cnk_rest_put_bytes(w, "value", "value_base64", r->value, r->value_len);
     cnk_json_object_end(w);
 }
 

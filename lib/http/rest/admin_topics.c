@@ -134,8 +134,8 @@ static void put_type(cnk_writer *body, const chronik_event *e, size_t group) {
     cnk_json_string(body, "type", cnk_group_type_names[cnk_client_group_details(cnk_call_of(e))->types[group]]);
 }
 
-static void put_counts(cnk_writer *body, bool known, const cnk_share_counts *counts) {
-    for (size_t i = 0; i < CNK_QUEUE_FIGURES; i++)
+static void put_counts(cnk_writer *body, bool known, const cnk_queue_survey *queue, const cnk_share_counts *counts) {
+    for (size_t i = 0; i < cnk_client_queue_figure_count(queue); i++)
         cnk_json_int_or_null(body, cnk_client_queue_figure_names[i], known, cnk_client_queue_figure(counts, i));
     if (counts->trouble.p) cnk_json_string(body, "trouble", counts->trouble.p);
     if (counts->letter_why.p) cnk_json_string(body, "dead_letter_error", counts->letter_why.p);
@@ -182,7 +182,7 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     while (chronik_event_next_value(e, &name, &value) == 1)
         if (strcmp(name, "type") != 0 && strcmp(name, "trouble") != 0)
             cnk_json_raw(body, name, value); /* the others are numbers */
-    for (size_t i = 0; i < CNK_QUEUE_FIGURES && queue && chronik_event_missing(e) > 0; i++)
+    for (size_t i = 0; queue && i < cnk_client_queue_figure_count(queue) && chronik_event_missing(e) > 0; i++)
         cnk_json_int_or_null(body, cnk_client_queue_figure_names[i], false, 0);
     cnk_json_array(body, "partitions");
     for (size_t shown = 0; chronik_event_next_partition(e) == 1; shown++) {
@@ -197,7 +197,7 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
         cnk_json_int(body, "offset", chronik_event_offset(e));
         cnk_json_int_or_null(body, "end", is_known(e), end);
         cnk_json_int_or_null(body, "lag", is_known(e), lag);
-        if (counts) put_counts(body, is_known(e), counts);
+        if (counts) put_counts(body, is_known(e), queue, counts);
         cnk_json_object_end(body);
         all += lag;
         digest += digest_of_offset(&call->base, e);

@@ -2,6 +2,7 @@
  * same thing. */
 #include "http/rest/routes.h"
 
+#include "broker/delivery/op_share.h"
 #include "broker/erase/erase.h"
 #include "broker/schedule/op_schedule.h"
 #include "http/rest/handlers.h"
@@ -178,6 +179,36 @@ static const cnk_api_route routes[] = {
      .handler = &cnk_rest_group_offsets_post, .summary = "Set the offsets of a group that has no members",
      CNK_API_BODY("GroupOffsets", "{\"offsets\":[{\"topic\":\"orders\",\"partition\":0,\"offset\":0}]}"),
      .type = "Empty", .example = "{}"},
+
+    {CNK_API_ROUTE("GET", "/admin/groups/{group}/keys", ADMIN_READ, READS, GROUP, READ), .handler = &cnk_rest_keys,
+     .variant = CNK_KEYS_LIST,
+     CNK_API_PARAMETERS(CNK_API_TEXT("key", "only this key"),
+                        CNK_API_TEXT("key_base64", "the same, by the key's bytes"),
+                        CNK_API_TEXT("topic", "only the keys of this topic"),
+                        {"partition", CNK_HTTP_NUMBER, 0, INT32_MAX, .description = "with topic: only this partition"},
+                        {"offset", CNK_HTTP_NUMBER, 0, INT64_MAX,
+                         .description = "with partition: only the key whose oldest job has this offset"},
+                        CNK_API_PARTIAL),
+     .summary = "100 keys of an ordered share group: the stopped ones, then those with the most jobs. It needs READ on "
+                "the topics",
+     .type = "QueueKeys",
+     .example =
+         "{\"group\":\"workers\",\"dead_letters\":true,\"count\":1,\"stopped\":1,\"keys\":[{\"topic\":\"orders\","
+         "\"partition\":0,"
+         "\"offset\":812,\"key\":\"order-7\",\"key_bytes\":7,\"state\":\"stopped\",\"attempts\":10,\"behind\":41,"
+         "\"timestamp\":1798106400000,\"reason\":\"no such customer\"}]}"},
+
+    {CNK_API_ROUTE("POST", "/admin/groups/{group}/keys/retry", ADMIN_CHANGE, CHANGES, GROUP, READ),
+     .handler = &cnk_rest_keys, .variant = CNK_KEYS_RETRY,
+     .summary = "Run the job of a stopped key again, in its place. The body {} means all stopped keys",
+     CNK_API_BODY("KeyChoice", "{\"key\":\"order-7\"}"), .type = "KeysRetried", .example = "{\"retried\":1}"},
+
+    {CNK_API_ROUTE("POST", "/admin/groups/{group}/keys/skip", ADMIN_CHANGE, DISCARDS, GROUP, READ),
+     .handler = &cnk_rest_keys, .variant = CNK_KEYS_SKIP,
+     .summary = "Make the job of a stopped key a dead letter, so that the key goes on. With an offset, the request is "
+                "safe to repeat",
+     CNK_API_BODY("KeyChoice", "{\"topic\":\"orders\",\"partition\":0,\"offset\":812}"), .type = "KeySkipped",
+     .example = "{\"topic\":\"orders\",\"partition\":0,\"offset\":812}"},
 
     {CNK_API_ROUTE("GET", "/admin/connections", ADMIN_READ, READS, CLUSTER, DESCRIBE),
      .handler = &cnk_rest_connections_get,

@@ -14,7 +14,9 @@
 #include "platform/base/json_writer.h"
 
 #define MISSING " missing?:Missing[]"
-#define QUEUE " waiting?:integer|null locked?:integer|null delayed?:integer|null archiving?:integer|null"
+#define QUEUE                                                                                                          \
+    " waiting?:integer|null locked?:integer|null delayed?:integer|null archiving?:integer|null"                        \
+    " behind?:integer|null stopped?:integer|null keyless?:integer|null"
 #define PLACEMENT " leader:integer replicas:integer[] isr:integer[]"
 
 typedef struct type {
@@ -45,6 +47,7 @@ static const type requests[] = {
     {"Preview", "path:string status?:index same?:any{} at_most?:count{} at_least?:count{}"},
     {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
     {"GroupOffsets", "offsets:GroupOffset[] create?:boolean member?:string generation?:index"},
+    {"KeyChoice", "key?:string key_base64?:string topic?:string partition?:index offset?:count"},
     {"LinkChange", "options:string{}|null"},
     {"LinkSkip", "topics:string partition?:index"},
     {"LinkReset", "topics:string partition?:index offset?:count to?:string timestamp?:count"},
@@ -146,6 +149,12 @@ static const type answers[] = {
                        " trouble?:string dead_letter_error?:string"},
     {"Group", "group:string state:string type:string members?:integer epoch?:integer target_epoch?:integer" QUEUE
               " partitions:GroupPartition[] lag:integer|null digest?:string" MISSING},
+    {"QueueKey",
+     "topic:string partition:integer offset:integer key:string|null key_base64?:string "
+     "key_bytes:integer|null state:string attempts:integer behind:integer timestamp:integer|null reason:string|null"},
+    {"QueueKeys", "group:string dead_letters:boolean count:integer|null stopped:integer|null keys:QueueKey[]" MISSING},
+    {"KeysRetried", "retried:integer" MISSING},
+    {"KeySkipped", "topic:string partition:integer offset:integer"},
     {"Job", "receipt:string deliveries:integer partition:integer offset:integer timestamp:integer key?:string|null "
             "key_base64?:string key_schema?:any{} value?:string|null value_base64?:string value_schema?:any{} "
             "headers:any[]"},

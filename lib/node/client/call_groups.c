@@ -90,7 +90,7 @@ static int take_queue(client_call *call, cnk_queue_survey *queue) {
         row->end = from->end;
         cnk_client_description_lacks(call, row, from->error, from->node);
     }
-    for (size_t which = 0; which < CNK_QUEUE_FIGURES && !rc && !call->missing; which++) {
+    for (size_t which = 0; which < cnk_client_queue_figure_count(queue) && !rc && !call->missing; which++) {
         int64_t sum = 0;
         for (size_t i = 0; i < queue->count; i++) sum += cnk_client_queue_figure(&queue->rows[i].counts, which);
         rc = number_add(call, cnk_client_queue_figure_names[which], sum);

@@ -24,7 +24,7 @@ static void put_warnings(cnk_writer *out, const cnk_queue_survey *s, const cnk_g
     const cnk_meta_topic *jobs = cnk_meta_topic_by_name(image, row->topic.p, row->topic.len);
     if (cnk_group_letter_topic_check(image, group, &why) != 0 && !row->counts.letter_why.p)
         cnk_putf(out, " Dead letters will wait, because topic %s cannot take them: %s.", name, why);
-    if (row->counts.archiving > 0 && !row->counts.loaded)
+    if (row->counts.archiving > row->counts.stopped && !row->counts.loaded)
         cnk_put(out, " Dead letters wait for the group's next fetch.");
     if (!letters || !jobs) return;
     if (group->dead_letter_copy && letters->settings.max_message_bytes < jobs->settings.max_message_bytes &&

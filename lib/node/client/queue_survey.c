@@ -4,18 +4,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "platform/problem/kinds.h"
+#include "replication/meta/group_settings.h"
+
+#define STORED_STOPS "A job has failed for good, and stops its key. " CNK_KEY_STOPPED_REMEDY
+enum { LAG_FIGURES = 4 };
+
 typedef struct cnk_survey_lane lane;
 
-const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES] = {"waiting", "locked", "delayed", "archiving"};
+const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES] = {"waiting", "locked",  "delayed", "archiving",
+                                                                      "behind",  "stopped", "keyless"};
+
+size_t cnk_client_queue_figure_count(const cnk_queue_survey *s) { return s->ordered ? CNK_QUEUE_FIGURES : LAG_FIGURES; }
 
 int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which) {
-    const int64_t figures[CNK_QUEUE_FIGURES] = {counts->waiting, counts->locked, counts->delayed, counts->archiving};
+    const int64_t figures[CNK_QUEUE_FIGURES] = {counts->waiting, counts->locked,  counts->delayed, counts->archiving,
+                                                counts->behind,  counts->stopped, counts->keyless};
     return figures[which];
 }
 
-static void renew_deadline(cnk_queue_survey *s) {
+static void renew_deadline(cnk_queue_survey *s, uint64_t wait_ms) {
     if (s->patience_ms)
-        s->context->deadline_ns = s->loop->ops->now_ns(s->loop->self) + s->patience_ms * UINT64_C(1000000);
+        s->context->deadline_ns = s->loop->ops->now_ns(s->loop->self) + (s->patience_ms + wait_ms) * 1000000;
 }
 
 static cnk_text keep(cnk_queue_survey *s, cnk_text text) {
@@ -63,10 +73,11 @@ static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
     }
     if (!l->part.error && has_begun(row) && from->loaded) {
         row->counts = *from;
+        row->counts.trouble = (cnk_text){0};
         row->counts.letter_why = keep(s, from->letter_why);
     }
     if (!l->part.error && (has_begun(row) || !from->loaded)) {
-        row->counts.trouble = keep(s, from->trouble);
+        if (from->trouble.p) row->counts.trouble = keep(s, from->trouble);
         row->counts.unfetched = from->unfetched;
     }
 }
@@ -128,13 +139,15 @@ static int by_place(const void *a, const void *b) {
     return names ? names : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-static cnk_share_counts stored_counts(const cnk_share_offset *part) {
+static cnk_share_counts stored_counts(const cnk_queue_survey *s, const cnk_share_offset *part) {
     cnk_share_counts counts = {.start = part->stored.start, .failing_offset = -1};
     if (part->lag <= 0) return counts;
     counts.lag = part->lag;
     counts.delayed = part->stored.delayed;
     counts.archiving = part->stored.archiving;
     counts.waiting = counts.lag - counts.delayed - counts.archiving;
+    counts.stopped = s->stops_keys ? counts.archiving : 0;
+    if (counts.stopped > 0) counts.trouble = cnk_text_of(STORED_STOPS);
     return counts;
 }
 
@@ -149,18 +162,22 @@ static void on_offsets(cnk_share_offsets *op) {
                                             .node = -1,
                                             .error = part->error,
                                             .end = part->end,
-                                            .counts = stored_counts(part),
+                                            .counts = stored_counts(s, part),
                                             .opened = part->stored.opener != 0};
     }
     cnk_broker_share_offsets_end(op);
     if (!s->error) qsort(s->rows, s->count, sizeof *s->rows, by_place);
-    renew_deadline(s);
+    renew_deadline(s, s->keys.action ? CNK_SURVEY_KEYS_MS : 0);
     for (size_t i = 0; i < CNK_SURVEY_LANES && !s->stored_only; i++) ask_next(s, &s->lanes[i]);
     if (s->open == 0) s->done(s);
 }
 
 void cnk_client_queue_survey(cnk_queue_survey *s) {
-    renew_deadline(s);
+    const cnk_group_settings settings = cnk_meta_group_settings(cnk_shard_image(s->shard), s->group);
+    s->ordered = settings.ordered;
+    s->stops_keys = settings.ordered && !settings.skips_failed;
+
+    renew_deadline(s, 0);
     s->offsets =
         (cnk_share_offsets){.context = s->context, .group = s->group, .all = true, .done = on_offsets, .arg = s};
     const int rc = cnk_broker_share_offsets(s->shard, &s->offsets);

@@ -7,7 +7,7 @@
 #include "broker/delivery/op_share.h"
 #include "platform/base/mem.h"
 
-enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 4, CNK_SURVEY_KEYS_MS = 10000 };
+enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 7, CNK_SURVEY_KEYS_MS = 10000 };
 
 typedef struct cnk_queue_row {
     cnk_text topic; /* with a NUL */
@@ -32,7 +32,7 @@ typedef struct cnk_queue_survey {
     cnk_text group;
     bool stored_only; /* the leaders are not asked for their locks */
     /* With an action, each leader that has unfinished jobs gets it, and a row's error may be that of the action. It needs READ
-     * on the group and the topics. A wait ends after CNK_SURVEY_KEYS_MS, so the context's deadline should be later. */
+     * on the group and the topics. A wait ends after CNK_SURVEY_KEYS_MS, which is added to patience_ms. */
     cnk_share_keys keys;
     cnk_text keys_topic;    /* only this topic gets the action; p NULL: each does */
     int32_t keys_partition; /* with keys_topic: only this partition; -1: each */
@@ -40,7 +40,8 @@ typedef struct cnk_queue_survey {
     void *arg;
     /* answered */
     int error;
-    cnk_queue_row *rows; /* sorted, in the arena; only topics that the user may describe */
+    bool ordered, stops_keys; /* the group has share.order=key; and a job that fails for good stops its key */
+    cnk_queue_row *rows;      /* sorted, in the arena; only topics that the user may describe */
     size_t count;
     /* private */
     cnk_share_offsets offsets;
@@ -59,8 +60,10 @@ void cnk_client_queue_survey(cnk_queue_survey *survey);
 /* Cancels the survey's operations, and sets its error to ECANCELED. */
 void cnk_client_queue_survey_cancel(cnk_queue_survey *survey);
 
-/* The parts of a queue's lag, by the names that all answers use. */
+/* The parts of a queue's lag, and then the figures of an ordered queue, by the names that all answers use. */
 extern const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES];
+/* Returns how many of those names apply to the surveyed group. */
+size_t cnk_client_queue_figure_count(const cnk_queue_survey *survey);
 /* Returns the figure that has this index among those names. */
 int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which);
 

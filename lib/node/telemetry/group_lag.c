@@ -9,6 +9,9 @@
  *
  * Rounds repeat while the metrics are scraped. Otherwise the list of problems starts single rounds, which skip the queues.
  *
+ * Only a queue in its leader's memory raises queue-key-stopped, and after a restart or a change of the leader no worker may come
+ * to load it. So every round loads the queues that have stopped keys, and short rounds in between visit only groups that stop keys.
+ *
  * Owner: shard 0's thread. */
 #include "node/telemetry/group_lag.h"
 
@@ -23,11 +26,12 @@
 #include "platform/base/prometheus.h"
 #include "node/client/queue_survey.h"
 #include "platform/problem/list.h"
+#include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
 
 #define MS_NS UINT64_C(1000000)
 enum { PAUSE_MS = 15000, FRESH_MS = 1000, UNUSED_MS = 600000, CALL_MS = 2000 };
-enum { UNASKED_MS = 300000, LISTED_MS = 60000, ASKED_MS = 5000 }; /* between single rounds */
+enum { UNASKED_MS = 300000, LISTED_MS = 60000, ASKED_MS = 5000, KEYS_MS = 1000 }; /* between single rounds */
 enum { COMMIT_MS = 10000 }; /* a queue's state is read only once its last write is committed */
 enum { ARENA_CHUNK_BYTES = 4096 };
 enum { GROUPS, QUEUES, TABLES };
@@ -37,11 +41,11 @@ typedef struct telemetry_survey {
     cnk_telemetry *telemetry;
     uint64_t scraped_ns, ended_ns; /* ended_ns 0: `shown` is not filled yet */
     bool stopping;
-    bool for_metrics; /* this round */
+    bool for_metrics, only_keys; /* this round */
     cnk_unread_groups unread;
     lag_table shown[TABLES], next[TABLES];
     struct queue_sums {
-        uint64_t waiting, delayed, archiving;
+        uint64_t waiting, delayed, archiving, stopped;
     } shown_sums, next_sums;
 
     cnk_context context;
@@ -60,6 +64,7 @@ typedef struct telemetry_survey {
 static void list_groups(survey *s, int32_t partition);
 static void ask_group(survey *s, size_t group);
 static void ask_kept_topic(cnk_service_task *task);
+static void ask_queue(survey *s, cnk_text id, cnk_share_keys keys, cnk_service_step *then);
 static void end_round(survey *s);
 
 static survey *survey_of(cnk_service_task *task) { return CNK_CONTAINER(task, survey, task); }
@@ -153,6 +158,7 @@ static void add_counts(struct queue_sums *sums, const cnk_share_counts *counts) 
     if (counts->waiting > 0) sums->waiting += (uint64_t)counts->waiting;
     sums->delayed += (uint64_t)counts->delayed;
     sums->archiving += (uint64_t)counts->archiving;
+    sums->stopped += (uint64_t)counts->stopped;
 }
 
 static bool is_kept_for(const survey *s, cnk_text topic, cnk_text group) {
@@ -161,9 +167,16 @@ static bool is_kept_for(const survey *s, cnk_text topic, cnk_text group) {
     return keeper && cnk_text_is(group, keeper);
 }
 
+static void end_queue(cnk_service_task *task) {
+    survey *s = survey_of(task);
+    cnk_arena_free(&s->arena);
+    ask_group(s, s->group + 1);
+}
+
 static void on_queue(cnk_service_task *task) {
     survey *s = survey_of(task);
     const cnk_queue_row *rows = s->queue.rows;
+    bool hides_stops = false;
 
     for (size_t first = 0, i = 0; task->error == 0 && first < s->queue.count; first = i) {
         uint64_t lag = 0;
@@ -173,20 +186,25 @@ static void on_queue(cnk_service_task *task) {
             known &= rows[i].error == 0;
             lag += (uint64_t)rows[i].counts.lag;
             add_counts(&s->next_sums, &rows[i].counts);
+            hides_stops |= rows[i].error == 0 && rows[i].counts.stopped > 0 && !rows[i].counts.loaded;
         }
         if (known && !is_kept_for(s, rows[first].topic, s->queue.group))
             add(s, QUEUES, s->queue.group, rows[first].topic, lag);
     }
 
-    cnk_arena_free(&s->arena);
-    ask_group(s, s->group + 1);
+    /* No job has this offset, so the list reads no key. */
+    const cnk_share_keys load = {.action = CNK_KEYS_LIST, .has_offset = true, .offset = INT64_MAX};
+    if (hides_stops && !s->stopping)
+        ask_queue(s, s->queue.group, load, end_queue);
+    else
+        end_queue(task);
 }
 
 static void queue_done(cnk_queue_survey *queue) { cnk_service_task_end(queue->arg, queue->error, NULL); }
 
 static void cancel_queue(cnk_service_task *task) { cnk_client_queue_survey_cancel(&survey_of(task)->queue); }
 
-static void ask_queue(survey *s, cnk_text id, cnk_service_step *then) {
+static void ask_queue(survey *s, cnk_text id, cnk_share_keys keys, cnk_service_step *then) {
     cnk_shard *shard = s->task.shard;
     s->context = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER};
     s->queue = (cnk_queue_survey){.shard = shard,
@@ -195,6 +213,7 @@ static void ask_queue(survey *s, cnk_text id, cnk_service_step *then) {
                                   .patience_ms = (uint32_t)(CALL_MS + COMMIT_MS + cnk_shard_slowness_ms(shard)),
                                   .arena = &s->arena,
                                   .group = id,
+                                  .keys = keys,
                                   .done = queue_done,
                                   .arg = &s->task};
 
@@ -205,9 +224,19 @@ static void ask_queue(survey *s, cnk_text id, cnk_service_step *then) {
         queue_done(&s->queue);
 }
 
+static bool stops_keys(const cnk_meta_image *image, cnk_text group) {
+    const cnk_group_settings settings = cnk_meta_group_settings(image, group);
+    return settings.ordered && !settings.skips_failed;
+}
+
+static bool is_visited(const survey *s, const cnk_coord_listed *group) {
+    if (s->for_metrics) return true;
+    return group->type == CNK_GROUP_SHARE ? stops_keys(cnk_shard_image(s->task.shard), group->id) : !s->only_keys;
+}
+
 static void ask_group(survey *s, size_t group) {
     const cnk_group_request *list = &s->list.call;
-    while (!s->for_metrics && group < list->ret_group_count && list->ret_groups[group].type == CNK_GROUP_SHARE) group++;
+    while (group < list->ret_group_count && !is_visited(s, &list->ret_groups[group])) group++;
 
     if (group == s->list.call.ret_group_count || s->stopping) {
         cnk_broker_group_end(&s->list);
@@ -219,7 +248,7 @@ static void ask_group(survey *s, size_t group) {
     s->group = group;
     if (listed->type == CNK_GROUP_SHARE) {
         cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
-        ask_queue(s, listed->id, on_queue);
+        ask_queue(s, listed->id, (cnk_share_keys){0}, on_queue);
         return;
     }
 
@@ -324,7 +353,7 @@ static void ask_kept_topic(cnk_service_task *task) {
     if (memory.error)
         end_kept_topic(s, false);
     else
-        ask_queue(s, group, on_kept_queue);
+        ask_queue(s, group, (cnk_share_keys){0}, on_kept_queue);
 }
 
 /* ---- all groups ----------------------------------------------------------------------------------------------------- */
@@ -335,6 +364,7 @@ static void begin_round(cnk_service_task *task) {
     survey *s = survey_of(task);
 
     s->for_metrics = is_scraped(s);
+    if (s->for_metrics) s->only_keys = false;
     s->unread.count = 0;
     list_groups(s, 0);
 }
@@ -380,13 +410,16 @@ static void end_round(survey *s) {
     s->next_sums = (struct queue_sums){0};
     if (s->for_metrics) s->ended_ns = now_ns(s);
 
-    s->telemetry->unread = s->unread;
-    s->telemetry->surveyed_ns = now_ns(s);
+    s->telemetry->keys_surveyed_ns = now_ns(s);
+    if (!s->only_keys) {
+        s->telemetry->unread = s->unread;
+        s->telemetry->surveyed_ns = now_ns(s);
+    }
     cnk_service_sleep(&s->task, s->stopping || !s->for_metrics ? 0 : PAUSE_MS, begin_or_close);
 }
 
 /* Without memory, the next scrape tries again. */
-static void start(cnk_telemetry *telemetry) {
+static void start(cnk_telemetry *telemetry, bool only_keys) {
     cnk_runtime *rt = telemetry->rt;
     if (!cnk_runtime_was_ready(rt) || rt->stop_asked || rt->shards[0].draining) return;
     if (cnk_broker_group_partitions(rt->shards[0].broker) == 0 && !kept_topic_after(rt->shards[0].broker, "")) return;
@@ -398,6 +431,7 @@ static void start(cnk_telemetry *telemetry) {
     }
 
     s->telemetry = telemetry;
+    s->only_keys = only_keys;
     telemetry->survey = s;
     cnk_service_sleep(&s->task, 0, begin_round);
 }
@@ -412,6 +446,19 @@ static void raise_unread(cnk_problems *problems, const struct cnk_unread_group *
                       group->id, advice);
 }
 
+/* A tool that only looks at an idle directory loads no queue by itself. */
+static bool looks_for_stopped_keys(const cnk_runtime *rt) {
+    const cnk_meta_image *image = cnk_shard_image(rt->shards[0].broker);
+    if (cnk_conf_bool(rt->conf, CNK_CONF_LOOK)) return false;
+
+    for (size_t i = 0; image->groups && i < image->groups->count; i++) {
+        const cnk_meta_group *group = image->groups->at[i];
+        for (size_t k = 0; k < group->config_count; k++)
+            if (strcmp(group->configs[k].name, CNK_GROUP_ORDER) == 0 && stops_keys(image, group->id)) return true;
+    }
+    return false;
+}
+
 void cnk_telemetry_group_lag_survey(cnk_telemetry *telemetry, bool is_asking) {
     const cnk_unread_groups *unread = &telemetry->unread;
     for (const struct cnk_unread_group *group = unread->at; group < unread->at + unread->count; group++)
@@ -423,7 +470,10 @@ void cnk_telemetry_group_lag_survey(cnk_telemetry *telemetry, bool is_asking) {
 
     uint64_t pause_ms = unread->count > 0 ? LISTED_MS : UNASKED_MS;
     if (is_asking) pause_ms = ASKED_MS;
-    if (telemetry->survey == NULL && now - telemetry->surveyed_ns >= pause_ms * MS_NS) start(telemetry);
+    if (telemetry->survey == NULL && now - telemetry->surveyed_ns >= pause_ms * MS_NS) start(telemetry, false);
+
+    const bool keys_are_due = telemetry->survey == NULL && now - telemetry->keys_surveyed_ns >= KEYS_MS * MS_NS;
+    if (keys_are_due && looks_for_stopped_keys(telemetry->rt)) start(telemetry, true);
 }
 
 void cnk_telemetry_group_lag_put(cnk_telemetry *telemetry, cnk_writer *to) {
@@ -434,7 +484,7 @@ void cnk_telemetry_group_lag_put(cnk_telemetry *telemetry, cnk_writer *to) {
         [QUEUES] = {"chronik_queue_backlog_records", "Unfinished jobs of a queue, also if it has no workers."},
     };
 
-    if (telemetry->survey == NULL) start(telemetry);
+    if (telemetry->survey == NULL) start(telemetry, false);
     survey *s = telemetry->survey;
     if (s) {
         s->scraped_ns = now_ns(s);
@@ -454,6 +504,7 @@ void cnk_telemetry_group_lag_count_queues(const cnk_telemetry *telemetry, uint64
     queues[CNK_QUEUE_WAITING] = s->shown_sums.waiting;
     queues[CNK_QUEUE_DELAYED] = s->shown_sums.delayed;
     queues[CNK_QUEUE_ARCHIVING] = s->shown_sums.archiving;
+    queues[CNK_QUEUE_STOPPED] = s->shown_sums.stopped;
 }
 
 bool cnk_telemetry_group_lag_stop(cnk_telemetry *telemetry) {

@@ -27,6 +27,7 @@ typedef struct cnk_telemetry {
     struct telemetry_survey *survey;   /* group_lag.c's; NULL: none runs */
     cnk_unread_groups unread;          /* the result of its last round, */
     uint64_t surveyed_ns;              /* and that round's end */
+    uint64_t keys_surveyed_ns;         /* the end of the last round of any kind */
 } cnk_telemetry;
 
 #endif

@@ -99,7 +99,9 @@ async function cardContent(queue, cache, signal) {
     return element(
       'p',
       warningText('This queue has no dead-letter topic.'),
-      ' A job that is rejected, or has used up its attempts, is dropped. See chronik-queues(7).',
+      queue.ordered
+        ? ' A job that is skipped is dropped. See chronik-queues(7).'
+        : ' A job that is rejected, or has used up its attempts, is dropped. See chronik-queues(7).',
     );
   }
   if (!topic) return element('p.rights', 'To see them, you need the permission READ on the dead-letter topic.');

@@ -73,6 +73,15 @@ const QUEUE_COLUMNS = [
   ['Oldest offset', 'next'],
 ];
 
+const ORDER_COLUMNS = [
+  ['Stopped keys', 'stopped'],
+  ['Behind their keys', 'behind'],
+  ['Without a key', 'keyless'],
+];
+
+// A stopped job counts as archiving, but no dead letter is due for it.
+const queueFigure = (row, name) => (name === 'archiving' && row.stopped ? row.archiving - row.stopped : row[name]);
+
 function partitionRows(group, waits) {
   const member = row =>
     row.member === undefined
@@ -94,6 +103,7 @@ function partitionRows(group, waits) {
           )
         : formatCount(row.committed);
   const queue = group.type === 'share';
+  const columns = group.ordered ? [...QUEUE_COLUMNS, ...ORDER_COLUMNS] : QUEUE_COLUMNS;
   const most = Math.max(...group.rows.map(unread));
   return table(
     [
@@ -101,7 +111,7 @@ function partitionRows(group, waits) {
       'Behind',
       '',
       'In time',
-      ...(queue ? QUEUE_COLUMNS.map(column => column[0]) : ['Committed', 'End', 'Member']),
+      ...(queue ? columns.map(column => column[0]) : ['Committed', 'End', 'Member']),
     ],
     group.rows.map(row => [
       [topicLink(row.topic), `/${row.partition}`],
@@ -114,7 +124,7 @@ function partitionRows(group, waits) {
       meter(unread(row) / most, row.waits),
       unread(row) ? waits[`${row.topic}${row.partition}-${row.next}`] || '?' : '',
       ...(queue
-        ? QUEUE_COLUMNS.map(column => countOrUnknown(row[column[1]]))
+        ? columns.map(column => countOrUnknown(queueFigure(row, column[1])))
         : [committed(row), countOrUnknown(row.end), member(row)]),
     ]),
   );
@@ -151,8 +161,10 @@ async function showGroup(...parts) {
   const members = softText();
   const top = element('div');
   const charts = element('div');
+  const keys = element('div');
   const deadJobs = element('div');
   const schedule = element('div');
+  let pollsKeys = false;
   let queue; // The latest response, if it is of a share group.
   const rows = element('div.card');
   const tools = element(
@@ -179,6 +191,12 @@ async function showGroup(...parts) {
         showSchedules(schedule, group, signal).catch(showFailure);
       }
       if (group.type === 'share') queue = group;
+      if (group.ordered && !pollsKeys) {
+        pollsKeys = true;
+        loadModule('queue_keys')
+          .then(module => module.pollKeys(keys, () => queue, signal))
+          .catch(showFailure);
+      }
       const waits = await waitingTimes(group, signal);
       updateChildren(
         top,
@@ -217,6 +235,7 @@ async function showGroup(...parts) {
           headline(displayText(name), members, group.partitions > 20 && filter, tools),
           top,
           rights,
+          keys,
           deadJobs,
           schedule,
           charts,

@@ -136,7 +136,9 @@ export const retryDeadJobs = (group, topic) =>
     const names = [...new Set(targets)].join(', ');
     if (!targets.length) return { says: 'No dead job of this queue’s partitions waits for a retry.' };
 
+    const isOrdered = 'stopped' in queue;
     return {
+      verb: isOrdered && 'Retry out of order',
       says: [
         element('b', plural(targets.length, 'job')),
         ' will be appended to ',
@@ -144,13 +146,15 @@ export const retryDeadJobs = (group, topic) =>
         ' again, with the same partition, key, value and headers.',
         cut && ' There may be more: retry again afterwards, or use the command.',
       ],
-      warning: `Every other group, view and link that reads ${names} gets these messages a second time.`,
+      warning:
+        (isOrdered ? 'This breaks the order: each job runs after the later jobs of its key. ' : '') +
+        `Every other group, view and link that reads ${names} gets these messages a second time.`,
       more: element(
         'p.soft',
         displayText(`The dead letters stay in ${topic}. The group ${retryGroupOf(group)} records which are retried.`),
       ),
       notes,
-      command: ctlCommand('group retry', [group]),
+      command: ctlCommand('group retry', [group], isOrdered && '--out-of-order'),
       previews: [source, ...(await Promise.all([...new Set(targets)].map(name => identifyTopic(name, signal))))],
       run: (call, tell, closed) =>
         withRetryLock(group, holder => retry(call, tell, holder, queue, topic, letters, closed)),
