@@ -42,6 +42,7 @@ from lib.ctl import CTL
 from lib.messages import call
 from lib.mixed import Mixed
 from lib.modelled_topic import Topic
+from lib.ordered import OrderedQueue
 from lib.outdated import outdate
 from lib.unpacked import unpack
 
@@ -989,6 +990,20 @@ def dead_letters_without_a_topic(w):
 
     assert 'dlq.jobs' in str(get(b, '/admin/groups/jobs'))
     assert q.c.create_topic('dlq.jobs', configs=[('errors.deadletterqueue.group.enable', 'true')]) == 0
+
+
+@case('queue-key-stopped')
+def a_stopped_key_after_a_restart(w):
+    b = w.node(*queues.OPTIONS)
+    q = OrderedQueue(b.kafka)
+    q.add_keys('a')
+    worker = queues.Member(q)
+    assert len(worker.take(1)) == 1 and worker.ack((0, 0, queues.REJECT)) == 0
+    assert b.stop() == 0
+    b.start()
+    yield b
+
+    assert ctl(b, 'group', 'skip', 'jobs', '--key', 'a', '-y').returncode == 0
 
 
 # ---- links, views and security ----

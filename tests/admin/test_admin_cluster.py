@@ -132,6 +132,7 @@ def knows_every_route(cluster):
         routes |= {'/_page/' + path.replace('*', '') for path in re.findall(r'(?:DATA\("|"/_page/)(\w[^"]*)', f.read())}
     routes -= {'/admin/links/{link}'}  # It needs a link; links/test_operation.py asks each node.
     routes -= {'/admin/topics/{topic}/schedule'}  # It needs a scheduling topic; tests/schedule asks each node.
+    routes -= {'/admin/groups/{group}/keys'}  # It needs an ordered queue; test_keys.py asks a cluster.
     routes -= {'/_page/lock/{group}/'}  # It has no GET.
     unknown = (routes | {'/metrics'}) ^ {*SHARED, *OWN}
     assert not unknown, f'SHARED and OWN must list exactly the routes: {unknown}'

@@ -572,9 +572,17 @@ SCHEDULE = [
     example('POST /admin/topics/{topic}/schedule/trim', on=schedule),
 ]
 
+# The group keeps no order, so these change nothing.
+KEYS = [
+    example('GET /admin/groups/{group}/keys', f'key=k topic=orders {PARTIAL}', status=404),
+    example('POST /admin/groups/{group}/keys/retry', body={}, on=job, status=409, group='workers<queue>'),
+    example('POST /admin/groups/{group}/keys/skip', body={'key': 'k'}, on=job, status=409, group='workers<queue>'),
+]
+
 # An erasure goes on in the background, so it comes last.
 EXAMPLES = [
     *SCHEDULE,
+    *KEYS,
     *RETRY_LOCK,
     *PROBES,
     *CONSOLE,

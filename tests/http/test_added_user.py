@@ -10,6 +10,7 @@ from lib import secured
 ALLOWED = re.compile(
     r"""GET\ (?!/admin/erase$).*
     | POST\ /admin/topics(/{topic}/(records|encode|schedule/cancel))?
+    | POST\ /admin/groups/{group}/keys/(retry|skip)
     | POST\ /(_topics|_queues|_rest|_page|_sql|registry/subjects|registry/compatibility)\b.*
     | .*/(_search|_msearch|_count|_field_caps|_refresh|_bulk|_mapping|_doc|_doc/{id})
     | PUT\ (/_documents)?/{index}""",
