@@ -22,8 +22,16 @@ pub struct chronik_jobqueue_counts {
     pub stopped: i64,
 }
 
-pub const CHRONIK_JOBQUEUE_COUNTS_INIT: chronik_jobqueue_counts =
-    chronik_jobqueue_counts { size: size_of::<chronik_jobqueue_counts>(), waiting: 0, running: 0, delayed: 0, dead: 0, trouble: [0; 1024], behind: 0, stopped: 0 };
+pub const CHRONIK_JOBQUEUE_COUNTS_INIT: chronik_jobqueue_counts = chronik_jobqueue_counts {
+    size: size_of::<chronik_jobqueue_counts>(),
+    waiting: 0,
+    running: 0,
+    delayed: 0,
+    dead: 0,
+    trouble: [0; 1024],
+    behind: 0,
+    stopped: 0,
+};
 
 #[repr(C)]
 #[derive(Debug)]
@@ -62,8 +70,20 @@ unsafe extern "C" {
     ) -> c_int;
     pub fn chronik_jobqueue_repair_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error) -> c_int;
     pub fn chronik_jobqueue_count_sync(jobqueue: *mut chronik_jobqueue, err: *mut chronik_error, ret_counts: *mut chronik_jobqueue_counts) -> c_int;
-    pub fn chronik_jobqueue_retry_sync(jobqueue: *mut chronik_jobqueue, key: *const c_void, key_len: usize, err: *mut chronik_error, ret_count: *mut i64) -> c_int;
-    pub fn chronik_jobqueue_skip_sync(jobqueue: *mut chronik_jobqueue, key: *const c_void, key_len: usize, err: *mut chronik_error, ret_count: *mut i64) -> c_int;
+    pub fn chronik_jobqueue_retry_sync(
+        jobqueue: *mut chronik_jobqueue,
+        key: *const c_void,
+        key_len: usize,
+        err: *mut chronik_error,
+        ret_count: *mut i64,
+    ) -> c_int;
+    pub fn chronik_jobqueue_skip_sync(
+        jobqueue: *mut chronik_jobqueue,
+        key: *const c_void,
+        key_len: usize,
+        err: *mut chronik_error,
+        ret_count: *mut i64,
+    ) -> c_int;
     pub fn chronik_jobqueue_schedule_sync(
         jobqueue: *mut chronik_jobqueue,
         job: *const chronik_record,

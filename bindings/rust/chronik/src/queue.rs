@@ -209,7 +209,8 @@ impl Queue<'_> {
 
     /// Makes a dead letter of the stopped job of a key, so that the key's later jobs run. Returns as [`retry`](Self::retry) does.
     pub fn skip(&self, key: &[u8]) -> Result<i64> {
-        self.handle.with(|queue| output(0, |error, count| unsafe { c::chronik_jobqueue_skip_sync(queue, key.as_ptr().cast(), key.len(), error, count) }))
+        self.handle
+            .with(|queue| output(0, |error, count| unsafe { c::chronik_jobqueue_skip_sync(queue, key.as_ptr().cast(), key.len(), error, count) }))
     }
 
     /// Counts the scheduled jobs that have not reached the queue. [`counts`](Self::counts) leaves them out.
