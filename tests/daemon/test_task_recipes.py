@@ -69,6 +69,7 @@ def test_a_kafka_worker_keeps_the_order_of_a_key(d):
         ctl(b.kafka, 'produce', 'jobs', '--key', 'order-7', 'poison', 'refunded')
 
         with running(worker.replace('localhost:9092', b.kafka), d):
+            until(Path(d, 'sent').exists)
             until(lambda: 'stopped' in ctl(b.kafka, 'group', 'keys', 'workers'))
             assert Path(d, 'sent').read_text() == 'placedpaidshipped'
 
