@@ -63,7 +63,7 @@ def test_a_kafka_worker_keeps_the_order_of_a_key(d):
     client_python.need()
     (worker,) = manual.examples('chronik-queues.7', 'A worker with a Kafka client')
     _, commands, _ = manual.examples('chronik-queues.7', 'Order by key')
-    with Daemon(f'{d}/data') as b:
+    with Daemon(f'{d}/data', *KEY) as b:
         shell(b, manual.examples('chronik-queues.7', 'A queue with safe defaults')[0].replace('=10000', '=10'))
         shell(b, commands)
         ctl(b.kafka, 'produce', 'jobs', '--key', 'order-7', 'poison', 'refunded')
@@ -73,7 +73,7 @@ def test_a_kafka_worker_keeps_the_order_of_a_key(d):
             until(lambda: 'stopped' in ctl(b.kafka, 'group', 'keys', 'workers'))
             assert Path(d, 'sent').read_text() == 'placedpaidshipped'
 
-            ctl(b.kafka, 'group', 'skip', 'workers', '--key', 'order-7', '--yes')
+            shell(b, 'chronik-ctl group skip workers --key order-7 --yes')
             until(lambda: Path(d, 'sent').read_text() == 'placedpaidshippedrefunded')
 
 
