@@ -33,7 +33,7 @@ def take(b, count, topic='jobs'):
     jobs = {}
 
     def has_all(wait='1s'):
-        answer = ask(b, f'POST /_queues/jobs/take?topic={topic}&max=500&wait={wait}', KEY)
+        answer = ask(b, f'POST /_queues/jobs/take?topic={topic}&limit=100&wait={wait}', KEY)
         check_status(answer.status, 200, answer)
         jobs.update({(job['partition'], job['offset']): job for job in answer.body['jobs']})
         return len(jobs) >= count

@@ -57,7 +57,12 @@ def test_an_old_dialog_does_not_skip_the_next_job(d, browser):
 
 def test_a_user_without_read_sees_the_count_but_no_key(d, browser):
     with Daemon(d, *OPTIONS, *secured.RIGHTS) as b:
-        login = 'security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=alice', 'sasl.password=secret'
+        login = (
+            'security.protocol=SASL_PLAINTEXT',
+            'sasl.mechanism=PLAIN',
+            'sasl.username=alice',
+            'sasl.password=secret',
+        )
         create(b, *(f'-X{one}' for one in login))
         add(b, ['secret-key'])
         stop(b, 1)

@@ -283,8 +283,8 @@ def test_a_stopped_key_shows_after_a_restart_without_workers(b, first):
 
 
 def nodes_of(b):
-    cluster = getattr(b, 'cluster', None)
-    return [node_of(cluster, node) for node in cluster.processes] if cluster else [b]
+    cluster = getattr(b.setup, 'cluster', None)
+    return [b, *(node_of(cluster, node) for node in (cluster.processes if cluster else ()))]
 
 
 def node_of(cluster, node):

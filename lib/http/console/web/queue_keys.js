@@ -48,7 +48,13 @@ async function planChange(group, { topic, partition, offset }, isSkip, signal) {
     ],
     warning: isSkip && 'The key goes on without this job.',
     more: !!job.reason && element('pre', displayText(maskedLine(job.reason))),
-    command: ctlCommand(`group ${action}`, [group], `--topic=${topic}`, `--partition=${partition}`, `--offset=${offset}`),
+    command: ctlCommand(
+      `group ${action}`,
+      [group],
+      `--topic=${topic}`,
+      `--partition=${partition}`,
+      `--offset=${offset}`,
+    ),
     previews: [preview],
     run: call => call('POST', `${keysPath(group)}/${action}`, place),
     done: isSkip ? 'Skipped the job' : 'Retried the job',
@@ -77,10 +83,18 @@ function summary({ missing, stopped }) {
   if (missing) {
     const [{ topic, partition, reason }] = missing;
     const why = displayText(asSentence(reason));
-    return element('p.warn', `The list is incomplete, so more keys may be stopped. ${topic}/${partition} is missing: `, why);
+    return element(
+      'p.warn',
+      `The list is incomplete, so more keys may be stopped. ${topic}/${partition} is missing: `,
+      why,
+    );
   }
   if (!stopped) return element('p', 'No key is stopped.');
-  return element('p', warningText(plural(stopped, 'stopped key')), '. A key waits until its failed job is retried or skipped.');
+  return element(
+    'p',
+    warningText(plural(stopped, 'stopped key')),
+    '. A key waits until its failed job is retried or skipped.',
+  );
 }
 
 async function cardContent(queue, signal) {
