@@ -1003,7 +1003,7 @@ def a_stopped_key_after_a_restart(w):
     b.start()
     yield b
 
-    assert ctl(b, 'group', 'skip', 'jobs', '--key', 'a', '-y').returncode == 0
+    kafka_ctl(b, 'group', 'skip', 'jobs', '--key', 'a', '-y', *KEY_FLAG)
 
 
 # ---- links, views and security ----

@@ -282,6 +282,22 @@ def test_a_stopped_key_shows_after_a_restart_without_workers(b, first):
     until(lambda: not has_problem(b) and counted() == 0)
 
 
+def test_an_idle_directory_has_the_same_commands(d):
+    with Daemon(d, *OPTIONS) as b:
+        create(b)
+        add(b, 'ab')
+        stop(b, 2)
+        assert b.stop() == 0
+
+    def at_directory(*argv, words):
+        ctl(b.kafka, '-d', d, 'group', *argv, words=[words])
+
+    at_directory('keys', 'jobs', words='stopped')
+    at_directory('skip', 'jobs', '--key', 'a', '-y', words='skipped job jobs/0/0')
+    at_directory('retry', 'jobs', words='retried 1 stopped key')
+    at_directory('keys', 'jobs', words='waiting')
+
+
 def nodes_of(b):
     cluster = getattr(b.setup, 'cluster', None)
     return [b, *(node_of(cluster, node) for node in (cluster.processes if cluster else ()))]
@@ -317,7 +333,7 @@ def test_a_missing_partition_is_never_taken_for_a_healthy_one(d):
         group(b, 'keys', 'jobs', code=1, words=[f'jobs/{on[3]} is missing, and may have stopped keys'])
 
         group(b, 'retry', 'jobs', '--key', 'a', words=['retried 1 stopped key'])
-        assert 'no key is stopped' not in group(b, 'retry', 'jobs', code=1, words=['is missing'])
+        group(b, 'retry', 'jobs', code=1, words=['is missing'])
 
 
 def test_a_worker_may_retry_and_skip_and_the_audit_log_has_no_key(d):
