@@ -216,7 +216,9 @@ void cnk_kafka_fault_produced(const cnk_kafka_request *r, const cnk_kafka_produc
     }
 }
 
-bool cnk_kafka_fault_fails(const cnk_kafka_request *r) { return r->fault->seen.effect.error != 0; }
+bool cnk_kafka_fault_fails(const cnk_kafka_request *r) {
+    return r->fault->seen.effect.error != 0 && r->fault->seen.response == NULL;
+}
 
 int32_t cnk_kafka_fault_wait_ms(const cnk_kafka_request *r, int32_t asked_ms) {
     const int32_t max_ms = r->fault->seen.wait_ms_max;
