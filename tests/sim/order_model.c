@@ -35,10 +35,10 @@ struct order_model {
     unsigned period;
     bool is_ordered, may_be_off;
     int64_t unordered_end; /* jobs below it may have been finished in any order */
-    struct {
+    struct place_clock {
         int64_t ms, base_ms;
-        bool restarts;
-    } clock;
+        bool runs;
+    } clocks[ORDER_PLACES_MAX];
     job jobs[QUEUE_PARTITIONS][QUEUE_OFFSETS];
     run runs[QUEUE_PARTITIONS][QUEUE_OFFSETS];
     int64_t end;
@@ -70,7 +70,7 @@ static void check(order_model *m, bool good, const char *what, int partition, in
 order_model *order_model_new(const queue_host *host, uint64_t seed) {
     static const uint32_t keys[] = {1, 3, 20, KEYS_MAX};
     order_model *m = calloc(1, sizeof *m);
-    if (m == NULL) abort();
+    if (m == NULL || host->places > ORDER_PLACES_MAX) abort();
 
     m->host = *host;
     cnk_rng_seed(&m->rng, seed * 79 + 3);
@@ -101,12 +101,26 @@ int order_model_key(const order_model *m, uint32_t id, uint8_t ret_key[ORDER_KEY
     return key == NO_KEY ? -1 : key == 0 ? 0 : ORDER_KEY_BYTES;
 }
 
-/* A single node's clock begins anew at each start, which takes no time here. */
-static int64_t now_ms(order_model *m) {
-    const int64_t host_ms = m->host.now_ms(m->host.self);
-    if (m->clock.restarts) m->clock.base_ms = m->clock.ms - host_ms;
-    m->clock.restarts = false;
-    return m->clock.ms = m->clock.base_ms + host_ms;
+/* A place's clock begins anew at each start, which takes no time here. */
+static int64_t now_ms(order_model *m, int place) {
+    struct place_clock *c = &m->clocks[place];
+    const int64_t host_ms = m->host.now_ms(m->host.self, place);
+    if (host_ms < 0) return c->ms;
+
+    if (!c->runs) c->base_ms = c->ms - host_ms;
+    c->runs = true;
+    return c->ms = c->base_ms + host_ms;
+}
+
+void order_model_read_clocks(order_model *m) {
+    for (int place = 0; place < m->host.places; place++) (void)now_ms(m, place);
+}
+
+/* Clocks differ in speed, and the leader may have the fastest one. */
+static bool is_within_lock_time(order_model *m, const order_moment *begun) {
+    for (int place = 0; place < m->host.places; place++)
+        if (now_ms(m, place) >= begun->ms[place] + QUEUE_LOCK_MS) return false;
+    return true;
 }
 
 static uint64_t doubts(const order_model *m) {
@@ -118,7 +132,9 @@ static uint64_t doubts(const order_model *m) {
 }
 
 order_moment order_model_moment(order_model *m) {
-    return (order_moment){++m->tick, doubts(m), now_ms(m), m->period, m->is_ordered};
+    order_moment now = {.tick = ++m->tick, .doubts = doubts(m), .period = m->period, .is_ordered = m->is_ordered};
+    for (int place = 0; place < m->host.places; place++) now.ms[place] = now_ms(m, place);
+    return now;
 }
 
 /* ---- the members ------------------------------------------------------------------------------------------------ */
@@ -128,20 +144,17 @@ void order_model_produced(order_model *m, int partition, int64_t offset, uint32_
     if (offset >= m->end) m->end = offset + 1;
 }
 
-static void judge_overlap(order_model *m, order_moment begun, int p, int64_t offset, run *other) {
+static void judge_overlap(order_model *m, int p, int64_t offset, run *other) {
     if (other->holder == 0) return;
 
-    /* A response may arrive after its own lock's end, and after a later run has begun. */
-    const int64_t now = now_ms(m);
-    if (now < begun.ms + QUEUE_LOCK_MS)
-        check(m, now >= other->begun.ms + QUEUE_LOCK_MS, "another run of its key is under way", p, offset);
+    check(m, !is_within_lock_time(m, &other->begun), "another run of its key is under way", p, offset);
 
     const bool is_counted = !m->host.cluster && other->begun.period == m->period;
     check(m, !is_counted || doubts(m) > other->begun.doubts, "a slow run is overlapped without a doubt", p, offset);
     other->holder = 0;
 }
 
-static void judge_order(order_model *m, order_moment begun, int p, int64_t offset, int64_t first) {
+static void judge_order(order_model *m, order_moment begun, bool is_running, int p, int64_t offset, int64_t first) {
     const int key = key_of(m, m->jobs[p][offset].id);
     if (key == NO_KEY) return;
 
@@ -151,7 +164,7 @@ static void judge_order(order_model *m, order_moment begun, int p, int64_t offse
 
         if (other < offset && other >= m->unordered_end)
             check(m, j->accepted || j->is_skipped, "an earlier job of its key is unfinished", p, offset);
-        judge_overlap(m, begun, p, offset, &m->runs[p][other]);
+        if (is_running) judge_overlap(m, p, offset, &m->runs[p][other]);
     }
 
     key_state *s = &m->states[p][key];
@@ -163,8 +176,10 @@ void order_model_delivered(order_model *m, const cnk_share_op *op, order_moment 
                            int64_t first) {
     if (!begun.is_ordered || begun.period != m->period) return;
 
-    judge_order(m, begun, partition, offset, first);
-    m->runs[partition][offset] = (run){op->holder, begun, op->remote};
+    /* A response may arrive after its own lock's end, and after a later run has begun. */
+    const bool is_running = is_within_lock_time(m, &begun);
+    judge_order(m, begun, is_running, partition, offset, first);
+    if (is_running) m->runs[partition][offset] = (run){op->holder, begun, op->remote};
 }
 
 void order_model_acknowledges(order_model *m, uint64_t holder, int partition, const cnk_share_ack *ack) {
@@ -230,7 +245,9 @@ static void check_index(order_model *m, const cnk_share_queue *q) {
         jobs++;
     }
 
-    check(m, jobs == q->order.jobs, "the index has another number of jobs", p, q->order.end);
+    /* A lock from before the order may end behind its key's head. */
+    const bool is_counted = m->may_be_off ? jobs <= q->order.jobs : jobs == q->order.jobs;
+    check(m, is_counted, "the index has another number of jobs", p, q->order.end);
     check_heads(m, q, &q->order.free, heads);
     check_heads(m, q, &q->order.held, heads);
     for (int key = 0; key < KEYS_MAX; key++) check(m, heads[key] < 0, "the index lacks a head", p, heads[key]);
@@ -353,6 +370,7 @@ static void run_end(void *arg) {
 
 void order_model_step(order_model *m, bool calm, bool rests) {
     const bool begins = m->admin.place < 0;
+    order_model_read_clocks(m);
     if (m->admin.busy || (begins && (rests || !one_in(m, 8)))) return;
 
     const int place = begins ? (int)cnk_rng_below(&m->rng, (uint64_t)m->host.places) : m->admin.place;
@@ -371,10 +389,10 @@ void order_model_lost(order_model *m, int place) {
         check(m, !m->admin.busy, "a broker has stopped without answering the operator", -1, -1);
         run_end(m);
     }
+    m->clocks[place].runs = false;
     if (m->host.cluster) return;
 
     /* A single node's own workers end with it. */
-    m->clock.restarts = true;
     m->period++;
     for (int p = 0; p < QUEUE_PARTITIONS; p++)
         for (run *r = m->runs[p]; r < m->runs[p] + m->end; r++)

@@ -13,14 +13,14 @@
 
 #define QUEUE_GROUP "workers"
 #define QUEUE_TOPIC "jobs"
-enum { QUEUE_PARTITIONS = 2, QUEUE_OFFSETS = 3000, QUEUE_LOCK_MS = 1000, ORDER_KEY_BYTES = 4 };
+enum { QUEUE_PARTITIONS = 2, QUEUE_OFFSETS = 3000, QUEUE_LOCK_MS = 1000, ORDER_KEY_BYTES = 4, ORDER_PLACES_MAX = 8 };
 
 typedef struct order_model order_model;
 
 /* What the model knew when a request began. */
 typedef struct order_moment {
     uint64_t tick, doubts;
-    int64_t ms;
+    int64_t ms[ORDER_PLACES_MAX];
     unsigned period; /* of the option and the node's life */
     bool is_ordered;
 } order_moment;
@@ -31,6 +31,7 @@ void order_model_free(order_model *m); /* NULL-safe */
 /* Writes the key of the job with this id, and returns its length. -1: it has none. */
 int order_model_key(const order_model *m, uint32_t id, uint8_t ret_key[ORDER_KEY_BYTES]);
 order_moment order_model_moment(order_model *m);
+void order_model_read_clocks(order_model *m);
 
 void order_model_produced(order_model *m, int partition, int64_t offset, uint32_t id);
 /* `first` is the group's lowest offset. The job's id is known by now. */

@@ -29,7 +29,8 @@ static bool pass(void *self) {
 
 static void wrong(void *self, const char *what) { sim_node_wrong(self, "%s", what); }
 
-static int64_t now_ms(void *self) {
+static int64_t now_ms(void *self, int place) {
+    (void)place;
     return (int64_t)(sim_world_now_ns(((const sim_node *)self)->world) / SIM_MILLISECOND);
 }
 
@@ -65,6 +66,7 @@ static bool run_seed(sim_run *run) {
         const bool serves = sim_node_open(&node);
         if (serves && left > 0) work(&node, model);
         if (serves && left == 0) queue_model_finish(model);
+        queue_model_ends(model);
         sim_node_kill(&node);
         sim_node_end(&node);
         sim_node_free(&node);
