@@ -197,6 +197,8 @@ def test_the_description_is_true(directory):
                     continue
                 if not path.startswith('/admin/') or '{link}' in path or '/schedule' in path:  # tests/http has these
                     continue
+                if '/keys' in path:  # It needs an ordered queue; test_keys.py checks the types.
+                    continue
                 if path.endswith(('/offsets', '/check', '/encode')) or (method, path) == (
                     'patch',
                     '/admin/acls',
