@@ -223,7 +223,9 @@ def test_letters_without_a_copy_and_forged_ones(d):
         c.send('mail', 'trimmed', 'kept')
         c.send('wages', 1)
         q = queues.Queue(b.kafka, 'mail', exists=True)
-        c.go('#group/mail', 'This queue has no dead-letter topic')
+        c.go('#group/mail', 'The first one creates the dead-letter topic')
+        q.configure(errors_deadletterqueue_topic_name='')
+        c.sees('This queue has no dead-letter topic')
 
         c.call('POST topics', {'topic': 'dlq.mail', 'config': {'errors.deadletterqueue.group.enable': 'true'}}, 201)
         q.configure(errors_deadletterqueue_topic_name='dlq.mail')

@@ -307,6 +307,7 @@ static void put_letter_topic(page_ask *ask) {
     const char *name = is_unused ? "" : s.dead_letter_topic;
     const bool is_shown = !name[0] || cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_TOPIC, cnk_text_of(name));
     cnk_json_string(&ask->body, "dead_letter_topic", is_shown ? name : NULL);
+    if (is_unused) cnk_json_bool(&ask->body, "creates_dead_letter_topic", true);
 }
 
 static void put_answer(page_ask *ask) {
