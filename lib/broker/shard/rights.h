@@ -120,7 +120,7 @@ bool cnk_shard_may_create_topic(const cnk_context *context, cnk_text name);
 bool cnk_shard_is_denied(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
 /* Returns why a scheduling topic's target keeps the asker from using the topic, as a constant sentence, or NULL. */
 const char *cnk_shard_why_target_refuses(const cnk_asker *asker, cnk_right right, cnk_text name);
-/* For a refused right. Returns the target if the resource is a scheduling topic whose own ACLs allow it, and else `name`. */
+/* Returns the name that lacks a refused right: the target of a scheduling topic whose own ACLs allow it, and else `name`. */
 cnk_text cnk_shard_refuser(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
 /* Returns whether this node has multi.tenant, or another one had it when it was last heard. */
 bool cnk_shard_is_multi_tenant(const cnk_shard *shard);
