@@ -111,13 +111,17 @@ def test_a_full_index_stops_delivery_and_says_why(b):
     q = OrderedQueue(b.kafka)
     q.add_keys('ab')
     m = Member(q)
-    assert first_jobs(m) == [0, 1] and m.ack((0, 1, REJECT)) == 0
+    assert first_jobs(m) == [0, 1]
 
     for _ in range(5):
         q.add_keys('ab' * 2500)
     q.add_keys('c')
-    until(lambda: m.fetch() == {} and 'queue-blocked' in problems(b))
-    trouble(b, '25,000 jobs stand behind')
+    assert m.fetch(MaxWaitMs=1000) == {}
+    trouble(b, '25,000 jobs stand behind running')
+    assert 'queue-blocked' not in problems(b), 'both keys are at work'
+
+    assert m.ack((0, 1, REJECT)) == 0
+    until(lambda: 'queue-blocked' in problems(b))
 
     q.configure(share_order_on_failure='skip')
     assert m.take(2) == {2: 1, 3: 1}
@@ -225,15 +229,30 @@ def test_the_option_may_change_while_jobs_run(b):
     assert [value for _, value, _ in q.letters(1)] == [b'0']
 
 
+def trim(q, offset):
+    topic = {'Name': 'jobs', 'Partitions': [{'PartitionIndex': 0, 'Offset': offset}]}
+    trimmed = call(q.c.aside(q.leader()), 'DeleteRecords', 2, Topics=[topic], TimeoutMs=10000)
+    assert trimmed['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
+
+
+def test_a_deleted_job_stops_its_key_no_longer(b):
+    q = OrderedQueue(b.kafka)
+    q.add_keys('aaa')
+    m = Member(q)
+    assert first_jobs(m) == [0] and exchange(m, [0], REJECT) == []
+
+    trim(q, 2)
+    assert m.take(1) == {2: 1}
+    assert q.letters(1)[0][2]['__dlq.errors.copy.failure'] == b'The record has been deleted.'
+
+
 def test_deleted_jobs_are_passed(b):
     q = OrderedQueue(b.kafka)
     q.add_keys('aaaa')
     m = Member(q)
     assert first_jobs(m) == [0]
 
-    trim = {'Name': 'jobs', 'Partitions': [{'PartitionIndex': 0, 'Offset': 3}]}
-    trimmed = call(q.c.aside(q.leader()), 'DeleteRecords', 2, Topics=[trim], TimeoutMs=10000)
-    assert trimmed['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
+    trim(q, 3)
     assert exchange(m) == [], 'the running job still holds its key'
     assert exchange(m, [0]) == [3]
     if queues_are_here(b, q):

@@ -5,6 +5,7 @@
  *           └── SKIP: mark the key ──► its dead letter is written ──┘ */
 #include "broker/delivery/keys.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/delivery/acquire.h"
@@ -142,6 +143,7 @@ static cnk_list *retry(cnk_delivery_part *part, uint64_t hash) {
 
     for (size_t i = 0; rc == 0 && i < q->order.held.count; i++) {
         const cnk_order_head *head = &q->order.held.at[i];
+        if (head->offset < cnk_log_start(cnk_delivery_log(q))) continue;
         if (!has_failed(head) || !is_asked_for(part, head, hash) || cnk_delivery_letters_have(q, head->offset))
             continue;
 
@@ -175,6 +177,18 @@ static cnk_list *skip(cnk_delivery_part *part, uint64_t hash) {
     return done_durably(part, 0);
 }
 
+void cnk_delivery_keys_skip_deleted(cnk_share_queue *q) {
+    const int64_t start = cnk_log_start(cnk_delivery_log(q));
+    if (q->order.stopped == 0 || q->window.start >= start) return;
+    if (cnk_delivery_order_skip_below(&q->order, &q->window, start) == 0) return;
+
+    char text[160];
+    snprintf(text, sizeof text, "stopped jobs below offset %lld have been deleted, so their keys go on without them",
+             (long long)start);
+    cnk_delivery_notice(q, CHRONIK_EOFFSETRANGE, text);
+    cnk_delivery_work_soon(q);
+}
+
 /* ---- a turn ----------------------------------------------------------------------------------------------------- */
 
 static int64_t wanted_end(const cnk_delivery_part *part) {
@@ -195,6 +209,7 @@ cnk_list *cnk_delivery_keys_turn(cnk_delivery_part *part) {
         return done(part, CHRONIK_ENOMEM);
     if (q->order.end < end && cnk_delivery_may_scan(q)) return go_on_later(part);
 
+    cnk_delivery_keys_skip_deleted(q);
     const uint64_t hash = asked->key.p ? cnk_delivery_order_hash(&q->order, asked->key) : 0;
     if (asked->action == CNK_KEYS_RETRY) return retry(part, hash);
     if (asked->action == CNK_KEYS_SKIP) return skip(part, hash);

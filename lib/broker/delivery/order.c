@@ -236,6 +236,17 @@ void cnk_delivery_order_review(cnk_order *order, const cnk_delivery_window *w, c
     shrink_if_empty(order);
 }
 
+int64_t cnk_delivery_order_skip_below(cnk_order *order, const cnk_delivery_window *w, int64_t offset) {
+    const int64_t stopped = order->stopped;
+    for (size_t i = 0; i < order->held.count; i++) {
+        const cnk_order_head *head = &order->held.at[i];
+        if (head->state == CNK_KEY_STOPPED && head->offset < offset) head->key->skipped = true;
+    }
+
+    cnk_delivery_order_review(order, w, (cnk_window_range){0, offset - 1});
+    return stopped - order->stopped;
+}
+
 int64_t cnk_delivery_order_next(const cnk_order *order, const cnk_delivery_window *w) {
     return order->free.count > 0 && w->totals.locked_end <= order->end ? order->free.at[0].offset : CNK_WINDOW_NEVER;
 }

@@ -31,7 +31,7 @@ typedef struct cnk_order_key {
     int64_t jobs;
     int64_t last_locked; /* a job behind the head that was locked before the order began (J27); 0: none */
     uint8_t kind;
-    bool skipped; /* by an operator, so its failed head gets a dead letter (J18) */
+    bool skipped; /* by an operator or a deletion, so its failed head gets a dead letter (J18) */
 } cnk_order_key;
 
 typedef struct cnk_order_head {
@@ -69,6 +69,9 @@ int cnk_delivery_order_add(cnk_order *order, const cnk_delivery_window *w, cnk_o
 void cnk_delivery_order_review(cnk_order *order, const cnk_delivery_window *w, cnk_window_range changed);
 /* Follows a change to the lowest free head, or to the offset at `end`. The window need not be settled. */
 void cnk_delivery_order_advance(cnk_order *order, const cnk_delivery_window *w);
+
+/* Skips the stopped jobs below this offset. Returns their number. */
+int64_t cnk_delivery_order_skip_below(cnk_order *order, const cnk_delivery_window *w, int64_t offset);
 
 /* Returns the lowest free head, or CNK_WINDOW_NEVER. A lock beyond the index may belong to any key, so it frees none. */
 int64_t cnk_delivery_order_next(const cnk_order *order, const cnk_delivery_window *w);

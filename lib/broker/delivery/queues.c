@@ -3,6 +3,7 @@
 #include "broker/delivery/queues.h"
 
 #include "broker/delivery/dead_letters.h"
+#include "broker/delivery/keys.h"
 #include "broker/delivery/persist.h"
 #include "broker/delivery/trouble.h"
 #include "platform/base/mem.h"
@@ -39,6 +40,7 @@ static void work(cnk_share_queue *q) {
         cnk_delivery_window_expire(w);
         cnk_delivery_changed(q);
     }
+    cnk_delivery_keys_skip_deleted(q);
     const int64_t keep_ms = cnk_delivery_keep_review(q);
     const int64_t log_ms = cnk_delivery_trouble_log(q), check_ms = cnk_delivery_check_ms(q);
     const int64_t raise_ms = cnk_delivery_trouble_raise(q);

@@ -53,11 +53,16 @@ bool cnk_delivery_trouble_is_unfetched(cnk_shard *shard, cnk_text group, const c
     return cnk_delivery_has_records(q) && now_ms_of(shard) >= q->used_ms + q->window.rules.lock_ms;
 }
 
-/* An index is often full while its keys are at work, and then no job needs to wait for it. */
+/* No job waits for a full index while it has free heads. */
 static bool lacks_new_room(const cnk_share_queue *q) {
     if (!q->ready || cnk_delivery_new_room(q) > 0) return false;
     if (!q->window.rules.ordered) return q->window.totals.next < cnk_delivery_end(q);
-    return q->order.end < cnk_delivery_end(q) && q->order.free.count == 0 && q->window.totals.locked == 0;
+    return q->order.end < cnk_delivery_end(q) && q->order.free.count == 0;
+}
+
+/* A full index is the usual back pressure while its keys are at work. */
+static bool stalls_for_room(const cnk_share_queue *q) {
+    return lacks_new_room(q) && (!q->window.rules.ordered || q->window.totals.locked == 0);
 }
 
 static bool ends_at_damage(const cnk_share_queue *q) {
@@ -72,8 +77,8 @@ static const char *limit_of(const cnk_share_queue *q) {
                                              : "All locks are taken. Acknowledge sooner, or raise "
                                                "share.partition.max.record.locks.";
     if (q->order.runs >= CNK_DELIVERY_RUNS_MAX)
-        return "All keys wait, because 25,000 jobs stand behind stopped or delayed ones. 'chronik-ctl group keys' "
-               "lists their keys.";
+        return "Later jobs of any key wait, because 25,000 jobs stand behind running, delayed or stopped ones. "
+               "'chronik-ctl group keys' lists their keys.";
     if (q->window.totals.delivered >= CNK_DELIVERY_UNFINISHED_MAX)
         return "New records wait, because 10,000 delivered ones are unfinished.";
     return "New records wait, because the group has used up its share of the shard's memory for queues. " REMEDY;
@@ -81,7 +86,7 @@ static const char *limit_of(const cnk_share_queue *q) {
 
 int64_t cnk_delivery_trouble_log(cnk_share_queue *q) {
     const cnk_delivery_window *w = &q->window;
-    if (w->totals.delivered < CNK_DELIVERY_UNFINISHED_MAX && lacks_new_room(q) && limit_of(q))
+    if (w->totals.delivered < CNK_DELIVERY_UNFINISHED_MAX && stalls_for_room(q) && limit_of(q))
         tell_group(q->shard, q->group, q->group_key ^ CROWDED, limit_of(q));
     if (w->dropped.count + w->doubts.count > 0 && w->now_ms >= q->news_due_ms) cnk_delivery_tell_news(q);
     return w->dropped.count + w->doubts.count > 0 ? q->news_due_ms : 0;
@@ -93,7 +98,7 @@ static const char *why_blocked(const cnk_share_queue *q) {
     if (q->read.failed) return "they cannot be read";
     if (q->letters.why) return "its dead letters cannot be written";
     if (ends_at_damage(q)) return "the keys of damaged ones are unknown";
-    if (!lacks_new_room(q)) return NULL;
+    if (!stalls_for_room(q)) return NULL;
     return q->window.rules.ordered ? "too many stand behind stopped or delayed keys"
                                    : "too many delivered ones are delayed or unfinished";
 }

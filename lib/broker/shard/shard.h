@@ -414,7 +414,7 @@ typedef struct cnk_shard_hooks {
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
     int (*create_internal_topic)(cnk_shard *shard, const char *name, cnk_wait *wait); /* admin/internal_topic.h */
-    /* On shard 0: refuses the deletion of topics that have a backlog, then calls `next`. */
+    /* On shard 0: refuses to delete topics with a backlog, or to add partitions to ordered queues. Then calls `next`. */
     void (*check_backlogs)(struct cnk_admin *admin, void (*next)(struct cnk_admin *admin));
     /* On each shard, and only in a cluster. */
     void (*signalled)(struct cnk_nodes *nodes, unsigned signals); /* shard/messages.h */

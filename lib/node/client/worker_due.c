@@ -17,7 +17,7 @@ enum {
 static bool feeds(const client_worker *w, const cnk_meta_topic *topic) {
     if (!topic->settings.schedules) return false;
 
-    const char *target = cnk_meta_topic_config(topic, CNK_SCHEDULE_TARGET);
+    const char *target = cnk_meta_schedule_target_name(topic).p;
     CNK_LIST_EACH (l, &w->sources)
         if (strcmp(CNK_CONTAINER(l, worker_source, node)->topic->name, target) == 0) return true;
     return false;

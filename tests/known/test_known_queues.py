@@ -1,0 +1,34 @@
+"""Known issues of queues."""
+
+from lib import Daemon, queues, raw, until
+from lib.ctl import ctl
+from lib.known import known
+from lib.messages import call
+from lib.secured import ask
+
+
+@known('the broker knows the topics of a group only from its first worker')
+def test_keeps_the_order_of_a_backlog_that_has_grown(d):
+    keys, more = 'abcdef', {'Name': 'orders', 'Count': 5, 'Assignments': None}
+    with Daemon(d, *queues.OPTIONS) as b:
+        assert raw.Connection(b.kafka).create_topic('orders', 2) == 0
+        options = 'share.order=key', 'share.auto.offset.reset=earliest'
+        ctl(b.kafka, 'config', 'set', '--group', 'workers', *options)
+
+        def add():
+            for key in keys:
+                assert ask(b, f'POST /_topics/orders/records?key={key}', body={}).status == 200
+
+        add()
+        call(raw.Connection(b.kafka), 'CreatePartitions', 2, Topics=[more], TimeoutMs=10000)
+        add()
+
+        running = []
+
+        def take():
+            jobs = ask(b, 'POST /_queues/workers/take?topic=orders&limit=20&wait=1s').body['jobs']
+            running.extend(job['key'] for job in jobs)
+            return not jobs and set(running) == set(keys)
+
+        until(take, 'jobs are missing', transient=())
+        assert sorted(running) == list(keys)
