@@ -228,6 +228,21 @@ static void print_table(const ctl *c, const char *body, bool only_failed) {
 
 /* ---- the commands --------------------------------------------------------------------------------------------------- */
 
+/* A partition in trouble may not have looked as far as the key's jobs. */
+static void note_unknown_key(const choice *k) {
+    ctl_note("group %s knows no unfinished job of this key", k->group);
+
+    const char *body = try_describe(k->c, k->group);
+    const char *partitions = body ? cnk_json_view_member(body, "partitions") : NULL;
+    for (const char *one = NULL; partitions && (one = cnk_json_view_next(partitions, one));) {
+        const char *topic = ctl_member_text(one, "topic"), *trouble = ctl_member_text(one, "trouble");
+        const int64_t partition = ctl_member_number(one, "partition");
+        if ((k->topic && strcmp(k->topic, topic) != 0) || (k->partition >= 0 && k->partition != partition)) continue;
+
+        if (trouble[0]) ctl_note("%s/%" PRId64 ": %s", topic, partition, trouble);
+    }
+}
+
 int ctl_group_keys(const ctl *c) {
     const choice k = choice_of(c);
     const char *body = list(&k);
@@ -236,6 +251,8 @@ int ctl_group_keys(const ctl *c) {
 
     if (ctl_json)
         text_print(stdout, "%s", body);
+    else if (listed == 0 && k.coded_key && k.offset < 0)
+        note_unknown_key(&k);
     else
         print_table(c, body, false);
 
