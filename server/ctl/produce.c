@@ -20,6 +20,7 @@
 #include "key_type.h"
 #include "lines.h"
 #include "options.h"
+#include "platform/base/due.h"
 #include "print.h"
 #include "records.h"
 #include "response.h"
@@ -67,12 +68,13 @@ typedef struct producing {
     bool yes;
     ctl_key_type key_type;
     ctl_due due;
-    const char *target;   /* of scheduled records */
-    bool has_unreplaced;  /* records with the keys of stored ones may still wait */
-    int64_t common_keys;  /* scheduled records with `key` */
-    cnk_map waiting;      /* the hashes of the keys that this run has scheduled */
-    int64_t replaced;     /* records of this run, by later ones */
-    chronik_config *node; /* not NULL: the keys of scheduled records are encoded by the target's key schema */
+    const char *target;    /* of scheduled records */
+    ctl_key_role key_role; /* in scheduled records */
+    bool has_unreplaced;   /* records with the keys of stored ones may still wait */
+    int64_t common_keys;   /* scheduled records with `key` */
+    cnk_map waiting;       /* the hashes of the keys that this run has scheduled */
+    int64_t replaced;      /* records of this run, by later ones */
+    chronik_config *node;  /* not NULL: the keys of scheduled records are encoded by the target's key schema */
 } producing;
 
 static bool names_node(const char *text, const rd_kafka_metadata_t *metadata, int32_t id) {
@@ -148,7 +150,18 @@ static void count_replaced(producing *p, const record *r) {
     if (r->value && cnk_map_put(&p->waiting, hash, p) != 0) ctl_die(CTL_FAILED, "out of memory");
 }
 
-static void send_record(producing *p, const record *r) {
+/* Returns the record without an id. A header gives its copy the key (Y23). */
+static record with_key_in_header(record r) {
+    if (!r.headers) r.headers = rd_kafka_headers_new(1);
+    rd_kafka_header_add(r.headers, "chronik.schedule.copy.key", -1, r.key, (ssize_t)r.key_len);
+    r.key = NULL;
+    r.key_len = 0;
+    return r;
+}
+
+static void send_record(producing *p, const record *given) {
+    const record sent = given->key && p->key_role == CTL_KEY_IS_ORDER ? with_key_in_header(*given) : *given;
+    const record *r = &sent;
     if (p->due.is_given && r->key) count_replaced(p, r);
 
     rd_kafka_resp_err_t error;
@@ -247,11 +260,25 @@ static ctl_original copy_original(const record *r, bool of_key) {
 
 static bool has_common_key(const producing *p, const record *r) { return p->key && (!ctl_json || r->key == p->key); }
 
+/* Returns NULL, or why a record with a key cannot be scheduled. */
+static const char *check_scheduled_key(producing *p, const record *r) {
+    if (p->key_role == CTL_KEY_IS_UNKNOWN)
+        return ctl_text("has a key, which is its id unless topic %s is an ordered queue. Telling that needs chronikd's "
+                        "HTTP port, or DESCRIBE_CONFIGS on the topic and its group. For an id, produce to %s",
+                        p->target, p->topic);
+    if (p->key_role == CTL_KEY_IS_ORDER)
+        return r->value ? NULL
+                        : "is a tombstone, which cancels nothing in an ordered queue; use 'schedule cancel --offset'";
+
+    if (r->key_len == 0 && r->value)
+        return "has an empty key, but a scheduled record's key is its id; give it a key, or none";
+    if (has_common_key(p, r) && p->common_keys++ > 0)
+        return "would replace the scheduled record with the same --key; use --key-separator";
+    return NULL;
+}
+
 static void take_record(producing *p, const record *r) {
-    if (p->due.is_given && has_common_key(p, r) && p->common_keys++ > 0)
-        p->refusal = "would replace the scheduled record with the same --key; use --key-separator";
-    if (p->due.is_given && r->key && r->key_len == 0 && r->value)
-        p->refusal = "has an empty key, but a scheduled record's key is its id; give it a key, or none";
+    if (p->due.is_given && r->key && !p->refusal) p->refusal = check_scheduled_key(p, r);
     if (p->refusal) {
         if (r->headers) rd_kafka_headers_destroy(r->headers);
         return;
@@ -415,9 +442,6 @@ static producing begin(const ctl *c) {
                    .partition = (int32_t)ctl_number(c, CTL_PARTITION, RD_KAFKA_PARTITION_UA, 0, INT32_MAX)};
     if (p.separator && (!*p.separator || p.key || ctl_json))
         ctl_die(CTL_USAGE, "--key-separator takes a text like ':', and goes neither with --key nor with --json");
-    if (p.due.is_given && p.key && c->count > 2)
-        ctl_die(CTL_USAGE,
-                "a scheduled record replaces an earlier one with its key; give one value, or use --key-separator");
     if (ctl_json && p.key_type != CTL_KEY_TEXT)
         ctl_die(CTL_USAGE, "--key-type does not go with --json; use key_base64");
     for (int it = 0; (word = ctl_next(c, CTL_HEADER, &it));) {
@@ -461,18 +485,35 @@ static void tell_success(const producing *p, const char *target) {
         ctl_note("later lines with the same keys have replaced %s of this run", ctl_counted(p->replaced, "record"));
 }
 
+/* Finds the scheduling topic, and the meaning of keys. The target becomes the command's topic, since its schemas encode the
+ * records. */
+static void begin_scheduling(const ctl *c, producing *p) {
+    const char *named = c->words[0];
+
+    /* A refused command creates no topic. */
+    if (p->key && c->count > 2 &&
+        ctl_schedule_key_role(c, ctl_text("%s" CNK_DUE_TOPIC_SUFFIX, named), named) != CTL_KEY_IS_ORDER)
+        ctl_die(CTL_USAGE,
+                "a scheduled record replaces an earlier one with its key; give one value, or use --key-separator");
+
+    p->topic = ctl_schedule_topic(c, &c->words[0]);
+    p->target = c->words[0];
+
+    const bool may_have_keys = p->key || p->separator || ctl_json;
+    if (may_have_keys && strcmp(named, p->target) == 0) p->key_role = ctl_schedule_key_role(c, p->topic, p->target);
+}
+
 int ctl_produce(const ctl *c) {
     producing p = begin(c);
-    if (p.due.is_given) p.topic = ctl_schedule_topic(c, &c->words[0]); /* the target's schemas encode the records */
-    if (p.due.is_given) p.target = c->words[0];
+    if (p.due.is_given) begin_scheduling(c, &p);
 
     bool is_partitioned;
     const bool exists = check_topic(p.topic, &is_partitioned);
     if (!exists && ctl_undo_tell_deleted(p.topic))
         ctl_die(CTL_FAILED, "nothing was written. To begin a new topic instead: chronik-ctl topic create %s", p.topic);
     p.batch = open_batch(c);
-    if (p.due.is_given && p.batch && p.batch->key_encoder && !ctl_value(c, CTL_KEY_SCHEMA) &&
-        !ctl_value(c, CTL_KEY_MESSAGE))
+    if (p.due.is_given && p.key_role == CTL_KEY_IS_ID && p.batch && p.batch->key_encoder &&
+        !ctl_value(c, CTL_KEY_SCHEMA) && !ctl_value(c, CTL_KEY_MESSAGE))
         p.node = ctl_node_config(c);
     rd_kafka_conf_t *conf = ctl_records_conf(c);
     ctl_records_set(conf, "partitioner",

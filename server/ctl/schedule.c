@@ -117,6 +117,37 @@ const char *ctl_schedule_topic(const ctl *c, char **ret_target) {
     return topic;
 }
 
+/* Returns "" if the option is not set, and NULL if the options cannot be read. */
+static const char *option_of(bool of_group, const char *name, const char *option) {
+    int count;
+    const ctl_setting *settings = ctl_settings_try(of_group ? CTL_RESOURCE_GROUP : CTL_RESOURCE_TOPIC, name, &count);
+    for (int i = 0; i < count; i++)
+        if (strcmp(settings[i].name, option) == 0 && settings[i].value) return settings[i].value;
+    return count > 0 ? "" : NULL;
+}
+
+static ctl_key_role role_in_group(const char *group) {
+    const char *order = option_of(true, group, "share.order");
+    if (!order) return CTL_KEY_IS_UNKNOWN;
+    return strcmp(order, "key") == 0 ? CTL_KEY_IS_ORDER : CTL_KEY_IS_ID;
+}
+
+/* The node decides. Without its HTTP port or the scheduling topic, the same options are read over Kafka's protocol. */
+ctl_key_role ctl_schedule_key_role(const ctl *c, const char *topic, const char *target) {
+    const char *list = ctl_node_try_get(c, path_of(topic, "?limit=0"), TRY_TIMEOUT_S);
+    const bool is_listed = list && cnk_json_view_member(list, "target"); /* an error has a body too */
+    if (is_listed) return cnk_json_view_member(list, "ordered") ? CTL_KEY_IS_ORDER : CTL_KEY_IS_ID;
+
+    const ctl_key_role own = role_in_group(target);
+    if (own == CTL_KEY_IS_ORDER) return own;
+
+    const char *keeper = option_of(false, target, "retention.group");
+    if (!keeper) return CTL_KEY_IS_UNKNOWN;
+
+    const ctl_key_role kept = keeper[0] ? role_in_group(keeper) : CTL_KEY_IS_ID;
+    return kept == CTL_KEY_IS_ID ? own : kept;
+}
+
 /* ---- for other commands ------------------------------------------------------------------------------------------- */
 
 bool ctl_schedule_is_topic(const char *topic) {
@@ -253,6 +284,13 @@ static const char *bytes_text(const char *record, const char *name) {
     return kept;
 }
 
+/* A record without an id shows the key of its copy. */
+static const char *key_cell(const char *record) {
+    const char *id = bytes_text(record, "key");
+    if (id[0] || !cnk_json_view_member(record, "copy_key")) return id;
+    return ctl_text("%s (no id)", bytes_text(record, "copy_key"));
+}
+
 static int64_t add_rows(ctl_table *t, const char *page, bool has_values) {
     int64_t count = 0;
     for (const char *one = NULL; (one = cnk_json_view_next(cnk_json_view_member(page, "records"), one)); count++) {
@@ -264,7 +302,7 @@ static int64_t add_rows(ctl_table *t, const char *page, bool has_values) {
         ctl_cell_age(t, due_ms - ctl_wall_ms());
         ctl_cell(t, "%s", ctl_member_text(one, "state"));
         ctl_cell_number(t, true, ctl_member_number(one, "bytes"));
-        ctl_cell(t, "%s", bytes_text(one, has_values ? "value" : "key"));
+        ctl_cell(t, "%s", has_values ? bytes_text(one, "value") : key_cell(one));
     }
     return count;
 }
@@ -337,6 +375,18 @@ static int64_t print_found(const char *page) {
     return count;
 }
 
+/* Ends the program if the target is an ordered queue, where records with the key may wait that have no id. */
+static void die_if_ordered(const ctl *c, const chronik_config *node, const char *topic, const char *outcome) {
+    int status;
+    const char *list = ask(node, "GET", path_of(topic, "?limit=0"), NULL, &status);
+    if (status != 200 || !cnk_json_view_member(list, "ordered")) return;
+
+    ctl_die(CTL_FAILED,
+            "%s the id %s. Topic %s is an ordered queue, so records with that key may still wait. Find them with "
+            "'chronik-ctl schedule list %s', and cancel one with --offset",
+            outcome, c->words[1], ctl_member_text(list, "target"), c->words[0]);
+}
+
 int ctl_schedule_get_run(const ctl *c, const chronik_config *node) {
     const key k = key_of(c);
     const topics found = topics_of(c, node);
@@ -345,6 +395,7 @@ int ctl_schedule_get_run(const ctl *c, const chronik_config *node) {
     for (int i = 0; i < found.count; i++) count += print_found(fetch(node, found.at[i], lookup_query(k)));
 
     require_all(c, node, &found, "the answer");
+    if (count == 0) die_if_ordered(c, node, found.at[0], "no waiting record has");
     free((void *)found.at);
     if (count == 0)
         ctl_die(CTL_FAILED, "no record with key %s waits; it may have been copied or cancelled", c->words[1]);
@@ -481,6 +532,8 @@ static void run_by_key(const ctl *c, const chronik_config *node, const topics *f
     }
     require_all(c, node, found, best == IS_CANCELLED ? "one record is cancelled, but the cancel" : "the cancel");
 
+    if (best != IS_CANCELLED)
+        die_if_ordered(c, node, found->at[0], best == WAS_ABSENT ? "no waiting record has" : "the cancel covers only");
     if (best == WAS_ABSENT)
         ctl_die(CTL_FAILED, "no record with key %s waited; it may have been copied or cancelled", c->words[1]);
     if (best == MAY_HAVE_WAITED) ctl_note("cancelled the record with key %s, if it was waiting", c->words[1]);

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import subprocess
+import time
 import types
 
 import pytest
@@ -250,6 +251,84 @@ def test_descriptions_count_only_in_ordered_groups(b):
 
     for one in call('GET groups/plain'), *listed(b.kafka, 'group', 'describe', 'plain', **ADMIN):
         assert not counts.keys() & one.keys()
+
+
+def test_a_key_without_jobs_gets_a_note_and_the_queues_trouble(b):
+    note = 'group jobs knows no unfinished job of this key'
+    create(b)
+    add(b, 'a')
+    job = take(b, 1)
+    assert 'state' not in group(b, 'keys', 'jobs', '--key', 'z', words=[note]).lower()
+
+    end(b, job.values(), 'reject')
+    trouble = until(lambda: client(b, KEY)('GET groups/jobs')['partitions'][0].get('trouble'))
+    group(b, 'keys', 'jobs', '--key', 'z', words=[note, f'jobs/0: {trouble}'])
+    assert listed(b.kafka, 'group', 'keys', 'jobs', '--key', 'z', **ADMIN)['keys'] == []
+
+
+def post(b, path, body, **headers):
+    return ask(b, f'POST /_topics/{path}', {**KEY, **headers}, body)
+
+
+def arrived(b, count):
+    """Waits for so many records in the topic jobs, and returns them as KEY:VALUE."""
+    lines = ctl(b.kafka, 'consume', 'jobs', '--from', '0', '--follow', '--count', str(count), '--json').splitlines()
+    return [f'{r["key"]}:{r["value"]}' for r in map(json.loads, lines)]
+
+
+@pytest.mark.parametrize('how', ['own name', 'retention.group', 'compacted'])
+def test_scheduled_jobs_of_one_key_all_arrive(b, how):
+    options = {'retention.group': ['-c', 'retention.group=workers'], 'compacted': ['-c', 'cleanup.policy=compact']}
+    ctl(b.kafka, 'topic', 'create', 'jobs', '--partitions', '1', *options.get(how, []))
+    ctl(b.kafka, 'config', 'set', '--group', 'workers' if how == 'retention.group' else 'jobs', 'share.order=key')
+    at = str(int(time.time() * 1000) + 3000)
+
+    ctl(b.kafka, 'produce', 'jobs', '--key', 'a', '--at', at, '1', '2')
+    ctl(b.kafka, 'produce', 'jobs', '--key', 'a', '--at', at, '3', **ADMIN)
+    assert post(b, f'jobs/records?at={at}&key=a', '4').status == 200
+    for is_retry in False, True:
+        lines = '{"key":"a","value":"5"}\n{"key":"a","value":"6"}'
+        answer = post(b, f'jobs/records?at={at}&envelope=true', lines, **{'Idempotency-Key': 'once'})
+        assert answer.status == 200 and 'replaced' not in answer.body and ('duplicate' in answer.body) == is_retry
+    assert arrived(b, 6) == [f'a:{n}' for n in '123456']
+
+
+def test_a_scheduled_job_without_an_id_is_cancelled_by_its_offset(b):
+    call = client(b, KEY)
+    create(b)
+    offset = post(b, 'jobs/records?in=1h&key=a', 'x').body['partitions'][0]['offset']
+    page = call('GET topics/jobs.scheduled/schedule')
+    assert page['ordered'] and [(r['key'], r['copy_key']) for r in page['records']] == [(None, 'a')]
+    ctl(b.kafka, 'schedule', 'list', 'jobs', words=['a (no id)'], **ADMIN)
+
+    tombstone = '{"key":"a","value":null}'
+    assert call('POST topics/jobs.scheduled/schedule/cancel', {'key': 'a'}) == {'cancelled': False}
+    assert post(b, 'jobs/records?in=1h&envelope=true', tombstone).status == 400
+    ctl(b.kafka, 'produce', 'jobs', '--in', '1h', '--json', given=tombstone.encode(), code=1, words=['--offset'])
+    ctl(b.kafka, 'schedule', 'cancel', 'jobs', 'a', '-y', code=1, words=['may still wait', '--offset'], **ADMIN)
+
+    ctl(b.kafka, 'schedule', 'cancel', 'jobs', '--offset', str(offset), '-y', **ADMIN)
+    assert call('GET topics/jobs.scheduled/schedule')['waiting'] == 0
+
+
+def test_an_erasure_names_a_scheduled_job_without_an_id(b):
+    create(b)
+    assert post(b, 'jobs/records?in=1h&key=alice', 'x').status == 200
+
+    until(lambda: ask(b, 'POST /admin/erase', KEY, {'keys': ['alice']}).status < 300)
+    until(lambda: client(b, KEY)('GET erase')['state'] == 'done')
+    assert 'scheduled records with a named key' in str(client(b, KEY)('GET erase')['remains'])
+
+
+def test_a_key_in_the_scheduling_topic_itself_is_an_id(b):
+    call = client(b, KEY)
+    create(b)
+    ctl(b.kafka, 'produce', 'jobs.scheduled', '--key', 'a', '--in', '1h', 'replaced')
+    assert post(b, 'jobs.scheduled/records?in=1h&key=a', 'kept').status == 200
+
+    found = call('GET topics/jobs.scheduled/schedule?values=true')['records']
+    assert [(r['key'], r['value']) for r in found] == [('a', 'kept')]
+    ctl(b.kafka, 'schedule', 'cancel', 'jobs', 'a', '-y', **ADMIN)
 
 
 def has_problem(b):

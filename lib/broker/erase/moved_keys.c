@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "broker/erase/state.h"
+#include "broker/schedule/format.h"
 #include "broker/service/scan.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/mem.h"
@@ -108,13 +109,22 @@ static void place_key(survey *s, const cnk_record *r) {
     if (s->partition < growth->from && r->timestamp <= growth->at_ms) add_suspect(&s->older, s->partition, r->offset);
 }
 
-static void seek_key(survey *s, const cnk_record *r) {
-    const uint64_t hash = hash_of(r->key, (size_t)r->key_len);
-    s->has_binary = s->has_binary || is_binary(r->key, (size_t)r->key_len);
+static bool is_named(survey *s, cnk_text key) {
+    if (!key.p) return false;
+
+    const uint64_t hash = hash_of((const uint8_t *)key.p, key.len);
+    s->has_binary = s->has_binary || is_binary((const uint8_t *)key.p, key.len);
 
     uint32_t i = 0;
     while (i < s->deleted.count && s->deleted.hashes[i] != hash) i++;
-    if (i < s->deleted.count) add_suspect(&s->named, s->partition, r->offset);
+    return i < s->deleted.count;
+}
+
+/* A scheduled record may have its copy's key in a header (Y23). */
+static void seek_key(survey *s, const cnk_record *r) {
+    const cnk_text own = {(const char *)r->key, r->key ? (size_t)r->key_len : 0};
+    if (is_named(s, own) || (s->topic->settings.schedules && is_named(s, cnk_schedule_copy_key(r))))
+        add_suspect(&s->named, s->partition, r->offset);
 }
 
 static int64_t place_keys(chronik_job *job) {
@@ -124,9 +134,9 @@ static int64_t place_keys(chronik_job *job) {
     if (s->error || s->scan.deleted) return CHRONIK_JOB_DONE;
 
     while ((rc = cnk_log_batch_reader_next(&s->scan.batches, &r)) == 1) {
-        if (!r.key || !r.value || r.offset >= s->end) continue;
+        if (!r.value || r.offset >= s->end) continue;
 
-        if (!s->topic->settings.schedules) place_key(s, &r);
+        if (r.key && !s->topic->settings.schedules) place_key(s, &r);
         if (s->deleted.count > 0) seek_key(s, &r);
     }
     s->error = rc;

@@ -31,7 +31,7 @@ cnk_schedule_rules cnk_produce_schedule_rules(const cnk_shard *shard, const cnk_
 
     rules.record_bytes_max = batch_bytes_max - CNK_BATCH_HEADER_BYTES - RECORD_FRAME_BYTES_MAX - (int64_t)headers;
     rules.needs_key = target->settings.compact;
-    rules.takes_copy_key = cnk_meta_retention_group_is_ordered(shard->image, target);
+    rules.takes_copy_key = cnk_meta_topic_is_ordered_queue(shard->image, target);
     return rules;
 }
 
@@ -69,6 +69,17 @@ static bool has_time_in_header(const cnk_record *record, const cnk_schedule_rule
     return false;
 }
 
+/* The last header with the copy's key overrides the record's own key (Y23). */
+static bool copy_has_key(const cnk_record *record) {
+    cnk_reader headers = cnk_record_headers(record);
+    bool has_key = record->key != NULL;
+
+    for (cnk_record_header h; cnk_record_header_next(&headers, &h) == 1;)
+        if (cnk_text_is((cnk_text){(const char *)h.key, (size_t)h.key_len}, CNK_SCHEDULE_HEADER_KEY))
+            has_key = h.value != NULL;
+    return has_key;
+}
+
 static int check_job(const cnk_record *r, const cnk_schedule_rules *rules, const char **ret_why) {
     const int64_t bytes = (int64_t)(r->key ? r->key_len : 0) + (r->value ? r->value_len : 0) + r->headers_len;
 
@@ -85,7 +96,7 @@ static int check_job(const cnk_record *r, const cnk_schedule_rules *rules, const
         *ret_why = CNK_SCHEDULE_EMPTY_KEY_WHY;
         return CHRONIK_EINVALIDRECORD;
     }
-    if (rules->needs_key && !r->key) {
+    if (rules->needs_key && !copy_has_key(r)) {
         *ret_why = "The target of this scheduling topic is compacted, and accepts no record without key";
         return CHRONIK_EINVALIDRECORD;
     }

@@ -42,6 +42,22 @@ static bool copy(cnk_schedule_page *page, const uint8_t **bytes, size_t len) {
     return to != NULL;
 }
 
+/* Returns the record without its value, and with no header but the key of its copy (Y23). */
+static cnk_record keys_of(const cnk_record *r) {
+    cnk_record kept = {.offset = r->offset, .timestamp = r->timestamp, .key = r->key, .key_len = r->key_len};
+    cnk_reader headers = cnk_record_headers(r);
+    const uint8_t *start = headers.p;
+
+    for (cnk_record_header h; cnk_record_header_next(&headers, &h) == 1; start = headers.p) {
+        if (!cnk_text_is((cnk_text){(const char *)h.key, (size_t)h.key_len}, CNK_SCHEDULE_HEADER_KEY)) continue;
+
+        kept.headers = start;
+        kept.headers_len = (uint32_t)(headers.p - start);
+        kept.header_count = 1;
+    }
+    return kept;
+}
+
 static int keep(cnk_schedule_page *page, const cnk_schedule_item *item, const cnk_schedule_entry *e) {
     cnk_record r = item->record;
     r.offset = e->number;
@@ -54,8 +70,7 @@ static int keep(cnk_schedule_page *page, const cnk_schedule_item *item, const cn
         r.headers_len = (uint32_t)cnk_reader_left(&headers);
         r.header_count--;
     }
-    if (!page->has_values)
-        r = (cnk_record){.offset = r.offset, .timestamp = r.timestamp, .key = r.key, .key_len = r.key_len};
+    if (!page->has_values) r = keys_of(&r);
 
     if (!copy(page, &r.key, (size_t)r.key_len) || !copy(page, &r.value, (size_t)r.value_len) ||
         !copy(page, &r.headers, r.headers_len))

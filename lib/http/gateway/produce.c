@@ -172,13 +172,17 @@ static void on_tried(cnk_service_task *task) {
 
 /* ---- the body ------------------------------------------------------------------------------------------------------- */
 
+static bool keys_are_ids(const producing *p) {
+    return p->schedule.topic != p->schedule.target && !p->schedule.keys_order;
+}
+
 static int read_body(cnk_service_task *task) {
     producing *p = cnk_api_call_of(task);
     const bool encodes_keys = p->replaced.kept_schema_id < 0;
     int rc = encodes_keys ? cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_KEY], &p->why, &p->lines.key) : 0;
     if (!rc) rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_VALUE], &p->why, &p->lines.value);
     if (!rc) rc = cnk_gateway_lines_read(&p->lines, p->call.content, &p->call.arena, &p->why);
-    if (rc || p->schedule.topic == p->schedule.target) return rc;
+    if (rc || !keys_are_ids(p)) return rc;
 
     return cnk_gateway_replaced_find(&p->lines, &p->schemas.of[CNK_DECODE_KEY], &p->call.arena, &p->why, &p->replaced);
 }
@@ -269,7 +273,7 @@ static void on_read(cnk_service_task *task) {
 static void begin_reading(producing *p) {
     cnk_service_task *task = &p->call.task;
     const cnk_gateway_schema *key = &p->schemas.of[CNK_DECODE_KEY];
-    p->lines.keeps_keys = p->schedule.topic != p->schedule.target && cnk_gateway_key_versions(key) > 0;
+    p->lines.keeps_keys = keys_are_ids(p) && cnk_gateway_key_versions(key) > 0;
 
     const bool encodes = key->version || p->schemas.of[CNK_DECODE_VALUE].version || p->lines.keeps_keys;
     if (encodes || (p->lines.form != CNK_GATEWAY_WHOLE && p->call.content.len > INLINE_BYTES_MAX)) {
@@ -457,7 +461,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
 
     p->replaced.kept_schema_id = (int32_t)cnk_http_arg_number(arguments, KEPT_SCHEMA, -1);
     const bool keeps_schema = p->replaced.kept_schema_id >= 0;
-    if (!why && keeps_schema && (!raw || p->schedule.topic == p->schedule.target))
+    if (!why && keeps_schema && (!raw || !keys_are_ids(p)))
         why = "the parameter '" KEPT_SCHEMA "' needs raw=true and a scheduling topic";
 
     if (why)

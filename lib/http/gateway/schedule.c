@@ -11,6 +11,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/due.h"
 #include "platform/base/error.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/schedule_topic.h"
 
 static int64_t now_ms(const cnk_api_call *call) { return cnk_broker_schedule_ms(call->task.shard); }
@@ -61,8 +62,15 @@ int cnk_gateway_schedule_read(cnk_api_call *call, chronik_error *err, cnk_gatewa
                              "; create a shorter one with " CNK_SCHEDULE_TARGET ", and write there");
         stpcpy(stpcpy(s->name, call->name), CNK_DUE_TOPIC_SUFFIX);
         s->topic = s->name;
+        s->keys_order = named && cnk_meta_topic_is_ordered_queue(cnk_shard_image(call->task.shard), named);
     }
     return 0;
+}
+
+static bool has_tombstone(const cnk_api_append *a) {
+    for (size_t i = 0; i < a->count; i++)
+        if (a->records[i].spec.key && !a->records[i].spec.value) return true;
+    return false;
 }
 
 void cnk_gateway_schedule_try(cnk_api_call *call, cnk_gateway_schedule *s, const cnk_api_append *a,
@@ -70,7 +78,11 @@ void cnk_gateway_schedule_try(cnk_api_call *call, cnk_gateway_schedule *s, const
     for (size_t i = 0; i < a->count; i++) a->records[i].spec.timestamp = a->records[i].partition = -1;
     s->trial = (cnk_api_append){.topic = s->target, .records = a->records, .count = a->count, .dry_run = true};
 
-    if (a->count > 1 && cnk_http_arg_text(&call->arguments, "key").p)
+    if (s->keys_order && has_tombstone(a))
+        cnk_api_refuse(call, 400,
+                       "the topic is an ordered queue, so a key is no id, and a tombstone cancels nothing. Cancel the "
+                       "record by its offset");
+    else if (!s->keys_order && a->count > 1 && cnk_http_arg_text(&call->arguments, "key").p)
         cnk_api_refuse(call, 400,
                        "a scheduled record replaces an earlier one with its key. Leave 'key' out, or give each record "
                        "its own key with envelope=true");
@@ -80,15 +92,27 @@ void cnk_gateway_schedule_try(cnk_api_call *call, cnk_gateway_schedule *s, const
         next(&call->task);
 }
 
-/* The due time does not tell a retry from a request with another delay, so the log gets the delay. Returns false without memory. */
-static bool add_delay(cnk_api_call *call, const cnk_gateway_schedule *s, cnk_record_spec *r) {
+/* Returns false without memory. */
+static bool add_header(cnk_api_call *call, cnk_record_spec *r, const char *name, cnk_text value) {
     cnk_record_header *headers = cnk_api_array(call, r->header_count + 1, sizeof *headers);
     if (!headers) return false;
 
     if (r->header_count > 0) memcpy(headers, r->headers, r->header_count * sizeof *headers);
-    headers[r->header_count++] = (cnk_record_header){(const uint8_t *)CNK_DUE_DELAY_HEADER, (const uint8_t *)s->asked,
-                                                     sizeof CNK_DUE_DELAY_HEADER - 1, (int32_t)strlen(s->asked)};
+    headers[r->header_count++] =
+        (cnk_record_header){(const uint8_t *)name, (const uint8_t *)value.p, (int32_t)strlen(name), (int32_t)value.len};
     r->headers = headers;
+    return true;
+}
+
+/* Moves each key into a header, so that the record has no id, and its copy has the key (Y23). Returns false without memory. */
+static bool move_keys(cnk_api_call *call, const cnk_api_append *a) {
+    for (size_t i = 0; i < a->count; i++) {
+        cnk_record_spec *r = &a->records[i].spec;
+        if (r->key && !add_header(call, r, CNK_SCHEDULE_HEADER_KEY, (cnk_text){r->key, r->key_len})) return false;
+
+        r->key = NULL;
+        r->key_len = 0;
+    }
     return true;
 }
 
@@ -104,7 +128,11 @@ void cnk_gateway_schedule_append(cnk_api_call *call, const cnk_gateway_schedule 
     a->creates = names_target(call, s);
     if (cnk_http_arg_text(&call->arguments, "in").p) a->relative_stamp_ms = s->due_ms;
     a->time_hash = s->time_hash;
-    if (a->relative_stamp_ms && a->idempotency_key.p && !add_delay(call, s, &a->records[0].spec)) {
+
+    /* The due time does not tell a retry from a request with another delay, so the log gets the delay. */
+    const bool notes_delay = a->relative_stamp_ms && a->idempotency_key.p;
+    if ((s->keys_order && !move_keys(call, a)) ||
+        (notes_delay && !add_header(call, &a->records[0].spec, CNK_DUE_DELAY_HEADER, cnk_text_of(s->asked)))) {
         cnk_api_refuse_for_memory(call);
         return;
     }

@@ -9,6 +9,7 @@ typedef struct cnk_gateway_schedule {
     const char *topic;  /* that stores the records */
     const char *target; /* that has them in the end, so its schemas encode them */
     uint32_t time_hash; /* of `asked`; 0: the request has neither parameter */
+    bool keys_order;    /* the request names an ordered queue, so its keys are no ids (N23) */
     /* schedule.c's */
     char asked[32]; /* "at=MS" or "in=MS", which is the same in a retry */
     char name[CNK_TOPIC_NAME_MAX + 1];

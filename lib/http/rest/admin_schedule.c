@@ -5,6 +5,7 @@
  * Owner: shard 0's thread. */
 #include <stdio.h>
 
+#include "broker/schedule/format.h"
 #include "broker/schedule/page.h"
 #include "http/gateway/key_forms.h"
 #include "http/rest/handlers.h"
@@ -14,6 +15,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/utf8.h"
 #include "platform/http/text.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/schedule_topic.h"
 
 enum { LIMIT_USUAL = 20, TRIM_MS = 25000 };
@@ -73,6 +75,7 @@ static void put_record(cnk_writer *w, const cnk_schedule_page *page, size_t i) {
     const cnk_schedule_entry *e = &page->op.entries[i];
     const cnk_record *r = &page->records[i];
     const char *usual = e->is_claimed ? "copying" : "waiting";
+    const cnk_text copy_key = cnk_schedule_copy_key(r);
 
     cnk_json_line(w);
     cnk_json_object(w, NULL);
@@ -81,6 +84,8 @@ static void put_record(cnk_writer *w, const cnk_schedule_page *page, size_t i) {
     cnk_json_string(w, "state", e->is_refused ? "refused" : usual);
     cnk_json_int(w, "bytes", e->bytes);
     cnk_rest_put_bytes(w, "key", "key_base64", r->key, r->key_len);
+    if (copy_key.p != (const char *)r->key) /* a header has it (Y23) */
+        cnk_rest_put_bytes(w, "copy_key", "copy_key_base64", (const uint8_t *)copy_key.p, (int32_t)copy_key.len);
     if (page->has_values) cnk_rest_put_bytes(w, "value", "value_base64", r->value, r->value_len);
     cnk_json_object_end(w);
 }
@@ -101,6 +106,12 @@ static int64_t count_other_topics(const asking *a) {
     return count;
 }
 
+static bool has_ordered_target(const asking *a) {
+    const cnk_meta_image *image = cnk_shard_image(a->call.task.shard);
+    const cnk_meta_topic *target = cnk_meta_topic_by_name(image, a->target, strlen(a->target));
+    return target && cnk_meta_topic_is_ordered_queue(image, target);
+}
+
 static void list(cnk_service_task *task) {
     asking *a = cnk_api_call_of(task);
     const cnk_schedule_call *op = &a->page.op;
@@ -115,6 +126,7 @@ static void list(cnk_service_task *task) {
     cnk_json_string(w, "topic", a->call.name);
     cnk_manage_put_id(w, "id", &op->route.topic_id);
     cnk_json_string(w, "target", a->target);
+    if (has_ordered_target(a)) cnk_json_bool(w, "ordered", true);
     cnk_json_int(w, "waiting", op->waiting);
     cnk_json_int(w, "refused", op->refused);
     cnk_json_int(w, "late_ms", op->late_ms);

@@ -124,11 +124,11 @@ static const type answers[] = {
     {"TopicOptions", "options:TopicOption[]"},
     {"Outcome", "partition:integer offset:integer|null duplicate?:boolean error?:string"},
     {"ScheduledRecord", "offset:integer due_ms:integer state:string bytes:integer key?:string|null key_base64?:string "
-                        "value?:string|null value_base64?:string"},
+                        "copy_key?:string|null copy_key_base64?:string value?:string|null value_base64?:string"},
     {"ScheduleCancelled", "cancelled?:boolean"},
     {"Schedule",
      "topic:string id:string target:string|null waiting:integer refused:integer late_ms:integer blocked:string|null "
-     "other_topics?:integer next:string|null records:ScheduledRecord[]"},
+     "ordered?:boolean other_topics?:integer next:string|null records:ScheduledRecord[]"},
     {"Outcomes", "partitions:Outcome[] warning?:string"},
     {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
                       "differs?:boolean|null error?:string lines?:integer[]"},

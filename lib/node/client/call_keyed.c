@@ -426,7 +426,7 @@ static void create(client_call *call, bool validate_only) {
 /* A unique job goes to partition 0, wherever the other jobs of its key are (J25). */
 static bool would_break_order(const client_call *call, const cnk_meta_topic *topic) {
     return call->u.keyed.unique && call->u.keyed.records[0].spec.key && topic->partition_count > 1 &&
-           cnk_meta_retention_group_is_ordered(cnk_shard_image(call->shard->broker), topic);
+           cnk_meta_topic_is_ordered_queue(cnk_shard_image(call->shard->broker), topic);
 }
 
 static void go_on(client_call *call) {

@@ -11,7 +11,7 @@
 const char *cnk_meta_retention_group(const cnk_meta_topic *topic);
 /* Returns whether the topic's retention waits for this group. */
 bool cnk_meta_retention_group_is(const cnk_meta_topic *topic, const char *group);
-/* Returns whether that group has share.order=key, as the group of an ordered job queue has. */
-bool cnk_meta_retention_group_is_ordered(const cnk_meta_image *image, const cnk_meta_topic *topic);
+/* Returns whether that group, or the share group of the topic's own name, has share.order=key. */
+bool cnk_meta_topic_is_ordered_queue(const cnk_meta_image *image, const cnk_meta_topic *topic);
 
 #endif

@@ -276,9 +276,10 @@ bool cnk_meta_retention_group_is(const cnk_meta_topic *topic, const char *group)
     return own && strcmp(own, group) == 0;
 }
 
-bool cnk_meta_retention_group_is_ordered(const cnk_meta_image *image, const cnk_meta_topic *topic) {
+bool cnk_meta_topic_is_ordered_queue(const cnk_meta_image *image, const cnk_meta_topic *topic) {
     const char *group = cnk_meta_retention_group(topic);
-    return group && cnk_meta_group_settings(image, cnk_text_of(group)).ordered;
+    return (group && cnk_meta_group_settings(image, cnk_text_of(group)).ordered) ||
+           cnk_meta_group_settings(image, (cnk_text){topic->name, topic->name_len}).ordered;
 }
 
 int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options *options,
