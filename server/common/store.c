@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <chronik/store.h>
@@ -119,6 +120,7 @@ static bool may_take_over(void) {
         return false;
     }
 
+    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* a yes that was typed before the warning is no answer to it */
     fputs("Take the store over? [y/N] ", stderr);
     return fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y');
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "common/directory.h"
@@ -399,6 +400,8 @@ void ctl_confirm(const ctl *c, const char *format, ...) {
     fflush(stdout);
     if (c->context && !directory_is_open()) ctl_note("the context is %s, at %s", c->context, ctl_value(c, CTL_BROKERS));
     if (!ctl_can_ask()) ctl_die(CTL_USAGE, "%s? Nothing was changed. --yes does it", question);
+
+    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* a yes that was typed before the preview is no answer to it */
     text_put_shown(stderr, question, strlen(question), false);
     fputs("? [y/N] ", stderr);
     if (!fgets(answer, sizeof answer, stdin) || (answer[0] != 'y' && answer[0] != 'Y'))

@@ -146,11 +146,11 @@ def test_a_preview_is_read_with_the_callers_rights_and_address(d):
 # ---- chronik-ctl ----
 
 
-def answering(b, command, *meanwhile):
-    """Runs the command at a terminal. Each function runs while one question is open, which then gets a yes."""
+def answering(b, command, *meanwhile, answers=()):
+    """Runs the command at a terminal. Each function runs while one question is open, which then gets its answer, or a yes."""
     ours, theirs = pty.openpty()
     env = environment(b.kafka, CHRONIK_ADMIN_API_KEY='key')
-    seen, steps = b'', list(meanwhile)
+    seen, steps, typed = b'', list(meanwhile), iter(answers)
     with subprocess.Popen([CTL, *command.split()], stdin=theirs, stdout=theirs, stderr=theirs, env=env) as process:
         os.close(theirs)
         try:
@@ -162,7 +162,7 @@ def answering(b, command, *meanwhile):
                 if seen.endswith(b'[y/N] '):
                     assert steps, f'one question too many: {seen}'
                     steps.pop(0)()
-                    os.write(ours, b'y\n')
+                    os.write(ours, next(typed, b'y\n'))
             code = process.wait(PATIENCE_S)
         finally:
             process.kill()
@@ -204,6 +204,16 @@ def test_a_topic_is_created_again_during_the_question(b, command):
     refused(b, command, fresh)
     assert messages(b, 't') == 3 and b.call('GET topics/t')['config']['retention.ms'] == '-1'
     accepted(b, command)
+
+
+def test_a_doubled_yes_does_not_answer_the_next_question(b):
+    create(b, 't', 3, {'retention.ms': '-1'}, 3 * DAY_MS)
+
+    def write():
+        ctl(b.kafka, 'produce', 't', 'new')
+
+    code, seen = answering(b, 'topic delete t --purge', write, nothing, answers=[b'y\ny\n', b'n\n'])
+    assert code == 1 and messages(b, 't') == 4, seen
 
 
 def test_another_option_changes_during_the_question(b):
