@@ -6,7 +6,8 @@ import time
 
 import pytest
 
-from lib import Daemon, queues, until
+from lib import Daemon, queues, raw, until
+from lib.ctl import ctl
 from lib.messages import call
 from lib.ordered import OrderedQueue, answers, exchange, first_jobs, keyed_batch
 from lib.queues import ACCEPT, REJECT, RELEASE, RENEW, Member
@@ -268,6 +269,13 @@ def test_skipping_needs_a_topic_for_dead_letters(b):
     m = Member(q)
     assert first_jobs(m) == [0] and exchange(m, [0], REJECT) == []
     trouble(b, 'offset 0 has failed for good')
+
+
+def test_the_namesake_of_an_ordered_group_gets_no_partitions_before_the_first_worker(b):
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('orders', 2, replication=-1) == 0
+    ctl(b.kafka, 'config', 'set', '--group', 'orders', 'share.order=key')
+    ctl(b.kafka, 'topic', 'alter', 'orders', '-p', '5', '--yes', code=1, words=['would move keys'])
 
 
 def test_keys_of_two_partitioners_are_reported(b):

@@ -116,8 +116,10 @@ void cnk_broker_ordered_topics_check(cnk_admin *admin, void (*next)(cnk_admin *a
                  .image = cnk_meta_image_ref(cnk_meta_image_head(cnk_publisher_meta(broker->publisher)))};
     for (cnk_admin_item *item = admin->items; item < admin->items + admin->item_count; item++) {
         const cnk_meta_topic *topic = growing(c, item);
-        const char *keeper = topic ? cnk_meta_retention_group(topic) : NULL;
-        if (keeper && cnk_meta_group_settings(c->image, cnk_text_of(keeper)).ordered) refuse(item, cnk_text_of(keeper));
+        if (topic == NULL || !cnk_meta_topic_is_ordered_queue(c->image, topic)) continue;
+
+        const bool is_namesake = cnk_meta_group_settings(c->image, item->name).ordered;
+        refuse(item, is_namesake ? item->name : cnk_text_of(cnk_meta_retention_group(topic)));
     }
 
     cnk_shard_hold(c->shard);

@@ -26,9 +26,8 @@
 
 #define CNK_DELIVERY_KEYS_STRAY                                                                                        \
     "No single partitioner explains where the keys are, so a key may have jobs in two partitions, and these have no "  \
-    "order. Partitions were added after the jobs, or producers differ: librdkafka needs partitioner=murmur2_random "   \
-    "to "                                                                                                              \
-    "agree with Java."
+    "order. Partitions were added after the jobs, or producers differ: librdkafka agrees with Java only with "         \
+    "partitioner=murmur2_random."
 
 /* A part of an operation, in one of a queue's lists. A wake removes it from there. */
 typedef struct cnk_queue_waiter {
