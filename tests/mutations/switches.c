@@ -6,6 +6,7 @@ enum cnk_backup_bug cnk_backup_bug;
 enum cnk_broker_bug cnk_broker_bug;
 enum cnk_coord_bug cnk_coord_bug;
 enum cnk_delivery_bug cnk_delivery_bug;
+bool cnk_delivery_index_is_small;
 enum cnk_index_bug cnk_index_bug;
 enum cnk_io_bug cnk_io_bug;
 enum cnk_link_bug cnk_link_bug;

@@ -224,6 +224,7 @@ enum cnk_delivery_bug {
     CNK_DELIVERY_BUG_COUNT_UNWRITTEN        /* count_first does not store the counts */
 };
 extern enum cnk_delivery_bug cnk_delivery_bug;
+extern bool cnk_delivery_index_is_small; /* no bug: an ordered queue has the room of one that lacks memory */
 #define DELIVERY_BUG(b) (cnk_delivery_bug == CNK_DELIVERY_BUG_##b)
 
 enum cnk_index_bug {

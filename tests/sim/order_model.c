@@ -6,6 +6,7 @@
 
 #include "broker/admin/op_configs.h"
 #include "broker/delivery/queue.h"
+#include "sim/bugs.h"
 
 enum { KEYS_MAX = 200, NO_KEY = -1 };
 
@@ -78,6 +79,9 @@ order_model *order_model_new(const queue_host *host, uint64_t seed) {
     m->hot_part = one_in(m, 2) ? 2 : 0;
     m->keyless_part = one_in(m, 2) ? 7 : 0;
     m->switches = !host->cluster && one_in(m, 3);
+#ifdef CNK_TEST_HOOKS
+    cnk_delivery_index_is_small = seed % 4 == 3;
+#endif
     m->is_ordered = true;
     m->admin.place = -1;
     order_model_reset(m);

@@ -106,6 +106,10 @@ const char *cnk_client_sources_update(client_worker *w) {
 
 static bool is_read(const worker_source *s) { return !s->paused && cnk_uuid_equal(&s->route.topic_id, &s->topic->id); }
 
+static bool is_ordered(const client_worker *w) {
+    return cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).ordered;
+}
+
 /* ---- answers ---------------------------------------------------------------------------------------------------- */
 
 static void pause_source(worker_source *s) {
@@ -127,8 +131,7 @@ static void note_outage(worker_source *s, int error) {
 static bool may_reclaim(const worker_source *s, int error) {
     const client_worker *w = s->worker;
     if (error == 0 || error == CHRONIK_ENOMEM || s->is_reclaiming || w->closed) return false;
-    return cnk_client_worker_in_cluster(w) &&
-           cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).ordered;
+    return cnk_client_worker_in_cluster(w) && is_ordered(w);
 }
 
 /* The leader applies all acknowledgements of a call or none. Halving finds the lost locks, and saves the others. */
@@ -278,9 +281,13 @@ static bool needs_probe(const worker_source *s) {
 /* True: it has begun a fetch. */
 static bool advance(worker_source *s, bool looks, uint64_t now) {
     const client_worker *w = s->worker;
-    const bool fetches = looks && s->state == SOURCE_AVAILABLE && !w->poll.fetching && !w->poll.lease && !w->takes.user;
     prepare(s, &s->call, called);
     int rc = cnk_client_leases_send(s);
+
+    /* An acknowledgement may free its key's next job. A fetch in the same call shares its fsync. */
+    if (looks && s->sent > 0 && s->state != SOURCE_AVAILABLE && is_ordered(w)) s->state = SOURCE_AVAILABLE;
+
+    const bool fetches = looks && s->state == SOURCE_AVAILABLE && !w->poll.fetching && !w->poll.lease && !w->takes.user;
     if (rc == 0 && fetches) rc = add_fetch(s);
     if (looks && needs_probe(s)) {
         s->call.op.watch = s->call.part.fetch = true;
