@@ -213,7 +213,7 @@ def test_a_command_fails_if_its_fault_never_fired(d, nodes):
 
 @pytest.mark.parametrize('option', ['--shards=2', '--test-controls=false', '--http-enable=false', '--bind-addr=::1'])
 def test_a_command_without_faults_passes(d, option):
-    done = run(d, option, '--', 'true')
+    done = run(d, option, '--', sys.executable, '-c', 'pass')
     assert (done.returncode, done.stderr) == (0, '')
 
 
