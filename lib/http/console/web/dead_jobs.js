@@ -95,8 +95,9 @@ async function letterList(queue, cache, signal) {
 
 async function cardContent(queue, cache, signal) {
   const topic = queue.dead_letter_topic;
-  if (queue.creates_dead_letter_topic)
+  if (queue.creates_dead_letter_topic) {
     return element('p', 'No job is dead. The first one creates the dead-letter topic.');
+  }
   if (topic === '') {
     return element(
       'p',
