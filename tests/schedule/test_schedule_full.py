@@ -26,9 +26,11 @@ def test_cancelled_records_free_full_disks(d, nodes):
             return c.produce(topic, scheduled.batch(jobs), timeout_ms=2000)[0]
 
     def is_full():
-        while (error := write(TOPIC, *(Job(due_ms, VALUE, b'%d' % next(keys)) for _ in range(4)))) == 0:
-            pass
-        return error == STORAGE_ERROR
+        while True:
+            batch = list(itertools.islice(keys, 4))
+            if error := write(TOPIC, *(Job(due_ms, VALUE, b'%d' % key) for key in batch)):
+                return error == STORAGE_ERROR
+            acknowledged.extend(batch)
 
     def used():
         return [shutil.disk_usage(disk).used for disk in disks]
@@ -50,11 +52,12 @@ def test_cancelled_records_free_full_disks(d, nodes):
         leaders.create(cluster, TOPIC, 1, len(nodes), [('schedule.target', 'orders')])
         http, keys, due_ms = f'127.0.0.1:{members.http_port(cluster, 1)}', itertools.count(), now_ms() + HOUR_MS
 
+        acknowledged = []
         until(is_full, lambda: f'the disks do not fill: {used()}')
         count = next(keys)
-        assert count * len(VALUE) > DISK_BYTES // 2
+        assert len(acknowledged) * len(VALUE) > DISK_BYTES // 2
 
-        kept = range(0, count - 100, 100)
+        kept = acknowledged[::100]
         until(lambda: write(TOPIC, *(Job(due_ms, None, b'%d' % n) for n in range(count) if n not in kept)) == 0)
         until(lambda: max(used()) < DISK_BYTES * 2 // 3, lambda: f'the room does not come back: {used()}')
         until(lambda: write('orders', Job(now_ms(), VALUE)) == 0, 'writes do not go on')
@@ -65,4 +68,4 @@ def test_cancelled_records_free_full_disks(d, nodes):
         cluster.start_all()
         http = f'127.0.0.1:{members.http_port(cluster, 1)}'
         records = until(lambda: status(http, limit=100, headers=ADMIN))['records']
-        assert [int(r['key']) for r in records] == list(kept)
+        assert [int(r['key']) for r in records] == kept
