@@ -92,7 +92,7 @@ typedef struct chronik_jobqueue_counts {
     int64_t delayed;    /* until their next attempt, or until their dead letter is written */
     int64_t dead;       /* since the last `chronik-ctl group retry` */
     char trouble[1024]; /* why the queue stalls, or "" */
-    int64_t behind;     /* of the waiting jobs, those that are known to wait for an earlier job of their key */
+    int64_t behind;     /* of the waiting jobs, those that wait for an earlier job of their key */
     int64_t stopped;    /* they have failed for good, and stop their keys. No other member counts them */
 } chronik_jobqueue_counts;
 

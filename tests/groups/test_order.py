@@ -213,6 +213,60 @@ def test_a_restarted_node_waits_for_a_running_job(d):
         assert time.monotonic() - began > 2.9
 
 
+@pytest.mark.parametrize('end', ['kill', 'connection'])
+def test_a_lower_lock_time_takes_nothing_from_a_running_job(d, end):
+    with Daemon(d, *OPTIONS) as b:
+        q = OrderedQueue(b.kafka, share_record_lock_duration_ms=4000)
+        q.add_keys('aa')
+        began = time.monotonic()
+        running = Member(q)
+        assert running.take(1) == {0: 1}
+
+        q.configure(share_record_lock_duration_ms=1000)
+        if end == 'connection':
+            running.c.close()
+            assert Member(q).take(1) == {0: 2} and time.monotonic() - began > 3.9
+            return
+        b.kill()
+
+    with Daemon(d, *OPTIONS) as b:
+        q.connect(b.kafka)
+        assert Member(q).take(1) == {0: 2} and time.monotonic() - began > 3.9
+
+
+def test_a_job_that_runs_when_the_order_begins_outlasts_a_restart(d):
+    with Daemon(d, *OPTIONS) as b:
+        q = OrderedQueue(b.kafka, share_order='none', share_record_lock_duration_ms=60000)
+        q.add_keys('aab')
+        running = Member(q)
+        assert running.take(1) == {0: 1}
+
+        writes = metric(b, 'chronik_queue_state_writes_total')
+        q.configure(share_order='key')
+        if queues_are_here(b, q):  # an idle queue would look at its options after 5 seconds
+            until(lambda: metric(b, 'chronik_queue_state_writes_total') > writes, 'the lock is not stored', 4)
+        else:
+            assert running.ack((0, 0, RENEW), IsRenewAck=True) == 0
+        b.kill()
+
+    with Daemon(d, *OPTIONS) as b:
+        q.connect(b.kafka)
+        assert first_jobs(Member(q)) == [2]
+
+
+def test_the_count_has_the_jobs_that_no_fetch_has_reached(b):
+    def behind():
+        return ask(b, 'GET /admin/groups/jobs', KEY).body['behind']
+
+    q = OrderedQueue(b.kafka)
+    q.add_keys('aaaaabaaa')
+    m = Member(q)
+    assert m.take(1) == {0: 1} and behind() == 7
+
+    q.add_keys('bcb')
+    assert behind() == 9
+
+
 def test_the_option_may_change_while_jobs_run(b):
     q = OrderedQueue(b.kafka, share_order='none')
     q.add_keys('aaab')
@@ -258,6 +312,22 @@ def test_deleted_jobs_are_passed(b):
     assert exchange(m, [0]) == [3]
     if queues_are_here(b, q):
         assert metric(b, 'chronik_queue_order_breaks_total') == 2
+
+
+def test_a_new_leader_says_that_a_deleted_job_may_still_run(d):
+    with Daemon(d, *OPTIONS) as b:
+        q = OrderedQueue(b.kafka, share_record_lock_duration_ms=8000)
+        q.add_keys('ab')
+        running = Member(q)
+        assert running.take(1) == {0: 1}
+        trim(q, 1)
+        b.kill()
+
+    with Daemon(d, *OPTIONS) as b:
+        q.connect(b.kafka)
+        trouble(b, 'The job at offset 0 is deleted, and may still run')
+        until(lambda: 'queue-blocked' in problems(b))
+        assert Member(q).take(1) == {1: 1}
 
 
 def test_skipping_needs_a_topic_for_dead_letters(b):

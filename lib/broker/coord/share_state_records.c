@@ -169,7 +169,8 @@ static void append(cnk_share_range *to, size_t *count, cnk_share_range range, in
     if (range.last >= end) range.last = end - 1;
     if (range.first > range.last) return;
     if (before && before->last + 1 == range.first && before->state == range.state && before->count == range.count &&
-        before->due_ms == range.due_ms && before->cause == range.cause)
+        before->due_ms == range.due_ms && before->cause == range.cause &&
+        (range.due_ms != 0 || before->left_ms == range.left_ms))
         before->last = range.last;
     else
         to[(*count)++] = range;

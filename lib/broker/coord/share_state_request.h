@@ -37,8 +37,9 @@ typedef struct cnk_share_range {
     int64_t due_ms; /* not delivered before this Unix time; 0: no delay */
     int16_t count;  /* of deliveries */
     uint8_t state;
-    uint8_t cause;   /* why it is ARCHIVING; the coordinator only stores it */
-    int32_t left_ms; /* of the delay, when it was stored. It bounds the wait if the clock goes back. 0: unknown */
+    uint8_t cause; /* why it is ARCHIVING; the coordinator only stores it */
+    /* Of the delay, when it was stored; it bounds the wait if the clock goes back. Of a running job, its lock time. 0: unknown */
+    int32_t left_ms;
 } cnk_share_range;
 
 /* Returns whether the ranges are sorted and disjoint, and have counts and states that may be stored. */

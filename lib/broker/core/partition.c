@@ -434,6 +434,7 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
         cnk_housekeeping_retention_soon(shard);
     if (old && backoff_ms != cnk_shard_option(shard, "log.cleaner.backoff.ms", -1))
         cnk_housekeeping_compaction_start(shard);
+    if (old && old->groups != image->groups) cnk_delivery_options_changed(shard);
     cnk_housekeeping_store_watch_start(shard);
     cnk_schedule_metadata_changed(shard);
     cnk_housekeeping_purger_wake(shard);

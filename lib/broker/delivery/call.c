@@ -74,10 +74,11 @@ static bool fetches(const cnk_share_op *op) {
 /* A call that has waited must not take records that its user may read no longer. */
 static bool has_lost_rights(const cnk_delivery_call *c) {
     const cnk_share_op *op = c->op;
+    const cnk_right right = cnk_delivery_right(op);
     if (c->rights_version == c->shard->image->version) return false;
     for (size_t i = 0; i < op->part_count; i++)
-        if (cnk_shard_route_is_denied(c->shard, op->context, CNK_RIGHT_READ, &op->parts[i].route)) return true;
-    return !cnk_shard_may_use(op->context, CNK_RIGHT_READ, CNK_RESOURCE_GROUP, op->group);
+        if (cnk_shard_route_is_denied(c->shard, op->context, right, &op->parts[i].route)) return true;
+    return !cnk_shard_may_use(op->context, right, CNK_RESOURCE_GROUP, op->group);
 }
 
 static bool taking_is_over(const cnk_delivery_call *c) {
@@ -178,7 +179,7 @@ static int check_keys(const cnk_share_op *op, bool is_ordered) {
 }
 
 int cnk_broker_share(cnk_shard *shard, cnk_share_op *op) {
-    const cnk_right right = op->describe ? CNK_RIGHT_DESCRIBE : CNK_RIGHT_READ;
+    const cnk_right right = cnk_delivery_right(op);
     const cnk_group_settings settings = cnk_meta_group_settings(shard->image, op->group);
     op->call = NULL;
     op->forward = NULL;

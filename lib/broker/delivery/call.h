@@ -74,4 +74,9 @@ struct cnk_delivery_call {
     cnk_delivery_part parts[];
 };
 
+/* Returns the right that the operation needs on its group and its topics. */
+static inline cnk_right cnk_delivery_right(const cnk_share_op *op) {
+    return op->describe || op->keys.action == CNK_KEYS_INDEX ? CNK_RIGHT_DESCRIBE : CNK_RIGHT_READ;
+}
+
 #endif

@@ -1,6 +1,7 @@
 /* See forward.h. */
 #include "broker/delivery/forward.h"
 
+#include "broker/delivery/call.h"
 #include "broker/shard/slowness.h"
 #include "platform/base/mem.h"
 
@@ -80,7 +81,7 @@ void cnk_delivery_forward_end(cnk_share_op *op) {
 
 static int may(const cnk_context *context, const cnk_meta_topic *topic, const void *asked) {
     const cnk_share_op *op = &((const args *)asked)->op;
-    const cnk_right right = op->describe ? CNK_RIGHT_DESCRIBE : CNK_RIGHT_READ;
+    const cnk_right right = cnk_delivery_right(op);
     if (op->group.p == NULL) return CHRONIK_EINVALIDGROUP;
     const int rc = cnk_request_forward_needs(context, right, CNK_RESOURCE_GROUP, op->group);
     return rc != 0 ? rc

@@ -107,6 +107,7 @@ static int pass_gap(cnk_share_queue *q, int64_t end) {
 
     if (s && s->state == CNK_SHARE_ACQUIRED) {
         q->scan.lost_lock_end = q->order.end + 1;
+        cnk_delivery_work_soon(q); /* reports it */
         return 0;
     }
     if (s && (s->state == CNK_SHARE_ARCHIVING || s->due_ms != 0)) return add_lost(q, s);

@@ -1,7 +1,7 @@
 /* See keys.h. An operation first extends the index, so it also works in a queue that no fetch has loaded.
  *
  *   index ──┬── LIST: choose the keys ──► read each one's record ──┬─► done
- *           ├── RETRY ─────────────────────────────────────────────┤
+ *           ├── RETRY, INDEX ──────────────────────────────────────┤
  *           └── SKIP: mark the key ──► its dead letter is written ──┘ */
 #include "broker/delivery/keys.h"
 
@@ -191,9 +191,14 @@ void cnk_delivery_keys_skip_deleted(cnk_share_queue *q) {
 
 /* ---- a turn ----------------------------------------------------------------------------------------------------- */
 
+/* Counting leaves a part of the group's memory free, so that it never holds a fetch back. */
 static int64_t wanted_end(const cnk_delivery_part *part) {
-    const bool counts_backlog = part->call->op->keys.action == CNK_KEYS_LIST && part->keys.scans < LIST_SCANS_MAX;
-    return counts_backlog ? cnk_delivery_end(part->queue) : part->queue->window.end;
+    const cnk_share_queue *q = part->queue;
+    const uint8_t action = part->call->op->keys.action;
+    const bool counts_backlog =
+        (action == CNK_KEYS_LIST || action == CNK_KEYS_INDEX) && part->keys.scans < LIST_SCANS_MAX &&
+        !cnk_delivery_memory_full(q->shard, q->tenant, q->group_key, CNK_DELIVERY_BYTES_MAX / 2);
+    return counts_backlog ? cnk_delivery_end(q) : q->window.end;
 }
 
 cnk_list *cnk_delivery_keys_turn(cnk_delivery_part *part) {
@@ -210,6 +215,8 @@ cnk_list *cnk_delivery_keys_turn(cnk_delivery_part *part) {
     if (q->order.end < end && cnk_delivery_may_scan(q)) return go_on_later(part);
 
     cnk_delivery_keys_skip_deleted(q);
+    if (asked->action == CNK_KEYS_INDEX) return done(part, 0);
+
     const uint64_t hash = asked->key.p ? cnk_delivery_order_hash(&q->order, asked->key) : 0;
     if (asked->action == CNK_KEYS_RETRY) return retry(part, hash);
     if (asked->action == CNK_KEYS_SKIP) return skip(part, hash);

@@ -51,7 +51,7 @@ typedef struct cnk_share_counts {
     int64_t lag;   /* unfinished offsets below the high watermark: the sum of the next four */
     int64_t waiting, locked, delayed, archiving;
     /* Only with share.order=key. */
-    int64_t behind;         /* of the waiting records, those that are known to wait for an earlier job of their key */
+    int64_t behind;         /* of the waiting records, those in the index that wait for an earlier job of their key */
     int64_t stopped;        /* of the archiving records, those that stop their keys, and get no dead letter yet (J18) */
     int64_t keyless;        /* jobs without a key, and so without an order, since the leader loaded the queue (J19) */
     int64_t failing_offset; /* the unfinished record with the most deliveries; -1: none */
@@ -89,6 +89,7 @@ typedef enum cnk_share_keys_action {
     CNK_KEYS_LIST,  /* failed keys first, then by the jobs behind them */
     CNK_KEYS_RETRY, /* a stopped job becomes available in its place, with all attempts */
     CNK_KEYS_SKIP,  /* a stopped job gets its dead letter, and its key goes on. It needs a key or an offset */
+    CNK_KEYS_INDEX, /* only extends the index, so that the counts have the jobs behind each key */
     CNK_KEYS_ACTIONS
 } cnk_share_keys_action;
 
@@ -132,7 +133,7 @@ typedef struct cnk_share_part {
 typedef struct cnk_share_op cnk_share_op;
 struct cnk_share_op {
     /* asked */
-    const cnk_context *context; /* needs READ on the group and the topics; with `describe`, DESCRIBE */
+    const cnk_context *context; /* needs READ on the group and the topics; to describe or index, DESCRIBE */
     cnk_text group;
     uint64_t holder; /* cnk_broker_share_holder */
     int32_t max_wait_ms;

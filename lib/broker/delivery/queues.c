@@ -113,6 +113,10 @@ void cnk_delivery_moved(const cnk_partition *p) {
     }
 }
 
+void cnk_delivery_options_changed(cnk_shard *shard) {
+    CNK_LIST_EACH (node, &shard->delivery.queues) cnk_delivery_work_soon(CNK_CONTAINER(node, cnk_share_queue, node));
+}
+
 void cnk_delivery_resign(cnk_partition *p) {
     while (p->queues.count > 0) cnk_delivery_drop(cnk_map_next(&p->queues, &(size_t){0}));
 }

@@ -12,6 +12,8 @@ int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, st
 /* Wakes the fetches that wait in a partition's queues, when it has new records or a majority has confirmed its
  * leader. */
 void cnk_delivery_moved(const cnk_partition *p);
+/* Lets the shard's queues read their groups' options at once. The locks of a queue that gets an order must be stored (J27). */
+void cnk_delivery_options_changed(cnk_shard *shard);
 /* Drops the queues of a partition that is gone, or that this node has ceased to lead. */
 void cnk_delivery_resign(cnk_partition *p);
 /* Drops all queues of a shard that stops. */

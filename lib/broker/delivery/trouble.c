@@ -98,6 +98,7 @@ static const char *why_blocked(const cnk_share_queue *q) {
     if (q->read.failed) return "they cannot be read";
     if (q->letters.why) return "its dead letters cannot be written";
     if (ends_at_damage(q)) return "the keys of damaged ones are unknown";
+    if (cnk_delivery_scan_ends_at_lock(q)) return "the key of a deleted job is unknown, and that job may still run";
     if (!stalls_for_room(q)) return NULL;
     return q->window.rules.ordered ? "too many stand behind stopped or delayed keys"
                                    : "too many delivered ones are delayed or unfinished";
@@ -145,6 +146,11 @@ static void put_order(cnk_writer *out, const cnk_share_queue *q) {
         cnk_putf(out,
                  " Offset %lld is damaged. Its key is unknown, so all later jobs wait. The broker's log has the cause "
                  "and the remedy.",
+                 (long long)q->order.end);
+    if (cnk_delivery_scan_ends_at_lock(q))
+        cnk_putf(out,
+                 " The job at offset %lld is deleted, and may still run. Its key is unknown, so all later jobs wait "
+                 "until its lock ends.",
                  (long long)q->order.end);
     if (q->scan.ruled_out == CNK_PARTITIONERS_CLIENTS) cnk_put(out, " " CNK_DELIVERY_KEYS_STRAY);
 }

@@ -269,8 +269,16 @@ cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int6
     return s;
 }
 
+static int64_t lock_times(const span *s) { return s->counted == CNK_COUNTED_CONNECTED ? CNK_CONNECTED_LOCK_TIMES : 1; }
+
 static int64_t lock_end_ms(const cnk_delivery_window *w, const span *s) {
-    return w->now_ms + (int64_t)w->rules.lock_ms * (s->counted == CNK_COUNTED_CONNECTED ? CNK_CONNECTED_LOCK_TIMES : 1);
+    return w->now_ms + w->rules.lock_ms * lock_times(s);
+}
+
+/* How long a holder that is out of reach keeps its lock. A lower option takes nothing from a lock that is granted. */
+static int32_t awaited_ms(const cnk_delivery_window *w, const span *s) {
+    const int64_t granted_ms = (s->due_ms - w->now_ms) / lock_times(s);
+    return granted_ms > w->rules.lock_ms && granted_ms <= INT32_MAX ? (int32_t)granted_ms : w->rules.lock_ms;
 }
 
 int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, uint8_t counted) {
@@ -359,6 +367,7 @@ static void reclaim(span *s, uint64_t holder, const cnk_share_ack *ack) {
 /* In an ordered queue a WRITE confirms the renewal, since a newer leader may already be counting its wait (J17). */
 static void renew(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
     s->due_ms = lock_end_ms(w, s);
+    s->changed |= w->rules.ordered;
     w->version += w->rules.ordered;
     if (ack->claim == 0 || !ack->begun) return;
 
@@ -419,8 +428,9 @@ void cnk_delivery_window_disconnect(cnk_delivery_window *w, uint64_t holder, boo
     for (span *s = w->spans; s < w->spans + w->count; s++) {
         if (!is_held_by(s, holder)) continue;
 
+        const int64_t end_ms = w->now_ms + awaited_ms(w, s);
+        if (s->due_ms > end_ms) s->due_ms = end_ms;
         s->counted = CNK_COUNTED_REMOTE;
-        if (s->due_ms > lock_end_ms(w, s)) s->due_ms = lock_end_ms(w, s);
         if (is_excused && may_outlive(s)) s->cause = (uint8_t)(s->cause + CNK_MARK_OUTLIVED);
     }
 }
@@ -526,7 +536,8 @@ static void reserve_if_running(cnk_delivery_window *w, span *s, const cnk_share_
     const bool may_run = r->due_ms <= 0 && s->count > 0 && (s->cause & (CNK_MARK_ALONE | CNK_MARK_HANDED_OVER));
     s->cause &= (uint8_t)~CNK_MARK_RUNNING;
 
-    if (is_awaited) s->due_ms = w->now_ms + w->rules.lock_ms; /* also beyond the limit, as a delay */
+    /* Also beyond the limit, as a delay. */
+    if (is_awaited) s->due_ms = w->now_ms + (r->left_ms > w->rules.lock_ms ? r->left_ms : w->rules.lock_ms);
     if (!(is_awaited || (may_run && w->in_grace)) || length(s) > RESERVED_MAX - w->totals.locked) return;
 
     s->state = CNK_SHARE_ACQUIRED;
@@ -582,7 +593,10 @@ static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64
         r.state = CNK_SHARE_AVAILABLE;
         if (!s->counted) r.count--;
         if (s->counted) r.cause = interrupted_marks(w, s);
-        if (must_be_awaited(w, s)) r.cause |= CNK_MARK_RUNNING;
+        if (must_be_awaited(w, s)) {
+            r.cause |= CNK_MARK_RUNNING;
+            r.left_ms = awaited_ms(w, s);
+        }
     } else if (s->due_ms != 0 && !s->damaged) {
         const int64_t left_ms = s->due_ms - w->now_ms;
         r.due_ms = wall_ms + left_ms;

@@ -454,6 +454,7 @@ static void surveyed(cnk_queue_survey *queue) {
 static int survey_init(page_ask *ask, const cnk_group_description *group) {
     group_state *s = ask->state;
     cnk_console_queue_ask(ask, &s->queue, ask->group);
+    s->queue.counts_behind = true;
     s->queue.done = surveyed;
     return cnk_client_stalled_members_note(&s->queue, group);
 }

@@ -114,6 +114,7 @@ static int survey_new(client_call *call, const cnk_group_description *group) {
                                 .patience_ms = call->patience_ms,
                                 .arena = &call->arena,
                                 .group = cnk_text_of(call->topic),
+                                .counts_behind = true,
                                 .done = surveyed,
                                 .arg = call};
     return cnk_client_stalled_members_note(queue, group);

@@ -8,7 +8,7 @@
 #include "replication/meta/group_settings.h"
 
 #define STORED_STOPS "A job has failed for good, and stops its key. " CNK_KEY_STOPPED_REMEDY
-enum { LAG_FIGURES = 4 };
+enum { LAG_FIGURES = 4, INDEX_MS = 1000 };
 
 typedef struct cnk_survey_lane lane;
 
@@ -85,7 +85,7 @@ static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
 static void take_answer(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
     if (s->keys.action)
         take_keys(s, &l->part, row);
-    else
+    else if (l->op.describe)
         take_counts(s, l, row);
     cnk_broker_share_end(&l->op);
 }
@@ -101,24 +101,42 @@ static bool is_asked(const cnk_queue_survey *s, const cnk_queue_row *row) {
 
 static void on_counts(cnk_share_op *op);
 
+/* Returns as cnk_broker_share. */
+static int call(cnk_queue_survey *s, lane *l, cnk_queue_row *row, cnk_share_keys keys, int32_t wait_ms) {
+    l->part = (cnk_share_part){.route = {.topic = row->topic, .partition = row->partition}};
+    l->op = (cnk_share_op){.context = s->context,
+                           .group = s->group,
+                           .describe = !keys.action,
+                           .keys = keys,
+                           .max_wait_ms = wait_ms,
+                           .parts = &l->part,
+                           .part_count = 1,
+                           .done = on_counts,
+                           .arg = s};
+
+    const int rc = cnk_broker_share(s->shard, &l->op);
+    if (rc == CNK_PENDING) l->row = row;
+    if (rc == CNK_DONE) take_answer(s, l, row);
+    return rc;
+}
+
+static void ask(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
+    const int rc = call(s, l, row, s->keys, s->keys.action ? CNK_SURVEY_KEYS_MS : 0);
+    if (rc < 0 && (has_begun(row) || s->keys.action)) row->error = rc;
+}
+
+/* True: it is under way. The description that follows tells of any trouble. */
+static bool index_first(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
+    if (!s->counts_behind || !s->ordered || row->counts.start < 0) return false;
+
+    renew_deadline(s, INDEX_MS);
+    return call(s, l, row, (cnk_share_keys){.action = CNK_KEYS_INDEX}, INDEX_MS) == CNK_PENDING;
+}
+
 static void ask_next(cnk_queue_survey *s, lane *l) {
-    for (l->row = NULL; !l->row && !s->error && s->next < s->count;) {
+    while (!l->row && !s->error && s->next < s->count) {
         cnk_queue_row *row = &s->rows[s->next++];
-        if (!is_asked(s, row)) continue;
-        l->part = (cnk_share_part){.route = {.topic = row->topic, .partition = row->partition}};
-        l->op = (cnk_share_op){.context = s->context,
-                               .group = s->group,
-                               .describe = !s->keys.action,
-                               .keys = s->keys,
-                               .max_wait_ms = s->keys.action ? CNK_SURVEY_KEYS_MS : 0,
-                               .parts = &l->part,
-                               .part_count = 1,
-                               .done = on_counts,
-                               .arg = s};
-        const int rc = cnk_broker_share(s->shard, &l->op);
-        if (rc == CNK_PENDING) l->row = row;
-        if (rc == CNK_DONE) take_answer(s, l, row);
-        if (rc < 0 && (has_begun(row) || s->keys.action)) row->error = rc;
+        if (is_asked(s, row) && !index_first(s, l, row)) ask(s, l, row);
     }
     s->open += l->row != NULL;
 }
@@ -126,7 +144,12 @@ static void ask_next(cnk_queue_survey *s, lane *l) {
 static void on_counts(cnk_share_op *op) {
     lane *l = CNK_CONTAINER(op, lane, op);
     cnk_queue_survey *s = op->arg;
-    take_answer(s, l, l->row);
+    cnk_queue_row *row = l->row;
+    const bool has_only_indexed = !op->describe && !s->keys.action;
+    l->row = NULL;
+    take_answer(s, l, row);
+
+    if (has_only_indexed && !s->error) ask(s, l, row);
     ask_next(s, l);
     if (--s->open == 0) s->done(s);
 }

@@ -30,7 +30,8 @@ typedef struct cnk_queue_survey {
     uint32_t patience_ms;
     cnk_arena *arena;
     cnk_text group;
-    bool stored_only; /* the leaders are not asked for their locks */
+    bool stored_only;   /* the leaders are not asked for their locks */
+    bool counts_behind; /* the leaders of an ordered queue first read its keys, for a second at most */
     /* With an action, each leader that has unfinished jobs gets it, and a row's error may be that of the action. It needs READ
      * on the group and the topics. A wait ends after CNK_SURVEY_KEYS_MS, which is added to patience_ms. */
     cnk_share_keys keys;

@@ -192,10 +192,8 @@ static void on_queue(cnk_service_task *task) {
             add(s, QUEUES, s->queue.group, rows[first].topic, lag);
     }
 
-    /* No job has this offset, so the list reads no key. */
-    const cnk_share_keys load = {.action = CNK_KEYS_LIST, .has_offset = true, .offset = INT64_MAX};
     if (hides_stops && !s->stopping)
-        ask_queue(s, s->queue.group, load, end_queue);
+        ask_queue(s, s->queue.group, (cnk_share_keys){.action = CNK_KEYS_INDEX}, end_queue);
     else
         end_queue(task);
 }
