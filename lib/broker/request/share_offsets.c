@@ -8,7 +8,7 @@
 #include "broker/shard/rights.h"
 #include "broker/shard/shard.h"
 
-enum { READERS = 16, TIMEOUT_MS = 15000 };
+enum { READERS = 16, TIMEOUT_MS = 15000, PAUSE_MS = 5 };
 
 typedef struct reader {
     cnk_share_state_call call;
@@ -21,6 +21,8 @@ typedef struct cnk_share_offsets_state {
     enum { TOPICS, STATES, ENDS, OVER } phase;
     int stopped; /* the error for parts that are not read yet */
     cnk_deadline deadline;
+    cnk_deadline pause;   /* before the states are read again */
+    bool is_loading;      /* a coordinator of this round of reads */
     cnk_group_call group; /* its arena has the parts, too */
     reader readers[READERS];
     size_t next, reading;
@@ -87,7 +89,9 @@ static void read_next(state *s, reader *r) {
         cnk_meta_topic_by_name(s->shard->image, CNK_COORD_SHARE_TOPIC, strlen(CNK_COORD_SHARE_TOPIC));
     for (r->part = NULL; has_states && r->part == NULL && s->next < s->op->part_count;) {
         cnk_share_offset *part = &s->op->parts[s->next++];
-        if (part->error != 0 || cnk_uuid_is_zero(&part->topic_id)) continue;
+        const bool is_unread =
+            part->error == CHRONIK_ECOORDINATORLOADING || (part->error == 0 && part->stored.start < 0);
+        if (!is_unread || cnk_uuid_is_zero(&part->topic_id)) continue;
         r->call = (cnk_share_state_call){.call = {.head = {.kind = CNK_SHARE_STATE_READ, .key = s->op->group},
                                                   .topic_id = part->topic_id,
                                                   .partition = part->partition},
@@ -102,6 +106,13 @@ static void read_next(state *s, reader *r) {
 
 static void after_reads(state *s) {
     if (s->reading > 0) return;
+
+    const uint64_t again_ns = cnk_shard_now_ns(s->shard) + PAUSE_MS * UINT64_C(1000000);
+    if (s->is_loading && s->stopped == 0 && cnk_shard_deadline_set(s->shard, &s->pause, again_ns) == 0) return;
+
+    for (size_t i = 0; i < s->op->part_count; i++)
+        if (s->op->parts[i].error == CHRONIK_ECOORDINATORLOADING)
+            s->op->parts[i].error = CHRONIK_ECOORDINATORUNAVAILABLE;
     if (s->stopped == CHRONIK_ECANCELED)
         finish(s, s->stopped);
     else
@@ -114,12 +125,24 @@ static void on_state(cnk_share_state_call *call) {
     const int error = call->call.head.error;
     if (error == 0) r->part->stored = call->call.ret;
     if (error != 0 && error != CHRONIK_ENOTFOUND) r->part->error = CHRONIK_ECOORDINATORUNAVAILABLE;
+    if (error == CHRONIK_ECOORDINATORLOADING) r->part->error = error;
+    s->is_loading |= error == CHRONIK_ECOORDINATORLOADING;
     r->part->stored.ranges = NULL;
     cnk_broker_share_state_end(call);
     s->reading--;
     read_next(s, r);
     after_reads(s);
 }
+
+static void read_states(state *s) {
+    s->next = 0;
+    s->is_loading = false;
+    for (size_t i = 0; i < READERS; i++) read_next(s, &s->readers[i]);
+    after_reads(s);
+}
+
+/* A single node is ready before it has loaded the states. */
+static void on_pause(cnk_deadline *pause) { read_states(CNK_CONTAINER(pause, state, pause)); }
 
 static void stop_reads(state *s, int error) {
     s->stopped = error;
@@ -170,8 +193,7 @@ static void on_topics(cnk_group_call *group) {
         return;
     }
     s->phase = STATES;
-    for (size_t i = 0; i < READERS; i++) read_next(s, &s->readers[i]);
-    after_reads(s);
+    read_states(s);
 }
 
 int cnk_broker_share_offsets(cnk_shard *shard, cnk_share_offsets *op) {
@@ -182,6 +204,7 @@ int cnk_broker_share_offsets(cnk_shard *shard, cnk_share_offsets *op) {
     s->op = op;
     s->shard = shard;
     s->deadline.fire = on_deadline;
+    s->pause.fire = on_pause;
     s->group = (cnk_group_call){.context = op->context,
                                 .call = {.head = {.kind = CNK_GROUP_SHARE_TOPICS, .key = op->group},
                                          .type = CNK_GROUP_SHARE,
