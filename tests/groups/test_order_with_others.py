@@ -179,9 +179,9 @@ def test_partitions_are_added_only_while_the_option_is_unset(b):
 def test_a_group_without_state_guards_the_topic_that_it_keeps(b):
     c = raw.Connection(b.kafka)
     assert options.alter(c, options.GROUP, 'jobs', {'share.order': 'key'})[0] == 0
-    assert c.create_topic('kept', replication=-1, configs=[KEPT]) == 0 and c.create_topic('jobs', replication=-1) == 0
+    assert c.create_topic('kept', replication=-1, configs=[KEPT]) == 0 and c.create_topic('plain', replication=-1) == 0
     assert is_refused(grow(c, 'kept', 2))
-    assert grow(c, 'jobs', 2) == (0, '')
+    assert grow(c, 'plain', 2) == (0, '')
 
 
 def test_no_partition_is_added_while_a_groups_state_cannot_be_read(d):
@@ -270,7 +270,8 @@ def test_a_new_leader_reports_a_stopped_job_whose_key_is_deleted(b):
     m = Member(q)
     assert first_jobs(m) == [4] and exchange(m, [4]) == []
     assert q.leader() != b.kafka or b.says('the failed job at offset 0 has been deleted')
-    assert q.progress()[0] == 0
+    until(lambda: q.progress() == (6, 0), 'the deleted job is not skipped')
+    assert q.letters(1)[0][2]['__dlq.errors.offset'] == b'0'
 
 
 def test_a_stopped_job_holds_the_retention_of_its_group_back(b):
