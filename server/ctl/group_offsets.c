@@ -142,9 +142,29 @@ static void watch_offsets(const ctl *c, const char *group, const char *topic) {
     ctl_preview_watch(c, ctl_text("group %s", group), look_at_offsets, w);
 }
 
+/* A consumer at a deleted offset would follow auto.offset.reset. A trim that stays before the new offset changes nothing. */
+static const char *look_at_kept(const void *arg) {
+    const ctl_spots *to = arg;
+    ctl_spot *now = ctl_alloc((size_t)to->count, sizeof *now);
+    memcpy(now, to->spots, (size_t)to->count * sizeof *now);
+    ctl_spots_find(now, to->count, &(ctl_position){.kind = CTL_START});
+
+    uint32_t sum = 0;
+    for (int i = 0; i < to->count; i++) {
+        const ctl_spot *s = &now[i];
+        if (s->error) ctl_die(CTL_FAILED, "%s/%" PRId32 ": %s", s->topic, s->partition, ctl_error(s->error, NULL));
+
+        const int64_t kept = s->start > to->spots[i].at ? s->start : to->spots[i].at;
+        sum = cnk_crc32c(sum, &kept, sizeof kept);
+    }
+    free(now);
+    return ctl_text("%" PRIu32, sum);
+}
+
 /* False: it was a dry run. */
 static bool move(const ctl *c, const target *t, const ctl_spots *to) {
     ctl_preview_watch_spots(c, to);
+    ctl_preview_watch(c, "the start of a partition", look_at_kept, to);
     watch_offsets(c, t->g.name, NULL);
     if (t->is_new) ctl_group_note_new(t->g.name);
     preview(to, &t->own);

@@ -186,8 +186,23 @@ static bool is_named(const ctl *c, const char *topic) {
     return false;
 }
 
+/* A description leaves out the scheduling topics that the user may not describe, and these may have any name. */
+static bool may_have_hidden_topics(const ctl *c, const char *target) {
+    const char *node = ctl_node_try_get(c, "/_page/node", TRY_TIMEOUT_S);
+    const char *is_limited = cnk_json_view_member(cnk_json_view_member(node, "limits"), "topics");
+    if (!is_limited || is_limited[0] != 't') return false;
+
+    const char *own_list = ctl_node_try_get(c, path_of(target, "?limit=0"), TRY_TIMEOUT_S);
+    return !cnk_json_view_member(own_list, "target"); /* a scheduling topic is no target */
+}
+
 void ctl_schedule_warn_of_waiting(const ctl *c, const char *target) {
-    const topics found = topics_in(ctl_node_try_get(c, description_path(target), TRY_TIMEOUT_S));
+    const char *description = ctl_node_try_get(c, description_path(target), TRY_TIMEOUT_S);
+    const topics found = topics_in(description);
+    if (description && may_have_hidden_topics(c, target))
+        ctl_note("scheduled records that you may not see can wait for topic %s, and a new topic of that name would get "
+                 "them",
+                 target);
 
     for (int i = 0; i < found.count; i++) {
         const char *topic = found.at[i];

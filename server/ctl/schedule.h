@@ -31,7 +31,7 @@ const char *ctl_schedule_topic(const ctl *c, char **ret_target);
 ctl_key_role ctl_schedule_key_role(const ctl *c, const char *topic, const char *target);
 /* Returns whether the topic's options can be read, and have schedule.target. */
 bool ctl_schedule_is_topic(const char *topic);
-/* Warns if records wait for a topic that is about to be deleted. */
+/* Warns if records wait, or may wait unseen, for a topic that is about to be deleted. */
 void ctl_schedule_warn_of_waiting(const ctl *c, const char *target);
 /* Cancels the records with these keys, in every version of the target's key schema but the one with `kept_id`. Keys that are null
  * are skipped. Returns NULL, or why it has failed. */

@@ -70,6 +70,17 @@ static const char *hint_of(const char *topic, int error) {
     return "";
 }
 
+/* Retention or another trim may have deleted records during the question. The response has only the new start. */
+static void update_starts(const ctl_spots *all) {
+    ctl_spot *now = ctl_alloc((size_t)all->count, sizeof *now);
+    memcpy(now, all->spots, (size_t)all->count * sizeof *now);
+    ctl_spots_find(now, all->count, &(ctl_position){.kind = CTL_START, .deletes = true});
+
+    for (int i = 0; i < all->count; i++)
+        if (!now[i].error) all->spots[i].start = now[i].start;
+    free(now);
+}
+
 static int trim(ctl_spot *spots, int all) {
     int count = 0, failed = 0;
     int64_t deleted = 0;
@@ -102,5 +113,6 @@ int ctl_topic_trim(const ctl *c) {
     const int64_t offsets = preview(&all);
     if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
     if (offsets > 0) ctl_confirm(c, "Delete the records at %s for good", ctl_counted(offsets, "offset"));
+    if (offsets > 0 && ctl_preview_is_asked(c)) update_starts(&all);
     return trim(all.spots, all.count);
 }

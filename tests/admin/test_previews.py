@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from lib import Daemon, links, raw, scheduled, security
+from lib import Daemon, links, raw, scheduled, secured, security
 from lib.ctl import CTL, PATIENCE_S, ctl, environment
 from lib.secured import ask, basic
 from lib.typed import client
@@ -295,9 +295,39 @@ def test_a_trim_hides_no_new_records(b, command, words):
 
 def test_a_mere_trim_takes_no_second_answer(b):
     create(b, 't', 5)
-    trim = {'offsets': [{'partition': 0, 'offset': 3}]}
-    code, seen = answering(b, 'topic delete t', lambda: b.call('POST topics/t/trim', trim))
+    code, seen = answering(b, 'topic delete t', trim_to(b, 3))
     assert code == 0, seen
+
+
+def trim_to(b, offset):
+    return lambda: b.call('POST topics/t/trim', {'offsets': [{'partition': 0, 'offset': offset}]})
+
+
+@pytest.mark.parametrize(
+    'command', ['group reset to -t t --to start', 'group reset to -t t --to 2', 'group copy of to']
+)
+def test_a_group_is_not_moved_to_an_offset_that_is_trimmed_during_the_question(b, command):
+    create(b, 't', 5)
+    for group, offset in ('of', 1), ('to', 5):
+        raw.Connection(b.kafka).commit(group, 't', offset)
+
+    refused(b, command, trim_to(b, 3))
+    assert b.call('GET groups/to')['partitions'][0]['offset'] == 5
+    accepted(b, command)
+    assert b.call('GET groups/to')['partitions'][0]['offset'] == 3
+
+
+def test_a_trim_up_to_the_new_offset_stops_no_reset(b):
+    create(b, 't', 5)
+    code, seen = answering(b, 'group reset to -t t --to 3', trim_to(b, 3))
+    assert code == 0 and b.call('GET groups/to')['partitions'][0]['offset'] == 3, seen
+
+
+@pytest.mark.parametrize('start, words', [(3, 'deleted 2 offsets in 1 partition'), (5, 'deleted 0 offsets')])
+def test_a_trim_counts_only_the_offsets_that_were_left(b, start, words):
+    create(b, 't', 5)
+    code, seen = answering(b, 'topic trim t --to end', trim_to(b, start))
+    assert code == 0 and words in seen and messages(b, 't') == 0, seen
 
 
 @pytest.mark.parametrize('is_written', [False, True])
@@ -360,6 +390,33 @@ def test_a_deletion_counts_the_scheduled_records(b):
 
     for topic in 'mail', 'later':
         ctl(b.kafka, 'topic', 'delete', topic, code=2, words=['topic later keeps 2 waiting records'])
+
+
+def test_a_deletion_warns_of_scheduled_records_that_the_user_may_not_see(d):
+    def warns(user, topic):
+        login = 'security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', f'sasl.username={user}'
+        options = [f'-X{one}' for one in (*login, 'sasl.password=secret')]
+        said = subprocess.run(
+            [CTL, 'topic', 'delete', topic, *options],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE_S,
+            env=environment(b.kafka),
+            check=False,
+        )
+        assert said.returncode == 2 and '--yes' in said.stderr, said
+        return f'scheduled records that you may not see can wait for topic {topic}' in said.stderr
+
+    with Daemon(d, *OPTIONS, *secured.RIGHTS) as b:
+        b.call = client(b, basic('alice'))
+        for topic, config in ('sms', {}), ('sms.scheduled', {'schedule.target': 'sms'}):
+            b.call('POST topics', {'topic': topic, 'config': config}, 201)
+
+        secured.change_acl(b, 'add', 'bob', 'DELETE', 'sms')
+        assert warns('bob', 'sms') and not warns('alice', 'sms')
+        secured.change_acl(b, 'add', 'bob', 'DELETE', 'sms.scheduled')
+        assert not warns('bob', 'sms.scheduled')
 
 
 @pytest.mark.parametrize('is_taken', [False, True])
