@@ -1,7 +1,7 @@
 """The keys of an ordered queue on its page, in Chromium. With --shots FOLDER it leaves pictures."""
 
 import pytest
-from console import MARKUP, Console
+from console import KEY, MARKUP, Console
 from stopped_keys import OPTIONS, add, create, letters, stop, take
 
 from lib import Daemon, secured
@@ -53,6 +53,26 @@ def test_an_old_dialog_does_not_skip_the_next_job(d, browser):
         stop(b, 1)
         c.press('Skip the job', 'No key is stopped at this offset')
         assert letters(b) == ['a']
+
+
+def test_a_scheduled_job_without_an_id_shows_its_key(d, browser):
+    with Daemon(d, *OPTIONS) as b, Console(browser, b) as c:
+        create(b)
+        for key in '"key":"cart-7"', '"key_base64":"/wA="':
+            line = f'{{{key},"value":"x"}}'.encode()
+            answer = secured.ask(b, 'POST /_topics/jobs/records?in=1h&envelope=true', KEY, line)
+            assert answer.status == 200, answer
+
+        c.go('#topic/jobs', 'cart-7 (no id)', 'binary (no id)')
+        c.looks_right('no-id')
+        c.page.run("""(e => (e.value = "cart-7", e.dispatchEvent(new Event("input"))))(
+            document.querySelector("[aria-label='Find a key']"))""")
+        c.sees('Messages with this key and no id may still wait')
+
+        c.go('#topic/jobs.scheduled')
+        c.press('Cancel offset 0')
+        c.confirm('Cancel the message', 'with the key cart-7 (no id)')
+        assert c.call('GET topics/jobs.scheduled/schedule')['waiting'] == 1
 
 
 def test_a_user_without_read_sees_the_count_but_no_key(d, browser):

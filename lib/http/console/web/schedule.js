@@ -20,7 +20,7 @@ const LATE_MS = 1000;
 
 const schedulePath = topic => `${topicPath(topic)}/schedule`;
 
-// `name` is key or value.
+// `name` is key, copy_key or value.
 function partText(record, name, most = CELL_CHARS) {
   const text = record[name];
   if (record[`${name}_base64`] !== undefined) return softText('binary');
@@ -28,9 +28,17 @@ function partText(record, name, most = CELL_CHARS) {
 
   const isCut = text.length > most;
   return displayText(
-    (name === 'key' ? text.slice(0, most) : maskedLine(text.slice(0, most), isCut)) + (isCut ? '…' : ''),
+    (name === 'value' ? maskedLine(text.slice(0, most), isCut) : text.slice(0, most)) + (isCut ? '…' : ''),
   );
 }
+
+const hasId = record => Boolean(record.key || record.key_base64);
+
+// A record without an id shows the key of its copy.
+const keyText = record =>
+  hasId(record) || record.copy_key === undefined
+    ? partText(record, 'key')
+    : [partText(record, 'copy_key'), ' ', softText('(no id)')];
 
 // Returns the query that finds the record by its key, or null.
 function lookupOf({ key, key_base64: coded }) {
@@ -67,7 +75,7 @@ async function planCancel(listed, row, signal) {
   return {
     says: [
       `The message at offset ${offset}`,
-      (record.key || record.key_base64) && [' with the key ', element('b', partText(record, 'key'))],
+      (hasId(record) || record.copy_key !== undefined) && [' with the key ', element('b', keyText(record))],
       ` is due at ${formatTime(due, 1000)}. It will never reach ${target}.`,
     ],
     warning: (id !== listed.id || offset !== row.offset) && 'This is a newer message than the one in the list.',
@@ -92,7 +100,7 @@ function recordRow(list, record) {
   return [
     offset,
     formatTime(record.due_ms, 1000),
-    partText(record, 'key'),
+    keyText(record),
     partText(record, 'value'),
     formatBytes(record.bytes),
     state === 'refused' ? warningText(state) : state,
@@ -125,7 +133,12 @@ const recordTable = list =>
 const lookupResult = list =>
   list.records.length
     ? [recordTable(list), element('pre', partText(list.records[0], 'value', VALUE_CHARS))]
-    : element('p', 'No message with this key waits. It was delivered, cancelled or never scheduled.');
+    : element(
+        'p',
+        list.ordered
+          ? 'No waiting message has this id. Messages with this key and no id may still wait: see the whole list.'
+          : 'No message with this key waits. It was delivered, cancelled or never scheduled.',
+      );
 
 // Returns the card of a scheduling topic, and the function that refreshes it.
 function scheduleCard(topic, signal) {
