@@ -574,6 +574,76 @@ def test_a_lost_response_stores_no_second_message(c):
     assert messages(c, 'inv') == 1
 
 
+def press_without_response(c, verb, part):
+    c.page.until(ARMED)
+    c.lose_one_response(part)
+    c.press(verb, 'may still have had its effect')
+
+
+def ends_with(c, outcome):
+    c.page.until('!document.querySelector("dialog")')
+    assert c.page.run('document.querySelector("#note").textContent').startswith(outcome)
+
+
+def open_deleted(c, verb):
+    create(c, 'inv', 2)
+    topic_id = c.call('DELETE topics/inv')['id']
+    c.go('#deleted')
+    c.press(f'{verb} inv {topic_id}')
+
+
+@pytest.mark.parametrize('has_successor', [False, True])
+@pytest.mark.parametrize(
+    'purge, outcome', [('', 'Deleted inv. It can be restored until'), ('purge', 'Deleted inv for good')]
+)
+def test_a_deletion_tells_its_outcome_after_a_lost_response(c, purge, outcome, has_successor):
+    create(c, 'inv', 2)
+    opened(c, '#topic/inv', 'Delete topic', confirm='inv', purge=purge)
+    press_without_response(c, 'Delete', '&purge=')
+    if has_successor:
+        create(c, 'inv', 3)
+
+    c.press('Delete')
+    ends_with(c, outcome)
+    assert not has_successor or messages(c, 'inv') == 3
+
+
+@pytest.mark.parametrize('edits', [False, True])
+def test_a_restore_tells_its_outcome_after_a_lost_response(c, edits):
+    open_deleted(c, 'Restore')
+    press_without_response(c, 'Restore', '/restore')
+    if edits:
+        c.fill(skips='accept')
+    else:
+        c.press('Restore')
+    ends_with(c, 'Restored inv')
+    assert messages(c, 'inv') == 2
+
+
+def test_a_purge_tells_its_outcome_after_a_lost_response(c):
+    open_deleted(c, 'Purge')
+    c.fill(confirm='inv')
+    press_without_response(c, 'Purge', '?id=')
+    c.press('Purge')
+    ends_with(c, 'Purged inv')
+
+
+def test_a_lost_purge_of_a_restored_topic_is_no_success(c):
+    open_deleted(c, 'Purge')
+    c.fill(confirm='inv')
+    c.call('POST deleted-topics/inv/restore', {})
+    press_without_response(c, 'Purge', '?id=')
+    c.press('Purge', 'no such deleted topic')
+    assert messages(c, 'inv') == 2
+
+
+def test_another_dialog_names_its_earlier_try(c):
+    create(c, 'inv')
+    opened(c, '#topic/inv', 'Add partitions')
+    press_without_response(c, 'Add', '?id=')
+    c.press('Add', 'Your earlier try may have made this change', 'It has 2')
+
+
 @pytest.mark.parametrize('first, second', [('', 0), ('', 1), (0, 1), (1, '')])
 def test_another_partition_after_a_lost_response_stores_no_second_message(c, first, second):
     c.call('POST topics', {'topic': 'inv', 'partitions': 2}, 201)

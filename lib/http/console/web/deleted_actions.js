@@ -1,7 +1,7 @@
 // The dialogs that restore and purge a deleted topic. Both name its id, so they never hit another topic of the name.
 
 import { ctlCommand } from './command.js';
-import { previewDeletion } from './deletion.js';
+import { locateTopic, previewDeletion } from './deletion.js';
 import { CONFIRM_FIELD, openChangeDialog, withoutUnit } from './dialog.js';
 import { element } from './dom.js';
 import { MINUTE, formatCount, formatTime, plural } from './format.js';
@@ -60,11 +60,10 @@ function describeTaken({ deletion: taken, messages, sentences }, may) {
   ];
 }
 
-// A consumer may have joined since the dry run.
-async function runRestore(call, path, body) {
-  const restored = await (await call('POST', path, body)).json();
-  const readers = readersText(restored);
-  return readers ? { done: displayText(`Restored ${restored.topic}. Restart these consumers now: ${readers}.`) } : {};
+// A consumer may have joined since the dry run. So the dry run's response counts only if that of the restore is lost.
+function restoreOutcome(topic, response) {
+  const readers = readersText(response);
+  return readers ? { done: displayText(`Restored ${topic}. Restart these consumers now: ${readers}.`) } : {};
 }
 
 async function planRestore({ topic, id }, may, limit, { confirm, retention = '', size = '', skips }, signal) {
@@ -106,7 +105,8 @@ async function planRestore({ topic, id }, may, limit, { confirm, retention = '',
     run:
       (!replace || confirm === topic) &&
       Boolean(skips || !readersText(trial)) &&
-      (call => runRestore(call, path, body)),
+      (async call => restoreOutcome(topic, await (await call('POST', path, body)).json())),
+    findOutcome: async lookSignal => (await locateTopic(topic, id, lookSignal)).isLive && restoreOutcome(topic, trial),
     done: `Restored ${topic}`,
     next: '#topic/' + topic,
   };
@@ -140,6 +140,10 @@ export function purgeTopic({ topic, id, messages, deleted_ms: deleted }) {
       ],
       command: ctlCommand('topic purge', [topic], `--id=${id}`),
       run: confirm === topic && (call => call('DELETE', `${deletedPath(topic)}?id=${encodeURIComponent(id)}`)),
+      findOutcome: async signal => {
+        const { isLive, until } = await locateTopic(topic, id, signal);
+        return !isLive && !until && {};
+      },
       done: `Purged ${topic}`,
     }),
     true,

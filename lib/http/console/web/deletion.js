@@ -1,8 +1,8 @@
-// What the deletion of a topic would remove, for the dialogs that delete or replace one.
+// What the deletion of a topic would remove, and what became of a topic: for deletes, restores and purges.
 
 import { nodeInfo, requestJson } from './api.js';
 import { plural, sumOf } from './format.js';
-import { identityPath, previewOf, topicPath } from './previews.js';
+import { identifyTopic, identityPath, previewOf, topicPath } from './previews.js';
 import { fetchPartitions, readOnce } from './requests.js';
 
 const GROWS = 'The topic is being written. Messages that still arrive are deleted with it.';
@@ -78,4 +78,13 @@ export async function previewDeletion(topic, limit, signal) {
       ...counted.map((list, i) => ({ path: list.path, at_most: limits[i].at_most })),
     ],
   };
+}
+
+// Returns {isLive, until} for the topic with this id. A deleted one has `until` while it can be restored.
+export async function locateTopic(topic, id, signal) {
+  if ((await identifyTopic(topic, signal)).same?.id === id) return { isLive: true };
+
+  const path = `admin/deleted-topics?partial=true&topic=${encodeURIComponent(topic)}`;
+  const { topics } = await readOnce('GET', path, undefined, signal);
+  return { isLive: false, until: topics.find(entry => entry.id === id)?.until_ms };
 }

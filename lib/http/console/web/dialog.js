@@ -144,6 +144,7 @@ export const formValues = form =>
 const ARMING_MS = 500; // The second tap of a double tap must not confirm.
 const REPLAN_MS = 1000;
 const OUT_OF_DATE = 'This has changed since the preview, so the node has refused. Check the new preview.';
+const EARLIER_TRY = 'Your earlier try may have made this change already.';
 const REPLACED = 'This has changed since the preview: another one has its name now. Check the new preview.';
 
 const commandPart = command => [
@@ -184,9 +185,18 @@ function notesReplacement(ids, previews = []) {
   return isReplaced;
 }
 
+const isRefused = error => error instanceof Refusal && !(error instanceof NoAnswer);
+
+// Returns {done, next} if the node shows that the change of this plan has happened.
+async function outcomeOf(unanswered, signal) {
+  const found = await unanswered?.findOutcome?.(signal);
+  return found && { ...unanswered, ...found };
+}
+
 // Runs a plan. A request that is sent cannot be called back, so closing the dialog aborts none. A notice then shows
-// that the change runs, and its outcome. Returns {done, next}, or null if the dialog has closed.
-async function runPlan(title, planned, tell, closed) {
+// that the change runs, and its outcome. Returns {done, next}, or null if the dialog has closed. `unanswered` is the
+// plan of an earlier try without a response. If that try has had its effect, the node refuses this one.
+async function runPlan(title, planned, unanswered, tell, closed) {
   const headers = previewHeader(planned.previews);
   const call = (method, path, body, more) =>
     sendOnce(method, path, body, { unwanted: closed, headers: { ...headers, ...more } }).then(showWarningsOf);
@@ -194,9 +204,11 @@ async function runPlan(title, planned, tell, closed) {
   const onClose = () => (removeNotice = addNotice(`${title}: this is still running`));
   closed.addEventListener('abort', onClose);
 
+  const run = async () => ({ ...planned, ...(await planned.run(call, tell, closed)) });
+  const recover = async error => (isRefused(error) && (await outcomeOf(unanswered))) || Promise.reject(error);
+
   try {
-    const result = await planned.run(call, tell, closed);
-    const outcome = { ...planned, ...result };
+    const outcome = await run().catch(recover);
     if (!closed.aborted) return outcome;
     addNotice(`${title}: ${outcome.done}`);
   } catch (error) {
@@ -210,7 +222,7 @@ async function runPlan(title, planned, tell, closed) {
 }
 
 // plan(values, signal) changes nothing, and reads all that it shows anew. It gives
-// {says, more, warning, notes, command, previews, offers, verb, run, done, next}:
+// {says, more, warning, notes, command, previews, offers, verb, run, findOutcome, done, next}:
 // - Without `run` the button stays off. With `waits` it does too, and the plan is made again every second. `incomplete`
 // only repeats the plan.
 // - `previews` are the facts that it shows (previews.js). If the node refuses for one of them, the plan is made again.
@@ -218,8 +230,10 @@ async function runPlan(title, planned, tell, closed) {
 // - run(call, tell, closed) makes exactly the previewed change, through `call`. One with several steps stops when the
 // signal `closed` aborts. `next` is the address afterwards; false: the view stays as it is. If the node's answer
 // decides `done` and `next`, then `run` returns them.
+// - findOutcome(signal) only reads, after a lost response. It returns the same as `run` if the change has happened.
 export function openChangeDialog(title, verb, fields, plan, danger) {
   let current;
+  let unanswered; // the last plan whose run has left its outcome open
   let planning = new AbortController();
   let armedAt = 0; // 0: the next preview is a new one
   const ids = new Map();
@@ -259,6 +273,15 @@ export function openChangeDialog(title, verb, fields, plan, danger) {
     if (footWarning) setText(footWarning, planned.warning);
   };
 
+  const finish = outcome => {
+    refreshHealth().catch(() => {});
+    if (!outcome) return;
+
+    end();
+    showToast(outcome.done);
+    if (outcome.next !== false) navigate(outcome.next || location.hash || '#');
+  };
+
   // With `isRepeat` the button stays as it is meanwhile, since the form is the same.
   const replan = async (ms, isRepeat) => {
     planning.abort();
@@ -266,6 +289,13 @@ export function openChangeDialog(title, verb, fields, plan, danger) {
     if (!isRepeat) submit.disabled = true;
     try {
       await sleep(ms, planSignal);
+      const outcome = await outcomeOf(unanswered, planSignal);
+      if (planSignal.aborted) return;
+      if (outcome) {
+        finish(outcome);
+        return;
+      }
+
       const planned = await plan(formValues(controls), planSignal);
       if (planSignal.aborted) return;
       if (notesReplacement(ids, planned.previews)) {
@@ -302,19 +332,17 @@ export function openChangeDialog(title, verb, fields, plan, danger) {
     problem.textContent = '';
     setRunning(true);
     try {
-      const outcome = await runPlan(title, current, text => updateChildren(preview, element('p', text)), signal);
-      refreshHealth().catch(() => {});
-      if (!outcome) return;
-
-      end();
-      showToast(outcome.done);
-      if (outcome.next !== false) navigate(outcome.next || location.hash || '#');
+      finish(await runPlan(title, current, unanswered, text => updateChildren(preview, element('p', text)), signal));
     } catch (error) {
       setRunning(false);
+      if (!isRefused(error)) unanswered = current;
+
+      const doubt = isRefused(error) && unanswered && !unanswered.findOutcome && EARLIER_TRY;
       if (error.status === 412) {
-        announce(OUT_OF_DATE);
+        announce(doubt ? `${doubt} ${OUT_OF_DATE}` : OUT_OF_DATE);
         replan(0);
       } else {
+        setText(news, doubt);
         complain(error);
       }
     }

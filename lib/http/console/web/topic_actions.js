@@ -3,7 +3,7 @@
 import { currentView } from './address.js';
 import { nodeInfo, requestJson } from './api.js';
 import { ctlCommand } from './command.js';
-import { previewDeletion } from './deletion.js';
+import { locateTopic, previewDeletion } from './deletion.js';
 import { CONFIRM_FIELD, openChangeDialog, withoutUnit } from './dialog.js';
 import { element } from './dom.js';
 import { MINUTE, formatBytes, formatCount, formatTime, plural, sumOf } from './format.js';
@@ -276,6 +276,10 @@ async function planDeletion(topic, { confirm, purge: choice }, limit, signal) {
     command: ctlCommand('topic delete', [topic], purge && '--purge'),
     previews,
     run: confirm === topic && (call => sendDeletion(call, topic, deletion.id, purge)),
+    findOutcome: async lookSignal => {
+      const { isLive, until } = await locateTopic(topic, deletion.id, lookSignal);
+      return !isLive && deletionOutcome(topic, until);
+    },
   };
 }
 
@@ -296,8 +300,13 @@ async function sendDeletion(call, topic, id, purge) {
   const { restorable_until_ms: until } = await (
     await call('DELETE', `${topicPath(topic)}?id=${id}&purge=${!!purge}`)
   ).json();
-  return until ? { done: `Deleted ${topic}`, next: '#deleted' } : { done: `Deleted ${topic} for good`, next: '#' };
+  return deletionOutcome(topic, until);
 }
+
+const deletionOutcome = (topic, until) =>
+  until
+    ? { done: `Deleted ${topic}. It can be restored until ${formatTime(until, MINUTE)}`, next: '#deleted' }
+    : { done: `Deleted ${topic} for good`, next: '#' };
 
 export function changeView(topic, verb) {
   const name = `MATERIALIZED VIEW "${topic}"`;
