@@ -74,9 +74,10 @@ def produce_on_full_disk(s, topic, key, then):
     enlarge(s, then)
 
 
-def fill_with_waiting_records(s, topic, free_mb):
-    """Returns their offsets."""
-    batch = batches.encode(None, ['x' * 200000], (-1, -1, -1), timestamp=int(now_ms() + 400 * DAY * 1000))
+def fill_with_waiting_records(s, topic, free_mb, batch_records=1):
+    """Returns the first offset of each batch."""
+    values = ['x' * (200000 // batch_records)] * batch_records
+    batch = batches.encode(None, values, (-1, -1, -1), timestamp=int(now_ms() + 400 * DAY * 1000))
     shrink(s, free_mb << 20)
 
     offsets, refusals = [], 0
