@@ -52,6 +52,20 @@ def test_only_the_oldest_job_of_each_key_is_delivered(b, compress):
     assert m.values == {offset: b'%d' % offset for offset in range(8)}
 
 
+@pytest.mark.parametrize('reset', ['earliest', 'latest', 'by_duration:PT1H'])
+def test_a_new_group_begins_after_offset_0(b, reset):
+    q = OrderedQueue(b.kafka, share_auto_offset_reset=reset)
+    q.add_keys('ab')
+    if reset != 'latest':
+        trim(q, 2)
+
+    m = Member(q)
+    assert not m.fetch(MaxWaitMs=100)
+    until(lambda: ask(b, 'GET /admin/groups/jobs', KEY).body['partitions'][0]['offset'] == 2)
+    q.add_keys('aab')
+    assert first_jobs(m) == [2, 4]
+
+
 def test_jobs_without_a_key_have_no_order_and_an_empty_key_is_a_key(b):
     q = OrderedQueue(b.kafka)
     q.add_keys([None, '', None, ''])

@@ -35,6 +35,7 @@ static void set_start(cnk_share_queue *q, int64_t start) {
     (void)cnk_delivery_window_load(&q->window, start, NULL, 0, 0); /* needs no memory */
     q->loaded = true;
     q->window.version++;
+    cnk_delivery_changed(q); /* an ordered queue's index begins there too */
     step_ended(q, 0);
 }
 
