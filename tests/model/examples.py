@@ -22,6 +22,7 @@ CORE = 'undo', 'layout', 'groups', 'transactions', 'queues', 'reads', 'restarts'
 DERIVED = 'schemas', 'views', 'erasure', 'access'
 SHARED = tuple(feature for feature in CORE + DERIVED if feature not in ('clock', 'erasure'))
 LINKED = *SHARED, 'backups'
+BESIDE_ORDER = 'queues', 'layout', 'schedule'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),
@@ -32,6 +33,8 @@ SLICES = {
     'shared': ({'shared': True}, ('sharing', 'restarts'), SHARED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
     'floods': ({'large_files': True}, ('floods',), CORE + DERIVED),
+    'order': ({}, ('order', 'restarts'), BESIDE_ORDER),
+    'order-cluster': ({'nodes': 3}, ('order', 'restarts', 'nodes'), BESIDE_ORDER),
     'follow': ({'fast': True}, ('links', 'following'), LINKED),
     'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),
     'cluster': ({'nodes': 3}, ('nodes',), CORE + DERIVED),
@@ -65,7 +68,8 @@ def examples(draw, setup, always, optional):
     names = st.sampled_from([n for n, o in OPERATIONS.items() if o.feature in features for _ in range(o.weight)])
     order = [draw(names) for _ in range(STEPS)]
     hypothesis.assume(len(set(order[-20:])) > 3)  # Hypothesis begins with examples that repeat one step
-    return setup, [draw(steps[name]) for name in order] + [('drain', {})]
+    last = [('drain', {})] + [('finish_keys', {})] * ('order' in features)
+    return setup, [draw(steps[name]) for name in order] + last
 
 
 def example(slice_name, seed, features=(), slices=SLICES):

@@ -15,9 +15,11 @@ LATER, OWNED, OWNED_LETTERS = (
     'owned',
     'dlq.own',
 )  # bob's scheduling topic; its target and queue; the dead letters
+ORDERED = 'ordered'  # a queue with share.order=key
 LEFT_OUT = '_orders'  # a user's topic that the pattern * does not match
 UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED, DUE, SCHEDULED, UNIQUE
 UNMODELLED += f'dlq.{DUE}', f'dlq.{UNIQUE}', LATER, OWNED, OWNED_LETTERS
+UNMODELLED += ORDERED, f'{ORDERED}.scheduled', f'dlq.{ORDERED}', 'dlq.pickers'
 QUEUE = 'q/../r s'
 UNKNOWN = 'unknown'  # an offset's owner, after a member or a transaction may have committed it
 KEYS = {'k1': 1684045097, 'k2': 380483553, 'k3': 1676809936}  # with the hashes of Java's partitioner

@@ -14,6 +14,7 @@ CODES = {
     'record': {87, 400},
     'offset': {1, 400, 416},
     'policy': {44, 400, 403, 409},
+    'order': {44, 400, 'EPOLICY'},
     'fenced': {47, 90},
     'conflict': {409},
     'unknown_table': {400, 404},

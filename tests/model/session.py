@@ -49,6 +49,7 @@ class Session:
         self.epochs = {}  # operations/takes.py's
         self.keyed_writes = []  # operations/takeover.py's
         self.first_joined = {}  # operations/late_readers.py's
+        self.ordered = None  # operations/order.py's
 
     def begin(self):
         self.brokers.start_all()

@@ -55,6 +55,23 @@ def test_scheduled_and_unique_jobs_through_each_interface(d):
         s.await_schedule()
 
 
+def test_an_ordered_queue_through_each_interface(d):
+    with Session(d, program='library') as s:
+        s.open_ordered()
+        for via in 'kafka', 'http', 'library', 'ctl':
+            s.grow_ordered(via=via)
+
+        s.add_jobs(count=3)
+        s.take_heads()
+        s.end_head(outcome='reject')
+        s.restart()
+        s.skip_head()
+        for via in 'kafka', 'library':
+            s.work_head(via=via)
+            s.list_keys()
+        s.finish_keys()
+
+
 def test_shared_handles_outlive_servers_and_forks(d):
     with Session(d, shared=True) as s:
         s.create(via='library')

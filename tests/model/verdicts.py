@@ -26,6 +26,7 @@ INVARIANTS = {
     21: 'a successful backup can be restored',
     22: 'a node that refuses or stalls lists a problem',
     23: 'each loss is reported',
+    24: 'the jobs of a key run in order',
 }
 
 

@@ -10,6 +10,7 @@ from steps import OPERATIONS
 import examples
 
 SLICES = {name: examples.SLICES[name] for name in ('node', 'derived', 'store', 'disk', 'floods', 'forward', 'cluster')}
+SLICES |= {name: examples.SLICES[name] for name in ('order', 'order-cluster')}
 FEATURES = tuple(feature for feature in examples.CORE + examples.DERIVED if feature != 'clock')
 SLICES |= {
     'follow': (*examples.SLICES['follow'][:2], (*examples.LINKED, 'standby clusters')),
@@ -24,7 +25,8 @@ SLICES |= {
 SLICES |= disk_slices.SLICES
 
 # The hunt's CPU time. The slices with faults and aging make few operations, but most finds.
-QUICK, CLUSTERS = ('node', 'derived', 'store', 'floods', 'follow', 'forward'), ('cluster', 'members', 'growth')
+QUICK = 'node', 'derived', 'store', 'floods', 'order', 'follow', 'forward'
+CLUSTERS = 'cluster', 'order-cluster', 'members', 'growth'
 FAULTS = tuple(name for name in SLICES if name not in QUICK + CLUSTERS)
 SHARES = {name: share / len(names) for names, share in ((QUICK, 35), (CLUSTERS, 25), (FAULTS, 40)) for name in names}
 

@@ -30,5 +30,6 @@ for name in (
     'missteps',
     'forwarding',
     'floods',
+    'order',
 ):
     importlib.import_module(f'{__name__}.{name}')

@@ -78,16 +78,16 @@ def reason_for(outcome, *job):
     return f'{outcome} {job}'
 
 
-def answer(s, topic_id, job, outcome, reason):
+def answer(s, topic_id, job, outcome, reason, queue=QUEUE):
     """A change of the job's leader may leave the outcome open; the worker then repeats."""
     why = {'reason': reason} if outcome in ('release', 'reject') else {}
     api = s.client('http', s.api.node, s.user)
 
     try:
-        api.ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome, **why)
+        api.ask('POST /_queues/{}/ack', queue, body=job['receipt'], outcome=outcome, **why)
     except Unknown as e:
         partition, before = (topic_id, job['partition']), s.epochs
-        has_moved = notice_elections(s) and before.get(partition) != s.epochs.get(partition)
+        has_moved = not s.kill_ms and notice_elections(s) and before.get(partition) != s.epochs.get(partition)
         check_settled(not (has_moved and s.tolerates('lock_is_lost')), e)
         raise
 
