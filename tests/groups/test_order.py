@@ -329,11 +329,14 @@ def test_deleted_jobs_are_passed(b):
 
 
 def test_a_new_leader_says_that_a_deleted_job_may_still_run(d):
+    def retry_b():
+        return ask(b, 'POST /admin/groups/jobs/keys/retry', KEY, {'key': 'b'}).status
+
     with Daemon(d, *OPTIONS) as b:
         q = OrderedQueue(b.kafka, share_record_lock_duration_ms=8000)
         q.add_keys('ab')
         running = Member(q)
-        assert running.take(1) == {0: 1}
+        assert first_jobs(running) == [0, 1] and exchange(running, [1], REJECT) == []
         trim(q, 1)
         b.kill()
 
@@ -341,6 +344,9 @@ def test_a_new_leader_says_that_a_deleted_job_may_still_run(d):
         q.connect(b.kafka)
         trouble(b, 'The job at offset 0 is deleted, and may still run')
         until(lambda: 'queue-blocked' in problems(b))
+        assert retry_b() == 503, 'the stopped job lies beyond the index'
+
+        until(lambda: retry_b() == 200)
         assert Member(q).take(1) == {1: 1}
 
 

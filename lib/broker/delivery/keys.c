@@ -19,8 +19,15 @@ enum {
     KEY_READS_MAX = 3     /* for one listed key */
 };
 
+/* A stopped job beyond the index may be the one that is asked for (J23). */
+static bool may_have_missed(const cnk_delivery_part *part) {
+    const cnk_share_keys *asked = &part->call->op->keys;
+    if (asked->action != CNK_KEYS_RETRY && !asked->key.p && !asked->has_offset) return false;
+    return part->asked->keys_found == 0 && cnk_delivery_stopped(part->queue) > part->queue->order.stopped;
+}
+
 static cnk_list *done(cnk_delivery_part *part, int error) {
-    part->asked->error = error;
+    part->asked->error = error == 0 && may_have_missed(part) ? CHRONIK_EAGAIN : error;
     part->keys.is_done = part->call->news = true;
     return NULL;
 }

@@ -166,6 +166,7 @@ struct cnk_share_op {
  * With `keys`, the operation has one part, with nothing but its route. It loads the queue, which needs a stored state, and
  * waits up to max_wait_ms. A change is committed before the answer. It returns EINVALIDCONFIG unless the group has
  * share.order=key. After the part's ETIMEDOUT a change may still take effect, and `counts` may say why it has not.
+ * The part has EAGAIN if nothing matches, and the keys of some stopped jobs are unknown.
  *
  * In a cluster, an operation of one part is forwarded if its context has `anywhere`. It runs at most once.
  * ELEADERUNAVAILABLE means: pause, then ask again. If an answer is lost, its locks expire. */
