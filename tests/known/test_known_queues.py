@@ -32,3 +32,17 @@ def test_keeps_the_order_of_a_backlog_that_has_grown(d):
 
         until(take, 'jobs are missing', transient=())
         assert sorted(running) == list(keys)
+
+
+@known('a key is an id, unless the topic names its ordered group')
+def test_runs_each_scheduled_job_of_a_key(d):
+    with Daemon(d, *queues.OPTIONS) as b:
+        assert raw.Connection(b.kafka).create_topic('orders') == 0
+        ctl(b.kafka, 'config', 'set', '--group', 'workers', 'share.order=key')
+        assert ask(b, 'POST /_queues/workers/take?topic=orders&wait=1s').body['jobs'] == []
+
+        for step in 'placed', 'paid':
+            assert ask(b, 'POST /_topics/orders/records?key=order-7&in=2s', body={'step': step}).status == 200
+
+        jobs = until(lambda: ask(b, 'POST /_queues/workers/take?topic=orders&wait=1s').body['jobs'])
+        assert 'placed' in str(jobs[0]['value'])

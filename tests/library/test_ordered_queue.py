@@ -306,7 +306,7 @@ def test_an_unordered_queue_keeps_no_key_apart(node):
 def test_a_killed_worker_repeats_only_its_running_job():
     holds = "node.queue('q').work(lambda job: print(job.record.offset) or job.record.offset != 1 or input(), threads=4)"
     with shared(**OPTIONS) as node:
-        q, witness = node.queue('q', **ORDERED), Witness()
+        q, witness = node.queue('q', **ORDERED, share_record_lock_duration_ms=5000), Witness()
         q.enqueue(*keyed('aaaa'))
 
         with program(holds) as other:
@@ -316,9 +316,31 @@ def test_a_killed_worker_repeats_only_its_running_job():
                 reaches(q, waiting=2, behind=2, running=1)
                 assert b'a' not in witness.runs
 
+                killed = time.monotonic()
                 other.kill()
                 reaches(q)
+                assert time.monotonic() - killed > 4.9, 'a process that the handler has started may still run'
         assert witness.runs[b'a'] == [1, 2, 3]
+
+
+@pytest.mark.parametrize('is_shared', [False, True], ids=['plain', 'shared'])
+def test_a_job_keeps_its_key_when_its_node_dies_and_nobody_reclaims_it(is_shared):
+    opens = f'N = chronik.Node; chronik.Node = lambda path, shared: N(path, shared={is_shared}, **{OPTIONS})'
+    holds = f"q = node.queue('q', share_record_lock_duration_ms=3000, **{ORDERED})\n"
+    holds += "q.enqueue(*[chronik.Record(b'', key=b'a')] * 2); q.work(lambda job: print() or input())"
+
+    with program(holds, before=opens) as other:
+        assert other.stdout.readline() == '\n'
+        other.send_signal(signal.SIGSTOP)
+        if is_shared:
+            end_server(signal.SIGKILL)
+
+    began, witness = time.monotonic(), Witness()
+    with shared(**OPTIONS) if is_shared else chronik.Node('data', **OPTIONS) as node:
+        q = node.queue('q')
+        with working(q, witness):
+            reaches(q)
+    assert witness.runs[b'a'] == [0, 1] and time.monotonic() - began > 2.9
 
 
 def test_the_order_outlasts_killed_servers():

@@ -19,7 +19,6 @@ typedef struct job {
 typedef struct run { /* of one job by one member, which has sent no answer */
     uint64_t holder; /* 0: none */
     order_moment begun;
-    bool is_remote;
 } run;
 
 typedef struct key_state {
@@ -183,7 +182,7 @@ void order_model_delivered(order_model *m, const cnk_share_op *op, order_moment 
     /* A response may arrive after its own lock's end, and after a later run has begun. */
     const bool is_running = is_within_lock_time(m, &begun);
     judge_order(m, begun, is_running, partition, offset, first);
-    if (is_running) m->runs[partition][offset] = (run){op->holder, begun, op->remote};
+    if (is_running) m->runs[partition][offset] = (run){op->holder, begun};
 }
 
 void order_model_acknowledges(order_model *m, uint64_t holder, int partition, const cnk_share_ack *ack) {
@@ -394,11 +393,5 @@ void order_model_lost(order_model *m, int place) {
         run_end(m);
     }
     m->clocks[place].runs = false;
-    if (m->host.cluster) return;
-
-    /* A single node's own workers end with it. */
-    m->period++;
-    for (int p = 0; p < QUEUE_PARTITIONS; p++)
-        for (run *r = m->runs[p]; r < m->runs[p] + m->end; r++)
-            if (!r->is_remote) r->holder = 0;
+    m->period += !m->host.cluster;
 }

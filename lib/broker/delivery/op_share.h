@@ -27,7 +27,8 @@ typedef struct cnk_share_ack {
     bool own_delay; /* RELEASE: delay_ms replaces the group's backoff */
     int32_t delay_ms;
     /* UNTAKEN: a program had taken the record, and has closed its worker. The delivery counts, and the attempt is excused
-     * (J8). RENEW with a claim: the lock is handed over (J9). */
+     * (J8). RENEW with a claim: the lock is handed over (J9). RELEASE: the program has died, so an ordered queue keeps the
+     * lock for one more lock time (J16). */
     bool begun;
     /* An offset below the group's start is refused like a lost lock. Otherwise it is ignored, as Kafka does. */
     bool strict;

@@ -160,8 +160,7 @@ static void read_options(cnk_share_queue *q) {
                                          .renew = s.renew,
                                          .dead_letters = has_letters,
                                          .ordered = s.ordered,
-                                         .skips_failed = s.skips_failed && has_letters,
-                                         .replicated = q->shard->broker->nodes != NULL};
+                                         .skips_failed = s.skips_failed && has_letters};
     if (!s.ordered && !was_ordered) return;
 
     if (s.ordered != was_ordered || s.read_committed != was_read_committed) restart_index(q);

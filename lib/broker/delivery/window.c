@@ -392,7 +392,10 @@ static void give_back(cnk_delivery_window *w, span *s, bool begun) {
 static void apply(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
     switch (ack->type) {
     case CNK_ACK_RELEASE:
-        fail_attempt(w, s, CNK_QUEUE_RELEASED, ack->own_delay ? ack->delay_ms : backoff_ms(w, s));
+        if (ack->begun && w->rules.ordered)
+            s->due_ms = w->now_ms + awaited_ms(w, s);
+        else
+            fail_attempt(w, s, CNK_QUEUE_RELEASED, ack->own_delay ? ack->delay_ms : backoff_ms(w, s));
         break;
     case CNK_ACK_REJECT: give_up(w, s, CNK_CAUSE_REJECTED); break;
     case CNK_ACK_RENEW: renew(w, s, ack); break;
@@ -581,11 +584,6 @@ int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_sh
     return w->totals.archiving > CNK_SHARE_RANGES_MAX ? CHRONIK_ECORRUPT : 0;
 }
 
-/* A holder in a single node's process ends with it, and one in a shared directory has the grace period. */
-static bool must_be_awaited(const cnk_delivery_window *w, const span *s) {
-    return w->rules.ordered && (w->rules.replicated || is_remote(s) || s->counted == CNK_COUNTED_AWAITED);
-}
-
 /* A lock is stored as the state before it. */
 static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64_t wall_ms) {
     cnk_share_range r = {.first = s->first, .last = s->last, .count = s->count, .state = s->state, .cause = s->cause};
@@ -593,7 +591,7 @@ static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64
         r.state = CNK_SHARE_AVAILABLE;
         if (!s->counted) r.count--;
         if (s->counted) r.cause = interrupted_marks(w, s);
-        if (must_be_awaited(w, s)) {
+        if (w->rules.ordered) {
             r.cause |= CNK_MARK_RUNNING;
             r.left_ms = awaited_ms(w, s);
         }

@@ -72,7 +72,6 @@ typedef struct cnk_window_rules {
     int32_t lock_ms, deliveries_max, delay_ms, delay_max_ms;
     bool renew, dead_letters;
     bool ordered, skips_failed; /* share.order=key; a failed job does not stop its key */
-    bool replicated;            /* another node may lead next, so a holder in this process may outlive the leader */
 } cnk_window_rules;
 
 typedef struct cnk_window_totals {

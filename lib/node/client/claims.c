@@ -112,6 +112,10 @@ void cnk_client_claims_hand_over(chronik_consumer *c) {
     if (c->worker) c->worker->is_handed_over = true;
 }
 
+void cnk_client_claims_orphan(chronik_consumer *c) {
+    if (c->worker) c->worker->is_orphaned = true;
+}
+
 /* ---- the next server ---------------------------------------------------------------------------------------------- */
 
 static int reclaim_member(chronik_consumer *c, const cnk_client_claim *claim) {

@@ -41,6 +41,8 @@ void cnk_client_claims_of_job(chronik_consumer *c, uint64_t event_id, int64_t of
                               void *arg);
 /* Makes the consumer's end return no running job, and leave no group. */
 void cnk_client_claims_hand_over(chronik_consumer *c);
+/* Notes that the consumer's program has died. The jobs that are released from now on keep their keys for a lock time (J16). */
+void cnk_client_claims_orphan(chronik_consumer *c);
 
 /* Takes the claim of a worker or a member. Returns 0, EPROTO or ENOMEM. */
 int cnk_client_reclaim(chronik_consumer *c, const cnk_client_claim *claim);

@@ -104,6 +104,7 @@ typedef struct client_worker {
     atomic_bool polling, is_interrupted;
     atomic_bool has_stored;     /* its options, perhaps through an earlier server of a shared directory */
     atomic_bool deserted;       /* freed while its node runs, so its open jobs may have failed */
+    atomic_bool is_orphaned;    /* its program has died (claims.h) */
     atomic_bool is_handed_over; /* its open jobs stay locked for the next server (claims.h) */
     pthread_mutex_t mutex;
     /* with the mutex; the shard also reads `sources`, `closed` and `ended` without it */

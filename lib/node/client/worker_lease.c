@@ -318,9 +318,11 @@ static void send_job(worker_source *s, worker_job *job) {
     job->due = false;
     job->sent = true;
     s->sent++;
+
+    const bool begun = job->begun || (job->ack == CNK_ACK_RELEASE && s->worker->is_orphaned);
     cnk_share_ack *last = part->ack_count > 0 ? &s->acks[part->ack_count - 1] : NULL;
     if (last && last->last + 1 == job->offset && last->type == job->ack && last->delay_ms == job->delay_ms &&
-        last->begun == job->begun && last->claim == 0 && !job->is_claim && !last->reason.p && !job->reason)
+        last->begun == begun && last->claim == 0 && !job->is_claim && !last->reason.p && !job->reason)
         last->last++;
     else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
         s->acks[part->ack_count++] = (cnk_share_ack){.first = job->offset,
@@ -328,7 +330,7 @@ static void send_job(worker_source *s, worker_job *job) {
                                                      .type = job->ack,
                                                      .own_delay = job->delay_ms >= 0,
                                                      .delay_ms = job->delay_ms,
-                                                     .begun = job->begun,
+                                                     .begun = begun,
                                                      .strict = true,
                                                      .claim = (int16_t)(job->is_claim ? job->deliveries : 0),
                                                      .reason = reason_of(job)};

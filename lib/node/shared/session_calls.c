@@ -76,6 +76,7 @@ void cnk_shared_session_release(shared_session *s, bool is_orderly) {
     size_t it = 0;
 
     for (served_handle *h; (h = cnk_map_next(&s->handles, &it));) {
+        if (!is_orderly && h->kind == TARGET_CONSUMER) cnk_client_claims_orphan(h->object);
         if (!s->is_handed_over) answer_jobs(h, is_orderly ? CHRONIK_ACK_RETURN : CHRONIK_ACK_RELEASE);
         free_handle(s, h);
     }
