@@ -351,7 +351,8 @@ def test_the_order_outlasts_killed_servers():
         time.sleep(0.002)
 
     with shared(**OPTIONS) as node:
-        q, witness = node.queue('q', **ORDERED), Witness(handle)
+        # A job whose lock is stored, and that no worker has got, waits for a lock time.
+        q, witness = node.queue('q', **ORDERED, share_record_lock_duration_ms=8000), Witness(handle)
         with working(q, witness, threads=8), working(q, witness, threads=8):
             for _ in range(3):
                 q.enqueue(*keyed('abcde' * 8))
