@@ -143,6 +143,15 @@ def test_a_full_index_stops_delivery_and_says_why(b):
     assert exchange(m, [2, 3]) == [4, 5, 25002]
 
 
+def test_a_member_leaves_keys_for_those_that_are_between_two_fetches(b):
+    q = OrderedQueue(b.kafka)
+    members = [Member(q) for _ in range(8)]
+    assert not any(m.fetch() for m in members)
+
+    q.add_keys([f'order-{i}' for i in range(400)])
+    assert 0 < len(until(lambda: members[0].fetch(MaxWaitMs=500), transient=())) <= 100
+
+
 def test_waiting_fetches_share_the_keys(b):
     q = OrderedQueue(b.kafka)
     members = [Member(q) for _ in range(4)]

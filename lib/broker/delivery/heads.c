@@ -17,6 +17,32 @@ static int64_t waiting_fetches(const cnk_share_queue *q) {
     return count;
 }
 
+void cnk_delivery_heads_note_fetch(const cnk_delivery_part *part) {
+    cnk_share_queue *q = part->queue;
+    const cnk_delivery_window *w = &q->window;
+    if (!w->rules.ordered || !part->call->op->connected) return;
+
+    if (w->now_ms >= q->fetchers.end_ms) {
+        memcpy(q->fetchers.bits[1], q->fetchers.bits[0], sizeof q->fetchers.bits[0]);
+        memset(q->fetchers.bits[0], 0, sizeof q->fetchers.bits[0]);
+        q->fetchers.end_ms = w->now_ms + w->rules.lock_ms;
+    }
+
+    const uint8_t bit = (uint8_t)cnk_hash_u64(part->call->op->holder);
+    q->fetchers.bits[0][bit / 64] |= UINT64_C(1) << bit % 64;
+}
+
+/* About so many holders share the keys with this one. Only Kafka's clients ask for more jobs than they can soon run. */
+static int64_t recent_fetchers(const cnk_delivery_part *part) {
+    const cnk_share_queue *q = part->queue;
+    int64_t count = 0;
+    for (size_t i = 0; i < sizeof q->fetchers.bits[0] / sizeof(uint64_t); i++)
+        count += __builtin_popcountll(q->fetchers.bits[0][i] | q->fetchers.bits[1][i]);
+    return part->call->op->connected && count > 0 ? count : 1;
+}
+
+static int64_t share_of(int64_t heads, int64_t holders) { return (heads + holders - 1) / holders; }
+
 static int make_room(cnk_delivery_part *part, const cnk_plain_record *record) {
     cnk_share_part *a = part->asked;
     if (cnk_array_reserve((void **)&a->acquired, &part->acquired_capacity, a->acquired_count + 1,
@@ -99,11 +125,13 @@ void cnk_delivery_acquire_heads(cnk_delivery_part *part) {
     if (rc == 0 && head != CNK_WINDOW_NEVER && cnk_delivery_scan_block(q, head, c->tenant) == NULL) return;
 
     const int64_t wanted = least(c->op->records_max - c->records, cnk_delivery_lock_room(q));
-    const int64_t fetches = waiting_fetches(q) + 1;
-    if (rc == 0) rc = cnk_delivery_scan(q, least(wanted * fetches, cnk_delivery_lock_room(q)), 0, c->tenant);
+    const int64_t fetches = waiting_fetches(q) + 1, holders = recent_fetchers(part);
+    const int64_t all_wanted = wanted * (fetches > holders ? fetches : holders);
+    if (rc == 0) rc = cnk_delivery_scan(q, least(all_wanted, cnk_delivery_lock_room(q)), 0, c->tenant);
 
     const int64_t heads = least((int64_t)q->order.free.count, cnk_delivery_lock_room(q));
-    if (rc == 0) rc = take_heads(part, least(wanted, (heads + fetches - 1) / fetches));
+    const int64_t share = least(share_of(heads, fetches), share_of(heads + q->window.totals.locked, holders));
+    if (rc == 0) rc = take_heads(part, least(wanted, share));
 
     if (part->asked->acquired_count > 0) finish_answer(part);
     if (rc != 0) cnk_delivery_retry_later(q, &q->read.retry);

@@ -76,6 +76,11 @@ typedef struct cnk_share_queue {
         int64_t retry_ms;      /* of that read */
         unsigned ruled_out;    /* the partitioners that would put one of its keys elsewhere */
     } scan;
+    struct { /* heads.c */
+        uint64_t bits[2]
+                     [4]; /* by the hash of each connected holder that has fetched: in this period, and in the last */
+        int64_t end_ms;   /* of this period, which lasts a lock time */
+    } fetchers;
 
     cnk_list waiting;        /* for records; woken one by one */
     cnk_queue_waiter *woken; /* has not looked yet; it passes the wake on */

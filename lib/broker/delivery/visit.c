@@ -134,6 +134,7 @@ static void prepare(cnk_delivery_part *part) {
     if (q == NULL) return;
     cnk_delivery_refresh(q);
     if (!c->op->keys.action) q->used_ms = q->window.now_ms;
+    cnk_delivery_heads_note_fetch(part);
     if (q->state.verified >= part->verify) part->asked->fresh = false;
     if (part->asked->fresh && q->state.wanted < part->verify) {
         q->state.wanted = part->verify;
