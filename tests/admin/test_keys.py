@@ -6,13 +6,13 @@ import os
 import re
 import subprocess
 import time
-import types
 
 import pytest
 from stopped_keys import KEY, OPTIONS, add, coded, create, end, letters, stop, take
 
 from lib import Cluster, Daemon, leaders, manual, secured, until
 from lib.ctl import CTL, ctl, environment, listed, typed
+from lib.ordered import node_of, nodes_of
 from lib.secured import ask
 from lib.typed import client
 
@@ -375,18 +375,6 @@ def test_an_idle_directory_has_the_same_commands(d):
     at_directory('skip', 'jobs', '--key', 'a', '-y', words='skipped job jobs/0/0')
     at_directory('retry', 'jobs', words='retried 1 stopped key')
     at_directory('keys', 'jobs', words='waiting')
-
-
-def nodes_of(b):
-    cluster = getattr(b.setup, 'cluster', None)
-    return [b, *(node_of(cluster, node) for node in (cluster.processes if cluster else ()))]
-
-
-def node_of(cluster, node):
-    with open(cluster.path(node, 'ready')) as f:
-        return types.SimpleNamespace(
-            kafka=cluster.address_of(node), addresses={'http': re.search(r'http=(\S+)', f.read())[1]}
-        )
 
 
 def test_a_missing_partition_is_never_taken_for_a_healthy_one(d):

@@ -9,7 +9,7 @@ import pytest
 from lib import Daemon, queues, raw, until
 from lib.ctl import ctl
 from lib.messages import call
-from lib.ordered import OrderedQueue, answers, exchange, first_jobs, keyed_batch
+from lib.ordered import OrderedQueue, answers, exchange, first_jobs, keyed_batch, nodes_of
 from lib.queues import ACCEPT, REJECT, RELEASE, RENEW, Member
 from lib.secured import ask, metric
 
@@ -32,7 +32,7 @@ def trouble(b, text):
 
 
 def problems(b):
-    return {problem['code'] for problem in ask(b, 'GET /admin/status', KEY).body['problems']}
+    return {p['code'] for node in nodes_of(b) for p in ask(node, 'GET /admin/status', KEY).body['problems']}
 
 
 @pytest.mark.parametrize('compress', [None, gzip.compress])

@@ -1,7 +1,9 @@
 """A share group with share.order=key, over the wire. See queues.py."""
 
+import re
 import struct
 import time
+import types
 
 from . import raw
 from .queues import ACCEPT, Queue
@@ -51,3 +53,16 @@ def exchange(member, offsets=(), kind=ACCEPT):
 def first_jobs(member):
     """Returns the offsets of the member's first jobs, once the queue is loaded."""
     return sorted([*until(lambda: member.fetch(MaxWaitMs=500), 'no job comes', transient=()), *exchange(member)])
+
+
+def nodes_of(b):
+    """Only the node that leads a queue has its metrics and problems."""
+    cluster = getattr(b.setup, 'cluster', None)
+    return [b, *(node_of(cluster, node) for node in (cluster.processes if cluster else ()))]
+
+
+def node_of(cluster, node):
+    with open(cluster.path(node, 'ready')) as f:
+        return types.SimpleNamespace(
+            kafka=cluster.address_of(node), addresses={'http': re.search(r'http=(\S+)', f.read())[1]}
+        )
