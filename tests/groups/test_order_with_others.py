@@ -285,7 +285,7 @@ def test_a_stopped_job_holds_the_retention_of_its_group_back(b):
     assert [value for _, value, _ in q.letters(1)] == [b'0']
 
 
-def test_a_key_stays_stopped_when_retention_deletes_its_job(b):
+def test_a_stopped_job_that_retention_deletes_is_skipped(b):
     q = queue_with(b)
     m = stop_first_key(q)
     assert options.alter(q.c, options.TOPIC, 'jobs', {'retention.ms': '1'})[0] == 0
@@ -293,9 +293,8 @@ def test_a_key_stays_stopped_when_retention_deletes_its_job(b):
     assert options.alter(q.c, options.TOPIC, 'jobs', {'retention.ms': '-1'})[0] == 0
 
     q.add_keys('ab')
-    assert first_jobs(m) == [5]
-    q.configure(share_order_on_failure='skip')
-    assert m.take(1) == {4: 1}
+    assert m.take(2) == {4: 1, 5: 1}
+    assert [headers['__dlq.errors.offset'] for _, _, headers in q.letters(1)] == [b'0']
 
 
 def test_a_restored_queue_keeps_its_order_and_its_stopped_job(b):
