@@ -225,6 +225,10 @@ int64_t cnk_delivery_new_room(const cnk_share_queue *q) {
     return (full ? CNK_DELIVERY_UNFINISHED_MIN : CNK_DELIVERY_UNFINISHED_MAX) - q->window.totals.delivered;
 }
 
+bool cnk_delivery_scan_ends_at_damage(const cnk_share_queue *q) {
+    return q->window.rules.ordered && q->order.end + 1 == q->scan.damage_end;
+}
+
 bool cnk_delivery_scan_ends_at_lock(const cnk_share_queue *q) {
     const int64_t end = q->order.end + 1;
     const cnk_window_span *s = end == q->scan.lost_lock_end ? cnk_delivery_window_span_at(&q->window, end - 1) : NULL;
@@ -232,8 +236,8 @@ bool cnk_delivery_scan_ends_at_lock(const cnk_share_queue *q) {
 }
 
 bool cnk_delivery_scan_is_held_up(const cnk_share_queue *q) {
-    const bool ends_at_damage = q->order.end + 1 == q->scan.damage_end && q->window.now_ms < q->scan.retry_ms;
-    return ends_at_damage || cnk_delivery_scan_ends_at_lock(q);
+    const bool awaits_read = cnk_delivery_scan_ends_at_damage(q) && q->window.now_ms < q->scan.retry_ms;
+    return awaits_read || cnk_delivery_scan_ends_at_lock(q);
 }
 
 bool cnk_delivery_may_scan(const cnk_share_queue *q) {

@@ -151,6 +151,8 @@ int64_t cnk_delivery_lock_room(const cnk_share_queue *q);
 int64_t cnk_delivery_new_room(const cnk_share_queue *q); /* for records that do not count as delivered, or for runs */
 int64_t cnk_delivery_next(const cnk_share_queue *q);     /* the lowest offset that has room; perhaps CNK_WINDOW_NEVER */
 bool cnk_delivery_has_records(const cnk_share_queue *q); /* within the limits */
+/* Whether the index ends at an offset that could not be read. */
+bool cnk_delivery_scan_ends_at_damage(const cnk_share_queue *q);
 /* Whether the index ends at a locked job whose record is deleted. */
 bool cnk_delivery_scan_ends_at_lock(const cnk_share_queue *q);
 /* Whether the index ends at a job whose key cannot be known at present (J23). */

@@ -65,10 +65,6 @@ static bool stalls_for_room(const cnk_share_queue *q) {
     return lacks_new_room(q) && (!q->window.rules.ordered || q->window.totals.locked == 0);
 }
 
-static bool ends_at_damage(const cnk_share_queue *q) {
-    return q->window.rules.ordered && q->order.end + 1 == q->scan.damage_end;
-}
-
 /* NULL: no limit holds records back. */
 static const char *limit_of(const cnk_share_queue *q) {
     if (!q->ready || q->window.totals.next >= cnk_delivery_end(q)) return NULL;
@@ -97,7 +93,7 @@ static const char *why_blocked(const cnk_share_queue *q) {
     if (cnk_delivery_keeps_failing(&q->state.retry)) return "its state cannot be loaded or stored";
     if (q->read.failed) return "they cannot be read";
     if (q->letters.why) return "its dead letters cannot be written";
-    if (ends_at_damage(q)) return "the keys of damaged ones are unknown";
+    if (cnk_delivery_scan_ends_at_damage(q)) return "the keys of damaged ones are unknown";
     if (cnk_delivery_scan_ends_at_lock(q)) return "the key of a deleted job is unknown, and that job may still run";
     if (!stalls_for_room(q)) return NULL;
     return q->window.rules.ordered ? "too many stand behind stopped or delayed keys"
@@ -142,7 +138,7 @@ static void put_order(cnk_writer *out, const cnk_share_queue *q) {
                  (long long)q->order.stopped, (long long)first_stopped(q));
     if (q->order.stopped > 0) cnk_put(out, " " CNK_KEY_STOPPED_REMEDY);
 
-    if (ends_at_damage(q))
+    if (cnk_delivery_scan_ends_at_damage(q))
         cnk_putf(out,
                  " Offset %lld is damaged. Its key is unknown, so all later jobs wait. The broker's log has the cause "
                  "and the remedy.",

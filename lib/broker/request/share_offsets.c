@@ -22,7 +22,6 @@ typedef struct cnk_share_offsets_state {
     int stopped; /* the error for parts that are not read yet */
     cnk_deadline deadline;
     cnk_deadline pause;   /* before the states are read again */
-    bool is_loading;      /* a coordinator of this round of reads */
     cnk_group_call group; /* its arena has the parts, too */
     reader readers[READERS];
     size_t next, reading;
@@ -104,11 +103,17 @@ static void read_next(state *s, reader *r) {
     s->reading += r->part != NULL;
 }
 
+static bool has_loading(const cnk_share_offsets *op) {
+    for (size_t i = 0; i < op->part_count; i++)
+        if (op->parts[i].error == CHRONIK_ECOORDINATORLOADING) return true;
+    return false;
+}
+
 static void after_reads(state *s) {
     if (s->reading > 0) return;
 
     const uint64_t again_ns = cnk_shard_now_ns(s->shard) + PAUSE_MS * UINT64_C(1000000);
-    if (s->is_loading && s->stopped == 0 && cnk_shard_deadline_set(s->shard, &s->pause, again_ns) == 0) return;
+    if (has_loading(s->op) && s->stopped == 0 && cnk_shard_deadline_set(s->shard, &s->pause, again_ns) == 0) return;
 
     for (size_t i = 0; i < s->op->part_count; i++)
         if (s->op->parts[i].error == CHRONIK_ECOORDINATORLOADING)
@@ -126,7 +131,6 @@ static void on_state(cnk_share_state_call *call) {
     if (error == 0) r->part->stored = call->call.ret;
     if (error != 0 && error != CHRONIK_ENOTFOUND) r->part->error = CHRONIK_ECOORDINATORUNAVAILABLE;
     if (error == CHRONIK_ECOORDINATORLOADING) r->part->error = error;
-    s->is_loading |= error == CHRONIK_ECOORDINATORLOADING;
     r->part->stored.ranges = NULL;
     cnk_broker_share_state_end(call);
     s->reading--;
@@ -136,7 +140,6 @@ static void on_state(cnk_share_state_call *call) {
 
 static void read_states(state *s) {
     s->next = 0;
-    s->is_loading = false;
     for (size_t i = 0; i < READERS; i++) read_next(s, &s->readers[i]);
     after_reads(s);
 }

@@ -20,6 +20,7 @@
 #include "replication/meta/group_config.h"
 
 #define NEEDS_READ "you need READ on each topic of the group, or must name a topic that you may read"
+#define NOT_STOPPED "the job is no longer stopped: another request has retried or skipped it"
 enum { STEP_MS = 30000, UTF8_TAIL_BYTES_MAX = 3 };
 
 static const char *const state_names[CNK_KEY_STATES] = {"waiting", "running", "delayed", "stopped", "skipping"};
@@ -220,7 +221,7 @@ static void on_retried(cnk_service_task *task) {
     if (!take_errors(a)) return;
 
     if (names_job(a) && count_found(a) == 0 && call->missing.count == 0) {
-        cnk_api_refuse(call, 409, "the job is no longer stopped: another request has retried or skipped it");
+        cnk_api_refuse(call, 409, NOT_STOPPED);
         return;
     }
 
@@ -241,7 +242,7 @@ static void on_skipped(cnk_service_task *task) {
     if (call->missing.count > 0) {
         cnk_api_refuse(call, 503, "the skip has not ended, and may still take effect: %s", why);
     } else if (count_found(a) == 0) {
-        cnk_api_refuse(call, 409, "the job is no longer stopped: another request has retried or skipped it");
+        cnk_api_refuse(call, 409, NOT_STOPPED);
     } else {
         cnk_json_object(&call->body, NULL);
         put_place(&call->body, a->topic, a->partition, a->chosen.offset);
