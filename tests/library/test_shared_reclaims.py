@@ -7,7 +7,19 @@ import socket
 from pathlib import Path
 
 import pytest
-from shared_directory import SMALL, attached, end_server, freeze, program, refusal, restart, server, shared, values
+from shared_directory import (
+    SMALL,
+    attached,
+    end_server,
+    freeze,
+    holder,
+    program,
+    refusal,
+    restart,
+    server,
+    shared,
+    values,
+)
 
 from lib import PATIENCE_S, Daemon, until
 from lib.embedded import chronik
@@ -161,7 +173,8 @@ def test_an_open_applies_its_options_beside_a_running_job(node):
     job = next_job(worker)
     assert 'shared.options=apply' in str(refusal(shared, num_partitions=3))
 
-    shared(num_partitions=3, shared_options='apply').close()
+    with shared(num_partitions=3, shared_options='apply'):
+        node.partitions()  # the new server ends with its last client, so the first program must be back by then
     pid, stored = server(), Path('data/shared.toml').read_text()
     shared(num_partitions=3, shared_options='apply', **SMALL).close()
     assert refusal(shared, num_partitions=0, shared_options='apply').name == 'EINVAL'
@@ -176,6 +189,23 @@ def test_an_open_applies_its_options_beside_a_running_job(node):
     assert len(node.partitions('new')) == 3 and finish_all(node) == []
     job.accept()
     worker.commit()
+
+
+def test_a_job_outlasts_a_server_that_ends_before_its_program_is_back(d, monkeypatch):
+    monkeypatch.chdir(d)
+    takes = "node.produce('t', b'held'); w = node.worker('w', 't'); job = next(w.jobs()); print('holds'); input()"
+
+    with program(f'{takes}; job.accept(); w.commit(); print(job.deliveries)') as other:
+        assert other.stdout.readline() == 'holds\n'
+        freeze(other)
+        shared(num_partitions=3, shared_options='apply').close()
+        until(lambda: holder() is None, 'the server goes on without a client')
+
+        other.send_signal(signal.SIGCONT)
+        assert other.communicate('\n', timeout=PATIENCE_S)[0] == '1\n'
+
+    with shared() as node:
+        assert finish_all(node) == []
 
 
 def test_a_server_that_somebody_runs_keeps_its_options_and_takes_claims(d):
