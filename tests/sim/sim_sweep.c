@@ -215,6 +215,7 @@ static void play(void) {
     const uint64_t scattered = stats().packs_scattered;
     t.source_reads = 0;
     if (t.scene < ONE) read_all();
+    check(t.scene != ALL || windows_in_memory() < CNK_TIER_WINDOWS * 3 / 4, "one company fills the whole cache");
     if (t.scene == BAD_READ) check_kept();
     while ((t.scene == ONE || t.scene == PEEK) && read_round(1) && t.scene == ONE) {
     }

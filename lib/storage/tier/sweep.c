@@ -14,8 +14,9 @@
 
 #include "storage/tier/windows.h"
 
-#define STRIDE_WINDOWS (CNK_TIER_WINDOWS / 4)
-#define NEAR_WINDOWS (STRIDE_WINDOWS * 5 / 2) /* one missed round leaves a stream a little over two strides behind */
+#define STRIDE_WINDOWS (CNK_TIER_WINDOWS / 8)
+#define STEP_WINDOWS (STRIDE_WINDOWS * 2)   /* the most that one read advances */
+#define NEAR_WINDOWS (STEP_WINDOWS * 5 / 2) /* one missed round leaves a stream a little over two steps behind */
 #define ALONE_WINDOWS 2u
 #define AHEAD_WINDOWS 2u /* that one reader reads for the others */
 #define ROOM_BYTES ((size_t)64 << 10)
@@ -51,7 +52,7 @@ static tier_reader *nearest(tier_stream *s, uint64_t place, uint64_t distance, u
 
 /* A read continues the nearest reader, or replaces the oldest. Returns its index. */
 static size_t arrive_locked(cnk_tier *t, tier_stream *s, uint64_t place, uint64_t now) {
-    const uint64_t stride = windows(t, STRIDE_WINDOWS);
+    const uint64_t step = windows(t, STEP_WINDOWS);
     tier_reader *oldest = s->readers, *newest = s->readers;
     for (tier_reader *r = s->readers; r < s->readers + TIER_READERS; r++) {
         if (r->lately_until_ns < oldest->lately_until_ns) oldest = r;
@@ -60,10 +61,10 @@ static size_t arrive_locked(cnk_tier *t, tier_stream *s, uint64_t place, uint64_
 
     if (newest->lately_until_ns <= now)
         s->alone_bytes = 0;
-    else if (place + stride < newest->place)
+    else if (place + step < newest->place)
         t->crowded_until_ns = now + CROWDED_NS;
 
-    tier_reader *r = nearest(s, place, stride, now);
+    tier_reader *r = nearest(s, place, step, now);
     if (!r) r = oldest;
     *r = (tier_reader){place, now + LATELY_NS};
     return (size_t)(r - s->readers);
@@ -88,10 +89,8 @@ static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place,
     return c;
 }
 
-/* Half strides cost more fetches. They pay while commits need the disk, and while several groups need the cache. */
 static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t source_pos) {
     const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs);
-    const bool is_busy = t->wal && cnk_wal_busy(t->wal);
 
     cnk_tier_lock(t);
     const tier_pack *p = f->pack->owner;
@@ -101,7 +100,7 @@ static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t 
         sweep->reader = arrive_locked(t, s, place, now);
 
         const bool is_crowded = now < t->crowded_until_ns;
-        const uint64_t stride = windows(t, is_busy || is_crowded ? STRIDE_WINDOWS / 2 : STRIDE_WINDOWS);
+        const uint64_t stride = windows(t, STRIDE_WINDOWS);
         const company c = company_locked(t, f->pack, place, now);
         sweep->entered = true;
         sweep->base = p->place;

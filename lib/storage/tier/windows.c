@@ -8,7 +8,8 @@
  * Owner: the holder of the tier's mutex. The bytes belong to the reader that fills them, and then change only without users. */
 #include "storage/tier/windows.h"
 
-#define LENT_MAX (CNK_TIER_WINDOWS / 4) /* the rest must hold the two strides of a reader that catches up */
+#define LENT_MAX (CNK_TIER_WINDOWS / 4)        /* the rest must hold the two strides of a reader that catches up */
+#define COMPANY_WINDOWS (CNK_TIER_WINDOWS / 2) /* besides those that responses hold */
 #define KEEP_MS 2000u
 #define HELP_WINDOWS 4u /* a reader that waits for a window may read so many behind it */
 #define POLL_NS 200000u /* the first pause; each later one is longer by as much */
@@ -27,15 +28,34 @@ static tier_window *find_locked(cnk_tier *t, uint64_t start) {
     return NULL;
 }
 
+/* The first touch of new memory costs more than the read into it. So only a reader far behind another one lets the cache
+ * grow beyond the windows that one company needs. */
+static tier_window *choose_locked(cnk_tier *t, uint64_t start) {
+    const uint64_t far = start + (uint64_t)COMPANY_WINDOWS * t->options.window_bytes;
+    tier_window *oldest = NULL, *empty = NULL;
+    size_t filled = 0;
+    bool is_behind = false;
+
+    for (tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++) {
+        if (w->state == WINDOW_FREE) {
+            empty = w;
+            continue;
+        }
+        filled += !(w->is_lent && has_users(w));
+        is_behind |= w->start >= far;
+        if (!has_users(w) && (!oldest || w->used_ns < oldest->used_ns)) oldest = w;
+    }
+    return empty && (!oldest || is_behind || filled < COMPANY_WINDOWS) ? empty : oldest;
+}
+
 /* Returns a window that the caller must fill, or NULL. Home has to learn of it, since only home frees windows. */
 static tier_window *claim_locked(cnk_tier *t, uint64_t start) {
-    tier_window *oldest = NULL;
-    for (tier_window *w = t->windows; w < t->windows + CNK_TIER_WINDOWS; w++)
-        if (!has_users(w) && (!oldest || w->used_ns < oldest->used_ns)) oldest = w;
-    if (!oldest || !t->home_listens) return NULL;
-    if (!oldest->pages) cnk_tier_nudge(t->ports[0]);
-    *oldest = (tier_window){.state = WINDOW_READING, .start = start, .pages = oldest->pages};
-    return oldest;
+    tier_window *w = choose_locked(t, start);
+    if (!w || !t->home_listens) return NULL;
+
+    if (!w->pages) cnk_tier_nudge(t->ports[0]);
+    *w = (tier_window){.state = WINDOW_READING, .start = start, .pages = w->pages};
+    return w;
 }
 
 /* Releases the mutex while it reads. A window that has failed stays, so that it is not tried again for each entry. */
