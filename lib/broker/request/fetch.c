@@ -34,8 +34,7 @@ static void free_memory(cnk_fetch_state *state);
 static void end_kept(cnk_fetch_state *state);
 static int start(cnk_fetch_state *state);
 static int assign(cnk_fetch_state *state);
-static void init_lists(cnk_fetch_state *state);
-static int add_want(cnk_subfetch *g, cnk_fetch_part *part);
+static int make_wants(cnk_fetch_state *state);
 static void collect(cnk_fetch_state *state, cnk_subfetch *g);
 static void collect_all(cnk_fetch_state *state);
 static void advance(cnk_fetch_state *state);
@@ -86,18 +85,19 @@ int cnk_fetch_begin_round(const cnk_fetch_state *before, cnk_fetch *op, cnk_fetc
     state->round = before->round + 1;
     state->expired = true;
 
+    for (size_t i = 0; i < op->part_count; i++)
+        op->parts[i].slot = (uint32_t)state->subs[op->parts[i].sub].want_count++;
+    if (make_wants(state) != 0) {
+        state_free(state);
+        return CHRONIK_ENOMEM;
+    }
+
     for (size_t i = 0; i < op->part_count; i++) {
-        cnk_fetch_part *part = &op->parts[i];
+        const cnk_fetch_part *part = &op->parts[i];
         cnk_subfetch *g = &state->subs[part->sub];
-        if (add_want(g, part) != 0) {
-            state_free(state);
-            return CHRONIK_ENOMEM;
-        }
         g->wants[part->slot].end = wants[i]->end;
         g->continues = g->barrier.passed = true;
     }
-
-    init_lists(state);
     return start(state);
 }
 
@@ -295,32 +295,31 @@ static int assign(cnk_fetch_state *state) {
             continue;
         }
         part->sub = (uint32_t)part->route.owner->index;
-        int rc = add_want(&state->subs[part->sub], part);
-        if (rc != 0) return rc;
+        part->slot = (uint32_t)state->subs[part->sub].want_count++;
     }
-    init_lists(state);
-    return 0;
+    return make_wants(state);
 }
 
-/* Now the arrays of wants stay where they are. */
-static inline void init_lists(cnk_fetch_state *state) {
-    for (size_t g = 0; g < state->sub_count; g++)
-        for (size_t i = 0; i < state->subs[g].want_count; i++) {
-            cnk_list_init(&state->subs[g].wants[i].armed);
-            cnk_list_init(&state->subs[g].wants[i].read.node);
-        }
-}
+/* Each part has its subfetch and its slot there. */
+static int make_wants(cnk_fetch_state *state) {
+    for (cnk_subfetch *g = state->subs; g < state->subs + state->sub_count; g++)
+        if (g->want_count > 0 && !(g->wants = cnk_malloc(g->want_count * sizeof *g->wants))) return CHRONIK_ENOMEM;
 
-static int add_want(cnk_subfetch *g, cnk_fetch_part *part) {
-    if (cnk_array_reserve((void **)&g->wants, &g->want_capacity, g->want_count + 1, sizeof *g->wants) != 0)
-        return CHRONIK_ENOMEM;
-    part->slot = (uint32_t)g->want_count;
-    g->wants[g->want_count++] = (cnk_fetch_want){.read.stream = part->route.stream,
-                                                 .read.offset = part->offset,
-                                                 .asked_offset = part->offset,
-                                                 .bytes_max = part->bytes_max,
-                                                 .leader_epoch = part->leader_epoch < 0 ? -1 : part->leader_epoch,
-                                                 .sub = g};
+    for (size_t i = 0; i < state->op->part_count; i++) {
+        const cnk_fetch_part *part = &state->op->parts[i];
+        if (part->sub == NO_SUBFETCH) continue;
+
+        cnk_subfetch *g = &state->subs[part->sub];
+        cnk_fetch_want *w = &g->wants[part->slot];
+        *w = (cnk_fetch_want){.read.stream = part->route.stream,
+                              .read.offset = part->offset,
+                              .asked_offset = part->offset,
+                              .bytes_max = part->bytes_max,
+                              .leader_epoch = part->leader_epoch < 0 ? -1 : part->leader_epoch,
+                              .sub = g};
+        cnk_list_init(&w->armed);
+        cnk_list_init(&w->read.node);
+    }
     return 0;
 }
 

@@ -81,7 +81,7 @@ struct cnk_subfetch {
     chronik_post collect_post, wake_post, release_post;
     cnk_list woken_node; /* in home->fetch.woken, where home is the owner */
     cnk_fetch_want *wants;
-    size_t want_count, want_capacity;
+    size_t want_count;
     uint32_t bytes_max;
     struct iovec *slices;
     cnk_wal_slab **slabs;

@@ -37,12 +37,20 @@ static bool hold_back(cnk_subfetch *g) {
     return false;
 }
 
+/* The reader was at the end, and the partition has not moved since. So the last look still holds. */
+static bool is_unmoved(const cnk_subfetch *g, const cnk_fetch_want *w) {
+    return cnk_list_linked(&w->armed) && w->asked_offset == w->high_watermark && !g->rack && !g->any_replica;
+}
+
 void cnk_fetch_collect(chronik_post *post) {
     cnk_subfetch *g = CNK_CONTAINER(post, cnk_subfetch, collect_post);
     if (hold_back(g)) return;
     clear(g);
     for (size_t i = 0; i < g->want_count; i++) {
         cnk_fetch_want *w = &g->wants[i];
+        if (is_unmoved(g, w)) continue;
+
+        cnk_list_remove(&w->armed);
         collect_want(g, w);
         g->any_error |= w->error != 0;
         g->any_redirect |= w->read_replica >= 0;
@@ -60,6 +68,7 @@ void cnk_fetch_release(chronik_post *post) {
         cnk_partition *p = g->wants[i].given > 0 ? cnk_shard_partition(g->owner, g->wants[i].read.stream) : NULL;
         if (p) cnk_counter_add(&p->leader->bytes_out, g->wants[i].given);
     }
+    disarm(g);
     clear(g);
     post->run = cnk_fetch_released;
     cnk_shard_post(g->owner, g->home, post);
@@ -95,7 +104,6 @@ void cnk_fetch_owner_keep(cnk_subfetch *g) {
 }
 
 static void clear(cnk_subfetch *g) {
-    disarm(g);
     for (size_t i = 0; i < g->slab_count; i++) cnk_wal_slab_unref(g->slabs[i]);
     if (g->counted) share_return(g);
     g->owner->fetch.pinned_bytes -= g->pinned;
