@@ -1213,9 +1213,15 @@ def a_trial_setup(w):
     b = w.node(data=w.enter_context(tempfile.TemporaryDirectory(dir='/dev/shm')), descriptors=(1024, 1024))
     yield b
 
-    b = w.node(f'--object-store-url=file://{w.store}')
+    # The remedy's own options bring backups, and records still expire.
+    (remedy,) = (entry['remedy'] for entry in entries(b, 'no-backup', '/admin/check'))
+    options = [f'--{name.replace(".", "-")}={value}' for name, value in re.findall(r'([\w.]+)=(\w+)', remedy)]
+    b = w.node(f'--object-store-url=file://{w.store}', *options)
     check = ctl(b, 'check')
     assert (check.returncode, check.stdout) == (0, 'No problems.\n')
+
+    kafka_ctl(b, 'topic', 'create', 'expiring')
+    assert '604800000' in str(get(b, '/admin/topics/expiring/options'))
     yield b
 
 

@@ -206,7 +206,8 @@ enum { CNK_EACH_CAUSE = -1 };
     X(OLD_ADMINISTRATOR, "old-administrator", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                   \
       "If it is an application, delete it and add it again. If it administers, name it in super.users.")               \
     X(NO_BACKUP, "no-backup", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                                   \
-      "Set object.store.url and object.store.backup.ms; see chronik-recovery(7).")                                     \
+      "If the node has no store, set object.store.url and object.store.tiering=false. "                                \
+      "Leave object.store.backup.ms above 0. See chronik-recovery(7).")                                                \
     X(ONE_REPLICA, "one-replica", UNFIT, DATA, CNK_UNTIL_CLEARED, 0, "",                                               \
       "With three nodes, run 'chronik-ctl topic alter TOPIC -r 3'.")                                                   \
     X(PEERS_UNSET, "peers-unset", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                               \
