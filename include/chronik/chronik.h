@@ -93,7 +93,6 @@ CHRONIK_API int chronik_range_open(chronik_node *node, const char *topic, int32_
 /* Returns 1 and the next record, or 0 at the end of the range. It never waits for new records. Records of aborted
  * transactions are left out.
  *  - EOFFSETRANGE: records of the range were deleted before you read them, or another topic has replaced its topic.
- *    A shared directory's server before 0.1.6 notices only a shorter replacement.
  *  - EUNKNOWNTOPIC: the topic was deleted.
  *  - EAGAIN: there is an outage. The range keeps its place. */
 CHRONIK_API int chronik_range_next_sync(chronik_range *range, chronik_error *err, const chronik_message **ret_message);

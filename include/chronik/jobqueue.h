@@ -124,7 +124,7 @@ CHRONIK_API int chronik_jobqueue_skip_sync(chronik_jobqueue *jobqueue, const voi
  * Any other topic whose schedule.target is NAME also schedules jobs for the queue. Cancels, lookups, lists and counts cover
  * those topics too: NAME.scheduled first, and then the others by name. Such a call fails with EUNKNOWNTOPIC when it gets to a
  * deleted one that can be restored. chronik_jobqueue_schedule_sync writes only to NAME.scheduled, so it replaces no job in
- * another topic. Through a shared directory's server of 0.1.6, the calls reach only NAME.scheduled. */
+ * another topic. */
 
 /* Schedules a job for `due_ms`, which is Unix time in milliseconds, and returns when that is durable. A time in the past
  * is due at once. The job's own timestamp is ignored.
@@ -152,7 +152,7 @@ CHRONIK_API int chronik_jobqueue_cancel_sync(chronik_jobqueue *jobqueue, const c
  * then it never runs. It gets 0 if no such job waits. After an error the job may still wait, so repeat the call.
  *
  * ECONFLICT: the job is on its way into the queue. EBUSY: a transaction is open in a scheduling topic. EUNSUPPORTED: that topic's
- * leader, or the server of a shared directory, runs 0.1.6. chronik_jobqueue_cancel_sync works in these three cases.
+ * leader, or the server of a shared directory, needs an upgrade. chronik_jobqueue_cancel_sync works in these three cases.
  * EUNKNOWNTOPIC: a deleted scheduling topic may have the job, and a restore would bring it back. */
 CHRONIK_API int chronik_jobqueue_unschedule_sync(chronik_jobqueue *jobqueue, const char *id, chronik_error *err,
                                                  int *ret_cancelled);
@@ -167,7 +167,7 @@ CHRONIK_API int chronik_jobqueue_find_scheduled_sync(chronik_jobqueue *jobqueue,
  * to 100, and ends early at 4 MiB, or with its topic. `after` is NULL for the first page, and else the
  * chronik_jobqueue_next_page of the page before.
  *
- * EINVAL: the limit or `after` is wrong. EUNSUPPORTED: as above; a leader of 0.1.6 gives only the first page. */
+ * EINVAL: the limit or `after` is wrong. EUNSUPPORTED: as above; such a leader gives only the first page. */
 CHRONIK_API int chronik_jobqueue_list_scheduled_sync(chronik_jobqueue *jobqueue, const char *after, size_t limit,
                                                      chronik_error *err, chronik_event **ret_event);
 
