@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import BUILD, PATIENCE_S, ROOT, Daemon, client_python, manual, raw, security, until
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, client_python, manual, raw, security, stores, until
 from lib.cluster import NODES
 from lib.ctl import ctl, environment
 from lib.members import KEY
@@ -116,7 +116,7 @@ def test_clients_produce_while_sasl_is_added(d):
 
 
 def test_the_busiest_client_comes_first(d):
-    (recipe,) = manual.examples('chronik-monitoring.7', 'Find the busiest client')
+    recipe, throttle = manual.examples('chronik-monitoring.7', 'Find the busiest client')
     with Daemon(d) as b:
         writer, reader = raw.Connection(b.kafka), raw.Connection(b.kafka)
         assert writer.create_topic('t') == 0 and writer.produce('t', raw.batch([bytes(50000)])) == (0, 0)
@@ -125,6 +125,9 @@ def test_the_busiest_client_comes_first(d):
         for key, client in ('received', writer), ('sent', reader):
             _, first, *_ = shell(b, recipe.replace('received', key)).splitlines()
             assert first.split()[1] == '{}:{}'.format(*client.socket.getsockname())
+
+        shell(b, throttle)
+        assert re.search(r'importer .* producer_byte_rate +1048576', shell(b, 'chronik-ctl quota list'))
 
 
 def test_the_example_of_links(d):
@@ -151,6 +154,23 @@ def test_the_example_of_recovery(d):
     shell(b, f'{restore.strip()} --yes')  # a terminal would ask
     with Daemon(f'{d}/chronik', *options) as b:
         follow(b, gap)
+
+
+def test_a_restore_from_s3_needs_only_the_configuration_file(d):
+    _, toml, commands = manual.examples('chronik-recovery.7', 'Restore from S3 on a new machine')
+    config = Path(d, 'chronik.toml')
+    with stores.s3(d) as store:
+        toml = toml.replace('KEY', store['S3_ACCESS_KEY']).replace('SECRET', store['S3_SECRET_KEY'])
+        config.write_text(f'{toml.replace("/var/lib", d)}s3_endpoint = "{store["S3_ENDPOINT"]}"\n')
+        env = stores.environment(PATH=environment('')['PATH'])
+
+        with Daemon(f'{d}/lost', *KEY, '--config', config, env=env) as b:
+            shell(b, 'chronik-ctl produce orders paid; chronik-ctl backup now')
+
+        verify, restore = re.findall(r'sudo -u chronik (.*)', commands.replace('/etc/chronik', d))
+        subprocess.run(['bash', '-ec', f'{verify}; {restore} --yes'], env=env, check=True)  # a terminal would ask
+        with Daemon(f'{d}/chronik', '--config', config, env=env) as b:
+            assert ctl(b.kafka, 'consume', 'orders') == 'paid\n'
 
 
 def test_the_example_of_a_shared_directory(d, monkeypatch):

@@ -5,12 +5,13 @@ The broker has other ports, and the client comes from the tests' cache instead o
 import re
 import shlex
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from lib import PATIENCE_S, Daemon, clean_env, client_python, ctl, manual
+from lib import PATIENCE_S, Daemon, clean_env, client_python, ctl, manual, until
 
 PAGE = manual.text('chronik-tutorial.7')
 PROGRAM = r'(?s)Save this as `(.*?)`.*?```python\n(.*?)```'
@@ -54,3 +55,19 @@ def test_the_tutorial(d):
         typed += follow(after, d, broker)
 
     assert typed == PAGE.count('\n$ ')
+
+
+def test_a_crash_before_the_commit_duplicates_no_invoice(d):
+    if not shutil.which(ctl.CTL):
+        pytest.skip('chronik-ctl is missing')
+    client_python.need()
+
+    with Daemon(f'{d}/data', '--group-initial-rebalance-delay-ms=0') as broker:
+        source = dict(re.findall(PROGRAM, with_ports(PAGE, broker)))['invoices.py']
+        crashing = source.replace('producer.commit_transaction()', 'producer.flush(); sys.exit(9)')
+        ctl.ctl(broker.kafka, 'produce', 'orders', '-p', '0', 'first', 'second')
+
+        for program, code in (source, 0), (crashing, 9), (source, 0):
+            run = subprocess.run([sys.executable, '-c', program, '1'], timeout=PATIENCE_S, check=False)
+            assert run.returncode == code
+        until(lambda: sorted(ctl.ctl(broker.kafka, 'consume', 'invoices').split()) == ['first', 'second'])

@@ -27,6 +27,7 @@ QUERIES = [line.rstrip(';') for line in STEPS['queries'].splitlines()]
 TABLES = {'orders': 'o', 'customers': 'c', 'rates': 'r'}
 ENVELOPES = {'shop': 'payload.', 'avro': '', 'nulls': 'payload.'}  # by the connector's name
 DEFAULTS = ['shop', 'avro']
+ADD_CONNECTOR, *STATEMENTS = manual.examples('chronik-sql.7', 'Query a table that Debezium copies')
 
 # A query on the field @COLUMN, and the same condition for PostgreSQL.
 SEARCHES = [
@@ -139,7 +140,7 @@ def shop():
         broker = stack.enter_context(Daemon(f'{d}/data', '--sql-port=0', '--schema-registry-port=0', *WITH_KEY))
         options = {f'{topic}.storage.replication.factor': 1 for topic in ('config', 'offset', 'status')}
         connectors = {
-            'shop': {},
+            'shop': json.loads(re.search(r"(?s)-d '(.*)'", ADD_CONNECTOR)[1]),
             'avro': avro_options(broker.addresses['registry']),
             'nulls': {
                 'table.include.list': 'public.full_notes',
@@ -213,14 +214,16 @@ def check_searches(shop, name):
 
 
 def check_manual(shop):
-    query, create = (
-        text.rstrip(';\n') for text in manual.examples('chronik-sql.7', 'Query a table that Debezium copies')
-    )
+    query, changes, create = (text.rstrip(';\n') for text in STATEMENTS)
     as_avro = query.replace('payload.', '').replace('shop.', 'avro.')
     assert not shop.differences("SELECT sum(total) FROM orders WHERE due < '2026-01-01'", query, as_avro)
 
     shop.at_http(create)
     shop.wait_for(*['SELECT id, total, due FROM orders ORDER BY id'] * 2)
+
+    ((total,),) = shop.postgres('SELECT total FROM orders WHERE id = 7')
+    shop.postgres('ALTER TABLE orders REPLICA IDENTITY FULL; UPDATE orders SET total = total + 1 WHERE id = 7')
+    shop.wait_for(f'SELECT {total}, {total} + 1', changes)
 
 
 def test_the_same_queries_give_the_same_rows(shop):

@@ -3,6 +3,7 @@ package objects
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -126,6 +127,29 @@ podTemplate:
 		`"app":"events","app.kubernetes.io/managed-by":"chronik-operator","azure.workload.identity/use":"true"`,
 		`"securityContext":{"runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"}}`,
 		`"serviceAccountName":"chronik"`,
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%s is missing in %s", want, text)
+		}
+	}
+}
+
+func TestTheManualsClusterWithBackups(t *testing.T) {
+	page := string(must(os.ReadFile("../../../../man/chronik-operator.7.md")))
+	_, resource, _ := strings.Cut(page, "```yaml\n")
+	resource, _, _ = strings.Cut(resource, "```")
+	r := &api.ChronikCluster{}
+	must(0, yaml.UnmarshalStrict([]byte(resource), r))
+	r.Namespace = "shop"
+
+	set, _, err := ClusterOf(r).Render(must(chart.Load(chartDirectory)), 3, nothing)
+	text := string(asJSON(must(set, err)))
+	for _, want := range []string{
+		`{"name":"CHRONIK_OBJECT_STORE_URL","value":"s3://events/prod"}`,
+		`{"name":"CHRONIK_OBJECT_STORE_TIERING","value":"false"}`,
+		`{"name":"CHRONIK_OBJECT_STORE_BACKUP_KEEP_MS","value":"2d"}`,
+		`{"name":"CHRONIK_S3_REGION","value":"eu-west-3"}`,
+		`"envFrom":[{"secretRef":{"name":"bucket"}}]`,
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s is missing in %s", want, text)
