@@ -26,6 +26,8 @@ def write(broker, letters):
         succeed(broker, f'POST {RECORDS}', letter)
 
 
+# The bug stays because the copy has no sign that newer data ever existed. An object store remembers the later state,
+# and so do the other nodes of a cluster, unless they all go back too.
 @known('a lone node cannot see that its whole disk went back')
 def test_a_cursor_notices_an_older_directory(d):
     """The folders keep their birth times, as in a snapshot of the disk."""

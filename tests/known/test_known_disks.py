@@ -41,6 +41,8 @@ def lose_the_end_after_a_power_cut(s):
     require(not starts(s, 1), 23, 'the log passes for whole')
 
 
+# The bug stays because the node notes in a second file how far its log was synced, and that note may reach the disk 30
+# seconds later. To fsync the note with each commit would double the fsyncs, and such a disk could lose the note too.
 @known('the mark of how far the log was synced awaits the write-back')
 def test_a_lost_end_is_noticed_after_a_power_cut():
     assert 'passes for whole' not in violation(lose_the_end_after_a_power_cut, ledger=1)

@@ -31,6 +31,8 @@ def test_a_failover_has_no_other_fault():
     assert fail_over(excused=['misses_a_gap_of_its_source']) == ''
 
 
+# The bug stays because a forced promotion must work without the source. A longer gap is no cure: the source's gap may
+# come from a forced promotion too, and then has the same length.
 @known('a mirror cannot know of a gap that its source leaves during an outage')
 def test_a_failover_misses_a_gap_of_its_source():
     assert 'an offset is used again' not in fail_over()

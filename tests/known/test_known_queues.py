@@ -7,6 +7,7 @@ from lib.messages import call
 from lib.secured import ask
 
 
+# The bug stays because the metadata does not record at which offsets a topic has grown.
 @known('the broker knows the topics of a group only from its first worker')
 def test_keeps_the_order_of_a_backlog_that_has_grown(d):
     keys, more = 'abcdef', {'Name': 'orders', 'Count': 5, 'Assignments': None}
@@ -34,6 +35,8 @@ def test_keeps_the_order_of_a_backlog_that_has_grown(d):
         assert sorted(running) == list(keys)
 
 
+# The bug stays because other producers of the topic may rely on the replacement. A group that begins to read a topic
+# must not change what their keys mean.
 @known('a key is an id, unless the topic names its ordered group')
 def test_runs_each_scheduled_job_of_a_key(d):
     with Daemon(d, *queues.OPTIONS) as b:

@@ -6,6 +6,7 @@ from lib.known import known
 from lib.secured import ask
 
 
+# The bug stays because the log's entry has no room for the hash, and a refusal would hit true retries too.
 @known("only the leader's memory has the hash of the first body")
 def test_a_node_refuses_another_body_after_a_restart(d):
     def post(body):

@@ -23,6 +23,9 @@ def test_many_cancels_have_no_other_fault():
     assert cancel_one_by_one(excused=['cancels_use_up_a_full_disk']) == ''
 
 
+# The bug stays because each cancel is fsynced by itself, which takes 4 KiB of that space. Space returns only in whole
+# files, after their remaining records have moved. A small disk may take fewer than a hundred cancels, and these free no
+# file if the records are small or scattered. A lower limit on cancels would only refuse them sooner.
 @known('separate cancels exhaust the headroom of the log before a pass has freed space')
 def test_cancels_use_up_a_full_disk():
     assert 'a full disk takes no cancel' not in cancel_one_by_one()
