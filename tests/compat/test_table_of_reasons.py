@@ -9,7 +9,7 @@ import pytest
 import verdict
 from verdict import Result
 
-from lib import manual
+from lib import ROOT, manual
 
 ROWS = verdict.read_rows('= a reason\ncore A.fails[1] A.java:7\ncore A.races[1] ?\n')
 EXPLAINED = [Result('A.fails[1]', 'fail', 'no (A.java:7)'), Result('A.races[1]', 'pass'), Result('A.ok[1]', 'pass')]
@@ -32,6 +32,10 @@ def test_the_manual_counts_the_rows():
 
     _, total = published.pop('all')
     assert total == tuple(map(sum, zip(*(figures for _, figures in published.values()), strict=True)))
+
+    passing, failing, unsteady, _ = total
+    readme = Path(ROOT, 'README.md').read_text('utf-8')
+    assert re.search(rf'Of the {passing + failing + unsteady} integration tests .*\[{passing} pass]', readme)
 
 
 def test_explained_results_pass():
