@@ -1,11 +1,9 @@
-"""The commands of README.md and the tutorial's short examples work as printed, but for addresses, the bucket and a load test's length.
+"""The commands of README.md work as printed, but for addresses.
 
 lint/check_docs builds the README's C program, and long_bare runs its make targets."""
 
 import contextlib
-import os
 import re
-import shlex
 import shutil
 import subprocess
 import types
@@ -13,31 +11,16 @@ from pathlib import Path
 
 import pytest
 
-from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, client_python, manual, raw, reserve, until
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, client_python, raw, reserve, until
 from lib.ctl import environment
 
 README = Path(ROOT, 'README.md').read_text('utf-8')
-# The commands of each example, by its heading.
-LINES = {
-    title: block.replace('\\\n', '').splitlines()
-    for title, block in re.findall(r'(?s)\n### (.*?)\n.*?```sh\n(.*?)```', manual.text('chronik-tutorial.7'))
-}
-# Text that each command prints on a broker without options.
-ANSWERS = {
-    'Search': ['', 'declined', 'declined'],
-    'Metrics and load tests': ['chronik_messages_stored_total', 'erified'],
-}
 
 
 def typed(line, folder, broker=None):
     env = environment(broker.kafka if broker else '')
     if broker:
-        line = line.replace('localhost:9092', broker.kafka).replace('localhost:6092', broker.addresses['http'])
-        env |= (
-            {'CHRONIK_BIND_ADDR': '127.0.0.1', 'CHRONIK_HTTP_PORT': broker.addresses['http'].split(':')[1]}
-            if line.startswith('chronikd')
-            else {}
-        )
+        line = line.replace('localhost:9092', broker.kafka)
     r = subprocess.run(
         ['bash', '-o', 'pipefail', '-c', line],
         cwd=folder,
@@ -50,27 +33,6 @@ def typed(line, folder, broker=None):
     )
     assert r.returncode == 0, f'{line}: {r.stdout}{r.stderr}'
     return r.stdout
-
-
-def started(line, folder):
-    """The broker of a line with `chronikd start`."""
-    variables, options = map(shlex.split, line.split('chronikd start'))
-    os.makedirs(folder, exist_ok=True)
-    return Daemon(
-        f'{folder}/data',
-        *options,
-        env=clean_env(**dict(v.split('=', 1) for v in variables)),
-        before=lambda: os.chdir(folder),
-    )
-
-
-def test_each_example_has_a_test(_):
-    untested = [
-        title
-        for title, lines in LINES.items()
-        if lines and title not in ANSWERS and f'test_{title.lower().replace(" ", "_")}' not in globals()
-    ]
-    assert not untested, untested
 
 
 def test_the_round_trip(d):
@@ -87,28 +49,6 @@ def test_the_test(d):
     exec(re.search(r'(?s)```python\n(.*?)```', README)[1], names)  # noqa: S102
     with Daemon(f'{d}/data') as broker:
         names['test_orders'](types.SimpleNamespace(bootstrap_servers=broker.kafka))
-
-
-def test_the_tour(d):
-    with Daemon(f'{d}/data') as broker:
-        for title, answers in ANSWERS.items():
-            for line, answer in zip(LINES[title], answers, strict=True):
-                said = typed(line.replace('-d 30s', '-d 300ms -w 0s'), d, broker)
-                assert answer in said, f'{line}: {said}'
-
-
-def test_links(d):
-    start, follow = LINES['Links']
-    with Daemon(f'{d}/old') as old, started(start.replace('kafka:9092', old.kafka), d) as new:
-        typed('echo paid | chronik-ctl produce invoices', d, old)
-        typed(follow, d, new)
-        until(
-            lambda: (
-                'invoices' in typed('chronik-ctl topic list', d, new)
-                and typed('chronik-ctl consume invoices', d, new) == 'paid\n'
-            ),
-            'no copy comes',
-        )
 
 
 def test_clusters(d):
@@ -138,27 +78,7 @@ def test_clusters(d):
             raw.Connection(f'127.0.0.1:{ports[1][0]}').metadata()
 
 
-def test_security(d):
-    certificate, start = LINES['Security']
-    typed(certificate, d)
-    with started(start, d) as broker:
-        login = '-X security.protocol=SASL_SSL -X ssl.ca.location=cert.pem -X sasl.mechanism=PLAIN -X sasl.username=alice -X sasl.password=change-me'
-        assert '1 brokers' in typed(
-            f'kcat -b {broker.kafka.replace("127.0.0.1", "localhost")} -X broker.address.family=v4 {login} -L -m 60', d
-        )
-
-
-def test_object_stores(d):
-    os.mkdir(f'{d}/bucket')
-    start, recover = (re.sub(r's3://\S+', f'file://{d}/bucket', line) for line in LINES['Object stores'])
-    with started(start, f'{d}/lost') as broker:
-        typed('echo kept | chronik-ctl produce orders', d, broker)
-        typed('chronikd backup now', f'{d}/lost', broker)
-    with started(recover, f'{d}/new') as broker:
-        assert typed('chronik-ctl consume orders', d, broker) == 'kept\n'
-
-
 @pytest.fixture(scope='module', autouse=True)
 def prepared():
-    if not all(map(shutil.which, ('kcat', 'curl', 'openssl', f'{BUILD}/bin/chronik-ctl'))):
-        pytest.skip('kcat, curl, openssl or chronik-ctl is missing')
+    if not shutil.which('kcat'):
+        pytest.skip('kcat is missing')

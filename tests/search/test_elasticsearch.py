@@ -71,7 +71,7 @@ BODIES = [
 
 
 def test_the_manual_has_each_difference(_):
-    section = manual.text('chronik-search.7', 'Differences from Elasticsearch')
+    section = manual.text('chronik-search-reference.7', 'Differences from Elasticsearch')
     listed = [line.split('|')[1].strip() for line in section.splitlines() if line.startswith('|')][2:]
     assert listed == list(differences.EXAMPLES) and set(differences.REWRITES) <= set(differences.EXAMPLES)
 

@@ -69,7 +69,7 @@ def test_functions_of_other_dialects(_):
 def test_each_function_is_generated(_):
     entries = [
         names.replace('`', '')
-        for names in re.findall(r'(?m)^\| (`.*?`) \| \(', manual.text('chronik-sql.7', 'Functions'))
+        for names in re.findall(r'(?m)^\| (`.*?`) \| \(', manual.text('chronik-sql-reference.7', 'Functions'))
     ]
     used = {'subscript'} | set(
         re.findall(

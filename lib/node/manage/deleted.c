@@ -1,4 +1,4 @@
-/* Lists and purges the deleted topics that can be restored. chronik-undo(7) explains the members.
+/* Lists and purges the deleted topics that can be restored. chronik-http-reference(7) explains the members.
  *
  * Owner: shard 0's thread. */
 #include "node/manage/handlers.h"

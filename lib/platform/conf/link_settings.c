@@ -254,7 +254,8 @@ static int refuse_unknown(const char *option, chronik_error *err) {
     if (begins(option, "retention."))
         return cnk_error(err, CHRONIK_EINVAL, 0, "a link has no option '%s'; did you mean topic.%s?", shown, shown);
     return nearest ? cnk_error(err, CHRONIK_EINVAL, 0, "a link has no option '%s'; did you mean %s?", shown, nearest)
-                   : cnk_error(err, CHRONIK_EINVAL, 0, "a link has no option '%s'; chronik-links(7) lists them", shown);
+                   : cnk_error(err, CHRONIK_EINVAL, 0,
+                               "a link has no option '%s'; chronik-links-reference(7) lists them", shown);
 }
 
 static int set_topic_option(cnk_link_settings *s, const char *name, const char *value, chronik_error *err) {

@@ -1,4 +1,4 @@
-/* See warnings.h. chronik-search(7) has a row for each type. */
+/* See warnings.h. chronik-search-reference(7) has a row for each type. */
 #include "search/query/warnings.h"
 
 #include <string.h>

@@ -33,7 +33,8 @@ static void extend_window(sql_tree *t, const sql_select *s, sql_expr *w) {
 
 static void check_untyped(sql_tree *t, const sql_expr *e) {
     if (e->kind == EXPR_CALL && !cnk_sql_function_is_offered(e->name))
-        cnk_sql_refuse(t, e->at, "no such function: %.60s" SQL_PLACE ". chronik-sql(7) lists the functions", e->name);
+        cnk_sql_refuse(t, e->at, "no such function: %.60s" SQL_PLACE ". chronik-sql-reference(7) lists the functions",
+                       e->name);
     if (e->kind == EXPR_CALL && e->order.count)
         cnk_sql_refuse(t, e->order.at[0]->at, "an aggregate has no order" SQL_PLACE ". Sort its rows in a subquery");
     if (e->kind == EXPR_CAST && e->is_new_form)

@@ -44,7 +44,8 @@ void cnk_sql_pg_bind(sql_tree *t, const sql_select *s, sql_from *f) {
     if (!f->alias) f->alias = f->name;
     if (f->kind == FROM_NAME && !table && f->schema && strcmp(f->schema, "public") != 0)
         cnk_sql_fail(t->budget, CHRONIK_EUNKNOWNTOPIC,
-                     "no such table: %s.%.60s. chronik-postgres(7) lists the catalog's tables", f->schema, f->name);
+                     "no such table: %s.%.60s. chronik-sql-reference(7) lists the catalog's tables", f->schema,
+                     f->name);
     f->query = table ? query_of(t, s, f, table) : f->kind == FROM_FUNCTION ? query_of_function(t, f) : NULL;
     if (f->query) f->kind = FROM_QUERY;
 }

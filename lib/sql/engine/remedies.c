@@ -95,7 +95,7 @@ static void put_unknown(cnk_writer *to, const char *name) {
     }
     find_nearest(name, nearest);
     if (nearest[0]) cnk_putf(to, "Did you mean %s? ", nearest);
-    cnk_put(to, "chronik-sql(7) lists the functions");
+    cnk_put(to, "chronik-sql-reference(7) lists the functions");
 }
 
 static void put_unsuited(cnk_writer *to, cnk_text name, const char *shown, const sql_operand *arguments, size_t count) {
@@ -110,7 +110,7 @@ static void put_unsuited(cnk_writer *to, cnk_text name, const char *shown, const
         const int len = (int)(strstr(f->types, "->") - f->types);
         cnk_putf(to, "%s(%.*s)", n ? " or " : ", but ", len ? len - 1 : 0, f->types);
     }
-    cnk_putf(to, ". Use CAST, or see chronik-sql(7). An example: %s", first->example);
+    cnk_putf(to, ". Use CAST, or see chronik-sql-reference(7). An example: %s", first->example);
 }
 
 void cnk_sql_function_explain(cnk_text name, const sql_operand *arguments, size_t count, char *ret_text, size_t size) {

@@ -1,5 +1,5 @@
 // The facts behind a dialog's preview. Its change names them in the header Chronik-Preview, and the node refuses it if
-// one has changed for the worse. A preview is {path, status, same, at_most, at_least}; see chronik-http(7).
+// one has changed for the worse. A preview is {path, status, same, at_most, at_least}; see chronik-http-reference(7).
 
 import { requestJson } from './api.js';
 import { nullOnStatus, readOnce } from './requests.js';

@@ -1,4 +1,4 @@
-/* Prints the functions of sql/engine/calls.h as rows, from which tools/manual/update writes their part of chronik-sql(7). */
+/* Prints the functions of sql/engine/calls.h as rows, from which tools/manual/update writes their part of chronik-sql-reference(7). */
 #include <stdio.h>
 #include <string.h>
 
