@@ -24,6 +24,10 @@ COMPILER_MAX = 0.1  # of a JVM's CPU
 OTHERS_MAX = 0.15  # of the machine, for other programs and for the host
 
 
+def fetch_kafka() -> None:
+    subprocess.run([RUN_KAFKA, '--fetch-only'], env=os.environ | {'KAFKA_VERSION': KAFKA_VERSION}, check=True)
+
+
 @functools.cache
 def client_command(java: bool) -> list[str]:
     if not java:
@@ -31,7 +35,7 @@ def client_command(java: bool) -> list[str]:
         (library,) = glob.glob(f'{glob.escape(wheel)}/confluent_kafka.libs/librdkafka*')
         return [loads.compiled('keyed', None, library, f'-Wl,-rpath,{os.path.dirname(library)}')]
 
-    subprocess.run([RUN_KAFKA, '--fetch-only'], env=os.environ | {'KAFKA_VERSION': KAFKA_VERSION}, check=True)
+    fetch_kafka()
     classes, jars = tempfile.mkdtemp(), f'{CACHE}/kafka/{KAFKA_VERSION}/*'
     subprocess.run(['javac', '-proc:none', '-cp', jars, '-d', classes, f'{ROOT}/tests/bench/Keyed.java'], check=True)
     # With its first compiler alone, the client is warm within seconds.

@@ -24,7 +24,7 @@ def create(cluster, topic, count, replication, configs=()):
     """The metadata's leader may change meanwhile. Then the answer is an error, whether the topic was made or not."""
 
     def attempt():
-        with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
+        with contextlib.closing(raw.Connection(cluster.address_of(1))) as c:
             error = c.create_topic(topic, count, replication, configs)
         if error != TOPIC_EXISTS:
             check_code(error, 'CreateTopics')
