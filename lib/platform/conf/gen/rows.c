@@ -24,14 +24,19 @@ static void put_others(const char *others) {
     if (*others) putchar('.');
 }
 
+/* A description may name a default of its own. The table's value then holds only for the remaining cases. */
+static const char *default_label(const char *doc) {
+    if (strstr(doc, "chronikd's default")) return "Default in the library";
+    return strstr(doc, "Unset") ? "Default otherwise" : "Default";
+}
+
 static void put_option(const cnk_conf_option *o) {
     static const char *const kinds[] = {"", "number", "bytes", "ms", "port", "text", "choice"};
     printf("%s, ", o->name);
     put_flag(o->name, strlen(o->name));
     printf("\t%s\t%s", o->type != CNK_CONF_BOOL && o->unit[0] ? o->unit : kinds[o->type], o->doc);
     if (o->flags & CNK_CONF_DYNAMIC) fputs(" Dynamic.", stdout);
-    const bool daemon_differs = strstr(o->doc, "chronikd's default") != NULL;
-    if (o->fallback[0]) printf(" Default%s: `%s`.", daemon_differs ? " in the library" : "", o->fallback);
+    if (o->fallback[0]) printf(" %s: `%s`.", default_label(o->doc), o->fallback);
     put_others(o->others);
     putchar('\n');
 }
