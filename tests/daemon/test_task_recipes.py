@@ -1,7 +1,8 @@
-"""Types the manual's recipes for a queue worker, adding SASL and finding the busiest client, and its worked examples."""
+"""Types the manual's recipes for ordinary tasks, and its worked examples."""
 
 import contextlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -11,7 +12,7 @@ import pytest
 
 from lib import BUILD, PATIENCE_S, ROOT, Daemon, client_python, manual, raw, security, stores, until
 from lib.cluster import NODES
-from lib.ctl import ctl, environment
+from lib.ctl import ctl, environment, typed
 from lib.members import KEY
 from lib.properties import Configured
 
@@ -173,11 +174,15 @@ def test_a_restore_from_s3_needs_only_the_configuration_file(d):
             assert ctl(b.kafka, 'consume', 'orders') == 'paid\n'
 
 
-def test_the_example_of_a_shared_directory(d, monkeypatch):
+def use_the_python_package(monkeypatch):
     monkeypatch.setenv('PYTHONPATH', f'{ROOT}/bindings/python/src')
     monkeypatch.setenv('LIBCHRONIK', f'{BUILD}/libchronik.so')
     monkeypatch.setenv('PATH', environment('')['PATH'])
-    web, runner, change = (f'import chronik\n{block}' for block in manual.examples('chronik-shared.7')[:3])
+
+
+def test_the_example_of_a_shared_directory(d, monkeypatch):
+    use_the_python_package(monkeypatch)
+    web, runner, _, _, change = (f'import chronik\n{block}' for block in manual.examples('chronik-shared.7')[:5])
 
     with running(runner, d):
         for source, mails in (web, 1), (change + web, 2):
@@ -186,3 +191,118 @@ def test_the_example_of_a_shared_directory(d, monkeypatch):
             until(lambda: Path(d, 'sent').read_text() == 'to anna' * mails)
         assert 'retention' in Path(d, 'data/shared.toml').read_text()
     until(lambda: not Path(d, 'data/shared.socket').exists(), 'the server stays')
+
+
+def test_a_cron_job_drains_a_queue_and_exits(d, monkeypatch):
+    use_the_python_package(monkeypatch)
+    _, _, web, cron = (f'import chronik\n{block}' for block in manual.examples('chronik-shared.7', 'Example'))
+
+    def run(source):
+        with running(source, d) as program:
+            return program.wait(PATIENCE_S)
+
+    assert run(cron) == 0 and not Path(d, 'sent').exists()
+    assert run(f"{web}mails.enqueue(b'a', b'b')") == 0
+    assert run(cron) == run(cron) == 0 and Path(d, 'sent').read_text() == 'ab'
+
+    assert run(f"{web}mails.enqueue(b'poison')") == 0 and run(cron) == 1
+    assert run(f'{web}counts = mails.counts(); assert counts.waiting + counts.delayed == 1, counts') == 0
+    until(lambda: not Path(d, 'data/shared.socket').exists(), 'the server stays')
+
+
+def test_curl_stores_a_retry_once_and_ends_at_a_refusal(d):
+    with Daemon(d) as b:
+        command = manual.examples('chronik-http.7', 'Exactly-once retries and webhooks')[0]
+        command = command.replace('localhost:6092', b.addresses['http'])
+        assert ['"duplicate":true' in shell(b, command) for _ in range(2)] == [False, True]
+
+        said, code = typed(b.kafka, command.replace('"id":7', '"id":8'))
+        assert code == 22 and said.count('error: 422') == 1, said
+        assert ctl(b.kafka, 'consume', 'orders') == '{"id":7}\n'
+
+
+def test_records_are_counted_for_each_minute(d):
+    if not shutil.which('psql'):
+        pytest.skip('psql is missing')
+    psql, panel = manual.examples('chronik-postgres.7', 'Chart records for each minute')
+    expanded = "_timestamp BETWEEN '2001-01-01T00:00:00.123Z' AND '2999-01-01T00:00:00Z'"  # as Grafana sends it
+
+    with Daemon(d, '--sql-port=0') as b:
+        shell(
+            b,
+            """for ago in 600 600 300; do
+            printf '{"value":"x","timestamp":%d000}\\n' $((${now:=$(date +%s)} - ago))
+        done | chronik-ctl produce payments --json""",
+        )
+        client = f'psql -XAt -p {b.addresses["sql"].split(":")[1]}'
+        panel = panel.replace('$__timeFilter(_timestamp)', expanded)
+
+        for command in psql.replace('psql', client), f'{client} -h 127.0.0.1 -c "{panel}"':
+            assert re.findall(r'(?m):00\+00\|(\d+)$', shell(b, command)) == ['2', '1']
+
+
+def test_a_prefix_covers_later_topics_and_allows_only_reading(d):
+    authorizer, _, grant = manual.examples('chronik-security.7', 'ACLs')
+    revoke = re.search('`(chronik-ctl acl remove .*?)`', manual.text('chronik-security.7', 'ACLs'))[1]
+    options = [f'--{line}' for line in authorizer.splitlines()]
+
+    with Daemon(d, '--sasl-users=alice:secret,reports:secret', *options) as b:
+
+        def succeeds(user, commands):
+            login = f'-X sasl.username={user} -X sasl.password=secret'
+            return typed(b.kafka, 'set -e; ' + re.sub(r'(?m)^chronik-ctl .*', rf'\g<0> {login}', commands))[1] == 0
+
+        assert succeeds('alice', f'{grant}chronik-ctl produce shop.orders x\nchronik-ctl produce salaries x')
+        assert succeeds('reports', 'chronik-ctl consume shop.orders --from start -n 1')
+        assert not succeeds('reports', 'chronik-ctl consume salaries')
+        assert not succeeds('reports', 'chronik-ctl produce shop.orders x')
+
+        assert succeeds('alice', f'{revoke} --yes')
+        assert not succeeds('reports', 'chronik-ctl consume shop.orders')
+
+
+def test_a_group_replays_records(d):
+    with Daemon(d) as b:
+        ctl(b.kafka, 'produce', 'orders', 'paid')
+        ctl(b.kafka, 'group', 'reset', 'billing', '--topic', 'orders', '--to', 'end', '--yes')
+        shell(b, manual.examples('chronik-lag.7', 'Replay records')[0].strip() + ' --yes')  # a terminal would ask
+        assert re.search(r'orders +0 +0 +1 +1', ctl(b.kafka, 'group', 'describe', 'billing'))
+
+
+def test_the_commands_around_an_upgrade(d):
+    """Without apt: tests/package installs the packages, and other tests run a cluster beside the last release."""
+    blocks = [
+        manual.examples('chronik-upgrade.7', heading) for heading in ('Before.*', 'Roll back', 'Upgrade a cluster')
+    ]
+    Path(d, 'store').mkdir()
+
+    with contextlib.closing(Configured(d, options=[f'--object-store-url=file://{d}/store'])) as c:
+        c.start_all()
+        node = f'--data-dir {c.path(1, "data")} --http-port {c.port(1, "http")}'
+        text = re.sub(r'sudo apt .*|sudo ', '', ''.join(map(''.join, blocks)))
+        text = text.replace('-c /etc/chronik/chronik.toml', node).replace('localhost:6092', c.at(1, 'http'))
+        throttle = manual.examples('chronik-cluster.7', 'Reassign partitions')[1]
+
+        said, code = typed(c.address, f'set -e; {text}{throttle}')
+        assert code == 0 and list(Path(d).glob('store/backup/*/lists/*')), said
+        until(lambda: 'leader.replication.throttled.rate' in ctl(c.address, 'config', 'get', '--broker', 'all'))
+
+
+def test_short_recipes_change_what_they_name(d):
+    Path(d, 'store').mkdir()
+    with Daemon(f'{d}/data', *KEY, f'--object-store-url=file://{d}/store') as b:
+        ctl(b.kafka, 'topic', 'create', 'orders')
+        shell(b, *manual.examples('chronik-store.7', 'Local and remote retention'))
+        shell(b, *manual.examples('chronik-queues.7', 'Locks and retries'))
+        assert 'local.retention.ms' in ctl(b.kafka, 'config', 'get', 'orders')
+        assert 'share.record.lock.duration.ms' in ctl(b.kafka, 'config', 'get', '--group', 'workers')
+
+        ctl(b.kafka, 'produce', 'payments', '{"shop":"north","amount":42}')
+        shell(b, re.search(r'(?s)chronik-ctl sql ".*?"', manual.examples('chronik-views.7')[0])[0])
+        shell(b, *manual.examples('chronik-views.7', 'Change or drop a view'))
+        assert 'sales' not in shell(b, "chronik-ctl sql 'SHOW VIEWS'")
+
+        shell(b, """echo '"string"' | chronik-ctl schema add payments-value - --type avro""")
+        (deletions,) = manual.examples('chronik-schemas.7', 'Deletion and durability')
+        shell(b, deletions.replace('\n', ' --yes\n'))  # a terminal would ask
+        assert shell(b, 'chronik-ctl schema get --id 1 || echo gone') == 'gone\n'

@@ -34,12 +34,6 @@ SOURCE = {
     + ' '.join(f'user_{user}="{security.PASSWORD}"' for user in USERS)
     + ';',
 }
-TARGET = [
-    *SMALL,
-    '--sasl-users=' + ','.join(f'{user}:{security.PASSWORD}' for user in USERS),
-    '--super-users=User:admin',
-    f'--authorizer-class-name={security.AUTHORIZER}',
-]
 
 
 def login(user):
@@ -195,14 +189,15 @@ def test_two_waves(d):
 
     with kafkas.Kafka(d, secure=True, properties=SOURCE) as kafka, contextlib.ExitStack() as stack:
         old = kafka.bootstrap('SASL_PLAINTEXT')
-        start, *blocks = printed('Moving with a link', old=old)
-        flags = shlex.split(start.replace('link.properties', f'{d}/link.properties'))[2:]
-        new = str(stack.enter_context(Daemon(f'{d}/new', *flags, *TARGET)).kafka)
+        start, contexts, *blocks = printed('Moving with a link', old=old)
+        flags = shlex.split(start.replace('link.properties', f'{d}/link.properties').replace('\\\n', ''))[2:]
+        users = flags.index('--sasl-users') + 1
+        flags[users] = ','.join(f'{user}:{security.PASSWORD}' for user in USERS)
+        new = str(stack.enter_context(Daemon(f'{d}/new', *flags, *SMALL)).kafka)
 
         t = Terminal(d, blocks)
-        for name, address in ('old', old), ('new', new):
-            t.run(f'chronik-ctl context add {name} -b {address} --command-config admin.properties')
-        t.run('chronik-ctl context use new')
+        for line in contexts.splitlines():
+            t.run(re.sub(r'\w+\.properties', 'admin.properties', line.replace('new:9092', new)))
         for grant in GRANTS:
             t.run(f'chronik-ctl acl add {grant} --context old')
         for topic in 'orders', 'salaries':

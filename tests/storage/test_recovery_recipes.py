@@ -41,6 +41,7 @@ def test_one_person_is_erased(d, store):
             type_block(b, block)
 
         assert ctl(b.kafka, 'consume', 'customers') == ctl(b.kafka, 'consume', 'orders-v2') == 'kept\n' * len(OTHERS)
+        assert re.findall(r'orders-v2 +\d +\d+ +\d+ +(\d+)', ctl(b.kafka, 'group', 'describe', 'billing')) == ['0'] * 3
         b.kill()
         assert not holders()
 
